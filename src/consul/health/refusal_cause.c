@@ -91,6 +91,17 @@ static char *missing_token(const struct diagnosis *diagnosis)
 	return xasprintf(", and Kubernetes has none: %s", err->message);
 }
 
+/* Consul also says "ACL not found" to a request without a token, until a leader has created the anonymous token. */
+static char *unknown_without_token(const struct diagnosis *diagnosis)
+{
+	static const char why[] =
+	    "the servers have had no leader since their start, or do not know the container's own token";
+	const char *secret = diagnosis->snapshot->token.secret;
+
+	return secret ? xasprintf("no token was given; secret/%s has one; %s", secret, why)
+	              : xasprintf("no token was given; %s", why);
+}
+
 /* The Secret has a management token, which allows everything: if Consul refuses it, it does not know it. */
 char *refusal_cause(const struct diagnosis *diagnosis)
 {
@@ -104,6 +115,8 @@ char *refusal_cause(const struct diagnosis *diagnosis)
 		    "Consul does not know %s: the set-up of ACLs is not complete, or they were reset%s; the "
 		    "servers refuse what needs %s",
 		    token, !diagnosis->leader_address ? "; or there has been no leader since their start" : "", rules);
+	if (refusal_is_unknown_token(diagnosis) && diagnosis->snapshot->token.source == TOKEN_NONE)
+		return unknown_without_token(diagnosis);
 	if (refusal_is_unknown_token(diagnosis))
 		return xasprintf("Consul does not know %s: it was deleted, or belongs to another cluster", token);
 	if (diagnosis->snapshot->token.source == TOKEN_GIVEN)

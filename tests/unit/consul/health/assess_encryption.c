@@ -410,6 +410,20 @@ Test(assess_encryption, a_refusal_names_the_token)
 	    "kubectl consul deploy -n ns", "UNKNOWN acl-denied");
 }
 
+/* Until its first leader, Consul does not know the anonymous token. */
+Test(assess_encryption, no_token_is_not_called_a_deleted_token)
+{
+	struct snapshot snapshot;
+
+	sample_init(&snapshot, 3);
+	refuse_all(&snapshot, "ACL not found");
+	snapshot.token.secret = xstrdup("shop-token");
+	expect_finding(&snapshot, "acl-denied", NULL,
+	               "no token was given; secret/shop-token has one; the servers have had no leader since their "
+	               "start, or do not know the container's own token",
+	               NULL, "UNKNOWN acl-denied");
+}
+
 /* It told about itself to its recovery token. */
 static void get_round(struct view *view)
 {
