@@ -105,23 +105,29 @@ static bool has_row(const struct recovering *recovering, const char *name)
 }
 
 /*
- * Claims of servers that were scaled away may have the data of these peers. Adds a row for each if it must be so
- * (must_be), else a doubt. Returns the number of rows.
+ * Raft uses a peer set as soon as it is in the log. If the removal of a voter was never committed, that server still
+ * has its vote. True: this may be so, and with that vote the remaining voters would be a quorum.
  */
-static size_t add_leftovers(struct recovering *recovering, bool must_be)
+static bool lacks_one_removed_vote(const struct recovering *recovering)
+{
+	const struct view *view = recovering->peers;
+	size_t voters = 0, remaining = 0;
+
+	for (size_t i = 0; i < view->peer_count; i++) {
+		const struct recovery_server *row = row_of_id(recovering, view->peers[i].id);
+
+		voters += view->peers[i].voter;
+		remaining += view->peers[i].voter && row && row->fate == FATE_REMAINS;
+	}
+	return 2 * remaining == voters && view->self.commit_index < view->self.last_log_index;
+}
+
+/* For each claim of a server that was scaled away: a row if it counts as a voter, else a doubt. Returns the rows. */
+static size_t add_leftover_claims(struct recovering *recovering, bool as_voters)
 {
 	const struct snapshot *snapshot = recovering->snapshot;
 	size_t added = 0;
 
-	if (!snapshot->claims_known || (must_be && snapshot->set.claim_templates.count == 0)) {
-		struct recovery_server *row = recovery_add(recovering, FATE_RETURNS, "a server that was scaled away");
-
-		row->why =
-		    xstrdup(snapshot->claims_known ? "cannot tell where its data is"
-		                                   : "cannot tell whether it has a claim: claims cannot be listed");
-		row->peer = row->voter = true;
-		return 1;
-	}
 	for (size_t i = 0; i < snapshot->claim_count; i++) {
 		const char *name = snapshot_claim_pod(snapshot, snapshot->claims[i].name);
 		_cleanup_buf_ struct buf why = BUF_TEXT;
@@ -132,7 +138,7 @@ static size_t add_leftovers(struct recovering *recovering, bool must_be)
 		buf_adds(&why, "was scaled away, and may be one of the voters; ");
 		if (!recovery_may_have_data(recovering, name, NULL, &why))
 			continue;
-		if (!must_be) {
+		if (!as_voters) {
 			strv_addf(
 			    &recovering->doubts,
 			    "%s was scaled away, but its claim %s exists: if it has a voter's data, that data is lost",
@@ -145,6 +151,21 @@ static size_t add_leftovers(struct recovering *recovering, bool must_be)
 		added++;
 	}
 	return added;
+}
+
+/* Servers that were scaled away may have the nameless peers, or must have some (must_be). Returns the added rows. */
+static size_t add_leftovers(struct recovering *recovering, bool must_be)
+{
+	const struct snapshot *snapshot = recovering->snapshot;
+	struct recovery_server *row;
+
+	if (snapshot->claims_known && (!must_be || snapshot->set.claim_templates.count > 0))
+		return add_leftover_claims(recovering, must_be || lacks_one_removed_vote(recovering));
+	row = recovery_add(recovering, FATE_RETURNS, "a server that was scaled away");
+	row->why = xstrdup(snapshot->claims_known ? "cannot tell where its data is"
+	                                          : "cannot tell whether it has a claim: claims cannot be listed");
+	row->peer = row->voter = true;
+	return 1;
 }
 
 /* The servers that may have the nameless peers. */
@@ -180,13 +201,9 @@ static struct open_places open_places(struct recovering *recovering, bool *is_pr
 static void place_nameless(struct recovering *recovering, const struct peer *const *peers, size_t count,
                            bool *is_predecessor_known)
 {
-	struct open_places places;
-	size_t leftovers;
+	struct open_places places = open_places(recovering, is_predecessor_known);
+	size_t leftovers = add_leftovers(recovering, count > places.all);
 
-	if (count == 0)
-		return;
-	places = open_places(recovering, is_predecessor_known);
-	leftovers = add_leftovers(recovering, count > places.all);
 	if (places.returning + leftovers > 0)
 		return;
 	for (size_t i = 0; i < count; i++)
@@ -237,7 +254,10 @@ void recovery_match_peers(struct recovering *recovering)
 		else
 			nameless[count++] = peer;
 	}
-	place_nameless(recovering, nameless, count, is_predecessor_known);
+	if (count > 0)
+		place_nameless(recovering, nameless, count, is_predecessor_known);
+	else
+		add_leftover_claims(recovering, lacks_one_removed_vote(recovering));
 	free(is_predecessor_known);
 	free(nameless);
 }

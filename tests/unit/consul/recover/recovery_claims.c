@@ -65,6 +65,32 @@ Test(recovery_claims, old_claims_do_not_count)
 	recovery_scene_end(&scene);
 }
 
+/* Scaled from 3 to 2. Unless its removal is committed, consul-2 may still be a voter, and have newer data. */
+Test(recovery_claims, a_removal_that_may_not_be_committed)
+{
+	for (int i = 0; i < 4; i++) {
+		const bool is_committed = i & 1, is_forgotten = i & 2;
+		struct recovery_scene scene;
+
+		recovery_scene_begin(&scene, 2);
+		recovery_scene_empty(&scene, 0);
+		if (is_forgotten)
+			recovery_scene_forget(&scene);
+		sample_add_claim(&scene.snapshot, "data-consul-2", 86400);
+		scene.snapshot.servers[1].view.self.commit_index = is_committed ? 1000 : 0;
+		free(recovery_scene_judge(&scene));
+		if (is_committed) {
+			cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
+			cr_expect(recovery_scene_is_noted(&scene, "consul-2 was scaled away, but its claim"));
+		} else {
+			recovery_scene_text(&scene, "consul-2 may return with its data (was scaled away*");
+			cr_expect(scene.recovery.forceable);
+			cr_expect(strstr(scene.recovery.hint, "--replicas=3"), "%s", scene.recovery.hint);
+		}
+		recovery_scene_end(&scene);
+	}
+}
+
 /* A claim that was created without a leader has no committed data; an older one may have. */
 Test(recovery_claims, the_age_of_a_claim)
 {
