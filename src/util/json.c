@@ -27,14 +27,21 @@ const cJSON *json_get(const cJSON *obj, const char *key)
 	return cJSON_IsObject(obj) ? cJSON_GetObjectItemCaseSensitive(obj, key) : NULL;
 }
 
+/* json_get of the first length bytes of key. */
+static const cJSON *get_part(const cJSON *obj, const char *key, size_t length)
+{
+	for (const cJSON *item = cJSON_IsObject(obj) ? obj->child : NULL; item; item = item->next)
+		if (item->string && strncmp(item->string, key, length) == 0 && !item->string[length])
+			return item;
+	return NULL;
+}
+
 const cJSON *json_at(const cJSON *obj, const char *path)
 {
 	const char *end = NULL;
 
 	while (obj && !(end && *end == '|') && (end = strpbrk(path, ".|"))) {
-		_cleanup_free_ char *key = xstrndup(path, (size_t)(end - path));
-
-		obj = json_get(obj, key);
+		obj = get_part(obj, path, (size_t)(end - path));
 		path = end + 1;
 	}
 	return obj ? json_get(obj, path) : NULL;

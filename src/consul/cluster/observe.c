@@ -270,10 +270,10 @@ static const char *find_user(struct observing *observing, const struct snapshot 
 	const cJSON *items = json_get(observing->calls[CALL_PODS].json, "items"), *item;
 
 	cJSON_ArrayForEach (item, items) {
-		const char *name = json_string_at(item, "metadata.name");
+		const char *name = mounts(item, claim_name) ? json_string_at(item, "metadata.name") : NULL;
 		const struct server *server = name ? snapshot_server_by_name(snapshot, name) : NULL;
 
-		if (name && !(server && server->has_pod) && mounts(item, claim_name))
+		if (name && !(server && server->has_pod))
 			return name;
 	}
 	return NULL;

@@ -34,10 +34,10 @@ static const struct place *find_namesake(const struct diagnosis *diagnosis, cons
 
 static bool check_node_id(struct diagnosis *diagnosis, struct place *place)
 {
-	const struct place *other = find_namesake(diagnosis, place);
+	const struct place *other = has_joined(place) ? NULL : find_namesake(diagnosis, place);
 	struct finding *finding;
 
-	if (!other || has_joined(place))
+	if (!other)
 		return false;
 	finding = diagnosis_add(diagnosis, "node-id-shared", place, "%s and %s have the same node id, %s",
 	                        place_name(place), place_name(other), node_id_of(place));

@@ -371,7 +371,9 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 		return;
 	reference = sorted_servers(&diagnosis->members_of->view, &reference_count);
 	FOR_EACH_PLACE (place, diagnosis) {
-		if (!place->server->view.members_known || place->server == diagnosis->members_of)
+		const struct view *view = &place->server->view;
+
+		if (!view->members_known || view->members == diagnosis->members_of->view.members)
 			continue;
 		comparison.viewer = place;
 		compare_view(&comparison, reference, reference_count);
