@@ -126,12 +126,15 @@ static void add_member(const struct cluster_state *state, size_t viewer, size_t 
 	         status_number(cluster_member_letter(state, viewer, index)));
 }
 
+/* As with Consul, each server has another order. */
 static void add_members(const struct cluster_state *state, size_t viewer, struct buf *out)
 {
 	const char *separator = "";
 
 	buf_addc(out, '[');
-	for (size_t i = 0; i < state->count; i++) {
+	for (size_t place = 0; place < state->count; place++) {
+		size_t i = (viewer + place) % state->count;
+
 		if (cluster_member_letter(state, viewer, i) == '-')
 			continue;
 		buf_adds(out, separator);

@@ -27,7 +27,7 @@ struct ask_target {
 	/* out: each plane is known or has an err */
 	struct view *view;
 	/* internal */
-	struct view **first;
+	struct ask_cache *cache;
 };
 
 /*

@@ -27,7 +27,7 @@ struct ask_question {
 	size_t known_offset;       /* of the plane's "known" flag there */
 };
 
-enum { ASK_QUESTIONS = 3 };
+enum { ASK_MEMBERS, ASK_RAFT, ASK_SELF, ASK_QUESTIONS };
 extern const struct ask_question ask_questions[ASK_QUESTIONS];
 
 /* For the leader only, through a tunnel, if its version supports it (ask_has_autopilot). */
@@ -55,9 +55,6 @@ bool ask_is_refused(const struct view *view);
 
 /* The same, because it does not know the token. */
 bool ask_token_is_unknown(const struct view *view);
-
-/* Call it after each answer: a view that is equal to that of the first server shares its memory (view_share). */
-void ask_share(const struct ask_target *target);
 
 /* In both ways token (NULL: none) is secret, and borrowed until the way is freed. */
 

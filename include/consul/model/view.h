@@ -146,6 +146,10 @@ void view_clear_peers(struct view *view);
  */
 void view_share(struct view *view, struct view *with);
 
+/* Replaces a list of view with the known one of another view; both then share it. Members are sorted. */
+void view_use_members(struct view *view, struct view *of);
+void view_use_peers(struct view *view, struct view *of);
+
 /* Moves the peers of from to view, and replaces those of view. */
 void view_move_peers(struct view *view, struct view *from, enum peers_source source);
 

@@ -15,7 +15,7 @@
 
 /* raft comes before self: then self need not decode the peers. */
 const struct ask_question ask_questions[ASK_QUESTIONS] = {
-	{
+	[ASK_MEMBERS] = {
 	    .name = "members",
 	    .path = "/v1/agent/members",
 	    .command = { "consul", "members", "-detailed" },
@@ -24,7 +24,7 @@ const struct ask_question ask_questions[ASK_QUESTIONS] = {
 	    .err_offset = offsetof(struct view, members_err),
 	    .known_offset = offsetof(struct view, members_known),
 	},
-	{
+	[ASK_RAFT] = {
 	    .name = "raft",
 	    .path = "/v1/operator/raft/configuration?stale",
 	    .command = { "consul", "operator", "raft", "list-peers", "-stale=true" },
@@ -34,7 +34,7 @@ const struct ask_question ask_questions[ASK_QUESTIONS] = {
 	    .err_offset = offsetof(struct view, peers_err),
 	    .known_offset = offsetof(struct view, peers_known),
 	},
-	{
+	[ASK_SELF] = {
 	    .name = "self",
 	    .path = "/v1/agent/self",
 	    .command = { "consul", "info" },
@@ -111,16 +111,6 @@ void ask_take_http(const struct ask_question *question, long http_status, const 
 bool ask_is_refused(const struct view *view)
 {
 	return view->self_err.kind == ERR_FORBIDDEN && str_starts_with(view->self_err.message, REFUSAL);
-}
-
-void ask_share(const struct ask_target *target)
-{
-	struct view **first = target->first;
-
-	if (!*first && target->view->members_known)
-		*first = target->view;
-	else if (*first)
-		view_share(target->view, *first);
 }
 
 /* --------------------------------------------------------------- a token that a server does not know (yet) */

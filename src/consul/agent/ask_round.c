@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "ask_cache.h"
 #include "consul/agent/ask_way.h"
 #include "util/clock.h"
 #include "util/loop.h"
@@ -59,7 +60,7 @@ struct round {
 	int64_t deadline_ms;
 	struct asking *askings;
 	size_t count;
-	struct view *first; /* see ask_share */
+	struct ask_cache cache;
 	int ticks;
 	int last_done; /* tick */
 	int slowest;   /* ticks that the slowest answer took */
@@ -100,7 +101,7 @@ static void finish(struct asking *asking)
 	round->last_done = round->ticks;
 	if (view_answered(asking->target->view) && took > round->slowest)
 		round->slowest = took;
-	ask_share(asking->target);
+	ask_cache_share(&round->cache, asking->target->view);
 	start_waiting(round->all);
 }
 
@@ -371,7 +372,7 @@ static void begin_round(struct rounds *all, struct round *round, struct kube_cli
 	for (size_t i = 0; i < group->count; i++) {
 		round->askings[i].round = round;
 		round->askings[i].target = &group->targets[i];
-		group->targets[i].first = &round->first;
+		group->targets[i].cache = &round->cache;
 	}
 	all->left += group->count;
 }
@@ -387,6 +388,7 @@ static void end_round(struct round *round, const struct err *interrupted)
 		if (interrupted && asking->state != IS_DONE)
 			ask_mark_unanswered(asking->target->view, interrupted);
 	}
+	ask_cache_release(&round->cache);
 	free(round->askings);
 }
 

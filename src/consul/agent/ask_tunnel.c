@@ -1,6 +1,7 @@
 /* See include/consul/agent/ask_way.h: asks by tunnel, through the agent's HTTP API. */
 #include "consul/agent/ask_way.h"
 
+#include "ask_cache.h"
 #include "consul/model/certificate.h"
 #include "util/clock.h"
 #include "util/loop.h"
@@ -153,10 +154,9 @@ static void on_answer(void *context, struct kube_tunnel_call *call)
 	if (err_is_set(&call->err))
 		err_move(ask_question_err(asked->question, view), &call->err);
 	else
-		ask_take_http(asked->question, call->http_status, buf_text(&call->body_out), call->body_out.len, view);
+		ask_cache_take_http(way->target->cache, asked->question, call->http_status, &call->body_out, view);
 	take_certificate(view, call->certificate);
 	kube_tunnel_call_release(call);
-	ask_share(way->target);
 	asked->answered = true;
 	way->left--;
 	if (!way->autopilot.question && ask_has_autopilot(view))

@@ -105,9 +105,10 @@ static int compare_members(const void *a, const void *b)
 	return order ? order : strcmp(left->address, right->address);
 }
 
+/* A shared list is sorted already. */
 static void sort_members(struct view *view)
 {
-	for (size_t i = 1; i < view->member_count; i++) {
+	for (size_t i = 1; !view->members_shared && i < view->member_count; i++) {
 		if (compare_members(&view->members[i - 1], &view->members[i]) > 0) {
 			qsort(view->members, view->member_count, sizeof(*view->members), compare_members);
 			return;
@@ -159,27 +160,36 @@ static size_t *join_shared(size_t **shared)
 	return *shared;
 }
 
+void view_use_members(struct view *view, struct view *of)
+{
+	sort_members(of);
+	view_clear_members(view);
+	view->members = of->members;
+	view->member_count = of->member_count;
+	view->members_shared = join_shared(&of->members_shared);
+	view->members_known = true;
+}
+
+void view_use_peers(struct view *view, struct view *of)
+{
+	view_clear_peers(view);
+	view->peers = of->peers;
+	view->peer_count = of->peer_count;
+	view->peers_source = of->peers_source;
+	view->peers_shared = join_shared(&of->peers_shared);
+	view->peers_known = true;
+}
+
 void view_share(struct view *view, struct view *with)
 {
 	if (view == with)
 		return;
 	sort_members(view);
 	sort_members(with);
-	if (view->members_known && with->members_known && view->members != with->members && same_members(view, with)) {
-		view_clear_members(view);
-		view->members = with->members;
-		view->member_count = with->member_count;
-		view->members_shared = join_shared(&with->members_shared);
-		view->members_known = true;
-	}
-	if (view->peers_known && with->peers_known && view->peers != with->peers && same_peers(view, with)) {
-		view_clear_peers(view);
-		view->peers = with->peers;
-		view->peer_count = with->peer_count;
-		view->peers_source = with->peers_source;
-		view->peers_shared = join_shared(&with->peers_shared);
-		view->peers_known = true;
-	}
+	if (view->members_known && with->members_known && view->members != with->members && same_members(view, with))
+		view_use_members(view, with);
+	if (view->peers_known && with->peers_known && view->peers != with->peers && same_peers(view, with))
+		view_use_peers(view, with);
 }
 
 void self_take_last(struct self *self, uint64_t index, uint64_t term)
