@@ -36,7 +36,7 @@ expect 'health does not take them for servers' 0 '^HEALTHY' '3/3 voters'
 plugin deploy -n "$namespace" --print-client helm
 expect 'without the mesh there are no values for the chart' 4 'no gRPC port' 'deploy --mesh'
 
-[ -n "${E2E_LONG:-}" ] || { echo '# skipped: the service mesh, since E2E_LONG is not set'; exit 0; }
+the_rest_is_long 'the service mesh'
 plugin deploy -n "$namespace" --mesh --timeout 9m
 expect 'deploy --mesh' 0 'HEALTHY' '3/3 voters'
 join_agents 'with the mesh' api

@@ -42,6 +42,8 @@ expect 'a namespace that does not exist' 1 'namespaces? .*not found'
 plugin deploy -n "$namespace" --name bad --storage-size lots
 expect 'a storage size that is none' 1 'storage-size'
 
+the_rest_is_long 'images that are not there, servers that find only themselves'
+
 # A first deploy with an image that is not there, then the right one: a rolling update alone may wait without end.
 new_namespace forced-rollback
 plugin deploy -n "$namespace" --image "$E2E_IMAGE-typo" --storage-size 1Gi --timeout 1m --skip-preflight

@@ -15,6 +15,7 @@ measure_start
 measure_skip
 
 was=$(read_token; leader)
+began=$(date -u +%FT%TZ)
 plugin failover --leader --yes -n "$namespace"
 expect 'the leader is crashed, and the timeline told' 0 "$was" 'new leader +consul-' 'voter' 'HEALTHY'
 sed 's/^/#   /' "$scratch/out"
@@ -22,9 +23,11 @@ sed 's/^/#   /' "$scratch/out"
 check 'its container was restarted once' test "$(restarts | tr ' ' '\n' | sort | xargs)" = '0 0 1'
 # Mostly another one; whoever is back before the others stood for election (1.5 s were seen) may win it once more.
 told=$(sed -n 's/^new leader \(consul-[0-9]*\) .*/\1/p' "$scratch/out")
-check 'the new leader that is told leads' test "$(leader)" = "$told"
+was_elected() { kubectl -n "$namespace" logs "$1" --since-time "$began" | grep 'entering leader state'; }
+check 'the new leader that is told was elected' was_elected "$told"
 check 'it is a voter again' exactly 3
 
+healthy_again
 plugin failover --leader --yes --probe -o json -n "$namespace"
 expect 'again, with the probe, as JSON' 0 '"kind": *"Failover"'
 check 'it is valid JSON' jq -e . "$scratch/out"
@@ -33,6 +36,7 @@ check 'and the old one a voter again' at_most "$(seconds_of voter)" $((60 * E2E_
 check 'every acknowledged write was read back' jq -e '.rounds[0].probe | .checked and .lost == 0 and .writes.served > 0' "$scratch/out"
 echo "#   new leader after $(seconds_of new-leader) s, voter again after $(seconds_of voter) s"
 
+healthy_again
 follower=$(first_servers 3 | tr ' ' '\n' | grep -v "^$(leader)$" | tail -n 1)
 plugin failover --pod "$follower" --yes -n "$namespace"
 expect 'a follower: no leader is lost' 0 "$follower" 'voter'
@@ -52,6 +56,7 @@ expect 'refused on a cluster with tolerance 0' 4 'quorum'
 check 'and nobody was crashed' test "$(restarts)" = "$(cut -d ' ' -f 1-2 <<<"$before")"
 
 # -------------------------------------------------------------------------------- below dumb-init, Consul's own timing
+the_rest_is_long 'foreign servers, several rounds'
 new_namespace failover-foreign
 foreign_manifest | kubectl -n "$namespace" apply -f - >/dev/null
 plugin health -n "$namespace" --wait --timeout 6m
@@ -62,7 +67,6 @@ expect 'the leader of a foreign cluster' 0 'new leader +consul-' 'HEALTHY'
 sed 's/^/#   /' "$scratch/out"
 check 'all three vote' exactly 3
 
-[ -n "${E2E_LONG:-}" ] || exit 0
 plugin failover --leader --yes --rounds 3 -n "$namespace"
 expect 'three rounds, and their distribution' 0 'ROUNDS +MIN +MEDIAN +MAX'
 sed 's/^/#   /' "$scratch/out" | tail -n 12

@@ -5,7 +5,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-[ -n "${E2E_LONG:-}" ] || { echo '# skipped: E2E_LONG is not set'; exit 0; }
+the_rest_is_long 'scale of foreign servers'
 
 # Milliseconds without a leader; raft_multiplier is 5, Consul's default. A leader of 1.8 that leaves takes itself out of
 # raft and tells nobody. The others look every 5 to 10 s whether they heard of it in the last 5, so that they miss it

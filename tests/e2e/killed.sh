@@ -4,7 +4,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-[ -n "${E2E_LONG:-}" ] || { echo '# skipped: E2E_LONG is not set'; exit 0; }
+the_rest_is_long 'runs that are killed'
 
 declare -A killed_at
 

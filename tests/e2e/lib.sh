@@ -71,6 +71,14 @@ until_true() {
 has_ended_with() { plugin "${@:2}"; [ "$code" = "$1" ]; }
 plugin_until() { until_true 300 has_ended_with "$@" || true; }
 
+# Ends the file here, unless the long tests are wanted.
+the_rest_is_long() { # WHAT
+	[ -z "${E2E_LONG:-}" ] || return 0
+	measure_stop
+	echo "# skipped without E2E_LONG=1: $1"
+	exit 0
+}
+
 new_namespace() { # NAME: a namespace of this run
 	namespace=e2e-$1-$$
 	token=''
@@ -164,12 +172,17 @@ crash_until_another_leads() {
 	return 1
 }
 
-# exactly NUMBER: peers are the first NUMBER servers, all voting, and nobody is failed.
+# On a busy machine there may be an election at any moment, and Consul lists no peers until it is over.
+list_peers() { consul_in consul-0 operator raft list-peers >"$scratch/peers"; }
+
+# exactly NUMBER: peers are the first NUMBER servers, all voting, and no member is failed.
 exactly() {
-	local wanted
-	wanted=$(first_servers "$1")
-	echo "peers: $(peers consul-0); voters: $(voters consul-0); failed: $(members_that_are failed)"
-	[ "$(peers consul-0)" = "$wanted" ] && [ "$(voters consul-0)" = "$wanted" ] && [ -z "$(members_that_are failed)" ]
+	local listed failed
+	until_true 120 list_peers
+	listed=$(awk 'NR > 1 { print $1 ($5 == "true" ? "" : "(no-vote)") }' "$scratch/peers" | sort | xargs)
+	failed=$(members_that_are failed)
+	echo "peers: $listed; failed: $failed"
+	[ "$listed" = "$(first_servers "$1")" ] && [ -z "$failed" ]
 }
 
 # ----------------------------------------------------------------------------------------------------- nodes

@@ -4,6 +4,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
+the_rest_is_long 'a node that never returns'
 needs_nodes_alone
 
 new_namespace nodes-lost

@@ -39,6 +39,8 @@ expect 'healthy after that' 0 '^HEALTHY' '3/3 voters'
 plugin reap -n "$namespace" --yes
 expect 'reap again has nothing to do' 0
 
+the_rest_is_long 'reap while a server restarts'
+
 # One that is only restarting: failed for the others for a while, but it comes back. It may do so before reap has ended:
 # then once more.
 restarting_failed() { crash_until_down consul-2; [ "$(members_that_are failed)" = consul-2 ]; }

@@ -157,7 +157,7 @@ two_of_three
 [ -z "${E2E_LONG:-}" ] || three_of_five
 kubectl delete namespace "$namespace" --wait=false >/dev/null
 
-[ -n "${E2E_LONG:-}" ] || exit 0
+the_rest_is_long 'all pods deleted, five servers, two peer sets'
 new_namespace recover-plain
 deploy_ours --no-tls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
 token=''

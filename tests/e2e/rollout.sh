@@ -6,6 +6,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
+the_rest_is_long 'a rollout by Kubernetes alone'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only pods of the lab are reached by their addresses'; exit 0; }
 
 foreign_servers() { # all at once, since none is ready before all are there
@@ -69,10 +70,6 @@ ours() {
 }
 
 [ "${1:-}" != foreign ] || { foreign; exit; }
-if [ -z "${E2E_LONG:-}" ]; then
-	ours
-	exit
-fi
 # Both at the same time, in processes of their own: a rollout is waiting most of the time.
 "$0" foreign >"$scratch/foreign" 2>&1 &
 other=$!

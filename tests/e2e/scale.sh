@@ -60,6 +60,7 @@ check 'the claims of those that went are kept' kept
 in_backup() { tar tzf "$scratch/backup.tgz" | grep -x "$1"; }
 check '--snapshot wrote a backup' in_backup state.bin
 
+the_rest_is_long 'scale to one server and back, --delete-claims'
 check 'another server than consul-0 leads' until_true 300 crash_until_another_leads
 healthy_again
 check 'still another server than consul-0 leads' another_leads

@@ -145,7 +145,7 @@ check 'a token that may nearly nothing' until_true 60 known_everywhere
 plugin_until 2 health -n "$namespace" --token-file "$scratch/weak"
 expect 'health with a token that lacks a right names the rule' 2 'CON204' 'lacks .*"read"' 'operator'
 
-[ -n "${E2E_LONG:-}" ] || { echo '# skipped: scale, since E2E_LONG is not set'; exit 0; }
+the_rest_is_long 'scale'
 measure_start
 plugin scale 5 -n "$namespace" --yes --timeout 6m
 expect 'scale 3 -> 5' 0

@@ -4,7 +4,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-[ -n "${E2E_LONG:-}" ] || { echo '# skipped: E2E_LONG is not set'; exit 0; }
+the_rest_is_long 'TLS turned on'
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo '# skipped: only pods of the lab are reached by their addresses'; exit 0; }
 
 address() { kubectl -n "$namespace" get pod consul-0 -o jsonpath='{.status.podIP}'; }

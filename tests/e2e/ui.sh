@@ -4,7 +4,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-[ -n "${E2E_LONG:-}" ] || { echo '# skipped: only E2E_LONG=1 starts a browser'; exit 0; }
+the_rest_is_long 'the browser'
 command -v chromium >/dev/null ||
 	DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends chromium >"$scratch/apt" 2>&1 ||
 	{ echo '# skipped: chromium cannot be installed here' && exit 0; }

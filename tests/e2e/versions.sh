@@ -44,7 +44,7 @@ plugin deploy -n "$namespace" --rollback
 expect 'and so is deploy --rollback to it' 4 "Consul $new cannot be downgraded to $old"
 check 'nothing is changed' unchanged
 
-[ -n "${E2E_LONG:-}" ] || exit 0
+the_rest_is_long '--via-versions'
 
 # ----------------------------------------------------------------------------------------------- all steps
 
