@@ -116,6 +116,9 @@ bool plan_takes_away(struct planning *planning, const struct victim *victim, pla
 		return refuse_unknown(planning, place);
 	if (!place->peer)
 		return end(planning, victim, "stops", false);
+	/* If raft has its former address, only the server's own state tells whether it is alive. */
+	if (!place->live && place->running && place->answered && !place->server->view.self_known)
+		return plan_wait(planning, place, "%s did not report its own state", place->server->name);
 	if (!victim->live && !silent)
 		return victim->may_die ? end(planning, victim, "is dead", false)
 		                       : refuse_to_kill(planning, victim, "cannot be told to leave", true);
