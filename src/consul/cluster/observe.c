@@ -12,6 +12,7 @@
 #include "agents.h"
 #include "consul/agent/ask.h"
 #include "budget.h"
+#include "claims_read.h"
 #include "consul/cluster/expect.h"
 #include "locate.h"
 #include "others.h"
@@ -33,9 +34,6 @@
 /* All pods of the namespace are listed together with the StatefulSet, unless there are more than this: kubectl's page.
  */
 #define PODS_AT_ONCE 500
-
-/* With more claims than this, they are not known. */
-#define CLAIMS_AT_ONCE "5000"
 
 /* Of several clusters: what is read after the servers were asked. */
 #define REST_MS ((int64_t)1000)
@@ -59,12 +57,7 @@ struct observing {
 	struct err *err; /* set: the cluster cannot be observed */
 };
 
-static void on_call_done(void *context, struct kube_call *call)
-{
-	struct observing *observing = context;
-
-	observing->done[call - observing->calls] = true;
-}
+static void on_call_done(void *context, struct kube_call *call);
 
 static void start_call(struct observing *observing, int which, char *path)
 {
@@ -73,6 +66,20 @@ static void start_call(struct observing *observing, int which, char *path)
 	observing->calls[which] = (struct kube_call){ .method = KUBE_GET, .path = path };
 	kube_client_start(observing->client, &observing->calls[which], observing->options->deadline_ms, on_call_done,
 	                  observing);
+}
+
+static void start_budgets(struct observing *observing, int which, const char *api)
+{
+	start_call(observing, which, kube_path(api, observing->options->namespace_name, "poddisruptionbudgets", NULL));
+}
+
+static void on_call_done(void *context, struct kube_call *call)
+{
+	struct observing *observing = context;
+
+	observing->done[call - observing->calls] = true;
+	if (call == &observing->calls[CALL_BUDGETS] && call->err.kind == ERR_NOT_FOUND) /* before Kubernetes 1.21 */
+		start_budgets(observing, CALL_BUDGETS_BETA, "/apis/policy/v1beta1");
 }
 
 static void release_call(struct observing *observing, int which)
@@ -131,10 +138,8 @@ static void start_all(struct observing *observing)
 	start_call(observing, CALL_PODS, kube_path("/api/v1", namespace_name, pods, NULL));
 	start_call(observing, CALL_CLAIMS,
 	           kube_path("/api/v1", namespace_name, "persistentvolumeclaims?limit=" CLAIMS_AT_ONCE, NULL));
-	/* v1 from Kubernetes 1.21 on, v1beta1 before. Both at once are faster than one after the other. */
-	start_call(observing, CALL_BUDGETS, kube_path("/apis/policy/v1", namespace_name, "poddisruptionbudgets", NULL));
-	start_call(observing, CALL_BUDGETS_BETA,
-	           kube_path("/apis/policy/v1beta1", namespace_name, "poddisruptionbudgets", NULL));
+	start_budgets(observing, CALL_BUDGETS, "/apis/policy/v1");
+	observing->done[CALL_BUDGETS_BETA] = true;
 	if (observing->options->autopilot)
 		start_config(observing);
 	else
@@ -252,65 +257,6 @@ static void sort_servers(struct snapshot *snapshot, size_t first)
 
 	if (count > 0)
 		qsort(servers, count, sizeof(*servers), compare_servers);
-}
-
-static bool mounts(const cJSON *pod, const char *claim_name)
-{
-	const cJSON *volumes = json_at(pod, "spec.volumes"), *volume;
-
-	cJSON_ArrayForEach (volume, volumes)
-		if (str_equal(json_string_at(volume, "persistentVolumeClaim.claimName"), claim_name))
-			return true;
-	return false;
-}
-
-/* Another pod than the servers' that mounts the claim, for example for a backup. NULL: there is none. */
-static const char *find_user(struct observing *observing, const struct snapshot *snapshot, const char *claim_name)
-{
-	const cJSON *items = json_get(observing->calls[CALL_PODS].json, "items"), *item;
-
-	cJSON_ArrayForEach (item, items) {
-		const char *name = mounts(item, claim_name) ? json_string_at(item, "metadata.name") : NULL;
-		const struct server *server = name ? snapshot_server_by_name(snapshot, name) : NULL;
-
-		if (name && !(server && server->has_pod))
-			return name;
-	}
-	return NULL;
-}
-
-static void take_claims(struct observing *observing, struct snapshot *snapshot)
-{
-	struct kube_call *call = &observing->calls[CALL_CLAIMS];
-	const cJSON *items, *item;
-
-	if (err_is_set(&call->err)) {
-		err_move(&snapshot->claims_err, &call->err);
-		return;
-	}
-	if (kube_list_items(call->json, &items, &snapshot->claims_err) < 0)
-		return;
-	if (!str_is_empty(json_string_at(call->json, "metadata.continue"))) {
-		err_set(&snapshot->claims_err, ERR_TOO_LARGE, "the namespace has more than " CLAIMS_AT_ONCE " claims");
-		return;
-	}
-	cJSON_ArrayForEach (item, items) {
-		struct kube_claim claim = KUBE_CLAIM_INIT;
-
-		if (kube_claim_decode(item, &claim, &snapshot->claims_err) < 0) {
-			kube_claim_release(&claim);
-			return;
-		}
-		if (!snapshot_claim_pod(snapshot, claim.name)) {
-			kube_claim_release(&claim);
-			continue;
-		}
-		claim.mounted_by = xstrdup_null(find_user(observing, snapshot, claim.name));
-		snapshot->claims =
-		    xreallocarray(snapshot->claims, snapshot->claim_count + 1, sizeof(*snapshot->claims));
-		snapshot->claims[snapshot->claim_count++] = claim;
-	}
-	snapshot->claims_known = true;
 }
 
 static void take_budget(struct observing *observing, struct snapshot *snapshot)
@@ -549,7 +495,7 @@ static int complete(struct observing *observing, struct snapshot *snapshot, stru
 	    (options->autopilot && ask_autopilot(observing, snapshot, err) < 0) ||
 	    wait_for(observing, all_done, err) < 0)
 		return -1;
-	take_claims(observing, snapshot);
+	claims_read(&observing->calls[CALL_CLAIMS], observing->calls[CALL_PODS].json, snapshot);
 	take_budget(observing, snapshot);
 	schedule_read(observing->calls[CALL_SCHEDULES].json, snapshot->set.name, &snapshot->schedule);
 	if (options->autopilot)
