@@ -23,7 +23,8 @@
 	X(global_init) X(easy_init) X(easy_setopt) X(easy_getinfo) X(easy_cleanup) X(easy_recv)     \
 	X(easy_send) X(easy_strerror) X(multi_init) X(multi_setopt)                   \
 	X(multi_add_handle) X(multi_remove_handle) X(multi_socket_action) X(multi_info_read)        \
-	X(multi_cleanup) X(slist_append) X(slist_free_all) X(version_info)
+	X(multi_cleanup) X(share_init) X(share_setopt) X(share_cleanup) X(slist_append)             \
+	X(slist_free_all) X(version_info)
 
 struct libcurl {
 #define LIBCURL_MEMBER(function) __typeof__(&curl_##function) function;

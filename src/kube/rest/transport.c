@@ -101,6 +101,10 @@ static int prepare(struct kube_transport *transport, struct err *err)
 	if (transport->address.https && transport_tls_init(&transport->tls, config, err) < 0)
 		return -1;
 	set_url(transport);
+	transport->tls_sessions = curl->share_init();
+	if (!transport->tls_sessions)
+		abort();
+	curl->share_setopt(transport->tls_sessions, CURLSHOPT_SHARE, CURL_LOCK_DATA_SSL_SESSION);
 	return 0;
 }
 
@@ -129,6 +133,7 @@ void kube_transport_free(struct kube_transport *transport)
 	if (!transport)
 		return;
 	server_address_release(&transport->address);
+	curl->share_cleanup(transport->tls_sessions);
 	transport_tls_release(&transport->tls);
 	curl->slist_free_all(transport->connect_to);
 	free(transport->url);
@@ -189,6 +194,7 @@ CURL *kube_transport_easy(struct kube_transport *transport)
 	curl->easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, KEEPALIVE_S);
 	curl->easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, KEEPALIVE_S);
 	curl->easy_setopt(easy, CURLOPT_BUFFERSIZE, 1024L);
+	curl->easy_setopt(easy, CURLOPT_SHARE, transport->tls_sessions);
 	if (transport->address.https)
 		transport_tls_apply(&transport->tls, transport->config, easy);
 	if (transport->connect_to)

@@ -49,6 +49,7 @@ struct kube_transport {
 	char *session;
 	char *file_token;         /* secret; the token file's content, or NULL */
 	int64_t file_token_at_ms; /* when it was read */
+	CURLSH *tls_sessions;     /* later connections resume a session, which saves both sides the certificates */
 	struct transport_tls tls;
 	struct transport_plugin plugin;
 };

@@ -243,9 +243,13 @@ static void copy_blob(CURL *easy, CURLoption option, const char *pem)
 		abort();
 }
 
-/* Always as PEM: libcurl compares it before it reuses a connection. */
+/*
+ * Always as PEM: libcurl compares it before it reuses a connection. No session is resumed, because a session keeps the
+ * certificate with which it began.
+ */
 void transport_tls_apply_client(const char *certificate_pem, const char *key_pem, CURL *easy)
 {
+	curl->easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
 	copy_blob(easy, CURLOPT_SSLCERT_BLOB, certificate_pem);
 	copy_blob(easy, CURLOPT_SSLKEY_BLOB, key_pem);
 }

@@ -11,9 +11,8 @@
 
 /* Most bytes of libcurl's message that are shown. */
 #define DETAIL_MAX 300
-/* libcurl's buffer for one answer; the smallest is 1 KiB. */
-#define BUFFER_SIZE        4096L
-#define SINK_BUFFER_SIZE   65536L
+/* libcurl's buffers for one request. */
+#define BUFFER_SIZE        65536L
 #define UPLOAD_BUFFER_SIZE 16384L
 /*
  * Some errors (Go's "Client sent an HTTP request to an HTTPS server.") have no length and end with the connection. The
@@ -226,6 +225,7 @@ static void set_url(struct tunnel_request *request)
 	curl->easy_setopt(request->easy, CURLOPT_URL, url);
 	curl->easy_setopt(request->easy, CURLOPT_PATH_AS_IS, 1L);
 	curl->easy_setopt(request->easy, CURLOPT_CONNECT_TO, request->lane->connect_to);
+	curl->easy_setopt(request->easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L); /* each lane has another address */
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETFUNCTION, lane_open_socket);
 	curl->easy_setopt(request->easy, CURLOPT_OPENSOCKETDATA, request->lane);
 	curl->easy_setopt(request->easy, CURLOPT_PROXY, "");
@@ -257,7 +257,7 @@ void tunnel_request_begin(struct tunnel_request *request, struct lane *lane)
 	curl->easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
 	curl->easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
 	curl->easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	curl->easy_setopt(easy, CURLOPT_BUFFERSIZE, request->call->sink ? SINK_BUFFER_SIZE : BUFFER_SIZE);
+	curl->easy_setopt(easy, CURLOPT_BUFFERSIZE, BUFFER_SIZE);
 	curl->easy_setopt(easy, CURLOPT_UPLOAD_BUFFERSIZE, UPLOAD_BUFFER_SIZE);
 	set_url(request);
 	set_callbacks(request);
