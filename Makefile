@@ -86,6 +86,7 @@ ifneq ($(filter darwin-%,$(PLATFORM)),)
 OPTIMIZE      := $(filter-out $(SYSTEM_HARDEN),$(OPTIMIZE))
 LINK          := -Wl,-dead_strip -Wl,-S
 else
+LIBS          += -lmimalloc
 LINK          := -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--gc-sections -Wl,--build-id=none -s -Wl,-Map=$(BUILD)/kubectl-consul.map
 endif
 else

@@ -94,7 +94,7 @@ check_binary() { # PLATFORM FILE
 # Types, modes, owners, times and names, all that may differ.
 has_contents() { # PLATFORM ARCHIVE
 	local expected found system=()
-	[[ $1 != linux-* ]] || system=(licences/{musl,libgcc})
+	[[ $1 != linux-* ]] || system=(licences/{musl,mimalloc,libgcc})
 	shift
 	expected=$(printf '%s\n' LICENSE kubectl-consul licences/ sbom.spdx.json man/ man/kubectl-consul.1 \
 		"licences/"{zlib,openssl,nghttp2,curl,cjson,libyaml,wslay} "${system[@]}" &&

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # How each library is built: build_NAME in its unpacked source, into $ROOT/{include,lib}, with $ROOT/bin/cc and the
-# flags below. Only what the program uses: see src/kube/transport*.c for libcurl, src/consul/certificate*.c for
+# flags below. Only what the program uses: see src/kube/rest for libcurl, src/consul/*/certificate*.c for
 # OpenSSL. Nothing of what is built depends on the directory it was built in.
 
 JOBS=$(nproc)
@@ -9,7 +9,7 @@ JOBS=$(nproc)
 library_flags() {
 	local more=
 	[[ $PLATFORM != linux-* ]] || more=-fstack-clash-protection
-	echo "-Os -g0 -fPIE -ffunction-sections -fdata-sections -fstack-protector-strong $more" \
+	echo "-O2 -g0 -fPIE -ffunction-sections -fdata-sections -fstack-protector-strong $more" \
 		"-fno-common -ffile-prefix-map=$WORK=. -ffile-prefix-map=$ROOT=."
 }
 
@@ -37,6 +37,11 @@ build_musl() {
 	directory=$kernel/asm
 	[[ $ARCH != amd64 ]] || directory=$kernel/$TRIPLE/asm
 	cp -rL "$directory" "$ROOT/include/asm"
+}
+
+# In the place of musl's malloc, which is slow with the many small blocks of OpenSSL and cJSON.
+build_mimalloc() {
+	archive libmimalloc.a -DNDEBUG -DMI_MALLOC_OVERRIDE -fno-builtin-malloc -ftls-model=initial-exec -Iinclude -- src/static.c
 }
 
 build_zlib() {

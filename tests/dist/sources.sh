@@ -6,7 +6,7 @@
 readonly DEBIAN_KEYRING=/usr/share/keyrings/debian-archive-keyring.gpg
 
 # wslay's own source is not on every mirror; aria2 has the same release of it, whole.
-readonly SOURCES=(musl zlib openssl nghttp2 curl cjson libyaml aria2)
+readonly SOURCES=(musl mimalloc zlib openssl nghttp2 curl cjson libyaml aria2)
 
 # The mirror is asked for newer sources when what is there is older than this.
 readonly SOURCES_FRESH_MINUTES=1440
