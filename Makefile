@@ -230,8 +230,9 @@ sim: $(BUILD)/sim
 mutants: $(BUILD)/sim
 	$(Q)COMPILE="$(COMPILE)" LINK="$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS)" LIBS="$(LIBS)" tests/run mutants $(BUILD)
 
-# For targets that call make: all processors, unless the caller chose a number. What a target prints comes whole.
-JOBS           = --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell getconf _NPROCESSORS_ONLN) -Otarget)
+# For targets that call make: all processors and one job more, since tests mostly wait; or the caller's number. What a target
+# prints comes whole.
+JOBS           = --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell expr $$(getconf _NPROCESSORS_ONLN) + 1) -Otarget)
 
 # What every change must pass. It installs what is missing, and says what this machine cannot run.
 # A failure does not keep the rest from running.
@@ -247,7 +248,7 @@ test-all: deps
 	$(Q)$(MAKE) --no-print-directory asan E2E=1
 	$(Q)$(MAKE) --no-print-directory deb-check dist-check release-check
 
-check: all unit cli printed completion kubectl-cases sim fuzz-replay krew release-refusals
+check: all kubectl-cases unit cli printed completion sim fuzz-replay krew release-refusals
 
 # The checker of a release by krew's rules: tests/krew/check MANIFEST ARCHIVE…
 krew:
