@@ -314,6 +314,14 @@ $(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(SUPPORT) $(CONSUL)
 bench: static $(BENCH)
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/build/static-$(PLATFORM)/kubectl-consul BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
 
+# How long writes stop during changes: the tests on the cluster that measure it, one at a time, with their limits.
+TIMED         ?= $(shell grep -lE '^\s*(measured|check_time) ' tests/e2e/*.sh)
+
+.PHONY: bench-outages
+bench-outages: $(BINARY) $(E2E_TOOLS)
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=1 E2E_TIMED=1 E2E_LANES=1 \
+		tests/e2e/run $(TIMED)
+
 # ------------------------------------------------------------------------------------------- releases
 # Static binaries and what is around them. The scripts are in tests/dist, beside the lab whose cache and way to get
 # packages they share: src is only what goes into the program.

@@ -31,8 +31,9 @@ healthy_again
 plugin failover --leader --yes --probe -o json -n "$namespace"
 expect 'again, with the probe, as JSON' 0 '"kind": *"Failover"'
 check 'it is valid JSON' jq -e . "$scratch/out"
-check 'a new leader soon' at_most "$(seconds_of new-leader)" $((10 * E2E_SLACK))
-check 'and the old one a voter again' at_most "$(seconds_of voter)" $((60 * E2E_SLACK))
+check 'it has the times' jq -e '.rounds[0].marks | ."new-leader".seconds > 0 and .voter.seconds > 0' "$scratch/out"
+check_time 'a new leader soon' at_most "$(seconds_of new-leader)" 10
+check_time 'and the old one a voter again' at_most "$(seconds_of voter)" 60
 check 'every acknowledged write was read back' jq -e '.rounds[0].probe | .checked and .lost == 0 and .writes.served > 0' "$scratch/out"
 echo "#   new leader after $(seconds_of new-leader) s, voter again after $(seconds_of voter) s"
 

@@ -144,12 +144,12 @@ members_that_are() { # STATUS: node names, on one line
 }
 
 crash() { in_pod "$1" kill -QUIT 1; }
-waiting_reason() {
-	kubectl -n "$namespace" get pod "$1" -o jsonpath='{.status.containerStatuses[0].state.waiting.reason}'
+# From its second end on, the kubelet waits before it starts a container again. It may say CrashLoopBackOff only much later.
+is_backing_off() { # POD
+	kubectl -n "$namespace" get pod "$1" -o json |
+		jq -e '.status.containerStatuses[0] | .restartCount > 0 and .state.running == null' >/dev/null
 }
-is_backing_off() { [ "$(waiting_reason "$1")" = CrashLoopBackOff ]; }
-# Crashes it whenever it runs, until kubelet waits before the next start: a server that is down for a while. kubelet 1.20
-# tells of its waiting so late that a crash or two more may come before that, and the wait doubles with each.
+# Crashes the server whenever it runs, until it is down for a while.
 crash_until_down() { crash "$1" 2>/dev/null; is_backing_off "$1"; }
 
 claims() { kubectl -n "$namespace" get pvc -o jsonpath='{.items[*].metadata.name}'; }
@@ -266,10 +266,13 @@ writer_value() { awk -v name="$1" '$1 == name { print $2 }' "$scratch/writer"; }
 
 # Milliseconds in which servers of ours (raft_multiplier 1) may have no leader, for one election. A leader of 1.8 that
 # leaves tells nobody: it is missed after 1 to 3 s, and every round of votes that nobody wins takes 1 to 2 s more (4.2 s in
-# all were seen). On a busy machine each of that takes longer, and there may be further elections: measured times may be
-# E2E_SLACK times as long. With E2E_SLACK=1 they are judged as they are, which takes a machine that does nothing else.
+# all were seen).
 one_election=8000
-: "${E2E_SLACK:=10}"
+
+# A check of a measured time. That takes a machine that does nothing else: `make bench-outages` sets E2E_TIMED.
+check_time() { # NAME COMMAND…
+	if [ -n "${E2E_TIMED:-}" ]; then check "$@"; else echo "# only make bench-outages checks this: $1"; fi
+}
 
 # What tests say: from here on, what follows is (not) to be counted, and what it came to.
 measure_start() { # [OPTION…]: the writer's
@@ -283,13 +286,12 @@ measure_start() { # [OPTION…]: the writer's
 
 measure_skip() { [ -z "$writer_pid" ] || writer_phase 'not counted'; }
 
-measured() { # NAME [MILLISECONDS]: since the last one; longer without a leader, or than an election of ours, is a failure
-	local most=$((${2:-$one_election} * E2E_SLACK))
+measured() { # NAME [MILLISECONDS]: since the last one; the limit without a leader is one election by default
+	local most=${2:-$one_election}
 	[ -n "$writer_pid" ] || return 0
 	writer_phase "$1"
-	short_enough() { [ "$(phase_value longest-leaderless-ms)" -le "$1" ]; }
-	check "$1: never longer than $most ms without a leader" short_enough "$most"
-	short_enough "$most" || { show_last; grep -v '^phase' "$scratch/writer" | sed 's/^/#   /'; }
+	short_enough() { grep -v '^phase' "$scratch/writer"; [ "$(phase_value longest-leaderless-ms)" -le "$most" ]; }
+	check_time "$1: never longer than $most ms without a leader" short_enough
 }
 
 measure_stop() {

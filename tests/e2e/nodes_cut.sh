@@ -20,7 +20,8 @@ new_leader() { now=$(leader_of "$survivor") && [ -n "$now" ] && [ "$now" != "$lo
 asks_health() { # NAME PATTERN...
 	local began=${EPOCHREALTIME/./}
 	plugin health -n "$namespace"
-	echo "#   health took $(((${EPOCHREALTIME/./} - began) / 1000)) ms"
+	took=$(((${EPOCHREALTIME/./} - began) / 1000))
+	echo "#   health took $took ms"
 	expect "$1" 3 '^DEGRADED' "leader $now" "${@:2}"
 	needs_the_node() { grep -E 'kubectl (logs|exec)|--via exec' <<<"$out"; }
 	check "$1: no advice needs the lost node" eval '! needs_the_node'
@@ -38,6 +39,7 @@ asks_health 'health names the lost server' "$lost"
 if [ -n "${E2E_LONG:-}" ]; then
 	check 'Kubernetes reports the node as NotReady' until_true 180 is_not_ready
 	asks_health 'health names the lost node' "$lost cannot be reached: node $node is NotReady"
+	check_time 'within 3 s' test "$took" -lt 3000
 fi
 is_over() { [ $((SECONDS - cut_at)) -ge "$away" ]; }
 until_true "$away" is_over

@@ -64,9 +64,7 @@ ours() {
 	new_namespace rollout
 	deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
 	roll_out ours kubectl -n "$namespace" rollout restart statefulset consul
-	short_enough() { [ "$longest" -le "$1" ]; }
-	check "ours: never longer than $((one_election * E2E_SLACK)) ms without a leader" \
-		short_enough $((one_election * E2E_SLACK))
+	check_time "ours: never longer than $one_election ms without a leader" test "$longest" -le "$one_election"
 }
 
 [ "${1:-}" != foreign ] || { foreign; exit; }
@@ -81,4 +79,4 @@ echo "#   longest without a leader, and all windows of more than 1 s, in ms:"
 echo "#   ours     $longest:$windows"
 echo "#   $theirs"
 much_longer() { [ "$(grep -oE '[0-9]+' <<<"$theirs" | head -n 1)" -gt "$((2 * longest))" ]; }
-check 'theirs are without one for more than twice as long' much_longer
+check_time 'theirs are without one for more than twice as long' much_longer
