@@ -44,6 +44,13 @@ static void candidates_release(struct candidates *candidates)
 	strv_release(&candidates->missing);
 }
 
+/* A program that is not known gets Consul's flag for servers: `/start.sh -server`. */
+static bool passes_server_flag(const struct kube_container *container)
+{
+	return container && container->image && strstr(container->image, "consul") &&
+	       (strv_contains(&container->command, "-server") || strv_contains(&container->args, "-server"));
+}
+
 static void add_candidate(const struct kube_statefulset *set, const cJSON *config_maps, struct candidates *ret)
 {
 	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
@@ -54,7 +61,7 @@ static void add_candidate(const struct kube_statefulset *set, const cJSON *confi
 		strv_add(&ret->servers, set->name);
 	else if (agent.kind == AGENT_CLIENT)
 		strv_add(&ret->clients, set->name);
-	else if (agent.kind == AGENT_UNKNOWN && agent.is_agent)
+	else if ((agent.kind == AGENT_UNKNOWN && agent.is_agent) || passes_server_flag(agent.container))
 		strv_add(&ret->agents, set->name);
 	for (size_t i = 0; agent.kind == AGENT_UNKNOWN && i < agent.missing.count; i++)
 		strv_add(&ret->missing, agent.missing.items[i]);

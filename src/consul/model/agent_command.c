@@ -311,6 +311,33 @@ static const char *script_of_shell(char *const *words)
 	return has_script ? *words : NULL;
 }
 
+static bool has_server_flag(char *const *words)
+{
+	static const char *const flags[] = { "-server", "--server", "-server=true", "--server=true", NULL };
+
+	while (*words && !str_is_one_of(*words, flags))
+		words++;
+	return *words != NULL;
+}
+
+/*
+ * A server's command among the arguments of another: `with-secrets -- consul agent -server`. NULL: there is none.
+ * Without the flag the kind of agent is not known, since the other command may add settings.
+ */
+static char *const *find_wrapped(char *const *words)
+{
+	static const char *const printers[] = { "echo", "printf", NULL };
+	static const char *const starters[] = { "consul", "docker-entrypoint.sh", NULL };
+
+	if (str_is_one_of(base_name(*words), printers))
+		return NULL;
+	for (words++; *words; words++)
+		if (str_is_one_of(base_name(*words), starters) && str_equal(words[1], "agent") &&
+		    has_server_flag(words))
+			return words;
+	return NULL;
+}
+
 /* Changes nothing if these words start no agent, or a second one. */
 static void read_words(char *const *words, int depth, struct agent_command *command)
 {
@@ -339,6 +366,9 @@ static void read_words(char *const *words, int depth, struct agent_command *comm
 	} else if (str_ends_with(name, ".sh") && command->start == AGENT_START_NONE) {
 		command->start = AGENT_START_UNKNOWN;
 	}
+	words = command->start == AGENT_START_KNOWN ? NULL : find_wrapped(words);
+	if (words)
+		read_words(words, depth + 1, command);
 }
 
 /* The image's entrypoint gets args; without args, the image's defaults. */

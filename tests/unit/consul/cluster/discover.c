@@ -42,6 +42,19 @@ Test(discover, the_only_one_that_runs_servers_is_taken)
 	cr_assert_str_eq(name, "registry");
 }
 
+Test(discover, a_program_that_gets_the_server_flag_may_start_a_server)
+{
+	cJSON *set = set_item("registry", NULL, "shop/consul:1", "-server");
+	cJSON *container = json_at(set, "spec.template.spec.containers")->child;
+	_cleanup_json_ cJSON *list = list_of(set, NULL);
+	_cleanup_free_ char *name = NULL;
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	json_set(container, "command", json_array(json_string("/start")));
+	cr_assert_eq(discover_other(list, NULL, "ns", "consul", false, &name, &err), 0, "%s", err.message);
+	cr_assert_str_eq(name, "registry");
+}
+
 Test(discover, an_explicit_name_is_never_replaced)
 {
 	_cleanup_json_ cJSON *list = list_of(set_item("registry", NULL, "hashicorp/consul:1.8.7", "-server"), NULL);

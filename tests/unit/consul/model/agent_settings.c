@@ -201,6 +201,11 @@ Test(agent_settings, scripts_are_read)
 		{ CONSUL(
 		      "command: [sh, -c, 'while sleep 9; do consul snapshot save -http-addr=x-server:8500 f; done']"),
 		  NULL, "none consul http=8500 https=0" },
+		{ CONSUL("command: [sh, -c, 'prepare; exec $0 $@', consul, agent, -server]"), NULL,
+		  "server consul http=8500 https=0" },
+		{ CONSUL("command: [sh, -c, 'with-secrets -- consul agent -server -data-dir=/d']"), NULL,
+		  "server consul http=8500 https=0 data=/d" },
+		{ CONSUL("command: [sh, -c, 'echo consul agent -server']"), NULL, "none consul http=8500 https=0" },
 		{ CONSUL("command: [/scripts/start.sh]"), NULL, "unknown consul http=8500 https=0" },
 	};
 
