@@ -13,7 +13,8 @@
  *    another node id, and copies the data from the leader.
  *
  * Because of 3, a healthy cluster of three servers without volumes can be restarted one server at a time, each a voter
- * again before the next one stops. A single server cannot, nor can any server while there is no quorum.
+ * again before the next one stops. A single server cannot, nor can any server while there is no quorum. Nor can one of
+ * two servers: a single copy would be left.
  *
  * A server that restarts without data and with bootstrap_expect 1 would start a separate cluster: refused.
  *

@@ -212,6 +212,17 @@ static int check_return(const struct snapshot *snapshot, const struct step *step
 	                expect->place ? " in " : "", expect->place ? expect->place : "");
 }
 
+/* One of two servers is to be replaced: it must not return empty. */
+static int check_pair(const struct snapshot *snapshot, const struct server *server, struct err *err)
+{
+	struct data_home home = data_home_of(snapshot, server);
+
+	if (snapshot_size(snapshot) != 2 || !snapshot_has_old_pod(snapshot, server) || server->pod.deleting ||
+	    !view_answered(&server->view) || data_home_outlives_pod(&home) || has_nothing(server, &home))
+		return 0;
+	return refuse(snapshot, server, &home, err);
+}
+
 /* The server that the step restarts; NULL: none. */
 static const struct server *subject_of(const struct snapshot *snapshot, const struct step *step)
 {
@@ -224,6 +235,8 @@ int data_guard_step(const struct snapshot *snapshot, const struct step *step, st
 {
 	const struct server *server = subject_of(snapshot, step);
 
+	if (server && check_pair(snapshot, server, err) < 0)
+		return -1;
 	if (server && others_have_it(snapshot, step, server))
 		return check_return(snapshot, step, server, err);
 	if (step->kind == STEP_REPLICAS)

@@ -45,6 +45,13 @@ Test(data_guard, single_server_is_replaced_only_if_its_data_outlives_the_pod)
 	expect_rollout(1, DATA_HOME_UNKNOWN, "refuse -: consul-0 may lose its data: *");
 }
 
+Test(data_guard, one_of_two_servers_is_replaced_only_with_its_data)
+{
+	expect_rollout(2, DATA_HOME_VOLUME, "step leave *");
+	expect_rollout(2, DATA_HOME_POD, "refuse -: consul-1 would lose its data: volume data is erased *");
+	expect_rollout(2, DATA_HOME_CONTAINER, "refuse -: consul-1 would lose its data: its data directory*");
+}
+
 Test(data_guard, single_server_whose_claim_is_being_deleted_is_not_replaced)
 {
 	struct snapshot snapshot;
