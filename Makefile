@@ -87,7 +87,7 @@ OPTIMIZE      := $(filter-out $(SYSTEM_HARDEN),$(OPTIMIZE))
 LINK          := -Wl,-dead_strip -Wl,-S
 else
 LIBS          += -lmimalloc
-LINK          := -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--gc-sections -Wl,--build-id=none -s -Wl,-Map=$(BUILD)/kubectl-consul.map
+LINK           = -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--gc-sections -Wl,--build-id=none -s -Wl,-Map=$@.map
 endif
 else
 $(error VARIANT must be release, debug, asan, fuzz or static)
@@ -310,9 +310,19 @@ $(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(SUPPORT) $(CONSUL)
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(TEST_LIBS)
 
-# The program that users install: that of a release for PLATFORM, which must be this machine's.
-bench: static $(BENCH)
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/build/static-$(PLATFORM)/kubectl-consul BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
+$(BUILD)/bench/ask_one: $(BUILD)/tests/bench/ask_one.o $(CONSUL)
+	$(call say,LINK,$@)
+	$(Q)mkdir -p $(@D)
+	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
+
+# The program that users install: that of a release for PLATFORM, which must be this machine's. ask_one, with which it is
+# compared, has the same libraries.
+STATIC        := build/static-$(PLATFORM)
+
+bench: $(filter-out %/ask_one,$(BENCH))
+	$(Q)$(MAKE) --no-print-directory static ALSO=$(STATIC)/bench/ask_one
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(STATIC)/kubectl-consul ASK_ONE=$(CURDIR)/$(STATIC)/bench/ask_one \
+		BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
 
 # How long writes stop during changes: the tests on the cluster that measure it, one at a time, with their limits.
 TIMED         ?= $(shell grep -lE '^\s*(measured|check_time) ' tests/e2e/*.sh)
@@ -329,7 +339,7 @@ bench-outages: $(BINARY) $(E2E_TOOLS)
 # One program for PLATFORM, one of PLATFORMS, that needs no library of its own.
 static:
 	$(Q)libraries=$$(tests/dist/libraries $(PLATFORM)) && \
-		$(MAKE) --no-print-directory VARIANT=static LIBRARIES=$$libraries all
+		$(MAKE) --no-print-directory VARIANT=static LIBRARIES=$$libraries all $(ALSO)
 
 # build/dist: the archives, their checksums, and plugin.yaml filled in. RELEASE_URL is where they will be.
 HOMEPAGE      ?= https://example.com/kubectl-consul

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "consul/agent/ask.h"
+#include "consul/model/ports.h"
 #include "util/clock.h"
 
 #define ASK_TIMEOUT_MS 10000
@@ -30,6 +31,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "usage: %s KUBECONFIG NAMESPACE POD\n", argv[0]);
 		return 2;
 	}
+	agent.https_port = PORT_HTTPS; /* as health asks the servers of a plain deploy */
 	inputs.kubeconfig = argv[1];
 	pod.namespace_name = argv[2];
 	pod.name = argv[3];
