@@ -267,7 +267,7 @@ e2e: $(BINARY) $(E2E_TOOLS)
 
 # The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
 asan:
-	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 all unit cli sim
+	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 all unit cli sim fuzz-replay
 	$(Q)$(if $(E2E),$(MAKE) --no-print-directory VARIANT=asan e2e)
 
 # ------------------------------------------------------------------------------------------- fuzzing

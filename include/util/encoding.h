@@ -15,6 +15,6 @@
 int encoding_to_utf8(struct buf *text, struct err *err) __attribute__((warn_unused_result, nonnull));
 
 /* The typographic quotation mark at the start of text, as word processors put it for " and '; NULL: none. Static. */
-const char *encoding_curly_quote(const char *text) __attribute__((nonnull));
+const char *encoding_curly_quote(const char *text, size_t length) __attribute__((nonnull));
 
 #endif

@@ -12,12 +12,12 @@
 #define CTRL_Z       '\x1a'
 #define TEXT_IN_LINE "save the file as UTF-8"
 
-const char *encoding_curly_quote(const char *text)
+const char *encoding_curly_quote(const char *text, size_t length)
 {
 	static const char *const quotes[] = { "\u201c", "\u201d", "\u201e", "\u2018", "\u2019", "\u00ab", "\u00bb" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(quotes); i++)
-		if (str_starts_with(text, quotes[i]))
+		if (length >= strlen(quotes[i]) && memcmp(text, quotes[i], strlen(quotes[i])) == 0)
 			return quotes[i];
 	return NULL;
 }

@@ -239,7 +239,7 @@ static char *read_word(struct reader *reader)
 
 static int read_plain(struct reader *reader, cJSON **ret)
 {
-	const char *quote = reader->at < reader->end ? encoding_curly_quote(reader->at) : NULL;
+	const char *quote = encoding_curly_quote(reader->at, (size_t)(reader->end - reader->at));
 	_cleanup_free_ char *word = read_word(reader);
 	char *end;
 	double number;
@@ -328,7 +328,7 @@ static int read_value(struct reader *reader, cJSON **ret)
 
 static int read_key(struct reader *reader, char **ret)
 {
-	const char *quote = reader->at < reader->end ? encoding_curly_quote(reader->at) : NULL;
+	const char *quote = encoding_curly_quote(reader->at, (size_t)(reader->end - reader->at));
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
 	if (quote) {

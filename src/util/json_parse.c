@@ -32,7 +32,7 @@ static int fail(const char *text, size_t length, const char *at, struct err *err
 		offset--;
 	near = xstrndup(text + offset, length - offset < NEAR_BYTES ? length - offset : NEAR_BYTES);
 	shown = str_visible(near, NEAR_BYTES);
-	quote = encoding_curly_quote(near);
+	quote = encoding_curly_quote(near, strlen(near));
 	if (skip_space(text, text + length) == text + length)
 		return err_set(err, ERR_INVALID, "not JSON: empty");
 	for (size_t i = 0; i < offset; i++)
@@ -101,8 +101,8 @@ static bool has_inexact(const cJSON *json)
 	return false;
 }
 
-/* The next number outside strings, and its end. cJSON has parsed the text. */
-static const char *next_number(const char *at, const char **ret_end)
+/* The next number outside strings, and its end. cJSON has parsed the text up to end, where no NUL need be. */
+static const char *next_number(const char *at, const char *end, const char **ret_end)
 {
 	for (; *at != '-' && (*at < '0' || *at > '9'); at++) {
 		if (*at != '"')
@@ -110,21 +110,23 @@ static const char *next_number(const char *at, const char **ret_end)
 		for (at++; *at != '"'; at++)
 			at += *at == '\\';
 	}
-	*ret_end = at + strspn(at, "0123456789+-.eE");
+	*ret_end = at;
+	while (*ret_end < end && **ret_end && strchr("0123456789+-.eE", **ret_end))
+		++*ret_end;
 	return at;
 }
 
 /* The numbers of the tree are in the order of the text. */
-static void keep_digits(cJSON *json, const char **text)
+static void keep_digits(cJSON *json, const char **text, const char *end)
 {
 	if (cJSON_IsNumber(json)) {
-		const char *begin = next_number(*text, text);
+		const char *begin = next_number(*text, end, text);
 
 		if (is_inexact(json))
 			json->valuestring = xstrndup(begin, (size_t)(*text - begin));
 	}
 	for (cJSON *child = json->child; child; child = child->next)
-		keep_digits(child, text);
+		keep_digits(child, text, end);
 }
 
 /* One value; *ret_end is what follows it. NULL: it is none, and *ret_end is where it is wrong. */
@@ -134,7 +136,7 @@ static cJSON *parse_value(const char *text, size_t length, const char **ret_end)
 	const char *at = text;
 
 	if (json && has_inexact(json))
-		keep_digits(json, &at);
+		keep_digits(json, &at, *ret_end);
 	return json;
 }
 

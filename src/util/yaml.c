@@ -58,7 +58,7 @@ static const char *explain(const struct reader *reader)
 		return "";
 	for (size_t line = 0; at && line < reader->parser.problem_mark.line; line++) {
 		at = memchr(at, '\n', (size_t)(end - at));
-		at += at != NULL;
+		at = at ? at + 1 : NULL;
 	}
 	while (at && at < end && *at == ' ')
 		at++;
@@ -420,9 +420,11 @@ static int read_documents(struct reader *reader, cJSON *documents, size_t max_do
 static bool parse_json(const char *text, size_t length, size_t max_documents, cJSON **ret_documents, struct err *err)
 {
 	struct json_limits limits = { .documents = max_documents, .values = YAML_NODES_MAX, .depth = YAML_DEPTH_MAX };
-	size_t space = strspn(text, " \t\r\n");
+	size_t space = 0;
 	struct err failure = ERR_INIT;
 
+	while (space < length && text[space] && strchr(" \t\r\n", text[space]))
+		space++;
 	if (space >= length || text[space] != '{')
 		return false;
 	if (json_parse_all(text, length, &limits, ret_documents, &failure) == 0)

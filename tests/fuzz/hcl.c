@@ -29,7 +29,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (hcl_parse(text, strlen(text), &again, &err) < 0)
 		abort();
 	text_again = json_text(again);
-	if (strcmp(text, text_again) != 0)
+	/* Bytes that are not UTF-8 are all written as U+FFFD, so that two keys may become one. */
+	if (strcmp(text, text_again) != 0 && !strstr(text, "\ufffd"))
 		abort();
 	return 0;
 }

@@ -21,7 +21,7 @@ static int replay_file(const char *directory, const char *name)
 	snprintf(path, sizeof(path), "%s/%s", directory, name);
 	if (stat(path, &info) < 0 || !S_ISREG(info.st_mode) || !(file = fopen(path, "rb")))
 		return 0;
-	data = malloc((size_t)info.st_size + 1);
+	data = malloc(info.st_size ? (size_t)info.st_size : 1); /* no byte more: the sanitizer sees a read past it */
 	if (!data)
 		abort();
 	size = fread(data, 1, (size_t)info.st_size, file);
