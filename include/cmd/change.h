@@ -39,6 +39,7 @@ struct change {
 	int64_t timeout_ms;      /* for the question, and once more for everything after it */
 
 	int64_t outdated_before; /* a rollout: of pods created earlier, whatever their template (consul/run/world_kube.h); 0: by template */
+	bool continues;                /* the command may have changed something before this */
 	bool brief;                    /* the caller shows the health afterwards: no verdict at the end */
 	struct connection *connection; /* NULL: change_run opens one */
 	struct kube_lease *lease;      /* held by the caller; NULL: change_run takes it and gives it back */

@@ -52,7 +52,7 @@ struct change_now {
 
 void change_screen_now(const struct change_now *now, const struct term *term, struct buf *out);
 
-/* After a failure: the steps that were done or started, and the last wait. */
-void change_screen_left(const struct act_result *result, const struct term *term, struct buf *out);
+/* After a failure: the steps that were done or started, and the last wait. continues: as in struct change. */
+void change_screen_left(const struct act_result *result, bool continues, const struct term *term, struct buf *out);
 
 #endif

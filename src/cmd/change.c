@@ -265,7 +265,7 @@ static void tell_left(const struct change_run *run, const struct act_result *res
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	cmd_end_line(context, err);
-	change_screen_left(result ? result : &nothing, &context->messages_term, &out);
+	change_screen_left(result ? result : &nothing, run->change->continues, &context->messages_term, &out);
 	fputs(buf_text(&out), context->messages);
 	if (result && result->seen)
 		print_verdict(context, &result->last, context->messages, &context->messages_term, false);

@@ -372,14 +372,14 @@ static bool last_is_done(const struct act_result *result)
 	       result->pending->kind != STEP_RESTART && step_shows(&result->last, result->pending);
 }
 
-void change_screen_left(const struct act_result *result, const struct term *term, struct buf *out)
+void change_screen_left(const struct act_result *result, bool continues, const struct term *term, struct buf *out)
 {
 	bool done = last_is_done(result), begun = result->pending && !done;
 	int64_t steps = result->steps + done;
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
 	if (steps == 0 && !begun)
-		buf_adds(&line, "nothing was changed");
+		buf_adds(&line, continues ? "nothing more was changed" : "nothing was changed");
 	else if (steps > 0)
 		buf_addf(&line, "%" PRId64 " step%s done", steps, steps == 1 ? "" : "s");
 	if (done)

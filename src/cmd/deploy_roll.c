@@ -141,6 +141,7 @@ static int change(struct deploying *deploying, const struct goal *goal, const ch
 		.label = "deploy",
 		.again = again,
 		.yes = true,
+		.continues = true,
 		.brief = true,
 		.dry_run = dry_run,
 		.timeout_ms = global_timeout_ms(deploying->context->global, DEPLOY_ROLL_TIMEOUT_MS),

@@ -137,6 +137,7 @@ static int complete(struct recover_run *run, struct err *err)
 	int status;
 
 	change.goal = (struct goal){ .kind = GOAL_SCALE, .replicas = run->look.snapshot.set.replicas, .force = true };
+	change.continues = true;
 	base->change = &change;
 	status = change_act(base, err);
 	base->change = recovery;

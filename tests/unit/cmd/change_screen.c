@@ -234,8 +234,17 @@ static char *left_text(int64_t steps, struct step *pending, const char *waiting_
 	_cleanup_free_ char *waiting = xstrdup_null(waiting_for);
 
 	result.waiting_for = waiting;
-	change_screen_left(&result, &pipe_term, &out);
+	change_screen_left(&result, false, &pipe_term, &out);
 	return buf_detach(&out);
+}
+
+Test(change_screen, a_later_part_of_a_command_does_not_deny_the_changes_before_it)
+{
+	const struct act_result result = ACT_RESULT_INIT;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	change_screen_left(&result, true, &pipe_term, &out);
+	cr_assert_str_eq(buf_text(&out), "nothing more was changed\n");
 }
 
 Test(change_screen, after_a_failure_the_done_and_started_steps_are_printed)
@@ -269,7 +278,7 @@ static char *seen_text(struct snapshot *seen, struct step *pending, int64_t step
 	struct act_result result = { .steps = steps, .pending = pending, .last = *seen, .seen = true };
 	struct buf out = BUF_TEXT;
 
-	change_screen_left(&result, &pipe_term, &out);
+	change_screen_left(&result, false, &pipe_term, &out);
 	return buf_detach(&out);
 }
 
