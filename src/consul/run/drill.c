@@ -274,7 +274,7 @@ static void see_victim(struct sight *sight)
 
 /*
  * The new leader must be there: right after the end of a leader the others still follow its old address. One that is no
- * pod of this cluster cannot be asked.
+ * pod of this cluster cannot be asked, but must be a member.
  */
 static bool leads_now(const struct sight *sight)
 {
@@ -284,7 +284,8 @@ static bool leads_now(const struct sight *sight)
 	if (!assessment->leader_name)
 		return false;
 	if (!leader)
-		return !snapshot_set_of_name(sight->snapshot, assessment->leader_name);
+		return !snapshot_set_of_name(sight->snapshot, assessment->leader_name) && assessment->members_of &&
+		       view_member_by_name(&assessment->members_of->view, assessment->leader_name);
 	return !leader->view.self_known || leader->view.self.role == RAFT_LEADER;
 }
 

@@ -369,6 +369,22 @@ Test(drill, the_leader_crashes_and_another_leads)
 	                  { first_follows, "voter" }, { first_is_ready, "verdict=HEALTHY" }));
 }
 
+static void all_follow_a_lost_server(struct snapshot *snapshot)
+{
+	second_leads(snapshot);
+	sample_add_peer(snapshot, NULL, "10.0.0.77", true);
+	sample_set_leader(snapshot, -1, "10.0.0.77:8300");
+	snapshot->servers[1].view.self.role = RAFT_FOLLOWER;
+}
+
+Test(drill, an_address_without_a_member_is_not_the_new_leader)
+{
+	struct drill drill = DRILL_INIT;
+
+	take_all(5, "consul-0", LOOKS({ first_is_down, "down" }, { all_follow_a_lost_server, "leader-lost" }), &drill);
+	drill_release(&drill);
+}
+
 Test(drill, a_follower_crashes_and_no_leader_is_lost)
 {
 	expect_over(3, "consul-2",
