@@ -135,6 +135,12 @@ const char *rules_missing(const struct rules *rules);
 /* Another cluster runs beside this one. */
 bool rules_is_split(const struct rules *rules);
 
+/*
+ * Two running servers with data have no peer in common. One may have a claim from before a recovery, or from before all others
+ * lost their data: the tool cannot tell that from two clusters.
+ */
+bool rules_look_split(const struct model *model);
+
 /* No leader, and too few voters that can return by themselves. */
 bool rules_is_lost(const struct rules *rules);
 

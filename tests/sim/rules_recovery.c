@@ -289,8 +289,7 @@ static bool has_dissent(const struct model *model)
 	return false;
 }
 
-/* Two running servers with data have no peer in common: one may be left from before an earlier recovery. */
-static bool has_strangers(const struct model *model)
+bool rules_look_split(const struct model *model)
 {
 	for (int i = 0; i < ORDINALS; i++) {
 		const struct raft_config *config = &model->servers[i].claim.data.config;
@@ -315,7 +314,7 @@ const char *rules_against_recovery(const struct rules *rules, bool force)
 
 	if (raft_leader(model) >= 0)
 		return "there is a leader";
-	if (rules_is_split(rules) || has_strangers(model))
+	if (rules_is_split(rules) || rules_look_split(model))
 		return "there are two clusters";
 	if (model->traits.no_shell)
 		return "nothing can be done by exec";

@@ -198,7 +198,7 @@ static bool is_right(const struct story *story, const struct err *err)
 		return err->kind == ERR_REFUSED || err->kind == ERR_FAILED || err->kind == ERR_TIMEOUT;
 	if (err->kind != ERR_REFUSED)
 		return false;
-	if (rules_is_split(&story->rules))
+	if (rules_is_split(&story->rules) || rules_look_split(model))
 		return true;
 	if (wish->scale && story->model.set.expect == 1 && !story->model.traits.deployed)
 		return true;
