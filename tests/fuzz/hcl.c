@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
-	_cleanup_json_ cJSON *json = NULL, *again = NULL;
+	_cleanup_json_ cJSON *json = NULL, *again = NULL, *plain = NULL;
 	_cleanup_free_ char *text = NULL, *text_again = NULL;
 
 	if (hcl_parse((const char *)data, size, &json, &err) < 0) {
@@ -26,8 +26,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	text = json_text(json);
 	if (strlen(text) > HCL_TEXT_MAX)
 		return 0;
-	if (hcl_parse(text, strlen(text), &again, &err) < 0)
+	if (hcl_parse(text, strlen(text), &again, &err) < 0 || json_parse(text, strlen(text), &plain, &err) < 0)
 		abort();
+	/* A fraction may come back with other digits for the same double. */
+	replace_string(&text, json_text(plain));
 	text_again = json_text(again);
 	/* Bytes that are not UTF-8 are all written as U+FFFD, so that two keys may become one. */
 	if (strcmp(text, text_again) != 0 && !strstr(text, "\ufffd"))

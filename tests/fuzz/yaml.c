@@ -1,4 +1,5 @@
 /* YAML of any origin: what is read must print, and read as the same again. */
+#include <math.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -9,9 +10,21 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Numbers may lose digits that a double does not hold; the shape and the strings must be the same. */
+/* JSON may have bytes that are not UTF-8: they are printed as U+FFFD. */
+static bool is_printed_as_it_is(const cJSON *document)
+{
+	char *text = json_text(document);
+	bool is_same = !strstr(text, "\ufffd");
+
+	free(text);
+	return is_same;
+}
+
+/* Numbers may lose digits, or become null if no double holds them; the shape and the strings must be the same. */
 static void compare(const cJSON *a, const cJSON *b)
 {
+	if (cJSON_IsNumber(a) && !isfinite(a->valuedouble) && cJSON_IsNull(b))
+		return;
 	if ((a->type & 0xff) != (b->type & 0xff))
 		abort();
 	if (cJSON_IsString(a) && strcmp(a->valuestring, b->valuestring) != 0)
@@ -32,7 +45,8 @@ static void round_trip(const cJSON *document)
 
 	if (yaml_parse_first(text, strlen(text), &again, &err) < 0)
 		abort();
-	compare(document, again);
+	if (is_printed_as_it_is(document))
+		compare(document, again);
 	cJSON_Delete(again);
 	free(text);
 }
