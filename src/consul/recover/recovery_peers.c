@@ -106,9 +106,10 @@ static bool has_row(const struct recovering *recovering, const char *name)
 
 /*
  * Raft uses a peer set as soon as it is in the log. If the removal of a voter was never committed, that server still
- * has its vote. True: this may be so, and with that vote the remaining voters would be a quorum.
+ * has its vote. That cannot be seen, but there are two signs: gossip still lists the server, or the remaining
+ * voters lack just one vote of an even number.
  */
-static bool lacks_one_removed_vote(const struct recovering *recovering)
+static bool may_still_vote(const struct recovering *recovering, const char *name)
 {
 	const struct view *view = recovering->peers;
 	size_t voters = 0, remaining = 0;
@@ -119,11 +120,12 @@ static bool lacks_one_removed_vote(const struct recovering *recovering)
 		voters += view->peers[i].voter;
 		remaining += view->peers[i].voter && row && row->fate == FATE_REMAINS;
 	}
-	return 2 * remaining == voters && view->self.commit_index < view->self.last_log_index;
+	return view->self.commit_index < view->self.last_log_index &&
+	       (view_member_by_name(view, name) || 2 * remaining == voters);
 }
 
 /* For each claim of a server that was scaled away: a row if it counts as a voter, else a doubt. Returns the rows. */
-static size_t add_leftover_claims(struct recovering *recovering, bool as_voters)
+static size_t add_leftover_claims(struct recovering *recovering, bool must_be)
 {
 	const struct snapshot *snapshot = recovering->snapshot;
 	size_t added = 0;
@@ -138,7 +140,7 @@ static size_t add_leftover_claims(struct recovering *recovering, bool as_voters)
 		buf_adds(&why, "was scaled away, and may be one of the voters; ");
 		if (!recovery_may_have_data(recovering, name, NULL, &why))
 			continue;
-		if (!as_voters) {
+		if (!must_be && !may_still_vote(recovering, name)) {
 			strv_addf(
 			    &recovering->doubts,
 			    "%s was scaled away, but its claim %s exists: if it has a voter's data, that data is lost",
@@ -160,7 +162,7 @@ static size_t add_leftovers(struct recovering *recovering, bool must_be)
 	struct recovery_server *row;
 
 	if (snapshot->claims_known && (!must_be || snapshot->set.claim_templates.count > 0))
-		return add_leftover_claims(recovering, must_be || lacks_one_removed_vote(recovering));
+		return add_leftover_claims(recovering, must_be);
 	row = recovery_add(recovering, FATE_RETURNS, "a server that was scaled away");
 	row->why = xstrdup(snapshot->claims_known ? "cannot tell where its data is"
 	                                          : "cannot tell whether it has a claim: claims cannot be listed");
@@ -257,7 +259,7 @@ void recovery_match_peers(struct recovering *recovering)
 	if (count > 0)
 		place_nameless(recovering, nameless, count, is_predecessor_known);
 	else
-		add_leftover_claims(recovering, lacks_one_removed_vote(recovering));
+		add_leftover_claims(recovering, false);
 	free(is_predecessor_known);
 	free(nameless);
 }

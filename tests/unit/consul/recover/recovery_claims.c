@@ -91,6 +91,22 @@ Test(recovery_claims, a_removal_that_may_not_be_committed)
 	}
 }
 
+/* The leader was cut off while it removed consul-3, which went on with the others. */
+Test(recovery_claims, a_recent_removal_that_may_not_be_committed)
+{
+	struct recovery_scene scene;
+
+	recovery_scene_begin(&scene, 3);
+	recovery_scene_empty(&scene, 0);
+	recovery_scene_empty(&scene, 1);
+	sample_add_claim(&scene.snapshot, "data-consul-3", 86400);
+	sample_add_member(&scene.snapshot, "consul-3", "10.0.0.77", MEMBER_LEFT, true);
+	scene.snapshot.servers[2].view.self.commit_index = 990;
+	free(recovery_scene_judge(&scene));
+	recovery_scene_text(&scene, "consul-3 may return with its data (was scaled away*");
+	recovery_scene_end(&scene);
+}
+
 /* A claim that was created without a leader has no committed data; an older one may have. */
 Test(recovery_claims, the_age_of_a_claim)
 {
