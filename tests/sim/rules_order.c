@@ -247,11 +247,13 @@ static bool has_successor(const struct rules *rules)
 	bool other = false;
 
 	for (int i = 0; i < ORDINALS; i++) {
-		if (!rules->seen.servers[i].pod_exists || rules->seen.ids[i] == 0)
+		const struct seen_server *server = &rules->seen.servers[i];
+
+		if (!server->pod_exists || rules->seen.ids[i] == 0)
 			continue;
-		if (!rules->seen.servers[i].cluster)
+		if (!server->cluster && !server->other_cluster)
 			return false;
-		other = true;
+		other |= server->cluster != 0;
 	}
 	return other;
 }
@@ -389,10 +391,20 @@ static void check_removal(struct rules *rules, enum order order, int ordinal, in
 	rules_check_without(rules, order, config, id);
 }
 
+/* A leader that is the only voter needs no other server to commit its peers. */
+static const struct raft_config *final_peers(const struct seen *seen)
+{
+	for (int i = 0; i < ORDINALS; i++)
+		if (seen->servers[i].is_leader && !seen->servers[i].other_cluster &&
+		    raft_voters(&seen->servers[i].config) == 1)
+			return &seen->servers[i].config;
+	return &seen->committed;
+}
+
 static void check_claim(struct rules *rules, int ordinal)
 {
 	const struct seen *seen = &rules->seen;
-	const struct raft_peer *peer = raft_find(&seen->committed, seen->ids[ordinal]);
+	const struct raft_peer *peer = raft_find(final_peers(seen), seen->ids[ordinal]);
 
 	if (!rules->wish.scale || !rules->wish.delete_claims)
 		rules_violation(rules, "7 claims", "the claim of server %d is deleted, and nobody asked for it",
