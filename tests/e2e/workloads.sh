@@ -88,8 +88,9 @@ expect 'health tells how to scale up again what was scaled to 0' 2 'quorum of 2 
 plugin recover --name registry-a -n "$namespace"
 expect 'so does recover, and changes nothing' 4 "$again"
 bash -c "$(grep -oE "$again -n $namespace" <<<"$err" | head -n 1)" >/dev/null
-plugin_until 0 health -n "$namespace" --name registry-a
-expect 'that brings all voters back' 0 '3/3 voters'
+# A server may list another as leaving for minutes after that: health then rightly says DEGRADED.
+all_vote() { plugin health -n "$namespace" --name registry-a && grep -E '^(HEALTHY|DEGRADED) .* 3/3 voters .* leader ' <<<"$out"; }
+check 'that brings all voters back' until_true 300 all_vote
 check 'with the data' test "$(in_pod registry-a-0 consul kv get kept)" = yes
 
 new_namespace deployment
