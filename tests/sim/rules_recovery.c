@@ -337,6 +337,8 @@ const char *rules_against_recovery(const struct rules *rules, bool force)
 		}
 		if (server->agent.up && has_data(server) && !wanted(model, i))
 			return "Kubernetes is about to stop a server with data";
+		if (server->pod.deleting && wanted(model, i) && could_lead(model, i, false))
+			return "Kubernetes is restarting a server that can be elected";
 		if (!force && against)
 			return against;
 	}

@@ -177,6 +177,18 @@ static void note_left_out(struct recovering *recovering, const struct recovery_s
 		          row->name);
 }
 
+static void note_second_leader(struct recovery *recovery)
+{
+	int64_t voters = 0;
+
+	for (size_t i = 0; i < recovery->count; i++)
+		voters += recovery->servers[i].fate == FATE_RETURNS && recovery->servers[i].voter;
+	if (voters >= recovery->quorum.quorum)
+		strv_add(&recovery->notes,
+		         "the servers that may return are a quorum: if they start with their old data, "
+		         "they elect a second leader, and later writes can be lost");
+}
+
 void recovery_note(struct recovering *recovering)
 {
 	struct recovery *recovery = recovering->recovery;
@@ -199,6 +211,7 @@ void recovery_note(struct recovering *recovering)
 		note_behind(recovery, &recovery->servers[i]);
 	for (size_t i = 0; i < recovery->count; i++)
 		note_left_out(recovering, &recovery->servers[i]);
+	note_second_leader(recovery);
 	if (warning)
 		strv_add(&recovery->notes, warning);
 	if (empty)

@@ -344,6 +344,27 @@ Test(recovery, a_pod_that_cannot_be_scheduled)
 	recovery_scene_end(&scene);
 }
 
+/* Seed 1203019 of the simulation. */
+Test(recovery, force_does_not_replace_a_quorum_that_restarts)
+{
+	struct recovery_scene scene;
+
+	recovery_scene_begin(&scene, 3);
+	scene.options.force = true;
+	for (size_t i = 1; i < 3; i++) {
+		recovery_scene_silence(&scene, i);
+		scene.snapshot.servers[i].pod.deleting = true;
+	}
+	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return consul-2:may return");
+	recovery_scene_text(&scene, "Kubernetes is restarting a quorum (consul-1 and consul-2): *");
+	cr_expect(scene.recovery.may_pass);
+
+	scene.snapshot.servers[2].pod.node_lost = true; /* its pod stays until the user acts */
+	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:may return consul-2:may return");
+	cr_expect(recovery_scene_is_noted(&scene, "they elect a second leader"));
+	recovery_scene_end(&scene);
+}
+
 Test(recovery, an_unreachable_node)
 {
 	struct recovery_scene scene;
