@@ -35,6 +35,7 @@ bool forecast_make(struct sim_world *sim, const struct world *world, const struc
 		for (int i = 0; i < ORDINALS; i++)
 			ret->down[i] =
 			    sim->rules->seen.servers[i].pod_exists && !sim->rules->seen.servers[i].pod_running;
+		ret->min_quorum_open = !snapshot.autopilot.known;
 		foreseen = last.kind == PLAN_DONE;
 		trace(sim->model, "a dry run shows %zu steps, then: %s", ret->steps.count,
 		      foreseen ? "done" : last.text);
@@ -99,7 +100,7 @@ void forecast_check(struct sim_world *sim, const struct step *step)
 {
 	const struct step *expected;
 
-	if (is_cleaning(step))
+	if (is_cleaning(step) || (step->kind == STEP_MIN_QUORUM && sim->forecast->min_quorum_open))
 		return;
 	expected = next_step(sim->forecast);
 	if (has_started(sim, expected, step)) {

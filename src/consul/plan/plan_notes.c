@@ -89,7 +89,7 @@ static void note_unknown(const struct snapshot *snapshot, struct strv *list)
 		    "bootstrap_expect cannot be read; if it is 1, a new server would start a separate cluster: %s",
 		    snapshot->expect.err.message);
 	if (!snapshot->autopilot.known)
-		strv_addf(list, "min_quorum is not changed, since autopilot's settings cannot be read: %s",
+		strv_addf(list, "min_quorum is changed only if autopilot's settings can be read at the end: %s",
 		          snapshot->autopilot.err.message ? snapshot->autopilot.err.message : "unknown reason");
 }
 

@@ -179,14 +179,14 @@ Test(plan_claims, notes_on_what_is_not_known)
 	sample_init(&snapshot, 3);
 	snapshot.claims_known = snapshot.autopilot.known = false;
 	plan_check_notes(&snapshot, SCALE(5),
-	                 "old data is not detected, since claims cannot be listed: unknown reason\nmin_quorum is not "
-	                 "changed, since autopilot's settings cannot be read: unknown reason");
+	                 "old data is not detected, since claims cannot be listed: unknown reason\nmin_quorum is "
+	                 "changed only if autopilot's settings can be read at the end: unknown reason");
 	plan_check_notes(&snapshot, REAP, "");
 	err_set(&snapshot.claims_err, ERR_FORBIDDEN, "you may not list them");
 	err_set(&snapshot.autopilot.err, ERR_FORBIDDEN, "you may not read them");
 	plan_check_notes(&snapshot, SCALE(5),
 	                 "old data is not detected, since claims cannot be listed: you may not list them\nmin_quorum "
-	                 "is not changed, since autopilot's settings cannot be read: you may not read them");
+	                 "is changed only if autopilot's settings can be read at the end: you may not read them");
 	plan_expect(&snapshot, SCALE(3), "done");
 }
 
