@@ -94,8 +94,8 @@ static bool explain_goodbye(const struct diagnosis *diagnosis, const struct plac
 		return true;
 	}
 	finding_set_cause(finding,
-	                  "it did not leave; %s may have that from the server before it. It joins again by "
-	                  "itself within a minute, or scale makes it join",
+	                  "it did not leave; %s may have that from the server before it. That can last "
+	                  "for minutes; scale makes it join at once",
 	                  believer->name);
 	remedy_scale(diagnosis, diagnosis->snapshot->set.replicas, finding);
 	return true;
