@@ -12,14 +12,47 @@
 #define WALL_S    ((int64_t)1700000000) /* the wall clock when the story begins */
 #define ID_FORMAT "5eed0000-0000-4000-8000-%012d"
 
+enum { KEPT = 256 };
+
+/* xasprintf for a text that depends only on number. Made anew for each observation, these take a third of the time. */
+#define RETURN_KEPT(number, ...)                                                                                       \
+	do {                                                                                                           \
+		static char *kept[KEPT];                                                                               \
+		if ((number) < 0 || (number) >= KEPT)                                                                  \
+			return xasprintf(__VA_ARGS__);                                                                 \
+		if (!kept[number])                                                                                     \
+			kept[number] = xasprintf(__VA_ARGS__);                                                         \
+		return xstrdup(kept[number]);                                                                          \
+	} while (0)
+
+static char *uid_text(int uid)
+{
+	RETURN_KEPT(uid, "uid-%d", uid);
+}
+
+static char *number_text(int number)
+{
+	RETURN_KEPT(number, "%d", number);
+}
+
+static char *revision_text(int revision)
+{
+	RETURN_KEPT(revision, "rev-%d", revision);
+}
+
+static char *version_text(int minor)
+{
+	RETURN_KEPT(minor, "1.%d.0", minor);
+}
+
 char *view_pod_name(int ordinal)
 {
-	return xasprintf(SET_NAME "-%d", ordinal);
+	RETURN_KEPT(ordinal, SET_NAME "-%d", ordinal);
 }
 
 char *view_claim_name(int ordinal)
 {
-	return xasprintf("data-" SET_NAME "-%d", ordinal);
+	RETURN_KEPT(ordinal, "data-" SET_NAME "-%d", ordinal);
 }
 
 char *view_node_name(const struct model *model, int ordinal)
@@ -64,17 +97,17 @@ int view_ip(const char *address)
 
 char *view_id_text(int id)
 {
-	return xasprintf(ID_FORMAT, id);
+	RETURN_KEPT(id, ID_FORMAT, id);
 }
 
 static char *ip_text(int ip)
 {
-	return xasprintf("10.244.%d.%d", ip / 200, ip % 200);
+	RETURN_KEPT(ip, "10.244.%d.%d", ip / 200, ip % 200);
 }
 
 static char *address_text(int ip)
 {
-	return xasprintf("10.244.%d.%d:8300", ip / 200, ip % 200);
+	RETURN_KEPT(ip, "10.244.%d.%d:8300", ip / 200, ip % 200);
 }
 
 static int64_t wall_s(int64_t time)
@@ -93,8 +126,8 @@ static void view_set(const struct model *model, struct kube_statefulset *set)
 	set->service_name = xstrdup(SET_NAME);
 	set->pod_management = xstrdup(model->traits.ordered ? "OrderedReady" : "Parallel");
 	set->update_strategy = xstrdup(model->set.on_delete ? "OnDelete" : "RollingUpdate");
-	set->current_revision = xasprintf("rev-%d", model->set.current_revision);
-	set->update_revision = xasprintf("rev-%d", model->set.revision);
+	set->current_revision = revision_text(model->set.current_revision);
+	set->update_revision = revision_text(model->set.revision);
 	set->selector = xstrdup("app=consul");
 	set->selector_exact = true;
 	set->created_at = wall_s(-HOURS(500));
@@ -170,15 +203,15 @@ static void view_pod(const struct model *model, int ordinal, struct server *serv
 
 	pod->name = view_pod_name(ordinal);
 	pod->namespace_name = xstrdup("sim");
-	pod->uid = xasprintf("uid-%d", truth->uid);
-	pod->resource_version = xasprintf("%d", truth->uid);
+	pod->uid = uid_text(truth->uid);
+	pod->resource_version = number_text(truth->uid);
 	pod->phase = xstrdup(truth->phase == PHASE_RUNNING ? "Running" : "Pending");
 	pod->node = scheduled ? xasprintf("node-%d", ordinal) : NULL;
 	pod->ip = truth->ip ? ip_text(truth->ip) : NULL;
 	pod->owner_kind = xstrdup("StatefulSet");
 	pod->owner_name = xstrdup(SET_NAME);
 	pod->owner_uid = xstrdup("uid-set");
-	pod->revision = xasprintf("rev-%d", truth->revision);
+	pod->revision = revision_text(truth->revision);
 	pod->created_at = wall_s(truth->created_at);
 	pod->deleting = truth->deleting;
 	pod->ready = truth->ready;
@@ -202,8 +235,8 @@ static void view_claim(const struct model *model, int ordinal, struct snapshot *
 
 	*claim = (struct kube_claim)KUBE_CLAIM_INIT;
 	claim->name = view_claim_name(ordinal);
-	claim->uid = xasprintf("uid-%d", truth->uid);
-	claim->resource_version = xasprintf("%d", truth->uid);
+	claim->uid = uid_text(truth->uid);
+	claim->resource_version = number_text(truth->uid);
 	claim->phase = xstrdup("Bound");
 	claim->requested = xstrdup("1Gi");
 	claim->volume = xasprintf("volume-%d", truth->uid);
@@ -281,7 +314,7 @@ static struct member *add_member(const struct model *model, struct view *view)
 	struct member *member = &view->members[view->member_count++];
 
 	*member = (struct member){ .port = 8301, .status = MEMBER_ALIVE, .protocol = 2 };
-	member->version = xasprintf("1.%d.0", model->traits.minor);
+	member->version = version_text(model->traits.minor);
 	member->datacenter = xstrdup("dc1");
 	return member;
 }
@@ -324,7 +357,7 @@ static void view_self(const struct model *model, int ordinal, struct view *view)
 	self->is_server = true;
 	self->role = leads ? RAFT_LEADER : agent->role == ROLE_CANDIDATE ? RAFT_CANDIDATE : RAFT_FOLLOWER;
 	self->leader_address = agent->leader_ip ? address_text(agent->leader_ip) : NULL;
-	self->version = xasprintf("1.%d.0", model->traits.minor);
+	self->version = version_text(model->traits.minor);
 	self->term = server->claim.data.term;
 	self->last_log_index = server->claim.data.log.last;
 	self->last_log_term = raft_last_term(&server->claim.data.log);
