@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/bytes.h"
 #include "util/mem.h"
 
 struct span {
@@ -23,7 +24,7 @@ static int compare_spans(const void *a, const void *b)
 {
 	const struct span *left = a, *right = b;
 
-	return memcmp(left->text, right->text, left->length < right->length ? left->length : right->length);
+	return bytes_compare(left->text, right->text, left->length < right->length ? left->length : right->length);
 }
 
 /* Counts the outermost objects, and stores them unless ret_objects is NULL. */

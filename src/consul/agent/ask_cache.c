@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "util/bytes.h"
 #include "util/mem.h"
 
 void ask_cache_release(struct ask_cache *cache)
@@ -29,7 +30,7 @@ static void take_members(struct ask_cache *cache, const char *text, size_t lengt
 
 static void take_peers(struct ask_cache *cache, const char *text, size_t length, struct view *view)
 {
-	if (cache->peers && cache->peers_length == length && memcmp(cache->peers, text, length) == 0) {
+	if (cache->peers && cache->peers_length == length && bytes_compare(cache->peers, text, length) == 0) {
 		view_use_peers(view, &cache->lists);
 		return;
 	}
