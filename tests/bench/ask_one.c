@@ -1,8 +1,8 @@
 /*
  * The yardstick of health: one bare tunnel ask of one server (members, raft configuration, self), and nothing else. No
- * listing, no judging, no printing:
+ * listing, no judging, no printing. With several pods it shows what the cluster needs to answer for all of them:
  *
- *     ask_one KUBECONFIG NAMESPACE POD
+ *     ask_one KUBECONFIG NAMESPACE POD…
  */
 #include <stdio.h>
 
@@ -11,45 +11,64 @@
 #include "util/clock.h"
 
 #define ASK_TIMEOUT_MS 10000
+#define PODS_MAX       9
+
+static int ask(struct kube_client *client, char *namespace_name, char **names, size_t count, struct err *err)
+{
+	struct kube_container container = { .name = (char[]){ "consul" } };
+	struct agent_settings agent = AGENT_SETTINGS_INIT;
+	struct kube_pod pods[PODS_MAX];
+	struct view views[PODS_MAX];
+	struct ask_target targets[PODS_MAX];
+	int status;
+
+	agent.https_port = PORT_HTTPS; /* as health asks the servers of a plain deploy */
+	for (size_t i = 0; i < count; i++) {
+		pods[i] = (struct kube_pod)KUBE_POD_INIT;
+		pods[i].namespace_name = namespace_name;
+		pods[i].name = names[i];
+		views[i] = (struct view)VIEW_INIT;
+		targets[i] =
+		    (struct ask_target){ .pod = &pods[i], .container = &container, .agent = &agent, .view = &views[i] };
+	}
+	status = ask_views(client, targets, count, &(struct access){ .via = ASK_TUNNEL },
+	                   clock_monotonic_ms() + ASK_TIMEOUT_MS, err);
+	for (size_t i = 0; i < count; i++) {
+		struct view *view = &views[i];
+
+		if (status == 0 && (!view->members_known || !view->peers_known || !view->self_known))
+			status = err_set(err, ERR_FAILED, "%s: %s", names[i],
+			                 view->self_err.message ? view->self_err.message : "no whole answer");
+		view_release(view);
+	}
+	return status;
+}
 
 int main(int argc, char **argv)
 {
 	struct kube_config_inputs inputs = { 0 };
 	struct kube_config config = KUBE_CONFIG_INIT;
 	struct kube_client_options options = { .command = "kubectl consul bench" };
-	struct kube_container container = { .name = (char[]){ "consul" } };
-	struct kube_pod pod = KUBE_POD_INIT;
-	struct view view = VIEW_INIT;
-	struct agent_settings agent = AGENT_SETTINGS_INIT;
-	struct ask_target target = { .pod = &pod, .container = &container, .agent = &agent, .view = &view };
 	struct loop *loop = loop_new();
 	struct kube_client *client = NULL;
 	struct err err = ERR_INIT;
 	int status;
 
-	if (argc != 4) {
-		fprintf(stderr, "usage: %s KUBECONFIG NAMESPACE POD\n", argv[0]);
+	if (argc < 4 || argc > 3 + PODS_MAX) {
+		fprintf(stderr, "usage: %s KUBECONFIG NAMESPACE POD...\n", argv[0]);
 		return 2;
 	}
-	agent.https_port = PORT_HTTPS; /* as health asks the servers of a plain deploy */
 	inputs.kubeconfig = argv[1];
-	pod.namespace_name = argv[2];
-	pod.name = argv[3];
 	status = kube_config_load(&inputs, &config, &err);
 	if (status == 0)
 		status = kube_client_new(loop, &config, &options, &client, &err);
 	if (status == 0)
-		status = ask_views(client, &target, 1, &(struct access){ .via = ASK_TUNNEL },
-		                   clock_monotonic_ms() + ASK_TIMEOUT_MS, &err);
+		status = ask(client, argv[2], argv + 3, (size_t)argc - 3, &err);
 	if (status < 0)
 		fprintf(stderr, "ask_one: %s\n", err.message);
-	else if (!view.members_known || !view.peers_known || !view.self_known)
-		fprintf(stderr, "ask_one: %s\n", view.self_err.message ? view.self_err.message : "no whole answer");
-	status = status < 0 || !view.members_known || !view.peers_known || !view.self_known;
-	view_release(&view);
 	kube_client_free(client);
 	loop_free(loop);
 	kube_config_release(&config);
 	err_release(&err);
-	return status;
+	return status < 0;
 }
