@@ -133,6 +133,24 @@ static bool refuse_lost_quorum(struct planning *planning)
 	return true;
 }
 
+/* Followers name a dead leader until their timers end. A live one reaches them several times a second. */
+static bool has_leader_gone_silent(const struct diagnosis *diagnosis)
+{
+	enum { SILENT_MS = 1000 };
+	bool is_missed = false;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct view *view = &place->server->view;
+
+		if (!view->self_known || !view->self.leader_address)
+			continue;
+		if (view->self.role == RAFT_LEADER || view->self.last_contact_ms < SILENT_MS)
+			return false;
+		is_missed = true;
+	}
+	return is_missed;
+}
+
 static bool has_no_leader(struct planning *planning)
 {
 	const struct diagnosis *diagnosis = &planning->diagnosis;
@@ -143,7 +161,7 @@ static bool has_no_leader(struct planning *planning)
 		return refuse_stranger(planning, stranger);
 	if (quorum->known && quorum->live_voters < quorum->quorum)
 		return refuse_lost_quorum(planning);
-	if (!diagnosis->leaders_disagree && diagnosis->leader_address)
+	if (!diagnosis->leaders_disagree && diagnosis->leader_address && !has_leader_gone_silent(diagnosis))
 		return false;
 	plan_refuse(planning, RULE_AGREEMENT, true, NULL,
 	            diagnosis->leaders_disagree ? "the servers do not name the same leader"

@@ -79,6 +79,22 @@ Test(plan, a_leader_must_confirm_it)
 	expect_both(&snapshot, "refuse -: there is no leader that all servers agree on (*) (may pass)" AGREE_FIRST);
 }
 
+/* Seed 292552 of the simulation: the first follower that noticed it counted as dead. */
+Test(plan, a_leader_that_no_follower_hears_does_not_count)
+{
+	struct snapshot snapshot;
+
+	sample_init(&snapshot, 5);
+	for (size_t i = 0; i < 5; i++) {
+		struct self *self = &snapshot.servers[i].view.self;
+
+		replace_string(&self->leader_address, xstrdup("10.0.0.99:8300"));
+		self->role = RAFT_FOLLOWER;
+		self->last_contact_ms = 4800;
+	}
+	expect_both(&snapshot, "refuse -: there is no leader that all servers agree on (*) (may pass)" AGREE_FIRST);
+}
+
 Test(plan, nothing_is_changed_where_peer_sets_disagree)
 {
 	struct snapshot snapshot;
