@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,7 +20,7 @@
 #include "util/str.h"
 
 #define WORKERS_MAX 64
-#define SEED_WALL_S 20 /* a seed that takes longer hangs: it is killed by a signal */
+#define SEED_CPU_S  20 /* a seed that computes for longer hangs: it is killed by a signal */
 #define TOLD_MAX    10 /* violations in full, of each worker */
 
 struct options {
@@ -74,7 +75,7 @@ static void work(const struct options *options, uint64_t worker, struct shared *
 
 	for (uint64_t i = worker; i < options->seeds && !shared->stop; i += options->workers) {
 		shared->seed[worker] = options->from + i;
-		alarm(SEED_WALL_S);
+		setitimer(ITIMER_PROF, &(struct itimerval){ .it_value.tv_sec = SEED_CPU_S }, NULL);
 		if (!story_run(options->from + i, false, totals) && (options->stop || totals->violations >= TOLD_MAX))
 			shared->stop = true;
 	}
@@ -91,7 +92,7 @@ static bool wait_for_workers(const struct options *options, const pid_t *pids, c
 			continue;
 		fine = false;
 		printf("seed %" PRIu64 ": the worker died%s\n", shared->seed[i],
-		       WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM ? ", since the seed took too long" : "");
+		       WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF ? ", since the seed took too long" : "");
 	}
 	return fine;
 }
