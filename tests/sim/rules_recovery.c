@@ -268,6 +268,8 @@ static const char *against_server(const struct model *model, int ordinal)
 		           : NULL;
 	if (has_data(server) || server->claim.created_at <= heard_at(model) + FRESH_MS)
 		return "a server may come back with its data";
+	if (server->pod.phase == PHASE_NONE || server->pod.created_at >= server->claim.created_at + FRESH_MS / 2)
+		return "nobody can tell what an earlier pod has written to a claim";
 	return NULL;
 }
 

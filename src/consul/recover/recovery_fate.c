@@ -113,6 +113,16 @@ void recovery_choose_best(struct recovering *recovering)
 
 /* ---------------------------------------------------------------------------------------------- claims */
 
+/*
+ * The remaining servers may have been cut off while the others had a leader. So a recent claim is empty only if its
+ * first pod is still there, on a node that works.
+ */
+static bool has_its_first_pod(const struct kube_claim *claim, const struct server *server)
+{
+	return server && server->has_pod && !server->pod.node_lost &&
+	       !claim_age_is_newer(server->pod.created_at, claim->created_at);
+}
+
 static bool claim_may_have_data(const struct recovering *recovering, const struct kube_claim *claim,
                                 const struct server *server, struct buf *why)
 {
@@ -124,7 +134,7 @@ static bool claim_may_have_data(const struct recovering *recovering, const struc
 		buf_addf(why, "its claim %s is Lost: the volume is gone", claim->name);
 	else if (claim->phase && !str_equal(claim->phase, "Bound"))
 		buf_addf(why, "its claim %s is %s: it has no volume yet", claim->name, claim->phase);
-	else if (claim_age_is_newer(claim->created_at, recovering->heard_at))
+	else if (claim_age_is_newer(claim->created_at, recovering->heard_at) && has_its_first_pod(claim, server))
 		buf_addf(why, "its claim %s has no data: it was created %s after the last contact with a leader",
 		         claim->name, age);
 	else {

@@ -107,6 +107,41 @@ Test(recovery_claims, a_recent_removal_that_may_not_be_committed)
 	recovery_scene_end(&scene);
 }
 
+/* The last server waits for its first start, on a claim of this age. */
+static void renew_last(struct recovery_scene *scene, int64_t age_s)
+{
+	sample_stop(&scene->snapshot, 2, "ContainerCreating");
+	scene->remains[2].known = false;
+	scene->snapshot.servers[2].pod.created_at = SAMPLE_NOW - age_s;
+	for (size_t i = 0; i < scene->snapshot.claim_count; i++)
+		if (str_equal(scene->snapshot.claims[i].name, "data-consul-2"))
+			scene->snapshot.claims[i].created_at = SAMPLE_NOW - age_s;
+}
+
+/* Seed 141625 of the simulation: consul-0 was cut off, and the others went on. */
+Test(recovery_claims, a_recent_claim_may_have_been_used)
+{
+	enum { POD_GONE, POD_REPLACED, NODE_LOST, CASES };
+
+	for (int i = 0; i < CASES; i++) {
+		struct recovery_scene scene;
+
+		recovery_scene_begin(&scene, 3);
+		recovery_scene_empty(&scene, 1);
+		scene.snapshot.servers[0].view.self.last_contact_ms = 3600000;
+		renew_last(&scene, 600);
+		scene.snapshot.servers[2].pod.node_lost = i == NODE_LOST;
+		if (i == POD_REPLACED)
+			scene.snapshot.servers[2].pod.created_at = SAMPLE_NOW - 10;
+		if (i == POD_GONE)
+			recovery_scene_lose(&scene, 2, 600);
+		free(recovery_scene_judge(&scene));
+		recovery_scene_text(&scene, "consul-2 may return with its data (*claim data-consul-2 exists)");
+		cr_expect(scene.recovery.forceable);
+		recovery_scene_end(&scene);
+	}
+}
+
 /* A claim that was created without a leader has no committed data; an older one may have. */
 Test(recovery_claims, the_age_of_a_claim)
 {
@@ -123,7 +158,7 @@ Test(recovery_claims, the_age_of_a_claim)
 
 		recovery_scene_begin(&scene, 3);
 		recovery_scene_empty(&scene, 1);
-		recovery_scene_lose(&scene, 2, cases[i].age_s);
+		renew_last(&scene, cases[i].age_s);
 		scene.snapshot.servers[0].view.self.last_contact_ms = cases[i].contact_ms;
 		free(recovery_scene_judge(&scene));
 		cr_expect_eq(scene.recovery.kind == RECOVERY_GO, cases[i].goes, "%zu: %s", i,
@@ -139,7 +174,7 @@ Test(recovery_claims, a_clock_that_is_behind)
 
 	recovery_scene_begin(&scene, 3);
 	recovery_scene_empty(&scene, 1);
-	recovery_scene_lose(&scene, 2, 40);
+	renew_last(&scene, 40);
 	scene.snapshot.taken_at -= 3600;
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
