@@ -1,5 +1,6 @@
 /* See model.h: loses the majority of the servers; some of them may return. */
 #include "model.h"
+#include "rules.h"
 
 /* What becomes of a server. */
 enum fall {
@@ -77,9 +78,24 @@ static void hold_back(struct model *model)
 	model_advance(model, SECONDS(seconds) - TICK_MS);
 }
 
+/* The plan of a recovery says that the servers which it leaves out must not start with their old data. */
+static void delete_discarded_claims(struct model *model, int replicas)
+{
+	for (int i = model->traits.start + model->set.replicas; i < model->traits.start + replicas && i < ORDINALS;
+	     i++) {
+		const struct claim *claim = &model->servers[i].claim;
+
+		if (!claim->exists || !model->rules || !model->rules->written_off[claim->data.id])
+			continue;
+		trace(model, "somebody deletes the claim of server %d, as recover has said", i);
+		kubernetes_lose_disk(model, i);
+	}
+}
+
 /* A user scales with kubectl. */
 static void scale_bare(struct model *model, int replicas)
 {
+	delete_discarded_claims(model, replicas);
 	trace(model, "disaster: somebody scales from %d to %d", model->set.replicas, replicas);
 	for (int i = 0; i < ORDINALS; i++)
 		if (i >= model->traits.start + (replicas < model->set.replicas ? replicas : model->set.replicas))
