@@ -91,7 +91,8 @@ bash -c "$(grep -oE "$again -n $namespace" <<<"$err" | head -n 1)" >/dev/null
 # A server may list another as leaving for minutes after that: health then rightly says DEGRADED.
 all_vote() { plugin health -n "$namespace" --name registry-a && grep -E '^(HEALTHY|DEGRADED) .* 3/3 voters .* leader ' <<<"$out"; }
 check 'that brings all voters back' until_true 300 all_vote
-check 'with the data' test "$(in_pod registry-a-0 consul kv get kept)" = yes
+has_key() { [ "$(in_pod "$1" consul kv get -stale kept)" = yes ]; } # its own copy
+for pod in registry-{a,b,c}-0; do check "$pod has the data" until_true 120 has_key "$pod"; done
 
 new_namespace deployment
 deployment | kubectl -n "$namespace" apply -f - >/dev/null
