@@ -179,7 +179,7 @@ static const char *log_of(const struct server_truth *server)
 		"==> data_dir: stat /consul/data: permission denied\n",
 	};
 
-	if (server->trouble != TROUBLE_NONE || server->claim.peers_waiting)
+	if (server->trouble != TROUBLE_NONE || (server->claim.peers_waiting && server->claim.data.log.last == 0))
 		return tails[server->trouble];
 	return server->pod.last_exit == 2 ? "SIGQUIT: quit\nPC=0x46c541 m=0 sigcode=0\n\ngoroutine 0 [idle]:\n"
 	                                  : "    [INFO]  agent: Exit code: code=0\n";
