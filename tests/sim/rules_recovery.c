@@ -291,6 +291,15 @@ static bool has_dissent(const struct model *model)
 	return false;
 }
 
+/* By the peers of a server that runs. */
+static bool has_single_voter(const struct model *model)
+{
+	for (int i = 0; i < ORDINALS; i++)
+		if (model->servers[i].agent.up && raft_voters(&model->servers[i].claim.data.config) == 1)
+			return true;
+	return false;
+}
+
 bool rules_look_split(const struct model *model)
 {
 	for (int i = 0; i < ORDINALS; i++) {
@@ -341,6 +350,9 @@ const char *rules_against_recovery(const struct rules *rules, bool force)
 			return "Kubernetes is about to stop a server with data";
 		if (server->pod.deleting && wanted(model, i) && could_lead(model, i, false))
 			return "Kubernetes is restarting a server that can be elected";
+		if (server->pod.phase == PHASE_NONE && server->claim.exists && wanted(model, i) &&
+		    has_single_voter(model))
+			return "Kubernetes will start a server that may be the only voter";
 		if (!force && against)
 			return against;
 	}

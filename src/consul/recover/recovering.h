@@ -79,6 +79,11 @@ cJSON *recovery_peer_json(const char *id, const char *address, bool votes);
 /* There is a leader, or may be one: recovery is filled. force: servers may be without a leader for a moment. */
 bool recovery_ends_with_leader(struct recovering *recovering, bool force);
 
+/* ------------------------------------------------------------------------------------ recovery_rival.c */
+
+/* Voters that Kubernetes is about to start would elect a second leader: recovery is filled. --force does not ignore this. */
+bool recovery_refuse_second_leader(struct recovering *recovering);
+
 /* ------------------------------------------------------------------------------------ recovery_peers.c */
 
 /* Finds the row of each peer of the set that counts, and adds rows for those that have none. */

@@ -5,7 +5,6 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "consul/cluster/data_home.h"
 #include "consul/plan/data_guard.h"
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
@@ -417,39 +416,6 @@ static bool refuse_unwanted(struct recovering *recovering)
 	                       names);
 }
 
-/* Kubernetes is replacing its pod, and the next pod will have the same data. */
-static bool is_being_replaced(const struct snapshot *snapshot, const struct server *server)
-{
-	struct data_home home;
-
-	if (!server || !server->pod.deleting || server->pod.node_lost || !snapshot_wants(snapshot, server))
-		return false;
-	home = data_home_of(snapshot, server);
-	return data_home_outlives_pod(&home);
-}
-
-/* A quorum that starts in a moment would elect a second leader, before the user could delete a claim. */
-static bool refuse_second_leader(struct recovering *recovering)
-{
-	struct recovery *recovery = recovering->recovery;
-	_cleanup_strv_ struct strv pods = STRV_INIT;
-	_cleanup_free_ char *names = NULL, *command = NULL;
-
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
-		if (row->fate == FATE_RETURNS && row->voter && is_being_replaced(recovering->snapshot, row->server))
-			strv_add(&pods, row->name);
-	}
-	if ((int64_t)pods.count < recovery->quorum.quorum)
-		return false;
-	names = list_names(&pods);
-	command = progress_command(recovering->snapshot, "health --watch");
-	replace_string(&recovery->hint, xasprintf("wait for the restart: %s", command));
-	return recovery_refuse(recovering, true, ERR_REFUSED,
-	                       "Kubernetes is restarting a quorum (%s): a recovery would lead to two leaders", names);
-}
-
 static void decide(struct recovering *recovering, bool force)
 {
 	struct recovery *recovery = recovering->recovery;
@@ -494,7 +460,7 @@ static void plan(struct recovering *recovering, bool force)
 	if (refuse_without_data(recovering))
 		return;
 	count_quorum(recovering);
-	if (refuse_to_erase(recovering) || refuse_unwritable(recovering) || refuse_second_leader(recovering))
+	if (refuse_to_erase(recovering) || refuse_unwritable(recovering) || recovery_refuse_second_leader(recovering))
 		return;
 	object_to_haste(recovering);
 	for (size_t i = 0; i < recovery->count; i++)

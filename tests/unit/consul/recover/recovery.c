@@ -365,6 +365,22 @@ Test(recovery, force_does_not_replace_a_quorum_that_restarts)
 	recovery_scene_end(&scene);
 }
 
+/* Seed 571800: with OrderedReady its pod is created as soon as consul-0 has a leader. */
+Test(recovery, force_does_not_replace_the_only_voter_while_its_claim_exists)
+{
+	struct recovery_scene scene;
+
+	recovery_scene_begin(&scene, 2);
+	scene.options.force = true;
+	scene.snapshot.servers[0].view.peers[0].voter = false;
+	recovery_scene_lose(&scene, 1, 86400);
+	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return");
+	cr_expect(strstr(scene.recovery.hint, "delete its claim first"));
+	recovery_scene_lose(&scene, 1, 0);
+	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:gone");
+	recovery_scene_end(&scene);
+}
+
 Test(recovery, an_unreachable_node)
 {
 	struct recovery_scene scene;
