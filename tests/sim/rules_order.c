@@ -510,7 +510,7 @@ static bool shows(const struct rules *rules, enum order order, int subject)
 			peer = raft_find(&seen->committed, seen->ids[subject]);
 		return !peer || !peer->voter;
 	case ORDER_REMOVE_PEER:
-		return !peer;
+		return !peer || !raft_find(&seen->committed, subject);
 	case ORDER_MIN_QUORUM:
 		return seen->min_quorum == subject;
 	case ORDER_DELETE_CLAIM:
