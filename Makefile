@@ -300,7 +300,7 @@ lab-down:
 	$(Q)tests/lab/lab down
 
 demo: deps
-	$(Q)$(MAKE) --no-print-directory all
+	$(Q)$(MAKE) $(JOBS) all
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/demo
 
 BENCH         := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(wildcard tests/bench/*.c))
