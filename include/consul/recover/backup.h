@@ -57,7 +57,7 @@ struct backup_info {
  * failed run leaves no file. With --via auto (or access NULL) exec follows if there is no tunnel or Consul wants a token, and
  * comes first for a server that answered by exec before; it needs a shell in the image.
  *
- * A server without a leader gives its own data (a stale read).
+ * A server that is not the leader gives its own data (a stale read).
  *
  * Blocks until deadline_ms at most. ERR_INVALID: the archive is incomplete, and why. ERR_FORBIDDEN: with ACLs it needs a
  * management token. ERR_CONFIG: path cannot be written, or exists. ret_info is untouched then.

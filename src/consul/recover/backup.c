@@ -98,10 +98,10 @@ static int fail_as_denied(const struct server *server, const char *words, struct
 	return err_hint(err, "use such a token with --token-file FILE or CONSUL_HTTP_TOKEN");
 }
 
-/* The server says that it has no leader. */
-static bool has_no_leader(const struct server *server)
+/* A follower is asked only if no leader answers. It may still name one that is dead. */
+static bool needs_stale_read(const struct server *server)
 {
-	return server->view.self_known && str_is_empty(server->view.self.leader_address);
+	return server->view.self_known && server->view.self.role != RAFT_LEADER;
 }
 
 /* ----------------------------------------------------------------------------------------- tunnel */
@@ -130,7 +130,7 @@ static int save_by_tunnel(struct saving *saving, long *ret_status, struct err *e
 	int status;
 
 	call.method = KUBE_GET;
-	call.path = has_no_leader(server) ? PATH_STALE : PATH;
+	call.path = needs_stale_read(server) ? PATH_STALE : PATH;
 	call.sink = take;
 	call.sink_context = saving;
 	status = kube_tunnel_perform(tunnel, &call, saving->deadline_ms, err);
@@ -192,7 +192,7 @@ static void make_words(const struct server *server, bool has_token, struct strv 
 	strv_add(words, "sh");
 	if (has_token)
 		strv_add(words, "token");
-	if (has_no_leader(server))
+	if (needs_stale_read(server))
 		strv_add(words, "stale");
 	ask_cli_environment(&server->agent, server->pod.ip, words);
 }

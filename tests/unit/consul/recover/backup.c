@@ -146,7 +146,7 @@ TestSuite(backup, .init = set_up, .fini = tear_down, .timeout = 300);
 
 /* ----------------------------------------------------------------------------------------- helpers */
 
-static bool has_no_leader; /* the server says so */
+static bool has_no_leader; /* the server is a follower */
 
 static int save_within(enum ask_way via, enum ask_way asked_by, int64_t ms)
 {
@@ -158,6 +158,8 @@ static int save_within(enum ask_way via, enum ask_way asked_by, int64_t ms)
 	server.pod.namespace_name = (char[]){ "ns" };
 	server.view.way = asked_by;
 	server.view.self_known = has_no_leader;
+	server.view.self.role = RAFT_FOLLOWER;
+	server.view.self.leader_address = (char[]){ "10.0.0.9:8300" }; /* a dead one, which it still names */
 	err_release(&world.err);
 	return backup_save(world.client, &server, &(struct access){ .via = via }, path, soon_ms(ms), &info, &world.err);
 }
