@@ -127,6 +127,11 @@ static void hint_to_go_on(const struct recover_run *run, const char *words, stru
 	err_hint(err, "to go on from here: %s", again);
 }
 
+static struct goal all_vote(const struct recover_run *run)
+{
+	return (struct goal){ .kind = GOAL_SCALE, .replicas = run->look.snapshot.set.replicas, .force = true };
+}
+
 /* The cluster has a leader: now the other servers have to join. No plan is shown, since they may be restarting. */
 static int complete(struct recover_run *run, struct err *err)
 {
@@ -136,7 +141,7 @@ static int complete(struct recover_run *run, struct err *err)
 	_cleanup_free_ char *again = NULL;
 	int status;
 
-	change.goal = (struct goal){ .kind = GOAL_SCALE, .replicas = run->look.snapshot.set.replicas, .force = true };
+	change.goal = all_vote(run);
 	change.continues = true;
 	base->change = &change;
 	status = change_act(base, err);
@@ -161,8 +166,18 @@ static int look_at_the_end(struct change_run *base, struct snapshot *ret_snapsho
 	return 0;
 }
 
+/* Gossip can bring the goodbye of a server's former pod late, when all servers vote already. */
+static bool must_join_again(const struct recover_run *run, const struct snapshot *snapshot)
+{
+	_cleanup_(plan_release) struct plan plan = PLAN_INIT;
+	struct goal goal = all_vote(run);
+
+	plan_next(snapshot, &goal, &plan);
+	return plan.kind == PLAN_STEP && plan.step.kind == STEP_JOIN;
+}
+
 /* The result, even if the time is up: a server that has just begun to vote is ready some seconds later. */
-static int report(struct recover_run *run, struct err *err)
+static int report(struct recover_run *run, bool may_join, struct err *err)
 {
 	struct change_run *base = &run->base;
 	int64_t until_ms = clock_monotonic_ms() + SETTLES_MS;
@@ -174,6 +189,14 @@ static int report(struct recover_run *run, struct err *err)
 
 		if (look_at_the_end(base, &snapshot, &settled, err) < 0)
 			return -1;
+		if (!settled && may_join && clock_monotonic_ms() < base->deadline_ms &&
+		    must_join_again(run, &snapshot)) {
+			may_join = false;
+			if (complete(run, err) < 0)
+				return -1;
+			until_ms = clock_monotonic_ms() + SETTLES_MS;
+			continue;
+		}
 		if (settled || clock_monotonic_ms() >= until_ms) {
 			change_print_outcome(base->context, &snapshot);
 			return 0;
@@ -226,7 +249,7 @@ static int carry_out(struct recover_run *run, struct err *err)
 	if (status == 0 && !tidy)
 		status = complete(run, err);
 	if (status == 0)
-		status = report(run, err);
+		status = report(run, !tidy, err);
 	change_give_lease_back(base);
 	if (run->begun)
 		print_commands(run);

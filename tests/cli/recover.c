@@ -30,6 +30,7 @@ struct play {
 	struct cluster_options options;
 	bool waits; /* a raft/peers.json does, on consul-2 */
 	bool refuses_crash;
+	int leaving_from; /* from this look after the crash on, the leader lists consul-2 as leaving; 0: never */
 
 	struct cluster *cluster;
 	struct cluster_changes changes;
@@ -96,6 +97,8 @@ static void on_look(void *context, const struct apiserver_request *request, stru
 	if (play->crashes == 0)
 		return;
 	play->looks_since++;
+	if (play->leaving_from > 0 && play->looks_since > play->leaving_from)
+		return; /* only a join ends it */
 	state->servers[0] = (struct cluster_server){ .leader = 1, .peers = "V--", .restarts = 1 };
 	if (play->looks_since == 1)
 		state->servers[0].agent = AGENT_DOWN;
@@ -104,6 +107,8 @@ static void on_look(void *context, const struct apiserver_request *request, stru
 		for (size_t i = 0; i < state->count; i++)
 			state->servers[i] = (struct cluster_server){ 0 };
 	}
+	if (play->looks_since == play->leaving_from)
+		state->servers[0].sees = "aav";
 	cluster_forget_shared(play->cluster);
 }
 
@@ -246,6 +251,21 @@ Test(recover, yes_carries_it_out)
 	cli_assert_says(&play.result, "HEALTHY consul/consul 3/3 voters");
 	cr_expect_str_eq(cluster_changes_holder(&play.changes), "");
 	play_end(&play);
+}
+
+Test(recover, a_server_that_is_listed_as_leaving_at_the_very_end_joins_again)
+{
+	struct play plain = { .options = { .servers = lost, .leader = NO_LEADER, .min_quorum = 2 } };
+	struct play late = plain;
+
+	run(&plain, RUN_ARGV("recover", "--yes"), 0);
+	late.leaving_from = plain.looks_since;
+	play_end(&plain);
+
+	run(&late, RUN_ARGV("recover", "--yes"), 0);
+	cli_assert_says(&late.result, "consul-2 joins again");
+	cli_assert_says(&late.result, "HEALTHY consul/consul 3/3 voters");
+	play_end(&late);
 }
 
 Test(recover, a_crash_that_is_refused)
