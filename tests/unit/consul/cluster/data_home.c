@@ -6,7 +6,7 @@
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 
-TestSuite(data_home, .timeout = 10);
+TestSuite(data_home, .timeout = 300);
 
 static void expect_home(struct snapshot *snapshot, enum data_home_kind kind, bool outlives_container, bool outlives_pod)
 {

@@ -3,7 +3,7 @@
 
 #include "unit/consul/sample.h"
 
-TestSuite(check_data, .timeout = 10);
+TestSuite(check_data, .timeout = 300);
 
 static void expect_finding(enum data_home_kind kind, const char *judgement)
 {

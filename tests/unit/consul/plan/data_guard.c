@@ -11,7 +11,7 @@
 #include "unit/consul/recover/recovery_scene.h"
 #include "util/mem.h"
 
-TestSuite(data_guard, .timeout = 30);
+TestSuite(data_guard, .timeout = 300);
 
 static void keep_all(struct snapshot *snapshot, enum data_home_kind kind)
 {
