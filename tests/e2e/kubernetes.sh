@@ -70,12 +70,18 @@ expect 'one that excludes the servers does not' 0 'no PodDisruptionBudget protec
 
 check 'another manager sets maxUnavailable and partition' patch_strategy '{"maxUnavailable":2,"partition":1}'
 plugin_until 0 health -n "$namespace"
-expect 'health says what an update would do' 0 'CON522 .* stops 2 of 3 servers' 'CON523 .* do not reach consul-0'
+expect 'health says which servers an update does not reach' 0 'CON523 .* do not reach consul-0'
+if [ "$(set_field .spec.updateStrategy.rollingUpdate.maxUnavailable)" = 2 ]; then
+	expect 'and how many it stops at once' 0 'CON522 .* stops 2 of 3 servers'
+	settings='maxUnavailable 2 and partition 1'
+else
+	echo '# skipped: this Kubernetes drops maxUnavailable'
+	settings='has partition 1'
+fi
 uids() { kubectl -n "$namespace" get pods -o jsonpath='{.items[*].metadata.uid}'; }
 before=$(uids)
 plugin deploy -n "$namespace" --dry-run=server
-expect 'a dry run of deploy says that it resets them' 0 \
-	'maxUnavailable 2 and partition 1' 'statefulset.apps/consul configured'
+expect 'a dry run of deploy says that it resets them' 0 "$settings" 'statefulset.apps/consul configured'
 plugin deploy -n "$namespace" --timeout 6m
 expect 'deploy resets them' 0 'statefulset.apps/consul configured' 'HEALTHY'
 is_reset() { ! set_field .spec.updateStrategy | grep -E '"maxUnavailable":2|"partition":1'; }
