@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # ACLs turned on in a running cluster with TLS, while a client writes: first requests without a token stay allowed; the
-# client gets one; then (E2E_LONG) all others are refused. No acknowledged write is lost.
+# client gets one; then all others are refused. No acknowledged write is lost.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
+
+the_rest_is_long 'ACLs turned on'
 
 one_second=1000
 
@@ -30,13 +32,11 @@ check 'a client without a token still writes' anonymous 2
 plugin deploy -n "$namespace"
 expect 'a second deploy changes nothing' 0 'statefulset.apps/consul unchanged' 'requests without an ACL token may still'
 
-if [ -n "${E2E_LONG:-}" ]; then
-	measure_skip
-	plugin deploy -n "$namespace" --acl-default-policy deny --timeout 9m
-	expect 'deploy --acl-default-policy deny' 0 'Consul refuses requests without a token' 'HEALTHY' '3/3 voters'
-	measured 'requests without a token are refused' "$one_second"
-	check 'a client without a token cannot write' anonymous_is_refused
-	plugin_until 0 health -n "$namespace"
-	expect 'health' 0 '^HEALTHY' '3/3 voters'
-fi
+measure_skip
+plugin deploy -n "$namespace" --acl-default-policy deny --timeout 9m
+expect 'deploy --acl-default-policy deny' 0 'Consul refuses requests without a token' 'HEALTHY' '3/3 voters'
+measured 'requests without a token are refused' "$one_second"
+check 'a client without a token cannot write' anonymous_is_refused
+plugin_until 0 health -n "$namespace"
+expect 'health' 0 '^HEALTHY' '3/3 voters'
 measure_stop

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Servers are spread over nodes and zones. The leader's node is drained while a client writes, with E2E_LONG=1 each node in
-# turn: the other servers keep the quorum, health says what the server waits for, and after `kubectl uncordon` it is a voter
-# again.
+# Servers are spread over nodes and zones. Each node is drained in turn while a client writes: the other servers keep the
+# quorum, health says what the server waits for, and after `kubectl uncordon` it is a voter again.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
+the_rest_is_long 'nodes that are drained'
 needs_nodes_alone
 
 pods() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul -o jsonpath='{.items[*].metadata.name}'; }
@@ -56,11 +56,6 @@ check 'and in a zone of its own' [ "$(most_in zone_of)" = 1 ]
 
 measure_start
 measure_skip
-if [ -z "${E2E_LONG:-}" ]; then
-	drained "$(leader)" second_drain_is_refused
-	measure_stop
-	exit
-fi
 drained consul-0 second_drain_is_refused
 drained consul-1
 drained consul-2

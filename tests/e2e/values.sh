@@ -52,6 +52,11 @@ cp "$scratch/out" "$scratch/shown.yaml"
 plugin deploy -n "$namespace" --values "$scratch/shown.yaml" --timeout 6m
 expect 'what is printed can be given back' 0 'statefulset.apps/consul unchanged'
 
+plugin deploy -n "$namespace" --values - --yes <<<'nodeSelector: {no: such}'
+expect 'values that no node meets are refused' 4 'none of the [0-9]+ can run a server'
+plugin deploy -n "$namespace" --values - <<<'nodeSelektor: {a: b}'
+expect 'a misspelt key is an error with the right one' 1 'unknown key "nodeSelektor": did you mean "nodeSelector"'
+
 # A value that concerns pods, and one that is taken back.
 cat >"$scratch/values.yaml" <<'END'
 resources:
@@ -63,6 +68,7 @@ config:
 END
 plugin deploy -n "$namespace" --values "$scratch/values.yaml" --timeout 6m
 expect 'values that are missing in the next file need an answer' 1 'values: labels' 'values: service' 'nothing was changed'
+the_rest_is_long 'values that replace the servers'
 plugin deploy -n "$namespace" --values "$scratch/values.yaml" --yes --timeout 9m
 expect 'then the servers are replaced' 0 'HEALTHY' '3/3 voters'
 check 'the Service has its default type again' service_has .spec.type ClusterIP
@@ -73,8 +79,3 @@ plugin deploy -n "$namespace" --timeout 6m
 expect 'the next deploy keeps all of it' 0 'statefulset.apps/consul unchanged'
 check 'without a restart' no_restart
 check 'an annotation of another tool is there' set_has .metadata.annotations.team registry
-
-plugin deploy -n "$namespace" --values - --yes <<<'nodeSelector: {no: such}'
-expect 'values that no node meets are refused' 4 'none of the [0-9]+ can run a server'
-plugin deploy -n "$namespace" --values - <<<'nodeSelektor: {a: b}'
-expect 'a misspelt key is an error with the right one' 1 'unknown key "nodeSelektor": did you mean "nodeSelector"'
