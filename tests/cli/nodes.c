@@ -114,30 +114,34 @@ Test(nodes, a_server_that_the_others_see_alive_is_waited_for)
 #define CORDONED    "{\"metadata\":{\"name\":\"b\"},\"spec\":{\"unschedulable\":true}}"
 #define FREE        "{\"metadata\":{\"name\":\"b\"},\"spec\":{}}"
 
+#define ONLY_ITS_NODE "0/3 nodes are available: 1 node(s) were unschedulable" /* Kubernetes 1.30 */
+#define ALL_NODES     ONLY_ITS_NODE ", 2 node(s) didn't match PersistentVolume's node affinity."
+
 struct drained_case {
+	const char *scheduler_says;
 	const char *nodes; /* the answer to their list; NULL: it is refused */
 	const char *says[2];
 };
 
 static const struct drained_case drained_cases[] = {
-	{ NODES(CORDONED), { "its volume is on node b, which is cordoned", "kubectl uncordon b" } },
-	{ NODES(FREE), { "its volume is on a node, or in a zone, that accepts no pods", "kubectl get nodes" } },
-	{ NODES(""),
+	{ ALL_NODES, NODES(CORDONED), { "its volume is on node b, which is cordoned", "kubectl uncordon b" } },
+	{ ALL_NODES,
+	  NODES(FREE),
+	  { "its volume is on a node, or in a zone, that accepts no pods", "kubectl get nodes" } },
+	{ ALL_NODES,
+	  NODES(""),
 	  { "its volume is on a node that is no longer in the cluster", "kubectl consul explain node-lost" } },
-	{ NULL, { "its volume is on a node, or in a zone, that accepts no pods", "kubectl get nodes" } },
+	{ ALL_NODES, NULL, { "its volume is on a node, or in a zone, that accepts no pods", "kubectl get nodes" } },
+	{ ONLY_ITS_NODE, NODES(CORDONED), { "its volume is on node b, which is cordoned", "kubectl uncordon b" } },
+	{ ONLY_ITS_NODE, NODES(""), { "no longer in the cluster", "kubectl consul explain node-lost" } },
+	{ "0/3 nodes are available: 1 Insufficient cpu.", NODES(FREE), { "enough free CPU", "kubectl describe pod" } },
 };
 
 Test(nodes, a_pod_whose_volume_is_on_a_drained_node)
 {
-	static const struct cluster_server servers[] = {
-		{ 0 },
-		{ 0 },
-		{ .unscheduled = "0/3 nodes are available: 1 node(s) were unschedulable, 2 node(s) didn't match "
-		                 "PersistentVolume's node affinity." },
-	};
-
 	for (size_t i = 0; i < ARRAY_SIZE(drained_cases); i++) {
 		const struct drained_case *c = &drained_cases[i];
+		const struct cluster_server servers[] = { { 0 }, { 0 }, { .unscheduled = c->scheduler_says } };
 		const struct apiserver_route routes[] = {
 			{ .path = "/api/v1/persistentvolumes/pv-2", .answer = { .body = VOLUME } },
 			{ .path = "/api/v1/nodes",

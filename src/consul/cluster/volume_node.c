@@ -84,8 +84,9 @@ int volume_node_find(struct kube_client *client, struct snapshot *snapshot, int6
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
 		const struct kube_pod *pod = &snapshot->servers[i].pod;
+		bool is_unscheduled = pod->unscheduled_message && !pod->node;
 
-		for (size_t k = 0; kube_pod_is_tied_by_volume(pod) && k < snapshot->claim_count; k++) {
+		for (size_t k = 0; is_unscheduled && k < snapshot->claim_count; k++) {
 			struct kube_claim *claim = &snapshot->claims[k];
 
 			if (claim->volume && strv_contains(&pod->claims, claim->name) &&

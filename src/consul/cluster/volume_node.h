@@ -1,5 +1,5 @@
 /*
- * consul/cluster/volume_node.h - finds the node of a server's volume, if the pod cannot be scheduled because of it.
+ * consul/cluster/volume_node.h - finds the node of a server's volume, if the pod cannot be scheduled.
  *
  * RBAC: get on persistentvolumes, list on nodes. Without them the claim has only the node for which Kubernetes created the
  * volume, and the state of that node is not known.

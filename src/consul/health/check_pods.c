@@ -225,6 +225,15 @@ static bool is_cordoned(const struct kube_claim *claim, const struct place *plac
 	return claim->node_state == KUBE_NODE_CORDONED;
 }
 
+/* For a local volume, the scheduler of Kubernetes 1.30 tries only its node, and does not mention the volume. */
+static bool is_tied_by_volume(const struct diagnosis *diagnosis, const struct place *place)
+{
+	const struct kube_claim *claim = claim_in_the_way(diagnosis, place);
+
+	return kube_pod_is_tied_by_volume(&place->server->pod) ||
+	       (claim && (claim->node_state == KUBE_NODE_CORDONED || claim->node_state == KUBE_NODE_GONE));
+}
+
 static void explain_volume_node(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
 {
 	const struct kube_claim *claim = claim_in_the_way(diagnosis, place);
@@ -262,7 +271,7 @@ static void check_unschedulable(struct diagnosis *diagnosis)
 	while ((finding = add_alike(diagnosis, "pod-unschedulable", unscheduled, &place))) {
 		finding_set_cause(finding, "%s", unscheduled_cause(place->server->pod.unscheduled_message));
 		remedy_describe_pod(diagnosis, place, finding);
-		if (kube_pod_is_tied_by_volume(&place->server->pod))
+		if (is_tied_by_volume(diagnosis, place))
 			explain_volume_node(diagnosis, place, finding);
 	}
 }
