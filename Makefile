@@ -10,7 +10,8 @@ TAG      := $(or $(filter v%,$(TAG)),$(shell git -c safe.directory='$(CURDIR)' d
 VERSION  := $(TAG:v%=%)
 VARIANT  ?= release
 PREFIX   ?= /usr/local
-PLATFORM ?= linux-amd64
+NATIVE   := $(shell uname -sm | tr 'A-Z ' 'a-z-' | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+PLATFORM ?= $(NATIVE)
 BUILD    := build/$(VARIANT)$(if $(filter static,$(VARIANT)),-$(PLATFORM))
 CC       ?= gcc
 Q        := $(if $(V),,@)
@@ -19,10 +20,10 @@ say       = $(if $(V),,@printf '  %-7s %s\n' $(1) $(2))
 # What a release is for: each has an archive, and a place in plugin.yaml.
 PLATFORMS := linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 
-.DEFAULT_GOAL := all
+.DEFAULT_GOAL := default
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: all deps test test-all check unit cli sim mutants krew e2e asan lint fuzz bench lab-up lab-down demo steady \
+.PHONY: default all test test-all check unit cli sim mutants krew e2e asan lint fuzz bench lab-up lab-down demo steady \
         static dist dist-check deb deb-check release release-check man install uninstall clean compdb
 
 # ------------------------------------------------------------------------------------------- flags
@@ -47,10 +48,8 @@ LINK_RELEASE  := -pie -Wl,-z,relro,-z,now $(LINK_ALL)
 endif
 
 PACKAGES      := libcurl libcjson yaml-0.1 openssl zlib
-ifneq ($(MAKECMDGOALS),deps)
 PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags $(PACKAGES) 2>/dev/null) $(SYSTEM_CFLAGS)
 LIBS          := $(shell $(PKG_CONFIG) --libs libcjson yaml-0.1 libcrypto zlib 2>/dev/null) $(SYSTEM_LIBS) -lwslay -lm
-endif
 
 WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wformat=2 -Wstrict-prototypes \
                  -Wmissing-prototypes -Wwrite-strings -Wcast-qual -Wpointer-arith -Wundef -Wvla -Wswitch-enum \
@@ -111,6 +110,9 @@ CMD           := $(call lib,cmd) $(CONSUL)
 
 all: $(BINARY)
 
+# With the man pages, `sudo make install` has nothing left to build, and leaves no files of root here.
+default: all $(if $(filter release,$(VARIANT)),man)
+
 $(BINARY): $(BUILD)/src/main.o $(CMD)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
@@ -160,6 +162,8 @@ $(BUILD)/version: always
 SUPPORT       := $(call lib,support)
 $(BUILD)/tests/%.o: CPPFLAGS += -Isrc -Itests
 TEST_LIBS     := -lcriterion $(LIBS) -lssl -lcrypto -lpthread
+
+$(patsubst %.c,$(BUILD)/%.o,$(shell find tests/unit tests/cli tests/support -name '*.c')): | deps-test
 
 $(SUPPORT): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
 	$(call say,AR,$@)
@@ -232,23 +236,32 @@ mutants: $(BUILD)/sim
 
 # For targets that call make: all processors and one job more, since tests mostly wait; or the caller's number. What a target
 # prints comes whole.
-JOBS           = --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell expr $$(getconf _NPROCESSORS_ONLN) + 1) -Otarget)
+JOBS           = --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell expr $$(getconf _NPROCESSORS_ONLN) + 1) $(WHOLE))
+WHOLE         := $(if $(filter output-sync,$(.FEATURES)),-Otarget)
 
 # What every change must pass. It installs what is missing, and says what this machine cannot run.
 # A failure does not keep the rest from running.
-test: deps
+test: deps-test
 	$(Q)status=0; $(MAKE) $(JOBS) -k check || status=1; $(MAKE) --no-print-directory e2e || status=1; exit $$status
 
 # Everything, before a release or the end of a large change: the long tests on the cluster as well, the sanitized program
 # there, mutants of the planner, fuzzing, and the release for each platform.
-test-all: deps
+test-all: deps-test
 	$(Q)$(MAKE) $(JOBS) check
 	$(Q)$(MAKE) --no-print-directory mutants fuzz
 	$(Q)$(MAKE) --no-print-directory e2e E2E_LONG=1
 	$(Q)$(MAKE) --no-print-directory asan E2E=1
 	$(Q)$(MAKE) --no-print-directory deb-check dist-check release-check
 
-check: all kubectl-cases unit cli printed completion sim fuzz-replay krew release-refusals
+# Another make: this one has asked for the libraries before they were installed.
+check: deps-test
+	$(Q)$(MAKE) --no-print-directory all kubectl-cases unit cli printed completion sim fuzz-replay krew release-refusals scripts
+
+# The scripts that run tests, install packages and fetch sources.
+.PHONY: scripts
+scripts:
+	$(Q)tests/run script runners tests/runners
+	$(Q)tests/run script deps tests/deps-test
 
 # The checker of a release by krew's rules: tests/krew/check MANIFEST ARCHIVE…
 krew:
@@ -266,7 +279,7 @@ e2e: $(BINARY) $(E2E_TOOLS)
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/run e2e
 
 # The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
-asan:
+asan: deps-test
 	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 all unit cli sim fuzz-replay
 	$(Q)$(if $(E2E),$(MAKE) --no-print-directory VARIANT=asan e2e)
 
@@ -287,7 +300,7 @@ $(BUILD)/replay-%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/fuzz/replay/main.o $(C
 fuzz-replay: $(FUZZERS:%=$(BUILD)/replay-%)
 	$(Q)tests/run replay $^
 
-fuzz:
+fuzz: deps-fuzz
 	$(Q)$(MAKE) --no-print-directory VARIANT=fuzz $(FUZZERS:%=build/fuzz/fuzz-%)
 	$(Q)tests/run fuzz $(FUZZ_SECONDS) $(FUZZERS:%=build/fuzz/fuzz-%)
 
@@ -336,7 +349,7 @@ bench-outages: $(BINARY) $(E2E_TOOLS)
 # Static binaries and what is around them. The scripts are in tests/dist, beside the lab whose cache and way to get
 # packages they share: src is only what goes into the program.
 
-# One program for PLATFORM, one of PLATFORMS, that needs no library of its own.
+# One program for PLATFORM, one of PLATFORMS, that needs no library of its own. ALSO: more targets of that build.
 static:
 	$(Q)libraries=$$(tests/dist/libraries $(PLATFORM)) && \
 		$(MAKE) --no-print-directory VARIANT=static LIBRARIES=$$libraries all $(ALSO)
@@ -365,6 +378,7 @@ DEB           := build/deb
 deb: export HOMEPAGE := $(HOMEPAGE)
 deb: export MAINTAINER ?= $(or $(shell git log -1 --format='%an <%ae>' 2>/dev/null),kubectl-consul <root@localhost>)
 deb: all
+	$(Q)tests/deps packages dpkg-dev
 	$(Q)rm -rf $(DEB)/root
 	$(Q)$(MAKE) --no-print-directory install DESTDIR=$(CURDIR)/$(DEB)/root PREFIX=/usr >/dev/null
 	$(Q)tests/deb/build $(VERSION) $(DEB)/root $(DEB)
@@ -399,22 +413,23 @@ release-check:
 
 # ---------------------------------------------------------------------------------------- house-keeping
 
-lint:
+lint: deps-lint
 	$(Q)tests/lint
 
-# What the build and the tests need, installed where we know how, named where we do not.
-deps:
-	$(Q)tests/deps
+# What the build needs: installed where we know how, named where we do not. Tests, lint and fuzzing ask for their own.
+.PHONY: deps deps-test deps-lint deps-fuzz
+deps deps-test deps-lint deps-fuzz:
+	$(Q)tests/deps $(patsubst deps-%,%,$(filter deps-%,$@))
 
 # The man pages: kubectl-consul(1) from the same tables as help, and one for each page of the manual. This machine has to run
-# what prints them: never a static program.
+# what prints them: never a program for another platform.
 MAN1          := build/man/kubectl-consul.1
 MAN7          := $(PAGES:src/manual/%.md=build/man/kubectl-consul-%.7)
 MAN_DATE       = $(shell date -u -d "@$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct 2>/dev/null || date +%s)}" +%F 2>/dev/null || date -u +%F)
 
-ifeq ($(VARIANT),static)
+ifneq ($(PLATFORM),$(NATIVE))
 man:
-	$(Q)$(MAKE) --no-print-directory VARIANT=release CC=gcc man
+	$(Q)$(MAKE) --no-print-directory VARIANT=release PLATFORM=$(NATIVE) CC=gcc man
 else
 man: $(MAN1) $(MAN7)
 endif
