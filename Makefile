@@ -398,6 +398,7 @@ release: export SIGNING_KEY := $(SIGNING_KEY)
 release: export MAINTAINER = $(shell git for-each-ref --format='%(taggername) %(taggeremail)' refs/tags/$(TAG))
 release:
 	$(Q)tests/release/ready
+	$(Q)tests/release/sources
 	$(Q)$(MAKE) $(JOBS) dist
 	$(Q)$(MAKE) $(JOBS) deb
 	$(Q)tests/release/ready # nobody changed a file meanwhile

@@ -223,17 +223,7 @@ check_runs() {
 	done
 }
 
-install_packages() {
-	local package missing=()
-	for package in qemu-user openssl jq binutils llvm iproute2 python3; do
-		[[ $(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null) == installed ]] || missing+=("$package")
-	done
-	((${#missing[@]})) || return 0
-	DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=300 install -y --no-install-recommends \
-		"${missing[@]}" >/dev/null 2>&1 || { apt-get -qq update && apt-get -qq install -y --no-install-recommends "${missing[@]}" >/dev/null; }
-}
-
-install_packages
+tests/deps packages qemu-user openssl jq binutils llvm iproute2 python3
 for platform in "${platforms[@]}"; do
 	emulate "$platform"
 	check_archive "$platform"

@@ -73,7 +73,7 @@ build_openssl() {
 		no-weak-ssl-ciphers no-comp no-srp no-srtp no-gost no-sm2 no-sm3 no-sm4 no-seed no-idea no-rc2 no-rc4 no-rc5 \
 		no-md4 no-mdc2 no-rmd160 no-whirlpool no-bf no-cast no-camellia no-aria no-siv no-ocb no-cms no-ts \
 		no-ct no-cmp no-rfc3779 no-ec2m no-afalgeng no-async no-padlockeng no-capieng no-devcryptoeng no-sctp no-ktls \
-		no-makedepend no-ui-console
+		no-makedepend no-ui-console no-apps no-docs no-quic no-http no-argon2 no-thread-pool no-ml-dsa no-slh-dsa
 	# The command line would go into the library, with its paths.
 	sed -i 's/^\$cflags = .*/$cflags = "compiler: cc";/' util/mkbuildinf.pl
 	make -j"$JOBS" build_generated
@@ -88,8 +88,8 @@ build_nghttp2() {
 	version=$(sed -n 's/^AC_INIT(\[nghttp2\], \[\([0-9.]*\)\].*/\1/p' configure.ac)
 	sed "s/@PACKAGE_VERSION@/$version/; s/@PACKAGE_VERSION_NUM@/0x$(printf '%02x%02x%02x' ${version//./ })/" \
 		lib/includes/nghttp2/nghttp2ver.h.in >lib/includes/nghttp2/nghttp2ver.h
-	archive libnghttp2.a -DNGHTTP2_STATICLIB -DHAVE_ARPA_INET_H -DHAVE_NETINET_IN_H -DHAVE_TIME_H \
-		-DHAVE_CLOCK_GETTIME -Ilib/includes -- lib/*.c
+	archive libnghttp2.a -DNGHTTP2_STATICLIB -DHAVE_ARPA_INET_H -DHAVE_NETINET_IN_H \
+		-DHAVE_CLOCK_GETTIME -DHAVE_DECL_CLOCK_MONOTONIC -Ilib/includes -- lib/*.c
 	mkdir -p "$ROOT/include/nghttp2"
 	cp lib/includes/nghttp2/*.h "$ROOT/include/nghttp2"
 }
@@ -99,25 +99,25 @@ build_nghttp2() {
 build_curl() {
 	local off=() feature
 	for feature in ftp file ldap ldaps rtsp dict telnet tftp pop3 imap smb smtp gopher mqtt manual docs \
-		libcurl-option unix-sockets ntlm ntlm-wb kerberos-auth negotiate-auth aws tls-srp cookies alt-svc hsts doh mime \
+		libcurl-option unix-sockets ntlm kerberos-auth negotiate-auth aws tls-srp cookies alt-svc hsts doh mime \
 		dateparse netrc progress-meter dnsshuffle get-easy-options headers-api shared debug curldebug sspi \
-		ares openssl-auto-load-config versioned-symbols socketpair; do
+		ares openssl-auto-load-config versioned-symbols socketpair ipfs form-api websockets; do
 		off+=("--disable-$feature")
 	done
 	for feature in brotli zstd libpsl libidn2 librtmp libssh libssh2 libgsasl ca-bundle ca-path ca-fallback \
-		nghttp3 ngtcp2 quiche msh3 winidn; do
+		nghttp3 ngtcp2 quiche msh3 winidn apple-idn; do
 		off+=("--without-$feature")
 	done
 	# On macOS curl calls a framework for the sake of IPv4 addresses in IPv6-only networks, and ignores what it says.
-	sed -i 's/-framework CoreFoundation -framework SystemConfiguration//' configure
-	sed -i '/define CURL_OSX_CALL_COPYPROXIES/d' lib/curl_setup.h
+	sed -i 's/-framework CoreFoundation -framework CoreServices -framework SystemConfiguration//' configure
+	sed -i '/define CURL_MACOS_CALL_COPYPROXIES/d' lib/curl_setup.h
 	rm "$ROOT"/lib/*.la 2>/dev/null || true
 	CC=$ROOT/bin/cc AR=$ROOT/bin/ar CFLAGS=$(library_flags) CPPFLAGS="-DNGHTTP2_STATICLIB" PKG_CONFIG=false \
 		AUTOCONF=: AUTOMAKE=: ACLOCAL=: AUTOHEADER=: ./configure --host="$TRIPLE" --prefix=/usr \
 		--with-openssl="$ROOT" --with-nghttp2="$ROOT" --with-zlib="$ROOT" --enable-threaded-resolver --enable-ipv6 \
 		--disable-dependency-tracking --enable-proxy --enable-http --enable-static "${off[@]}" LIBS="-lssl -lcrypto -lnghttp2 -lz"
 	archive libcurl.a -DHAVE_CONFIG_H -DBUILDING_LIBCURL -DCURL_STATICLIB -DNGHTTP2_STATICLIB -Iinclude -Ilib -- \
-		lib/*.c lib/v*/*.c
+		lib/*.c lib/*/*.c
 	mkdir -p "$ROOT/include/curl"
 	cp include/curl/*.h "$ROOT/include/curl"
 }
@@ -138,7 +138,10 @@ build_libyaml() {
 
 # aria2's source has all of wslay.
 build_aria2() {
+	local version
 	cd deps/wslay/lib || return
+	version=$(sed -n 's/^AC_INIT(\[wslay\], \[\([0-9.]*\)\].*/\1/p' ../configure.ac)
+	sed "s/@PACKAGE_VERSION@/$version/" includes/wslay/wslayver.h.in >includes/wslay/wslayver.h
 	archive libwslay.a -DHAVE_ARPA_INET_H -DHAVE_NETINET_IN_H -Iincludes -- wslay_*.c
 	mkdir -p "$ROOT/include/wslay"
 	cp includes/wslay/*.h "$ROOT/include/wslay"

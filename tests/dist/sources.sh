@@ -1,9 +1,29 @@
 # shellcheck shell=bash
-# The distribution's source packages, through a private apt configuration that is derived from the machine's own:
-# the same mirror and suites, security updates included, but deb-src, below $DIST_CACHE/apt. apt checks the
-# signatures, dpkg-source the checksums. The system's apt stays as it is. Needs tests/lab/common.sh.
+# The source packages of Debian 13, security updates included, whichever system builds them: through a private apt
+# configuration below $SOURCES_CACHE. apt checks the signatures and the checksums. The system's apt stays as it is.
 
-readonly DEBIAN_KEYRING=/usr/share/keyrings/debian-archive-keyring.gpg
+DIST_DIR=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
+# shellcheck source=tests/lab/common.sh
+. "$DIST_DIR/../lab/common.sh"
+# shellcheck source=tests/lab/config.sh
+. "$DIST_DIR/../lab/config.sh"
+
+fail() {
+	printf 'dist: %s\n' "$*" >&2
+	return 1
+}
+
+readonly SOURCES_RELEASE=trixie
+# Only mimalloc is Debian 12's: not every mirror has the source of Debian 13's, which is another major version.
+readonly MIMALLOC_RELEASE=bookworm
+
+DEBIAN_KEYRING=${DEBIAN_KEYRING:-/usr/share/keyrings/debian-archive-keyring.gpg}
+DIST_CACHE=${DIST_CACHE:-$LAB_CACHE/dist}
+SOURCES_CACHE=$DIST_CACHE/$SOURCES_RELEASE
+
+# How long to wait for another build, which holds $DIST_CACHE/lock.
+# shellcheck disable=SC2034
+readonly LOCK_SECONDS=1800
 
 # wslay's own source is not on every mirror; aria2 has the same release of it, whole.
 readonly SOURCES=(musl mimalloc zlib openssl nghttp2 curl cjson libyaml aria2)
@@ -12,35 +32,34 @@ readonly SOURCES=(musl mimalloc zlib openssl nghttp2 curl cjson libyaml aria2)
 readonly SOURCES_FRESH_MINUTES=1440
 
 sources_apt() { # apt-get|apt-cache COMMAND...
-	local dir=$DIST_CACHE/apt tool=$1
+	local dir=$SOURCES_CACHE/apt tool=$1
 	shift
 	"$tool" -qq -o Dir::Etc::sourcelist="$dir/sources.list" -o Dir::Etc::sourceparts=/dev/null \
 		-o Dir::State::lists="$dir/lists" -o Dir::State::status="$dir/status" \
 		-o Dir::Cache="$dir/cache" -o APT::Sandbox::User=root "$@"
 }
 
-# The machine's Debian suites as "URI SUITE" lines; apt knows them once it has read its lists.
-known_suites() {
-	# shellcheck disable=SC2016 # apt expands these
-	apt-get indextargets --format '$(ORIGIN) $(REPO_URI) $(RELEASE)' 'Created-By: Packages' |
-		awk '$1 == "Debian" && !seen[$2, $3]++ { print $2, $3 }'
-}
-
+# Fails if one of the lists cannot be read.
 sources_setup() {
-	local dir=$DIST_CACHE/apt suites
-	suites=$(known_suites)
-	[[ -n $suites ]] || { apt-get -qq update >&2 && suites=$(known_suites); }
-	[[ -n $suites ]] || fail "apt has no Debian among its sources" || return 1
+	local dir=$SOURCES_CACHE/apt main security release
+	main=$("$DIST_DIR/mirror") && security=$("$DIST_DIR/mirror" security) || return 1
 	mkdir -p "$dir/lists/partial" "$dir/cache/archives/partial"
 	: >"$dir/status"
-	sed "s,^,deb-src [signed-by=$DEBIAN_KEYRING] ,; s,\$, main," <<<"$suites" >"$dir/sources.list"
+	for release in "$SOURCES_RELEASE" "$MIMALLOC_RELEASE"; do
+		printf 'deb-src [signed-by=%s] %s %s main\n' "$DEBIAN_KEYRING" "$main" "$release" \
+			"$DEBIAN_KEYRING" "$main" "$release-updates" "$DEBIAN_KEYRING" "$security" "$release-security"
+	done >"$dir/sources.list"
 	step "reading the lists of source packages"
-	sources_apt apt-get update >&2
+	sources_apt apt-get -o APT::Update::Error-Mode=any update >&2
 }
 
 # What the lists have of a package, the newest version first.
 listed_versions() { # NAME
-	sources_apt apt-cache showsrc --only-source "$1" | sed -n 's/^Version: //p' | sort -u | sort_versions
+	local release=$SOURCES_RELEASE
+	[[ $1 != mimalloc ]] || release=$MIMALLOC_RELEASE
+	# NAME | VERSION | ADDRESS SUITE/main Sources
+	sources_apt apt-cache -q=0 madison "$1" | awk -v name="$1" -v release="$release" '$1 == name && index($6, release) == 1 { print $3 }' |
+		sort -u | sort_versions
 }
 
 sort_versions() {
@@ -54,42 +73,44 @@ sort_versions() {
 	printf '%s\n' "${sorted[@]}"
 }
 
-# The newest version that can be had whole: a mirror may list what it has not got (yet, or any more).
-fetch_newest() { # NAME DIRECTORY
-	local version newest=
+# The newest version that can be had whole: a mirror may list what it has not got (yet, or any more). The version that is
+# here is never replaced by an older one.
+fetch_newest() { # NAME
+	local kept=$SOURCES_CACHE/$1 new=$SOURCES_CACHE/new version
 	for version in $(listed_versions "$1"); do
-		newest=${newest:-$version}
-		rm -rf "${2:?}"
-		mkdir -p "$2"
-		(cd "$2" && sources_apt apt-get source --download-only "$1=$version" >/dev/null 2>"$2.log") || continue
-		[[ $version == "$newest" ]] ||
-			step "WARNING: the mirror lists $1 $newest, but has not got it; taking $version"
-		echo "$version" >"$2/version"
-		return 0
+		[[ ! -e $kept/version ]] || dpkg --compare-versions "$version" gt "$(<"$kept/version")" || break
+		rm -rf "$new"
+		mkdir -p "$new"
+		(cd "$new" && sources_apt apt-get source --only-source --download-only "$1=$version" >/dev/null 2>"$new.log") || continue
+		echo "$version" >"$new/version"
+		rm -rf "$kept"
+		mv "$new" "$kept"
+		break
 	done
-	cat "$2.log" >&2
-	fail "the source of $1 cannot be had"
+	[[ ! -e $kept/version ]] || return 0
+	[[ ! -e $new.log ]] || cat "$new.log" >&2
+	fail "the mirror does not have the source of $1"
 }
 
 sources_are_fresh() {
-	[[ -n $(find "$DIST_CACHE/sources/complete" -mmin "-$SOURCES_FRESH_MINUTES" 2>/dev/null) ]]
+	[[ -n $(find "$SOURCES_CACHE/complete" -mmin "-$SOURCES_FRESH_MINUTES" 2>/dev/null) ]]
 }
 
-# Fetches what is new since the last time into $DIST_CACHE/sources/NAME. What is there is good enough offline.
+# Fetches what is new since the last time into $SOURCES_CACHE/NAME. What is there is good enough offline.
 sources_fetch() {
-	local root=$DIST_CACHE/sources name
-	! sources_are_fresh || return 0
-	sources_setup || [[ -e $root/complete ]] || return 1
+	local name newest kept lacking=
+	sources_setup || lacking=$'the lists of the mirror cannot be read, so newer fixes are not known\n'
+	[[ -e $SOURCES_CACHE/apt/sources.list ]] || return 1
 	for name in "${SOURCES[@]}"; do
-		if [[ -e $root/complete && $(listed_versions "$name" | head -n 1) == $(<"$root/$name/version") ]]; then
-			continue
-		fi
-		fetch_newest "$name" "$root/new-$name"
-		rm -rf "${root:?}/$name"
-		mv "$root/new-$name" "$root/$name"
+		fetch_newest "$name" || return 1
+		newest=$(listed_versions "$name" | sed -n 1p) kept=$(<"$SOURCES_CACHE/$name/version")
+		! dpkg --compare-versions "$newest" gt "$kept" || lacking+="the mirror lists $name $newest, but has only $kept"$'\n'
 	done
-	touch "$root/complete"
+	printf %s "$lacking" >"$SOURCES_CACHE/complete"
 }
+
+# One line for each reason why the sources of the last fetch may lack a fix.
+sources_lacking() { cat "$SOURCES_CACHE/complete"; }
 
 # "NAME PACKAGE VERSION SHA256" lines.
 sources_list() {
@@ -97,8 +118,8 @@ sources_list() {
 	for package in "${SOURCES[@]}"; do
 		name=$package
 		[[ $package != aria2 ]] || name=wslay
-		echo "$name $package $(<"$DIST_CACHE/sources/$package/version")" \
-			"$(cat "$DIST_CACHE/sources/$package/"*.dsc | sha256sum | cut -d' ' -f1)"
+		echo "$name $package $(<"$SOURCES_CACHE/$package/version")" \
+			"$(cat "$SOURCES_CACHE/$package/"*.dsc | sha256sum | cut -d' ' -f1)"
 	done
 }
 
@@ -114,5 +135,5 @@ source_checksum() { # PACKAGE VERSION
 
 # The source as Debian builds it, its patches applied.
 sources_unpack() { # NAME DIRECTORY
-	dpkg-source -q --no-check -x "$DIST_CACHE/sources/$1/"*.dsc "$2" 2>&1
+	dpkg-source -q --no-check -x "$SOURCES_CACHE/$1/"*.dsc "$2" 2>&1
 }
