@@ -368,6 +368,13 @@ dist:
 	$(Q)tests/dist/pack $(VERSION) $(DIST) $(PLATFORMS)
 	$(Q)cat $(DIST)/SHA256SUMS
 
+# This machine's archive, installed by the user's own krew.
+.PHONY: krew-install
+krew-install: export HOMEPAGE := $(HOMEPAGE)
+krew-install: export RELEASE_URL := $(RELEASE_URL)
+krew-install:
+	$(Q)BUILD_WITH="$(MAKE) $(JOBS)" tests/krew/install $(VERSION) $(NATIVE)
+
 # What a release must be; see tests/dist/check.sh.
 dist-check: dist build/release/suites/cli
 	$(Q)CLI_SUITE=$(CURDIR)/build/release/suites/cli tests/run dist $(VERSION) $(DIST) $(PLATFORMS)
