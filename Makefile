@@ -245,23 +245,29 @@ test: deps-test
 	$(Q)status=0; $(MAKE) $(JOBS) -k check || status=1; $(MAKE) --no-print-directory e2e || status=1; exit $$status
 
 # Everything, before a release or the end of a large change: the long tests on the cluster as well, the sanitized program
-# there, mutants of the planner, fuzzing, and the release for each platform.
+# there, mutants of the planner, fuzzing, the release for each platform, and bare roots of Debian.
 test-all: deps-test
 	$(Q)$(MAKE) $(JOBS) check
 	$(Q)$(MAKE) --no-print-directory mutants fuzz
 	$(Q)$(MAKE) --no-print-directory e2e E2E_LONG=1
 	$(Q)$(MAKE) --no-print-directory asan E2E=1
 	$(Q)$(MAKE) --no-print-directory deb-check dist-check release-check
+	$(Q)$(MAKE) --no-print-directory debian
 
 # Another make: this one has asked for the libraries before they were installed.
 check: deps-test
 	$(Q)$(MAKE) --no-print-directory all kubectl-cases unit cli printed completion sim fuzz-replay krew release-refusals scripts
 
 # The scripts that run tests, install packages and fetch sources.
-.PHONY: scripts
+.PHONY: scripts debian
 scripts:
 	$(Q)tests/run script runners tests/runners
 	$(Q)tests/run script deps tests/deps-test
+
+# The README's way to install, in bare roots of Debian 12 and 13; in the newer one `make check`, too.
+debian:
+	$(Q)tests/run script debian-12 tests/debian bookworm
+	$(Q)tests/run script debian-13 tests/debian trixie check
 
 # The checker of a release by krew's rules: tests/krew/check MANIFEST ARCHIVE…
 krew:
