@@ -38,7 +38,7 @@ void buf_addf(struct buf *buf, const char *format, ...) __attribute__((format(pr
 /* Appends text as one URL component: everything except ALPHA DIGIT - . _ ~ is percent-encoded. */
 void buf_add_url(struct buf *buf, const char *text);
 
-/* Appends a code point below U+10000 as UTF-8. */
+/* Appends a code point, at most U+10FFFF, as UTF-8. */
 void buf_add_utf8(struct buf *buf, uint32_t point);
 
 /* Removes count bytes from the front; count <= len (asserted). */

@@ -101,7 +101,9 @@ void buf_add_utf8(struct buf *buf, uint32_t point)
 	if (point < 0x800) {
 		buf_addc(buf, (char)(0xc0 | point >> 6));
 	} else {
-		buf_addc(buf, (char)(0xe0 | point >> 12));
+		if (point >= 0x10000)
+			buf_addc(buf, (char)(0xf0 | point >> 18));
+		buf_addc(buf, (char)(point >= 0x10000 ? 0x80 | (point >> 12 & 0x3f) : 0xe0 | point >> 12));
 		buf_addc(buf, (char)(0x80 | (point >> 6 & 0x3f)));
 	}
 	buf_addc(buf, (char)(0x80 | (point & 0x3f)));

@@ -2,6 +2,7 @@
 #include "util/hcl.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <stdbool.h>
 #include <string.h>
 
@@ -11,7 +12,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-enum { NUMBER_LENGTH_MAX = 64 };
+enum { NUMBER_LENGTH_MAX = 64, CODE_MAX = 0x10ffff, REPLACEMENT = 0xfffd };
 
 /* Labels of blocks become further levels. */
 #define JSON_DEPTH_MAX 1000
@@ -21,6 +22,8 @@ struct reader {
 	const char *end;
 	size_t line;
 	int depth;
+	struct buf *bare;   /* gets the text without its comments; NULL: not wanted */
+	const char *copied; /* up to here */
 	struct err *err;
 };
 
@@ -75,18 +78,39 @@ static int skip_comment(struct reader *reader)
 	return 0;
 }
 
+/* Copies the text before the comment that began there and was just read, and the comment's line breaks. */
+static void leave_out(struct reader *reader, const char *comment)
+{
+	const char *end = comment;
+
+	if (!reader->bare)
+		return;
+	while (end > reader->copied && (end[-1] == ' ' || end[-1] == '\t'))
+		end--;
+	buf_addf(reader->bare, "%.*s", (int)(end - reader->copied), reader->copied);
+	for (const char *at = comment; at < reader->at; at++)
+		if (*at == '\n')
+			buf_addc(reader->bare, '\n');
+	if (peek(reader) && peek(reader) != '\n')
+		buf_addc(reader->bare, ' ');
+	reader->copied = reader->at;
+}
+
 /* White space and comments. */
 static int skip_space(struct reader *reader)
 {
 	for (;;) {
+		const char *start = reader->at;
 		char character = peek(reader);
 
 		if (character == '#' || looks_at(reader, "//")) {
 			skip_line(reader);
+			leave_out(reader, start);
 		} else if (looks_at(reader, "/*")) {
 			reader->at += 2;
 			if (skip_comment(reader) < 0)
 				return -1;
+			leave_out(reader, start);
 		} else if (character && strchr(" \t\r\n", character)) {
 			next(reader);
 		} else {
@@ -97,34 +121,49 @@ static int skip_space(struct reader *reader)
 
 /* ------------------------------------------------------------------------------------------ strings */
 
-static int read_code(struct reader *reader, struct buf *out)
+static int read_digits(struct reader *reader, int count, uint32_t base, uint32_t most, uint32_t *ret_code)
 {
-	unsigned code = 0;
+	static const char digits[] = "0123456789abcdef";
+	uint32_t code = 0;
 
-	for (int i = 0; i < 4; i++) {
-		char digit = next(reader);
+	for (int i = 0; i < count; i++) {
+		const char *found = memchr(digits, tolower((unsigned char)peek(reader)), base);
 
-		if (!isxdigit((unsigned char)digit))
-			return fail(reader, "\\u must be followed by four hexadecimal digits");
-		code = code * 16 + (unsigned)(isdigit((unsigned char)digit) ? digit - '0' : (digit | 0x20) - 'a' + 10);
+		if (!found)
+			return fail(reader, "an escape in a string has too few digits");
+		code = code * base + (uint32_t)(found - digits);
+		next(reader);
 	}
 	if (code == 0)
 		return fail(reader, "a string contains a NUL character");
-	buf_add_utf8(out, code);
+	if (code > most)
+		return fail(reader, "a string contains an invalid escape");
+	*ret_code = code;
 	return 0;
 }
 
+/* \101 and \x41 are bytes; \u0041 and \U00000041 are characters. */
 static int read_escape(struct reader *reader, struct buf *out)
 {
 	static const char names[] = "abfnrtv\\\"", values[] = "\a\b\f\n\r\t\v\\\"";
-	char name = next(reader);
+	bool is_octal = peek(reader) >= '0' && peek(reader) <= '7';
+	char name = is_octal ? '0' : next(reader);
 	const char *found = name ? strchr(names, name) : NULL;
+	uint32_t code = 0;
 
-	if (name == 'u')
-		return read_code(reader, out);
-	if (!found)
+	if (is_octal || name == 'x') {
+		if (read_digits(reader, is_octal ? 3 : 2, is_octal ? 8 : 16, UINT8_MAX, &code) < 0)
+			return -1;
+		buf_addc(out, (char)code);
+	} else if (name == 'u' || name == 'U') {
+		if (read_digits(reader, name == 'u' ? 4 : 8, 16, CODE_MAX, &code) < 0)
+			return -1;
+		buf_add_utf8(out, code >= 0xd800 && code <= 0xdfff ? REPLACEMENT : code);
+	} else if (found) {
+		buf_addc(out, values[found - names]);
+	} else {
 		return fail(reader, "a string contains an invalid escape");
-	buf_addc(out, values[found - names]);
+	}
 	return 0;
 }
 
@@ -175,14 +214,22 @@ static const char *after_mark(const char *line, const char *end, const char *mar
 	return line == end || *line == '\n' || *line == '\r' ? line : NULL;
 }
 
-/* Adds whole lines, without up to cut characters of white space at their start. */
+/* Whether all lines before last begin with its first length characters. */
+static bool all_begin_with(const char *at, const char *last, size_t length)
+{
+	for (; at < last; at = (const char *)memchr(at, '\n', (size_t)(last - at)) + 1)
+		if (memcmp(at, last, length) != 0)
+			return false;
+	return true;
+}
+
+/* Adds whole lines, without their first cut characters. */
 static int add_lines(struct buf *out, const char *at, const char *end, size_t cut)
 {
 	while (at < end) {
 		const char *line_end = memchr(at, '\n', (size_t)(end - at));
-		size_t indent = indent_of(at, line_end);
 
-		at += indent < cut ? indent : cut;
+		at += cut;
 		if (buf_add(out, at, (size_t)(line_end + 1 - at)) < 0)
 			return -1;
 		at = line_end + 1;
@@ -190,7 +237,7 @@ static int add_lines(struct buf *out, const char *at, const char *end, size_t cu
 	return 0;
 }
 
-/* After "<<". With "<<-", the indentation of the last line is removed from all lines. */
+/* After "<<". With "<<-", the indentation of the last line is removed, if all lines have it. */
 static int read_heredoc(struct reader *reader, struct buf *out)
 {
 	bool is_indented = peek(reader) == '-';
@@ -208,8 +255,10 @@ static int read_heredoc(struct reader *reader, struct buf *out)
 
 		after = after_mark(line, reader->end, mark, length);
 		if (after) {
+			size_t cut = is_indented ? indent_of(line, reader->end) : 0;
+
 			reader->at = after;
-			if (add_lines(out, body, line, is_indented ? indent_of(line, reader->end) : 0) < 0)
+			if (add_lines(out, body, line, all_begin_with(body, line, cut) ? cut : 0) < 0)
 				return fail(reader, "a text is too long");
 			return 0;
 		}
@@ -237,12 +286,30 @@ static char *read_word(struct reader *reader)
 	return xstrndup(start, (size_t)(reader->at - start));
 }
 
+/* An integer is octal after "0", and hexadecimal after "0x". */
+static int read_number(struct reader *reader, const char *word, cJSON **ret)
+{
+	bool is_integer = strpbrk(word, "xX") || !strpbrk(word, ".eE");
+	_cleanup_free_ char *digits = NULL;
+	char *end;
+
+	errno = 0;
+	if (is_integer) {
+		digits = xasprintf("%lld", strtoll(word, &end, 0));
+	} else {
+		(void)strtod(word, &end);
+		digits = xstrdup(word);
+	}
+	if (*end || errno != 0)
+		return fail(reader, "a number is invalid");
+	*ret = json_number(digits);
+	return 0;
+}
+
 static int read_plain(struct reader *reader, cJSON **ret)
 {
 	const char *quote = encoding_curly_quote(reader->at, (size_t)(reader->end - reader->at));
 	_cleanup_free_ char *word = read_word(reader);
-	char *end;
-	double number;
 
 	if (quote)
 		return fail_at_quote(reader, quote);
@@ -252,11 +319,7 @@ static int read_plain(struct reader *reader, cJSON **ret)
 	}
 	if (!*word || strlen(word) > NUMBER_LENGTH_MAX || !strchr("-.0123456789", *word))
 		return fail(reader, "a value must be a string in quotes, a number, true, false, a list or an object");
-	number = strtod(word, &end);
-	if (*end || number != number || number - number != 0)
-		return fail(reader, "a number is invalid");
-	*ret = json_number(word);
-	return 0;
+	return read_number(reader, word, ret);
 }
 
 static int read_text(struct reader *reader, cJSON **ret)
@@ -350,19 +413,29 @@ static int read_key(struct reader *reader, char **ret)
 	return 0;
 }
 
-/* A second block with the same name makes a list of both; a second attribute replaces the first. */
-static void add(cJSON *object, const char *key, cJSON *value, bool is_block)
+static bool is_collection(const cJSON *value)
+{
+	return cJSON_IsObject(value) || cJSON_IsArray(value);
+}
+
+/* Lists and blocks with the same name make one list; other values replace each other. */
+static void add(cJSON *object, const char *key, cJSON *value)
 {
 	cJSON *there = cJSON_GetObjectItemCaseSensitive(object, key);
 
-	if (!is_block || !there || !(cJSON_IsObject(there) || cJSON_IsArray(there))) {
+	if (!is_collection(there) || !is_collection(value)) {
 		json_set(object, key, value);
-	} else if (cJSON_IsArray(there)) {
-		cJSON_AddItemToArray(there, value);
-	} else {
-		there = cJSON_DetachItemViaPointer(object, there);
-		json_set(object, key, json_array(there, value));
+		return;
 	}
+	if (cJSON_IsObject(there)) {
+		there = json_array(cJSON_DetachItemViaPointer(object, there));
+		json_set(object, key, there);
+	}
+	if (cJSON_IsObject(value))
+		value = json_array(value);
+	while (value->child)
+		cJSON_AddItemToArray(there, cJSON_DetachItemFromArray(value, 0));
+	cJSON_Delete(value);
 }
 
 /* `key = value`, or `key "label" … { … }`: each label is an object that contains the next. */
@@ -396,7 +469,7 @@ static int read_item(struct reader *reader, cJSON *object)
 		return -1;
 	for (size_t i = keys.count - 1; i > 0; i--)
 		value = json_object(keys.items[i], value, NULL);
-	add(object, keys.items[0], value, is_block);
+	add(object, keys.items[0], value);
 	return 0;
 }
 
@@ -438,9 +511,13 @@ static int parse_json(struct reader *reader, const char *text, cJSON **ret_json)
 	return 0;
 }
 
-int hcl_parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
+/* *ret_is_json: it was not HCL. */
+static int parse(const char *text, size_t length, struct buf *bare, bool *ret_is_json, cJSON **ret_json,
+                 struct err *err)
 {
-	struct reader reader = { .at = text, .end = text + length, .line = 1, .err = err };
+	struct reader reader = {
+		.at = text, .end = text + length, .line = 1, .bare = bare, .copied = text, .err = err
+	};
 	_cleanup_json_ cJSON *object = NULL;
 
 	if (length > HCL_TEXT_MAX)
@@ -449,11 +526,32 @@ int hcl_parse(const char *text, size_t length, cJSON **ret_json, struct err *err
 		return err_set(err, ERR_INVALID, "the text contains a NUL character");
 	if (skip_space(&reader) < 0)
 		return -1;
-	if (peek(&reader) == '{')
+	*ret_is_json = peek(&reader) == '{';
+	if (*ret_is_json)
 		return parse_json(&reader, text, ret_json);
 	object = cJSON_CreateObject();
 	if (read_items(&reader, '\0', object) < 0)
 		return -1;
+	if (bare)
+		buf_addf(bare, "%.*s", (int)(reader.end - reader.copied), reader.copied);
 	*ret_json = TAKE(object);
+	return 0;
+}
+
+int hcl_parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
+{
+	bool is_json;
+
+	return parse(text, length, NULL, &is_json, ret_json, err);
+}
+
+int hcl_parse_bare(const char *text, size_t length, cJSON **ret_json, char **ret_bare, struct err *err)
+{
+	_cleanup_buf_ struct buf bare = BUF_TEXT;
+	bool is_json = false;
+
+	if (parse(text, length, &bare, &is_json, ret_json, err) < 0)
+		return -1;
+	*ret_bare = is_json ? NULL : buf_detach(&bare);
 	return 0;
 }

@@ -20,12 +20,28 @@ static const char *skip_space(const char *text, const char *end)
 	return text;
 }
 
+/* The comma of ",}" or ",]", if the parser stopped at that bracket or just after it; else NULL. */
+static const char *trailing_comma(const char *text, size_t length, size_t offset)
+{
+	for (size_t back = 0; back < 2 && back <= offset; back++) {
+		const char *at = text + offset - back;
+
+		if (offset - back == length || (*at != '}' && *at != ']'))
+			continue;
+		while (at > text && skip_space(at - 1, at) == at)
+			at--;
+		if (at > text && at[-1] == ',')
+			return at - 1;
+	}
+	return NULL;
+}
+
 /* at: where the parser stopped; NULL: at the start. */
 static int fail(const char *text, size_t length, const char *at, struct err *err)
 {
 	size_t offset = at && at >= text && at <= text + length ? (size_t)(at - text) : 0, line = 1;
 	_cleanup_free_ char *near = NULL, *shown = NULL;
-	const char *quote;
+	const char *comma = trailing_comma(text, length, offset), *quote;
 
 	/* cJSON may stop inside a character. */
 	while (offset > 0 && offset < length && ((unsigned char)text[offset] & 0xc0) == 0x80)
@@ -35,8 +51,11 @@ static int fail(const char *text, size_t length, const char *at, struct err *err
 	quote = encoding_curly_quote(near, strlen(near));
 	if (skip_space(text, text + length) == text + length)
 		return err_set(err, ERR_INVALID, "not JSON: empty");
-	for (size_t i = 0; i < offset; i++)
+	for (size_t i = 0; i < (comma ? (size_t)(comma - text) : offset); i++)
 		line += text[i] == '\n';
+	if (comma)
+		return err_set(err, ERR_INVALID, "not JSON: line %zu has a comma before \"%c\": remove the comma", line,
+		               *skip_space(comma + 1, text + length));
 	if (quote)
 		return err_set(err, ERR_INVALID, "not JSON: line %zu has the quotation mark %s instead of \"", line,
 		               quote);

@@ -10,6 +10,19 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+/* Without its comments, it says the same. */
+static void check_bare(const uint8_t *data, size_t size)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_json_ cJSON *json = NULL, *again = NULL;
+	_cleanup_free_ char *bare = NULL;
+
+	if (hcl_parse_bare((const char *)data, size, &json, &bare, &err) < 0)
+		abort();
+	if (bare && (hcl_parse(bare, strlen(bare), &again, &err) < 0 || !cJSON_Compare(json, again, true)))
+		abort();
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -23,6 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	if (!cJSON_IsObject(json))
 		abort();
+	check_bare(data, size);
 	text = json_text(json);
 	if (strlen(text) > HCL_TEXT_MAX)
 		return 0;

@@ -29,6 +29,11 @@ Test(hcl, reads_consuls_configuration)
 		{ "service \"web\" { port = 80 }", "{\"service\":{\"web\":{\"port\":80}}}" },
 		{ "s { a = 1 }\ns { b = 2 }\ns { c = 3 }", "{\"s\":[{\"a\":1},{\"b\":2},{\"c\":3}]}" },
 		{ "a = 1\na = 2", "{\"a\":2}" },
+		{ "a = [1]\na = [2, 3]", "{\"a\":[1,2,3]}" },
+		{ "a = {b = 1}\na = [{c = 2}]\na { d = 3 }", "{\"a\":[{\"b\":1},{\"c\":2},{\"d\":3}]}" },
+		{ "a = [0400, 0x1E, -010, 0, 010.5, 1E2]", "{\"a\":[256,30,-8,0,10.5,100]}" },
+		{ "a = \"\\101\\x42\\u00e4\\U0001F600\\xc3\\xa4\\ud800\"", "{\"a\":\"ABä😀ä\xef\xbf\xbd\"}" },
+		{ "a = <<-END\n  one\ntwo\n  END\n", "{\"a\":\"  one\\ntwo\\n\"}" },
 		{ "\"quoted\" = 0.5 // a comment\n/* and\nanother */ b = 1e3", "{\"quoted\":0.5,\"b\":1000}" },
 		{ "a = <<END\none\n two\nEND\nb = 1", "{\"a\":\"one\\n two\\n\",\"b\":1}" },
 		{ "a = <<-END\n  one\n    two\n  END\n", "{\"a\":\"one\\n  two\\n\"}" },
@@ -53,6 +58,11 @@ Test(hcl, errors_name_the_line)
 		{ "a = \"x\nb = 1", "a string does not end" },
 		{ "a = [1 2]", "a list needs a comma" },
 		{ "a = 1.2.3", "a number is invalid" },
+		{ "a = 09", "a number is invalid" },
+		{ "a = \"\\x4\"", "too few digits" },
+		{ "a = \"\\U00110000\"", "invalid escape" },
+		{ "{\n\"a\": 1,\n}", "line 2 has a comma before \"}\"" },
+		{ "{\"a\": [1, ], \"b\": 2}", "line 1 has a comma before \"]\"" },
 		{ "a = <<END\nno end", "does not end" },
 		{ "/* no end", "a comment does not end" },
 		{ "a b = 1", "an attribute must have one name" },
@@ -70,6 +80,24 @@ Test(hcl, errors_name_the_line)
 		cr_expect_null(json);
 		cr_expect_not_null(strstr(err.message ? err.message : "", rows[i][1]), "%s: %s", rows[i][0],
 		                   err.message);
+	}
+}
+
+Test(hcl, only_comments_are_left_out)
+{
+	static const char *const rows[][2] = {
+		{ "# encrypt = \"key\"\na = 1 // one\n", "\na = 1\n" },
+		{ "a/* x\ny */\"b\" { c = \"# /* */\" }", "a\n \"b\" { c = \"# /* */\" }" },
+		{ "a = <<END\n# text\nEND\n#", "a = <<END\n# text\nEND\n" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_err_ struct err err = ERR_INIT;
+		_cleanup_json_ cJSON *json = NULL;
+		_cleanup_free_ char *bare = NULL;
+
+		cr_assert_eq(hcl_parse_bare(rows[i][0], strlen(rows[i][0]), &json, &bare, &err), 0, "%s", err.message);
+		cr_expect_str_eq(bare, rows[i][1]);
 	}
 }
 
