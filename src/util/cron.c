@@ -24,7 +24,7 @@ static const struct field {
 	{ "hour", 0, 23, NULL, 0 },
 	{ "day of the month", 1, 31, NULL, 0 },
 	{ "month", 1, 12, month_names, ARRAY_SIZE(month_names) },
-	{ "day of the week", 0, 7, day_names, ARRAY_SIZE(day_names) },
+	{ "day of the week", 0, 6, day_names, ARRAY_SIZE(day_names) },
 };
 
 static const struct {
@@ -81,7 +81,8 @@ static int read_field(const struct field *field, const char *text, uint64_t *ret
 		if (!read_part(field, parts.items[i], ret_bits)) {
 			_cleanup_free_ char *shown = str_visible(text, 0);
 
-			return err_set(err, ERR_INVALID, "\"%s\" is no %s", shown, field->what);
+			return err_set(err, ERR_INVALID, "\"%s\" is no %s%s", shown, field->what,
+			               field->names == day_names ? ": use 0 (Sunday) to 6, or SUN to SAT" : "");
 		}
 	return 0;
 }
@@ -108,8 +109,6 @@ int cron_parse(const char *text, struct cron *ret_cron, struct err *err)
 	for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
 		if (read_field(&fields[i], words.items[i], bits[i], err) < 0)
 			return -1;
-	if (cron.weekdays & (uint64_t)1 << 7)
-		cron.weekdays |= 1; /* Sunday has two numbers */
 	cron.any_day = is_any(words.items[2]);
 	cron.any_weekday = is_any(words.items[4]);
 	*ret_cron = cron;

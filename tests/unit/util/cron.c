@@ -16,7 +16,7 @@ Test(cron, finds_the_last_time)
 		{ "0 3 * * *", "2026-03-01T03:00:30Z", "2026-03-01T03:00:00Z" },
 		{ "*/15 8-18/5 * * *", "2026-03-01T17:00:00Z", "2026-03-01T13:45:00Z" },
 		{ "5,35 1 * * mon-FRI", "2026-03-01T12:00:00Z", "2026-02-27T01:35:00Z" }, /* a Sunday */
-		{ "0 0 * * 7", "2026-03-03T12:00:00Z", "2026-03-01T00:00:00Z" },
+		{ "0 0 * * 0", "2026-03-03T12:00:00Z", "2026-03-01T00:00:00Z" },
 		{ "0 0 13 * 5", "2026-03-19T00:00:00Z", "2026-03-13T00:00:00Z" },
 		{ "0 0 20 * 5", "2026-03-19T00:00:00Z", "2026-03-13T00:00:00Z" }, /* either day */
 		{ "0 0 31 * *", "2026-07-15T00:00:00Z", "2026-05-31T00:00:00Z" },
@@ -63,4 +63,13 @@ Test(cron, refuses_what_is_no_schedule)
 		cr_expect_eq(cron_parse(wrong[i], &cron, &err), -1, "%s is accepted", wrong[i]);
 		cr_expect_eq(err.kind, ERR_INVALID);
 	}
+}
+
+Test(cron, sunday_is_not_7_for_kubernetes)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct cron cron;
+
+	cr_assert_eq(cron_parse("0 3 * * 7", &cron, &err), -1);
+	cr_expect_str_eq(err.message, "\"7\" is no day of the week: use 0 (Sunday) to 6, or SUN to SAT");
 }
