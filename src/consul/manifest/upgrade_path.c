@@ -17,7 +17,10 @@ struct line {
 	int64_t minor;
 };
 
-/* The lines, oldest first; where a way leads through one, its fix release is the version to use. */
+/*
+ * The lines, oldest first; where a way leads through one, its fix release is the version to use. That must be an image:
+ * Consul's source has later tags (1.15.11, 1.16.7, 1.17.4) that were released for Enterprise only.
+ */
 static const struct {
 	struct line line;
 	int64_t fix;
@@ -28,8 +31,8 @@ static const struct {
 	{ { 1, 8 }, 19, 19, { 1, 10 }, { 0 } },     { { 1, 9 }, 17, 17, { 1, 10 }, { 0 } },
 	{ { 1, 10 }, 12, 12, { 1, 12 }, { 0 } },    { { 1, 11 }, 11, 11, { 1, 13 }, { 0 } },
 	{ { 1, 12 }, 9, 9, { 1, 14 }, { 0 } },      { { 1, 13 }, 9, 9, { 1, 15 }, { 0 } },
-	{ { 1, 14 }, 11, 11, { 1, 16 }, { 0 } },    { { 1, 15 }, 11, 11, { 1, 17 }, { 1, 18 } },
-	{ { 1, 16 }, 7, 7, { 1, 18 }, { 0 } },      { { 1, 17 }, 4, 4, { 1, 19 }, { 0 } },
+	{ { 1, 14 }, 11, 11, { 1, 16 }, { 0 } },    { { 1, 15 }, 10, 11, { 1, 17 }, { 1, 18 } },
+	{ { 1, 16 }, 6, 7, { 1, 18 }, { 0 } },      { { 1, 17 }, 3, 4, { 1, 19 }, { 0 } },
 	{ { 1, 18 }, 2, 12, { 1, 20 }, { 1, 21 } }, { { 1, 19 }, 2, 10, { 1, 21 }, { 0 } },
 	{ { 1, 20 }, 6, 8, { 1, 22 }, { 0 } },      { { 1, 21 }, 5, 7, { 2, 0 }, { 0 } },
 	{ { 1, 22 }, 7, 7, { 2, 0 }, { 0 } },       { { 2, 0 }, 4, 4, { 2, 1 }, { 0 } },
@@ -48,7 +51,7 @@ static const struct {
 } bad[] = {
 	{ { 1, 10 }, 0, 11, true, "Consul documents the upgrade from 1.8 and 1.9 to 1.10.12 only" },
 	{ { 1, 13 }, 0, 0, true, "1.13.0 does not load data of older versions that has mesh proxies; 1.13.9 does" },
-	{ { 1, 16 }, 0, 1, false, "1.16.0 and 1.16.1 cannot restore every snapshot of a service mesh; 1.16.7 can" },
+	{ { 1, 16 }, 0, 1, false, "1.16.0 and 1.16.1 cannot restore every snapshot of a service mesh; 1.16.6 can" },
 	{ { 1, 22 }, 4, 4, false, "1.22.4 cuts long answers off after 30 s, snapshots included; 1.22.7 does not" },
 };
 

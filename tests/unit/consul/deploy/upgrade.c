@@ -107,12 +107,12 @@ Test(upgrade, images)
 		  NULL,
 		  "" },
 		/* Images in use that tell no version, or that have a numbering of their own in another repository. */
-		{ ALL("1.14.11"), "latest", "hashicorp/consul:1.16.7", NULL, NULL, "hashicorp/consul:1.16.7" },
+		{ ALL("1.14.11"), "latest", "hashicorp/consul:1.16.6", NULL, NULL, "hashicorp/consul:1.16.6" },
 		{ ALL("1.14.11"), "production", "hashicorp/consul:1.18.2", "in one step", NULL,
-		  "hashicorp/consul:1.16.7 hashicorp/consul:1.18.2" },
+		  "hashicorp/consul:1.16.6 hashicorp/consul:1.18.2" },
 		{ ALL("1.14.11"), "1.14@sha256:" HEX64, "hashicorp/consul:1.12.9", "cannot be downgraded", NULL, "" },
 		{ ALL("1.14.11"), "7.1", "mirror/consul:1.18.2", "in one step", NULL,
-		  "mirror/consul:1.16.7 mirror/consul:1.18.2" },
+		  "mirror/consul:1.16.6 mirror/consul:1.18.2" },
 		{ ALL("1.21.7+ent"), "production", "hashicorp/consul:1.21.8", NULL, NULL, "hashicorp/consul:1.21.8" },
 		{ ALL("1.21.7+ent"), "production", "mirror/consul:1.21.8", "Community Edition", NULL, "" },
 	};
