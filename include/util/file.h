@@ -49,4 +49,7 @@ char *file_join(const char *directory, const char *name) __attribute__((warn_unu
 /* Resolves a path that is written in the file beside, relative to that file's directory. A new string. Pure. */
 char *file_beside(const char *beside, const char *path) __attribute__((warn_unused_result, nonnull));
 
+/* The path without "." and empty parts, and without each "NAME/.."; links are not followed. A new string. Pure. */
+char *file_clean(const char *path) __attribute__((warn_unused_result, nonnull));
+
 #endif

@@ -44,6 +44,9 @@ typedef void process_done(void *context, const struct process_end *end);
 int process_start(struct loop *loop, const struct process_options *options, process_done *done, void *context,
 		  struct process **ret_process, struct err *err) __attribute__((warn_unused_result));
 
+/* The path that process_start would run for a name without a '/'; a new string. Errors as there. */
+int process_find(const char *name, char **ret_path, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Ends the program if it still runs: by SIGTERM, and by SIGKILL after PROCESS_GRACE_MS. Blocks until then. process
  * may be NULL.

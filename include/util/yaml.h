@@ -31,6 +31,9 @@
 int yaml_parse(const char *text, size_t length, cJSON **ret_documents, struct err *err)
 	__attribute__((warn_unused_result, nonnull));
 
+/* ERR_CONFIG names a key that one mapping has twice, with both lines. Other faults are left to yaml_parse. */
+int yaml_check_keys(const char *text, size_t length, struct err *err) __attribute__((warn_unused_result, nonnull));
+
 /* Reads only the first document, as kubectl does for a kubeconfig; null if there is none. */
 int yaml_parse_first(const char *text, size_t length, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result, nonnull));

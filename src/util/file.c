@@ -158,3 +158,21 @@ char *file_beside(const char *beside, const char *path)
 
 	return file_join(directory, path);
 }
+
+char *file_clean(const char *path)
+{
+	_cleanup_strv_ struct strv parts = STRV_INIT, kept = STRV_INIT;
+	_cleanup_free_ char *joined = NULL;
+
+	strv_split(&parts, path, '/');
+	for (size_t i = 0; i < parts.count; i++) {
+		bool is_up = str_equal(parts.items[i], "..");
+
+		if (is_up && kept.count > 0 && !str_equal(kept.items[kept.count - 1], ".."))
+			replace_string(&kept.items[--kept.count], NULL);
+		else if (*parts.items[i] && !str_equal(parts.items[i], ".") && !(is_up && *path == '/'))
+			strv_add(&kept, parts.items[i]);
+	}
+	joined = strv_join(&kept, "/", "/");
+	return xasprintf("%s%s", *path == '/' ? "/" : *joined ? "" : ".", joined);
+}

@@ -54,6 +54,16 @@ const char *json_string_at(const cJSON *obj, const char *path)
 	return cJSON_IsString(value) ? value->valuestring : NULL;
 }
 
+const cJSON *json_named(const cJSON *list, const char *name)
+{
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, list)
+		if (str_equal(json_string_at(item, "name"), name))
+			return item;
+	return NULL;
+}
+
 bool json_bool_at(const cJSON *obj, const char *path, bool otherwise)
 {
 	const cJSON *value = json_at(obj, path);

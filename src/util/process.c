@@ -88,11 +88,8 @@ static bool is_program(const char *path)
 	return stat(path, &status) == 0 && !S_ISDIR(status.st_mode) && access(path, X_OK) == 0;
 }
 
-/*
- * Finds a program in PATH, as Go does. A program in a relative directory ("." or "") is not run: a user who can write
- * to the current directory could otherwise choose the program.
- */
-static int find(const char *name, char **ret_path, struct err *err)
+/* With a relative directory ("." or ""), a user who can write to the current directory could choose the program. */
+int process_find(const char *name, char **ret_path, struct err *err)
 {
 	_cleanup_strv_ struct strv directories = STRV_INIT;
 	const char *path = getenv("PATH");
@@ -234,7 +231,7 @@ int process_start(struct loop *loop, const struct process_options *options, proc
 	int ends[2], number;
 	pid_t pid = -1;
 
-	if (!strchr(options->argv[0], '/') && find(options->argv[0], &found, err) < 0)
+	if (!strchr(options->argv[0], '/') && process_find(options->argv[0], &found, err) < 0)
 		return -1;
 	if (make_pipe(ends, err) < 0)
 		return -1;

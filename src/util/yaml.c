@@ -28,6 +28,7 @@ struct reader {
 	size_t repeated; /* bytes of text that aliases have repeated */
 	struct anchor *anchors;
 	size_t anchor_count;
+	bool refuses_twice; /* a key that a mapping has twice */
 	struct err *err;
 };
 
@@ -253,15 +254,33 @@ static int merge(struct reader *reader, const yaml_event_t *key_event, cJSON *ma
 	return 0;
 }
 
+/* lines has the keys of the mapping so far, each with its line. */
+static int check_once(struct reader *reader, const char *key, const yaml_mark_t *mark, cJSON *lines)
+{
+	const cJSON *first = json_get(lines, key);
+	_cleanup_free_ char *shown = NULL;
+
+	if (!first) {
+		cJSON_AddItemToObject(lines, key, json_int((int64_t)mark->line + 1));
+		return 0;
+	}
+	shown = str_visible(key, SHOWN_BYTES);
+	return err_set(reader->err, ERR_CONFIG, "the key \"%s\" is in line %d and again in line %zu: write it once",
+	               shown, first->valueint, mark->line + 1);
+}
+
 /* Reads the value after key, and adds both to map. */
-static int read_pair(struct reader *reader, const yaml_event_t *key_event, cJSON *map, size_t depth)
+static int read_pair(struct reader *reader, const yaml_event_t *key_event, cJSON *map, cJSON *lines, size_t depth)
 {
 	_cleanup_free_ char *key = NULL;
 	yaml_event_t event;
 	cJSON *value = NULL;
 	int result;
 
-	if ((!is_merge_key(key_event) && read_key(reader, key_event, &key) < 0) || next_event(reader, &event) < 0)
+	if (!is_merge_key(key_event) && read_key(reader, key_event, &key) < 0)
+		return -1;
+	if ((key && lines && check_once(reader, key, &key_event->start_mark, lines) < 0) ||
+	    next_event(reader, &event) < 0)
 		return -1;
 	result = read_node(reader, &event, depth + 1, &value);
 	yaml_event_delete(&event);
@@ -277,6 +296,7 @@ static int read_pair(struct reader *reader, const yaml_event_t *key_event, cJSON
 /* As in kubectl, the last of several equal keys counts. */
 static int read_mapping(struct reader *reader, cJSON *map, size_t depth)
 {
+	_cleanup_json_ cJSON *lines = reader->refuses_twice ? cJSON_CreateObject() : NULL;
 	bool done = false;
 	int result = 0;
 
@@ -288,7 +308,7 @@ static int read_mapping(struct reader *reader, cJSON *map, size_t depth)
 			break;
 		done = event.type == YAML_MAPPING_END_EVENT;
 		if (!done)
-			result = read_pair(reader, &event, map, depth);
+			result = read_pair(reader, &event, map, lines, depth);
 		yaml_event_delete(&event);
 	}
 	if (result == 0)
@@ -435,28 +455,44 @@ static bool parse_json(const char *text, size_t length, size_t max_documents, cJ
 	return false;
 }
 
+static int read_text(struct reader *reader, size_t max_documents, cJSON **ret_documents)
+{
+	_cleanup_json_ cJSON *documents = cJSON_CreateArray();
+	int result;
+
+	if (!yaml_parser_initialize(&reader->parser))
+		abort();
+	yaml_parser_set_input_string(&reader->parser, (const unsigned char *)reader->text, reader->length);
+	result = read_documents(reader, documents, max_documents);
+	yaml_parser_delete(&reader->parser);
+	clear_anchors(reader);
+	free(reader->anchors);
+	if (result == 0)
+		*ret_documents = TAKE(documents);
+	return result;
+}
+
 static int parse(const char *text, size_t length, size_t max_documents, cJSON **ret_documents, struct err *err)
 {
 	struct reader reader = { .text = text, .length = length, .err = err };
-	cJSON *documents;
-	int result;
 
 	if (length > YAML_TEXT_MAX)
 		return err_set(err, ERR_TOO_LARGE, "yaml: more than %zu bytes", YAML_TEXT_MAX);
 	if (parse_json(text, length, max_documents, ret_documents, err))
 		return err_is_set(err) ? err_wrap(err, "yaml") : 0;
-	if (!yaml_parser_initialize(&reader.parser))
-		abort();
-	yaml_parser_set_input_string(&reader.parser, (const unsigned char *)text, length);
-	documents = cJSON_CreateArray();
-	result = read_documents(&reader, documents, max_documents);
-	yaml_parser_delete(&reader.parser);
-	clear_anchors(&reader);
-	free(reader.anchors);
-	if (result == 0)
-		*ret_documents = TAKE(documents);
-	cJSON_Delete(documents);
-	return result;
+	return read_text(&reader, max_documents, ret_documents);
+}
+
+/* JSON is read as YAML here, since only libyaml knows the lines. */
+int yaml_check_keys(const char *text, size_t length, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_json_ cJSON *documents = NULL;
+	struct reader reader = { .text = text, .length = length, .refuses_twice = true, .err = &failure };
+
+	if (read_text(&reader, YAML_DOCUMENTS_MAX, &documents) < 0 && failure.kind == ERR_CONFIG)
+		return err_move(err, &failure);
+	return 0;
 }
 
 int yaml_parse(const char *text, size_t length, cJSON **ret_documents, struct err *err)

@@ -123,3 +123,20 @@ Test(file, paths_are_relative_to_their_file)
 		cr_expect_str_eq(meant, rows[i].meant);
 	}
 }
+
+Test(file, a_clean_path_has_no_dots)
+{
+	static const char *const rows[][2] = {
+		{ "/a/./b//c/", "/a/b/c" },
+		{ "/a/../../b", "/b" },
+		{ "../../a/../b", "../../b" },
+		{ "a/..", "." },
+		{ "/", "/" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_free_ char *clean = file_clean(rows[i][0]);
+
+		cr_expect_str_eq(clean, rows[i][1]);
+	}
+}
