@@ -24,7 +24,6 @@
 #include "consul/plan/plan.h"
 #include "consul/run/act.h"
 #include "consul/run/world_kube.h"
-#include "kube/objects/lease.h"
 #include "util/err.h"
 #include "util/term.h"
 
@@ -38,11 +37,9 @@ struct change {
 	bool dry_run;
 	int64_t timeout_ms;      /* for the question, and once more for everything after it */
 
-	int64_t outdated_before; /* a rollout: of pods created earlier, whatever their template (consul/run/world_kube.h); 0: by template */
-	bool continues;                /* the command may have changed something before this */
-	bool brief;                    /* the caller shows the health afterwards: no verdict at the end */
-	struct connection *connection; /* NULL: change_run opens one */
-	struct kube_lease *lease;      /* held by the caller; NULL: change_run takes it and gives it back */
+	bool continues;        /* the command may have changed something before this */
+	bool brief;            /* the caller shows the health afterwards: no verdict at the end */
+	struct handle *handle; /* whose Lease the caller may hold; NULL: that of connect_open */
 };
 
 /* 0: the goal is reached, there was nothing to do, or it was a dry run. Errors of consul/run/act.h and cmd/confirm.h. */
@@ -55,31 +52,26 @@ int change_run(const struct cmd_context *context, const struct change *change, s
 struct change_run {
 	const struct cmd_context *context;
 	const struct change *change;
-	struct connection *connection; /* change's, or own */
-	struct connection own;
-	struct world_kube kube; /* its lease: NULL while this run does not have it */
+	struct handle *handle;
+	bool has_locked;        /* this run took the Lease, not its caller */
 	struct world world;
 	struct term_live live;  /* on context->messages */
 	char *title;            /* "scale 5 in namespace consul": first line of the live block */
-	char *set_name;         /* of the StatefulSet; NULL before the first observation */
 	bool saved;             /* change->backup_path was written */
 	int64_t started_ms;     /* of the current part: before or after the question */
 	int64_t deadline_ms;
 };
 
-#define CHANGE_RUN_INIT(context_, change_) { .context = (context_), .change = (change_), .own = CONNECTION_INIT }
+#define CHANGE_RUN_INIT(context_, change_) { .context = (context_), .change = (change_) }
 
-/* Prepares what a run needs: connection, world and live lines. Sends no request. Always call change_end afterwards. */
+/* Prepares what a run needs: handle, world and live lines. Sends no request. Always call change_end afterwards. */
 int change_begin(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_end(struct change_run *run);
 
 /* Starts the time limit, once before the question and once after it. */
 void change_begin_clock(struct change_run *run);
 
-/* From now on only the StatefulSet of this snapshot counts. The user sees its name, if it is not the default. */
-void change_choose_set(struct change_run *run, const struct snapshot *snapshot);
-
-/* Takes change's Lease, or a new one; gives back only the latter. */
+/* Both do nothing if the caller holds the Lease. */
 int change_take_lease(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_give_lease_back(struct change_run *run);
 

@@ -5,9 +5,8 @@
  * table of src/cmd/commands.c. Help, the overview, the man page and completion come from that constant. A command turns
  * options into one call below and prints the result; it holds no logic a test would want.
  *
- * What a command that talks to a cluster needs, with the global options (-n, --name, …) taken care of: connect_open
- * (cmd/connect.h); then pick_server (cmd/pick.h) for a snapshot and a server that answers, and assess
- * (consul/health/assess.h) for the leader and the verdict. A command that changes a cluster: cmd/change.h.
+ * A command that talks to a cluster gets its handle from connect_open (cmd/connect.h), with the global options (-n, --name, …)
+ * taken care of. pick_server (cmd/pick.h) gives a server that answers; a command that changes a cluster uses cmd/change.h.
  *
  * Results go to context->output (standard output), progress and warnings to context->messages (standard error). Errors are
  * returned; only main prints them.
@@ -58,6 +57,7 @@ struct cmd_context {
 	const void *options;                 /* the command's own struct, parsed (command->options_size bytes) */
 	const struct option_words *words;    /* operands; which options were given */
 	const struct cmd_environment *environment;
+	struct connection *connection;       /* for cmd/connect.h */
 	FILE *output;
 	FILE *messages;
 	int input_fd;                        /* standard input: answers are read from it */
@@ -71,7 +71,7 @@ struct command {
 	bool is_group;        /* the next word completes the name; without one, run prints the help */
 	const char *group;    /* heading in the overview, "Cluster"; NULL: not listed there */
 	const char *summary;  /* one line, no full stop */
-	const char *also;     /* "status members": words that users may type instead; NULL: none */
+	const char *also;     /* "members list": words that users may type instead; NULL: none */
 	const char *operands; /* usage: "CODE...", NULL: none are allowed */
 	size_t operands_min;  /* fewer, or more than max: a usage error before run is called */
 	size_t operands_max;

@@ -1,48 +1,38 @@
 /*
- * cmd/connect.h - from parsed options to a connection: kubeconfig, loop, client. Every command that talks to a cluster
- * begins with it.
+ * cmd/connect.h - from the user's options to the handle (consul/cluster/handle.h) of the cluster that a command works on.
+ *
+ * Handles belong to the run: they live until the command has returned, and then give their Leases back.
  */
 #ifndef CMD_CONNECT_H
 #define CMD_CONNECT_H
 
 #include "cmd/cmd.h"
-#include "consul/agent/access.h"
-#include "consul/model/snapshot.h"
-#include "kube/config/config.h"
-#include "kube/rest/client.h"
+#include "consul/cluster/handle.h"
 #include "util/err.h"
-#include "util/loop.h"
-
-struct connection {
-	const struct cmd_context *context; /* borrowed; NULL before connect_open */
-	struct kube_config config;
-	struct kube_client_options client_options;
-	struct loop *loop;
-	struct kube_client *client;
-	struct access access; /* to the Consul servers: one for the whole run, so that a token is read once */
-	char *token;          /* access.given; secret */
-};
-
-#define CONNECTION_INIT { .config = KUBE_CONFIG_INIT, .access = ACCESS_INIT }
+#include "util/term.h"
 
 /*
- * Reads the configuration, and the user's ACL token, and makes a client; nothing is sent yet. ret_connection is
- * released in either case.
+ * The handle for -n and --name. The first call reads the kubeconfig and the user's ACL token; nothing is sent. Without --name
+ * the first observation finds the servers.
  */
-int connect_open(const struct cmd_context *context, struct connection *ret_connection, struct err *err)
-	__attribute__((warn_unused_result));
+int connect_open(const struct cmd_context *context, struct handle **ret_handle, struct err *err)
+    __attribute__((warn_unused_result));
 
-/* Waits milliseconds; -1 after Ctrl-C (ERR_INTERRUPTED). */
-int connect_sleep(struct connection *connection, int64_t milliseconds, struct err *err)
-	__attribute__((warn_unused_result));
+/* After connect_open: the handle for exactly this StatefulSet of the namespace, the same one each time. */
+struct handle *connect_set(const struct cmd_context *context, const char *set_name);
 
-/* Names the StatefulSet on context->messages, if it is not the default one and --name was not given. */
-void connect_tell_set(const struct cmd_context *context, const char *namespace_name, const char *set_name);
+/* Names the workload on context->messages, if it was found without --name and is not the default one. */
+void connect_tell_found(const struct cmd_context *context, const struct snapshot *snapshot);
 
-/* The same for health, which also knows Deployments, and clusters in several workloads. */
-void connect_tell_workload(const struct cmd_context *context, const struct snapshot *snapshot);
+/*
+ * handle_lock for this user; other users see label, "scale 5", as the reason. live shows who holds the Lease meanwhile; NULL: a
+ * block of its own on context->messages.
+ */
+int connect_lock(const struct cmd_context *context, struct handle *handle, const char *label, struct term_live *live,
+                 int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* Prints the API server's warnings on context->messages, and releases it. */
-void connection_release(struct connection *connection);
+/* For the caller of a command: context->connection. Freeing prints the API server's warnings on context->messages. */
+struct connection *connect_new(void);
+void connect_free(const struct cmd_context *context, struct connection *connection);
 
 #endif

@@ -12,7 +12,6 @@
 #include "util/err.h"
 
 struct deploy_wait_options {
-	const char *name;    /* of the StatefulSet */
 	int64_t deadline_ms;
 	bool acls;           /* set up ACLs when there is a leader (consul/security/acl.h) */
 	bool reset_acls;     /* reset their bootstrap if its token was lost */
@@ -27,7 +26,7 @@ struct deploy_wait_options {
  * Deletes pods of the old template that never ran, one at a time (deploy_never_ran in consul/deploy/deploy.h), or prints the
  * command if that is forbidden. Joins new servers that did not find each other (consul/deploy/deploy_lone.h).
  */
-int deploy_wait(const struct cmd_context *context, struct connection *connection,
+int deploy_wait(const struct cmd_context *context, struct handle *handle,
                 const struct deploy_wait_options *options, int *ret_exit_code, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -36,9 +36,9 @@ void health_all_release(struct health_all *all);
 
 /*
  * Finds and checks them, all at the same time. Fails if they cannot be searched for, not if one cannot be checked. A cluster in
- * a namespace that the user may not read is left out.
+ * a namespace that the user may not read is left out. like: for its client, access and deadline.
  */
-int health_all_look(struct connection *connection, int64_t deadline_ms, struct health_all *ret_all, struct err *err)
+int health_all_look(const struct handle *like, struct health_all *ret_all, struct err *err)
     __attribute__((warn_unused_result));
 
 /* The worst verdict; HEALTHY if there is no cluster. */

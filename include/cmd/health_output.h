@@ -8,7 +8,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "cmd/health_screen.h"
+#include "cmd/screen/health.h"
 #include "consul/health/assess.h"
 #include "consul/model/snapshot.h"
 #include "util/buf.h"

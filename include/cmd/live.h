@@ -9,18 +9,21 @@
 
 #include <stdio.h>
 
-#include "cmd/connect.h"
+#include "consul/cluster/handle.h"
 #include "util/term.h"
 
 /* One at a time. live stays where it is until live_end. */
-void live_begin(struct term_live *live, struct connection *connection, FILE *file, const struct term *term);
+void live_begin(struct term_live *live, const struct handle *handle, FILE *file, const struct term *term);
 
 /* term_live_show and term_live_log (util/term.h), with the current time. */
 void live_show(struct term_live *live, const char *block, const char *summary);
 void live_log(struct term_live *live, const char *line);
 
-/* Leaves the block on the screen as it is. Before the connection is released. */
-void live_end(struct term_live *live, struct connection *connection);
+/* live_log as the tell of a struct progress (consul/run/progress.h), whose context is the struct term_live. */
+void live_tell(void *live, const char *line);
+
+/* Leaves the block on the screen as it is. */
+void live_end(struct term_live *live, const struct handle *handle);
 
 /* Readable after the terminal's window has changed (read it empty); stays open. -1: that cannot be told. */
 int live_resizes(void);

@@ -18,11 +18,11 @@ int save_check_path(const char *path, struct err *err) __attribute__((warn_unuse
  * Saves the leader's snapshot, which has every committed entry, to path, and prints path and size on context->output. Waits a
  * moment for an election. ERR_UNAVAILABLE: there is no leader. Blocks, at the latest until deadline_ms.
  */
-int save_from_leader(const struct cmd_context *context, struct connection *connection, const char *set_name,
+int save_from_leader(const struct cmd_context *context, struct handle *handle,
                      const char *path, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /* Saves the snapshot of this server, which need not be the leader. Prints path and size to told. */
-int save_snapshot_of(const struct server *server, struct connection *connection, const char *path, int64_t deadline_ms,
+int save_snapshot_of(const struct server *server, struct handle *handle, const char *path, int64_t deadline_ms,
                      FILE *told, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -57,6 +57,9 @@ int err_wrap(struct err *err, const char *format, ...) __attribute__((nonnull, f
 /* Sets the hint, unless there is one already. Returns -1. */
 int err_hint(struct err *err, const char *format, ...) __attribute__((nonnull, format(printf, 2, 3)));
 
+/* Adds the line "LABEL: TEXT" to the hint, unless the hint has the text. Returns -1. */
+int err_add_hint(struct err *err, const char *label, const char *text) __attribute__((nonnull));
+
 /* Sets the label, e.g. "Error from server (NotFound)". Returns -1. */
 int err_label(struct err *err, const char *format, ...) __attribute__((nonnull, format(printf, 2, 3)));
 

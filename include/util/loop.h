@@ -35,9 +35,9 @@ void loop_timer_free(struct loop_timer *timer);
 
 /*
  * While fd is readable, which is after a SIGINT, loop_run fails with ERR_INTERRUPTED. -1 removes the interrupt, for the
- * work that must still be done after it.
+ * work that must still be done after it. Returns the one before.
  */
-void loop_set_interrupt(struct loop *loop, int fd);
+int loop_set_interrupt(struct loop *loop, int fd);
 
 /*
  * Runs until is_done(context) is true, which is checked first and after each round of callbacks. ERR_TIMEOUT after

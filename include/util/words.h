@@ -27,4 +27,7 @@ const char *words_nearest(const char *word, const struct strv *candidates);
 /* text with quotes for a POSIX shell if necessary; a new string. */
 char *shell_word(const char *text) __attribute__((warn_unused_result));
 
+/* Each of them as shell_word makes it, after a space; a new string. */
+char *shell_words(const struct strv *texts) __attribute__((warn_unused_result));
+
 #endif

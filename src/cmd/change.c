@@ -3,11 +3,10 @@
 
 #include <stdlib.h>
 
-#include "cmd/again.h"
-#include "cmd/change_screen.h"
-#include "cmd/claim.h"
+#include "cmd/pick.h"
+#include "cmd/screen/change.h"
 #include "cmd/confirm.h"
-#include "cmd/health_screen.h"
+#include "cmd/screen/health.h"
 #include "cmd/live.h"
 #include "cmd/save.h"
 #include "consul/health/assess.h"
@@ -17,9 +16,6 @@
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/words.h"
-
-/* Reading who holds the Lease, for a note. */
-#define PEEK_TIMEOUT_MS ((int64_t)3 * 1000)
 
 const char *const change_dry_run_choices[] = { "none", "client", NULL };
 
@@ -50,67 +46,48 @@ static void outlook_release(struct outlook *outlook)
 int change_begin(struct change_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
-	const struct change *change = run->change;
 
-	run->connection = change->connection ? change->connection : &run->own;
-	if (!change->connection && connect_open(context, &run->own, err) < 0)
+	run->handle = run->change->handle;
+	if (!run->handle && connect_open(context, &run->handle, err) < 0)
 		return -1;
-	run->kube = (struct world_kube){
-		.client = run->connection->client,
-		.namespace_name = run->connection->config.namespace_name,
-		.name = option_was_given(context->words, "name") ? context->global->name : NULL,
-		.access = &run->connection->access,
-		.outdated_before = change->outdated_before,
-	};
-	world_kube(&run->kube, &run->world);
-	run->title = xasprintf("%s in namespace %s", change->label, run->kube.namespace_name);
-	live_begin(&run->live, run->connection, context->messages, &context->messages_term);
+	world_kube(run->handle, &run->world);
+	run->title = xasprintf("%s in namespace %s", run->change->label, run->handle->namespace_name);
+	live_begin(&run->live, run->handle, context->messages, &context->messages_term);
 	return 0;
 }
 
 void change_end(struct change_run *run)
 {
-	if (run->title)
-		live_end(&run->live, run->connection);
-	free(run->set_name);
+	if (!run->title)
+		return;
+	live_end(&run->live, run->handle);
+	run->handle->deadline_ms = 0;
 	free(run->title);
-	connection_release(&run->own);
 }
 
 void change_begin_clock(struct change_run *run)
 {
 	run->started_ms = clock_monotonic_ms();
-	run->deadline_ms = run->kube.deadline_ms = run->started_ms + run->change->timeout_ms;
-}
-
-void change_choose_set(struct change_run *run, const struct snapshot *snapshot)
-{
-	run->kube.name = run->set_name = xstrdup(snapshot->set.name);
-	connect_tell_set(run->context, run->kube.namespace_name, run->set_name);
+	run->deadline_ms = run->handle->deadline_ms = run->started_ms + run->change->timeout_ms;
 }
 
 int change_take_lease(struct change_run *run, struct err *err)
 {
-	run->kube.lease = run->change->lease;
-	if (run->kube.lease)
-		return 0;
-	run->kube.lease = claim_new(run->context, run->connection, run->set_name, run->change->label);
-	return claim_take(run->kube.lease, &run->live, run->deadline_ms, err);
+	run->has_locked = !run->handle->lease;
+	return connect_lock(run->context, run->handle, run->change->label, &run->live, run->deadline_ms, err);
 }
 
 void change_give_lease_back(struct change_run *run)
 {
-	if (!run->change->lease)
-		claim_give_back(run->context, run->connection, run->kube.lease);
-	run->kube.lease = NULL;
+	if (run->has_locked)
+		handle_unlock(run->handle);
 }
 
 int change_hint_health(const struct change_run *run, struct err *err)
 {
-	_cleanup_free_ char *command =
-	    again_command(run->context, run->connection, run->context->global->name, "health");
-
-	return err->kind == ERR_TIMEOUT && !err->hint ? err_hint(err, "to see what is wrong: %s", command) : -1;
+	if (err->kind != ERR_TIMEOUT)
+		return -1;
+	return where_hint(err, handle_where(run->handle), "to see what is wrong: kubectl consul health {set}");
 }
 
 static bool has_work(const struct outlook *outlook)
@@ -121,7 +98,7 @@ static bool has_work(const struct outlook *outlook)
 static void make_plan(const struct change_run *run, struct outlook *outlook)
 {
 	/* A dry run has not applied the new template. */
-	if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->outdated_before)
+	if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before)
 		plan_predict_template(&outlook->snapshot);
 	plan_notes(&outlook->snapshot, &run->change->goal, &outlook->notes);
 	plan_forward(&outlook->snapshot, &run->change->goal, &outlook->steps, &outlook->last);
@@ -308,7 +285,7 @@ static int report(struct change_run *run, struct err *err)
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	/* The result is reported even if the time is up. */
-	run->kube.deadline_ms = 0;
+	run->handle->deadline_ms = 0;
 	if (run->world.observe(run->world.context, &snapshot, err) < 0)
 		return err_wrap(err, "%s is done, but the last check failed", run->change->label);
 	change_screen_goal(&snapshot, &run->change->goal, false, &context->output_term, &out);
@@ -324,8 +301,7 @@ static int report(struct change_run *run, struct err *err)
 
 static int save_backup(struct change_run *run, struct err *err)
 {
-	if (save_from_leader(run->context, run->connection, run->set_name, run->change->backup_path, run->deadline_ms,
-	                     err) < 0)
+	if (save_from_leader(run->context, run->handle, run->change->backup_path, run->deadline_ms, err) < 0)
 		return -1;
 	run->saved = true;
 	return 0;
@@ -361,45 +337,29 @@ static int check_agreed(struct change_run *run, const struct outlook *agreed, st
 
 /* ------------------------------------------------------------------------------------------ the lease */
 
-/* Before the question: names the user who is changing the cluster. If this check fails, it adds nothing. */
+/* Before the question: names the user who is changing the cluster. */
 static int note_other(const struct change_run *run, struct strv *notes, struct err *err)
 {
-	struct kube_lease *lease = claim_new(run->context, run->connection, run->set_name, run->change->label);
 	_cleanup_free_ char *who = NULL;
-	_cleanup_err_ struct err problem = ERR_INIT;
-	int64_t until_ms = clock_monotonic_ms() + PEEK_TIMEOUT_MS;
-	int status = kube_lease_peek(lease, until_ms < run->deadline_ms ? until_ms : run->deadline_ms, &who, &problem);
 
-	kube_lease_free(lease);
-	if (status == 0 && who)
+	if (handle_holder(run->handle, &who, err) < 0)
+		return -1;
+	if (who)
 		strv_addf(notes, "this cluster is being changed right now by %s", who);
-	return problem.kind == ERR_INTERRUPTED ? err_move(err, &problem) : 0;
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------- going on later */
 
-/* The command that continues this run. New string. */
-static char *command_again(const struct change_run *run)
-{
-	_cleanup_free_ char *command = again_command(run->context, run->connection, run->set_name, run->change->again);
-	struct buf out = BUF_TEXT;
-
-	buf_adds(&out, command);
-	if (run->change->backup_path && !run->saved) {
-		_cleanup_free_ char *word = shell_word(run->change->backup_path);
-
-		buf_addf(&out, " --snapshot %s", word);
-	}
-	if (option_was_given(run->context->words, "yes"))
-		buf_adds(&out, " --yes");
-	return buf_detach(&out);
-}
-
 static int hint_to_go_on(const struct change_run *run, struct err *err)
 {
-	_cleanup_free_ char *command = command_again(run);
+	_cleanup_free_ char *command = where_command(handle_where(run->handle), run->change->again);
+	_cleanup_free_ char *path =
+	    run->change->backup_path && !run->saved ? shell_word(run->change->backup_path) : NULL;
+	_cleanup_free_ char *whole = xasprintf("%s%s%s%s", command, path ? " --snapshot " : "", path ? path : "",
+	                                       option_was_given(run->context->words, "yes") ? " --yes" : "");
 
-	return again_hint(err, "to go on from here", command);
+	return err_add_hint(err, "to go on from here", whole);
 }
 
 /* ------------------------------------------------------------------------------------------- the run */
@@ -447,6 +407,21 @@ static int decide(struct change_run *run, const struct outlook *outlook, const c
 	return carry_out(run, outlook, err);
 }
 
+/* reap also takes names that only Consul knows. */
+static int check_names(const struct goal *goal, const struct snapshot *snapshot, struct err *err)
+{
+	for (size_t i = 0; goal->kind == GOAL_ROLLOUT && goal->servers && i < goal->servers->count; i++) {
+		const struct server *server = snapshot_server_by_name(snapshot, goal->servers->items[i]);
+
+		if (!server)
+			return pick_fail_unknown(snapshot, goal->servers->items[i], err);
+		if (server->other)
+			return err_set(err, ERR_USAGE, "%s belongs to StatefulSet %s: choose that with --name",
+			               server->name, server->other->name);
+	}
+	return 0;
+}
+
 static int look_and_decide(struct change_run *run, struct err *err)
 {
 	_cleanup_(outlook_release) struct outlook outlook = OUTLOOK_INIT;
@@ -456,7 +431,10 @@ static int look_and_decide(struct change_run *run, struct err *err)
 	if (look_first(run, &outlook.snapshot, err) < 0)
 		return change_hint_health(run, err);
 	assess(&outlook.snapshot, &outlook.assessment);
-	change_choose_set(run, &outlook.snapshot);
+	if (!run->change->handle)
+		connect_tell_found(run->context, &outlook.snapshot);
+	if (check_names(&run->change->goal, &outlook.snapshot, err) < 0)
+		return -1;
 	change_screen_head(&outlook.snapshot, &outlook.assessment, &run->context->output_term, &head);
 	make_plan(run, &outlook);
 	if (has_work(&outlook) && (!run->change->yes || run->change->dry_run) &&

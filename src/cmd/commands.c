@@ -2,11 +2,17 @@
 #include "cmd/cmd.h"
 
 /* In the order of the overview. */
-#define COMMANDS(each)                                                                                                 \
-	each(deploy) each(health) each(scale) each(reap) each(failover) each(recover) each(restart) each(uninstall)    \
-	    each(ui) each(exec) each(shell) each(logs) each(snapshot) each(snapshot_save) each(snapshot_inspect)       \
-	        each(snapshot_restore) each(snapshot_schedule) each(snapshot_fetch) each(explain) each(version)        \
-	            each(completion) each(options) each(help)
+/* clang-format off */
+#define COMMANDS(each) \
+	each(deploy) \
+	each(health) each(status) \
+	each(scale) each(reap) each(failover) each(recover) each(restart) \
+	each(upgrade) each(rotate) each(uninstall) \
+	each(ui) each(exec) each(shell) each(logs) \
+	each(snapshot) each(snapshot_save) each(snapshot_inspect) each(snapshot_restore) each(snapshot_schedule) \
+	each(snapshot_fetch) \
+	each(explain) each(version) each(completion) each(options) each(help)
+/* clang-format on */
 
 #define DECLARE(name) extern const struct command cmd_##name;
 #define ADDRESS(name) &cmd_##name,

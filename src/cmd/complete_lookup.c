@@ -10,7 +10,6 @@
 #include "cmd/connect.h"
 #include "consul/health/assess.h"
 #include "consul/cluster/discover.h"
-#include "consul/cluster/observe.h"
 #include "consul/plan/plan.h"
 #include "kube/config/kubeconfig.h"
 #include "util/clock.h"
@@ -26,7 +25,7 @@
 struct lookup {
 	struct cmd_context *context;
 	struct completion *completion;
-	struct connection connection;
+	struct handle *handle;
 	int64_t deadline_ms;
 };
 
@@ -60,7 +59,7 @@ static const cJSON *get_items(struct lookup *lookup, const char *path, struct ku
 	const cJSON *items = NULL;
 
 	*call = (struct kube_call){ .method = KUBE_GET, .path = path };
-	if (kube_client_perform(lookup->connection.client, call, 1, lookup->deadline_ms, &err) < 0 ||
+	if (kube_client_perform(lookup->handle->client, call, 1, lookup->deadline_ms, &err) < 0 ||
 	    err_is_set(&call->err) || kube_list_items(call->json, &items, &err) < 0)
 		return NULL;
 	return items;
@@ -108,7 +107,7 @@ static void add_sets(struct lookup *lookup)
 	const cJSON *items, *item;
 
 	buf_adds(&path, "/apis/apps/v1/namespaces/");
-	buf_add_url(&path, lookup->connection.config.namespace_name);
+	buf_add_url(&path, lookup->handle->namespace_name);
 	buf_adds(&path, "/statefulsets?limit=500");
 	items = get_items(lookup, buf_text(&path), &call);
 	cJSON_ArrayForEach (item, items)
@@ -154,15 +153,9 @@ static void add_remains(struct snapshot *snapshot, struct completion *completion
 
 static void add_observed(struct lookup *lookup)
 {
-	const struct observe_options options = {
-		.namespace_name = lookup->connection.config.namespace_name,
-		.name = option_was_given(lookup->context->words, "name") ? lookup->context->global->name : NULL,
-		.access = &lookup->connection.access,
-		.deadline_ms = lookup->deadline_ms,
-	};
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct snapshot snapshot = SNAPSHOT_INIT;
-	int status = observe(lookup->connection.client, &options, &snapshot, &err);
+	int status = handle_observe(lookup->handle, 0, lookup->deadline_ms - clock_monotonic_ms(), &snapshot, &err);
 
 	if (status == 0 && lookup->completion->kind == COMPLETE_SERVER)
 		add_servers(&snapshot, lookup->completion);
@@ -176,8 +169,8 @@ static void add_from_cluster(struct lookup *lookup)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	lookup->connection = (struct connection)CONNECTION_INIT;
-	if (connect_open(lookup->context, &lookup->connection, &err) == 0) {
+	lookup->context->connection = connect_new();
+	if (connect_open(lookup->context, &lookup->handle, &err) == 0) {
 		if (lookup->completion->kind == COMPLETE_NAMESPACE)
 			add_names(lookup, NAMESPACES_PATH, NULL);
 		else if (lookup->completion->kind == COMPLETE_STORAGE_CLASS)
@@ -187,7 +180,7 @@ static void add_from_cluster(struct lookup *lookup)
 		else
 			add_observed(lookup);
 	}
-	connection_release(&lookup->connection);
+	connect_free(lookup->context, TAKE(lookup->context->connection));
 }
 
 void complete_lookup(struct cmd_context *context, struct completion *completion)

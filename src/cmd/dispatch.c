@@ -1,6 +1,7 @@
 /* Finds the command, parses its options, runs it. See include/cmd/cmd.h. */
 #include "cmd/cmd.h"
 
+#include "cmd/connect.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -144,10 +145,12 @@ static int run_command(struct cmd_context *context, char *const *words, int *ret
 	context->global = &global;
 	context->options = options;
 	context->words = &parsed;
+	context->connection = connect_new();
 	if (result == 0 && root.help)
 		cmd_print_help(context, command);
 	else if (result == 0 && (result = check_operands(command, &parsed.operands, err)) == 0)
 		result = command->run(context, ret_exit_code, err);
+	connect_free(context, TAKE(context->connection));
 	context->global = NULL;
 	context->options = NULL;
 	context->words = NULL;

@@ -86,10 +86,9 @@ static int print_output(void *context, const void *data, size_t length, struct e
 	               strerror(errno));
 }
 
-static int run_in(struct connection *connection, const struct server *server, const struct buf *input,
-                  int *ret_exit_code, struct err *err)
+static int run_in(const struct cmd_context *context, struct handle *handle, const struct server *server,
+                  const struct buf *input, int *ret_exit_code, struct err *err)
 {
-	const struct cmd_context *context = connection->context;
 	struct cli_call call = CLI_CALL_INIT;
 	int64_t timeout_ms = global_timeout_ms(context->global, 0);
 	int status;
@@ -99,7 +98,7 @@ static int run_in(struct connection *connection, const struct server *server, co
 	call.input_length = input ? input->len : 0;
 	call.sink = print_output;
 	call.sink_context = context->output;
-	status = cli_run(connection->client, server, &connection->access, &call,
+	status = cli_run(handle->client, server, &handle->access, &call,
 	                 timeout_ms > 0 ? clock_monotonic_ms() + timeout_ms : CLOCK_NEVER, err);
 	fwrite(call.error_output.data ? call.error_output.data : "", 1, call.error_output.len, context->messages);
 	buf_release(&call.error_output);
@@ -115,16 +114,16 @@ static int run_in(struct connection *connection, const struct server *server, co
 static int run_exec(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct exec_options *options = context->options;
-	_cleanup_(connection_release) struct connection connection = CONNECTION_INIT;
+	struct handle *handle = NULL;
 	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 	_cleanup_buf_ struct buf input = { .max = INPUT_MAX, .secret = true };
 	bool has_input = options->stdin_wanted || reads_input(&context->words->operands);
 	const struct server *server;
 
-	if ((has_input && read_input(context, &input, err) < 0) || connect_open(context, &connection, err) < 0 ||
-	    pick_server_for_user(&connection, options->pod, &snapshot, &server, err) < 0)
+	if ((has_input && read_input(context, &input, err) < 0) || connect_open(context, &handle, err) < 0 ||
+	    pick_server_for_user(context, options->pod, &snapshot, &server, err) < 0)
 		return -1;
-	return run_in(&connection, server, has_input ? &input : NULL, ret_exit_code, err);
+	return run_in(context, handle, server, has_input ? &input : NULL, ret_exit_code, err);
 }
 
 const struct command cmd_exec = {

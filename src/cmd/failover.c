@@ -2,15 +2,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cmd/again.h"
 #include "cmd/change.h"
-#include "cmd/change_screen.h"
-#include "cmd/claim.h"
+#include "cmd/screen/change.h"
 #include "cmd/cmd.h"
 #include "cmd/confirm.h"
 #include "cmd/failover_run.h"
-#include "cmd/failover_screen.h"
-#include "cmd/health_screen.h"
+#include "cmd/screen/failover.h"
+#include "cmd/screen/health.h"
 #include "cmd/live.h"
 #include "cmd/save.h"
 #include "consul/health/backup_command.h"
@@ -101,7 +99,7 @@ static int report(struct failover *failover, const struct snapshot *first, struc
 	int status;
 
 	/* The last observation is reported even if the time is up. */
-	base->kube.deadline_ms = 0;
+	base->handle->deadline_ms = 0;
 	status = base->world.observe(base->world.context, &last, err);
 	if (status == 0)
 		assess(&last, &assessment);
@@ -146,8 +144,7 @@ static int tell_left(struct failover *failover, const struct snapshot *first, st
 	const struct drill_round *last = &failover->rounds[failover->count > 0 ? failover->count - 1 : 0];
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_err_ struct err second = ERR_INIT;
-	_cleanup_free_ char *command =
-	    again_command(context, failover->base.connection, failover->base.set_name, "health --wait");
+	_cleanup_free_ char *command = where_command(handle_where(failover->base.handle), "health --wait");
 
 	cmd_end_line(context, err);
 	if (failover->count == 0)
@@ -173,7 +170,7 @@ static int save(struct failover *failover, const struct snapshot *first, struct 
 		return 0;
 	if (!source)
 		return err_set(err, ERR_UNAVAILABLE, "no server reports data to save");
-	return save_snapshot_of(source, failover->base.connection, options->backup_path, failover->drill.deadline_ms,
+	return save_snapshot_of(source, failover->base.handle, options->backup_path, failover->drill.deadline_ms,
 	                        prints_object(failover->base.context) ? failover->base.context->messages
 	                                                              : failover->base.context->output,
 	                        err);
@@ -255,7 +252,7 @@ static int look_and_decide(struct failover *failover, struct err *err)
 	term_live_clear(&failover->base.live);
 	if (status < 0)
 		return change_hint_health(&failover->base, err);
-	change_choose_set(&failover->base, &snapshot);
+	connect_tell_found(failover->base.context, &snapshot);
 	return decide(failover, &snapshot, pod, err);
 }
 

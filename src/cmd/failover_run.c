@@ -1,6 +1,6 @@
 /* See include/cmd/failover_run.h. */
 #include "cmd/failover_run.h"
-#include "cmd/failover_screen.h"
+#include "cmd/screen/failover.h"
 #include "cmd/live.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -8,7 +8,7 @@
 
 /* Time for the probe's first write and read. */
 #define PROBE_START_MS ((int64_t)15 * 1000)
-/* Time to look up and remove its keys; short enough that the Lease need not be renewed. */
+/* Time to look up and remove its keys. */
 #define PROBE_STOP_MS ((int64_t)8 * 1000)
 /* The same after Ctrl-C, while the user waits. */
 #define PROBE_STOP_AT_ONCE_MS ((int64_t)3 * 1000)
@@ -74,12 +74,12 @@ static int check_agreed(const struct failover *failover, const char *pod, struct
 static int prepare(void *context, const struct snapshot *snapshot, const char *pod, struct err *err)
 {
 	struct failover *failover = context;
-	struct connection *connection = failover->base.connection;
+	struct handle *handle = failover->base.handle;
 
 	if (check_agreed(failover, pod, err) < 0)
 		return -1;
 	if (!failover->probes ||
-	    probe_start(connection->client, snapshot, &connection->access, pod,
+	    probe_start(handle->client, snapshot, &handle->access, pod,
 	                clock_sooner(failover->drill.deadline_ms, PROBE_START_MS), &failover->probe, err) == 0)
 		return 0;
 	return err_wrap(err, "no server was crashed: the probe cannot start");
@@ -88,7 +88,7 @@ static int prepare(void *context, const struct snapshot *snapshot, const char *p
 /* Its keys are removed after Ctrl-C, too. */
 static int stop_probe(struct failover *failover, bool interrupted, struct drill_round *round, struct err *err)
 {
-	struct loop *loop = failover->base.connection->loop;
+	struct loop *loop = kube_client_loop(failover->base.handle->client);
 	_cleanup_err_ struct err failure = ERR_INIT;
 	int64_t patience_ms = interrupted ? PROBE_STOP_AT_ONCE_MS : PROBE_STOP_MS;
 

@@ -5,12 +5,9 @@
 #include "cmd/connect.h"
 #include "cmd/health_all.h"
 #include "cmd/health_output.h"
-#include "cmd/health_screen.h"
+#include "cmd/screen/health.h"
 #include "cmd/live.h"
-#include "consul/cluster/apart.h"
 #include "consul/health/assess.h"
-#include "consul/cluster/observe.h"
-#include "consul/cluster/remains.h"
 #include "consul/health/report_nagios.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -19,8 +16,6 @@
 
 /* The default of --timeout for one check. */
 #define CHECK_TIMEOUT_MS ((int64_t)15 * 1000)
-/* For logs and other causes of a problem: without them health says less, so it does not wait long. */
-#define ENDS_TIMEOUT_MS ((int64_t)3 * 1000)
 /* The default of --timeout for --wait. */
 #define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
 /* Between two checks of --watch and --wait; of all clusters. */
@@ -104,7 +99,7 @@ struct health {
 	const struct cmd_context *context;
 	const struct health_options *options;
 	struct health_output output;
-	struct connection connection;
+	struct handle *handle;
 };
 
 /* The result of one check. */
@@ -128,38 +123,17 @@ static void check_release(struct check *check)
 	*check = (struct check)CHECK_INIT;
 }
 
-/* The earlier one of the deadline and this time from now. */
-static int64_t sooner(int64_t deadline_ms, int64_t from_now_ms)
-{
-	int64_t other = clock_monotonic_ms() + from_now_ms;
-
-	return other < deadline_ms ? other : deadline_ms;
-}
-
 static int check_cluster(struct health *health, int64_t deadline_ms, struct check *ret_check, struct err *err)
 {
-	const struct cmd_context *context = health->context;
-	struct connection *connection = &health->connection;
-	struct observe_options options = {
-		.namespace_name = connection->config.namespace_name,
-		.name = option_was_given(context->words, "name") ? context->global->name : NULL,
-		.any_workload = true,
-		.schedule = true,
-		.access = &connection->access,
-		.deadline_ms = deadline_ms,
-	};
-
+	health->handle->deadline_ms = deadline_ms;
 	if (health->options->all) {
-		if (health_all_look(connection, deadline_ms, &ret_check->all, err) < 0)
+		if (health_all_look(health->handle, &ret_check->all, err) < 0)
 			return -1;
 		ret_check->verdict = health_all_verdict(&ret_check->all);
 		return 0;
 	}
-	if (observe(connection->client, &options, &ret_check->snapshot, err) < 0 ||
-	    remains_read_ends(connection->client, &ret_check->snapshot, sooner(deadline_ms, ENDS_TIMEOUT_MS), err) <
-	        0 ||
-	    apart_look(connection->client, &connection->access, &ret_check->snapshot,
-	               sooner(deadline_ms, ENDS_TIMEOUT_MS), err) < 0)
+	if (handle_observe(health->handle, OBSERVE_FOR_HEALTH, deadline_ms - clock_monotonic_ms(), &ret_check->snapshot,
+	                   err) < 0)
 		return -1;
 	assess(&ret_check->snapshot, &ret_check->assessment);
 	ret_check->verdict = ret_check->assessment.verdict;
@@ -170,16 +144,9 @@ static int exit_code_of(const struct health *health, enum verdict verdict)
 {
 	if (health->output.format == HEALTH_NAGIOS)
 		return (int)nagios_status_of(verdict);
-	switch (verdict) {
-	case VERDICT_HEALTHY:
+	if (verdict == VERDICT_DEGRADED && health->options->fail_on == FAIL_ON_CRITICAL)
 		return CMD_EXIT_FINE;
-	case VERDICT_DEGRADED:
-		return health->options->fail_on == FAIL_ON_DEGRADED ? CMD_EXIT_DEGRADED : CMD_EXIT_FINE;
-	case VERDICT_CRITICAL:
-	case VERDICT_UNKNOWN:
-		break;
-	}
-	return CMD_EXIT_CRITICAL;
+	return health_exit_code(verdict);
 }
 
 /* ------------------------------------------------------------------------------------------ rendering */
@@ -310,7 +277,7 @@ static int watch_once(struct watching *watching, int64_t deadline_ms, struct err
 	struct check check = CHECK_INIT;
 	struct err failure = ERR_INIT;
 	int64_t timeout_ms = health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS;
-	int status = check_cluster(health, sooner(deadline_ms, timeout_ms), &check, &failure);
+	int status = check_cluster(health, clock_sooner(deadline_ms, timeout_ms), &check, &failure);
 
 	if (status == 0) {
 		watching->exit_code = exit_code_of(health, check.verdict);
@@ -333,7 +300,7 @@ static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code,
 	struct watching watching = { .health = health };
 	int status;
 
-	live_begin(&watching.live, &health->connection, context->output, &context->output_term);
+	live_begin(&watching.live, health->handle, context->output, &context->output_term);
 	for (;;) {
 		status = watch_once(&watching, deadline_ms, err);
 		if (status < 0 || (health->options->wait && watching.healthy) || ferror(context->output) ||
@@ -341,15 +308,15 @@ static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code,
 			break;
 		if (clock_monotonic_ms() + INTERVAL_MS >= deadline_ms) {
 			status = err_set(err, ERR_TIMEOUT, "timed out waiting for the cluster to be HEALTHY");
-			err_hint(err, "%s health -n %s shows what is wrong now", context->program->name,
-			         health->connection.config.namespace_name);
+			where_hint(err, handle_where(health->handle),
+			           "kubectl consul health {set} shows what is wrong now");
 			break;
 		}
-		status = connect_sleep(&health->connection, health->options->all ? ALL_INTERVAL_MS : INTERVAL_MS, err);
+		status = handle_sleep(health->handle, health->options->all ? ALL_INTERVAL_MS : INTERVAL_MS, err);
 		if (status < 0)
 			break;
 	}
-	live_end(&watching.live, &health->connection);
+	live_end(&watching.live, health->handle);
 	free(watching.last);
 	*ret_exit_code = watching.exit_code;
 	return status;
@@ -366,7 +333,7 @@ static int check_once(struct health *health, int *ret_exit_code, struct err *err
 
 	if (status == 0) {
 		if (!health->options->all)
-			connect_tell_workload(context, &check.snapshot);
+			connect_tell_found(context, &check.snapshot);
 		*ret_exit_code = exit_code_of(health, check.verdict);
 		status = print_check(health, &check, false, err);
 	}
@@ -421,19 +388,16 @@ static int read_output(const struct cmd_context *context, struct health_output *
 static int run_health(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct health_options *options = context->options;
-	struct health health = {
-		.context = context, .options = options, .output = HEALTH_OUTPUT_INIT, .connection = CONNECTION_INIT
-	};
+	struct health health = { .context = context, .options = options, .output = HEALTH_OUTPUT_INIT };
 	int status = read_output(context, &health.output, err);
 
 	if (status == 0) {
-		status = connect_open(context, &health.connection, err);
+		status = connect_open(context, &health.handle, err);
 		if (status == 0 && (options->watch || options->wait))
 			status = check_repeatedly(&health, ret_exit_code, err);
 		else if (status == 0)
 			status = check_once(&health, ret_exit_code, err);
 	}
-	connection_release(&health.connection);
 	health_output_release(&health.output);
 	return status;
 }
@@ -478,7 +442,7 @@ const struct command cmd_health = {
 	.name = "health",
 	.group = "Cluster",
 	.summary = "Check every server, and say what is wrong and what to do",
-	.also = "status members list get check info",
+	.also = "members list get check info",
 	.description =
 	    "Asks every Consul server at the same time, and compares the answers with each other and with Kubernetes. "
 	    "The "
@@ -509,6 +473,18 @@ const struct command cmd_health = {
 	            "# For Nagios and similar systems; for Prometheus' textfile collector\n"
 	            "kubectl consul health -o nagios\n"
 	            "kubectl consul health -o openmetrics",
+	.options = health_option_table,
+	.options_size = sizeof(struct health_options),
+	.run = run_health,
+	.fail = fail_health,
+};
+
+const struct command cmd_status = {
+	.name = "status",
+	.group = "Cluster",
+	.summary = "The same as health",
+	.examples = "# Is the cluster in namespace consul healthy?\n"
+	            "kubectl consul status -n consul",
 	.options = health_option_table,
 	.options_size = sizeof(struct health_options),
 	.run = run_health,

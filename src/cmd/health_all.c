@@ -3,9 +3,8 @@
 
 #include <stdlib.h>
 
-#include "cmd/health_screen.h"
+#include "cmd/screen/health.h"
 #include "consul/cluster/everywhere.h"
-#include "consul/cluster/observe.h"
 #include "consul/health/report.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -75,45 +74,6 @@ static bool is_known(const struct health_all *all, const char *namespace_name, c
 	return false;
 }
 
-/* The clusters while they are observed: as many of each. */
-struct looking {
-	struct health_one **ones;
-	struct access *accesses; /* each cluster has its own token */
-	struct observed *clusters;
-	size_t count;
-};
-
-static void look(struct connection *connection, const struct everywhere *found, int64_t deadline_ms,
-                 struct looking *ret_looking)
-{
-	size_t count = found->names.count;
-	int64_t end_ms = clock_sooner(deadline_ms, SILENT_MS + (int64_t)count * EACH_MS);
-
-	*ret_looking = (struct looking){ .ones = xcalloc(count, sizeof(struct health_one *)),
-		                         .accesses = xcalloc(count, sizeof(struct access)),
-		                         .clusters = xcalloc(count, sizeof(struct observed)),
-		                         .count = count };
-	for (size_t i = 0; i < count; i++) {
-		struct health_one *one = ret_looking->ones[i] = xcalloc(1, sizeof(*one));
-		struct access *access = &ret_looking->accesses[i];
-
-		one->snapshot = (struct snapshot)SNAPSHOT_INIT;
-		*access = (struct access){ .via = connection->access.via, .given = connection->access.given };
-		ret_looking->clusters[i] = (struct observed){
-			.options = {
-				.namespace_name = found->namespaces.items[i],
-				.name = found->names.items[i],
-				.any_workload = true,
-				.schedule = true,
-				.access = access,
-				.deadline_ms = end_ms,
-			},
-			.snapshot = &one->snapshot,
-		};
-	}
-	observe_all(connection->client, ret_looking->clusters, count);
-}
-
 /* Takes one over. name: of its workload. 0 also if it could not be checked: then with the failure. */
 static int add(struct health_all *all, struct health_one *one, const char *name, struct err *failure, struct err *err)
 {
@@ -139,38 +99,43 @@ static int add(struct health_all *all, struct health_one *one, const char *name,
 	return 0;
 }
 
-static int take(struct looking *looking, struct health_all *all, struct err *err)
+static int look(const struct handle *like, const struct everywhere *found, struct health_all *all, struct err *err)
 {
+	size_t count = found->names.count;
+	_cleanup_free_ struct health_one **ones = xcalloc(count + 1, sizeof(struct health_one *));
+	_cleanup_free_ struct handle *handles = xcalloc(count + 1, sizeof(*handles));
+	_cleanup_free_ struct handle_look *looks = xcalloc(count + 1, sizeof(*looks));
 	int status = 0;
 
-	for (size_t i = 0; i < looking->count; i++) {
-		struct observed *cluster = &looking->clusters[i];
-
-		if (status == 0)
-			status = add(all, looking->ones[i], cluster->options.name, &cluster->err, err);
-		else
-			one_free(looking->ones[i]);
-		err_release(&cluster->err);
-		access_release(&looking->accesses[i]);
+	for (size_t i = 0; i < count; i++) {
+		ones[i] = xcalloc(1, sizeof(struct health_one));
+		ones[i]->snapshot = (struct snapshot)SNAPSHOT_INIT;
+		handles[i] =
+		    handle_make(like->client, found->namespaces.items[i], found->names.items[i], &like->access);
+		handles[i].deadline_ms = like->deadline_ms;
+		looks[i] = (struct handle_look){ .handle = &handles[i], .snapshot = &ones[i]->snapshot };
 	}
-	free(looking->ones);
-	free(looking->accesses);
-	free(looking->clusters);
+	handle_observe_all(looks, count, OBSERVE_FOR_HEALTH, SILENT_MS + (int64_t)count * EACH_MS);
+	for (size_t i = 0; i < count; i++) {
+		if (status == 0)
+			status = add(all, ones[i], handles[i].name, &looks[i].err, err);
+		else
+			one_free(ones[i]);
+		err_release(&looks[i].err);
+		handle_release(&handles[i]);
+	}
 	return status;
 }
 
-int health_all_look(struct connection *connection, int64_t deadline_ms, struct health_all *ret_all, struct err *err)
+int health_all_look(const struct handle *like, struct health_all *ret_all, struct err *err)
 {
 	struct everywhere found = EVERYWHERE_INIT;
-	struct looking looking;
-	int status = everywhere_find(connection->client, deadline_ms, &found, err);
+	int status = everywhere_find(like->client, like->deadline_ms, &found, err);
 
 	for (size_t i = 0; i < found.unread.count; i++)
 		strv_add(&ret_all->unread, found.unread.items[i]);
-	if (status == 0) {
-		look(connection, &found, deadline_ms, &looking);
-		status = take(&looking, ret_all, err);
-	}
+	if (status == 0)
+		status = look(like, &found, ret_all, err);
 	if (ret_all->count > 1)
 		qsort(ret_all->items, ret_all->count, sizeof(struct health_one *), compare);
 	everywhere_release(&found);

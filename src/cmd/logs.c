@@ -5,7 +5,6 @@
 #include "cmd/cmd.h"
 #include "cmd/connect.h"
 #include "consul/cluster/log_lines.h"
-#include "consul/cluster/observe.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -48,7 +47,7 @@ struct source {
 struct logs {
 	const struct cmd_context *context;
 	const struct logs_options *options;
-	struct connection connection;
+	struct handle *handle;
 	struct source *sources;
 	size_t source_count;
 	struct log_line folded; /* the last line that was shown with --errors; text NULL: none */
@@ -84,18 +83,12 @@ static int find_servers(struct logs *logs, bool first, struct err *err)
 {
 	const struct cmd_context *context = logs->context;
 	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
-	struct observe_options options = {
-		.namespace_name = logs->connection.config.namespace_name,
-		.name = context->global->name,
-		.any_workload = true,
-		.access = &logs->connection.access,
-		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS),
-	};
 
-	if (observe(logs->connection.client, &options, &snapshot, err) < 0)
+	if (handle_observe(logs->handle, OBSERVE_ANY_WORKLOAD, global_timeout_ms(context->global, TIMEOUT_MS),
+	                   &snapshot, err) < 0)
 		return -1;
 	if (first)
-		connect_tell_workload(context, &snapshot);
+		connect_tell_found(context, &snapshot);
 	add_sources(logs, &snapshot);
 	if (logs->source_count == 0)
 		return err_set(err, ERR_NOT_FOUND, "%s in namespace %s has no servers that could have a log",
@@ -113,7 +106,7 @@ static char *log_path(const struct logs *logs, const struct source *source)
 	struct buf path = BUF_TEXT;
 
 	buf_adds(&path, "/api/v1/namespaces/");
-	buf_add_url(&path, logs->connection.config.namespace_name);
+	buf_add_url(&path, logs->handle->namespace_name);
 	buf_adds(&path, "/pods/");
 	buf_add_url(&path, source->pod);
 	buf_adds(&path, "/log?timestamps=true&container=");
@@ -171,8 +164,8 @@ static int read_logs(struct logs *logs, struct log_lines *lines, struct err *err
 		strv_take(&paths, log_path(logs, &logs->sources[i]));
 	for (size_t i = 0; i < logs->source_count; i++)
 		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i], .wants_text = true };
-	status = kube_client_perform(logs->connection.client, calls, logs->source_count,
-	                             clock_monotonic_ms() + TIMEOUT_MS, err);
+	status = kube_client_perform(logs->handle->client, calls, logs->source_count, clock_monotonic_ms() + TIMEOUT_MS,
+	                             err);
 	if (status == 0 && is_hopeless(logs, calls))
 		status = err_move(err, &calls[0].err);
 	for (size_t i = 0; i < logs->source_count; i++) {
@@ -239,7 +232,7 @@ static void show(struct logs *logs, const struct log_lines *lines)
 
 static int run(struct logs *logs, struct err *err)
 {
-	if (connect_open(logs->context, &logs->connection, err) < 0 || find_servers(logs, true, err) < 0)
+	if (connect_open(logs->context, &logs->handle, err) < 0 || find_servers(logs, true, err) < 0)
 		return -1;
 	for (int64_t round = 1;; round++) {
 		struct log_lines lines = LOG_LINES_INIT;
@@ -250,7 +243,7 @@ static int run(struct logs *logs, struct err *err)
 		log_lines_release(&lines);
 		if (status < 0 || !logs->options->follow || ferror(logs->context->output))
 			return status;
-		if (connect_sleep(&logs->connection, INTERVAL_MS, err) < 0)
+		if (handle_sleep(logs->handle, INTERVAL_MS, err) < 0)
 			return -1;
 		if (round % ROUNDS_PER_SNAPSHOT == 0 && find_servers(logs, false, err) < 0 &&
 		    err->kind == ERR_INTERRUPTED)
@@ -268,12 +261,11 @@ static void release(struct logs *logs)
 	}
 	free(logs->sources);
 	free(logs->folded.text);
-	connection_release(&logs->connection);
 }
 
 static int run_logs(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	struct logs logs = { .context = context, .options = context->options, .connection = CONNECTION_INIT };
+	struct logs logs = { .context = context, .options = context->options };
 	int status;
 
 	if (logs.options->follow && logs.options->previous)

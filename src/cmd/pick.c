@@ -1,15 +1,10 @@
 /* See include/cmd/pick.h. */
 #include "cmd/pick.h"
 
-#include "cmd/again.h"
 #include "consul/agent/refusal.h"
-#include "consul/cluster/observe.h"
-#include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/words.h"
-
-#define TIMEOUT_MS ((int64_t)15 * 1000)
 
 static bool is_running(const struct server *server)
 {
@@ -40,7 +35,7 @@ static const struct server *find_refusing(const struct snapshot *snapshot)
 	return NULL;
 }
 
-static int fail_unknown(const struct snapshot *snapshot, const char *pod, struct err *err)
+int pick_fail_unknown(const struct snapshot *snapshot, const char *pod, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
@@ -52,9 +47,8 @@ static int fail_unknown(const struct snapshot *snapshot, const char *pod, struct
 	return names.count > 0 ? err_hint(err, "the servers are %s", list) : -1;
 }
 
-static int fail_silent(struct connection *connection, const struct snapshot *snapshot, struct err *err)
+static int fail_silent(const struct snapshot *snapshot, struct err *err)
 {
-	_cleanup_free_ char *command = again_command(connection->context, connection, snapshot->set.name, "health");
 	_cleanup_free_ char *why = NULL;
 	const struct err *cause = NULL;
 
@@ -63,46 +57,41 @@ static int fail_silent(struct connection *connection, const struct snapshot *sna
 	why = cause ? refusal_words(cause) : NULL;
 	err_set(err, ERR_UNAVAILABLE, "no Consul server of %s in namespace %s answers%s%s", snapshot->set.name,
 	        snapshot->namespace_name, why ? ": " : "", why ? why : "");
-	return again_hint(err, "to see why", command);
+	return where_hint_command(err, snapshot_where(snapshot), "to see why", "health");
 }
 
-static int pick(struct connection *connection, const char *pod, bool may_refuse, struct snapshot *ret_snapshot,
+static int pick(const struct cmd_context *context, const char *pod, bool may_refuse, struct snapshot *ret_snapshot,
                 const struct server **ret_server, struct err *err)
 {
-	const struct global_options *global = connection->context->global;
-	struct observe_options options = {
-		.namespace_name = connection->config.namespace_name,
-		.name = global->name,
-		.any_workload = true,
-		.access = &connection->access,
-		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(global, TIMEOUT_MS),
-	};
+	int64_t patience_ms = global_timeout_ms(context->global, HANDLE_OBSERVE_MS);
+	struct handle *handle = NULL;
 	const struct server *server;
 
-	if (observe(connection->client, &options, ret_snapshot, err) < 0)
+	if (connect_open(context, &handle, err) < 0 ||
+	    handle_observe(handle, OBSERVE_ANY_WORKLOAD, patience_ms, ret_snapshot, err) < 0)
 		return -1;
 	server = pod ? snapshot_server_by_name(ret_snapshot, pod) : find_answering(ret_snapshot);
 	if (!server && !pod && may_refuse)
 		server = find_refusing(ret_snapshot);
 	if (!server && pod)
-		return fail_unknown(ret_snapshot, pod, err);
+		return pick_fail_unknown(ret_snapshot, pod, err);
 	if (!server)
-		return fail_silent(connection, ret_snapshot, err);
+		return fail_silent(ret_snapshot, err);
 	if (!is_running(server))
 		return err_set(err, ERR_UNAVAILABLE, "the Consul container of pod %s does not run", server->name);
-	connect_tell_workload(connection->context, ret_snapshot);
+	connect_tell_found(context, ret_snapshot);
 	*ret_server = server;
 	return 0;
 }
 
-int pick_server(struct connection *connection, const char *pod, struct snapshot *ret_snapshot,
+int pick_server(const struct cmd_context *context, const char *pod, struct snapshot *ret_snapshot,
                 const struct server **ret_server, struct err *err)
 {
-	return pick(connection, pod, false, ret_snapshot, ret_server, err);
+	return pick(context, pod, false, ret_snapshot, ret_server, err);
 }
 
-int pick_server_for_user(struct connection *connection, const char *pod, struct snapshot *ret_snapshot,
+int pick_server_for_user(const struct cmd_context *context, const char *pod, struct snapshot *ret_snapshot,
                          const struct server **ret_server, struct err *err)
 {
-	return pick(connection, pod, true, ret_snapshot, ret_server, err);
+	return pick(context, pod, true, ret_snapshot, ret_server, err);
 }

@@ -23,25 +23,12 @@ static const struct option reap_option_table[] = {
 	{ 0 },
 };
 
-/* "reap --prune consul-4", fit for a shell. New string. */
-static char *command_words(const struct strv *servers, bool prune)
-{
-	struct buf out = BUF_TEXT;
-
-	buf_addf(&out, "reap%s", prune ? " --prune" : "");
-	for (size_t i = 0; i < servers->count; i++) {
-		_cleanup_free_ char *word = shell_word(servers->items[i]);
-
-		buf_addf(&out, " %s", word);
-	}
-	return buf_detach(&out);
-}
-
 static int run_reap(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct reap_options *options = context->options;
 	const struct strv *servers = &context->words->operands;
-	_cleanup_free_ char *again = command_words(servers, options->prune);
+	_cleanup_free_ char *names = shell_words(servers);
+	_cleanup_free_ char *again = xasprintf("reap%s%s", options->prune ? " --prune" : "", names);
 	struct change change = {
 		.goal = { .kind = GOAL_REAP, .prune = options->prune, .servers = servers->count > 0 ? servers : NULL },
 		.label = "reap",

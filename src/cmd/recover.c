@@ -2,13 +2,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/again.h"
 #include "cmd/change.h"
-#include "cmd/change_screen.h"
-#include "cmd/claim.h"
+#include "cmd/screen/change.h"
 #include "cmd/cmd.h"
 #include "cmd/live.h"
-#include "cmd/recover_screen.h"
+#include "cmd/screen/recover.h"
 #include "cmd/save.h"
 #include "consul/health/diagnosis.h"
 #include "consul/recover/raft_copy.h"
@@ -93,7 +91,7 @@ static int save(struct recover_run *run, struct err *err)
 
 	if (!run->options->directory || run->look.recovery.kind != RECOVERY_GO)
 		return 0;
-	if (raft_copy_save(run->base.connection->client, best->server, best->remains->data_dir, run->options->directory,
+	if (raft_copy_save(run->base.handle->client, best->server, best->remains->data_dir, run->options->directory,
 	                   run->base.deadline_ms, &path, &bytes, err) < 0)
 		return err_wrap(err, "cannot save the raft directory of %s", best->name);
 	shown = str_visible(path, 0);
@@ -111,8 +109,8 @@ static int save_backup(struct recover_run *run, struct err *err)
 
 	if (!run->options->backup_path || recovery->kind != RECOVERY_GO)
 		return 0;
-	if (save_snapshot_of(recovery->best->server, run->base.connection, run->options->backup_path,
-	                     run->base.deadline_ms, run->base.context->output, err) < 0)
+	if (save_snapshot_of(recovery->best->server, run->base.handle, run->options->backup_path, run->base.deadline_ms,
+	                     run->base.context->output, err) < 0)
 		return -1;
 	run->has_snapshot = true;
 	return 0;
@@ -120,11 +118,7 @@ static int save_backup(struct recover_run *run, struct err *err)
 
 static void hint_to_go_on(const struct recover_run *run, const char *words, struct err *err)
 {
-	_cleanup_free_ char *again = again_command(run->base.context, run->base.connection, run->base.set_name, words);
-
-	if (err->hint)
-		replace_string(&err->hint, xasprintf("%s\nto go on from here: %s", err->hint, again));
-	err_hint(err, "to go on from here: %s", again);
+	where_hint_command(err, handle_where(run->base.handle), "to go on from here", words);
 }
 
 static struct goal all_vote(const struct recover_run *run)
@@ -183,7 +177,7 @@ static int report(struct recover_run *run, bool may_join, struct err *err)
 	int64_t until_ms = clock_monotonic_ms() + SETTLES_MS;
 	bool settled = false;
 
-	base->kube.deadline_ms = 0;
+	base->handle->deadline_ms = 0;
 	for (;;) {
 		_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 
@@ -281,8 +275,7 @@ static void print_plan(const struct recover_run *run)
 static void say_how(const struct recover_run *run)
 {
 	_cleanup_free_ char *words = command_words(run);
-	_cleanup_free_ char *command =
-	    again_command(run->base.context, run->base.connection, run->base.set_name, words);
+	_cleanup_free_ char *command = where_command(handle_where(run->base.handle), words);
 	fprintf(run->base.context->output, "\ndry run: nothing was changed; to carry it out: %s\n", command);
 }
 
@@ -302,7 +295,7 @@ static int look_and_decide(struct recover_run *run, struct err *err)
 			fputs("nothing was changed\n", base->context->messages);
 		return -1;
 	}
-	change_choose_set(base, &run->look.snapshot);
+	connect_tell_found(base->context, &run->look.snapshot);
 	print_plan(run);
 	if (run->look.recovery.kind == RECOVERY_REFUSED)
 		return recovery_refusal(&run->look.recovery, err);

@@ -3,7 +3,6 @@
 
 #include <unistd.h>
 
-#include "consul/cluster/observe.h"
 #include "consul/health/assess.h"
 #include "consul/recover/backup.h"
 #include "util/clock.h"
@@ -11,8 +10,6 @@
 /* How long to wait for an election. */
 #define LEADER_PATIENCE_MS ((int64_t)15 * 1000)
 #define INTERVAL_MS        ((int64_t)1000)
-/* One observation. */
-#define OBSERVE_TIMEOUT_MS ((int64_t)15 * 1000)
 
 int save_check_path(const char *path, struct err *err)
 {
@@ -22,12 +19,12 @@ int save_check_path(const char *path, struct err *err)
 	return err_hint(err, "choose another file; to continue an interrupted run, omit --snapshot");
 }
 
-int save_snapshot_of(const struct server *server, struct connection *connection, const char *path, int64_t deadline_ms,
+int save_snapshot_of(const struct server *server, struct handle *handle, const char *path, int64_t deadline_ms,
                      FILE *told, struct err *err)
 {
 	struct backup_info info = { 0 };
 
-	if (backup_save(connection->client, server, &connection->access, path, deadline_ms, &info, err) < 0)
+	if (backup_save(handle->client, server, &handle->access, path, deadline_ms, &info, err) < 0)
 		return err_wrap(err, "cannot save a snapshot");
 	fprintf(told, "snapshot saved: %s (index %llu, %llu bytes)\n", path, (unsigned long long)info.index,
 	        (unsigned long long)info.bytes);
@@ -35,28 +32,24 @@ int save_snapshot_of(const struct server *server, struct connection *connection,
 	return 0;
 }
 
-int save_from_leader(const struct cmd_context *context, struct connection *connection, const char *set_name,
-                     const char *path, int64_t deadline_ms, struct err *err)
+int save_from_leader(const struct cmd_context *context, struct handle *handle, const char *path, int64_t deadline_ms,
+                     struct err *err)
 {
 	int64_t patience_ms = clock_monotonic_ms() + LEADER_PATIENCE_MS;
 
 	for (;;) {
 		_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 		_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
-		const struct observe_options options = { .namespace_name = connection->config.namespace_name,
-			                                 .name = set_name,
-			                                 .access = &connection->access,
-			                                 .deadline_ms = clock_sooner(deadline_ms, OBSERVE_TIMEOUT_MS) };
 		bool is_last = clock_monotonic_ms() >= patience_ms;
 
-		if (observe(connection->client, &options, &snapshot, err) < 0)
+		if (handle_observe(handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
 			return err_wrap(err, "cannot save a snapshot");
 		assess(&snapshot, &assessment);
 		if (assessment.leader)
-			return save_snapshot_of(assessment.leader, connection, path, deadline_ms, context->output, err);
+			return save_snapshot_of(assessment.leader, handle, path, deadline_ms, context->output, err);
 		if (is_last)
 			return err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: there is no leader");
-		if (connect_sleep(connection, INTERVAL_MS, err) < 0)
+		if (handle_sleep(handle, INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }

@@ -34,7 +34,7 @@ struct ui_options {
 struct ui {
 	const struct cmd_context *context;
 	const struct ui_options *options;
-	struct connection connection;
+	struct handle *handle;
 	struct ask_endpoint endpoint;
 	struct kube_forward *forward;
 	struct process *browser;
@@ -56,7 +56,7 @@ static const struct option ui_option_table[] = {
 static int ask_interface(struct ui *ui, const struct server *server, long *ret_status, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = "/ui/", .token = "");
-	int status = agent_call(ui->connection.client, server, &ui->connection.access, &call,
+	int status = agent_call(ui->handle->client, server, &ui->handle->access, &call,
 	                        clock_monotonic_ms() + ASK_TIMEOUT_MS, err);
 
 	*ret_status = call.http_status;
@@ -86,8 +86,9 @@ static int choose_endpoint(struct ui *ui, const struct server *server, struct er
 	if (answer != 404)
 		return 0;
 	err_set(err, ERR_CONFIG, "the web interface of %s is switched off", server->name);
-	return err_hint(err, "Consul's setting \"ui_config\": {\"enabled\": true} switches it on; "
-	                     "`kubectl consul deploy --set-config FILE` sets it, one restart at a time");
+	return where_hint(err, handle_where(ui->handle),
+	                  "Consul's setting \"ui_config\": {\"enabled\": true} switches it on; "
+	                  "`kubectl consul deploy --set-config FILE {set}` sets it, one restart at a time");
 }
 
 static void on_failure(void *context, const struct err *err)
@@ -103,7 +104,7 @@ static void on_failure(void *context, const struct err *err)
 static int open_port(struct ui *ui, const struct server *server, struct err *err)
 {
 	struct kube_forward_options options = {
-		.namespace_name = ui->connection.config.namespace_name,
+		.namespace_name = ui->handle->namespace_name,
 		.pod = server->name,
 		.port = ui->endpoint.port,
 		.local_port = (uint16_t)ui->options->port,
@@ -111,7 +112,7 @@ static int open_port(struct ui *ui, const struct server *server, struct err *err
 		.context = ui,
 	};
 
-	if (kube_forward_open(ui->connection.client, &options, &ui->forward, err) == 0)
+	if (kube_forward_open(ui->handle->client, &options, &ui->forward, err) == 0)
 		return 0;
 	return ui->options->port > 0 ? err_hint(err, "without --port, a free port is used") : -1;
 }
@@ -134,7 +135,8 @@ static void open_browser(struct ui *ui, const char *address)
 
 	if (ui->options->no_browser || !has_desktop || !ui->context->messages_term.is_tty)
 		return;
-	if (process_start(ui->connection.loop, &options, on_browser_end, NULL, &ui->browser, &ignored) < 0)
+	if (process_start(kube_client_loop(ui->handle->client), &options, on_browser_end, NULL, &ui->browser,
+	                  &ignored) < 0)
 		ui->browser = NULL;
 }
 
@@ -142,7 +144,7 @@ static void open_browser(struct ui *ui, const char *address)
 static void print_token(const struct ui *ui, const struct snapshot *snapshot, const struct server *server)
 {
 	const struct cmd_context *context = ui->context;
-	const char *token = ui->connection.access.found;
+	const char *token = ui->handle->access.found;
 
 	if (snapshot->token.source == TOKEN_NONE && refusal_first(&server->view))
 		fprintf(context->output, "Log in with your own ACL token: no Secret that you can read has one\n");
@@ -185,7 +187,7 @@ static int find_another(struct ui *ui, struct err *err)
 	struct snapshot snapshot = SNAPSHOT_INIT;
 	const struct server *server;
 	_cleanup_err_ struct err problem = ERR_INIT;
-	int status = pick_server_for_user(&ui->connection, ui->options->pod, &snapshot, &server, &problem);
+	int status = pick_server_for_user(ui->context, ui->options->pod, &snapshot, &server, &problem);
 
 	if (status == 0) {
 		fprintf(ui->context->messages, "Connected to %s.\n", server->name);
@@ -195,12 +197,13 @@ static int find_another(struct ui *ui, struct err *err)
 	snapshot_release(&snapshot);
 	if (problem.kind == ERR_INTERRUPTED)
 		return err_move(err, &problem);
-	return connect_sleep(&ui->connection, RETRY_MS, err);
+	return handle_sleep(ui->handle, RETRY_MS, err);
 }
 
 static int serve(struct ui *ui, struct err *err)
 {
-	while (loop_run(ui->connection.loop, has_failed, ui, CLOCK_NEVER, err) == 0 && find_another(ui, err) == 0)
+	while (loop_run(kube_client_loop(ui->handle->client), has_failed, ui, CLOCK_NEVER, err) == 0 &&
+	       find_another(ui, err) == 0)
 		;
 	return -1;
 }
@@ -210,8 +213,8 @@ static int run(struct ui *ui, struct err *err)
 	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 	const struct server *server;
 
-	if (connect_open(ui->context, &ui->connection, err) < 0 ||
-	    pick_server_for_user(&ui->connection, ui->options->pod, &snapshot, &server, err) < 0 ||
+	if (connect_open(ui->context, &ui->handle, err) < 0 ||
+	    pick_server_for_user(ui->context, ui->options->pod, &snapshot, &server, err) < 0 ||
 	    choose_endpoint(ui, server, err) < 0 || open_port(ui, server, err) < 0)
 		return -1;
 	print_address(ui, &snapshot, server);
@@ -220,7 +223,7 @@ static int run(struct ui *ui, struct err *err)
 
 static int run_ui(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	struct ui ui = { .context = context, .options = context->options, .connection = CONNECTION_INIT };
+	struct ui ui = { .context = context, .options = context->options };
 	int status = run(&ui, err);
 
 	/* Ctrl-C is how it ends: nothing has failed. */
@@ -232,7 +235,6 @@ static int run_ui(const struct cmd_context *context, int *ret_exit_code, struct 
 	}
 	process_free(ui.browser);
 	kube_forward_free(ui.forward);
-	connection_release(&ui.connection);
 	return status;
 }
 

@@ -2,14 +2,12 @@
 #include <stdlib.h>
 
 #include "cmd/change.h"
-#include "cmd/claim.h"
 #include "cmd/cmd.h"
 #include "cmd/confirm.h"
 #include "cmd/connect.h"
 #include "cmd/live.h"
-#include "cmd/pick.h"
 #include "cmd/save.h"
-#include "consul/cluster/observe.h"
+#include "consul/health/backup_command.h"
 #include "consul/model/manifest_keys.h"
 #include "kube/objects/delete.h"
 #include "util/clock.h"
@@ -93,21 +91,23 @@ struct uninstall {
 
 static char *list_path(const struct uninstall *uninstall, const struct kind *kind)
 {
-	_cleanup_free_ char *list = kube_path(kind->group, uninstall->base.kube.namespace_name, kind->resource, NULL);
+	_cleanup_free_ char *list =
+	    kube_path(kind->group, uninstall->base.handle->namespace_name, kind->resource, NULL);
 	struct buf path = BUF_TEXT;
 
 	buf_addf(&path, "%s?labelSelector=", list);
 	buf_add_url(&path, kind->how == OF_SERVERS ? "app.kubernetes.io/name=consul,app.kubernetes.io/component=server"
 	                                           : "app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY);
 	buf_add_url(&path, ",app.kubernetes.io/instance=");
-	buf_add_url(&path, uninstall->base.set_name);
+	buf_add_url(&path, uninstall->base.handle->name);
 	return buf_detach(&path);
 }
 
 /* Charts give their pods and claims the same labels, but other names. */
 static bool is_of_servers(const struct uninstall *uninstall, const struct kind *kind, const char *name)
 {
-	_cleanup_free_ char *base = xasprintf("%s%s", kind->part == PART_DATA ? "data-" : "", uninstall->base.set_name);
+	_cleanup_free_ char *base =
+	    xasprintf("%s%s", kind->part == PART_DATA ? "data-" : "", uninstall->base.handle->name);
 
 	return kube_ordinal(base, name) >= 0;
 }
@@ -156,8 +156,8 @@ static int find_objects(struct uninstall *uninstall, struct err *err)
 		strv_take(&paths, list_path(uninstall, &kinds[i]));
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
 		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i], .wants_metadata = true };
-	status = kube_client_perform(uninstall->base.kube.client, calls, ARRAY_SIZE(kinds), uninstall->base.deadline_ms,
-	                             err);
+	status = kube_client_perform(uninstall->base.handle->client, calls, ARRAY_SIZE(kinds),
+	                             uninstall->base.deadline_ms, err);
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
 		if (status == 0 && !may_fail(&kinds[i], &calls[i].err))
 			status = err_move(err, &calls[i].err);
@@ -239,19 +239,25 @@ static int save(struct uninstall *uninstall, struct err *err)
 	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 	const struct server *server;
 
-	if (pick_server(base->connection, NULL, &snapshot, &server, err) < 0)
+	if (handle_observe(base->handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
 		return -1;
-	return save_snapshot_of(server, base->connection, uninstall->options->backup_path, base->deadline_ms,
+	server = backup_source(&snapshot);
+	if (!server) {
+		err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: no server of %s reports data",
+		        snapshot.set.name);
+		return where_hint_command(err, snapshot_where(&snapshot), "to see why", "health");
+	}
+	return save_snapshot_of(server, base->handle, uninstall->options->backup_path, base->deadline_ms,
 	                        base->context->output, err);
 }
 
 static int delete_object(struct uninstall *uninstall, const struct found *object, struct err *err)
 {
-	_cleanup_free_ char *path =
-	    kube_path(object->kind->group, uninstall->base.kube.namespace_name, object->kind->resource, object->name);
+	_cleanup_free_ char *path = kube_path(object->kind->group, uninstall->base.handle->namespace_name,
+	                                      object->kind->resource, object->name);
 	bool deleted = false;
 
-	if (kube_delete_as_seen(uninstall->base.kube.client, path, object->uid, NULL, uninstall->base.deadline_ms,
+	if (kube_delete_as_seen(uninstall->base.handle->client, path, object->uid, NULL, uninstall->base.deadline_ms,
 	                        &deleted, err) < 0)
 		return err_wrap(err, "cannot delete %s/%s", object->kind->shown, object->name);
 	fprintf(uninstall->base.context->output, "%s/%s deleted\n", object->kind->shown, object->name);
@@ -267,7 +273,7 @@ static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *e
 
 	const cJSON *item;
 
-	if (kube_client_do(uninstall->base.kube.client, &call, uninstall->base.deadline_ms, err) < 0)
+	if (kube_client_do(uninstall->base.handle->client, &call, uninstall->base.deadline_ms, err) < 0)
 		return -1;
 	*ret_count = 0;
 	cJSON_ArrayForEach (item, json_get(call.json, "items")) {
@@ -281,10 +287,10 @@ static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *e
 static int fail_with_pods(const struct uninstall *uninstall, int count, struct err *err)
 {
 	err_set(err, ERR_TIMEOUT, "%d pod%s of cluster %s still run%s", count, count == 1 ? "" : "s",
-	        uninstall->base.set_name, count == 1 ? "s" : "");
-	return err_hint(
-	    err, "kubectl get pods -n %s shows them; if `deploy` did not create them, delete their cluster first",
-	    uninstall->base.kube.namespace_name);
+	        uninstall->base.handle->name, count == 1 ? "s" : "");
+	return where_hint(
+	    err, handle_where(uninstall->base.handle),
+	    "kubectl get pods {namespace} shows them; if `deploy` did not create them, delete their cluster first");
 }
 
 /* The servers leave the cluster and write what they have; a claim that goes earlier would only wait for them. */
@@ -303,7 +309,7 @@ static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 		told = count;
 		if (clock_monotonic_ms() + 2 * INTERVAL_MS >= uninstall->base.deadline_ms)
 			return fail_with_pods(uninstall, count, err);
-		if (connect_sleep(uninstall->base.connection, INTERVAL_MS, err) < 0)
+		if (handle_sleep(uninstall->base.handle, INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }
@@ -333,16 +339,16 @@ static int delete_all(struct uninstall *uninstall, struct err *err)
 static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
-	_cleanup_free_ char *name = xasprintf("%s-kubectl-consul", base->set_name);
+	_cleanup_free_ char *name = handle_lease_name(base->handle);
 	_cleanup_free_ char *path =
-	    kube_path("/apis/coordination.k8s.io/v1", base->kube.namespace_name, "leases", name);
+	    kube_path("/apis/coordination.k8s.io/v1", base->handle->namespace_name, "leases", name);
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
 	int status = change_take_lease(base, err);
 
 	if (status == 0)
 		status = delete_all(uninstall, err);
 	change_give_lease_back(base);
-	if (status < 0 || kube_client_perform(base->kube.client, &call, 1, base->deadline_ms, err) < 0)
+	if (status < 0 || kube_client_perform(base->handle->client, &call, 1, base->deadline_ms, err) < 0)
 		return -1;
 	if (call.err.kind != ERR_NOT_FOUND && err_move(err, &call.err) < 0)
 		return -1;
@@ -352,11 +358,26 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 
 /* ------------------------------------------------------------------------------------------------ running */
 
+/* Names the servers that the namespace has instead. */
 static int fail_without_objects(const struct uninstall *uninstall, struct err *err)
 {
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_err_ struct err none = ERR_INIT;
+	const struct handle *named = uninstall->base.handle;
+	struct handle *any = NULL;
+
 	err_set(err, ERR_NOT_FOUND, "there is nothing of a cluster \"%s\" that `deploy` made in namespace %s",
-	        uninstall->base.set_name, uninstall->base.kube.namespace_name);
-	return err_hint(err, "--name chooses another cluster; one from a chart is deleted by `helm uninstall`");
+	        named->name, named->namespace_name);
+	if (connect_open(uninstall->base.context, &any, &none) < 0 ||
+	    handle_observe(any, OBSERVE_ANY_WORKLOAD, HANDLE_OBSERVE_MS, &snapshot, &none) < 0)
+		return err_hint(err, "--name chooses another cluster; one from a chart is deleted by `helm uninstall`");
+	if (str_equal(snapshot.set.managed_by, MANIFEST_MANAGED_BY))
+		return where_hint(err, handle_where(any),
+		                  "to delete the cluster \"%s\": kubectl consul uninstall {set}", snapshot.set.name);
+	return err_hint(
+	    err,
+	    "%s \"%s\" runs Consul servers, but another tool made it; one from a chart is deleted by `helm uninstall`",
+	    kube_workload_kind(snapshot.set.workload), snapshot.set.name);
 }
 
 static int run(struct uninstall *uninstall, struct err *err)
@@ -368,6 +389,8 @@ static int run(struct uninstall *uninstall, struct err *err)
 		return -1;
 	if (change_begin(base, err) < 0)
 		return -1;
+	/* Never another cluster than the one that is named: a second run must not find the next one. */
+	base->handle = connect_set(base->context, base->context->global->name);
 	change_begin_clock(base);
 	if (find_objects(uninstall, err) < 0)
 		return -1;
@@ -392,7 +415,6 @@ static int run_uninstall(const struct cmd_context *context, int *ret_exit_code, 
 	int status;
 
 	(void)ret_exit_code;
-	uninstall.base.set_name = xstrdup(context->global->name ? context->global->name : OBSERVE_DEFAULT_NAME);
 	status = run(&uninstall, err);
 	for (size_t i = 0; i < uninstall.object_count; i++) {
 		free(uninstall.objects[i].name);

@@ -64,6 +64,15 @@ int err_hint(struct err *err, const char *format, ...)
 	return -1;
 }
 
+int err_add_hint(struct err *err, const char *label, const char *text)
+{
+	if (!err->hint)
+		err->hint = xasprintf("%s: %s", label, text);
+	else if (!strstr(err->hint, text))
+		replace_string(&err->hint, xasprintf("%s\n%s: %s", err->hint, label, text));
+	return -1;
+}
+
 int err_label(struct err *err, const char *format, ...)
 {
 	va_list arguments;

@@ -189,13 +189,16 @@ static void on_interrupt(void *context, int fd, int events)
 	loop->interrupted = true;
 }
 
-void loop_set_interrupt(struct loop *loop, int fd)
+int loop_set_interrupt(struct loop *loop, int fd)
 {
-	if (loop->interrupt_fd >= 0)
-		loop_unwatch(loop, loop->interrupt_fd);
+	int before = loop->interrupt_fd;
+
+	if (before >= 0)
+		loop_unwatch(loop, before);
 	loop->interrupt_fd = fd;
 	if (fd >= 0)
 		loop_watch(loop, fd, LOOP_READ, on_interrupt, loop);
+	return before;
 }
 
 static void run_once(struct loop *loop, int64_t until_ms)

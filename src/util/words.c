@@ -141,3 +141,15 @@ const char *words_nearest(const char *word, const struct strv *candidates)
 	}
 	return nearest;
 }
+
+char *shell_words(const struct strv *texts)
+{
+	struct buf out = BUF_TEXT;
+
+	for (size_t i = 0; i < texts->count; i++) {
+		_cleanup_free_ char *word = shell_word(texts->items[i]);
+
+		buf_addf(&out, " %s", word);
+	}
+	return buf_detach(&out);
+}

@@ -6,6 +6,7 @@
 
 #include <criterion/criterion.h>
 
+#include "support/cluster_changes.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -397,12 +398,15 @@ static void deploy_file_by(const struct apiserver_route *routes, const struct cl
 	};
 	struct cluster *cluster = cluster_start(&options);
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
+	struct cluster_changes changes = { .cluster = cluster };
 
+	cluster_changes_begin(&changes);
 	run_program(&(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-", "--timeout", timeout),
 	                                   .kubeconfig = kubeconfig,
 	                                   .input = FILE_WITH_SET },
 	            ret_result);
 	cluster_stop(cluster);
+	cluster_changes_end(&changes);
 }
 
 static void deploy_file(const struct cluster_server *servers, int leader, const char *timeout,
@@ -498,7 +502,9 @@ Test(deploy, an_interrupt_leaves_what_was_applied)
 	                                                           .input = FILE_WITH_SET,
 	                                                           .terminal = true });
 	struct run_result result;
+	struct cluster_changes changes = { .cluster = cluster };
 
+	cluster_changes_begin(&changes);
 	cr_assert(run_wait_output(running, "cannot pull image", 1, RUN_TIMEOUT_MS));
 	run_signal(running, SIGINT);
 	run_finish(running, &result);
@@ -507,4 +513,5 @@ Test(deploy, an_interrupt_leaves_what_was_applied)
 	cr_assert_eq(apiserver_count(cluster_api(cluster), "DELETE", "*"), 0);
 	run_result_release(&result);
 	cluster_stop(cluster);
+	cluster_changes_end(&changes);
 }

@@ -93,9 +93,8 @@ Test(versions, an_upgrade_that_is_too_far_is_refused_with_the_next_step)
 		  { "--image", REPOSITORY "1.14.11" },
 		  4,
 		  { "error: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step",
-		    "next step: kubectl consul deploy --image " REPOSITORY "1.10.12 -n consul",
-		    "all 3 steps in turn: kubectl consul deploy --image " REPOSITORY
-		    "1.14.11 --via-versions -n consul" } },
+		    "next step: kubectl consul upgrade " REPOSITORY "1.10.12 -n consul",
+		    "all 3 steps in turn: kubectl consul upgrade " REPOSITORY "1.14.11 --via-versions -n consul" } },
 		{ "1.21.5",
 		  { "--image", REPOSITORY "2.1.0", "--skip-preflight" },
 		  4,
@@ -110,7 +109,7 @@ Test(versions, an_upgrade_that_is_too_far_is_refused_with_the_next_step)
 		  { "--image", REPOSITORY "1.12.9" },
 		  4,
 		  { "error: Consul 1.14.11 cannot be downgraded to 1.12.9",
-		    "to do it anyway: kubectl consul deploy --image " REPOSITORY "1.12.9 --force -n consul" } },
+		    "to do it anyway: kubectl consul upgrade " REPOSITORY "1.12.9 --force -n consul" } },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
@@ -198,7 +197,7 @@ Test(versions, files_with_another_version_are_judged_too)
 
 #define SET_PATH  "/apis/apps/v1/namespaces/consul/statefulsets/consul"
 #define ALL_STEPS "deploy", "--image", REPOSITORY "1.14.11", "--via-versions"
-#define TO_GO_ON  "to go on from here: kubectl consul deploy --image " REPOSITORY "1.14.11 --via-versions -n consul"
+#define TO_GO_ON  "to go on from here: kubectl consul upgrade " REPOSITORY "1.14.11 --via-versions -n consul"
 #define SERVERS   3
 
 struct walk {
@@ -408,7 +407,7 @@ Test(versions, acls_are_turned_on_only_where_servers_with_and_without_them_work_
 		  { "--acls" },
 		  4,
 		  { "runs Consul 1.8.7: ACLs can be turned on in a running cluster from Consul 1.14 on",
-		    "upgrade Consul first: kubectl consul deploy --image IMAGE --via-versions -n consul" } },
+		    "upgrade Consul first; this shows the way: kubectl consul upgrade -n consul" } },
 		{ "1.14.11",
 		  { "--acls", "--dry-run" },
 		  0,

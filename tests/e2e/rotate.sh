@@ -33,8 +33,8 @@ before=$(uids)
 
 serial=$(of_secret)
 check 'all servers present the certificate of the Secret' all_present_it
-plugin deploy -n "$namespace" --rotate-certs --timeout 6m
-expect 'deploy --rotate-certs' 0
+plugin rotate certs -n "$namespace" --timeout 6m
+expect 'rotate certs' 0
 check 'all servers present another certificate' another
 check 'nobody was restarted for it' nobody_restarted
 measured 'another certificate' "$no_election"

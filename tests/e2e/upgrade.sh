@@ -69,8 +69,8 @@ stops_at_first
 if [ -n "${E2E_LONG:-}" ]; then
 	plugin deploy -n "$namespace" --rollback --diff
 	expect 'deploy --rollback --diff names only the server that is to go back' 0 'the leader last: consul-[012]$'
-	plugin deploy -n "$namespace" --rollback --timeout 6m
-	expect 'deploy --rollback goes back' 0 'HEALTHY' '3/3 voters'
+	plugin upgrade -n "$namespace" --rollback --timeout 6m
+	expect 'upgrade --rollback goes back' 0 'HEALTHY' '3/3 voters'
 else
 	plugin deploy -n "$namespace" --image "$other_image" --timeout 6m
 	expect 'the same command with the old image goes back' 0 'HEALTHY' '3/3 voters'

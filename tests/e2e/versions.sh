@@ -25,8 +25,8 @@ check 'a key is written' in_pod consul-0 consul kv put greeting hello
 before=$(set_and_pods)
 plugin deploy -n "$namespace" --image "$E2E_IMAGE"
 expect "$old to $new is refused with the next step" 4 \
-	"Consul $old cannot be upgraded to $new in one step" 'next step: .*--image docker.io/hashicorp/consul:1\.10\.12 ' \
-	"all [0-9]+ steps in turn: .*--image $E2E_IMAGE --via-versions"
+	"Consul $old cannot be upgraded to $new in one step" 'next step: .*upgrade docker.io/hashicorp/consul:1\.10\.12 ' \
+	"all [0-9]+ steps in turn: .*upgrade $E2E_IMAGE --via-versions"
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --via-versions --diff
 expect 'deploy --via-versions --diff shows all steps' 0 "upgrade: Consul $old to 1\.10\.12, then to .*$new"
 check 'nothing is changed' unchanged
@@ -72,7 +72,7 @@ snapshots() { find "$scratch" -name "$namespace-consul-$old-*.snap" | wc -l; }
 # The shell has a command in the background ignore SIGINT.
 all_steps() {
 	cd "$scratch" &&
-		exec env --default-signal=INT "$KUBECTL_CONSUL" deploy -n "$namespace" --image "$E2E_IMAGE" --via-versions
+		exec env --default-signal=INT "$KUBECTL_CONSUL" upgrade "$E2E_IMAGE" -n "$namespace" --via-versions
 }
 second_begins() { [ "$(grep -c '^upgrade:' "$scratch/steps")" -ge 2 ]; }
 
@@ -83,7 +83,7 @@ kill -INT "$steps"
 code=0
 wait "$steps" || code=$?
 out=$(<"$scratch/steps") err=''
-expect 'Ctrl-C in the middle names the command that goes on' 130 "to go on from here: .*--image $E2E_IMAGE --via-versions"
+expect 'Ctrl-C in the middle names the command that goes on' 130 "to go on from here: .*upgrade $E2E_IMAGE --via-versions"
 saved_once() { [ "$(snapshots)" = 1 ]; }
 check 'a snapshot was saved before the first step' saved_once
 

@@ -127,6 +127,7 @@ class Api(http.server.ThreadingHTTPServer):
     def begin(self, log=None):
         """The next command begins with all objects there; log: the plugin is answered, and a server ended with this."""
         self.deleted = set()
+        self.asked = []
         self.log = log
 
     def handle_error(self, *_):
@@ -190,6 +191,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         return self.reply(200, {"kind": f"{kind}List", "apiVersion": version, "metadata": {"resourceVersion": "1"}, "items": items})
 
     def handle_any(self):
+        self.server.asked.append(self.path)
         body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
         if "kubectl-consul" not in (self.headers.get("User-Agent") or ""):
             return self.answer(body)

@@ -58,9 +58,9 @@ def answer(path, log):
 
 
 def blocks(api, plugin, env):
-    """(story, block) for each log; a block is all that is printed between the comment that names the server and the end."""
+    """(story, block, False) for each log; a block is all that is printed between the comment that names the server and the end."""
     for story, log in LOGS.items():
         api.begin(log)
-        done = subprocess.run([plugin, "recover", "-n", "consul"], env=env, capture_output=True, text=True, timeout=60)
+        done = subprocess.run([plugin, "recover", "-n", "consul", "--context", "right"], env=env, capture_output=True, text=True, timeout=60)
         block = re.search(r"^# consul-0 ?.*", done.stdout, re.S | re.M)
-        yield story, block.group() if block else f"false # recover printed none: {done.stdout + done.stderr}"
+        yield story, block.group() if block else f"false # recover printed none: {done.stdout + done.stderr}", False

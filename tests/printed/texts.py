@@ -1,7 +1,8 @@
 """The shell commands in the program's own texts: what people paste.
 
 Each string literal of the C sources that names kubectl is one text, with adjacent literals joined. A command begins at
-"kubectl" and ends where the text goes on in words. What printf puts in is replaced by names that server.py knows.
+"kubectl" and ends where the text goes on in words. What printf puts in is replaced by names that server.py knows,
+and the marks of include/kube/config/where.h as in a run with "--context right".
 """
 import json
 import pathlib
@@ -12,10 +13,16 @@ ESCAPES = {"n": "\n", "t": "\t", "r": "\r"}
 FORMATS = {"PRId64": "d", "PRIu64": "u"}
 
 NAME = "consul"
+CONTEXT = "--context right"
+MARKS = {"{context}": CONTEXT, "{namespace}": f"-n {NAME} {CONTEXT}", "{set}": f"-n {NAME} --name {NAME} {CONTEXT}"}
 BUDGET = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "spec": {"maxUnavailable": 1}}
 
 # Their texts are put together while the program runs: stories.py has it print them.
 COMPOSED = ("recovery_hands.c", "preflight_role.c")
+
+# They explain in general, and no run fills them in; so do the members of a command that become its help.
+GENERAL = ("finding_kinds.c", "glossary.c")
+HELP = re.compile(r"\.(?:help|description|examples) =\s*$")
 
 # Words in capitals that stand for the reader's own.
 PLACEHOLDERS = re.compile(r"\b(?:OTHER-)?(NAMESPACE|CONTAINER|POD|NODE|CLAIM|USER|NAME|IMAGE)\b")
@@ -29,23 +36,23 @@ AFTER = re.compile(
 
 # Where printf's arguments are not just a name: what stands for them, once for each way to fill them in.
 ARGUMENTS = {
-    "kubectl logs %s -n %s%s%s%s": [(NAME, NAME, " -c ", NAME, " --previous")],
-    "kubectl describe %s %s": [("pod", NAME, NAME), ("statefulset", NAME, NAME)],
-    "kubectl edit %s %s": [("statefulset", NAME, NAME)],
-    "kubectl rollout status %s %s": [("statefulset", NAME, NAME), ("deployment", NAME, NAME)],
-    "kubectl set image %s/%s": [("statefulset", NAME, NAME, NAME, NAME)],
-    "kubectl rollout undo %s/%s": [("statefulset", NAME, NAME)],
-    "kubectl %s poddisruptionbudget": [("edit", NAME, NAME), ("delete", NAME, NAME)],
-    '--type=merge -p \'{"spec":{"updateStrategy":%s}}\'': [(NAME, NAME, '{"type":"RollingUpdate"}')],
-    "kubectl consul health %s -n": [("--watch", NAME, ""), ("--via exec", NAME, " --name consul")],
-    "kubectl consul %s -n %s%s%s": [("recover", NAME, " --name ", NAME), ("health --wait", NAME, "", "")],
-    "kubectl consul deploy %s -n": [("--acls", NAME, ""), ("--acl-default-policy deny", NAME, " --name consul")],
-    "kubectl consul deploy%s%s -n": [(" ", "--tls", NAME, ""), ("", "", NAME, " --name consul")],
-    "kubectl consul reap%s%s -n": [("", "", NAME, ""), (" ", "consul-1 consul-2", NAME, "")],
+    "kubectl logs %s {namespace}%s%s%s": [(NAME, " -c ", NAME, " --previous")],
+    "kubectl describe %s %s": [("pod", NAME), ("statefulset", NAME)],
+    "kubectl edit %s %s": [("statefulset", NAME)],
+    "kubectl rollout status %s %s": [("statefulset", NAME), ("deployment", NAME)],
+    "kubectl set image %s/%s": [("statefulset", NAME, NAME, NAME)],
+    "kubectl rollout undo %s/%s": [("statefulset", NAME)],
+    "kubectl %s poddisruptionbudget": [("edit", NAME), ("delete", NAME)],
+    '--type=merge -p \'{"spec":{"updateStrategy":%s}}\'': [(NAME, '{"type":"RollingUpdate"}')],
+    "kubectl consul health %s {set}": [("--watch",), ("--via exec",)],
+    "kubectl consul %s {set}": [("recover",), ("health --wait",), ("rotate certs",), ("upgrade --rollback",)],
+    "kubectl consul %s%s {set}": [("upgrade 2.1.0", " --via-versions")],
+    "kubectl consul deploy %s {set}": [("--acls",), ("--acl-default-policy deny",), ("--no-tls",)],
+    "kubectl consul reap%s%s {set}": [("", ""), (" ", "consul-1 consul-2")],
     "kubectl consul explain %s": [("acl-denied",)],
-    "kubectl consul snapshot %s -n": [("save", NAME, "", "", NAME), ("restore", NAME, " --name ", NAME, NAME)],
-    "echo %s | kubectl create": [("'%s'" % json.dumps({**BUDGET, "metadata": {"name": NAME}}), NAME)],
-    "kubectl auth can-i %s secret/%s": [("get", "get", NAME, NAME)],
+    "kubectl consul snapshot %s {set}": [("save", NAME), ("restore", NAME)],
+    "echo %s | kubectl create": [("'%s'" % json.dumps({**BUDGET, "metadata": {"name": NAME}}),)],
+    "kubectl auth can-i %s secret/%s": [("get", "get", NAME)],
     "kubectl auth can-i %s %s%s%s%s%s%s%s": [
         ("get", "pods", "", "", "", "get", "pods", "/", NAME, "", "", " -n ", NAME),
         ("get", "pods/exec", "", "", "", "get", "pods", "", "", " --subresource=", "exec", " -n ", NAME),
@@ -56,7 +63,7 @@ ARGUMENTS = {
 MENTION = re.compile(r"kubectl (?!get |describe |config |consul )[a-z-]+( [a-z]+)?$|kubectl consul (__complete|scale$|shell)|kubectl completion")
 # The same, each by enough of its text.
 MENTIONS = [
-    "kubectl does not find", "kubectl completes", "kubectl asks for", "that of kubectl", ".BR kubectl", "created by kubectl",
+    "kubectl does not find", "kubectl completes", "kubectl asks for", "that of kubectl", ".BR kubectl", "created by kubectl", "Values of kubectl",
     "kubectl drain does that", "kubectl proxy adds", "by kubectl;", "kubectl debug or a snapshot", "kubectl 1.26",
     "(kubectl consul deploy --set-config)", "kubectl consul deploy --set-config FILE", "kubectl consul scale <TAB>",
 ]
@@ -67,18 +74,19 @@ WITHOUT_OPERAND = re.compile(r"kubectl consul (health|recover|deploy|failover)(?
 
 
 def literals(source):
-    """Texts of a C source with their lines; format macros between literals belong to them."""
-    text, line, begun = None, 1, 0
+    """Texts of a C source with their lines, and whether they are help; format macros between literals belong to them."""
+    text, line, begun, is_help = None, 1, 0, False
     for match in TOKEN.finditer(source):
         token = match.group()
         if token[0] == '"':
             if text is None:
                 text, begun = "", line
+                is_help = bool(HELP.search(source, max(0, match.start() - 60), match.start()))
             text += re.sub(r"\\(.)", lambda m: ESCAPES.get(m.group(1), m.group(1)), token[1:-1])
         elif token in FORMATS and text is not None:
             text += FORMATS[token]
         elif not token.isspace() and not token.startswith(("/*", "//")) and text is not None:
-            yield begun, text
+            yield begun, text, is_help
             text = None
         line += token.count("\n")
 
@@ -113,6 +121,8 @@ def cut(text):
 
 
 def commands_of(text):
+    for mark, options in MARKS.items():
+        text = text.replace(mark, options)
     # One behind a pipe or && belongs to the command before it.
     for match in re.finditer(r"(?<![\w/'\"])(?<!\| )(?<!&& )(?:echo '[^']*' \| )?kubectl (?=[\w%-])", text):
         around = text[max(0, match.start() - 30) : match.end() + 40]
@@ -123,25 +133,26 @@ def commands_of(text):
 
 
 def printed(sources):
-    """(file:line, command) for each command that the program can print, each command once."""
+    """(file:line, command, is_general) for each command that the program can print, each command once."""
     seen = set()
     for path in sorted(pathlib.Path(sources).rglob("*.c")):
         if path.name in COMPOSED:
             continue
-        for line, text in literals(path.read_text()):
+        for line, text, is_help in literals(path.read_text()):
             if "kubectl " not in text:
                 continue
+            is_general = is_help or path.name in GENERAL
             for one in filled(text):
                 for command in commands_of(one):
-                    if command not in seen:
-                        seen.add(command)
-                        yield f"{path.relative_to(sources)}:{line}", command
+                    if (command, is_general) not in seen:
+                        seen.add((command, is_general))
+                        yield f"{path.relative_to(sources)}:{line}", command, is_general
 
 
 def written(pages):
-    """(page:line, command) for each kubectl command in the manual's code; tests/unit/cmd/manual.c has those of the plugin."""
+    """(page:line, command, True) for each kubectl command in the manual's code; tests/unit/cmd/manual.c has those of the plugin."""
     for path in sorted(pathlib.Path(pages).glob("*.md")):
         text = path.read_text()
         for match in re.finditer(r"^    kubectl (?!consul |krew )(?:.*\\\n)*.*$", text, re.M):
             line = text.count("\n", 0, match.start()) + 1
-            yield f"{path.name}:{line}", PLACEHOLDERS.sub(NAME, match.group()).strip()
+            yield f"{path.name}:{line}", PLACEHOLDERS.sub(NAME, match.group()).strip(), True

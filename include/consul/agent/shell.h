@@ -8,6 +8,7 @@
 #include <stddef.h>
 
 #include "consul/model/snapshot.h"
+#include "kube/rest/client.h"
 #include "util/err.h"
 
 /* Whether exec failed because the image does not have the program. */
@@ -20,6 +21,7 @@ char *shell_last_words(const char *text, size_t length) __attribute__((warn_unus
  * Explains in err why an exec failed: no shell, the container does not run, or a missing permission, each with a hint.
  * what needs the shell: "killing its process". Takes cause over; returns -1.
  */
-int shell_fail(const struct server *server, const char *what, struct err *cause, struct err *err);
+int shell_fail(const struct kube_client *client, const struct server *server, const char *what,
+               struct err *cause, struct err *err);
 
 #endif

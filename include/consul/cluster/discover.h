@@ -9,6 +9,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "kube/config/where.h"
 #include "kube/objects/objects.h"
 #include "util/err.h"
 
@@ -22,11 +23,11 @@ bool discover_is_labelled(const struct kube_statefulset *set);
 int discover_missing(const cJSON *list, struct strv *ret_names, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * For a namespace without a StatefulSet named wanted: gives the name of the only one in list (a StatefulSetList) that runs
+ * For a namespace without the StatefulSet of where: gives the name of the only one in list (a StatefulSetList) that runs
  * servers, or may do so; a new string. If there is none, or several, fails with ERR_NOT_FOUND, and says what there is and what
  * to do. If the user chose the name (is_explicit), it never gives another one.
  */
-int discover_other(const cJSON *list, const cJSON *config_maps, const char *namespace_name, const char *wanted,
-		   bool is_explicit, char **ret_name, struct err *err) __attribute__((warn_unused_result));
+int discover_other(const cJSON *list, const cJSON *config_maps, struct where where, bool is_explicit,
+		   char **ret_name, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,7 +1,8 @@
 /*
  * consul/cluster/observe.h - takes the snapshot (consul/model/snapshot.h) of a cluster: reads Kubernetes' objects, then asks every server.
  *
- * Blocks for about two round trips to the API server and one question to a server, however many servers there are.
+ * Commands observe through consul/cluster/handle.h. Blocks for about two round trips to the API server and one question to a
+ * server, however many servers there are.
  */
 #ifndef CONSUL_OBSERVE_H
 #define CONSUL_OBSERVE_H
@@ -14,22 +15,28 @@
 #include "kube/rest/client.h"
 
 /* The name of the StatefulSet when the user gives none. */
-#define OBSERVE_DEFAULT_NAME "consul"
+#define OBSERVE_DEFAULT_NAME WHERE_DEFAULT_SET
 
 /* Most servers of a StatefulSet. A larger number is a typing error. */
 #define OBSERVE_SERVERS_MAX 5000
 
+/* What to read beyond the objects and the servers' answers. None of it fails if it cannot be read. */
+enum observe_wants {
+	OBSERVE_ANY_WORKLOAD = 1 << 0, /* servers of Deployments and DaemonSets count, too (consul/cluster/workload.h) */
+	OBSERVE_AUTOPILOT = 1 << 1,    /* the leader's settings, and the bootstrap_expect of new servers (consul/cluster/expect.h) */
+	OBSERVE_SCHEDULE = 1 << 2,     /* the CronJob that saves snapshots */
+	OBSERVE_LOGS = 1 << 3,         /* why containers ended (consul/cluster/remains.h); only through the handle */
+	OBSERVE_APART = 1 << 4,        /* why servers do not find each other (consul/cluster/apart.h); the same */
+
+	OBSERVE_FOR_HEALTH = OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_APART,
+	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS,
+};
+
 struct observe_options {
 	const char *namespace_name;
 	const char *name;      /* of the StatefulSet; NULL: OBSERVE_DEFAULT_NAME, else the only one that runs Consul servers */
-	bool any_workload;     /* also servers of Deployments and DaemonSets, which only health supports (consul/cluster/workload.h) */
+	unsigned wants;        /* of enum observe_wants */
 	struct access *access; /* NULL: auto, no token. A token that is found is stored there */
-	/*
-	 * Also reads the leader's autopilot settings (one more question), and the bootstrap_expect of new servers
-	 * (consul/cluster/expect.h; get on configmaps). It does not fail if they cannot be read.
-	 */
-	bool autopilot;
-	bool schedule;         /* also the schedule for snapshots (list on cronjobs; it does not fail without) */
 	int64_t deadline_ms;   /* monotonic; for everything together */
 };
 

@@ -11,6 +11,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "kube/config/where.h"
 #include "kube/objects/objects.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -26,6 +27,7 @@ struct workload {
 void workload_release(struct workload *workload);
 
 struct workload_input {
+	const struct reach *reach; /* for hints; NULL: none */
 	const char *namespace_name;
 	const cJSON *sets;        /* a StatefulSetList of the namespace */
 	const cJSON *pods;        /* a PodList */

@@ -33,6 +33,7 @@ enum deploy_acls { DEPLOY_ACLS_AS_IS, DEPLOY_ACLS_ON, DEPLOY_ACLS_DENY, DEPLOY_A
 
 /* The request. Borrowed; NULL and 0: omitted. */
 struct deploy_request {
+	const struct reach *reach; /* for hints */
 	const char *namespace_name;
 	const char *name;
 	const char *image;
@@ -53,6 +54,9 @@ struct deploy_request {
 	const char *cluster_domain;       /* "cluster.local" */
 	int64_t now_s;                    /* wall clock: when certificates begin */
 };
+
+/* For commands that lead to the cluster of the request. */
+struct where deploy_where(const struct deploy_request *request);
 
 /* The objects to apply, and the StatefulSets to wait for. */
 struct deploy_plan {
@@ -113,6 +117,9 @@ int deploy_restore_template(struct kube_client *client, const struct apply_objec
 
 /* The StatefulSet among the plan's objects; NULL: none. Borrowed. */
 struct apply_object *deploy_plan_set(const struct deploy_plan *plan);
+
+/* Whether this object of the plan is a StatefulSet of Consul servers that exists. */
+bool deploy_is_cluster(const struct deploy_plan *plan, const struct apply_object *object);
 
 /* The same as deploy_try, without the API server and its default values. Pure. */
 bool deploy_would_restart(const struct deploy_plan *plan);

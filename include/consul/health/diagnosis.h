@@ -64,9 +64,7 @@ struct diagnosis {
 	const char *leader_address;      /* of the leader that all servers agree on; NULL: none */
 	bool leaders_disagree;
 	size_t answered;                 /* how many servers answered */
-	char *namespace_word;            /* quoted for a shell */
-	char *set_word;
-	char *name_option;               /* " --name NAME", or "" */
+	char *set_word;                  /* quoted for a shell */
 };
 
 #define FOR_EACH_PLACE(place_, diagnosis_)                                                                             \
@@ -108,6 +106,7 @@ void diagnosis_release(struct diagnosis *diagnosis);
 struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct place *place, const char *format,
                               ...) __attribute__((format(printf, 4, 5)));
 void finding_set_cause(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* With the marks of kube/config/where.h. */
 void finding_set_command(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Marks the row of a place that a finding about the cluster is also about. */

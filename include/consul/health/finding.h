@@ -8,6 +8,8 @@
 
 #include <stddef.h>
 
+#include "kube/config/where.h"
+
 enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_DEGRADED, SEVERITY_CRITICAL };
 
 struct finding_kind {
@@ -32,6 +34,7 @@ struct finding {
 	char *message; /* what is wrong, one line */
 	char *cause;   /* the likely cause, one line; NULL: see the explanation */
 	char *command; /* what to type next; NULL: nothing */
+	struct where where; /* that command leads there; borrowed from the snapshot */
 };
 
 struct findings {

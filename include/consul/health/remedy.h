@@ -10,8 +10,8 @@
 #include "consul/health/diagnosis.h"
 
 /* The log of the server's container (of its previous run), or the description of its pod. */
-void remedy_logs(const struct diagnosis *diagnosis, const struct place *place, bool previous, struct finding *finding);
-void remedy_describe_pod(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
+void remedy_logs(const struct place *place, bool previous, struct finding *finding);
+void remedy_describe_pod(const struct place *place, struct finding *finding);
 
 /* Saves a snapshot to a local file; if no server can make one, `explain`. */
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding);
@@ -26,13 +26,13 @@ void remedy_describe_node(const struct place *place, struct finding *finding);
 void remedy_describe_set(const struct diagnosis *diagnosis, struct finding *finding);
 
 /* The servers' pods and their nodes. */
-void remedy_list_pods(const struct diagnosis *diagnosis, struct finding *finding);
+void remedy_list_pods(struct finding *finding);
 
 /* The pod with this address, in all namespaces. */
 void remedy_find_address(const char *address, struct finding *finding);
 
 /* `kubectl consul health OPTION` for this cluster. */
-void remedy_health(const struct diagnosis *diagnosis, const char *option, struct finding *finding);
+void remedy_health(const char *option, struct finding *finding);
 
 /* `kubectl consul explain` for this kind of finding: if the solution does not fit in one command. */
 void remedy_explain(struct finding *finding);
@@ -51,9 +51,6 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
  * without a leader. pods: their names. New string.
  */
 char *remedy_scale_back(const struct snapshot *snapshot, const struct strv *pods);
-
-/* `kubectl consul recover`, which changes nothing: what is left of a cluster without a quorum, and what can be done. */
-void remedy_recover(const struct diagnosis *diagnosis, struct finding *finding);
 
 /*
  * Goes before a consul command in the server's container, if the environment there does not lead to the agent:
@@ -86,8 +83,8 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct place *place
 /* The API server and the proxy that kubectl and this program use. */
 void remedy_config(struct finding *finding);
 
-/* `kubectl consul deploy`, which continues an interrupted deploy; option: "--tls", or NULL. */
-void remedy_deploy(const struct diagnosis *diagnosis, const char *option, struct finding *finding);
+/* A command of this program that needs a StatefulSet. words: "recover", "deploy --tls". */
+void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding);
 
 /*
  * The first that applies: the right to read the Secret with the token; wait for a leader, if Consul does not know the token

@@ -2,7 +2,7 @@
  * consul/manifest/difference.h - what an apply would change: a unified difference of the YAML. Pure.
  *
  * Both objects are the server's versions, with defaults: live and result of consul/manifest/apply.h. Control characters stay;
- * cmd/difference_screen.h makes them visible.
+ * cmd/screen/difference.h makes them visible.
  */
 #ifndef CONSUL_DIFFERENCE_H
 #define CONSUL_DIFFERENCE_H

@@ -14,6 +14,7 @@
 #include "consul/model/agent_settings.h"
 #include "consul/model/trouble.h"
 #include "consul/model/view.h"
+#include "kube/config/where.h"
 #include "kube/objects/objects.h"
 #include "util/err.h"
 
@@ -94,6 +95,7 @@ struct token_state {
  */
 struct snapshot {
 	char *namespace_name;
+	const struct reach *reach; /* of the run that took it; borrowed; NULL: none */
 	struct kube_statefulset set;
 	struct agent_settings agent; /* what the set's pod template says of the agent */
 	struct kube_statefulset *others; /* the other StatefulSets of the same cluster (consul/cluster/others.h), by name */
@@ -106,15 +108,18 @@ struct snapshot {
 	struct err claims_err;
 	bool mounts_unknown;      /* there are more pods than were listed: another pod may mount a claim */
 	struct budget_state budget;
-	struct autopilot_state autopilot; /* only with observe_options.autopilot */
+	struct autopilot_state autopilot; /* only with OBSERVE_AUTOPILOT */
 	struct expect_state expect;       /* the same */
-	struct schedule_state schedule;   /* only with observe_options.schedule */
+	struct schedule_state schedule;   /* only with OBSERVE_SCHEDULE */
 	struct token_state token;
 	bool hides_unready;       /* the set's Service has no names for pods that are not ready, if that was checked */
 	int64_t taken_at;         /* seconds, by the API server's clock; if not known, by this machine's */
 };
 
 #define SNAPSHOT_INIT { .set = KUBE_STATEFULSET_INIT, .agent = AGENT_SETTINGS_INIT }
+
+/* For commands that lead to this cluster. */
+struct where snapshot_where(const struct snapshot *snapshot);
 
 /* The server of this name; NULL when there is none. */
 const struct server *snapshot_server_by_name(const struct snapshot *snapshot, const char *pod_name);
@@ -158,11 +163,8 @@ bool snapshot_would_want(const struct snapshot *snapshot, int64_t ordinal, int64
 /* Whether the server's pod exists, and has an older revision than the newest. */
 bool snapshot_has_old_pod(const struct snapshot *snapshot, const struct server *server);
 
-/*
- * Makes pods that were created before this (wall clock, seconds; 0: none) look as if they had an old template, and as if
- * only this program replaced pods: a rollout restarts them then. Changes nothing while Kubernetes itself replaces pods.
- */
-void snapshot_outdate(struct snapshot *snapshot, int64_t before);
+/* Whether Kubernetes itself is replacing the pods of set. */
+bool snapshot_is_rolling(const struct snapshot *snapshot);
 
 void snapshot_server_release(struct server *server);
 void expect_release(struct expect_state *state);

@@ -32,7 +32,7 @@
  * 0: the step may be done, as planned from this snapshot. ERR_REFUSED: why not, and how to save the data first.
  * ERR_UNAVAILABLE: this snapshot does not tell; the next one may.
  */
-int data_guard_step(const struct snapshot *snapshot, const struct step *step, struct err *err)
+int data_guard_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step, struct err *err)
     __attribute__((warn_unused_result));
 
 /* The same for a crash: the process of this server ends at once. */

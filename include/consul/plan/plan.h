@@ -62,6 +62,12 @@ struct goal {
 	bool prune;                  /* reap: Consul forgets servers that have left at once, not after 72 hours */
 	const struct strv *servers;  /* reap: only these (nodes, pods, raft ids, addresses), even if they could return; NULL or empty: all */
 
+	/*
+	 * rollout: also replaces pods that were created before this time (seconds, by the API server's clock), whatever their
+	 * template; then servers, unless it is NULL, has the only pods to replace. 0: by template only.
+	 */
+	int64_t created_before;
+
 	/* What the run has learned about this cluster (consul/run/act.h); NULL and false at first. */
 	const char *cannot_leave; /* the pod whose server cannot leave */
 	const struct strv *gone;  /* node names of the servers that were scaled away, where they are not their pods' */
@@ -71,6 +77,9 @@ struct goal {
 };
 
 #define GOAL_INIT { 0 }
+
+/* Whether the server has a pod that a rollout with this goal has to replace. */
+bool goal_replaces(const struct goal *goal, const struct snapshot *snapshot, const struct server *server);
 
 /* --------------------------------------------------------------------------------------------- steps */
 

@@ -79,6 +79,9 @@ bool plan_wait(struct planning *planning, const struct place *place, const char 
 bool plan_refuse(struct planning *planning, enum rule rule, bool may_pass, const struct place *place,
                  const char *format, ...) __attribute__((format(printf, 5, 6)));
 
+/* Sets the plan's hint; with the marks of kube/config/where.h. */
+void plan_hint(struct planning *planning, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 /* "WHAT; details: kubectl consul health …" as the plan's hint. */
 void plan_hint_health(struct planning *planning, const char *what);
 

@@ -36,6 +36,7 @@ struct preflight_check {
 	char *text;  /* the result */
 	char *hint;  /* what to do, sentences separated by newlines; NULL: nothing */
 	char *paste; /* commands for a shell, printed unchanged (such as a Role); NULL: none */
+	struct where where; /* hint and paste lead there */
 };
 
 struct preflight {

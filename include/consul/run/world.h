@@ -23,7 +23,7 @@ struct world {
 	/* One snapshot, with autopilot's settings. The caller releases ret_snapshot (SNAPSHOT_INIT) in either case. */
 	int (*observe)(void *context, struct snapshot *ret_snapshot, struct err *err);
 
-	/* Renews the Lease: no other run may change this cluster. Called before every observation and every change. */
+	/* Checks the Lease: no other run may change this cluster. Called before every observation and every change. */
 	int (*keep)(void *context, struct err *err);
 
 	/* spec.replicas. ERR_CONFLICT: the StatefulSet has changed since the snapshot; it is left as it is. */

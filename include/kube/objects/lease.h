@@ -1,9 +1,9 @@
 /*
  * kube/objects/lease.h - a lock: a Lease (coordination.k8s.io/v1) that names the user who changes something.
  *
- * The holder renews it; after its duration without renewal, another program may take it over. Since clocks of machines
- * differ, that program measures the time with its own monotonic clock, from when it first saw the last renewal. Every
- * write has the resourceVersion that was read.
+ * A timer of the client's event loop renews it after a third of its duration. After its whole duration without renewal,
+ * another program may take it over. Since clocks of machines differ, that program measures the time with its own
+ * monotonic clock, from when it first saw the last renewal. Every write has the resourceVersion that was read.
  *
  * RBAC: get, create and update on leases.coordination.k8s.io. Source: client-go tools/leaderelection, API reference.
  */
@@ -54,7 +54,7 @@ int kube_lease_take(struct kube_lease *lease, int64_t deadline_ms, kube_lease_wa
                     struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Call it often, also while waiting: it renews the lease after a third of its duration. Fails if the lease is lost:
+ * Call it before each change: no timer fires outside the loop, so it renews the lease if that is due. Fails if it is lost:
  * ERR_CONFLICT: another holder has it; ERR_FORBIDDEN: it may not be renewed; ERR_UNAVAILABLE: it could not be renewed
  * for half of its duration, and the rest is left for a change that is under way. Before that, failed renewals are
  * ignored. Blocks for one or two requests, at most 5 s each.

@@ -14,6 +14,7 @@
 #include <cjson/cJSON.h>
 
 #include "kube/config/config.h"
+#include "kube/config/where.h"
 #include "util/err.h"
 #include "util/loop.h"
 #include "util/str.h"
@@ -31,6 +32,7 @@ struct kube_client_options {
 	int64_t request_timeout_ms;  /* --request-timeout; 0: only the call's deadline */
 	bool disable_compression;    /* else answers may be compressed by gzip */
 	int verbosity;               /* -v: 6 and above logs method, URL, status and milliseconds to stderr */
+	struct reach reach;          /* for commands in hints */
 };
 
 /* config and loop must outlive the client. Fails if libcurl cannot be loaded, or the certificates are invalid. */
@@ -105,6 +107,9 @@ int kube_get_optional(struct kube_client *client, const char *path, int64_t dead
 
 /* The API server's warnings so far (kube/rest/warning.h), each text once, printable. Borrowed. */
 const struct strv *kube_client_warnings(const struct kube_client *client);
+
+/* For commands that lead to this API server again. The names are borrowed, and may be NULL. */
+struct where kube_client_where(const struct kube_client *client, const char *namespace_name, const char *set_name);
 
 /* The loop it runs on. Borrowed. */
 struct loop *kube_client_loop(struct kube_client *client);

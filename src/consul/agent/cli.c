@@ -80,8 +80,8 @@ int cli_run(struct kube_client *client, const struct server *server, const struc
 	}
 	status = kube_exec_perform(client, &exec, 1, deadline_ms, err);
 	if (status == 0 && err_is_set(&exec.err))
-		status =
-		    shell_fail(server, by_shell ? "an ACL token or an input" : "the consul command", &exec.err, err);
+		status = shell_fail(client, server, by_shell ? "an ACL token or an input" : "the consul command",
+		                    &exec.err, err);
 	call->exit_code = exec.exit_code;
 	call->error_output = exec.error_output;
 	exec.error_output = (struct buf)BUF_INIT(KUBE_EXEC_OUTPUT_MAX);
@@ -110,7 +110,7 @@ int cli_write_environment(struct kube_client *client, const struct server *serve
 	if (kube_exec_perform(client, &exec, 1, deadline_ms, err) < 0)
 		return -1;
 	if (err_is_set(&exec.err))
-		return shell_fail(server, "a shell", &exec.err, err);
+		return shell_fail(client, server, "a shell", &exec.err, err);
 	if (exec.exit_code != 0) {
 		_cleanup_free_ char *said = shell_last_words(buf_text(&exec.error_output), exec.error_output.len);
 

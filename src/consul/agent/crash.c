@@ -83,26 +83,26 @@ static int fail_to_write(const struct crash_order *order, const char *words, str
 	                order->data_dir);
 }
 
-static int take_exit(const struct server *server, const struct crash_order *order, const struct kube_exec *exec,
-                     struct err *err)
+static int take_exit(struct where where, const struct server *server, const struct crash_order *order,
+                     const struct kube_exec *exec, struct err *err)
 {
 	_cleanup_free_ char *words = shell_last_words(buf_text(&exec->error_output), exec->error_output.len);
-	const char *pod = order->pod, *namespace_name = server->pod.namespace_name;
+	const char *pod = order->pod;
 
 	switch (exec->exit_code) {
 	case EXIT_NO_PROCESS:
 		err_set(err, ERR_NOT_FOUND, "pod %s: container %s runs no \"consul agent\" process", pod,
 		        server->container->name);
-		return err_hint(err, "see what it runs: kubectl logs -n %s %s -c %s", namespace_name, pod,
-		                server->container->name);
+		return where_hint(err, where, "see what it runs: kubectl logs {namespace} %s -c %s", pod,
+		                  server->container->name);
 	case EXIT_NOT_WRITTEN:
 		return fail_to_write(order, words, err);
 	case EXIT_PEERS_WAIT:
 		err_set(err, ERR_FAILED,
 		        "pod %s: %s has a raft/peers.json, which would replace the raft peers at the next start", pod,
 		        order->data_dir);
-		return err_hint(err, "if there is a leader, this deletes the file: kubectl consul recover -n %s",
-		                namespace_name);
+		return where_hint(err, where,
+		                  "if there is a leader, this deletes the file: kubectl consul recover {set}");
 	case EXIT_NOT_PERMITTED:
 		err_set(err, ERR_FORBIDDEN,
 		        "pod %s: exec runs as another user than Consul's process, and may not signal it: %s", pod,
@@ -128,14 +128,15 @@ static bool has_crashed(const struct kube_exec *exec)
 	return !err_is_set(&exec->err) || (kind != ERR_TIMEOUT && kind != ERR_INTERRUPTED);
 }
 
-static void take_outcome(const struct server *server, struct crash_order *order, struct kube_exec *exec)
+static void take_outcome(const struct kube_client *client, const struct snapshot *seen, const struct server *server,
+                         struct crash_order *order, struct kube_exec *exec)
 {
 	if (has_crashed(exec))
 		return;
 	if (err_is_set(&exec->err))
-		shell_fail(server, "killing its process", &exec->err, &order->err);
+		shell_fail(client, server, "killing its process", &exec->err, &order->err);
 	else
-		take_exit(server, order, exec, &order->err);
+		take_exit(snapshot_where(seen), server, order, exec, &order->err);
 }
 
 /* -------------------------------------------------------------------------------------------- exec */
@@ -184,7 +185,7 @@ int crash(struct kube_client *client, const struct snapshot *seen, struct crash_
 	}
 	status = kube_exec_perform(client, execs, started, deadline_ms, err);
 	for (size_t i = 0; i < started; i++) {
-		take_outcome(crashing[i].server, crashing[i].order, &execs[i]);
+		take_outcome(client, seen, crashing[i].server, crashing[i].order, &execs[i]);
 		kube_exec_release(&execs[i]);
 	}
 	for (size_t i = 0; i < count && status == 0; i++) {
@@ -209,7 +210,7 @@ int crash_remove_peers(struct kube_client *client, const struct snapshot *seen, 
 	if (kube_exec_perform(client, &exec, 1, deadline_ms, err) < 0)
 		return -1;
 	if (err_is_set(&exec.err))
-		return shell_fail(server, "deleting raft/peers.json", &exec.err, err);
+		return shell_fail(client, server, "deleting raft/peers.json", &exec.err, err);
 	if (exec.exit_code != 0) {
 		_cleanup_free_ char *words = shell_last_words(buf_text(&exec.error_output), exec.error_output.len);
 

@@ -28,16 +28,15 @@ char *shell_last_words(const char *text, size_t length)
 }
 
 /* A debug container sees the process and, below /proc/1/root, its files. */
-static int fail_as_missing(const struct server *server, const char *what, struct err *err)
+static int fail_as_missing(struct where where, const struct server *server, const char *what, struct err *err)
 {
 	const struct kube_pod *pod = &server->pod;
 
 	err_set(err, ERR_FAILED, "pod %s: the container has no shell, which %s needs", pod->name, what);
-	return err_hint(err,
-	                "do it by hand: kubectl debug -n %s %s -it --image=busybox --target=%s -- sh (Consul is "
-	                "process 1 there, its files are below /proc/1/root); or use a shell on its node, %s",
-	                pod->namespace_name, pod->name, server->container->name,
-	                pod->node ? pod->node : "where it runs");
+	return where_hint(err, where,
+	                  "do it by hand: kubectl debug {namespace} %s -it --image=busybox --target=%s -- sh (Consul "
+	                  "is process 1 there, its files are below /proc/1/root); or use a shell on its node, %s",
+	                  pod->name, server->container->name, pod->node ? pod->node : "where it runs");
 }
 
 /* Messages of the kubelet and the container runtimes. */
@@ -52,18 +51,20 @@ static bool has_no_container(const struct err *err)
 	return false;
 }
 
-int shell_fail(const struct server *server, const char *what, struct err *cause, struct err *err)
+int shell_fail(const struct kube_client *client, const struct server *server, const char *what, struct err *cause,
+               struct err *err)
 {
+	struct where where = kube_client_where(client, server->pod.namespace_name, NULL);
+
 	if (shell_is_missing(cause)) {
 		err_release(cause);
-		return fail_as_missing(server, what, err);
+		return fail_as_missing(where, server, what, err);
 	}
 	if (has_no_container(cause)) {
 		err_release(cause);
 		err_set(err, ERR_NOT_FOUND, "pod %s: container %s is not running", server->pod.name,
 		        server->container->name);
-		return err_hint(err, "see why: kubectl describe pod %s -n %s", server->pod.name,
-		                server->pod.namespace_name);
+		return where_hint(err, where, "see why: kubectl describe pod %s {namespace}", server->pod.name);
 	}
 	return err_move(err, cause);
 }

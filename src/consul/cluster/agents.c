@@ -76,6 +76,7 @@ int agents_check(const struct snapshot *snapshot, struct err *err)
 	if (!are_clients(snapshot))
 		return 0;
 	err_set(err, ERR_NOT_FOUND, "StatefulSet \"%s\" runs Consul client agents, not servers", snapshot->set.name);
-	return err_hint(err, "choose the StatefulSet of the servers with -n NAMESPACE and --name NAME; kubectl get "
-	                     "statefulsets -A shows all");
+	return where_hint(err, snapshot_where(snapshot),
+	                  "choose the StatefulSet of the servers with -n NAMESPACE and --name NAME; kubectl get "
+	                  "statefulsets -A {context} shows all");
 }

@@ -16,8 +16,13 @@ struct locating {
 	const cJSON *sets; /* a StatefulSetList */
 };
 
+static struct where where_of(const struct locating *locating)
+{
+	return kube_client_where(locating->client, locating->options->namespace_name, locating->input->wanted);
+}
+
 /* If there is no StatefulSet at all, the namespace may not exist. Only users who may read namespaces get this error. */
-static int check_namespace(const cJSON *list, struct kube_call *call, struct err *err)
+static int check_namespace(struct where where, const cJSON *list, struct kube_call *call, struct err *err)
 {
 	const cJSON *items = json_get(list, "items");
 
@@ -26,7 +31,7 @@ static int check_namespace(const cJSON *list, struct kube_call *call, struct err
 	    !str_starts_with(call->err.message, "namespaces "))
 		return 0;
 	err_move(err, &call->err);
-	return err_hint(err, "kubectl get namespaces lists the namespaces; -n chooses one");
+	return where_hint(err, where, "kubectl get namespaces {context} lists the namespaces; -n chooses one");
 }
 
 static int read_maps(const struct locating *locating, const struct strv *names, struct err *err)
@@ -42,14 +47,15 @@ static int find_set(const struct locating *locating, struct workload *ret, struc
 
 	if (discover_missing(locating->sets, &names, err) < 0 || read_maps(locating, &names, err) < 0)
 		return -1;
-	return discover_other(locating->sets, locating->input->maps->list, options->namespace_name,
-	                      locating->input->wanted, options->name != NULL, &ret->name, err);
+	return discover_other(locating->sets, locating->input->maps->list, where_of(locating), options->name != NULL,
+	                      &ret->name, err);
 }
 
 /* Another workload, or several StatefulSets. ret stays empty if there is none. */
 static int find_workload(const struct locating *locating, struct workload *ret, struct err *err)
 {
-	struct workload_input input = { .namespace_name = locating->options->namespace_name,
+	struct workload_input input = { .reach = where_of(locating).reach,
+		                        .namespace_name = locating->options->namespace_name,
 		                        .sets = locating->sets,
 		                        .pods = locating->input->pods,
 		                        .wanted = locating->input->wanted,
@@ -62,7 +68,7 @@ static int find_workload(const struct locating *locating, struct workload *ret, 
 	input.config_maps = locating->input->maps->list;
 	if (workload_find(&input, ret, err) < 0)
 		return -1;
-	if (!ret->name || locating->options->any_workload)
+	if (!ret->name || (locating->options->wants & OBSERVE_ANY_WORKLOAD))
 		return 0;
 	if (ret->kind != KUBE_STATEFULSET)
 		workload_refuse(&input, ret, err);
@@ -101,7 +107,7 @@ int locate_servers(struct kube_client *client, const struct locate_input *input,
 	if (status == 0 && err_is_set(&calls[0].err))
 		status = err_move(err, &calls[0].err);
 	if (status == 0)
-		status = check_namespace(calls[0].json, &calls[1], err);
+		status = check_namespace(where_of(&locating), calls[0].json, &calls[1], err);
 	locating.sets = calls[0].json;
 	if (status == 0)
 		status = find(&locating, ret, err);

@@ -2,7 +2,6 @@
 #include "consul/cluster/newer.h"
 
 #include "consul/cluster/encryption.h"
-#include "consul/cluster/observe.h"
 #include "consul/model/value.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -47,16 +46,15 @@ static const char *newest_image(const struct snapshot *snapshot, const struct se
 char *newer_command(const struct snapshot *snapshot, const struct server *server)
 {
 	const char *image = newest_image(snapshot, server);
-	_cleanup_free_ char *space = shell_word(snapshot->namespace_name), *set = shell_word(snapshot->set.name);
+	_cleanup_free_ char *set = shell_word(snapshot->set.name);
 	_cleanup_free_ char *word = image ? shell_word(image) : NULL;
 	_cleanup_free_ char *container = shell_word(server->container->name);
 	const char *kind = kube_workload_word(snapshot->set.workload);
-	bool usual = str_equal(snapshot->set.name, OBSERVE_DEFAULT_NAME);
 
 	if (encryption_is_ours(&snapshot->set))
-		return xasprintf("kubectl consul deploy --rollback -n %s%s%s", space, usual ? "" : " --name ",
-		                 usual ? "" : set);
+		return where_text(snapshot_where(snapshot), "kubectl consul upgrade --rollback {set}");
 	if (word)
-		return xasprintf("kubectl set image %s/%s %s=%s -n %s", kind, set, container, word, space);
-	return xasprintf("kubectl rollout undo %s/%s -n %s", kind, set, space);
+		return where_text(snapshot_where(snapshot), "kubectl set image %s/%s %s=%s {namespace}", kind, set,
+		                  container, word);
+	return where_text(snapshot_where(snapshot), "kubectl rollout undo %s/%s {namespace}", kind, set);
 }

@@ -140,11 +140,11 @@ static void start_all(struct observing *observing)
 	           kube_path("/api/v1", namespace_name, "persistentvolumeclaims?limit=" CLAIMS_AT_ONCE, NULL));
 	start_budgets(observing, CALL_BUDGETS, "/apis/policy/v1");
 	observing->done[CALL_BUDGETS_BETA] = true;
-	if (observing->options->autopilot)
+	if (observing->options->wants & OBSERVE_AUTOPILOT)
 		start_config(observing);
 	else
 		observing->done[CALL_CONFIG] = true;
-	if (observing->options->schedule)
+	if (observing->options->wants & OBSERVE_SCHEDULE)
 		start_call(observing, CALL_SCHEDULES, kube_path("/apis/batch/v1", namespace_name, SCHEDULES, NULL));
 	else
 		observing->done[CALL_SCHEDULES] = true;
@@ -339,7 +339,7 @@ static int find_set(struct observing *observing, struct workload *ret_other, str
 	observing->workload = ret_other->kind;
 	release_call(observing, CALL_SET);
 	start_set(observing);
-	if (observing->options->autopilot) {
+	if (observing->options->wants & OBSERVE_AUTOPILOT) {
 		release_call(observing, CALL_CONFIG);
 		start_config(observing);
 	}
@@ -449,6 +449,7 @@ static void begin(struct observing *observing, struct kube_client *client, struc
 		                         .snapshot = cluster->snapshot,
 		                         .err = &cluster->err };
 	cluster->snapshot->namespace_name = xstrdup(options->namespace_name);
+	cluster->snapshot->reach = kube_client_where(client, NULL, NULL).reach;
 	start_all(observing);
 }
 
@@ -492,13 +493,13 @@ static int complete(struct observing *observing, struct snapshot *snapshot, stru
 	if (snapshot->other_count + 1 < observing->other.sets)
 		return err_move(err, &observing->other.otherwise);
 	if (token_secret_find(observing->client, snapshot, options->deadline_ms, err) < 0 ||
-	    (options->autopilot && ask_autopilot(observing, snapshot, err) < 0) ||
+	    ((options->wants & OBSERVE_AUTOPILOT) && ask_autopilot(observing, snapshot, err) < 0) ||
 	    wait_for(observing, all_done, err) < 0)
 		return -1;
 	claims_read(&observing->calls[CALL_CLAIMS], observing->calls[CALL_PODS].json, snapshot);
 	take_budget(observing, snapshot);
 	schedule_read(observing->calls[CALL_SCHEDULES].json, snapshot->set.name, &snapshot->schedule);
-	if (options->autopilot)
+	if (options->wants & OBSERVE_AUTOPILOT)
 		expect_read(snapshot, &observing->calls[CALL_CONFIG], find_leader(snapshot), &snapshot->expect);
 	return volume_node_find(observing->client, snapshot, options->deadline_ms, err);
 }

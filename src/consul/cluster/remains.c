@@ -187,7 +187,7 @@ static void on_exec_done(void *context, struct kube_exec *exec)
 
 	inspection->all->left--;
 	if (err_is_set(&exec->err))
-		shell_fail(inspection->server, "reading its data directory", &exec->err, err);
+		shell_fail(inspection->all->client, inspection->server, "reading its data directory", &exec->err, err);
 	else if (exec->exit_code != 0)
 		take_exit(inspection, err);
 	else if (remains_decode(buf_text(&exec->output), exec->output.len, inspection->remains, err) < 0)

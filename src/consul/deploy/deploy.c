@@ -432,8 +432,7 @@ int deploy_try(struct kube_client *client, struct deploy_plan *plan, bool force_
 
 /* -------------------------------------------------------------------------------------- files' plan */
 
-static int plan_file_set(struct apply_object *object, const char *namespace_name, struct deploy_plan *plan,
-                         struct err *err)
+static int plan_file_set(struct apply_object *object, struct where where, struct deploy_plan *plan, struct err *err)
 {
 	cJSON *spec = cJSON_GetObjectItemCaseSensitive(object->json, "spec");
 	const char *name = json_string_at(object->json, "metadata.name");
@@ -452,8 +451,16 @@ static int plan_file_set(struct apply_object *object, const char *namespace_name
 	if (!json_get(spec, "replicas"))
 		json_set(spec, "replicas", json_int(live));
 	else if (wanted != live)
-		return deploy_refuse_scaling(name, wanted, live, namespace_name, err);
+		return deploy_refuse_scaling((struct where){ where.reach, where.namespace_name, name }, wanted, live,
+		                             err);
 	return 0;
+}
+
+bool deploy_is_cluster(const struct deploy_plan *plan, const struct apply_object *object)
+{
+	const char *name = json_string_at(object->json, "metadata.name");
+
+	return object->live && is_kind(object, "StatefulSet") && name && strv_contains(&plan->sets, name);
 }
 
 int deploy_plan_files(struct kube_client *client, const char *namespace_name, int64_t deadline_ms,
@@ -465,7 +472,8 @@ int deploy_plan_files(struct kube_client *client, const char *namespace_name, in
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		struct apply_object *object = &plan->objects.items[i];
 
-		if (is_kind(object, "StatefulSet") && plan_file_set(object, namespace_name, plan, err) < 0)
+		if (is_kind(object, "StatefulSet") &&
+		    plan_file_set(object, kube_client_where(client, namespace_name, NULL), plan, err) < 0)
 			return err_wrap(err, "%s", object->source);
 	}
 	return 0;

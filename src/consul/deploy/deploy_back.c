@@ -16,8 +16,8 @@ static int no_set(const char *name, struct err *err)
 }
 
 /* Servers of both templates have to understand each other while they are replaced. */
-static int check_modes(const struct deploy_existing *existing, const struct manifest_settings *settings,
-                       struct err *err)
+static int check_modes(const struct deploy_request *request, const struct deploy_existing *existing,
+                       const struct manifest_settings *settings, struct err *err)
 {
 	enum manifest_tls live = manifest_tls_of(existing->config);
 
@@ -26,7 +26,9 @@ static int check_modes(const struct deploy_existing *existing, const struct mani
 		        "the earlier pod template has TLS %s, and the servers have it %s: they could not talk to each "
 		        "other",
 		        manifest_tls_name(settings->tls), manifest_tls_name(live));
-		return err_hint(err, "change TLS step by step first: `kubectl consul deploy --tls`, or --no-tls");
+		return where_hint(err, deploy_where(request),
+		                  "change TLS step by step first: kubectl consul deploy %s {set}",
+		                  settings->tls == MANIFEST_TLS_OFF ? "--no-tls" : "--tls");
 	}
 	if (settings->tls != MANIFEST_TLS_OFF && existing->tls.known && !existing->tls.there)
 		return err_set(err, ERR_REFUSED, "the earlier pod template needs secret/%s-tls, which does not exist",
@@ -63,7 +65,7 @@ static int plan_back(struct kube_client *client, const struct deploy_request *re
 	plan->acls = settings.acls != MANIFEST_ACLS_OFF;
 	settings.mesh = plan->mesh = manifest_mesh_of(settings.server_config);
 	settings.going_back_to = plan->going_back_to;
-	if (check_modes(existing, &settings, err) < 0)
+	if (check_modes(request, existing, &settings, err) < 0)
 		return -1;
 	plan->exists = true;
 	deploy_add_objects(&settings, existing, &plan->objects);

@@ -42,9 +42,8 @@ static int refuse_without_mesh(const struct deploy_request *request, struct err 
 {
 	err_set(err, ERR_REFUSED, "the service mesh of statefulset.apps/%s is off: its servers have no gRPC port",
 	        request->name);
-	return err_hint(err, "turn it on (all servers restart, one at a time): kubectl consul deploy --mesh -n %s%s%s",
-	                request->namespace_name, str_equal(request->name, "consul") ? "" : " --name ",
-	                str_equal(request->name, "consul") ? "" : request->name);
+	return where_hint(err, deploy_where(request),
+	                  "turn it on (all servers restart, one at a time): kubectl consul deploy --mesh {set}");
 }
 
 static int refuse_without_key(const struct deploy_request *request, struct err *err)

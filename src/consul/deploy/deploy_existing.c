@@ -79,11 +79,11 @@ static bool was_found(struct kube_call *call, struct err *err)
 	return err_move(err, &call->err) == 0;
 }
 
-static int no_namespace(const char *namespace_name, struct err *err)
+static int no_namespace(const struct deploy_request *request, struct err *err)
 {
-	err_set(err, ERR_NOT_FOUND, "namespaces \"%s\" not found", namespace_name);
+	err_set(err, ERR_NOT_FOUND, "namespaces \"%s\" not found", request->namespace_name);
 	err_label(err, "Error from server (NotFound)");
-	return err_hint(err, "kubectl create namespace %s", namespace_name);
+	return where_hint(err, deploy_where(request), "kubectl create namespace %s {context}", request->namespace_name);
 }
 
 static int take_config(struct kube_call *call, cJSON **ret_config, struct err *err)
@@ -179,7 +179,7 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
                          struct deploy_existing *existing, struct err *err)
 {
 	if (calls[READ_NAMESPACE].err.kind == ERR_NOT_FOUND)
-		return no_namespace(request->namespace_name, err);
+		return no_namespace(request, err);
 	/* Users often may not read namespaces: then a later request shows whether it exists. */
 	if (calls[READ_NAMESPACE].err.kind != ERR_FORBIDDEN && err_move(err, &calls[READ_NAMESPACE].err) < 0)
 		return -1;
@@ -193,8 +193,9 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 		return err_wrap(err, "statefulset.apps/%s", request->name);
 	if (values_stored(json_at(existing->set, "metadata.annotations"), &existing->values, err) < 0) {
 		err_wrap(err, "statefulset.apps/%s", request->name);
-		return err_hint(err, "to delete the values: kubectl annotate statefulset %s %s- -n %s", request->name,
-		                MANIFEST_ANNOTATION_VALUES, request->namespace_name);
+		return where_hint(err, deploy_where(request),
+		                  "to delete the values: kubectl annotate statefulset %s %s- {namespace}",
+		                  request->name, MANIFEST_ANNOTATION_VALUES);
 	}
 	return take_secrets(calls, request->name, existing, err);
 }

@@ -100,7 +100,7 @@ int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *e
 int deploy_refuse_other_cluster(const char *resource, const char *cluster, struct err *err);
 
 /* The StatefulSet of a file has another number of servers than it has now. Returns -1. */
-int deploy_refuse_scaling(const char *name, int64_t wanted, int64_t live, const char *namespace_name, struct err *err);
+int deploy_refuse_scaling(struct where where, int64_t wanted, int64_t live, struct err *err);
 
 /* Consul Enterprise without a licence would not start. 0: it has one, or needs none. */
 int deploy_check_license(const struct deploy_existing *existing, const struct manifest_settings *settings,

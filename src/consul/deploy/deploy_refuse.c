@@ -8,15 +8,18 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-int deploy_refuse_scaling(const char *name, int64_t wanted, int64_t live, const char *namespace_name, struct err *err)
+struct where deploy_where(const struct deploy_request *request)
+{
+	return (struct where){ request->reach, request->namespace_name, request->name };
+}
+
+int deploy_refuse_scaling(struct where where, int64_t wanted, int64_t live, struct err *err)
 {
 	err_set(err, ERR_REFUSED,
 	        "statefulset.apps/%s has %" PRId64 " replicas, not %" PRId64
 	        "; applying files does not change the number of servers",
-	        name, live, wanted);
-	return err_hint(err, "to change it: kubectl consul scale %" PRId64 " -n %s%s%s", wanted, namespace_name,
-	                str_equal(name, OBSERVE_DEFAULT_NAME) ? "" : " --name ",
-	                str_equal(name, OBSERVE_DEFAULT_NAME) ? "" : name);
+	        where.set_name, live, wanted);
+	return where_hint(err, where, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
 }
 
 static int refuse_fixed(const struct deploy_request *request, const char *option, const char *live, const char *why,
@@ -72,10 +75,10 @@ static int refuse_new_key(const struct deploy_request *request, struct err *err)
 	    err, ERR_REFUSED,
 	    "statefulset.apps/%s exists, but its secret/%s-gossip does not; with a new key, new servers could not join",
 	    name, name);
-	return err_hint(err,
-	                "the key in use is the first one in: kubectl exec -n %s %s-0 -- cat "
-	                "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
-	                request->namespace_name, name, MANIFEST_GOSSIP_FILE);
+	return where_hint(err, deploy_where(request),
+	                  "the key in use is the first one in: kubectl exec {namespace} %s-0 -- cat "
+	                  "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
+	                  name, MANIFEST_GOSSIP_FILE);
 }
 
 /* The servers' certificates are lost: they do not trust a new authority. */
@@ -120,9 +123,10 @@ static int check_secrets(const struct deploy_request *request, const struct depl
 	return 0;
 }
 
-static int hint_to_rotate(struct err *err)
+static int hint_to_rotate(const struct deploy_request *request, struct err *err)
 {
-	return err_hint(err, "to change the CA without a restart, add --rotate-certs");
+	return where_hint_command(err, deploy_where(request), "to change the CA without a restart",
+	                          "rotate ca --tls-ca-cert FILE --tls-ca-key FILE");
 }
 
 /* NAME-ca does not exist or may not be read: check the servers' certificate instead. */
@@ -135,7 +139,7 @@ static int check_signer(const struct deploy_request *request, const struct deplo
 		return 0;
 	err_set(err, ERR_REFUSED, "the certificate in secret/%s-tls is not signed by the given CA: %s", request->name,
 	        reason.message);
-	return hint_to_rotate(err);
+	return hint_to_rotate(request, err);
 }
 
 static int check_authority(const struct deploy_request *request, const struct deploy_existing *existing,
@@ -153,7 +157,7 @@ static int check_authority(const struct deploy_request *request, const struct de
 		status = -1;
 	} else if (!str_equal(given.fingerprint, live.fingerprint)) {
 		err_set(err, ERR_REFUSED, "secret/%s-ca contains another CA: %s", request->name, live.subject);
-		status = hint_to_rotate(err);
+		status = hint_to_rotate(request, err);
 	}
 	certificate_release(&given);
 	certificate_release(&live);
@@ -181,10 +185,10 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 		return 0;
 	err->kind = ERR_REFUSED;
 	err_wrap(err, "secret/%s-tls exists already, but the servers cannot use it", request->name);
-	return err_hint(err,
-	                "if you do not need these Secrets, delete them, and deploy creates new ones: kubectl delete "
-	                "secret %s-tls %s-ca -n %s",
-	                request->name, request->name, request->namespace_name);
+	return where_hint(err, deploy_where(request),
+	                  "if you do not need these Secrets, delete them, and deploy creates new ones: kubectl delete "
+	                  "secret %s-tls %s-ca {namespace}",
+	                  request->name, request->name);
 }
 
 /* ----------------------------------------------------------------------------------------- licence */

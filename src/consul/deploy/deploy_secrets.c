@@ -29,8 +29,9 @@ static int must_be_readable(const struct deploy_request *request, const struct d
 		return 0;
 	err_set(err, ERR_FORBIDDEN, "no permission to read secret/%s%s, so deploy cannot keep what it contains",
 	        request->name, suffix);
-	return err_hint(err, "a Role must allow \"get\" on \"secrets\"; check: kubectl auth can-i get secrets -n %s",
-	                request->namespace_name);
+	return where_hint(
+	    err, deploy_where(request),
+	    "a Role must allow \"get\" on \"secrets\"; check: kubectl auth can-i get secrets {namespace}");
 }
 
 /* --------------------------------------------------------------------------------------------- TLS */

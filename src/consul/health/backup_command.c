@@ -1,7 +1,6 @@
 /* See include/consul/health/backup_command.h. */
 #include "consul/health/backup_command.h"
 
-#include "consul/cluster/observe.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/words.h"
@@ -36,9 +35,7 @@ const struct server *backup_source(const struct snapshot *snapshot)
 
 char *backup_command(const struct snapshot *snapshot, const char *verb)
 {
-	_cleanup_free_ char *space = shell_word(snapshot->namespace_name), *set = shell_word(snapshot->set.name);
-	bool is_default = str_equal(snapshot->set.name, OBSERVE_DEFAULT_NAME);
+	_cleanup_free_ char *set = shell_word(snapshot->set.name);
 
-	return xasprintf("kubectl consul snapshot %s -n %s%s%s %s.snap", verb, space, is_default ? "" : " --name ",
-	                 is_default ? "" : set, set);
+	return where_text(snapshot_where(snapshot), "kubectl consul snapshot %s {set} %s.snap", verb, set);
 }

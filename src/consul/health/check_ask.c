@@ -136,7 +136,7 @@ static void check_exec_denied(struct diagnosis *diagnosis)
 		return;
 	user = refused_user(err);
 	right = refusal_right(err, "pods/exec");
-	finding_set_cause(finding, "%s lacks %s in namespace %s", user, right, diagnosis->namespace_word);
+	finding_set_cause(finding, "%s lacks %s in namespace %s", user, right, diagnosis->snapshot->namespace_name);
 	remedy_explain(finding);
 }
 
@@ -157,10 +157,10 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 	exec = refusal_right(err, "pods/exec");
 	if (strstr(err->message, "pods/exec"))
 		finding_set_cause(finding, "%s has neither %s nor %s in namespace %s", user, forward, exec,
-		                  diagnosis->namespace_word);
+		                  diagnosis->snapshot->namespace_name);
 	else
-		finding_set_cause(finding, "%s lacks %s in namespace %s%s", user, forward, diagnosis->namespace_word,
-		                  by_exec ? by_exec : "");
+		finding_set_cause(finding, "%s lacks %s in namespace %s%s", user, forward,
+		                  diagnosis->snapshot->namespace_name, by_exec ? by_exec : "");
 	remedy_explain(finding);
 }
 
@@ -202,7 +202,7 @@ static void check_client_certificate(struct diagnosis *diagnosis)
 	if (strstr(err->message, "by exec: ") || strstr(err->message, "consul "))
 		remedy_explain(finding);
 	else
-		remedy_health(diagnosis, "--via exec", finding);
+		remedy_health("--via exec", finding);
 }
 
 static void check_other_agent(struct diagnosis *diagnosis)
@@ -227,7 +227,7 @@ static void check_tls_mismatch(struct diagnosis *diagnosis)
 		return;
 	finding_set_cause(finding, "the agent's port speaks HTTPS, and HTTP was tried, or the reverse; or its "
 	                           "certificate is not trusted");
-	remedy_health(diagnosis, "--via exec", finding);
+	remedy_health("--via exec", finding);
 }
 
 /* The process ended a moment ago: Kubernetes finds no container, and the pod's status is older. */
@@ -289,11 +289,11 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct place *place)
 	                        has_just_ended(err) ? "" : "runs but ", silence);
 	finding_set_cause(finding, "%s", silent_cause(err));
 	if (has_just_ended(err))
-		remedy_health(diagnosis, "--watch", finding);
+		remedy_health("--watch", finding);
 	else if (is_out_of_reach(place, err))
 		remedy_describe_node(place, finding);
 	else
-		remedy_logs(diagnosis, place, false, finding);
+		remedy_logs(place, false, finding);
 	return true;
 }
 
@@ -368,7 +368,7 @@ static bool check_incomplete(struct diagnosis *diagnosis, struct place *place)
 			continue;
 		finding = diagnosis_add(diagnosis, "answer-incomplete", place, "%s did not report %s: %s",
 		                        place_name(place), name, err->message);
-		remedy_health(diagnosis, view->way == ASK_EXEC ? "--via tunnel" : "--via exec", finding);
+		remedy_health(view->way == ASK_EXEC ? "--via tunnel" : "--via exec", finding);
 	}
 	return false;
 }

@@ -38,7 +38,7 @@ static char *format_date(int64_t wall_s)
 static void advise_rotation(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	if (encryption_has_our_certificates(&diagnosis->snapshot->set))
-		remedy_deploy(diagnosis, "--rotate-certs", finding);
+		remedy_plugin(diagnosis, "rotate certs", finding);
 	else
 		remedy_explain(finding);
 }
@@ -146,7 +146,7 @@ static void check_certificates_differ(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, "certificates-differ", NULL, "%s %s not use the newest certificate yet",
 	                        group_names(&group), group.count == 1 ? "does" : "do");
 	finding_set_cause(finding, "a rotation of certificates is in progress, or was interrupted");
-	remedy_deploy(diagnosis, "--rotate-certs", finding);
+	remedy_plugin(diagnosis, "rotate certs", finding);
 }
 
 /* server.DC.consul, or with another domain, which the servers do not report. */
@@ -194,7 +194,7 @@ static void add_unencrypted(struct diagnosis *diagnosis, const struct encryption
 
 	if (encryption_is_ours(&diagnosis->snapshot->set)) {
 		finding_set_cause(finding, "the cluster was deployed without TLS");
-		remedy_deploy(diagnosis, "--tls", finding);
+		remedy_plugin(diagnosis, "deploy --tls", finding);
 	} else {
 		finding_set_cause(finding,
 		                  "the servers' configuration has no certificates, or `verify_outgoing` is off");
@@ -218,7 +218,7 @@ static void add_unverified(struct diagnosis *diagnosis)
 	                        group_names(&group));
 	if (encryption_has_our_certificates(set)) {
 		finding_set_cause(finding, "a deploy is turning TLS on or off, or was interrupted");
-		remedy_deploy(diagnosis, NULL, finding);
+		remedy_plugin(diagnosis, "deploy", finding);
 	} else {
 		finding_set_cause(finding, "`verify_incoming` or `verify_outgoing` is off in their configuration");
 		remedy_explain(finding);

@@ -151,7 +151,7 @@ static void explain_gone(const struct diagnosis *diagnosis, const struct loss *l
 		finding_set_cause(finding, "%s got new volumes, in place of voters that are lost%s", list, rest);
 	else
 		finding_set_cause(finding, "the lost voters have no pods, and cannot return by themselves%s", rest);
-	remedy_recover(diagnosis, finding);
+	remedy_plugin(diagnosis, "recover", finding);
 }
 
 /* Without the servers that crash at every start there is no quorum. */
@@ -196,27 +196,27 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	if (diagnosis->leader_address) {
 		finding_set_cause(finding, "%s is still the leader: some of them may be alive, but do not answer",
 		                  diagnosis->assessment->leader_name);
-		remedy_list_pods(diagnosis, finding);
+		remedy_list_pods(finding);
 	} else if (too_old) {
 		finding_set_cause(finding, "this Consul cannot read the servers' data, which is whole: go back to the "
 		                           "image that wrote it");
 		remedy_newer_image(diagnosis, too_old, finding);
 	} else if (only_moved(diagnosis)) {
 		finding_set_cause(finding, "they run again with new addresses; raft needs some seconds to find them");
-		remedy_health(diagnosis, "--watch", finding);
+		remedy_health("--watch", finding);
 	} else if (loss->back.count == loss->dead.count && is_crash_loop(diagnosis, loss)) {
 		finding_set_cause(finding, "they crash at every start; recover shows why, and changes nothing without "
 		                           "--yes");
-		remedy_recover(diagnosis, finding);
+		remedy_plugin(diagnosis, "recover", finding);
 	} else if (loss->back.count == loss->dead.count) {
 		finding_set_cause(finding,
 		                  "their pods do not run or do not answer; when they are back with their claims, "
 		                  "the cluster recovers by itself");
-		remedy_list_pods(diagnosis, finding);
+		remedy_list_pods(finding);
 	} else if (with_back >= quorum->quorum) {
 		finding_set_cause(finding, "%s can return with data, which is enough: the cluster recovers by itself",
 		                  back);
-		remedy_list_pods(diagnosis, finding);
+		remedy_list_pods(finding);
 	} else if (with_back + (int64_t)loss->scaled.count >= quorum->quorum) {
 		finding_set_cause(
 		    finding, "scaled away without leaving the cluster: %s; their claims still have the data", scaled);
@@ -289,7 +289,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	finding_set_cause(finding, "%s",
 	                  cause ? cause
 	                        : "an election is in progress, or the servers do not reach each other's port 8300");
-	remedy_health(diagnosis, "--watch", finding);
+	remedy_health("--watch", finding);
 }
 
 /* The address of the leader that a server follows; NULL: it reports none. */
@@ -329,7 +329,7 @@ static void check_leaders_disagree(struct diagnosis *diagnosis)
 	if (stranger)
 		remedy_explain(finding);
 	else
-		remedy_health(diagnosis, "--watch", finding);
+		remedy_health("--watch", finding);
 }
 
 const struct diagnosis_check leader_checks[] = {

@@ -74,7 +74,7 @@ static bool check_failed(struct diagnosis *diagnosis, struct place *place)
 		finding_set_cause(finding,
 		                  "it has just restarted; or the network blocks gossip (port 8301, TCP and UDP) "
 		                  "between its node and the others");
-	remedy_health(diagnosis, is_former ? "--watch" : "--members", finding);
+	remedy_health(is_former ? "--watch" : "--members", finding);
 	return true;
 }
 
@@ -90,7 +90,7 @@ static bool explain_goodbye(const struct diagnosis *diagnosis, const struct plac
 		                  "it started or was cut off a moment ago, and %s does not know yet that it is "
 		                  "back",
 		                  believer->name);
-		remedy_health(diagnosis, "--watch", finding);
+		remedy_health("--watch", finding);
 		return true;
 	}
 	finding_set_cause(finding,
@@ -110,7 +110,7 @@ static bool explain_return(const struct diagnosis *diagnosis, const struct place
 	                  "it was cut off from %s, or still is; when the network works, it joins again by "
 	                  "itself within a minute",
 	                  diagnosis->members_of->name);
-	remedy_health(diagnosis, "--watch", finding);
+	remedy_health("--watch", finding);
 	return true;
 }
 
@@ -131,7 +131,7 @@ static bool check_left(struct diagnosis *diagnosis, struct place *place)
 	else
 		finding_set_cause(finding, "it left (`consul leave`, or a stop with leave_on_terminate), and has not "
 		                           "joined again");
-	remedy_logs(diagnosis, place, false, finding);
+	remedy_logs(place, false, finding);
 	return true;
 }
 
@@ -159,7 +159,7 @@ static bool check_missing(struct diagnosis *diagnosis, struct place *place)
 	if (diagnosis_is_stranger(diagnosis, place))
 		finding_set_command(finding, "kubectl consul explain CON403");
 	else
-		remedy_logs(diagnosis, place, false, finding);
+		remedy_logs(place, false, finding);
 	return true;
 }
 
@@ -387,7 +387,7 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 		finding_set_cause(finding,
 		                  "a change a few seconds ago; or the network blocks gossip (port 8301, TCP and "
 		                  "UDP) between some pods");
-		remedy_health(diagnosis, "--members", finding);
+		remedy_health("--members", finding);
 		FOR_EACH_PLACE (place, diagnosis)
 			if (place->wanted && explain_goodbye(diagnosis, place, finding))
 				break;

@@ -123,7 +123,7 @@ static void check_waiting(struct diagnosis *diagnosis)
 	}
 	finding_set_cause(finding, "podManagementPolicy OrderedReady: Kubernetes creates one pod after the other");
 	if (first->server->has_pod)
-		remedy_describe_pod(diagnosis, first, finding);
+		remedy_describe_pod(first, finding);
 	else
 		remedy_describe_set(diagnosis, finding);
 }
@@ -164,8 +164,7 @@ static bool check_terminating(struct diagnosis *diagnosis, struct place *place)
 	finding_set_cause(finding,
 	                  "a rollout, a drain of node %s, or kubectl delete; the pod has up to %" PRId64 " s to stop",
 	                  pod->node ? pod->node : "(none)", diagnosis->snapshot->set.grace_seconds);
-	finding_set_command(finding, "kubectl get pod %s -n %s -o wide --watch", place->word,
-	                    diagnosis->namespace_word);
+	finding_set_command(finding, "kubectl get pod %s {namespace} -o wide --watch", place->word);
 	return true;
 }
 
@@ -182,7 +181,7 @@ static bool check_ended(struct diagnosis *diagnosis, struct place *place)
 	finding_set_cause(finding, str_equal(pod->status_reason, "Evicted")
 	                               ? "its node ran out of memory or disk, and evicted it"
 	                               : "its node rejected it or shut down; Kubernetes should replace it");
-	remedy_describe_pod(diagnosis, place, finding);
+	remedy_describe_pod(place, finding);
 	return true;
 }
 
@@ -246,12 +245,12 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 
 		finding_set_cause(finding, "its volume is on node %s, which is cordoned (kubectl drain does that)",
 		                  claim->node);
-		finding_set_command(finding, "kubectl uncordon %s", node);
+		finding_set_command(finding, "kubectl uncordon %s {context}", node);
 	} else {
 		finding_set_cause(finding,
 		                  "its volume is on a node, or in a zone, that accepts no pods: cordoned, full "
 		                  "or gone");
-		finding_set_command(finding, "kubectl get nodes");
+		finding_set_command(finding, "kubectl get nodes {context}");
 	}
 }
 
@@ -270,7 +269,7 @@ static void check_unschedulable(struct diagnosis *diagnosis)
 
 	while ((finding = add_alike(diagnosis, "pod-unschedulable", unscheduled, &place))) {
 		finding_set_cause(finding, "%s", unscheduled_cause(place->server->pod.unscheduled_message));
-		remedy_describe_pod(diagnosis, place, finding);
+		remedy_describe_pod(place, finding);
 		if (is_tied_by_volume(diagnosis, place))
 			explain_volume_node(diagnosis, place, finding);
 	}
@@ -338,7 +337,7 @@ static void check_image(struct diagnosis *diagnosis)
 		replace_string(&finding->message, xasprintf("%s: %s", finding->message,
 		                                            is_news ? last_words(words) : container->waiting_reason));
 		finding_set_cause(finding, "%s", image_cause(words));
-		remedy_describe_pod(diagnosis, place, finding);
+		remedy_describe_pod(place, finding);
 	}
 }
 
@@ -413,7 +412,7 @@ static bool add_unusable(struct diagnosis *diagnosis, struct place *place)
 	finding = diagnosis_add(diagnosis, kinds[server->trouble], place, "%s does not start: %s", place_name(place),
 	                        trouble_text(server->trouble));
 	finding_set_cause(finding, "Consul says: %s", server->last_words);
-	remedy_recover(diagnosis, finding);
+	remedy_plugin(diagnosis, "recover", finding);
 	place->explained = true;
 	return true;
 }
@@ -433,7 +432,7 @@ static bool check_crashing(struct diagnosis *diagnosis, struct place *place)
 	    diagnosis, "pod-crashing", place, "container %s of pod %s is not running after %" PRId64 " restart%s: %s",
 	    container->name, place_name(place), container->restarts, container->restarts == 1 ? "" : "s", end);
 	finding_set_cause(finding, "%s", end_cause(container));
-	remedy_logs(diagnosis, place, container->was_terminated, finding);
+	remedy_logs(place, container->was_terminated, finding);
 	return true;
 }
 
@@ -485,7 +484,7 @@ static void check_not_starting(struct diagnosis *diagnosis)
 		else
 			finding_set_cause(finding, "just created; or Kubernetes cannot attach a volume, or the network "
 			                           "plugin gives no address");
-		remedy_describe_pod(diagnosis, place, finding);
+		remedy_describe_pod(place, finding);
 	}
 }
 
@@ -517,7 +516,7 @@ static void check_restarted(struct diagnosis *diagnosis)
 		    diagnosis_add(diagnosis, "pod-restarted", place, "%s restarted recently (%" PRId64 " in all): %s",
 		                  place_name(place), container->restarts, end);
 		finding_set_cause(finding, "%s", end_cause(container));
-		remedy_logs(diagnosis, place, true, finding);
+		remedy_logs(place, true, finding);
 	}
 }
 

@@ -69,7 +69,7 @@ static void add_peers_disagree(struct diagnosis *diagnosis, struct place *place,
 	finding_set_cause(finding, "%s",
 	                  place->server->view.peer_count == 0 ? "it lost its data directory"
 	                                                      : "it lags, or the leader does not reach its port 8300");
-	remedy_logs(diagnosis, place, false, finding);
+	remedy_logs(place, false, finding);
 	place->explained = true;
 }
 
@@ -173,7 +173,7 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 		if (!diagnosis->leader_address)
 			continue;
 		if (former)
-			remedy_health(diagnosis, "--watch", finding);
+			remedy_health("--watch", finding);
 		else
 			reap_peer(diagnosis, peer, finding);
 	}
@@ -204,7 +204,7 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct place *place)
 	else
 		finding_set_cause(finding, "the leader does not add it (datacenter, raft protocol or node id): see the "
 		                           "leader's log");
-	remedy_health(diagnosis, "--watch", finding);
+	remedy_health("--watch", finding);
 	return true;
 }
 
@@ -222,10 +222,10 @@ static bool check_not_voter(struct diagnosis *diagnosis, struct place *place)
 		                  "it started %" PRId64 " s ago, and votes after 10 s of stability "
 		                  "(server_stabilization_time)%s",
 		                  running_s, running_s > 20 ? ", counted from the last election" : "");
-		remedy_health(diagnosis, "--wait", finding);
+		remedy_health("--wait", finding);
 	} else {
 		finding_set_cause(finding, "autopilot does not find it stable: it lags, or often loses the leader");
-		remedy_logs(diagnosis, place, false, finding);
+		remedy_logs(place, false, finding);
 	}
 	return true;
 }
@@ -242,7 +242,7 @@ static bool check_no_leader_known(struct diagnosis *diagnosis, struct place *pla
 	finding_set_cause(finding, "%sit and %s do not reach each other's port 8300 (network)",
 	                  running_for(diagnosis, place) < STABILIZATION_S ? "it started a moment ago, or " : "",
 	                  diagnosis->assessment->leader_name);
-	remedy_logs(diagnosis, place, false, finding);
+	remedy_logs(place, false, finding);
 	return true;
 }
 
@@ -256,7 +256,7 @@ static bool check_old_address(struct diagnosis *diagnosis, struct place *place)
 	finding = diagnosis_add(diagnosis, "dead-peer", place, "raft has %s at %s, but its pod has %s",
 	                        place_name(place), place->peer->address, ip ? ip : "no address");
 	finding_set_cause(finding, "its pod was recreated; the leader replaces the address within a minute");
-	remedy_health(diagnosis, "--watch", finding);
+	remedy_health("--watch", finding);
 	return true;
 }
 
@@ -277,7 +277,7 @@ static bool check_lag(struct diagnosis *diagnosis, struct place *place)
 		finding = diagnosis_add(diagnosis, "lag", place, "%s has not heard from the leader for %" PRId64 " s",
 		                        place_name(place), self->last_contact_ms / 1000);
 	finding_set_cause(finding, "after a start it catches up; otherwise its disk, CPU or network is too slow");
-	remedy_health(diagnosis, "--watch", finding);
+	remedy_health("--watch", finding);
 	return false;
 }
 
@@ -293,7 +293,7 @@ static bool check_unhealthy(struct diagnosis *diagnosis, struct place *place)
 	    place_name(place), place->unhealthy_s,
 	    diagnosis->assessment->quorum.tolerance == 0 ? ", and without it the cluster tolerates no failure" : "");
 	finding_set_cause(finding, "it hears from the leader too late (last_contact_threshold), or its log is behind");
-	remedy_health(diagnosis, "--watch", finding);
+	remedy_health("--watch", finding);
 	return false;
 }
 

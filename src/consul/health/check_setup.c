@@ -55,7 +55,7 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct place *place)
 		finding_set_cause(finding, "another of its containers is not ready: %s", others);
 	else
 		finding_set_cause(finding, "its readiness probe fails, or has not succeeded yet: see the pod's events");
-	remedy_describe_pod(diagnosis, place, finding);
+	remedy_describe_pod(place, finding);
 	return true;
 }
 
@@ -107,9 +107,8 @@ static void check_version_skew(struct diagnosis *diagnosis)
 	finding_set_cause(finding, str_equal(diagnosis->snapshot->set.update_strategy, "OnDelete")
 	                               ? "updateStrategy OnDelete: pods keep their version until they are deleted"
 	                               : "an upgrade is in progress, or was interrupted");
-	finding_set_command(finding, "kubectl rollout status %s %s -n %s",
-	                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word,
-	                    diagnosis->namespace_word);
+	finding_set_command(finding, "kubectl rollout status %s %s {namespace}",
+	                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
 }
 
 /* While deploy replaces the pods one by one, the strategy is OnDelete, so that Kubernetes replaces none by itself. */
@@ -132,8 +131,8 @@ static void check_rollout(struct diagnosis *diagnosis)
 		    diagnosis_add(diagnosis, "rollout-unfinished", NULL,
 		                  "changes of the StatefulSet do not reach its pods: its updateStrategy is OnDelete");
 	finding_set_cause(finding, "a deploy is in progress, or was interrupted; deploy continues it, and deploy "
-	                           "--rollback reverts it");
-	remedy_deploy(diagnosis, NULL, finding);
+	                           "upgrade --rollback reverts it");
+	remedy_plugin(diagnosis, "deploy", finding);
 }
 
 /* The node with the most servers, and how many. */
@@ -174,7 +173,7 @@ static void check_node_spread(struct diagnosis *diagnosis)
 		                        "%zu of %" PRId64 " servers run on node %s: without it there is no quorum",
 		                        most, replicas, node);
 	finding_set_cause(finding, "no required anti-affinity or topology spread, or too few nodes");
-	remedy_list_pods(diagnosis, finding);
+	remedy_list_pods(finding);
 }
 
 /* ---------------------------------------------------------------------------------- disruption budget */
@@ -226,7 +225,7 @@ static void create_budget(const struct diagnosis *diagnosis, struct finding *fin
 	_cleanup_free_ char *text = cJSON_PrintUnformatted(budget), *word = shell_word(text);
 
 	cJSON_Delete(budget);
-	finding_set_command(finding, "echo %s | kubectl create -n %s -f -", word, diagnosis->namespace_word);
+	finding_set_command(finding, "echo %s | kubectl create {namespace} -f -", word);
 }
 
 static void check_budget_missing(struct diagnosis *diagnosis)
@@ -247,9 +246,9 @@ static void set_budget_command(const struct diagnosis *diagnosis, struct finding
 	_cleanup_free_ char *name = shell_word(diagnosis->snapshot->budget.budget.name);
 
 	finding_set_command(finding,
-	                    "kubectl patch poddisruptionbudget %s -n %s --type=merge -p "
+	                    "kubectl patch poddisruptionbudget %s {namespace} --type=merge -p "
 	                    "'{\"spec\":{\"minAvailable\":null,\"maxUnavailable\":1}}'",
-	                    name, diagnosis->namespace_word);
+	                    name);
 }
 
 static void check_budget_size(struct diagnosis *diagnosis)
@@ -305,8 +304,8 @@ static void check_budgets_overlap(struct diagnosis *diagnosis)
 	    state->crowded.count == 1 ? "its node" : "their nodes", state->rival_has_others ? "; budget " : "",
 	    state->rival_has_others ? state->rivals.items[0] : "",
 	    state->rival_has_others ? " also selects other pods: exclude the servers in its selector" : "");
-	finding_set_command(finding, "kubectl %s poddisruptionbudget %s -n %s",
-	                    state->rival_has_others ? "edit" : "delete", rival, diagnosis->namespace_word);
+	finding_set_command(finding, "kubectl %s poddisruptionbudget %s {namespace}",
+	                    state->rival_has_others ? "edit" : "delete", rival);
 }
 
 /* ------------------------------------------------------------------------------ Consul's own settings */
@@ -351,9 +350,8 @@ static void check_acls(struct diagnosis *diagnosis)
 	                        "every program that reaches the servers may read and write everything: the default "
 	                        "policy of ACLs is allow");
 	if (encryption_is_ours(&diagnosis->snapshot->set))
-		finding_set_command(finding, "kubectl consul deploy %s -n %s%s",
-		                    off ? "--acls" : "--acl-default-policy deny", diagnosis->namespace_word,
-		                    diagnosis->name_option);
+		finding_set_command(finding, "kubectl consul deploy %s {set}",
+		                    off ? "--acls" : "--acl-default-policy deny");
 	else
 		remedy_explain(finding);
 }
@@ -443,10 +441,9 @@ static void add_claims(struct diagnosis *diagnosis, const char *kind, const stru
 	if (names->count == 1 && strchr(words, '\'') == NULL) {
 		_cleanup_free_ char *word = shell_word(words);
 
-		finding_set_command(finding, "kubectl get persistentvolumeclaim %s -n %s", word,
-		                    diagnosis->namespace_word);
+		finding_set_command(finding, "kubectl get persistentvolumeclaim %s {namespace}", word);
 	} else {
-		finding_set_command(finding, "kubectl get persistentvolumeclaims -n %s", diagnosis->namespace_word);
+		finding_set_command(finding, "kubectl get persistentvolumeclaims {namespace}");
 	}
 }
 
@@ -512,8 +509,8 @@ static void check_schedule(struct diagnosis *diagnosis)
 	                  schedule->suspended ? "the CronJob is suspended (schedule \"%s\")"
 	                                      : "its jobs fail, or do not start (schedule \"%s\")",
 	                  schedule->cron);
-	finding_set_command(finding, "kubectl get events -n %s --field-selector involvedObject.name=%s-snapshot",
-	                    diagnosis->namespace_word, diagnosis->set_word);
+	finding_set_command(finding, "kubectl get events {namespace} --field-selector involvedObject.name=%s-snapshot",
+	                    diagnosis->set_word);
 }
 
 const struct diagnosis_check setup_checks[] = {

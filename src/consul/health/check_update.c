@@ -10,12 +10,12 @@
 static void set_strategy_command(const struct diagnosis *diagnosis, const char *strategy, struct finding *finding)
 {
 	if (str_equal(diagnosis->snapshot->set.managed_by, MANIFEST_MANAGED_BY))
-		remedy_deploy(diagnosis, NULL, finding);
+		remedy_plugin(diagnosis, "deploy", finding);
 	else
-		finding_set_command(finding,
-		                    "kubectl patch statefulset %s -n %s --type=merge -p "
-		                    "'{\"spec\":{\"updateStrategy\":%s}}'",
-		                    diagnosis->set_word, diagnosis->namespace_word, strategy);
+		finding_set_command(
+		    finding,
+		    "kubectl patch statefulset %s {namespace} --type=merge -p '{\"spec\":{\"updateStrategy\":%s}}'",
+		    diagnosis->set_word, strategy);
 }
 
 static void check_at_once(struct diagnosis *diagnosis)

@@ -18,7 +18,7 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, str
 
 	findings->items = xreallocarray(findings->items, findings->count + 1, sizeof(*findings->items));
 	finding = &findings->items[findings->count++];
-	*finding = (struct finding){ .kind = finding_kind_find(kind) };
+	*finding = (struct finding){ .kind = finding_kind_find(kind), .where = snapshot_where(diagnosis->snapshot) };
 	assert(finding->kind);
 	finding->server = place ? xstrdup(place_name(place)) : NULL;
 	va_start(arguments, format);
@@ -43,7 +43,7 @@ void finding_set_command(struct finding *finding, const char *format, ...)
 	va_list arguments;
 
 	va_start(arguments, format);
-	replace_string(&finding->command, xvasprintf(format, arguments));
+	replace_string(&finding->command, where_vtext(finding->where, format, arguments));
 	va_end(arguments);
 }
 

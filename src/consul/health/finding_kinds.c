@@ -72,8 +72,8 @@ const struct finding_kind finding_kinds[] = {
 	  "A newer version of Consul, or Consul Enterprise, wrote this server's data. The server's present image "
 	  "cannot read it, so Consul ends after each start. Nothing is damaged. Do not delete the claim, and do not "
 	  "restore a snapshot.\n\n"
-	  "Go back to the image that wrote the data: `kubectl consul deploy --rollback` restores the previous pod "
-	  "template, and `kubectl consul deploy --image IMAGE` sets an image. Consul does not support downgrades. If "
+	  "Go back to the image that wrote the data: `kubectl consul upgrade --rollback` restores the previous pod "
+	  "template, and `kubectl consul upgrade IMAGE` sets an image. Consul does not support downgrades. If "
 	  "you need the older version, deploy a new cluster with it, and restore a snapshot that the older version "
 	  "saved." },
 	{ "CON113", "node-lost", SEVERITY_DEGRADED, "A server's node is lost",
@@ -305,7 +305,7 @@ const struct finding_kind finding_kinds[] = {
 	  "The command of the finding copies the keys from a server of the cluster, and restarts the pod. Then put "
 	  "the key that is in use into the configuration, or the next new server has the same problem. If `kubectl "
 	  "consul deploy` made the cluster, this gives all servers and the Secret a new key:\n\n"
-	  "    kubectl consul deploy --rotate-gossip-key -n NAMESPACE" },
+	  "    kubectl consul rotate gossip-key -n NAMESPACE" },
 
 	/* ------------------------------------------------------------------------------- 4xx: raft */
 	{ "CON401", "quorum-lost", SEVERITY_CRITICAL, "Too few voters are alive: no quorum",
@@ -449,7 +449,7 @@ const struct finding_kind finding_kinds[] = {
 	  "monitor encryption.certificateDaysLeft of `kubectl consul health -o json` as well.\n\n"
 	  "If `kubectl consul deploy` created the certificates, this creates a new one, and every server loads it "
 	  "without a restart:\n\n"
-	  "    kubectl consul deploy --rotate-certs -n NAMESPACE\n\n"
+	  "    kubectl consul rotate certs -n NAMESPACE\n\n"
 	  "If you gave deploy your own authority, give --tls-ca-cert and --tls-ca-key again, because deploy does not "
 	  "keep its key. For other clusters, replace the files that cert_file and key_file of the servers name "
 	  "(usually from a Secret; its pods see the change in a minute or two), and run `consul reload` in every "
@@ -461,7 +461,7 @@ const struct finding_kind finding_kinds[] = {
 	  "RollingUpdate again. This StatefulSet has OnDelete: a deploy is running, or was interrupted, or stopped "
 	  "because a server did not come back.\n\n"
 	  "Nothing is lost, and the servers work. `kubectl consul deploy` without options continues. If servers do "
-	  "not start with the new template, `kubectl consul deploy --rollback` goes back to the previous one. Until "
+	  "not start with the new template, `kubectl consul upgrade --rollback` goes back to the previous one. Until "
 	  "then `kubectl rollout restart` does nothing, and `kubectl consul scale` refuses while pods of an older "
 	  "revision run." },
 	{ "CON513", "certificate-expired", SEVERITY_DEGRADED, "A server's certificate has expired",
@@ -469,7 +469,7 @@ const struct finding_kind finding_kinds[] = {
 	  "connection is refused: a server that restarts finds no other server, the next election may fail, and "
 	  "HTTPS clients get an error already.\n\n"
 	  "Do not restart anything before the certificate is replaced. If `kubectl consul deploy` created it:\n\n"
-	  "    kubectl consul deploy --rotate-certs -n NAMESPACE\n\n"
+	  "    kubectl consul rotate certs -n NAMESPACE\n\n"
 	  "This works although the servers refuse each other, because deploy reaches them through Kubernetes. "
 	  "Restart every server that does not load the new certificate (for example because it cannot check its "
 	  "token without a leader). One after another:\n\n"
@@ -480,14 +480,14 @@ const struct finding_kind finding_kinds[] = {
 	{ "CON514", "certificates-differ", SEVERITY_WARNING, "The servers use different certificates",
 	  "`kubectl consul deploy` gives all servers the same certificate, but some still use an older one. A "
 	  "rotation is in progress (pods see a changed Secret after a minute or two), or it was interrupted. Both "
-	  "certificates work until they expire. `kubectl consul deploy --rotate-certs` goes through all servers "
+	  "certificates work until they expire. `kubectl consul rotate certs` goes through all servers "
 	  "again; a server that restarts takes the newest by itself." },
 	{ "CON515", "certificate-name", SEVERITY_WARNING, "A certificate does not name a Consul server",
 	  "With verify_server_hostname the servers accept another server only with a certificate for "
 	  "server.DATACENTER.DOMAIN (server.dc1.consul by default). The certificate of this server's HTTPS port is "
 	  "not valid for that name. Usually the servers use the same certificate between each other, and then refuse "
 	  "this one: after its next restart the server does not return to raft.\n\n"
-	  "Create a certificate with that name: with `kubectl consul deploy --rotate-certs` for a cluster that "
+	  "Create a certificate with that name: with `kubectl consul rotate certs` for a cluster that "
 	  "deploy made, and with `consul tls cert create -server -dc DATACENTER` for others. Since Consul 1.12 the "
 	  "HTTPS port may have a separate certificate (tls.https); then you can ignore this." },
 	{ "CON516", "rpc-unencrypted", SEVERITY_WARNING, "RPC is not encrypted",

@@ -10,8 +10,6 @@
 #include "util/mem.h"
 #include "util/words.h"
 
-#define DEFAULT_SET_NAME "consul"
-
 /* A leader sends heartbeats at least every second, with Consul's longest timeouts by default (raft_multiplier 5). */
 #define HEARTBEATS_MS ((int64_t)2000)
 
@@ -494,11 +492,7 @@ void diagnosis_begin(struct diagnosis *diagnosis, const struct snapshot *snapsho
 	struct opinions opinions;
 
 	*diagnosis = (struct diagnosis){ .snapshot = snapshot, .assessment = assessment };
-	diagnosis->namespace_word = shell_word(snapshot->namespace_name ? snapshot->namespace_name : "default");
-	diagnosis->set_word = shell_word(snapshot->set.name ? snapshot->set.name : DEFAULT_SET_NAME);
-	diagnosis->name_option = str_equal(diagnosis->set_word, DEFAULT_SET_NAME)
-	                             ? xstrdup("")
-	                             : xasprintf(" --name %s", diagnosis->set_word);
+	diagnosis->set_word = shell_word(snapshot->set.name ? snapshot->set.name : WHERE_DEFAULT_SET);
 	begin_places(diagnosis);
 	opinions = collect_opinions(diagnosis);
 	if (opinions.address && !diagnosis->leaders_disagree && leader_is_confirmed(diagnosis, &opinions))
@@ -533,7 +527,5 @@ void diagnosis_release(struct diagnosis *diagnosis)
 	free(diagnosis->places);
 	free(diagnosis->member_taken);
 	free(diagnosis->peer_taken);
-	free(diagnosis->namespace_word);
 	free(diagnosis->set_word);
-	free(diagnosis->name_option);
 }

@@ -14,18 +14,18 @@
 #include "util/str.h"
 #include "util/words.h"
 
-void remedy_logs(const struct diagnosis *diagnosis, const struct place *place, bool previous, struct finding *finding)
+void remedy_logs(const struct place *place, bool previous, struct finding *finding)
 {
 	const struct kube_container *container = place->server->container;
 	_cleanup_free_ char *name = container ? shell_word(container->name) : NULL;
 
-	finding_set_command(finding, "kubectl logs %s -n %s%s%s%s", place->word, diagnosis->namespace_word,
-	                    name ? " -c " : "", name ? name : "", previous ? " --previous" : "");
+	finding_set_command(finding, "kubectl logs %s {namespace}%s%s%s", place->word, name ? " -c " : "",
+	                    name ? name : "", previous ? " --previous" : "");
 }
 
-void remedy_describe_pod(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+void remedy_describe_pod(const struct place *place, struct finding *finding)
 {
-	finding_set_command(finding, "kubectl describe pod %s -n %s", place->word, diagnosis->namespace_word);
+	finding_set_command(finding, "kubectl describe pod %s {namespace}", place->word);
 }
 
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding)
@@ -50,32 +50,30 @@ void remedy_describe_node(const struct place *place, struct finding *finding)
 {
 	_cleanup_free_ char *word = shell_word(place->server->pod.node);
 
-	finding_set_command(finding, "kubectl describe node %s", word);
+	finding_set_command(finding, "kubectl describe node %s {context}", word);
 }
 
 void remedy_describe_set(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	finding_set_command(finding, "kubectl describe %s %s -n %s",
-	                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word,
-	                    diagnosis->namespace_word);
+	finding_set_command(finding, "kubectl describe %s %s {namespace}",
+	                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
 }
 
-void remedy_list_pods(const struct diagnosis *diagnosis, struct finding *finding)
+void remedy_list_pods(struct finding *finding)
 {
-	finding_set_command(finding, "kubectl get pods -n %s -o wide", diagnosis->namespace_word);
+	finding_set_command(finding, "kubectl get pods {namespace} -o wide");
 }
 
 void remedy_find_address(const char *address, struct finding *finding)
 {
 	_cleanup_free_ char *word = shell_word(address);
 
-	finding_set_command(finding, "kubectl get pods -A -o wide --field-selector=status.podIP=%s", word);
+	finding_set_command(finding, "kubectl get pods -A -o wide --field-selector=status.podIP=%s {context}", word);
 }
 
-void remedy_health(const struct diagnosis *diagnosis, const char *option, struct finding *finding)
+void remedy_health(const char *option, struct finding *finding)
 {
-	finding_set_command(finding, "kubectl consul health %s -n %s%s", option, diagnosis->namespace_word,
-	                    diagnosis->name_option);
+	finding_set_command(finding, "kubectl consul health %s {set}", option);
 }
 
 void remedy_explain(struct finding *finding)
@@ -105,8 +103,9 @@ static bool force_leave(const struct diagnosis *diagnosis, const struct strv *wo
 		if (!place->live || !name)
 			continue;
 		for (size_t i = 0; i < words->count; i++)
-			strv_addf(&commands, "kubectl exec %s -n %s -c %s -- consul force-leave %s", place->word,
-			          diagnosis->namespace_word, name, words->items[i]);
+			strv_take(&commands, where_text(snapshot_where(diagnosis->snapshot),
+			                                "kubectl exec %s {namespace} -c %s -- consul force-leave %s",
+			                                place->word, name, words->items[i]));
 		text = strv_join(&commands, " && ", " && ");
 		finding_set_command(finding, "%s", text);
 		return true;
@@ -138,15 +137,14 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 		return;
 	list = strv_join(&words, " ", " ");
 	if (!explains_instead(diagnosis, finding))
-		finding_set_command(finding, "kubectl consul reap%s%s -n %s%s", all_ours ? "" : " ",
-		                    all_ours ? "" : list, diagnosis->namespace_word, diagnosis->name_option);
+		finding_set_command(finding, "kubectl consul reap%s%s {set}", all_ours ? "" : " ",
+		                    all_ours ? "" : list);
 }
 
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding)
 {
 	if (!explains_instead(diagnosis, finding))
-		finding_set_command(finding, "kubectl consul scale %" PRId64 " -n %s%s", replicas,
-		                    diagnosis->namespace_word, diagnosis->name_option);
+		finding_set_command(finding, "kubectl consul scale %" PRId64 " {set}", replicas);
 }
 
 /* The replicas that the highest ordinal of these pods needs; 0: the set has as many. */
@@ -167,10 +165,12 @@ static void add_scale_back(const struct snapshot *snapshot, const struct kube_st
                            struct strv *commands)
 {
 	int64_t replicas = replicas_for(set, pods);
-	_cleanup_free_ char *space = shell_word(snapshot->namespace_name), *name = shell_word(set->name);
+	_cleanup_free_ char *name = shell_word(set->name);
 
 	if (replicas > 0)
-		strv_addf(commands, "kubectl scale statefulset/%s --replicas=%" PRId64 " -n %s", name, replicas, space);
+		strv_take(commands, where_text(snapshot_where(snapshot),
+		                               "kubectl scale statefulset/%s --replicas=%" PRId64 " {namespace}", name,
+		                               replicas));
 }
 
 char *remedy_scale_back(const struct snapshot *snapshot, const struct strv *pods)
@@ -181,13 +181,6 @@ char *remedy_scale_back(const struct snapshot *snapshot, const struct strv *pods
 	for (size_t i = 0; i < snapshot->other_count; i++)
 		add_scale_back(snapshot, &snapshot->others[i], pods, &commands);
 	return strv_join(&commands, " && ", " && ");
-}
-
-void remedy_recover(const struct diagnosis *diagnosis, struct finding *finding)
-{
-	if (!explains_instead(diagnosis, finding))
-		finding_set_command(finding, "kubectl consul recover -n %s%s", diagnosis->namespace_word,
-		                    diagnosis->name_option);
 }
 
 char *remedy_environment(const struct server *server)
@@ -215,18 +208,18 @@ void remedy_join(const struct diagnosis *diagnosis, const struct place *place, c
 	bool has_acls = place->server->view.self.acls_enabled == 1 || diagnosis->snapshot->token.source != TOKEN_NONE;
 
 	if (has_acls || !name)
-		finding_set_command(finding, "kubectl delete pod %s -n %s", place->word, diagnosis->namespace_word);
+		finding_set_command(finding, "kubectl delete pod %s {namespace}", place->word);
 	else
-		finding_set_command(finding, "kubectl exec %s -n %s -c %s -- %sconsul join %s", place->word,
-		                    diagnosis->namespace_word, name, environment, address);
+		finding_set_command(finding, "kubectl exec %s {namespace} -c %s -- %sconsul join %s", place->word, name,
+		                    environment, address);
 }
 
 void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	finding_set_command(finding,
-	                    "kubectl get statefulset %s -n %s -o json | sed 's/\"OrderedReady\"/\"Parallel\"/' | "
-	                    "kubectl replace --force --cascade=orphan -f -",
-	                    diagnosis->set_word, diagnosis->namespace_word);
+	                    "kubectl get statefulset %s {namespace} -o json | sed 's/\"OrderedReady\"/\"Parallel\"/' | "
+	                    "kubectl replace --force --cascade=orphan -f - {context}",
+	                    diagnosis->set_word);
 }
 
 void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding)
@@ -234,8 +227,8 @@ void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding)
 	_cleanup_free_ char *service = shell_word(diagnosis->snapshot->set.service_name);
 
 	finding_set_command(finding,
-	                    "kubectl patch service %s -n %s -p '{\"spec\":{\"publishNotReadyAddresses\":true}}'",
-	                    service, diagnosis->namespace_word);
+	                    "kubectl patch service %s {namespace} -p '{\"spec\":{\"publishNotReadyAddresses\":true}}'",
+	                    service);
 }
 
 static bool configures_node_id(const struct kube_container *container)
@@ -256,19 +249,17 @@ void remedy_node_id(const struct diagnosis *diagnosis, const struct place *place
 	_cleanup_free_ char *data_dir = remains_data_dir(place->server), *directory = shell_word(data_dir);
 
 	if (!container || configures_node_id(container))
-		finding_set_command(finding, "kubectl edit %s %s -n %s",
-		                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word,
-		                    diagnosis->namespace_word);
+		finding_set_command(finding, "kubectl edit %s %s {namespace}",
+		                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
 	else
 		finding_set_command(
-		    finding, "kubectl exec %s -n %s -c %s -- rm %s/node-id && kubectl delete pod %s -n %s", place->word,
-		    diagnosis->namespace_word, name, directory, place->word, diagnosis->namespace_word);
+		    finding, "kubectl exec %s {namespace} -c %s -- rm %s/node-id && kubectl delete pod %s {namespace}",
+		    place->word, name, directory, place->word);
 }
 
 void remedy_keyring(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
 {
 	const struct server *from = diagnosis->members_of;
-	const char *space = diagnosis->namespace_word;
 	_cleanup_free_ char *source = NULL, *source_container = NULL, *container = NULL, *pack = NULL,
 	                    *directory = NULL;
 	_cleanup_free_ char *from_dir = remains_data_dir(from), *to_dir = remains_data_dir(place->server);
@@ -284,22 +275,20 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct place *place
 	replace_string(&from_dir, xasprintf("cd %s/serf && tar cf - *.keyring", from_dir));
 	pack = shell_word(from_dir);
 	finding_set_command(finding,
-	                    "kubectl exec %s -n %s -c %s -- sh -c %s | kubectl exec -i %s -n %s -c %s -- tar xf - -C "
-	                    "%s/serf && kubectl delete pod %s -n %s",
-	                    source, space, source_container, pack, place->word, space, container, directory,
-	                    place->word, space);
+	                    "kubectl exec %s {namespace} -c %s -- sh -c %s | kubectl exec -i %s {namespace} -c %s -- "
+	                    "tar xf - -C %s/serf && kubectl delete pod %s {namespace}",
+	                    source, source_container, pack, place->word, container, directory, place->word);
 }
 
 void remedy_config(struct finding *finding)
 {
-	finding_set_command(finding, "kubectl config view --minify");
+	finding_set_command(finding, "kubectl config view --minify {context}");
 }
 
-void remedy_deploy(const struct diagnosis *diagnosis, const char *option, struct finding *finding)
+void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding)
 {
 	if (!explains_instead(diagnosis, finding))
-		finding_set_command(finding, "kubectl consul deploy%s%s -n %s%s", option ? " " : "",
-		                    option ? option : "", diagnosis->namespace_word, diagnosis->name_option);
+		finding_set_command(finding, "kubectl consul %s {set}", words);
 }
 
 /* For an administrator: gives the user the right to read the Secret with the token. False: the user is not known. */
@@ -307,16 +296,15 @@ static bool grant_secret(const struct diagnosis *diagnosis, struct finding *find
 {
 	_cleanup_free_ char *user = refusal_user(&diagnosis->snapshot->token.err);
 	_cleanup_free_ char *user_word = user ? shell_word(user) : NULL;
-	const char *set = diagnosis->set_word, *namespace_word = diagnosis->namespace_word;
+	const char *set = diagnosis->set_word;
 
 	if (!user)
 		return false;
 	finding_set_command(
 	    finding,
-	    "kubectl create role %s-token -n %s --verb=get --resource=secrets "
-	    "--resource-name=%s-acl-bootstrap && kubectl create rolebinding %s-token -n %s --role=%s-token "
-	    "--user=%s",
-	    set, namespace_word, set, set, namespace_word, set, user_word);
+	    "kubectl create role %s-token {namespace} --verb=get --resource=secrets --resource-name=%s-acl-bootstrap "
+	    "&& kubectl create rolebinding %s-token {namespace} --role=%s-token --user=%s",
+	    set, set, set, set, user_word);
 	return true;
 }
 
@@ -326,9 +314,9 @@ static void use_secret(const struct diagnosis *diagnosis, struct finding *findin
 	_cleanup_free_ char *secret = shell_word(diagnosis->snapshot->token.secret);
 
 	finding_set_command(finding,
-	                    "CONSUL_HTTP_TOKEN=$(kubectl get secret %s -n %s -o go-template='{{.data.token | "
-	                    "base64decode}}') kubectl consul health -n %s%s",
-	                    secret, diagnosis->namespace_word, diagnosis->namespace_word, diagnosis->name_option);
+	                    "CONSUL_HTTP_TOKEN=$(kubectl get secret %s {namespace} -o go-template='{{.data.token | "
+	                    "base64decode}}') kubectl consul health {set}",
+	                    secret);
 }
 
 void remedy_acl(const struct diagnosis *diagnosis, enum ask_way refused, struct finding *finding)
@@ -338,13 +326,13 @@ void remedy_acl(const struct diagnosis *diagnosis, enum ask_way refused, struct 
 	if (token->err.kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
 		return;
 	if (refusal_lacks_leader(diagnosis))
-		remedy_health(diagnosis, "--watch", finding);
+		remedy_health("--watch", finding);
 	else if (token->secret)
 		use_secret(diagnosis, finding);
 	else if (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND)
-		remedy_deploy(diagnosis, NULL, finding);
+		remedy_plugin(diagnosis, "deploy", finding);
 	else if (refused == ASK_TUNNEL && token->source == TOKEN_NONE && !err_is_set(&token->err))
-		remedy_health(diagnosis, "--via exec", finding);
+		remedy_health("--via exec", finding);
 	else
 		finding_set_command(finding, "kubectl consul explain acl-denied");
 }

@@ -7,6 +7,11 @@
 #include "util/mem.h"
 #include "util/str.h"
 
+struct where snapshot_where(const struct snapshot *snapshot)
+{
+	return (struct where){ snapshot->reach, snapshot->namespace_name, snapshot->set.name };
+}
+
 const struct server *snapshot_server_by_name(const struct snapshot *snapshot, const char *pod_name)
 {
 	for (size_t i = 0; pod_name && i < snapshot->server_count; i++)
@@ -146,8 +151,7 @@ bool snapshot_has_old_pod(const struct snapshot *snapshot, const struct server *
 	return server->has_pod && newest && server->pod.revision && !str_equal(server->pod.revision, newest);
 }
 
-/* Whether Kubernetes itself is replacing pods: then the plan waits for that. */
-static bool is_rolling_update(const struct snapshot *snapshot)
+bool snapshot_is_rolling(const struct snapshot *snapshot)
 {
 	if (str_equal(snapshot->set.update_strategy, "OnDelete"))
 		return false;
@@ -155,23 +159,6 @@ static bool is_rolling_update(const struct snapshot *snapshot)
 		if (!snapshot->servers[i].other && snapshot_has_old_pod(snapshot, &snapshot->servers[i]))
 			return true;
 	return false;
-}
-
-/* Makes pods that were created too early look as if they had an old template, and as if only this program replaced
- * them. */
-void snapshot_outdate(struct snapshot *snapshot, int64_t before)
-{
-	if (before <= 0 || is_rolling_update(snapshot))
-		return;
-	replace_string(&snapshot->set.update_strategy, xstrdup("OnDelete"));
-	if (!snapshot->set.update_revision)
-		snapshot->set.update_revision = xstrdup("newest");
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
-
-		if (!server->other && server->has_pod && server->pod.created_at < before)
-			replace_string(&server->pod.revision, xstrdup("outdated"));
-	}
 }
 
 void expect_release(struct expect_state *state)

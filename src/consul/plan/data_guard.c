@@ -179,24 +179,24 @@ static int check_replicas(const struct snapshot *snapshot, const struct step *st
 	return 0;
 }
 
-/* A server that leaves keeps its pod, unless the pod has an old template and is replaced next. */
-static bool outlives_step(const struct snapshot *snapshot, const struct step *step, const struct server *server,
-                          const struct data_home *home)
+/* A server that leaves keeps its pod, unless the pod is replaced next. */
+static bool outlives_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
+                          const struct server *server, const struct data_home *home)
 {
-	if (step->kind == STEP_LEAVE && !snapshot_has_old_pod(snapshot, server))
+	if (step->kind == STEP_LEAVE && !goal_replaces(goal, snapshot, server))
 		return data_home_outlives_container(home);
 	return data_home_outlives_pod(home) &&
 	       !(is_claim_unseen(snapshot, home) && may_be_told_later(&snapshot->claims_err));
 }
 
 /* Other servers have its data, so that it may restart without: but not if it would then bootstrap alone. */
-static int check_return(const struct snapshot *snapshot, const struct step *step, const struct server *server,
-                        struct err *err)
+static int check_return(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
+                        const struct server *server, struct err *err)
 {
 	const struct expect_state *expect = &snapshot->expect;
 	struct data_home home = data_home_of(snapshot, server);
 
-	if (!server->has_pod || outlives_step(snapshot, step, server, &home))
+	if (!server->has_pod || outlives_step(snapshot, goal, step, server, &home))
 		return 0;
 	if (!expect->known && may_be_told_later(&expect->err))
 		return err_set(err, ERR_UNAVAILABLE, "cannot tell whether %s would start a separate cluster: %s",
@@ -213,11 +213,12 @@ static int check_return(const struct snapshot *snapshot, const struct step *step
 }
 
 /* One of two servers is to be replaced: it must not return empty. */
-static int check_pair(const struct snapshot *snapshot, const struct server *server, struct err *err)
+static int check_pair(const struct snapshot *snapshot, const struct goal *goal, const struct server *server,
+                      struct err *err)
 {
 	struct data_home home = data_home_of(snapshot, server);
 
-	if (snapshot_size(snapshot) != 2 || !snapshot_has_old_pod(snapshot, server) || server->pod.deleting ||
+	if (snapshot_size(snapshot) != 2 || !goal_replaces(goal, snapshot, server) || server->pod.deleting ||
 	    !view_answered(&server->view) || data_home_outlives_pod(&home) || has_nothing(server, &home))
 		return 0;
 	return refuse(snapshot, server, &home, err);
@@ -231,14 +232,14 @@ static const struct server *subject_of(const struct snapshot *snapshot, const st
 	return snapshot_server_by_name(snapshot, step->kind == STEP_LEAVE ? step->through : step->object);
 }
 
-int data_guard_step(const struct snapshot *snapshot, const struct step *step, struct err *err)
+int data_guard_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step, struct err *err)
 {
 	const struct server *server = subject_of(snapshot, step);
 
-	if (server && check_pair(snapshot, server, err) < 0)
+	if (server && check_pair(snapshot, goal, server, err) < 0)
 		return -1;
 	if (server && others_have_it(snapshot, step, server))
-		return check_return(snapshot, step, server, err);
+		return check_return(snapshot, goal, step, server, err);
 	if (step->kind == STEP_REPLICAS)
 		return check_replicas(snapshot, step, err);
 	if (server)

@@ -108,11 +108,30 @@ bool plan_wait_for(struct planning *planning, const struct place *place)
 	return true;
 }
 
+void plan_hint(struct planning *planning, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	replace_string(&planning->plan->hint, where_vtext(snapshot_where(planning->snapshot), format, arguments));
+	va_end(arguments);
+}
+
 void plan_hint_health(struct planning *planning, const char *what)
 {
-	replace_string(&planning->plan->hint,
-	               xasprintf("%s; details: kubectl consul health -n %s%s", what, planning->diagnosis.namespace_word,
-	                         planning->diagnosis.name_option));
+	plan_hint(planning, "%s; details: kubectl consul health {set}", what);
+}
+
+bool goal_replaces(const struct goal *goal, const struct snapshot *snapshot, const struct server *server)
+{
+	bool is_old = snapshot_has_old_pod(snapshot, server);
+
+	/* Otherwise Kubernetes and this run would each stop a server. */
+	if (!goal->created_before || snapshot_is_rolling(snapshot))
+		return is_old;
+	if (goal->servers && !strv_contains(goal->servers, server->name))
+		return false;
+	return is_old || (server->has_pod && !server->other && server->pod.created_at < goal->created_before);
 }
 
 struct step *plan_step(struct planning *planning, enum step_kind kind, const char *subject, const char *format, ...)
@@ -234,7 +253,7 @@ static void check_data(struct planning *planning)
 	struct plan *plan = planning->plan;
 	struct step step = plan->step;
 
-	if (plan->kind != PLAN_STEP || data_guard_step(planning->snapshot, &step, &err) == 0)
+	if (plan->kind != PLAN_STEP || data_guard_step(planning->snapshot, planning->goal, &step, &err) == 0)
 		return;
 	plan->step = (struct step)STEP_INIT;
 	plan_refuse(planning, RULE_DATA, err.kind == ERR_UNAVAILABLE, NULL, "%s", err.message);

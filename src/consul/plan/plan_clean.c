@@ -196,9 +196,10 @@ static bool has_live_leftover(struct planning *planning)
 		word = shell_word(member->address);
 		plan_refuse(planning, RULE_COULD_RETURN, true, NULL,
 		            "%s has no pod here, but gossip reports it as alive (%s)", member->name, member->address);
-		planning->plan->hint = xasprintf(
-		    "find the pod with this address: kubectl get pods -A -o wide --field-selector=status.podIP=%s",
-		    word);
+		plan_hint(planning,
+		          "find the pod with this address: kubectl get pods -A -o wide "
+		          "--field-selector=status.podIP=%s {context}",
+		          word);
 		return true;
 	}
 	return false;
@@ -255,9 +256,7 @@ static bool clean_peers(struct planning *planning)
 		plan_refuse(planning, RULE_COULD_RETURN, true, peerless,
 		            "peer %s (unknown) may belong to %s, which does not answer or is not in raft",
 		            peer->address, peerless->server->name);
-		planning->plan->hint =
-		    xasprintf("if you are sure that no server uses it: kubectl consul reap %s -n %s%s", word,
-		              planning->diagnosis.namespace_word, planning->diagnosis.name_option);
+		plan_hint(planning, "if you are sure that no server uses it: kubectl consul reap %s {set}", word);
 		return true;
 	}
 	return false;
@@ -460,8 +459,7 @@ bool plan_has_dead_stranger(struct planning *planning)
 		word = shell_word(member ? member->name : str_is_empty(peer->id) ? peer->address : peer->id);
 		plan_refuse(planning, RULE_QUORUM, true, NULL, "raft voter %s (%s) is dead and has no pod",
 		            peer->name ? peer->name : "(unknown)", peer->address);
-		planning->plan->hint = xasprintf("if it will not return: kubectl consul reap %s -n %s%s", word,
-		                                 planning->diagnosis.namespace_word, planning->diagnosis.name_option);
+		plan_hint(planning, "if it will not return: kubectl consul reap %s {set}", word);
 		return true;
 	}
 	return false;

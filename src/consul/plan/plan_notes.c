@@ -56,7 +56,7 @@ static void note_claims_left(const struct snapshot *snapshot, const struct goal 
 static bool goes(const struct snapshot *snapshot, const struct goal *goal, const struct server *server)
 {
 	if (goal->kind == GOAL_ROLLOUT)
-		return snapshot_has_old_pod(snapshot, server);
+		return goal_replaces(goal, snapshot, server);
 	return !snapshot_would_want(snapshot, server->ordinal, goal->replicas);
 }
 
@@ -106,10 +106,10 @@ static void note_failed_strangers(const struct diagnosis *diagnosis, struct strv
 		    kube_ordinal(diagnosis->snapshot->set.name, member->name) >= 0)
 			continue;
 		word = shell_word(member->name);
-		strv_addf(list,
-		          "%s (%s) has failed and does not seem to belong to this StatefulSet; to remove it: kubectl "
-		          "consul reap %s -n %s%s",
-		          member->name, member->address, word, diagnosis->namespace_word, diagnosis->name_option);
+		strv_take(list, where_text(snapshot_where(diagnosis->snapshot),
+		                           "%s (%s) has failed and does not seem to belong to this StatefulSet; to "
+		                           "remove it: kubectl consul reap %s {set}",
+		                           member->name, member->address, word));
 	}
 }
 

@@ -180,6 +180,12 @@ static char *predicted_ip(const struct snapshot *snapshot, const struct server *
 	return xasprintf(PREDICTED_OTHER_NET "%td", server - snapshot->servers);
 }
 
+/* Later than goal.created_before, which is at most the second after the snapshot's. */
+static int64_t creation_of_next_pod(const struct snapshot *snapshot)
+{
+	return snapshot->taken_at + 1;
+}
+
 static void predicted_pod(const struct snapshot *snapshot, struct server *server)
 {
 	server->has_pod = true;
@@ -189,6 +195,7 @@ static void predicted_pod(const struct snapshot *snapshot, struct server *server
 	server->pod.phase = xstrdup("Running");
 	server->pod.ip = predicted_ip(snapshot, server);
 	server->pod.revision = xstrdup_null(snapshot_set_of(snapshot, server)->update_revision);
+	server->pod.created_at = creation_of_next_pod(snapshot);
 	server->pod.ready = true;
 	predicted_container(snapshot, server);
 }
@@ -477,6 +484,7 @@ static void settle_pod(const struct snapshot *snapshot, struct server *server)
 		return;
 	}
 	if (pod->deleting) {
+		pod->created_at = creation_of_next_pod(snapshot);
 		replace_string(&pod->uid, xasprintf("predicted-%s", server->name));
 		replace_string(&pod->revision, xstrdup_null(snapshot_set_of(snapshot, server)->update_revision));
 	}

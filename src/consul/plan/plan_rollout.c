@@ -11,14 +11,19 @@
 
 /* ------------------------------------------------------------------------------------------ facts */
 
-static bool is_on_delete(const struct planning *planning)
+/* This run deletes the pods, not Kubernetes. */
+static bool is_ours_to_roll(const struct planning *planning)
 {
-	return str_equal(planning->snapshot->set.update_strategy, "OnDelete");
+	const struct snapshot *snapshot = planning->snapshot;
+
+	return str_equal(snapshot->set.update_strategy, "OnDelete") ||
+	       (planning->goal->created_before && !snapshot_is_rolling(snapshot));
 }
 
 static bool is_old(const struct planning *planning, const struct place *place)
 {
-	return place->wanted && place->server->ordinal >= 0 && snapshot_has_old_pod(planning->snapshot, place->server);
+	return place->wanted && place->server->ordinal >= 0 &&
+	       goal_replaces(planning->goal, planning->snapshot, place->server);
 }
 
 static bool is_live_voter(const struct place *place)
@@ -205,7 +210,7 @@ static const struct place *find_hopeless(const struct planning *planning)
 	const struct diagnosis *diagnosis = &planning->diagnosis;
 	const struct kube_statefulset *set = &planning->snapshot->set;
 
-	if (!is_on_delete(planning) || set->observed_generation < set->generation || set->claim_templates.count == 0)
+	if (!is_ours_to_roll(planning) || set->observed_generation < set->generation || set->claim_templates.count == 0)
 		return NULL;
 	FOR_EACH_PLACE (place, diagnosis) {
 		/* Kubernetes creates it when the pods below it are ready: they come first. */
@@ -266,7 +271,6 @@ static void revive(struct planning *planning)
  */
 static bool wait_for_update(struct planning *planning, const struct place *next)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
 	const char *name = next->server->name;
 
 	if (str_equal(planning->snapshot->set.pod_management, "Parallel") || !is_hopeless(next))
@@ -275,8 +279,7 @@ static bool wait_for_update(struct planning *planning, const struct place *next)
 	plan_refuse(planning, RULE_ONE_CHANGE, true, next,
 	            "a rolling update is stuck: Kubernetes waits until %s is ready (OrderedReady), but it does not run",
 	            name);
-	planning->plan->hint = xasprintf("recreate the pod with the new template: kubectl delete pod %s -n %s", name,
-	                                 diagnosis->namespace_word);
+	plan_hint(planning, "recreate the pod with the new template: kubectl delete pod %s {namespace}", name);
 	planning->plan->broken = true;
 	return true;
 }
@@ -294,7 +297,7 @@ bool plan_rolls(struct planning *planning)
 	next = find_next(planning);
 	if (!next)
 		return plan_is_unsettled(planning, NULL);
-	if (!is_on_delete(planning))
+	if (!is_ours_to_roll(planning))
 		return wait_for_update(planning, next);
 	return replaces(planning, next);
 }

@@ -46,9 +46,10 @@ static bool delete_claim(struct planning *planning, const struct kube_claim *cla
 		    planning, RULE_COULD_RETURN, false, NULL,
 		    "cannot tell whether a pod mounts claim %s: the namespace has too many pods to list at once",
 		    claim->name);
-		planning->plan->hint = xasprintf("kubectl describe persistentvolumeclaim %s -n %s shows which pods "
-		                                 "mount it; if none does, delete it with kubectl",
-		                                 claim->name, planning->snapshot->namespace_name);
+		plan_hint(planning,
+		          "kubectl describe persistentvolumeclaim %s {namespace} shows which pods mount it; if none "
+		          "does, delete it with kubectl",
+		          claim->name);
 		return true;
 	}
 	if (may_be_of_a_voter(planning, claim))

@@ -61,9 +61,10 @@ static bool refuse_stranger(struct planning *planning, const struct place *stran
 	            "%s belongs to another cluster: it has no raft peer in common with %s", stranger->server->name,
 	            diagnosis->peers_of->name);
 	if (stranger->server->ordinal >= 0 && below == set->replicas - 1)
-		planning->plan->hint = xasprintf("if you do not need its data, delete its claim after this command: "
-		                                 "kubectl scale statefulset %s -n %s --replicas=%" PRId64,
-		                                 diagnosis->set_word, diagnosis->namespace_word, below);
+		plan_hint(planning,
+		          "if you do not need its data, delete its claim after this command: kubectl scale statefulset "
+		          "%s {namespace} --replicas=%" PRId64,
+		          diagnosis->set_word, below);
 	else
 		plan_hint_health(planning, "find out why");
 	return true;
@@ -190,9 +191,10 @@ bool plan_distrusts(struct planning *planning)
 
 	if (planning->snapshot->set.replicas == 0 && planning->snapshot->server_count == 0) {
 		plan_refuse(planning, RULE_AGREEMENT, false, NULL, "the StatefulSet is scaled to 0: no server runs");
-		planning->plan->hint = xasprintf("start all servers again: kubectl scale statefulset %s -n %s "
-		                                 "--replicas=N, with the N it had before",
-		                                 diagnosis->set_word, diagnosis->namespace_word);
+		plan_hint(planning,
+		          "start all servers again: kubectl scale statefulset %s {namespace} --replicas=N, with the N "
+		          "it had before",
+		          diagnosis->set_word);
 		return true;
 	}
 	if (knows_too_little(planning))
@@ -255,7 +257,7 @@ static bool is_held_up_by_old(const struct planning *planning)
 		return false;
 	FOR_EACH_PLACE (below, diagnosis)
 		if (below->wanted && !below->server->other && !below->server->pod.ready &&
-		    snapshot_has_old_pod(planning->snapshot, below->server) &&
+		    goal_replaces(planning->goal, planning->snapshot, below->server) &&
 		    !(below->live && below->peer && below->peer->voter))
 			return true;
 	return false;
@@ -284,12 +286,9 @@ bool plan_is_moving(struct planning *planning)
 /* An interrupted deploy: the pods that it has not replaced yet would come back with another template. */
 static bool refuse_unfinished(struct planning *planning, const struct place *place)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
-
 	plan_refuse(planning, RULE_ONE_CHANGE, false, place, "a deploy was interrupted: it has not replaced %s yet",
 	            place->server->name);
-	planning->plan->hint = xasprintf("continue it first: kubectl consul deploy -n %s%s", diagnosis->namespace_word,
-	                                 diagnosis->name_option);
+	plan_hint(planning, "continue it first: kubectl consul deploy {set}");
 	return true;
 }
 
@@ -312,8 +311,7 @@ static bool is_rolling(struct planning *planning)
 		plan_refuse(planning, RULE_ONE_CHANGE, false, place,
 		            "a rolling update is in progress: Kubernetes has not replaced %s yet", place->server->name);
 		set_word = shell_word(set->name);
-		planning->plan->hint = xasprintf("wait for its end: kubectl rollout status statefulset/%s -n %s",
-		                                 set_word, diagnosis->namespace_word);
+		plan_hint(planning, "wait for its end: kubectl rollout status statefulset/%s {namespace}", set_word);
 		return true;
 	}
 	return false;

@@ -167,7 +167,9 @@ static void scene_release(struct scene *scene)
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
               struct preflight *ret, struct err *err)
 {
-	struct scene scene = { .request = request, .now_s = clock_wall_s() };
+	struct scene scene = { .request = request,
+		               .where = kube_client_where(client, request->namespace_name, request->name),
+		               .now_s = clock_wall_s() };
 	int status;
 
 	rights_collect(request, &scene.rights);
@@ -179,6 +181,7 @@ int preflight(struct kube_client *client, const struct preflight_request *reques
 		ret->count = ARRAY_SIZE(checks);
 	}
 	for (size_t i = 0; i < ret->count; i++) {
+		ret->items[i].where = scene.where;
 		ret->items[i].name = checks[i].name;
 		checks[i].look(&scene, &ret->items[i]);
 	}
@@ -249,7 +252,7 @@ void check_hint(struct preflight_check *check, enum preflight_outcome outcome, c
 	va_list arguments;
 
 	va_start(arguments, format);
-	hint = xvasprintf(format, arguments);
+	hint = where_vtext(check->where, format, arguments);
 	va_end(arguments);
 	if (outcome == check->outcome && !(check->hint && strstr(check->hint, hint)))
 		join(&check->hint, "\n", TAKE(hint));
@@ -345,7 +348,7 @@ void check_namespace(const struct scene *scene, struct preflight_check *check)
 	if (call->err.kind == ERR_NOT_FOUND) {
 		check_say(check, PREFLIGHT_PROBLEM, "namespace \"%s\" does not exist", name);
 		check_hint(check, PREFLIGHT_PROBLEM, "create it, or choose another with -n:");
-		command = xasprintf("kubectl create namespace %s", name);
+		command = where_text(scene->where, "kubectl create namespace %s {context}", name);
 		check_paste(check, PREFLIGHT_PROBLEM, command);
 	} else if (err_is_set(&call->err)) {
 		check_unknown(check, "the namespace", &call->err);

@@ -100,7 +100,7 @@ static void hint_delete(const struct scene *scene, const struct leftovers *lefto
 {
 	_cleanup_free_ char *names = strv_join(&leftovers->names, " ", " ");
 	_cleanup_free_ char *command =
-	    xasprintf("kubectl delete persistentvolumeclaim -n %s %s", scene->request->namespace_name, names);
+	    where_text(scene->where, "kubectl delete persistentvolumeclaim {namespace} %s", names);
 
 	check_hint(check, PREFLIGHT_PROBLEM, "%s; or delete the data if you do not need it:", otherwise);
 	check_paste(check, PREFLIGHT_PROBLEM, command);
@@ -192,7 +192,7 @@ static void say_of_existing(const struct leftovers *leftovers, struct preflight_
 		          "servers without a pod will use their own data: %s; Consul does not start with it if they "
 		          "were away for more than 168 hours",
 		          shown);
-		check_hint(check, PREFLIGHT_NOTE, "`kubectl consul health` shows since when a server is gone");
+		check_hint(check, PREFLIGHT_NOTE, "`kubectl consul health {set}` shows since when a server is gone");
 	} else {
 		check_say(check, PREFLIGHT_FINE, "servers without a pod will use their own data: %s", shown);
 	}

@@ -202,7 +202,7 @@ static void look_at_set(const struct scene *scene, const struct apply_object *se
 		          scene_name(set));
 		check_hint(check, PREFLIGHT_PROBLEM,
 		           "they are cordoned, have taints that the pods do not tolerate, or do not match nodeSelector "
-		           "and nodeAffinity: see `kubectl describe nodes` (an autoscaler may add nodes)");
+		           "and nodeAffinity: see `kubectl describe nodes {context}` (an autoscaler may add nodes)");
 	} else {
 		bool apart = look_at_required(&spread);
 

@@ -35,7 +35,7 @@ static const struct row {
 	{ SCALES, "patch", "apps", "statefulsets/scale", NAMED, RIGHT_NEEDED, NULL },
 	{ ALWAYS, "delete", "", "pods", 0, RIGHT_WISHED, "pods whose image cannot be pulled are not replaced" },
 	{ ALWAYS, "get create", "", "pods", 0, RIGHT_WISHED, "Consul does not check settings and images first" },
-	{ RESTARTS, "list", "apps", "controllerrevisions", 0, RIGHT_WISHED, "--rollback does not work" },
+	{ RESTARTS, "list", "apps", "controllerrevisions", 0, RIGHT_WISHED, "upgrade --rollback does not work" },
 	{ ALWAYS, "list", "", "events", 0, RIGHT_WISHED, "the reason why a pod does not start is not shown" },
 	{ ALWAYS, "list", "", "persistentvolumeclaims", 0, RIGHT_WISHED, "existing data is not found" },
 	{ ALWAYS, "list", "policy", "poddisruptionbudgets", 0, RIGHT_WISHED, "PodDisruptionBudgets are not checked" },

@@ -140,6 +140,7 @@ char *role_text(const struct scene *scene, bool wished, bool of_cluster)
 {
 	const struct rights *rights = &scene->rights;
 	cJSON *rules = cJSON_CreateArray();
+	_cleanup_free_ char *command = NULL;
 	struct buf out = BUF_TEXT;
 
 	for (size_t i = 0; i < rights->count; i++)
@@ -149,7 +150,8 @@ char *role_text(const struct scene *scene, bool wished, bool of_cluster)
 		cJSON_Delete(rules);
 		return NULL;
 	}
-	buf_adds(&out, "kubectl apply -f - <<'EOF'\n");
+	command = where_text(scene->where, "kubectl apply -f - {context} <<'EOF'\n");
+	buf_adds(&out, command);
 	add_documents(scene, of_cluster ? "ClusterRole" : "Role", rules, &out);
 	buf_adds(&out, "EOF");
 	return buf_detach(&out);

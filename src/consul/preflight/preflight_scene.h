@@ -78,6 +78,7 @@ void trials_release(struct trials *trials);
 
 struct scene {
 	const struct preflight_request *request;
+	struct where where; /* for commands */
 	int64_t now_s;
 	struct kube_call facts[FACTS];
 	struct rights rights;

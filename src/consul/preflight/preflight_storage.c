@@ -164,11 +164,11 @@ static void say_no_class(const struct wanted *wanted, const cJSON *classes, stru
 		          names);
 	if (wanted->set->source)
 		check_hint(check, PREFLIGHT_PROBLEM,
-		           "set it in spec.volumeClaimTemplates in %s; `kubectl get storageclass` lists them",
+		           "set it in spec.volumeClaimTemplates in %s; `kubectl get storageclass {context}` lists them",
 		           wanted->set->source);
 	else
 		check_hint(check, PREFLIGHT_PROBLEM,
-		           "choose one with --storage-class; `kubectl get storageclass` lists them");
+		           "choose one with --storage-class; `kubectl get storageclass {context}` lists them");
 }
 
 static void look_at_class(const struct scene *scene, const struct wanted *wanted, struct preflight_check *check)

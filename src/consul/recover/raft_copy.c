@@ -96,7 +96,7 @@ static int take_outcome(struct copying *copying, struct kube_exec *exec, bool *r
 	if (err_is_set(&exec->err) && copying->has_failed_here)
 		return err_move(err, &exec->err);
 	if (err_is_set(&exec->err))
-		return shell_fail(copying->server, "a copy of its data", &exec->err, err);
+		return shell_fail(copying->client, copying->server, "a copy of its data", &exec->err, err);
 	finish_sum(copying, sum);
 	*ret_same = exec->exit_code == 0 && str_starts_with(buf_text(&exec->error_output), sum);
 	if (exec->exit_code == 0 || strstr(buf_text(&exec->error_output), "changed as we read it"))

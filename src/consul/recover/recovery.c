@@ -38,7 +38,7 @@ bool recovery_refuse(struct recovering *recovering, bool may_pass, enum err_kind
 	recovery->may_pass = may_pass;
 	recovery->exit_is = kind;
 	if (!recovery->hint)
-		recovery->hint = progress_command(recovering->snapshot, "health");
+		recovery->hint = where_command(snapshot_where(recovering->snapshot), "health");
 	return true;
 }
 
@@ -168,8 +168,9 @@ static bool refuse_without_data(struct recovering *recovering)
 			recovery_hint_broken(recovering, row);
 	}
 	if (all_empty) {
-		recovery->hint =
-		    xstrdup("when the servers have a leader, restore a snapshot: kubectl consul snapshot restore FILE");
+		recovery->hint = where_text(
+		    snapshot_where(recovering->snapshot),
+		    "when the servers have a leader, restore a snapshot: kubectl consul snapshot restore FILE {set}");
 		return recovery_refuse(recovering, false, ERR_REFUSED,
 		                       "no server has data: there is nothing to recover");
 	}
@@ -422,7 +423,7 @@ static void decide(struct recovering *recovering, bool force)
 
 	if (recovering->objections.count > 0 && !force) {
 		if (recovering->hints.count == 0)
-			strv_take(&recovering->hints, progress_command(recovering->snapshot, "health"));
+			strv_take(&recovering->hints, where_command(snapshot_where(recovering->snapshot), "health"));
 		strv_add(&recovering->hints,
 		         "--force recovers the cluster all the same, without the data that only these servers have");
 		recovery->kind = RECOVERY_REFUSED;

@@ -21,8 +21,8 @@ struct patient {
 	char *claim;
 	char *data_dir;
 	char *helper; /* the pod */
-	char *space;  /* quoted for a shell, like all below */
-	char *pod;
+	struct where where;
+	char *pod; /* quoted for a shell, like all below */
 	char *claim_word;
 	char *helper_word;
 };
@@ -32,7 +32,6 @@ static void patient_release(struct patient *patient)
 	free(patient->claim);
 	free(patient->data_dir);
 	free(patient->helper);
-	free(patient->space);
 	free(patient->pod);
 	free(patient->claim_word);
 	free(patient->helper_word);
@@ -46,8 +45,7 @@ static bool patient_begin(const struct recovering *recovering, const struct reco
 	const struct strv *templates = &snapshot->set.claim_templates;
 	const struct kube_container *container = row->server->container;
 
-	*patient =
-	    (struct patient){ .row = row, .space = shell_word(snapshot->namespace_name), .pod = shell_word(row->name) };
+	*patient = (struct patient){ .row = row, .where = snapshot_where(snapshot), .pod = shell_word(row->name) };
 	if (templates->count != 1 || !container || !container->image)
 		return false;
 	patient->image = container->image;
@@ -111,10 +109,10 @@ static void add_block(struct strv *commands, const struct patient *patient, cons
 	_cleanup_free_ char *manifest = yaml_text(pod);
 
 	cJSON_Delete(pod);
-	strv_addf(commands,
-	          "%skubectl apply -n %s -f - <<'END' &&\n%sEND\n"
-	          "kubectl wait pod/%s -n %s --for=condition=Ready --timeout=2m &&\n%s",
-	          guard, patient->space, manifest, patient->helper_word, patient->space, steps);
+	strv_take(commands, where_text(patient->where,
+	                               "%skubectl apply {namespace} -f - <<'END' &&\n%sEND\nkubectl wait pod/%s "
+	                               "{namespace} --for=condition=Ready --timeout=2m &&\n%s",
+	                               guard, manifest, patient->helper_word, steps));
 }
 
 /*
@@ -127,10 +125,9 @@ static void remove_file(struct strv *commands, const struct patient *patient, co
 	_cleanup_free_ char *directory = shell_word(patient->data_dir);
 	_cleanup_free_ char *script = xasprintf("rm -f %s/%s %s/*/%s", directory, file, directory, file);
 	_cleanup_free_ char *script_word = shell_word(script);
-	_cleanup_free_ char *steps =
-	    xasprintf("kubectl exec %s -n %s -- sh -c %s &&\n"
-	              "kubectl delete pod %s -n %s --now",
-	              patient->helper_word, patient->space, script_word, patient->helper_word, patient->space);
+	_cleanup_free_ char *steps = where_text(
+	    patient->where, "kubectl exec %s {namespace} -- sh -c %s &&\nkubectl delete pod %s {namespace} --now",
+	    patient->helper_word, script_word, patient->helper_word);
 
 	strv_addf(commands, "# %s %s. If your servers do not run as user %d, change runAsUser below",
 	          patient->row->name, why, CONSUL_USER);
@@ -146,12 +143,10 @@ static void start_empty(struct strv *commands, const struct patient *patient)
 	/* An earlier copy may be the only one. */
 	_cleanup_free_ char *guard = xasprintf("test ! -e %s &&\n", word);
 	_cleanup_free_ char *steps =
-	    xasprintf("kubectl exec %s -n %s -- tar cf - -C %s . > %s &&\n"
-	              "kubectl delete pod %s -n %s --now &&\n"
-	              "kubectl delete pvc %s -n %s --wait=false &&\n"
-	              "kubectl delete pod %s -n %s",
-	              patient->helper_word, patient->space, directory, word, patient->helper_word, patient->space,
-	              patient->claim_word, patient->space, patient->pod, patient->space);
+	    where_text(patient->where,
+	               "kubectl exec %s {namespace} -- tar cf - -C %s . > %s &&\nkubectl delete pod %s {namespace} "
+	               "--now &&\nkubectl delete pvc %s {namespace} --wait=false &&\nkubectl delete pod %s {namespace}",
+	               patient->helper_word, directory, word, patient->helper_word, patient->claim_word, patient->pod);
 
 	strv_addf(commands,
 	          "# %s: save a copy of its data, and restart it without data; it joins when the others have a leader",
@@ -188,8 +183,10 @@ static void add_commands(struct recovering *recovering, const struct recovery_se
 		else
 			start_empty(commands, &patient);
 	} else {
-		strv_addf(commands, "# %s: find the volume with its data: kubectl describe pod %s -n %s", row->name,
-		          patient.pod, patient.space);
+		strv_take(commands,
+		          where_text(patient.where,
+		                     "# %s: find the volume with its data: kubectl describe pod %s {namespace}",
+		                     row->name, patient.pod));
 	}
 	patient_release(&patient);
 }

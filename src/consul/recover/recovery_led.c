@@ -134,7 +134,7 @@ static char *names_that_are_broken(const struct recovering *recovering)
 /* The cluster works without these servers. The user has to repair them. */
 static void refuse_for_broken(struct recovering *recovering, const struct assessment *assessment, const char *broken)
 {
-	_cleanup_free_ char *watch = progress_command(recovering->snapshot, "health --watch");
+	_cleanup_free_ char *watch = where_command(snapshot_where(recovering->snapshot), "health --watch");
 
 	judge_places(recovering, assessment->leader);
 	recovering->recovery->hint = xasprintf("repair %s with the commands above; follow it with: %s", broken, watch);

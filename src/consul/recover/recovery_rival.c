@@ -36,7 +36,7 @@ bool recovery_refuse_second_leader(struct recovering *recovering)
 	if ((int64_t)pods.count < recovery->quorum.quorum)
 		return false;
 	names = list_names(&pods);
-	command = progress_command(recovering->snapshot, "health --watch");
+	command = where_command(snapshot_where(recovering->snapshot), "health --watch");
 	replace_string(&recovery->hint, xasprintf("see what the restart waits for: %s\n"
 	                                          "to recover without a server's data, delete its claim first",
 	                                          command));

@@ -24,7 +24,7 @@ void recovery_hint_led(struct recovering *recovering, int64_t live_voters)
 	int64_t replicas = recovering->snapshot->set.replicas;
 	bool usual = replicas >= 3 && replicas % 2 == 1;
 	_cleanup_free_ char *scale = xasprintf("scale %" PRId64 "%s", replicas, usual ? "" : " --force");
-	_cleanup_free_ char *command = progress_command(recovering->snapshot, scale);
+	_cleanup_free_ char *command = where_command(snapshot_where(recovering->snapshot), scale);
 
 	if (live_voters < replicas)
 		recovering->recovery->hint =
@@ -34,7 +34,7 @@ void recovery_hint_led(struct recovering *recovering, int64_t live_voters)
 void recovery_hint_none(struct recovering *recovering)
 {
 	const struct snapshot *snapshot = recovering->snapshot;
-	_cleanup_free_ char *space = shell_word(snapshot->namespace_name), *set = shell_word(snapshot->set.name);
+	_cleanup_free_ char *set = shell_word(snapshot->set.name);
 	_cleanup_free_ char *command = NULL;
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 
@@ -43,9 +43,10 @@ void recovery_hint_none(struct recovering *recovering)
 	if (pods.count > 0)
 		recovering->recovery->hint = xasprintf("start the servers that still have claims: %s", command);
 	else
-		recovering->recovery->hint = xasprintf("start all servers again: kubectl scale statefulset/%s -n %s "
-		                                       "--replicas=N, with the N it had before",
-		                                       set, space);
+		recovering->recovery->hint = where_text(snapshot_where(recovering->snapshot),
+		                                        "start all servers again: kubectl scale statefulset/%s "
+		                                        "{namespace} --replicas=N, with the N it had before",
+		                                        set);
 }
 
 /* Starts all servers that were scaled away and may have data. New string. */
@@ -74,14 +75,14 @@ static void hint_claims(struct recovering *recovering)
 
 void recovery_hint_wait(struct recovering *recovering)
 {
-	_cleanup_free_ char *command = progress_command(recovering->snapshot, "health --wait");
+	_cleanup_free_ char *command = where_command(snapshot_where(recovering->snapshot), "health --wait");
 
 	add_hint(recovering, xasprintf("wait until the cluster is healthy: %s", command));
 }
 
 void recovery_hint_broken(struct recovering *recovering, const struct recovery_server *row)
 {
-	_cleanup_free_ char *again = progress_command(recovering->snapshot, "recover");
+	_cleanup_free_ char *again = where_command(snapshot_where(recovering->snapshot), "recover");
 
 	if (row->remains->trouble != REMAINS_CORRUPT)
 		add_hint(recovering,
@@ -89,10 +90,11 @@ void recovery_hint_broken(struct recovering *recovering, const struct recovery_s
 	else if (!recovering->best)
 		add_hint(
 		    recovering,
-		    xasprintf("the data of %s cannot be repaired: start it without data%s; when the cluster has a "
-		              "leader, restore a snapshot: kubectl consul snapshot restore FILE",
-		              row->name,
-		              recovering->snapshot->set.claim_templates.count == 1 ? " with the commands above" : ""));
+		    where_text(snapshot_where(recovering->snapshot),
+		               "the data of %s cannot be repaired: start it without data%s; when the cluster has a "
+		               "leader, restore a snapshot: kubectl consul snapshot restore FILE {set}",
+		               row->name,
+		               recovering->snapshot->set.claim_templates.count == 1 ? " with the commands above" : ""));
 	else
 		add_hint(
 		    recovering,
@@ -111,9 +113,9 @@ static bool is_stuck(const struct server *server)
 /* The cluster may not heal by itself: too few servers may return, or the token is refused. */
 static void hint_come_back(struct recovering *recovering, const struct recovery_server *row)
 {
-	_cleanup_free_ char *health = progress_command(recovering->snapshot, "health");
-	_cleanup_free_ char *watch = progress_command(recovering->snapshot, "health --watch");
-	_cleanup_free_ char *recover = progress_command(recovering->snapshot, "recover");
+	_cleanup_free_ char *health = where_command(snapshot_where(recovering->snapshot), "health");
+	_cleanup_free_ char *watch = where_command(snapshot_where(recovering->snapshot), "health --watch");
+	_cleanup_free_ char *recover = where_command(snapshot_where(recovering->snapshot), "recover");
 
 	if (row->server && recovery_is_running(row->server) && refusal_first(&row->server->view))
 		add_hint(recovering, xasprintf("find out what the ACL token lacks: %s", health));
@@ -125,14 +127,15 @@ static void hint_come_back(struct recovering *recovering, const struct recovery_
 void recovery_hint_return(struct recovering *recovering, const struct recovery_server *row)
 {
 	const struct snapshot *snapshot = recovering->snapshot;
-	_cleanup_free_ char *space = shell_word(snapshot->namespace_name), *name = shell_word(row->name);
+	_cleanup_free_ char *name = shell_word(row->name);
 	_cleanup_free_ char *command = scale_back(recovering);
 
 	hint_claims(recovering);
 	if (snapshot_set_of_name(snapshot, row->name) && !snapshot_wants_name(snapshot, row->name))
 		add_hint(recovering, xasprintf("start the servers that were scaled away: %s", command));
 	else if (row->server && is_stuck(row->server))
-		add_hint(recovering, xasprintf("details: kubectl describe pod %s -n %s", name, space));
+		add_hint(recovering, where_text(snapshot_where(recovering->snapshot),
+		                                "details: kubectl describe pod %s {namespace}", name));
 	else
 		hint_come_back(recovering, row);
 }

@@ -115,9 +115,8 @@ static int hint_describe(const struct run *run, const char *name, struct err *er
 	const struct server *server = snapshot_server_by_name(snapshot, name);
 	bool has_pod = server && server->has_pod;
 
-	return err_hint(err, "details: kubectl describe %s %s -n %s", has_pod ? "pod" : "statefulset",
-	                has_pod ? name : snapshot->set.name,
-	                snapshot->namespace_name ? snapshot->namespace_name : "default");
+	return where_hint(err, snapshot_where(snapshot), "details: kubectl describe %s %s {namespace}",
+	                  has_pod ? "pod" : "statefulset", has_pod ? name : snapshot->set.name);
 }
 
 static int give_up(struct run *run, const struct plan *plan, enum err_kind kind, struct err *err)

@@ -104,7 +104,7 @@ static int do_it(struct run *run, struct err *err)
 	const struct snapshot *seen = &run->result->last;
 	const struct step *step = run->result->pending;
 
-	if (data_guard_step(seen, step, err) < 0)
+	if (data_guard_step(seen, &run->goal, step, err) < 0)
 		return -1;
 	if (step->kind == STEP_REPLICAS) {
 		run->ordered_replicas = step->number;

@@ -119,9 +119,9 @@ static bool refuse_loss(struct planning *planning, const struct place *victim)
 	if (quorum->live_voters < quorum->voters)
 		plan_hint_health(planning, "all servers must be healthy first");
 	else
-		planning->plan->hint = xasprintf(
-		    "a cluster needs 3 or more servers to tolerate a failure: kubectl consul scale %d -n %s%s",
-		    quorum->voters < 3 ? 3 : 5, planning->diagnosis.namespace_word, planning->diagnosis.name_option);
+		plan_hint(planning,
+		          "a cluster needs 3 or more servers to tolerate a failure: kubectl consul scale %d {set}",
+		          quorum->voters < 3 ? 3 : 5);
 	return true;
 }
 

@@ -50,6 +50,7 @@ struct stream {
 };
 
 struct probe {
+	const struct kube_client *client;
 	struct loop *loop;
 	struct loop_timer *timer; /* NULL: no further requests begin */
 	int64_t next_ms;
@@ -136,10 +137,9 @@ static int explain(const struct lane *lane, struct err *err)
 {
 	if (err->kind != ERR_FORBIDDEN)
 		return -1;
-	return err_hint(err,
-	                "the probe needs a Role that allows \"create\" and \"get\" on \"pods/portforward\"; check: "
-	                "kubectl auth can-i create pods --subresource=portforward -n %s",
-	                lane->target->namespace_name);
+	return where_hint(err, kube_client_where(lane->probe->client, lane->target->namespace_name, NULL),
+	                  "the probe needs a Role that allows \"create\" and \"get\" on \"pods/portforward\"; check: "
+	                  "kubectl auth can-i create pods --subresource=portforward {namespace}");
 }
 
 /* Consul answers "true" to a write that it has carried out. */
@@ -386,6 +386,7 @@ int probe_start(struct kube_client *client, const struct snapshot *snapshot, con
 {
 	struct probe *probe = xcalloc(1, sizeof(*probe));
 
+	probe->client = client;
 	probe->loop = kube_client_loop(client);
 	probe->prefix = new_prefix();
 	take_targets(probe, snapshot, victim);

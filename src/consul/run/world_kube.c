@@ -6,7 +6,6 @@
 
 #include "consul/cluster/expect.h"
 #include "consul/model/manifest_keys.h"
-#include "consul/cluster/observe.h"
 #include "consul/cluster/remains.h"
 #include "consul/agent/tell.h"
 #include "consul/cluster/waiting.h"
@@ -19,8 +18,6 @@
 
 #define OBSERVE_MS ((int64_t)8000)
 #define CHANGE_MS  ((int64_t)10000)
-/* Reading the logs of containers that have ended. */
-#define ENDS_MS ((int64_t)3000)
 /* An agent answers to a leave only when it has left, some ten seconds later: the order only has to arrive. */
 #define LEAVE_MS ((int64_t)3000)
 /*
@@ -29,36 +26,14 @@
  */
 #define CONFIG_SPREADS_MS ((int64_t)3000)
 
-static int64_t in_ms(const struct world_kube *world, int64_t milliseconds)
-{
-	int64_t deadline_ms = clock_monotonic_ms() + milliseconds;
-
-	return world->deadline_ms > 0 && world->deadline_ms < deadline_ms ? world->deadline_ms : deadline_ms;
-}
-
 static int world_observe(void *context, struct snapshot *ret_snapshot, struct err *err)
 {
-	const struct world_kube *world = context;
-	struct observe_options options = {
-		.namespace_name = world->namespace_name,
-		.name = world->name,
-		.access = world->access,
-		.autopilot = true,
-		.deadline_ms = in_ms(world, OBSERVE_MS),
-	};
-
-	if (observe(world->client, &options, ret_snapshot, err) < 0 ||
-	    remains_read_ends(world->client, ret_snapshot, in_ms(world, ENDS_MS), err) < 0)
-		return -1;
-	snapshot_outdate(ret_snapshot, world->outdated_before);
-	return 0;
+	return handle_observe(context, OBSERVE_FOR_CHANGE, OBSERVE_MS, ret_snapshot, err);
 }
 
 static int world_keep(void *context, struct err *err)
 {
-	const struct world_kube *world = context;
-
-	return world->lease ? kube_lease_keep(world->lease, in_ms(world, CHANGE_MS), err) : 0;
+	return handle_check_lock(context, err);
 }
 
 /* ---------------------------------------------------------------------------------------- Kubernetes */
@@ -66,20 +41,19 @@ static int world_keep(void *context, struct err *err)
 static int explain_scale(const struct snapshot *seen, int64_t replicas, struct err *err)
 {
 	if (err->kind == ERR_FORBIDDEN)
-		err_hint(err,
-		         "a Role must allow \"patch\" on \"statefulsets/scale\" of API group \"apps\"; check: "
-		         "kubectl auth can-i patch statefulsets.apps --subresource=scale -n %s",
-		         seen->namespace_name);
+		where_hint(err, snapshot_where(seen),
+		           "a Role must allow \"patch\" on \"statefulsets/scale\" of API group \"apps\"; check: "
+		           "kubectl auth can-i patch statefulsets.apps --subresource=scale {namespace}");
 	if (err->kind == ERR_NOT_FOUND)
-		err_hint(err,
-		         "the StatefulSet was there a moment ago; check: kubectl get statefulset %s -n %s; to scale it "
-		         "needs \"patch\" on \"statefulsets/scale\"",
-		         seen->set.name, seen->namespace_name);
+		where_hint(err, snapshot_where(seen),
+		           "the StatefulSet was there a moment ago; check: kubectl get statefulset %s {namespace}; to "
+		           "scale it needs \"patch\" on \"statefulsets/scale\"",
+		           seen->set.name);
 	return err_wrap(err, "cannot scale statefulset.apps/%s to %" PRId64, seen->set.name, replicas);
 }
 
 /* PATH followed by rest. Blocks. */
-static int patch(const struct world_kube *world, const char *path, const char *rest, const char *type, const char *body,
+static int patch(const struct handle *handle, const char *path, const char *rest, const char *type, const char *body,
                  struct err *err)
 {
 	_cleanup_free_ char *whole = xasprintf("%s%s", path, rest);
@@ -87,7 +61,7 @@ static int patch(const struct world_kube *world, const char *path, const char *r
 		.method = KUBE_PATCH, .path = whole, .content_type = type, .body = body
 	};
 
-	return kube_client_do(world->client, &call, in_ms(world, CHANGE_MS), err);
+	return kube_client_do(handle->client, &call, handle_in_ms(handle, CHANGE_MS), err);
 }
 
 static int world_set_replicas(void *context, const struct snapshot *seen, int64_t replicas, struct err *err)
@@ -110,17 +84,16 @@ static int world_set_replicas(void *context, const struct snapshot *seen, int64_
 static int explain_expect(const struct snapshot *seen, int64_t expect, struct err *err)
 {
 	if (err->kind == ERR_FORBIDDEN)
-		err_hint(err,
-		         "a Role must allow \"get\" and \"patch\" on \"configmaps\"; check: "
-		         "kubectl auth can-i patch configmaps -n %s",
-		         seen->namespace_name);
+		where_hint(err, snapshot_where(seen),
+		           "a Role must allow \"get\" and \"patch\" on \"configmaps\"; check: kubectl auth can-i patch "
+		           "configmaps {namespace}");
 	if (err->kind == ERR_CONFLICT && strstr(err->message, "Apply failed with ")) {
 		/* The owner of the field would set it back. */
 		err->kind = ERR_REFUSED;
-		err_hint(err,
-		         "another user or program owns this field: set bootstrap_expect to %" PRId64
-		         " at its source, or else: kubectl edit configmap %s-server -n %s",
-		         expect, seen->set.name, seen->namespace_name);
+		where_hint(err, snapshot_where(seen),
+		           "another user or program owns this field: set bootstrap_expect to %" PRId64
+		           " at its source, or else: kubectl edit configmap %s-server {namespace}",
+		           expect, seen->set.name);
 	}
 	return err_wrap(err, "cannot change bootstrap_expect in configmap/%s-server", seen->set.name);
 }
@@ -128,16 +101,16 @@ static int explain_expect(const struct snapshot *seen, int64_t expect, struct er
 /* Applied with deploy's field manager, so that a later deploy owns the field. */
 static int world_set_expect(void *context, const struct snapshot *seen, int64_t expect, struct err *err)
 {
-	const struct world_kube *world = context;
+	const struct handle *handle = context;
 	_cleanup_free_ char *name = xasprintf("%s-server", seen->set.name);
 	_cleanup_free_ char *path = kube_path("/api/v1", seen->namespace_name, "configmaps", name), *body = NULL;
 
 	if (!seen->expect.can_change)
 		return err_set(err, ERR_FAILED, "cannot change bootstrap_expect: configmap/%s does not have it", name);
 	body = expect_apply(seen, expect);
-	if (patch(world, path, "?fieldManager=" MANIFEST_MANAGED_BY, "application/apply-patch+yaml", body, err) < 0)
+	if (patch(handle, path, "?fieldManager=" MANIFEST_MANAGED_BY, "application/apply-patch+yaml", body, err) < 0)
 		return explain_expect(seen, expect, err);
-	return loop_sleep(kube_client_loop(world->client), CONFIG_SPREADS_MS, err);
+	return handle_sleep(handle, CONFIG_SPREADS_MS, err);
 }
 
 static const struct kube_claim *find_claim(const struct snapshot *seen, const char *name)
@@ -150,7 +123,7 @@ static const struct kube_claim *find_claim(const struct snapshot *seen, const ch
 
 static int world_delete_claim(void *context, const struct snapshot *seen, const char *name, struct err *err)
 {
-	const struct world_kube *world = context;
+	const struct handle *handle = context;
 	const struct kube_claim *claim = find_claim(seen, name);
 	_cleanup_free_ char *path = kube_path("/api/v1", seen->namespace_name, "persistentvolumeclaims", name);
 	bool deleted;
@@ -159,8 +132,8 @@ static int world_delete_claim(void *context, const struct snapshot *seen, const 
 		return err_set(err, ERR_FAILED,
 		               "cannot delete persistentvolumeclaim/%s: its uid and resourceVersion are not known",
 		               name);
-	if (kube_delete_as_seen(world->client, path, claim->uid, claim->resource_version, in_ms(world, CHANGE_MS),
-	                        &deleted, err) < 0)
+	if (kube_delete_as_seen(handle->client, path, claim->uid, claim->resource_version,
+	                        handle_in_ms(handle, CHANGE_MS), &deleted, err) < 0)
 		return err_wrap(err, "cannot delete persistentvolumeclaim/%s", name);
 	return 0;
 }
@@ -168,8 +141,9 @@ static int world_delete_claim(void *context, const struct snapshot *seen, const 
 static int explain_delete_pod(const struct snapshot *seen, const char *name, struct err *err)
 {
 	if (err->kind == ERR_FORBIDDEN)
-		err_hint(err, "a Role must allow \"delete\" on \"pods\"; check: kubectl auth can-i delete pods -n %s",
-		         seen->namespace_name);
+		where_hint(
+		    err, snapshot_where(seen),
+		    "a Role must allow \"delete\" on \"pods\"; check: kubectl auth can-i delete pods {namespace}");
 	return err_wrap(err, "cannot delete pod/%s", name);
 }
 
@@ -185,21 +159,21 @@ int world_kube_delete_pod(struct kube_client *client, const struct snapshot *sna
 
 static int world_delete_pod(void *context, const struct snapshot *seen, const char *name, struct err *err)
 {
-	const struct world_kube *world = context;
+	const struct handle *handle = context;
 	const struct server *server = snapshot_server_by_name(seen, name);
 	bool deleted;
 
 	if (!server || !server->pod.uid || !server->pod.resource_version)
 		return err_set(err, ERR_FAILED, "cannot delete pod/%s: its uid and resourceVersion are not known",
 		               name);
-	if (world_kube_delete_pod(world->client, seen, server, in_ms(world, CHANGE_MS), &deleted, err) < 0)
+	if (world_kube_delete_pod(handle->client, seen, server, handle_in_ms(handle, CHANGE_MS), &deleted, err) < 0)
 		return explain_delete_pod(seen, name, err);
 	return 0;
 }
 
 static int world_explain(void *context, const struct snapshot *seen, struct plan *plan, struct err *err)
 {
-	const struct world_kube *world = context;
+	const struct handle *handle = context;
 	const struct server *server = plan->subject ? snapshot_server_by_name(seen, plan->subject) : NULL;
 	struct waiting waiting = WAITING_INIT;
 	int status;
@@ -209,7 +183,8 @@ static int world_explain(void *context, const struct snapshot *seen, struct plan
 	waiting.reason = TAKE(plan->text);
 	waiting.broken = plan->broken;
 	waiting.look_at_events = plan->look_at_events;
-	status = waiting_explain_by_events(world->client, seen, server, in_ms(world, CHANGE_MS), &waiting, err);
+	status =
+	    waiting_explain_by_events(handle->client, seen, server, handle_in_ms(handle, CHANGE_MS), &waiting, err);
 	plan->text = TAKE(waiting.reason);
 	plan->broken = waiting.broken;
 	waiting_release(&waiting);
@@ -246,7 +221,7 @@ static enum tell_kind order_of(const struct step *step)
 
 static int world_tell(void *context, const struct snapshot *seen, const struct step *step, struct err *err)
 {
-	const struct world_kube *world = context;
+	const struct handle *handle = context;
 	const struct server *server = step->through ? snapshot_server_by_name(seen, step->through) : NULL;
 	_cleanup_free_ char *number = xasprintf("%" PRId64, step->number);
 	bool leaves = step->kind == STEP_LEAVE;
@@ -260,8 +235,8 @@ static int world_tell(void *context, const struct snapshot *seen, const struct s
 		order.argument = number;
 	else
 		order.argument = step->object && !leaves ? step->object : "";
-	if (tell(world->client, server, &order, world->access, in_ms(world, leaves ? LEAVE_MS : CHANGE_MS), &problem) ==
-	    0)
+	if (tell(handle->client, server, &order, &handle->access, handle_in_ms(handle, leaves ? LEAVE_MS : CHANGE_MS),
+	         &problem) == 0)
 		return 0;
 	if (!leaves || problem.kind != ERR_TIMEOUT)
 		return err_move(err, &problem);
@@ -274,24 +249,24 @@ static int world_tell(void *context, const struct snapshot *seen, const struct s
 static int world_crash(void *context, const struct snapshot *seen, struct crash_order *orders, size_t count,
                        struct err *err)
 {
-	const struct world_kube *world = context;
+	const struct handle *handle = context;
 
-	return crash(world->client, seen, orders, count, in_ms(world, CHANGE_MS), err);
+	return crash(handle->client, seen, orders, count, handle_in_ms(handle, CHANGE_MS), err);
 }
 
 static int world_remove_peers(void *context, const struct snapshot *seen, const struct crash_order *order,
                               struct err *err)
 {
-	const struct world_kube *world = context;
+	const struct handle *handle = context;
 
-	return crash_remove_peers(world->client, seen, order, in_ms(world, CHANGE_MS), err);
+	return crash_remove_peers(handle->client, seen, order, handle_in_ms(handle, CHANGE_MS), err);
 }
 
 static int world_inspect(void *context, const struct snapshot *seen, struct remains *ret_remains, struct err *err)
 {
-	const struct world_kube *world = context;
+	const struct handle *handle = context;
 
-	return remains_look(world->client, seen, ret_remains, in_ms(world, OBSERVE_MS), err);
+	return remains_look(handle->client, seen, ret_remains, handle_in_ms(handle, OBSERVE_MS), err);
 }
 
 /* --------------------------------------------------------------------------------------------- time */
@@ -304,15 +279,13 @@ static int64_t world_now_ms(void *context)
 
 static int world_sleep(void *context, int64_t milliseconds, struct err *err)
 {
-	const struct world_kube *world = context;
-
-	return loop_sleep(kube_client_loop(world->client), milliseconds, err);
+	return handle_sleep(context, milliseconds, err);
 }
 
-void world_kube(struct world_kube *context, struct world *ret_world)
+void world_kube(struct handle *handle, struct world *ret_world)
 {
 	*ret_world = (struct world){
-		.context = context,
+		.context = handle,
 		.observe = world_observe,
 		.keep = world_keep,
 		.set_replicas = world_set_replicas,

@@ -39,7 +39,7 @@ static int read_server_tokens(struct acl_setup *setup, struct err *err)
 
 	if (secret_read(setup->client, setup->snapshot->namespace_name, name, setup->deadline_ms, &setup->servers,
 	                err) < 0) {
-		_cleanup_free_ char *command = progress_command(setup->snapshot, "deploy");
+		_cleanup_free_ char *command = where_command(snapshot_where(setup->snapshot), "deploy");
 
 		return err->kind == ERR_NOT_FOUND ? err_hint(err, "create it again: %s", command) : -1;
 	}
@@ -273,7 +273,7 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 static int keep(struct acl_setup *setup, struct err *err)
 {
 	const struct secret_change change = { KEY_TOKEN, setup->management };
-	_cleanup_free_ char *command = progress_command(setup->snapshot, "deploy --reset-acls");
+	_cleanup_free_ char *command = where_command(snapshot_where(setup->snapshot), "deploy --reset-acls");
 	int status;
 
 	for (int tries = 1;; tries++) {
@@ -339,7 +339,7 @@ static int add_token(struct acl_setup *setup, struct err *err)
 
 static int lost(struct acl_setup *setup, struct err *err)
 {
-	_cleanup_free_ char *command = progress_command(setup->snapshot, "deploy --reset-acls");
+	_cleanup_free_ char *command = where_command(snapshot_where(setup->snapshot), "deploy --reset-acls");
 
 	err_set(err, ERR_REFUSED, "ACLs are bootstrapped already, and Consul does not know the token in secret/%s",
 	        setup->name);
@@ -352,7 +352,7 @@ static int lost(struct acl_setup *setup, struct err *err)
 
 static int missing(struct acl_setup *setup, struct err *err)
 {
-	_cleanup_free_ char *command = progress_command(setup->snapshot, "deploy --reset-acls");
+	_cleanup_free_ char *command = where_command(snapshot_where(setup->snapshot), "deploy --reset-acls");
 	bool is_gone = setup->missing.kind == ERR_NOT_FOUND;
 
 	err_move(err, &setup->missing);

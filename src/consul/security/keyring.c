@@ -145,7 +145,7 @@ static int check_complete(const struct rotation *rotation, struct err *err)
 
 		if (pool->nodes >= wanted)
 			continue;
-		health = progress_command(rotation->snapshot, "health");
+		health = where_command(snapshot_where(rotation->snapshot), "health");
 		err_set(err, ERR_REFUSED,
 		        "only %" PRId64 " of %" PRId64
 		        " agents in the %s gossip answer %s: no further steps until all do",
@@ -283,7 +283,7 @@ static void tell_leftovers(const struct rotation *rotation)
 		return;
 	names = strv_join(&claims, ", ", " and ");
 	words = xasprintf("scale %" PRId64 " --delete-claims", snapshot->set.replicas);
-	command = progress_command(snapshot, words);
+	command = where_command(snapshot_where(snapshot), words);
 	progress_tell(rotation->progress,
 	              "the data in %s has the old key: a server that starts with it cannot join; `%s` deletes it",
 	              names, command);

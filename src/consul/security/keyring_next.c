@@ -191,7 +191,7 @@ int keyring_check(const struct snapshot *snapshot, struct err *err)
 
 		if ((server->has_pod || snapshot_wants_ordinal(snapshot, server->ordinal)) &&
 		    check_server(snapshot, server, err) < 0) {
-			_cleanup_free_ char *health = progress_command(snapshot, "health");
+			_cleanup_free_ char *health = where_command(snapshot_where(snapshot), "health");
 
 			return err_hint(
 			    err, "all servers must be alive while the key changes; `%s` shows what is wrong", health);

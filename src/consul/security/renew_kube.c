@@ -193,7 +193,7 @@ static int take_servers(struct kube_world *world, struct err *err)
 		if (!snapshot_wants_ordinal(snapshot, server->ordinal))
 			continue;
 		if (!server->has_pod || !server->container || !view_answered(&server->view)) {
-			_cleanup_free_ char *health = progress_command(snapshot, "health");
+			_cleanup_free_ char *health = where_command(snapshot_where(snapshot), "health");
 
 			err_set(err, ERR_REFUSED,
 			        "%s does not answer: certificates are renewed only while all servers do", server->name);
@@ -218,6 +218,7 @@ int renew_certificates(struct kube_client *client, const struct snapshot *snapsh
 		                      .tls_name = xasprintf("%s-tls", snapshot->set.name),
 		                      .ca_name = xasprintf("%s-ca", snapshot->set.name) };
 	struct renew_order order = { .request = request,
+		                     .reach = snapshot->reach,
 		                     .name = snapshot->set.name,
 		                     .namespace_name = snapshot->namespace_name };
 	struct renew_world world = { .context = &context,

@@ -179,11 +179,10 @@ static int hint_to_give_up(const struct renew_order *order, struct err *err)
 {
 	_cleanup_free_ char *usual = TAKE(err->hint);
 
-	return err_hint(
-	    err,
-	    "%s\nif it is lost, give the change up (it has signed no certificate yet): kubectl patch secret "
-	    "%s-ca -n %s --type=json -p '[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'",
-	    usual, order->name, order->namespace_name);
+	return where_hint(err, (struct where){ order->reach, order->namespace_name, order->name },
+	                  "%s\nif it is lost, give the change up (it has signed no certificate yet): kubectl patch "
+	                  "secret %s-ca {namespace} --type=json -p '[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'",
+	                  usual, order->name);
 }
 
 /*

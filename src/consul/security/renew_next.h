@@ -54,6 +54,7 @@ struct renew_order {
 	const struct renew_request *request;
 	const char *name;
 	const char *namespace_name;
+	const struct reach *reach; /* for hints; NULL: none */
 	int64_t now_s;
 	bool settled; /* every server presents the certificate of NAME-tls */
 	bool begun;   /* the requested change has begun, in this run or an earlier one: do not begin another */

@@ -51,7 +51,7 @@ static int missing_entry(const struct choice *choice, const char *kind, const ch
 		               kind, name);
 	context = str_visible(choice->context->name, NAME_SHOWN);
 	err_set(err, ERR_CONFIG, "%s \"%s\" was not found for context \"%s\"", kind, name, context);
-	return err_hint(err, "see: kubectl config view");
+	return err_hint(err, "add it to the kubeconfig, or choose another context with --context");
 }
 
 static int choose_context(const struct kube_config_inputs *inputs, const struct kubeconfig *config,

@@ -21,7 +21,7 @@
 
 /* One request. */
 #define CALL_MS ((int64_t)5000)
-/* How often another holder's lease is read, and the pause after a conflict. */
+/* How often another holder's lease is read, or ours is checked; and the pause after a conflict. */
 #define LOOK_MS     ((int64_t)1000)
 #define CONFLICT_MS ((int64_t)50)
 /* How often a renewal or release is repeated because the object has changed. */
@@ -43,7 +43,33 @@ struct kube_lease {
 	cJSON *object;  /* as it was last read; NULL: it does not exist, or was not read */
 	bool held;
 	int64_t renewed_ms; /* when the last renewal was sent; monotonic */
+
+	/* The renewal, which runs beside whatever else the loop does. */
+	struct loop_timer *timer;
+	struct kube_call call;
+	char *body;
+	bool is_renewing;
+	int rounds;
+	int64_t begun_ms;
+	int64_t deadline_ms;
+	struct err problem; /* of the last one; empty: it succeeded */
 };
+
+static void on_timer(void *context);
+
+static void stop_renewing(struct kube_lease *lease)
+{
+	kube_client_cancel(lease->client, &lease->call);
+	kube_call_release(&lease->call);
+	replace_string(&lease->body, NULL);
+	loop_timer_set(lease->timer, CLOCK_NEVER);
+	lease->is_renewing = false;
+}
+
+static struct where where_of(const struct kube_lease *lease)
+{
+	return kube_client_where(lease->client, lease->namespace_name, NULL);
+}
 
 struct kube_lease *kube_lease_new(struct kube_client *client, const struct kube_lease_options *options)
 {
@@ -57,6 +83,7 @@ struct kube_lease *kube_lease_new(struct kube_client *client, const struct kube_
 	lease->now_ms = options->now_ms ? options->now_ms : clock_monotonic_ms;
 	lease->list_path = kube_path(GROUP, options->namespace_name, "leases", NULL);
 	lease->path = kube_path(GROUP, options->namespace_name, "leases", options->name);
+	lease->timer = loop_timer_new(kube_client_loop(client), on_timer, lease);
 	return lease;
 }
 
@@ -64,6 +91,9 @@ void kube_lease_free(struct kube_lease *lease)
 {
 	if (!lease)
 		return;
+	stop_renewing(lease);
+	loop_timer_free(lease->timer);
+	err_release(&lease->problem);
 	free(lease->namespace_name);
 	free(lease->name);
 	free(lease->holder);
@@ -129,37 +159,45 @@ static void replace_object(struct kube_lease *lease, cJSON *object)
 	lease->object = object;
 }
 
-/* One request, whose answer becomes lease->object. */
+static struct kube_call call_of(const struct kube_lease *lease, enum kube_method method, const char *body)
+{
+	return (struct kube_call){ .method = method,
+		                   .path = method == KUBE_POST ? lease->list_path : lease->path,
+		                   .body = body };
+}
+
+/* The answer becomes lease->object. A GET may find that there is none. */
+static int take_answer(struct kube_lease *lease, struct kube_call *call, struct err *err)
+{
+	if (call->method == KUBE_GET && call->err.kind == ERR_NOT_FOUND) {
+		replace_object(lease, NULL);
+		return 0;
+	}
+	if (err_move(err, &call->err) < 0)
+		return -1;
+	/* Without a version we would not notice that another program was faster. */
+	if (str_is_empty(json_string_at(call->json, "metadata.resourceVersion")))
+		return err_set(err, ERR_PROTOCOL, "%s %s: the answer is not a Lease with a resourceVersion",
+		               kube_method_name(call->method), call->path);
+	replace_object(lease, TAKE(call->json));
+	return 0;
+}
+
 static int exchange(struct kube_lease *lease, enum kube_method method, const cJSON *body, int64_t deadline_ms,
                     struct err *err)
 {
 	_cleanup_free_ char *text = body ? json_text(body) : NULL;
-	_cleanup_(kube_call_release) struct kube_call call = {
-		.method = method, .path = method == KUBE_POST ? lease->list_path : lease->path, .body = text
-	};
+	_cleanup_(kube_call_release) struct kube_call call = call_of(lease, method, text);
 
-	if (kube_client_do(lease->client, &call, clock_sooner(deadline_ms, CALL_MS), err) < 0)
+	if (kube_client_perform(lease->client, &call, 1, clock_sooner(deadline_ms, CALL_MS), err) < 0)
 		return -1;
-	/* Without a version we would not notice that another program was faster. */
-	if (str_is_empty(json_string_at(call.json, "metadata.resourceVersion")))
-		return err_set(err, ERR_PROTOCOL, "%s %s: the answer is not a Lease with a resourceVersion",
-		               kube_method_name(method), call.path);
-	replace_object(lease, TAKE(call.json));
-	return 0;
+	return take_answer(lease, &call, err);
 }
 
 /* Reads the Lease, which may not exist. */
 static int look(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 {
-	struct err problem = ERR_INIT;
-
-	if (exchange(lease, KUBE_GET, NULL, deadline_ms, &problem) == 0)
-		return 0;
-	if (problem.kind != ERR_NOT_FOUND)
-		return err_move(err, &problem);
-	err_release(&problem);
-	replace_object(lease, NULL);
-	return 0;
+	return exchange(lease, KUBE_GET, NULL, deadline_ms, err);
 }
 
 /* A MicroTime of now. */
@@ -200,7 +238,7 @@ static cJSON *claimed(const struct kube_lease *lease)
 	return body;
 }
 
-/* Takes or renews it. ERR_CONFLICT: it is no longer as in lease->object. */
+/* Takes it. ERR_CONFLICT: it is no longer as in lease->object. */
 static int claim(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_json_ cJSON *body = claimed(lease);
@@ -260,8 +298,8 @@ static int refuse(const struct kube_lease *lease, struct err *err)
 	_cleanup_free_ char *holder = name_holder(lease);
 
 	err_set(err, ERR_REFUSED, "another user is changing this: lease \"%s\" is held by %s", lease->name, holder);
-	return err_hint(err, "wait until that is done; see: kubectl get lease %s -n %s -o yaml", lease->name,
-	                lease->namespace_name);
+	return where_hint(err, where_of(lease),
+	                  "wait until that is done; see: kubectl get lease %s {namespace} -o yaml", lease->name);
 }
 
 /* lease->object was read at asked_ms or later. */
@@ -325,10 +363,10 @@ static int explain_failure(const struct kube_lease *lease, const char *what, str
 	/* Names all permissions at once. */
 	if (problem->kind == ERR_FORBIDDEN)
 		replace_string(&problem->hint,
-		               xasprintf("a Role must allow \"get\", \"create\" and \"update\" on \"leases\" of API "
-		                         "group \"coordination.k8s.io\"; check: kubectl auth can-i update "
-		                         "leases.coordination.k8s.io -n %s",
-		                         lease->namespace_name));
+		               where_text(where_of(lease),
+		                          "a Role must allow \"get\", \"create\" and \"update\" on \"leases\" of "
+		                          "API group \"coordination.k8s.io\"; check: kubectl auth can-i update "
+		                          "leases.coordination.k8s.io {namespace}"));
 	return err_move(err, problem);
 }
 
@@ -389,6 +427,8 @@ int kube_lease_take(struct kube_lease *lease, int64_t deadline_ms, kube_lease_wa
 	replace_string(&lease->acquired, micro_time());
 	status = take(lease, &watch, deadline_ms, waiting, context, err);
 	lease->held = status == 0;
+	if (lease->held)
+		loop_timer_set(lease->timer, clock_monotonic_ms() + LOOK_MS);
 	free(watch.seen);
 	return status;
 }
@@ -400,26 +440,71 @@ static int tell_lost(const struct kube_lease *lease, struct err *err)
 	_cleanup_free_ char *holder = name_holder(lease);
 
 	err_set(err, ERR_CONFLICT, "lease \"%s\" was taken over by %s", lease->name, holder);
-	return err_hint(err, "see: kubectl get lease %s -n %s -o yaml", lease->name, lease->namespace_name);
+	return where_hint(err, where_of(lease), "see: kubectl get lease %s {namespace} -o yaml", lease->name);
+}
+
+static void on_renewal_step(void *context, struct kube_call *call);
+
+/* A claim, or (after a conflict) a look at who has it now. */
+static void start_step(struct kube_lease *lease, bool claims)
+{
+	enum kube_method method = !claims ? KUBE_GET : lease->object ? KUBE_PUT : KUBE_POST;
+
+	kube_call_release(&lease->call);
+	replace_string(&lease->body, claims ? json_text_take(claimed(lease)) : NULL);
+	lease->call = call_of(lease, method, lease->body);
+	lease->begun_ms = lease->now_ms();
+	kube_client_start(lease->client, &lease->call, clock_sooner(lease->deadline_ms, CALL_MS), on_renewal_step,
+	                  lease);
 }
 
 /* Takes it again if it has no holder, or was deleted. */
-static int renew(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
+static void on_renewal_step(void *context, struct kube_call *call)
 {
-	for (int round = 1;; round++) {
-		struct err problem = ERR_INIT;
+	struct kube_lease *lease = context;
+	bool has_claimed = call->method != KUBE_GET;
 
-		if (claim(lease, deadline_ms, &problem) == 0)
-			return 0;
-		if (!has_changed(&problem) || round == ROUNDS_MAX)
-			return err_move(err, &problem);
-		err_release(&problem);
-		if (look(lease, deadline_ms, err) < 0)
-			return -1;
-		lease->held = !is_others(lease);
-		if (!lease->held)
-			return tell_lost(lease, err);
+	if (take_answer(lease, call, &lease->problem) < 0) {
+		if (has_claimed && has_changed(&lease->problem) && ++lease->rounds < ROUNDS_MAX) {
+			err_release(&lease->problem);
+			start_step(lease, false);
+			return;
+		}
+	} else if (has_claimed) {
+		lease->renewed_ms = lease->begun_ms;
+	} else if (is_others(lease)) {
+		lease->held = false;
+	} else {
+		start_step(lease, true);
+		return;
 	}
+	lease->is_renewing = false;
+}
+
+static void renew_if_due(struct kube_lease *lease, int64_t deadline_ms)
+{
+	if (!lease->held || lease->is_renewing || lease->now_ms() - lease->renewed_ms < lease->duration_s * 1000 / 3)
+		return;
+	err_release(&lease->problem);
+	lease->is_renewing = true;
+	lease->rounds = 0;
+	lease->deadline_ms = deadline_ms;
+	start_step(lease, true);
+}
+
+static void on_timer(void *context)
+{
+	struct kube_lease *lease = context;
+
+	renew_if_due(lease, CLOCK_NEVER);
+	loop_timer_set(lease->timer, clock_monotonic_ms() + LOOK_MS);
+}
+
+static bool has_renewed(void *context)
+{
+	const struct kube_lease *lease = context;
+
+	return !lease->is_renewing;
 }
 
 int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
@@ -428,12 +513,14 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 	_cleanup_err_ struct err problem = ERR_INIT;
 
 	assert(lease->acquired);
+	renew_if_due(lease, deadline_ms);
+	/* Each request ends by itself. */
+	if (loop_run(kube_client_loop(lease->client), has_renewed, lease, CLOCK_NEVER, err) < 0)
+		return -1;
 	if (!lease->held)
 		return tell_lost(lease, err);
-	if (lease->now_ms() - lease->renewed_ms < duration_ms / 3 || renew(lease, deadline_ms, &problem) == 0)
+	if (err_move(&problem, &lease->problem) == 0)
 		return 0;
-	if (!lease->held || problem.kind == ERR_INTERRUPTED)
-		return err_move(err, &problem);
 	/* Waiting does not grant a permission. */
 	if (problem.kind == ERR_FORBIDDEN)
 		return explain_failure(lease, "renew", &problem, err);
@@ -469,6 +556,7 @@ static int give_back(struct kube_lease *lease, int64_t deadline_ms, struct err *
 
 void kube_lease_release(struct kube_lease *lease, int64_t deadline_ms)
 {
+	stop_renewing(lease);
 	for (int round = 0; lease->acquired && round < ROUNDS_MAX; round++) {
 		_cleanup_err_ struct err problem = ERR_INIT;
 

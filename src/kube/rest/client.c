@@ -58,6 +58,11 @@ const struct strv *kube_client_warnings(const struct kube_client *client)
 	return &client->warnings;
 }
 
+struct where kube_client_where(const struct kube_client *client, const char *namespace_name, const char *set_name)
+{
+	return (struct where){ &client->options->reach, namespace_name, set_name };
+}
+
 struct loop *kube_client_loop(struct kube_client *client)
 {
 	return client->loop;

@@ -62,7 +62,8 @@ static int refusal(struct kube_request *request, struct err *err)
 {
 	struct kube_transport *transport = request->client->transport;
 
-	kube_status_error(request->call->http_status, buf_text(&request->body), request->body.len, err);
+	kube_status_error(&request->client->options->reach, request->call->http_status, buf_text(&request->body),
+	                  request->body.len, err);
 	if (request->call->http_status == 401)
 		kube_transport_hint(transport, err);
 	if (strstr(buf_text(&request->body), "HTTP request to an HTTPS server"))

@@ -186,7 +186,7 @@ static char *quoted_after(const char *message, const char *mark)
 }
 
 /* 'User "U" cannot VERB resource "R" in API group "G" in the namespace "NS"': which permission is missing. */
-static int hint_forbidden(const char *message, struct err *err)
+static int hint_forbidden(const struct reach *reach, const char *message, struct err *err)
 {
 	const char *cannot = strstr(message, " cannot ");
 	_cleanup_free_ char *verb = cannot ? safe_word(cannot + 8, strcspn(cannot + 8, " ")) : NULL;
@@ -200,21 +200,24 @@ static int hint_forbidden(const char *message, struct err *err)
 		return -1;
 	slash = strchr(resource, '/');
 	plain = xstrndup(resource, slash ? (size_t)(slash - resource) : strlen(resource));
-	return err_hint(err, "a Role must allow \"%s\" on \"%s\"%s%s%s; check: kubectl auth can-i %s %s%s%s%s%s%s%s",
-	                verb, resource, group ? " of API group \"" : "", group ? group : "", group ? "\"" : "", verb,
-	                plain, group ? "." : "", group ? group : "", slash ? " --subresource=" : "",
-	                slash ? slash + 1 : "", name_space ? " -n " : "", name_space ? name_space : "");
+	return where_hint(
+	    err, (struct where){ .reach = reach },
+	    "a Role must allow \"%s\" on \"%s\"%s%s%s; check: kubectl auth can-i %s %s%s%s%s%s%s%s {context}", verb,
+	    resource, group ? " of API group \"" : "", group ? group : "", group ? "\"" : "", verb, plain,
+	    group ? "." : "", group ? group : "", slash ? " --subresource=" : "", slash ? slash + 1 : "",
+	    name_space ? " -n " : "", name_space ? name_space : "");
 }
 
-static int hint(long http_status, const cJSON *status, const char *message, struct err *err)
+static int hint(const struct reach *reach, long http_status, const cJSON *status, const char *message, struct err *err)
 {
 	int64_t seconds = json_int_at(status, "details.retryAfterSeconds", 0);
 
 	if (http_status == 401)
-		return err_hint(err, "the server does not accept the credentials in the kubeconfig (expired?): log in "
-		                     "again; see: kubectl config view --minify");
+		return where_hint(err, (struct where){ .reach = reach },
+		                  "the server does not accept the credentials in the kubeconfig (expired?): log in "
+		                  "again; see: kubectl config view --minify {context}");
 	if (http_status == 403 && message)
-		return hint_forbidden(message, err);
+		return hint_forbidden(reach, message, err);
 	if (err->kind == ERR_UNAVAILABLE && seconds > 0)
 		return err_hint(err, "try again in %lld s", (long long)seconds);
 	return -1;
@@ -307,19 +310,19 @@ static cJSON *parse_status(const char *body, size_t length)
 	return NULL;
 }
 
-int kube_status_error(long http_status, const char *body, size_t length, struct err *err)
+int kube_status_error(const struct reach *reach, long http_status, const char *body, size_t length, struct err *err)
 {
 	_cleanup_json_ cJSON *status = parse_status(body ? body : "", body ? length : 0);
 
 	if (http_status == 401) {
 		err_set(err, ERR_UNAUTHORIZED, "You must be logged in to the server (Unauthorized)");
-		return hint(http_status, NULL, NULL, err);
+		return hint(reach, http_status, NULL, NULL, err);
 	}
 	if (status)
 		set_status(http_status, status, err);
 	else
 		set_generic(http_status, body, body ? length : 0, err);
-	hint(http_status, status, err->message, err);
+	hint(reach, http_status, status, err->message, err);
 	return -1;
 }
 
@@ -363,7 +366,7 @@ static bool is_of_proxy(long http_status, const char *body, size_t length, const
 	       http_status == 501;
 }
 
-static int set_of_proxy(long http_status, const char *body, size_t length, struct err *err)
+static int set_of_proxy(const struct reach *reach, long http_status, const char *body, size_t length, struct err *err)
 {
 	_cleanup_json_ cJSON *status = parse_status(body ? body : "", body ? length : 0);
 	_cleanup_free_ char *words = status ? xstrdup("") : body_words(body, body ? length : 0);
@@ -375,8 +378,9 @@ static int set_of_proxy(long http_status, const char *body, size_t length, struc
 		err_set(err, http_status >= 500 ? ERR_UNAVAILABLE : ERR_UNREACHABLE,
 		        PROXY_WORDS "it answered %ld%s%s%s", http_status, *words ? " (\"" : "", words,
 		        *words ? "\")" : "");
-	return err_hint(err, "the proxy must allow WebSocket upgrades (HTTP/1.1); see which server and proxy are used: "
-	                     "kubectl config view --minify");
+	return where_hint(err, (struct where){ .reach = reach },
+	                  "the proxy must allow WebSocket upgrades (HTTP/1.1); see which server and proxy are used: "
+	                  "kubectl config view --minify {context}");
 }
 
 bool kube_status_is_of_proxy(const struct err *err)
@@ -385,21 +389,22 @@ bool kube_status_is_of_proxy(const struct err *err)
 	       (strstr(err->message, PROXY_WORDS) || strstr(err->message, "closed the connection without an answer"));
 }
 
-int kube_status_upgrade_error(long http_status, const char *body, size_t length, const char *path, struct err *err)
+int kube_status_upgrade_error(const struct reach *reach, long http_status, const char *body, size_t length,
+                              const char *path, struct err *err)
 {
 	_cleanup_free_ char *name_space = path_part(path, "/namespaces/", "/");
 	_cleanup_free_ char *pod = path_part(path, "/pods/", "/");
 	_cleanup_free_ char *mark = xasprintf("/pods/%s/", pod ? pod : "");
 	_cleanup_free_ char *subresource = path_part(path, mark, "?");
 
-	kube_status_error(http_status, body, length, err);
+	kube_status_error(reach, http_status, body, length, err);
 	if (is_of_proxy(http_status, body, length, err))
-		return set_of_proxy(http_status, body, length, err);
+		return set_of_proxy(reach, http_status, body, length, err);
 	if (http_status != 403 || !lacks_reason(err->message) || !name_space || !pod || !subresource)
 		return -1;
 	replace_string(&err->message,
 	               xasprintf("pods \"%s\" is forbidden: you cannot create resource \"pods/%s\" in API "
 	                         "group \"\" in the namespace \"%s\"",
 	                         pod, subresource, name_space));
-	return hint_forbidden(err->message, err);
+	return hint_forbidden(reach, err->message, err);
 }

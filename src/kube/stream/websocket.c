@@ -309,7 +309,8 @@ static void on_refused(struct kube_websocket *websocket)
 
 	if (try_next_protocol(websocket) || try_new_credentials(websocket))
 		return;
-	kube_status_upgrade_error(answer->status, buf_text(&answer->body), answer->body.len, websocket->path, &err);
+	kube_status_upgrade_error(websocket->pool->reach, answer->status, buf_text(&answer->body), answer->body.len,
+	                          websocket->path, &err);
 	if (answer->status == 401)
 		kube_transport_hint(websocket->pool->transport, &err);
 	end(websocket, &err);

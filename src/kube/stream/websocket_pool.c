@@ -264,6 +264,7 @@ struct kube_websocket_pool *websocket_pool(struct kube_client *client)
 	if (pool)
 		return pool;
 	pool = xcalloc(1, sizeof(*pool));
+	pool->reach = kube_client_where(client, NULL, NULL).reach;
 	pool->loop = kube_client_loop(client);
 	pool->transport = kube_client_transport(client);
 	pool->multi = kube_multi_new(pool->loop);

@@ -1,8 +1,8 @@
-/* What a person reads of a plan and of its execution. include/cmd/change_screen.h. */
+/* What a person reads of a plan and of its execution. include/cmd/screen/change.h. */
 #include <criterion/criterion.h>
 
 #include "unit/consul/sample.h"
-#include "cmd/change_screen.h"
+#include "cmd/screen/change.h"
 #include "util/mem.h"
 #include "util/str.h"
 

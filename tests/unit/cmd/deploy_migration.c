@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "support/cluster.h"
-#include "cmd/deploy_run.h"
+#include "cmd/deploy/deploying.h"
 #include "consul/model/manifest_keys.h"
 #include "util/json.h"
 #include "util/loop.h"
@@ -18,6 +18,8 @@ struct scene {
 	struct loop *loop;
 	struct kube_client_options client_options;
 	struct cmd_context context;
+	struct kube_config config;
+	struct handle handle;
 	struct deploying deploying;
 	struct apply_object set;
 	struct err err;
@@ -28,16 +30,16 @@ static void begin(struct scene *scene, const char *version)
 	const struct cluster_server servers[] = { { .version = version },
 		                                  { .version = version },
 		                                  { .version = version } };
-	struct kube_config *config = &scene->deploying.connection.config;
+	struct kube_config *config = &scene->config;
+	struct kube_client *client = NULL;
 
-	*scene = (struct scene){ .deploying = { .connection = CONNECTION_INIT } };
+	*scene = (struct scene){ .config = KUBE_CONFIG_INIT, .deploying = { .handle = &scene->handle } };
 	scene->cluster = cluster_start(&(struct cluster_options){ .servers = servers, .count = 3 });
 	scene->loop = loop_new();
 	config->server = xstrdup(apiserver_url(cluster_api(scene->cluster)));
 	config->namespace_name = xstrdup("consul");
-	cr_assert_eq(kube_client_new(scene->loop, config, &scene->client_options, &scene->deploying.connection.client,
-	                             &scene->err),
-	             0);
+	cr_assert_eq(kube_client_new(scene->loop, config, &scene->client_options, &client, &scene->err), 0);
+	scene->handle = handle_make(client, "consul", "consul", NULL);
 	scene->context.messages = stderr;
 	scene->deploying.context = &scene->context;
 	scene->set.json = json_object(
@@ -46,8 +48,11 @@ static void begin(struct scene *scene, const char *version)
 
 static void end(struct scene *scene)
 {
-	kube_client_free(scene->deploying.connection.client);
-	kube_config_release(&scene->deploying.connection.config);
+	struct kube_client *client = scene->handle.client;
+
+	handle_release(&scene->handle);
+	kube_client_free(client);
+	kube_config_release(&scene->config);
 	loop_free(scene->loop);
 	cluster_stop(scene->cluster);
 	cJSON_Delete(scene->set.json);

@@ -1,8 +1,8 @@
-/* cmd/difference_screen.h */
+/* cmd/screen/difference.h */
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "cmd/difference_screen.h"
+#include "cmd/screen/difference.h"
 #include "consul/manifest/difference.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -1,8 +1,8 @@
-/* What a person reads of a drill. include/cmd/failover_screen.h. */
+/* What a person reads of a drill. include/cmd/screen/failover.h. */
 #include <criterion/criterion.h>
 
 #include "unit/consul/sample.h"
-#include "cmd/failover_screen.h"
+#include "cmd/screen/failover.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "unit/consul/sample.h"
-#include "cmd/health_screen.h"
+#include "cmd/screen/health.h"
 #include "consul/model/certificate.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -14,8 +14,8 @@ void reality_connect_to(struct reality *reality, const char *url)
 	reality->config.namespace_name = xstrdup("ns");
 	cr_assert_eq(
 	    kube_client_new(reality->loop, &reality->config, &reality->options, &reality->client, &reality->err), 0);
-	reality->kube = (struct world_kube){ .client = reality->client, .namespace_name = "ns" };
-	world_kube(&reality->kube, &reality->world);
+	reality->handle = handle_make(reality->client, "ns", NULL, NULL);
+	world_kube(&reality->handle, &reality->world);
 }
 
 static void see(struct snapshot *seen)
@@ -43,6 +43,7 @@ void reality_start(struct reality *reality, const struct apiserver_route *routes
 
 void reality_stop(struct reality *reality)
 {
+	handle_release(&reality->handle);
 	kube_client_free(reality->client);
 	loop_free(reality->loop);
 	apiserver_stop(reality->server);

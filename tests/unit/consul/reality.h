@@ -15,7 +15,7 @@ struct reality {
 	struct kube_config config;
 	struct kube_client_options options;
 	struct kube_client *client;
-	struct world_kube kube;
+	struct handle handle;
 	struct world world;
 	struct snapshot seen;
 	struct err err;

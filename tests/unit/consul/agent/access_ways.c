@@ -27,7 +27,7 @@ static void look(struct access *access)
 	struct observe_options how = {
 		.namespace_name = "consul",
 		.access = access,
-		.autopilot = true,
+		.wants = OBSERVE_AUTOPILOT,
 		.deadline_ms = clock_monotonic_ms() + TELL_LONG_MS,
 	};
 

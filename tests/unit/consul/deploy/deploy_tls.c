@@ -323,7 +323,7 @@ Test(deploy_tls, the_key_of_the_users_authority_is_not_stored)
 	request.authority = &other;
 	cr_assert_eq(fixture_plan(&fixture, &request), -1);
 	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
-	cr_expect_not_null(strstr(fixture.err.hint, "--rotate-certs"));
+	cr_expect_not_null(strstr(fixture.err.hint, "kubectl consul rotate ca --tls-ca-cert FILE"));
 	/* Nor where only the servers' certificate is left to tell. */
 	json_set(fixture.store.objects, ca_path, NULL);
 	encode_secret(&fixture, tls_path);

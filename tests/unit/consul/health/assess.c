@@ -209,7 +209,7 @@ Test(assess, a_consul_too_old_for_its_data_goes_back_to_the_newer_image)
 	snapshot.servers[2].last_words = xstrdup("Unrecognized msg type 31");
 	expect_too_old(&snapshot, "kubectl set image statefulset/consul consul=hashicorp/consul:1.21 -n ns");
 	replace_string(&snapshot.set.managed_by, xstrdup("kubectl-consul"));
-	expect_too_old(&snapshot, "kubectl consul deploy --rollback -n ns");
+	expect_too_old(&snapshot, "kubectl consul upgrade --rollback -n ns");
 	replace_string(&snapshot.set.managed_by, NULL);
 	for (size_t i = 0; i < 2; i++)
 		replace_string(&snapshot.servers[i].pod.containers[0].image, xstrdup("consul:1.8.7"));

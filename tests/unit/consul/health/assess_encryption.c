@@ -106,7 +106,7 @@ Test(assess_encryption, deploy_replaces_only_its_own_certificates)
 	present_all(&snapshot, 12);
 	expect_finding(&snapshot, "certificate-expires",
 	               "the certificate of consul-0, consul-1 and consul-2 expires in 12 days, on 2023-11-26", NULL,
-	               "kubectl consul deploy --rotate-certs -n ns", "HEALTHY certificate-expires");
+	               "kubectl consul rotate certs -n ns", "HEALTHY certificate-expires");
 	sample_init(&snapshot, 3);
 	present(&snapshot, 2, 1, "cc");
 	expect_finding(&snapshot, "certificate-expires", "the certificate of consul-2 expires in 1 day, on 2023-11-15",
@@ -116,7 +116,7 @@ Test(assess_encryption, deploy_replaces_only_its_own_certificates)
 	present_all(&snapshot, -3);
 	expect_finding(&snapshot, "certificate-expired",
 	               "the certificate of consul-0, consul-1 and consul-2 expired on 2023-11-11", NULL,
-	               "kubectl consul deploy --rotate-certs -n ns", "DEGRADED certificate-expired");
+	               "kubectl consul rotate certs -n ns", "DEGRADED certificate-expired");
 }
 
 Test(assess_encryption, a_rotation_that_is_not_finished)
@@ -128,7 +128,7 @@ Test(assess_encryption, a_rotation_that_is_not_finished)
 	present_all(&snapshot, 364);
 	present(&snapshot, 0, 12, "old");
 	expect_finding(&snapshot, "certificates-differ", "consul-0 does not use the newest certificate yet", NULL,
-	               "kubectl consul deploy --rotate-certs -n ns", "HEALTHY certificates-differ");
+	               "kubectl consul rotate certs -n ns", "HEALTHY certificates-differ");
 	sample_init(&snapshot, 3);
 	make_ours(&snapshot, true);
 	present_all(&snapshot, 12);

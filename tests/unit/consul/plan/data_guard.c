@@ -153,10 +153,10 @@ Test(data_guard, data_of_another_cluster_is_not_what_the_others_have)
 
 	sample_init(&snapshot, 2);
 	keep_all(&snapshot, DATA_HOME_CONTAINER);
-	cr_expect_eq(data_guard_step(&snapshot, &step, &err), 0);
+	cr_expect_eq(data_guard_step(&snapshot, &(struct goal){ .kind = GOAL_ROLLOUT }, &step, &err), 0);
 	sample_forget_peer(&snapshot, 0, "consul-1");
 	replace_string(&snapshot.servers[0].view.peers[0].id, xstrdup("id-anew"));
-	cr_expect_eq(data_guard_step(&snapshot, &step, &err), -1);
+	cr_expect_eq(data_guard_step(&snapshot, &(struct goal){ .kind = GOAL_ROLLOUT }, &step, &err), -1);
 	cr_expect_eq(err.kind, ERR_REFUSED);
 	snapshot_release(&snapshot);
 }

@@ -42,6 +42,39 @@ Test(plan_rollout, followers_from_the_highest_and_the_leader_last)
 	snapshot_release(&snapshot);
 }
 
+#define RESTART(servers_)                                                                                              \
+	(&(const struct goal){ .kind = GOAL_ROLLOUT, .created_before = SAMPLE_NOW, .servers = (servers_) })
+
+Test(plan_rollout, only_the_named_servers_restart_and_the_leader_last)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	struct snapshot snapshot;
+
+	sample_init(&snapshot, 5);
+	strv_add(&names, "consul-0");
+	strv_add(&names, "consul-3");
+	plan_check_forward(&snapshot, RESTART(&names),
+	                   (const char *const[]){ "step restart consul-3: *", "step transfer-leader *",
+	                                          "step restart consul-0: *", "done", NULL });
+	snapshot_release(&snapshot);
+}
+
+Test(plan_rollout, a_named_server_does_not_restart_while_another_one_is_down)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	struct snapshot snapshot;
+	struct plan plan = PLAN_INIT;
+
+	sample_init(&snapshot, 3);
+	sample_stop(&snapshot, 2, "CrashLoopBackOff");
+	strv_add(&names, "consul-1");
+	plan_next(&snapshot, RESTART(&names), &plan);
+	cr_expect(plan.kind == PLAN_WAIT || plan.kind == PLAN_REFUSE);
+	cr_expect_str_eq(plan.subject, "consul-2");
+	plan_release(&plan);
+	snapshot_release(&snapshot);
+}
+
 /* `restart`: nothing has a new template. */
 Test(plan_rollout, pods_that_are_too_old_are_replaced_without_a_new_template)
 {
@@ -50,8 +83,7 @@ Test(plan_rollout, pods_that_are_too_old_are_replaced_without_a_new_template)
 	sample_init(&snapshot, 3);
 	plan_check(&snapshot, ROLLOUT, "done");
 	snapshot.servers[1].pod.created_at = SAMPLE_NOW;
-	snapshot_outdate(&snapshot, SAMPLE_NOW);
-	plan_check_forward(&snapshot, ROLLOUT,
+	plan_check_forward(&snapshot, RESTART(NULL),
 	                   (const char *const[]){ "step restart consul-2: *", "step transfer-leader *",
 	                                          "step restart consul-0: *", "done", NULL });
 	snapshot_release(&snapshot);
@@ -64,8 +96,7 @@ Test(plan_rollout, no_pod_is_too_old_while_kubernetes_replaces_pods)
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
-	snapshot_outdate(&snapshot, SAMPLE_NOW);
-	plan_expect(&snapshot, ROLLOUT, "wait *a rolling update is*");
+	plan_expect(&snapshot, RESTART(NULL), "wait *a rolling update is*");
 }
 
 Test(plan_rollout, a_leader_that_cannot_transfer_leadership_is_replaced_all_the_same)

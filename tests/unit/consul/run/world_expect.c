@@ -128,7 +128,7 @@ Test(world_expect, observing_reads_deploys_config_map)
 	struct reality reality = { 0 };
 
 	reality_connect_to(&reality, apiserver_url(cluster_api(cluster)));
-	reality.kube.namespace_name = "consul";
+	reality.handle.namespace_name = "consul";
 	cr_assert_eq(reality.world.observe(reality.world.context, &snapshot, &reality.err), 0, "%s",
 	             reality.err.message);
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/api/v1/namespaces/consul/configmaps/consul-server"),

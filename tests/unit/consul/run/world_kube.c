@@ -489,8 +489,8 @@ Test(world_kube, a_lease_that_was_taken_over_is_not_kept)
 	int status;
 
 	reality_start(&reality, routes);
-	reality.kube.lease = kube_lease_new(reality.client, &options);
-	cr_assert_eq(kube_lease_take(reality.kube.lease, end_ms, NULL, NULL, &reality.err), 0, "%s",
+	reality.handle.lease = kube_lease_new(reality.client, &options);
+	cr_assert_eq(kube_lease_take(reality.handle.lease, end_ms, NULL, NULL, &reality.err), 0, "%s",
 	             reality.err.message);
 	/* Until it is time to renew it. */
 	while ((status = reality.world.keep(reality.world.context, &reality.err)) == 0 && clock_monotonic_ms() < end_ms)
@@ -498,7 +498,7 @@ Test(world_kube, a_lease_that_was_taken_over_is_not_kept)
 	cr_assert_eq(status, -1);
 	cr_expect_eq(reality.err.kind, ERR_CONFLICT);
 	cr_expect_str_eq(reality.err.message, "lease \"l\" was taken over by bob");
-	kube_lease_free(reality.kube.lease);
+	kube_lease_free(TAKE(reality.handle.lease));
 	reality_stop(&reality);
 }
 
@@ -510,7 +510,7 @@ static void observe_cluster(const struct cluster_options *how, struct snapshot *
 	struct reality reality = { 0 };
 
 	reality_connect_to(&reality, apiserver_url(cluster_api(cluster)));
-	reality.kube.namespace_name = "consul";
+	reality.handle.namespace_name = "consul";
 	cr_assert_eq(reality.world.observe(reality.world.context, ret_snapshot, &reality.err), 0, "%s",
 	             reality.err.message);
 	*ret_asked = apiserver_count(cluster_api(cluster), "GET", "/v1/operator/autopilot/configuration");

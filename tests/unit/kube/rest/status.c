@@ -10,7 +10,7 @@ static void expect(long http_status, const char *body, enum err_kind kind, const
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_free_ char *actual = NULL;
 
-	cr_assert_eq(kube_status_error(http_status, body, body ? strlen(body) : 0, &err), -1);
+	cr_assert_eq(kube_status_error(NULL, http_status, body, body ? strlen(body) : 0, &err), -1);
 	actual = err_text(&err);
 	cr_expect_str_eq(actual, text);
 	cr_expect_eq(err.kind, kind, "kind %d: %s", (int)err.kind, text);
@@ -20,7 +20,7 @@ static void expect_hint(long http_status, const char *body, const char *hint)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(kube_status_error(http_status, body, strlen(body), &err), -1);
+	cr_assert_eq(kube_status_error(NULL, http_status, body, strlen(body), &err), -1);
 	if (hint)
 		cr_expect_str_eq(err.hint ? err.hint : "(none)", hint);
 	else
@@ -126,7 +126,7 @@ Test(status, texts_are_printable_and_bounded)
 	expect(404, "{\"kind\":\"Status\",\"reason\":\"Not\\u001bFound\",\"message\":\"a\\u001b[2J\\r\\nb\"}",
 	       ERR_NOT_FOUND, "Error from server (Not^[Found): a^[[2J b");
 	memset(large, 'x', sizeof(large));
-	kube_status_error(500, large, sizeof(large), &err);
+	kube_status_error(NULL, 500, large, sizeof(large), &err);
 	cr_expect_lt(strlen(err.message), 400);
 }
 
@@ -176,7 +176,7 @@ Test(status, a_refused_upgrade_names_the_verb)
 		              rows[i].reason);
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_expect_eq(kube_status_upgrade_error(403, body, strlen(body), path, &err), -1);
+		cr_expect_eq(kube_status_upgrade_error(NULL, 403, body, strlen(body), path, &err), -1);
 		cr_expect_eq(err.kind, ERR_FORBIDDEN);
 		cr_expect_str_eq(err.message, rows[i].message);
 		if (i < 2)
@@ -209,8 +209,9 @@ Test(status, an_upgrade_that_a_proxy_refuses_is_no_missing_permission)
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_expect_eq(kube_status_upgrade_error(rows[i].status, rows[i].body, strlen(rows[i].body), path, &err),
-		             -1);
+		cr_expect_eq(
+		    kube_status_upgrade_error(NULL, rows[i].status, rows[i].body, strlen(rows[i].body), path, &err),
+		    -1);
 		cr_expect_eq(kube_status_is_of_proxy(&err), rows[i].words != NULL, "%zu: %s", i, err.message);
 		if (!rows[i].words)
 			continue;

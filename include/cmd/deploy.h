@@ -1,0 +1,93 @@
+/*
+ * cmd/deploy.h - the core of `deploy` and `upgrade`: options in, objects applied and servers replaced. Its parts are in
+ * src/cmd/deploy.
+ */
+#ifndef CMD_DEPLOY_H
+#define CMD_DEPLOY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cmd/cmd.h"
+#include "cmd/input.h"
+#include "consul/deploy/deploy.h"
+#include "consul/deploy/upgrade.h"
+#include "util/err.h"
+
+enum deploy_output { DEPLOY_OUTPUT_YAML, DEPLOY_OUTPUT_JSON, DEPLOY_OUTPUT_NAME };
+
+/* What a run does. All but the first and the last change no server. */
+enum deploy_mode {
+	DEPLOY_APPLY,
+	DEPLOY_PREFLIGHT,
+	DEPLOY_DIFF,
+	DEPLOY_PRINT, /* -o */
+	DEPLOY_PRINT_CLIENT,
+	DEPLOY_SHOW_VALUES,
+	DEPLOY_SCHEMA,
+	DEPLOY_ROTATE,
+};
+
+struct deploy_options {
+	int64_t replicas;
+	const char *image;
+	const char *storage_size;
+	const char *storage_class;
+	const char *datacenter;
+	const char *cluster_domain;
+	const char *config_path;
+	const char *values_path;
+	bool show_values;
+	bool values_schema;
+	bool yes;
+	const char *license_path;
+	const char *license_secret;
+	bool tls;
+	bool no_tls;
+	struct authority_files authority;
+	const char *key_in_use_path;
+	bool acls;
+	int acl_default_policy; /* the index into its choices */
+	bool mesh;
+	int print_client; /* enum clients_kind, if the option was given */
+	bool reset_acls;
+	bool preflight;
+	bool skip_preflight;
+	bool diff;
+	bool via_versions;
+	bool force;
+	const char *backup_path;
+	bool rollback;
+	bool rotate_certs;
+	bool rotate_authority;
+	bool rotate_gossip_key;
+	struct strv files;
+	bool recursive;
+	bool wait;
+	bool force_conflicts;
+	enum cmd_dry_run dry_run;
+	enum deploy_output output;
+
+	/* From the others. */
+	enum deploy_mode mode;
+	bool is_upgrade; /* the verb: no cluster is created */
+	enum deploy_wish wants_tls;
+	enum deploy_wish wants_mesh;
+	enum deploy_acls wants_acls;
+};
+
+extern const struct option deploy_option_table[];
+
+/* The options of `deploy` as parsed, with the members below "from the others" filled in. ERR_USAGE: they cannot be combined. */
+int deploy_options_read(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
+    __attribute__((warn_unused_result));
+
+/* Does what options say, to the StatefulSet of this name. Not for DEPLOY_SCHEMA and DEPLOY_ROTATE. */
+int deploy_run(const struct cmd_context *context, const struct deploy_options *options, const char *set_name,
+               int *ret_exit_code, struct err *err) __attribute__((warn_unused_result));
+
+/* The commands that take the servers to upgrade->image, one on each line. New string. */
+char *deploy_next_versions(struct where where, const struct deploy_options *options, const struct upgrade *upgrade)
+    __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,48 @@
+/*
+ * cmd/screen/health.h - a cluster's health as a person reads it: verdict line, server table, findings. Pure.
+ */
+#ifndef CMD_HEALTH_SCREEN_H
+#define CMD_HEALTH_SCREEN_H
+
+#include <stdbool.h>
+
+#include "consul/health/assess.h"
+#include "consul/model/snapshot.h"
+#include "util/buf.h"
+#include "util/term.h"
+
+struct health_screen_options {
+	bool wide;           /* more columns, notes, and every finding in full */
+	bool no_headers;
+	const char *program; /* "kubectl consul" */
+};
+
+enum term_style health_screen_style(enum verdict verdict);
+
+/* "HEALTHY  consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure", with a newline. */
+void health_screen_verdict(const struct snapshot *snapshot, const struct assessment *assessment, const struct term *term,
+			   struct buf *out);
+
+/*
+ * The findings, and how to read more about them; nothing if there are none. Unless wide, findings of severity info are only
+ * counted, and findings of the same kind with the same cause are one. A command that is wider than the terminal goes on after a
+ * backslash, so that it can be pasted.
+ */
+void health_screen_findings(const struct assessment *assessment, const struct health_screen_options *options,
+			    const struct term *term, struct buf *out);
+
+/*
+ * Verdict, table, encryption and findings. On a terminal with few rows, warnings that do not fit are only counted, with their
+ * titles. If the screen is still too small, the verdict comes again at the end.
+ */
+void health_screen(const struct snapshot *snapshot, const struct assessment *assessment,
+		   const struct health_screen_options *options, const struct term *term, struct buf *out);
+
+/* The member table of `consul members` once, the servers that have another one, and "cluster is healthy" if it is. */
+void health_screen_members(const struct snapshot *snapshot, const struct assessment *assessment,
+			   const struct health_screen_options *options, const struct term *term, struct buf *out);
+
+/* The exit code (enum cmd_exit) of a command that ends with this verdict. */
+int health_exit_code(enum verdict verdict);
+
+#endif

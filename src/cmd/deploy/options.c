@@ -1,0 +1,522 @@
+/* See include/cmd/deploy.h. */
+#include "cmd/deploy.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "deploying.h"
+#include "cmd/save.h"
+#include "consul/manifest/manifest.h"
+#include "consul/model/manifest_keys.h"
+#include "util/file.h"
+#include "util/hcl.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+static const char *const deploy_output_choices[] = { "yaml", "json", "name", NULL };
+static const char *const policy_choices[] = { "allow", "deny", NULL };
+static const char *const client_choices[] = { "agent", "dataplane", "helm", NULL };
+
+#define DEPLOY_AT(member_) OPTION_AT(struct deploy_options, member_)
+
+const struct option deploy_option_table[] = {
+	{ .name = "replicas",
+	  .kind = OPTION_INT,
+	  DEPLOY_AT(replicas),
+	  .min = 1,
+	  .max = MANIFEST_REPLICAS_MAX,
+	  .value_name = "N",
+	  .complete = COMPLETE_SIZE,
+	  .help = "Number of servers: 3 (the default) or 5. An existing cluster is scaled last, as by `kubectl consul "
+	          "scale`." },
+	{ .name = "image",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(image),
+	  .value_name = "IMAGE",
+	  .help = "Container image of the servers, or only its version (1.21). Default: " MANIFEST_IMAGE
+	          " for a new cluster, otherwise no change." },
+	{ .name = "acls",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(acls),
+	  .help =
+	      "Enable ACLs: requests need a token. The management token is stored in the Secret NAME-acl-bootstrap, "
+	      "where the other commands find it. In a running cluster requests without a token are still allowed, "
+	      "until --acl-default-policy deny." },
+	{ .name = "mesh",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(mesh),
+	  .help = "Enable the service mesh: Consul's CA for services and client agents, and the gRPC ports for "
+	          "consul-dataplane. In a running cluster all servers restart, one at a time." },
+	{ .name = "storage-size",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(storage_size),
+	  .value_name = "SIZE",
+	  .help = "Size of each server's volume. Default: " MANIFEST_STORAGE_SIZE ". Cannot be changed later." },
+	{ .name = "storage-class",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(storage_class),
+	  .value_name = "NAME",
+	  .complete = COMPLETE_STORAGE_CLASS,
+	  .help = "StorageClass of the volumes. Default: the default class of Kubernetes. Cannot be changed later." },
+	{ .name = "preflight",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(preflight),
+	  .help = "Only check for problems. Change nothing. A new image is checked in a pod, which is then deleted." },
+	{ .name = "diff",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(diff),
+	  .help = "Only show what would change, and which servers would be replaced." },
+	CMD_OPTION_DRY_RUN(struct deploy_options, dry_run),
+	{ .name = "output",
+	  .letter = 'o',
+	  .kind = OPTION_CHOICE,
+	  DEPLOY_AT(output),
+	  .choices = deploy_output_choices,
+	  .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
+	  .help = "Only print the objects, as yaml, json, or names. For a new cluster this includes its keys and "
+	          "tokens. Existing Secrets are left out." },
+	{ .name = "print-client",
+	  .kind = OPTION_CHOICE,
+	  DEPLOY_AT(print_client),
+	  .choices = client_choices,
+	  .help = "Only print what clients of the running cluster need: the manifest of client agents, the settings of "
+	          "consul-dataplane, or the values of HashiCorp's Helm chart. Creates their ACL token and certificate, "
+	          "in a Secret. No server restarts." },
+	{ .name = "wait",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(wait),
+	  .default_text = "true",
+	  .help = "Wait until all servers are voting, then show their health. --timeout limits the time: 5m by "
+	          "default, 15m if servers are replaced. Running servers are only replaced with --wait." },
+	{ .name = "snapshot",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(backup_path),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help = "Save a snapshot of Consul's data to this new file before an existing cluster is changed. It "
+	          "contains all secrets of the cluster. With --via-versions the default is "
+	          "NAMESPACE-NAME-VERSION-TIME.snap in the current directory." },
+
+	{ .name = "tls",
+	  .heading = "TLS, keys and tokens",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(tls),
+	  .help = "Encrypt RPC and the HTTP API: the default for a new cluster. In a running cluster all servers are "
+	          "replaced three times, one at a time." },
+	{ .name = "no-tls", .kind = OPTION_FLAG, DEPLOY_AT(no_tls), .help = "Do not encrypt RPC and the HTTP API." },
+	{ .name = "acl-default-policy",
+	  .kind = OPTION_CHOICE,
+	  DEPLOY_AT(acl_default_policy),
+	  .choices = policy_choices,
+	  .help = "What Consul does with requests that no ACL rule covers, such as those without a token: deny (the "
+	          "default for a new cluster) or allow. Enables ACLs. To change it, all servers restart, one at a "
+	          "time." },
+	{ .name = "reset-acls",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(reset_acls),
+	  .help = "Create another management token if it was lost, by Consul's documented reset of the ACL bootstrap: "
+	          "a file in the leader's data directory, by pods/exec. Other tokens stay valid." },
+	{ .name = "tls-ca-cert",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(authority.certificate),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help = "Certificate (PEM) of your own CA, which signs the servers' certificate. By default deploy creates a "
+	          "CA." },
+	{ .name = "tls-ca-key",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(authority.key),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored." },
+	{ .name = "cluster-domain",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(cluster_domain),
+	  .value_name = "DOMAIN",
+	  .default_text = "cluster.local",
+	  .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate." },
+
+	{ .name = "filename",
+	  .heading = "Configuration and your own files",
+	  .letter = 'f',
+	  .kind = OPTION_LIST,
+	  DEPLOY_AT(files),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help = "Apply the objects in this file or directory instead of the built-in ones, and wait for their Consul "
+	          "servers. YAML or JSON, - for standard input. May be given several times." },
+	{ .name = "recursive",
+	  .letter = 'R',
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(recursive),
+	  .help = "Also read the directories inside the directories of -f." },
+	{ .name = "set-config",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(config_path),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help =
+	      "Additional Consul settings for the servers, in HCL or JSON: a file, - for standard input, or the "
+	      "settings themselves ('log_level = \"DEBUG\"'). They replace those that were given before; {} removes "
+	      "them. Consul checks them first. Servers are replaced one at a time." },
+	{ .name = "values",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(values_path),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help = "YAML or JSON file with resources, nodeSelector, tolerations, labels, the type of the Service and "
+	          "more; - for standard input. It replaces the values that were given before. See `kubectl consul "
+	          "explain values`." },
+	{ .name = "show-values",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(show_values),
+	  .help = "Only print the values of the cluster, as a file for --values." },
+	{ .name = "values-schema",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(values_schema),
+	  .help = "Only print the JSON schema of a values file, for editors." },
+	{ .name = "yes",
+	  .letter = 'y',
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(yes),
+	  .help = "Do not ask before servers, or settings of users and other tools, are removed." },
+	{ .name = "datacenter",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(datacenter),
+	  .value_name = "NAME",
+	  .help = "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later." },
+	{ .name = "license-file",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(license_path),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help = "File with the license of Consul Enterprise. It is stored in the Secret NAME-license. To renew the "
+	          "license, give the new file: no server restarts." },
+	{ .name = "license-secret",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(license_secret),
+	  .value_name = "NAME",
+	  .help = "Your own Secret with the license of Consul Enterprise under the key \"" MANIFEST_KEY_LICENSE "\"." },
+	{ .name = "force-conflicts",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(force_conflicts),
+	  .help = "Overwrite fields that another tool has set to other values. The number of servers is never "
+	          "overwritten." },
+	{ .name = "skip-preflight",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(skip_preflight),
+	  .help = "Do not check for problems first, for example if nodes are added later." },
+
+	{ .name = "rollback",
+	  .heading = "The same as the commands `upgrade` and `rotate`",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(rollback),
+	  .help = "Go back to the previous pod template and its configuration." },
+	{ .name = "via-versions",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(via_versions),
+	  .help = "If Consul cannot be upgraded to the image in one step, take all steps: one rolling upgrade after "
+	          "the other, each within --timeout. A snapshot of Consul's data is saved first." },
+	{ .name = "force",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(force),
+	  .help = "Deploy the image even if Consul does not support this upgrade or downgrade." },
+	{ .name = "rotate-certs",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(rotate_certs),
+	  .help = "Only renew the servers' certificate. With --tls-ca-cert, change to that CA. No server restarts." },
+	{ .name = "rotate-ca",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(rotate_authority),
+	  .help = "Only create a new CA and a certificate by it. No server restarts." },
+	{ .name = "rotate-gossip-key",
+	  .kind = OPTION_FLAG,
+	  DEPLOY_AT(rotate_gossip_key),
+	  .help = "Only change the gossip key. No server restarts." },
+	{ .name = "tls-ca-key-in-use",
+	  .kind = OPTION_STRING,
+	  DEPLOY_AT(key_in_use_path),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help = "To change from your own CA to another one: the private key of the current CA. It is used to sign, "
+	          "and not stored." },
+	{ 0 },
+};
+
+/* ------------------------------------------------------------------------------- combinations */
+
+/* The first of names that was given; NULL: none. */
+static const char *first_given(const struct cmd_context *context, const char *const *names, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (option_was_given(context->words, names[i]))
+			return names[i];
+	return NULL;
+}
+
+/* Pairs that exclude each other. */
+static const struct {
+	const char *one;
+	const char *other;
+} exclusive[] = {
+	{ "preflight", "skip-preflight" },    { "tls", "no-tls" },
+	{ "tls-ca-cert", "no-tls" },          { "via-versions", "force" },
+	{ "license-file", "license-secret" }, { "rollback", "rotate-certs" },
+	{ "rollback", "rotate-ca" },          { "rollback", "rotate-gossip-key" },
+	{ "print-client", "rollback" },       { "print-client", "rotate-certs" },
+	{ "print-client", "rotate-ca" },      { "print-client", "rotate-gossip-key" },
+	{ "print-client", "output" },         { "print-client", "diff" },
+	{ "print-client", "dry-run" },        { "print-client", "preflight" },
+};
+
+/* --tls=false is not. */
+static bool is_on(const struct cmd_context *context, const char *name)
+{
+	const struct option *option = option_find(deploy_option_table, name, 0);
+
+	return option_was_given(context->words, name) &&
+	       (option->kind != OPTION_FLAG || *((const bool *)context->options + option->offset));
+}
+
+/* --tls=false is --no-tls. */
+static enum deploy_wish tls_wish(const struct cmd_context *context)
+{
+	const struct deploy_options *options = context->options;
+
+	if (options->tls)
+		return DEPLOY_YES;
+	return options->no_tls || option_was_given(context->words, "tls") ? DEPLOY_NO : DEPLOY_AS_IS;
+}
+
+static int check_pairs(const struct cmd_context *context, struct err *err)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(exclusive); i++)
+		if (is_on(context, exclusive[i].one) && is_on(context, exclusive[i].other))
+			return err_set(err, ERR_USAGE, "--%s and --%s cannot be combined", exclusive[i].one,
+			               exclusive[i].other);
+	if (is_on(context, "tls-ca-cert") && tls_wish(context) == DEPLOY_NO)
+		return err_set(err, ERR_USAGE, "--tls-ca-cert and --tls=false cannot be combined");
+	return 0;
+}
+
+/* Options for the built-in objects. */
+static const char *const built_in[] = {
+	"replicas",   "image",        "storage-size",   "storage-class", "datacenter",     "set-config",
+	"tls",        "no-tls",       "acls",           "reset-acls",    "cluster-domain", "tls-ca-cert",
+	"tls-ca-key", "license-file", "license-secret", "values",        "mesh",           "acl-default-policy"
+};
+/* Options that do one thing only. */
+static const char *const alone[] = { "rollback",    "rotate-certs",  "rotate-ca",   "rotate-gossip-key",
+	                             "show-values", "values-schema", "print-client" };
+
+static int check_alone(const struct cmd_context *context, struct err *err)
+{
+	const struct deploy_options *options = context->options;
+	const char *one = first_given(context, alone, ARRAY_SIZE(alone));
+	bool rotates = options->rotate_certs || options->rotate_authority || options->rotate_gossip_key;
+
+	for (size_t i = 0; one && i < ARRAY_SIZE(built_in); i++) {
+		bool signs =
+		    ((options->rotate_certs || str_equal(one, "print-client")) &&
+		     str_starts_with(built_in[i], "tls-ca-")) ||
+		    ((options->rotate_certs || options->rotate_authority) && str_equal(built_in[i], "cluster-domain"));
+
+		if (option_was_given(context->words, built_in[i]) && !signs)
+			return err_set(err, ERR_USAGE, "--%s cannot be used with --%s, which changes nothing else",
+			               built_in[i], one);
+	}
+	if (options->key_in_use_path && !options->rotate_certs && !options->rotate_authority)
+		return err_set(err, ERR_USAGE, "--tls-ca-key-in-use needs --rotate-certs or --rotate-ca");
+	if (rotates && options->backup_path)
+		return err_set(err, ERR_USAGE, "--%s does not change Consul's data: it cannot be used with --snapshot",
+		               one);
+	if (rotates && (options->preflight || options->diff || options->dry_run != CMD_DRY_RUN_NONE ||
+	                option_was_given(context->words, "output")))
+		return err_set(err, ERR_USAGE, "--%s cannot be used with --preflight, --diff, --dry-run or -o", one);
+	return 0;
+}
+
+static int check(const struct cmd_context *context, struct err *err)
+{
+	const struct deploy_options *options = context->options;
+	const char *given = first_given(context, built_in, ARRAY_SIZE(built_in));
+
+	if (!given)
+		given = first_given(context, alone, ARRAY_SIZE(alone));
+	if (!given && option_was_given(context->words, "name"))
+		given = "name";
+	if (options->files.count > 0 && given)
+		return err_set(err, ERR_USAGE, "--%s cannot be used with -f: set it in the files", given);
+	if (check_pairs(context, err) < 0)
+		return -1;
+	if (!options->authority.certificate != !options->authority.key)
+		return err_set(err, ERR_USAGE, "--tls-ca-cert and --tls-ca-key must be used together");
+	if (options->authority.certificate && options->rotate_authority)
+		return err_set(err, ERR_USAGE,
+		               "--rotate-ca creates a CA: to change to the one in --tls-ca-cert, use --rotate-certs");
+	if (options->via_versions && !options->image && options->files.count == 0 &&
+	    context->words->operands.count == 0)
+		return err_set(err, ERR_USAGE, "--via-versions needs --image or -f");
+	if (options->via_versions && !options->wait && option_was_given(context->words, "wait"))
+		return err_set(err, ERR_USAGE, "--via-versions waits for each version: omit --wait=false");
+	if (options->backup_path && save_check_path(options->backup_path, err) < 0)
+		return -1;
+	return check_alone(context, err);
+}
+
+static enum deploy_acls wanted_acls(const struct cmd_context *context)
+{
+	static const enum deploy_acls policies[] = { DEPLOY_ACLS_ALLOW, DEPLOY_ACLS_DENY };
+	const struct deploy_options *options = context->options;
+
+	if (option_was_given(context->words, "acl-default-policy"))
+		return policies[options->acl_default_policy];
+	return options->acls ? DEPLOY_ACLS_ON : DEPLOY_ACLS_AS_IS;
+}
+
+static enum deploy_wish wanted_mesh(const struct cmd_context *context)
+{
+	const struct deploy_options *options = context->options;
+
+	if (!option_was_given(context->words, "mesh"))
+		return DEPLOY_AS_IS;
+	return options->mesh ? DEPLOY_YES : DEPLOY_NO;
+}
+
+static enum deploy_mode mode_of(const struct cmd_context *context)
+{
+	const struct deploy_options *options = context->options;
+
+	if (options->values_schema)
+		return DEPLOY_SCHEMA;
+	if (options->show_values)
+		return DEPLOY_SHOW_VALUES;
+	if (option_was_given(context->words, "print-client"))
+		return DEPLOY_PRINT_CLIENT;
+	if (options->rotate_certs || options->rotate_authority || options->rotate_gossip_key)
+		return DEPLOY_ROTATE;
+	if (option_was_given(context->words, "output"))
+		return DEPLOY_PRINT;
+	if (options->diff)
+		return DEPLOY_DIFF;
+	return options->preflight ? DEPLOY_PREFLIGHT : DEPLOY_APPLY;
+}
+
+int deploy_options_read(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
+{
+	*ret_options = *(const struct deploy_options *)context->options;
+	/* The defaults of rows that the table of `upgrade` does not have. */
+	ret_options->wait |= !option_was_given(context->words, "wait");
+	ret_options->cluster_domain = ret_options->cluster_domain ? ret_options->cluster_domain : "cluster.local";
+	ret_options->mode = mode_of(context);
+	ret_options->wants_tls = tls_wish(context);
+	ret_options->wants_mesh = wanted_mesh(context);
+	ret_options->wants_acls = wanted_acls(context);
+	return check(context, err);
+}
+
+/* ------------------------------------------------------------------------------------------- files */
+
+/* The settings themselves have "=" or "{"; a file may have them in its name. */
+static bool is_settings(const char *value)
+{
+	return strpbrk(value, "={") && !file_exists(value);
+}
+
+static int read_settings(const char *value, struct buf *text, struct err *err)
+{
+	if (!is_settings(value))
+		return file_read_text(str_equal(value, "-") ? "/dev/stdin" : value, text, err);
+	if (buf_add(text, value, strlen(value)) < 0)
+		return err_set(err, ERR_TOO_LARGE, "larger than %zu bytes", text->max);
+	return 0;
+}
+
+static int read_extra(const char *value, cJSON **ret_extra, struct err *err)
+{
+	_cleanup_buf_ struct buf text = { .max = INPUT_MAX };
+	_cleanup_free_ char *shown = is_settings(value) ? NULL : str_visible(value, 0);
+
+	if (read_settings(value, &text, err) < 0)
+		return err_wrap(err, "--set-config");
+	if (strspn(buf_text(&text), " \t\n") == text.len)
+		err_set(err, ERR_CONFIG, "it is empty; to remove the settings: --set-config '{}'");
+	else if (hcl_parse(buf_text(&text), text.len, ret_extra, err) == 0)
+		return 0;
+	return err_wrap(err, shown ? "--set-config %s" : "--set-config", shown);
+}
+
+/* Without the white space around it, such as the end of the last line. */
+static int read_license(const char *path, char **ret_license, struct err *err)
+{
+	static const char space[] = " \t\r\n";
+	char *text = NULL;
+	size_t begin, end;
+
+	if (input_read_text("license-file", path, true, &text, err) < 0)
+		return -1;
+	assert(text);
+	begin = strspn(text, space);
+	for (end = strlen(text); end > begin && strchr(space, text[end - 1]);)
+		end--;
+	*ret_license = xstrndup(text + begin, end - begin);
+	free_secret(text);
+	return end > begin ? 0 : err_set(err, ERR_CONFIG, "--license-file %s: there is no license in it", path);
+}
+
+int deploy_inputs_read(const struct deploy_options *options, int64_t now_s, struct deploy_inputs *ret, struct err *err)
+{
+	if (input_read_authority(&options->authority, now_s, &ret->authority, err) < 0)
+		return -1;
+	if (options->license_path && read_license(options->license_path, &ret->license, err) < 0)
+		return -1;
+	if (options->config_path && read_extra(options->config_path, &ret->extra, err) < 0)
+		return -1;
+	if (!options->values_path)
+		return 0;
+	if (deploy_read_values(options->values_path, &ret->values, err) < 0)
+		return -1;
+	if (ret->extra && json_get(ret->values, "config"))
+		return err_set(err, ERR_USAGE, "--set-config and \"config\" in the --values file cannot be combined");
+	return 0;
+}
+
+void deploy_inputs_release(struct deploy_inputs *inputs)
+{
+	key_pair_release(&inputs->authority);
+	free_secret(inputs->license);
+	apply_list_release(&inputs->objects);
+	cJSON_Delete(inputs->extra);
+	cJSON_Delete(inputs->values);
+	*inputs = (struct deploy_inputs)DEPLOY_INPUTS_INIT;
+}
+
+void deploy_options_request(struct deploying *deploying, int64_t now_s)
+{
+	const struct deploy_options *options = deploying->options;
+	const struct deploy_inputs *inputs = &deploying->inputs;
+
+	deploying->request = (struct deploy_request){
+		.reach = handle_where(deploying->handle).reach,
+		.namespace_name = deploying->handle->namespace_name,
+		.name = deploying->handle->name,
+		.image = options->image,
+		.datacenter = options->datacenter,
+		.storage_size = options->storage_size,
+		.storage_class = options->storage_class,
+		.replicas = options->replicas,
+		.extra = inputs->extra,
+		.values = inputs->values,
+		.overwrites = options->force_conflicts,
+		.tls = options->wants_tls,
+		.acls = options->wants_acls,
+		.mesh = options->wants_mesh,
+		.reset_acls = options->reset_acls,
+		.license = inputs->license,
+		.license_secret = options->license_secret,
+		.authority = inputs->authority.certificate ? &inputs->authority : NULL,
+		.cluster_domain = options->cluster_domain,
+		.now_s = now_s,
+	};
+}

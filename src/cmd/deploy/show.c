@@ -1,0 +1,178 @@
+/* What a run would do: -o, --diff and the preflight. See deploying.h. */
+#include <stdlib.h>
+
+#include "cmd/screen/difference.h"
+#include "cmd/screen/preflight.h"
+#include "consul/manifest/difference.h"
+#include "consul/preflight/preflight.h"
+#include "deploying.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+void deploy_print(const struct deploying *deploying, const struct deploy_plan *plan)
+{
+	const struct cmd_context *context = deploying->context;
+	bool json = deploying->options->output == DEPLOY_OUTPUT_JSON;
+	char *text;
+
+	if (deploying->options->output == DEPLOY_OUTPUT_NAME) {
+		for (size_t i = 0; i < plan->objects.count; i++)
+			fprintf(context->output, "%s\n", plan->objects.items[i].resource);
+		return;
+	}
+	text = json ? deploy_plan_json(plan) : deploy_plan_yaml(plan);
+	if (plan->new_secrets)
+		cmd_tell(context, "Warning: the output contains new keys: keep it secret");
+	if (plan->sets_up_acls && !plan->exists)
+		cmd_tell(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
+	fputs(text, context->output);
+	free_secret(text);
+}
+
+/* ------------------------------------------------------------------------------------------- --diff */
+
+/*
+ * The pods that do not have the current template, or (changes) the future one. next: its revision; NULL: a new one.
+ */
+static int list_old(struct deploying *deploying, const char *set_name, bool changes, const char *next,
+                    struct strv *names, struct err *err)
+{
+	struct snapshot snapshot = SNAPSHOT_INIT;
+	int status = deploy_observe(deploying, set_name, &snapshot, err);
+
+	for (size_t i = 0; status == 0 && i < snapshot.server_count; i++) {
+		const struct server *server = &snapshot.servers[i];
+		const char *newest = changes ? next : snapshot.set.update_revision;
+
+		if (server->has_pod && (!newest || !str_equal(server->pod.revision, newest)))
+			strv_take(names, str_visible(server->name, 0));
+	}
+	snapshot_release(&snapshot);
+	return status;
+}
+
+static int tell_restarts(struct deploying *deploying, const struct deploy_plan *plan, const struct apply_object *set,
+                         struct err *err)
+{
+	const char *name = json_string_at(set->json, "metadata.name");
+	FILE *output = deploying->context->output;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	if (!set->live || !strv_contains(&plan->sets, name))
+		return 0;
+	if (list_old(deploying, name, difference_restarts(set->live, set->result), plan->going_back_to, &names, err) <
+	    0)
+		return -1;
+	list = strv_join(&names, ", ", " and ");
+	if (names.count == 0)
+		fputs("no server is restarted\n", output);
+	else
+		fprintf(output, "to be replaced, one at a time, the leader last: %s\n", list);
+	if (plan->unfinished)
+		fputs("the servers are replaced again after that, until TLS and the version are as requested\n",
+		      output);
+	return 0;
+}
+
+static int tell_all_restarts(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+{
+	for (size_t i = 0; i < plan->objects.count; i++) {
+		const struct apply_object *object = &plan->objects.items[i];
+
+		if (str_equal(json_string_at(object->json, "kind"), "StatefulSet") &&
+		    tell_restarts(deploying, plan, object, err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+int deploy_show_difference(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+{
+	const struct cmd_context *context = deploying->context;
+	struct apply_options options = deploy_apply_options(deploying, plan, APPLY_ON_SERVER);
+	_cleanup_buf_ struct buf text = { .max = BUF_TEXT_MAX };
+	_cleanup_buf_ struct buf screen = { .max = BUF_TEXT_MAX };
+	bool differs = false;
+
+	for (size_t i = 0; i < plan->objects.count; i++) {
+		struct apply_object *object = &plan->objects.items[i];
+
+		if (object->create_only && object->live)
+			continue;
+		if (apply_send(deploying->handle->client, object, &options, err) < 0)
+			return -1;
+		if (object->create_only && !object->result) {
+			cmd_tell(context, "%s exists and cannot be read: it is not changed", object->resource);
+			continue;
+		}
+		differs |= difference_add(object->resource, object->live, object->result, &text);
+	}
+	difference_screen_add(buf_text(&text), &context->output_term, &screen);
+	fputs(buf_text(&screen), context->output);
+	if (!differs)
+		fputs("no object would change\n", context->output);
+	return tell_all_restarts(deploying, plan, err);
+}
+
+/* -------------------------------------------------------------------------------------- --preflight */
+
+#define NO_PROBLEM "no problems found, and nothing was changed; to deploy, omit --preflight"
+
+void deploy_tell_no_problem(const struct deploying *deploying)
+{
+	const struct cmd_context *context = deploying->context;
+	_cleanup_buf_ struct buf line = BUF_TEXT;
+
+	term_add_wrapped(&line, NO_PROBLEM, term_prose_width(&context->output_term), "");
+	fprintf(context->output, "\n%s\n", buf_text(&line));
+}
+
+static int refuse(size_t problems, struct err *err)
+{
+	return err_set(err, ERR_REFUSED, "%zu problem%s found; nothing was changed", problems,
+	               problems == 1 ? "" : "s");
+}
+
+int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, size_t at_least,
+                     struct err *err)
+{
+	const struct cmd_context *context = deploying->context;
+	const struct deploy_options *options = deploying->options;
+	bool all = options->mode == DEPLOY_PREFLIGHT;
+	_cleanup_free_ char *way = upgrade_way(&deploying->upgrade);
+	_cleanup_free_ char *next = deploying->upgrade.refusal ? deploy_next_versions(handle_where(deploying->handle),
+	                                                                              options, &deploying->upgrade)
+	                                                       : NULL;
+	struct preflight found = PREFLIGHT_INIT;
+	struct preflight_request request = {
+		.namespace_name = deploying->handle->namespace_name,
+		.name = plan->sets.count > 0 ? plan->sets.items[0] : deploying->handle->name,
+		.objects = &plan->objects,
+		.acls = plan->acls,
+		.exists = plan->exists,
+		.restarts = restarts,
+		.blind = plan->blind,
+		.scales = plan->exists && options->replicas > 0,
+		.refusal = deploying->upgrade.refusal,
+		.refusal_paste = next,
+		.way = way,
+	};
+	_cleanup_buf_ struct buf screen = BUF_TEXT;
+	size_t problems;
+	int status =
+	    preflight(deploying->handle->client, &request, clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &found, err);
+
+	if (status == 0) {
+		problems = preflight_problems(&found);
+		preflight_screen(&found, !all, all ? &context->output_term : &context->messages_term, &screen);
+		if (all || problems >= at_least)
+			fputs(buf_text(&screen), all ? context->output : context->messages);
+		fflush(context->output);
+		status = problems >= at_least ? refuse(problems, err) : 0;
+	}
+	preflight_release(&found);
+	return status;
+}

@@ -1,0 +1,249 @@
+/* Consul checks the settings and the image before the first change: see deploying.h. */
+#include <stdlib.h>
+
+#include "deploying.h"
+#include "cmd/live.h"
+#include "consul/deploy/validate.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* Pulling an image may take minutes. */
+#define POD_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
+/* Deleting the pod: the user waits for it. */
+#define DELETE_TIMEOUT_MS ((int64_t)3 * 1000)
+#define SERVER_TIMEOUT_MS ((int64_t)15 * 1000)
+/* A check that takes longer is shown. */
+#define QUIET_MS 3000
+
+/* The pod is waited for. */
+struct checking {
+	struct deploying *deploying;
+	struct term_live live;
+	char *line;
+	int64_t started_ms;
+	bool shown;
+};
+
+static const char *image_of(const struct apply_object *set)
+{
+	const char *image = json_string_at(manifest_consul_container(set->json), "image");
+
+	return image ? image : "";
+}
+
+/* What Consul has accepted need not be checked again in the next round. New string. */
+static char *key_of(const struct apply_object *set)
+{
+	_cleanup_json_ cJSON *config = validate_config(set->json);
+	_cleanup_free_ char *text = config ? json_text(config) : xstrdup("");
+
+	return xasprintf("%s %s %s", set->resource, image_of(set), text);
+}
+
+static int refuse(const struct apply_object *set, const struct validation *validation, struct err *err)
+{
+	const char *words = validation->words ? validation->words : "no reason was given";
+
+	if (validation->outcome == VALIDATE_NO_IMAGE) {
+		err_set(err, ERR_REFUSED, "the image %s cannot be used: %s", image_of(set), words);
+		return err_hint(err,
+		                "no server was changed; check the name and the tag, and whether the nodes can reach "
+		                "the registry");
+	}
+	if (validation->outcome == VALIDATE_UNFIT) {
+		err_set(err, ERR_REFUSED, "the image %s cannot be used: %s", image_of(set), words);
+		return err_hint(err, "no server was changed; use an image that has it, such as " MANIFEST_IMAGE
+		                     ", or your own manifests with another readiness probe (-f)");
+	}
+	err_set(err, ERR_REFUSED, "Consul refuses the settings: %s", words);
+	return err_hint(err, "no server was changed; correct the settings, and run the command again");
+}
+
+static int conclude(struct deploying *deploying, const struct apply_object *set, const struct validation *validation,
+                    struct err *err)
+{
+	if (validation->outcome == VALIDATE_REFUSED || validation->outcome == VALIDATE_NO_IMAGE ||
+	    validation->outcome == VALIDATE_UNFIT)
+		return refuse(set, validation, err);
+	if (validation->outcome == VALIDATE_ACCEPTED)
+		strv_take(&deploying->validated, key_of(set));
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------ in a server */
+
+static const struct server *find_server(const struct snapshot *snapshot, const char *image)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct server *server = &snapshot->servers[i];
+
+		if (server->container && server->container->running && !server->pod.deleting &&
+		    str_equal(server->container->image, image))
+			return server;
+	}
+	return NULL;
+}
+
+static int ask_server(struct deploying *deploying, const struct apply_object *set, struct err *err)
+{
+	struct validation validation = VALIDATION_INIT;
+	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct err failure = ERR_INIT;
+	const struct server *server = NULL;
+	int status = 0;
+
+	if (deploy_observe(deploying, json_string_at(set->json, "metadata.name"), &snapshot, &failure) == 0)
+		server = find_server(&snapshot, image_of(set));
+	if (failure.kind == ERR_INTERRUPTED)
+		status = err_move(err, &failure);
+	if (server)
+		status = validate_in_server(deploying->handle->client, server,
+		                            &deploy_handle(deploying, snapshot.set.name)->access, set->json,
+		                            clock_monotonic_ms() + SERVER_TIMEOUT_MS, &validation, err);
+	if (status == 0)
+		status = conclude(deploying, set, &validation, err);
+	err_release(&failure);
+	validation_release(&validation);
+	snapshot_release(&snapshot);
+	return status;
+}
+
+/* --------------------------------------------------------------------------------------------- in a pod */
+
+static int keep(void *context, struct err *err)
+{
+	struct checking *checking = context;
+
+	if (!checking->shown && clock_monotonic_ms() - checking->started_ms >= QUIET_MS) {
+		_cleanup_free_ char *block = xasprintf("%s\n", checking->line);
+
+		live_show(&checking->live, block, checking->line);
+		checking->shown = true;
+	}
+	return handle_check_lock(checking->deploying->handle, err);
+}
+
+/* In the plan, of this kind and name. NULL: none, or name is NULL. */
+static const struct apply_object *find_planned(const struct deploy_plan *plan, const char *kind, const char *name)
+{
+	for (size_t i = 0; name && i < plan->objects.count; i++)
+		if (str_equal(json_string_at(plan->objects.items[i].json, "kind"), kind) &&
+		    str_equal(json_string_at(plan->objects.items[i].json, "metadata.name"), name))
+			return &plan->objects.items[i];
+	return NULL;
+}
+
+/* An account that is not in the plan has to exist, and so do those of the user's own files. */
+static bool has_account(const struct deploy_plan *plan, const cJSON *set)
+{
+	const struct apply_object *account =
+	    find_planned(plan, "ServiceAccount", json_string_at(set, "spec.template.spec.serviceAccountName"));
+
+	return !account || account->live;
+}
+
+static const char *secret_to_come(const struct deploy_plan *plan, const cJSON *references)
+{
+	const cJSON *reference;
+
+	cJSON_ArrayForEach (reference, references) {
+		const struct apply_object *secret = find_planned(plan, "Secret", json_string_at(reference, "name"));
+
+		if (secret && !secret->live)
+			return secret->resource;
+	}
+	return NULL;
+}
+
+/* Files may bring the Secret for the registry themselves: before it is applied, the image cannot be pulled. NULL: none.
+ */
+static const char *pull_secret_to_come(const struct deploy_plan *plan, const cJSON *set)
+{
+	const cJSON *spec = json_at(set, "spec.template.spec");
+	const char *account_name = json_string_at(spec, "serviceAccountName");
+	const struct apply_object *account =
+	    find_planned(plan, "ServiceAccount", account_name ? account_name : "default");
+	const char *of_pod = secret_to_come(plan, json_get(spec, "imagePullSecrets"));
+
+	if (of_pod || !account)
+		return of_pod;
+	if (!account->live && json_get(account->json, "imagePullSecrets"))
+		return account->resource;
+	return secret_to_come(plan, json_get(account->json, "imagePullSecrets"));
+}
+
+static int ask_pod(struct deploying *deploying, const struct deploy_plan *plan, const struct apply_object *set,
+                   struct err *err)
+{
+	const struct cmd_context *context = deploying->context;
+	struct handle *handle = deploying->handle;
+	struct checking checking = { .deploying = deploying, .started_ms = clock_monotonic_ms() };
+	struct validate_pod_options options = {
+		.namespace_name = handle->namespace_name,
+		.set_name = json_string_at(set->json, "metadata.name"),
+		.set = set->json,
+		.has_account = has_account(plan, set->json),
+		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, POD_TIMEOUT_MS),
+		.keep = keep,
+		.context = &checking,
+	};
+	struct validation validation = VALIDATION_INIT;
+	_cleanup_free_ char *path = NULL;
+	int status;
+
+	if (deploying->options->mode == DEPLOY_PREFLIGHT)
+		cmd_tell(context, "A short-lived pod checks the image %s. It is deleted afterwards.", image_of(set));
+	checking.line = xasprintf("waiting for a pod that checks the image %s", image_of(set));
+	live_begin(&checking.live, handle, context->messages, &context->messages_term);
+	status = validate_in_pod(handle->client, &options, &path, &validation, err);
+	/* Also after Ctrl-C. */
+	loop_set_interrupt(kube_client_loop(handle->client), -1);
+	validate_delete_pod(handle->client, path, clock_monotonic_ms() + DELETE_TIMEOUT_MS);
+	loop_set_interrupt(kube_client_loop(handle->client), context->interrupt_fd);
+	term_live_clear(&checking.live);
+	live_end(&checking.live, handle);
+	free(checking.line);
+	if (status == 0)
+		status = conclude(deploying, set, &validation, err);
+	if (status == 0 && validation.outcome == VALIDATE_UNKNOWN)
+		cmd_tell(context, "Warning: Consul did not check the settings and the image first: %s",
+		         validation.words ? validation.words : "no reason was given");
+	validation_release(&validation);
+	return status;
+}
+
+/* ------------------------------------------------------------------------------------------------ both */
+
+static bool is_accepted(const struct deploying *deploying, const struct apply_object *set)
+{
+	_cleanup_free_ char *key = key_of(set);
+
+	return strv_contains(&deploying->validated, key);
+}
+
+int deploy_validate(struct deploying *deploying, const struct deploy_plan *plan, bool in_pod, struct err *err)
+{
+	if (deploying->options->skip_preflight || plan->going_back_to)
+		return 0;
+	for (size_t i = 0; i < plan->objects.count; i++) {
+		const struct apply_object *set = &plan->objects.items[i];
+		const char *waits_for;
+
+		if (!str_equal(json_string_at(set->json, "kind"), "StatefulSet") ||
+		    !strv_contains(&plan->sets, json_string_at(set->json, "metadata.name")) ||
+		    !validate_is_needed(set->json, set->live) || is_accepted(deploying, set))
+			continue;
+		if (in_pod && (waits_for = pull_secret_to_come(plan, set->json))) {
+			cmd_tell(deploying->context,
+			         "Warning: the image was not checked first: %s, which nodes need to pull it, does not "
+			         "exist yet",
+			         waits_for);
+			continue;
+		}
+		if (in_pod ? ask_pod(deploying, plan, set, err) < 0 : set->live && ask_server(deploying, set, err) < 0)
+			return -1;
+	}
+	return 0;
+}

@@ -1,0 +1,107 @@
+/* The values of a cluster, and what a deploy would take away from users: see deploying.h. */
+#include <string.h>
+
+#include "cmd/confirm.h"
+#include "deploying.h"
+#include "consul/manifest/values.h"
+#include "consul/model/manifest_keys.h"
+#include "kube/objects/objects.h"
+#include "util/clock.h"
+#include "util/file.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/yaml.h"
+
+/* Largest values file: comments included, twice what can be stored. */
+#define VALUES_FILE_MAX (2 * VALUES_TEXT_MAX)
+
+/* How long a question waits for its answer, when --timeout does not say. */
+#define ANSWER_TIMEOUT_MS ((int64_t)300 * 1000)
+
+int deploy_read_values(const char *path, cJSON **ret_values, struct err *err)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(VALUES_FILE_MAX);
+	_cleanup_free_ char *shown = str_visible(path, 512);
+
+	if (file_read_text(str_equal(path, "-") ? "/dev/stdin" : path, &text, err) < 0)
+		return err_wrap(err, "--values");
+	if (values_parse(buf_text(&text), text.len, ret_values, err) < 0)
+		return err_wrap(err, "--values %s", shown);
+	return 0;
+}
+
+/* ----------------------------------------------------------------------------------- what there is */
+
+static int print_values(const cJSON *set, FILE *output, struct err *err)
+{
+	_cleanup_json_ cJSON *values = NULL, *server = NULL, *config = NULL;
+	_cleanup_free_ char *text = NULL;
+
+	if (values_stored(json_at(set, "metadata.annotations"), &values, err) < 0 ||
+	    manifest_configuration(json_at(set, "spec.template"), &server, &config, err) < 0)
+		return -1;
+	if (!values)
+		values = cJSON_CreateObject();
+	/* Those in effect: --set-config may have changed them. */
+	json_set(values, "config", config && config->child ? TAKE(config) : NULL);
+	text = yaml_text(values);
+	fputs(text, output);
+	return 0;
+}
+
+int deploy_show_values(struct deploying *deploying, struct err *err)
+{
+	const char *name = deploying->request.name;
+	_cleanup_free_ char *path = kube_path("/apis/apps/v1", deploying->handle->namespace_name, "statefulsets", name);
+	_cleanup_json_ cJSON *set = NULL;
+
+	if (kube_client_get(deploying->handle->client, path, clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &set,
+	                    err) < 0)
+		return -1;
+	if (!manifest_is_ours(set))
+		return err_set(err, ERR_REFUSED, "statefulset.apps/%s was not created by deploy: it has no values",
+		               name);
+	if (print_values(set, deploying->context->output, err) < 0)
+		return err_wrap(err, "statefulset.apps/%s", name);
+	return 0;
+}
+
+/* ----------------------------------------------------------------------------- what would be lost */
+
+void deploy_tell_losses(const struct deploying *deploying, const struct deploy_plan *plan)
+{
+	if (plan->losses.count > 0)
+		cmd_tell(deploying->context, "This deploy removes or overwrites what users or other tools have set:");
+	for (size_t i = 0; i < plan->losses.count; i++)
+		cmd_tell(deploying->context, "  %s", plan->losses.items[i]);
+}
+
+static bool was_agreed(const struct deploying *deploying, const struct deploy_plan *plan)
+{
+	for (size_t i = 0; i < plan->losses.count; i++)
+		if (!strv_contains(&deploying->agreed, plan->losses.items[i]))
+			return false;
+	return true;
+}
+
+int deploy_agree(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+{
+	int64_t timeout_ms = global_timeout_ms(deploying->context->global, ANSWER_TIMEOUT_MS);
+
+	if (was_agreed(deploying, plan))
+		return 0;
+	/* The first plan was shown with its warnings. */
+	if (deploying->agreed.count > 0)
+		deploy_tell_losses(deploying, plan);
+	if (!deploying->options->yes && confirm(deploying->context, clock_monotonic_ms() + timeout_ms, err) < 0)
+		return -1;
+	for (size_t i = 0; i < plan->losses.count; i++)
+		strv_add_once(&deploying->agreed, plan->losses.items[i]);
+	return 0;
+}
+
+bool deploy_forces(const struct deploying *deploying, const struct deploy_plan *plan)
+{
+	/* --rollback restores the template, whatever was changed since. */
+	return deploying->options->force_conflicts || deploying->options->rollback || plan->takes_over;
+}

@@ -1,0 +1,221 @@
+/* `kubectl consul rotate`: see include/cmd/rotate.h. */
+#include "cmd/rotate.h"
+
+#include "cmd/connect.h"
+#include "cmd/deploy_wait.h"
+#include "cmd/live.h"
+#include "consul/manifest/manifest.h"
+#include "consul/security/keyring.h"
+#include "consul/security/renew.h"
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/words.h"
+
+#define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
+
+static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", NULL };
+
+static const struct option rotate_option_table[] = {
+	OPTION(struct rotation, files.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
+	       .complete = COMPLETE_FILE,
+	       .help =
+	           "Certificate (PEM) of your own CA, to sign with. If it is not the CA in use, the cluster changes "
+	           "to it."),
+	OPTION(struct rotation, files.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
+	       .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored."),
+	OPTION(struct rotation, key_in_use_path, OPTION_STRING, "tls-ca-key-in-use", .value_name = "FILE",
+	       .complete = COMPLETE_FILE,
+	       .help = "To change from your own CA to another one: the private key of the current CA. It is used to "
+	               "sign, and not stored."),
+	OPTION(struct rotation, cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
+	       .default_text = "cluster.local",
+	       .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate."),
+	{ 0 },
+};
+
+struct rotating {
+	const struct rotation *rotation;
+	struct handle *handle;
+	struct key_pair authority;
+	char *key_in_use; /* secret */
+	struct term_live live;
+	struct progress progress;
+	int64_t deadline_ms;
+};
+
+static void tell(void *context, const char *line)
+{
+	struct rotating *rotating = context;
+
+	live_log(&rotating->live, line);
+}
+
+static int keep(void *context, struct err *err)
+{
+	const struct rotating *rotating = context;
+
+	return handle_check_lock(rotating->handle, err);
+}
+
+static const char *datacenter_of(const struct snapshot *snapshot)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot->servers[i].view.self.datacenter)
+			return snapshot->servers[i].view.self.datacenter;
+	return MANIFEST_DATACENTER;
+}
+
+static int rotate_certificates(struct rotating *rotating, struct err *err)
+{
+	struct handle *handle = rotating->handle;
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	const struct key_pair *own = rotating->authority.certificate ? &rotating->authority : NULL;
+	struct renew_request request = {
+		.cluster_domain = rotating->rotation->cluster_domain,
+		.authority = own,
+		.key_in_use = rotating->key_in_use,
+		.new_authority = rotating->rotation->authority || own,
+	};
+
+	if (handle_observe(handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+		return -1;
+	request.datacenter = datacenter_of(&snapshot);
+	return renew_certificates(handle->client, &snapshot, &handle->access, &request, &rotating->progress,
+	                          rotating->deadline_ms, err);
+}
+
+static int rotate_gossip_key(struct rotating *rotating, struct err *err)
+{
+	struct handle *handle = rotating->handle;
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+
+	if (handle_observe(handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+		return -1;
+	return keyring_rotate(handle->client, &snapshot, &handle->access, &rotating->progress, rotating->deadline_ms,
+	                      err);
+}
+
+static void add_option(struct buf *words, const char *option, const char *value)
+{
+	_cleanup_free_ char *word = value ? shell_word(value) : NULL;
+
+	if (word)
+		buf_addf(words, " --%s %s", option, word);
+}
+
+/* The same command, with its files. */
+static int hint_to_go_on(const struct rotating *rotating, struct err *err)
+{
+	const struct rotation *rotation = rotating->rotation;
+	_cleanup_buf_ struct buf words = BUF_TEXT;
+
+	if (err->hint)
+		return -1;
+	buf_addf(&words, "rotate%s%s%s", rotation->certificates ? " certs" : "", rotation->authority ? " ca" : "",
+	         rotation->gossip_key ? " gossip-key" : "");
+	add_option(&words, "tls-ca-cert", rotation->files.certificate);
+	add_option(&words, "tls-ca-key", rotation->files.key);
+	add_option(&words, "tls-ca-key-in-use", rotation->key_in_use_path);
+	return where_hint_command(err, handle_where(rotating->handle),
+	                          "no server was restarted, and the cluster keeps working; to go on from here",
+	                          buf_text(&words));
+}
+
+static int rotate(const struct cmd_context *context, struct rotating *rotating, struct err *err)
+{
+	const struct rotation *rotation = rotating->rotation;
+
+	if (connect_lock(context, rotating->handle, "rotate", &rotating->live, rotating->deadline_ms, err) < 0)
+		return -1;
+	if (((rotation->certificates || rotation->authority) && rotate_certificates(rotating, err) < 0) ||
+	    (rotation->gossip_key && rotate_gossip_key(rotating, err) < 0))
+		return hint_to_go_on(rotating, err);
+	return 0;
+}
+
+/* Before the Lease, which would be all that is left in a namespace without servers. */
+static int find_servers(const struct cmd_context *context, struct rotating *rotating, struct err *err)
+{
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+
+	if (connect_open(context, &rotating->handle, err) < 0 ||
+	    handle_observe(rotating->handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+		return -1;
+	connect_tell_found(context, &snapshot);
+	return 0;
+}
+
+int rotate_run(const struct cmd_context *context, const struct rotation *rotation, int *ret_exit_code, struct err *err)
+{
+	struct rotating rotating = {
+		.rotation = rotation,
+		.authority = KEY_PAIR_INIT,
+		.progress = { .tell = tell, .keep = keep, .context = &rotating },
+		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS),
+	};
+	const struct deploy_wait_options wait = { .deadline_ms = rotating.deadline_ms };
+	int status = input_read_authority(&rotation->files, clock_wall_s(), &rotating.authority, err);
+
+	if (status == 0 && rotation->key_in_use_path)
+		status =
+		    input_read_text("tls-ca-key-in-use", rotation->key_in_use_path, true, &rotating.key_in_use, err);
+	if (status == 0)
+		status = find_servers(context, &rotating, err);
+	if (status == 0) {
+		live_begin(&rotating.live, rotating.handle, context->messages, &context->messages_term);
+		status = rotate(context, &rotating, err);
+		handle_unlock(rotating.handle);
+		live_end(&rotating.live, rotating.handle);
+	}
+	key_pair_release(&rotating.authority);
+	free_secret(rotating.key_in_use);
+	return status < 0 ? -1 : deploy_wait(context, rotating.handle, &wait, ret_exit_code, err);
+}
+
+static int run_rotate(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct strv *operands = &context->words->operands;
+	struct rotation rotation = *(const struct rotation *)context->options;
+
+	for (size_t i = 0; i < operands->count; i++)
+		if (!str_is_one_of(operands->items[i], rotate_choices))
+			return err_set(err, ERR_USAGE, "cannot rotate \"%s\": must be certs, ca or gossip-key",
+			               operands->items[i]);
+	rotation.certificates = strv_contains(operands, "certs");
+	rotation.authority = strv_contains(operands, "ca");
+	rotation.gossip_key = strv_contains(operands, "gossip-key");
+	for (const struct option *option = rotate_option_table; option->name; option++)
+		if (!rotation.certificates && !rotation.authority && option_was_given(context->words, option->name))
+			return err_set(err, ERR_USAGE, "--%s is for `rotate certs` and `rotate ca`", option->name);
+	return rotate_run(context, &rotation, ret_exit_code, err);
+}
+
+const struct command cmd_rotate = {
+	.name = "rotate",
+	.group = "Cluster",
+	.summary = "Renew the certificates, the CA or the gossip key, without a restart",
+	.also = "renew rekey",
+	.operands = "certs|ca|gossip-key",
+	.operands_min = 1,
+	.operands_max = 3,
+	.operand_choices = rotate_choices,
+	.description =
+	    "certs renews the servers' certificate. ca changes to a new CA, or to your own, and renews the certificate "
+	    "with it. gossip-key changes the key that encrypts gossip. No server restarts. To continue an interrupted "
+	    "run, run the same command again.\n\n"
+	    "While `rotate ca` runs, clients outside the cluster need the new CA certificate before the second of its "
+	    "three steps: interrupt it after the first one, update the clients, and run it again.\n\n"
+	    "Exit codes as of deploy. --timeout is 15m unless given.",
+	.examples = "# Renew the servers' certificate\n"
+	            "kubectl consul rotate certs -n consul\n"
+	            "\n"
+	            "# Change to your own CA\n"
+	            "kubectl consul rotate ca -n consul --tls-ca-cert ca.pem --tls-ca-key ca-key.pem\n"
+	            "\n"
+	            "# Change the gossip key\n"
+	            "kubectl consul rotate gossip-key -n consul",
+	.options = rotate_option_table,
+	.options_size = sizeof(struct rotation),
+	.run = run_rotate,
+};

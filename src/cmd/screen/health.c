@@ -1,0 +1,511 @@
+/* See include/cmd/screen/health.h. */
+#include "cmd/screen/health.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+#include "consul/cluster/encryption.h"
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/table.h"
+#include "util/words.h"
+
+enum term_style health_screen_style(enum verdict verdict)
+{
+	if (verdict == VERDICT_HEALTHY)
+		return TERM_GREEN;
+	return verdict == VERDICT_DEGRADED ? TERM_YELLOW : TERM_RED;
+}
+
+static enum term_style severity_style(enum severity severity)
+{
+	static const enum term_style styles[] = { TERM_DIM, TERM_YELLOW, TERM_YELLOW, TERM_RED };
+
+	return styles[severity];
+}
+
+/* Escaped, and with the signs that this terminal has. New string. */
+static char *shown(const struct term *term, const char *text)
+{
+	_cleanup_free_ char *visible = str_visible(text, 0);
+
+	return term_text(term, visible);
+}
+
+/* Between words, if it does not fit. */
+static void add_line(struct buf *out, const struct term *term, const char *line)
+{
+	if (term->width > 0 && term_text_width(line) > term->width)
+		term_add_wrapped(out, line, term->width, "    ");
+	else
+		buf_adds(out, line);
+	buf_addc(out, '\n');
+}
+
+void health_screen_verdict(const struct snapshot *snapshot, const struct assessment *assessment,
+                           const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *name = xasprintf("%s/%s", snapshot->namespace_name, snapshot->set.name);
+	_cleanup_free_ char *shown_name = shown(term, name);
+	_cleanup_free_ char *summary = shown(term, assessment->summary);
+	_cleanup_buf_ struct buf line = BUF_TEXT;
+
+	term_add_styled(&line, term, health_screen_style(assessment->verdict), verdict_name(assessment->verdict));
+	buf_addf(&line, "  %s  %s", shown_name, summary);
+	add_line(out, term, buf_text(&line));
+}
+
+/* ------------------------------------------------------------------------------------- server table */
+
+static const struct table_column server_columns[] = {
+	{ .title = "SERVER" },
+	{ .title = "POD" },
+	{ .title = "MEMBER", .priority = 1 },
+	{ .title = "RAFT" },
+	{ .title = "VOTER" },
+	{ .title = "LAG", .priority = 3 },
+	{ .title = "SEEN", .priority = 2 },
+	{ .title = "VERSION", .priority = 5 },
+	{ .title = "RESTARTS", .priority = 6 },
+	{ .title = "AGE", .priority = 4 },
+	{ .title = "NODE", .priority = 7, .shortest = 6 },
+	{ .title = "IP", .wide_only = true, .priority = 8 },
+	{ .title = "ASKED BY", .wide_only = true, .priority = 9 },
+};
+
+/* The pod in one word: a problem, if it has one, else its phase. */
+static const char *pod_word(const struct server *server)
+{
+	if (!server->has_pod)
+		return "Missing";
+	if (server->pod.deleting)
+		return "Terminating";
+	if (server->container && server->container->waiting_reason)
+		return server->container->waiting_reason;
+	if (server->container && !server->container->running && server->container->terminated_reason)
+		return server->container->terminated_reason;
+	if (server->pod.status_reason)
+		return server->pod.status_reason;
+	if (server->pod.unscheduled_message)
+		return "Unschedulable";
+	if (str_equal(server->pod.phase, "Running") && !server->pod.ready)
+		return "NotReady";
+	return server->pod.phase ? server->pod.phase : "Unknown";
+}
+
+static void add_raft_cells(struct table *table, const struct server_status *status)
+{
+	const struct server *server = status->server;
+
+	if (status->leader)
+		table_add(table, "leader");
+	else if (server->view.self_known && server->view.self.role != RAFT_UNKNOWN)
+		table_add(table, raft_role_name(server->view.self.role));
+	else
+		table_add_styled(table, TERM_RED, server->has_pod && !view_answered(&server->view) ? "no answer" : "-");
+	if (!status->peer)
+		table_add(table, "-");
+	else if (status->voter)
+		table_add(table, "yes");
+	else
+		table_add_styled(table, TERM_YELLOW, "no");
+	if (status->lag_known && !status->leader)
+		table_addf(table, "%" PRIu64, status->lag);
+	else
+		table_add(table, "-");
+}
+
+static void add_pod_cells(struct table *table, const struct snapshot *snapshot, const struct server *server)
+{
+	_cleanup_free_ char *age = clock_format_age(snapshot->taken_at - server->pod.created_at);
+	const struct kube_container *container = server->container;
+
+	if (container)
+		table_addf(table, "%" PRId64, container->restarts);
+	else
+		table_add(table, "-");
+	table_add(table, server->has_pod && server->pod.created_at ? age : "-");
+	table_add(table, server->pod.node ? server->pod.node : "-");
+	table_add(table, server->pod.ip ? server->pod.ip : "-");
+	table_add(table, view_answered(&server->view) ? ask_way_name(server->view.way) : "-");
+}
+
+static void add_server_row(struct table *table, const struct snapshot *snapshot, const struct server_status *status)
+{
+	const struct server *server = status->server;
+	bool pod_is_fine = server->has_pod && !server->pod.deleting && server->pod.ready;
+	bool is_alive = status->member == MEMBER_ALIVE;
+
+	table_add(table, server->name);
+	table_add_styled(table, pod_is_fine ? TERM_PLAIN : TERM_YELLOW, pod_word(server));
+	if (status->member == MEMBER_UNKNOWN)
+		table_add(table, "-");
+	else
+		table_add_styled(table, is_alive ? TERM_PLAIN : TERM_RED, member_status_name(status->member));
+	add_raft_cells(table, status);
+	if (status->asked > 0)
+		table_addf(table, "%" PRId64 "/%" PRId64, status->seen_alive_by, status->asked);
+	else
+		table_add(table, "-");
+	table_add(table, status->version ? status->version : "-");
+	add_pod_cells(table, snapshot, server);
+}
+
+static void add_server_table(const struct snapshot *snapshot, const struct assessment *assessment,
+                             const struct health_screen_options *options, const struct term *term, struct buf *out)
+{
+	_cleanup_table_ struct table *table = table_new(server_columns, ARRAY_SIZE(server_columns));
+
+	table_set_wide(table, options->wide);
+	for (size_t i = 0; i < assessment->server_count; i++)
+		add_server_row(table, snapshot, &assessment->servers[i]);
+	if (table_row_count(table) > 0)
+		table_render(table, term, !options->no_headers, out);
+}
+
+/* ---------------------------------------------------------------------------------------- findings */
+
+/* The column of the text after "cause" and "next". */
+#define LABEL_WIDTH 11
+static const char label_indent[LABEL_WIDTH + 1] = "           ";
+
+static void add_labelled(struct buf *out, const struct term *term, const char *label, const char *text)
+{
+	_cleanup_free_ char *fit = shown(term, text), *line = xasprintf("%s%s", label_indent, fit);
+	size_t start = out->len;
+
+	term_add_wrapped(out, line, term_prose_width(term), label_indent);
+	memcpy(out->data + start + 4, label, strlen(label));
+	buf_addc(out, '\n');
+}
+
+/* The next word of a shell, with the spaces before it. A quoted part belongs to its word. */
+static size_t word_length(const char *text)
+{
+	size_t length = strspn(text, " ");
+	bool is_quoted = false;
+
+	for (; text[length] && (is_quoted || text[length] != ' '); length++) {
+		if (text[length] == '\'')
+			is_quoted = !is_quoted;
+		else if (text[length] == '\\' && !is_quoted && text[length + 1])
+			length++;
+	}
+	return length;
+}
+
+static void add_command(struct buf *out, const struct term *term, const char *text)
+{
+	_cleanup_free_ char *command = shown(term, text);
+	size_t room = term->width > LABEL_WIDTH + 20 ? term->width - LABEL_WIDTH - strlen(" \\") : SIZE_MAX, used = 0;
+
+	buf_addf(out, "    %-6s ", "next");
+	for (const char *word = command; *word; word += word_length(word)) {
+		size_t length = word_length(word), spaces = strspn(word, " ");
+
+		if (used > 0 && used + length > room) {
+			buf_addf(out, " \\\n%s", label_indent);
+			used = 0;
+		}
+		spaces = used > 0 ? 0 : spaces; /* not at the start of a line */
+		buf_addf(out, "%.*s", (int)(length - spaces), word + spaces);
+		used += length - spaces;
+	}
+	buf_addc(out, '\n');
+}
+
+/* also: other servers with the same finding. */
+static void add_finding(struct buf *out, const struct term *term, const struct finding *finding,
+                        const struct strv *also)
+{
+	_cleanup_free_ char *message = shown(term, finding->message), *names = list_names(also);
+	_cleanup_buf_ struct buf line = BUF_TEXT;
+
+	term_add_styled(&line, term, severity_style(finding->kind->severity), severity_name(finding->kind->severity));
+	buf_addf(&line, " %s  %s", finding->kind->code, message);
+	term_add_wrapped(out, buf_text(&line), term_prose_width(term), "    ");
+	buf_addc(out, '\n');
+	if (also->count > 0)
+		add_labelled(out, term, "also", names);
+	if (finding->cause)
+		add_labelled(out, term, "cause", finding->cause);
+	if (finding->command)
+		add_command(out, term, finding->command);
+}
+
+static bool is_repeated(const struct finding *finding, const struct finding *other)
+{
+	return finding->kind == other->kind && finding->server && other->server &&
+	       str_equal(finding->cause, other->cause);
+}
+
+/* "2 warnings: TITLE; TITLE (see -o wide)": each title once. */
+static void add_titles(struct buf *out, const struct term *term, const char *word, const struct finding *findings,
+                       size_t count)
+{
+	_cleanup_strv_ struct strv titles = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *line = NULL, *fit = NULL;
+
+	if (count == 0)
+		return;
+	for (size_t i = 0; i < count; i++)
+		if (!strv_contains(&titles, findings[i].kind->title))
+			strv_add(&titles, findings[i].kind->title);
+	list = strv_join(&titles, "; ", "; ");
+	line = xasprintf("%zu %s%s: %s (see -o wide)", count, word, count == 1 ? "" : "s", list);
+	fit = shown(term, line);
+	term_add_wrapped(out, fit, term_prose_width(term), "    ");
+	buf_addc(out, '\n');
+}
+
+/* How many are at least this severe: the worst come first. */
+static size_t count_severe(const struct findings *findings, enum severity severity)
+{
+	size_t count = findings->count;
+
+	while (count > 0 && findings->items[count - 1].kind->severity < severity)
+		count--;
+	return count;
+}
+
+/* The first ones in full, the others by their titles. */
+static void add_findings(const struct findings *findings, size_t in_full, const struct health_screen_options *options,
+                         const struct term *term, struct buf *out)
+{
+	const struct finding *items = findings->items;
+	size_t notes = options->wide ? findings->count : count_severe(findings, SEVERITY_WARNING), next;
+
+	if (findings->count > 0)
+		buf_addc(out, '\n');
+	for (size_t i = 0; i < in_full; i = next) {
+		_cleanup_strv_ struct strv also = STRV_INIT;
+
+		for (next = i + 1; !options->wide && next < in_full && is_repeated(&items[next], &items[i]); next++)
+			strv_add(&also, items[next].server);
+		add_finding(out, term, &items[i], &also);
+	}
+	if (in_full > 0) {
+		_cleanup_free_ char *more =
+		    xasprintf("More on a finding: %s explain %s", options->program, items[0].kind->code);
+
+		buf_addc(out, '\n');
+		add_line(out, term, more);
+	}
+	add_titles(out, term, in_full > 0 ? "more warning" : "warning", items + in_full, notes - in_full);
+	add_titles(out, term, "note", items + notes, findings->count - notes);
+}
+
+void health_screen_findings(const struct assessment *assessment, const struct health_screen_options *options,
+                            const struct term *term, struct buf *out)
+{
+	const struct findings *findings = &assessment->findings;
+
+	add_findings(findings, options->wide ? findings->count : count_severe(findings, SEVERITY_WARNING), options,
+	             term, out);
+}
+
+static void add_encryption(const struct snapshot *snapshot, const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *line = NULL, *fit = NULL;
+	struct encryption encryption;
+
+	encryption_of(snapshot, &encryption);
+	line = encryption_line(&encryption);
+	if (!line)
+		return;
+	fit = shown(term, line);
+	buf_addc(out, '\n');
+	add_line(out, term, fit);
+}
+
+/* With the prompt below it. */
+static bool fits(const struct term *term, const struct buf *text, const struct buf *more)
+{
+	size_t lines = 1;
+
+	for (size_t i = 0; i < text->len; i++)
+		lines += text->data[i] == '\n';
+	for (size_t i = 0; more && i < more->len; i++)
+		lines += more->data[i] == '\n';
+	return !term->is_tty || term->rows == 0 || lines <= term->rows;
+}
+
+/* All that is worse than a warning in full, and as many warnings as fit on the screen below the text. */
+static void add_fitting_findings(const struct assessment *assessment, const struct health_screen_options *options,
+                                 const struct term *term, struct buf *text)
+{
+	const struct findings *findings = &assessment->findings;
+	size_t severe = count_severe(findings, SEVERITY_DEGRADED), in_full = count_severe(findings, SEVERITY_WARNING);
+	_cleanup_buf_ struct buf more = BUF_TEXT;
+
+	add_findings(findings, in_full, options, term, &more);
+	while (in_full > severe && !fits(term, text, &more)) {
+		buf_clear(&more);
+		add_findings(findings, --in_full, options, term, &more);
+	}
+	buf_adds(text, buf_text(&more));
+}
+
+void health_screen(const struct snapshot *snapshot, const struct assessment *assessment,
+                   const struct health_screen_options *options, const struct term *term, struct buf *out)
+{
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	health_screen_verdict(snapshot, assessment, term, &text);
+	buf_addc(&text, '\n');
+	add_server_table(snapshot, assessment, options, term, &text);
+	add_encryption(snapshot, term, &text);
+	if (options->wide)
+		health_screen_findings(assessment, options, term, &text);
+	else
+		add_fitting_findings(assessment, options, term, &text);
+	if (!fits(term, &text, NULL)) {
+		/* The first line has left the screen. */
+		buf_addc(&text, '\n');
+		health_screen_verdict(snapshot, assessment, term, &text);
+	}
+	buf_adds(out, buf_text(&text));
+}
+
+/* ----------------------------------------------------------------------------------------- members */
+
+static const struct table_column member_columns[] = {
+	{ .title = "Node" },
+	{ .title = "Address" },
+	{ .title = "Status" },
+	{ .title = "Type", .priority = 1 },
+	{ .title = "Build", .priority = 2 },
+	{ .title = "Protocol", .priority = 4 },
+	{ .title = "DC", .priority = 3 },
+};
+
+/* The server with the list that is shown: the leader, else the first that has one. */
+static const struct server *members_source(const struct snapshot *snapshot, const struct assessment *assessment)
+{
+	if (assessment->leader && assessment->leader->view.members_known)
+		return assessment->leader;
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot->servers[i].view.members_known)
+			return &snapshot->servers[i];
+	return NULL;
+}
+
+static void add_member_table(const struct view *view, const struct health_screen_options *options,
+                             const struct term *term, struct buf *out)
+{
+	_cleanup_table_ struct table *table = table_new(member_columns, ARRAY_SIZE(member_columns));
+
+	for (size_t i = 0; i < view->member_count; i++) {
+		const struct member *member = &view->members[i];
+		bool alive = member->status == MEMBER_ALIVE;
+
+		table_add(table, member->name);
+		if (member->port)
+			table_addf(table, "%s:%" PRId64, member->address, member->port);
+		else
+			table_add(table, member->address);
+		table_add_styled(table, alive ? TERM_PLAIN : TERM_RED, member_status_name(member->status));
+		table_add(table, member->is_server ? "server" : "client");
+		table_add(table, member->version ? member->version : "-");
+		table_addf(table, "%" PRId64, member->protocol);
+		table_add(table, member->datacenter ? member->datacenter : "-");
+	}
+	if (table_row_count(table) > 0)
+		table_render(table, term, !options->no_headers, out);
+}
+
+static void add_disagreement(struct buf *out, const struct term *term, const char *line)
+{
+	_cleanup_free_ char *fit = shown(term, line);
+
+	add_line(out, term, fit);
+}
+
+/* One line for each member that differs between the server's list and the one that is shown. */
+static void add_differences(const struct server *server, const struct view *list, const struct term *term,
+                            struct buf *out)
+{
+	const struct view *view = &server->view;
+
+	for (size_t i = 0; i < list->member_count; i++) {
+		const struct member *member = &list->members[i];
+		const struct member *other = view_member_by_name(view, member->name);
+		_cleanup_free_ char *line = NULL;
+
+		if (other ? other->status == member->status : member->status == MEMBER_LEFT)
+			continue; /* a server that joined later does not know it */
+		if (other)
+			line = xasprintf("%s disagrees: it has %s as %s", server->name, member->name,
+			                 member_status_name(other->status));
+		else
+			line = xasprintf("%s disagrees: it does not have %s", server->name, member->name);
+		add_disagreement(out, term, line);
+	}
+	for (size_t i = 0; i < view->member_count; i++) {
+		_cleanup_free_ char *line = NULL;
+
+		if (view_member_by_name(list, view->members[i].name) || view->members[i].status == MEMBER_LEFT)
+			continue;
+		line = xasprintf("%s disagrees: it also has %s (%s)", server->name, view->members[i].name,
+		                 member_status_name(view->members[i].status));
+		add_disagreement(out, term, line);
+	}
+}
+
+static void add_disagreements(const struct snapshot *snapshot, const struct server *source, const struct term *term,
+                              struct buf *out)
+{
+	_cleanup_buf_ struct buf lines = BUF_TEXT;
+	size_t answered = 0;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct server *server = &snapshot->servers[i];
+
+		if (server->view.members_known) {
+			answered++;
+			add_differences(server, &source->view, term, &lines);
+		} else if (server->has_pod && err_is_set(&server->view.members_err)) {
+			_cleanup_free_ char *line =
+			    xasprintf("%s did not answer: %s", server->name, server->view.members_err.message);
+
+			add_disagreement(&lines, term, line);
+		}
+	}
+	if (lines.len > 0)
+		buf_addf(out, "\n%s", buf_text(&lines));
+	else
+		buf_addf(out, "\nall %zu servers have this list\n", answered);
+}
+
+void health_screen_members(const struct snapshot *snapshot, const struct assessment *assessment,
+                           const struct health_screen_options *options, const struct term *term, struct buf *out)
+{
+	const struct server *source = members_source(snapshot, assessment);
+
+	health_screen_verdict(snapshot, assessment, term, out);
+	buf_addc(out, '\n');
+	if (source) {
+		add_member_table(&source->view, options, term, out);
+		add_disagreements(snapshot, source, term, out);
+	} else {
+		buf_adds(out, "no server reported its member list\n");
+	}
+	if (assessment->verdict == VERDICT_HEALTHY)
+		buf_adds(out, "cluster is healthy\n");
+}
+
+int health_exit_code(enum verdict verdict)
+{
+	switch (verdict) {
+	case VERDICT_HEALTHY:
+		return CMD_EXIT_FINE;
+	case VERDICT_DEGRADED:
+		return CMD_EXIT_DEGRADED;
+	case VERDICT_CRITICAL:
+	case VERDICT_UNKNOWN:
+		break;
+	}
+	return CMD_EXIT_CRITICAL;
+}

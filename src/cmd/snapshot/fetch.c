@@ -1,0 +1,246 @@
+/* `kubectl consul snapshot fetch`: copies the newest snapshot of the schedule from its claim. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+#include "cmd/connect.h"
+#include "file.h"
+#include "consul/manifest/schedule.h"
+#include "kube/objects/delete.h"
+#include "kube/stream/exec.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define TIMEOUT_MS  ((int64_t)5 * 60 * 1000)
+#define INTERVAL_MS ((int64_t)500)
+#define DELETE_MS   ((int64_t)5 * 1000)
+
+struct fetch_options {
+	bool overwrite;
+};
+
+static const struct option fetch_option_table[] = {
+	{ .name = "overwrite",
+	  .kind = OPTION_FLAG,
+	  OPTION_AT(struct fetch_options, overwrite),
+	  .help = "Replace the file if it exists." },
+	{ 0 },
+};
+
+struct fetching {
+	const struct cmd_context *context;
+	struct handle *handle;
+	struct kube_pod pod; /* that mounts the claim */
+	int64_t deadline_ms;
+};
+
+static int get_cron_job(const struct fetching *fetching, cJSON **ret_json, struct err *err)
+{
+	const struct handle *handle = fetching->handle;
+	_cleanup_free_ char *name = xasprintf("%s-snapshot", handle_name(handle));
+	_cleanup_free_ char *path = kube_path("/apis/batch/v1", handle->namespace_name, "cronjobs", name);
+
+	return kube_client_get(handle->client, path, fetching->deadline_ms, ret_json, err);
+}
+
+/* Without --name. False: no servers have another name than the default. */
+static bool finds_servers(const struct fetching *fetching)
+{
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_err_ struct err none = ERR_INIT;
+
+	if (fetching->handle->name || handle_observe(fetching->handle, 0, HANDLE_OBSERVE_MS, &snapshot, &none) < 0)
+		return false;
+	connect_tell_found(fetching->context, &snapshot);
+	return !str_equal(snapshot.set.name, OBSERVE_DEFAULT_NAME);
+}
+
+/* The CronJob comes first: it may be all that is left of a cluster. */
+static cJSON *read_cron_job(struct fetching *fetching, struct err *err)
+{
+	cJSON *live = NULL;
+
+	if (get_cron_job(fetching, &live, err) < 0 && err->kind == ERR_NOT_FOUND && finds_servers(fetching)) {
+		err_release(err);
+		(void)get_cron_job(fetching, &live, err);
+	}
+	if (err->kind != ERR_NOT_FOUND)
+		return live;
+	err_release(err);
+	err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", fetching->handle->namespace_name,
+	        handle_name(fetching->handle));
+	where_hint_command(err, handle_where(fetching->handle),
+	                   "if its claim still exists, make the schedule again, which uses the same claim",
+	                   "snapshot schedule");
+	return NULL;
+}
+
+static int take_pod(struct fetching *fetching, const cJSON *json, struct err *err)
+{
+	kube_pod_release(&fetching->pod);
+	fetching->pod = (struct kube_pod)KUBE_POD_INIT;
+	return kube_pod_decode(json, &fetching->pod, err);
+}
+
+static int create_pod(struct fetching *fetching, const cJSON *cron_job, struct err *err)
+{
+	_cleanup_free_ char *path = kube_path("/api/v1", fetching->handle->namespace_name, "pods", NULL);
+	_cleanup_json_ cJSON *json = schedule_reader(cron_job);
+	_cleanup_free_ char *body = json_text(json);
+	struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
+	int status = kube_client_do(fetching->handle->client, &call, fetching->deadline_ms, err);
+
+	if (status == 0)
+		status = take_pod(fetching, call.json, err);
+	kube_call_release(&call);
+	return status < 0 ? err_wrap(err, "cannot create a pod that mounts the claim") : 0;
+}
+
+static char *pod_path(const struct fetching *fetching)
+{
+	return kube_path("/api/v1", fetching->pod.namespace_name, "pods", fetching->pod.name);
+}
+
+static bool is_running(const struct kube_pod *pod)
+{
+	return pod->container_count > 0 && pod->containers[0].running;
+}
+
+static int fail_waiting(const struct fetching *fetching, struct err *err)
+{
+	const struct kube_pod *pod = &fetching->pod;
+	const char *reason = pod->unscheduled_message ? pod->unscheduled_message
+	                     : pod->container_count > 0 && pod->containers[0].waiting_reason
+	                         ? pod->containers[0].waiting_reason
+	                         : "it has not started yet";
+
+	return err_set(err, ERR_TIMEOUT, "pod %s, which mounts the claim, does not run: %s", pod->name, reason);
+}
+
+static int wait_for_pod(struct fetching *fetching, struct err *err)
+{
+	_cleanup_free_ char *path = pod_path(fetching);
+
+	while (!is_running(&fetching->pod)) {
+		_cleanup_json_ cJSON *json = NULL;
+
+		if (clock_monotonic_ms() + INTERVAL_MS >= fetching->deadline_ms)
+			return fail_waiting(fetching, err);
+		if (handle_sleep(fetching->handle, INTERVAL_MS, err) < 0 ||
+		    kube_client_get(fetching->handle->client, path, fetching->deadline_ms, &json, err) < 0 ||
+		    take_pod(fetching, json, err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+/* Names have the time: the last in the alphabet is the newest. */
+static int find_newest(struct fetching *fetching, char **ret_name, struct err *err)
+{
+	const char *const argv[] = { "ls", SCHEDULE_DIRECTORY, NULL };
+	struct kube_exec exec = kube_exec_in(&fetching->pod, fetching->pod.containers, argv);
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *prefix = xasprintf("%s-", handle_name(fetching->handle));
+	int status = kube_exec_perform(fetching->handle->client, &exec, 1, fetching->deadline_ms, err);
+
+	if (status == 0)
+		status = err_move(err, &exec.err);
+	strv_split(&names, buf_text(&exec.output), '\n');
+	strv_sort(&names);
+	for (size_t i = 0; status == 0 && i < names.count; i++)
+		if (str_starts_with(names.items[i], prefix) && str_ends_with(names.items[i], ".snap") &&
+		    !strchr(names.items[i], '/'))
+			replace_string(ret_name, xstrdup(names.items[i]));
+	kube_exec_release(&exec);
+	if (status == 0 && !*ret_name)
+		return err_set(err, ERR_NOT_FOUND, "the claim has no snapshot of %s yet",
+		               handle_name(fetching->handle));
+	return status;
+}
+
+static int copy(struct fetching *fetching, const char *name, const char *path, struct err *err)
+{
+	const struct fetch_options *options = fetching->context->options;
+	bool to_output = str_equal(path, "-");
+	const struct backup_target target = {
+		.path = to_output ? NULL : path,
+		.replaces_file = options->overwrite,
+		.sink = to_output ? snapshot_file_pour : NULL,
+		.sink_context = fetching->context->output,
+	};
+	_cleanup_free_ char *file = xasprintf(SCHEDULE_DIRECTORY "/%s", name);
+	struct backup_info info = { 0 };
+
+	if (backup_copy(fetching->handle->client, &fetching->pod, file, &target, fetching->deadline_ms, &info, err) < 0)
+		return err_wrap(err, "cannot copy %s", name);
+	return snapshot_file_tell(fetching->context, path, &info, clock_wall_s(), err);
+}
+
+/* Also after Ctrl-C. If it fails, the pod ends by itself. */
+static void delete_pod(struct fetching *fetching)
+{
+	_cleanup_free_ char *path = pod_path(fetching);
+	_cleanup_err_ struct err ignored = ERR_INIT;
+	bool deleted;
+
+	loop_set_interrupt(kube_client_loop(fetching->handle->client), -1);
+	if (kube_delete_as_seen(fetching->handle->client, path, fetching->pod.uid, NULL,
+	                        clock_monotonic_ms() + DELETE_MS, &deleted, &ignored) < 0)
+		cmd_tell(fetching->context, "Warning: pod %s was not deleted: %s", fetching->pod.name, ignored.message);
+	loop_set_interrupt(kube_client_loop(fetching->handle->client), fetching->context->interrupt_fd);
+}
+
+static int run(struct fetching *fetching, const char *path, struct err *err)
+{
+	_cleanup_json_ cJSON *cron_job = NULL;
+	_cleanup_free_ char *name = NULL;
+	int status;
+
+	fetching->deadline_ms = clock_monotonic_ms() + global_timeout_ms(fetching->context->global, TIMEOUT_MS);
+	if ((path && snapshot_file_check_output(fetching->context, path, err) < 0) ||
+	    connect_open(fetching->context, &fetching->handle, err) < 0)
+		return -1;
+	cron_job = read_cron_job(fetching, err);
+	if (!cron_job || create_pod(fetching, cron_job, err) < 0)
+		return -1;
+	status = wait_for_pod(fetching, err);
+	if (status == 0)
+		status = find_newest(fetching, &name, err);
+	if (status == 0)
+		status = copy(fetching, name, path ? path : name, err);
+	delete_pod(fetching);
+	return status;
+}
+
+static int run_fetch(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct strv *operands = &context->words->operands;
+	struct fetching fetching = { .context = context, .pod = KUBE_POD_INIT };
+	int status = run(&fetching, operands->count > 0 ? operands->items[0] : NULL, err);
+
+	(void)ret_exit_code;
+	kube_pod_release(&fetching.pod);
+	return status;
+}
+
+const struct command cmd_snapshot_fetch = {
+	.name = "snapshot fetch",
+	.summary = "Copy the newest scheduled snapshot to a file",
+	.operands = "[FILE|-]",
+	.operands_max = 1,
+	.operand = COMPLETE_FILE,
+	.description =
+	    "Copies the newest snapshot that `snapshot schedule` has saved from its claim to a file on your machine, "
+	    "or "
+	    "to standard output (-), and checks it. No Consul server is needed: a pod mounts the claim for that time. "
+	    "Without a name the file has the one that it has in the claim.\n\n"
+	    "--timeout is 5m unless given.",
+	.examples = "# The servers have lost their data: restore the last snapshot\n"
+	            "kubectl consul snapshot fetch -n consul consul.snap\n"
+	            "kubectl consul snapshot restore -n consul consul.snap",
+	.options = fetch_option_table,
+	.options_size = sizeof(struct fetch_options),
+	.run = run_fetch,
+};

@@ -1,0 +1,199 @@
+/* See src/cmd/snapshot/file.h. */
+#include "file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/words.h"
+
+#define PIECE      ((size_t)64 * 1024)
+#define LABEL_SIZE 17 /* of the column of names */
+
+struct reading {
+	const struct cmd_context *context;
+	struct snapshot_file *file;
+	struct backup_check *check;
+	int fd;
+};
+
+static int fail(const struct reading *reading, const char *what, struct err *err)
+{
+	return err_set(err, ERR_CONFIG, "cannot %s %s: %s", what, reading->file->shown, strerror(errno));
+}
+
+/* -1 also after Ctrl-C. *ret_count 0: the end. */
+static int read_piece(const struct reading *reading, char *piece, size_t *ret_count, struct err *err)
+{
+	struct pollfd fds[] = {
+		{ .fd = reading->fd, .events = POLLIN },
+		{ .fd = reading->context->interrupt_fd, .events = POLLIN },
+	};
+	ssize_t count = -1;
+
+	while (count < 0) {
+		if (poll(fds, ARRAY_SIZE(fds), -1) < 0 && errno != EINTR)
+			return fail(reading, "read", err);
+		if (fds[1].revents)
+			return err_set(err, ERR_INTERRUPTED, "interrupted");
+		count = read(reading->fd, piece, PIECE);
+		if (count < 0 && errno != EINTR && errno != EAGAIN)
+			return fail(reading, "read", err);
+	}
+	*ret_count = (size_t)count;
+	return 0;
+}
+
+static int copy(const struct reading *reading, const char *piece, size_t count, struct err *err)
+{
+	if (!reading->file->copy || fwrite(piece, 1, count, reading->file->copy) == count)
+		return 0;
+	return fail(reading, "keep a temporary copy of", err);
+}
+
+static int read_all(struct reading *reading, struct err *err)
+{
+	_cleanup_free_ char *piece = xmalloc(PIECE);
+	size_t count = 0;
+	int status = 0;
+
+	do {
+		if (read_piece(reading, piece, &count, err) < 0 || copy(reading, piece, count, err) < 0)
+			return -1;
+		if (count > 0)
+			status = backup_check_feed(reading->check, piece, count, err);
+	} while (status == 0 && count > 0);
+	mem_wipe(piece, PIECE);
+	if (status == 0)
+		status = backup_check_finish(reading->check, &reading->file->info, err);
+	return status < 0 ? err_wrap(err, "%s is damaged, or not a snapshot of Consul", reading->file->shown) : 0;
+}
+
+/* A pipe is copied, to be read twice. */
+static int keep_it(struct reading *reading, struct err *err)
+{
+	struct stat info;
+
+	if (fstat(reading->fd, &info) == 0 && S_ISREG(info.st_mode) && lseek(reading->fd, 0, SEEK_SET) == 0)
+		return 0;
+	reading->file->copy = tmpfile();
+	return reading->file->copy ? 0 : fail(reading, "keep a temporary copy of", err);
+}
+
+int snapshot_file_read(const struct cmd_context *context, const char *path, bool keep, struct snapshot_file *ret_file,
+                       struct err *err)
+{
+	bool is_input = str_equal(path, "-");
+	struct reading reading = { .context = context, .file = ret_file };
+	int status;
+
+	ret_file->shown = is_input ? xstrdup("standard input") : str_visible(path, 0);
+	reading.fd = is_input ? dup(context->input_fd) : open(path, O_RDONLY | O_CLOEXEC);
+	if (reading.fd < 0)
+		return fail(&reading, "read", err);
+	ret_file->fd = reading.fd;
+	reading.check = backup_check_new();
+	status = keep ? keep_it(&reading, err) : 0;
+	if (status == 0)
+		status = read_all(&reading, err);
+	backup_check_free(reading.check);
+	if (status == 0 && ret_file->copy) {
+		if (fflush(ret_file->copy) != 0)
+			return fail(&reading, "keep a temporary copy of", err);
+		close(ret_file->fd);
+		ret_file->fd = dup(fileno(ret_file->copy));
+	}
+	return status;
+}
+
+void snapshot_file_release(struct snapshot_file *file)
+{
+	if (file->fd >= 0)
+		close(file->fd);
+	if (file->copy)
+		fclose(file->copy);
+	free(file->shown);
+	*file = (struct snapshot_file)SNAPSHOT_FILE_INIT;
+}
+
+/* ------------------------------------------------------------------------------------ standard output */
+
+int snapshot_file_pour(void *file, const void *data, size_t length, struct err *err)
+{
+	if (fwrite(data, 1, length, file) == length)
+		return 0;
+	return err_set(err, ERR_FAILED, "cannot write the snapshot to standard output: %s", strerror(errno));
+}
+
+int snapshot_file_check_output(const struct cmd_context *context, const char *path, struct err *err)
+{
+	if (!str_equal(path, "-") || !context->output_term.is_tty)
+		return 0;
+	err_set(err, ERR_USAGE, "a snapshot is not text, and standard output is a terminal");
+	return err_hint(err, "name a file, or redirect the output");
+}
+
+int snapshot_file_tell(const struct cmd_context *context, const char *path, const struct backup_info *info,
+                       int64_t now_s, struct err *err)
+{
+	bool to_output = str_equal(path, "-");
+	FILE *told = to_output ? context->messages : context->output;
+	_cleanup_free_ char *shown = str_visible(path, 0);
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	if (to_output && fflush(context->output) != 0)
+		return err_set(err, ERR_FAILED, "cannot write the snapshot to standard output: %s", strerror(errno));
+	snapshot_file_describe(info, now_s, &text);
+	fprintf(told, "snapshot saved: %s\n\n%s", to_output ? "standard output" : shown, buf_text(&text));
+	return 0;
+}
+
+/* ---------------------------------------------------------------------------------------------- text */
+
+char *snapshot_file_time(const struct backup_info *info, int64_t now_s)
+{
+	_cleanup_free_ char *time = NULL, *age = NULL;
+
+	if (info->saved_at <= 0)
+		return xstrdup("?");
+	time = clock_format_rfc3339(info->saved_at);
+	age = clock_format_age(now_s - info->saved_at);
+	return xasprintf("%s (%s ago)", time, age);
+}
+
+static void add(struct buf *out, const char *label, const char *value)
+{
+	buf_addf(out, "%-*s %s\n", LABEL_SIZE, label, value);
+}
+
+static void add_number(struct buf *out, const char *label, uint64_t value)
+{
+	_cleanup_free_ char *text = xasprintf("%" PRIu64, value);
+
+	add(out, label, text);
+}
+
+void snapshot_file_describe(const struct backup_info *info, int64_t now_s, struct buf *out)
+{
+	_cleanup_free_ char *time = snapshot_file_time(info, now_s), *size = size_text(info->bytes);
+
+	add(out, "saved", time);
+	add_number(out, "index", info->index);
+	add_number(out, "term", info->term);
+	add_number(out, "format version", (uint64_t)info->version);
+	add(out, "size", size);
+	if (!info->counted) {
+		add(out, "content", "not known: it is whole, but has data that this program cannot read");
+		return;
+	}
+	for (enum backup_kind kind = 0; kind < BACKUP_KINDS; kind++)
+		if (info->counts[kind] > 0 || kind == BACKUP_KEYS)
+			add_number(out, backup_kind_name(kind), info->counts[kind]);
+}

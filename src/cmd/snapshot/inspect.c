@@ -1,0 +1,80 @@
+/* `kubectl consul snapshot inspect`: whether a file is a whole snapshot, and what it has. Offline. */
+#include "cmd/cmd.h"
+#include "file.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+enum inspect_output { INSPECT_TEXT, INSPECT_JSON };
+
+struct inspect_options {
+	enum inspect_output output;
+};
+
+static const char *const output_choices[] = { "", "json", NULL };
+
+static const struct option inspect_option_table[] = {
+	{ .name = "output",
+	  .letter = 'o',
+	  .kind = OPTION_CHOICE,
+	  OPTION_AT(struct inspect_options, output),
+	  .choices = output_choices,
+	  .default_text = "",
+	  .value_name = "json",
+	  .wrong_choice = CMD_WRONG_OUTPUT("json"),
+	  .help = "Output format. One of: (json)." },
+	{ 0 },
+};
+
+static void print_json(const struct cmd_context *context, const struct backup_info *info)
+{
+	_cleanup_free_ char *time = info->saved_at > 0 ? clock_format_rfc3339(info->saved_at) : NULL;
+	cJSON *content = info->counted ? cJSON_CreateObject() : NULL;
+	_cleanup_json_ cJSON *json = NULL;
+	_cleanup_free_ char *text = NULL;
+
+	for (enum backup_kind kind = 0; content && kind < BACKUP_KINDS; kind++)
+		json_set(content, backup_kind_key(kind), json_int((int64_t)info->counts[kind]));
+	json = json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("Snapshot"), "savedAt",
+	                   json_string(time), "index", json_int((int64_t)info->index), "term",
+	                   json_int((int64_t)info->term), "version", json_int(info->version), "bytes",
+	                   json_int((int64_t)info->bytes), "content", content, NULL);
+	text = json_text_pretty(json);
+	fputs(text, context->output);
+}
+
+static int run_inspect(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct inspect_options *options = context->options;
+	struct snapshot_file file = SNAPSHOT_FILE_INIT;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+	int status = snapshot_file_read(context, context->words->operands.items[0], false, &file, err);
+
+	(void)ret_exit_code;
+	if (status == 0 && options->output == INSPECT_JSON) {
+		print_json(context, &file.info);
+	} else if (status == 0) {
+		snapshot_file_describe(&file.info, clock_wall_s(), &text);
+		fprintf(context->output, "%s is complete\n\n%s", file.shown, buf_text(&text));
+	}
+	snapshot_file_release(&file);
+	return status;
+}
+
+const struct command cmd_snapshot_inspect = {
+	.name = "snapshot inspect",
+	.summary = "Check a snapshot, and show what it has",
+	.operands = "FILE|-",
+	.operands_min = 1,
+	.operands_max = 1,
+	.operand = COMPLETE_FILE,
+	.description = "Reads a snapshot and compares its checksums. Shows when it was saved, its index in raft's log, "
+	               "and how many "
+	               "keys, services, ACL tokens and so on it has; no values. A damaged file is an error. This needs "
+	               "no cluster.",
+	.examples = "# Is it complete, and how old?\n"
+	            "kubectl consul snapshot inspect consul.snap",
+	.options = inspect_option_table,
+	.options_size = sizeof(struct inspect_options),
+	.run = run_inspect,
+};

@@ -1,0 +1,272 @@
+/* `kubectl consul snapshot restore`: shows what a snapshot would replace, asks, restores it, and repairs what does not
+ * fit. */
+#include <inttypes.h>
+
+#include "cmd/change.h"
+#include "cmd/cmd.h"
+#include "cmd/confirm.h"
+#include "cmd/connect.h"
+#include "cmd/pick.h"
+#include "cmd/save.h"
+#include "cmd/screen/health.h"
+#include "file.h"
+#include "consul/health/assess.h"
+#include "consul/recover/restore.h"
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/table.h"
+
+#define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
+/* How long the cluster may take to be healthy again: readiness probes, and servers that register again. */
+#define HEALTHY_MS  ((int64_t)60 * 1000)
+#define INTERVAL_MS ((int64_t)1000)
+
+struct restore_options {
+	bool yes;
+	const char *backup_path;
+	enum change_dry_run dry_run;
+};
+
+static const struct option restore_option_table[] = {
+	{ .name = "snapshot",
+	  .kind = OPTION_STRING,
+	  OPTION_AT(struct restore_options, backup_path),
+	  .value_name = "FILE",
+	  .complete = COMPLETE_FILE,
+	  .help = "First save the present data to this file, which must not exist yet." },
+	CHANGE_OPTION_YES(struct restore_options, yes),
+	{ .name = "dry-run",
+	  .kind = OPTION_CHOICE,
+	  OPTION_AT(struct restore_options, dry_run),
+	  .choices = change_dry_run_choices,
+	  .default_text = "none",
+	  .bare_text = "client",
+	  .wrong_choice = "Invalid dry-run value ($). Must be \"none\" or \"client\".",
+	  .help = "Must be \"none\" or \"client\". --dry-run alone means client: only show what would be replaced." },
+	{ 0 },
+};
+
+struct restoring {
+	const struct cmd_context *context;
+	const struct restore_options *options;
+	struct handle *handle;
+	struct snapshot_file file;
+	struct snapshot snapshot; /* before the restore */
+	const struct server *leader;
+	struct backup_info present;
+	int64_t deadline_ms;
+};
+
+/* ----------------------------------------------------------------------------------------- what there is */
+
+static int find_leader(struct restoring *restoring, struct err *err)
+{
+	if (pick_server(restoring->context, NULL, &restoring->snapshot, &restoring->leader, err) < 0)
+		return -1;
+	if (restoring->leader->view.self.role == RAFT_LEADER)
+		return 0;
+	err_set(err, ERR_UNAVAILABLE, "no server is the leader, and only the leader can restore a snapshot");
+	return where_hint_command(err, handle_where(restoring->handle), "to see why", "health");
+}
+
+/* The cluster's own snapshot is read to the end and dropped: only its numbers are kept. It needs the same rights. */
+static int measure(struct restoring *restoring, struct err *err)
+{
+	const struct backup_target nowhere = { 0 };
+
+	if (backup_fetch(restoring->handle->client, restoring->leader, &restoring->handle->access, &nowhere,
+	                 restoring->deadline_ms, &restoring->present, err) < 0)
+		return err_wrap(err, "cannot read the present data");
+	return 0;
+}
+
+static void add_count(struct table *table, const struct backup_info *info, enum backup_kind kind)
+{
+	if (info->counted)
+		table_addf(table, "%" PRIu64, info->counts[kind]);
+	else
+		table_add(table, "?");
+}
+
+static void print_plan(const struct restoring *restoring)
+{
+	static const struct table_column columns[] = { { .title = "DATA" },
+		                                       { .title = "CLUSTER" },
+		                                       { .title = "FILE" } };
+	const struct backup_info *present = &restoring->present, *wanted = &restoring->file.info;
+	_cleanup_free_ char *time = snapshot_file_time(wanted, restoring->snapshot.taken_at);
+	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	table_add(table, "saved");
+	table_add(table, "now");
+	table_add(table, time);
+	table_add(table, "index");
+	table_addf(table, "%" PRIu64, present->index);
+	table_addf(table, "%" PRIu64, wanted->index);
+	for (enum backup_kind kind = 0; kind < BACKUP_KINDS; kind++) {
+		if (present->counts[kind] == 0 && wanted->counts[kind] == 0 && kind != BACKUP_KEYS)
+			continue;
+		table_add(table, backup_kind_name(kind));
+		add_count(table, present, kind);
+		add_count(table, wanted, kind);
+	}
+	buf_addf(&out, "All data of %s/%s will be replaced by that of %s:\n\n", restoring->snapshot.namespace_name,
+	         restoring->snapshot.set.name, restoring->file.shown);
+	table_render(table, &restoring->context->output_term, true, &out);
+	if (restoring->options->backup_path)
+		buf_addf(&out, "\nThe present data is saved to %s first.\n", restoring->options->backup_path);
+	else
+		buf_adds(&out, "\nThe present data is lost then. --snapshot FILE saves a copy first.\n");
+	fputs(buf_text(&out), restoring->context->output);
+	fflush(restoring->context->output);
+}
+
+/* ------------------------------------------------------------------------------------------- what is done */
+
+static void tell_line(void *context, const char *line)
+{
+	const struct restoring *restoring = context;
+
+	cmd_tell(restoring->context, "%s", line);
+}
+
+static int restore(struct restoring *restoring, struct err *err)
+{
+	struct handle *handle = restoring->handle;
+	const struct progress progress = { .tell = tell_line, .context = restoring };
+	FILE *output = restoring->context->output;
+
+	if (restoring->options->backup_path &&
+	    save_snapshot_of(restoring->leader, handle, restoring->options->backup_path, restoring->deadline_ms, output,
+	                     err) < 0)
+		return -1;
+	if (handle_check_lock(handle, err) < 0)
+		return -1;
+	cmd_tell(restoring->context, "Restoring %s. Consul checks the data, and gives it to all servers.",
+	         restoring->file.shown);
+	if (restore_send(handle->client, restoring->leader, &handle->access, restoring->file.fd,
+	                 restoring->file.info.bytes, restoring->deadline_ms, err) < 0)
+		return err_wrap(err, "cannot restore %s", restoring->file.shown);
+	fprintf(output, "snapshot restored: %s\n", restoring->file.shown);
+	fflush(output);
+	if (restore_mend(handle->client, &restoring->snapshot, restoring->leader, &handle->access, &progress,
+	                 restoring->deadline_ms, err) < 0)
+		return err_wrap(err, "the data is restored, but does not fit the servers yet");
+	return 0;
+}
+
+/* No other run may change the cluster meanwhile. */
+static int restore_with_lease(struct restoring *restoring, struct err *err)
+{
+	int status =
+	    connect_lock(restoring->context, restoring->handle, "snapshot restore", NULL, restoring->deadline_ms, err);
+
+	if (status == 0)
+		status = restore(restoring, err);
+	handle_unlock(restoring->handle);
+	return status;
+}
+
+/* Until the cluster is healthy, or has had its time: then the findings say what is wrong. */
+static int show_health(struct restoring *restoring, int *ret_exit_code, struct err *err)
+{
+	int64_t until_ms = clock_sooner(restoring->deadline_ms, HEALTHY_MS);
+	enum verdict verdict = VERDICT_UNKNOWN;
+
+	for (;;) {
+		struct snapshot snapshot = SNAPSHOT_INIT;
+		struct assessment assessment = ASSESSMENT_INIT;
+		bool is_last = clock_monotonic_ms() + INTERVAL_MS >= until_ms;
+		int status;
+
+		status = handle_observe(restoring->handle, OBSERVE_ANY_WORKLOAD | OBSERVE_LOGS, HANDLE_OBSERVE_MS,
+		                        &snapshot, err);
+		if (status == 0) {
+			assess(&snapshot, &assessment);
+			verdict = assessment.verdict;
+			is_last |= verdict == VERDICT_HEALTHY;
+		}
+		if (status == 0 && is_last)
+			change_print_outcome(restoring->context, &snapshot);
+		assessment_release(&assessment);
+		snapshot_release(&snapshot);
+		if (status < 0)
+			return -1;
+		if (is_last)
+			break;
+		if (handle_sleep(restoring->handle, INTERVAL_MS, err) < 0)
+			return -1;
+	}
+	*ret_exit_code = health_exit_code(verdict);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------------ running */
+
+static int run(struct restoring *restoring, int *ret_exit_code, struct err *err)
+{
+	const struct cmd_context *context = restoring->context;
+	const struct restore_options *options = restoring->options;
+	int64_t timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS);
+
+	if (options->backup_path && save_check_path(options->backup_path, err) < 0)
+		return -1;
+	if (snapshot_file_read(context, context->words->operands.items[0], true, &restoring->file, err) < 0)
+		return -1;
+	restoring->deadline_ms = clock_monotonic_ms() + timeout_ms;
+	if (connect_open(context, &restoring->handle, err) < 0 || find_leader(restoring, err) < 0 ||
+	    measure(restoring, err) < 0)
+		return -1;
+	print_plan(restoring);
+	if (options->dry_run != CHANGE_DRY_RUN_NONE)
+		return 0;
+	if (!options->yes && confirm(context, clock_monotonic_ms() + timeout_ms, err) < 0)
+		return -1;
+	restoring->deadline_ms = clock_monotonic_ms() + timeout_ms;
+	if (restore_with_lease(restoring, err) < 0)
+		return -1;
+	return show_health(restoring, ret_exit_code, err);
+}
+
+static int run_restore(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	struct restoring restoring = {
+		.context = context,
+		.options = context->options,
+		.file = SNAPSHOT_FILE_INIT,
+		.snapshot = SNAPSHOT_INIT,
+	};
+	int status = run(&restoring, ret_exit_code, err);
+
+	snapshot_release(&restoring.snapshot);
+	snapshot_file_release(&restoring.file);
+	return status;
+}
+
+const struct command cmd_snapshot_restore = {
+	.name = "snapshot restore",
+	.summary = "Replace Consul's data by that of a snapshot",
+	.operands = "FILE|-",
+	.operands_min = 1,
+	.operands_max = 1,
+	.operand = COMPLETE_FILE,
+	.description = "Replaces all data of the cluster by that of a snapshot, also of another cluster. First shows "
+	               "what the cluster and "
+	               "the file have; then you are asked. The cluster needs a leader.\n\n"
+	               "ACL tokens are those of the snapshot afterwards. If it does not know the tokens in the Secrets "
+	               "that `deploy` "
+	               "made, they are created again; the others stay. Gossip key and certificates are not in a "
+	               "snapshot, and do not "
+	               "change.\n\n"
+	               "Exit codes as of health. --timeout is 15m unless given.",
+	.examples = "# What would be replaced?\n"
+	            "kubectl consul snapshot restore -n consul consul.snap --dry-run\n"
+	            "\n"
+	            "# Restore it, with a copy of the present data\n"
+	            "kubectl consul snapshot restore -n consul consul.snap --snapshot before.snap",
+	.options = restore_option_table,
+	.options_size = sizeof(struct restore_options),
+	.run = run_restore,
+};

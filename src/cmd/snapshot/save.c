@@ -1,0 +1,136 @@
+/* `kubectl consul snapshot save`: Consul's data to a file or to standard output. */
+#include "cmd/cmd.h"
+#include "cmd/connect.h"
+#include "cmd/live.h"
+#include "cmd/pick.h"
+#include "file.h"
+#include "consul/health/backup_command.h"
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/words.h"
+
+#define TIMEOUT_MS  ((int64_t)15 * 60 * 1000)
+#define PROGRESS_MS ((int64_t)100) /* between two changes of what is shown */
+
+struct save_options {
+	bool overwrite;
+};
+
+static const struct option save_option_table[] = {
+	{ .name = "overwrite",
+	  .kind = OPTION_FLAG,
+	  OPTION_AT(struct save_options, overwrite),
+	  .help = "Replace the file if it exists. The old one stays until the new one is complete." },
+	{ 0 },
+};
+
+struct saving {
+	struct handle *handle;
+	const struct server *server;
+	struct term_live live;
+	int64_t shown_ms;
+};
+
+static void show_progress(void *context, uint64_t total)
+{
+	struct saving *saving = context;
+	_cleanup_free_ char *size = NULL, *block = NULL;
+
+	if (!saving->live.term.is_tty || clock_monotonic_ms() < saving->shown_ms + PROGRESS_MS)
+		return;
+	saving->shown_ms = clock_monotonic_ms();
+	size = size_text(total);
+	block = xasprintf("Saving the data of %s: %s\n", saving->server->name, size);
+	live_show(&saving->live, block, block);
+}
+
+/* CLUSTER-TIME.snap, in the present directory */
+static char *default_name(const struct snapshot *snapshot)
+{
+	_cleanup_free_ char *time = clock_format_rfc3339(snapshot->taken_at);
+	size_t kept = 0;
+
+	for (size_t i = 0; time[i]; i++)
+		if (time[i] != ':')
+			time[kept++] = time[i];
+	time[kept] = '\0';
+	return xasprintf("%s-%s.snap", snapshot->set.name, time);
+}
+
+static int save(const struct cmd_context *context, struct saving *saving, const struct snapshot *snapshot,
+                const char *path, bool overwrite, struct err *err)
+{
+	bool to_output = str_equal(path, "-");
+	struct backup_target target = {
+		.path = to_output ? NULL : path,
+		.replaces_file = overwrite,
+		.sink = to_output ? snapshot_file_pour : NULL,
+		.sink_context = context->output,
+		.on_bytes = show_progress,
+		.on_bytes_context = saving,
+	};
+	struct backup_info info = { 0 };
+	int status;
+
+	live_begin(&saving->live, saving->handle, context->messages, &context->messages_term);
+	status = backup_fetch(saving->handle->client, saving->server, &saving->handle->access, &target,
+	                      clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS), &info, err);
+	term_live_clear(&saving->live);
+	live_end(&saving->live, saving->handle);
+	if (status < 0)
+		return err_wrap(err, "cannot save a snapshot");
+	return snapshot_file_tell(context, path, &info, snapshot->taken_at, err);
+}
+
+static int run_save(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct save_options *options = context->options;
+	const struct strv *operands = &context->words->operands;
+	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct saving saving = { 0 };
+	_cleanup_free_ char *path = operands->count > 0 ? xstrdup(operands->items[0]) : NULL;
+	int status;
+
+	(void)ret_exit_code;
+	if (path && snapshot_file_check_output(context, path, err) < 0)
+		return -1;
+	status = connect_open(context, &saving.handle, err);
+	if (status == 0)
+		status = pick_server(context, NULL, &snapshot, &saving.server, err);
+	if (status == 0 && backup_source(&snapshot))
+		saving.server = backup_source(&snapshot);
+	if (status == 0 && saving.server->view.self.role != RAFT_LEADER)
+		cmd_tell(context, "Warning: no server is the leader. The snapshot has what %s knows, which may be old.",
+		         saving.server->name);
+	if (status == 0 && !path)
+		path = default_name(&snapshot);
+	if (status == 0)
+		status = save(context, &saving, &snapshot, path, options->overwrite, err);
+	snapshot_release(&snapshot);
+	return status;
+}
+
+const struct command cmd_snapshot_save = {
+	.name = "snapshot save",
+	.summary = "Save Consul's data to a file",
+	.operands = "[FILE|-]",
+	.operands_max = 1,
+	.operand = COMPLETE_FILE,
+	.description = "Saves all data of the cluster to a file on your machine, or to standard output (-). Without a "
+	               "name the file is "
+	               "CLUSTER-TIME.snap. It gets its name when it is complete and was checked; an interrupted run "
+	               "leaves no file. "
+	               "An existing file is replaced only with --overwrite.\n\n"
+	               "The file contains every secret of the cluster: only you may read it. With ACLs a management "
+	               "token is needed. "
+	               "--timeout is 15m unless given.",
+	.examples = "# To a file\n"
+	            "kubectl consul snapshot save -n consul consul.snap\n"
+	            "\n"
+	            "# To standard output\n"
+	            "kubectl consul snapshot save -n consul - >copy.snap",
+	.options = save_option_table,
+	.options_size = sizeof(struct save_options),
+	.run = run_save,
+};

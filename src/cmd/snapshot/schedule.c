@@ -1,0 +1,354 @@
+/* `kubectl consul snapshot schedule`: a CronJob that saves snapshots to a claim, and keeps the newest. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "cmd/cmd.h"
+#include "cmd/connect.h"
+#include "cmd/pick.h"
+#include "consul/agent/access.h"
+#include "consul/cluster/observe.h"
+#include "consul/manifest/apply.h"
+#include "consul/manifest/manifest.h"
+#include "consul/manifest/schedule.h"
+#include "consul/model/manifest_keys.h"
+#include "consul/security/snapshot_token.h"
+#include "kube/objects/delete.h"
+#include "util/clock.h"
+#include "util/cron.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/random.h"
+#include "util/str.h"
+
+#define TIMEOUT_MS ((int64_t)60 * 1000)
+
+struct schedule_options {
+	const char *cron;
+	int64_t keep;
+	const char *storage_size;
+	const char *storage_class;
+	bool show;
+	bool remove;
+	enum cmd_dry_run dry_run;
+};
+
+static const struct option schedule_option_table[] = {
+	{ .name = "schedule",
+	  .kind = OPTION_STRING,
+	  OPTION_AT(struct schedule_options, cron),
+	  .value_name = "CRON",
+	  .help = "When to save a snapshot, in cron's format, most often in UTC. \"" SCHEDULE_CRON
+	          "\" unless given: each day at 3:00." },
+	{ .name = "keep",
+	  .kind = OPTION_INT,
+	  OPTION_AT(struct schedule_options, keep),
+	  .min = 1,
+	  .max = SCHEDULE_KEEP_MAX,
+	  .help = "How many snapshots to keep. 7 unless given." },
+	{ .name = "storage-size",
+	  .kind = OPTION_STRING,
+	  OPTION_AT(struct schedule_options, storage_size),
+	  .value_name = "SIZE",
+	  .help = "Size of the claim, which must have room for one snapshot more than are kept. " SCHEDULE_STORAGE_SIZE
+	          " unless given." },
+	{ .name = "storage-class",
+	  .kind = OPTION_STRING,
+	  OPTION_AT(struct schedule_options, storage_class),
+	  .value_name = "CLASS",
+	  .complete = COMPLETE_STORAGE_CLASS,
+	  .help = "StorageClass of the claim. The default class of the Kubernetes cluster unless given." },
+	{ .name = "show",
+	  .kind = OPTION_FLAG,
+	  OPTION_AT(struct schedule_options, show),
+	  .help = "Show the present schedule, and change nothing." },
+	{ .name = "remove",
+	  .kind = OPTION_FLAG,
+	  OPTION_AT(struct schedule_options, remove),
+	  .help = "Remove the schedule. The saved snapshots stay." },
+	CMD_OPTION_DRY_RUN(struct schedule_options, dry_run),
+	{ 0 },
+};
+
+struct scheduling {
+	const struct cmd_context *context;
+	const struct schedule_options *options;
+	struct handle *handle;
+	struct snapshot snapshot;
+	const struct server *server;
+	cJSON *live; /* the CronJob; NULL: there is none */
+	bool https;
+	int64_t deadline_ms;
+};
+
+/* ----------------------------------------------------------------------------------------- what there is */
+
+static char *path_of(const struct scheduling *scheduling, const char *group, const char *resource, const char *suffix)
+{
+	_cleanup_free_ char *name = xasprintf("%s%s", scheduling->snapshot.set.name, suffix);
+
+	return kube_path(group, scheduling->snapshot.namespace_name, resource, name);
+}
+
+/* *ret_json is NULL if there is no such object. */
+static int read_object(struct scheduling *scheduling, const char *path, cJSON **ret_json, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	*ret_json = NULL;
+	if (kube_client_get(scheduling->handle->client, path, scheduling->deadline_ms, ret_json, &failure) == 0 ||
+	    failure.kind == ERR_NOT_FOUND)
+		return 0;
+	return err_move(err, &failure);
+}
+
+static int read_cron_job(struct scheduling *scheduling, struct err *err)
+{
+	_cleanup_free_ char *path = path_of(scheduling, "/apis/batch/v1", "cronjobs", "-snapshot");
+
+	return read_object(scheduling, path, &scheduling->live, err);
+}
+
+/* The jobs use the Service of clients, and the authority in the Secret. */
+static int read_service(struct scheduling *scheduling, struct err *err)
+{
+	_cleanup_free_ char *path = path_of(scheduling, "/api/v1", "services", "-client");
+	_cleanup_json_ cJSON *service = NULL;
+	const cJSON *port;
+
+	if (read_object(scheduling, path, &service, err) < 0)
+		return -1;
+	if (!str_equal(scheduling->snapshot.set.managed_by, MANIFEST_MANAGED_BY) || !manifest_is_ours(service)) {
+		err_set(err, ERR_REFUSED, "only clusters that `deploy` made can have a schedule, and %s/%s is none",
+		        scheduling->snapshot.namespace_name, scheduling->snapshot.set.name);
+		return where_hint_command(err, handle_where(scheduling->handle), "let your own scheduler run",
+		                          "snapshot save");
+	}
+	cJSON_ArrayForEach (port, json_at(service, "spec.ports"))
+		scheduling->https |= str_equal(json_string_at(port, "name"), "https");
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------------ --show */
+
+static void print_age(FILE *output, int64_t now_s, const char *time)
+{
+	int64_t saved_s = 0;
+	_cleanup_free_ char *age = NULL;
+
+	if (!time || clock_parse_rfc3339(time, &saved_s) < 0) {
+		fputs("last saved   not yet\n", output);
+		return;
+	}
+	age = clock_format_age(now_s - saved_s);
+	fprintf(output, "last saved   %s (%s ago)\n", time, age);
+}
+
+static int show(struct scheduling *scheduling, struct err *err)
+{
+	const cJSON *live = scheduling->live;
+	const char *cron = json_string_at(live, "spec.schedule"), *set = scheduling->snapshot.set.name;
+	FILE *output = scheduling->context->output;
+	_cleanup_free_ char *shown = str_visible(cron ? cron : "", 0);
+
+	if (!live) {
+		err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", scheduling->snapshot.namespace_name,
+		        set);
+		return where_hint_command(err, handle_where(scheduling->handle), "to make one", "snapshot schedule");
+	}
+	fprintf(output, "schedule     %s%s\n", shown, json_bool_at(live, "spec.suspend", false) ? " (suspended)" : "");
+	fprintf(output, "keeps        %" PRId64 " in persistentvolumeclaim/%s-snapshots\n", schedule_keep_of(live),
+	        set);
+	print_age(output, scheduling->snapshot.taken_at, json_string_at(live, "status.lastSuccessfulTime"));
+	return 0;
+}
+
+/* ---------------------------------------------------------------------------------------------- --remove */
+
+static int delete_object(struct scheduling *scheduling, const char *group, const char *resource, const char *suffix,
+                         const char *shown, struct err *err)
+{
+	_cleanup_free_ char *path = path_of(scheduling, group, resource, suffix);
+	_cleanup_json_secret_ cJSON *live = NULL;
+	bool deleted = false;
+
+	if (read_object(scheduling, path, &live, err) < 0)
+		return -1;
+	if (!live)
+		return 0;
+	if (kube_delete_as_seen(scheduling->handle->client, path, json_string_at(live, "metadata.uid"), NULL,
+	                        scheduling->deadline_ms, &deleted, err) < 0)
+		return err_wrap(err, "cannot delete %s/%s%s", shown, scheduling->snapshot.set.name, suffix);
+	fprintf(scheduling->context->output, "%s/%s%s deleted\n", shown, scheduling->snapshot.set.name, suffix);
+	return 0;
+}
+
+/* The token first: without its Secret it would stay in Consul. */
+static int remove_schedule(struct scheduling *scheduling, struct err *err)
+{
+	struct handle *handle = scheduling->handle;
+
+	if (!scheduling->live)
+		return show(scheduling, err);
+	if (access_is_secured(&scheduling->snapshot.set) &&
+	    snapshot_token_remove(handle->client, &scheduling->snapshot, scheduling->server, &handle->access,
+	                          scheduling->deadline_ms, err) < 0)
+		return -1;
+	if (delete_object(scheduling, "/apis/batch/v1", "cronjobs", "-snapshot", "cronjob.batch", err) < 0 ||
+	    delete_object(scheduling, "/api/v1", "secrets", "-snapshot", "secret", err) < 0)
+		return -1;
+	fprintf(scheduling->context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
+	        scheduling->snapshot.set.name);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------------ making */
+
+/* What is not given stays as it is. */
+static struct schedule_settings settings_of(const struct scheduling *scheduling)
+{
+	const struct schedule_options *options = scheduling->options;
+	const char *live_cron = json_string_at(scheduling->live, "spec.schedule");
+	int64_t live_keep = schedule_keep_of(scheduling->live);
+
+	return (struct schedule_settings){
+		.namespace_name = scheduling->snapshot.namespace_name,
+		.name = scheduling->snapshot.set.name,
+		.image = scheduling->server->container->image,
+		.cron = options->cron ? options->cron
+		        : live_cron   ? live_cron
+		                      : SCHEDULE_CRON,
+		.keep = options->keep > 0 ? options->keep
+		        : live_keep > 0   ? live_keep
+		                          : SCHEDULE_KEEP,
+		.storage_size = options->storage_size ? options->storage_size : SCHEDULE_STORAGE_SIZE,
+		.storage_class = options->storage_class,
+		.https = scheduling->https,
+		.acls = access_is_secured(&scheduling->snapshot.set),
+	};
+}
+
+/* A Secret that exists keeps its token; a claim only changes its size if that is asked for. */
+static void add_objects(const struct scheduling *scheduling, cJSON *objects, struct apply_list *list)
+{
+	while (objects->child) {
+		cJSON *json = cJSON_DetachItemFromArray(objects, 0);
+		bool is_claim = str_equal(json_string_at(json, "kind"), "PersistentVolumeClaim");
+		struct apply_object *object = apply_list_add(list, json);
+
+		object->create_only = str_equal(json_string_at(json, "kind"), "Secret") ||
+		                      (is_claim && !scheduling->options->storage_size);
+	}
+}
+
+static int apply(struct scheduling *scheduling, struct apply_list *list, struct err *err)
+{
+	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
+		                                 [CMD_DRY_RUN_CLIENT] = APPLY_ON_CLIENT,
+		                                 [CMD_DRY_RUN_SERVER] = APPLY_ON_SERVER };
+	enum cmd_dry_run dry_run = scheduling->options->dry_run;
+	const struct apply_options options = { .mode = modes[dry_run], .deadline_ms = scheduling->deadline_ms };
+	struct kube_client *client = scheduling->handle->client;
+
+	if (apply_locate(client, list, scheduling->snapshot.namespace_name, scheduling->deadline_ms, err) < 0 ||
+	    apply_read(client, list, scheduling->deadline_ms, err) < 0)
+		return -1;
+	for (size_t i = 0; i < list->count; i++) {
+		if (apply_send(client, &list->items[i], &options, err) < 0)
+			return -1;
+		fprintf(scheduling->context->output, "%s %s%s\n", list->items[i].resource,
+		        apply_change_name(list->items[i].change), dry_run == CMD_DRY_RUN_NONE ? "" : " (dry run)");
+	}
+	return 0;
+}
+
+static int make(struct scheduling *scheduling, struct err *err)
+{
+	struct handle *handle = scheduling->handle;
+	struct schedule_settings settings = settings_of(scheduling);
+	struct apply_list list = APPLY_LIST_INIT;
+	_cleanup_json_secret_ cJSON *objects = NULL;
+	char *token = NULL;
+	int status = settings.acls ? random_uuid(&token, err) : 0;
+
+	settings.token = token;
+	if (status == 0) {
+		objects = schedule_render(&settings);
+		add_objects(scheduling, objects, &list);
+		status = apply(scheduling, &list, err);
+	}
+	if (status == 0 && settings.acls && scheduling->options->dry_run == CMD_DRY_RUN_NONE)
+		status = snapshot_token_add(handle->client, &scheduling->snapshot, scheduling->server, &handle->access,
+		                            scheduling->deadline_ms, err);
+	apply_list_release(&list);
+	free_secret(token);
+	return status;
+}
+
+/* ------------------------------------------------------------------------------------------------ running */
+
+static int check_options(const struct schedule_options *options, struct err *err)
+{
+	struct cron cron;
+
+	if (options->show && options->remove)
+		return err_set(err, ERR_USAGE, "--show and --remove cannot be combined");
+	if (options->cron && cron_parse(options->cron, &cron, err) < 0) {
+		err->kind = ERR_USAGE;
+		return err_wrap(err, "--schedule");
+	}
+	return 0;
+}
+
+static int run(struct scheduling *scheduling, struct err *err)
+{
+	const struct schedule_options *options = scheduling->options;
+
+	if (check_options(options, err) < 0)
+		return -1;
+	scheduling->deadline_ms = clock_monotonic_ms() + global_timeout_ms(scheduling->context->global, TIMEOUT_MS);
+	if (connect_open(scheduling->context, &scheduling->handle, err) < 0 ||
+	    pick_server(scheduling->context, NULL, &scheduling->snapshot, &scheduling->server, err) < 0 ||
+	    read_cron_job(scheduling, err) < 0)
+		return -1;
+	if (options->show)
+		return show(scheduling, err);
+	if (options->remove)
+		return remove_schedule(scheduling, err);
+	return read_service(scheduling, err) < 0 ? -1 : make(scheduling, err);
+}
+
+static int run_schedule(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	struct scheduling scheduling = { .context = context, .options = context->options, .snapshot = SNAPSHOT_INIT };
+	int status = run(&scheduling, err);
+
+	(void)ret_exit_code;
+	cJSON_Delete(scheduling.live);
+	snapshot_release(&scheduling.snapshot);
+	return status;
+}
+
+const struct command cmd_snapshot_schedule = {
+	.name = "snapshot schedule",
+	.summary = "Save snapshots regularly, to a claim",
+	.description =
+	    "Makes a CronJob that saves a snapshot to a PersistentVolumeClaim and keeps the newest ones. Run it again "
+	    "to change "
+	    "the schedule: what you do not give stays as it is. `health` tells the age of the last snapshot, and warns "
+	    "when it "
+	    "is too old.\n\n"
+	    "It works with clusters that `deploy` made. With ACLs the job has its own token, which may only read "
+	    "and write "
+	    "ACLs and snapshots. `uninstall` removes the schedule; the snapshots go only with --delete-data.",
+	.examples = "# Each day at 3:00, and keep a week\n"
+	            "kubectl consul snapshot schedule -n consul\n"
+	            "\n"
+	            "# Each hour, and keep two days\n"
+	            "kubectl consul snapshot schedule -n consul --schedule '0 * * * *' --keep 48\n"
+	            "\n"
+	            "# When was the last one saved?\n"
+	            "kubectl consul snapshot schedule -n consul --show",
+	.options = schedule_option_table,
+	.options_size = sizeof(struct schedule_options),
+	.run = run_schedule,
+};

@@ -1,0 +1,157 @@
+/* `kubectl consul upgrade`: another version of Consul for a cluster that exists. The core is deploy's: cmd/deploy.h. */
+#include "cmd/connect.h"
+#include "cmd/deploy.h"
+#include "consul/cluster/encryption.h"
+#include "consul/manifest/image_reference.h"
+#include "consul/manifest/upgrade_path.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define UPGRADE(member_, kind_, name_, ...) OPTION(struct deploy_options, member_, kind_, name_, __VA_ARGS__)
+
+static const struct option upgrade_option_table[] = {
+	UPGRADE(via_versions, OPTION_FLAG, "via-versions",
+	        .help =
+	            "If Consul cannot be upgraded to VERSION in one step, take all steps: one rolling upgrade after "
+	            "the other, each within --timeout. A snapshot of Consul's data is saved first."),
+	UPGRADE(rollback, OPTION_FLAG, "rollback",
+	        .help = "Go back to the previous pod template and its configuration."),
+	UPGRADE(backup_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
+	        .help = "First save a snapshot of Consul's data to this new file. It contains all secrets of the "
+	                "cluster. With --via-versions the default is NAMESPACE-NAME-VERSION-TIME.snap in the current "
+	                "directory."),
+	UPGRADE(force, OPTION_FLAG, "force",
+	        .help = "Do it even if Consul does not support this upgrade or downgrade."),
+	UPGRADE(diff, OPTION_FLAG, "diff", .help = "Only show what would change, and which servers would be replaced."),
+	CMD_OPTION_DRY_RUN(struct deploy_options, dry_run),
+	UPGRADE(preflight, OPTION_FLAG, "preflight",
+	        .help = "Only check for problems. The image is checked in a pod, which is then deleted."),
+	UPGRADE(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Do not check for problems first."),
+	UPGRADE(force_conflicts, OPTION_FLAG, "force-conflicts",
+	        .help = "Overwrite fields that another tool has set to other values."),
+	UPGRADE(yes, OPTION_FLAG, "yes", .letter = 'y',
+	        .help = "Do not ask before settings of users and other tools are removed."),
+	{ 0 },
+};
+
+/* That of the servers' pods; NULL: there is no pod. Borrowed. */
+static const char *image_of(const struct snapshot *snapshot)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot->servers[i].container && snapshot->servers[i].container->image)
+			return snapshot->servers[i].container->image;
+	return NULL;
+}
+
+/* "1.8.7 and 1.10.12"; NULL: no server reports one. New string. */
+static char *versions_of(const struct snapshot *snapshot)
+{
+	_cleanup_strv_ struct strv versions = STRV_INIT;
+
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot->servers[i].view.self.version)
+			strv_add_once(&versions, snapshot->servers[i].view.self.version);
+	return versions.count > 0 ? strv_join(&versions, ", ", " and ") : NULL;
+}
+
+static void print_line(const struct cmd_context *context, const char *label, const char *text)
+{
+	_cleanup_free_ char *shown = str_visible(text, 0);
+
+	fprintf(context->output, "%-8s %s\n", label, shown);
+}
+
+/* The present version, and the way to the default. */
+static int show(const struct cmd_context *context, const struct snapshot *snapshot, struct err *err)
+{
+	static const struct deploy_options plain = { 0 };
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
+	_cleanup_free_ char *versions = versions_of(snapshot), *wanted = image_reference_tag(MANIFEST_IMAGE);
+	_cleanup_free_ char *image = NULL, *way = NULL, *next = NULL;
+	const char *present = image_of(snapshot);
+
+	if (!versions || !present) {
+		err_set(err, ERR_UNAVAILABLE, "no server of statefulset.apps/%s reports its version",
+		        snapshot->set.name);
+		return where_hint_command(err, snapshot_where(snapshot), "to see why", "health");
+	}
+	print_line(context, "version", versions);
+	print_line(context, "image", present);
+	print_line(context, "default", wanted);
+	image = upgrade_image_for(wanted, present);
+	assess(snapshot, &assessment);
+	upgrade_judge(&assessment, image, &upgrade);
+	way = str_equal(upgrade.from, wanted) ? NULL : upgrade_way(&upgrade);
+	if (way)
+		print_line(context, "way", way);
+	else if (upgrade.warning)
+		cmd_tell(context, "Warning: %s", upgrade.warning);
+	if (way && encryption_is_ours(&snapshot->set)) {
+		next = deploy_next_versions(snapshot_where(snapshot), &plain, &upgrade);
+		fprintf(context->output, "\n%s\n", next);
+	}
+	return 0;
+}
+
+static int read_options(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
+{
+	const struct strv *operands = &context->words->operands;
+	const struct deploy_options *given = context->options;
+
+	if (operands->count > 0 && given->rollback)
+		return err_set(err, ERR_USAGE, "VERSION and --rollback cannot be combined");
+	for (const struct option *option = upgrade_option_table; option->name; option++)
+		if (operands->count == 0 && !given->rollback && option_was_given(context->words, option->name))
+			return err_set(err, ERR_USAGE, "--%s needs a VERSION", option->name);
+	if (deploy_options_read(context, ret_options, err) < 0)
+		return -1;
+	ret_options->is_upgrade = true;
+	ret_options->image = operands->count > 0 ? operands->items[0] : NULL;
+	return 0;
+}
+
+static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	struct deploy_options options = { 0 };
+	struct handle *handle = NULL;
+
+	if (read_options(context, &options, err) < 0 || connect_open(context, &handle, err) < 0 ||
+	    handle_observe(handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+		return -1;
+	connect_tell_found(context, &snapshot);
+	if (!options.image && !options.rollback)
+		return show(context, &snapshot, err);
+	return deploy_run(context, &options, handle->name, ret_exit_code, err);
+}
+
+const struct command cmd_upgrade = {
+	.name = "upgrade",
+	.group = "Cluster",
+	.summary = "Change to another version of Consul, or go back",
+	.also = "update rollback downgrade",
+	.operands = "[VERSION]",
+	.operands_max = 1,
+	.description =
+	    "Replaces the servers one at a time, the leader last, under the safety rules of `kubectl consul scale`. "
+	    "VERSION is a version (1.21) in the repository of the present image, or a whole image. Without it the "
+	    "command shows the present version, and the way to the default of this program.\n\n"
+	    "Consul can be upgraded by at most two minor versions at a time (1.12 to 1.14), and cannot be downgraded. "
+	    "Other versions are refused with the next step; --via-versions takes all steps. If a server does not start "
+	    "again, the upgrade stops, and says why. To continue an interrupted run, run the same command again.\n\n"
+	    "Exit codes as of deploy. --timeout is 15m unless given.",
+	.examples = "# The present version, and the way to the default\n"
+	            "kubectl consul upgrade -n consul\n"
+	            "\n"
+	            "# Show what would change, do it, go back\n"
+	            "kubectl consul upgrade 2.1.0 -n consul --diff\n"
+	            "kubectl consul upgrade 2.1.0 -n consul\n"
+	            "kubectl consul upgrade --rollback -n consul\n"
+	            "\n"
+	            "# From an old version, through all versions between\n"
+	            "kubectl consul upgrade 2.1.0 -n consul --via-versions",
+	.options = upgrade_option_table,
+	.options_size = sizeof(struct deploy_options),
+	.run = run_upgrade,
+};
