@@ -26,7 +26,7 @@ void connect_tell_found(const struct cmd_context *context, const struct snapshot
 
 /*
  * handle_lock for this user; other users see label, "scale 5", as the reason. live shows who holds the Lease meanwhile; NULL: a
- * block of its own on context->messages.
+ * separate block on context->messages.
  */
 int connect_lock(const struct cmd_context *context, struct handle *handle, const char *label, struct term_live *live,
                  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

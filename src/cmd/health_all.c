@@ -104,7 +104,7 @@ static int look(const struct handle *like, const struct everywhere *found, struc
 	size_t count = found->names.count;
 	_cleanup_free_ struct health_one **ones = xcalloc(count + 1, sizeof(struct health_one *));
 	_cleanup_free_ struct handle *handles = xcalloc(count + 1, sizeof(*handles));
-	_cleanup_free_ struct handle_look *looks = xcalloc(count + 1, sizeof(*looks));
+	_cleanup_free_ struct handle_observation *observations = xcalloc(count + 1, sizeof(*observations));
 	int status = 0;
 
 	for (size_t i = 0; i < count; i++) {
@@ -113,15 +113,15 @@ static int look(const struct handle *like, const struct everywhere *found, struc
 		handles[i] =
 		    handle_make(like->client, found->namespaces.items[i], found->names.items[i], &like->access);
 		handles[i].deadline_ms = like->deadline_ms;
-		looks[i] = (struct handle_look){ .handle = &handles[i], .snapshot = &ones[i]->snapshot };
+		observations[i] = (struct handle_observation){ .handle = &handles[i], .snapshot = &ones[i]->snapshot };
 	}
-	handle_observe_all(looks, count, OBSERVE_FOR_HEALTH, SILENT_MS + (int64_t)count * EACH_MS);
+	handle_observe_all(observations, count, OBSERVE_FOR_HEALTH, SILENT_MS + (int64_t)count * EACH_MS);
 	for (size_t i = 0; i < count; i++) {
 		if (status == 0)
-			status = add(all, ones[i], handles[i].name, &looks[i].err, err);
+			status = add(all, ones[i], handles[i].name, &observations[i].err, err);
 		else
 			one_free(ones[i]);
-		err_release(&looks[i].err);
+		err_release(&observations[i].err);
 		handle_release(&handles[i]);
 	}
 	return status;

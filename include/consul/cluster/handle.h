@@ -61,14 +61,14 @@ int handle_observe(struct handle *handle, unsigned wants, int64_t patience_ms, s
                    struct err *err) __attribute__((warn_unused_result));
 
 /* One of several clusters. */
-struct handle_look {
+struct handle_observation {
 	struct handle *handle;
 	struct snapshot *snapshot;
 	struct err err; /* why there is none; owned by the caller */
 };
 
 /* The same for clusters of one client, whose servers are all asked at the same time. */
-void handle_observe_all(struct handle_look *looks, size_t count, unsigned wants, int64_t patience_ms);
+void handle_observe_all(struct handle_observation *observations, size_t count, unsigned wants, int64_t patience_ms);
 
 /* --------------------------------------------------------------------------------------------- locking */
 

@@ -62,14 +62,14 @@ static int find_causes(struct handle *handle, unsigned wants, struct snapshot *s
 	return apart_look(handle->client, &handle->access, snapshot, handle_in_ms(handle, BRIEF_MS), err);
 }
 
-void handle_observe_all(struct handle_look *looks, size_t count, unsigned wants, int64_t patience_ms)
+void handle_observe_all(struct handle_observation *observations, size_t count, unsigned wants, int64_t patience_ms)
 {
 	_cleanup_free_ struct observed *clusters = xcalloc(count + 1, sizeof(*clusters));
 
 	for (size_t i = 0; i < count; i++) {
-		struct handle *handle = looks[i].handle;
+		struct handle *handle = observations[i].handle;
 
-		clusters[i].snapshot = looks[i].snapshot;
+		clusters[i].snapshot = observations[i].snapshot;
 		clusters[i].options = (struct observe_options){ .namespace_name = handle->namespace_name,
 			                                        .name = handle->name,
 			                                        .wants = wants,
@@ -77,23 +77,23 @@ void handle_observe_all(struct handle_look *looks, size_t count, unsigned wants,
 			                                        .deadline_ms = handle_in_ms(handle, patience_ms) };
 	}
 	if (count > 0)
-		observe_all(looks[0].handle->client, clusters, count);
+		observe_all(observations[0].handle->client, clusters, count);
 	for (size_t i = 0; i < count; i++) {
-		struct handle *handle = looks[i].handle;
+		struct handle *handle = observations[i].handle;
 
-		if (err_move(&looks[i].err, &clusters[i].err) == 0 &&
-		    find_causes(handle, wants, looks[i].snapshot, &looks[i].err) == 0 && !handle->name)
-			handle->name = xstrdup(looks[i].snapshot->set.name);
+		if (err_move(&observations[i].err, &clusters[i].err) == 0 &&
+		    find_causes(handle, wants, observations[i].snapshot, &observations[i].err) == 0 && !handle->name)
+			handle->name = xstrdup(observations[i].snapshot->set.name);
 	}
 }
 
 int handle_observe(struct handle *handle, unsigned wants, int64_t patience_ms, struct snapshot *ret_snapshot,
                    struct err *err)
 {
-	struct handle_look look = { .handle = handle, .snapshot = ret_snapshot };
+	struct handle_observation observation = { .handle = handle, .snapshot = ret_snapshot };
 
-	handle_observe_all(&look, 1, wants, patience_ms);
-	return err_move(err, &look.err);
+	handle_observe_all(&observation, 1, wants, patience_ms);
+	return err_move(err, &observation.err);
 }
 
 /* --------------------------------------------------------------------------------------------- locking */

@@ -445,7 +445,7 @@ static int tell_lost(const struct kube_lease *lease, struct err *err)
 
 static void on_renewal_step(void *context, struct kube_call *call);
 
-/* A claim, or (after a conflict) a look at who has it now. */
+/* A claim, or (after a conflict) a check of who has it now. */
 static void start_step(struct kube_lease *lease, bool claims)
 {
 	enum kube_method method = !claims ? KUBE_GET : lease->object ? KUBE_PUT : KUBE_POST;
