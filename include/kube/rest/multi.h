@@ -20,7 +20,7 @@ void kube_multi_free(struct kube_multi *multi); /* every easy handle must have b
 /* To set options of the multi handle (CURLMOPT_…). Borrowed. */
 CURLM *kube_multi_handle(struct kube_multi *multi);
 
-/* Adds an easy handle, and uses its CURLOPT_PRIVATE. */
+/* Adds an easy handle, and uses its CURLOPT_PRIVATE and CURLOPT_PREREQFUNCTION. */
 void kube_multi_add(struct kube_multi *multi, CURL *easy, kube_multi_done *done, void *context);
 
 /* Removes it, before curl_easy_cleanup; a CONNECT_ONLY connection is closed. Safe in done. */

@@ -17,6 +17,7 @@ struct kube_multi {
 	CURLM *handle;
 	struct loop *loop;
 	struct loop_timer *timer;
+	struct loop_timer *wake_timer;
 	size_t transfer_count;
 	bool finishing; /* done callbacks are running: finish_transfers frees the struct, not kube_multi_free */
 };
@@ -96,12 +97,43 @@ static int on_timer_wish(CURLM *handle, long timeout_ms, void *context)
 	return 0;
 }
 
+/*
+ * With CURLOPT_PIPEWAIT, transfers wait to learn whether a new connection speaks HTTP/2. If it does not, libcurl 8.14
+ * leaves them waiting until its answer is complete. No call wakes them, but the removal of any handle does.
+ */
+static void wake_waiting(void *context)
+{
+	struct kube_multi *multi = context;
+	CURL *easy = curl->easy_init();
+
+	if (!easy)
+		abort();
+	curl->multi_add_handle(multi->handle, easy);
+	curl->multi_remove_handle(multi->handle, easy);
+	curl->easy_cleanup(easy);
+}
+
+/* A transfer has its connection, and is about to send. */
+static int on_connected(void *context, char *remote_ip, char *local_ip, int remote_port, int local_port)
+{
+	struct kube_multi *multi = context;
+
+	(void)remote_ip;
+	(void)local_ip;
+	(void)remote_port;
+	(void)local_port;
+	if (multi->transfer_count > 1)
+		loop_timer_set(multi->wake_timer, clock_monotonic_ms());
+	return CURL_PREREQFUNC_OK;
+}
+
 struct kube_multi *kube_multi_new(struct loop *loop)
 {
 	struct kube_multi *multi = xcalloc(1, sizeof(*multi));
 
 	multi->loop = loop;
 	multi->timer = loop_timer_new(loop, on_timer, multi);
+	multi->wake_timer = loop_timer_new(loop, wake_waiting, multi);
 	multi->handle = curl->multi_init();
 	if (!multi->handle)
 		abort();
@@ -119,6 +151,7 @@ void kube_multi_free(struct kube_multi *multi)
 	assert(multi->transfer_count == 0);
 	curl->multi_cleanup(multi->handle);
 	loop_timer_free(multi->timer);
+	loop_timer_free(multi->wake_timer);
 	multi->handle = NULL;
 	if (!multi->finishing)
 		free(multi);
@@ -137,6 +170,8 @@ void kube_multi_add(struct kube_multi *multi, CURL *easy, kube_multi_done *done,
 	transfer->done = done;
 	transfer->context = context;
 	curl->easy_setopt(easy, CURLOPT_PRIVATE, transfer);
+	curl->easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_connected);
+	curl->easy_setopt(easy, CURLOPT_PREREQDATA, multi);
 	code = curl->multi_add_handle(multi->handle, easy);
 	assert(code == CURLM_OK);
 	(void)code;
