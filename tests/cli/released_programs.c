@@ -1,7 +1,7 @@
 /*
- * Programs that were written against the first release: every option that it had is taken, with the same exit codes,
- * and its metrics are still there. (Its JSON: output.c, failover.c.) That release passes these tests itself:
- * KUBECTL_CONSUL=PROGRAM build/release/suites/cli --filter 'released_programs/?*'
+ * Programs that were written against a release: every command and option that it had is taken, with the same exit
+ * codes, and its metrics and JSON members are still there. (More on JSON: output.c, failover.c.) The newest release
+ * passes these tests itself: KUBECTL_CONSUL=PROGRAM build/release/suites/cli --filter 'released_programs/?*'
  */
 #include "cli.h"
 
@@ -14,20 +14,26 @@
 #include <criterion/criterion.h>
 
 #include "kept.h"
+#include "support/cluster_changes.h"
 #include "support/pki.h"
 #include "util/buf.h"
 #include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
 
+#define SECOND_RELEASE "tests/cli/fixtures/d628472/"
+
+static const char *const releases[] = { CLI_RELEASED, SECOND_RELEASE };
+
 static const char object[] = "apiVersion: v1\n"
                              "kind: ConfigMap\n"
                              "metadata:\n"
                              "  name: ours\n";
 
-/* The lines of a file of that release, without comments. */
-static void read_lines(const char *path, struct strv *ret_lines)
+/* The lines of a file of a release, without comments. */
+static void read_lines(const char *release, const char *name, struct strv *ret_lines)
 {
+	_cleanup_free_ char *path = xasprintf("%s%s", release, name);
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct strv lines = { 0 };
@@ -50,7 +56,44 @@ struct world {
 	struct cluster *cluster; /* of healthy servers */
 	struct kept kept;        /* an empty namespace, for deploy */
 	char *kubeconfig;        /* leads to the cluster */
+	struct cluster_changes changes;
+	struct buf archive;
+	struct apiserver_route snapshots[2];
 };
+
+#define SET_LIST                                                                                                       \
+	"{\"items\":[{\"metadata\":{\"name\":\"consul\",\"namespace\":\"consul\",\"uid\":\"u\"},\"spec\":{"            \
+	"\"selector\":{\"matchLabels\":{\"app\":\"consul\"}},\"template\":{\"spec\":{\"containers\":[{\"name\":"       \
+	"\"consul\",\"image\":\"consul\",\"args\":[\"agent\",\"-server\"]}]}}}}]}"
+
+static const struct apiserver_route of_servers[] = {
+	{ .path = "/version", .answer = { .body = "{}" } },
+	{ .path = "/apis/apps/v1/statefulsets", .answer = { .body = SET_LIST } },
+	{ .path = "*/log",
+	  .answer = { .content_type = "text/plain", .body = "2026-01-01T00:00:00Z [ERROR] agent: a line\n" } },
+	{ .pod = "*", .path = "/v1/catalog/nodes", .answer = { .body = "[]" } },
+	{ 0 },
+};
+
+/* For uninstall. */
+static const struct apiserver_route lists[] = {
+	{ .path = "*/statefulsets", .query = "labelSelector=app.kubernetes.io%2F", .answer = { .body = SET_LIST } },
+	{ .path = "*", .query = "labelSelector=app.kubernetes.io%2F", .answer = { .body = "{\"items\":[]}" } },
+	{ 0 },
+};
+
+static void serve_snapshots(struct world *world)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	world->archive.max = BUF_TEXT_MAX;
+	cr_assert_eq(file_read("tests/unit/consul/fixtures/1.8.7/snapshot.tgz", &world->archive, &err), 0);
+	world->snapshots[0] =
+	    (struct apiserver_route){ .pod = "*",
+		                      .path = "/v1/snapshot",
+		                      .answer = { .body = world->archive.data, .length = world->archive.len } };
+	apiserver_add(cluster_api(world->cluster), world->snapshots, NULL, NULL);
+}
 
 static void put_file(const struct world *world, const char *name, const char *text)
 {
@@ -70,9 +113,14 @@ static void world_start(struct world *world)
 	cr_assert_not_null(mkdtemp(world->directory));
 	world->pki = pki_new(NULL);
 	key = pki_ca_key(world->pki);
-	world->cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	world->cluster = cluster_start(&(struct cluster_options){ .count = 3, .api = { .routes = of_servers } });
+	world->changes.cluster = world->cluster;
+	cluster_changes_begin(&world->changes);
+	serve_snapshots(world);
 	world->kubeconfig = cluster_kubeconfig(world->cluster);
 	kept_start(&world->kept);
+	apiserver_add(world->kept.server, lists, NULL, NULL);
+	put_file(world, "values.yaml", "podLabels: {team: blue}\n");
 	put_file(world, "ca.crt", pki_ca(world->pki));
 	put_file(world, "ca.key", key);
 	put_file(world, "client.crt", pki_client(world->pki, PKI_CLIENT_GOOD)->certificate);
@@ -92,6 +140,8 @@ static void world_end(struct world *world)
 	kept_end(&world->kept);
 	free(world->kubeconfig);
 	cluster_stop(world->cluster);
+	cluster_changes_end(&world->changes);
+	buf_release(&world->archive);
 	pki_free(world->pki);
 }
 
@@ -109,10 +159,16 @@ static void run_line(const struct world *world, const char *line)
 			strv_addf(&words, "%s%s", world->directory, parts.items[i] + strlen("DIR"));
 		else
 			strv_add(&words, parts.items[i]);
-	cli_run(str_equal(parts.items[0], "deploy") ? world->kept.kubeconfig : world->kubeconfig,
-	        (const char *const *)words.items, &result);
-	cr_expect(result.exit_code == exit_code && !strstr(result.error_output, "--help' for usage"),
-	          "%s\nexit code %d: %s%s", line, result.exit_code, result.output, result.error_output);
+	run_program(&(struct run_options){ .argv = (const char *const *)words.items,
+	                                   .kubeconfig = str_is_one_of(parts.items[0], RUN_ARGV("deploy", "uninstall"))
+	                                                     ? world->kept.kubeconfig
+	                                                     : world->kubeconfig,
+	                                   .terminal = str_equal(parts.items[0], "shell") },
+	            &result);
+	if (!str_equal(parts.items[0], "shell"))
+		cli_assert_harmless(&result);
+	cr_expect(result.exit_code == exit_code && !cli_says(&result, "--help' for usage"), "%s\nexit code %d: %s%s",
+	          line, result.exit_code, result.output, result.error_output);
 	run_result_release(&result);
 	strv_release(&parts);
 	strv_release(&words);
@@ -120,64 +176,86 @@ static void run_line(const struct world *world, const char *line)
 
 /* ------------------------------------------------------------------------------------------- tests */
 
-Test(released_programs, every_command_line_ends_as_it_did, .timeout = 600)
+static void run_lines(const char *release)
 {
 	struct world world;
 	struct strv lines;
 
 	world_start(&world);
-	read_lines(CLI_RELEASED "runs", &lines);
+	read_lines(release, "runs", &lines);
 	for (size_t i = 0; i < lines.count; i++)
 		run_line(&world, lines.items[i]);
 	strv_release(&lines);
 	world_end(&world);
 }
 
-/* "health --members" stands in a line if one of its words is the option or begins with "OPTION=". */
-static bool line_has(const char *line, const char *command, const char *option)
+Test(released_programs, every_command_line_of_the_first_release_ends_as_it_did, .timeout = 600)
 {
-	struct strv words = { 0 };
-	bool has = false;
-
-	strv_split(&words, line, ' ');
-	for (size_t i = 2; i < words.count && str_equal(words.items[1], command); i++)
-		has |= str_starts_with(words.items[i], option) &&
-		       (words.items[i][strlen(option)] == '\0' || words.items[i][strlen(option)] == '=');
-	strv_release(&words);
-	return has;
+	run_lines(CLI_RELEASED);
 }
 
-Test(released_programs, every_option_is_in_a_command_line)
+Test(released_programs, every_command_line_of_the_second_release_ends_as_it_did, .timeout = 600)
 {
-	struct strv options, lines;
+	run_lines(SECOND_RELEASE);
+}
 
-	read_lines(CLI_RELEASED "options", &options);
-	read_lines(CLI_RELEASED "runs", &lines);
-	for (size_t i = 0; i < options.count; i++) {
-		_cleanup_free_ char *command = xstrndup(options.items[i], strcspn(options.items[i], " "));
-		bool is_used = false;
+/* usage: "snapshot save", or "snapshot save --overwrite". A line has an option as a word, or before "=". */
+static bool line_has(const char *line, const char *usage)
+{
+	const char *option = strstr(usage, " --");
+	_cleanup_free_ char *words = xasprintf("%s ", strchr(line, ' ') + 1);
+	_cleanup_free_ char *command =
+	    xasprintf("%.*s ", (int)(option ? (size_t)(option - usage) : strlen(usage)), usage);
+	_cleanup_free_ char *bare = xasprintf("%s ", option ? option : ""),
+	                    *with_value = xasprintf("%s=", option ? option : "");
 
-		for (size_t line = 0; line < lines.count; line++)
-			is_used |= line_has(lines.items[line], command, options.items[i] + strlen(command) + 1);
-		cr_expect(is_used, "%s", options.items[i]);
+	return str_starts_with(words, command) && (!option || strstr(words, bare) || strstr(words, with_value));
+}
+
+Test(released_programs, every_command_and_option_is_in_a_command_line)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	for (size_t release = 0; release < ARRAY_SIZE(releases); release++) {
+		_cleanup_strv_ struct strv usages = STRV_INIT, added = STRV_INIT;
+
+		read_lines(releases[release], "options", &usages);
+		read_lines(releases[release], "runs", &added);
+		for (size_t i = 0; i < added.count; i++)
+			strv_add(&lines, added.items[i]);
+		for (size_t i = 0; i < usages.count; i++) {
+			bool is_used = false;
+
+			for (size_t line = 0; line < lines.count; line++)
+				is_used |= line_has(lines.items[line], usages.items[i]);
+			cr_expect(is_used, "%s", usages.items[i]);
+		}
 	}
-	strv_release(&options);
-	strv_release(&lines);
 }
 
-/* Each with its labels. */
+/* Each with its labels. Both releases had the same. */
 Test(released_programs, metrics_are_named_as_they_were)
 {
+	_cleanup_strv_ struct strv metrics = STRV_INIT;
 	struct run_result result;
-	struct strv metrics;
 
 	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("health", "-o", "openmetrics"), &result);
-	read_lines(CLI_RELEASED "metrics", &metrics);
+	read_lines(CLI_RELEASED, "metrics", &metrics);
 	for (size_t i = 0; i < metrics.count; i++) {
 		_cleanup_free_ char *line = xasprintf("\n%s ", metrics.items[i]);
 
 		cr_expect(strstr(result.output, line), "%s\n%s", metrics.items[i], result.output);
 	}
-	strv_release(&metrics);
+	run_result_release(&result);
+}
+
+Test(released_programs, health_has_the_members_that_it_had)
+{
+	static const struct cluster_server servers[] = { { 0 }, { .waiting = "CrashLoopBackOff" }, { 0 } };
+	struct run_result result;
+
+	cli_run_with(&(struct cluster_options){ .count = 3, .servers = servers }, RUN_ARGV("health", "-o", "json"),
+	             &result);
+	cli_assert_valid(&result, "json-and-more", SECOND_RELEASE "health.schema.json");
 	run_result_release(&result);
 }

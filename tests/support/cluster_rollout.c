@@ -25,6 +25,7 @@ static void replace_pod(void *context, const struct apiserver_request *request, 
 	*server = (struct cluster_server){
 		.version = newest(rollout) ? newest(rollout) : server->version,
 		.replaced = server->replaced + 1,
+		.age_s = -1, /* later than the second in which the run began */
 		.leaves_on_term = server->leaves_on_term,
 	};
 	rollout->deleted++;
