@@ -52,7 +52,7 @@ nodes_mend() {
 # One line for each node: what was done to it, or whether Kubernetes finds it ready.
 nodes_status() {
   local node ready
-  ready=$(api /api/v1/nodes --max-time 5 2>/dev/null | jq -r '.items[]
+  ready=$(api /api/v1/nodes --max-time "$ANSWER_SECONDS" 2>/dev/null | jq -r '.items[]
     | select(any(.status.conditions[]; .type == "Ready" and .status == "True")) | .metadata.name') || true
   for node in "${NODES[@]}"; do
     if ! nodes_are_running "$node" 2>/dev/null; then

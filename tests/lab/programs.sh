@@ -1,0 +1,95 @@
+# shellcheck shell=bash
+# Where Kubernetes, containerd and Consul come from. The tests need the versions that build.sh
+# compiles. With LAB_PACKAGES=1, which the demo sets, a package stands in for each of them that
+# is not compiled yet. A compiled program in the cache always goes first.
+
+programs_conda() { type -P micromamba || type -P mamba || type -P conda; }
+
+# The directory of the Kubernetes programs, with kubectl.
+programs_kubernetes() {
+  if [[ ! -d $KUBERNETES_BIN && -d $KUBERNETES_PACKAGE ]]; then
+    echo "$KUBERNETES_PACKAGE"
+  else
+    echo "$KUBERNETES_BIN"
+  fi
+}
+
+programs_daemons() { realpath -m "${LAB_KUBERNETES:-$(programs_kubernetes)}"; } # what `up` starts
+
+programs_are_compiled() { [[ -d $CONTAINERD_BIN && -d $KUBERNETES_BIN && -d $CONSUL_BIN ]]; }
+
+# The Go modules that the next start will compile, one in each line.
+programs_to_compile() {
+  if [[ -z ${LAB_PACKAGES:-} ]]; then
+    [[ -d $CONTAINERD_BIN ]] || echo containerd
+    [[ -d $KUBERNETES_BIN ]] || echo kubernetes
+    [[ -d $CONSUL_BIN ]] || echo consul
+  elif [[ ! -d $(programs_kubernetes) ]] && ! programs_conda >/dev/null; then
+    echo kubernetes
+  fi
+}
+
+programs_fill_cache() {
+  local modules module
+  mapfile -t modules < <(programs_to_compile)
+  build_fetch_modules "${modules[@]}"
+  deps_runtime
+  deps_old_consul
+  if [[ -n ${LAB_PACKAGES:-} ]]; then
+    [[ -d $CONTAINERD_BIN ]] || deps_unpack "$CONTAINERD_PACKAGE" containerd/trixie
+    [[ -d $(programs_kubernetes) ]] || programs_fetch_kubernetes || modules=(kubernetes)
+  fi
+  for module in "${modules[@]}"; do "build_$module"; done
+}
+
+# The programs need only the C library, so they are taken out of conda's environment. The
+# user's own environments and package cache stay as they are.
+programs_fetch_kubernetes() {
+  local conda work log=$LAB_CACHE/conda.log
+  if ! conda=$(programs_conda); then
+    step "with micromamba, mamba or conda on PATH, Kubernetes need not be compiled"
+    return 1
+  fi
+  step "fetching Kubernetes $KUBERNETES_PACKAGE_VERSION from conda-forge, with ${conda##*/}"
+  mkdir -p "${KUBERNETES_PACKAGE%/*}"
+  work=$(mktemp -d "$KUBERNETES_PACKAGE.XXXXXX") || return 1
+  CONDA_PKGS_DIRS=$work/packages CONDA_REGISTER_ENVS=false "$conda" create --yes --prefix "$work/env" \
+    --override-channels --channel conda-forge kubernetes-{server,client}="$KUBERNETES_PACKAGE_VERSION" \
+    >"$log" 2>&1 </dev/null &&
+    mkdir "$work/bin" && cp -lL "${KUBERNETES_PROGRAMS[@]/#/$work/env/bin/}" "$work/bin" &&
+    mv -T "$work/bin" "$KUBERNETES_PACKAGE" ||
+    step "that failed, see $log"
+  rm -rf "$work"
+  [[ -d $KUBERNETES_PACKAGE ]]
+}
+
+# Prints "VERSION BINARY" for each Consul that the lab has images of. The first one is deployed.
+programs_consuls() {
+  local binary=${LAB_CONSUL:-} own='' version
+  local -a others=("$CONSUL_OLD_VERSION $CONSUL_OLD_ROOT/usr/bin/consul")
+  if [[ -z ${LAB_PACKAGES:-} || -d $CONSUL_BIN ]]; then
+    others=("$CONSUL_VERSION $CONSUL_BIN/consul" "${others[@]}")
+  fi
+  [[ -n $binary || -z ${LAB_PACKAGES:-} ]] || binary=$(programs_consul_on_path "${others[0]%% *}") || true
+  if [[ -n $binary ]]; then
+    own=$(programs_consul_version "$binary") || return 1
+    echo "$own $(readlink -f "$binary")"
+  fi
+  for version in "${others[@]}"; do [[ ${version%% *} == "$own" ]] || echo "$version"; done
+}
+
+# The user's consul, if it is newer. A script would not run in an image, and Consul Enterprise
+# not without a licence.
+programs_consul_on_path() { # VERSION
+  local binary version
+  binary=$(type -P consul) && [[ $(head -c 4 "$binary") == $'\x7fELF' ]] &&
+    version=$(programs_consul_version "$binary" 2>/dev/null) &&
+    [[ $version != *-ent* ]] && ! is_at_least "$1" "$version" && echo "$binary"
+}
+
+programs_consul_version() { # BINARY: the version that it reports; image tags cannot have a "+"
+  local version
+  version=$(timeout 20 "$(readlink -f "$1")" version 2>/dev/null | sed -n 's/^Consul v//p') || true
+  [[ -n $version ]] || fail "$1 is not a consul program that runs here" || return 1
+  echo "${version//+/-}"
+}
