@@ -258,11 +258,12 @@ test-all: deps-test
 check: deps-test
 	$(Q)$(MAKE) --no-print-directory all kubectl-cases unit cli printed completion sim fuzz-replay krew release-refusals scripts
 
-# The scripts that run tests, install packages and fetch sources.
+# The scripts that run tests, install packages, fetch sources and choose a cluster.
 .PHONY: scripts debian
 scripts:
 	$(Q)tests/run script runners tests/runners
 	$(Q)tests/run script deps tests/deps-test
+	$(Q)tests/run script lab-choices tests/lab/choices-test
 
 # The README's way to install, in bare roots of Debian 12 and 13; in the newer one `make check`, too.
 debian:
@@ -273,7 +274,7 @@ debian:
 krew:
 	$(Q)tests/run krew
 
-# The real binary on a real cluster: the lab's, or that of E2E_KUBECONFIG. E2E_LONG=1 adds the tests that take minutes.
+# The real binary on a real cluster: that of E2E_KUBECONFIG, the lab, or kind. E2E_LONG=1 adds the tests that take minutes.
 E2E_TOOLS     := $(patsubst tests/e2e/%.c,$(BUILD)/e2e/%,$(wildcard tests/e2e/*.c))
 
 $(BUILD)/e2e/%: $(BUILD)/tests/e2e/%.o $(KUBE)
@@ -316,6 +317,7 @@ lab-up:
 	$(Q)tests/lab/lab up
 
 lab-down:
+	$(Q)tests/lab/kind down
 	$(Q)tests/lab/lab down
 
 demo: deps
