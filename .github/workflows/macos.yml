@@ -38,7 +38,7 @@ jobs:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
       - name: Install libraries and GNU tools
         run: |
-          make deps
+          make deps-test
           for package in make coreutils findutils gawk gnu-sed grep; do
             echo "$(brew --prefix "$package")/libexec/gnubin" >>"$GITHUB_PATH"
           done
