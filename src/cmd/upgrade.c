@@ -56,11 +56,12 @@ static char *versions_of(const struct snapshot *snapshot)
 
 static void print_line(const struct cmd_context *context, const char *label, const char *text)
 {
-	_cleanup_free_ char *shown = str_visible(text, 0), *line = xasprintf("%-8s %s", label, shown);
+	static const char indent[] = "         ";
+	_cleanup_free_ char *shown = str_visible(text, 0), *padded = xasprintf("%s%s", indent, shown);
 	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
 
-	term_add_wrapped(&wrapped, line, context->output_term.width, "         ");
-	fprintf(context->output, "%s\n", buf_text(&wrapped));
+	term_add_wrapped(&wrapped, padded, context->output_term.width, indent);
+	fprintf(context->output, "%-8s %s\n", label, buf_text(&wrapped) + strspn(buf_text(&wrapped), " "));
 }
 
 /* The present version, and the way to the default. */

@@ -164,7 +164,8 @@ char *snapshot_file_time(const struct backup_info *info, int64_t now_s)
 	if (info->saved_at <= 0)
 		return xstrdup("?");
 	time = clock_format_rfc3339(info->saved_at);
-	age = clock_format_age(now_s - info->saved_at);
+	/* now_s may be from before the transfer. */
+	age = clock_format_age(now_s > info->saved_at ? now_s - info->saved_at : 0);
 	return xasprintf("%s (%s ago)", time, age);
 }
 
