@@ -21,7 +21,10 @@ int connect_open(const struct cmd_context *context, struct handle **ret_handle, 
 /* After connect_open: the handle for exactly this StatefulSet of the namespace, the same one each time. */
 struct handle *connect_set(const struct cmd_context *context, const char *set_name);
 
-/* Names the workload on context->messages, if it was found without --name and is not the default one. */
+/*
+ * Names the workload on context->messages, if it was found without --name and is not the default one; and the Secret of a chart,
+ * if its token is used. Once in a run.
+ */
 void connect_tell_found(const struct cmd_context *context, const struct snapshot *snapshot);
 
 /*

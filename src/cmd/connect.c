@@ -19,12 +19,13 @@
 struct connection {
 	struct kube_config config;
 	struct kube_client_options client_options;
-	char *options, *plugin_options; /* of client_options.reach */
-	char *token;                    /* the user's; secret */
+	char *options, *plugin_options, *helm_options; /* of client_options.reach */
+	char *token;                                   /* the user's; secret */
 	struct loop *loop;
 	struct kube_client *client; /* NULL: not open */
 	struct handle **handles;
 	size_t handle_count;
+	bool has_told; /* connect_tell_found */
 };
 
 /* ------------------------------------------------------------------------------------------ the token */
@@ -105,6 +106,25 @@ static char *kubectl_options(const struct global_options *global)
 	return buf_detach(&out);
 }
 
+/* Helm has no words for --cluster, --user and a client certificate. */
+static char *helm_options(const struct global_options *global)
+{
+	_cleanup_free_ char *server = without_password(global->server);
+	struct buf out = BUF_TEXT;
+
+	add_option(&out, "kubeconfig", global->kubeconfig);
+	add_option(&out, "kube-context", global->context);
+	add_option(&out, "kube-apiserver", server);
+	add_option(&out, "kube-ca-file", global->certificate_authority);
+	add_option(&out, "kube-tls-server-name", global->tls_server_name);
+	if (global->insecure_skip_tls_verify)
+		buf_adds(&out, " --kube-insecure-skip-tls-verify");
+	add_option(&out, "kube-as-user", global->as);
+	for (size_t i = 0; i < global->as_groups.count; i++)
+		add_option(&out, "kube-as-group", global->as_groups.items[i]);
+	return buf_detach(&out);
+}
+
 static char *plugin_options(const struct global_options *global)
 {
 	struct buf out = BUF_TEXT;
@@ -127,12 +147,14 @@ static int open_client(const struct cmd_context *context, struct connection *con
 		return -1;
 	connection->options = kubectl_options(global);
 	connection->plugin_options = plugin_options(global);
+	connection->helm_options = helm_options(global);
 	connection->client_options = (struct kube_client_options){
 		.command = context->title,
 		.request_timeout_ms = global->request_timeout_ms,
 		.disable_compression = global->disable_compression,
 		.verbosity = (int)global->verbosity,
-		.reach = { context->program->name, connection->options, connection->plugin_options },
+		.reach = { context->program->name, connection->options, connection->plugin_options,
+		           connection->helm_options, global->cluster || global->user || global->client_certificate },
 	};
 	connection->loop = loop_new();
 	loop_set_interrupt(connection->loop, context->interrupt_fd);
@@ -174,7 +196,7 @@ struct handle *connect_set(const struct cmd_context *context, const char *set_na
 	return add_handle(context, set_name);
 }
 
-void connect_tell_found(const struct cmd_context *context, const struct snapshot *snapshot)
+static void tell_workload(const struct cmd_context *context, const struct snapshot *snapshot)
 {
 	const struct kube_statefulset *set = &snapshot->set;
 	_cleanup_free_ char *name = str_visible(set->name, 0);
@@ -188,6 +210,18 @@ void connect_tell_found(const struct cmd_context *context, const struct snapshot
 		cmd_tell(context,
 		         "Using StatefulSet \"%s\", the only one in namespace \"%s\" that runs Consul servers.", name,
 		         snapshot->namespace_name);
+}
+
+void connect_tell_found(const struct cmd_context *context, const struct snapshot *snapshot)
+{
+	struct connection *connection = context->connection;
+
+	if (connection->has_told)
+		return;
+	connection->has_told = true;
+	tell_workload(context, snapshot);
+	if (snapshot->token.source == TOKEN_FOUND && snapshot->owner.token_secret)
+		cmd_tell(context, "Using the ACL token in secret/%s.", snapshot->owner.token_secret);
 }
 
 struct connection *connect_new(void)
@@ -211,6 +245,7 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 	free_secret(connection->token);
 	free(connection->options);
 	free(connection->plugin_options);
+	free(connection->helm_options);
 	free(connection->handles);
 	free(connection);
 }

@@ -73,7 +73,7 @@ const struct option global_option_table[] = {
 	GLOBAL(token_file, OPTION_STRING, "token-file", .value_name = "FILE", .complete = COMPLETE_FILE,
 	       .help =
 	           "File with the Consul ACL token on its first line. By default the token is in CONSUL_HTTP_TOKEN, in "
-	           "the file CONSUL_HTTP_TOKEN_FILE, or in the Secret STATEFULSET-acl-bootstrap."),
+	           "the file CONSUL_HTTP_TOKEN_FILE, or in the Secret that deploy or HashiCorp's chart has made."),
 	GLOBAL(user, OPTION_STRING, "user", .value_name = "NAME", .complete = COMPLETE_USER,
 	       .help = "The name of the kubeconfig user to use"),
 	GLOBAL(username, OPTION_STRING, "username", .value_name = "NAME",

@@ -145,6 +145,7 @@ static void print_token(const struct ui *ui, const struct snapshot *snapshot, co
 {
 	const struct cmd_context *context = ui->context;
 	const char *token = ui->handle->access.found;
+	_cleanup_free_ char *secret = access_secret(&snapshot->set, &snapshot->owner);
 
 	if (snapshot->token.source == TOKEN_NONE && refusal_first(&server->view))
 		fprintf(context->output, "Log in with your own ACL token: no Secret that you can read has one\n");
@@ -153,7 +154,7 @@ static void print_token(const struct ui *ui, const struct snapshot *snapshot, co
 	if (context->output_term.is_tty)
 		fprintf(context->output, "Log in with the token %s\n", token);
 	else
-		fprintf(context->output, "Log in with the token in secret/%s-acl-bootstrap\n", snapshot->set.name);
+		fprintf(context->output, "Log in with the token in secret/%s\n", secret);
 }
 
 static void print_address(struct ui *ui, const struct snapshot *snapshot, const struct server *server)

@@ -69,8 +69,8 @@ expect "the server's own certificate is shown where Consul wants one" 0 'HEALTHY
 plugin health -n "$namespace" --name certificate --via tunnel
 expect 'without one the report says what is missing' 2 'CON210' '--via exec'
 CONSUL_HTTP_TOKEN=$secret plugin health -n "$namespace" --name token --wait --timeout 3m
-expect "with the chart's token the server answers" 0 'HEALTHY'
+expect 'with the token the server answers' 0 'HEALTHY'
 plugin health -n "$namespace" --name token
-expect 'without it, its Secret is named' 2 'CON204' 'secret/shop-consul-bootstrap-acl-token has one'
+expect 'the Secret of other servers is not used' 2 'CON204' 'no token was given; give one'
 plugin scale 3 -n "$namespace" --name vault --yes --timeout 1m
 expect 'client agents are no servers' 1 'runs Consul client agents, not servers'

@@ -2,8 +2,8 @@
  * consul/agent/access.h - how to reach the servers of one cluster: by tunnel or by exec, and with which ACL token.
  *
  * The token is the first of: the user's own (--token-file, CONSUL_HTTP_TOKEN, CONSUL_HTTP_TOKEN_FILE); the one in the
- * Secret NAME-acl-bootstrap, which deploy creates with ACLs, if RBAC allows reading it; none. A tunnel sends it as a
- * header, exec over stdin: it is never in a URL, in argv, in a log, or in an error.
+ * servers' Secret (access_secret), if RBAC allows reading it; none. A tunnel sends it as a header, exec over stdin: it is
+ * never in a URL, in argv, in a log, or in an error.
  *
  * A server that has had no leader since it started knows no token except its own recovery token
  * (consul/security/acl.h), which is in the same Secret. The recovery token is used for such servers only.
@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "consul/model/owner.h"
 #include "consul/model/view.h"
 #include "kube/objects/objects.h"
 #include "kube/rest/client.h"
@@ -53,16 +54,19 @@ const char *access_recovery(const struct access *access);
 /* Whether the pods of set mount the Secret NAME-acl: deploy made the cluster, with ACLs. Pure. */
 bool access_is_secured(const struct kube_statefulset *set);
 
+/* The Secret with the token, if there is one: that of HashiCorp's chart, else deploy's NAME-acl-bootstrap. New string. Pure. */
+char *access_secret(const struct kube_statefulset *set, const struct owner *owner) __attribute__((warn_unused_result));
+
 /* Wipes what is owned. */
 void access_release(struct access *access);
 
 /*
- * Reads the token from the Secret NAME-acl-bootstrap, unless the user gave one, it was read before, or the pods of set
- * do not mount a Secret NAME-acl. The result is in access; fails only when interrupted. Blocks for one request, until
+ * Reads the token from that Secret, unless the user gave one, it was read before, or neither the chart nor deploy with
+ * ACLs made set. The result is in access; fails only when interrupted. Blocks for one request, until
  * deadline_ms at most. RBAC: get on that Secret; access->err says so if that is missing.
  */
 int access_look(struct access *access, struct kube_client *client, const char *namespace_name,
-                const struct kube_statefulset *set, int64_t deadline_ms, struct err *err)
+                const struct kube_statefulset *set, const struct owner *owner, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
 
 /* ---------------------------------------------------------------------------------------------- pure */

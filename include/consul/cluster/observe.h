@@ -27,8 +27,10 @@ enum observe_wants {
 	OBSERVE_SCHEDULE = 1 << 2,     /* the CronJob that saves snapshots */
 	OBSERVE_LOGS = 1 << 3,         /* why containers ended (consul/cluster/remains.h); only through the handle */
 	OBSERVE_APART = 1 << 4,        /* why servers do not find each other (consul/cluster/apart.h); the same */
+	OBSERVE_RELEASE = 1 << 5,      /* Helm's release (consul/cluster/helm_release.h); the same */
+	OBSERVE_OWNER = 1 << 6,        /* of a cluster with an owner: that, if findings need it, and min_quorum; the same */
 
-	OBSERVE_FOR_HEALTH = OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_APART,
+	OBSERVE_FOR_HEALTH = OBSERVE_OWNER | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_APART,
 	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS,
 };
 

@@ -88,7 +88,7 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
 
 /*
  * The first that applies: the right to read the Secret with the token; wait for a leader, if Consul does not know the token
- * without one; use the token of a known Secret; deploy, which completes the set-up of ACLs; the container's own token, which
+ * without one; deploy, which completes the set-up of ACLs; the container's own token, which
  * exec uses; `explain`, which has the rules.
  */
 void remedy_acl(const struct diagnosis *diagnosis, enum ask_way refused, struct finding *finding);

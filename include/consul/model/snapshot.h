@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "consul/model/agent_settings.h"
+#include "consul/model/owner.h"
 #include "consul/model/trouble.h"
 #include "consul/model/view.h"
 #include "kube/config/where.h"
@@ -83,7 +84,6 @@ enum token_source { TOKEN_NONE, TOKEN_GIVEN, TOKEN_FOUND };
 
 struct token_state {
 	enum token_source source;
-	char *secret;   /* a Secret with a token, if none was used and Consul refuses; NULL: none is known */
 	struct err err; /* why the Secret's token could not be read; empty if it was read or not needed, or there is no Secret */
 };
 
@@ -98,6 +98,7 @@ struct snapshot {
 	const struct reach *reach; /* of the run that took it; borrowed; NULL: none */
 	struct kube_statefulset set;
 	struct agent_settings agent; /* what the set's pod template says of the agent */
+	struct owner owner;          /* of set */
 	struct kube_statefulset *others; /* the other StatefulSets of the same cluster (consul/cluster/others.h), by name */
 	size_t other_count;
 	struct server *servers;   /* by ordinal, ascending; then pods without an ordinal; then those of others */
@@ -162,6 +163,12 @@ bool snapshot_would_want(const struct snapshot *snapshot, int64_t ordinal, int64
 
 /* Whether the server's pod exists, and has an older revision than the newest. */
 bool snapshot_has_old_pod(const struct snapshot *snapshot, const struct server *server);
+
+/* Whether the partition of its StatefulSet keeps updates from the server: a new pod gets the old template, too. */
+bool snapshot_is_held(const struct snapshot *snapshot, const struct server *server);
+
+/* Whether an update waits for a server of set that is held; or did so, until a `restart` that has not ended. */
+bool snapshot_has_held_update(const struct snapshot *snapshot);
 
 /* Whether Kubernetes itself is replacing the pods of set. */
 bool snapshot_is_rolling(const struct snapshot *snapshot);

@@ -68,6 +68,9 @@ struct goal {
 	 */
 	int64_t created_before;
 
+	/* rollout: the revision that a partition holds back, for which the run lifts it (consul/cluster/lent_fields.h); NULL: none. */
+	const char *held_revision;
+
 	/* What the run has learned about this cluster (consul/run/act.h); NULL and false at first. */
 	const char *cannot_leave; /* the pod whose server cannot leave */
 	const struct strv *gone;  /* node names of the servers that were scaled away, where they are not their pods' */

@@ -101,6 +101,11 @@ bool access_is_secured(const struct kube_statefulset *set)
 	return strv_contains(&set->secrets, name);
 }
 
+char *access_secret(const struct kube_statefulset *set, const struct owner *owner)
+{
+	return owner->token_secret ? xstrdup(owner->token_secret) : xasprintf("%s-acl-bootstrap", set->name);
+}
+
 static int decode(const char *value, char **ret_token, struct err *err)
 {
 	_cleanup_buf_ struct buf text = { .max = VALUE_MAX, .secret = true };
@@ -114,9 +119,9 @@ static int decode(const char *value, char **ret_token, struct err *err)
  * The Secret has no token until ACLs are bootstrapped, and no recovery token if an earlier version of deploy
  * created it.
  */
-static void take_secret(struct access *access, const char *name, const cJSON *secret)
+static void take_secret(struct access *access, const char *name, const char *key, const cJSON *secret)
 {
-	const char *value = json_string_at(secret, "data.token");
+	const char *value = cJSON_GetStringValue(json_get(json_get(secret, "data"), key));
 	const char *recovery = json_string_at(secret, "data.recovery");
 	_cleanup_err_ struct err unusable = ERR_INIT;
 	char *token = NULL;
@@ -147,13 +152,13 @@ static void take_failure(struct access *access, struct err *failure)
 }
 
 int access_look(struct access *access, struct kube_client *client, const char *namespace_name,
-                const struct kube_statefulset *set, int64_t deadline_ms, struct err *err)
+                const struct kube_statefulset *set, const struct owner *owner, int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ char *name = xasprintf("%s-acl-bootstrap", set->name);
+	_cleanup_free_ char *name = access_secret(set, owner);
 	_cleanup_free_ char *path = kube_path("/api/v1", namespace_name, "secrets", name);
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_GET, .path = path };
 
-	if (access->given || access->looked || !access_is_secured(set))
+	if (access->given || access->looked || !(owner->token_secret || access_is_secured(set)))
 		return 0;
 	err_release(&access->err);
 	if (kube_client_perform(client, &call, 1, deadline_ms, err) < 0)
@@ -161,6 +166,9 @@ int access_look(struct access *access, struct kube_client *client, const char *n
 	if (err_is_set(&call.err))
 		take_failure(access, &call.err);
 	else
-		take_secret(access, name, call.json);
+		take_secret(access, name, owner->token_key ? owner->token_key : "token", call.json);
+	/* The chart's job creates the Secret after the servers have a leader. */
+	if (owner->token_secret && access->err.kind == ERR_NOT_FOUND)
+		access->looked = false;
 	return 0;
 }

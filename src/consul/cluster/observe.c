@@ -19,7 +19,6 @@
 #include "schedule_read.h"
 #include "targets.h"
 #include "consul/agent/tell.h"
-#include "token_secret.h"
 #include "volume_node.h"
 #include "kube/stream/websocket.h"
 #include "util/buf.h"
@@ -158,6 +157,7 @@ static int take_set(struct observing *observing, struct snapshot *snapshot, stru
 
 	if (err_is_set(&call->err))
 		return err_move(err, &call->err);
+	owner_read(call->json, &snapshot->owner);
 	return kube_workload_decode(call->json, observing->workload, &snapshot->set, err);
 }
 
@@ -492,8 +492,7 @@ static int complete(struct observing *observing, struct snapshot *snapshot, stru
 		return -1;
 	if (snapshot->other_count + 1 < observing->other.sets)
 		return err_move(err, &observing->other.otherwise);
-	if (token_secret_find(observing->client, snapshot, options->deadline_ms, err) < 0 ||
-	    ((options->wants & OBSERVE_AUTOPILOT) && ask_autopilot(observing, snapshot, err) < 0) ||
+	if (((options->wants & OBSERVE_AUTOPILOT) && ask_autopilot(observing, snapshot, err) < 0) ||
 	    wait_for(observing, all_done, err) < 0)
 		return -1;
 	claims_read(&observing->calls[CALL_CLAIMS], observing->calls[CALL_PODS].json, snapshot);

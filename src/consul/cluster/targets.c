@@ -64,7 +64,8 @@ int targets_find_token(struct kube_client *client, struct snapshot *snapshot, st
 
 	if (!access)
 		return 0;
-	if (access_look(access, client, snapshot->namespace_name, &snapshot->set, deadline_ms, err) < 0)
+	if (access_look(access, client, snapshot->namespace_name, &snapshot->set, &snapshot->owner, deadline_ms, err) <
+	    0)
 		return -1;
 	if (access->given)
 		token->source = TOKEN_GIVEN;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "consul/health/diagnosis.h"
-#include "refusal_cause.h"
+#include "consul/health/refusal_cause.h"
 #include "util/mem.h"
 
 #define SEPARATOR " \xc2\xb7 " /* " · " */

@@ -1,6 +1,6 @@
 /* Findings 2xx: how asking the servers went, each failure with its own fix. See include/consul/health/diagnosis.h. */
 #include "consul/agent/refusal.h"
-#include "refusal_cause.h"
+#include "consul/health/refusal_cause.h"
 #include "consul/health/remedy.h"
 #include "consul/agent/shell.h"
 #include "kube/rest/status.h"

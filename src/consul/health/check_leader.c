@@ -2,7 +2,7 @@
 #include "consul/model/claim_age.h"
 #include "consul/cluster/newer.h"
 #include "consul/cluster/waiting.h"
-#include "refusal_cause.h"
+#include "consul/health/refusal_cause.h"
 #include "consul/health/remedy.h"
 
 #include <inttypes.h>

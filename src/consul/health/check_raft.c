@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "consul/agent/refusal.h"
-#include "refusal_cause.h"
+#include "consul/health/refusal_cause.h"
 #include "consul/health/remedy.h"
 #include "consul/model/value.h"
 #include "util/clock.h"

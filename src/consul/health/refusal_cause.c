@@ -1,5 +1,5 @@
-/* See src/consul/health/refusal_cause.h. */
-#include "refusal_cause.h"
+/* See include/consul/health/refusal_cause.h. */
+#include "consul/health/refusal_cause.h"
 
 #include <string.h>
 
@@ -67,39 +67,30 @@ static char *list_rules(const struct diagnosis *diagnosis)
 /* The token that was used, as the subject of a sentence. */
 static char *name_token(const struct diagnosis *diagnosis)
 {
+	_cleanup_free_ char *secret = access_secret(&diagnosis->snapshot->set, &diagnosis->snapshot->owner);
+
 	switch (diagnosis->snapshot->token.source) {
 	case TOKEN_GIVEN:
 		return xstrdup("the given token");
 	case TOKEN_FOUND:
-		return xasprintf("the token of secret/%s-acl-bootstrap", diagnosis->snapshot->set.name);
+		return xasprintf("the token of secret/%s", secret);
 	case TOKEN_NONE:
 		break;
 	}
 	return xstrdup("the container's own token");
 }
 
-/* Why the token that deploy has put into a Secret was not used. */
+/* Why the token of the Secret was not used. */
 static char *missing_token(const struct diagnosis *diagnosis)
 {
 	const struct err *err = &diagnosis->snapshot->token.err;
+	_cleanup_free_ char *secret = access_secret(&diagnosis->snapshot->set, &diagnosis->snapshot->owner);
 
 	if (!err_is_set(err))
 		return xstrdup("");
 	if (err->kind == ERR_FORBIDDEN)
-		return xasprintf(", and you may not get secret/%s-acl-bootstrap, which has one",
-		                 diagnosis->snapshot->set.name);
+		return xasprintf(", and you may not get secret/%s, which has one", secret);
 	return xasprintf(", and Kubernetes has none: %s", err->message);
-}
-
-/* Consul also says "ACL not found" to a request without a token, until a leader has created the anonymous token. */
-static char *unknown_without_token(const struct diagnosis *diagnosis)
-{
-	static const char why[] =
-	    "the servers have had no leader since their start, or do not know the container's own token";
-	const char *secret = diagnosis->snapshot->token.secret;
-
-	return secret ? xasprintf("no token was given; secret/%s has one; %s", secret, why)
-	              : xasprintf("no token was given; %s", why);
 }
 
 /* The Secret has a management token, which allows everything: if Consul refuses it, it does not know it. */
@@ -115,14 +106,16 @@ char *refusal_cause(const struct diagnosis *diagnosis)
 		    "Consul does not know %s: the set-up of ACLs is not complete, or they were reset%s; the "
 		    "servers refuse what needs %s",
 		    token, !diagnosis->leader_address ? "; or there has been no leader since their start" : "", rules);
+	/* Consul also says "ACL not found" to a request without a token, until a leader has created the anonymous
+	 * token. */
 	if (refusal_is_unknown_token(diagnosis) && diagnosis->snapshot->token.source == TOKEN_NONE)
-		return unknown_without_token(diagnosis);
+		return xstrdup(
+		    "no token was given; the servers have had no leader since their start, or do not know the "
+		    "container's own token");
 	if (refusal_is_unknown_token(diagnosis))
 		return xasprintf("Consul does not know %s: it was deleted, or belongs to another cluster", token);
 	if (diagnosis->snapshot->token.source == TOKEN_GIVEN)
 		return xasprintf("%s lacks %s", token, rules);
-	if (diagnosis->snapshot->token.secret)
-		return xasprintf("no token was given; secret/%s has one", diagnosis->snapshot->token.secret);
 	missing = missing_token(diagnosis);
 	return xasprintf("no token was given%s; give one with --token-file FILE or CONSUL_HTTP_TOKEN; it needs %s",
 	                 missing, rules);

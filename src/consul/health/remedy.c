@@ -7,7 +7,7 @@
 #include "consul/agent/ask_way.h"
 #include "consul/cluster/newer.h"
 #include "consul/agent/refusal.h"
-#include "refusal_cause.h"
+#include "consul/health/refusal_cause.h"
 #include "consul/cluster/remains.h"
 #include "util/buf.h"
 #include "util/mem.h"
@@ -296,27 +296,17 @@ static bool grant_secret(const struct diagnosis *diagnosis, struct finding *find
 {
 	_cleanup_free_ char *user = refusal_user(&diagnosis->snapshot->token.err);
 	_cleanup_free_ char *user_word = user ? shell_word(user) : NULL;
+	_cleanup_free_ char *secret = access_secret(&diagnosis->snapshot->set, &diagnosis->snapshot->owner);
+	_cleanup_free_ char *secret_word = shell_word(secret);
 	const char *set = diagnosis->set_word;
 
 	if (!user)
 		return false;
-	finding_set_command(
-	    finding,
-	    "kubectl create role %s-token {namespace} --verb=get --resource=secrets --resource-name=%s-acl-bootstrap "
-	    "&& kubectl create rolebinding %s-token {namespace} --role=%s-token --user=%s",
-	    set, set, set, set, user_word);
-	return true;
-}
-
-/* The token goes from the Secret to the environment, and is never in argv. */
-static void use_secret(const struct diagnosis *diagnosis, struct finding *finding)
-{
-	_cleanup_free_ char *secret = shell_word(diagnosis->snapshot->token.secret);
-
 	finding_set_command(finding,
-	                    "CONSUL_HTTP_TOKEN=$(kubectl get secret %s {namespace} -o go-template='{{.data.token | "
-	                    "base64decode}}') kubectl consul health {set}",
-	                    secret);
+	                    "kubectl create role %s-token {namespace} --verb=get --resource=secrets --resource-name=%s "
+	                    "&& kubectl create rolebinding %s-token {namespace} --role=%s-token --user=%s",
+	                    set, secret_word, set, set, user_word);
+	return true;
 }
 
 void remedy_acl(const struct diagnosis *diagnosis, enum ask_way refused, struct finding *finding)
@@ -327,9 +317,8 @@ void remedy_acl(const struct diagnosis *diagnosis, enum ask_way refused, struct 
 		return;
 	if (refusal_lacks_leader(diagnosis))
 		remedy_health("--watch", finding);
-	else if (token->secret)
-		use_secret(diagnosis, finding);
-	else if (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND)
+	else if (!diagnosis->snapshot->owner.is_chart &&
+	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
 		remedy_plugin(diagnosis, "deploy", finding);
 	else if (refused == ASK_TUNNEL && token->source == TOKEN_NONE && !err_is_set(&token->err))
 		remedy_health("--via exec", finding);

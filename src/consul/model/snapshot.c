@@ -151,12 +151,30 @@ bool snapshot_has_old_pod(const struct snapshot *snapshot, const struct server *
 	return server->has_pod && newest && server->pod.revision && !str_equal(server->pod.revision, newest);
 }
 
+bool snapshot_is_held(const struct snapshot *snapshot, const struct server *server)
+{
+	const struct kube_statefulset *set = &snapshot->set;
+
+	return server->ordinal >= 0 && server->ordinal - set->ordinal_start < set->partition &&
+	       snapshot_wants(snapshot, server) && str_equal(set->update_strategy, "RollingUpdate");
+}
+
+bool snapshot_has_held_update(const struct snapshot *snapshot)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot_is_held(snapshot, &snapshot->servers[i]) &&
+		    snapshot_has_old_pod(snapshot, &snapshot->servers[i]))
+			return true;
+	return snapshot->owner.is_rolling && str_equal(snapshot->set.update_strategy, "OnDelete");
+}
+
 bool snapshot_is_rolling(const struct snapshot *snapshot)
 {
 	if (str_equal(snapshot->set.update_strategy, "OnDelete"))
 		return false;
 	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (!snapshot->servers[i].other && snapshot_has_old_pod(snapshot, &snapshot->servers[i]))
+		if (!snapshot->servers[i].other && snapshot_has_old_pod(snapshot, &snapshot->servers[i]) &&
+		    !snapshot_is_held(snapshot, &snapshot->servers[i]))
 			return true;
 	return false;
 }
@@ -193,7 +211,7 @@ void snapshot_release(struct snapshot *snapshot)
 	free(snapshot->schedule.cron);
 	expect_release(&snapshot->expect);
 	err_release(&snapshot->expect.err);
-	free(snapshot->token.secret);
+	owner_release(&snapshot->owner);
 	err_release(&snapshot->token.err);
 	*snapshot = (struct snapshot)SNAPSHOT_INIT;
 }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/agent/refusal.h"
+#include "consul/health/refusal_cause.h"
 #include "consul/model/manifest_keys.h"
 #include "consul/plan/planning.h"
 #include "consul/model/value.h"
@@ -171,10 +172,34 @@ static bool has_no_leader(struct planning *planning)
 	return true;
 }
 
+/* Servers learn tokens from a leader, and deploy sets up that of its Secret: only a missing or weak token stays. */
+static bool lacks_token(struct planning *planning)
+{
+	const struct diagnosis *diagnosis = &planning->diagnosis;
+	_cleanup_free_ char *cause = NULL;
+	bool is_refused = false;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (place->server->view.self_known)
+			return false;
+		is_refused |= refusal_is_acl(&place->server->view.self_err);
+	}
+	if (!is_refused)
+		return false;
+	cause = refusal_cause(diagnosis);
+	plan_refuse(planning, RULE_NONE,
+	            planning->snapshot->token.source == TOKEN_FOUND || refusal_is_unknown_token(diagnosis), NULL,
+	            "Consul's ACLs hide the state of the servers: %s", cause);
+	plan_hint(planning, "details: kubectl consul health {set}");
+	return true;
+}
+
 static bool knows_too_little(struct planning *planning)
 {
 	struct silence silence = find_silence(planning);
 
+	if (lacks_token(planning))
+		return true;
 	if (planning->diagnosis.answered == 0)
 		return refuse_silence(planning, &silence, "no server answers");
 	if (has_no_leader(planning))

@@ -58,6 +58,9 @@ static char *expand(struct where where, const char *at)
 				add_option(&format, "--name", where.set_name);
 			add_literal(&format, reach.options);
 			add_literal(&format, reach.plugin_options);
+		} else if (skips(&at, " {helm}")) {
+			add_option(&format, "-n", namespace_name);
+			add_literal(&format, reach.helm_options);
 		} else if (reach.program && skips(&at, PROGRAM)) {
 			add_literal(&format, reach.program);
 		} else {

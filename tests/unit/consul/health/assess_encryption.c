@@ -417,9 +417,8 @@ Test(assess_encryption, no_token_is_not_called_a_deleted_token)
 
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
-	snapshot.token.secret = xstrdup("shop-token");
 	expect_finding(&snapshot, "acl-denied", NULL,
-	               "no token was given; secret/shop-token has one; the servers have had no leader since their "
+	               "no token was given; the servers have had no leader since their "
 	               "start, or do not know the container's own token",
 	               NULL, "UNKNOWN acl-denied");
 }

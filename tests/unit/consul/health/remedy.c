@@ -3,7 +3,6 @@
 
 #include "consul/health/assess.h"
 #include "consul/health/remedy.h"
-#include "consul/cluster/token_secret.h"
 #include "unit/consul/sample.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -423,16 +422,15 @@ Test(remedy, pods_without_a_node_are_one_finding_for_each_reason)
 	sample_expect(&snapshot, "DEGRADED pod-unschedulable pod-unschedulable(consul-6)");
 }
 
-Test(remedy, the_charts_own_secret_has_the_token)
+Test(remedy, a_charts_token_that_consul_refuses_is_no_case_for_deploy)
 {
 	struct snapshot snapshot;
 
 	sample_init(&snapshot, 1);
 	sample_forbid_all(&snapshot, ASK_TUNNEL);
-	snapshot.token.secret = xstrdup("shop-consul-bootstrap-acl-token");
-	expect_command(&snapshot, "acl-denied",
-	               "CONSUL_HTTP_TOKEN=$(kubectl get secret shop-consul-bootstrap-acl-token -n ns -o "
-	               "go-template='{{.data.token | base64decode}}') kubectl consul health -n ns");
+	snapshot.owner.is_chart = true;
+	snapshot.token.source = TOKEN_FOUND;
+	expect_command(&snapshot, "acl-denied", "kubectl consul explain acl-denied");
 }
 
 Test(remedy, a_client_agent_in_the_servers_place_is_named)
@@ -454,19 +452,4 @@ Test(remedy, commands_in_the_container_have_the_agents_port)
 	server.agent.cli_needs_address = false;
 	none = remedy_environment(&server);
 	cr_expect_str_eq(none, "");
-}
-
-Test(remedy, only_one_secret_with_a_bootstrap_token_is_named)
-{
-	_cleanup_json_ cJSON *list = json_object(
-	    "items",
-	    json_array(json_object("metadata", json_object("name", json_string("a-client-acl-token"), NULL), NULL),
-	               json_object("metadata", json_object("name", json_string("a-bootstrap-acl-token"), NULL), NULL)),
-	    NULL);
-
-	cr_expect_str_eq(token_secret_in(list), "a-bootstrap-acl-token");
-	cJSON_AddItemToArray(
-	    cJSON_GetObjectItem(list, "items"),
-	    json_object("metadata", json_object("name", json_string("b-bootstrap-acl-token"), NULL), NULL));
-	cr_expect_null(token_secret_in(list));
 }
