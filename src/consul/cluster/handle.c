@@ -1,7 +1,9 @@
 /* See include/consul/cluster/handle.h. */
 #include "consul/cluster/handle.h"
 
+#include "consul/agent/tell.h"
 #include "consul/cluster/apart.h"
+#include "consul/cluster/helm_release.h"
 #include "consul/cluster/remains.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -52,8 +54,32 @@ int handle_sleep(const struct handle *handle, int64_t milliseconds, struct err *
 
 /* ------------------------------------------------------------------------------------------- observing */
 
+/* Findings need the owner's number, or the chart's version for a command. Most releases are spared the request. */
+static bool needs_release(const struct snapshot *snapshot)
+{
+	return !snapshot->owner.has_replicas || snapshot->set.replicas < 3 || snapshot->set.partition > 0 ||
+	       snapshot->set.ready_replicas < snapshot->set.replicas;
+}
+
+static int ask_owner(struct handle *handle, unsigned wants, struct snapshot *snapshot, struct err *err)
+{
+	bool for_findings = (wants & OBSERVE_OWNER) && snapshot->owner.kind != OWNER_NONE;
+
+	if (((wants & OBSERVE_RELEASE) || (for_findings && needs_release(snapshot))) &&
+	    helm_release_read(handle->client, snapshot, handle_in_ms(handle, BRIEF_MS), err) < 0)
+		return -1;
+	/* min_quorum fits a StatefulSet that has never changed. */
+	for (size_t i = 0; for_findings && snapshot->set.generation > 1 && i < snapshot->server_count; i++)
+		if (snapshot->servers[i].view.self.role == RAFT_LEADER)
+			return tell_autopilot(handle->client, &snapshot->servers[i], &handle->access,
+			                      handle_in_ms(handle, BRIEF_MS), &snapshot->autopilot, err);
+	return 0;
+}
+
 static int find_causes(struct handle *handle, unsigned wants, struct snapshot *snapshot, struct err *err)
 {
+	if (ask_owner(handle, wants, snapshot, err) < 0)
+		return -1;
 	if ((wants & OBSERVE_LOGS) &&
 	    remains_read_ends(handle->client, snapshot, handle_in_ms(handle, BRIEF_MS), err) < 0)
 		return -1;
