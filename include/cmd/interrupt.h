@@ -1,9 +1,9 @@
 /*
- * cmd/interrupt.h - Ctrl-C and SIGTERM as a readable descriptor.
+ * cmd/interrupt.h - Ctrl-C, SIGTERM and SIGHUP as a readable descriptor.
  *
  * The first signal makes the descriptor readable and nothing else, so that the command can end in order
- * (loop_set_interrupt); it stays readable. The second ends the process at once. A signal that was ignored
- * when the program started (nohup, a background job) stays ignored.
+ * (loop_set_interrupt); it stays readable. A second one, except SIGHUP, ends the process at once. A signal that was
+ * ignored when the program started (nohup, a background job) stays ignored.
  */
 #ifndef CMD_INTERRUPT_H
 #define CMD_INTERRUPT_H

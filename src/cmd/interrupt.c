@@ -10,11 +10,14 @@
 #include "util/mem.h"
 #include "util/system.h"
 
-static const int signals[] = { SIGINT, SIGTERM };
+static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
 static bool is_handled[ARRAY_SIZE(signals)]; /* false: it was ignored, and stays so */
 static int write_end = -1;
 
-/* The first signal restores the default actions: the second one ends the process. */
+/*
+ * The first signal restores the default actions: the second one ends the process. Not so SIGHUP, which comes twice when
+ * a terminal closes: from the shell, and from the kernel.
+ */
 static void on_signal(int signal_number)
 {
 	int saved_errno = errno;
@@ -22,7 +25,7 @@ static void on_signal(int signal_number)
 
 	(void)signal_number;
 	for (size_t i = 0; i < ARRAY_SIZE(signals); i++)
-		if (is_handled[i])
+		if (is_handled[i] && signals[i] != SIGHUP)
 			signal(signals[i], SIG_DFL);
 	written = write(write_end, "", 1);
 	(void)written;

@@ -138,6 +138,18 @@ Test(interrupt, sigterm_is_the_same)
 	cr_expect(is_readable(fd));
 }
 
+Test(interrupt, a_closing_terminal_may_send_sighup_twice)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	int fd = -1;
+
+	signal(SIGHUP, SIG_DFL);
+	cr_assert_eq(interrupt_install(&fd, &err), 0);
+	raise(SIGHUP);
+	raise(SIGHUP);
+	cr_expect(is_readable(fd));
+}
+
 Test(interrupt, what_was_ignored_stays_ignored)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
