@@ -76,8 +76,9 @@ static int read_secret(struct rotation *rotation, struct err *err)
 {
 	if (secret_read(rotation->client, rotation->snapshot->namespace_name, rotation->name,
 	                clock_sooner(rotation->deadline_ms, REQUEST_MS), &rotation->secret, err) < 0) {
-		if (err->kind == ERR_NOT_FOUND)
-			err->kind = ERR_REFUSED;
+		if (err->kind != ERR_NOT_FOUND)
+			return -1;
+		err->kind = ERR_REFUSED;
 		return err_hint(err, "only the gossip key of a cluster that deploy created can be changed");
 	}
 	if (!manifest_is_ours(rotation->secret))

@@ -48,8 +48,9 @@ static int read_one(const struct kube_world *world, const char *name, cJSON **se
 {
 	json_free_secret(TAKE(*secret));
 	if (secret_read(world->client, world->snapshot->namespace_name, name, in_ms(REQUEST_MS), secret, err) < 0) {
-		if (err->kind == ERR_NOT_FOUND)
-			err->kind = ERR_REFUSED;
+		if (err->kind != ERR_NOT_FOUND)
+			return -1;
+		err->kind = ERR_REFUSED;
 		return err_hint(err, "only certificates of a cluster that deploy created with TLS can be renewed");
 	}
 	if (!manifest_is_ours(*secret))
