@@ -26,10 +26,12 @@
 
 /*
  * Sends size bytes of the regular file fd, which must be a whole snapshot (consul/recover/backup.h). Blocks until Consul has
- * restored it, until deadline_ms at most; then it may still do so. ERR_FORBIDDEN: no management token.
+ * restored it, until deadline_ms at most. ERR_FORBIDDEN: no management token. *ret_in_doubt: it failed, but Consul may have
+ * replaced the data, or may still do so.
  */
 int restore_send(struct kube_client *client, const struct server *leader, const struct access *access, int fd,
-                 uint64_t size, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+                 uint64_t size, int64_t deadline_ms, bool *ret_in_doubt, struct err *err)
+    __attribute__((warn_unused_result));
 
 /*
  * Removes nodes from the catalog whose names now belong to other live members of gossip; adds the names to *ret_names. These
@@ -46,6 +48,11 @@ int restore_free_names(struct kube_client *client, const struct server *leader, 
  */
 int restore_mend(struct kube_client *client, const struct snapshot *snapshot, const struct server *leader,
                  struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
+    __attribute__((warn_unused_result));
+
+/* The repair of the ACLs alone, for a cluster that an interrupted restore has left without our tokens. */
+int restore_mend_acls(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+                      const struct progress *progress, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
 
 /* ---------------------------------------------------------------------------------------------- pure */

@@ -11,11 +11,13 @@
 #include "cmd/screen/health.h"
 #include "file.h"
 #include "consul/health/assess.h"
+#include "consul/recover/census.h"
 #include "consul/recover/restore.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/table.h"
+#include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 /* How long the cluster may take to be healthy again: readiness probes, and servers that register again. */
@@ -54,7 +56,8 @@ struct restoring {
 	struct snapshot_file file;
 	struct snapshot snapshot; /* before the restore */
 	const struct server *leader;
-	struct backup_info present;
+	struct census present;
+	bool lacks_token; /* Consul does not know the token of our Secret */
 	int64_t deadline_ms;
 };
 
@@ -70,21 +73,26 @@ static int find_leader(struct restoring *restoring, struct err *err)
 	return where_hint_command(err, handle_where(restoring->handle), "to see why", "health");
 }
 
-/* The cluster's own snapshot is read to the end and dropped: only its numbers are kept. It needs the same rights. */
+/* It needs the same way and nearly the same rights as the restore: what would stop that shows before the plan. */
 static int measure(struct restoring *restoring, struct err *err)
 {
-	const struct backup_target nowhere = { 0 };
+	const struct access *access = &restoring->handle->access;
+	bool token_unknown;
 
-	if (backup_fetch(restoring->handle->client, restoring->leader, &restoring->handle->access, &nowhere,
-	                 restoring->deadline_ms, &restoring->present, err) < 0)
-		return err_wrap(err, "cannot read the present data");
+	if (census_take(restoring->handle->client, restoring->leader, access, restoring->deadline_ms,
+	                &restoring->present, &token_unknown, err) == 0)
+		return 0;
+	if (!token_unknown || access->given || !access->found || !access_is_secured(&restoring->snapshot.set))
+		return -1;
+	restoring->lacks_token = true;
+	err_release(err);
 	return 0;
 }
 
-static void add_count(struct table *table, const struct backup_info *info, enum backup_kind kind)
+static void add_count(struct table *table, bool known, uint64_t count)
 {
-	if (info->counted)
-		table_addf(table, "%" PRIu64, info->counts[kind]);
+	if (known)
+		table_addf(table, "%" PRIu64, count);
 	else
 		table_add(table, "?");
 }
@@ -94,7 +102,9 @@ static void print_plan(const struct restoring *restoring)
 	static const struct table_column columns[] = { { .title = "DATA" },
 		                                       { .title = "CLUSTER" },
 		                                       { .title = "FILE" } };
-	const struct backup_info *present = &restoring->present, *wanted = &restoring->file.info;
+	const struct census *present = &restoring->present;
+	const struct backup_info *wanted = &restoring->file.info;
+	uint64_t index = (uint64_t)restoring->leader->view.self.commit_index;
 	_cleanup_free_ char *time = snapshot_file_time(wanted, restoring->snapshot.taken_at);
 	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
 	_cleanup_buf_ struct buf out = BUF_TEXT;
@@ -103,18 +113,23 @@ static void print_plan(const struct restoring *restoring)
 	table_add(table, "now");
 	table_add(table, time);
 	table_add(table, "index");
-	table_addf(table, "%" PRIu64, present->index);
+	add_count(table, index > 0, index);
 	table_addf(table, "%" PRIu64, wanted->index);
 	for (enum backup_kind kind = 0; kind < BACKUP_KINDS; kind++) {
 		if (present->counts[kind] == 0 && wanted->counts[kind] == 0 && kind != BACKUP_KEYS)
 			continue;
 		table_add(table, backup_kind_name(kind));
-		add_count(table, present, kind);
-		add_count(table, wanted, kind);
+		add_count(table, present->known[kind], present->counts[kind]);
+		add_count(table, wanted->counted, wanted->counts[kind]);
 	}
 	buf_addf(&out, "All data of %s/%s will be replaced by that of %s:\n\n", restoring->snapshot.namespace_name,
 	         restoring->snapshot.set.name, restoring->file.shown);
 	table_render(table, &restoring->context->output_term, true, &out);
+	if (restoring->lacks_token)
+		buf_addf(&out,
+		         "\nConsul does not know the token in secret/%s-acl-bootstrap, as after an\n"
+		         "interrupted restore. The ACL bootstrap is reset first, to create it again.\n",
+		         restoring->snapshot.set.name);
 	if (restoring->options->backup_path)
 		buf_addf(&out, "\nThe present data is saved to %s first.\n", restoring->options->backup_path);
 	else
@@ -132,29 +147,55 @@ static void tell_line(void *context, const char *line)
 	cmd_tell(restoring->context, "%s", line);
 }
 
+/* The same command does all that is left, since a restore can be repeated. */
+static int hint_to_go_on(const struct restoring *restoring, struct err *err)
+{
+	const struct restore_options *options = restoring->options;
+	_cleanup_free_ char *file = shell_word(restoring->context->words->operands.items[0]);
+	_cleanup_free_ char *words = xasprintf("snapshot restore %s%s", file, options->yes ? " --yes" : "");
+
+	return where_hint_command(err, handle_where(restoring->handle), "to finish it", words);
+}
+
+static int send_file(struct restoring *restoring, struct err *err)
+{
+	struct handle *handle = restoring->handle;
+	bool in_doubt;
+
+	cmd_tell(restoring->context, "Restoring %s. Consul checks the data, and gives it to all servers.",
+	         restoring->file.shown);
+	if (restore_send(handle->client, restoring->leader, &handle->access, restoring->file.fd,
+	                 restoring->file.info.bytes, restoring->deadline_ms, &in_doubt, err) == 0)
+		return 0;
+	if (!in_doubt)
+		return err_wrap(err, "cannot restore %s", restoring->file.shown);
+	err_wrap(err, "Consul has not confirmed the restore of %s, but may have replaced all data by it",
+	         restoring->file.shown);
+	return hint_to_go_on(restoring, err);
+}
+
 static int restore(struct restoring *restoring, struct err *err)
 {
 	struct handle *handle = restoring->handle;
 	const struct progress progress = { .tell = tell_line, .context = restoring };
 	FILE *output = restoring->context->output;
 
+	if (restoring->lacks_token && restore_mend_acls(handle->client, &restoring->snapshot, &handle->access,
+	                                                &progress, restoring->deadline_ms, err) < 0)
+		return err_wrap(err, "cannot restore %s", restoring->file.shown);
 	if (restoring->options->backup_path &&
 	    save_snapshot_of(restoring->leader, handle, restoring->options->backup_path, restoring->deadline_ms, output,
 	                     err) < 0)
 		return -1;
-	if (handle_check_lock(handle, err) < 0)
+	if (handle_check_lock(handle, err) < 0 || send_file(restoring, err) < 0)
 		return -1;
-	cmd_tell(restoring->context, "Restoring %s. Consul checks the data, and gives it to all servers.",
-	         restoring->file.shown);
-	if (restore_send(handle->client, restoring->leader, &handle->access, restoring->file.fd,
-	                 restoring->file.info.bytes, restoring->deadline_ms, err) < 0)
-		return err_wrap(err, "cannot restore %s", restoring->file.shown);
 	fprintf(output, "snapshot restored: %s\n", restoring->file.shown);
 	fflush(output);
 	if (restore_mend(handle->client, &restoring->snapshot, restoring->leader, &handle->access, &progress,
-	                 restoring->deadline_ms, err) < 0)
-		return err_wrap(err, "the data is restored, but does not fit the servers yet");
-	return 0;
+	                 restoring->deadline_ms, err) == 0)
+		return 0;
+	err_wrap(err, "the data is restored, but does not fit the servers yet");
+	return hint_to_go_on(restoring, err);
 }
 
 /* No other run may change the cluster meanwhile. */
@@ -254,7 +295,8 @@ const struct command cmd_snapshot_restore = {
 	.operand = COMPLETE_FILE,
 	.description = "Replaces all data of the cluster by that of a snapshot, also of another cluster. First shows "
 	               "what the cluster and "
-	               "the file have; then you are asked. The cluster needs a leader.\n\n"
+	               "the file have; then you are asked. The cluster needs a leader, and the file goes through a "
+	               "tunnel (pods/portforward), also with --via exec. If a run is interrupted, run it again.\n\n"
 	               "ACL tokens are those of the snapshot afterwards. If it does not know the tokens in the Secrets "
 	               "that `deploy` "
 	               "made, they are created again; the others stay. Gossip key and certificates are not in a "

@@ -21,7 +21,7 @@
 #define AGAIN_MS ((int64_t)500)
 
 int restore_send(struct kube_client *client, const struct server *leader, const struct access *access, int fd,
-                 uint64_t size, int64_t deadline_ms, struct err *err)
+                 uint64_t size, int64_t deadline_ms, bool *ret_in_doubt, struct err *err)
 {
 	struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
 	struct agent_call answer = AGENT_CALL();
@@ -29,6 +29,7 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 	struct kube_tunnel *tunnel;
 	int status;
 
+	*ret_in_doubt = false;
 	if (tell_check_server(leader, err) < 0)
 		return -1;
 	options = ask_tunnel_options(&leader->pod, ask_endpoint_of(&leader->agent), access_token(access));
@@ -41,6 +42,11 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 	kube_tunnel_free(tunnel);
 	answer.http_status = call.http_status;
 	answer.answer = call.body_out;
+	/* Consul checks token and archive first. A later error, such as a lost leadership, may come after the restore.
+	 */
+	*ret_in_doubt = status < 0
+	                    ? err->kind == ERR_INTERRUPTED || err_leaves_open(err)
+	                    : call.http_status >= 500 && !strstr(buf_text(&call.body_out), "failed to read snapshot");
 	if (status == 0 && call.http_status != 200)
 		status = agent_refused(&answer, leader, "restore the snapshot", MANAGEMENT, err);
 	kube_tunnel_call_release(&call);
@@ -126,8 +132,8 @@ static bool drop_given(struct access *access, const struct err *err)
 	return true;
 }
 
-static int mend_acls(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
-                     const struct progress *progress, int64_t deadline_ms, struct err *err)
+int restore_mend_acls(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+                      const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	bool reset = true;
 
@@ -153,7 +159,7 @@ int restore_mend(struct kube_client *client, const struct snapshot *snapshot, co
 	_cleanup_free_ char *list = NULL;
 
 	if (access_is_secured(&snapshot->set) &&
-	    (mend_acls(client, snapshot, access, progress, deadline_ms, err) < 0 ||
+	    (restore_mend_acls(client, snapshot, access, progress, deadline_ms, err) < 0 ||
 	     snapshot_token_add(client, snapshot, leader, access, deadline_ms, err) < 0))
 		return -1;
 	if (restore_free_names(client, leader, access, deadline_ms, &names, err) < 0)
