@@ -1,0 +1,108 @@
+/* See include/kube/objects/quota.h. */
+#include "kube/objects/quota.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define ONE        1000.0 /* in thousandths */
+#define DIGITS     "0123456789"
+#define DIGITS_MAX 20
+#define OF_CLASS   ".storageclass.storage.k8s.io/"
+
+/* What a suffix multiplies by; 0: there is no such suffix. */
+static double factor_of(const char *suffix)
+{
+	static const struct {
+		const char *suffix;
+		double factor;
+	} factors[] = { { "", 1 },        { "k", 1e3 },     { "M", 1e6 },     { "G", 1e9 },     { "T", 1e12 },
+		        { "P", 1e15 },    { "E", 1e18 },    { "Ki", 0x1p10 }, { "Mi", 0x1p20 }, { "Gi", 0x1p30 },
+		        { "Ti", 0x1p40 }, { "Pi", 0x1p50 }, { "Ei", 0x1p60 } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(factors); i++)
+		if (str_equal(suffix, factors[i].suffix))
+			return factors[i].factor;
+	return 0;
+}
+
+double kube_quantity(const char *text)
+{
+	_cleanup_free_ char *number = NULL;
+	size_t whole, fraction, length;
+	double factor;
+
+	if (!text)
+		return -1;
+	whole = strspn(text, DIGITS);
+	fraction = text[whole] == '.' ? strspn(text + whole + 1, DIGITS) : 0;
+	length = text[whole] == '.' ? whole + 1 + fraction : whole;
+	if (whole + fraction == 0 || length > DIGITS_MAX)
+		return -1;
+	number = xstrndup(text, length);
+	/* Divided, 500m is exactly 0.5. */
+	if (str_equal(text + length, "m"))
+		return strtod(number, NULL) / 1000;
+	factor = factor_of(text + length);
+	return factor > 0 ? strtod(number, NULL) * factor : -1;
+}
+
+double kube_amount_of(const cJSON *amounts, const char *key)
+{
+	const cJSON *value = json_get(amounts, key);
+
+	return round(ONE * (cJSON_IsNumber(value) ? value->valuedouble : kube_quantity(cJSON_GetStringValue(value))));
+}
+
+/* side: "requests" or "limits". Without a request, the limit is the request. */
+static double container_takes(const cJSON *container, const char *side, const char *name)
+{
+	const cJSON *resources = json_get(container, "resources");
+	double amount = kube_amount_of(json_get(resources, side), name);
+
+	return fmax(0, amount >= 0 ? amount : kube_amount_of(json_get(resources, "limits"), name));
+}
+
+/* Init containers run one after the other, except sidecars, which run beside the containers. */
+static double containers_take(const cJSON *spec, const char *side, const char *name)
+{
+	const cJSON *container;
+	double running = 0, starting = 0;
+
+	cJSON_ArrayForEach (container, json_get(spec, "initContainers")) {
+		double amount = container_takes(container, side, name);
+
+		starting = fmax(starting, running + amount);
+		if (str_equal(json_string_at(container, "restartPolicy"), "Always"))
+			running += amount;
+	}
+	cJSON_ArrayForEach (container, json_get(spec, "containers"))
+		running += container_takes(container, side, name);
+	return fmax(running, starting);
+}
+
+double kube_pod_takes(const cJSON *spec, const char *resource)
+{
+	if (str_equal(resource, "pods") || str_equal(resource, "count/pods"))
+		return ONE;
+	if (str_starts_with(resource, "limits."))
+		return containers_take(spec, "limits", resource + strlen("limits."));
+	return containers_take(spec, "requests",
+	                       str_starts_with(resource, "requests.") ? resource + strlen("requests.") : resource);
+}
+
+double kube_claim_takes(const cJSON *claim, const char *resource)
+{
+	const char *class = json_string_at(claim, "spec.storageClassName");
+
+	if (class && str_starts_with(resource, class) && str_starts_with(resource + strlen(class), OF_CLASS))
+		resource += strlen(class) + strlen(OF_CLASS);
+	if (str_equal(resource, "persistentvolumeclaims") || str_equal(resource, "count/persistentvolumeclaims"))
+		return ONE;
+	if (str_equal(resource, "requests.storage"))
+		return fmax(0, kube_amount_of(json_at(claim, "spec.resources.requests"), "storage"));
+	return 0;
+}
