@@ -13,6 +13,7 @@
 
 #include "consul/model/agent_settings.h"
 #include "consul/model/owner.h"
+#include "consul/model/obstacle.h"
 #include "consul/model/trouble.h"
 #include "consul/model/view.h"
 #include "kube/config/where.h"
@@ -112,6 +113,9 @@ struct snapshot {
 	struct autopilot_state autopilot; /* only with OBSERVE_AUTOPILOT */
 	struct expect_state expect;       /* the same */
 	struct schedule_state schedule;   /* only with OBSERVE_SCHEDULE */
+	struct obstacles obstacles;       /* missing objects with OBSERVE_NEEDS; all after foresee (consul/cluster/foresee.h) */
+	bool rotates_certs;               /* `rotate` has begun that and not finished it: a mark on the StatefulSet */
+	bool rotates_gossip_key;
 	struct token_state token;
 	bool hides_unready;       /* the set's Service has no names for pods that are not ready, if that was checked */
 	int64_t taken_at;         /* seconds, by the API server's clock; if not known, by this machine's */

@@ -14,6 +14,7 @@
  * 5. Without a leader, or while leaders or peer sets disagree, the program changes nothing.
  * 6. A server that does not answer counts as dead.
  * 7. The last copy of the data is never erased: see consul/plan/data_guard.h.
+ * 8. No server is stopped or added if it is known that it would not start: see consul/plan/comeback.h.
  *
  * Scaling down starts with the highest ordinal, and only while all other servers are live voters. A leader first transfers
  * leadership, if this Consul can do that. A server that leaves on SIGTERM, and whose sudden failure the quorum would
@@ -54,6 +55,7 @@ enum goal_kind {
 /* Strings are borrowed. */
 struct goal {
 	enum goal_kind kind;
+	bool unchecked; /* scale, rollout: without rule 8 */
 
 	int64_t replicas;   /* scale: at least 1 */
 	bool force;         /* scale: allows an even size, a size below 3, and data that may be too old */
@@ -139,6 +141,7 @@ enum rule {
 	RULE_SIZE,         /* an even size, or one below 3, needs --force */
 	RULE_OLD_DATA,     /* no server starts with data that is too old */
 	RULE_DATA,         /* 7 */
+	RULE_COMES_BACK,   /* 8 */
 	RULE_ONE_CLUSTER,  /* a joining server never starts a separate cluster */
 };
 

@@ -209,6 +209,7 @@ void snapshot_release(struct snapshot *snapshot)
 	err_release(&snapshot->claims_err);
 	err_release(&snapshot->autopilot.err);
 	free(snapshot->schedule.cron);
+	obstacles_release(&snapshot->obstacles);
 	expect_release(&snapshot->expect);
 	err_release(&snapshot->expect.err);
 	owner_release(&snapshot->owner);
