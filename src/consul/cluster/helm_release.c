@@ -81,6 +81,9 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 	}
 	if (!owner->spec)
 		return err_set(err, ERR_NOT_FOUND, "the release has no StatefulSet \"%s\"", set_name);
+	/* Helm 4 keeps to the method of the last revision, which Helm 3 may have made. */
+	if (owner->kind == OWNER_HELM)
+		owner->applies = str_equal(json_string_at(release, "apply_method"), "ssa");
 	/* As a part of another chart it has other names for its values. */
 	if (str_equal(json_string_at(release, "chart.metadata.name"), "consul"))
 		replace_string(&owner->chart_version, xstrdup_null(json_string_at(release, "chart.metadata.version")));

@@ -2,6 +2,7 @@
 #include "consul/cluster/newer.h"
 
 #include "consul/cluster/encryption.h"
+#include "consul/cluster/owner_way.h"
 #include "consul/model/value.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -53,6 +54,8 @@ char *newer_command(const struct snapshot *snapshot, const struct server *server
 
 	if (encryption_is_ours(&snapshot->set))
 		return where_text(snapshot_where(snapshot), "kubectl consul upgrade --rollback {set}");
+	if (snapshot->owner.kind != OWNER_NONE)
+		return owner_way_back(snapshot, image);
 	if (word)
 		return where_text(snapshot_where(snapshot), "kubectl set image %s/%s %s=%s {namespace}", kind, set,
 		                  container, word);

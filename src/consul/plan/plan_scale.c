@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/cluster/observe.h"
+#include "consul/cluster/owner_way.h"
 #include "consul/plan/planning.h"
 #include "util/mem.h"
 
@@ -157,11 +158,17 @@ static bool set_replicas(struct planning *planning, int64_t replicas, const char
 	return true;
 }
 
-static char *expect_hint(const struct snapshot *snapshot)
+static char *expect_hint(const struct snapshot *snapshot, int64_t replicas)
 {
 	static const char rest[] = "set it to 3; servers that have data ignore it";
 	const char *place = snapshot->expect.place;
 
+	if (snapshot->owner.kind != OWNER_NONE) {
+		_cleanup_free_ char *values = owner_way_size_values(replicas, snapshot->set.replicas);
+		_cleanup_free_ char *way = owner_way(snapshot, values, "bootstrap_expect to 3");
+
+		return xasprintf("%s owns that setting: %s", snapshot->owner.title, way);
+	}
 	if (!place)
 		return xasprintf("bootstrap_expect is in the configuration or the arguments of the servers: %s", rest);
 	return xasprintf("bootstrap_expect is in %s: %s", place, rest);
@@ -181,7 +188,7 @@ static bool settles_expect(struct planning *planning, const char *server)
 		return false;
 	if (!expect->can_change) {
 		plan_refuse(planning, RULE_ONE_CLUSTER, false, NULL, "%s would start with bootstrap_expect 1", server);
-		planning->plan->hint = expect_hint(planning->snapshot);
+		planning->plan->hint = expect_hint(planning->snapshot, planning->goal->replicas);
 		return true;
 	}
 	step = plan_step(planning, STEP_EXPECT, NULL, "bootstrap_expect 1 -> %d, so that no server bootstraps alone",

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "act_run.h"
+#include "consul/cluster/owner_way.h"
 #include "util/clock.h"
 #include "util/mem.h"
 
@@ -179,17 +180,48 @@ static int check_identity(struct run *run, struct err *err)
 	return err_set(err, ERR_CONFLICT, "statefulset \"%s\" was deleted and recreated during this run", set->name);
 }
 
+/* What to do about the owner, who has just changed the StatefulSet. Returns -1. */
+static int hint_owner(const struct owner *owner, struct err *err)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	owner_way_pause(owner, &lines);
+	return err_hint(err, "%s",
+	                lines.count > 0 ? lines.items[0] : "run `helm upgrade` only before or after this command");
+}
+
+/* With its partition back, a pod that is deleted returns with the old template. Another template was never checked. */
+static int check_held(const struct run *run, struct err *err)
+{
+	const struct snapshot *snapshot = &run->result->last;
+	const struct owner *owner = &snapshot->owner;
+	bool is_lifted = str_equal(snapshot->set.update_strategy, "OnDelete");
+
+	if (!run->goal.held_revision ||
+	    (is_lifted && str_equal(snapshot->set.update_revision, run->goal.held_revision)))
+		return 0;
+	err_set(err, ERR_CONFLICT, "the %s of statefulset \"%s\" was %s during this run, %s%s",
+	        is_lifted ? "pod template" : "updateStrategy", snapshot->set.name, is_lifted ? "changed" : "set back",
+	        owner->title ? "probably by its owner, " : "by another user or program",
+	        owner->title ? owner->title : "");
+	return owner->title ? hint_owner(owner, err) : -1;
+}
+
 /* Another user or program that changes the replicas has another goal: both would continue for ever. */
 static int check_replicas(struct run *run, struct err *err)
 {
 	int64_t replicas = run->result->last.set.replicas, expected = run->expected_replicas;
+	const struct owner *owner = &run->result->last.owner;
+	bool by_owner = owner->title && (owner->has_replicas || !owner->scaled_by);
 
 	run->expected_replicas = replicas;
 	if (expected < 0 || expected == replicas || replicas == run->ordered_replicas)
 		return 0;
-	err_set(err, ERR_CONFLICT,
-	        "another user or program changed the replicas of statefulset \"%s\" from %lld to %lld during this run",
-	        run->result->last.set.name, (long long)expected, (long long)replicas);
+	err_set(err, ERR_CONFLICT, "%s changed the replicas of statefulset \"%s\" from %lld to %lld during this run",
+	        by_owner ? owner->title : "another user or program", run->result->last.set.name, (long long)expected,
+	        (long long)replicas);
+	if (by_owner)
+		return hint_owner(owner, err);
 	return err_hint(
 	    err,
 	    "find out who did it (an autoscaler, a GitOps controller, a colleague), and agree on the number first");
@@ -202,7 +234,8 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 	struct plan plan = PLAN_INIT;
 	int status = 0;
 
-	if (check_identity(run, err) < 0 || (run->goal.kind == GOAL_SCALE && check_replicas(run, err) < 0))
+	if (check_identity(run, err) < 0 || check_held(run, err) < 0 ||
+	    (run->goal.kind == GOAL_SCALE && check_replicas(run, err) < 0))
 		return -1;
 	act_note_gone(run);
 	plan_next(&run->result->last, &run->goal, &plan);

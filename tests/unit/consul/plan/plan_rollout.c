@@ -59,6 +59,18 @@ Test(plan_rollout, only_the_named_servers_restart_and_the_leader_last)
 	snapshot_release(&snapshot);
 }
 
+Test(plan_rollout, a_restart_does_not_wait_for_an_update_that_a_partition_holds_back)
+{
+	struct snapshot snapshot;
+
+	init(&snapshot, 3);
+	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
+	snapshot.set.partition = 3;
+	plan_check(&snapshot, RESTART(NULL), "step restart consul-2: *");
+	snapshot.set.partition = 2;
+	plan_expect(&snapshot, RESTART(NULL), "wait consul-2: a rolling update is in progress*");
+}
+
 Test(plan_rollout, a_named_server_does_not_restart_while_another_one_is_down)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
