@@ -92,6 +92,7 @@ extern const struct diagnosis_check leader_checks[];
 extern const struct diagnosis_check raft_checks[];
 extern const struct diagnosis_check setup_checks[];
 extern const struct diagnosis_check update_checks[];
+extern const struct diagnosis_check owner_checks[];
 extern const struct diagnosis_check workload_checks[];
 extern const struct diagnosis_check encryption_checks[];
 

@@ -43,12 +43,18 @@ void remedy_explain(struct finding *finding);
  */
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding);
 
-/* `kubectl consul scale`. */
+/*
+ * For a change of an object that an owner would set back (consul/cluster/owner_way.h): the owner's command; or else the cause
+ * names the chart's values, or the field. Set the cause first. False: there is no owner, and the finding is as it was.
+ */
+bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding);
+
+/* `kubectl consul scale`; for a single server with an owner, which scale refuses, the owner's way. */
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding);
 
 /*
  * Brings back servers that were scaled away, each in its StatefulSet. With kubectl, because `kubectl consul scale` refuses
- * without a leader. pods: their names. New string.
+ * without a leader; with Helm if its release has fewer. pods: their names. New string.
  */
 char *remedy_scale_back(const struct snapshot *snapshot, const struct strv *pods);
 

@@ -107,8 +107,11 @@ static void check_version_skew(struct diagnosis *diagnosis)
 	finding_set_cause(finding, str_equal(diagnosis->snapshot->set.update_strategy, "OnDelete")
 	                               ? "updateStrategy OnDelete: pods keep their version until they are deleted"
 	                               : "an upgrade is in progress, or was interrupted");
-	finding_set_command(finding, "kubectl rollout status %s %s {namespace}",
-	                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
+	if (snapshot_has_held_update(diagnosis->snapshot))
+		remedy_plugin(diagnosis, "restart", finding);
+	else
+		finding_set_command(finding, "kubectl rollout status %s %s {namespace}",
+		                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
 }
 
 /* While deploy replaces the pods one by one, the strategy is OnDelete, so that Kubernetes replaces none by itself. */
@@ -237,6 +240,9 @@ static void check_budget_missing(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, "budget-missing", NULL, "no PodDisruptionBudget protects the servers' pods");
 	finding_set_cause(finding, "drains and node upgrades may stop several servers at once");
+	if (snapshot->owner.is_chart &&
+	    remedy_owner(diagnosis, "server.disruptionBudget.enabled=true", "a budget", finding))
+		return;
 	if (!str_is_empty(snapshot->set.selector) && snapshot->set.selector_exact && snapshot->other_count == 0)
 		create_budget(diagnosis, finding);
 }
@@ -245,6 +251,9 @@ static void set_budget_command(const struct diagnosis *diagnosis, struct finding
 {
 	_cleanup_free_ char *name = shell_word(diagnosis->snapshot->budget.budget.name);
 
+	if (remedy_owner(diagnosis, "server.disruptionBudget.maxUnavailable=1", "the budget's maxUnavailable: 1",
+	                 finding))
+		return;
 	finding_set_command(finding,
 	                    "kubectl patch poddisruptionbudget %s {namespace} --type=merge -p "
 	                    "'{\"spec\":{\"minAvailable\":null,\"maxUnavailable\":1}}'",

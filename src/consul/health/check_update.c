@@ -7,8 +7,13 @@
 #include "util/mem.h"
 
 /* deploy corrects the strategy of the StatefulSets that it made; others the user changes. */
-static void set_strategy_command(const struct diagnosis *diagnosis, const char *strategy, struct finding *finding)
+static void set_strategy_command(const struct diagnosis *diagnosis, const char *strategy, const char *values,
+                                 struct finding *finding)
 {
+	_cleanup_free_ char *field = xasprintf("updateStrategy: %s", strategy);
+
+	if (remedy_owner(diagnosis, values, field, finding))
+		return;
 	if (str_equal(diagnosis->snapshot->set.managed_by, MANIFEST_MANAGED_BY))
 		remedy_plugin(diagnosis, "deploy", finding);
 	else
@@ -37,7 +42,7 @@ static void check_at_once(struct diagnosis *diagnosis)
 	                  spare);
 	set_strategy_command(diagnosis,
 	                     recreates ? "{\"type\":\"RollingUpdate\"}" : "{\"rollingUpdate\":{\"maxUnavailable\":1}}",
-	                     finding);
+	                     NULL, finding);
 }
 
 static void check_held_back(struct diagnosis *diagnosis)
@@ -46,12 +51,8 @@ static void check_held_back(struct diagnosis *diagnosis)
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	if (set->workload != KUBE_STATEFULSET || set->partition <= 0 ||
-	    !str_equal(set->update_strategy, "RollingUpdate"))
-		return;
 	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && !place->server->other &&
-		    place->server->ordinal - set->ordinal_start < set->partition)
+		if (snapshot_is_held(diagnosis->snapshot, place->server))
 			group_add(&group, place);
 	if (group.count == 0)
 		return;
@@ -60,7 +61,13 @@ static void check_held_back(struct diagnosis *diagnosis)
 	finding_set_cause(
 	    finding, "its updateStrategy has the partition %" PRId64 ": Kubernetes updates no pod with a lower ordinal",
 	    set->partition);
-	set_strategy_command(diagnosis, "{\"rollingUpdate\":{\"partition\":0}}", finding);
+	/* Without the partition Kubernetes would stop the next server as soon as the last one is ready, before it
+	 * votes. */
+	if (snapshot_has_held_update(diagnosis->snapshot))
+		remedy_plugin(diagnosis, "restart", finding);
+	else
+		set_strategy_command(diagnosis, "{\"rollingUpdate\":{\"partition\":0}}", "server.updatePartition=0",
+		                     finding);
 }
 
 const struct diagnosis_check update_checks[] = { { .cluster = check_at_once }, { .cluster = check_held_back }, { 0 } };

@@ -175,7 +175,8 @@ const struct finding_kind finding_kinds[] = {
 	  "\"read\"\n\n"
 	  "Give a token with --token-file FILE, or with CONSUL_HTTP_TOKEN or CONSUL_HTTP_TOKEN_FILE in the "
 	  "environment. If `kubectl consul deploy` has set up the ACLs, the token in the Secret NAME-acl-bootstrap "
-	  "is the default. It allows everything. To use it, a user needs get on that Secret:\n\n"
+	  "is the default; for HashiCorp's chart, that in PREFIX-bootstrap-acl-token. It allows everything. To use it, "
+	  "a user needs get on that Secret:\n\n"
 	  "    kubectl create role consul-token -n NAMESPACE --verb=get --resource=secrets "
 	  "--resource-name=NAME-acl-bootstrap\n\n"
 	  "    kubectl create rolebinding consul-token -n NAMESPACE --role=consul-token --user=USER\n\n"
@@ -539,8 +540,9 @@ const struct finding_kind finding_kinds[] = {
 	{ "CON523", "updates-held-back", SEVERITY_WARNING, "Updates do not reach every server",
 	  "With a partition in the updateStrategy, Kubernetes updates only the pods whose ordinal is at least that "
 	  "number. The other servers keep their old image and configuration, even after a restart.\n\n"
-	  "A partition is meant for trying an update on some pods first. When that is done, set it to 0. `kubectl "
-	  "consul deploy` does so for the clusters that it made." },
+	  "`kubectl consul restart` rolls out an update that is held back, one server at a time, the leader last. "
+	  "Set the partition to 0 only after that: Kubernetes stops the next server as soon as the last one is ready, "
+	  "which may be before it votes. In HashiCorp's chart the partition is the value server.updatePartition." },
 	{ "CON535", "leave-by-hook", SEVERITY_INFO, "A preStop hook makes the servers leave",
 	  "Before Kubernetes stops the container, it runs `consul leave` in it. That has the same effect as "
 	  "leave_on_terminate: the server leaves raft and gossip normally, and a planned restart causes no election "
@@ -561,6 +563,28 @@ const struct finding_kind finding_kinds[] = {
 	  "    kubectl consul snapshot schedule -n NAMESPACE\n\n"
 	  "Until it works, save a snapshot yourself:\n\n"
 	  "    kubectl consul snapshot save -n NAMESPACE" },
+	{ "CON542", "owner-replicas", SEVERITY_WARNING, "The owner has another number of servers",
+	  "Helm, Argo CD or Flux owns the StatefulSet, and will set its own number again. If that is lower, Kubernetes "
+	  "stops all surplus servers at the same time, which can leave the cluster without a leader. Helm 4 fails with "
+	  "a conflict instead, after it has changed other objects.\n\n"
+	  "Give the owner the present number, or go back to the owner's with `kubectl consul scale`. Helm's number is "
+	  "in the Secret of its release: to read it, a user needs list on secrets. More: `kubectl consul explain "
+	  "helm`." },
+	{ "CON543", "owner-field-taken", SEVERITY_INFO, "Helm 4 cannot change the number of servers",
+	  "Kubernetes records which program has set a field. After a scale outside Helm, a `helm upgrade` of Helm 4 "
+	  "to another number fails with a conflict, even if the numbers agree by now.\n\n"
+	  "`kubectl consul scale` with the present number gives the field back to Helm, and changes no server." },
+	{ "CON544", "min-quorum", SEVERITY_WARNING, "Autopilot's min_quorum does not fit the number of servers",
+	  "Autopilot removes no dead server if fewer than min_quorum voters would be left. Consul reads the setting "
+	  "from its configuration only when the cluster is created, so it stays as it was when Helm, Argo CD or Flux "
+	  "change the number of servers. If it is too high, dead servers keep their vote; if it is too low, a network "
+	  "failure can shrink the cluster too far.\n\n"
+	  "`kubectl consul scale` with the present number sets it to the quorum, as HashiCorp's chart does." },
+	{ "CON545", "restart-unfinished", SEVERITY_WARNING, "A restart has not finished an update",
+	  "To roll out an update that a partition holds back, `kubectl consul restart` gives the StatefulSet "
+	  "updateStrategy OnDelete, and puts the partition back at its end. Until then Kubernetes updates no pod by "
+	  "itself, and a `helm upgrade` of Helm 4 with a partition fails with a conflict.\n\n"
+	  "Nothing is lost. `kubectl consul restart` continues, and leaves out the servers that have the update." },
 	{ "CON550", "several-sets", SEVERITY_INFO, "The servers are in several StatefulSets",
 	  "One Consul cluster may have its servers in several StatefulSets of a namespace, most often one for each "
 	  "zone. Every voter counts, in whichever StatefulSet its pod is, and `health` judges all servers "

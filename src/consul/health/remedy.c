@@ -6,6 +6,7 @@
 #include "consul/health/backup_command.h"
 #include "consul/agent/ask_way.h"
 #include "consul/cluster/newer.h"
+#include "consul/cluster/owner_way.h"
 #include "consul/agent/refusal.h"
 #include "consul/health/refusal_cause.h"
 #include "consul/cluster/remains.h"
@@ -141,8 +142,33 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 		                    all_ours ? "" : list);
 }
 
+bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding)
+{
+	const struct snapshot *snapshot = diagnosis->snapshot;
+	_cleanup_free_ char *command = NULL, *words = NULL, *cause = NULL;
+
+	if (snapshot->owner.kind == OWNER_NONE)
+		return false;
+	command = owner_way_command(snapshot, values);
+	if (command) {
+		finding_set_command(finding, "%s", command);
+		return true;
+	}
+	words = owner_way_words(snapshot, values, field);
+	cause = TAKE(finding->cause);
+	finding_set_cause(finding, "%s%s%s", cause ? cause : "", cause ? "; " : "", words);
+	finding_set_command(finding, "kubectl consul explain helm");
+	return true;
+}
+
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding)
 {
+	int64_t running = diagnosis->snapshot->set.replicas;
+	_cleanup_free_ char *values = owner_way_size_values(replicas, running);
+	_cleanup_free_ char *field = xasprintf("replicas and bootstrap_expect to %" PRId64, replicas);
+
+	if (running <= 1 && replicas > running && remedy_owner(diagnosis, values, field, finding))
+		return;
 	if (!explains_instead(diagnosis, finding))
 		finding_set_command(finding, "kubectl consul scale %" PRId64 " {set}", replicas);
 }
@@ -165,9 +191,13 @@ static void add_scale_back(const struct snapshot *snapshot, const struct kube_st
                            struct strv *commands)
 {
 	int64_t replicas = replicas_for(set, pods);
-	_cleanup_free_ char *name = shell_word(set->name);
+	_cleanup_free_ char *name = shell_word(set->name), *values = owner_way_size_values(replicas, replicas);
+	bool is_undone = set == &snapshot->set && snapshot->owner.replicas_known && snapshot->owner.replicas < replicas;
+	char *lasting = is_undone ? owner_way_command(snapshot, values) : NULL;
 
-	if (replicas > 0)
+	if (lasting)
+		strv_take(commands, lasting);
+	else if (replicas > 0)
 		strv_take(commands, where_text(snapshot_where(snapshot),
 		                               "kubectl scale statefulset/%s --replicas=%" PRId64 " {namespace}", name,
 		                               replicas));
@@ -216,6 +246,8 @@ void remedy_join(const struct diagnosis *diagnosis, const struct place *place, c
 
 void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
 {
+	if (remedy_owner(diagnosis, NULL, "podManagementPolicy: Parallel", finding))
+		return;
 	finding_set_command(finding,
 	                    "kubectl get statefulset %s {namespace} -o json | sed 's/\"OrderedReady\"/\"Parallel\"/' | "
 	                    "kubectl replace --force --cascade=orphan -f - {context}",
@@ -226,6 +258,8 @@ void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	_cleanup_free_ char *service = shell_word(diagnosis->snapshot->set.service_name);
 
+	if (remedy_owner(diagnosis, NULL, "publishNotReadyAddresses: true", finding))
+		return;
 	finding_set_command(finding,
 	                    "kubectl patch service %s {namespace} -p '{\"spec\":{\"publishNotReadyAddresses\":true}}'",
 	                    service);
@@ -247,8 +281,11 @@ void remedy_node_id(const struct diagnosis *diagnosis, const struct place *place
 	const struct kube_container *container = place->server->container;
 	_cleanup_free_ char *name = container ? shell_word(container->name) : NULL;
 	_cleanup_free_ char *data_dir = remains_data_dir(place->server), *directory = shell_word(data_dir);
+	bool is_configured = !container || configures_node_id(container);
 
-	if (!container || configures_node_id(container))
+	if (is_configured && remedy_owner(diagnosis, NULL, "another -node-id for each server", finding))
+		return;
+	if (is_configured)
 		finding_set_command(finding, "kubectl edit %s %s {namespace}",
 		                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
 	else

@@ -1,0 +1,140 @@
+/* What health advises for a cluster that has an owner. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "consul/cluster/owner_way.h"
+#include "unit/consul/sample.h"
+#include "util/mem.h"
+
+#define HELM_UPGRADE "helm upgrade m hashicorp/consul -n ns --version 1.4.0 --reuse-values --set "
+
+/* HashiCorp's chart, with the number of servers that run. */
+static void init(struct snapshot *snapshot, size_t servers, enum owner_kind kind, const char *title)
+{
+	sample_init(snapshot, servers);
+	snapshot->owner =
+	    (struct owner){ .kind = kind, .replicas_known = true, .replicas = (int64_t)servers, .is_chart = true };
+	snapshot->owner.title = xstrdup(title);
+	snapshot->owner.release = xstrdup("m");
+	snapshot->owner.chart_version = xstrdup("1.4.0");
+}
+
+static void init_helm(struct snapshot *snapshot, size_t servers)
+{
+	init(snapshot, servers, OWNER_HELM, "Helm release m");
+}
+
+/* cause: a part of it. Releases the snapshot. */
+static void expect_advice(struct snapshot *snapshot, const char *name, const char *cause, const char *command)
+{
+	struct assessment assessment;
+	const struct finding *finding;
+
+	assess(snapshot, &assessment);
+	finding = sample_finding(&assessment, name);
+	cr_expect(strstr(finding->cause ? finding->cause : "", cause), "%s: %s", name, finding->cause);
+	cr_expect_str_eq(finding->command, command);
+	assessment_release(&assessment);
+	snapshot_release(snapshot);
+}
+
+Test(assess_owner, an_owner_alone_is_no_finding)
+{
+	struct snapshot snapshot;
+
+	init_helm(&snapshot, 3);
+	sample_set_min_quorum(&snapshot, 2);
+	sample_expect(&snapshot, "HEALTHY");
+}
+
+Test(assess_owner, another_number_names_what_undoes_it)
+{
+	struct snapshot snapshot;
+
+	init_helm(&snapshot, 5);
+	snapshot.owner.replicas = 3;
+	expect_advice(&snapshot, "owner-replicas", "`helm upgrade` removes 2 servers at once",
+	              HELM_UPGRADE "server.replicas=5,server.updatePartition=5");
+	init(&snapshot, 5, OWNER_ARGO, "Argo CD application shop");
+	snapshot.owner.replicas_known = false;
+	snapshot.owner.scaled_by = xstrdup("kubectl");
+	expect_advice(&snapshot, "owner-replicas",
+	              "if they differ, its next sync sets its own number again, all at once; set "
+	              "server.replicas=5,server.updatePartition=5 in the values of Argo CD application shop",
+	              "kubectl consul explain helm");
+}
+
+Test(assess_owner, scale_gives_back_the_field_and_corrects_min_quorum)
+{
+	struct snapshot snapshot;
+
+	init_helm(&snapshot, 3);
+	snapshot.owner.applies = true;
+	snapshot.owner.scaled_by = xstrdup("kubectl");
+	expect_advice(&snapshot, "owner-field-taken", "conflict", "kubectl consul scale 3 -n ns");
+	init_helm(&snapshot, 3);
+	sample_set_min_quorum(&snapshot, 3);
+	expect_advice(&snapshot, "min-quorum", "keep dead servers", "kubectl consul scale 3 -n ns");
+}
+
+Test(assess_owner, advice_names_the_charts_value)
+{
+	struct snapshot snapshot;
+
+	init_helm(&snapshot, 1);
+	expect_advice(&snapshot, "few-replicas", "", HELM_UPGRADE "server.replicas=3,server.updatePartition=1");
+	init_helm(&snapshot, 3);
+	snapshot.budget.exists = false;
+	expect_advice(&snapshot, "budget-missing", "", HELM_UPGRADE "server.disruptionBudget.enabled=true");
+	init_helm(&snapshot, 3);
+	snapshot.owner.is_chart = false;
+	replace_string(&snapshot.set.update_strategy, xstrdup("Recreate"));
+	expect_advice(&snapshot, "updates-at-once", "in the source of Helm release m", "kubectl consul explain helm");
+}
+
+Test(assess_owner, the_partition_goes_only_after_restart)
+{
+	struct snapshot snapshot;
+
+	for (int is_held = 0; is_held < 2; is_held++) {
+		init_helm(&snapshot, 3);
+		if (is_held)
+			sample_new_template(&snapshot);
+		replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
+		snapshot.set.partition = 3;
+		expect_advice(&snapshot, "updates-held-back", "",
+		              is_held ? "kubectl consul restart -n ns" : HELM_UPGRADE "server.updatePartition=0");
+	}
+	init_helm(&snapshot, 3);
+	sample_new_template(&snapshot);
+	snapshot.owner.is_rolling = true;
+	expect_advice(&snapshot, "restart-unfinished", "lifted the partition", "kubectl consul restart -n ns");
+}
+
+Test(assess_owner, a_helm_command_leads_to_the_same_cluster_or_is_not_printed)
+{
+	struct reach reach = { .helm_options = " --kube-context paris" };
+	_cleanup_free_ char *command = NULL;
+	struct snapshot snapshot;
+
+	init_helm(&snapshot, 3);
+	snapshot.reach = &reach;
+	command = owner_way_command(&snapshot, "a=b");
+	cr_expect(strstr(command, " -n ns --kube-context paris "), "%s", command);
+	reach.is_beyond_helm = true;
+	cr_expect_null(owner_way_command(&snapshot, "a=b"));
+	snapshot_release(&snapshot);
+}
+
+Test(assess_owner, scale_says_how_to_pause_flux)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	struct snapshot snapshot;
+
+	init(&snapshot, 3, OWNER_FLUX_RELEASE, "Flux HelmRelease shop");
+	owner_way_scale(&snapshot, 3, &lines);
+	cr_expect_eq(lines.count, 0);
+	owner_way_scale(&snapshot, 5, &lines);
+	cr_expect(strv_contains(&lines, "to pause Flux HelmRelease shop, set spec.suspend: true in it"));
+	snapshot_release(&snapshot);
+}
