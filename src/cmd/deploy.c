@@ -1,6 +1,7 @@
 /* `kubectl consul deploy`: creates a cluster, or changes it. */
 #include "cmd/deploy.h"
 
+#include "cmd/owned.h"
 #include "cmd/rotate.h"
 #include "consul/manifest/values.h"
 #include "util/mem.h"
@@ -20,6 +21,17 @@ static int rotate(const struct cmd_context *context, const struct deploy_options
 	return rotate_run(context, &rotation, ret_exit_code, err);
 }
 
+/* Without --name a user who has a release most likely means that. */
+static int look_beside(const struct cmd_context *context, const struct deploy_options *options, struct err *err)
+{
+	bool applies = options->mode == DEPLOY_APPLY;
+
+	if (option_was_given(context->words, "name") || options->files.count > 0 ||
+	    !(applies || options->mode == DEPLOY_PREFLIGHT || options->mode == DEPLOY_DIFF))
+		return 0;
+	return owned_beside(context, applies && options->dry_run == CMD_DRY_RUN_NONE && !options->yes, err);
+}
+
 static int run_deploy(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	_cleanup_free_ char *schema = NULL;
@@ -29,6 +41,8 @@ static int run_deploy(const struct cmd_context *context, int *ret_exit_code, str
 		return -1;
 	if (options.mode == DEPLOY_ROTATE)
 		return rotate(context, &options, ret_exit_code, err);
+	if (look_beside(context, &options, err) < 0)
+		return -1;
 	if (options.mode != DEPLOY_SCHEMA)
 		return deploy_run(context, &options, context->global->name, ret_exit_code, err);
 	schema = values_schema();

@@ -19,8 +19,14 @@ static void add_line(struct buf *out, const struct term *term, size_t columns, c
 	_cleanup_free_ char *padded = xasprintf("%*s%s", (int)columns, "", shown);
 	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
 
-	term_add_wrapped(&wrapped, padded, strstr(shown, "kubectl ") ? 0 : term->width, indent);
+	term_add_wrapped(&wrapped, padded,
+	                 strstr(shown, "kubectl ") || strstr(shown, " --reuse-values") ? 0 : term->width, indent);
 	buf_addf(out, "%s\n", buf_text(&wrapped) + columns);
+}
+
+void cmd_add_line(struct buf *out, const struct term *term, const char *text, const char *indent)
+{
+	add_line(out, term, 0, text, indent);
 }
 
 void cmd_tell(const struct cmd_context *context, const char *format, ...)

@@ -86,9 +86,11 @@ static int choose_endpoint(struct ui *ui, const struct server *server, struct er
 	if (answer != 404)
 		return 0;
 	err_set(err, ERR_CONFIG, "the web interface of %s is switched off", server->name);
-	return where_hint(err, handle_where(ui->handle),
-	                  "Consul's setting \"ui_config\": {\"enabled\": true} switches it on; "
-	                  "`kubectl consul deploy --set-config FILE {set}` sets it, one restart at a time");
+	return where_hint(
+	    err, handle_where(ui->handle),
+	    "Consul's setting \"ui_config\": {\"enabled\": true} switches it on: in HashiCorp's chart the "
+	    "value ui.enabled\nif deploy made the cluster, `kubectl consul deploy --set-config FILE {set}` "
+	    "sets it, one restart at a time");
 }
 
 static void on_failure(void *context, const struct err *err)

@@ -1,7 +1,9 @@
 /* `kubectl consul upgrade`: another version of Consul for a cluster that exists. The core is deploy's: cmd/deploy.h. */
 #include "cmd/connect.h"
 #include "cmd/deploy.h"
+#include "cmd/owned.h"
 #include "consul/cluster/encryption.h"
+#include "consul/cluster/owner_way.h"
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/upgrade_path.h"
 #include "util/mem.h"
@@ -64,6 +66,51 @@ static void print_line(const struct cmd_context *context, const char *label, con
 	fprintf(context->output, "%-8s %s\n", label, buf_text(&wrapped) + strspn(buf_text(&wrapped), " "));
 }
 
+/* The owner's steps to the next version on the way. */
+static void add_owners_way(const struct snapshot *snapshot, const struct upgrade *upgrade, struct strv *lines)
+{
+	_cleanup_free_ char *way = upgrade->images.count > 1 ? upgrade_way(upgrade) : NULL;
+
+	if (way)
+		strv_addf(lines, "repeat these steps for each version: %s", way);
+	owner_way_upgrade(snapshot, upgrade->images.count > 0 ? upgrade->images.items[0] : upgrade->image, lines);
+}
+
+static int refuse_owned(const struct snapshot *snapshot, const struct deploy_options *options, struct err *err)
+{
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
+	_cleanup_strv_ struct strv way = STRV_INIT;
+	const char *present = image_of(snapshot);
+	_cleanup_free_ char *image = upgrade_image_for(options->image, present ? present : MANIFEST_IMAGE);
+
+	if (!image) {
+		owner_way_upgrade(snapshot, "PREVIOUS-IMAGE", &way);
+		return owned_refuse(snapshot, "a rollback", &way, err);
+	}
+	assess(snapshot, &assessment);
+	upgrade_judge(&assessment, image, &upgrade);
+	if (upgrade.refusal && upgrade.images.count == 0 && !options->force) {
+		err_set(err, ERR_REFUSED, "%s", upgrade.refusal);
+		return err_hint(err, "%s", upgrade.advice);
+	}
+	add_owners_way(snapshot, &upgrade, &way);
+	return owned_refuse(snapshot, "an upgrade", &way, err);
+}
+
+static void print_owners_way(const struct cmd_context *context, const struct snapshot *snapshot,
+                             const struct upgrade *upgrade)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	strv_addf(&lines, "%s owns the servers. To upgrade them:", snapshot->owner.title);
+	add_owners_way(snapshot, upgrade, &lines);
+	for (size_t i = 0; i < lines.count; i++)
+		cmd_add_line(&out, &context->output_term, lines.items[i], "   ");
+	fprintf(context->output, "\n%s", buf_text(&out));
+}
+
 /* The present version, and the way to the default. */
 static int show(const struct cmd_context *context, const struct snapshot *snapshot, struct err *err)
 {
@@ -90,6 +137,8 @@ static int show(const struct cmd_context *context, const struct snapshot *snapsh
 		print_line(context, "way", way);
 	else if (upgrade.warning)
 		cmd_tell(context, "Warning: %s", upgrade.warning);
+	if (way && owned_by_other(snapshot))
+		print_owners_way(context, snapshot, &upgrade);
 	if (way && encryption_is_ours(&snapshot->set)) {
 		next = deploy_next_versions(snapshot_where(snapshot), &plain, &upgrade);
 		fprintf(context->output, "\n%s\n", next);
@@ -121,12 +170,18 @@ static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, st
 	struct handle *handle = NULL;
 
 	if (read_options(context, &options, err) < 0 || connect_open(context, &handle, err) < 0 ||
-	    handle_observe(handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+	    handle_observe(handle, OBSERVE_RELEASE, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
 		return -1;
 	connect_tell_found(context, &snapshot);
 	if (!options.image && !options.rollback)
 		return show(context, &snapshot, err);
-	return deploy_run(context, &options, handle->name, ret_exit_code, err);
+	if (owned_by_other(&snapshot))
+		return refuse_owned(&snapshot, &options, err);
+	owned_warn(context, &snapshot.owner);
+	if (deploy_run(context, &options, handle->name, ret_exit_code, err) < 0)
+		return -1;
+	owned_warn(context, &snapshot.owner);
+	return 0;
 }
 
 const struct command cmd_upgrade = {
@@ -143,6 +198,7 @@ const struct command cmd_upgrade = {
 	    "Consul can be upgraded by at most two minor versions at a time (1.12 to 1.14), and cannot be downgraded. "
 	    "Other versions are refused with the next step; --via-versions takes all steps. If a server does not start "
 	    "again, the upgrade stops, and says why. To continue an interrupted run, run the same command again.\n\n"
+	    "If Helm, Argo CD or Flux made the cluster, the command changes nothing, and prints the owner's way.\n\n"
 	    "Exit codes as of deploy. --timeout is 15m unless given.",
 	.examples = "# The present version, and the way to the default\n"
 	            "kubectl consul upgrade -n consul\n"
