@@ -29,8 +29,8 @@ static const struct option rotate_option_table[] = {
 	       .help = "To change from your own CA to another one: the private key of the current CA. It is used to "
 	               "sign, and not stored."),
 	OPTION(struct rotation, cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
-	       .default_text = "cluster.local",
-	       .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate."),
+	       .help = "Another DNS domain of the Kubernetes cluster, for the names in the servers' certificate. By "
+	               "default the certificate keeps all its names."),
 	{ 0 },
 };
 
@@ -117,6 +117,7 @@ static int hint_to_go_on(const struct rotating *rotating, struct err *err)
 	add_option(&words, "tls-ca-cert", rotation->files.certificate);
 	add_option(&words, "tls-ca-key", rotation->files.key);
 	add_option(&words, "tls-ca-key-in-use", rotation->key_in_use_path);
+	add_option(&words, "cluster-domain", rotation->cluster_domain);
 	return where_hint_command(err, handle_where(rotating->handle),
 	                          "no server was restarted, and the cluster keeps working; to go on from here",
 	                          buf_text(&words));

@@ -10,11 +10,13 @@
 #ifndef CONSUL_AUTHORITY_H
 #define CONSUL_AUTHORITY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "util/err.h"
 #include "util/str.h"
 
+#define CERTIFICATE_DOMAIN         "cluster.local"
 #define CERTIFICATE_AUTHORITY_DAYS 3650
 #define CERTIFICATE_SERVER_DAYS    365
 /* New certificates are valid from this long ago, for clocks that are behind. */
@@ -51,10 +53,27 @@ int certificate_issue(const struct key_pair *authority, const struct certificate
 /*
  * Adds the DNS names and addresses of a server certificate, which also fit pods that are added later: server.DC.consul,
  * *.server.DC.consul, localhost; NAME, *.NAME, NAME-client, and each of these with .NAMESPACE, .NAMESPACE.svc and
- * .NAMESPACE.svc.CLUSTER_DOMAIN; 127.0.0.1, ::1.
+ * .NAMESPACE.svc.CLUSTER_DOMAIN (NULL: CERTIFICATE_DOMAIN); 127.0.0.1, ::1.
  */
 void certificate_server_names(const char *datacenter, const char *name, const char *namespace_name,
                               const char *cluster_domain, struct strv *names, struct strv *addresses);
+
+/*
+ * Adds what former, the names and addresses of an earlier certificate, has besides those in names and addresses; but not the names
+ * that end in ".svc.DROPPED_DOMAIN" (NULL: none).
+ */
+void certificate_keep_names(const struct strv *former, const char *dropped_domain, struct strv *names,
+                            struct strv *addresses);
+
+/* The datacenter in the names of a server certificate; a new string. NULL: they have none. */
+char *certificate_datacenter(const struct strv *names) __attribute__((warn_unused_result));
+
+/* The cluster domain in them, borrowed; of several, preferred (may be NULL) or the first. NULL: they have none. */
+const char *certificate_domain(const struct strv *names, const char *name, const char *namespace_name,
+                               const char *preferred);
+
+/* Without regard to case and to dots at the end. */
+bool certificate_same_domain(const char *a, const char *b);
 
 /*
  * Checks an authority that the user gives: the first certificate in certificate_pem, and its key (key_pem may be NULL).

@@ -27,7 +27,7 @@
 
 struct renew_request {
 	const char *datacenter;
-	const char *cluster_domain;         /* "cluster.local" */
+	const char *cluster_domain;         /* NULL: as in the certificate in use, whose other names always stay */
 	const struct key_pair *authority;   /* the user's, with key; NULL: that of the Secret, or a new one */
 	const char *key_in_use;             /* secret; of the authority in use, if its Secret has no key */
 	bool new_authority;                 /* replace the authority in use by authority, or (NULL) by a new one */

@@ -153,15 +153,28 @@ static int add_names(X509 *certificate, const struct certificate_request *reques
 	return 0;
 }
 
+/* "cluster.local." is the same domain; names in certificates have no dot at the end. */
+static char *without_dots(const char *domain)
+{
+	size_t length = strlen(domain);
+
+	while (length > 0 && domain[length - 1] == '.')
+		length--;
+	return xstrndup(domain, length);
+}
+
+bool certificate_same_domain(const char *a, const char *b)
+{
+	_cleanup_free_ char *one = without_dots(a), *other = without_dots(b);
+
+	return str_equal_nocase(one, other);
+}
+
 void certificate_server_names(const char *datacenter, const char *name, const char *namespace_name,
                               const char *cluster_domain, struct strv *names, struct strv *addresses)
 {
 	char *services[] = { xstrdup(name), xasprintf("*.%s", name), xasprintf("%s-client", name) };
-	size_t domain_length = strlen(cluster_domain);
-
-	/* "cluster.local." is the same domain; names in certificates have no dot at the end. */
-	while (domain_length > 0 && cluster_domain[domain_length - 1] == '.')
-		domain_length--;
+	_cleanup_free_ char *domain = without_dots(cluster_domain ? cluster_domain : CERTIFICATE_DOMAIN);
 
 	strv_addf(names, "server.%s.consul", datacenter);
 	strv_addf(names, "*.server.%s.consul", datacenter);
@@ -169,11 +182,55 @@ void certificate_server_names(const char *datacenter, const char *name, const ch
 	for (size_t i = 0; i < ARRAY_SIZE(services); i++) {
 		strv_addf(names, "%s.%s", services[i], namespace_name);
 		strv_addf(names, "%s.%s.svc", services[i], namespace_name);
-		strv_addf(names, "%s.%s.svc.%.*s", services[i], namespace_name, (int)domain_length, cluster_domain);
+		strv_addf(names, "%s.%s.svc.%s", services[i], namespace_name, domain);
 		strv_take(names, services[i]);
 	}
 	strv_add(addresses, "127.0.0.1");
 	strv_add(addresses, "::1");
+}
+
+void certificate_keep_names(const struct strv *former, const char *dropped_domain, struct strv *names,
+                            struct strv *addresses)
+{
+	_cleanup_free_ char *dropped = dropped_domain ? xasprintf(".svc.%s", dropped_domain) : NULL;
+
+	for (size_t i = 0; i < former->count; i++) {
+		const char *name = former->items[i];
+
+		if (strchr(name, ':') || name[strspn(name, "0123456789.")] == '\0')
+			strv_add_once(addresses, name);
+		else if (!dropped || !str_ends_with(name, dropped))
+			strv_add_once(names, name);
+	}
+}
+
+char *certificate_datacenter(const struct strv *names)
+{
+	for (size_t i = 0; i < names->count; i++) {
+		const char *rest =
+		    str_starts_with(names->items[i], "server.") ? names->items[i] + strlen("server.") : "";
+		size_t length = strcspn(rest, ".");
+
+		if (length > 0 && str_equal(rest + length, ".consul"))
+			return xstrndup(rest, length);
+	}
+	return NULL;
+}
+
+const char *certificate_domain(const struct strv *names, const char *name, const char *namespace_name,
+                               const char *preferred)
+{
+	_cleanup_free_ char *service = xasprintf("%s.%s.svc.", name, namespace_name);
+	const char *found = NULL;
+
+	for (size_t i = 0; i < names->count; i++) {
+		const char *domain =
+		    str_starts_with(names->items[i], service) ? names->items[i] + strlen(service) : NULL;
+
+		if (domain && (!found || (preferred && certificate_same_domain(domain, preferred))))
+			found = domain;
+	}
+	return found;
 }
 
 /* --------------------------------------------------------------------------------------------- making */

@@ -30,6 +30,8 @@ void renew_step_release(struct renew_step *step)
 struct facts {
 	struct certificate server, authority, next, given;
 	bool trusts_authority, trusts_next; /* the bundle has all certificates of it */
+	const char *domain;                 /* the cluster domain in server; NULL: none */
+	bool changes_domain;                /* the request has another one */
 	bool by_next;                       /* signed the server's certificate */
 };
 
@@ -71,11 +73,17 @@ static int read_next(const struct renew_state *state, struct facts *facts, struc
 	return 0;
 }
 
-static int read_facts(const struct renew_state *state, const struct renew_request *request, struct facts *facts,
+static int read_facts(const struct renew_state *state, const struct renew_order *order, struct facts *facts,
                       struct err *err)
 {
+	const struct renew_request *request = order->request;
+
 	if (certificate_read(state->certificate, &facts->server, err) < 0)
 		return err_wrap(err, "the servers' certificate");
+	facts->domain =
+	    certificate_domain(&facts->server.names, order->name, order->namespace_name, request->cluster_domain);
+	facts->changes_domain = request->cluster_domain &&
+	                        !(facts->domain && certificate_same_domain(facts->domain, request->cluster_domain));
 	if (certificate_read(state->authority.certificate, &facts->authority, err) < 0 ||
 	    is_part(state->authority.certificate, state->bundle, &facts->trusts_authority, err) < 0)
 		return err_wrap(err, "the authority in use");
@@ -121,8 +129,8 @@ static int check_key_in_use(const struct renew_state *state, const struct renew_
 
 /* --------------------------------------------------------------------------------- new certificates */
 
-static int issue(const struct key_pair *authority, const struct renew_order *order, struct key_pair *ret,
-                 struct err *err)
+static int issue(const struct key_pair *authority, const struct renew_order *order, const struct facts *facts,
+                 struct key_pair *ret, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
 	_cleanup_free_ char *common_name = xasprintf("server.%s.consul", order->request->datacenter);
@@ -131,18 +139,20 @@ static int issue(const struct key_pair *authority, const struct renew_order *ord
 	};
 
 	certificate_server_names(order->request->datacenter, order->name, order->namespace_name,
-	                         order->request->cluster_domain, &names, &addresses);
+	                         facts->changes_domain ? order->request->cluster_domain : facts->domain, &names,
+	                         &addresses);
+	certificate_keep_names(&facts->server.names, facts->changes_domain ? facts->domain : NULL, &names, &addresses);
 	return certificate_issue(authority, &request, order->now_s, ret, err);
 }
 
 /* New values for NAME-tls: a bundle of these two, and a certificate by signer. */
 static int make(enum renew_kind kind, const char *bundle, const char *more, const struct key_pair *signer,
-                const struct renew_order *order, struct renew_step *step, struct err *err)
+                const struct renew_order *order, const struct facts *facts, struct renew_step *step, struct err *err)
 {
 	step->kind = kind;
 	if (certificate_bundle(bundle, more, &step->bundle, err) < 0)
 		return -1;
-	return issue(signer, order, &step->server, err);
+	return issue(signer, order, facts, &step->server, err);
 }
 
 /* A key that the user gave is not saved. */
@@ -171,7 +181,7 @@ static int trust_both(const struct renew_state *state, const struct renew_order 
 	             err) < 0 ||
 	    certificate_bundle(state->authority.certificate, state->next.certificate, &both, err) < 0)
 		return -1;
-	return make(RENEW_TRUST_BOTH, state->bundle, both, &signer, order, step, err);
+	return make(RENEW_TRUST_BOTH, state->bundle, both, &signer, order, facts, step, err);
 }
 
 /* Before turn 2 the change can be given up: the authority in use signed all certificates. */
@@ -215,8 +225,8 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	if (find_key(&state->next, &facts->next, facts, request, "the next authority", &signer, err) < 0)
 		return facts->by_next ? -1 : hint_to_give_up(order, err);
 	if (!facts->by_next)
-		return make(RENEW_USE_NEW, state->bundle, NULL, &signer, order, step, err);
-	return make(RENEW_TRUST_NEW, state->next.certificate, NULL, &signer, order, step, err);
+		return make(RENEW_USE_NEW, state->bundle, NULL, &signer, order, facts, step, err);
+	return make(RENEW_TRUST_NEW, state->next.certificate, NULL, &signer, order, facts, step, err);
 }
 
 /* A certificate from an interrupted run is used, not replaced. */
@@ -253,16 +263,17 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 
 	if (check_fit(state, order, facts, err) < 0)
 		return -1;
-	if (order->begun || (!request->new_authority && !order->settled && is_fresh(facts, order))) {
+	if (!facts->changes_domain &&
+	    (order->begun || (!request->new_authority && !order->settled && is_fresh(facts, order)))) {
 		step->kind = order->settled ? RENEW_DONE : RENEW_SETTLE;
 		return 0;
 	}
 	/* Turn 1 needs it, too: check this before anything is written. */
 	if (find_key(&state->authority, &facts->authority, facts, request, "the authority in use", &signer, err) < 0)
 		return -1;
-	if (request->new_authority && !is_same(&facts->given, &facts->authority))
+	if (request->new_authority && !order->begun && !is_same(&facts->given, &facts->authority))
 		return prepare(order, step, err);
-	return make(RENEW_CERTIFICATE, state->bundle, NULL, &signer, order, step, err);
+	return make(RENEW_CERTIFICATE, state->bundle, NULL, &signer, order, facts, step, err);
 }
 
 int renew_next(const struct renew_state *state, const struct renew_order *order, struct renew_step *ret_step,
@@ -271,7 +282,7 @@ int renew_next(const struct renew_state *state, const struct renew_order *order,
 	_cleanup_(renew_step_release) struct renew_step step = RENEW_STEP_INIT;
 	_cleanup_(facts_release) struct facts facts = { 0 };
 
-	if (read_facts(state, order->request, &facts, err) < 0 || check_key_in_use(state, order, err) < 0 ||
+	if (read_facts(state, order, &facts, err) < 0 || check_key_in_use(state, order, err) < 0 ||
 	    (state->next.certificate ? go_on : begin)(state, order, &facts, &step, err) < 0)
 		return -1;
 	*ret_step = step;

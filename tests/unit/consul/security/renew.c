@@ -375,3 +375,45 @@ Test(renew, inconsistent_secrets_are_not_changed)
 	cr_expect_eq(fake.writes, 0);
 	fake_stop(&fake);
 }
+
+/* --------------------------------------------------------------------------------------------- names */
+
+/* The names of the certificate in the Secret, one after the other. */
+static char *names_of(const struct fake *fake)
+{
+	struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	char *names;
+
+	cr_assert_eq(certificate_read(fake->secrets.certificate, &certificate, &err), 0, "%s", err.message);
+	names = strv_join(&certificate.names, " ", " ");
+	certificate_release(&certificate);
+	return names;
+}
+
+Test(renew, the_names_stay_until_another_domain_is_given)
+{
+	_cleanup_free_ char *first = NULL, *renewed = NULL, *by_another = NULL, *changed = NULL;
+	struct fake fake;
+
+	fake_start(&fake, 100);
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .cluster_domain = "corp.example." });
+	first = names_of(&fake);
+	cr_assert(strstr(first, ".svc.corp.example "), "%s", first);
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1" });
+	renewed = names_of(&fake);
+	cr_expect_str_eq(renewed, first);
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .new_authority = true });
+	by_another = names_of(&fake);
+	cr_expect_str_eq(by_another, first);
+
+	/* Also while the servers still present an earlier certificate. */
+	replace_string(&fake.loaded[0].certificate, fake_issue(&fake_authority, 100));
+	replace_string(&fake.secrets.bundle, xasprintf("%s%s", fake.secrets.bundle, fake_authority.certificate));
+	for (size_t i = 0; i < FAKE_SERVERS; i++)
+		replace_string(&fake.loaded[i].bundle, xstrdup(fake.secrets.bundle));
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .cluster_domain = "other.example" });
+	changed = names_of(&fake);
+	cr_expect(strstr(changed, ".svc.other.example ") && !strstr(changed, "corp.example"), "%s", changed);
+	fake_stop(&fake);
+}
