@@ -9,6 +9,7 @@
 #include "cmd/screen/health.h"
 #include "cmd/live.h"
 #include "cmd/save.h"
+#include "consul/deploy/record.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
 #include "consul/run/world_kube.h"
@@ -443,9 +444,23 @@ static int look_and_decide(struct change_run *run, struct err *err)
 	return decide(run, &outlook, buf_text(&head), err);
 }
 
+/* Users who may scale need not have the right to write it: uninstall and the next deploy do that, too. */
+static void record_size(const struct handle *handle)
+{
+	_cleanup_err_ struct err ignored = ERR_INIT;
+
+	if (record_save(handle->client, handle->namespace_name, handle->name, handle_in_ms(handle, HANDLE_OBSERVE_MS),
+	                &ignored) < 0)
+		err_release(&ignored);
+}
+
 int change_run(const struct cmd_context *context, const struct change *change, struct err *err)
 {
 	_cleanup_(change_end) struct change_run run = CHANGE_RUN_INIT(context, change);
 
-	return change_begin(&run, err) < 0 ? -1 : look_and_decide(&run, err);
+	if (change_begin(&run, err) < 0 || look_and_decide(&run, err) < 0)
+		return -1;
+	if (change->goal.kind == GOAL_SCALE && !change->dry_run)
+		record_size(run.handle);
+	return 0;
 }

@@ -7,6 +7,7 @@
 #include "cmd/connect.h"
 #include "cmd/live.h"
 #include "cmd/save.h"
+#include "consul/deploy/record.h"
 #include "consul/health/backup_command.h"
 #include "consul/model/manifest_keys.h"
 #include "kube/objects/delete.h"
@@ -59,7 +60,7 @@ struct uninstall_options {
 
 static const struct option uninstall_option_table[] = {
 	OPTION(struct uninstall_options, data, OPTION_FLAG, "delete-data",
-	       .help = "Also delete the servers' data (PersistentVolumeClaims)."),
+	       .help = "Also delete the servers' data (PersistentVolumeClaims), and the record of their settings."),
 	OPTION(struct uninstall_options, keys, OPTION_FLAG, "delete-keys",
 	       .help = "Also delete the Secrets: gossip key, certificates, ACL tokens. Data that is kept needs them."),
 	OPTION(struct uninstall_options, backup_path, OPTION_STRING, "snapshot", .value_name = "FILE",
@@ -76,6 +77,7 @@ static const struct option uninstall_option_table[] = {
 /* One object of the cluster. */
 struct found {
 	const struct kind *kind;
+	enum part part; /* that of its kind; the record belongs to the data */
 	char *name;
 	char *uid;
 };
@@ -85,6 +87,8 @@ struct uninstall {
 	const struct uninstall_options *options;
 	struct found *objects;
 	size_t object_count;
+	cJSON *set, *record; /* NULL: there is none */
+	bool owns_claims;    /* Kubernetes would delete claims with the StatefulSet */
 };
 
 /* ----------------------------------------------------------------------------------------- what there is */
@@ -121,6 +125,44 @@ static bool is_known(const struct uninstall *uninstall, const char *uid)
 	return false;
 }
 
+static void add_found(struct uninstall *uninstall, const struct kind *kind, enum part part, const char *name,
+                      const char *uid)
+{
+	uninstall->objects =
+	    xreallocarray(uninstall->objects, uninstall->object_count + 1, sizeof(*uninstall->objects));
+	uninstall->objects[uninstall->object_count++] =
+	    (struct found){ .kind = kind, .part = part, .name = xstrdup(name), .uid = xstrdup(uid) };
+}
+
+/* Kubernetes makes it the owner for persistentVolumeClaimRetentionPolicy.whenDeleted: Delete. */
+static bool is_owned_by_set(const struct uninstall *uninstall, const cJSON *claim)
+{
+	const cJSON *owner;
+
+	cJSON_ArrayForEach (owner, json_at(claim, "metadata.ownerReferences"))
+		if (uninstall->set &&
+		    str_equal(json_string_at(owner, "uid"), json_string_at(uninstall->set, "metadata.uid")))
+			return true;
+	return false;
+}
+
+static void take_item(struct uninstall *uninstall, const struct kind *kind, const cJSON *item, const char *name)
+{
+	const char *set_name = uninstall->base.handle->name;
+	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, set_name);
+	bool is_record = str_equal(kind->resource, "configmaps") && str_equal(name, record_name);
+
+	if (kind == &kinds[0] && str_equal(name, set_name)) {
+		uninstall->set = cJSON_Duplicate(item, true);
+		uninstall->owns_claims =
+		    str_equal(json_string_at(item, "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"), "Delete");
+	}
+	if (is_record)
+		uninstall->record = cJSON_Duplicate(item, true);
+	uninstall->owns_claims |= kind->part == PART_DATA && is_owned_by_set(uninstall, item);
+	add_found(uninstall, kind, is_record ? PART_DATA : kind->part, name, json_string_at(item, "metadata.uid"));
+}
+
 static void take_list(struct uninstall *uninstall, const struct kind *kind, const cJSON *list)
 {
 	const cJSON *item;
@@ -131,10 +173,7 @@ static void take_list(struct uninstall *uninstall, const struct kind *kind, cons
 		if (!name || !uid || is_known(uninstall, uid) ||
 		    (kind->how == OF_SERVERS && !is_of_servers(uninstall, kind, name)))
 			continue;
-		uninstall->objects =
-		    xreallocarray(uninstall->objects, uninstall->object_count + 1, sizeof(*uninstall->objects));
-		uninstall->objects[uninstall->object_count++] =
-		    (struct found){ .kind = kind, .name = xstrdup(name), .uid = xstrdup(uid) };
+		take_item(uninstall, kind, item, name);
 	}
 }
 
@@ -155,7 +194,9 @@ static int find_objects(struct uninstall *uninstall, struct err *err)
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
 		strv_take(&paths, list_path(uninstall, &kinds[i]));
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i], .wants_metadata = true };
+		calls[i] = (struct kube_call){ .method = KUBE_GET,
+			                       .path = paths.items[i],
+			                       .wants_metadata = kinds[i].part == PART_KEYS };
 	status = kube_client_perform(uninstall->base.handle->client, calls, ARRAY_SIZE(kinds),
 	                             uninstall->base.deadline_ms, err);
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
@@ -170,7 +211,7 @@ static int find_objects(struct uninstall *uninstall, struct err *err)
 
 static bool goes(const struct uninstall *uninstall, const struct found *object)
 {
-	switch (object->kind->part) {
+	switch (object->part) {
 	case PART_CLUSTER:
 		return true;
 	case PART_DATA:
@@ -181,13 +222,12 @@ static bool goes(const struct uninstall *uninstall, const struct found *object)
 	return false;
 }
 
-static size_t count_of(const struct uninstall *uninstall, enum part part)
+static bool has_claims(const struct uninstall *uninstall)
 {
-	size_t count = 0;
-
 	for (size_t i = 0; i < uninstall->object_count; i++)
-		count += uninstall->objects[i].kind->part == part;
-	return count;
+		if (uninstall->objects[i].kind->part == PART_DATA)
+			return true;
+	return false;
 }
 
 static bool has_anything_to_do(const struct uninstall *uninstall)
@@ -224,9 +264,9 @@ static void print_plan(const struct uninstall *uninstall)
 
 	print_objects(uninstall, true, "To be deleted:");
 	print_objects(uninstall, false, "Kept, for the next deploy:");
-	if (options->data && !options->backup_path && count_of(uninstall, PART_DATA) > 0)
+	if (options->data && !options->backup_path && has_claims(uninstall))
 		fprintf(output, "The data is lost then. --snapshot FILE saves a copy first.\n");
-	if (options->keys && !options->data && count_of(uninstall, PART_DATA) > 0)
+	if (options->keys && !options->data && has_claims(uninstall))
 		fprintf(output, "Without its Secrets the data that is kept is hard to use again.\n");
 	fflush(output);
 }
@@ -251,20 +291,94 @@ static int save(struct uninstall *uninstall, struct err *err)
 	                        base->context->output, err);
 }
 
+/* Users with older roles may not write it. Then one that is out of date goes: the next deploy must not trust it. */
+static int save_record(struct uninstall *uninstall, struct err *err)
+{
+	const struct change_run *base = &uninstall->base;
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (!uninstall->set || uninstall->options->data || record_is_current(uninstall->record, uninstall->set) ||
+	    record_save(base->handle->client, base->handle->namespace_name, base->handle->name, base->deadline_ms,
+	                &failure) == 0)
+		return 0;
+	if (failure.kind != ERR_FORBIDDEN && failure.kind != ERR_REFUSED && failure.kind != ERR_INVALID)
+		return err_move(err, &failure);
+	cmd_tell(base->context, "Warning: the next deploy needs the options of this cluster again: %s",
+	         failure.message);
+	for (size_t i = 0; i < uninstall->object_count; i++)
+		if (str_equal(uninstall->objects[i].kind->resource, "configmaps"))
+			uninstall->objects[i].part = PART_CLUSTER;
+	return 0;
+}
+
+/* As `kubectl delete --cascade=orphan`: the claims lose their owner, and so do the pods. */
+static int delete_set_alone(struct uninstall *uninstall, const char *path, const char *uid, struct err *err)
+{
+	_cleanup_free_ char *body = json_text_take(
+	    json_object("kind", json_string("DeleteOptions"), "apiVersion", json_string("v1"), "propagationPolicy",
+	                json_string("Orphan"), "preconditions", json_object("uid", json_string(uid), NULL), NULL));
+	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path, .body = body };
+
+	if (kube_client_perform(uninstall->base.handle->client, &call, 1, uninstall->base.deadline_ms, err) < 0)
+		return -1;
+	return call.err.kind == ERR_NOT_FOUND ? 0 : err_move(err, &call.err);
+}
+
 static int delete_object(struct uninstall *uninstall, const struct found *object, struct err *err)
 {
 	_cleanup_free_ char *path = kube_path(object->kind->group, uninstall->base.handle->namespace_name,
 	                                      object->kind->resource, object->name);
 	bool deleted = false;
+	int status;
 
-	if (kube_delete_as_seen(uninstall->base.handle->client, path, object->uid, NULL, uninstall->base.deadline_ms,
-	                        &deleted, err) < 0)
+	if (object->kind == &kinds[0] && uninstall->owns_claims && !uninstall->options->data)
+		status = delete_set_alone(uninstall, path, object->uid, err);
+	else
+		status = kube_delete_as_seen(uninstall->base.handle->client, path, object->uid, NULL,
+		                             uninstall->base.deadline_ms, &deleted, err);
+	if (status < 0)
 		return err_wrap(err, "cannot delete %s/%s", object->kind->shown, object->name);
 	fprintf(uninstall->base.context->output, "%s/%s deleted\n", object->kind->shown, object->name);
 	fflush(uninstall->base.context->output);
 	return 0;
 }
 
+/* A pod or a revision whose StatefulSet was deleted alone; others stay. */
+static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, const cJSON *item, struct err *err)
+{
+	const char *name = json_string_at(item, "metadata.name"), *uid = json_string_at(item, "metadata.uid");
+	_cleanup_free_ char *path = NULL;
+	bool deleted = false;
+
+	if (!name || !uid || !manifest_is_ours(item) || json_at(item, "metadata.ownerReferences") ||
+	    json_at(item, "metadata.deletionTimestamp"))
+		return 0;
+	path = kube_path(kind->group, uninstall->base.handle->namespace_name, kind->resource, name);
+	if (kube_delete_as_seen(uninstall->base.handle->client, path, uid, NULL, uninstall->base.deadline_ms, &deleted,
+	                        err) < 0)
+		return err_wrap(err, "cannot delete %s/%s, which has no StatefulSet any more", kind->shown, name);
+	return 0;
+}
+
+/* A later cluster of this name would take them for its own history. Users with older roles may not delete them. */
+static int delete_revisions(struct uninstall *uninstall, struct err *err)
+{
+	const struct kind revisions = { "/apis/apps/v1", "controllerrevisions", "controllerrevision.apps", PART_CLUSTER,
+		                        IF_POSSIBLE };
+	_cleanup_free_ char *path = list_path(uninstall, &revisions);
+	_cleanup_json_ cJSON *list = NULL;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	const cJSON *item;
+
+	if (kube_get_optional(uninstall->base.handle->client, path, uninstall->base.deadline_ms, &list, err) < 0)
+		return -1;
+	cJSON_ArrayForEach (item, json_get(list, "items"))
+		if (delete_orphan(uninstall, &revisions, item, &failure) < 0)
+			return may_fail(&revisions, &failure) ? 0 : err_move(err, &failure);
+	return 0;
+}
+
+/* Deletes those that Kubernetes would leave. */
 static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *err)
 {
 	const struct kind pods = { "/api/v1", "pods", "pod", PART_CLUSTER, OF_SERVERS };
@@ -279,7 +393,11 @@ static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *e
 	cJSON_ArrayForEach (item, json_get(call.json, "items")) {
 		const char *name = json_string_at(item, "metadata.name");
 
-		*ret_count += name && is_of_servers(uninstall, &pods, name);
+		if (!name || !is_of_servers(uninstall, &pods, name))
+			continue;
+		++*ret_count;
+		if (delete_orphan(uninstall, &pods, item, err) < 0)
+			return -1;
 	}
 	return 0;
 }
@@ -302,7 +420,7 @@ static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 		if (count_pods(uninstall, &count, err) < 0)
 			return -1;
 		if (count == 0)
-			return 0;
+			return delete_revisions(uninstall, err);
 		if (count != told)
 			fprintf(uninstall->base.context->messages, "Waiting for %d pod%s to end\n", count,
 			        count == 1 ? "" : "s");
@@ -345,6 +463,8 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
 	int status = change_take_lease(base, err);
 
+	if (status == 0)
+		status = save_record(uninstall, err);
 	if (status == 0)
 		status = delete_all(uninstall, err);
 	change_give_lease_back(base);
@@ -421,6 +541,8 @@ static int run_uninstall(const struct cmd_context *context, int *ret_exit_code, 
 		free(uninstall.objects[i].uid);
 	}
 	free(uninstall.objects);
+	cJSON_Delete(uninstall.set);
+	cJSON_Delete(uninstall.record);
 	change_end(&uninstall.base);
 	return status;
 }
@@ -430,11 +552,10 @@ const struct command cmd_uninstall = {
 	.group = "Cluster",
 	.summary = "Delete a cluster that deploy made",
 	.also = "delete remove destroy undeploy",
-	.description = "Deletes the StatefulSet and everything else that `deploy` made. The servers' data and the "
-	               "Secrets stay: a later "
-	               "`deploy` of the same name uses them again. --delete-data and --delete-keys delete them, too. "
-	               "What is deleted and "
-	               "what is kept is shown first; then you are asked.\n\n"
+	.description = "Deletes the StatefulSet and everything else that `deploy` made. The servers' data, the record "
+	               "of their settings and the Secrets stay: a later `deploy` of the same name brings the cluster "
+	               "back as it was. --delete-data and --delete-keys delete them, too. What is deleted and what is "
+	               "kept is shown first; then you are asked.\n\n"
 	               "--timeout is 5m unless given.",
 	.examples = "# What would be deleted, and what is kept?\n"
 	            "kubectl consul uninstall -n consul --dry-run\n"

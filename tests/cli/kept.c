@@ -73,6 +73,8 @@ static void answer_write(struct kept *kept, const struct apiserver_request *requ
 		return;
 	}
 	encode_secret(object);
+	if (kept->lists)
+		json_set(cJSON_GetObjectItemCaseSensitive(object, "metadata"), "uid", json_string(path));
 	/* A pod has run and ended well at once. */
 	if (str_ends_with(request->path, "/pods"))
 		json_set(object, "status",
@@ -114,13 +116,63 @@ void kept_answer(void *context, const struct apiserver_request *request, struct 
 		take_lease_over(kept);
 }
 
+/* "labelSelector=A%3DB%2CC%3DD": all these labels. */
+static bool is_selected(const cJSON *object, const char *selector)
+{
+	_cleanup_buf_ struct buf labels = BUF_TEXT;
+	const cJSON *label;
+
+	cJSON_ArrayForEach (label, json_at(object, "metadata.labels")) {
+		buf_add_url(&labels, label->string);
+		buf_add_url(&labels, "=");
+		buf_add_url(&labels, label->valuestring);
+		buf_addc(&labels, '\n');
+	}
+	while (selector) {
+		const char *comma = strstr(selector, "%2C");
+		_cleanup_free_ char *term = xstrndup(selector, comma ? (size_t)(comma - selector) : strlen(selector));
+		_cleanup_free_ char *line = xasprintf("%s\n", term);
+
+		if (!strstr(buf_text(&labels), line))
+			return false;
+		selector = comma ? comma + strlen("%2C") : NULL;
+	}
+	return true;
+}
+
+void kept_answer_list(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	static const char *const whole[] = { "pods", "persistentvolumeclaims", "poddisruptionbudgets", NULL };
+	const char *selector = strstr(request->query, "labelSelector=");
+	struct kept *kept = context;
+	cJSON *items = cJSON_CreateArray();
+	_cleanup_json_ cJSON *list = json_object("kind", json_string("List"), "items", items, NULL);
+	const cJSON *object;
+
+	if (!str_equal(request->method, "GET") ||
+	    (!selector && !str_is_one_of(strrchr(request->path, '/') + 1, whole))) {
+		kept_answer(context, request, answer);
+		return;
+	}
+	cJSON_ArrayForEach (object, kept->objects) {
+		size_t length = strlen(request->path);
+
+		if (str_starts_with(object->string, request->path) && object->string[length] == '/' &&
+		    is_selected(object, selector ? selector + strlen("labelSelector=") : NULL))
+			cJSON_AddItemToArray(items, cJSON_Duplicate(object, true));
+	}
+	answer_json(answer, 200, list);
+}
+
 void kept_start(struct kept *kept)
 {
 	struct kubeconfig config = { .namespace_name = "consul" };
 
 	kept->objects = cJSON_CreateObject();
 	json_set(kept->objects, "/api/v1/namespaces/consul", json_object("kind", json_string("Namespace"), NULL));
-	kept->routes[0] = (struct apiserver_route){ .path = "*", .make = kept_answer, .context = kept };
+	kept->routes[0] = (struct apiserver_route){ .path = "*",
+		                                    .make = kept->lists ? kept_answer_list : kept_answer,
+		                                    .context = kept };
 	kept->server = apiserver_start(&(struct apiserver_options){ .routes = kept->routes });
 	config.server = apiserver_url(kept->server);
 	kept->kubeconfig = kubeconfig_text(&config);

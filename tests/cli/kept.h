@@ -17,6 +17,7 @@
 struct kept {
 	cJSON *objects; /* path -> object */
 	int version;    /* grows with each write that is kept */
+	bool lists;     /* set before kept_start: it answers with kept_answer_list, and objects get a uid */
 	bool is_slow;   /* the next PATCH of a ServiceAccount takes longer than a Lease waits to be renewed, */
 	bool is_lost;   /* and somebody else takes the Lease over meanwhile */
 	struct apiserver_route routes[2]; /* for another server that has these objects, too */
@@ -30,6 +31,9 @@ void kept_end(struct kept *kept);
 
 /* The answer to any request, context is the struct kept: for routes that do more. */
 void kept_answer(void *context, const struct apiserver_request *request, struct http_answer *answer);
+
+/* The same, and it lists pods, claims and budgets, and other objects by their labels. */
+void kept_answer_list(void *context, const struct apiserver_request *request, struct http_answer *answer);
 
 /* How many PATCHes were no dry run. */
 size_t kept_patches(const struct kept *kept);

@@ -63,64 +63,12 @@ static void add(struct kept *kept, const char *path, const char *labels)
 	                     NULL));
 }
 
-/* "labelSelector=A%3DB%2CC%3DD": all these labels. */
-static bool is_selected(const cJSON *object, const char *selector)
-{
-	_cleanup_buf_ struct buf labels = BUF_TEXT;
-	const cJSON *label;
-
-	cJSON_ArrayForEach (label, json_at(object, "metadata.labels")) {
-		buf_add_url(&labels, label->string);
-		buf_add_url(&labels, "=");
-		buf_add_url(&labels, label->valuestring);
-		buf_addc(&labels, '\n');
-	}
-	while (selector) {
-		const char *comma = strstr(selector, "%2C");
-		_cleanup_free_ char *term = xstrndup(selector, comma ? (size_t)(comma - selector) : strlen(selector));
-		_cleanup_free_ char *line = xasprintf("%s\n", term);
-
-		if (!strstr(buf_text(&labels), line))
-			return false;
-		selector = comma ? comma + strlen("%2C") : NULL;
-	}
-	return true;
-}
-
-/* Lists by labels; everything else is kept. */
-static void answer_list(void *context, const struct apiserver_request *request, struct http_answer *answer)
-{
-	const char *selector = strstr(request->query, "labelSelector=");
-	struct kept *kept = context;
-	cJSON *items = cJSON_CreateArray();
-	_cleanup_json_ cJSON *list = json_object("kind", json_string("List"), "items", items, NULL);
-	_cleanup_free_ char *text = NULL;
-	const cJSON *object;
-
-	if (!selector) {
-		kept_answer(context, request, answer);
-		return;
-	}
-	cJSON_ArrayForEach (object, kept->objects) {
-		size_t length = strlen(request->path);
-
-		if (str_starts_with(object->string, request->path) && object->string[length] == '/' &&
-		    is_selected(object, selector + strlen("labelSelector=")))
-			cJSON_AddItemToArray(items, cJSON_Duplicate(object, true));
-	}
-	text = json_text(list);
-	answer->scratch.max = BUF_TEXT_MAX;
-	buf_clear(&answer->scratch);
-	buf_adds(&answer->scratch, text);
-	answer->body = buf_text(&answer->scratch);
-}
-
 /* On an API server without this path (NULL: it has all). */
 static void uninstall(struct kept *kept, const char *unserved, const char *const *words, struct run_result *ret_result)
 {
 	const struct apiserver_route routes[] = {
 		{ .path = unserved ? unserved : "/none", .answer = { .status = 404, .body = "404 page not found\n" } },
-		{ .path = "*", .make = answer_list, .context = kept },
+		{ .path = "*", .make = kept_answer_list, .context = kept },
 		{ 0 },
 	};
 	struct apiserver *server = apiserver_start(&(struct apiserver_options){ .routes = routes });

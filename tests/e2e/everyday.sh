@@ -58,7 +58,7 @@ plugin uninstall -n "$namespace"
 expect 'uninstall without an answer deletes nothing' 1 'nothing was changed'
 plugin uninstall -n "$namespace" --yes
 expect 'uninstall deletes the servers' 0 '^statefulset.apps/consul deleted$'
-check 'and keeps three claims and five Secrets' test "$(left)" = 8
+check 'and keeps three claims, their record and five Secrets' test "$(left)" = 9
 the_rest_is_long 'a deploy on what uninstall has kept'
 deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
 plugin exec -n "$namespace" kv get greeting

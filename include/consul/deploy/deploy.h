@@ -5,6 +5,9 @@
  * A value that the request omits stays as it is. An apply never changes the number of servers (scale does), existing Secrets,
  * bootstrap_expect, the datacenter, and claim templates.
  *
+ * That also holds if the StatefulSet is gone, and its data or its pods are left (consul/deploy/record.h): the cluster comes back
+ * as it was, with the changes of the request. Then the claim templates can change, too.
+ *
  * Running servers change TLS in three rounds (enum manifest_tls), and ACLs in two: if a plan is unfinished, carry it out and
  * plan again.
  */
@@ -28,8 +31,9 @@
 
 enum deploy_wish { DEPLOY_AS_IS, DEPLOY_YES, DEPLOY_NO };
 
-/* ON: with the default policy deny in a new cluster; in a running one with allow, so that no client is refused. */
-enum deploy_acls { DEPLOY_ACLS_AS_IS, DEPLOY_ACLS_ON, DEPLOY_ACLS_DENY, DEPLOY_ACLS_ALLOW };
+/* ON: with the default policy deny in a new cluster; in a running one with allow, so that no client is refused. OFF:
+ * refused if the cluster has ACLs. */
+enum deploy_acls { DEPLOY_ACLS_AS_IS, DEPLOY_ACLS_ON, DEPLOY_ACLS_DENY, DEPLOY_ACLS_ALLOW, DEPLOY_ACLS_OFF };
 
 /* The request. Borrowed; NULL and 0: omitted. */
 struct deploy_request {
@@ -51,12 +55,21 @@ struct deploy_request {
 	const char *license;        /* of Consul Enterprise: secret */
 	const char *license_secret; /* or a Secret that has it */
 	const struct key_pair *authority; /* the user's own, with its key */
-	const char *cluster_domain;       /* "cluster.local" */
+	const char *cluster_domain;
+	bool needs_servers;               /* stopped servers start as they were, and the next plan changes them */
 	int64_t now_s;                    /* wall clock: when certificates begin */
 };
 
 /* For commands that lead to the cluster of the request. */
 struct where deploy_where(const struct deploy_request *request);
+
+/* A plan that creates the StatefulSet of an earlier cluster again. Owned. */
+struct deploy_return {
+	char *summary;      /* "3 servers of hashicorp/consul:1.14.11, datacenter dc1, TLS, ACLs"; NULL: it is no such plan */
+	char *image;        /* that the cluster had */
+	char *wanted_image; /* of the request; NULL: none */
+	bool adopts;        /* its pods run: the plan changes none of them, and the next one follows at once */
+};
 
 /* The objects to apply, and the StatefulSets to wait for. */
 struct deploy_plan {
@@ -75,6 +88,7 @@ struct deploy_plan {
 	enum manifest_acls acls_after;
 	bool mesh;
 	bool sets_up_acls;         /* ACLs must be set up when there is a leader */
+	struct deploy_return former;
 	char *going_back_to;       /* the ControllerRevision of deploy_plan_rollback */
 };
 

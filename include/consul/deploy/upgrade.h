@@ -26,12 +26,16 @@ struct upgrade {
 	struct strv versions; /* of the same steps */
 	char *from;           /* the oldest version that the servers report; NULL: none */
 	bool mixed;           /* the servers are of several minor versions: an upgrade was interrupted */
+	bool of_data;         /* there is no StatefulSet to upgrade: the image is for the data that it has left */
 };
 
 #define UPGRADE_INIT { .images = STRV_INIT, .versions = STRV_INIT }
 
 /* Judges image for the servers of the assessment. The caller releases ret_upgrade. */
 void upgrade_judge(const struct assessment *assessment, const char *image, struct upgrade *ret_upgrade);
+
+/* The same for the data that servers of former_image have left, by the tags of both images. */
+void upgrade_judge_data(const char *former_image, const char *image, struct upgrade *ret_upgrade);
 void upgrade_release(struct upgrade *upgrade);
 
 /* "Consul 1.8.7 to 1.10.12, then to 1.12.9 and 1.14.11"; NULL: no steps are known. New string. */

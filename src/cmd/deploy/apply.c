@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "deploying.h"
+#include "consul/deploy/record.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -68,6 +69,25 @@ static int check_locks(const struct deploying *deploying, const struct deploy_pl
 	return 0;
 }
 
+int deploy_record(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+{
+	for (size_t i = 0; i < plan->sets.count; i++) {
+		_cleanup_err_ struct err failure = ERR_INIT;
+
+		if (record_save(deploying->handle->client, deploying->handle->namespace_name, plan->sets.items[i],
+		                clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &failure) == 0)
+			continue;
+		if (failure.kind == ERR_INTERRUPTED)
+			return err_move(err, &failure);
+		if (!deploying->told_record)
+			cmd_tell(deploying->context,
+			         "Warning: this change is not remembered if statefulset.apps/%s is deleted: %s",
+			         plan->sets.items[i], failure.message);
+		deploying->told_record = true;
+	}
+	return 0;
+}
+
 int deploy_apply(struct deploying *deploying, struct deploy_plan *plan, bool quiet, struct err *err)
 {
 	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
@@ -88,6 +108,8 @@ int deploy_apply(struct deploying *deploying, struct deploy_plan *plan, bool qui
 			print_change(deploying, object, &folded);
 	}
 	print_folded(deploying, &folded);
-	deploying->applied |= status == 0 && dry_run == CMD_DRY_RUN_NONE;
-	return status;
+	if (status < 0 || dry_run != CMD_DRY_RUN_NONE)
+		return status;
+	deploying->applied = true;
+	return deploy_record(deploying, plan, err);
 }

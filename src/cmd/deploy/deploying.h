@@ -50,6 +50,7 @@ struct deploying {
 	bool removal_agreed;      /* the user wants servers to be removed */
 	struct strv validated;    /* images and settings that Consul has accepted */
 	bool told_acls;           /* the steps of a change of ACLs were printed */
+	bool told_record;         /* that the record cannot be written */
 };
 
 /* The handle of one of the plan's StatefulSets. */
@@ -79,6 +80,10 @@ void deploy_options_request(struct deploying *deploying, int64_t now_s);
 
 /* Applies all objects of the plan, or tests them for --dry-run, and prints each on context->output, unless quiet. */
 int deploy_apply(struct deploying *deploying, struct deploy_plan *plan, bool quiet, struct err *err)
+    __attribute__((warn_unused_result));
+
+/* Writes the record of the plan's clusters (consul/deploy/record.h), as deploy_apply does. A failure is a warning. */
+int deploy_record(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
     __attribute__((warn_unused_result));
 
 /* How the plan's objects are sent. */

@@ -134,8 +134,9 @@ const struct option deploy_option_table[] = {
 	  .kind = OPTION_STRING,
 	  DEPLOY_AT(cluster_domain),
 	  .value_name = "DOMAIN",
-	  .default_text = "cluster.local",
-	  .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate." },
+	  .help =
+	      "DNS domain of the Kubernetes cluster, for the names in the servers' certificate. "
+	      "Default: " CERTIFICATE_DOMAIN " for a new cluster. `kubectl consul rotate certs` changes it later." },
 
 	{ .name = "filename",
 	  .heading = "Configuration and your own files",
@@ -297,6 +298,9 @@ static int check_pairs(const struct cmd_context *context, struct err *err)
 			               exclusive[i].other);
 	if (is_on(context, "tls-ca-cert") && tls_wish(context) == DEPLOY_NO)
 		return err_set(err, ERR_USAGE, "--tls-ca-cert and --tls=false cannot be combined");
+	if (option_was_given(context->words, "acl-default-policy") && option_was_given(context->words, "acls") &&
+	    !is_on(context, "acls"))
+		return err_set(err, ERR_USAGE, "--acl-default-policy and --acls=false cannot be combined");
 	return 0;
 }
 
@@ -372,7 +376,9 @@ static enum deploy_acls wanted_acls(const struct cmd_context *context)
 
 	if (option_was_given(context->words, "acl-default-policy"))
 		return policies[options->acl_default_policy];
-	return options->acls ? DEPLOY_ACLS_ON : DEPLOY_ACLS_AS_IS;
+	if (!option_was_given(context->words, "acls"))
+		return DEPLOY_ACLS_AS_IS;
+	return options->acls ? DEPLOY_ACLS_ON : DEPLOY_ACLS_OFF;
 }
 
 static enum deploy_wish wanted_mesh(const struct cmd_context *context)
@@ -406,9 +412,8 @@ static enum deploy_mode mode_of(const struct cmd_context *context)
 int deploy_options_read(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
 {
 	*ret_options = *(const struct deploy_options *)context->options;
-	/* The defaults of rows that the table of `upgrade` does not have. */
+	/* The default of a row that the table of `upgrade` does not have. */
 	ret_options->wait |= !option_was_given(context->words, "wait");
-	ret_options->cluster_domain = ret_options->cluster_domain ? ret_options->cluster_domain : "cluster.local";
 	ret_options->mode = mode_of(context);
 	ret_options->wants_tls = tls_wish(context);
 	ret_options->wants_mesh = wanted_mesh(context);
@@ -517,6 +522,7 @@ void deploy_options_request(struct deploying *deploying, int64_t now_s)
 		.license_secret = options->license_secret,
 		.authority = inputs->authority.certificate ? &inputs->authority : NULL,
 		.cluster_domain = options->cluster_domain,
+		.needs_servers = options->via_versions || options->backup_path,
 		.now_s = now_s,
 	};
 }

@@ -165,7 +165,7 @@ static int give_back(struct deploying *deploying, struct deploy_plan *plan, stru
 	manifest_set_rolling(set->json, true);
 	if (handle_check_lock(deploying->handle, err) < 0)
 		return -1;
-	return apply_send(deploying->handle->client, set, &options, err);
+	return apply_send(deploying->handle->client, set, &options, err) < 0 ? -1 : deploy_record(deploying, plan, err);
 }
 
 /* The options that are needed to continue: the cluster has the others. New string. */
@@ -209,7 +209,8 @@ int deploy_roll(struct deploying *deploying, struct deploy_plan *plan, struct er
 	if (deploy_mark_migration(deploying, set, err) < 0 || check_set(deploying, plan, set, deadline_ms, err) < 0 ||
 	    deploy_apply(deploying, plan, false, err) < 0)
 		return -1;
-	if (plan->going_back_to && deploy_restore_template(deploying->handle->client, set, deadline_ms, err) < 0)
+	if (plan->going_back_to && (deploy_restore_template(deploying->handle->client, set, deadline_ms, err) < 0 ||
+	                            deploy_record(deploying, plan, err) < 0))
 		return -1;
 	if (wait_until_observed(deploying, set, err) < 0 || deploy_switch_migration(deploying, set, false, err) < 0)
 		return -1;

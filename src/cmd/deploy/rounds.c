@@ -41,8 +41,24 @@ static int make_plan(struct deploying *deploying, struct deploy_plan *plan, stru
 	return deploy_plan(client, &deploying->request, deadline_ms, plan, err);
 }
 
+static void tell_former(const struct deploying *deploying, const struct deploy_plan *plan)
+{
+	const struct deploy_options *options = deploying->options;
+
+	cmd_tell(deploying->context, "Cluster \"%s\" has left its %s. It keeps its settings: %s.",
+	         deploying->request.name, plan->former.adopts ? "pods" : "data", plan->former.summary);
+	if (plan->unfinished && (options->mode != DEPLOY_APPLY || options->dry_run != CMD_DRY_RUN_NONE))
+		cmd_tell(
+		    deploying->context,
+		    "Warning: this shows only the first step, which creates statefulset.apps/%s again; changes of the "
+		    "servers follow after it",
+		    deploying->request.name);
+}
+
 static void warn(struct deploying *deploying, const struct deploy_plan *plan)
 {
+	if (!deploying->warned && plan->former.summary)
+		tell_former(deploying, plan);
 	for (size_t i = 0; !deploying->warned && i < plan->warnings.count; i++)
 		cmd_tell(deploying->context, "Warning: %s", plan->warnings.items[i]);
 	if (!deploying->warned)
@@ -165,9 +181,12 @@ static int check_wait(const struct deploying *deploying, const struct deploy_pla
 		return 0;
 	if (restarts)
 		what = "servers are replaced one at a time";
+	else if (plan->former.summary && plan->unfinished && !plan->former.adopts)
+		what = "the servers first start as they were, and are changed after that";
 	else if (plan->exists && options->replicas)
 		what = "an existing cluster is scaled one server at a time";
-	else if (plan->sets_up_acls && (!plan->exists || plan->new_secrets || options->reset_acls))
+	else if (plan->sets_up_acls &&
+	         ((!plan->exists && !plan->former.adopts) || plan->new_secrets || options->reset_acls))
 		what = "ACLs are set up when there is a leader";
 	if (!what)
 		return 0;
@@ -175,14 +194,19 @@ static int check_wait(const struct deploying *deploying, const struct deploy_pla
 	return err_hint(err, "omit --wait=false");
 }
 
+/* How many servers the cluster has, or had; 0: it is new. */
+static int64_t present_size(const struct deploy_plan *plan)
+{
+	return plan->exists || plan->former.summary ? json_int_at(deploy_plan_set(plan)->json, "spec.replicas", 1) : 0;
+}
+
 /* The same rule as for scale, before the first change. */
 static int check_size(const struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
 {
 	int64_t wanted = deploying->options->replicas;
-	const struct apply_object *set = deploy_plan_set(plan);
 	_cleanup_free_ char *words = NULL, *command = NULL;
 
-	if (!plan->exists || !wanted || json_int_at(set->live, "spec.replicas", 1) == wanted ||
+	if ((!plan->exists && !plan->former.summary) || !wanted || present_size(plan) == wanted ||
 	    (wanted >= 3 && wanted % 2 == 1))
 		return 0;
 	words = xasprintf("scale %" PRId64 " --force", wanted);
@@ -190,7 +214,7 @@ static int check_size(const struct deploying *deploying, const struct deploy_pla
 	err_set(err, ERR_REFUSED,
 	        "statefulset.apps/%s cannot be scaled to %" PRId64 ": use an odd number of servers, 3 or more",
 	        plan->sets.items[0], wanted);
-	return err_hint(err, "to do it anyway: %s", command);
+	return err_hint(err, "to do it anyway%s: %s", plan->exists ? "" : ", deploy without --replicas, then", command);
 }
 
 /* As `scale` does, before the first change. */
@@ -198,7 +222,7 @@ static int confirm_removal(struct deploying *deploying, const struct deploy_plan
 {
 	const struct cmd_context *context = deploying->context;
 	int64_t wanted = deploying->options->replicas;
-	int64_t live = plan->exists ? json_int_at(deploy_plan_set(plan)->live, "spec.replicas", 1) : 0;
+	int64_t live = present_size(plan);
 
 	if (!wanted || wanted >= live || deploying->options->yes || deploying->removal_agreed)
 		return 0;
@@ -246,6 +270,11 @@ static int refuse_next_round(struct err *err)
 static int finish(struct deploying *deploying, struct deploy_plan *plan, bool rolled, bool *ret_again,
                   int *ret_exit_code, struct err *err)
 {
+	if (plan->former.adopts) {
+		deploying->warned = false; /* the next plan is the first with the user's options */
+		*ret_again = true;
+		return 0;
+	}
 	if (!deploying->options->wait) {
 		tell_next(deploying, plan);
 		deploy_warn_access(deploying, plan);

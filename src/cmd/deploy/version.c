@@ -161,11 +161,34 @@ static int plan_step(struct deploying *deploying, struct deploy_plan *plan, stru
 	return 0;
 }
 
+/* With --via-versions the servers start with their former image, and the next round takes the steps. */
+static void judge_data(struct deploying *deploying, const struct deploy_return *former, struct strv *warnings)
+{
+	const struct deploy_options *options = deploying->options;
+	struct upgrade *upgrade = &deploying->upgrade;
+
+	if (!former->image || !former->wanted_image || str_equal(former->image, former->wanted_image))
+		return;
+	upgrade_judge_data(former->image, former->wanted_image, upgrade);
+	if (options->via_versions && upgrade->images.count > 0) {
+		upgrade_release(upgrade);
+		return;
+	}
+	if (upgrade->refusal)
+		replace_string(&upgrade->refusal, xasprintf("the data of cluster \"%s\" is of Consul %s: %s",
+		                                            deploying->request.name, upgrade->from, upgrade->refusal));
+	if (upgrade->refusal && (options->force || options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT))
+		turn_refusal_into_warning(deploying, upgrade, warnings);
+	if (upgrade->warning)
+		strv_add(warnings, upgrade->warning);
+}
+
 int deploy_judge_image(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
 {
 	_cleanup_strv_ struct strv warnings = STRV_INIT;
 
 	upgrade_release(&deploying->upgrade);
+	judge_data(deploying, &plan->former, &warnings);
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		struct apply_object *object = &plan->objects.items[i];
 		const char *image = deploy_is_cluster(plan, object) ? image_of(object->json) : NULL;
@@ -202,11 +225,13 @@ char *deploy_image_words(const struct deploy_options *options, const char *image
 	return buf_detach(&words);
 }
 
-static char *command_for(struct where where, const struct deploy_options *options, const char *image,
-                         const char *option)
+static char *command_for(struct where where, const struct deploy_options *options, const struct upgrade *upgrade,
+                         const char *image, const char *option)
 {
-	_cleanup_free_ char *words = deploy_image_words(options, image);
+	_cleanup_free_ char *words = upgrade->of_data ? shell_word(image) : deploy_image_words(options, image);
 
+	if (upgrade->of_data)
+		return where_text(where, "kubectl consul deploy --image %s%s {set}", words, option);
 	return where_text(where, "kubectl consul %s%s {set}", words, option);
 }
 
@@ -216,7 +241,10 @@ char *deploy_next_versions(struct where where, const struct deploy_options *opti
 	_cleanup_free_ char *next = NULL, *all = NULL;
 
 	if (images->count == 0) {
-		next = command_for(where, options, upgrade->image, " --force");
+		next = command_for(where, options, upgrade, upgrade->image, " --force");
+		if (upgrade->of_data)
+			return xasprintf("%s\nomit --image to keep the version\nto do it anyway: %s", upgrade->advice,
+			                 next);
 		if (upgrade->mixed && options->files.count == 0)
 			all = where_command(where, "deploy");
 		return xasprintf("%s%s%s\nto do it anyway: %s", upgrade->advice, all ? "\nto finish the upgrade: " : "",
@@ -225,10 +253,10 @@ char *deploy_next_versions(struct where where, const struct deploy_options *opti
 	if (options->files.count > 0)
 		next = xasprintf("use the image %s in your files", images->items[0]);
 	else
-		next = command_for(where, options, images->items[0], "");
+		next = command_for(where, options, upgrade, images->items[0], "");
 	if (strv_contains(&options->files, "-"))
 		return xasprintf("next step: %s", next);
-	all = command_for(where, options, upgrade->image, " --via-versions");
+	all = command_for(where, options, upgrade, upgrade->image, " --via-versions");
 	return xasprintf("next step: %s\nall %zu steps in turn: %s", next, images->count, all);
 }
 
@@ -286,6 +314,8 @@ int deploy_begin_version(struct deploying *deploying, const struct deploy_plan *
 	const struct deploy_options *options = deploying->options;
 	bool wanted = options->backup_path || (options->via_versions && (restarts || deploying->upgrade.from));
 
+	if (plan->former.summary)
+		return 0; /* the next round saves the snapshot */
 	for (size_t i = 0; wanted && !deploying->saved && i < plan->objects.count; i++)
 		if (deploy_is_cluster(plan, &plan->objects.items[i]) &&
 		    save(deploying, json_string_at(plan->objects.items[i].json, "metadata.name"), err) < 0)

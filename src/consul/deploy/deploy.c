@@ -21,6 +21,9 @@ void deploy_plan_release(struct deploy_plan *plan)
 	strv_release(&plan->sets);
 	strv_release(&plan->warnings);
 	strv_release(&plan->losses);
+	free(plan->former.summary);
+	free(plan->former.image);
+	free(plan->former.wanted_image);
 	free(plan->going_back_to);
 	*plan = (struct deploy_plan)DEPLOY_PLAN_INIT;
 }
@@ -71,16 +74,22 @@ static enum manifest_tls wanted_tls(const struct deploy_request *request, const 
 	return wanted == MANIFEST_TLS_OFF ? MANIFEST_TLS_OFF : MANIFEST_TLS_ON;
 }
 
+/* Whether the servers may have different templates, so that no further change may begin. */
+static bool is_unsettled(const struct deploy_existing *existing)
+{
+	return existing->state == DEPLOY_ORPHANED || manifest_is_rolling(existing->set);
+}
+
 /* Running servers change one mode at a time, and all of them before the next mode. */
 static void set_tls(const struct deploy_request *request, const struct deploy_existing *existing,
                     struct manifest_settings *settings, struct deploy_plan *plan)
 {
 	enum manifest_tls live = manifest_tls_of(existing->config), wanted = wanted_tls(request, existing, live);
-	bool exists = existing->set != NULL;
+	bool exists = deploy_has_servers(existing);
 
 	settings->tls_wanted = settings->tls = wanted;
 	if (exists)
-		settings->tls = manifest_is_rolling(existing->set) ? live : manifest_next_tls(live, wanted);
+		settings->tls = is_unsettled(existing) ? live : manifest_next_tls(live, wanted);
 	plan->tls = settings->tls;
 	plan->unfinished = settings->tls != wanted;
 	if (exists && wanted == MANIFEST_TLS_OFF && live == wanted && request->tls == DEPLOY_AS_IS)
@@ -104,6 +113,7 @@ static enum manifest_acls wanted_acls(const struct deploy_request *request, bool
 			return exists ? MANIFEST_ACLS_ALLOW : MANIFEST_ACLS_DENY;
 		break;
 	case DEPLOY_ACLS_AS_IS:
+	case DEPLOY_ACLS_OFF:
 		break;
 	}
 	return live;
@@ -115,12 +125,13 @@ static void set_acls(const struct deploy_request *request, const struct deploy_e
                      struct manifest_settings *settings, struct deploy_plan *plan)
 {
 	enum manifest_acls live = existing->set ? manifest_acls_of(existing->config) : MANIFEST_ACLS_OFF;
-	enum manifest_acls wanted = wanted_acls(request, existing->set != NULL, live);
+	bool running = deploy_has_servers(existing);
+	enum manifest_acls wanted = wanted_acls(request, running, live);
 
 	settings->acls = wanted;
-	if (existing->set && live != wanted && manifest_is_rolling(existing->set))
+	if (running && live != wanted && is_unsettled(existing))
 		settings->acls = live;
-	else if (existing->set && live == MANIFEST_ACLS_OFF && wanted == MANIFEST_ACLS_DENY)
+	else if (running && live == MANIFEST_ACLS_OFF && wanted == MANIFEST_ACLS_DENY)
 		settings->acls = MANIFEST_ACLS_ALLOW;
 	plan->unfinished |= settings->acls != wanted;
 	plan->acls = settings->acls != MANIFEST_ACLS_OFF;
@@ -161,7 +172,7 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.shared_config = existing->set && !existing->annotated ? existing->shared : NULL,
 		.replicas = replicas,
 		/* Without servers nothing was ever frozen: a ConfigMap alone is left over. */
-		.bootstrap_expect = existing->set ? expect : replicas,
+		.bootstrap_expect = deploy_has_servers(existing) ? expect : replicas,
 		.spreads = !existing->set || json_at(existing->set, "spec.template.spec.topologySpreadConstraints"),
 	};
 }
@@ -191,6 +202,15 @@ static void add_kept_secrets(const struct manifest_settings *settings, const str
 			apply_list_add(list, manifest_secret(settings, secrets[i].suffix, NULL))->create_only = true;
 }
 
+static void add_domain(cJSON *set, const char *domain)
+{
+	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(set, "metadata");
+
+	if (domain && !certificate_same_domain(domain, CERTIFICATE_DOMAIN))
+		json_set(cJSON_GetObjectItemCaseSensitive(metadata, "annotations"), DEPLOY_ANNOTATION_DOMAIN,
+		         json_string(domain));
+}
+
 void deploy_add_objects(const struct manifest_settings *settings, const struct deploy_existing *existing,
                         struct apply_list *list)
 {
@@ -212,6 +232,8 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 		object->must_be_new = json_get(item, "stringData") && existing->gossip.known;
 		if (existing->set && is_kind(object, "StatefulSet"))
 			manifest_keep_immutable(item, existing->set);
+		if (is_kind(object, "StatefulSet"))
+			add_domain(item, existing->cluster_domain);
 	}
 	cJSON_Delete(rendered);
 	add_kept_secrets(settings, existing, list);
@@ -310,7 +332,7 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 		/* New tokens must be registered with Consul. */
 		plan->sets_up_acls |= settings.secrets.tokens != NULL;
 		plan->new_secrets = secrets.any;
-		plan->exists = existing->set != NULL;
+		plan->exists = existing->state == DEPLOY_LIVE;
 		deploy_set_names(request, existing, &settings);
 		if (!existing->set)
 			manifest_warn_replicas(settings.replicas, &plan->warnings);
@@ -323,6 +345,70 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 	deploy_secrets_release(&secrets);
 	return status;
 }
+
+/* ----------------------------------------------------------------------- a cluster that comes back */
+
+static char *summary_of(const struct deploy_request *request, const struct deploy_existing *existing)
+{
+	const struct deploy_request nothing = { .namespace_name = request->namespace_name, .name = request->name };
+	struct manifest_settings was = deploy_resolve(&nothing, existing);
+	_cleanup_free_ char *text = xasprintf(
+	    "%" PRId64 " server%s of %s, datacenter %s, %s, %s%s", was.replicas, was.replicas == 1 ? "" : "s",
+	    was.image, was.datacenter, manifest_tls_of(existing->config) == MANIFEST_TLS_OFF ? "no TLS" : "TLS",
+	    manifest_acls_of(existing->config) == MANIFEST_ACLS_OFF ? "no ACLs" : "ACLs",
+	    manifest_mesh_of(existing->config) ? ", service mesh" : "");
+
+	return str_visible(text, 0);
+}
+
+static void warn_former(const struct deploy_request *request, const struct deploy_existing *existing,
+                        struct deploy_plan *plan)
+{
+	const struct deploy_data *data = &existing->data;
+
+	if ((request->storage_size && data->size && !manifest_same_quantity(request->storage_size, data->size)) ||
+	    (request->storage_class && data->class && !str_equal(request->storage_class, data->class)))
+		strv_add(&plan->warnings,
+		         "--storage-size and --storage-class apply to new PersistentVolumeClaims: those "
+		         "that exist stay as they are");
+	if (existing->known_by_pod && !request->values)
+		strv_add(&plan->losses,
+		         "values and edits of the pod template, if the cluster had any (give --values FILE, or "
+		         "allow list on controllerrevisions)");
+}
+
+/*
+ * Stopped servers all start at once, so they can take any change but that of their number. Pods that are left have to
+ * be adopted first: only the servers of a StatefulSet can be replaced one at a time.
+ */
+static int plan_former(struct kube_client *client, const struct deploy_request *request,
+                       const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
+                       struct err *err)
+{
+	const struct deploy_request as_it_was = { .reach = request->reach,
+		                                  .namespace_name = request->namespace_name,
+		                                  .name = request->name,
+		                                  .authority = request->authority,
+		                                  .now_s = request->now_s };
+	bool adopts = existing->state == DEPLOY_ORPHANED, waits = adopts || request->needs_servers;
+
+	plan->former = (struct deploy_return){
+		.summary = summary_of(request, existing),
+		.image = xstrdup_null(json_string_at(manifest_consul_container(existing->set), "image")),
+		.wanted_image = xstrdup_null(request->image),
+		.adopts = adopts,
+	};
+	warn_former(request, existing, plan);
+	if (plan_existing(client, waits ? &as_it_was : request, existing, deadline_ms, plan, err) < 0)
+		return -1;
+	if (existing->has_old_pods)
+		manifest_set_rolling(deploy_plan_set(plan)->json, false);
+	plan->unfinished |=
+	    waits || (request->replicas && request->replicas != json_int_at(existing->set, "spec.replicas", 1));
+	return 0;
+}
+
+/* -------------------------------------------------------------------------------------- every plan */
 
 /* A version alone ("1.21") is one of the image in use, or of the default one. */
 static char *wanted_image(const struct deploy_request *request, const struct deploy_existing *existing)
@@ -337,12 +423,18 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 	struct deploy_existing existing = DEPLOY_EXISTING_INIT;
 	struct deploy_request full = *request;
 	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
-	_cleanup_free_ char *image = wanted_image(request, &existing);
+	_cleanup_free_ char *image = NULL;
 
-	full.image = image;
+	if (status == 0 && !existing.set)
+		status = deploy_read_former(client, request, deadline_ms, &existing, err);
+	full.image = image = wanted_image(request, &existing);
+	if (status == 0 && !existing.set)
+		status = deploy_complete_request(&existing, &full, ret_plan, err);
 	if (status == 0)
 		status = deploy_check_existing(&full, &existing, err);
-	if (status == 0)
+	if (status == 0 && existing.set && existing.state != DEPLOY_LIVE)
+		status = plan_former(client, &full, &existing, deadline_ms, ret_plan, err);
+	else if (status == 0)
 		status = plan_existing(client, &full, &existing, deadline_ms, ret_plan, err);
 	deploy_existing_release(&existing);
 	return status;

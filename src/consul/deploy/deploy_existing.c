@@ -5,6 +5,7 @@
 #include "deploy_existing.h"
 #include "consul/cluster/expect.h"
 #include "consul/manifest/values.h"
+#include "consul/model/certificate.h"
 #include "consul/model/manifest_keys.h"
 #include "util/base64.h"
 #include "util/buf.h"
@@ -48,6 +49,11 @@ void deploy_existing_release(struct deploy_existing *existing)
 	cJSON_Delete(existing->values);
 	free(existing->bundle);
 	free(existing->certificate);
+	free(existing->certified_datacenter);
+	free(existing->certified_domain);
+	free(existing->cluster_domain);
+	free(existing->data.size);
+	free(existing->data.class);
 	key_pair_release(&existing->authority_pair);
 	*existing = (struct deploy_existing)DEPLOY_EXISTING_INIT;
 }
@@ -104,6 +110,23 @@ static int take_configuration(struct deploy_existing *existing, struct err *err)
 	if (!existing->annotated && existing->set)
 		existing->config = cJSON_Duplicate(existing->shared, true);
 	return 0;
+}
+
+int deploy_take_set(const struct deploy_request *request, struct deploy_existing *existing, struct err *err)
+{
+	const cJSON *annotations = json_at(existing->set, "metadata.annotations");
+
+	if (!existing->cluster_domain)
+		existing->cluster_domain =
+		    xstrdup_null(cJSON_GetStringValue(json_get(annotations, DEPLOY_ANNOTATION_DOMAIN)));
+	if (take_configuration(existing, err) < 0)
+		return err_wrap(err, "statefulset.apps/%s", request->name);
+	if (values_stored(annotations, &existing->values, err) == 0)
+		return 0;
+	err_wrap(err, "statefulset.apps/%s", request->name);
+	return where_hint(err, deploy_where(request),
+	                  "to delete the values: kubectl annotate statefulset %s %s- {namespace}", request->name,
+	                  MANIFEST_ANNOTATION_VALUES);
 }
 
 /* ----------------------------------------------------------------------------------------- Secrets */
@@ -173,6 +196,22 @@ static int take_secrets(struct kube_call *calls, const char *name, struct deploy
 	return check_gossip(&calls[READ_GOSSIP], name, &existing->gossip, err);
 }
 
+/* A certificate that cannot be read has no names. */
+static void take_names(const struct deploy_request *request, struct deploy_existing *existing)
+{
+	struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_err_ struct err ignored = ERR_INIT;
+
+	if (existing->certificate && certificate_read(existing->certificate, &certificate, &ignored) == 0) {
+		existing->certified_datacenter = certificate_datacenter(&certificate.names);
+		existing->certified_domain = xstrdup_null(certificate_domain(
+		    &certificate.names, request->name, request->namespace_name, request->cluster_domain));
+	}
+	existing->cluster_domain =
+	    xstrdup_null(request->cluster_domain ? request->cluster_domain : existing->certified_domain);
+	certificate_release(&certificate);
+}
+
 /* ----------------------------------------------------------------------------------------- reading */
 
 static int take_existing(struct kube_call *calls, const struct deploy_request *request,
@@ -189,15 +228,11 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 		return err_wrap(err, "statefulset.apps/%s", request->name);
 	if (take_config(&calls[READ_CONFIG], &existing->shared, err) < 0)
 		return err_wrap(err, "configmap/%s-server", request->name);
-	if (take_configuration(existing, err) < 0)
-		return err_wrap(err, "statefulset.apps/%s", request->name);
-	if (values_stored(json_at(existing->set, "metadata.annotations"), &existing->values, err) < 0) {
-		err_wrap(err, "statefulset.apps/%s", request->name);
-		return where_hint(err, deploy_where(request),
-		                  "to delete the values: kubectl annotate statefulset %s %s- {namespace}",
-		                  request->name, MANIFEST_ANNOTATION_VALUES);
-	}
-	return take_secrets(calls, request->name, existing, err);
+	if (take_secrets(calls, request->name, existing, err) < 0)
+		return -1;
+	take_names(request, existing);
+	existing->state = existing->set ? DEPLOY_LIVE : DEPLOY_NEW;
+	return deploy_take_set(request, existing, err);
 }
 
 int deploy_read_existing(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,

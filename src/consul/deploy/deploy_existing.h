@@ -7,7 +7,11 @@
 
 #include "consul/deploy/deploy.h"
 #include "consul/manifest/manifest.h"
+#include "consul/model/manifest_keys.h"
 #include "consul/security/authority.h"
+
+/* Annotation of the StatefulSet: --cluster-domain, for a certificate that is made later. None for the default. */
+#define DEPLOY_ANNOTATION_DOMAIN MANIFEST_ANNOTATION_PREFIX "cluster-domain"
 
 /* One Secret of the cluster. */
 struct deploy_secret {
@@ -15,9 +19,25 @@ struct deploy_secret {
 	bool there;
 };
 
+enum deploy_state {
+	DEPLOY_NEW,      /* nothing says what an earlier cluster was */
+	DEPLOY_LIVE,     /* the StatefulSet exists */
+	DEPLOY_STOPPED,  /* it is gone, and its data is left */
+	DEPLOY_ORPHANED, /* it is gone, and its pods are left */
+};
+
+/* The claims of servers that have no StatefulSet. */
+struct deploy_data {
+	bool known;      /* claims may be listed */
+	int64_t servers; /* the highest ordinal with data, plus one */
+	bool labelled;   /* a StatefulSet of deploy has made that claim */
+	char *size, *class;
+};
+
 /* Asked first, since the objects depend on it. Owned. */
 struct deploy_existing {
-	cJSON *set;    /* NULL: there is none; likewise below */
+	enum deploy_state state;
+	cJSON *set;    /* the live one, or the former one; NULL: there is none; likewise below */
 	cJSON *config; /* of the newest template; of one without annotations: that of the ConfigMap */
 	cJSON *extra;
 	cJSON *shared; /* the ConfigMap's */
@@ -31,6 +51,13 @@ struct deploy_existing {
 	struct deploy_secret bootstrap;
 	struct key_pair authority_pair; /* what NAME-ca holds */
 	char *bundle, *certificate;     /* what NAME-tls does: ca.crt, tls.crt */
+	char *certified_datacenter, *certified_domain; /* in the names of that certificate */
+	char *cluster_domain; /* of the request, else of the certificate, else of an earlier request; NULL: the default */
+
+	/* deploy_read_former */
+	struct deploy_data data;
+	bool has_old_pods; /* pods that are left may have another template than set */
+	bool known_by_pod; /* set has only the image and the configuration of the former one */
 };
 
 #define DEPLOY_EXISTING_INIT { .authority_pair = KEY_PAIR_INIT }
@@ -39,6 +66,30 @@ struct deploy_existing {
 int deploy_read_existing(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                          struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
 void deploy_existing_release(struct deploy_existing *existing);
+
+/* Reads the configuration and the values out of existing->set. */
+int deploy_take_set(const struct deploy_request *request, struct deploy_existing *existing, struct err *err)
+    __attribute__((warn_unused_result));
+
+/*
+ * If there is no StatefulSet, but data or pods of one: sets existing->set to the former one, with the volumes of the request. It is
+ * that of the record, with the template of the newest ControllerRevision that is left, or else with what a pod says.
+ */
+int deploy_read_former(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                       struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * DEPLOY_NEW, with data that an earlier release has left: adds to request what Secrets and claims say (borrowed from existing), and
+ * to the plan's losses what may be forgotten. ERR_REFUSED names the options without which the data would be in danger.
+ */
+int deploy_complete_request(const struct deploy_existing *existing, struct deploy_request *request,
+                            struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
+
+/* Whether servers may be running, so that they have to understand those of the new plan. */
+static inline bool deploy_has_servers(const struct deploy_existing *existing)
+{
+	return existing->state == DEPLOY_LIVE || existing->state == DEPLOY_ORPHANED;
+}
 
 /* The first claim template of a StatefulSet. Borrowed. */
 const cJSON *deploy_live_claim(const cJSON *set);

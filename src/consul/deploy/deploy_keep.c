@@ -156,9 +156,10 @@ void deploy_keep(const struct deploy_request *request, const struct deploy_exist
 	make_versions(request, existing, settings, &versions);
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		struct apply_object *object = &plan->objects.items[i];
+		const cJSON *live = !object->live && object == deploy_plan_set(plan) ? existing->set : object->live;
 
-		if (object->live && !object->create_only)
-			merge(&versions, request, object->resource, &object->json, object->live, plan);
+		if (live && !object->create_only)
+			merge(&versions, request, object->resource, &object->json, live, plan);
 	}
 	release_versions(&versions);
 }

@@ -7,6 +7,7 @@
 #include "consul/cluster/observe.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "util/words.h"
 
 struct where deploy_where(const struct deploy_request *request)
 {
@@ -96,6 +97,28 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 	                name);
 }
 
+static int refuse_open(const struct deploy_request *request, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs, and deploy does not turn them off", request->name);
+	return where_hint_command(err, deploy_where(request), "to allow requests without a token",
+	                          "deploy --acl-default-policy allow");
+}
+
+static int refuse_datacenter(const struct deploy_request *request, const struct deploy_existing *existing,
+                             const char *datacenter, struct err *err)
+{
+	_cleanup_free_ char *shown = str_visible(datacenter, 64);
+
+	if (existing->state == DEPLOY_LIVE)
+		return refuse_fixed(request, "datacenter", datacenter, "a Consul datacenter cannot be renamed", err);
+	err_set(err, ERR_REFUSED,
+	        "the data of cluster \"%s\" is of datacenter \"%s\"; a Consul datacenter cannot be renamed",
+	        request->name, shown);
+	return where_hint(err, deploy_where(request),
+	                  "omit --datacenter to keep it\n"
+	                  "if you do not need the data: kubectl consul uninstall --delete-data --delete-keys {set}");
+}
+
 static int refuse_reset(const struct deploy_request *request, struct err *err)
 {
 	err_set(err, ERR_REFUSED, "statefulset.apps/%s has no ACLs to reset", request->name);
@@ -164,6 +187,37 @@ static int check_authority(const struct deploy_request *request, const struct de
 	return status;
 }
 
+/* Deploy never changes a certificate that exists. */
+static int check_domain(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	_cleanup_free_ char *word = NULL, *words = NULL;
+
+	if (!request->cluster_domain || !existing->certified_domain ||
+	    certificate_same_domain(request->cluster_domain, existing->certified_domain))
+		return 0;
+	word = shell_word(request->cluster_domain);
+	err_set(err, ERR_REFUSED,
+	        "the certificate in secret/%s-tls has the names of the cluster domain %s, not those of %s",
+	        request->name, existing->certified_domain, request->cluster_domain);
+	if (existing->state != DEPLOY_LIVE || manifest_tls_of(existing->config) == MANIFEST_TLS_OFF)
+		err_hint(err, "first deploy the servers with TLS, and without --cluster-domain");
+	words = xasprintf("rotate certs --cluster-domain %s", word);
+	return where_hint_command(err, deploy_where(request), "to change the names without a restart", words);
+}
+
+/* Without TLS nothing would be signed, and the CA would be forgotten. */
+static int check_signs(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	const char *goal = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS);
+	bool stays_off = existing->set && request->tls == DEPLOY_AS_IS &&
+	                 manifest_tls_named(goal, manifest_tls_of(existing->config)) == MANIFEST_TLS_OFF;
+
+	if (!request->authority || !(stays_off || request->tls == DEPLOY_NO))
+		return 0;
+	err_set(err, ERR_REFUSED, "cluster \"%s\" has no TLS: --tls-ca-cert would sign nothing", request->name);
+	return err_hint(err, "add --tls to turn TLS on");
+}
+
 int deploy_check_certificate(const struct deploy_request *request, const struct deploy_existing *existing,
                              const char *datacenter, struct err *err)
 {
@@ -224,9 +278,10 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 {
 	const char *datacenter = json_string_at(existing->config, "datacenter");
 	bool has_acls = existing->set ? manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF
-	                              : request->acls != DEPLOY_ACLS_AS_IS;
+	                              : request->acls != DEPLOY_ACLS_AS_IS && request->acls != DEPLOY_ACLS_OFF;
 
-	if (check_authority(request, existing, err) < 0)
+	if (check_signs(request, existing, err) < 0 || check_authority(request, existing, err) < 0 ||
+	    check_domain(request, existing, err) < 0)
 		return -1;
 	if (request->reset_acls && !has_acls)
 		return refuse_reset(request, err);
@@ -235,8 +290,10 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 	if (check_set(request, existing->set, err) < 0)
 		return -1;
 	if (request->datacenter && datacenter && !str_equal(request->datacenter, datacenter))
-		return refuse_fixed(request, "datacenter", datacenter, "a Consul datacenter cannot be renamed", err);
+		return refuse_datacenter(request, existing, datacenter, err);
 	if (!existing->config)
 		return refuse_unknown_config(request, err);
-	return check_secrets(request, existing, err);
+	if (request->acls == DEPLOY_ACLS_OFF && has_acls)
+		return refuse_open(request, err);
+	return deploy_has_servers(existing) ? check_secrets(request, existing, err) : 0;
 }

@@ -62,7 +62,7 @@ static int make_authority(const struct deploy_request *request, const struct dep
 	return 0;
 }
 
-static int issue(const struct deploy_request *request, const struct manifest_settings *settings,
+static int issue(const struct deploy_request *request, const struct manifest_settings *settings, const char *domain,
                  const struct key_pair *signer, struct key_pair *ret_server, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
@@ -74,8 +74,8 @@ static int issue(const struct deploy_request *request, const struct manifest_set
 		.days = CERTIFICATE_SERVER_DAYS,
 	};
 
-	certificate_server_names(settings->datacenter, request->name, request->namespace_name, request->cluster_domain,
-	                         &names, &addresses);
+	certificate_server_names(settings->datacenter, request->name, request->namespace_name, domain, &names,
+	                         &addresses);
 	return certificate_issue(signer, &wanted, request->now_s, ret_server, err);
 }
 
@@ -91,12 +91,12 @@ static int make_certificates(const struct deploy_request *request, const struct 
 	    must_be_readable(request, &existing->authority, "-ca", err) < 0)
 		return -1;
 	if (existing->tls.there) {
-		bool in_use = existing->set && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF;
+		bool in_use = deploy_has_servers(existing) && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF;
 
 		return in_use ? 0 : deploy_check_certificate(request, existing, settings->datacenter, err);
 	}
 	if (make_authority(request, existing, secrets, &signer, err) < 0 ||
-	    issue(request, settings, signer, &secrets->server, err) < 0)
+	    issue(request, settings, existing->cluster_domain, signer, &secrets->server, err) < 0)
 		return err_wrap(err, "cannot create the servers' certificate");
 	settings->secrets.authority = &secrets->authority;
 	settings->secrets.server = &secrets->server;

@@ -183,6 +183,20 @@ void upgrade_judge(const struct assessment *assessment, const char *image, struc
 	free(running.other_version);
 }
 
+void upgrade_judge_data(const char *former_image, const char *image, struct upgrade *ret_upgrade)
+{
+	struct running running = { .any = true };
+	struct upgrade_version version;
+
+	ret_upgrade->image = xstrdup(image);
+	ret_upgrade->of_data = true;
+	if (upgrade_image_version(former_image, &version)) {
+		add_version(&version, &running);
+		ret_upgrade->from = upgrade_version_text(&version);
+	}
+	judge(&running, image, ret_upgrade);
+}
+
 char *upgrade_way(const struct upgrade *upgrade)
 {
 	const struct strv *versions = &upgrade->versions;

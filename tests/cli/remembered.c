@@ -1,0 +1,409 @@
+/* What a cluster is: every option of deploy is applied or refused, and no later run forgets it, not even after
+ * uninstall. */
+#include "cli.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <criterion/criterion.h>
+
+#include "kept.h"
+#include "cmd/deploy.h"
+#include "consul/model/certificate.h"
+#include "consul/security/authority.h"
+#include "util/base64.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define CORE   "/api/v1/namespaces/consul/"
+#define APPS   "/apis/apps/v1/namespaces/consul/"
+#define SET    APPS "statefulsets/consul"
+#define RECORD CORE "configmaps/consul-record"
+
+enum { WORDS_MAX = 16, REFUSED = 4 };
+
+/* ------------------------------------------------------------------------------------------- the scene */
+
+/* The words "@NAME" stand for these files. */
+static struct {
+	const char *word;
+	char path[32];
+} files[] = { { .word = "@ca" }, { .word = "@key" }, { .word = "@values" }, { .word = "@license" } };
+
+static void write_files(void)
+{
+	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	cr_assert_eq(certificate_make_authority("the user's CA", clock_wall_s(), 1000, &pair, &err), 0);
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+		const char *texts[] = { pair.certificate, pair.key, "nodeSelector: {disk: nvme}", "a license" };
+		int fd;
+
+		snprintf(files[i].path, sizeof(files[i].path), "/tmp/remembered-XXXXXX");
+		fd = mkstemp(files[i].path);
+		cr_assert_geq(fd, 0);
+		cr_assert_eq(write(fd, texts[i], strlen(texts[i])), (ssize_t)strlen(texts[i]));
+		close(fd);
+	}
+}
+
+static void remove_files(void)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++)
+		unlink(files[i].path);
+}
+
+TestSuite(remembered, .init = write_files, .fini = remove_files);
+
+/* Runs the words of command, and then those of options. */
+static void run(const struct kept *kept, const char *command, const char *options, struct run_result *ret_result)
+{
+	_cleanup_strv_ struct strv words = STRV_INIT;
+	const char *argv[WORDS_MAX + 1] = { 0 };
+
+	strv_split(&words, command, ' ');
+	if (*options)
+		strv_split(&words, options, ' ');
+	cr_assert_leq(words.count, WORDS_MAX);
+	for (size_t i = 0; i < words.count; i++) {
+		argv[i] = words.items[i];
+		for (size_t k = 0; k < ARRAY_SIZE(files); k++)
+			argv[i] = str_equal(argv[i], files[k].word) ? files[k].path : argv[i];
+	}
+	cli_run(kept->kubeconfig, argv, ret_result);
+}
+
+static void expect_run(const struct kept *kept, const char *command, int exit_code, const char *text)
+{
+	struct run_result result;
+
+	run(kept, command, "", &result);
+	cr_expect_eq(result.exit_code, exit_code, "%s: %d: %s", command, result.exit_code, result.error_output);
+	cr_expect(cli_says(&result, text), "%s: no \"%s\" in: %s%s", command, text, result.output, result.error_output);
+	run_result_release(&result);
+}
+
+static void add_claims(struct kept *kept, int count)
+{
+	for (int i = 0; i < count; i++) {
+		_cleanup_free_ char *path = xasprintf(CORE "persistentvolumeclaims/data-consul-%d", i);
+		_cleanup_free_ char *text = xasprintf(
+		    "{\"metadata\":{\"name\":\"data-consul-%d\",\"uid\":\"claim-%d\",\"labels\":{\"app.kubernetes.io/"
+		    "name\":"
+		    "\"consul\",\"app.kubernetes.io/instance\":\"consul\",\"app.kubernetes.io/component\":\"server\"}},"
+		    "\"spec\":{\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}},\"status\":{\"phase\":\"Bound\"}}",
+		    i, i);
+
+		json_set(kept->objects, path, cJSON_Parse(text));
+	}
+}
+
+/* A cluster with data. Its objects are applied as a file, because no server runs here that could set up ACLs. */
+static void begin(struct kept *kept, const char *options)
+{
+	struct run_result printed, applied;
+
+	*kept = (struct kept){ .lists = true };
+	kept_start(kept);
+	run(kept, "deploy -o json", options, &printed);
+	cr_assert_eq(printed.exit_code, 0, "%s: %s", options, printed.error_output);
+	run_program(&(struct run_options){ .argv = RUN_ARGV("deploy", "-f", "-", "--wait=false", "--skip-preflight"),
+	                                   .kubeconfig = kept->kubeconfig,
+	                                   .input = printed.output },
+	            &applied);
+	cr_assert_eq(applied.exit_code, 0, "%s: %s", options, applied.error_output);
+	add_claims(kept, 3);
+	run_result_release(&printed);
+	run_result_release(&applied);
+}
+
+static void add_certificate(const char *pem, struct buf *text)
+{
+	struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	if (!pem || certificate_read(pem, &certificate, &err) < 0)
+		return;
+	buf_addf(text, "signed by %s\n", certificate.issuer);
+	for (size_t i = 0; i < certificate.names.count; i++)
+		buf_addf(text, "valid for %s\n", certificate.names.items[i]);
+	certificate_release(&certificate);
+}
+
+/* Whether the objects that deploy would apply, or the certificate that the servers would have, contain mark. */
+static bool would_have(const struct kept *kept, const char *options, const char *mark, int *ret_exit_code)
+{
+	const char *encoded = json_string_at(json_get(kept->objects, CORE "secrets/consul-tls"), "data|tls.crt");
+	_cleanup_buf_ struct buf text = BUF_TEXT, pem = BUF_TEXT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_json_ cJSON *list = NULL;
+	struct run_result result;
+	const cJSON *object;
+
+	run(kept, "deploy -o json", options, &result);
+	*ret_exit_code = result.exit_code;
+	buf_adds(&text, result.output);
+	list = cJSON_Parse(result.output);
+	cJSON_ArrayForEach (object, json_get(list, "items"))
+		add_certificate(json_string_at(object, "stringData|tls.crt"), &text);
+	if (encoded && result.exit_code == 0 && base64_decode(encoded, &pem, &err) == 0)
+		add_certificate(buf_text(&pem), &text);
+	run_result_release(&result);
+	return strstr(buf_text(&text), mark) != NULL;
+}
+
+static bool has(const struct kept *kept, const char *options, const char *mark)
+{
+	int exit_code = 0;
+
+	return would_have(kept, options, mark, &exit_code);
+}
+
+/* ----------------------------------------------------------------------------------------- all options */
+
+static const struct setting {
+	const char *option;
+	const char *words;
+	const char *mark;    /* what a cluster with this setting has */
+	const char *without; /* the options of a cluster that has not */
+} settings[] = {
+	{ "replicas", "--replicas 5", "\"replicas\": 5", "" },
+	{ "image", "--image 2.1.7", "hashicorp/consul:2.1.7", "" },
+	{ "acls", "--acls", "\\\"acl\\\":{\\\"enabled\\\":true", "" },
+	{ "acl-default-policy", "--acl-default-policy allow", "\\\"default_policy\\\":\\\"allow\\\"", "--acls" },
+	{ "mesh", "--mesh", "\\\"connect\\\":{\\\"enabled\\\":true", "" },
+	{ "storage-size", "--storage-size 7Gi", "\"storage\": \"7Gi\"", "" },
+	{ "storage-class", "--storage-class fast", "\"storageClassName\": \"fast\"", "" },
+	{ "tls", "--tls", "\"kubectl-consul/tls\": \"on\"", "--no-tls" },
+	{ "no-tls", "--no-tls", "\"kubectl-consul/tls\": \"off\"", "" },
+	{ "tls-ca-cert", "--tls-ca-cert @ca --tls-ca-key @key", "signed by CN=the user's CA", "" },
+	{ "tls-ca-key", "--tls-ca-cert @ca --tls-ca-key @key", "signed by CN=the user's CA", "--no-tls" },
+	{ "cluster-domain", "--cluster-domain corp.example", "valid for consul.consul.svc.corp.example", "" },
+	{ "set-config", "--set-config log_level=\"TRACE\"", "TRACE", "" },
+	{ "values", "--values @values", "\"disk\": \"nvme\"", "" },
+	{ "datacenter", "--datacenter north", "\\\"datacenter\\\":\\\"north\\\"", "" },
+	{ "license-file", "--license-file @license", "\"secretName\": \"consul-license\"", "" },
+	{ "license-secret", "--license-secret mine", "\"secretName\": \"mine\"", "" },
+};
+
+/* They say what one run does, or how: there is nothing to remember. */
+static const char *const of_one_run[] = {
+	"preflight",
+	"diff",
+	"dry-run",
+	"output",
+	"print-client",
+	"wait",
+	"snapshot",
+	"reset-acls",
+	"filename",
+	"recursive",
+	"show-values",
+	"values-schema",
+	"yes",
+	"force-conflicts",
+	"skip-preflight",
+	"rollback",
+	"via-versions",
+	"force",
+	"rotate-certs",
+	"rotate-ca",
+	"rotate-gossip-key",
+	"tls-ca-key-in-use",
+	NULL,
+};
+
+Test(remembered, every_option_is_a_setting_or_of_one_run)
+{
+	for (const struct option *option = deploy_option_table; option->name; option++) {
+		size_t count = str_is_one_of(option->name, of_one_run);
+
+		for (size_t i = 0; i < ARRAY_SIZE(settings); i++)
+			count += str_equal(settings[i].option, option->name);
+		cr_expect_eq(count, 1, "--%s needs one row in this file", option->name);
+	}
+}
+
+Test(remembered, no_later_run_forgets_a_setting)
+{
+	for (const struct setting *row = settings; row < settings + ARRAY_SIZE(settings); row++) {
+		struct kept kept;
+
+		begin(&kept, row->words);
+		cr_expect(has(&kept, "", row->mark), "--%s, by the next deploy", row->option);
+		cr_expect(has(&kept, row->words, row->mark), "--%s, given again", row->option);
+		expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+		cr_expect(has(&kept, "", row->mark), "--%s, after uninstall", row->option);
+		cr_expect(has(&kept, row->words, row->mark), "--%s, given again after uninstall", row->option);
+		kept_end(&kept);
+	}
+}
+
+/* The number of servers is changed by the steps of scale, which need servers: tests/e2e has that. */
+Test(remembered, a_setting_for_an_existing_cluster_is_applied_or_refused)
+{
+	for (const struct setting *row = settings + 1; row < settings + ARRAY_SIZE(settings); row++) {
+		struct kept kept;
+
+		begin(&kept, row->without);
+		for (int uninstalled = 0; uninstalled <= 1; uninstalled++) {
+			int exit_code = 0;
+
+			cr_expect(!would_have(&kept, "", row->mark, &exit_code) && exit_code == 0, "--%s, not given",
+			          row->option);
+			cr_expect(would_have(&kept, row->words, row->mark, &exit_code) || exit_code == REFUSED,
+			          "--%s: exit code %d, uninstalled: %d", row->option, exit_code, uninstalled);
+			if (!uninstalled)
+				expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+		}
+		kept_end(&kept);
+	}
+}
+
+Test(remembered, the_domain_waits_for_tls)
+{
+	struct kept kept;
+
+	begin(&kept, "--no-tls --cluster-domain corp.example");
+	cr_expect(has(&kept, "--tls", "valid for consul.consul.svc.corp.example"));
+	kept_end(&kept);
+}
+
+/* ------------------------------------------------------------------------------- without a StatefulSet */
+
+#define ACLS_DENY "\\\"default_policy\\\":\\\"deny\\\""
+
+Test(remembered, what_would_harm_the_data_is_refused)
+{
+	struct kept kept;
+
+	begin(&kept, "--acls --image 1.14.11 --datacenter north");
+	expect_run(&kept, "deploy --acls=false", REFUSED, "does not turn them off");
+	json_set(kept.objects, SET, NULL);
+	expect_run(&kept, "deploy --acls=false", REFUSED, "does not turn them off");
+	expect_run(&kept, "deploy --datacenter dc1", REFUSED, "is of datacenter \"north\"");
+	expect_run(&kept, "deploy --image 1.8.7", REFUSED, "Consul 1.14.11 cannot be downgraded to 1.8.7");
+	expect_run(&kept, "deploy --image 2.1.0", REFUSED, "deploy --image hashicorp/consul:2.1.0 --via-versions");
+	expect_run(&kept, "deploy --replicas 2", REFUSED, "use an odd number");
+	cr_expect_null(json_get(kept.objects, SET));
+	cr_expect(has(&kept, "--image 2.1.0 --via-versions", "\"image\": \"hashicorp/consul:1.14.11\""));
+	cr_expect(has(&kept, "--replicas 5", "\"replicas\": 3"), "the servers that have the data start first");
+	kept_end(&kept);
+}
+
+Test(remembered, without_its_data_a_cluster_is_new)
+{
+	struct kept kept;
+
+	begin(&kept, "--no-tls --image 1.14.11 --datacenter north");
+	expect_run(&kept, "uninstall --yes --dry-run", 0, "Kept, for the next deploy: configmap/consul-record");
+	for (int i = 0; i < 3; i++) {
+		_cleanup_free_ char *path = xasprintf(CORE "persistentvolumeclaims/data-consul-%d", i);
+
+		json_set(kept.objects, path, NULL);
+	}
+	json_set(kept.objects, SET, NULL);
+	cr_expect(has(&kept, "--datacenter south", "\\\"datacenter\\\":\\\"south\\\""));
+	expect_run(&kept, "uninstall --yes --delete-data", 0, "configmap/consul-record deleted");
+	kept_end(&kept);
+}
+
+Test(remembered, data_without_a_record_needs_its_options)
+{
+	struct kept kept;
+
+	begin(&kept, "--acls --image 1.14.11 --datacenter north");
+	add_claims(&kept, 5);
+	json_set(kept.objects, SET, NULL);
+	json_set(kept.objects, RECORD, NULL);
+	expect_run(&kept, "deploy", REFUSED, "at least: --image IMAGE also --mesh");
+	expect_run(&kept, "deploy --image 1.14.11 --skip-preflight", 1, "the service mesh, if the cluster had it");
+	cr_expect_null(json_get(kept.objects, SET));
+	cr_expect(has(&kept, "--image 1.14.11", ACLS_DENY));
+	cr_expect(has(&kept, "--image 1.14.11", "\\\"datacenter\\\":\\\"north\\\""));
+	cr_expect(has(&kept, "--image 1.14.11", "\"replicas\": 5"));
+	cr_expect(has(&kept, "--image 1.14.11", "\"storage\": \"2Gi\""));
+
+	json_set(kept.objects, CORE "secrets/consul-tls", NULL);
+	json_set(kept.objects, CORE "secrets/consul-acl", NULL);
+	json_set(kept.objects, CORE "secrets/consul-gossip", NULL);
+	expect_run(&kept, "deploy --image 1.14.11", REFUSED, "at least: --datacenter NAME --acls=true|false");
+	kept_end(&kept);
+}
+
+/* As `kubectl delete statefulset --cascade=orphan`, of a cluster without a record. */
+static void leave_pods(struct kept *kept, bool with_revision)
+{
+	const cJSON *set = json_get(kept->objects, SET), *template = json_at(set, "spec.template");
+
+	for (int i = 0; i < 5; i++) {
+		_cleanup_free_ char *path = xasprintf(CORE "pods/consul-%d", i);
+		cJSON *pod = cJSON_Duplicate(template, true),
+		      *metadata = cJSON_GetObjectItemCaseSensitive(pod, "metadata");
+
+		json_set(metadata, "name", json_stringf("consul-%d", i));
+		json_set(metadata, "uid", json_string(path));
+		json_set(cJSON_GetObjectItemCaseSensitive(metadata, "labels"), "controller-revision-hash",
+		         json_string("consul-1a"));
+		json_set(kept->objects, path, pod);
+	}
+	if (with_revision)
+		json_set(kept->objects, APPS "controllerrevisions/consul-1a",
+		         json_object(
+		             "metadata",
+		             json_object("name", json_string("consul-1a"), "uid", json_string("revision"), "labels",
+		                         cJSON_Duplicate(json_at(template, "metadata.labels"), true), "annotations",
+		                         cJSON_Duplicate(json_at(set, "metadata.annotations"), true), NULL),
+		             "revision", json_int(1), "data",
+		             json_object("spec", json_object("template", cJSON_Duplicate(template, true), NULL), NULL),
+		             NULL));
+	json_set(kept->objects, SET, NULL);
+	json_set(kept->objects, RECORD, NULL);
+}
+
+Test(remembered, pods_that_are_left_say_what_the_cluster_is)
+{
+	for (int with_revision = 0; with_revision <= 1; with_revision++) {
+		struct kept kept;
+
+		begin(&kept, "--acls --image 1.14.11 --values @values --license-secret mine");
+		leave_pods(&kept, with_revision);
+		cr_expect(has(&kept, "", ACLS_DENY));
+		cr_expect(has(&kept, "", "\"image\": \"hashicorp/consul:1.14.11\""));
+		cr_expect(has(&kept, "", "\"secretName\": \"mine\""));
+		cr_expect(has(&kept, "--replicas 3", "\"replicas\": 5"), "Kubernetes would delete two servers at once");
+		cr_expect(has(&kept, "--storage-size 20Gi", "\"storage\": \"20Gi\""));
+		cr_expect(has(&kept, "", with_revision ? "\"type\": \"RollingUpdate\"" : "\"type\": \"OnDelete\""));
+		if (with_revision)
+			cr_expect(has(&kept, "", "\"disk\": \"nvme\""));
+		else
+			expect_run(&kept, "deploy --skip-preflight", 1, "values and edits of the pod template");
+
+		expect_run(&kept, "uninstall --yes", 0, "service/consul deleted");
+		cr_expect_null(json_get(kept.objects, CORE "pods/consul-4"));
+		kept_end(&kept);
+	}
+}
+
+Test(remembered, uninstall_does_not_let_kubernetes_delete_the_claims)
+{
+	struct kept kept;
+	size_t orphaning = 0;
+
+	begin(&kept, "");
+	json_set(cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept.objects, SET), "spec"),
+	         "persistentVolumeClaimRetentionPolicy", json_object("whenDeleted", json_string("Delete"), NULL));
+	expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+	for (size_t i = 0; i < apiserver_request_total(kept.server); i++) {
+		const struct apiserver_request *request = apiserver_request_at(kept.server, i);
+
+		orphaning += str_equal(request->method, "DELETE") && str_equal(request->path, SET) &&
+		             strstr(request->body, "\"propagationPolicy\":\"Orphan\"");
+	}
+	cr_expect_eq(orphaning, 1);
+	kept_end(&kept);
+}
