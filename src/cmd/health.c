@@ -32,6 +32,7 @@ struct health_options {
 	bool all;
 	bool watch;
 	bool wait;
+	bool deep;
 	bool members;
 	bool no_headers;
 	bool allow_missing;
@@ -55,6 +56,12 @@ static const struct option health_option_table[] = {
 	  .kind = OPTION_FLAG,
 	  OPTION_AT(struct health_options, wait),
 	  .help = "Wait until the cluster is HEALTHY, at most --timeout (5m unless given; then exit code 124)." },
+	{ .name = "deep",
+	  .kind = OPTION_FLAG,
+	  OPTION_AT(struct health_options, deep),
+	  .help =
+	      "Also check what needs a process in each container: the room on its data volume, and its memory. Implied "
+	      "by -o wide, nagios and openmetrics, and when something is wrong." },
 	{ .name = "members",
 	  .kind = OPTION_FLAG,
 	  OPTION_AT(struct health_options, members),
@@ -123,19 +130,43 @@ static void check_release(struct check *check)
 	*check = (struct check)CHECK_INIT;
 }
 
-static int check_cluster(struct health *health, int64_t deadline_ms, struct check *ret_check, struct err *err)
+static unsigned wants_of(const struct health *health)
 {
-	health->handle->deadline_ms = deadline_ms;
+	enum health_format format = health->output.format;
+	bool is_deep =
+	    health->options->deep || format == HEALTH_WIDE || format == HEALTH_NAGIOS || format == HEALTH_OPENMETRICS;
+
+	return OBSERVE_FOR_HEALTH | (is_deep ? OBSERVE_DEEP : 0);
+}
+
+/* What is wrong may have its cause in the containers. Repeated checks would start processes there every second. */
+static int look_for_causes(struct health *health, struct check *check, struct err *err)
+{
+	if (check->assessment.verdict == VERDICT_HEALTHY || health->options->watch || health->options->wait)
+		return 0;
+	assessment_release(&check->assessment);
+	if (handle_deepen(health->handle, &check->snapshot, err) < 0)
+		return -1;
+	assess(&check->snapshot, &check->assessment);
+	return 0;
+}
+
+/* deadline_ms: of all checks. */
+static int check_cluster(struct health *health, int64_t patience_ms, int64_t deadline_ms, struct check *ret_check,
+                         struct err *err)
+{
+	health->handle->deadline_ms = clock_sooner(deadline_ms, patience_ms);
 	if (health->options->all) {
 		if (health_all_look(health->handle, &ret_check->all, err) < 0)
 			return -1;
 		ret_check->verdict = health_all_verdict(&ret_check->all);
 		return 0;
 	}
-	if (handle_observe(health->handle, OBSERVE_FOR_HEALTH, deadline_ms - clock_monotonic_ms(), &ret_check->snapshot,
-	                   err) < 0)
+	if (handle_observe(health->handle, wants_of(health), patience_ms, &ret_check->snapshot, err) < 0)
 		return -1;
 	assess(&ret_check->snapshot, &ret_check->assessment);
+	if (look_for_causes(health, ret_check, err) < 0)
+		return -1;
 	ret_check->verdict = ret_check->assessment.verdict;
 	return 0;
 }
@@ -277,7 +308,7 @@ static int watch_once(struct watching *watching, int64_t deadline_ms, struct err
 	struct check check = CHECK_INIT;
 	struct err failure = ERR_INIT;
 	int64_t timeout_ms = health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS;
-	int status = check_cluster(health, clock_sooner(deadline_ms, timeout_ms), &check, &failure);
+	int status = check_cluster(health, timeout_ms, deadline_ms, &check, &failure);
 
 	if (status == 0) {
 		watching->exit_code = exit_code_of(health, check.verdict);
@@ -327,9 +358,8 @@ static int check_once(struct health *health, int *ret_exit_code, struct err *err
 	const struct cmd_context *context = health->context;
 	int64_t timeout_ms =
 	    global_timeout_ms(context->global, health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS);
-	int64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
 	struct check check = CHECK_INIT;
-	int status = check_cluster(health, deadline_ms, &check, err);
+	int status = check_cluster(health, timeout_ms, CLOCK_NEVER, &check, err);
 
 	if (status == 0) {
 		if (!health->options->all)

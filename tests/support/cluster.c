@@ -26,6 +26,7 @@ static const struct {
 	{ "/apis/apps/v1", "daemonsets/*", cluster_get_workload },
 	{ "/api/v1", "pods/*/exec", cluster_refuse_upgrade },
 	{ "/api/v1", "pods/*/portforward", cluster_refuse_upgrade },
+	{ "/api/v1", "pods/*/log", cluster_get_log },
 	{ "/api/v1", "secrets/*-acl-bootstrap", cluster_get_secret },
 	{ "/api/v1", "pods", cluster_list_pods },
 	{ "/api/v1", "pods/*", cluster_get_pod },

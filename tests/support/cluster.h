@@ -89,6 +89,11 @@ struct cluster_server {
 	bool knows_no_token; /* but the recovery token: it has had no leader since it started */
 	bool unencrypted;
 	bool leaves_on_term;
+
+	/* Signals */
+	uint64_t uncommitted; /* log entries beyond its commit index, which never moves */
+	const char *says;     /* a line that it has logged every ten seconds of the last minute; NULL: none */
+	int volume_percent;   /* of its data volume that is used; 0: 1 */
 };
 
 struct cluster_options {

@@ -236,7 +236,7 @@ static void add_raft_statistics(const struct cluster_state *state, size_t index,
 	         leader < 0             ? "1m15.441618838s"
 	         : leader == (int)index ? "0"
 	                                : "63.729209ms",
-	         last);
+	         last + server->uncommitted);
 	buf_adds(out, "\"last_snapshot_index\":\"0\",\"last_snapshot_term\":\"0\",\"latest_configuration\":\"");
 	cluster_latest_configuration(state, index, out);
 	buf_addf(out,
@@ -321,12 +321,28 @@ static void add_leader(const struct cluster_state *state, size_t index, struct b
 	buf_addc(out, '"');
 }
 
+static void add_peer_addresses(const struct cluster_state *state, size_t viewer, struct buf *out)
+{
+	const char *separator = "";
+
+	buf_addc(out, '[');
+	for (size_t i = 0; i < state->count; i++) {
+		if (cluster_peer_letter(state, viewer, i) == '-')
+			continue;
+		buf_addf(out, "%s\"", separator);
+		cluster_ip(i, out);
+		buf_adds(out, ":8300\"");
+		separator = ",";
+	}
+	buf_addc(out, ']');
+}
+
 int cluster_acl(const struct cluster_state *state, size_t index, const char *path, const char *token, struct buf *out)
 {
 	const char *right = state->options->acl_token, *recovery = state->options->recovery;
 	bool is_recovery = recovery && str_equal(token, recovery);
 
-	if (!right || str_equal(path, "/v1/status/leader") || (is_recovery && !strstr(path, "/operator/")) ||
+	if (!right || str_starts_with(path, "/v1/status/") || (is_recovery && !strstr(path, "/operator/")) ||
 	    (str_equal(token, right) && !state->servers[index].knows_no_token))
 		return 0;
 	if (!str_is_empty(token) && !is_recovery) {
@@ -354,6 +370,10 @@ int cluster_agent_answer(const struct cluster_state *state, size_t index, const 
 	}
 	if (str_equal(path, "/v1/status/leader")) {
 		add_leader(state, index, out);
+		return 200;
+	}
+	if (str_equal(path, "/v1/status/peers")) {
+		add_peer_addresses(state, index, out);
 		return 200;
 	}
 	if (agent == AGENT_ACL_DENIED && is_members) {

@@ -7,6 +7,7 @@
 
 #include "script.h"
 #include "util/base64.h"
+#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -198,6 +199,30 @@ static bool is_subresource(const char *path)
 	const char *pods = strstr(path, "/pods/");
 
 	return pods && strchr(pods + strlen("/pods/"), '/');
+}
+
+/* Of a container that runs. */
+void cluster_get_log(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	struct cluster *cluster = context;
+	const char *pod = strstr(request->path, "/pods/") + strlen("/pods/");
+	_cleanup_free_ char *name = xstrndup(pod, strcspn(pod, "/"));
+	_cleanup_free_ char *since = match_query(request->query, "sinceSeconds", 0);
+	int index = cluster_find(&cluster->state, name);
+	const char *says = index >= 0 ? cluster->state.servers[index].says : NULL;
+
+	if (index < 0 || (!since && !says)) {
+		answer->status = HTTP_PASS;
+		return;
+	}
+	answer->scratch.max = BUF_TEXT_MAX;
+	for (int64_t ago_s = 50; says && ago_s >= 0; ago_s -= 10) {
+		_cleanup_free_ char *time = clock_format_rfc3339(clock_wall_s() - ago_s);
+
+		buf_addf(&answer->scratch, "%s %s %s\n", time, time, says);
+	}
+	answer->content_type = "text/plain";
+	answer->body = buf_text(&answer->scratch);
 }
 
 void cluster_get_pod(void *context, const struct apiserver_request *request, struct http_answer *answer)

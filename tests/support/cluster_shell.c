@@ -204,6 +204,13 @@ int cluster_shell(const struct cluster_state *state, size_t index, const char *d
 {
 	int out_fd, errors_fd, status;
 
+	/* This script would read the memory of the machine that runs the tests. */
+	if (argv[1] && argv[2] && strstr(argv[2], "/sys/fs/cgroup")) {
+		int percent = state->servers[index].volume_percent ? state->servers[index].volume_percent : 1;
+
+		buf_addf(out, "used %d\navailable %d\n", percent * 10240, (100 - percent) * 10240);
+		return 0;
+	}
 	furnish(state, index, directory);
 	write_file(directory, "stdin", input, 0600);
 	out_fd = open_output(directory, "stdout");

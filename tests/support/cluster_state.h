@@ -34,7 +34,7 @@ struct shared {
 	size_t length;
 };
 
-#define CLUSTER_ROUTES 12
+#define CLUSTER_ROUTES 13
 #define CLUSTER_HASH   "7d9c6b5f4" /* of a Deployment's pod template */
 
 struct cluster {
@@ -56,6 +56,7 @@ struct cluster {
 void cluster_get_set(void *context, const struct apiserver_request *request, struct http_answer *answer);
 void cluster_get_workload(void *context, const struct apiserver_request *request, struct http_answer *answer);
 void cluster_list_sets(void *context, const struct apiserver_request *request, struct http_answer *answer);
+void cluster_get_log(void *context, const struct apiserver_request *request, struct http_answer *answer);
 void cluster_get_pod(void *context, const struct apiserver_request *request, struct http_answer *answer);
 void cluster_list_pods(void *context, const struct apiserver_request *request, struct http_answer *answer);
 void cluster_list_claims(void *context, const struct apiserver_request *request, struct http_answer *answer);

@@ -30,6 +30,7 @@ struct handle {
 	struct access access;       /* one for the whole run, so that a token is read once */
 	struct kube_lease *lease;   /* NULL: not locked */
 	int64_t deadline_ms;        /* of what the run does now, monotonic: nothing here waits longer; 0: none */
+	bool is_changing;           /* the run has begun to stop or add servers */
 };
 
 /* name may be NULL. Of like, which may be NULL, the way and the user's token count. Sends nothing. */
@@ -54,11 +55,15 @@ int handle_sleep(const struct handle *handle, int64_t milliseconds, struct err *
 /* ------------------------------------------------------------------------------------------- observing */
 
 /*
- * observe (consul/cluster/observe.h) within patience_ms. wants: of enum observe_wants. OBSERVE_LOGS and OBSERVE_APART get 3 s
- * more each, since a silent server may use up that time. The caller releases ret_snapshot (SNAPSHOT_INIT) in either case.
+ * observe (consul/cluster/observe.h) within patience_ms. wants: of enum observe_wants. What depends on the servers' answers gets
+ * some seconds more, since a silent server may use up that time. ERR_TIMEOUT if the handle's deadline cuts the questions
+ * short: that says nothing about the servers. The caller releases ret_snapshot (SNAPSHOT_INIT) in either case.
  */
 int handle_observe(struct handle *handle, unsigned wants, int64_t patience_ms, struct snapshot *ret_snapshot,
                    struct err *err) __attribute__((warn_unused_result));
+
+/* Adds OBSERVE_DEEP to a snapshot with OBSERVE_SIGNALS, unless it has that already. Fails only when interrupted. */
+int handle_deepen(struct handle *handle, struct snapshot *snapshot, struct err *err) __attribute__((warn_unused_result));
 
 /* One of several clusters. */
 struct handle_observation {

@@ -30,8 +30,15 @@ enum observe_wants {
 	OBSERVE_RELEASE = 1 << 5,      /* Helm's release (consul/cluster/helm_release.h); the same */
 	OBSERVE_OWNER = 1 << 6,        /* of a cluster with an owner: that, if findings need it, and min_quorum; the same */
 
-	OBSERVE_FOR_HEALTH = OBSERVE_OWNER | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_APART,
-	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS,
+	/* The signals of consul/model/signals.h; complete only through the handle. */
+	OBSERVE_COMMITS = 1 << 8, /* whether writes commit */
+	OBSERVE_STATUS = 1 << 9,  /* leader and peers of servers whose ACLs refuse the rest (view.status) */
+	OBSERVE_SIGNALS = 1 << 10, /* recent logs, certificates, other datacenters */
+	OBSERVE_DEEP = 1 << 11,   /* with OBSERVE_SIGNALS: what needs a process in the container, or a further round trip */
+
+	OBSERVE_FOR_HEALTH = OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_APART | OBSERVE_COMMITS |
+	                     OBSERVE_STATUS | OBSERVE_SIGNALS | OBSERVE_OWNER,
+	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS | OBSERVE_COMMITS,
 };
 
 struct observe_options {

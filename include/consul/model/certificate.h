@@ -47,6 +47,22 @@ bool certificate_has_name(const struct certificate *certificate, const char *nam
 int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now_s, struct err *err)
     __attribute__((warn_unused_result));
 
+#define CERTIFICATE_CHAIN_MAX 8
+
+struct certificate_chain {
+	struct certificate items[CERTIFICATE_CHAIN_MAX]; /* owned by the caller */
+	size_t count;
+	size_t own_count; /* the first ones, which come from leaf_pem */
+};
+
+/*
+ * The first certificate of leaf_pem and those that must hold with it: its issuers in leaf_pem, up to the first one in
+ * bundle_pem. Of several issuers with the same key, the one that ends last counts. If the leaf has no issuer in the bundle, or
+ * leaf_pem is NULL, the bundle is for other certificates, and its certificate that ends last is taken. bundle_pem may be NULL.
+ */
+int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certificate_chain *ret_chain, struct err *err)
+    __attribute__((warn_unused_result));
+
 /* The certificates of both texts as one PEM text, each once; second may be NULL. New string. ERR_INVALID: not PEM. */
 int certificate_bundle(const char *first, const char *second, char **ret_bundle, struct err *err)
     __attribute__((warn_unused_result));

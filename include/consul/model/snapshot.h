@@ -14,6 +14,7 @@
 #include "consul/model/agent_settings.h"
 #include "consul/model/owner.h"
 #include "consul/model/obstacle.h"
+#include "consul/model/signals.h"
 #include "consul/model/trouble.h"
 #include "consul/model/view.h"
 #include "kube/config/where.h"
@@ -33,6 +34,7 @@ struct server {
 	enum remains_trouble trouble; /* why the container ended, if its log was read (consul/cluster/remains.h) */
 	char *last_words;      /* the line of that log with the reason; NULL: none, or it was not read */
 	bool other_key;        /* it has none of the cluster's gossip keys, if that was checked (consul/cluster/apart.h) */
+	struct server_signals signals;
 };
 
 struct budget_state {
@@ -117,6 +119,7 @@ struct snapshot {
 	bool rotates_certs;               /* `rotate` has begun that and not finished it: a mark on the StatefulSet */
 	bool rotates_gossip_key;
 	struct token_state token;
+	struct signals signals;
 	bool hides_unready;       /* the set's Service has no names for pods that are not ready, if that was checked */
 	int64_t taken_at;         /* seconds, by the API server's clock; if not known, by this machine's */
 };

@@ -13,6 +13,7 @@
 
 #include "consul/model/certificate.h"
 #include "util/err.h"
+#include "util/str.h"
 
 enum member_status { MEMBER_UNKNOWN, MEMBER_ALIVE, MEMBER_LEAVING, MEMBER_LEFT, MEMBER_FAILED };
 
@@ -41,6 +42,9 @@ struct peer {
 
 enum raft_role { RAFT_UNKNOWN, RAFT_LEADER, RAFT_FOLLOWER, RAFT_CANDIDATE, RAFT_SHUTDOWN };
 
+/* RPC, HTTPS and gRPC, in this order: each may have its own certificates. */
+enum { TLS_PORTS = 3 };
+
 /* The agent on itself: /v1/agent/self, or `consul info`. */
 struct self {
 	char *name;            /* node name; NULL: not known (`consul info`) */
@@ -66,6 +70,13 @@ struct self {
 	int64_t acls_allow;         /* their default policy: requests that no rule covers are allowed, also without a token */
 	char *data_dir;        /* "/consul/data"; NULL: not known (`consul info`) */
 	int64_t https_port;    /* 0: none, or not known */
+	char *cert_files[TLS_PORTS]; /* paths in the container; NULL: none, or not known */
+	char *ca_files[TLS_PORTS];   /* the same; a file or a directory */
+	bool has_mesh;               /* the service mesh is on, and with it an authority of its own */
+	int64_t connections_max;     /* http_max_conns_per_client; 0: none, or not known */
+	char *primary_datacenter;    /* NULL: not known */
+	int64_t datacenters;         /* that it knows, also lost ones */
+	int64_t wan_failed;          /* failed servers of all of them */
 };
 
 #define SELF_INIT                                                                                                      \
@@ -88,6 +99,13 @@ struct autopilot_view {
 	struct err err; /* why not known, if it was asked */
 };
 
+/* What every agent tells without a token: /v1/status/leader and /v1/status/peers. */
+struct status_view {
+	bool known;           /* asked only if ACLs refuse self */
+	char *leader_address; /* NULL: it knows no leader */
+	struct strv peers;    /* "10.244.0.7:8300", also those that do not vote yet; none: the server has no data */
+};
+
 /* How the server was asked. */
 enum ask_way { ASK_NONE, ASK_TUNNEL, ASK_EXEC };
 
@@ -98,6 +116,7 @@ struct view {
 	enum ask_way way;
 
 	bool is_other_agent; /* a client agent answered in the server's place; its answers are not kept */
+	bool is_crowded;     /* it refuses connections from its loopback address: http_max_conns_per_client */
 
 	bool members_known;
 	struct member *members;
@@ -117,6 +136,7 @@ struct view {
 	struct err self_err;
 
 	struct autopilot_view autopilot; /* of the leader; else not known */
+	struct status_view status;       /* is no plane: view_answered ignores it */
 
 	struct certificate certificate; /* that its HTTPS port presented, if it has one */
 	bool certificate_beside;        /* another port was asked, without TLS */

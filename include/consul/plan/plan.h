@@ -15,6 +15,8 @@
  * 6. A server that does not answer counts as dead.
  * 7. The last copy of the data is never erased: see consul/plan/data_guard.h.
  * 8. No server is stopped or added if it is known that it would not start: see consul/plan/comeback.h.
+ * 9. No live server is stopped, and none is added, while writes do not commit, or would not without it.
+ * 10. The same while a server that starts could not connect to the others: a certificate of RPC has expired.
  *
  * Scaling down starts with the highest ordinal, and only while all other servers are live voters. A leader first transfers
  * leadership, if this Consul can do that. A server that leaves on SIGTERM, and whose sudden failure the quorum would
@@ -142,6 +144,8 @@ enum rule {
 	RULE_OLD_DATA,     /* no server starts with data that is too old */
 	RULE_DATA,         /* 7 */
 	RULE_COMES_BACK,   /* 8 */
+	RULE_WRITES,       /* 9 */
+	RULE_CONNECTS,     /* 10 */
 	RULE_ONE_CLUSTER,  /* a joining server never starts a separate cluster */
 };
 

@@ -246,6 +246,43 @@ static void fill_security(const cJSON *json, struct self *self)
 	self->acls_allow = acls_allow(json);
 }
 
+/* The file or else the directory, of the settings of one port. */
+static char *authorities_of(const cJSON *settings)
+{
+	char *file = value_or_null(json_string_at(settings, "CAFile"));
+
+	return file ? file : value_or_null(json_string_at(settings, "CAPath"));
+}
+
+/* Up to Consul 1.11 all ports have the same files. */
+static void fill_files(const cJSON *config, struct self *self)
+{
+	static const char *const ports[TLS_PORTS] = { "TLS.InternalRPC", "TLS.HTTPS", "TLS.GRPC" };
+	const bool is_open[TLS_PORTS] = { true, self->https_port > 0,
+		                          json_int_at(config, "GRPCTLSPort", json_int_at(config, "GRPCPort", 0)) > 0 };
+
+	for (size_t i = 0; i < TLS_PORTS; i++) {
+		const cJSON *settings = json_at(config, ports[i]) ? json_at(config, ports[i]) : config;
+
+		if (!is_open[i])
+			continue;
+		self->cert_files[i] = value_or_null(json_string_at(settings, "CertFile"));
+		self->ca_files[i] = authorities_of(settings);
+	}
+}
+
+static void fill_signals(const cJSON *json, struct self *self)
+{
+	const cJSON *config = json_get(json, "DebugConfig");
+
+	fill_files(config, self);
+	self->has_mesh = json_bool_at(config, "ConnectEnabled", false);
+	self->connections_max = json_int_at(config, "HTTPMaxConnsPerClient", 0);
+	self->primary_datacenter = value_or_null(json_string_at(config, "PrimaryDatacenter"));
+	self->datacenters = decode_number(json_string_at(json, "Stats.consul.known_datacenters"));
+	self->wan_failed = decode_number(json_string_at(json, "Stats.serf_wan.failed"));
+}
+
 static void fill_self(const cJSON *json, struct self *self)
 {
 	const char *version = json_string_at(json, "Config.Version");
@@ -274,6 +311,7 @@ static void fill_self(const cJSON *json, struct self *self)
 	if (self->https_port < 0 || self->https_port > UINT16_MAX)
 		self->https_port = 0;
 	fill_security(json, self);
+	fill_signals(json, self);
 }
 
 int decode_self_json(const char *text, size_t length, struct view *view, struct err *err)

@@ -449,6 +449,10 @@ static void apply_info(struct info *info, const char *key, const char *value)
 		info->has_consul = true;
 	} else if (str_equal(info->section, "consul") && str_equal(key, "leader_addr")) {
 		replace_string(&self->leader_address, value_or_null(value));
+	} else if (str_equal(info->section, "consul") && str_equal(key, "known_datacenters")) {
+		self->datacenters = decode_number(value);
+	} else if (str_equal(info->section, "serf_wan") && str_equal(key, "failed")) {
+		self->wan_failed = decode_number(value);
 	} else if (str_equal(info->section, "build") && str_equal(key, "version")) {
 		replace_string(&self->version, value_version(value));
 	} else if (str_equal(info->section, "serf_lan") && str_equal(key, "encrypted")) {

@@ -11,6 +11,7 @@
 
 #include "agents.h"
 #include "consul/agent/ask.h"
+#include "beside.h"
 #include "budget.h"
 #include "claims_read.h"
 #include "consul/cluster/expect.h"
@@ -52,6 +53,7 @@ struct observing {
 	bool done[CALLS];
 	struct config_maps maps;
 	struct workload other; /* of find_set */
+	struct beside *beside; /* with OBSERVE_SIGNALS */
 	struct snapshot *snapshot;
 	struct err *err; /* set: the cluster cannot be observed */
 };
@@ -460,6 +462,9 @@ static int prepare(struct observing *observing, struct snapshot *snapshot, struc
 
 	if (find_set(observing, &observing->other, err) < 0 || observe_pods(observing, snapshot, err) < 0)
 		return -1;
+	if (options->wants & OBSERVE_SIGNALS)
+		observing->beside =
+		    beside_start(observing->client, snapshot, observing->calls[CALL_SET].json, options->deadline_ms);
 	return targets_find_token(observing->client, snapshot, options->access, options->deadline_ms, err);
 }
 
@@ -493,7 +498,7 @@ static int complete(struct observing *observing, struct snapshot *snapshot, stru
 	if (snapshot->other_count + 1 < observing->other.sets)
 		return err_move(err, &observing->other.otherwise);
 	if (((options->wants & OBSERVE_AUTOPILOT) && ask_autopilot(observing, snapshot, err) < 0) ||
-	    wait_for(observing, all_done, err) < 0)
+	    wait_for(observing, all_done, err) < 0 || beside_finish(observing->beside, snapshot, err) < 0)
 		return -1;
 	claims_read(&observing->calls[CALL_CLAIMS], observing->calls[CALL_PODS].json, snapshot);
 	take_budget(observing, snapshot);
@@ -505,6 +510,7 @@ static int complete(struct observing *observing, struct snapshot *snapshot, stru
 
 static void end(struct observing *observing)
 {
+	beside_free(observing->beside);
 	config_maps_release(&observing->maps);
 	workload_release(&observing->other);
 	for (int i = 0; i < CALLS; i++)

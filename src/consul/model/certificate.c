@@ -111,15 +111,10 @@ static void read_names(const X509 *certificate, struct strv *names)
 	}
 }
 
-int certificate_read(const char *pem, struct certificate *ret, struct err *err)
+static int describe(X509 *certificate, struct certificate *ret, struct err *err)
 {
-	_cleanup_x509s_ STACK_OF(X509) *list = NULL;
 	struct certificate read = CERTIFICATE_INIT;
-	X509 *certificate;
 
-	if (certificate_load(pem, &list, err) < 0)
-		return -1;
-	certificate = sk_X509_value(list, 0);
 	if (certificate_time(X509_get0_notBefore(certificate), &read.not_before) < 0 ||
 	    certificate_time(X509_get0_notAfter(certificate), &read.not_after) < 0)
 		return err_set(err, ERR_INVALID, "the certificate has no lifetime that can be read");
@@ -132,6 +127,13 @@ int certificate_read(const char *pem, struct certificate *ret, struct err *err)
 	ERR_clear_error();
 	*ret = read;
 	return 0;
+}
+
+int certificate_read(const char *pem, struct certificate *ret, struct err *err)
+{
+	_cleanup_x509s_ STACK_OF(X509) *list = NULL;
+
+	return certificate_load(pem, &list, err) < 0 ? -1 : describe(sk_X509_value(list, 0), ret, err);
 }
 
 void certificate_release(struct certificate *certificate)
@@ -205,6 +207,60 @@ int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now
 	if (verified == 1)
 		return 0;
 	return err_set(err, ERR_INVALID, "%s", X509_verify_cert_error_string(X509_STORE_CTX_get_error(context)));
+}
+
+/* --------------------------------------------------------------------------------------------- chains */
+
+/* The signature decides only between several: a renewed authority may have the old name, and another key. */
+static bool has_issued(X509 *issuer, X509 *certificate, bool is_only_one)
+{
+	return issuer != certificate && X509_check_issued(issuer, certificate) == X509_V_OK &&
+	       (is_only_one || X509_verify(certificate, X509_get0_pubkey(issuer)) == 1);
+}
+
+/* Of the issuers of certificate in list, or of all if it is NULL: the one that ends last. NULL: there is none. */
+static X509 *find_lasting(STACK_OF(X509) * list, X509 *certificate)
+{
+	X509 *found = NULL;
+
+	for (int i = 0; list && i < sk_X509_num(list); i++) {
+		X509 *candidate = sk_X509_value(list, i);
+
+		if ((!certificate || has_issued(candidate, certificate, sk_X509_num(list) == 1)) &&
+		    (!found || ASN1_TIME_compare(X509_get0_notAfter(candidate), X509_get0_notAfter(found)) > 0))
+			found = candidate;
+	}
+	ERR_clear_error();
+	return found;
+}
+
+int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certificate_chain *ret_chain,
+                      struct err *err)
+{
+	_cleanup_x509s_ STACK_OF(X509) *own = NULL, *bundle = NULL;
+	X509 *links[CERTIFICATE_CHAIN_MAX], *trusted = NULL;
+	size_t count = 0;
+
+	if (leaf_pem && certificate_load(leaf_pem, &own, err) < 0)
+		return err_wrap(err, "certificate");
+	if (bundle_pem && certificate_load(bundle_pem, &bundle, err) < 0)
+		return err_wrap(err, "certificate authority");
+	for (X509 *link = own ? sk_X509_value(own, 0) : NULL; link && !trusted && count < ARRAY_SIZE(links) - 1;
+	     link = find_lasting(own, link)) {
+		links[count++] = link;
+		trusted = find_lasting(bundle, link);
+	}
+	*ret_chain = (struct certificate_chain){ .own_count = count };
+	if (bundle)
+		links[count++] = trusted ? trusted : find_lasting(bundle, NULL);
+	for (; ret_chain->count < count; ret_chain->count++) {
+		if (describe(links[ret_chain->count], &ret_chain->items[ret_chain->count], err) == 0)
+			continue;
+		while (ret_chain->count > 0)
+			certificate_release(&ret_chain->items[--ret_chain->count]);
+		return -1;
+	}
+	return 0;
 }
 
 /* -------------------------------------------------------------------------------------------- bundles */

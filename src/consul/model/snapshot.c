@@ -142,6 +142,7 @@ void snapshot_server_release(struct server *server)
 	kube_pod_release(&server->pod);
 	agent_settings_release(&server->agent);
 	view_release(&server->view);
+	server_signals_release(&server->signals);
 }
 
 bool snapshot_has_old_pod(const struct snapshot *snapshot, const struct server *server)
@@ -214,5 +215,6 @@ void snapshot_release(struct snapshot *snapshot)
 	err_release(&snapshot->expect.err);
 	owner_release(&snapshot->owner);
 	err_release(&snapshot->token.err);
+	signals_release(&snapshot->signals);
 	*snapshot = (struct snapshot)SNAPSHOT_INIT;
 }

@@ -34,6 +34,11 @@ void self_release(struct self *self)
 	free(self->version);
 	free(self->leader_address);
 	free(self->data_dir);
+	free(self->primary_datacenter);
+	for (size_t i = 0; i < TLS_PORTS; i++) {
+		free(self->cert_files[i]);
+		free(self->ca_files[i]);
+	}
 	*self = (struct self)SELF_INIT;
 }
 
@@ -209,6 +214,8 @@ void view_release(struct view *view)
 	err_release(&view->peers_err);
 	err_release(&view->self_err);
 	autopilot_view_release(&view->autopilot);
+	free(view->status.leader_address);
+	strv_release(&view->status.peers);
 	certificate_release(&view->certificate);
 	*view = (struct view)VIEW_INIT;
 }
