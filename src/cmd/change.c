@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "cmd/owned.h"
 #include "cmd/pick.h"
 #include "cmd/screen/change.h"
 #include "cmd/confirm.h"
@@ -10,6 +11,7 @@
 #include "cmd/live.h"
 #include "cmd/save.h"
 #include "consul/deploy/record.h"
+#include "consul/cluster/lent_fields.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
 #include "consul/run/world_kube.h"
@@ -25,6 +27,7 @@ struct outlook {
 	struct snapshot snapshot;     /* the current state; after make_plan: the state after the plan */
 	struct assessment assessment; /* of the current state: valid until make_plan */
 	struct strv notes;
+	struct strv owner_notes;
 	struct steps steps;
 	struct plan last;
 };
@@ -39,6 +42,7 @@ static void outlook_release(struct outlook *outlook)
 	plan_release(&outlook->last);
 	steps_release(&outlook->steps);
 	strv_release(&outlook->notes);
+	strv_release(&outlook->owner_notes);
 	assessment_release(&outlook->assessment);
 	snapshot_release(&outlook->snapshot);
 	*outlook = (struct outlook)OUTLOOK_INIT;
@@ -98,8 +102,10 @@ static bool has_work(const struct outlook *outlook)
 
 static void make_plan(const struct change_run *run, struct outlook *outlook)
 {
-	/* A dry run has not applied the new template. */
-	if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before)
+	/* The partition is not lifted yet; a dry run of deploy has not applied the new template. */
+	if (run->change->goal.held_revision)
+		replace_string(&outlook->snapshot.set.update_strategy, xstrdup("OnDelete"));
+	else if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before)
 		plan_predict_template(&outlook->snapshot);
 	plan_notes(&outlook->snapshot, &run->change->goal, &outlook->notes);
 	plan_forward(&outlook->snapshot, &run->change->goal, &outlook->steps, &outlook->last);
@@ -119,6 +125,8 @@ static void print(const struct change_run *run, FILE *file, const struct term *t
 		change_screen_goal(&outlook->snapshot, &run->change->goal, true, term, &out);
 	change_screen_plan(&outlook->steps, &outlook->last, &outlook->notes, term, &out);
 	fputs(buf_text(&out), file);
+	if (has_work(outlook))
+		owned_print(&outlook->owner_notes, file, term);
 	fflush(file);
 }
 
@@ -368,16 +376,40 @@ static int hint_to_go_on(const struct change_run *run, struct err *err)
 /* What must be ready before the first change. */
 static int prepare(struct change_run *run, const struct outlook *agreed, struct err *err)
 {
+	const char *revision = run->change->goal.held_revision;
+
 	if (run->change->backup_path && save_backup(run, err) < 0)
 		return -1;
 	if (change_take_lease(run, err) < 0)
 		return -1;
-	return run->change->yes ? 0 : check_agreed(run, agreed, err);
+	if (!run->change->yes && check_agreed(run, agreed, err) < 0)
+		return -1;
+	return revision ? lent_fields_take_strategy(run->handle, revision, err) : 0;
+}
+
+/* Gives back what was taken from the owner, even if the time is up. status is the run's, and a failure stays one. */
+static int finish(struct change_run *run, const struct outlook *agreed, int status, struct strv *notes, struct err *err)
+{
+	const struct owner *owner = &agreed->snapshot.owner;
+	const struct goal *goal = &run->change->goal;
+	_cleanup_err_ struct err second = ERR_INIT;
+
+	if (goal->kind == GOAL_REAP || (owner->kind == OWNER_NONE && !owner->is_rolling && !goal->held_revision))
+		return status;
+	if (status < 0 && err->kind == ERR_INTERRUPTED) {
+		for (size_t i = 0; goal->kind == GOAL_SCALE && i < agreed->owner_notes.count; i++)
+			strv_add(notes, agreed->owner_notes.items[i]);
+		return status;
+	}
+	run->handle->deadline_ms = 0;
+	return owned_finish(run->handle, goal, notes, status < 0 ? &second : err) < 0 ? -1 : status;
 }
 
 /* Everything after the question. */
 static int carry_out(struct change_run *run, const struct outlook *agreed, struct err *err)
 {
+	const struct cmd_context *context = run->context;
+	_cleanup_strv_ struct strv notes = STRV_INIT;
 	int status;
 
 	change_begin_clock(run);
@@ -386,8 +418,24 @@ static int carry_out(struct change_run *run, const struct outlook *agreed, struc
 		tell_left(run, NULL, err);
 	else
 		status = change_act(run, err);
+	status = finish(run, agreed, status, &notes, err);
 	change_give_lease_back(run);
-	return status < 0 ? hint_to_go_on(run, err) : report(run, err);
+	status = status < 0 ? hint_to_go_on(run, err) : report(run, err);
+	if (status < 0)
+		owned_print(&notes, context->messages, &context->messages_term);
+	else
+		owned_print(&notes, context->output, &context->output_term);
+	return status;
+}
+
+/* The servers need no change, but an earlier run may have left the owner's fields taken. */
+static int finish_only(struct change_run *run, const struct outlook *outlook, struct err *err)
+{
+	_cleanup_strv_ struct strv notes = STRV_INIT;
+	int status = finish(run, outlook, 0, &notes, err);
+
+	owned_print(&notes, run->context->output, &run->context->output_term);
+	return status;
 }
 
 static int decide(struct change_run *run, const struct outlook *outlook, const char *head, struct err *err)
@@ -401,8 +449,10 @@ static int decide(struct change_run *run, const struct outlook *outlook, const c
 		return plan_refusal(&outlook->last, err);
 	if (change->dry_run)
 		fputs("dry run: nothing was changed\n", run->context->output);
-	if (!has_work(outlook) || change->dry_run)
+	if (change->dry_run)
 		return 0;
+	if (!has_work(outlook))
+		return finish_only(run, outlook, err);
 	if (!change->yes && confirm(run->context, clock_monotonic_ms() + change->timeout_ms, err) < 0)
 		return -1;
 	return carry_out(run, outlook, err);
@@ -434,7 +484,8 @@ static int look_and_decide(struct change_run *run, struct err *err)
 	assess(&outlook.snapshot, &outlook.assessment);
 	if (!run->change->handle)
 		connect_tell_found(run->context, &outlook.snapshot);
-	if (check_names(&run->change->goal, &outlook.snapshot, err) < 0)
+	if (check_names(&run->change->goal, &outlook.snapshot, err) < 0 ||
+	    owned_notes(run->handle, &outlook.snapshot, &run->change->goal, &outlook.owner_notes, err) < 0)
 		return -1;
 	change_screen_head(&outlook.snapshot, &outlook.assessment, &run->context->output_term, &head);
 	make_plan(run, &outlook);

@@ -4,6 +4,8 @@
 #include "cmd/connect.h"
 #include "cmd/deploy_wait.h"
 #include "cmd/live.h"
+#include "cmd/owned.h"
+#include "consul/cluster/owner_way.h"
 #include "consul/manifest/manifest.h"
 #include "consul/security/keyring.h"
 #include "consul/security/renew.h"
@@ -135,15 +137,29 @@ static int rotate(const struct cmd_context *context, struct rotating *rotating, 
 	return 0;
 }
 
+static int refuse_owned(const struct rotation *rotation, const struct snapshot *snapshot, struct err *err)
+{
+	_cleanup_strv_ struct strv way = STRV_INIT;
+
+	if (rotation->authority || rotation->certificates)
+		owner_way_rotate(snapshot, rotation->authority ? OWNER_AUTHORITY : OWNER_CERTIFICATES, &way);
+	if (rotation->gossip_key)
+		owner_way_rotate(snapshot, OWNER_GOSSIP_KEY, &way);
+	return owned_refuse(snapshot, "a rotation", &way, err);
+}
+
 /* Before the Lease, which would be all that is left in a namespace without servers. */
 static int find_servers(const struct cmd_context *context, struct rotating *rotating, struct err *err)
 {
 	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 
 	if (connect_open(context, &rotating->handle, err) < 0 ||
-	    handle_observe(rotating->handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+	    handle_observe(rotating->handle, OBSERVE_RELEASE, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
 		return -1;
 	connect_tell_found(context, &snapshot);
+	if (owned_by_other(&snapshot))
+		return refuse_owned(rotating->rotation, &snapshot, err);
+	owned_warn(context, &snapshot.owner);
 	return 0;
 }
 

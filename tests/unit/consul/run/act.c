@@ -167,6 +167,29 @@ Test(act, after_a_conflict_the_cluster_is_observed_again)
 	          "0 note: replicas 3 -> 4: consul-3 joins: no luck", "500 order 4", "1000 done 1 after 1000: *");
 }
 
+static void three_of_argo(struct snapshot *snapshot)
+{
+	three(snapshot);
+	snapshot->owner =
+	    (struct owner){ .kind = OWNER_ARGO, .title = xstrdup("Argo CD application shop"), .has_replicas = true };
+}
+
+Test(act, an_owner_that_sets_the_change_back_is_named)
+{
+	struct script scale =
+	    SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(fourth_has_no_pod, 2000), SCENE(three_of_argo, FOREVER)));
+	struct script restart = SCRIPT(SCENES(SCENE(three_of_argo, FOREVER)));
+
+	script_expect(
+	    &scale, SCALE(5),
+	    "conflict: Argo CD application shop changed the replicas * from 4 to 3 *automated.enabled: false*", 0,
+	    "replicas 3 -> 4: *");
+	buf_release(&scale.log);
+	script_expect(&restart, &(struct goal){ .kind = GOAL_ROLLOUT, .held_revision = "new" },
+	              "conflict: the updateStrategy * was set back *Argo CD application shop*", 0, NULL);
+	buf_release(&restart.log);
+}
+
 Test(act, another_user_changes_the_replicas)
 {
 	struct script before =

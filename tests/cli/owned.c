@@ -1,0 +1,70 @@
+/* deploy in a namespace in which Helm runs Consul servers. With real Helm: tests/e2e/helm.sh. */
+#include "cli.h"
+
+#include <string.h>
+
+#include <criterion/criterion.h>
+
+#include "kept.h"
+
+#define QUESTION "Do you want to continue? (y/N): "
+
+static const struct apiserver_route release[] = {
+	{ .path = "/apis/apps/v1/namespaces/consul/statefulsets",
+	  .method = "GET",
+	  .answer = { .body = "{\"kind\":\"StatefulSetList\",\"items\":[{\"metadata\":{\"name\":\"m-consul-server\","
+	                      "\"labels\":"
+	                      "{\"app\":\"consul\"},\"annotations\":{\"meta.helm.sh/"
+	                      "release-name\":\"m\"}},\"spec\":{}}]}" } },
+	{ 0 },
+};
+
+static void begin(struct kept *kept)
+{
+	kept_start(kept);
+	apiserver_add(kept->server, release, NULL, NULL);
+}
+
+Test(owned, deploy_asks_on_a_terminal)
+{
+	struct kept kept = { 0 };
+	struct run_result result;
+	struct running *running;
+
+	begin(&kept);
+	running = run_start(
+	    &(struct run_options){ .argv = RUN_ARGV("deploy"), .kubeconfig = kept.kubeconfig, .terminal = true });
+	cr_assert(run_wait_output(running, QUESTION, 1, PATIENCE_LONG_MS));
+	run_type(running, "n\r");
+	run_finish(running, &result);
+	cr_expect_eq(result.exit_code, 1);
+	cr_expect(strstr(result.output, "Helm release m runs Consul servers"), "%s", result.output);
+	cr_expect_eq(kept_patches(&kept), 0);
+	run_result_release(&result);
+	kept_end(&kept);
+}
+
+static void expect_deploy(const char *const *words, bool names_release, bool creates)
+{
+	struct kept kept = { 0 };
+	struct run_result result;
+
+	begin(&kept);
+	cli_run(kept.kubeconfig, words, &result);
+	cr_expect_eq(cli_says(&result, "kubectl consul health -n consul --name m-consul-server"), names_release, "%s",
+	             result.error_output);
+	cr_expect_eq(kept_patches(&kept) > 0, creates, "%s", result.error_output);
+	run_result_release(&result);
+	kept_end(&kept);
+}
+
+Test(owned, a_script_is_warned_and_goes_on)
+{
+	expect_deploy(RUN_ARGV("deploy", "--skip-preflight", "--wait=false"), true, true);
+	expect_deploy(RUN_ARGV("deploy", "--preflight", "--timeout", "1s"), true, false);
+}
+
+Test(owned, a_name_says_that_a_second_cluster_is_wanted)
+{
+	expect_deploy(RUN_ARGV("deploy", "--skip-preflight", "--wait=false", "--name", "consul"), false, true);
+}
