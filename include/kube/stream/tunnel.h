@@ -5,9 +5,9 @@
  * HTTPS over a connection on 127.0.0.1, which accepts no other program, and whose data goes through the WebSocket.
  * RBAC: get (and create) on pods/portforward.
  *
- * Any number of requests can be queued. Up to three run at the same time, each on its own connection to the port,
- * through one WebSocket; the others follow with keep-alive. If all connections have ended, the next request opens the
- * tunnel again.
+ * Any number of requests can be queued. Up to three run at the same time (one with https, whose handshakes cost more
+ * than waiting), each on its own connection to the port, through one WebSocket; the others follow with keep-alive. If
+ * all connections have ended, the next request opens the tunnel again.
  *
  * Errors begin with "pod NAME port N". ERR_UNREACHABLE: nothing listens on the port, a TLS error, or an incomplete
  * answer; ERR_TIMEOUT; for a refused upgrade the errors of kube_status_error. A request is repeated on another
@@ -53,11 +53,28 @@ struct kube_tunnel_options {
 	const char *server_name; /* https: expected name, and SNI, e.g. server.dc1.consul */
 	bool verify;             /* https: verify the certificate */
 	const char *token;       /* secret; sent as X-Consul-Token when not NULL */
+	bool all_at_once;        /* up to seven requests run at the same time, also with https: saves round trips */
 };
 
 /* Starts to open a tunnel; never blocks or fails: errors are in the requests. kube_tunnel_free closes it. */
 struct kube_tunnel *kube_tunnel_open(struct kube_client *client, const struct kube_tunnel_options *options);
 void kube_tunnel_free(struct kube_tunnel *tunnel); /* cancels its requests; NULL is fine */
+
+/*
+ * kube_websocket_warm (kube/stream/websocket.h) for an unknown number of tunnels. If no connection is ready after 25 ms,
+ * the API server is far, and it opens up to far_count: a later call no more than were used since the call before.
+ */
+void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count);
+
+/* What the last warming has found. Then all_at_once is worth its cost. */
+bool kube_tunnel_is_far(struct kube_client *client);
+
+/*
+ * For a token that is not known yet. A held tunnel opens for the queued requests, but sends none of them and calls no
+ * done function, until kube_tunnel_go. token: as in the options.
+ */
+void kube_tunnel_hold(struct kube_tunnel *tunnel);
+void kube_tunnel_go(struct kube_tunnel *tunnel, const char *token);
 
 /* One HTTP request through the tunnel, and its answer. Initialise with KUBE_TUNNEL_CALL_INIT. */
 struct kube_tunnel_call {
@@ -71,6 +88,11 @@ struct kube_tunnel_call {
 	kube_sink *sink;  /* gets the body of an answer of status 200, without a limit; NULL: it is kept in body_out */
 	void *sink_context;
 	bool wants_certificate; /* https: sets certificate */
+	/*
+	 * Not 0: nothing is requested. A TLS handshake with this port of the pod sets certificate, beside the requests
+	 * that are queued with it; its failure does not concern them.
+	 */
+	uint16_t handshake_port;
 
 	/* out */
 	long http_status; /* 0: no answer, or not all of it */

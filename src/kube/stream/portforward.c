@@ -8,23 +8,28 @@
 
 void portforward_init(struct portforward *forward, uint16_t port, size_t lanes)
 {
-	assert(lanes >= 1 && lanes <= PORTFORWARD_LANES_MAX);
 	memset(forward, 0, sizeof(*forward));
-	forward->port = port;
-	forward->lanes = lanes;
+	while (forward->lanes < lanes)
+		portforward_add(forward, port);
+}
+
+void portforward_add(struct portforward *forward, uint16_t port)
+{
+	assert(forward->lanes < PORTFORWARD_LANES_MAX);
+	forward->ports[forward->lanes++] = port;
 }
 
 /* Skips the port number at the beginning of a channel's stream, which may be split between messages. */
 static int skip_prefix(struct portforward *forward, unsigned channel, const unsigned char **data, size_t *length,
                        struct err *err)
 {
-	const unsigned char expected[PREFIX_LENGTH] = { (unsigned char)(forward->port & 0xff),
-		                                        (unsigned char)(forward->port >> 8) };
+	const uint16_t port = forward->ports[channel / 2];
+	const unsigned char expected[PREFIX_LENGTH] = { (unsigned char)(port & 0xff), (unsigned char)(port >> 8) };
 	unsigned char *got = &forward->prefix[channel];
 
 	for (; *got<PREFIX_LENGTH && * length> 0; ++*got, ++*data, --*length)
 		if (**data != expected[*got])
-			return err_set(err, ERR_PROTOCOL, "the server forwards another port than %u", forward->port);
+			return err_set(err, ERR_PROTOCOL, "the server forwards another port than %u", port);
 	return 0;
 }
 

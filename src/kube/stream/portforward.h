@@ -1,8 +1,8 @@
 /*
  * kube/stream/portforward.h - decodes the messages of pods/portforward (v4.channel.k8s.io). Pure.
  *
- * One WebSocket carries several connections to one port of the pod, here called lanes: the port is named once for each
- * in the request's query. Lane i has channel 2i for its data and 2i+1 for its error. The stream of each channel begins
+ * One WebSocket carries several connections to the pod, here called lanes: the request's query names the port of each
+ * of them. Lane i has channel 2i for its data and 2i+1 for its error. The stream of each channel begins
  * with the port number, two bytes, little-endian.
  *
  * Source: kubernetes pkg/kubelet/cri/streaming/portforward/websocket.go.
@@ -18,7 +18,7 @@
 #define PORTFORWARD_LANES_MAX 8
 
 struct portforward {
-	uint16_t port;
+	uint16_t ports[PORTFORWARD_LANES_MAX];
 	size_t lanes;
 	unsigned char prefix[2 * PORTFORWARD_LANES_MAX]; /* bytes of the port number read so far, of each channel */
 };
@@ -36,8 +36,11 @@ struct portforward_event {
 	size_t length;
 };
 
-/* 1 to PORTFORWARD_LANES_MAX lanes (asserted). */
+/* Begins with that many lanes to port. */
 void portforward_init(struct portforward *forward, uint16_t port, size_t lanes);
+
+/* One more lane, up to PORTFORWARD_LANES_MAX (asserted). */
+void portforward_add(struct portforward *forward, uint16_t port);
 
 /* Decodes one message. ERR_PROTOCOL: another channel or port than requested. */
 int portforward_decode(struct portforward *forward, const unsigned char *message, size_t length,

@@ -12,11 +12,17 @@
 /* Most bytes of the kubelet's text in an error. */
 #define SHOWN_MAX 500
 
-int tunnel_wrap(const struct kube_tunnel *tunnel, struct err *err)
+/* Connections for plain requests, unless all_at_once. */
+#define PLAIN_LANES 3
+
+/* Adds "pod consul-0 port 8500: " unless the message names the pod. */
+static void wrap(const struct tunnel_request *request, struct err *err)
 {
-	if (strstr(err->message, tunnel->options.pod))
-		return -1;
-	return err_wrap(err, "pod %s port %u", tunnel->options.pod, tunnel->options.port);
+	const struct kube_tunnel_options *options = &request->tunnel->options;
+	const uint16_t other_port = request->call->handshake_port;
+
+	if (!strstr(err->message, options->pod))
+		err_wrap(err, "pod %s port %u", options->pod, other_port ? other_port : options->port);
 }
 
 /* -------------------------------------------------------------------------------- ends of requests */
@@ -55,7 +61,7 @@ void tunnel_end_request(struct tunnel_request *request, struct err *err)
 		err_release(err);
 		err_move(&request->call->err, &request->sink_err);
 	} else if (err_is_set(err)) {
-		tunnel_wrap(tunnel, err);
+		wrap(request, err);
 		err_move(&request->call->err, err);
 	}
 	append(&tunnel->ended, request);
@@ -79,6 +85,31 @@ static void end_with_copy(struct tunnel_request *request, const struct err *err)
 
 	err_copy(&copy, err);
 	tunnel_end_request(request, &copy);
+}
+
+/* A server whose client leaves before the last message of the handshake logs an error. */
+void tunnel_end_handshake(struct tunnel_request *request)
+{
+	struct kube_websocket *websocket = request->tunnel->websocket;
+	struct lane *lane = request->lane;
+	struct err err = ERR_INIT;
+
+	if (websocket && !lane->is_spent && lane_read(lane, &err) == 0)
+		request->is_draining = true;
+	lane_spend(lane);
+	if (!request->is_draining || kube_websocket_queued(websocket) == 0)
+		tunnel_end_request(request, &err);
+}
+
+static void end_drained(struct kube_tunnel *tunnel)
+{
+	for (size_t i = 0; i < tunnel->lane_count; i++) {
+		struct tunnel_request *request = tunnel->lanes[i]->request;
+		struct err none = ERR_INIT;
+
+		if (request && request->is_draining)
+			tunnel_end_request(request, &none);
+	}
 }
 
 static void on_timer(void *context)
@@ -110,6 +141,16 @@ static void close_websocket(struct kube_tunnel *tunnel)
 {
 	kube_websocket_free(TAKE(tunnel->websocket));
 	tunnel->is_open = false;
+}
+
+/* The first waiting request that the lane is for; NULL: none. */
+static struct tunnel_request *waiting_for(const struct lane *lane)
+{
+	struct tunnel_request *request = lane->tunnel->waiting;
+
+	while (request && request->call->handshake_port != lane->handshake_port)
+		request = request->next;
+	return request;
 }
 
 static void fail_waiting(struct kube_tunnel *tunnel, const struct err *err)
@@ -159,6 +200,7 @@ static void watch_lanes(struct kube_tunnel *tunnel)
 
 static void on_drained(void *context)
 {
+	end_drained(context);
 	watch_lanes(context);
 }
 
@@ -182,7 +224,7 @@ static void set_port_error(const struct portforward_event *event, struct err *er
 		err_set(err, ERR_UNREACHABLE, "%s", shown);
 }
 
-/* The connection in the pod has failed: waiting requests would fail, too. */
+/* The connection in the pod has failed: waiting requests to that port would fail, too. */
 static void on_port_error(struct kube_tunnel *tunnel, struct lane *lane, const struct portforward_event *event)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -191,10 +233,12 @@ static void on_port_error(struct kube_tunnel *tunnel, struct lane *lane, const s
 		return;
 	set_port_error(event, &err);
 	lane_spend(lane);
-	if (!lane->request)
+	if (lane->request)
+		end_with_copy(lane->request, &err);
+	else if (!tunnel->is_held)
 		return;
-	end_with_copy(lane->request, &err);
-	fail_waiting(tunnel, &err);
+	while (waiting_for(lane))
+		end_with_copy(waiting_for(lane), &err);
 }
 
 static void on_message(void *context, const unsigned char *data, size_t length)
@@ -222,6 +266,7 @@ static void on_end(void *context, const struct err *err)
 		return;
 	}
 	close_websocket(tunnel);
+	end_drained(tunnel);
 	for (size_t i = 0; i < tunnel->lane_count; i++)
 		lane_end(tunnel->lanes[i]);
 	act_soon(tunnel);
@@ -235,20 +280,34 @@ static char *render_path(const struct kube_tunnel *tunnel)
 
 	buf_addf(&path, "%s/portforward", pod);
 	for (size_t i = 0; i < tunnel->lane_count; i++)
-		buf_addf(&path, "%cports=%u", i ? '&' : '?', options->port);
+		buf_addf(&path, "%cports=%u", i ? '&' : '?', tunnel->forward.ports[i]);
 	return buf_detach(&path);
 }
 
-/* With HTTPS one lane, because another handshake takes longer than waiting. */
-static size_t lanes_wanted(const struct kube_tunnel *tunnel)
+static int add_lane(struct kube_tunnel *tunnel, uint16_t handshake_port, struct err *err)
 {
-	size_t count = 0;
+	if (lane_new(tunnel, tunnel->lane_count, &tunnel->lanes[tunnel->lane_count], err) < 0)
+		return -1;
+	tunnel->lanes[tunnel->lane_count++]->handshake_port = handshake_port;
+	portforward_add(&tunnel->forward, handshake_port ? handshake_port : tunnel->options.port);
+	return 0;
+}
 
-	for (const struct tunnel_request *request = tunnel->waiting; request; request = request->next)
-		count++;
-	if (tunnel->options.https)
-		return 1;
-	return count < TUNNEL_LANES_MAX ? count : TUNNEL_LANES_MAX;
+/* For the waiting requests, and for one handshake. */
+static int add_lanes(struct kube_tunnel *tunnel, struct err *err)
+{
+	const struct kube_tunnel_options *options = &tunnel->options;
+	const size_t most = options->all_at_once ? TUNNEL_LANES_MAX - 1 : options->https ? 1 : PLAIN_LANES;
+	uint16_t handshake_port = 0;
+
+	portforward_init(&tunnel->forward, options->port, 0);
+	for (const struct tunnel_request *request = tunnel->waiting; request; request = request->next) {
+		if (request->call->handshake_port)
+			handshake_port = request->call->handshake_port;
+		else if (tunnel->lane_count < most && add_lane(tunnel, 0, err) < 0)
+			return -1;
+	}
+	return handshake_port ? add_lane(tunnel, handshake_port, err) : 0;
 }
 
 static void open_websocket(struct kube_tunnel *tunnel)
@@ -259,17 +318,13 @@ static void open_websocket(struct kube_tunnel *tunnel)
 	};
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_free_ char *path = NULL;
-	size_t count = lanes_wanted(tunnel);
 
 	close_websocket(tunnel);
 	free_lanes(tunnel);
-	for (; tunnel->lane_count < count; tunnel->lane_count++) {
-		if (lane_new(tunnel, tunnel->lane_count, &tunnel->lanes[tunnel->lane_count], &err) < 0) {
-			fail_waiting(tunnel, &err);
-			return;
-		}
+	if (add_lanes(tunnel, &err) < 0) {
+		fail_waiting(tunnel, &err);
+		return;
 	}
-	portforward_init(&tunnel->forward, tunnel->options.port, count);
 	path = render_path(tunnel);
 	tunnel->websocket = kube_websocket_open(tunnel->client, path, protocols, &events, tunnel);
 	watch_lanes(tunnel);
@@ -281,7 +336,7 @@ static void open_websocket(struct kube_tunnel *tunnel)
 static bool tell(struct kube_tunnel *tunnel)
 {
 	tunnel->is_telling = true;
-	while (!tunnel->doomed && tunnel->ended) {
+	while (!tunnel->doomed && !tunnel->is_held && tunnel->ended) {
 		struct tunnel_request *request = tunnel->ended;
 		struct kube_tunnel_call *call = request->call;
 		kube_tunnel_done *done = request->done;
@@ -303,13 +358,16 @@ static bool is_idle(const struct lane *lane)
 	return !lane->is_spent && !lane->ends && !lane->request;
 }
 
-/* Whether no lane can take a request, now or later. Without a WebSocket, lanes only finish their current request. */
+/*
+ * Whether no lane can take a waiting request, now or later. Without a WebSocket, lanes only finish their current
+ * request.
+ */
 static bool is_used_up(const struct kube_tunnel *tunnel)
 {
 	for (size_t i = 0; i < tunnel->lane_count; i++) {
 		const struct lane *lane = tunnel->lanes[i];
 
-		if (lane->request || (tunnel->websocket && !lane->is_spent))
+		if (lane->request || (tunnel->websocket && !lane->is_spent && waiting_for(lane)))
 			return false;
 	}
 	return true;
@@ -317,16 +375,17 @@ static bool is_used_up(const struct kube_tunnel *tunnel)
 
 static void dispatch(struct kube_tunnel *tunnel)
 {
-	if (tunnel->waiting && is_used_up(tunnel))
+	if (tunnel->waiting && (tunnel->is_held ? tunnel->lane_count == 0 : is_used_up(tunnel)))
 		open_websocket(tunnel);
-	for (size_t i = 0; i < tunnel->lane_count && tunnel->waiting; i++) {
-		struct tunnel_request *request = tunnel->waiting;
+	for (size_t i = 0; i < tunnel->lane_count && !tunnel->is_held; i++) {
+		struct lane *lane = tunnel->lanes[i];
+		struct tunnel_request *request = waiting_for(lane);
 
-		if (!is_idle(tunnel->lanes[i]))
+		if (!request || !is_idle(lane))
 			continue;
-		tunnel->waiting = request->next;
+		detach(&tunnel->waiting, request);
 		request->next = NULL;
-		tunnel_request_begin(request, tunnel->lanes[i]);
+		tunnel_request_begin(request, lane);
 	}
 }
 
@@ -351,6 +410,28 @@ struct kube_tunnel *kube_tunnel_open(struct kube_client *client, const struct ku
 	tunnel->options = *options;
 	tunnel->soon = loop_timer_new(tunnel->pool->loop, on_soon, tunnel);
 	return tunnel;
+}
+
+void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count)
+{
+	websocket_pool_warm(websocket_pool(client), count, far_count);
+}
+
+bool kube_tunnel_is_far(struct kube_client *client)
+{
+	return websocket_pool(client)->is_far;
+}
+
+void kube_tunnel_hold(struct kube_tunnel *tunnel)
+{
+	tunnel->is_held = true;
+}
+
+void kube_tunnel_go(struct kube_tunnel *tunnel, const char *token)
+{
+	tunnel->options.token = token;
+	tunnel->is_held = false;
+	act_soon(tunnel);
 }
 
 static void free_requests(struct tunnel_request **list)

@@ -244,33 +244,32 @@ void lane_end(struct lane *lane)
 
 /* --------------------------------------------------------------------------------- libcurl to pod */
 
-static void read_some(struct lane *lane)
+int lane_read(struct lane *lane, struct err *err)
 {
 	struct kube_tunnel *tunnel = lane->tunnel;
 	char *scratch = tunnel->pool->scratch;
 	ssize_t count = recv(lane->fd, scratch, sizeof(tunnel->pool->scratch), MSG_DONTWAIT);
-	_cleanup_err_ struct err err = ERR_INIT;
 
 	if (count < 0 && (errno == EAGAIN || errno == EINTR))
-		return;
+		return 0;
 	if (count <= 0) {
 		lane_spend(lane);
-		return;
+		return 0;
 	}
 	lane->taken += (size_t)count;
-	if (kube_websocket_send(tunnel->websocket, portforward_channel(lane->index), scratch, (size_t)count, &err) < 0)
-		tunnel_fail(tunnel, &err);
+	return kube_websocket_send(tunnel->websocket, portforward_channel(lane->index), scratch, (size_t)count, err);
 }
 
 static void on_io(void *context, int fd, int events)
 {
 	struct lane *lane = context;
+	_cleanup_err_ struct err err = ERR_INIT;
 
 	(void)fd;
 	if (events & LOOP_WRITE)
 		write_pending(lane);
-	if (!lane->is_spent && (events & lane->watched & LOOP_READ))
-		read_some(lane);
+	if (!lane->is_spent && (events & lane->watched & LOOP_READ) && lane_read(lane, &err) < 0)
+		tunnel_fail(lane->tunnel, &err);
 	lane_watch(lane);
 }
 

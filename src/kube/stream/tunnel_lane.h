@@ -6,7 +6,8 @@
  *     tunnel_request.c  one request: libcurl at the other end of that socket
  *
  * A WebSocket has up to TUNNEL_LANES_MAX lanes, for requests at the same time. A lane whose connection has ended is
- * spent: it cannot be opened again. If all are spent and there are requests, the tunnel opens another WebSocket.
+ * spent: it cannot be opened again. If no lane is left for the waiting requests, the tunnel opens another WebSocket.
+ * A handshake is a request with its own lane.
  */
 #ifndef KUBE_TUNNEL_LANE_H
 #define KUBE_TUNNEL_LANE_H
@@ -22,7 +23,7 @@
 #include "portforward.h"
 #include "websocket_pool.h"
 
-#define TUNNEL_LANES_MAX 3
+#define TUNNEL_LANES_MAX PORTFORWARD_LANES_MAX
 
 /* Most bytes of an answer's headers; libcurl limits only each line. */
 #define TUNNEL_HEADER_MAX ((size_t)64 * 1024)
@@ -41,6 +42,7 @@ struct tunnel_request {
 	bool has_length;          /* the answer has a length */
 	bool is_whole_when_quiet; /* it has none, and is an error: ends after a silence */
 	bool was_put_back;        /* its lane was spent before it was sent */
+	bool is_draining;         /* a handshake that is complete, but not all of it is sent */
 	uint64_t uploaded;        /* of call->file */
 	size_t header_bytes;
 	bool is_too_large;
@@ -51,6 +53,7 @@ struct tunnel_request {
 struct lane {
 	struct kube_tunnel *tunnel;
 	size_t index;
+	uint16_t handshake_port; /* 0: for HTTP requests, to the tunnel's port */
 	int listener; /* libcurl connects to it; -1: it has */
 	int curl_fd;  /* libcurl connects with it; -1: libcurl owns it */
 	struct sockaddr_in listens_at;
@@ -72,6 +75,7 @@ struct kube_tunnel {
 	struct kube_tunnel_options options;
 	struct kube_websocket *websocket; /* NULL: not open */
 	bool is_open;
+	bool is_held;
 	struct portforward forward;
 	struct lane *lanes[TUNNEL_LANES_MAX];
 	size_t lane_count;
@@ -101,6 +105,9 @@ int lane_write(struct lane *lane, const void *bytes, size_t count, struct err *e
 /* No more data comes: libcurl reads the end of the stream after the last byte. */
 void lane_end(struct lane *lane);
 
+/* Queues what libcurl has written by now for the WebSocket. */
+int lane_read(struct lane *lane, struct err *err) __attribute__((warn_unused_result));
+
 /* Closes the connection: the lane takes no more requests. */
 void lane_spend(struct lane *lane);
 
@@ -117,13 +124,13 @@ void tunnel_request_stop(struct tunnel_request *request);
 
 void tunnel_request_free(struct tunnel_request *request);
 
-/* Adds "pod consul-0 port 8500: " unless the message names the pod. Returns -1. */
-int tunnel_wrap(const struct kube_tunnel *tunnel, struct err *err);
-
 /* ----------------------------------------------------------------------------------- back to tunnel.c */
 
 /* Ends the request. Takes err over; an empty one means that there is an answer. */
 void tunnel_end_request(struct tunnel_request *request, struct err *err);
+
+/* Ends a complete handshake, as soon as its last bytes are sent. */
+void tunnel_end_handshake(struct tunnel_request *request);
 
 /* Puts a request that was not sent back to the front of the queue. */
 void tunnel_put_back(struct tunnel_request *request);

@@ -137,6 +137,11 @@ static void on_done(void *context, CURL *easy, CURLcode code)
 	struct tunnel_request *request = context;
 	struct err err = ERR_INIT;
 
+	if (code == CURLE_OK && request->call->handshake_port) {
+		request->call->certificate = presented_certificate(easy);
+		tunnel_end_handshake(request);
+		return;
+	}
 	if (code == CURLE_OK) {
 		curl->easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &request->call->http_status);
 		if (request->call->wants_certificate)
@@ -196,13 +201,15 @@ static void set_method(struct tunnel_request *request)
 static void set_tls(const struct tunnel_request *request)
 {
 	const struct kube_tunnel_options *options = &request->tunnel->options;
+	const struct kube_tunnel_call *call = request->call;
 	CURL *easy = request->easy;
 	struct curl_blob blob = { .flags = CURL_BLOB_COPY };
 
 	curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, options->verify ? 1L : 0L);
 	curl->easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, options->verify ? 2L : 0L);
 	curl->easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
-	curl->easy_setopt(easy, CURLOPT_CERTINFO, request->call->wants_certificate ? 1L : 0L);
+	curl->easy_setopt(easy, CURLOPT_CERTINFO, call->wants_certificate || call->handshake_port ? 1L : 0L);
+	curl->easy_setopt(easy, CURLOPT_CONNECT_ONLY, call->handshake_port ? 1L : 0L);
 	if (!options->verify || !options->ca_pem)
 		return;
 	_cleanup_free_ char *pem = xstrdup(options->ca_pem);
@@ -215,12 +222,17 @@ static void set_tls(const struct tunnel_request *request)
 	curl->easy_setopt(easy, CURLOPT_CAINFO_BLOB, &blob);
 }
 
+static bool has_tls(const struct tunnel_request *request)
+{
+	return request->tunnel->options.https || request->call->handshake_port;
+}
+
 static void set_url(struct tunnel_request *request)
 {
 	const struct kube_tunnel_options *options = &request->tunnel->options;
-	const char *host = options->https && options->server_name ? options->server_name : "127.0.0.1";
+	const char *host = has_tls(request) && options->server_name ? options->server_name : "127.0.0.1";
 	_cleanup_free_ char *url =
-	    xasprintf("%s://%s:%u%s", options->https ? "https" : "http", host, options->port, request->call->path);
+	    xasprintf("%s://%s:%u%s", has_tls(request) ? "https" : "http", host, options->port, request->call->path);
 
 	curl->easy_setopt(request->easy, CURLOPT_URL, url);
 	curl->easy_setopt(request->easy, CURLOPT_PATH_AS_IS, 1L);
@@ -263,7 +275,7 @@ void tunnel_request_begin(struct tunnel_request *request, struct lane *lane)
 	set_callbacks(request);
 	set_headers(request);
 	set_method(request);
-	if (request->tunnel->options.https)
+	if (has_tls(request))
 		set_tls(request);
 	kube_multi_add(websocket_pool_tunnel_multi(request->tunnel->pool), easy, on_done, request);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "kube/stream/websocket.h"
+#include "util/clock.h"
 #include "util/mem.h"
 #include "websocket_pool.h"
 
@@ -15,6 +16,9 @@
  * would compute, and then all wait for answers.
  */
 #define CONNECTING_MAX 16
+
+/* A connection with TLS takes two round trips. If the first one takes longer, more round trips cost more than CPU. */
+#define FAR_MS ((int64_t)25)
 
 enum connection_state { IS_UNIDENTIFIED, IS_QUEUED, IS_CONNECTING, IS_READY, IS_FAILED };
 
@@ -76,7 +80,8 @@ static void begin(struct connection *connection)
 	connection->easy = easy;
 	connection->generation = kube_transport_generation(pool->transport);
 	connection->state = IS_CONNECTING;
-	pool->connecting_count++;
+	if (pool->connecting_count++ == 0 && !connection->on_ready && !pool->is_far)
+		loop_timer_set(pool->far_timer, clock_monotonic_ms() + FAR_MS);
 	kube_multi_add(pool->multi, easy, on_connected, connection);
 }
 
@@ -147,6 +152,7 @@ static void on_connected(void *context, CURL *easy, CURLcode code)
 	} else {
 		fail(connection, code);
 	}
+	loop_timer_set(pool->far_timer, CLOCK_NEVER);
 	pool->connecting_count--;
 	begin_queued(pool);
 	if (connection->on_ready)
@@ -243,7 +249,25 @@ enum connection_io connection_receive(struct connection *connection, void *buffe
 
 /* -------------------------------------------------------------------------------------------- pool */
 
-static void release_pool(struct kube_websocket_pool *pool)
+static void add_warm(struct kube_websocket_pool *pool, size_t count)
+{
+	struct connection **last = &pool->warm;
+
+	while (*last)
+		last = &(*last)->next;
+	for (; count > 0; count--, last = &(*last)->next)
+		*last = connection_new(pool, NULL, NULL);
+}
+
+static void on_far(void *context)
+{
+	struct kube_websocket_pool *pool = context;
+
+	pool->is_far = true;
+	add_warm(pool, pool->far_count);
+}
+
+static void close_warm(struct kube_websocket_pool *pool)
 {
 	while (pool->warm) {
 		struct connection *connection = pool->warm;
@@ -251,6 +275,13 @@ static void release_pool(struct kube_websocket_pool *pool)
 		pool->warm = connection->next;
 		connection_free(connection);
 	}
+	loop_timer_set(pool->far_timer, CLOCK_NEVER);
+}
+
+static void release_pool(struct kube_websocket_pool *pool)
+{
+	close_warm(pool);
+	loop_timer_free(pool->far_timer);
 	kube_multi_free(pool->tunnel_multi);
 	kube_multi_free(pool->multi);
 	free(pool);
@@ -267,6 +298,7 @@ struct kube_websocket_pool *websocket_pool(struct kube_client *client)
 	pool->reach = kube_client_where(client, NULL, NULL).reach;
 	pool->loop = kube_client_loop(client);
 	pool->transport = kube_client_transport(client);
+	pool->far_timer = loop_timer_new(pool->loop, on_far, pool);
 	pool->multi = kube_multi_new(pool->loop);
 	curl->multi_setopt(kube_multi_handle(pool->multi), CURLMOPT_MAXCONNECTS, CONNECTIONS_MAX);
 	curl->multi_setopt(kube_multi_handle(pool->multi), CURLMOPT_PIPELINING, (long)CURLPIPE_NOTHING);
@@ -296,28 +328,24 @@ struct kube_multi *websocket_pool_tunnel_multi(struct kube_websocket_pool *pool)
 
 /* -------------------------------------------------------------------------------- warm connections */
 
+void websocket_pool_warm(struct kube_websocket_pool *pool, size_t count, size_t far_count)
+{
+	if (pool->opened_count > 0 && pool->opened_count < far_count)
+		far_count = pool->opened_count;
+	pool->opened_count = 0;
+	pool->far_count = far_count > count ? far_count - count : 0;
+	pool->is_far = false;
+	add_warm(pool, count);
+}
+
 void kube_websocket_warm(struct kube_client *client, size_t count)
 {
-	struct kube_websocket_pool *pool = websocket_pool(client);
-
-	while (count-- > 0) {
-		struct connection *connection = connection_new(pool, NULL, NULL);
-
-		connection->next = pool->warm;
-		pool->warm = connection;
-	}
+	websocket_pool_warm(websocket_pool(client), count, count);
 }
 
 void kube_websocket_cool(struct kube_client *client)
 {
-	struct kube_websocket_pool *pool = websocket_pool(client);
-
-	while (pool->warm) {
-		struct connection *connection = pool->warm;
-
-		pool->warm = connection->next;
-		connection_free(connection);
-	}
+	close_warm(websocket_pool(client));
 }
 
 /*
@@ -340,6 +368,7 @@ static bool is_alive(struct connection *connection)
 
 struct connection *connection_take_warm(struct kube_websocket_pool *pool, connection_ready_fn *on_ready, void *context)
 {
+	pool->opened_count++;
 	while (pool->warm) {
 		struct connection *connection = pool->warm;
 

@@ -29,11 +29,18 @@ struct kube_websocket_pool {
 	struct connection *warm;         /* unused connections */
 	struct connection *queue;        /* not started yet, in order */
 	size_t connecting_count;         /* started, but not ready yet */
+	size_t opened_count;             /* WebSockets since the last warming */
+	size_t far_count;                /* warm connections to add if the API server is far */
+	struct loop_timer *far_timer;    /* runs from the start of a warm connection until one is ready */
+	bool is_far;
 	char scratch[16 * 1024];         /* for reading; one TLS record */
 };
 
 /* The client's pool, created at the first call. */
 struct kube_websocket_pool *websocket_pool(struct kube_client *client);
+
+/* See kube_tunnel_warm. */
+void websocket_pool_warm(struct kube_websocket_pool *pool, size_t count, size_t far_count);
 
 /* The path of the server's URL, "" or "/prefix". */
 const char *websocket_pool_prefix(const struct kube_websocket_pool *pool);

@@ -84,3 +84,38 @@ Test(tunnel_certificate, the_certificate_is_only_kept_on_request)
 	cr_assert_null(certificate_of(tunnel, true));
 	kube_tunnel_free(tunnel);
 }
+
+/* A request to port 8500, and a handshake with another port. */
+static void ask_and_shake(struct kube_tunnel_call *handshake)
+{
+	struct kube_tunnel_options options = { .namespace_name = "ns", .pod = "consul-0", .port = 8500 };
+	struct kube_tunnel *tunnel = kube_tunnel_open(world.client, &options);
+	bool done = false;
+
+	kube_tunnel_start(tunnel, handshake, soon_ms(LONG_MS), on_done, &done);
+	cr_assert_null(certificate_of(tunnel, false));
+	cr_assert_eq(loop_run(world.loop, is_done, &done, soon_ms(LONG_MS), &world.err), 0, "%s", world.err.message);
+	kube_tunnel_free(tunnel);
+	cr_assert_eq(apiserver_count(world.server, "GET", "*/portforward"), 1);
+	cr_assert_eq(apiserver_count(world.server, "GET", "/v1/*") + apiserver_count(world.server, "GET", "/"), 1);
+}
+
+Test(tunnel_certificate, a_handshake_shares_the_websocket_and_requests_nothing)
+{
+	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call call = { .path = "/", .handshake_port = 8501 };
+
+	ask_and_shake(&call);
+	cr_assert(call.certificate && str_starts_with(call.certificate, "-----BEGIN CERTIFICATE-----\n"));
+	cr_assert_str_eq(apiserver_find(world.server, "GET", "*/portforward", 0)->query, "ports=8500&ports=8501");
+}
+
+Test(tunnel_certificate, a_failed_handshake_leaves_the_requests_alone)
+{
+	static const struct apiserver_port closed[] = { { .pod = "*", .port = 9, .kind = PORT_ERROR }, { 0 } };
+	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call call = { .path = "/", .handshake_port = 9 };
+
+	apiserver_add(world.server, NULL, NULL, closed);
+	ask_and_shake(&call);
+	cr_assert_null(call.certificate);
+	cr_assert_str_eq(call.err.message, "pod consul-0 port 9: nothing listens on that port (connection refused)");
+}
