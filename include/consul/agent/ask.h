@@ -24,10 +24,12 @@ struct ask_target {
 	const struct kube_pod *pod;
 	const struct kube_container *container;
 	const struct agent_settings *agent;
+	uint16_t plain_port; /* of an agent with HTTPS, on its loopback address, which agent does not show; 0: none */
 	/* out: each plane is known or has an err */
 	struct view *view;
 	/* internal */
 	struct ask_cache *cache;
+	bool in_one_trip; /* all questions at once, also those that may turn out to be needless */
 };
 
 /*
@@ -52,6 +54,9 @@ struct ask_group {
 	const struct access *access;
 	int64_t deadline_ms;
 	int64_t again_ms; /* deadline of the second question to servers that do not know the token */
+	/* Puts the token into access, while the tunnels open. May block; fails only when interrupted. NULL: it is there. */
+	int (*find_token)(void *context, struct err *err);
+	void *context;
 };
 
 /* The same for several clusters at the same time. */

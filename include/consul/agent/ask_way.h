@@ -63,8 +63,11 @@ typedef void ask_way_done(void *context);
 
 /* ------------------------------------------------------------------------------------------ tunnel */
 struct ask_tunnel;
-struct ask_tunnel *ask_tunnel_start(struct kube_client *client, const struct ask_target *target, const char *token,
-				    int64_t deadline_ms, ask_way_done *done, void *context);
+
+/* Opens the tunnel. The questions follow after ask_tunnel_go. */
+struct ask_tunnel *ask_tunnel_start(struct kube_client *client, const struct ask_target *target, int64_t deadline_ms,
+				    ask_way_done *done, void *context);
+void ask_tunnel_go(struct ask_tunnel *way, const char *token);
 void ask_tunnel_free(struct ask_tunnel *way); /* cancels what is under way. NULL is fine */
 
 /* ------------------------------------------------------------------------------------------ exec */

@@ -145,13 +145,12 @@ static void take_second(struct view *view, struct view *second)
 static int ask_again(struct kube_client *client, const struct ask_group *group, const char *token, struct err *err)
 {
 	struct ask_target *targets = group->targets;
-	struct ask_group again = *group;
+	const struct access access = { .via = access_via(group->access), .given = token };
+	struct ask_group again = { .access = &access, .deadline_ms = group->again_ms };
 	struct view *views = xcalloc(group->count, sizeof(*views));
 	int status;
 
-	again.deadline_ms = group->again_ms;
 	again.targets = xcalloc(group->count, sizeof(*again.targets));
-	again.count = 0;
 	for (size_t i = 0; i < group->count; i++) {
 		if (view_answered(targets[i].view) || !ask_token_is_unknown(targets[i].view))
 			continue;
@@ -160,7 +159,7 @@ static int ask_again(struct kube_client *client, const struct ask_group *group, 
 		again.targets[again.count].view = &views[again.count];
 		again.count++;
 	}
-	status = again.count > 0 ? ask_rounds(client, &again, &token, 1, err) : 0;
+	status = again.count > 0 ? ask_rounds(client, &again, 1, err) : 0;
 	for (size_t i = 0, done = 0; i < group->count && done < again.count; i++)
 		if (targets[i].pod == again.targets[done].pod)
 			take_second(targets[i].view, &views[done++]);
@@ -187,15 +186,10 @@ static int ask_doubtful(struct kube_client *client, const struct ask_group *grou
 
 int ask_groups(struct kube_client *client, const struct ask_group *groups, size_t count, struct err *err)
 {
-	const char **tokens = xcalloc(count, sizeof(*tokens));
-	int status;
+	int status = ask_rounds(client, groups, count, err);
 
-	for (size_t i = 0; i < count; i++)
-		tokens[i] = access_token(groups[i].access);
-	status = ask_rounds(client, groups, tokens, count, err);
 	for (size_t i = 0; i < count && status == 0; i++)
 		status = ask_doubtful(client, &groups[i], err);
-	free(tokens);
 	return status;
 }
 

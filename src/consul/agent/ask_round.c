@@ -19,6 +19,8 @@
  *
  * AT_ONCE servers are asked at the same time, which limits memory and descriptors. One that takes longer than
  * ROOM_TICKS makes room for the next.
+ *
+ * Tunnels open while the token is read.
  */
 
 /*
@@ -35,6 +37,7 @@ enum {
 	SLOW_TIMES = 4,      /* each limit is at least this many times the slowest answer */
 	ROOM_TICKS = 10,
 	AT_ONCE = 64,
+	FEW = 9, /* most servers that are asked in one round trip: it costs each of them more */
 };
 
 enum asking_state { IS_WAITING, IS_ASKED, IS_DONE };
@@ -56,6 +59,7 @@ struct round {
 	struct rounds *all;
 	struct kube_client *client;
 	enum ask_way via;
+	bool has_token; /* it is known, or that there is none */
 	const char *token;
 	int64_t deadline_ms;
 	struct asking *askings;
@@ -192,8 +196,10 @@ static void start(struct asking *asking)
 		return;
 	}
 	asking->target->view->way = ASK_TUNNEL;
-	asking->tunnel = ask_tunnel_start(asking->round->client, asking->target, asking->round->token,
-	                                  asking->round->deadline_ms, on_tunnel_done, asking);
+	asking->tunnel =
+	    ask_tunnel_start(asking->round->client, asking->target, asking->round->deadline_ms, on_tunnel_done, asking);
+	if (asking->round->has_token)
+		ask_tunnel_go(asking->tunnel, asking->round->token);
 }
 
 static size_t count_busy(const struct round *round)
@@ -213,7 +219,7 @@ static void start_waiting(struct rounds *all)
 		busy += count_busy(&all->items[i]);
 	for (struct round *round = all->items; round < all->items + all->count; round++)
 		for (size_t i = 0; i < round->count && busy < AT_ONCE; i++) {
-			if (round->askings[i].state != IS_WAITING)
+			if (round->askings[i].state != IS_WAITING || (round->via == ASK_EXEC && !round->has_token))
 				continue;
 			start(&round->askings[i]);
 			busy++;
@@ -356,15 +362,13 @@ static void on_tick(void *context)
 
 /* ------------------------------------------------------------------------------------------- all together */
 
-/* Asks the group with this token only (NULL: none). */
 static void begin_round(struct rounds *all, struct round *round, struct kube_client *client,
-                        const struct ask_group *group, const char *token)
+                        const struct ask_group *group)
 {
 	*round = (struct round){
 		.all = all,
 		.client = client,
 		.via = access_via(group->access),
-		.token = token,
 		.deadline_ms = group->deadline_ms,
 		.askings = xcalloc(group->count, sizeof(*round->askings)),
 		.count = group->count,
@@ -373,8 +377,22 @@ static void begin_round(struct rounds *all, struct round *round, struct kube_cli
 		round->askings[i].round = round;
 		round->askings[i].target = &group->targets[i];
 		group->targets[i].cache = &round->cache;
+		group->targets[i].in_one_trip = group->count <= FEW && kube_tunnel_is_far(client);
 	}
 	all->left += group->count;
+}
+
+static int give_token(struct round *round, const struct ask_group *group, struct err *err)
+{
+	if (group->find_token && group->find_token(group->context, err) < 0)
+		return -1;
+	round->token = access_token(group->access);
+	round->has_token = true;
+	for (size_t i = 0; i < round->count; i++)
+		if (round->askings[i].tunnel)
+			ask_tunnel_go(round->askings[i].tunnel, round->token);
+	start_waiting(round->all);
+	return 0;
 }
 
 /* interrupted: NULL if all are done. */
@@ -392,19 +410,21 @@ static void end_round(struct round *round, const struct err *interrupted)
 	free(round->askings);
 }
 
-int ask_rounds(struct kube_client *client, const struct ask_group *groups, const char *const *tokens, size_t count,
-               struct err *err)
+int ask_rounds(struct kube_client *client, const struct ask_group *groups, size_t count, struct err *err)
 {
 	struct loop *loop = kube_client_loop(client);
 	struct rounds all = { .items = xcalloc(count, sizeof(*all.items)), .count = count };
-	int status;
+	int status = 0;
 
 	for (size_t i = 0; i < count; i++)
-		begin_round(&all, &all.items[i], client, &groups[i], tokens[i]);
+		begin_round(&all, &all.items[i], client, &groups[i]);
 	all.timer = loop_timer_new(loop, on_tick, &all);
 	start_waiting(&all);
+	for (size_t i = 0; i < count && status == 0; i++)
+		status = give_token(&all.items[i], &groups[i], err);
 	loop_timer_set(all.timer, clock_monotonic_ms() + TICK_MS);
-	status = loop_run_all(loop, &all.left, err);
+	if (status == 0)
+		status = loop_run_all(loop, &all.left, err);
 	for (size_t i = 0; i < count; i++)
 		end_round(&all.items[i], status < 0 ? err : NULL);
 	loop_timer_free(all.timer);

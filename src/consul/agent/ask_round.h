@@ -6,8 +6,8 @@
 
 #include "consul/agent/ask.h"
 
-/* As ask_groups, with one token for each group only (NULL: none); borrowed, secret. */
-int ask_rounds(struct kube_client *client, const struct ask_group *groups, const char *const *tokens, size_t count,
-               struct err *err) __attribute__((warn_unused_result));
+/* As ask_groups, but each server is asked with one token only: the one that its group has after find_token. */
+int ask_rounds(struct kube_client *client, const struct ask_group *groups, size_t count, struct err *err)
+    __attribute__((warn_unused_result));
 
 #endif

@@ -21,6 +21,7 @@
 #include "targets.h"
 #include "consul/agent/tell.h"
 #include "volume_node.h"
+#include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"
 #include "util/buf.h"
 #include "util/clock.h"
@@ -28,8 +29,9 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Connections opened before it is known how many servers there are: most clusters have three. */
+/* Connections opened before it is known how many servers there are: most clusters have three, few more than seven. */
 #define WARM_CONNECTIONS 3
+#define FAR_CONNECTIONS  7
 
 /* All pods of the namespace are listed together with the StatefulSet, unless there are more than this: kubectl's page.
  */
@@ -455,7 +457,7 @@ static void begin(struct observing *observing, struct kube_client *client, struc
 	start_all(observing);
 }
 
-/* Everything that the questions to the servers need. */
+/* Everything that the tunnels to the servers need. */
 static int prepare(struct observing *observing, struct snapshot *snapshot, struct err *err)
 {
 	const struct observe_options *options = observing->options;
@@ -465,11 +467,19 @@ static int prepare(struct observing *observing, struct snapshot *snapshot, struc
 	if (options->wants & OBSERVE_SIGNALS)
 		observing->beside =
 		    beside_start(observing->client, snapshot, observing->calls[CALL_SET].json, options->deadline_ms);
-	return targets_find_token(observing->client, snapshot, options->access, options->deadline_ms, err);
+	return 0;
+}
+
+static int find_token(void *context, struct err *err)
+{
+	const struct observing *observing = context;
+	const struct observe_options *options = observing->options;
+
+	return targets_find_token(observing->client, observing->snapshot, options->access, options->deadline_ms, err);
 }
 
 /* Of all clusters. A silent server of one must not use up the time that the others need after this. */
-static int ask_all(struct kube_client *client, const struct observing *all, size_t count, struct err *err)
+static int ask_all(struct kube_client *client, struct observing *all, size_t count, struct err *err)
 {
 	struct ask_group *groups = xcalloc(count, sizeof(*groups));
 	int status;
@@ -481,6 +491,8 @@ static int ask_all(struct kube_client *client, const struct observing *all, size
 		groups[i].access = all[i].options->access;
 		groups[i].deadline_ms = all[i].options->deadline_ms - (count > 1 ? REST_MS : 0);
 		groups[i].again_ms = all[i].options->deadline_ms;
+		groups[i].find_token = find_token;
+		groups[i].context = &all[i];
 	}
 	status = ask_groups(client, groups, count, err);
 	for (size_t i = 0; i < count; i++)
@@ -524,7 +536,7 @@ void observe_all(struct kube_client *client, struct observed *clusters, size_t c
 
 	for (size_t i = 0; i < count; i++)
 		begin(&all[i], client, &clusters[i]);
-	kube_websocket_warm(client, WARM_CONNECTIONS);
+	kube_tunnel_warm(client, WARM_CONNECTIONS, FAR_CONNECTIONS);
 	for (size_t i = 0; i < count; i++)
 		(void)prepare(&all[i], all[i].snapshot, all[i].err);
 	(void)ask_all(client, all, count, &interrupted);

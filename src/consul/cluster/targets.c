@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "consul/model/manifest_keys.h"
+#include "consul/model/ports.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -25,6 +27,12 @@ static int cannot_ask(const struct server *server, struct err *err)
 	return 0;
 }
 
+/* With TLS, the servers of deploy keep their plain port on the loopback address. */
+static uint16_t plain_port_of(const struct snapshot *snapshot, const struct server *server)
+{
+	return str_equal(snapshot_set_of(snapshot, server)->managed_by, MANIFEST_MANAGED_BY) ? PORT_HTTP : 0;
+}
+
 struct ask_target *targets_of(struct snapshot *snapshot, size_t first, size_t *ret_count)
 {
 	struct ask_target *targets = xcalloc(snapshot->server_count, sizeof(*targets));
@@ -41,6 +49,7 @@ struct ask_target *targets_of(struct snapshot *snapshot, size_t first, size_t *r
 		targets[(*ret_count)++] = (struct ask_target){ .pod = &server->pod,
 			                                       .container = server->container,
 			                                       .agent = &server->agent,
+			                                       .plain_port = plain_port_of(snapshot, server),
 			                                       .view = &server->view };
 	}
 	return targets;
