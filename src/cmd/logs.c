@@ -41,7 +41,7 @@ static const struct option logs_option_table[] = {
 struct source {
 	char *pod;
 	char *container;
-	struct log_line last; /* that was shown; text NULL: none was */
+	struct log_line last; /* that was shown or skipped; text NULL: none was */
 };
 
 struct logs {
@@ -50,6 +50,8 @@ struct logs {
 	struct handle *handle;
 	struct source *sources;
 	size_t source_count;
+	int64_t begun_s;        /* by the API server's clock */
+	bool is_following;      /* the first round is over */
 	struct log_line folded; /* the last line that was shown with --errors; text NULL: none */
 	int64_t repeats;        /* how often it came again since then */
 };
@@ -87,8 +89,10 @@ static int find_servers(struct logs *logs, bool first, struct err *err)
 	if (handle_observe(logs->handle, OBSERVE_ANY_WORKLOAD, global_timeout_ms(context->global, TIMEOUT_MS),
 	                   &snapshot, err) < 0)
 		return -1;
-	if (first)
+	if (first) {
 		connect_tell_found(context, &snapshot);
+		logs->begun_s = snapshot.taken_at;
+	}
 	add_sources(logs, &snapshot);
 	if (logs->source_count == 0)
 		return err_set(err, ERR_NOT_FOUND, "%s in namespace %s has no servers that could have a log",
@@ -97,6 +101,12 @@ static int find_servers(struct logs *logs, bool first, struct err *err)
 }
 
 /* -------------------------------------------------------------------------------------------- reading */
+
+/* --tail 0 reads each server's last line without showing it: what follows that line is new. */
+static bool is_skipping(const struct logs *logs)
+{
+	return !logs->is_following && logs->options->tail == 0 && option_was_given(logs->context->words, "tail");
+}
 
 static char *log_path(const struct logs *logs, const struct source *source)
 {
@@ -113,9 +123,10 @@ static char *log_path(const struct logs *logs, const struct source *source)
 	buf_add_url(&path, source->container);
 	if (options->previous)
 		buf_adds(&path, "&previous=true");
-	if (source->last.text) {
+	if (logs->is_following) {
 		/* In whole seconds: what was shown is left out again. */
-		_cleanup_free_ char *since = clock_format_rfc3339(source->last.second);
+		_cleanup_free_ char *since =
+		    clock_format_rfc3339(source->last.text ? source->last.second : logs->begun_s);
 
 		buf_adds(&path, "&sinceTime=");
 		buf_add_url(&path, since);
@@ -123,7 +134,9 @@ static char *log_path(const struct logs *logs, const struct source *source)
 	}
 	if (options->since_ms > 0)
 		buf_addf(&path, "&sinceSeconds=%" PRId64, (options->since_ms + 999) / 1000);
-	if (tail_given || !all)
+	if (is_skipping(logs))
+		buf_adds(&path, "&tailLines=1");
+	else if (tail_given || !all)
 		buf_addf(&path, "&tailLines=%" PRId64, tail_given ? options->tail : (int64_t)TAIL);
 	return buf_detach(&path);
 }
@@ -215,12 +228,14 @@ static void show_folded(struct logs *logs, const struct log_line *line)
 
 static void show(struct logs *logs, const struct log_lines *lines)
 {
+	const bool skips = is_skipping(logs);
+
 	for (size_t i = 0; i < lines->count; i++) {
 		struct log_line *last = &logs->sources[lines->items[i].server].last;
 
-		if (logs->options->errors)
+		if (!skips && logs->options->errors)
 			show_folded(logs, &lines->items[i]);
-		else
+		else if (!skips)
 			print_line(logs, &lines->items[i]);
 		free(last->text);
 		*last = log_line_copy(&lines->items[i]);
@@ -243,6 +258,7 @@ static int run(struct logs *logs, struct err *err)
 		log_lines_release(&lines);
 		if (status < 0 || !logs->options->follow || ferror(logs->context->output))
 			return status;
+		logs->is_following = true;
 		if (handle_sleep(logs->handle, INTERVAL_MS, err) < 0)
 			return -1;
 		if (round % ROUNDS_PER_SNAPSHOT == 0 && find_servers(logs, false, err) < 0 &&

@@ -1,6 +1,7 @@
 /* `logs`: the logs of all servers, or why there is none. */
 #include "cli.h"
 
+#include <signal.h>
 #include <string.h>
 
 #include <criterion/criterion.h>
@@ -46,4 +47,35 @@ Test(logs, one_that_cannot_be_read_does_not_hide_the_others)
 	cr_assert(strstr(result.output, "consul-1 ") && strstr(result.output, "hello"), "%s", result.output);
 	cr_assert(strstr(result.error_output, "consul-2: pods "), "%s", result.error_output);
 	run_result_release(&result);
+}
+
+/* consul-0 has an old line, and consul-1 none. */
+Test(logs, follow_with_tail_0_prints_only_new_lines)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = LOG("*"), .query = "tailLines=0", .answer = { .body = "" } },
+		{ .path = LOG("consul-0"),
+		  .query = "tailLines=1",
+		  .answer = { .body = "2026-01-02T03:04:05.1Z old\n" } },
+		{ .path = LOG("consul-0"),
+		  .query = "sinceTime=2026-01-02T03%3A04%3A05Z",
+		  .answer = { .body = "2026-01-02T03:04:05.1Z old\n2026-01-02T03:04:05.2Z new\n" } },
+		{ .path = LOG("consul-1"),
+		  .query = "sinceTime=",
+		  .answer = { .body = "2026-01-02T03:04:06Z first\n" } },
+		{ .path = LOG("*"), .answer = { .body = "" } },
+		{ 0 },
+	};
+	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 2, .api.routes = routes });
+	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
+	struct running *running =
+	    run_start(&(struct run_options){ .argv = RUN_ARGV("logs", "-f", "--tail", "0"), .kubeconfig = kubeconfig });
+	struct run_result result;
+
+	cr_expect(run_wait_output(running, "first\n", 1, PATIENCE_LONG_MS));
+	run_signal(running, SIGINT);
+	run_finish(running, &result);
+	cr_assert_str_eq(result.output, "consul-0 new\nconsul-1 first\n");
+	run_result_release(&result);
+	cluster_stop(cluster);
 }
