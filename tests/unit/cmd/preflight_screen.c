@@ -16,10 +16,10 @@ static char more[] = "add nodes";
 static char untold[] = "no permission to read claims";
 
 static struct preflight_check items[] = {
-	{ "namespace", PREFLIGHT_FINE, fine, NULL, NULL },
-	{ "rights", PREFLIGHT_PROBLEM, lacks, paste_it, role },
-	{ "leftover claims", PREFLIGHT_UNKNOWN, untold, NULL, NULL },
-	{ "nodes", PREFLIGHT_NOTE, shared, more, NULL },
+	{ .name = "namespace", .outcome = PREFLIGHT_FINE, .text = fine },
+	{ .name = "rights", .outcome = PREFLIGHT_PROBLEM, .text = lacks, .hint = paste_it, .paste = role },
+	{ .name = "leftover claims", .outcome = PREFLIGHT_UNKNOWN, .text = untold },
+	{ .name = "nodes", .outcome = PREFLIGHT_NOTE, .text = shared, .hint = more },
 };
 
 static const struct preflight found = { items, ARRAY_SIZE(items) };
@@ -99,7 +99,9 @@ Test(preflight_screen, no_sign_beyond_ascii_without_utf8)
 Test(preflight_screen, escapes_in_foreign_names_are_shown_not_obeyed)
 {
 	char evil[] = "\033[2Jno class\r", sentence[] = "see \033]0;x\007", line[] = "one \033[1m\ntwo\t";
-	struct preflight_check item = { "owner", PREFLIGHT_PROBLEM, evil, sentence, line };
+	struct preflight_check item = {
+		.name = "owner", .outcome = PREFLIGHT_PROBLEM, .text = evil, .hint = sentence, .paste = line
+	};
 	_cleanup_free_ char *text = screen(&(struct preflight){ &item, 1 }, &(struct term){ .utf8 = true });
 
 	cr_assert_null(strchr(text, '\033'));
