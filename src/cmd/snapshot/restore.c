@@ -63,26 +63,32 @@ struct restoring {
 
 /* ----------------------------------------------------------------------------------------- what there is */
 
-static int find_leader(struct restoring *restoring, struct err *err)
+static int check_leader(const struct restoring *restoring, struct err *err)
 {
-	if (pick_server(restoring->context, NULL, &restoring->snapshot, &restoring->leader, err) < 0)
-		return -1;
 	if (restoring->leader->view.self.role == RAFT_LEADER)
 		return 0;
 	err_set(err, ERR_UNAVAILABLE, "no server is the leader, and only the leader can restore a snapshot");
 	return where_hint_command(err, handle_where(restoring->handle), "to see why", "health");
 }
 
-/* It needs the same way and nearly the same rights as the restore: what would stop that shows before the plan. */
-static int measure(struct restoring *restoring, struct err *err)
+/*
+ * The census needs the same way and nearly the same rights as the restore: what would stop that shows before the plan.
+ * Servers that refuse the token may not tell who leads.
+ */
+static int look(struct restoring *restoring, struct err *err)
 {
 	const struct access *access = &restoring->handle->access;
 	bool token_unknown;
 
+	snapshot_release(&restoring->snapshot);
+	if (pick_server_for_user(restoring->context, NULL, &restoring->snapshot, &restoring->leader, err) < 0 ||
+	    (restoring->leader->view.self_known && check_leader(restoring, err) < 0))
+		return -1;
 	if (census_take(restoring->handle->client, restoring->leader, access, restoring->deadline_ms,
 	                &restoring->present, &token_unknown, err) == 0)
-		return 0;
-	if (!token_unknown || access->given || !access->found || !access_is_secured(&restoring->snapshot.set))
+		return check_leader(restoring, err);
+	if (restoring->lacks_token || !token_unknown || access->given || !access->found ||
+	    !access_is_secured(&restoring->snapshot.set))
 		return -1;
 	restoring->lacks_token = true;
 	err_release(err);
@@ -180,8 +186,9 @@ static int restore(struct restoring *restoring, struct err *err)
 	const struct progress progress = { .tell = tell_line, .context = restoring };
 	FILE *output = restoring->context->output;
 
-	if (restoring->lacks_token && restore_mend_acls(handle->client, &restoring->snapshot, &handle->access,
-	                                                &progress, restoring->deadline_ms, err) < 0)
+	if (restoring->lacks_token && (restore_mend_acls(handle->client, &restoring->snapshot, &handle->access,
+	                                                 &progress, restoring->deadline_ms, err) < 0 ||
+	                               look(restoring, err) < 0))
 		return err_wrap(err, "cannot restore %s", restoring->file.shown);
 	if (restoring->options->backup_path &&
 	    save_snapshot_of(restoring->leader, handle, restoring->options->backup_path, restoring->deadline_ms, output,
@@ -257,8 +264,7 @@ static int run(struct restoring *restoring, int *ret_exit_code, struct err *err)
 	if (snapshot_file_read(context, context->words->operands.items[0], true, &restoring->file, err) < 0)
 		return -1;
 	restoring->deadline_ms = clock_monotonic_ms() + timeout_ms;
-	if (connect_open(context, &restoring->handle, err) < 0 || find_leader(restoring, err) < 0 ||
-	    measure(restoring, err) < 0)
+	if (connect_open(context, &restoring->handle, err) < 0 || look(restoring, err) < 0)
 		return -1;
 	print_plan(restoring);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE)
