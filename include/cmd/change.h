@@ -58,6 +58,7 @@ struct change_run {
 	struct term_live live;  /* on context->messages */
 	char *title;            /* "scale 5 in namespace consul": first line of the live block */
 	bool saved;             /* change->backup_path was written */
+	int64_t replicas;       /* before the first step; 0: not known */
 	int64_t started_ms;     /* of the current part: before or after the question */
 	int64_t deadline_ms;
 };
@@ -110,6 +111,10 @@ extern const char *const change_dry_run_choices[]; /* "none", "client" */
 #define CHANGE_OPTION_YES(type_, member_)                                                                              \
 	{ .name = "yes", .letter = 'y', .kind = OPTION_FLAG, OPTION_AT(type_, member_),                                \
 	  .help = "Do not ask for confirmation. Required in scripts." }
+
+#define CHANGE_OPTION_SKIP_PREFLIGHT(type_, member_)                                                                   \
+	{ .name = "skip-preflight", .kind = OPTION_FLAG, OPTION_AT(type_, member_),                                    \
+	  .help = "Do not check whether new pods can start, for example if nodes are added later." }
 
 #define CHANGE_OPTION_DRY_RUN(type_, member_)                                                                          \
 	{ .name = "dry-run", .kind = OPTION_CHOICE, OPTION_AT(type_, member_), .choices = change_dry_run_choices,      \

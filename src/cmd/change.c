@@ -271,6 +271,19 @@ static int look_first(struct change_run *run, struct snapshot *ret_snapshot, str
 	return status;
 }
 
+/* A server was added that does not start: the way back to the servers that the run began with. */
+static void hint_to_scale_back(const struct change_run *run, const struct act_result *result, struct err *err)
+{
+	int64_t size = snapshot_size_with(&result->last, run->replicas);
+	_cleanup_free_ char *words = NULL;
+
+	if (run->replicas == 0 || !result->seen || result->last.set.replicas <= run->replicas ||
+	    run->change->goal.kind != GOAL_SCALE || err->kind == ERR_CONFLICT)
+		return;
+	words = xasprintf("scale %lld%s", (long long)run->replicas, size < 3 || size % 2 == 0 ? " --force" : "");
+	where_hint_command(err, handle_where(run->handle), "to go back", words);
+}
+
 int change_act(struct change_run *run, struct err *err)
 {
 	struct change_telling telling = { .run = run };
@@ -278,10 +291,12 @@ int change_act(struct change_run *run, struct err *err)
 	struct act_result result = ACT_RESULT_INIT;
 	int status = act(&run->world, &options, &result, err);
 
-	if (status < 0)
+	if (status < 0) {
 		tell_left(run, &result, err);
-	else
+		hint_to_scale_back(run, &result, err);
+	} else {
 		term_live_clear(&run->live);
+	}
 	act_result_release(&result);
 	change_telling_release(&telling);
 	return status;
@@ -365,8 +380,10 @@ static int hint_to_go_on(const struct change_run *run, struct err *err)
 	_cleanup_free_ char *command = where_command(handle_where(run->handle), run->change->again);
 	_cleanup_free_ char *path =
 	    run->change->backup_path && !run->saved ? shell_word(run->change->backup_path) : NULL;
-	_cleanup_free_ char *whole = xasprintf("%s%s%s%s", command, path ? " --snapshot " : "", path ? path : "",
-	                                       option_was_given(run->context->words, "yes") ? " --yes" : "");
+	_cleanup_free_ char *whole =
+	    xasprintf("%s%s%s%s%s", command, path ? " --snapshot " : "", path ? path : "",
+	              option_was_given(run->context->words, "skip-preflight") ? " --skip-preflight" : "",
+	              option_was_given(run->context->words, "yes") ? " --yes" : "");
 
 	return err_add_hint(err, "to go on from here", whole);
 }
@@ -481,6 +498,7 @@ static int look_and_decide(struct change_run *run, struct err *err)
 	change_begin_clock(run);
 	if (look_first(run, &outlook.snapshot, err) < 0)
 		return change_hint_health(run, err);
+	run->replicas = outlook.snapshot.set.replicas;
 	assess(&outlook.snapshot, &outlook.assessment);
 	if (!run->change->handle)
 		connect_tell_found(run->context, &outlook.snapshot);

@@ -13,6 +13,7 @@
 #include "cmd/save.h"
 #include "consul/health/backup_command.h"
 #include "consul/cluster/data_home.h"
+#include "consul/plan/comeback.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -198,10 +199,15 @@ static int carry_out(struct failover *failover, const struct snapshot *first, st
 static void add_notes(const struct failover_options *options, const struct snapshot *snapshot, const struct term *term,
                       struct buf *out)
 {
-	_cleanup_free_ char *warning = data_home_warning(snapshot), *line = NULL;
+	_cleanup_strv_ struct strv notes = STRV_INIT;
+	char *warning = data_home_warning(snapshot);
 
-	if (warning) {
-		line = xasprintf("note: %s", warning);
+	if (warning)
+		strv_take(&notes, warning);
+	comeback_crash_notes(snapshot, &notes);
+	for (size_t i = 0; i < notes.count; i++) {
+		_cleanup_free_ char *line = xasprintf("note: %s", notes.items[i]);
+
 		change_screen_line(out, term, line, "      ");
 	}
 	if (!options->backup_path)

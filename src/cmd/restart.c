@@ -13,6 +13,7 @@
 struct restart_options {
 	const char *older_than;
 	bool yes;
+	bool skip_preflight;
 	enum change_dry_run dry_run;
 };
 
@@ -23,6 +24,7 @@ static const struct option restart_option_table[] = {
 	               "such as 2h. All servers unless given."),
 	CHANGE_OPTION_YES(struct restart_options, yes),
 	CHANGE_OPTION_DRY_RUN(struct restart_options, dry_run),
+	CHANGE_OPTION_SKIP_PREFLIGHT(struct restart_options, skip_preflight),
 	{ 0 },
 };
 
@@ -67,7 +69,9 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	struct handle *handle = NULL;
 	_cleanup_free_ char *time = NULL, *names = shell_words(pods), *again = NULL;
 	struct change change = {
-		.goal = { .kind = GOAL_ROLLOUT, .servers = pods->count > 0 ? pods : NULL },
+		.goal = { .kind = GOAL_ROLLOUT,
+		          .unchecked = options->skip_preflight,
+		          .servers = pods->count > 0 ? pods : NULL },
 		.label = "restart",
 		.yes = options->yes,
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
@@ -96,7 +100,8 @@ const struct command cmd_restart = {
 	.description = "Restarts all servers, or those that you name, one at a time, the leader last. The next server "
 	               "restarts when the one "
 	               "before it votes again. "
-	               "The steps are shown first; then you are asked. No step starts that could cost the quorum.\n\n"
+	               "The steps are shown first; then you are asked. No step starts that could cost the quorum, or "
+	               "if it is known that the server would not come back.\n\n"
 	               "--timeout is 15m unless given.",
 	.examples = "# Which steps would it take?\n"
 	            "kubectl consul restart -n consul --dry-run\n"

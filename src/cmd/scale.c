@@ -14,6 +14,7 @@ struct scale_options {
 	int64_t replicas;
 	bool yes;
 	bool force;
+	bool skip_preflight;
 	const char *backup_path;
 	bool delete_claims;
 	enum change_dry_run dry_run;
@@ -34,6 +35,7 @@ static const struct option scale_option_table[] = {
 	OPTION(struct scale_options, force, OPTION_FLAG, "force",
 	       .help = "Allow an even number of servers, or fewer than 3, and new servers with data older than 7 days, "
 	               "which Consul refuses by default. All other safety rules still apply."),
+	CHANGE_OPTION_SKIP_PREFLIGHT(struct scale_options, skip_preflight),
 	OPTION(struct scale_options, replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX,
 	       .value_name = "N", .complete = COMPLETE_SIZE, .help = "The same as N, for users of `kubectl scale`."),
 	{ 0 },
@@ -70,7 +72,10 @@ static int run_scale(const struct cmd_context *context, int *ret_exit_code, stru
 	const struct scale_options *options = context->options;
 	_cleanup_free_ char *label = NULL, *again = NULL;
 	struct change change = {
-		.goal = { .kind = GOAL_SCALE, .force = options->force, .delete_claims = options->delete_claims },
+		.goal = { .kind = GOAL_SCALE,
+		          .unchecked = options->skip_preflight,
+		          .force = options->force,
+		          .delete_claims = options->delete_claims },
 		.backup_path = options->backup_path,
 		.yes = options->yes,
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,

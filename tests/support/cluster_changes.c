@@ -171,9 +171,10 @@ size_t cluster_changes_writes(const struct cluster_changes *changes)
 	size_t count = 0;
 
 	for (size_t i = 0; i < apiserver_request_total(api); i++) {
-		const char *method = apiserver_request_at(api, i)->method;
+		const struct apiserver_request *request = apiserver_request_at(api, i);
 
-		count += !str_equal(method, "GET") && !str_equal(method, "STDIN");
+		count += !str_equal(request->method, "GET") && !str_equal(request->method, "STDIN") &&
+		         !str_equal(request->query, "dryRun=All");
 	}
 	return count;
 }

@@ -56,7 +56,8 @@ struct act_options {
 
 /*
  * The first observation, before the user is asked to confirm: a snapshot from which the goal can be planned. While the plan
- * is a refusal that may pass, it observes again, for ACT_PATIENCE_MS at most. options as for act. The caller releases
+ * is a refusal that may pass, it observes again, for ACT_PATIENCE_MS at most. The snapshot has its obstacles if the goal needs
+ * new pods. options as for act. The caller releases
  * ret_snapshot (SNAPSHOT_INIT) in either case.
  */
 int act_look(const struct world *world, const struct act_options *options, struct snapshot *ret_snapshot,

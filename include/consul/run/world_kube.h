@@ -1,13 +1,14 @@
 /*
  * consul/run/world_kube.h - the real world of consul/run/world.h: Kubernetes, and the servers in its pods.
  *
- * Each function blocks for at most: observe and inspect 8 s, tell 10 s (leave 3 s, since an agent answers only after it has
+ * Each function blocks for at most: observe, foresee and inspect 8 s, tell 10 s (leave 3 s, since an agent answers only after it has
  * left), set_expect 13 s (kubelets need time to notice it), each of the others 10 s; and never beyond the handle's deadline.
  *
  * set_expect applies the ConfigMap as deploy does. ERR_REFUSED: another field manager owns that field.
  *
  * RBAC beyond observe's: patch on statefulsets/scale; patch on configmaps; delete on persistentvolumeclaims, and on
- * pods (rollout); list on events (optional, for explain); and what kube/objects/lease.h, consul/agent/tell.h,
+ * pods (rollout); list on events (optional, for explain); and what consul/cluster/foresee.h, kube/objects/lease.h,
+ * consul/agent/tell.h,
  * consul/agent/crash.h and consul/cluster/remains.h name.
  */
 #ifndef CONSUL_WORLD_KUBE_H

@@ -125,6 +125,8 @@ static int change(struct deploying *deploying, const struct goal *goal, const ch
 		.handle = deploying->handle,
 	};
 
+	/* A dry run has not applied the new template: deploy_preflight has checked that. */
+	change.goal.unchecked = dry_run || deploying->options->skip_preflight;
 	return change_run(deploying->context, &change, err);
 }
 

@@ -3,7 +3,9 @@
 
 #include "cmd/screen/difference.h"
 #include "cmd/screen/preflight.h"
+#include "consul/cluster/foresee.h"
 #include "consul/manifest/difference.h"
+#include "consul/plan/comeback.h"
 #include "consul/preflight/preflight.h"
 #include "deploying.h"
 #include "util/clock.h"
@@ -136,6 +138,52 @@ static int refuse(size_t problems, struct err *err)
 	               problems == 1 ? "" : "s");
 }
 
+/* Follows the plan as far as it goes. Other refusals than rule 8 may pass, and are left to the run. */
+static int check_goal(const struct deploying *deploying, struct snapshot *snapshot, const struct goal *goal,
+                      struct err *err)
+{
+	const struct deploy_options *options = deploying->options;
+	_cleanup_(steps_release) struct steps steps = STEPS_INIT;
+	_cleanup_(plan_release) struct plan last = PLAN_INIT;
+	_cleanup_strv_ struct strv notes = STRV_INIT;
+
+	/* A real run has them in its plan. */
+	if (options->mode == DEPLOY_PREFLIGHT || options->dry_run != CMD_DRY_RUN_NONE)
+		comeback_notes(snapshot, goal, &notes);
+	for (size_t i = 0; i < notes.count; i++)
+		cmd_tell(deploying->context, "Warning: %s", notes.items[i]);
+	plan_forward(snapshot, goal, &steps, &last);
+	return last.kind == PLAN_REFUSE && last.rule == RULE_COMES_BACK ? plan_refusal(&last, err) : 0;
+}
+
+/* Rule 8 for the template that is about to be applied. */
+static int check_comeback(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, struct err *err)
+{
+	const struct goal rollout = { .kind = GOAL_ROLLOUT };
+	const struct goal scale = { .kind = GOAL_SCALE, .replicas = deploying->options->replicas };
+	const struct apply_object *set = deploy_plan_set(plan);
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_strv_ struct strv objects = STRV_INIT;
+	struct foresee_plan planned = { .template = json_at(set->json, "spec.template"), .objects = &objects };
+
+	if (!restarts && scale.replicas <= json_int_at(set->live, "spec.replicas", 1))
+		return 0;
+	for (size_t i = 0; i < plan->objects.count; i++)
+		strv_add(&objects, plan->objects.items[i].resource);
+	/* Its keys are completed before the servers restart. */
+	if (plan->acls)
+		strv_addf(&objects, "secret/%s-acl", plan->sets.items[0]);
+	if (deploy_observe(deploying, plan->sets.items[0], &snapshot, err) < 0 ||
+	    foresee(deploying->handle->client, &planned, clock_monotonic_ms() + HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+		return -1;
+	if (restarts) {
+		plan_predict_template(&snapshot);
+		if (check_goal(deploying, &snapshot, &rollout, err) < 0)
+			return -1;
+	}
+	return scale.replicas > snapshot.set.replicas ? check_goal(deploying, &snapshot, &scale, err) : 0;
+}
+
 int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, size_t at_least,
                      struct err *err)
 {
@@ -174,5 +222,7 @@ int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan
 		status = problems >= at_least ? refuse(problems, err) : 0;
 	}
 	preflight_release(&found);
-	return status;
+	if (status < 0 || !plan->exists || plan->blind || options->files.count > 0 || deploying->upgrade.refusal)
+		return status;
+	return check_comeback(deploying, plan, restarts, err);
 }

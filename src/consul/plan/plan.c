@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "consul/plan/comeback.h"
 #include "consul/plan/data_guard.h"
 #include "consul/plan/planning.h"
 #include "consul/cluster/waiting.h"
@@ -28,6 +29,7 @@ const char *rule_name(enum rule rule)
 		[RULE_SIZE] = "an odd number of servers, 3 or more",
 		[RULE_OLD_DATA] = "no server starts with data that is too old",
 		[RULE_DATA] = "the last copy of the data is never erased",
+		[RULE_COMES_BACK] = "no server is stopped or added that cannot start",
 		[RULE_ONE_CLUSTER] = "a joining server never starts a separate cluster",
 	};
 
@@ -246,17 +248,20 @@ static void check_arithmetic(struct planning *planning)
 	step_release(&step);
 }
 
-/* Rule 7 for every step. */
-static void check_data(struct planning *planning)
+typedef int step_guard(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
+                       struct err *err);
+
+/* Rules 7 and 8 for every step. */
+static void check_guard(struct planning *planning, step_guard *guard, enum rule rule)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct plan *plan = planning->plan;
 	struct step step = plan->step;
 
-	if (plan->kind != PLAN_STEP || data_guard_step(planning->snapshot, planning->goal, &step, &err) == 0)
+	if (plan->kind != PLAN_STEP || guard(planning->snapshot, planning->goal, &step, &err) == 0)
 		return;
 	plan->step = (struct step)STEP_INIT;
-	plan_refuse(planning, RULE_DATA, err.kind == ERR_UNAVAILABLE, NULL, "%s", err.message);
+	plan_refuse(planning, rule, err.kind == ERR_UNAVAILABLE, NULL, "%s", err.message);
 	plan->hint = TAKE(err.hint);
 	step_release(&step);
 }
@@ -287,7 +292,8 @@ void plan_next(const struct snapshot *snapshot, const struct goal *goal, struct 
 	if (!decides(&planning))
 		ret_plan->kind = PLAN_DONE;
 	check_arithmetic(&planning);
-	check_data(&planning);
+	check_guard(&planning, data_guard_step, RULE_DATA);
+	check_guard(&planning, comeback_guard_step, RULE_COMES_BACK);
 	diagnosis_release(&planning.diagnosis);
 	assessment_release(&planning.assessment);
 }

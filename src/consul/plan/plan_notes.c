@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/cluster/data_home.h"
+#include "consul/plan/comeback.h"
 #include "consul/plan/planning.h"
 #include "consul/agent/tell.h"
 #include "consul/model/value.h"
@@ -215,6 +216,7 @@ void plan_notes(const struct snapshot *snapshot, const struct goal *goal, struct
 		note_leader(&diagnosis, goal, list);
 		break;
 	}
+	comeback_notes(snapshot, goal, list);
 	if (goal->kind != GOAL_REAP)
 		note_data(snapshot, goal, list);
 	if (!goal->servers || goal->servers->count == 0)

@@ -6,6 +6,7 @@
 #include "consul/cluster/waiting.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
+#include "consul/plan/comeback.h"
 #include "consul/run/turns.h"
 #include "recovering.h"
 #include "util/mem.h"
@@ -158,12 +159,31 @@ static int observe_settled(struct acting *acting, struct err *err)
 	return status;
 }
 
+/* Rule 8: the servers that get peers.json are killed, and they have the only data that is left. */
+static int check_comeback(const struct world *world, struct recovery_look *look, struct err *err)
+{
+	struct recovery *recovery = &look->recovery;
+
+	if (!world->foresee || recovery->kind == RECOVERY_REFUSED || !recovery->peers_json)
+		return 0;
+	if (world->foresee(world->context, &look->snapshot, err) < 0)
+		return -1;
+	for (size_t i = 0; i < recovery->count; i++)
+		if (recovery_gets_peers(recovery, &recovery->servers[i]) &&
+		    comeback_guard_crash(&look->snapshot, recovery->servers[i].server, err) < 0)
+			return -1;
+	comeback_crash_notes(&look->snapshot, &recovery->notes);
+	return 0;
+}
+
 int recovery_look(const struct world *world, const struct recovery_act_options *options, struct recovery_look *ret_look,
                   struct err *err)
 {
 	struct acting acting = { .world = world, .options = options, .now = RECOVERY_LOOK_INIT };
 	int status = observe_settled(&acting, err);
 
+	if (status == 0)
+		status = check_comeback(world, &acting.now, err);
 	*ret_look = acting.now;
 	return status;
 }
@@ -407,6 +427,8 @@ int recovery_act(const struct world *world, const struct recovery_act_options *o
 	acting.now = (struct recovery_look)RECOVERY_LOOK_INIT;
 	if (status == 0)
 		status = check_agreed(agreed, &seen.recovery, err);
+	if (status == 0)
+		status = check_comeback(world, &seen, err);
 	if (status == 0)
 		status = carry_out(&acting, &seen, ret_begun, err);
 	free(acting.undone);

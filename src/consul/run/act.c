@@ -5,6 +5,7 @@
 
 #include "act_run.h"
 #include "consul/cluster/owner_way.h"
+#include "consul/plan/comeback.h"
 #include "util/clock.h"
 #include "util/mem.h"
 
@@ -227,6 +228,26 @@ static int check_replicas(struct run *run, struct err *err)
 	    "find out who did it (an autoscaler, a GitOps controller, a colleague), and agree on the number first");
 }
 
+/* What would keep a pod from starting is read anew before each step that needs one: a run may take hours. */
+static int make_plan(struct run *run, struct plan *plan, struct err *err)
+{
+	struct snapshot *seen = &run->result->last;
+	const struct step *pending = run->result->pending;
+
+	plan_next(seen, &run->goal, plan);
+	if (!run->world->foresee || plan->kind != PLAN_STEP || !comeback_concerns_step(seen, &run->goal, &plan->step) ||
+	    (pending && step_equal(pending, &plan->step)))
+		return 0;
+	plan_release(plan);
+	if (run->world->foresee(run->world->context, seen, err) < 0)
+		return -1;
+	plan_next(seen, &run->goal, plan);
+	/* The step before it is over, although no other one begins. */
+	if (plan->kind == PLAN_REFUSE)
+		act_finish_step(run);
+	return 0;
+}
+
 /* A turns.act: the next step, a wait, or the end. */
 static int pursue_goal(void *context, bool *ret_over, struct err *err)
 {
@@ -238,7 +259,8 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 	    (run->goal.kind == GOAL_SCALE && check_replicas(run, err) < 0))
 		return -1;
 	act_note_gone(run);
-	plan_next(&run->result->last, &run->goal, &plan);
+	if (make_plan(run, &plan, err) < 0)
+		return -1;
 	if (plan.kind != PLAN_REFUSE)
 		run->refused_since_ms = CLOCK_NEVER;
 	switch (plan.kind) {
@@ -332,7 +354,9 @@ int act_look(const struct world *world, const struct act_options *options, struc
 	*ret_snapshot = result.last;
 	result.last = (struct snapshot)SNAPSHOT_INIT;
 	act_result_release(&result);
-	return status;
+	if (status < 0 || !world->foresee || !comeback_concerns_goal(ret_snapshot, options->goal))
+		return status;
+	return world->foresee(world->context, ret_snapshot, err);
 }
 
 void act_result_release(struct act_result *result)

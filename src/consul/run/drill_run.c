@@ -1,6 +1,7 @@
 /* The loops of include/consul/run/drill.h: before the crash, and after it. */
 #include "consul/run/drill.h"
 
+#include "consul/plan/comeback.h"
 #include "consul/run/turns.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -78,12 +79,25 @@ static int choose(void *context, bool *ret_over, struct err *err)
 	return status;
 }
 
+/* Rule 8 for the server that was chosen. */
+static int check_comeback(struct drilling *drilling, struct err *err)
+{
+	const struct world *world = drilling->world;
+
+	if (world->foresee && world->foresee(world->context, &drilling->snapshot, err) < 0)
+		return -1;
+	return comeback_guard_crash(&drilling->snapshot, snapshot_server_by_name(&drilling->snapshot, drilling->pod),
+	                            err);
+}
+
 int drill_look(const struct world *world, const struct drill_options *options, struct snapshot *ret_snapshot,
                const char **ret_pod, struct err *err)
 {
 	struct drilling drilling = { .world = world, .options = options, .snapshot = SNAPSHOT_INIT };
 	int status = run_turns(&drilling, choose, ACT_INTERVAL_MS, err);
 
+	if (status == 0)
+		status = check_comeback(&drilling, err);
 	*ret_snapshot = drilling.snapshot;
 	*ret_pod = status == 0 ? drilling.pod : NULL;
 	return status;
@@ -179,6 +193,8 @@ int drill_run(const struct world *world, const struct drill_options *options, st
 	int status = run_turns(&drilling, choose, ACT_INTERVAL_MS, err);
 	int64_t seen_ms = turns_now(&drilling.turns);
 
+	if (status == 0)
+		status = check_comeback(&drilling, err);
 	if (status == 0 && options->prepare)
 		status = options->prepare(options->context, &drilling.snapshot, drilling.pod, err);
 	if (status == 0)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "consul/cluster/expect.h"
+#include "consul/cluster/foresee.h"
 #include "consul/model/manifest_keys.h"
 #include "consul/cluster/remains.h"
 #include "consul/agent/tell.h"
@@ -29,6 +30,13 @@
 static int world_observe(void *context, struct snapshot *ret_snapshot, struct err *err)
 {
 	return handle_observe(context, OBSERVE_FOR_CHANGE, OBSERVE_MS, ret_snapshot, err);
+}
+
+static int world_foresee(void *context, struct snapshot *seen, struct err *err)
+{
+	const struct handle *handle = context;
+
+	return foresee(handle->client, NULL, handle_in_ms(handle, OBSERVE_MS), seen, err);
 }
 
 static int world_keep(void *context, struct err *err)
@@ -287,6 +295,7 @@ void world_kube(struct handle *handle, struct world *ret_world)
 	*ret_world = (struct world){
 		.context = handle,
 		.observe = world_observe,
+		.foresee = world_foresee,
 		.keep = world_keep,
 		.set_replicas = world_set_replicas,
 		.tell = world_tell,

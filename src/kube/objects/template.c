@@ -1,0 +1,169 @@
+/* See include/kube/objects/template.h. */
+#include "kube/objects/template.h"
+
+#include <stdlib.h>
+
+#include "util/json.h"
+#include "util/mem.h"
+
+#define FORBIDDEN "is forbidden: "
+
+/* ------------------------------------------------------------------------------------------ the pod */
+
+static cJSON *copy_of(const cJSON *json)
+{
+	return cJSON_IsObject(json) ? cJSON_Duplicate(json, true) : cJSON_CreateObject();
+}
+
+static void add_claims(const cJSON *set, const char *pod_name, cJSON *spec)
+{
+	cJSON *volumes = cJSON_GetObjectItemCaseSensitive(spec, "volumes");
+	const cJSON *claim;
+
+	if (!cJSON_IsArray(volumes)) {
+		volumes = cJSON_CreateArray();
+		json_set(spec, "volumes", volumes);
+	}
+	cJSON_ArrayForEach (claim, json_at(set, "spec.volumeClaimTemplates")) {
+		const char *name = json_string_at(claim, "metadata.name");
+
+		if (name && !json_named(volumes, name))
+			cJSON_AddItemToArray(
+			    volumes,
+			    json_object("name", json_string(name), "persistentVolumeClaim",
+			                json_object("claimName", json_stringf("%s-%s", name, pod_name), NULL), NULL));
+	}
+}
+
+/* Policies often refuse pods that no controller owns. NULL: the owner does not exist yet. */
+static cJSON *owned_by(const cJSON *set)
+{
+	const char *uid = json_string_at(set, "metadata.uid");
+
+	if (!uid)
+		return NULL;
+	return json_array(json_object("apiVersion", json_string("apps/v1"), "kind", json_string("StatefulSet"), "name",
+	                              json_string(json_string_at(set, "metadata.name")), "uid", json_string(uid),
+	                              "controller", json_bool(true), NULL));
+}
+
+cJSON *kube_template_pod(const cJSON *template, const cJSON *owner, const char *name)
+{
+	cJSON *spec = copy_of(json_get(template, "spec")), *labels = copy_of(json_at(template, "metadata.labels"));
+	cJSON *metadata = json_object("name", json_string(name), "labels", labels, "annotations",
+	                              copy_of(json_at(template, "metadata.annotations")), NULL);
+
+	if (str_equal(json_string_at(owner, "kind"), "StatefulSet")) {
+		json_set(labels, "statefulset.kubernetes.io/pod-name", json_string(name));
+		json_set(metadata, "ownerReferences", owned_by(owner));
+		add_claims(owner, name, spec);
+	}
+	return json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata", metadata, "spec",
+	                   spec, NULL);
+}
+
+enum kube_admission kube_admission_of(const struct kube_call *call, const char **ret_reason)
+{
+	const char *message = call->err.message, *forbidden = message ? strstr(message, FORBIDDEN) : NULL;
+	const char *reason = forbidden ? forbidden + strlen(FORBIDDEN) : message;
+
+	*ret_reason = NULL;
+	/* Only a pod that was admitted can collide with another one of its name. */
+	if (!message || call->err.kind == ERR_CONFLICT)
+		return KUBE_ADMITTED;
+	*ret_reason = reason;
+	if (strstr(reason, "error looking up service account"))
+		return KUBE_ADMISSION_NO_ACCOUNT;
+	if (str_starts_with(reason, "exceeded quota"))
+		return KUBE_ADMISSION_NO_ROOM;
+	if (!*reason || str_starts_with(reason, "User \"") || str_starts_with(reason, "status unknown for quota"))
+		return KUBE_ADMISSION_UNKNOWN;
+	/* A webhook that cannot be called fails the request only if it is meant to. */
+	if (forbidden || call->http_status == 422 || strstr(reason, "denied the request") ||
+	    strstr(reason, "failed calling webhook"))
+		return KUBE_ADMISSION_REFUSED;
+	return KUBE_ADMISSION_UNKNOWN;
+}
+
+/* ------------------------------------------------------------------------------------ what it needs */
+
+static struct kube_need *need(struct kube_needs *needs, const char *kind, const char *name)
+{
+	for (size_t i = 0; i < needs->count; i++)
+		if (str_equal(needs->items[i].kind, kind) && str_equal(needs->items[i].name, name))
+			return &needs->items[i];
+	needs->items = xreallocarray(needs->items, needs->count + 1, sizeof(*needs->items));
+	needs->items[needs->count] = (struct kube_need){ .kind = kind, .name = xstrdup(name) };
+	return &needs->items[needs->count++];
+}
+
+/* reference has the object's name, and may have one key, or items with keys. */
+static void add_reference(struct kube_needs *needs, const char *kind, const cJSON *reference, bool for_variables)
+{
+	const char *name = json_string_at(reference, json_get(reference, "secretName") ? "secretName" : "name");
+	const char *key = json_string_at(reference, "key");
+	struct kube_need *added;
+	const cJSON *item;
+
+	if (str_is_empty(name) || json_bool_at(reference, "optional", false))
+		return;
+	added = need(needs, kind, name);
+	added->for_variables |= for_variables;
+	if (key)
+		strv_add_once(&added->keys, key);
+	cJSON_ArrayForEach (item, json_get(reference, "items"))
+		if ((key = json_string_at(item, "key")))
+			strv_add_once(&added->keys, key);
+}
+
+static void add_files(struct kube_needs *needs, const cJSON *source)
+{
+	add_reference(needs, "secret", json_get(source, "secret"), false);
+	add_reference(needs, "configmap", json_get(source, "configMap"), false);
+}
+
+static void add_variables(struct kube_needs *needs, const cJSON *containers)
+{
+	const cJSON *container, *item;
+
+	cJSON_ArrayForEach (container, containers) {
+		cJSON_ArrayForEach (item, json_get(container, "env")) {
+			add_reference(needs, "secret", json_at(item, "valueFrom.secretKeyRef"), true);
+			add_reference(needs, "configmap", json_at(item, "valueFrom.configMapKeyRef"), true);
+		}
+		cJSON_ArrayForEach (item, json_get(container, "envFrom")) {
+			add_reference(needs, "secret", json_get(item, "secretRef"), true);
+			add_reference(needs, "configmap", json_get(item, "configMapRef"), true);
+		}
+	}
+}
+
+void kube_needs_of(const cJSON *spec, struct kube_needs *needs)
+{
+	const char *account = json_string_at(spec, "serviceAccountName");
+	const cJSON *volume, *source;
+
+	/* Kubernetes creates the default account again by itself. */
+	if (!str_is_empty(account) && !str_equal(account, "default"))
+		need(needs, "serviceaccount", account);
+	cJSON_ArrayForEach (volume, json_get(spec, "volumes")) {
+		add_files(needs, volume);
+		cJSON_ArrayForEach (source, json_at(volume, "projected.sources"))
+			add_files(needs, source);
+	}
+	add_variables(needs, json_get(spec, "initContainers"));
+	/* Init containers do not run again when a container restarts. */
+	for (size_t i = 0; i < needs->count; i++)
+		needs->items[i].for_variables = false;
+	add_variables(needs, json_get(spec, "containers"));
+}
+
+void kube_needs_release(struct kube_needs *needs)
+{
+	for (size_t i = 0; i < needs->count; i++) {
+		free(needs->items[i].name);
+		strv_release(&needs->items[i].keys);
+	}
+	free(needs->items);
+	*needs = (struct kube_needs){ 0 };
+}

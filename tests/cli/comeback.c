@@ -1,0 +1,227 @@
+/* No server is stopped or added that cannot start: what is refused, what is only noted, and that nothing is changed. */
+#include "cli.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <criterion/criterion.h>
+
+#include "support/cluster_changes.h"
+#include "support/cluster_state.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+#define WELL                                                                                                           \
+	{                                                                                                              \
+		.leaves_on_term = true                                                                                 \
+	}
+#define GET(path_, text)                                                                                               \
+	{                                                                                                              \
+		.method = "GET", .path = (path_), .answer = {.body = (text) }                                          \
+	}
+#define DENY(method_, path_, code, message)                                                                            \
+	{                                                                                                              \
+		.method = (method_), .path = (path_), .answer = {                                                      \
+			.status = (code),                                                                              \
+			.body = STATUS_FAILURE(code, "x", message)                                                     \
+		}                                                                                                      \
+	}
+#define TRIAL(code, message) DENY("POST", "*/pods", code, message)
+
+#define QUOTA(hard, used)                                                                                              \
+	GET("*/resourcequotas", "{\"items\":[{\"metadata\":{\"name\":\"team\"},\"status\":{\"hard\":{" hard "},"       \
+	                        "\"used\":{" used "}}}]}")
+#define PODS(number) "\"pods\":\"" #number "\""
+
+#define NODE(number, spec)                                                                                             \
+	"{\"metadata\":{\"name\":\"node-" #number "\",\"labels\":{\"kubernetes.io/hostname\":\"node-" #number "\"}},"  \
+	"\"spec\":{" spec "}}"
+#define NODES(first, others)                                                                                           \
+	GET("/api/v1/nodes", "{\"items\":[" NODE(0, first) "," NODE(1, others) "," NODE(2, others) "]}")
+#define CORDONED   "\"unschedulable\":true"
+#define IN_A_CLOUD "\"providerID\":\"aws:///a/i-1\""
+#define LOCAL_VOLUME                                                                                                   \
+	GET("*/persistentvolumes/pv-0",                                                                                \
+	    "{\"metadata\":{\"name\":\"pv-0\"},\"spec\":{\"nodeAffinity\":{\"required\":{\"nodeSelectorTerms\":[{"     \
+	    "\"matchExpressions\":[{\"key\":\"kubernetes.io/"                                                          \
+	    "hostname\",\"operator\":\"In\",\"values\":[\"node-0\"]}]}]}}}}")
+
+#define MOUNTS(more) "{\"volumes\":[{\"name\":\"v\",\"secret\":{\"secretName\":\"gossip\"" more "}}]}"
+#define READS        "{\"containers\":[{\"name\":\"consul\",\"envFrom\":[{\"secretRef\":{\"name\":\"gossip\"}}]}]}"
+#define APART                                                                                                          \
+	"{\"affinity\":{\"podAntiAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":[{"                    \
+	"\"labelSelector\":{},\"topologyKey\":\"kubernetes.io/hostname\"}]}}}"
+
+#define RESTART                                                                                                        \
+	{                                                                                                              \
+		"restart", "--yes"                                                                                     \
+	}
+#define SCALE                                                                                                          \
+	{                                                                                                              \
+		"scale", "5", "--yes"                                                                                  \
+	}
+#define DRY(...)                                                                                                       \
+	{                                                                                                              \
+		__VA_ARGS__, "--dry-run"                                                                               \
+	}
+
+static const struct {
+	const char *words[5];
+	const char *spec; /* of the pod template */
+	struct apiserver_route routes[4];
+	int exit_code;
+	const char *says;
+} cases[] = {
+	/* admission */
+	{ RESTART,
+	  NULL,
+	  { TRIAL(403, "pods \\\"p\\\" is forbidden: failed quota: team: must specify limits.cpu") },
+	  4,
+	  "consul-2 would not come back: the namespace refuses a new pod: failed quota: team: must specify" },
+	{ DRY("restart"), NULL, { TRIAL(400, "admission webhook \\\"w\\\" denied the request: no") }, 4, "denied the" },
+	{ SCALE, NULL, { TRIAL(500, "failed calling webhook \\\"w\\\"") }, 4, "not all of 5 servers would start" },
+	{ DRY("restart", "--skip-preflight"), NULL, { TRIAL(422, "no") }, 0, "replace consul-2" },
+	{ DRY("scale", "1", "--force"), NULL, { TRIAL(422, "no") }, 0, "3 -> 2" },
+	{ DRY("restart"),
+	  NULL,
+	  { TRIAL(403, "pods is forbidden: User \\\"u\\\" cannot create resource") },
+	  0,
+	  "no permission to create pods" },
+	{ DRY("restart"),
+	  NULL,
+	  { TRIAL(400, "admission webhook \\\"w\\\" does not support dry run") },
+	  0,
+	  "not fully checked" },
+	{ DRY("failover"), NULL, { TRIAL(422, "no") }, 0, "no pod that is deleted would come back" },
+
+	/* quotas */
+	{ DRY("restart"),
+	  NULL,
+	  { QUOTA(PODS(3), PODS(3)), TRIAL(403, "p is forbidden: exceeded quota: team") },
+	  0,
+	  "replace consul-0" },
+	{ RESTART, NULL, { QUOTA(PODS(2), PODS(3)) }, 4, "resourcequota/team has no room for the new pods" },
+	{ SCALE, NULL, { QUOTA(PODS(4), PODS(3)) }, 4, "has room for 4 servers (pods: 3 of 4 used)" },
+	{ DRY("scale", "5"), NULL, { QUOTA(PODS(5), PODS(3)) }, 0, "4 -> 5" },
+	{ SCALE,
+	  NULL,
+	  { QUOTA("\"persistentvolumeclaims\":\"4\"", "\"persistentvolumeclaims\":\"3\"") },
+	  4,
+	  "room for 4" },
+	{ SCALE, NULL, { TRIAL(403, "p is forbidden: exceeded quota: scoped") }, 4, "exceeded quota: scoped" },
+
+	/* objects */
+	{ RESTART, MOUNTS(""), { { 0 } }, 4, "secret/gossip does not exist" },
+	{ DRY("restart"), MOUNTS(",\"optional\":true"), { { 0 } }, 0, "replace consul-0" },
+	{ RESTART,
+	  MOUNTS(",\"items\":[{\"key\":\"b\"}]"),
+	  { GET("*/secrets/gossip", "{\"data\":{\"a\":\"\"}}") },
+	  4,
+	  "secret/gossip has no key \"b\"" },
+	{ DRY("restart"),
+	  MOUNTS(""),
+	  { DENY("GET", "*/secrets/gossip", 403, "no") },
+	  0,
+	  "no permission to get secrets" },
+	{ RESTART, "{\"serviceAccountName\":\"gone\"}", { { 0 } }, 4, "serviceaccount/gone does not exist" },
+	{ { "failover", "--yes" }, READS, { { 0 } }, 4, "consul-0 would not come back: secret/gossip does not exist" },
+	{ DRY("failover"), MOUNTS(""), { { 0 } }, 0, "no pod that is deleted would come back" },
+
+	/* nodes */
+	{ SCALE, APART, { NODES("", "") }, 4, "each server needs its own node, and only 3 can be used" },
+	{ DRY("scale", "5"), APART, { NODES(IN_A_CLOUD, IN_A_CLOUD) }, 0, "unless an autoscaler adds a node" },
+	{ DRY("scale", "5"), APART, { DENY("GET", "/api/v1/nodes", 403, "no") }, 0, "no permission to list nodes" },
+	{ DRY("restart"), APART, { NODES("", "") }, 0, "replace consul-0" },
+	{ RESTART, APART, { NODES(CORDONED, "") }, 4, "consul-0 would not come back: node node-0 is cordoned" },
+	{ DRY("restart", "consul-1"), APART, { NODES(CORDONED, "") }, 0, "replace consul-1" },
+	{ DRY("restart"), NULL, { NODES(CORDONED, "") }, 0, "replace consul-0" },
+	{ RESTART,
+	  NULL,
+	  { NODES(CORDONED, IN_A_CLOUD), LOCAL_VOLUME },
+	  4,
+	  "only that node has the volume of consul-0" },
+};
+
+/* The StatefulSet of a cluster, with more in the spec of its pod template. */
+struct edited {
+	struct cluster *cluster;
+	const char *spec;
+};
+
+static void get_edited_set(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct edited *edited = context;
+	cJSON *set = cluster_statefulset(&edited->cluster->state, "consul");
+	cJSON *spec = cJSON_GetObjectItem(cJSON_GetObjectItem(cJSON_GetObjectItem(set, "spec"), "template"), "spec");
+	_cleanup_json_ cJSON *more = cJSON_Parse(edited->spec ? edited->spec : "{}");
+	_cleanup_free_ char *text = NULL;
+	const cJSON *item;
+
+	(void)request;
+	cJSON_ArrayForEach (item, more)
+		json_set(spec, item->string, cJSON_Duplicate(item, true));
+	text = json_text_take(set);
+	answer->scratch.max = BUF_TEXT_MAX;
+	buf_adds(&answer->scratch, text);
+	answer->body = answer->scratch.data;
+}
+
+TestSuite(comeback, .timeout = 600);
+
+Test(comeback, only_what_is_known_is_refused_and_before_the_first_change)
+{
+	static const struct cluster_server servers[] = { WELL, WELL, WELL };
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct cluster *cluster = cluster_start(
+		    &(struct cluster_options){ .servers = servers, .count = 3, .api.routes = cases[i].routes });
+		struct cluster_changes changes = { .cluster = cluster };
+		struct edited edited = { cluster, cases[i].spec };
+		const struct apiserver_route set[] = { { .method = "GET",
+			                                 .path = "*/statefulsets/consul",
+			                                 .make = get_edited_set,
+			                                 .context = &edited },
+			                               GET("/version", "{}"),
+			                               { 0 } };
+		struct run_result result;
+
+		apiserver_add(cluster_api(cluster), set, NULL, NULL);
+		cluster_changes_begin(&changes);
+		cli_run_on(cluster, cases[i].words, &result);
+		cr_expect(result.exit_code == cases[i].exit_code && cli_says(&result, cases[i].says),
+		          "%zu: exit code %d\n%s%s", i, result.exit_code, result.output, result.error_output);
+		cr_expect_eq(cluster_changes_writes(&changes), 0, "%zu", i);
+		run_result_release(&result);
+		cluster_stop(cluster);
+		cluster_changes_end(&changes);
+	}
+}
+
+/* The first pod is tested for the plan, the second before the first step. */
+Test(comeback, a_rule_that_comes_during_the_run_stops_the_next_step)
+{
+	static const struct cluster_server servers[] = { WELL,
+		                                         WELL,
+		                                         WELL,
+		                                         { .no_pod = true, .member = '-', .peer = '-' },
+		                                         { .no_pod = true, .member = '-', .peer = '-' } };
+	static const struct apiserver_route routes[] = {
+		{ .method = "POST", .path = "*/pods", .times = 2, .answer = { .status = 201, .body = "{}" } },
+		TRIAL(422, "a new policy"),
+		{ 0 },
+	};
+	struct cluster *cluster = cluster_start(
+	    &(struct cluster_options){ .servers = servers, .count = 5, .replicas = 3, .api.routes = routes });
+	struct cluster_changes changes = { .cluster = cluster, .comes_as = WELL };
+	struct run_result result;
+
+	cluster_changes_begin(&changes);
+	cli_run_on(cluster, RUN_ARGV("scale", "5", "--yes"), &result);
+	cr_expect_eq(result.exit_code, 4, "%s", result.error_output);
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "PATCH", "*/scale"), 1);
+	cli_assert_says(&result, "a new policy");
+	cli_assert_says(&result, "to go back: kubectl consul scale 3 -n consul");
+	run_result_release(&result);
+	cluster_stop(cluster);
+	cluster_changes_end(&changes);
+}
