@@ -7,6 +7,8 @@
  *
  * A request is sent once: if the connection breaks before anything was sent, it is replaced, later it is an error,
  * since the command may have run.
+ *
+ * Load balancers close connections that carry no data. So an open WebSocket sends pings, as often as kubectl does.
  */
 #ifndef KUBE_WEBSOCKET_H
 #define KUBE_WEBSOCKET_H
@@ -21,6 +23,8 @@
 #define KUBE_WEBSOCKET_MESSAGE_MAX ((size_t)1024 * 1024)
 /* Most bytes that wait to be sent. */
 #define KUBE_WEBSOCKET_QUEUE_MAX ((size_t)8 * 1024 * 1024)
+/* Time between two pings. */
+#define KUBE_WEBSOCKET_PING_MS ((int64_t)5000)
 
 struct kube_websocket;
 

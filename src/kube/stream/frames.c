@@ -189,6 +189,15 @@ int frames_send(struct frames *frames, unsigned char first, const void *bytes, s
 	return 0;
 }
 
+void frames_ping(struct frames *frames)
+{
+	const struct wslay_event_msg ping = { .opcode = WSLAY_PING };
+
+	assert(frames->output.len == 0);
+	if (wslay_event_queue_msg(frames->context, &ping) == 0)
+		wslay_event_send(frames->context);
+}
+
 size_t frames_output_length(const struct frames *frames)
 {
 	return frames->output.len;

@@ -46,6 +46,9 @@ int frames_end(const struct frames *frames, struct err *err) __attribute__((warn
 int frames_send(struct frames *frames, unsigned char first, const void *bytes, size_t count, struct err *err)
     __attribute__((warn_unused_result));
 
+/* Adds a ping to the output, unless the WebSocket is closed. The output must be empty. */
+void frames_ping(struct frames *frames);
+
 /* Bytes of output. */
 size_t frames_output_length(const struct frames *frames);
 

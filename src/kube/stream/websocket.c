@@ -33,10 +33,11 @@ struct kube_websocket {
 	enum state state;
 	struct connection *connection;
 	struct loop_timer *soon; /* calls on_soon from loop_run, at once */
-	int watched;             /* LOOP_… */
-	unsigned generation;     /* of the credentials in the request */
-	bool was_renewed;        /* repeated with new credentials, once */
-	bool was_replaced;       /* the connection broke before anything was sent, once */
+	struct loop_timer *ping;
+	int watched;         /* LOOP_… */
+	unsigned generation; /* of the credentials in the request */
+	bool was_renewed;    /* repeated with new credentials, once */
+	bool was_replaced;   /* the connection broke before anything was sent, once */
 	bool has_sent;
 	bool paused;
 	int depth;   /* running functions that call callbacks */
@@ -55,6 +56,7 @@ static void let_go(struct kube_websocket *websocket)
 	if (websocket->watched)
 		loop_unwatch(websocket->pool->loop, connection_fd(websocket->connection));
 	websocket->watched = 0;
+	loop_timer_set(websocket->ping, CLOCK_NEVER);
 	connection_free(TAKE(websocket->connection));
 	upgrade_answer_release(&websocket->answer);
 	buf_release(&websocket->sending);
@@ -65,6 +67,7 @@ static void destroy(struct kube_websocket *websocket)
 {
 	frames_free(websocket->frames);
 	loop_timer_free(websocket->soon);
+	loop_timer_free(websocket->ping);
 	free(websocket->path);
 	free(websocket);
 }
@@ -196,6 +199,16 @@ static void flush_and_watch(struct kube_websocket *websocket)
 		websocket->events.on_drained(websocket->context);
 	/* on_drained may have queued more. */
 	watch(websocket);
+}
+
+static void on_ping(void *context)
+{
+	struct kube_websocket *websocket = context;
+
+	if (!has_output(websocket))
+		frames_ping(websocket->frames);
+	watch(websocket);
+	loop_timer_set(websocket->ping, clock_monotonic_ms() + KUBE_WEBSOCKET_PING_MS);
 }
 
 /* ----------------------------------------------------------------------------------------- upgrade */
@@ -373,6 +386,7 @@ static void take_answer(struct kube_websocket *websocket, const char *bytes, siz
 		on_refused(websocket);
 	} else if (answer->phase == UPGRADE_ACCEPTED) {
 		websocket->state = IS_OPEN;
+		loop_timer_set(websocket->ping, clock_monotonic_ms() + KUBE_WEBSOCKET_PING_MS);
 		websocket->events.on_open(websocket->context);
 		if (websocket->state == IS_OPEN && used < count)
 			take_frames(websocket, bytes + used, count - used);
@@ -467,6 +481,7 @@ struct kube_websocket *kube_websocket_open(struct kube_client *client, const cha
 	websocket->path = xstrdup(path);
 	websocket->protocol = protocols;
 	websocket->soon = loop_timer_new(pool->loop, on_soon, websocket);
+	websocket->ping = loop_timer_new(pool->loop, on_ping, websocket);
 	websocket->frames =
 	    frames_new(KUBE_WEBSOCKET_MESSAGE_MAX, KUBE_WEBSOCKET_QUEUE_MAX, on_frames_message, websocket);
 	if (kube_transport_is_ready(pool->transport))

@@ -258,3 +258,18 @@ Test(frames, bounds_the_answers_to_pings)
 	cr_assert_eq(fixture.err.kind, ERR_TOO_LARGE);
 	tear_down(&fixture);
 }
+
+Test(frames, a_ping_is_one_masked_frame_and_its_answer_is_no_message)
+{
+	_cleanup_buf_ struct buf output = BUF_TEXT;
+	struct fixture fixture;
+
+	set_up(&fixture);
+	frames_ping(fixture.frames);
+	frames_output_take(fixture.frames, &output);
+	cr_assert_eq(output.len, 6);
+	cr_expect_eq(memcmp(output.data, "\x89\x80", 2), 0);
+	cr_expect_eq(feed(&fixture, "\x8a\x00", 2, 1), 0);
+	cr_expect_eq(fixture.got.len, 0);
+	tear_down(&fixture);
+}
