@@ -12,6 +12,8 @@ struct cmd_environment {
 	const char *path; /* PATH */
 	const char *user; /* USER, else LOGNAME */
 	const char *kubeconfig;
+	const char *kuberc;
+	const char *kubectl_kuberc;
 	const char *consul_token; /* CONSUL_HTTP_TOKEN; secret */
 	const char *consul_token_file;
 	const char *service_host; /* KUBERNETES_SERVICE_HOST */

@@ -19,6 +19,8 @@ void cmd_environment_read(struct cmd_environment *ret_environment)
 		.path = getenv("PATH"),
 		.user = either("USER", "LOGNAME"),
 		.kubeconfig = getenv("KUBECONFIG"),
+		.kuberc = getenv("KUBERC"),
+		.kubectl_kuberc = getenv("KUBECTL_KUBERC"),
 		.consul_token = getenv("CONSUL_HTTP_TOKEN"),
 		.consul_token_file = getenv("CONSUL_HTTP_TOKEN_FILE"),
 		.service_host = getenv("KUBERNETES_SERVICE_HOST"),

@@ -128,6 +128,7 @@ void global_config_inputs(const struct global_options *global, const struct cmd_
 		.as_groups = &global->as_groups,
 		.as_user_extra = &global->as_user_extra,
 		.env_kubeconfig = environment->kubeconfig,
+		.kuberc = { .env_kuberc = environment->kuberc, .env_feature = environment->kubectl_kuberc },
 		.home = environment->home,
 		.env_service_host = environment->service_host,
 		.env_service_port = environment->service_port,

@@ -4,7 +4,7 @@
  * Merging, precedence and messages are kubectl's (client-go tools/clientcmd: loader.go, client_config.go,
  * validation.go). Different on purpose: --token wins over everything in the user entry, even invalid fields; auth
  * providers are not supported; and a missing username or password is an error, not a prompt. A credential plugin is
- * checked here, and runs when the first request needs it (kube/rest/transport.h).
+ * checked here, also against kuberc, and runs when the first request needs it (kube/rest/transport.h).
  *
  * Reads files and nothing else: environment and home directory come in through struct kube_config_inputs.
  */
@@ -18,6 +18,7 @@
 #include "kube/config/authorities.h"
 #include "kube/config/exec_credential.h"
 #include "kube/config/impersonation.h"
+#include "kube/config/kuberc.h"
 #include "kube/config/proxy.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -51,6 +52,7 @@ struct kube_config_inputs {
 	const char *env_service_port;            /* $KUBERNETES_SERVICE_PORT */
 	bool stdin_is_terminal;                  /* a credential plugin may ask the user there */
 	struct kube_proxy_environment env_proxy;
+	struct kuberc_inputs kuberc;
 	const char *service_account_dir;         /* normally /var/run/secrets/kubernetes.io/serviceaccount */
 	struct kube_authorities_inputs authorities;
 };

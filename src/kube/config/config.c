@@ -339,6 +339,8 @@ static int resolve(const struct kube_config_inputs *inputs, const struct kubecon
 		return -1;
 	if (!str_starts_with(config->server, "https://"))
 		config_forget_login(config);
+	if (config->exec && kuberc_check_plugin(&inputs->kuberc, inputs->home, config->exec->command, err) < 0)
+		return -1;
 	if (needs_system_authorities(config))
 		config->system_ca_pem = kube_authorities_read(&inputs->authorities);
 	config->proxy_ca_pem = proxy_authorities(config);

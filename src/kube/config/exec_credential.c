@@ -116,11 +116,16 @@ static int read_wants_cluster(const cJSON *exec, struct exec_plugin *plugin, str
 	return 0;
 }
 
+/* Without "." and "..", as in kubectl: the file that runs is the one that kuberc's allowlist was compared with. */
 static void resolve_command(struct exec_plugin *plugin, const char *file)
 {
+	_cleanup_free_ char *path = NULL, *clean = NULL;
+
 	if (!strchr(plugin->command, '/'))
 		return;
-	replace_string(&plugin->command, file_beside(file, plugin->command));
+	path = file_beside(file, plugin->command);
+	clean = file_clean(path);
+	replace_string(&plugin->command, xasprintf("%s%s", strchr(clean, '/') ? "" : "./", clean));
 }
 
 static int decode_plugin(const cJSON *exec, const char *file, const char *user, struct exec_plugin *plugin,

@@ -93,7 +93,7 @@ static struct exec_plugin *plugin_of(const char *text)
 
 Test(exec_credential, plugins)
 {
-	static const char *const commands[][2] = { { "p", "p" }, { "./p", "/dir/./p" }, { "/bin/p", "/bin/p" } };
+	static const char *const commands[][2] = { { "p", "p" }, { "./p", "/dir/p" }, { "/bin/p", "/bin/p" } };
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
 		_cleanup_free_ char *text =
