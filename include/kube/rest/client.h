@@ -58,6 +58,7 @@ struct kube_call {
 	const char *path;          /* "/api/v1/…?query", already escaped */
 	const char *content_type;  /* NULL: application/json */
 	const char *body;          /* NUL-terminated JSON or YAML, or NULL */
+	const char *as_user;       /* impersonates this user, unless the config impersonates one; NULL: none */
 	bool wants_metadata;       /* of a list: only the metadata of its objects, not the content of Secrets */
 	bool wants_text;           /* the answer is plain text (a log): json is a string, up to the first NUL */
 
@@ -104,6 +105,14 @@ int kube_client_get(struct kube_client *client, const char *path, int64_t deadli
  */
 int kube_get_optional(struct kube_client *client, const char *path, int64_t deadline_ms, cJSON **ret_json,
 		      struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * The pause of a loop that asks again and again. If the user's credentials have expired, it also waits for the login, which
+ * may take longer than a request: until deadline_ms, or for KUBE_LOGIN_MS. Fails only when interrupted.
+ */
+#define KUBE_LOGIN_MS ((int64_t)5 * 60 * 1000)
+int kube_client_sleep(struct kube_client *client, int64_t milliseconds, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The API server's warnings so far (kube/rest/warning.h), each text once, printable. Borrowed. */
 const struct strv *kube_client_warnings(const struct kube_client *client);

@@ -41,10 +41,13 @@ int kube_transport_headers(struct kube_transport *transport, struct curl_slist *
 	__attribute__((warn_unused_result));
 void kube_transport_headers_free(struct curl_slist *list);
 
+/* Whether these headers name another user. */
+bool kube_transport_impersonates(const struct kube_transport *transport);
+
 /* ----------------------------------------------------------------------------- credential plugins
  * If config->exec is set, a plugin provides the credentials. It runs when the first request waits for them, once for
  * all that wait, and again when the credentials have expired or the server answers 401 (if they came expired: only
- * then). It is stopped when no request waits. So a request
+ * then). A user may be logging in: it runs on when a request gives up, until the transport is freed. So a request
  *
  *  1. checks kube_transport_is_ready, and if not, waits (kube_transport_wait) until its own deadline,
  *  2. connects, with a new easy handle, or an old one after kube_transport_identify,
@@ -71,6 +74,13 @@ bool kube_transport_is_ready(const struct kube_transport *transport);
 /* wait must not move until ready is called, or kube_transport_unwait, which does nothing if it is not waiting. */
 void kube_transport_wait(struct kube_transport *transport, struct kube_transport_wait *wait);
 void kube_transport_unwait(struct kube_transport *transport, struct kube_transport_wait *wait);
+
+/*
+ * Blocks until there are credentials. For commands that run long: a login may take more time than one of their requests
+ * has. Errors are those of a request.
+ */
+int kube_transport_log_in(struct kube_transport *transport, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The error for a wait that took too long: "… exec: executable X has not ended within 10.0 s". Returns -1. */
 int kube_transport_wait_error(const struct kube_transport *transport, struct err *err);

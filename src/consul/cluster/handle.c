@@ -49,7 +49,7 @@ int64_t handle_in_ms(const struct handle *handle, int64_t milliseconds)
 
 int handle_sleep(const struct handle *handle, int64_t milliseconds, struct err *err)
 {
-	return loop_sleep(kube_client_loop(handle->client), milliseconds, err);
+	return kube_client_sleep(handle->client, milliseconds, handle_in_ms(handle, KUBE_LOGIN_MS), err);
 }
 
 /* ------------------------------------------------------------------------------------------- observing */
@@ -142,6 +142,9 @@ static struct kube_lease *lease_new(const struct handle *handle, const char *hol
 int handle_lock(struct handle *handle, const char *holder, int64_t deadline_ms, kube_lease_waiting *waiting,
                 void *context, struct err *err)
 {
+	/* The credentials may have expired while the user read the plan. */
+	if (handle_sleep(handle, 0, err) < 0)
+		return -1;
 	if (handle->lease)
 		return handle_check_lock(handle, err);
 	handle->lease = lease_new(handle, holder);

@@ -244,7 +244,7 @@ static int wait_for_ring(struct rotation *rotation, int same, struct err *err)
 	if (clock_left_ms(rotation->deadline_ms, clock_monotonic_ms()) < LOOK_MS)
 		return err_set(err, ERR_TIMEOUT, "the keyring of %s does not show the change yet",
 		               rotation->server->name);
-	return loop_sleep(kube_client_loop(rotation->client), LOOK_MS, err);
+	return kube_client_sleep(rotation->client, LOOK_MS, rotation->deadline_ms, err);
 }
 
 static int rotate(struct rotation *rotation, struct err *err)

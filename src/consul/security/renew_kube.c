@@ -176,7 +176,7 @@ static int world_sleep(void *context, int64_t milliseconds, struct err *err)
 {
 	const struct kube_world *world = context;
 
-	return loop_sleep(kube_client_loop(world->client), milliseconds, err);
+	return kube_client_sleep(world->client, milliseconds, CLOCK_NEVER, err);
 }
 
 /* --------------------------------------------------------------------------------------------- all */

@@ -513,10 +513,12 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 	_cleanup_err_ struct err problem = ERR_INIT;
 
 	assert(lease->acquired);
-	renew_if_due(lease, deadline_ms);
-	/* Each request ends by itself. */
-	if (loop_run(kube_client_loop(lease->client), has_renewed, lease, CLOCK_NEVER, err) < 0)
-		return -1;
+	/* A renewal that has begun already may have lost its time to a login. Each request ends by itself. */
+	for (int tries = lease->is_renewing ? 2 : 1; tries > 0; tries--) {
+		renew_if_due(lease, deadline_ms);
+		if (loop_run(kube_client_loop(lease->client), has_renewed, lease, CLOCK_NEVER, err) < 0)
+			return -1;
+	}
 	if (!lease->held)
 		return tell_lost(lease, err);
 	if (err_move(&problem, &lease->problem) == 0)

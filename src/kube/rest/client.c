@@ -249,6 +249,19 @@ int kube_get_optional(struct kube_client *client, const char *path, int64_t dead
 	return status;
 }
 
+/* The next request tells of a login that has failed. */
+int kube_client_sleep(struct kube_client *client, int64_t milliseconds, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (loop_sleep(client->loop, milliseconds, err) < 0)
+		return -1;
+	if (kube_transport_log_in(client->transport, clock_sooner(deadline_ms, KUBE_LOGIN_MS), &failure) < 0 &&
+	    failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	return 0;
+}
+
 void kube_call_release(struct kube_call *call)
 {
 	json_free_secret(TAKE(call->json));

@@ -254,6 +254,11 @@ static int make_headers(struct kube_request *request, struct err *err)
 		libcurl_append(&request->headers, type);
 		libcurl_append(&request->headers, "Expect:");
 	}
+	if (call->as_user && !kube_transport_impersonates(transport)) {
+		_cleanup_free_ char *user = xasprintf("Impersonate-User: %s", call->as_user);
+
+		libcurl_append(&request->headers, user);
+	}
 	return kube_transport_headers(transport, &request->headers, err);
 }
 

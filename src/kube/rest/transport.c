@@ -305,6 +305,11 @@ static int append_impersonation(const struct kube_transport *transport, struct c
 	return 0;
 }
 
+bool kube_transport_impersonates(const struct kube_transport *transport)
+{
+	return transport->config->as.user != NULL;
+}
+
 int kube_transport_headers(struct kube_transport *transport, struct curl_slist **list, struct err *err)
 {
 	_cleanup_free_ char *session = xasprintf("Kubectl-Session: %s", transport->session);

@@ -224,10 +224,47 @@ void kube_transport_unwait(struct kube_transport *transport, struct kube_transpo
 	if (!wait->place)
 		return;
 	unlist(wait);
-	if (transport->plugin.waits)
-		return;
-	loop_timer_set(transport->plugin.timer, CLOCK_NEVER);
-	process_free(TAKE(transport->plugin.process));
+	if (!transport->plugin.waits)
+		loop_timer_set(transport->plugin.timer, CLOCK_NEVER);
+}
+
+struct login {
+	bool is_over;
+	struct err err;
+};
+
+static void on_login(void *context, const struct err *err)
+{
+	struct login *login = context;
+
+	login->is_over = true;
+	if (err)
+		err_copy(&login->err, err);
+}
+
+static bool is_logged_in(void *context)
+{
+	return ((const struct login *)context)->is_over;
+}
+
+int kube_transport_log_in(struct kube_transport *transport, int64_t deadline_ms, struct err *err)
+{
+	struct login login = { 0 };
+	struct kube_transport_wait wait = { .ready = on_login, .context = &login };
+	int status;
+
+	if (kube_transport_is_ready(transport))
+		return 0;
+	kube_transport_wait(transport, &wait);
+	status = loop_run(transport->plugin.loop, is_logged_in, &login, deadline_ms, err);
+	kube_transport_unwait(transport, &wait);
+	if (status == 0)
+		return err_move(err, &login.err);
+	err_release(&login.err);
+	if (err->kind != ERR_TIMEOUT)
+		return -1;
+	err_release(err);
+	return kube_transport_wait_error(transport, err);
 }
 
 unsigned kube_transport_generation(const struct kube_transport *transport)

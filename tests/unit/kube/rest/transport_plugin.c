@@ -3,12 +3,15 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <criterion/criterion.h>
 
 #include "support/patience.h"
 #include "kube/config/exec_credential.h"
 #include "util/clock.h"
+#include "util/mem.h"
 #include "util/str.h"
 
 #define ANSWER                                                                                                         \
@@ -92,4 +95,29 @@ Test(transport_plugin, the_wait_counts_from_its_start)
 	              err.message);
 	err_release(&err);
 	kube_transport_unwait(transport, &waiter.wait);
+}
+
+/* The plugin adds a byte to "runs", and answers when "go" exists. */
+Test(transport_plugin, a_login_goes_on_when_a_request_gives_up)
+{
+	char directory[] = "/tmp/login-XXXXXX";
+	_cleanup_free_ char *runs = NULL, *go = NULL;
+	struct stat status = { 0 };
+
+	cr_assert_not_null(mkdtemp(directory));
+	runs = xasprintf("%s/runs", directory);
+	go = xasprintf("%s/go", directory);
+	replace_string(&plugin.arguments.items[1],
+	               xasprintf("echo >>%s; until [ -e %s ]; do sleep 0.01; done; " ANSWER, runs, go));
+	while (stat(runs, &status) < 0) {
+		cr_assert_eq(kube_transport_log_in(transport, clock_monotonic_ms() + 50, &err), -1);
+		cr_assert_eq(err.kind, ERR_TIMEOUT);
+		err_release(&err);
+	}
+	cr_assert_eq(mkdir(go, 0700), 0);
+	cr_assert_eq(kube_transport_log_in(transport, clock_monotonic_ms() + PATIENCE_LONG_MS, &err), 0, "%s",
+	             err.message);
+	cr_assert_eq(stat(runs, &status), 0);
+	cr_expect_eq(status.st_size, 1);
+	cr_expect(unlink(runs) == 0 && rmdir(go) == 0 && rmdir(directory) == 0);
 }
