@@ -61,7 +61,7 @@ static void add_data(struct table *table, const struct remains *remains)
 	_cleanup_free_ char *size = NULL;
 
 	if (remains && remains->known && remains->has_raft)
-		size = size_text(remains->raft_bytes);
+		size = remains->raft_bytes > 0 ? size_text(remains->raft_bytes) : xstrdup("yes");
 	table_add(table, size ? size : remains && remains->known ? "none" : "?");
 }
 

@@ -22,7 +22,8 @@ enum { EXIT_NO_DIRECTORY = 66, EXIT_NOT_PERMITTED = 77 };
 
 /*
  * $1: the data directory. Uses builtins, and du if it exists. To a shell, a raft directory that it may not read has no
- * files: the script must not report that as a server without data.
+ * files: the script must not report that as a server without data. The write-ahead log allocates 64 MiB before its
+ * first entry: its size says nothing of the data.
  */
 static const char look_script[] =
     "cd \"$1\" || exit 66\n"
@@ -32,7 +33,7 @@ static const char look_script[] =
     "for f in raft/snapshots/*/state.bin raft/wal/*; do\n"
     "case $f in *.tmp/*) ;; *) [ ! -s \"$f\" ] || r=yes ;; esac\n"
     "done\n"
-    "k=$(du -sk raft 2>/dev/null); k=${k%%[!0-9]*}\n"
+    "k=; [ -d raft/wal ] || k=$(du -sk raft 2>/dev/null); k=${k%%[!0-9]*}\n"
     "w=no; [ ! -w raft ] || w=yes\n"
     "p=no; [ ! -e raft/peers.json ] || p=yes\n"
     "printf 'node-id %s\\nraft %s\\nkib %s\\nwritable %s\\npeers %s\\nend\\n' \"$i\" $r \"${k:-0}\" $w $p\n";

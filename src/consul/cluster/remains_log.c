@@ -48,7 +48,11 @@
  *
  * From the sources of raft (api.go), raft-wal (types) and bolt (errors.go), not tested: "WAL is corrupt", "failed to
  * get last log at index", "failed to get log at index", "failed to find last log", "failed to load current term",
- * "checksum error", "version mismatch".
+ * "checksum error", "version mismatch". From raft-wal's Open (wal.go), after "fail to open write-ahead-log: ":
+ *
+ *     open /consul/data/raft/wal/….wal: no such file or directory   a sealed segment is missing
+ *     unsealed segment is not at tail                               the list of segments is damaged
+ *     segment with BasedIndex=1 uses an unknown codec               the same: Consul has only one codec
  */
 #include "consul/cluster/remains.h"
 
@@ -76,6 +80,9 @@ static const struct {
 	{ REMAINS_BAD_PEERS, { "failed to delete peers.json", "" } },
 	{ REMAINS_CORRUPT, { "panic: log not found", "" } },
 	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "WAL is corrupt" } },
+	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "unsealed segment is not at tail" } },
+	{ REMAINS_CORRUPT, { "fail to open write-ahead-log", ".wal: no such file or directory" } },
+	{ REMAINS_CORRUPT, { "fail to open write-ahead-log", "uses an unknown codec" } },
 	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "invalid database" } },
 	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "file size too small" } },
 	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "version mismatch" } },

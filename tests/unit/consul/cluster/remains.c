@@ -176,6 +176,30 @@ Test(remains, other_errors_are_quoted)
 }
 
 /* The words are those of Consul's source (agent/consul/fsm/fsm.go of 1.8 to 1.22), in lines as raft writes them. */
+/* Written from the sources of raft-wal and Consul: no version that runs here has this log store. */
+Test(remains, a_damaged_write_ahead_log_is_corrupt_and_a_full_disk_is_not)
+{
+	static const struct {
+		const char *cause;
+		enum remains_trouble trouble;
+	} rows[] = {
+		{ "open /consul/data/raft/wal/00000000000000000001-0000000000000000.wal: no such file or directory",
+		  REMAINS_CORRUPT },
+		{ "unsealed segment is not at tail", REMAINS_CORRUPT },
+		{ "segment with BasedIndex=1 uses an unknown codec", REMAINS_CORRUPT },
+		{ "no space left on device", REMAINS_OTHER },
+		{ "open /consul/data/raft/wal/00000000000000000001-0000000000000000.wal: permission denied",
+		  REMAINS_OTHER },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_free_ char *words = xasprintf(START "fail to open write-ahead-log: %s", rows[i].cause);
+		_cleanup_free_ char *line = xasprintf("[ERROR] agent: Error starting agent: error=\"%s\"\n", words);
+
+		expect_text(line, rows[i].trouble, words);
+	}
+}
+
 Test(remains, data_of_a_newer_consul_is_not_corrupt)
 {
 	static const char general[] =
