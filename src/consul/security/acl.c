@@ -318,6 +318,42 @@ static int add_policy(struct acl_setup *setup, struct err *err)
 	return 0;
 }
 
+/* A policy that does not exist, or that this token may not read, needs no update. */
+static int update_policy(struct acl_setup *setup, int which, struct err *err)
+{
+	_cleanup_free_ char *by_name = xasprintf("/v1/acl/policy/name/%s", acl_policy_name(which));
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.method = KUBE_GET, .path = by_name, .token = setup->management);
+	_cleanup_free_ char *path = NULL, *body = NULL;
+
+	if (agent_call(setup->client, setup->leader, setup->access, &call, setup->deadline_ms, err) < 0)
+		return -1;
+	if (call.http_status == 200)
+		body = acl_policy_update(which, buf_text(&call.answer), call.answer.len, &path);
+	if (!body)
+		return 0;
+	if (put(setup, path, body, "update an ACL policy", err) < 0)
+		return -1;
+	progress_tell(&setup->progress, "ACL policy %s updated", acl_policy_name(which));
+	return 0;
+}
+
+/* The servers work without it: a failure is only reported. Fails when interrupted. */
+static int update_policies(struct acl_setup *setup, struct err *err)
+{
+	for (int which = 0; which < ACL_POLICIES && setup->management; which++) {
+		_cleanup_err_ struct err failure = ERR_INIT;
+
+		if (!acl_policy_has_changed(which) || update_policy(setup, which, &failure) == 0)
+			continue;
+		if (failure.kind == ERR_INTERRUPTED)
+			return err_move(err, &failure);
+		progress_tell(&setup->progress, "ACL policy %s may have old rules: %s", acl_policy_name(which),
+		              failure.message);
+	}
+	return 0;
+}
+
 static int ask_token(struct acl_setup *setup, struct err *err)
 {
 	return ask_known(setup, setup->tokens[setup->which], "read an ACL token", &setup->state.token[setup->which],
@@ -416,7 +452,7 @@ int acl_setup(struct kube_client *client, const struct snapshot *snapshot, struc
 		if (steps[step.kind](&setup, err) < 0)
 			return -1;
 	}
-	if (acl_keep_recovery(&setup, err) < 0)
+	if (acl_keep_recovery(&setup, err) < 0 || update_policies(&setup, err) < 0)
 		return -1;
 	if (!access->given && setup.management)
 		access_take(access, TAKE(setup.management));
@@ -466,6 +502,8 @@ int acl_add_client(struct kube_client *client, const struct snapshot *snapshot, 
 		status = ask_known(&setup, token, "read an ACL token", &known, err);
 	if (status == 0 && known == ACL_NO)
 		status = create_client(&setup, token, err);
+	if (status == 0)
+		status = update_policies(&setup, err);
 	setup_release(&setup);
 	return status;
 }

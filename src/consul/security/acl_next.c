@@ -12,11 +12,13 @@
 
 #define RESET_INDEX  "reset index: "
 #define PROBE_HEADER "X-Consul-Token:"
+#define AGENT_RULES  "node_prefix \"\" { policy = \"write\" }\nservice_prefix \"\" { policy = \"read\" }"
 
 static const struct {
 	const char *name;
 	const char *description;
 	const char *rules;
+	const char *former; /* the rules that earlier releases wrote; NULL: the same */
 } rows[ACL_POLICIES] = {
 	[ACL_PROBE] = {
 	    .name = "kubectl-consul-probe",
@@ -26,12 +28,14 @@ static const struct {
 	[ACL_AGENT] = {
 	    .name = "kubectl-consul-agent",
 	    .description = "the servers themselves, made by kubectl-consul",
-	    .rules = "node_prefix \"\" { policy = \"write\" }\nservice_prefix \"\" { policy = \"read\" }",
+	    .rules = AGENT_RULES,
 	},
 	[ACL_CLIENT] = {
 	    .name = "kubectl-consul-client",
 	    .description = "client agents, made by kubectl-consul",
-	    .rules = "node_prefix \"\" { policy = \"write\" }\nservice_prefix \"\" { policy = \"read\" }",
+	    /* From Consul 2.1 on, client agents watch the feature gates (documentation, "Feature gates"). */
+	    .rules = AGENT_RULES "\noperator = \"read\"",
+	    .former = AGENT_RULES,
 	},
 	[ACL_DATAPLANE] = {
 	    .name = "kubectl-consul-dataplane",
@@ -139,6 +143,28 @@ int acl_decode_policies(const char *text, size_t length, bool has[ACL_TOKENS], s
 			if (str_equal(json_string_at(item, "Name"), rows[i].name))
 				has[i] = true;
 	return 0;
+}
+
+bool acl_policy_has_changed(int which)
+{
+	return rows[which].former != NULL;
+}
+
+char *acl_policy_update(int which, const char *text, size_t length, char **ret_path)
+{
+	_cleanup_json_ cJSON *policy = NULL;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	struct buf path = BUF_TEXT;
+
+	if (!rows[which].former || json_parse(text, length, &policy, &unreadable) < 0 ||
+	    !str_equal(json_string_at(policy, "Rules"), rows[which].former) || !json_string_at(policy, "ID"))
+		return NULL;
+	buf_adds(&path, "/v1/acl/policy/");
+	buf_add_url(&path, json_string_at(policy, "ID"));
+	*ret_path = buf_detach(&path);
+	json_set(policy, "Rules", json_string(rows[which].rules));
+	json_set(policy, "Hash", NULL);
+	return json_text(policy);
 }
 
 char *acl_policy_body(int which)

@@ -51,6 +51,15 @@ const char *acl_policy_name(int which);
 int acl_decode_policies(const char *text, size_t length, bool has[ACL_TOKENS], struct err *err)
     __attribute__((warn_unused_result));
 
+/* Whether earlier releases gave this policy other rules. */
+bool acl_policy_has_changed(int which);
+
+/*
+ * The body and path of the request that gives today's rules to the policy in text, as Consul has it; new strings. NULL: it
+ * does not have the rules of an earlier release. So what a user has edited stays.
+ */
+char *acl_policy_update(int which, const char *text, size_t length, char **ret_path) __attribute__((warn_unused_result));
+
 /* Bodies of requests; new strings, the second one freed by free_secret. */
 char *acl_policy_body(int which) __attribute__((warn_unused_result));
 char *acl_token_body(int which, const char *secret) __attribute__((warn_unused_result));
@@ -131,7 +140,8 @@ struct acl_setup {
 };
 
 /*
- * Creates this token of clients (ACL_CLIENT, ACL_DATAPLANE) with its policy, unless Consul knows it. Errors as for acl_setup.
+ * Creates this token of clients (ACL_CLIENT, ACL_DATAPLANE) with its policy, unless Consul knows it, and updates the
+ * policies. Errors as for acl_setup.
  */
 int acl_add_client(struct kube_client *client, const struct snapshot *snapshot, struct access *access, int which,
                    const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)

@@ -535,3 +535,21 @@ Test(acl, messages_of_consul)
 	             ACL_WORD_BOOTSTRAPPED);
 	cr_expect_eq(index, 12);
 }
+
+Test(acl, a_policy_of_an_earlier_release_is_updated_and_an_edited_one_is_not)
+{
+	static const char released[] =
+	    "{\"ID\":\"7\",\"Name\":\"kubectl-consul-client\",\"Datacenters\":[\"dc1\"],\"Rules\":\"node_prefix "
+	    "\\\"\\\" { policy = \\\"write\\\" }\\nservice_prefix \\\"\\\" { policy = \\\"read\\\" }\"}";
+	static const char edited[] = "{\"ID\":\"7\",\"Rules\":\"node_prefix \\\"web\\\" { policy = \\\"write\\\" }\"}";
+	_cleanup_free_ char *path = NULL;
+	_cleanup_free_ char *body = acl_policy_update(ACL_CLIENT, released, strlen(released), &path);
+	_cleanup_json_ cJSON *policy = cJSON_Parse(body);
+
+	cr_assert_not_null(policy);
+	cr_expect_str_eq(path, "/v1/acl/policy/7");
+	cr_expect(str_ends_with(json_string_at(policy, "Rules"), "\noperator = \"read\""));
+	cr_expect_not_null(json_get(policy, "Datacenters"));
+	cr_expect_null(acl_policy_update(ACL_CLIENT, body, strlen(body), &path));
+	cr_expect_null(acl_policy_update(ACL_CLIENT, edited, strlen(edited), &path));
+}
