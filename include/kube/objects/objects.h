@@ -130,6 +130,8 @@ struct kube_pod {
 	struct strv claims; /* names of the claims that it mounts */
 	struct kube_volume *volumes;
 	size_t volume_count;
+	char *service_account;
+	int64_t user, group; /* runAsUser and runAsGroup of the pod; 0: not set, or root */
 	char *default_container; /* annotation kubectl.kubernetes.io/default-container; NULL: none */
 };
 

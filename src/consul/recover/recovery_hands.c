@@ -7,11 +7,14 @@
 #include "consul/health/diagnosis.h"
 #include "consul/cluster/newer.h"
 #include "consul/model/user.h"
+#include "kube/objects/sidecar.h"
 #include "recovering.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/words.h"
 #include "util/yaml.h"
+
+#define CONTAINER "repair"
 
 /* The server to repair. Owns its strings. */
 struct patient {
@@ -60,24 +63,30 @@ static bool patient_begin(const struct recovering *recovering, const struct reco
 /* Builders are laid out as the YAML they become. */
 /* clang-format off */
 
-/* It passes the restricted level of pod security, and runs on the node where the claim is mounted. */
+/*
+ * It passes the restricted level of pod security, has the account and the user of the server, and runs on the node where the
+ * claim is mounted.
+ */
 static cJSON *helper_pod(const struct patient *patient)
 {
+	const struct kube_pod *pod = &patient->row->server->pod;
+
 	return json_object(
 		"apiVersion", json_string("v1"),
 		"kind", json_string("Pod"),
-		"metadata", json_object("name", json_string(patient->helper), NULL),
+		"metadata", kube_without_sidecars(json_object("name", json_string(patient->helper), NULL)),
 		"spec", json_object(
-			"nodeName", json_string(patient->row->server->pod.node),
+			"nodeName", json_string(pod->node),
+			"serviceAccountName", json_string(pod->service_account),
 			"restartPolicy", json_string("Never"),
 			"securityContext", json_object(
 				"runAsNonRoot", json_bool(true),
-				"runAsUser", json_int(CONSUL_USER),
-				"runAsGroup", json_int(CONSUL_GROUP),
+				"runAsUser", json_int(pod->user ? pod->user : CONSUL_USER),
+				"runAsGroup", json_int(pod->group ? pod->group : CONSUL_GROUP),
 				"seccompProfile", json_object("type", json_string("RuntimeDefault"), NULL),
 				NULL),
 			"containers", json_array(json_object(
-				"name", json_string("repair"),
+				"name", json_string(CONTAINER),
 				"image", json_string(patient->image),
 				"command", json_array(json_string("/bin/sh"), json_string("-c"), json_string("sleep 3600")),
 				"securityContext", json_object(
@@ -125,17 +134,21 @@ static void remove_file(struct strv *commands, const struct patient *patient, co
 	_cleanup_free_ char *directory = shell_word(patient->data_dir);
 	_cleanup_free_ char *script = xasprintf("rm -f %s/%s %s/*/%s", directory, file, directory, file);
 	_cleanup_free_ char *script_word = shell_word(script);
-	_cleanup_free_ char *steps = where_text(
-	    patient->where, "kubectl exec %s {namespace} -- sh -c %s &&\nkubectl delete pod %s {namespace} --now",
-	    patient->helper_word, script_word, patient->helper_word);
+	_cleanup_free_ char *steps = where_text(patient->where,
+	                                        "kubectl exec %s {namespace} -c " CONTAINER
+	                                        " -- sh -c %s &&\nkubectl delete pod %s {namespace} --now",
+	                                        patient->helper_word, script_word, patient->helper_word);
 
-	strv_addf(commands, "# %s %s. If your servers do not run as user %d, change runAsUser below",
-	          patient->row->name, why, CONSUL_USER);
+	strv_addf(commands, "# %s %s%s", patient->row->name, why,
+	          patient->row->server->pod.user ? "" : ". If Consul runs as another user, change runAsUser below");
 	add_block(commands, patient, "", steps);
 	strv_addf(commands, "# Kubernetes restarts %s within 5 minutes", patient->row->name);
 }
 
-/* Saves the unreadable data on the workstation; the server then joins the others without data. */
+/*
+ * Saves the unreadable data on the workstation; the server then joins the others without data. The archive gets its
+ * name, and the claim is deleted, only if tar can read all of the archive and raft's files are in it.
+ */
 static void start_empty(struct strv *commands, const struct patient *patient)
 {
 	_cleanup_free_ char *directory = shell_word(patient->data_dir);
@@ -144,9 +157,15 @@ static void start_empty(struct strv *commands, const struct patient *patient)
 	_cleanup_free_ char *guard = xasprintf("test ! -e %s &&\n", word);
 	_cleanup_free_ char *steps =
 	    where_text(patient->where,
-	               "kubectl exec %s {namespace} -- tar cf - -C %s . > %s &&\nkubectl delete pod %s {namespace} "
-	               "--now &&\nkubectl delete pvc %s {namespace} --wait=false &&\nkubectl delete pod %s {namespace}",
-	               patient->helper_word, directory, word, patient->helper_word, patient->claim_word, patient->pod);
+	               "kubectl exec %s {namespace} -c " CONTAINER " -- tar cf - -C %s . > %s.part &&\n"
+	               "tar tf %s.part > /dev/null &&\n"
+	               "tar tf %s.part | grep '/raft/.' &&\n"
+	               "mv %s.part %s &&\n"
+	               "kubectl delete pod %s {namespace} --now &&\n"
+	               "kubectl delete pvc %s {namespace} --wait=false &&\n"
+	               "kubectl delete pod %s {namespace}",
+	               patient->helper_word, directory, word, word, word, word, word, patient->helper_word,
+	               patient->claim_word, patient->pod);
 
 	strv_addf(commands,
 	          "# %s: save a copy of its data, and restart it without data; it joins when the others have a leader",

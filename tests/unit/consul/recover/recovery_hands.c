@@ -19,11 +19,15 @@ Test(recovery, data_is_deleted_only_after_its_copy)
 	commands = strv_join(&scene.recovery.commands, "\n", "\n");
 	cr_expect(strstr(commands, "\ntest ! -e consul-1-data.tar &&\nkubectl apply -n ns -f - <<'END' &&\n"), "%s",
 	          commands);
-	cr_expect(strstr(commands, " &&\nkubectl exec consul-1-repair -n ns -- tar cf - -C /consul/data . > "
-	                           "consul-1-data.tar &&\nkubectl delete pod consul-1-repair -n ns --now &&\n"
-	                           "kubectl delete pvc data-consul-1 -n ns --wait=false &&\n"
-	                           "kubectl delete pod consul-1 -n ns"),
-	          "%s", commands);
+	cr_expect(
+	    strstr(commands,
+	           " &&\nkubectl exec consul-1-repair -n ns -c repair -- tar cf - -C /consul/data . > "
+	           "consul-1-data.tar.part &&\ntar tf consul-1-data.tar.part > /dev/null &&\n"
+	           "tar tf consul-1-data.tar.part | grep '/raft/.' &&\n"
+	           "mv consul-1-data.tar.part consul-1-data.tar &&\nkubectl delete pod consul-1-repair -n ns --now &&\n"
+	           "kubectl delete pvc data-consul-1 -n ns --wait=false &&\n"
+	           "kubectl delete pod consul-1 -n ns"),
+	    "%s", commands);
 	recovery_scene_end(&scene);
 }
 
@@ -39,12 +43,13 @@ Test(recovery, a_file_in_the_way_is_removed_by_one_command)
 	free(recovery_scene_judge(&scene));
 	commands = strv_join(&scene.recovery.commands, "\n", "\n");
 	cr_expect(strstr(commands, "\nkubectl apply -n ns -f - <<'END' &&\n"), "%s", commands);
-	cr_expect(strstr(commands,
-	                 "\nEND\nkubectl wait pod/consul-1-repair -n ns --for=condition=Ready --timeout=2m &&\n"
-	                 "kubectl exec consul-1-repair -n ns -- sh -c 'rm -f /consul/data/server_metadata.json "
-	                 "/consul/data/*/server_metadata.json' &&\n"
-	                 "kubectl delete pod consul-1-repair -n ns --now\n"),
-	          "%s", commands);
+	cr_expect(
+	    strstr(commands,
+	           "\nEND\nkubectl wait pod/consul-1-repair -n ns --for=condition=Ready --timeout=2m &&\n"
+	           "kubectl exec consul-1-repair -n ns -c repair -- sh -c 'rm -f /consul/data/server_metadata.json "
+	           "/consul/data/*/server_metadata.json' &&\n"
+	           "kubectl delete pod consul-1-repair -n ns --now\n"),
+	    "%s", commands);
 	recovery_scene_end(&scene);
 }
 
