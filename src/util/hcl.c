@@ -428,7 +428,10 @@ static void add(cJSON *object, const char *key, cJSON *value)
 		return;
 	}
 	if (cJSON_IsObject(there)) {
-		there = json_array(cJSON_DetachItemViaPointer(object, there));
+		cJSON_DetachItemViaPointer(object, there);
+		/* An item of a list has no key. */
+		replace_string(&there->string, NULL);
+		there = json_array(there);
 		json_set(object, key, there);
 	}
 	if (cJSON_IsObject(value))

@@ -92,10 +92,12 @@ Test(deploy_inputs, wrong_settings_are_named)
 		  "damaged UTF-16" },
 		{ " \n", "it is empty" },
 		{ "[1]", "a name is missing" },
-		{ "{\"ports\":{},\"datacenter\":\"x\",\"acl\":{},\"log_level\":\"DEBUG\"}",
-		  "--set-config: deploy itself sets \"ports\" (cannot be changed), \"datacenter\" (use --datacenter) "
+		{ "{\n  \"log_level\": \"debug\",\n}\n", "line 2 has a comma before \"}\"" },
+		{ "{\"ports\":{\"http\":1},\"datacenter\":\"x\",\"acl\":{\"enabled\":true},\"log_level\":\"DEBUG\"}",
+		  "--set-config: deploy itself sets \"ports.http\" (cannot be changed), \"datacenter\" (use "
+		  "--datacenter) "
 		  "and "
-		  "\"acl\" (use --acls)" },
+		  "\"acl.enabled\" (use --acls)" },
 	};
 	struct kept kept = { 0 };
 
@@ -175,6 +177,18 @@ Test(deploy_inputs, manifests_are_taken_as_kubectl_takes_them)
 		cr_expect_str_eq(result.output, wanted, "%s: %s", rows[i].name, result.output);
 		run_result_release(&result);
 	}
+	kept_end(&kept);
+}
+
+Test(deploy_inputs, a_text_in_the_last_line_ends_with_a_newline_as_for_kubectl)
+{
+	struct kept kept = { 0 };
+	struct run_result result;
+
+	kept_start(&kept);
+	run_with_file(&kept, "-f", MAP("c") "data:\n  text: |\n    last line", 0, "--output=json", &result);
+	cr_expect(strstr(result.output, "\"last line\\n\""), "%s%s", result.output, result.error_output);
+	run_result_release(&result);
 	kept_end(&kept);
 }
 

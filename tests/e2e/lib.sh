@@ -94,6 +94,34 @@ foreign_manifest() { # [IMAGE]: three servers that the plugin did not make, as Y
 	sed "s#CONSUL_IMAGE#${1:-$E2E_IMAGE}#" tests/lab/foreign.yaml
 }
 
+needs_api() { # RESOURCE: ends the file here if this Kubernetes does not have it
+	kubectl get "$1" >/dev/null 2>&1 || { echo "# skipped: this Kubernetes has no $1" && exit 0; }
+}
+
+# An admission policy for new pods in $namespace only, which is deleted with it. The rest of its spec is on standard input.
+add_policy() { # Mutating|Validating
+	local head actions=''
+	head="apiVersion: admissionregistration.k8s.io/v1
+metadata:
+  name: $namespace
+  ownerReferences:
+  - {apiVersion: v1, kind: Namespace, name: $namespace, uid: $(kubectl get namespace "$namespace" -o jsonpath='{.metadata.uid}')}"
+	[ "$1" = Mutating ] || actions=', validationActions: [Deny]'
+	kubectl create -f - >/dev/null <<END
+$head
+kind: $1AdmissionPolicy
+spec:
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: $namespace}}
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+$(cat)
+---
+$head
+kind: $1AdmissionPolicyBinding
+spec: {policyName: $namespace$actions}
+END
+}
+
 role_for() { # USER RESOURCE…: may read the objects, and use only those subresources of pods
 	local user=$1 name=$1
 	shift

@@ -16,7 +16,6 @@
 
 #include <cjson/cJSON.h>
 
-#include "consul/agent/access.h"
 #include "consul/model/snapshot.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
@@ -45,9 +44,8 @@ void validation_release(struct validation *validation);
 bool validate_is_needed(const cJSON *set, const cJSON *live);
 
 /* Asks a running server. Fails only when interrupted. */
-int validate_in_server(struct kube_client *client, const struct server *server, const struct access *access,
-                       const cJSON *set, int64_t deadline_ms, struct validation *ret_validation, struct err *err)
-    __attribute__((warn_unused_result));
+int validate_in_server(struct kube_client *client, const struct server *server, const cJSON *set, int64_t deadline_ms,
+                       struct validation *ret_validation, struct err *err) __attribute__((warn_unused_result));
 
 struct validate_pod_options {
 	const char *namespace_name;
@@ -71,8 +69,16 @@ void validate_delete_pod(struct kube_client *client, const char *path, int64_t d
 
 /* ------------------------------------------------------------------------------------------ pure */
 
-/* The configuration of the StatefulSet's servers as one object; NULL: the template has none. Owned by the caller. */
-cJSON *validate_config(const cJSON *set) __attribute__((warn_unused_result));
+/* The configuration of a StatefulSet's servers, as the files that Consul is to check. */
+struct validate_files {
+	char *server;           /* what deploy sets: JSON on one line */
+	char *extra;            /* what the user adds */
+	const char *extra_name; /* static */
+};
+
+/* -1: the template has no configuration. */
+int validate_files(const cJSON *set, struct validate_files *ret) __attribute__((warn_unused_result));
+void validate_files_release(struct validate_files *files);
 
 /* The pod. Owned by the caller. */
 cJSON *validate_pod(const struct validate_pod_options *options, const char *name) __attribute__((warn_unused_result));

@@ -98,6 +98,13 @@ int apply_send(struct kube_client *client, struct apply_object *object, const st
                struct err *err) __attribute__((warn_unused_result));
 
 /*
+ * Lets the API server test the objects that do not exist yet, so that a command does not fail after it has created some. An
+ * object from a file may need an earlier one, such as its ServiceAccount: it fails here only if it is invalid.
+ */
+int apply_try_new(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
+    __attribute__((warn_unused_result));
+
+/*
  * Whether another field manager owns a part of the updateStrategy of a StatefulSet with takes_strategy. An apply keeps that
  * part, and Kubernetes refuses a rollingUpdate with the type OnDelete (422).
  */

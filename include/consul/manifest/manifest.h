@@ -38,6 +38,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "consul/manifest/extra.h"
 #include "consul/security/authority.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -117,7 +118,7 @@ struct manifest_settings {
 	struct manifest_secrets secrets;
 	const cJSON *server_config; /* instead of the configuration of the other settings; NULL: not replaced */
 	const cJSON *shared_config; /* also in the ConfigMap, for pods of a template without annotations; NULL: none */
-	const cJSON *extra; /* the user's own settings, which have passed manifest_check_extra; NULL: none */
+	const cJSON *extra; /* the user's own settings, of consul/manifest/extra.h; NULL: none */
 	const char *license_secret; /* Consul Enterprise: the Secret that has its licence; NULL: none is mounted */
 	enum manifest_names names;
 	bool names_recovery; /* ACLs: servers read MANIFEST_AGENT_FILE_1_11; needs at least MANIFEST_NAMES_1_11 */
@@ -127,6 +128,7 @@ struct manifest_settings {
 	enum manifest_acls acls;
 	bool mesh; /* service mesh: Consul's own authority for services and client agents, and the gRPC ports */
 	bool spreads; /* the pods have topologySpreadConstraints: those of clusters made by earlier versions do not */
+	bool platform_ids; /* the platform gives the pods their user and groups, as OpenShift does */
 	const cJSON *values; /* of consul/manifest/values.h; NULL: none. Without effect on extra */
 	int64_t replicas;
 	int64_t bootstrap_expect; /* servers that must have joined before the first election */
@@ -136,12 +138,6 @@ struct manifest_settings {
 int manifest_check(const struct manifest_settings *settings, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Whether the user may add these settings: a JSON object without secrets, and without settings that deploy sets. ERR_USAGE names
- * all wrong ones, each with the option to use instead.
- */
-int manifest_check_extra(const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
-
-/*
  * Whether the image is one of Consul Enterprise that does not start without a licence: from 1.10 on (Consul's documentation,
  * "Consul Enterprise license"). By repository and tag.
  */
@@ -149,6 +145,11 @@ bool manifest_needs_license(const char *image);
 
 /* The Secret that a live StatefulSet's servers have their licence from; NULL: none that deploy has mounted. Borrowed. */
 const char *manifest_license_secret_of(const cJSON *set);
+
+/*
+ * Whether new volumes are large enough for the log store of this image. ERR_USAGE. settings have passed manifest_check.
+ */
+int manifest_check_volume(const struct manifest_settings *settings, struct err *err) __attribute__((warn_unused_result));
 
 /* Adds warnings for an even, a small or a very large number of servers. */
 void manifest_warn_replicas(int64_t replicas, struct strv *warnings);
@@ -180,7 +181,7 @@ bool manifest_mesh_of(const cJSON *config);
 
 /*
  * The configuration that a pod template's annotations have, in its two parts; each NULL where there is none. Owned by the
- * caller. ERR_INVALID: it is no JSON.
+ * caller. Fails if it cannot be read.
  */
 int manifest_configuration(const cJSON *pod_template, cJSON **ret_server, cJSON **ret_extra, struct err *err)
     __attribute__((warn_unused_result));

@@ -6,8 +6,9 @@
  *   PersistentVolumeClaim  NAME-snapshots   NAME-TIME.snap, the newest ones
  *   CronJob                NAME-snapshot    `consul snapshot save`, with the image of the servers, by the Service NAME-client
  *
- * The pods fit Pod Security "restricted". They have the component "snapshot", so that no Service and no PodDisruptionBudget
- * of the servers selects them. CronJobs are in batch/v1 from Kubernetes 1.21 on.
+ * The pods run as the servers do, with their ServiceAccount, security contexts and pull secrets: what admits the servers admits
+ * them. They have the component "snapshot", so that no Service and no PodDisruptionBudget of the servers selects them.
+ * CronJobs are in batch/v1 from Kubernetes 1.21 on.
  */
 #ifndef CONSUL_SCHEDULE_H
 #define CONSUL_SCHEDULE_H
@@ -25,10 +26,14 @@
 /* The value of the label app.kubernetes.io/component. */
 #define SCHEDULE_COMPONENT "snapshot"
 
-/* All strings are borrowed. */
+/* Of the jobs and of schedule_reader. */
+#define SCHEDULE_CONTAINER "snapshot"
+
+/* All pointers are borrowed. */
 struct schedule_settings {
 	const char *namespace_name;
 	const char *name; /* of the cluster */
+	const cJSON *set; /* its StatefulSet */
 	const char *image;
 	const char *cron;
 	int64_t keep;              /* how many snapshots */
@@ -46,8 +51,8 @@ cJSON *schedule_render(const struct schedule_settings *settings) __attribute__((
 #define SCHEDULE_DIRECTORY "/snapshots"
 
 /*
- * A pod that only mounts the claim, for a while, so that snapshots can be copied from it; made from a live CronJob. Its first
- * container has SCHEDULE_DIRECTORY. It needs neither Consul nor a Secret.
+ * A pod that only mounts the claim, for a while, so that snapshots can be copied from it; made from a live CronJob. Its
+ * SCHEDULE_CONTAINER has SCHEDULE_DIRECTORY. It needs neither Consul nor a Secret.
  */
 cJSON *schedule_reader(const cJSON *cron_job) __attribute__((warn_unused_result));
 

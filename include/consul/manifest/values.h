@@ -11,7 +11,8 @@
  * Consul's settings ("config") take effect where those of --set-config do: in an annotation of the pod template.
  *
  * What a value does: it replaces the whole default of that key, or is added where deploy has entries itself (labels,
- * annotations, env, volumes, volumeMounts). Entries that deploy needs cannot be replaced.
+ * annotations, env, volumes, volumeMounts). Entries that deploy needs cannot be replaced. The security contexts are
+ * changed key by key.
  */
 #ifndef CONSUL_VALUES_H
 #define CONSUL_VALUES_H
@@ -27,8 +28,8 @@
 #define VALUES_TEXT_MAX ((size_t)128 * 1024)
 
 /*
- * Reads YAML or JSON: one object, or nothing. Keys without a value are left out. ERR_CONFIG names all wrong keys, each with
- * the nearest right one.
+ * Reads YAML or JSON: one object, or nothing. Keys without a value are left out, except in security contexts; a label or an
+ * annotation without one is an error. ERR_CONFIG names all wrong keys, each with the nearest right one.
  */
 int values_parse(const char *text, size_t length, cJSON **ret_values, struct err *err) __attribute__((warn_unused_result));
 
@@ -40,7 +41,7 @@ void values_add(const cJSON *values, const char *name, cJSON *object);
 
 /*
  * Consul's settings after values replace those of before (NULL: none): live, without what only before has, and with what
- * values have. New object; NULL: there are no settings.
+ * values have. HCL stays text unless settings of both must be joined. New; NULL: there are no settings.
  */
 cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live) __attribute__((warn_unused_result));
 

@@ -18,6 +18,8 @@
 #define MANIFEST_EXPECT_FILE   "expect.json" /* the ConfigMap's server.json, as the servers see it */
 #define MANIFEST_SETTINGS_FILE "settings.json"
 #define MANIFEST_AGENT_FILE    "agent.json"
+/* Instead of MANIFEST_SETTINGS_FILE, if the user wrote HCL. */
+#define MANIFEST_SETTINGS_HCL_FILE "settings.hcl"
 /* Another key for the same file, with the setting names of Consul 1.11 and later. */
 #define MANIFEST_AGENT_FILE_1_11 "agent-1.11.json"
 

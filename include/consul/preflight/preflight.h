@@ -61,11 +61,18 @@ struct preflight_request {
 };
 
 /*
- * Runs all checks; blocks for one round of requests. Fails only if the API server cannot be reached. The caller releases ret
+ * Runs all checks; blocks for one round of requests, and then for the tests of the pods. Fails only if the API server cannot be reached. The caller releases ret
  * (PREFLIGHT_INIT).
  */
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
               struct preflight *ret, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Only the test of pods: the API server creates one of each object as a dry run. ERR_REFUSED: the namespace would refuse it.
+ * Blocks.
+ */
+int preflight_pods(struct kube_client *client, const char *namespace_name, const struct apply_list *objects,
+                   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 size_t preflight_problems(const struct preflight *preflight); /* how many */
 void preflight_release(struct preflight *preflight);

@@ -81,7 +81,8 @@ int backup_fetch(struct kube_client *client, const struct server *server, const 
     __attribute__((warn_unused_result));
 
 /* Copies a snapshot that is a file in a container, and checks it. file is its path there. Needs cat in the image. */
-int backup_copy(struct kube_client *client, const struct kube_pod *pod, const char *file,
+int backup_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
+                const char *file,
                 const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info, struct err *err)
     __attribute__((warn_unused_result));
 

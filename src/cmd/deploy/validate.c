@@ -36,10 +36,11 @@ static const char *image_of(const struct apply_object *set)
 /* What Consul has accepted need not be checked again in the next round. New string. */
 static char *key_of(const struct apply_object *set)
 {
-	_cleanup_json_ cJSON *config = validate_config(set->json);
-	_cleanup_free_ char *text = config ? json_text(config) : xstrdup("");
+	_cleanup_(validate_files_release) struct validate_files files = { 0 };
 
-	return xasprintf("%s %s %s", set->resource, image_of(set), text);
+	if (validate_files(set->json, &files) < 0)
+		return xasprintf("%s %s", set->resource, image_of(set));
+	return xasprintf("%s %s %s %s", set->resource, image_of(set), files.server, files.extra);
 }
 
 static int refuse(const struct apply_object *set, const struct validation *validation, struct err *err)
@@ -99,8 +100,7 @@ static int ask_server(struct deploying *deploying, const struct apply_object *se
 	if (failure.kind == ERR_INTERRUPTED)
 		status = err_move(err, &failure);
 	if (server)
-		status = validate_in_server(deploying->handle->client, server,
-		                            &deploy_handle(deploying, snapshot.set.name)->access, set->json,
+		status = validate_in_server(deploying->handle->client, server, set->json,
 		                            clock_monotonic_ms() + SERVER_TIMEOUT_MS, &validation, err);
 	if (status == 0)
 		status = conclude(deploying, set, &validation, err);

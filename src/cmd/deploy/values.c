@@ -43,7 +43,7 @@ static int print_values(const cJSON *set, FILE *output, struct err *err)
 	if (!values)
 		values = cJSON_CreateObject();
 	/* Those in effect: --set-config may have changed them. */
-	json_set(values, "config", config && config->child ? TAKE(config) : NULL);
+	json_set(values, "config", config && (config->child || cJSON_IsString(config)) ? TAKE(config) : NULL);
 	text = yaml_text(values);
 	fputs(text, output);
 	return 0;

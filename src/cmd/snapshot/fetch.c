@@ -103,18 +103,26 @@ static char *pod_path(const struct fetching *fetching)
 	return kube_path("/api/v1", fetching->pod.namespace_name, "pods", fetching->pod.name);
 }
 
+/* NULL: the pod does not have it. */
+static const struct kube_container *reader_of(const struct kube_pod *pod)
+{
+	return kube_container_find(pod->containers, pod->container_count, SCHEDULE_CONTAINER);
+}
+
 static bool is_running(const struct kube_pod *pod)
 {
-	return pod->container_count > 0 && pod->containers[0].running;
+	const struct kube_container *reader = reader_of(pod);
+
+	return reader && reader->running;
 }
 
 static int fail_waiting(const struct fetching *fetching, struct err *err)
 {
 	const struct kube_pod *pod = &fetching->pod;
-	const char *reason = pod->unscheduled_message ? pod->unscheduled_message
-	                     : pod->container_count > 0 && pod->containers[0].waiting_reason
-	                         ? pod->containers[0].waiting_reason
-	                         : "it has not started yet";
+	const struct kube_container *reader = reader_of(pod);
+	const char *reason = pod->unscheduled_message           ? pod->unscheduled_message
+	                     : reader && reader->waiting_reason ? reader->waiting_reason
+	                                                        : "it has not started yet";
 
 	return err_set(err, ERR_TIMEOUT, "pod %s, which mounts the claim, does not run: %s", pod->name, reason);
 }
@@ -140,7 +148,7 @@ static int wait_for_pod(struct fetching *fetching, struct err *err)
 static int find_newest(struct fetching *fetching, char **ret_name, struct err *err)
 {
 	const char *const argv[] = { "ls", SCHEDULE_DIRECTORY, NULL };
-	struct kube_exec exec = kube_exec_in(&fetching->pod, fetching->pod.containers, argv);
+	struct kube_exec exec = kube_exec_in(&fetching->pod, reader_of(&fetching->pod), argv);
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *prefix = xasprintf("%s-", handle_name(fetching->handle));
 	int status = kube_exec_perform(fetching->handle->client, &exec, 1, fetching->deadline_ms, err);
@@ -173,7 +181,8 @@ static int copy(struct fetching *fetching, const char *name, const char *path, s
 	_cleanup_free_ char *file = xasprintf(SCHEDULE_DIRECTORY "/%s", name);
 	struct backup_info info = { 0 };
 
-	if (backup_copy(fetching->handle->client, &fetching->pod, file, &target, fetching->deadline_ms, &info, err) < 0)
+	if (backup_copy(fetching->handle->client, &fetching->pod, reader_of(&fetching->pod), file, &target,
+	                fetching->deadline_ms, &info, err) < 0)
 		return err_wrap(err, "cannot copy %s", name);
 	return snapshot_file_tell(fetching->context, path, &info, clock_wall_s(), err);
 }

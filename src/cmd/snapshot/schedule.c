@@ -11,6 +11,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/schedule.h"
 #include "consul/model/manifest_keys.h"
+#include "consul/preflight/preflight.h"
 #include "consul/security/snapshot_token.h"
 #include "kube/objects/delete.h"
 #include "util/clock.h"
@@ -76,6 +77,7 @@ struct scheduling {
 	struct snapshot snapshot;
 	const struct server *server;
 	cJSON *live; /* the CronJob; NULL: there is none */
+	cJSON *set;  /* the StatefulSet */
 	bool https;
 	int64_t deadline_ms;
 };
@@ -106,6 +108,13 @@ static int read_cron_job(struct scheduling *scheduling, struct err *err)
 	_cleanup_free_ char *path = path_of(scheduling, "/apis/batch/v1", "cronjobs", "-snapshot");
 
 	return read_object(scheduling, path, &scheduling->live, err);
+}
+
+static int read_set(struct scheduling *scheduling, struct err *err)
+{
+	_cleanup_free_ char *path = path_of(scheduling, "/apis/apps/v1", "statefulsets", "");
+
+	return kube_client_get(scheduling->handle->client, path, scheduling->deadline_ms, &scheduling->set, err);
 }
 
 /* The jobs use the Service of clients, and the authority in the Secret. */
@@ -213,6 +222,7 @@ static struct schedule_settings settings_of(const struct scheduling *scheduling)
 	return (struct schedule_settings){
 		.namespace_name = scheduling->snapshot.namespace_name,
 		.name = scheduling->snapshot.set.name,
+		.set = scheduling->set,
 		.image = scheduling->server->container->image,
 		.cron = options->cron ? options->cron
 		        : live_cron   ? live_cron
@@ -251,6 +261,10 @@ static int apply(struct scheduling *scheduling, struct apply_list *list, struct 
 
 	if (apply_locate(client, list, scheduling->snapshot.namespace_name, scheduling->deadline_ms, err) < 0 ||
 	    apply_read(client, list, scheduling->deadline_ms, err) < 0)
+		return -1;
+	if (dry_run != CMD_DRY_RUN_CLIENT &&
+	    (apply_try_new(client, list, scheduling->deadline_ms, err) < 0 ||
+	     preflight_pods(client, scheduling->snapshot.namespace_name, list, scheduling->deadline_ms, err) < 0))
 		return -1;
 	for (size_t i = 0; i < list->count; i++) {
 		if (apply_send(client, &list->items[i], &options, err) < 0)
@@ -314,7 +328,7 @@ static int run(struct scheduling *scheduling, struct err *err)
 		return show(scheduling, err);
 	if (options->remove)
 		return remove_schedule(scheduling, err);
-	return read_service(scheduling, err) < 0 ? -1 : make(scheduling, err);
+	return read_service(scheduling, err) < 0 || read_set(scheduling, err) < 0 ? -1 : make(scheduling, err);
 }
 
 static int run_schedule(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -324,6 +338,7 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 
 	(void)ret_exit_code;
 	cJSON_Delete(scheduling.live);
+	cJSON_Delete(scheduling.set);
 	snapshot_release(&scheduling.snapshot);
 	return status;
 }

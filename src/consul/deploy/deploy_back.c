@@ -4,6 +4,7 @@
 
 #include "deploy_existing.h"
 #include "consul/manifest/difference.h"
+#include "consul/manifest/extra.h"
 #include "consul/manifest/values.h"
 #include "consul/model/manifest_keys.h"
 #include "kube/objects/revisions.h"
@@ -65,7 +66,7 @@ static int plan_back(struct kube_client *client, const struct deploy_request *re
 	plan->acls = settings.acls != MANIFEST_ACLS_OFF;
 	settings.mesh = plan->mesh = manifest_mesh_of(settings.server_config);
 	settings.going_back_to = plan->going_back_to;
-	if (check_modes(request, existing, &settings, err) < 0)
+	if (check_modes(request, existing, &settings, err) < 0 || extra_check_backend(existing->extra, extra, err) < 0)
 		return -1;
 	plan->exists = true;
 	deploy_add_objects(&settings, existing, &plan->objects);

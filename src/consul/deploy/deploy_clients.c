@@ -3,6 +3,7 @@
 
 #include "deploy_existing.h"
 #include "consul/manifest/clients.h"
+#include "consul/manifest/extra.h"
 #include "consul/model/manifest_keys.h"
 #include "consul/security/client_keys.h"
 #include "util/buf.h"
@@ -15,11 +16,12 @@ static struct manifest_settings live_settings(const struct deploy_request *reque
                                               const struct deploy_existing *existing)
 {
 	struct manifest_settings settings = deploy_resolve(request, existing);
+	_cleanup_json_ cJSON *extra = extra_keys(existing->extra);
 
 	settings.names = manifest_names_of_image(settings.image);
 	settings.tls = manifest_tls_of(existing->config);
 	settings.acls = manifest_acls_of(existing->config);
-	settings.mesh = manifest_mesh_of(existing->config) || manifest_mesh_of(existing->extra);
+	settings.mesh = manifest_mesh_of(existing->config) || manifest_mesh_of(extra);
 	return settings;
 }
 

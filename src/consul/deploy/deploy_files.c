@@ -113,6 +113,9 @@ static int read_one(const char *path, const char *namespace_name, struct apply_l
 
 	if (file_read_text(str_equal(path, "-") ? "/dev/stdin" : path, &text, err) < 0)
 		return -1;
+	/* kubectl reads line by line, and ends each: a block of text in the last line gets its newline. */
+	if (!str_ends_with(buf_text(&text), "\n") && buf_add(&text, "\n", 1) < 0)
+		return err_set(err, ERR_TOO_LARGE, "read %s: more than %zu bytes", path, text.max);
 	if (yaml_parse(buf_text(&text), text.len, &documents, err) < 0) {
 		_cleanup_free_ char *shown = str_visible(path, 512);
 

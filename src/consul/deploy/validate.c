@@ -3,7 +3,8 @@
 
 #include <string.h>
 
-#include "consul/agent/cli.h"
+#include "consul/model/manifest_keys.h"
+#include "kube/stream/exec.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -18,33 +19,38 @@
 
 /* --------------------------------------------------------------------------------------- in a server */
 
-int validate_in_server(struct kube_client *client, const struct server *server, const struct access *access,
-                       const cJSON *set, int64_t deadline_ms, struct validation *ret_validation, struct err *err)
+/*
+ * Consul joins several files by other rules than the parts of one, so it gets two. stdin has the first as one line, and
+ * then $2 bytes of the second, whose name is $1.
+ */
+static const char validate_script[] =
+    "d=$(mktemp -d) && trap 'rm -rf \"$d\"' EXIT && IFS= read -r server &&\n"
+    "printf %s \"$server\" >\"$d/" MANIFEST_SERVER_FILE "\" && head -c \"$2\" >\"$d/$1\" && consul validate \"$d\"\n";
+
+int validate_in_server(struct kube_client *client, const struct server *server, const cJSON *set, int64_t deadline_ms,
+                       struct validation *ret_validation, struct err *err)
 {
-	static const char *const arguments[] = { "validate", "-config-format=json", "/dev/stdin", NULL };
-	_cleanup_json_ cJSON *config = validate_config(set);
-	_cleanup_free_ char *text = config ? json_text(config) : NULL;
-	struct cli_call call = CLI_CALL_INIT;
-	struct err failure = ERR_INIT;
-	int status;
+	_cleanup_(validate_files_release) struct validate_files files = { 0 };
+	_cleanup_(kube_exec_release) struct kube_exec exec = KUBE_EXEC_INIT;
+	_cleanup_free_ char *input = NULL, *length = NULL;
+	const char *argv[] = { "sh", "-c", validate_script, "sh", NULL, NULL, NULL };
 
 	ret_validation->outcome = VALIDATE_UNKNOWN;
-	if (!text)
+	if (validate_files(set, &files) < 0)
 		return 0;
-	call.arguments = arguments;
-	call.input = text;
-	call.input_length = strlen(text);
-	status = cli_run(client, server, access, &call, deadline_ms, &failure);
-	if (status == 0 && call.exit_code == 0) {
+	argv[4] = files.extra_name;
+	argv[5] = length = xasprintf("%zu", strlen(files.extra));
+	exec = kube_exec_in(&server->pod, server->container, argv);
+	exec.input = input = xasprintf("%s\n%s", files.server, files.extra);
+	exec.input_length = strlen(input);
+	if (kube_exec_perform(client, &exec, 1, deadline_ms, err) < 0)
+		return -1;
+	if (!err_is_set(&exec.err) && exec.exit_code == 0) {
 		ret_validation->outcome = VALIDATE_ACCEPTED;
-	} else if (status == 0 && strstr(buf_text(&call.error_output), "Config validation failed: ")) {
+	} else if (strstr(buf_text(&exec.error_output), "Config validation failed: ")) {
 		ret_validation->outcome = VALIDATE_REFUSED;
-		ret_validation->words = validate_words(buf_text(&call.error_output));
+		ret_validation->words = validate_words(buf_text(&exec.error_output));
 	}
-	buf_release(&call.error_output);
-	if (failure.kind == ERR_INTERRUPTED)
-		return err_move(err, &failure);
-	err_release(&failure);
 	return 0;
 }
 
@@ -128,7 +134,7 @@ static int wait_for_pod(struct kube_client *client, const struct validate_pod_op
 		if (clock_monotonic_ms() >= options->deadline_ms)
 			return err_set(err, ERR_TIMEOUT, "timed out waiting for pod/%s, which checks the image",
 			               strrchr(path, '/') + 1);
-		if (loop_sleep(kube_client_loop(client), LOOK_INTERVAL_MS, err) < 0)
+		if (kube_client_sleep(client, LOOK_INTERVAL_MS, options->deadline_ms, err) < 0)
 			return -1;
 	}
 }

@@ -3,17 +3,18 @@
 
 #include "consul/cluster/waiting.h"
 #include "consul/deploy/validate.h"
+#include "consul/manifest/extra.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/manifest_keys.h"
 #include "kube/objects/objects.h"
+#include "kube/objects/sidecar.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-#define CHECK_ANNOTATION "kubectl-consul/check"
-#define CHECK_DIRECTORY  "/consul/check"
-#define CHECK_FILE       "settings.json"
+#define CHECK_CONTAINER "check"
+#define CHECK_DIRECTORY "/consul/check"
 /* The pod ends by itself if this program cannot delete it. */
 #define LIFE_SECONDS 600
 #define WORDS_SHOWN  ((size_t)400)
@@ -35,40 +36,27 @@ void validation_release(struct validation *validation)
 
 /* ------------------------------------------------------------------------------------ configuration */
 
-/* As Consul merges its files: objects by key, lists one after the other, otherwise the last value. */
-static void merge(cJSON *to, const cJSON *from)
+/* -server and -bind are arguments of the servers. */
+int validate_files(const cJSON *set, struct validate_files *ret)
 {
-	const cJSON *item, *element;
+	_cleanup_json_ cJSON *server = NULL, *extra = NULL;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
 
-	cJSON_ArrayForEach (item, from) {
-		cJSON *there = cJSON_GetObjectItemCaseSensitive(to, item->string);
-
-		if (cJSON_IsObject(there) && cJSON_IsObject(item)) {
-			merge(there, item);
-		} else if (cJSON_IsArray(there) && cJSON_IsArray(item)) {
-			cJSON_ArrayForEach (element, item)
-				cJSON_AddItemToArray(there, cJSON_Duplicate(element, true));
-		} else {
-			json_set(to, item->string, cJSON_Duplicate(item, true));
-		}
-	}
+	if (manifest_configuration(json_at(set, "spec.template"), &server, &extra, &unreadable) < 0 || !server)
+		return -1;
+	json_set(server, "server", json_bool(true));
+	json_set(server, "bind_addr", json_string("127.0.0.1"));
+	*ret = (struct validate_files){ .server = json_text(server),
+		                        .extra = extra_text(extra),
+		                        .extra_name = extra_file(extra) };
+	return 0;
 }
 
-/* -server and -bind are arguments of the servers. */
-cJSON *validate_config(const cJSON *set)
+void validate_files_release(struct validate_files *files)
 {
-	_cleanup_json_ cJSON *extra = NULL;
-	_cleanup_err_ struct err unreadable = ERR_INIT;
-	cJSON *config = NULL;
-
-	if (manifest_configuration(json_at(set, "spec.template"), &config, &extra, &unreadable) < 0 || !config) {
-		cJSON_Delete(config);
-		return NULL;
-	}
-	merge(config, extra);
-	json_set(config, "server", json_bool(true));
-	json_set(config, "bind_addr", json_string("127.0.0.1"));
-	return config;
+	free(files->server);
+	free(files->extra);
+	*files = (struct validate_files){ 0 };
 }
 
 static const char *settings_of(const cJSON *set)
@@ -152,7 +140,7 @@ static cJSON *command(const cJSON *set, bool has_config)
 	cJSON_AddItemToArray(words, json_string(consul_of(of_server)));
 	cJSON_AddItemToArray(words, json_string(has_config ? "validate" : "version"));
 	if (has_config)
-		cJSON_AddItemToArray(words, json_string(CHECK_DIRECTORY "/" CHECK_FILE));
+		cJSON_AddItemToArray(words, json_string(CHECK_DIRECTORY));
 	return words;
 }
 
@@ -161,17 +149,23 @@ static cJSON *command(const cJSON *set, bool has_config)
 /* Builders are laid out as the YAML they become. */
 /* clang-format off */
 
-static cJSON *check_volume(void)
+static cJSON *check_file(const char *name, const char *annotation)
+{
+	return json_object(
+		"path", json_string(name),
+		"fieldRef", json_object("apiVersion", json_string("v1"),
+					"fieldPath", json_stringf("metadata.annotations['%s']", annotation),
+					NULL),
+		NULL);
+}
+
+static cJSON *check_volume(const struct validate_files *files)
 {
 	return json_object(
 		"name", json_string("check"),
 		"downwardAPI", json_object(
-			"items", json_array(json_object(
-				"path", json_string(CHECK_FILE),
-				"fieldRef", json_object("apiVersion", json_string("v1"),
-							"fieldPath", json_string("metadata.annotations['" CHECK_ANNOTATION "']"),
-							NULL),
-				NULL)),
+			"items", json_array(check_file(MANIFEST_SERVER_FILE, MANIFEST_ANNOTATION_SERVER),
+					    check_file(files->extra_name, MANIFEST_ANNOTATION_SETTINGS)),
 			NULL),
 		NULL);
 }
@@ -192,7 +186,7 @@ static cJSON *container(const cJSON *set, bool has_config)
 {
 	const cJSON *of_server = manifest_consul_container(set);
 
-	return json_object("name", json_string("check"),
+	return json_object("name", json_string(CHECK_CONTAINER),
 			   "image", copy(of_server, "image"),
 			   "imagePullPolicy", copy(of_server, "imagePullPolicy"),
 			   "command", command(set, has_config),
@@ -204,7 +198,7 @@ static cJSON *container(const cJSON *set, bool has_config)
 }
 
 /* Not the labels of the servers, whose Services and PodDisruptionBudget must not count it. */
-static cJSON *metadata(const struct validate_pod_options *options, const char *name, const char *config)
+static cJSON *metadata(const struct validate_pod_options *options, const char *name, const struct validate_files *files)
 {
 	return json_object(
 		"name", json_string(name),
@@ -213,14 +207,17 @@ static cJSON *metadata(const struct validate_pod_options *options, const char *n
 				      "app.kubernetes.io/instance", json_string(options->set_name),
 				      "app.kubernetes.io/managed-by", json_string(MANIFEST_MANAGED_BY),
 				      NULL),
-		"annotations", config ? json_object(CHECK_ANNOTATION, json_string(config), NULL) : NULL,
+		"annotations", files ? json_object(MANIFEST_ANNOTATION_SERVER, json_string(files->server),
+						   MANIFEST_ANNOTATION_SETTINGS, json_string(files->extra),
+						   NULL)
+				     : NULL,
 		NULL);
 }
 
 /* clang-format on */
 
 /* Without what only servers need: their data, keys, other containers, and their distance from each other. */
-static cJSON *pod_spec(const struct validate_pod_options *options, bool has_config)
+static cJSON *pod_spec(const struct validate_pod_options *options, const struct validate_files *files)
 {
 	static const char *const kept[] = { "nodeSelector",      "tolerations",
 		                            "imagePullSecrets",  "securityContext",
@@ -239,20 +236,21 @@ static cJSON *pod_spec(const struct validate_pod_options *options, bool has_conf
 		json_set(spec, "affinity", json_object("nodeAffinity", cJSON_Duplicate(node_affinity, true), NULL));
 	if (options->has_account)
 		json_set(spec, "serviceAccountName", copy(of_servers, "serviceAccountName"));
-	json_set(spec, "containers", json_array(container(options->set, has_config)));
+	json_set(spec, "containers", json_array(container(options->set, files != NULL)));
 	json_set(spec, "volumes",
-	         json_array(has_config ? check_volume() : NULL,
+	         json_array(files ? check_volume(files) : NULL,
 	                    json_object("name", json_string("tmp"), "emptyDir", cJSON_CreateObject(), NULL)));
 	return spec;
 }
 
 cJSON *validate_pod(const struct validate_pod_options *options, const char *name)
 {
-	_cleanup_json_ cJSON *config = validate_config(options->set);
-	_cleanup_free_ char *text = config ? json_text(config) : NULL;
+	_cleanup_(validate_files_release) struct validate_files files = { 0 };
+	const struct validate_files *found = validate_files(options->set, &files) == 0 ? &files : NULL;
 
 	return json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata",
-	                   metadata(options, name, text), "spec", pod_spec(options, config != NULL), NULL);
+	                   kube_without_sidecars(metadata(options, name, found)), "spec", pod_spec(options, found),
+	                   NULL);
 }
 
 /* ------------------------------------------------------------------------------------------- result */
@@ -290,12 +288,16 @@ static void set_unfit(struct validation *validation, const char *program)
 	set(validation, VALIDATE_UNFIT, xasprintf("it has no %s, which the servers' probes need", shown));
 }
 
+static const cJSON *command_of(const cJSON *pod)
+{
+	return json_get(json_named(json_at(pod, "spec.containers"), CHECK_CONTAINER), "command");
+}
+
 /* The shell of the pod's command, if the container runtime did not find it: NULL if that is not the reason. Borrowed.
  */
 static const char *missing_shell(const cJSON *pod, const char *message)
 {
-	const cJSON *containers = json_at(pod, "spec.containers");
-	const cJSON *words = json_get(containers ? containers->child : NULL, "command");
+	const cJSON *words = command_of(pod);
 	const char *program = words ? cJSON_GetStringValue(words->child) : NULL;
 
 	if (!is_shell(program) || !message || !strstr(message, program))
@@ -306,9 +308,9 @@ static const char *missing_shell(const cJSON *pod, const char *message)
 /* Its command is `consul version`: this program does not know how these servers start Consul. */
 static bool only_starts(const cJSON *pod)
 {
-	const cJSON *containers = json_at(pod, "spec.containers"), *word, *last = NULL;
+	const cJSON *word, *last = NULL;
 
-	cJSON_ArrayForEach (word, json_get(containers ? containers->child : NULL, "command"))
+	cJSON_ArrayForEach (word, command_of(pod))
 		last = word;
 	return str_equal(cJSON_GetStringValue(last), "version");
 }
@@ -337,11 +339,11 @@ static void read_end(const cJSON *pod, const cJSON *terminated, struct validatio
 		          : str_visible(reason ? reason : "it was ended", WORDS_SHOWN));
 }
 
-static void read_waiting(const struct kube_container *container, struct validation *ret_validation)
+static void read_waiting(const cJSON *waiting, struct validation *ret_validation)
 {
-	const char *message = container->waiting_message ? container->waiting_message : container->waiting_reason;
-	enum waiting_kind kind = waiting_kind_of(container->waiting_reason);
-
+	const char *reason = json_string_at(waiting, "reason"), *told = json_string_at(waiting, "message");
+	const char *message = told ? told : reason;
+	enum waiting_kind kind = waiting_kind_of(reason);
 	_cleanup_free_ char *cause = str_visible(waiting_cause(message ? message : ""), WORDS_SHOWN);
 
 	if (kind == WAITING_STARTING || kind == WAITING_OTHER)
@@ -352,8 +354,8 @@ static void read_waiting(const struct kube_container *container, struct validati
 
 void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 {
-	const cJSON *status = json_at(pod, "status.containerStatuses");
-	const cJSON *terminated = json_at(status ? status->child : NULL, "state.terminated");
+	const cJSON *status = json_named(json_at(pod, "status.containerStatuses"), CHECK_CONTAINER);
+	const cJSON *terminated = json_at(status, "state.terminated");
 	struct kube_pod decoded = KUBE_POD_INIT;
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 
@@ -366,8 +368,8 @@ void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
 		    str_visible(decoded.status_reason ? decoded.status_reason : "its pod was deleted", WORDS_SHOWN));
 	} else if (decoded.unscheduled_message) {
 		set(ret_validation, VALIDATE_RUNNING, str_visible(decoded.unscheduled_message, WORDS_SHOWN));
-	} else if (decoded.container_count > 0) {
-		read_waiting(&decoded.containers[0], ret_validation);
+	} else if (status) {
+		read_waiting(json_at(status, "state.waiting"), ret_validation);
 	}
 	kube_pod_release(&decoded);
 }

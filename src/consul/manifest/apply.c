@@ -359,3 +359,18 @@ int apply_send(struct kube_client *client, struct apply_object *object, const st
 	return object->source ? err_wrap(err, "%s: %s", object->source, object->resource)
 	                      : err_wrap(err, "%s", object->resource);
 }
+
+int apply_try_new(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
+{
+	const struct apply_options options = { .mode = APPLY_ON_SERVER, .deadline_ms = deadline_ms };
+
+	for (size_t i = 0; i < list->count; i++) {
+		struct apply_object *object = &list->items[i];
+		_cleanup_err_ struct err refusal = ERR_INIT;
+
+		if (!object->live && apply_send(client, object, &options, &refusal) < 0 &&
+		    (!object->source || refusal.kind == ERR_INVALID || refusal.kind == ERR_INTERRUPTED))
+			return err_move(err, &refusal);
+	}
+	return 0;
+}

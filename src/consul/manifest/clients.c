@@ -229,7 +229,7 @@ static cJSON *agent_daemon_set(const struct manifest_settings *settings)
 				"spec", json_object(
 					"automountServiceAccountToken", json_bool(false),
 					"enableServiceLinks", json_bool(false),
-					"securityContext", pod_security(),
+					"securityContext", pod_security(!settings->platform_ids),
 					"containers", json_array(agent_container(settings)),
 					"volumes", agent_volumes(settings),
 					NULL),

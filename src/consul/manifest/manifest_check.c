@@ -4,7 +4,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "consul/manifest/extra.h"
 #include "consul/manifest/image_reference.h"
+#include "consul/model/value.h"
+#include "util/json.h"
 
 enum {
 	LABEL_MAX = 63,      /* a DNS label */
@@ -160,6 +163,28 @@ int manifest_check(const struct manifest_settings *settings, struct err *err)
 		return bad(err, "license-secret", settings->license_secret,
 		           "use lower case letters, digits, '-' and '.'");
 	return check_storage(settings, err);
+}
+
+/*
+ * The write-ahead log is the default of new servers from Consul 1.21 on. It allocates each segment at once, and the
+ * next before it deletes the first (hashicorp/raft-wal).
+ */
+enum { WAL_MINOR = 21, WAL_SEGMENT_MIB = 64 };
+
+int manifest_check_volume(const struct manifest_settings *settings, struct err *err)
+{
+	_cleanup_json_ cJSON *backend = extra_at(settings->extra, "raft_logstore.backend");
+	_cleanup_json_ cJSON *segment = extra_at(settings->extra, "raft_logstore.wal.segment_size_mb");
+	_cleanup_free_ char *tag = image_reference_tag(settings->image), *what = NULL;
+	bool has_wal = backend ? str_equal(cJSON_GetStringValue(backend), "wal")
+	                       : tag && value_version_minor(tag + (*tag == 'v')) >= WAL_MINOR;
+	double mebibytes = cJSON_IsNumber(segment) ? segment->valuedouble : WAL_SEGMENT_MIB;
+
+	if (!has_wal || quantity_amount(settings->storage_size) > 2 * mebibytes * 0x1p20)
+		return 0;
+	what = xasprintf("Consul's log takes %.0f MiB at a time, and needs room for two such files; use 1Gi or more",
+	                 mebibytes);
+	return bad(err, "storage-size", settings->storage_size, what);
 }
 
 void manifest_warn_replicas(int64_t replicas, struct strv *warnings)

@@ -1,8 +1,9 @@
-/* The configuration of the servers: what deploy sets, what a person may add, and what both tell. */
+/* The configuration of the servers: what deploy sets, and what a configuration tells. */
 #include <string.h>
 
 #include "consul/manifest/manifest.h"
 
+#include "consul/manifest/extra.h"
 #include "consul/manifest/image_reference.h"
 #include "consul/model/manifest_keys.h"
 #include "consul/model/ports.h"
@@ -126,24 +127,17 @@ cJSON *manifest_server_config(const struct manifest_settings *settings)
 	return config;
 }
 
-static int read_annotation(const cJSON *annotations, const char *key, cJSON **ret_config, struct err *err)
-{
-	const cJSON *text = json_get(annotations, key);
-
-	if (!cJSON_IsString(text))
-		return 0;
-	if (json_parse(text->valuestring, strlen(text->valuestring), ret_config, err) < 0)
-		return err_wrap(err, "annotation %s of the pod template", key);
-	return 0;
-}
-
 int manifest_configuration(const cJSON *pod_template, cJSON **ret_server, cJSON **ret_extra, struct err *err)
 {
 	const cJSON *annotations = json_at(pod_template, "metadata.annotations");
+	const cJSON *server = json_get(annotations, MANIFEST_ANNOTATION_SERVER);
+	const cJSON *extra = json_get(annotations, MANIFEST_ANNOTATION_SETTINGS);
 
-	if (read_annotation(annotations, MANIFEST_ANNOTATION_SERVER, ret_server, err) < 0)
-		return -1;
-	return read_annotation(annotations, MANIFEST_ANNOTATION_SETTINGS, ret_extra, err);
+	if (cJSON_IsString(server) && json_parse(server->valuestring, strlen(server->valuestring), ret_server, err) < 0)
+		return err_wrap(err, "annotation " MANIFEST_ANNOTATION_SERVER " of the pod template");
+	if (cJSON_IsString(extra) && extra_from_text(extra->valuestring, ret_extra, err) < 0)
+		return err_wrap(err, "annotation " MANIFEST_ANNOTATION_SETTINGS " of the pod template");
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------- names */
@@ -225,166 +219,4 @@ enum manifest_acls manifest_acls_of(const cJSON *config)
 bool manifest_mesh_of(const cJSON *config)
 {
 	return json_bool_at(config, "connect.enabled", false);
-}
-
-/* ------------------------------------------------------------------------------- what people add */
-
-/* By path: what deploy answers for, and what to use instead; NULL: nothing, it is as it has to be. */
-static const struct {
-	const char *path;
-	const char *instead;
-} reserved[] = {
-	{ "acl", "--acls" },
-	{ "acl_agent_master_token", "--acls" },
-	{ "acl_agent_token", "--acls" },
-	{ "acl_datacenter", "--acls" },
-	{ "acl_default_policy", "--acls" },
-	{ "acl_down_policy", "--acls" },
-	{ "acl_enable_key_list_policy", "--acls" },
-	{ "acl_enforce_version_8", "--acls" },
-	{ "acl_master_token", "--acls" },
-	{ "acl_replication_token", "--acls" },
-	{ "acl_token", "--acls" },
-	{ "acl_ttl", "--acls" },
-	{ "addresses", NULL },
-	{ "advertise_addr", NULL },
-	{ "advertise_addr_ipv4", NULL },
-	{ "advertise_addr_ipv6", NULL },
-	{ "auto_config", NULL },
-	{ "auto_encrypt", "--mesh" },
-	{ "bind_addr", NULL },
-	{ "bootstrap", NULL },
-	{ "bootstrap_expect", "--replicas" },
-	{ "ca_file", "--tls-ca-cert" },
-	{ "ca_path", "--tls-ca-cert" },
-	{ "cert_file", "--tls-ca-cert" },
-	{ "client_addr", NULL },
-	{ "connect.ca_config", NULL },
-	{ "data_dir", NULL },
-	{ "datacenter", "--datacenter" },
-	{ "disable_keyring_file", NULL },
-	{ "domain", NULL },
-	{ "enable_acl_replication", "--acls" },
-	{ "encrypt", "--rotate-gossip-key" },
-	{ "encrypt_verify_incoming", NULL },
-	{ "encrypt_verify_outgoing", NULL },
-	{ "http_config.allow_write_http_from", NULL },
-	{ "http_config.block_endpoints", NULL },
-	{ "key_file", "--tls-ca-key" },
-	{ "leave_on_terminate", NULL },
-	{ "node_id", NULL },
-	{ "node_name", NULL },
-	{ "non_voting_server", NULL },
-	{ "ports", NULL },
-	{ "primary_datacenter", NULL },
-	{ "read_replica", NULL },
-	{ "retry_join", NULL },
-	{ "serf_lan", NULL },
-	{ "serf_wan", NULL },
-	{ "server", NULL },
-	{ "server_name", NULL },
-	{ "skip_leave_on_interrupt", NULL },
-	{ "start_join", NULL },
-	{ "tls", "--tls or --no-tls" },
-	{ "verify_incoming", "--tls or --no-tls" },
-	{ "verify_incoming_https", "--tls or --no-tls" },
-	{ "verify_incoming_rpc", "--tls or --no-tls" },
-	{ "verify_outgoing", "--tls or --no-tls" },
-	{ "verify_server_hostname", "--tls or --no-tls" },
-};
-
-/* What is wrong with the settings: keys in quotes, each with the option to use instead. */
-struct refusals {
-	struct strv reserved;
-	struct strv secrets;
-};
-
-/* Whether deploy sets the key at path; adds it then. */
-static bool is_reserved(const char *path, struct refusals *refusals)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(reserved); i++) {
-		if (!str_equal_nocase(path, reserved[i].path))
-			continue;
-		if (reserved[i].instead)
-			strv_addf(&refusals->reserved, "\"%s\" (use %s)", path, reserved[i].instead);
-		else
-			strv_addf(&refusals->reserved, "\"%s\" (cannot be changed)", path);
-		return true;
-	}
-	return false;
-}
-
-static bool ends_with_nocase(const char *text, const char *end)
-{
-	size_t length = strlen(text), wanted = strlen(end);
-
-	return length >= wanted && str_equal_nocase(text + length - wanted, end);
-}
-
-/* Tokens of services, checks and watches; of Circonus; a Vault's. To find servers by a provider takes its credentials.
- */
-static bool holds_secret(const char *path, const cJSON *item)
-{
-	static const char *const ends[] = { "token", "secret", "password", "private_key", "license" };
-
-	if (!cJSON_IsString(item))
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(ends); i++)
-		if (ends_with_nocase(path, ends[i]))
-			return true;
-	return ends_with_nocase(path, "retry_join_wan") && strstr(item->valuestring, "provider=");
-}
-
-/*
- * Checks everything in json, whose path is that (NULL: the whole). Consul does not tell upper case from lower case in
- * keys, and takes a list of one object for the object.
- */
-static void check_added(const char *path, const cJSON *json, struct refusals *refusals)
-{
-	const cJSON *item;
-
-	if (path && holds_secret(path, json))
-		strv_addf(&refusals->secrets, "\"%s\"", path);
-	cJSON_ArrayForEach (item, json) {
-		_cleanup_free_ char *below = NULL;
-
-		if (path && item->string)
-			below = xasprintf("%s.%s", path, item->string);
-		else
-			below = xstrdup_null(item->string ? item->string : path);
-		if (!item->string || !is_reserved(below, refusals))
-			check_added(below, item, refusals);
-	}
-}
-
-static int refuse_extra(const struct refusals *refusals, struct err *err)
-{
-	_cleanup_free_ char *reserved_keys = strv_join(&refusals->reserved, ", ", " and ");
-	_cleanup_free_ char *secret_keys = strv_join(&refusals->secrets, ", ", " and ");
-
-	if (refusals->reserved.count > 0)
-		err_set(err, ERR_USAGE, "--set-config: deploy itself sets %s", reserved_keys);
-	else
-		err_set(err, ERR_USAGE,
-		        "--set-config: %s contain%s a secret, but all users who can read pods can read these settings",
-		        secret_keys, refusals->secrets.count == 1 ? "s" : "");
-	if (refusals->reserved.count > 0 && refusals->secrets.count > 0)
-		return err_hint(err, "%s may not be there either: all users who can read pods can read these settings",
-		                secret_keys);
-	return -1;
-}
-
-int manifest_check_extra(const cJSON *extra, struct err *err)
-{
-	struct refusals refusals = { 0 };
-	int status = 0;
-
-	if (!cJSON_IsObject(extra))
-		return err_set(err, ERR_USAGE, "--set-config: the file must contain one JSON object");
-	check_added(NULL, extra, &refusals);
-	if (refusals.reserved.count > 0 || refusals.secrets.count > 0)
-		status = refuse_extra(&refusals, err);
-	strv_release(&refusals.reserved);
-	strv_release(&refusals.secrets);
-	return status;
 }

@@ -1,6 +1,7 @@
 /* The StatefulSet of include/consul/manifest/manifest.h: the servers themselves. */
 #include "consul/manifest/manifest.h"
 
+#include "consul/manifest/extra.h"
 #include "consul/model/manifest_keys.h"
 #include "consul/model/ports.h"
 #include "pod.h"
@@ -175,12 +176,12 @@ static cJSON *from_annotation(const char *annotation, const char *path)
 }
 
 /* What the pod's own template says. */
-static cJSON *own_configuration(void)
+static cJSON *own_configuration(const struct manifest_settings *settings)
 {
 	return json_object(
 		"downwardAPI", json_object(
 			"items", json_array(from_annotation(MANIFEST_ANNOTATION_SERVER, MANIFEST_SERVER_FILE),
-					    from_annotation(MANIFEST_ANNOTATION_SETTINGS, MANIFEST_SETTINGS_FILE)),
+					    from_annotation(MANIFEST_ANNOTATION_SETTINGS, extra_file(settings->extra))),
 			NULL),
 		NULL);
 }
@@ -193,7 +194,7 @@ static cJSON *config_volume(const struct manifest_settings *settings)
 		"projected", json_object(
 			"defaultMode", json_int(MODE_GROUP_READ),
 			"sources", json_array(
-				own_configuration(),
+				own_configuration(settings),
 				projected("configMap", settings, "-server", MANIFEST_SERVER_FILE, MANIFEST_EXPECT_FILE),
 				projected("secret", settings, "-gossip", MANIFEST_GOSSIP_FILE, MANIFEST_GOSSIP_FILE),
 				settings->acls ? projected("secret", settings, "-acl",
@@ -290,7 +291,7 @@ static cJSON *configuration_annotations(const struct manifest_settings *settings
 {
 	_cleanup_json_ cJSON *server = manifest_server_config(settings);
 	_cleanup_free_ char *server_text = json_text(server);
-	_cleanup_free_ char *settings_text = settings->extra ? json_text(settings->extra) : xstrdup("{}");
+	_cleanup_free_ char *settings_text = extra_text(settings->extra);
 
 	return json_object(MANIFEST_ANNOTATION_SERVER, json_string(server_text),
 			   MANIFEST_ANNOTATION_SETTINGS, json_string(settings_text),
@@ -308,7 +309,7 @@ static cJSON *pod_template(const struct manifest_settings *settings)
 			"automountServiceAccountToken", json_bool(false),
 			"enableServiceLinks", json_bool(false),
 			"terminationGracePeriodSeconds", json_int(60),
-			"securityContext", pod_security(),
+			"securityContext", pod_security(!settings->platform_ids),
 			"affinity", affinity(settings),
 			"topologySpreadConstraints", spread(settings),
 			"containers", json_array(container(settings)),

@@ -6,12 +6,12 @@
 
 /* Builders are laid out like the JSON they become. */
 /* clang-format off */
-cJSON *pod_security(void)
+cJSON *pod_security(bool with_ids)
 {
 	return json_object("runAsNonRoot", json_bool(true),
-			   "runAsUser", json_int(CONSUL_USER),
-			   "runAsGroup", json_int(CONSUL_GROUP),
-			   "fsGroup", json_int(CONSUL_GROUP),
+			   "runAsUser", with_ids ? json_int(CONSUL_USER) : NULL,
+			   "runAsGroup", with_ids ? json_int(CONSUL_GROUP) : NULL,
+			   "fsGroup", with_ids ? json_int(CONSUL_GROUP) : NULL,
 			   "fsGroupChangePolicy", json_string("OnRootMismatch"),
 			   "seccompProfile", json_object("type", json_string("RuntimeDefault"), NULL),
 			   NULL);

@@ -12,7 +12,7 @@
 /* The mode of files from Secrets: Consul's group may read them. */
 enum { MODE_GROUP_READ = 0440 };
 
-cJSON *pod_security(void);           /* securityContext of the pod */
+cJSON *pod_security(bool with_ids);  /* securityContext of the pod; with_ids: of Consul's user and group */
 cJSON *pod_container_security(void); /* securityContext of a container */
 cJSON *pod_mount(const char *volume, const char *path, bool read_only);
 

@@ -1,8 +1,10 @@
 /* See include/consul/manifest/schedule.h. */
 #include "consul/manifest/schedule.h"
 
+#include "consul/manifest/manifest.h"
 #include "consul/model/manifest_keys.h"
 #include "consul/model/ports.h"
+#include "kube/objects/sidecar.h"
 #include "pod.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -36,6 +38,11 @@ static const char script[] = "set -eu\n"
                              "  echo \"removed $old\"\n"
                              "done\n"
                              "ls -l\n";
+
+static cJSON *copy_at(const cJSON *object, const char *path)
+{
+	return cJSON_Duplicate(json_at(object, path), true);
+}
 
 /* Builders are laid out as the YAML they become. */
 /* clang-format off */
@@ -106,11 +113,11 @@ static cJSON *environment(const struct schedule_settings *settings)
 static cJSON *container(const struct schedule_settings *settings)
 {
 	return json_object(
-		"name", json_string("snapshot"),
+		"name", json_string(SCHEDULE_CONTAINER),
 		"image", json_string(settings->image),
 		"command", json_array(json_string("/bin/sh"), json_string("-c"), json_string(script)),
 		"env", environment(settings),
-		"securityContext", pod_container_security(),
+		"securityContext", copy_at(manifest_consul_container(settings->set), "securityContext"),
 		"volumeMounts", json_array(pod_mount("snapshots", DIRECTORY, false),
 					   pod_mount("tmp", "/tmp", false),
 					   settings->https ? pod_mount("tls", TLS_DIRECTORY, true) : NULL,
@@ -137,7 +144,9 @@ static cJSON *pod_spec(const struct schedule_settings *settings)
 		"restartPolicy", json_string("Never"),
 		"automountServiceAccountToken", json_bool(false),
 		"enableServiceLinks", json_bool(false),
-		"securityContext", pod_security(),
+		"serviceAccountName", copy_at(settings->set, "spec.template.spec.serviceAccountName"),
+		"imagePullSecrets", copy_at(settings->set, "spec.template.spec.imagePullSecrets"),
+		"securityContext", copy_at(settings->set, "spec.template.spec.securityContext"),
 		"containers", json_array(container(settings)),
 		"volumes", json_array(
 			json_object("name", json_string("snapshots"),
@@ -150,7 +159,7 @@ static cJSON *pod_spec(const struct schedule_settings *settings)
 		NULL);
 }
 
-/* Never two at a time: most claims are for one node. */
+/* Never two at a time: most claims are for one node. A job that a sidecar keeps running gives way to the next. */
 static cJSON *cron_job(const struct schedule_settings *settings)
 {
 	return json_object(
@@ -159,7 +168,7 @@ static cJSON *cron_job(const struct schedule_settings *settings)
 		"metadata", metadata(settings, "-snapshot"),
 		"spec", json_object(
 			"schedule", json_string(settings->cron),
-			"concurrencyPolicy", json_string("Forbid"),
+			"concurrencyPolicy", json_string("Replace"),
 			"startingDeadlineSeconds", json_int(START_SECONDS),
 			"successfulJobsHistoryLimit", json_int(1),
 			"failedJobsHistoryLimit", json_int(1),
@@ -169,7 +178,7 @@ static cJSON *cron_job(const struct schedule_settings *settings)
 					"backoffLimit", json_int(JOB_TRIES),
 					"activeDeadlineSeconds", json_int(JOB_SECONDS),
 					"template", json_object(
-						"metadata", json_object("labels", labels(settings), NULL),
+						"metadata", kube_without_sidecars(json_object("labels", labels(settings), NULL)),
 						"spec", pod_spec(settings),
 						NULL),
 					NULL),
@@ -188,19 +197,13 @@ cJSON *schedule_render(const struct schedule_settings *settings)
 /* Of a list, only the item with this name; a copy. */
 static cJSON *only(const cJSON *list, const char *name)
 {
-	cJSON *kept = cJSON_CreateArray();
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, list)
-		if (str_equal(json_string_at(item, "name"), name))
-			cJSON_AddItemToArray(kept, cJSON_Duplicate(item, true));
-	return kept;
+	return json_array(cJSON_Duplicate(json_named(list, name), true));
 }
 
 cJSON *schedule_reader(const cJSON *cron_job_object)
 {
 	const cJSON *live = json_at(cron_job_object, "spec.jobTemplate.spec.template.spec");
-	const cJSON *live_container = cJSON_GetArrayItem(json_get(live, "containers"), 0);
+	const cJSON *live_container = json_named(json_get(live, "containers"), SCHEDULE_CONTAINER);
 	cJSON *spec = cJSON_Duplicate(live, true), *container_copy = cJSON_Duplicate(live_container, true);
 
 	json_set(container_copy, "command", json_array(json_string("/bin/sleep"), json_stringf("%d", READER_SECONDS)));
@@ -212,8 +215,9 @@ cJSON *schedule_reader(const cJSON *cron_job_object)
 	json_set(spec, "terminationGracePeriodSeconds", json_int(1));
 	return json_object(
 	    "apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata",
-	    json_object("generateName", json_stringf("%s-copy-", json_string_at(cron_job_object, "metadata.name")),
-	                "labels", cJSON_Duplicate(json_at(cron_job_object, "metadata.labels"), true), NULL),
+	    kube_without_sidecars(
+	        json_object("generateName", json_stringf("%s-copy-", json_string_at(cron_job_object, "metadata.name")),
+	                    "labels", copy_at(cron_job_object, "metadata.labels"), NULL)),
 	    "spec", spec, NULL);
 }
 
@@ -222,7 +226,7 @@ int64_t schedule_keep_of(const cJSON *cron_job_object)
 	const cJSON *containers = json_at(cron_job_object, "spec.jobTemplate.spec.template.spec.containers"), *item;
 	int64_t keep = 0;
 
-	cJSON_ArrayForEach (item, json_get(cJSON_GetArrayItem(containers, 0), "env"))
+	cJSON_ArrayForEach (item, json_get(json_named(containers, SCHEDULE_CONTAINER), "env"))
 		if (str_equal(json_string_at(item, "name"), KEEP_VARIABLE) &&
 		    str_to_int64(json_string_at(item, "value"), &keep) == 0)
 			return keep;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/manifest/extra.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/manifest_keys.h"
 #include "util/json.h"
@@ -32,11 +33,41 @@ static const struct values_field *find_field(const struct values_field *fields, 
 	return NULL;
 }
 
+/* Keys that users try in the file, and the options that set them. */
+static const char *option_for(const char *path)
+{
+	static const char *const rows[][2] = {
+		{ "acls", "--acls" },
+		{ "clusterDomain", "--cluster-domain" },
+		{ "datacenter", "--datacenter" },
+		{ "image", "--image" },
+		{ "mesh", "--mesh" },
+		{ "name", "--name" },
+		{ "namespace", "--namespace" },
+		{ "replicas", "--replicas" },
+		{ "storage", "--storage-size" },
+		{ "storageClass", "--storage-class" },
+		{ "storageClassName", "--storage-class" },
+		{ "storageSize", "--storage-size" },
+		{ "tls", "--tls or --no-tls" },
+		{ "version", "--image" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		if (str_equal_nocase(path, rows[i][0]))
+			return rows[i][1];
+	return NULL;
+}
+
 static void say_unknown(const struct values_field *fields, const char *path, const char *key, struct strv *problems)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	const char *nearest;
 
+	if (option_for(path)) {
+		strv_addf(problems, "\"%s\" is not a key of this file: use %s", path, option_for(path));
+		return;
+	}
 	for (const struct values_field *field = fields; field->name; field++)
 		strv_add(&names, field->name);
 	nearest = words_nearest(key, &names);
@@ -87,7 +118,26 @@ static void check_text(const struct values_field *field, const cJSON *value, con
 	strv_addf(problems, "\"%s\" must be %s", path, list);
 }
 
-static void check_object(const struct values_field *fields, cJSON *object, const char *path, struct strv *problems);
+/* Returns the settings, or what is to replace them. */
+static cJSON *check_settings(cJSON *value, const char *path, struct strv *problems)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	cJSON *extra = NULL;
+
+	if (!cJSON_IsString(value)) {
+		if (!cJSON_IsObject(value))
+			strv_addf(problems, "\"%s\" must be an object, or a text in HCL", path);
+		return value;
+	}
+	if (extra_from_text(value->valuestring, &extra, &err) < 0) {
+		strv_addf(problems, "%s: %s", path, err.message);
+		return value;
+	}
+	replace_string(&extra->string, xstrdup(value->string));
+	return extra;
+}
+
+static void check_object(const struct values_field *of, cJSON *object, const char *path, struct strv *problems);
 
 static void check_entries(enum values_kind kind, cJSON *object, const char *path, struct strv *problems)
 {
@@ -100,6 +150,8 @@ static void check_entries(enum values_kind kind, cJSON *object, const char *path
 
 		next = entry->next;
 		if (cJSON_IsNull(entry)) {
+			if (kind == VALUES_TEXTS)
+				strv_addf(problems, "\"%s\" has no value: for an empty one write \"\"", below);
 			cJSON_Delete(cJSON_DetachItemViaPointer(object, entry));
 			continue;
 		}
@@ -130,6 +182,8 @@ static cJSON *check_value(const struct values_field *field, cJSON *value, const 
 	case VALUES_QUANTITY:
 		check_quantity(&value, path, problems);
 		return value;
+	case VALUES_SETTINGS:
+		return check_settings(value, path, problems);
 	case VALUES_TEXTS:
 	case VALUES_QUANTITIES:
 	case VALUES_OBJECT:
@@ -139,7 +193,7 @@ static cJSON *check_value(const struct values_field *field, cJSON *value, const 
 	if (!cJSON_IsObject(value))
 		strv_addf(problems, "\"%s\" must be an object", path);
 	else if (field->kind == VALUES_OBJECT)
-		check_object(field->fields, value, path, problems);
+		check_object(field, value, path, problems);
 	else if (field->kind != VALUES_FREE)
 		check_entries(field->kind, value, path, problems);
 	return value;
@@ -164,8 +218,9 @@ static void check_list(const struct values_field *field, cJSON *list, const char
 	}
 }
 
-static void check_object(const struct values_field *fields, cJSON *object, const char *path, struct strv *problems)
+static void check_object(const struct values_field *of, cJSON *object, const char *path, struct strv *problems)
 {
+	const struct values_field *fields = of->fields;
 	cJSON *item = object->child, *next;
 
 	for (; item; item = next) {
@@ -176,6 +231,8 @@ static void check_object(const struct values_field *fields, cJSON *object, const
 		next = item->next;
 		if (!field)
 			say_unknown(fields, below, item->string, problems);
+		else if (cJSON_IsNull(item) && of->keeps_null)
+			continue;
 		else if (cJSON_IsNull(item))
 			cJSON_Delete(cJSON_DetachItemViaPointer(object, item));
 		else if (field->is_list)
@@ -271,6 +328,7 @@ static void check_own(const cJSON *values, struct strv *problems)
 	check_items(values, "env", "name", json_get(container, "env"), problems);
 	check_labels(json_get(values, "labels"), "labels", problems);
 	check_labels(json_get(values, "annotations"), "annotations", problems);
+	check_labels(json_get(values, "serviceAccountAnnotations"), "serviceAccountAnnotations", problems);
 	check_labels(json_get(values, "podLabels"), "podLabels", problems);
 	check_labels(json_get(values, "podAnnotations"), "podAnnotations", problems);
 	check_labels(json_at(values, "service.labels"), "service.labels", problems);
@@ -311,7 +369,7 @@ static int check(cJSON *values, struct err *err)
 	_cleanup_strv_ struct strv problems = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
 
-	check_object(values_fields, values, "", &problems);
+	check_object(&(struct values_field){ .fields = values_fields }, values, "", &problems);
 	if (problems.count == 0) {
 		check_own(values, &problems);
 		check_config(values, &problems);
@@ -324,11 +382,23 @@ static int check(cJSON *values, struct err *err)
 	return 0;
 }
 
+/* A key that the values of HashiCorp's or Bitnami's chart have, and ours have not. NULL: none. */
+static const char *key_of_chart(const cJSON *values)
+{
+	static const char *const keys[] = { "global",      "server",      "client",          "connectInject",
+		                            "syncCatalog", "meshGateway", "externalServers", "replicaCount" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+		if (json_get(values, keys[i]))
+			return keys[i];
+	return NULL;
+}
+
 int values_parse(const char *text, size_t length, cJSON **ret_values, struct err *err)
 {
 	_cleanup_json_ cJSON *documents = NULL, *values = NULL;
 
-	if (yaml_parse(text, length, &documents, err) < 0)
+	if (yaml_parse(text, length, &documents, err) < 0 || yaml_check_keys(text, length, err) < 0)
 		return -1;
 	if (cJSON_GetArraySize(documents) > 1)
 		return err_set(err, ERR_CONFIG, "the file must contain one document");
@@ -341,6 +411,11 @@ int values_parse(const char *text, size_t length, cJSON **ret_values, struct err
 		err_set(err, ERR_CONFIG, "this is a Kubernetes object, not a values file");
 		return err_hint(err,
 		                "apply objects with -f; for the keys of a values file: kubectl consul explain values");
+	}
+	if (key_of_chart(values)) {
+		err_set(err, ERR_CONFIG, "these are values of the Helm chart (\"%s\"), and deploy has other keys",
+		        key_of_chart(values));
+		return err_hint(err, "give this file to helm; for the keys of deploy: kubectl consul explain values");
 	}
 	if (check(values, err) < 0)
 		return -1;

@@ -1,6 +1,7 @@
 /* What values do to the objects, and how they replace each other: see include/consul/manifest/values.h. */
 #include "consul/manifest/values.h"
 
+#include "consul/manifest/extra.h"
 #include "consul/model/manifest_keys.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -24,13 +25,14 @@ static cJSON *part(cJSON *object, const char *key, cJSON *empty)
 	return present;
 }
 
+/* An entry with null removes that key. */
 static void add_entries(cJSON *object, const char *key, const cJSON *entries)
 {
 	cJSON *target = entries ? part(object, key, cJSON_CreateObject()) : NULL;
 	const cJSON *entry;
 
 	cJSON_ArrayForEach (entry, entries)
-		json_set(target, entry->string, cJSON_Duplicate(entry, true));
+		json_set(target, entry->string, cJSON_IsNull(entry) ? NULL : cJSON_Duplicate(entry, true));
 }
 
 static void add_items(cJSON *object, const char *key, const cJSON *items)
@@ -68,6 +70,8 @@ static void add_to_pods(const cJSON *values, cJSON *set)
 	add_entries(metadata, "labels", json_get(values, "podLabels"));
 	add_entries(metadata, "annotations", json_get(values, "podAnnotations"));
 	add_entries(spec, "affinity", json_get(values, "affinity"));
+	add_entries(spec, "securityContext", json_get(values, "securityContext"));
+	add_entries(container, "securityContext", json_get(values, "containerSecurityContext"));
 	replace(spec, "nodeSelector", json_get(values, "nodeSelector"));
 	replace(spec, "tolerations", json_get(values, "tolerations"));
 	replace(spec, "topologySpreadConstraints", json_get(values, "topologySpreadConstraints"));
@@ -104,6 +108,8 @@ void values_add(const cJSON *values, const char *name, cJSON *object)
 		return;
 	add_entries(metadata, "labels", json_get(values, "labels"));
 	add_entries(metadata, "annotations", json_get(values, "annotations"));
+	if (str_equal(kind, "ServiceAccount"))
+		add_entries(metadata, "annotations", json_get(values, "serviceAccountAnnotations"));
 	if (str_equal(kind, "Service") && str_equal(json_string_at(metadata, "name"), client))
 		add_to_service(json_get(values, "service"), object);
 	if (str_equal(kind, "StatefulSet")) {
@@ -150,14 +156,17 @@ static void add_deep(cJSON *target, const cJSON *more)
 
 cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live)
 {
-	cJSON *config = live ? cJSON_Duplicate(live, true) : cJSON_CreateObject();
+	const cJSON *given = json_get(values, "config");
+	_cleanup_json_ cJSON *config = extra_keys(live), *then = extra_keys(json_get(before, "config"));
+	_cleanup_json_ cJSON *now = extra_keys(given);
 
-	take_back(config, json_get(before, "config"), json_get(values, "config"));
-	add_deep(config, json_get(values, "config"));
-	if (config->child)
-		return config;
-	cJSON_Delete(config);
-	return NULL;
+	take_back(config, then, now);
+	add_deep(config, now);
+	if (!config || !config->child)
+		return NULL;
+	if (extra_is_same(config, live))
+		return cJSON_Duplicate(live, true);
+	return cJSON_IsString(given) && cJSON_Compare(config, now, true) ? cJSON_Duplicate(given, true) : TAKE(config);
 }
 
 /* What tells an item of a list from the others; NULL: nothing does. */
@@ -207,9 +216,21 @@ static void list_removed(const char *path, const cJSON *before, const cJSON *now
 	}
 }
 
+/* A copy in which "config" is an object. */
+static cJSON *with_keys(const cJSON *values)
+{
+	cJSON *copy = cJSON_Duplicate(values, true);
+
+	if (json_get(values, "config"))
+		json_set(copy, "config", extra_keys(json_get(values, "config")));
+	return copy;
+}
+
 void values_list_removed(const cJSON *before, const cJSON *values, struct strv *paths)
 {
-	list_removed("", before, values, paths);
+	_cleanup_json_ cJSON *then = with_keys(before), *now = with_keys(values);
+
+	list_removed("", then, now, paths);
 }
 
 cJSON *values_going_back(const cJSON *earlier, const cJSON *live)

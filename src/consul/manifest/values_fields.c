@@ -292,6 +292,47 @@ static const struct values_field volume_mount[] = {
 	TEXT("subPathExpr"), TEXT("mountPropagation"), TEXT("recursiveReadOnly"), { 0 },
 };
 
+/* ---------------------------------------------------------------------------------------- security */
+
+static const char *const profile_types[] = { "RuntimeDefault", "Localhost", "Unconfined", NULL };
+static const char *const group_changes[] = { "OnRootMismatch", "Always", NULL };
+
+static const struct values_field profile[] = { CHOICE("type", profile_types), TEXT("localhostProfile"), { 0 } };
+static const struct values_field selinux[] = { TEXT("user"), TEXT("role"), TEXT("type"), TEXT("level"), { 0 } };
+static const struct values_field sysctl[] = { NEEDED("name"), NEEDED("value"), { 0 } };
+static const struct values_field capabilities[] = { TEXT_LIST("add"), TEXT_LIST("drop"), { 0 } };
+
+static const struct values_field pod_security[] = {
+	NUMBER("runAsUser"),
+	NUMBER("runAsGroup"),
+	FLAG("runAsNonRoot"),
+	NUMBER("fsGroup"),
+	CHOICE("fsGroupChangePolicy", group_changes),
+	{ .name = "supplementalGroups", .kind = VALUES_NUMBER, .is_list = true },
+	TEXT("supplementalGroupsPolicy"),
+	OBJECT("seccompProfile", profile),
+	OBJECT("appArmorProfile", profile),
+	OBJECT("seLinuxOptions", selinux),
+	TEXT("seLinuxChangePolicy"),
+	LIST("sysctls", sysctl),
+	{ 0 },
+};
+
+static const struct values_field container_security[] = {
+	NUMBER("runAsUser"),
+	NUMBER("runAsGroup"),
+	FLAG("runAsNonRoot"),
+	FLAG("privileged"),
+	FLAG("allowPrivilegeEscalation"),
+	FLAG("readOnlyRootFilesystem"),
+	TEXT("procMount"),
+	OBJECT("capabilities", capabilities),
+	OBJECT("seccompProfile", profile),
+	OBJECT("appArmorProfile", profile),
+	OBJECT("seLinuxOptions", selinux),
+	{ 0 },
+};
+
 /* ------------------------------------------------------------------------------------------ others */
 
 static const struct values_field resource_claim[] = { NEEDED("name"), TEXT("request"), { 0 } };
@@ -357,6 +398,18 @@ const struct values_field values_fields[] = {
 	  .fields = pull_secret,
 	  .is_of_pods = true,
 	  .help = "Secrets with the credentials of the image's registry." },
+	{ .name = "securityContext",
+	  .kind = VALUES_OBJECT,
+	  .fields = pod_security,
+	  .is_of_pods = true,
+	  .keeps_null = true,
+	  .help = "User, groups and profiles of the pods. Each key replaces that default; null removes it." },
+	{ .name = "containerSecurityContext",
+	  .kind = VALUES_OBJECT,
+	  .fields = container_security,
+	  .is_of_pods = true,
+	  .keeps_null = true,
+	  .help = "The same for the Consul container." },
 	{ .name = "env",
 	  .kind = VALUES_OBJECT,
 	  .is_list = true,
@@ -385,13 +438,16 @@ const struct values_field values_fields[] = {
 	{ .name = "podLabels", .kind = VALUES_TEXTS, .is_of_pods = true, .help = "More labels of the pods." },
 	{ .name = "annotations", .kind = VALUES_TEXTS, .help = "More annotations of all objects, but not of pods." },
 	{ .name = "labels", .kind = VALUES_TEXTS, .help = "More labels of all objects, but not of pods." },
+	{ .name = "serviceAccountAnnotations",
+	  .kind = VALUES_TEXTS,
+	  .help = "More annotations of the servers' ServiceAccount, such as its role in a cloud." },
 	{ .name = "service",
 	  .kind = VALUES_OBJECT,
 	  .fields = service,
 	  .help = "The Service for clients, NAME-client: its type, annotations, and load balancer." },
 	{ .name = "config",
-	  .kind = VALUES_FREE,
+	  .kind = VALUES_SETTINGS,
 	  .is_of_pods = true,
-	  .help = "Consul's own settings, as with --set-config." },
+	  .help = "Consul's own settings, as with --set-config: keys with values, or a text in HCL." },
 	{ 0 },
 };

@@ -14,6 +14,7 @@ enum values_kind {
 	VALUES_TEXTS,      /* an object: any keys, with strings */
 	VALUES_QUANTITIES, /* an object: any keys, with quantities */
 	VALUES_OBJECT,     /* an object with these fields */
+	VALUES_SETTINGS,   /* of consul/manifest/extra.h: an object, or HCL */
 	VALUES_FREE,       /* an object that others check */
 };
 
@@ -23,6 +24,7 @@ struct values_field {
 	bool is_list; /* of that kind */
 	bool is_required;
 	bool is_of_pods;                   /* a key of the file that changes the pod template */
+	bool keeps_null;                   /* VALUES_OBJECT: a key with null removes the default of deploy */
 	const struct values_field *fields; /* VALUES_OBJECT */
 	const char *const *choices;        /* VALUES_TEXT; NULL: any text */
 	const char *help;                  /* NULL: Kubernetes' documentation has it */

@@ -5,7 +5,7 @@
 #include "util/mem.h"
 #include "values_fields.h"
 
-static cJSON *schema_of_fields(const struct values_field *fields);
+static cJSON *schema_of_fields(const struct values_field *fields, bool with_null);
 
 static cJSON *type(const char *name)
 {
@@ -42,14 +42,16 @@ static cJSON *schema_of_value(const struct values_field *field)
 	case VALUES_QUANTITIES:
 		return json_object("type", json_string("object"), "additionalProperties", quantity(), NULL);
 	case VALUES_OBJECT:
-		return schema_of_fields(field->fields);
+		return schema_of_fields(field->fields, field->keeps_null);
+	case VALUES_SETTINGS:
+		return json_object("type", json_array(json_string("object"), json_string("string")), NULL);
 	case VALUES_FREE:
 		break;
 	}
 	return type("object");
 }
 
-static cJSON *schema_of_fields(const struct values_field *fields)
+static cJSON *schema_of_fields(const struct values_field *fields, bool with_null)
 {
 	cJSON *properties = cJSON_CreateObject(), *required = cJSON_CreateArray();
 	cJSON *schema = json_object("type", json_string("object"), "additionalProperties", json_bool(false),
@@ -60,6 +62,8 @@ static cJSON *schema_of_fields(const struct values_field *fields)
 
 		if (field->is_list)
 			value = json_object("type", json_string("array"), "items", value, NULL);
+		if (with_null)
+			value = json_object("anyOf", json_array(value, type("null")), NULL);
 		if (field->help)
 			json_set(value, "description", json_string(field->help));
 		json_set(properties, field->name, value);
@@ -75,7 +79,7 @@ static cJSON *schema_of_fields(const struct values_field *fields)
 
 char *values_schema(void)
 {
-	_cleanup_json_ cJSON *schema = schema_of_fields(values_fields);
+	_cleanup_json_ cJSON *schema = schema_of_fields(values_fields, false);
 
 	json_set(schema, "$schema", json_string("http://json-schema.org/draft-07/schema#"));
 	json_set(schema, "title", json_string("Values of kubectl consul deploy"));

@@ -83,15 +83,15 @@ static void take_review(struct scene *scene, struct right *right, struct kube_ca
 		err_move(&scene->review_err, &call->err);
 }
 
-/* The calls: facts, then rights, then trials. */
+/* The calls: facts, then rights. */
 static size_t call_count(const struct scene *scene)
 {
-	return FACTS + scene->rights.count + scene->trials.count;
+	return FACTS + scene->rights.count;
 }
 
 static int take_answers(struct scene *scene, struct kube_call *calls, struct err *err)
 {
-	struct kube_call *reviews = calls + FACTS, *trials = reviews + scene->rights.count;
+	struct kube_call *reviews = calls + FACTS;
 	bool answered = false;
 
 	for (size_t i = 0; i < call_count(scene); i++)
@@ -104,8 +104,6 @@ static int take_answers(struct scene *scene, struct kube_call *calls, struct err
 		take_review(scene, &scene->rights.items[i], &reviews[i]);
 	for (size_t i = 0; i < FACTS; i++)
 		scene->facts[i] = take_call(&calls[i]);
-	for (size_t i = 0; i < scene->trials.count; i++)
-		scene->trials.items[i].call = take_call(&trials[i]);
 	return 0;
 }
 
@@ -114,7 +112,6 @@ static int ask(struct kube_client *client, struct scene *scene, int64_t deadline
 	const char *namespace_name = scene->request->namespace_name;
 	size_t count = call_count(scene);
 	struct kube_call *calls = xcalloc(count, sizeof(*calls)), *next = calls;
-	_cleanup_free_ char *pods_path = NULL;
 	char *paths[FACTS];
 	int status;
 
@@ -132,10 +129,6 @@ static int ask(struct kube_client *client, struct scene *scene, int64_t deadline
 			                      .path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
 			                      .body = right->body };
 	}
-	pods_path = xasprintf("%s/pods?dryRun=All", paths[FACT_NAMESPACE]);
-	for (size_t i = 0; i < scene->trials.count; i++)
-		*next++ =
-		    (struct kube_call){ .method = KUBE_POST, .path = pods_path, .body = scene->trials.items[i].body };
 	status = kube_client_perform(client, calls, count, deadline_ms, err);
 	if (status == 0)
 		status = take_answers(scene, calls, err);
@@ -175,6 +168,8 @@ int preflight(struct kube_client *client, const struct preflight_request *reques
 	rights_collect(request, &scene.rights);
 	trials_collect(request->objects, &scene.trials);
 	status = ask(client, &scene, deadline_ms, err);
+	if (status == 0)
+		status = trials_ask(client, request->namespace_name, &scene.trials, deadline_ms, err);
 	scene.minor = minor_version(scene.facts[FACT_VERSION].json);
 	if (status == 0) {
 		ret->items = xcalloc(ARRAY_SIZE(checks), sizeof(*ret->items));

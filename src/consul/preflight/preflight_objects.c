@@ -5,6 +5,7 @@
 #include "preflight_scene.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "util/words.h"
 
 /* ------------------------------------------------------------------------------------------- owner */
 
@@ -131,20 +132,22 @@ void check_owner(const struct scene *scene, struct preflight_check *check)
 
 /* ------------------------------------------------------------------------------------ pod security */
 
-#define FORBIDDEN "is forbidden: "
-
-/*
- * The reason in "pods "x" is forbidden: REASON". NULL: the user may not create pods, or the namespace is too young to
- * have its default ServiceAccount.
- */
-static const char *refusal_of(const struct err *err)
+/* Platforms such as OpenShift admit a pod by its user ids, or by what its ServiceAccount was granted. */
+static void hint_refused(const struct trial *trial, struct preflight_check *check)
 {
-	const char *begin = err->kind == ERR_FORBIDDEN ? strstr(err->message, FORBIDDEN) : NULL;
-	const char *reason = begin ? begin + strlen(FORBIDDEN) : NULL;
+	_cleanup_free_ char *account = trial->new_account ? shell_word(trial->new_account) : NULL, *command = NULL;
 
-	if (!reason || str_starts_with(reason, "User \"") || strstr(reason, "error looking up service account"))
-		return NULL;
-	return reason;
+	check_hint(check, PREFLIGHT_PROBLEM, "%s, or choose another namespace with -n",
+	           trial->object->source
+	               ? "change the pod template"
+	               : "set what the namespace asks for in a file for --values, such as runAsUser and "
+	                 "fsGroup under securityContext");
+	if (!account)
+		return;
+	check_hint(check, PREFLIGHT_PROBLEM,
+	           "if the ServiceAccount of the pods is exempt from this rule, create it first:");
+	command = where_text(check->where, "kubectl create serviceaccount %s {namespace}", account);
+	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
 /* An answer that tells nothing matters for the user's own objects only: the built-in ones fit the strictest level. */
@@ -155,14 +158,13 @@ void check_pod_security(const struct scene *scene, struct preflight_check *check
 	for (size_t i = 0; i < scene->trials.count; i++) {
 		const struct trial *trial = &scene->trials.items[i];
 		const struct err *err = &trial->call.err;
-		const char *refusal = err_is_set(err) ? refusal_of(err) : NULL;
+		const char *refusal = trial_refusal(trial);
 
 		all_answered &= !err_is_set(err);
 		if (refusal) {
 			check_say(check, PREFLIGHT_PROBLEM, "the namespace refuses the pods of %s: %s",
 			          trial->object->resource, refusal);
-			check_hint(check, PREFLIGHT_PROBLEM,
-			           "change the pod template, or choose another namespace with -n");
+			hint_refused(trial, check);
 		} else if (err_is_set(err) && trial->object->source) {
 			check_say(check, PREFLIGHT_UNKNOWN, "the API server did not test the pods of %s: %s",
 			          trial->object->resource, err->message);

@@ -62,6 +62,7 @@ struct rights {
 struct trial {
 	const struct apply_object *object;
 	char *body;
+	char *new_account;     /* its ServiceAccount, if that is yet to be created: the pod is tested without it */
 	struct kube_call call; /* once it is done */
 };
 
@@ -73,6 +74,13 @@ struct trials {
 /* One for each object that creates pods. */
 void trials_collect(const struct apply_list *objects, struct trials *trials);
 void trials_release(struct trials *trials);
+
+/* Sends them, as their controllers if the user may impersonate those. Fails only when interrupted. */
+int trials_ask(struct kube_client *client, const char *namespace_name, struct trials *trials, int64_t deadline_ms,
+               struct err *err) __attribute__((warn_unused_result));
+
+/* Why the namespace refuses the pod; NULL: it does not, or that is not known. Borrowed. */
+const char *trial_refusal(const struct trial *trial);
 
 /* -------------------------------------------------------------------------------------------- scene */
 

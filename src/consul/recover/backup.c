@@ -400,10 +400,11 @@ static int run_cat(struct saving *saving, const char *path, struct err *err)
 	return 0;
 }
 
-int backup_copy(struct kube_client *client, const struct kube_pod *pod, const char *path,
-                const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info, struct err *err)
+int backup_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
+                const char *path, const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info,
+                struct err *err)
 {
-	const struct server place = { .name = pod->name, .pod = *pod, .container = pod->containers };
+	const struct server place = { .name = pod->name, .pod = *pod, .container = container };
 	struct backup_file file = BACKUP_FILE_INIT;
 	struct saving saving = {
 		.client = client, .server = &place, .deadline_ms = deadline_ms, .target = target, .file = &file

@@ -457,59 +457,6 @@ Test(deploy_tls, added_settings_are_kept)
 	fixture_stop(&fixture);
 }
 
-Test(deploy_tls, settings_of_deploy_cannot_be_added)
-{
-	static const struct {
-		const char *text;
-		const char *says;
-	} cases[] = { { "{\"encrypt\":\"x\"}", "--rotate-gossip-key" },
-		      { "{\"acl\":{}}", "--acls" },
-		      { "{\"data_dir\":\"/x\"}", "cannot be changed" },
-		      { "{\"Verify_Incoming_RPC\":false}", "\"Verify_Incoming_RPC\" (use --tls or" },
-		      { "{\"acl_replication_token\":\"x\"}", "--acls" },
-		      { "{\"telemetry\":{},\"connect\":{\"CA_Config\":{}}}", "sets \"connect.CA_Config\"" },
-		      { "{\"connect\":[{\"ca_config\":{}}]}", "sets \"connect.ca_config\"" },
-		      { "{\"http_config\":{\"block_endpoints\":[\"/v1/\"]}}", "\"http_config.block_endpoints\"" },
-		      { "{\"http_config\":{\"use_cache\":true,\"allow_write_HTTP_from\":[]}}", "cannot be changed" },
-		      { "{\"advertise_addr_ipv4\":\"10.0.0.1\"}", "cannot be changed" },
-		      { "{\"serf_lan\":\"10.0.0.1\"}", "cannot be changed" },
-		      { "{\"telemetry\":{\"circonus_api_token\":\"x\"}}",
-		        "telemetry.circonus_api_token\" contains a secret" },
-		      { "{\"services\":[{\"name\":\"a\",\"Token\":\"x\"}]}", "\"services.Token\" contains a secret" },
-		      { "{\"cloud\":{\"client_secret\":\"x\"}}", "contains a secret" },
-		      { "{\"license\":\"x\"}", "contains a secret" },
-		      { "{\"retry_join_wan\":[\"a\",\"provider=aws secret_access_key=x\"]}", "contains a secret" },
-		      { "[]", "one JSON object" } };
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		_cleanup_json_ cJSON *extra = cJSON_Parse(cases[i].text);
-		_cleanup_err_ struct err err = ERR_INIT;
-
-		cr_assert_eq(manifest_check_extra(extra, &err), -1);
-		cr_expect_eq(err.kind, ERR_USAGE);
-		cr_expect(strstr(err.message, cases[i].says), "%s", err.message);
-	}
-}
-
-Test(deploy_tls, anything_else_can_be_added)
-{
-	static const char *const cases[] = {
-		"{}",
-		"{\"log_level\":\"debug\",\"limits\":{\"http_max_conns_per_client\":500}}",
-		"{\"telemetry\":{\"prometheus_retention_time\":\"60s\"},\"connect\":{\"enabled\":true}}",
-		"{\"http_config\":{\"response_headers\":{\"server\":\"x\"}},\"retry_join_wan\":[\"10.0.0.1\"]}",
-		"{\"services\":[{\"name\":\"server\",\"port\":80,\"enable_tag_override\":false}]}",
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		_cleanup_json_ cJSON *extra = cJSON_Parse(cases[i]);
-		_cleanup_err_ struct err err = ERR_INIT;
-
-		cr_assert_not_null(extra, "%s", cases[i]);
-		cr_expect_eq(manifest_check_extra(extra, &err), 0, "%s: %s", cases[i], err.message);
-	}
-}
-
 /* --------------------------------------------------------------------------------------- restarting */
 
 Test(deploy_tls, the_server_tells_whether_servers_are_replaced)

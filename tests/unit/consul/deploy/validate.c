@@ -50,19 +50,15 @@ Test(validate, is_needed_for_what_the_servers_do_not_have_yet)
 	}
 }
 
-Test(validate, the_configuration_is_merged_as_consul_merges_its_files)
+Test(validate, consul_checks_the_users_own_text_beside_the_settings_of_deploy)
 {
-	_cleanup_json_ cJSON *set =
-	    set_of(MANIFEST_IMAGE, "{\"performance\":{\"leave_drain_time\":\"5s\"},\"retry_interval\":\"9s\","
-	                           "\"retry_join\":[\"10.0.0.1\"]}");
-	_cleanup_json_ cJSON *config = validate_config(set);
+	_cleanup_json_ cJSON *set = set_of(MANIFEST_IMAGE, "\"limits { a = 0400 }\"");
+	_cleanup_(validate_files_release) struct validate_files files = { 0 };
 
-	cr_assert_not_null(config);
-	cr_expect_eq(json_int_at(config, "performance.raft_multiplier", 0), 1);
-	cr_expect_str_eq(json_string_at(config, "performance.leave_drain_time"), "5s");
-	cr_expect_str_eq(json_string_at(config, "retry_interval"), "9s");
-	cr_expect_eq(cJSON_GetArraySize(json_get(config, "retry_join")), 2);
-	cr_expect(json_bool_at(config, "server", false));
+	cr_assert_eq(validate_files(set, &files), 0);
+	cr_expect_str_eq(files.extra, "limits { a = 0400 }");
+	cr_expect_str_eq(files.extra_name, "settings.hcl");
+	cr_expect(strstr(files.server, "\"server\":true"), "%s", files.server);
 }
 
 Test(validate, the_pod_is_like_a_server_but_no_service_counts_it)
@@ -118,7 +114,7 @@ Test(validate, consul_starts_as_the_servers_and_their_probes_start_it)
 	_cleanup_json_ cJSON *ours = set_of("mine/consul:1.14", NULL);
 	_cleanup_free_ char *command = command_of(ours);
 
-	cr_expect_str_eq(command, "/bin/sh /consul/check/settings.json");
+	cr_expect_str_eq(command, "/bin/sh /consul/check");
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_free_ char *text =
 		    xasprintf("{\"spec\":{\"template\":{\"spec\":{\"containers\":[%s]}}}}", rows[i].container);
@@ -152,7 +148,9 @@ Test(validate, a_program_that_the_probe_needs_is_named)
 #define STATUS(phase, state)                                                                                           \
 	"{\"metadata\":{\"name\":\"p\",\"uid\":\"u\"},\"spec\":{\"containers\":[{\"name\":\"check\",\"image\":\"i\"}]" \
 	"},"                                                                                                           \
-	"\"status\":{\"phase\":\"" phase "\",\"containerStatuses\":[{\"name\":\"check\",\"state\":" state "}]}}"
+	"\"status\":{\"phase\":\"" phase                                                                               \
+	"\",\"containerStatuses\":[{\"name\":\"aws-otel\",\"state\":{\"running\":{}}},"                                \
+	"{\"name\":\"check\",\"state\":" state "}]}}"
 
 Test(validate, the_status_of_the_pod_has_the_answer)
 {

@@ -3,12 +3,13 @@
 
 #include <string.h>
 
+#include "consul/manifest/manifest.h"
 #include "consul/manifest/schedule.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-static const struct schedule_settings plain = {
+static struct schedule_settings plain = {
 	.namespace_name = "ns",
 	.name = "consul",
 	.image = "hashicorp/consul:1.14.11",
@@ -16,6 +17,26 @@ static const struct schedule_settings plain = {
 	.keep = 5,
 	.storage_size = "1Gi",
 };
+
+static cJSON *set;
+
+static void set_up(void)
+{
+	const struct manifest_settings servers = { .namespace_name = "ns",
+		                                   .name = "consul",
+		                                   .image = plain.image,
+		                                   .datacenter = "dc1",
+		                                   .storage_size = "1Gi" };
+
+	plain.set = set = manifest_statefulset(&servers);
+}
+
+static void tear_down(void)
+{
+	cJSON_Delete(set);
+}
+
+TestSuite(schedule, .init = set_up, .fini = tear_down);
 
 static const cJSON *object_of(const cJSON *objects, const char *kind)
 {
@@ -93,4 +114,25 @@ Test(schedule, its_reader_needs_the_claim_only)
 	cr_expect(strstr(text, "\"runAsNonRoot\":true"), "%s", text);
 	cr_expect_null(strstr(text, "secretName"), "%s", text);
 	cr_expect_null(strstr(text, "CONSUL_"), "%s", text);
+}
+
+Test(schedule, its_pods_run_as_the_servers_do_and_without_a_sidecar)
+{
+	struct schedule_settings settings = plain;
+	_cleanup_json_ cJSON *servers =
+	    cJSON_Parse("{\"spec\":{\"template\":{\"spec\":{\"serviceAccountName\":\"consul\",\"imagePullSecrets\":[{"
+	                "\"name\":\"pull\"}],\"securityContext\":{\"runAsUser\":1000680000}}}}}");
+	_cleanup_json_ cJSON *objects = NULL, *reader = NULL;
+	const cJSON *pods[2];
+
+	settings.set = servers;
+	objects = schedule_render(&settings);
+	pods[0] = json_at(object_of(objects, "CronJob"), "spec.jobTemplate.spec.template");
+	pods[1] = reader = schedule_reader(object_of(objects, "CronJob"));
+	for (size_t i = 0; i < ARRAY_SIZE(pods); i++) {
+		cr_expect_eq(json_int_at(pods[i], "spec.securityContext.runAsUser", 0), 1000680000);
+		cr_expect_str_eq(json_string_at(pods[i], "spec.serviceAccountName"), "consul");
+		cr_expect_not_null(json_named(json_at(pods[i], "spec.imagePullSecrets"), "pull"));
+		cr_expect_str_eq(json_string_at(pods[i], "metadata.labels|sidecar.istio.io/inject"), "false");
+	}
 }

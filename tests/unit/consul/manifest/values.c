@@ -49,7 +49,17 @@ Test(values, wrong_files_name_the_key_and_the_right_one)
 		{ "volumes: [{name: data}]", "volumes: \"data\" is set by deploy" },
 		{ "volumeMounts: [{name: a, mountPath: /tmp}]", "volumeMounts: \"/tmp\" is set by deploy" },
 		{ "labels: {app.kubernetes.io/name: a}", "labels: \"app.kubernetes.io/name\" is set by deploy" },
-		{ "config: {ports: {http: 1}}", "\"ports\" (cannot be changed)" },
+		{ "config: {ports: {http: 1}}", "\"ports.http\" (cannot be changed)" },
+		{ "config: 'ports { http = 1 }'", "\"ports.http\" (cannot be changed)" },
+		{ "config: 'a = yes'", "config: line 1: a value must be" },
+		{ "global: {name: consul}\nserver: {replicas: 5}", "these are values of the Helm chart" },
+		{ "replicas: 5\nimage: x\nstorageClass: fast",
+		  "use --replicas; \"image\" is not a key of this file: use --image; \"storageClass\" is not a key of "
+		  "this file: use --storage-class" },
+		{ "podLabels: {a: b}\n\npodLabels: {c: d}", "the key \"podLabels\" is in line 1 and again in line 3" },
+		{ "{\"labels\": {\"a\": \"b\",\n\"a\": \"c\"}}", "the key \"a\" is in line 1 and again in line 2" },
+		{ "nodeSelector:\n  infra:\n", "\"nodeSelector.infra\" has no value: for an empty one write \"\"" },
+		{ "securityContext: {runAsUsr: 1}", "did you mean \"runAsUser\"?" },
 		{ "- a", "the file must contain keys with values" },
 		{ "a: 1\n---\nb: 1", "the file must contain one document" },
 		{ "apiVersion: v1\nkind: Pod", "this is a Kubernetes object, not a values file" },
@@ -147,6 +157,40 @@ Test(values, each_object_gets_its_part)
 	cr_expect_str_eq(json_string_at(client, "spec.type"), "NodePort");
 	cr_expect_str_eq(json_string_at(client, "metadata.annotations.e"), "f");
 	cr_expect_null(json_at(find(objects, "Service", "consul"), "spec.type"));
+}
+
+Test(values, a_security_context_is_changed_key_by_key)
+{
+	_cleanup_json_ cJSON *values =
+	    values_of("securityContext: {runAsUser: 1000680000, runAsGroup: null, fsGroup: 7}\n"
+	              "containerSecurityContext: {readOnlyRootFilesystem: null}\n"
+	              "serviceAccountAnnotations: {role: consul}");
+	struct manifest_settings settings = usual;
+	_cleanup_json_ cJSON *objects = NULL;
+	const cJSON *pod;
+
+	settings.values = values;
+	objects = manifest_render(&settings);
+	pod = json_at(find(objects, "StatefulSet", "consul"), "spec.template.spec");
+	cr_expect_eq(json_int_at(pod, "securityContext.runAsUser", 0), 1000680000);
+	cr_expect_null(json_at(pod, "securityContext.runAsGroup"));
+	cr_expect(json_bool_at(pod, "securityContext.runAsNonRoot", false));
+	expect_text(json_get(json_get(pod, "containers")->child, "securityContext"),
+	            "{\"allowPrivilegeEscalation\":false,\"capabilities\":{\"drop\":[\"ALL\"]}}");
+	expect_text(json_at(find(objects, "ServiceAccount", "consul"), "metadata.annotations"),
+	            "{\"role\":\"consul\"}");
+	cr_expect_null(json_at(find(objects, "ConfigMap", "consul-server"), "metadata.annotations.role"));
+}
+
+Test(values, hcl_stays_text_unless_it_must_be_joined)
+{
+	_cleanup_json_ cJSON *text = values_of("config: 'a { b = 1 } # c'"), *other = values_of("config: {d: 2}");
+	_cleanup_json_ cJSON *none = values_of(""), *first = values_config(NULL, text, NULL);
+	_cleanup_json_ cJSON *kept = values_config(NULL, none, first), *joined = values_config(NULL, other, first);
+
+	expect_text(first, "\"a { b = 1 }\"");
+	expect_text(kept, "\"a { b = 1 }\"");
+	expect_text(joined, "{\"a\":{\"b\":1},\"d\":2}");
 }
 
 Test(values, they_are_stored_with_the_servers)

@@ -481,7 +481,7 @@ Test(preflight, pod_security)
 		  { .trial = "violates PodSecurity: hostNetwork" },
 		  { "pod security", PROBLEM,
 		    "the namespace refuses the pods of statefulset.apps/consul: violates PodSecurity: hostNetwork",
-		    "another namespace", NULL } },
+		    "under securityContext", "kubectl create serviceaccount consul -n ns" } },
 		{ "a user who may not create pods",
 		  { .trial = "403" },
 		  { "pod security", FINE, "the pods fit the level restricted", NULL, NULL } },
@@ -502,11 +502,14 @@ Test(preflight, the_tested_pod_is_complete)
 	static const struct preflight_case usual = { 0 };
 	struct preflight_scene scene;
 	const struct apiserver_request *request;
+	_cleanup_free_ char *user = NULL;
 
 	scene_run(&scene, &usual);
 	request = apiserver_find(scene.server, "POST", "/api/v1/namespaces/ns/pods", 0);
 	cr_assert_not_null(request);
 	cr_expect_str_eq(request->query, "dryRun=All");
+	user = apiserver_request_header(request, "Impersonate-User");
+	cr_expect_str_eq(user, "system:serviceaccount:kube-system:statefulset-controller");
 	cr_expect(strstr(request->body, "{\"name\":\"data\",\"persistentVolumeClaim\":"), "%s", request->body);
 	cr_expect_not(strstr(request->body, "serviceAccountName"), "%s", request->body);
 	scene_end(&scene);
