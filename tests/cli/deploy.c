@@ -54,6 +54,18 @@ static size_t writes(struct apiserver *server)
 	       apiserver_count(server, "POST", "*selfsubject*") - apiserver_count(server, "POST", "*/pods");
 }
 
+static size_t real_writes(struct apiserver *server)
+{
+	size_t count = writes(server);
+
+	for (size_t i = 0; i < apiserver_request_total(server); i++) {
+		const struct apiserver_request *request = apiserver_request_at(server, i);
+
+		count -= strstr(request->query, "dryRun=All") && !str_ends_with(request->path, "/pods");
+	}
+	return count;
+}
+
 /* ---------------------------------------------------------------------------------------- new clusters */
 
 Test(deploy, says_what_was_created_and_what_to_run_next)
@@ -73,12 +85,12 @@ Test(deploy, says_what_was_created_and_what_to_run_next)
 	                                "poddisruptionbudget.policy/consul created\n"
 	                                "statefulset.apps/consul created\n");
 	cli_assert_says(&result, "To wait for the servers: kubectl consul health --wait -n consul");
-	cr_assert_eq(writes(server), 9);
+	cr_assert_eq(real_writes(server), 9);
 	run_result_release(&result);
 	apiserver_stop(server);
 }
 
-Test(deploy, the_key_is_printed_nowhere_and_sent_once)
+Test(deploy, the_key_is_printed_nowhere_and_sent_in_its_secret_only)
 {
 	struct run_result result;
 	struct apiserver *server;
@@ -95,7 +107,7 @@ Test(deploy, the_key_is_printed_nowhere_and_sent_once)
 	for (size_t i = 0; i < apiserver_request_total(server); i++) {
 		const struct apiserver_request *request = apiserver_request_at(server, i);
 
-		cr_assert(request == post || !strstr(request->body, key));
+		cr_assert(str_equal(request->body, post->body) || !strstr(request->body, key));
 		cr_assert_not(strstr(request->query, key));
 	}
 	run_result_release(&result);
@@ -343,12 +355,20 @@ Test(deploy, missing_permissions_are_reported_with_a_role)
 	apiserver_stop(server);
 }
 
+static void refuse_for_real(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	if (strstr(request->query, "dryRun=All")) {
+		echo(context, request, answer);
+		return;
+	}
+	answer->status = 403;
+	answer->body = STATUS_FAILURE(403, "Forbidden", "services is forbidden");
+}
+
 Test(deploy, what_was_done_before_a_failure_is_printed)
 {
 	static const struct apiserver_route routes[] = {
-		{ .method = "PATCH",
-		  .path = "*/services/*",
-		  .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "services is forbidden") } },
+		{ .method = "PATCH", .path = "*/services/*", .make = refuse_for_real },
 		NAMESPACE_ROUTE,
 		{ .method = "PATCH", .path = "*", .make = echo },
 		{ .method = "POST", .path = "*/secrets", .make = echo },
@@ -364,7 +384,7 @@ Test(deploy, what_was_done_before_a_failure_is_printed)
 	                 "secret/consul-tls created\nconfigmap/consul-server created\n");
 	cr_assert(str_starts_with(result.error_output,
 	                          "Error from server (Forbidden): service/consul: services is forbidden"));
-	cr_assert_eq(apiserver_count(server, "PATCH", "*statefulsets*"), 0);
+	cr_assert_eq(real_writes(server), 6);
 	run_result_release(&result);
 	apiserver_stop(server);
 }

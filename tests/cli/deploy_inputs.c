@@ -47,18 +47,18 @@ Test(deploy_inputs, settings_are_taken_in_every_form)
 		const char *wanted; /* in the pod template */
 	} rows[] = {
 		{ "JSON", "{\"log_level\":\"DEBUG\"}", 0, "{\"log_level\":\"DEBUG\"}" },
-		{ "HCL", "log_level = \"DEBUG\"\n", 0, "{\"log_level\":\"DEBUG\"}" },
+		{ "HCL", "log_level = \"DEBUG\"\n", 0, " log_level = \"DEBUG\"\n" },
+		{ "HCL has its own file", "log_level = \"DEBUG\"\n", 0, "path: settings.hcl" },
 		{ "Notepad",
 		  "\xef\xbb\xbf"
 		  "# level\r\nlog_level = \"DEBUG\"\r\n",
-		  0, "{\"log_level\":\"DEBUG\"}" },
+		  0, " log_level = \"DEBUG\"\n" },
 		{ "Ctrl-Z", "{\"log_level\":\"DEBUG\"}\r\n\x1a", 0, "{\"log_level\":\"DEBUG\"}" },
 		{ "UTF-16", "\xff\xfe" WIDE("{", "\"", "a", "\"", ":", "\"", "b", "\"", "}", "\n"), 22,
 		  "{\"a\":\"b\"}" },
-		{ "tabs", "limits\t{\n\thttp_max_conns_per_client\t=\t500\n}\n", 0,
-		  "{\"limits\":{\"http_max_conns_per_client\":500}}" },
+		{ "tabs", "limits\t{\n\thttp_max_conns_per_client\t=\t500\n}\n", 0, "http_max_conns_per_client" },
 		{ "all digits", "{\"a\":9223372036854775807,\"b\":0.1}", 0, "{\"a\":9223372036854775807,\"b\":0.1}" },
-		{ "all digits in HCL", "a = 9223372036854775807", 0, "{\"a\":9223372036854775807}" },
+		{ "all digits in HCL", "a = 9223372036854775807", 0, "a = 9223372036854775807" },
 		{ "a key twice", "{\"a\":1,\"a\":2}", 0, "{\"a\":2}" },
 	};
 	struct kept kept = { 0 };
@@ -92,6 +92,7 @@ Test(deploy_inputs, wrong_settings_are_named)
 		  "damaged UTF-16" },
 		{ " \n", "it is empty" },
 		{ "[1]", "a name is missing" },
+		{ "log_level: debug\n", "\"config:\" of a file for --values" },
 		{ "{\n  \"log_level\": \"debug\",\n}\n", "line 2 has a comma before \"}\"" },
 		{ "{\"ports\":{\"http\":1},\"datacenter\":\"x\",\"acl\":{\"enabled\":true},\"log_level\":\"DEBUG\"}",
 		  "--set-config: deploy itself sets \"ports.http\" (cannot be changed), \"datacenter\" (use "
@@ -128,7 +129,8 @@ Test(deploy_inputs, settings_may_be_typed_or_piped)
 		                                   .input = "log_level = \"DEBUG\"\n" },
 		            &result);
 		cr_expect_eq(result.exit_code, 0, "%s: %s", values[i], result.error_output);
-		cr_expect(strstr(result.output, "{\"log_level\":\"DEBUG\"}"), "%s", values[i]);
+		cr_expect(strstr(result.output, i == 1 ? "{\"log_level\":\"DEBUG\"}" : "log_level = \"DEBUG\""), "%s",
+		          values[i]);
 		run_result_release(&result);
 	}
 	kept_end(&kept);
@@ -188,6 +190,30 @@ Test(deploy_inputs, a_text_in_the_last_line_ends_with_a_newline_as_for_kubectl)
 	kept_start(&kept);
 	run_with_file(&kept, "-f", MAP("c") "data:\n  text: |\n    last line", 0, "--output=json", &result);
 	cr_expect(strstr(result.output, "\"last line\\n\""), "%s%s", result.output, result.error_output);
+	run_result_release(&result);
+	kept_end(&kept);
+}
+
+static void refuse_wrong(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	if (str_equal(request->method, "GET") || !request->body || !strstr(request->body, "\"wrong\"")) {
+		kept_answer(context, request, answer);
+		return;
+	}
+	answer->status = 422;
+	answer->body = STATUS_FAILURE(422, "Invalid", "data: Invalid value");
+}
+
+Test(deploy_inputs, nothing_is_created_if_the_last_object_is_invalid)
+{
+	struct kept kept = { .answer = refuse_wrong };
+	struct run_result result;
+
+	kept_start(&kept);
+	run_with_file(&kept, "-f", MAP("right") "---\n" MAP("wrong"), 0, "--wait=false", &result);
+	cr_expect_eq(result.exit_code, 1);
+	cli_assert_says(&result, "data: Invalid value");
+	cr_expect_null(json_get(kept.objects, "/api/v1/namespaces/consul/configmaps/right"));
 	run_result_release(&result);
 	kept_end(&kept);
 }

@@ -78,7 +78,7 @@ static void answer_write(struct kept *kept, const struct apiserver_request *requ
 	/* A pod has run and ended well at once. */
 	if (str_ends_with(request->path, "/pods"))
 		json_set(object, "status",
-		         cJSON_Parse("{\"phase\":\"Succeeded\",\"containerStatuses\":[{\"name\":\"c\","
+		         cJSON_Parse("{\"phase\":\"Succeeded\",\"containerStatuses\":[{\"name\":\"check\","
 		                     "\"state\":{\"terminated\":{\"exitCode\":0}}}]}"));
 	new_version(kept, object);
 	answer_json(answer, before ? 200 : 201, object);
@@ -173,6 +173,8 @@ void kept_start(struct kept *kept)
 	kept->routes[0] = (struct apiserver_route){ .path = "*",
 		                                    .make = kept->lists ? kept_answer_list : kept_answer,
 		                                    .context = kept };
+	if (kept->answer)
+		kept->routes[0].make = kept->answer;
 	kept->server = apiserver_start(&(struct apiserver_options){ .routes = kept->routes });
 	config.server = apiserver_url(kept->server);
 	kept->kubeconfig = kubeconfig_text(&config);

@@ -20,6 +20,8 @@ struct kept {
 	bool lists;     /* set before kept_start: it answers with kept_answer_list, and objects get a uid */
 	bool is_slow;   /* the next PATCH of a ServiceAccount takes longer than a Lease waits to be renewed, */
 	bool is_lost;   /* and somebody else takes the Lease over meanwhile */
+	/* Set before kept_start: answers in the place of kept_answer; NULL: none. */
+	void (*answer)(void *context, const struct apiserver_request *request, struct http_answer *answer);
 	struct apiserver_route routes[2]; /* for another server that has these objects, too */
 	struct apiserver *server;
 	char *kubeconfig;

@@ -13,7 +13,7 @@ check 'nothing was made' test -z "$(kubectl -n "$namespace" get statefulsets,per
 check 'the pod is deleted' until_true 60 no_check_is_left
 
 deploy_ours --set-config 'log_level = "DEBUG"' >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
-check 'settings in HCL are taken' grep -q '"log_level":"DEBUG"' <(in_pod consul-0 cat /consul/config/settings.json)
+check 'settings in HCL are taken' grep -qx 'log_level = "DEBUG"' <(in_pod consul-0 cat /consul/config/settings.hcl)
 before=$(pods)
 printf '\xef\xbb\xbf{"log_levle": "DEBUG"}\r\n' >"$scratch/settings.json"
 plugin deploy -n "$namespace" --set-config "$scratch/settings.json"

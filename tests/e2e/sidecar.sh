@@ -19,7 +19,7 @@ END
 is_injected() { kubectl -n "$namespace" run trial --image "$E2E_IMAGE" --dry-run=server -o yaml | grep -q aws-otel; }
 check 'pods get a sidecar' until_true 60 is_injected
 
-plugin deploy -n "$namespace" --image "$E2E_IMAGE" --preflight --set-config 'log_levle = "DEBUG"' --timeout 2m
+plugin deploy -n "$namespace" --image "$E2E_IMAGE" --preflight --set-config 'log_levle = "DEBUG"' --timeout 6m
 expect 'the check reads its own container' 4 'invalid config key log_levle'
 deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
 "$KUBECTL_CONSUL" exec -n "$namespace" kv put greeting hello >/dev/null

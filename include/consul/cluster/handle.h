@@ -49,7 +49,7 @@ struct where handle_where(const struct handle *handle);
 /* The time that many milliseconds from now, or the handle's deadline if that is earlier. */
 int64_t handle_in_ms(const struct handle *handle, int64_t milliseconds);
 
-/* Waits, and renews the Lease meanwhile. Fails only when interrupted. */
+/* Waits, also for a login (kube_client_sleep), and renews the Lease meanwhile. Fails only when interrupted. */
 int handle_sleep(const struct handle *handle, int64_t milliseconds, struct err *err) __attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------------------------------------- observing */

@@ -34,7 +34,7 @@ bool extra_is_same(const cJSON *a, const cJSON *b);
  * Whether the user may add these settings: no secrets, and no keys that deploy sets. ERR_USAGE names all wrong ones, each
  * with the option to use instead.
  */
-int manifest_check_extra(const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
+int extra_check(const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
 
 /* Whether servers whose data was written with the settings before may get these. ERR_REFUSED: the log store differs. */
 int extra_check_backend(const cJSON *before, const cJSON *extra, struct err *err) __attribute__((warn_unused_result));

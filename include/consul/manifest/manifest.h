@@ -38,7 +38,6 @@
 
 #include <cjson/cJSON.h>
 
-#include "consul/manifest/extra.h"
 #include "consul/security/authority.h"
 #include "util/err.h"
 #include "util/str.h"

@@ -98,6 +98,8 @@ int deploy_apply(struct deploying *deploying, struct deploy_plan *plan, bool qui
 	struct folded folded = { 0 };
 	int status = 0;
 
+	if (dry_run == CMD_DRY_RUN_NONE)
+		status = apply_try_new(deploying->handle->client, &plan->objects, options.deadline_ms, err);
 	for (size_t i = 0; i < plan->objects.count && status == 0; i++) {
 		struct apply_object *object = &plan->objects.items[i];
 

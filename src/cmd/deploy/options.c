@@ -6,10 +6,10 @@
 
 #include "deploying.h"
 #include "cmd/save.h"
+#include "consul/manifest/extra.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/manifest_keys.h"
 #include "util/file.h"
-#include "util/hcl.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -447,7 +447,7 @@ static int read_extra(const char *value, cJSON **ret_extra, struct err *err)
 		return err_wrap(err, "--set-config");
 	if (strspn(buf_text(&text), " \t\n") == text.len)
 		err_set(err, ERR_CONFIG, "it is empty; to remove the settings: --set-config '{}'");
-	else if (hcl_parse(buf_text(&text), text.len, ret_extra, err) == 0)
+	else if (extra_from_text(buf_text(&text), ret_extra, err) == 0)
 		return 0;
 	return err_wrap(err, shown ? "--set-config %s" : "--set-config", shown);
 }

@@ -7,9 +7,11 @@
 
 #include "deploy_existing.h"
 #include "consul/manifest/difference.h"
+#include "consul/manifest/extra.h"
 #include "consul/manifest/keep.h"
 #include "consul/manifest/upgrade_path.h"
 #include "consul/model/manifest_keys.h"
+#include "consul/model/user.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -46,7 +48,7 @@ int deploy_check(const struct deploy_request *request, struct err *err)
 		.replicas = request->replicas ? request->replicas : MANIFEST_REPLICAS,
 	};
 
-	return request->extra && manifest_check_extra(request->extra, err) < 0 ? -1 : manifest_check(&settings, err);
+	return request->extra && extra_check(request->extra, err) < 0 ? -1 : manifest_check(&settings, err);
 }
 
 /* ------------------------------------------------------------------------------------ TLS and ACLs */
@@ -173,6 +175,10 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.replicas = replicas,
 		/* Without servers nothing was ever frozen: a ConfigMap alone is left over. */
 		.bootstrap_expect = deploy_has_servers(existing) ? expect : replicas,
+		/* Servers that were granted Consul's own user keep it. */
+		.platform_ids =
+		    existing->assigns_ids &&
+		    json_int_at(existing->set, "spec.template.spec.securityContext.runAsUser", 0) != CONSUL_USER,
 		.spreads = !existing->set || json_at(existing->set, "spec.template.spec.topologySpreadConstraints"),
 	};
 }
@@ -327,7 +333,10 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 	set_acls(request, existing, &settings, plan);
 	set_mesh(request, existing, &settings, plan);
 	warn_strategy(existing->set, plan);
-	status = deploy_make_secrets(request, existing, &settings, &secrets, err);
+	status = existing->set ? extra_check_backend(existing->extra, settings.extra, err)
+	                       : manifest_check_volume(&settings, err);
+	if (status == 0)
+		status = deploy_make_secrets(request, existing, &settings, &secrets, err);
 	if (status == 0) {
 		/* New tokens must be registered with Consul. */
 		plan->sets_up_acls |= settings.secrets.tokens != NULL;

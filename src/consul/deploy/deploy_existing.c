@@ -222,6 +222,8 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 	/* Users often may not read namespaces: then a later request shows whether it exists. */
 	if (calls[READ_NAMESPACE].err.kind != ERR_FORBIDDEN && err_move(err, &calls[READ_NAMESPACE].err) < 0)
 		return -1;
+	existing->assigns_ids =
+	    json_at(calls[READ_NAMESPACE].json, "metadata.annotations|openshift.io/sa.scc.uid-range");
 	if (was_found(&calls[READ_SET], err))
 		existing->set = TAKE(calls[READ_SET].json);
 	else if (err_is_set(err))

@@ -42,6 +42,7 @@ struct deploy_existing {
 	cJSON *extra;
 	cJSON *shared; /* the ConfigMap's */
 	cJSON *values; /* of `deploy --values` */
+	bool assigns_ids; /* the namespace has a range of user ids from OpenShift */
 	bool annotated; /* the template has its configuration itself */
 	struct deploy_secret gossip;
 	struct deploy_secret authority;

@@ -4,6 +4,7 @@
  */
 #include "deploy_existing.h"
 
+#include "consul/manifest/extra.h"
 #include "consul/manifest/keep.h"
 #include "consul/manifest/values.h"
 #include "consul/model/manifest_keys.h"
@@ -25,6 +26,9 @@ void deploy_take_values(const struct deploy_request *request, const struct deplo
 	const cJSON *before = existing->values;
 	_cleanup_strv_ struct strv removed = STRV_INIT;
 
+	/* No server restarts for another way to write the same settings. */
+	if (existing->set && extra_is_same(request->extra, existing->extra))
+		settings->extra = existing->extra;
 	if (request->values) {
 		values_list_removed(before, request->values, &removed);
 		for (size_t i = 0; i < removed.count; i++)

@@ -1,6 +1,7 @@
 /* What a deploy refuses to change: see src/consul/deploy/deploy_existing.h. */
 #include <inttypes.h>
 
+#include "consul/manifest/extra.h"
 #include "consul/model/certificate.h"
 #include "deploy_existing.h"
 #include "consul/model/manifest_keys.h"
@@ -77,7 +78,7 @@ static int refuse_new_key(const struct deploy_request *request, struct err *err)
 	    "statefulset.apps/%s exists, but its secret/%s-gossip does not; with a new key, new servers could not join",
 	    name, name);
 	return where_hint(err, deploy_where(request),
-	                  "the key in use is the first one in: kubectl exec {namespace} %s-0 -- cat "
+	                  "the key in use is the first one in: kubectl exec {namespace} %s-0 -c consul -- cat "
 	                  "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
 	                  name, MANIFEST_GOSSIP_FILE);
 }
@@ -250,9 +251,10 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 /* The license may also come from `kubectl set env`, or from the user's own image. */
 static bool has_license(const struct deploy_existing *existing, const struct manifest_settings *settings)
 {
+	_cleanup_json_ cJSON *path = extra_at(settings->extra, "license_path");
 	const cJSON *variable;
 
-	if (settings->license_secret || json_get(settings->extra, "license_path"))
+	if (settings->license_secret || path)
 		return true;
 	cJSON_ArrayForEach (variable, json_get(manifest_consul_container(existing->set), "env"))
 		if (str_equal(json_string_at(variable, "name"), "CONSUL_LICENSE") ||

@@ -511,12 +511,12 @@ static void check_schedule(struct diagnosis *diagnosis)
 		                        "the last scheduled snapshot was saved %s ago", age);
 	else
 		finding = diagnosis_add(diagnosis, is_overdue ? "snapshots-overdue" : "snapshots-scheduled", NULL,
-		                        "no snapshot was saved since the schedule was made, %s ago", age);
+		                        "no snapshot job has completed since the schedule was made, %s ago", age);
 	if (!is_overdue)
 		return;
 	finding_set_cause(finding,
 	                  schedule->suspended ? "the CronJob is suspended (schedule \"%s\")"
-	                                      : "its jobs fail, or do not start (schedule \"%s\")",
+	                                      : "its jobs fail, do not start, or do not end (schedule \"%s\")",
 	                  schedule->cron);
 	finding_set_command(finding, "kubectl get events {namespace} --field-selector involvedObject.name=%s-snapshot",
 	                    diagnosis->set_word);

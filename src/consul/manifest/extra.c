@@ -257,7 +257,7 @@ static int refuse_extra(const struct refusals *refusals, struct err *err)
 	return -1;
 }
 
-int manifest_check_extra(const cJSON *extra, struct err *err)
+int extra_check(const cJSON *extra, struct err *err)
 {
 	_cleanup_json_ cJSON *keys = extra_keys(extra);
 	struct refusals refusals = { 0 };

@@ -342,7 +342,7 @@ static void check_config(const cJSON *values, struct strv *problems)
 	_cleanup_err_ struct err err = ERR_INIT;
 	const cJSON *config = json_get(values, "config");
 
-	if (config && manifest_check_extra(config, &err) < 0)
+	if (config && extra_check(config, &err) < 0)
 		strv_addf(problems, "config: %s",
 		          err.message + (str_starts_with(err.message, option) ? strlen(option) : 0));
 }

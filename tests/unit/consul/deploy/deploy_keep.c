@@ -181,3 +181,43 @@ Test(deploy_keep, only_new_clusters_have_topology_spread_constraints)
 	cr_expect_null(member(kept_pod(&fixture), "topologySpreadConstraints"));
 	fixture_stop(&fixture);
 }
+
+/* Earlier releases stored HCL as JSON. */
+Test(deploy_keep, the_same_settings_in_hcl_restart_no_server_and_other_ones_do)
+{
+	struct fixture fixture;
+	struct deploy_request request = usual;
+	_cleanup_json_ cJSON *json = cJSON_Parse("{\"limits\":{\"a\":400}}");
+	_cleanup_json_ cJSON *same = json_string("limits { a = 400 }"), *octal = json_string("limits { a = 0400 }");
+
+	fixture_start(&fixture);
+	request.extra = json;
+	fixture_deploy(&fixture, &request);
+	request.extra = same;
+	plan(&fixture, &request);
+	cr_expect_not(deploy_would_restart(&fixture.plan));
+	request.extra = octal;
+	plan(&fixture, &request);
+	cr_expect(deploy_would_restart(&fixture.plan));
+	fixture_deploy(&fixture, &request);
+	plan(&fixture, &usual);
+	cr_expect_not(deploy_would_restart(&fixture.plan));
+	fixture_stop(&fixture);
+}
+
+Test(deploy_keep, the_log_store_is_chosen_once)
+{
+	struct fixture fixture;
+	struct deploy_request request = usual;
+	_cleanup_json_ cJSON *bolt = json_string("raft_logstore { backend = \"boltdb\" }"),
+	                     *none = cJSON_CreateObject();
+
+	fixture_start(&fixture);
+	request.extra = bolt;
+	fixture_deploy(&fixture, &request);
+	plan(&fixture, &usual);
+	request.extra = none;
+	cr_assert_eq(fixture_plan(&fixture, &request), -1);
+	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
+	fixture_stop(&fixture);
+}

@@ -50,7 +50,7 @@ Test(extra, keys_of_deploy_and_secrets_are_refused)
 		_cleanup_json_ cJSON *extra = extra_of(rows[i][0]);
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_assert_eq(manifest_check_extra(extra, &err), -1, "%s", rows[i][0]);
+		cr_assert_eq(extra_check(extra, &err), -1, "%s", rows[i][0]);
 		cr_expect_eq(err.kind, ERR_USAGE);
 		cr_expect(strstr(err.message, rows[i][1]), "%s", err.message);
 	}
@@ -72,7 +72,7 @@ Test(extra, all_other_keys_are_taken)
 		_cleanup_json_ cJSON *extra = extra_of(rows[i]);
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_expect_eq(manifest_check_extra(extra, &err), 0, "%s: %s", rows[i], err.message);
+		cr_expect_eq(extra_check(extra, &err), 0, "%s: %s", rows[i], err.message);
 	}
 }
 
