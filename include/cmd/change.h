@@ -72,6 +72,12 @@ void change_end(struct change_run *run);
 /* Starts the time limit, once before the question and once after it. */
 void change_begin_clock(struct change_run *run);
 
+/* Whether the user has given --timeout: then that is the only limit. */
+bool change_has_timeout(const struct change_run *run);
+
+/* Without --timeout: the default limit begins again, with more_ms on top. For each part whose time grows with the data. */
+void change_renew_clock(struct change_run *run, int64_t more_ms);
+
 /* Both do nothing if the caller holds the Lease. */
 int change_take_lease(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_give_lease_back(struct change_run *run);

@@ -76,6 +76,17 @@ void change_begin_clock(struct change_run *run)
 	run->deadline_ms = run->handle->deadline_ms = run->started_ms + run->change->timeout_ms;
 }
 
+bool change_has_timeout(const struct change_run *run)
+{
+	return run->context->global->timeout_ms > 0;
+}
+
+void change_renew_clock(struct change_run *run, int64_t more_ms)
+{
+	if (!change_has_timeout(run))
+		run->deadline_ms = run->handle->deadline_ms = clock_monotonic_ms() + run->change->timeout_ms + more_ms;
+}
+
 int change_take_lease(struct change_run *run, struct err *err)
 {
 	run->has_locked = !run->handle->lease;
@@ -287,10 +298,21 @@ static void hint_to_scale_back(const struct change_run *run, const struct act_re
 int change_act(struct change_run *run, struct err *err)
 {
 	struct change_telling telling = { .run = run };
-	struct act_options options = options_of(&telling);
 	struct act_result result = ACT_RESULT_INIT;
-	int status = act(&run->world, &options, &result, err);
+	struct act_options options;
+	int status;
 
+	change_renew_clock(run, 0);
+	options = options_of(&telling);
+	options.watches = true;
+	if (change_has_timeout(run)) {
+		options.step_ms = run->change->timeout_ms;
+	} else {
+		options.idle_ms = run->change->timeout_ms;
+		run->handle->deadline_ms = 0; /* act has its own, which moves */
+	}
+	status = act(&run->world, &options, &result, err);
+	change_renew_clock(run, 0);
 	if (status < 0) {
 		tell_left(run, &result, err);
 		hint_to_scale_back(run, &result, err);

@@ -102,7 +102,7 @@ const struct command cmd_restart = {
 	               "before it votes again. "
 	               "The steps are shown first; then you are asked. No step starts that could cost the quorum, or "
 	               "if it is known that the server would not come back.\n\n"
-	               "--timeout is 15m unless given.",
+	               "Without --timeout, it goes on while the servers make progress.",
 	.examples = "# Which steps would it take?\n"
 	            "kubectl consul restart -n consul --dry-run\n"
 	            "\n"

@@ -112,7 +112,8 @@ const struct command cmd_scale = {
 	    "that could cost the quorum, or while the servers disagree about the leader: the command is refused, with "
 	    "the reason.\n\n"
 	    "If a run is interrupted, start it again: it continues from the current state of the cluster. Only one run "
-	    "at a time can change a cluster (Lease NAME-kubectl-consul). --timeout is 15m by default.\n\n"
+	    "at a time can change a cluster (Lease NAME-kubectl-consul). Without --timeout, it goes on while the "
+	    "servers make progress.\n\n"
 	    "Exit codes: 0 done, or nothing to do; 1 failed, or not confirmed; 4 refused by a safety rule; 124 not "
 	    "done in time; 130 interrupted.",
 	.examples = "# Show the steps only\n"

@@ -44,12 +44,16 @@ typedef void act_tell(void *context, const struct act_event *event);
 struct act_options {
 	const struct goal *goal;
 	int64_t deadline_ms; /* of world->now_ms, for all steps together */
-	int64_t step_ms;     /* the time limit of one step; 0: ACT_STEP_MS, and more if pods may stop slowly */
+	int64_t step_ms;     /* the time limit of one step; 0: ACT_STEP_MS, and more for slow stops and much data */
+	bool watches;        /* that limit counts from the last progress of a server that copies data; needs world->inspect */
+	int64_t idle_ms;     /* such progress, and each server that is done, move the deadline that far ahead; 0: nothing does */
 	act_tell *tell;      /* may be NULL */
 	void *tell_context;
 };
 
 #define ACT_STEP_MS     ((int64_t)3 * 60 * 1000)
+/* A server shows no progress while it loads its data. That is allowed 1 s for each 2 MB. */
+#define ACT_LOAD_MS(bytes_) ((int64_t)((bytes_) / 2000))
 #define ACT_INTERVAL_MS ((int64_t)500)       /* between two observations */
 /* How long a refusal that may pass, or a failing observation, is tolerated. After the first step: for the time of a step. */
 #define ACT_PATIENCE_MS ((int64_t)20 * 1000)

@@ -317,7 +317,11 @@ void change_screen_now(const struct change_now *now, const struct term *term, st
 	_cleanup_free_ char *allowed = clock_format_age(now->allowed_ms / 1000);
 	_cleanup_free_ char *title = str_visible(now->title, 0);
 
-	buf_addf(out, "%s: %s of %s\n", title, passed, allowed);
+	/* Progress moves the default limit. */
+	if (now->passed_ms / 1000 > now->allowed_ms / 1000)
+		buf_addf(out, "%s: %s\n", title, passed);
+	else
+		buf_addf(out, "%s: %s of %s\n", title, passed, allowed);
 	if (now->step)
 		add_now(out, term, now->step);
 	if (now->waiting)

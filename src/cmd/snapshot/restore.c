@@ -271,6 +271,7 @@ static int run(struct restoring *restoring, int *ret_exit_code, struct err *err)
 		return 0;
 	if (!options->yes && confirm(context, clock_monotonic_ms() + timeout_ms, err) < 0)
 		return -1;
+	timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS + ACT_LOAD_MS(restoring->file.info.bytes));
 	restoring->deadline_ms = clock_monotonic_ms() + timeout_ms;
 	if (restore_with_lease(restoring, err) < 0)
 		return -1;
@@ -308,7 +309,7 @@ const struct command cmd_snapshot_restore = {
 	               "made, they are created again; the others stay. Gossip key and certificates are not in a "
 	               "snapshot, and do not "
 	               "change.\n\n"
-	               "Exit codes as of health. --timeout is 15m unless given.",
+	               "Exit codes as of health. --timeout is 15m unless given, and more for a large file.",
 	.examples = "# What would be replaced?\n"
 	            "kubectl consul snapshot restore -n consul consul.snap --dry-run\n"
 	            "\n"

@@ -384,9 +384,11 @@ static int wait_for_leader(void *context, bool *ret_over, struct err *err)
 
 static int recover(struct acting *acting, const struct recovery_look *seen, bool *ret_begun, struct err *err)
 {
-	int64_t begun_ms = turns_now(&acting->turns), until_ms = begun_ms + LEADER_MS;
+	const struct recovery_server *best = seen->recovery.best;
+	int64_t begun_ms = turns_now(&acting->turns);
+	int64_t until_ms = begun_ms + LEADER_MS + (best && best->remains ? ACT_LOAD_MS(best->remains->raft_bytes) : 0);
 
-	if (acting->options->deadline_ms < until_ms)
+	if (acting->options->has_timeout || acting->options->deadline_ms < until_ms)
 		until_ms = acting->options->deadline_ms;
 	acting->agreed = &seen->recovery;
 	acting->force = acting->force || seen->recovery.kind == RECOVERY_GO;

@@ -44,7 +44,7 @@ static int64_t step_limit_ms(const struct run *run)
 
 	if (run->options->step_ms > 0)
 		return run->options->step_ms;
-	return stop_ms > ACT_STEP_MS ? stop_ms : ACT_STEP_MS;
+	return (stop_ms > ACT_STEP_MS ? stop_ms : ACT_STEP_MS) + ACT_LOAD_MS(run->watch.most_bytes);
 }
 
 static int64_t broken_limit_ms(const struct run *run)
@@ -87,6 +87,7 @@ static void note_subject(struct run *run, const struct plan *plan)
 	replace_string(&run->subject, xstrdup(plan->subject ? plan->subject : ""));
 	run->since_ms = act_now(run);
 	run->broken_since_ms = run->explained_ms = CLOCK_NEVER;
+	run->watch = (struct act_watch){ .least_lag = UINT64_MAX, .measured_ms = run->since_ms };
 }
 
 static int explain(struct run *run, struct plan *plan, struct err *err)
@@ -134,7 +135,7 @@ static int give_up(struct run *run, const struct plan *plan, enum err_kind kind,
 static int wait_for(struct run *run, struct plan *plan, struct err *err)
 {
 	note_subject(run, plan);
-	if (explain(run, plan, err) < 0)
+	if (explain(run, plan, err) < 0 || act_watch(run, plan, err) < 0)
 		return -1;
 	turns_wait(&run->turns, plan->text);
 	if (!plan->broken)
@@ -158,7 +159,7 @@ static int wait_to_pass(struct run *run, struct plan *plan, struct err *err)
 		note_subject(run, plan);
 	if (run->refused_since_ms == CLOCK_NEVER)
 		run->refused_since_ms = act_now(run);
-	if (plan->may_pass && explain(run, plan, err) < 0)
+	if (plan->may_pass && (explain(run, plan, err) < 0 || (begun && act_watch(run, plan, err) < 0)))
 		return -1;
 	if (plan->may_pass && act_now(run) - run->refused_since_ms < patience_ms) {
 		turns_wait(&run->turns, plan->text);
@@ -241,6 +242,12 @@ static int make_plan(struct run *run, struct plan *plan, struct err *err)
 	plan_release(plan);
 	if (run->world->foresee(run->world->context, seen, err) < 0)
 		return -1;
+	if (seen->obstacles.failed.count > 0) {
+		_cleanup_free_ char *text =
+		    xasprintf("not fully checked whether the next pod can start: %s", seen->obstacles.failed.items[0]);
+
+		act_event(run, ACT_NOTE, text);
+	}
 	plan_next(seen, &run->goal, plan);
 	/* The step before it is over, although no other one begins. */
 	if (plan->kind == PLAN_REFUSE)

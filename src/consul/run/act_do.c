@@ -180,6 +180,9 @@ void act_finish_step(struct run *run)
 	}
 	act_event(run, ACT_DONE, run->result->pending->text);
 	run->result->steps++;
+	/* Other steps could repeat for ever. */
+	if (run->result->pending->kind == STEP_REPLICAS || run->result->pending->kind == STEP_RESTART)
+		act_note_progress(run);
 	drop_pending(run);
 }
 

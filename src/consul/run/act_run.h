@@ -1,5 +1,6 @@
 /*
- * consul/run/act_run.h - one run of act: what act.c (what each turn decides) and act_do.c (one step) share.
+ * consul/run/act_run.h - one run of act: what act.c (what each turn decides), act_do.c (one step) and act_watch.c (progress)
+ * share.
  */
 #ifndef CONSUL_ACT_RUN_H
 #define CONSUL_ACT_RUN_H
@@ -38,10 +39,21 @@ struct run {
 	int64_t explained_ms;
 	char *explained;
 	bool explained_broken;
+	struct act_watch {
+		uint64_t least_lag;  /* of subject so far */
+		uint64_t most_bytes; /* in its raft directory; 0: not known */
+		int64_t measured_ms;
+	} watch;
 };
 
 int64_t act_now(const struct run *run);
 void act_event(const struct run *run, enum act_event_kind kind, const char *text);
+
+/* Moves the deadline of the run, if options->idle_ms allows. */
+void act_note_progress(struct run *run);
+
+/* While the plan's subject is behind: its time begins again whenever it gets on, and the plan's text says how far it is. */
+int act_watch(struct run *run, struct plan *plan, struct err *err) __attribute__((warn_unused_result));
 
 /* Notes the node name of a server whose replica is gone: it tells what is left of it. Before each plan. */
 void act_note_gone(struct run *run);

@@ -412,3 +412,83 @@ Test(act_time, the_first_observation_that_fails)
 		snapshot_release(&snapshot);
 	}
 }
+
+/* ---------------------------------------------------------------------------------------- progress */
+
+#define MINUTE_MS    ((int64_t)60 * 1000)
+#define BYTES_PER_MS 100
+
+static int64_t grows_until_ms;
+
+static void fourth_has_nothing_yet(struct snapshot *snapshot)
+{
+	fourth_does_not_vote(snapshot);
+	snapshot->servers[3].view.self.applied_index = 0;
+}
+
+static int inspect_growing(void *context, const struct snapshot *seen, struct remains *ret_remains, struct err *err)
+{
+	const struct script *script = context;
+
+	(void)seen;
+	(void)err;
+	ret_remains[3].raft_bytes =
+	    BYTES_PER_MS * (uint64_t)(script->now_ms < grows_until_ms ? script->now_ms : grows_until_ms);
+	return 0;
+}
+
+/* A scale as the command runs it without --timeout. The fourth server votes after an hour, whatever its directory does.
+ */
+static int scale_watching(void (*joining)(struct snapshot *snapshot), int64_t *ret_took_ms, struct err *err)
+{
+	struct script script =
+	    SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(joining, 60 * MINUTE_MS), SCENE(four, FOREVER)));
+	const struct act_options options = { .goal = SCALE(4, .force = true),
+		                             .deadline_ms = 15 * MINUTE_MS,
+		                             .idle_ms = 15 * MINUTE_MS,
+		                             .watches = true };
+	struct act_result result = ACT_RESULT_INIT;
+	struct world world;
+	int status;
+
+	script_world(&script, &world);
+	world.inspect = inspect_growing;
+	status = act(&world, &options, &result, err);
+	*ret_took_ms = script.now_ms;
+	act_result_release(&result);
+	buf_release(&script.log);
+	return status;
+}
+
+Test(act_time, a_server_is_waited_for_while_its_data_grows)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	int64_t took_ms;
+
+	grows_until_ms = FOREVER;
+	cr_expect_eq(scale_watching(fourth_has_nothing_yet, &took_ms, &err), 0, "%s", err.message);
+	cr_expect_geq(took_ms, 60 * MINUTE_MS);
+}
+
+Test(act_time, the_limit_counts_from_the_last_progress_and_allows_for_loading)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	int64_t took_ms;
+
+	grows_until_ms = 20 * MINUTE_MS;
+	cr_assert_eq(scale_watching(fourth_has_nothing_yet, &took_ms, &err), -1);
+	cr_expect_str_eq(err.message,
+	                 "gave up after 4m, waiting for consul-3: joined, not a voter yet; it has 114.4 MiB of data");
+	cr_expect_eq(took_ms / MINUTE_MS, 24);
+}
+
+/* The directory of every server grows while clients write. */
+Test(act_time, growth_is_no_progress_of_a_server_that_has_caught_up)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	int64_t took_ms;
+
+	grows_until_ms = FOREVER;
+	cr_expect_eq(scale_watching(fourth_does_not_vote, &took_ms, &err), -1);
+	cr_expect_eq(took_ms, ACT_STEP_MS + ACT_INTERVAL_MS);
+}
