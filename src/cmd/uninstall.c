@@ -88,6 +88,7 @@ struct uninstall {
 	struct found *objects;
 	size_t object_count;
 	cJSON *set, *record; /* NULL: there is none */
+	bool is_recorded;    /* the record has the StatefulSet as it was at its end */
 	bool owns_claims;    /* Kubernetes would delete claims with the StatefulSet */
 };
 
@@ -297,9 +298,12 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 	const struct change_run *base = &uninstall->base;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (!uninstall->set || uninstall->options->data || record_is_current(uninstall->record, uninstall->set) ||
-	    record_save(base->handle->client, base->handle->namespace_name, base->handle->name, base->deadline_ms,
-	                &failure) == 0)
+	if (!uninstall->set || uninstall->options->data)
+		return 0;
+	uninstall->is_recorded = record_is_current(uninstall->record, uninstall->set) ||
+	                         record_save(base->handle->client, base->handle->namespace_name, base->handle->name,
+	                                     base->deadline_ms, &failure) == 0;
+	if (uninstall->is_recorded)
 		return 0;
 	if (failure.kind != ERR_FORBIDDEN && failure.kind != ERR_REFUSED && failure.kind != ERR_INVALID)
 		return err_move(err, &failure);
@@ -360,7 +364,10 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
 	return 0;
 }
 
-/* A later cluster of this name would take them for its own history. Users with older roles may not delete them. */
+/*
+ * A later cluster of this name would take them for its own history. Without a current record they stay: then they are
+ * what says best what the cluster was. Users with older roles may not delete them.
+ */
 static int delete_revisions(struct uninstall *uninstall, struct err *err)
 {
 	const struct kind revisions = { "/apis/apps/v1", "controllerrevisions", "controllerrevision.apps", PART_CLUSTER,
@@ -420,7 +427,8 @@ static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 		if (count_pods(uninstall, &count, err) < 0)
 			return -1;
 		if (count == 0)
-			return delete_revisions(uninstall, err);
+			return uninstall->is_recorded || uninstall->options->data ? delete_revisions(uninstall, err)
+			                                                          : 0;
 		if (count != told)
 			fprintf(uninstall->base.context->messages, "Waiting for %d pod%s to end\n", count,
 			        count == 1 ? "" : "s");

@@ -295,6 +295,18 @@ Test(remembered, what_would_harm_the_data_is_refused)
 	kept_end(&kept);
 }
 
+Test(remembered, a_record_that_is_older_than_the_acls_does_not_open_the_data)
+{
+	struct kept kept;
+
+	begin(&kept, "");
+	json_set(kept.objects, CORE "secrets/consul-acl", cJSON_Parse("{\"kind\":\"Secret\"}"));
+	json_set(kept.objects, SET, NULL);
+	expect_run(&kept, "deploy", REFUSED, "give --acls, or --acls=false");
+	cr_expect(has(&kept, "--acls", ACLS_DENY));
+	kept_end(&kept);
+}
+
 Test(remembered, without_its_data_a_cluster_is_new)
 {
 	struct kept kept;

@@ -215,6 +215,18 @@ static void take_left(const struct left *left, const struct deploy_request *requ
 	existing->known_by_pod = !is_recorded && !left->revision;
 }
 
+/* An earlier release may have turned ACLs on after the record was written. */
+static int check_acls(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	if (existing->state != DEPLOY_STOPPED || !existing->acl.there || request->acls != DEPLOY_ACLS_AS_IS ||
+	    manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF)
+		return 0;
+	err_set(err, ERR_REFUSED,
+	        "the record of cluster \"%s\" has no ACLs, but secret/%s-acl exists: the data may need them",
+	        request->name, request->name);
+	return err_hint(err, "give --acls, or --acls=false if that Secret is not in use");
+}
+
 int deploy_read_former(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                        struct deploy_existing *existing, struct err *err)
 {
@@ -241,8 +253,9 @@ int deploy_read_former(struct kube_client *client, const struct deploy_request *
 		existing->data.known = calls[READ_CLAIMS].err.kind != ERR_FORBIDDEN;
 		take_claims(calls[READ_CLAIMS].json, request->name, &existing->data);
 		take_left(&left, request, existing);
-		if (existing->set)
-			status = deploy_take_set(request, existing, err);
+		if (existing->set &&
+		    (deploy_take_set(request, existing, err) < 0 || check_acls(request, existing, err) < 0))
+			status = -1;
 	}
 	for (int i = 0; i < READS; i++) {
 		kube_call_release(&calls[i]);
