@@ -2,18 +2,23 @@
 #include "cmd/change.h"
 #include "cmd/cmd.h"
 #include "cmd/connect.h"
+#include "consul/cluster/helm_release.h"
+#include "consul/cluster/owner_way.h"
+#include "consul/deploy/upgrade.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
-#define ASK_MS     ((int64_t)10 * 1000)
+#define NOTICE_MS  ((int64_t)30 * 1000)
+#define AGAIN_MS   ((int64_t)250)
 
 struct restart_options {
 	const char *older_than;
 	bool yes;
 	bool skip_preflight;
+	bool force;
 	enum change_dry_run dry_run;
 };
 
@@ -22,22 +27,73 @@ static const struct option restart_option_table[] = {
 	       .help = "Only servers whose pods were created earlier than this: a time such as 2026-01-31T10:00:00Z, "
 	               "or an age "
 	               "such as 2h. All servers unless given."),
+	OPTION(struct restart_options, force, OPTION_FLAG, "force",
+	       .help =
+	           "Roll out an update that is held back even if Consul does not support that upgrade or downgrade."),
 	CHANGE_OPTION_YES(struct restart_options, yes),
 	CHANGE_OPTION_DRY_RUN(struct restart_options, dry_run),
 	CHANGE_OPTION_SKIP_PREFLIGHT(struct restart_options, skip_preflight),
 	{ 0 },
 };
 
-/* By the API server's clock, which pods have their times from. */
-static int read_clock(struct handle *handle, int64_t *ret_now_s, struct err *err)
+/* Right after a `helm upgrade` Kubernetes may not have noticed the new template yet. */
+static int look(struct handle *handle, struct snapshot *snapshot, struct err *err)
 {
-	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_GET, .path = "/version" };
+	int64_t until_ms = clock_monotonic_ms() + NOTICE_MS;
 
-	if (kube_client_do(handle->client, &call, clock_monotonic_ms() + ASK_MS, err) < 0 && !call.answered_at)
+	while (handle_observe(handle, 0, HANDLE_OBSERVE_MS, snapshot, err) == 0) {
+		if (snapshot->set.observed_generation >= snapshot->set.generation || clock_monotonic_ms() >= until_ms)
+			return 0;
+		snapshot_release(snapshot);
+		*snapshot = (struct snapshot)SNAPSHOT_INIT;
+		if (handle_sleep(handle, AGAIN_MS, err) < 0)
+			return -1;
+	}
+	return -1;
+}
+
+static bool runs_other_image(const struct snapshot *snapshot, const char *image)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (!snapshot->servers[i].other && snapshot->servers[i].container &&
+		    !str_equal(snapshot->servers[i].container->image, image))
+			return true;
+	return false;
+}
+
+/* The check of `upgrade`, for an update that is held back. */
+static int check_version(const struct cmd_context *context, struct handle *handle, struct snapshot *snapshot,
+                         struct err *err)
+{
+	const struct restart_options *options = context->options;
+	const char *image = snapshot->agent.container ? snapshot->agent.container->image : NULL;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
+	_cleanup_strv_ struct strv way = STRV_INIT;
+	_cleanup_free_ char *hint = NULL;
+
+	if (!image || !runs_other_image(snapshot, image))
+		return 0;
+	assess(snapshot, &assessment);
+	upgrade_judge(&assessment, image, &upgrade);
+	if (!upgrade.refusal || options->force) {
+		if (upgrade.refusal || upgrade.warning)
+			cmd_tell(context, "Warning: %s", upgrade.refusal ? upgrade.refusal : upgrade.warning);
+		return 0;
+	}
+	if (helm_release_read(handle->client, snapshot, handle_in_ms(handle, HANDLE_OBSERVE_MS), err) < 0)
 		return -1;
-	err_release(err);
-	*ret_now_s = call.answered_at ? call.answered_at : clock_wall_s();
-	return 0;
+	if (upgrade.images.count == 0)
+		strv_add(&way, upgrade.advice);
+	else
+		strv_addf(&way, "upgrade to %s first", upgrade.images.items[0]);
+	if (upgrade.images.count > 0 && snapshot->owner.kind != OWNER_NONE)
+		owner_way_upgrade(snapshot, upgrade.images.items[0], &way);
+	strv_take(&way, where_text(snapshot_where(snapshot), "to do it anyway: kubectl consul restart --force {set}"));
+	hint = strv_join(&way, "\n", "\n");
+	err_set(err, ERR_REFUSED, "%s", upgrade.refusal);
+	err_hint(err, "%s", hint);
+	return err_label(err, "refused");
 }
 
 static int read_limit(const char *text, int64_t now_s, int64_t *ret_before_s, struct err *err)
@@ -77,16 +133,24 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 		.timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS),
 	};
-	int64_t now_s = 0;
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 
 	(void)ret_exit_code;
-	if (connect_open(context, &handle, err) < 0 || read_clock(handle, &now_s, err) < 0 ||
-	    read_limit(options->older_than, now_s, &change.goal.created_before, err) < 0)
+	if (connect_open(context, &handle, err) < 0 || look(handle, &snapshot, err) < 0 ||
+	    read_limit(options->older_than, snapshot.taken_at, &change.goal.created_before, err) < 0)
 		return -1;
-	time = clock_format_rfc3339(change.goal.created_before);
-	again = xasprintf("restart%s --older-than %s", names, time);
-	change.again = again;
-	return change_run(context, &change, err);
+	connect_tell_found(context, &snapshot);
+	if (pods->count > 0 || options->older_than ||
+	    !(snapshot_has_held_update(&snapshot) || snapshot.owner.is_rolling)) {
+		time = clock_format_rfc3339(change.goal.created_before);
+		change.again = again = xasprintf("restart%s --older-than %s", names, time);
+		return change_run(context, &change, err);
+	}
+	/* By template alone, so that a second run leaves out the servers that have the update. */
+	change.goal.created_before = 0;
+	change.goal.held_revision = snapshot.set.update_revision;
+	change.again = options->force ? "restart --force" : "restart";
+	return check_version(context, handle, &snapshot, err) < 0 ? -1 : change_run(context, &change, err);
 }
 
 const struct command cmd_restart = {
@@ -97,12 +161,14 @@ const struct command cmd_restart = {
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_SERVER,
 	.also = "rollout reboot",
-	.description = "Restarts all servers, or those that you name, one at a time, the leader last. The next server "
-	               "restarts when the one "
-	               "before it votes again. "
-	               "The steps are shown first; then you are asked. No step starts that could cost the quorum, or "
-	               "if it is known that the server would not come back.\n\n"
-	               "Without --timeout, it goes on while the servers make progress.",
+	.description =
+	    "Restarts all servers, or those that you name, one at a time, the leader last. The next server restarts "
+	    "when the one before it votes again. The steps are shown first; then you are asked. No step starts that "
+	    "could cost the quorum, or if it is known that the server would not come back.\n\n"
+	    "If a partition of the StatefulSet holds an update back (server.updatePartition of HashiCorp's chart), "
+	    "restart without POD and --older-than rolls out that update, with the version check of upgrade. If it is "
+	    "interrupted, run it again.\n\n"
+	    "Without --timeout, it goes on while the servers make progress.",
 	.examples = "# Which steps would it take?\n"
 	            "kubectl consul restart -n consul --dry-run\n"
 	            "\n"
