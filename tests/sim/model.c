@@ -71,6 +71,7 @@ static void choose_traits(struct model *model)
 	traits->prompt = traits->disturbance == 0 || random_chance(random, 300);
 	traits->no_shell = random_chance(&other, 60);
 	traits->claims_hidden = random_chance(&other, 60);
+	traits->has_acls = !traits->by_exec && random_chance(&other, 400);
 	traits->home =
 	    random_chance(&homes, 250) ? (enum home)random_int(&homes, HOME_GOING_CLAIM, HOME_CONTAINER) : HOME_CLAIM;
 }

@@ -55,6 +55,7 @@ struct traits {
 	bool has_operator;       /* another user changes the replicas now and then */
 	bool no_shell;           /* in the image: nothing can be done by exec */
 	bool claims_hidden;      /* recover may not list them */
+	bool has_acls;           /* as the chart's: a server that has had no leader since its start knows no token */
 	enum home home;
 };
 
@@ -298,6 +299,13 @@ void trace_line(const struct model *model, const char *format, ...) __attribute_
 static inline bool has_claims(const struct model *model)
 {
 	return model->traits.home == HOME_CLAIM || model->traits.home == HOME_GOING_CLAIM;
+}
+
+static inline bool refuses_token(const struct model *model, int ordinal)
+{
+	const struct agent *agent = &model->servers[ordinal].agent;
+
+	return model->traits.has_acls && agent->role != ROLE_LEADER && agent->heard_at < agent->started_at;
 }
 
 static inline bool wanted(const struct model *model, int ordinal)

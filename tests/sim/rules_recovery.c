@@ -300,6 +300,20 @@ static bool has_single_voter(const struct model *model)
 	return false;
 }
 
+/* Several servers run with data, and one of them does not tell how new it is. */
+static bool has_unknown_log(const struct model *model)
+{
+	int running = 0, refusing = 0;
+
+	for (int i = 0; i < ORDINALS; i++) {
+		bool counts = model->servers[i].agent.up && has_data(&model->servers[i]);
+
+		running += counts;
+		refusing += counts && refuses_token(model, i);
+	}
+	return running > 1 && refusing > 0;
+}
+
 bool rules_look_split(const struct model *model)
 {
 	for (int i = 0; i < ORDINALS; i++) {
@@ -335,6 +349,8 @@ const char *rules_against_recovery(const struct rules *rules, bool force)
 		return "nobody can tell what is on the claims";
 	if (!force && model->traits.own_names)
 		return "nobody can tell whose the servers are that are gone";
+	if (!force && has_unknown_log(model))
+		return "without a token the logs cannot be compared";
 	if (!force && has_dissent(model))
 		return "those that are left have different peers";
 	for (int i = 0; i < ORDINALS; i++) {

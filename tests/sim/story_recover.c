@@ -94,10 +94,11 @@ static int run(struct story *story, const struct goal *goal, struct err *err)
 
 	(void)goal;
 	story->sim.hides_claims = story->model.traits.claims_hidden;
+	story->sim.has_acls = story->model.traits.has_acls;
 	status = recovery_look(&story->world, &options, &look, err);
 	if (status == 0)
 		status = carry_out(story, &options, &look.recovery, err);
-	story->sim.hides_claims = false;
+	story->sim.hides_claims = story->sim.has_acls = false;
 	recovery_look_release(&look);
 	if (status == 0 && story_is_calm(story))
 		go_on(story);

@@ -412,6 +412,18 @@ void view_ask(const struct model *model, int ordinal, struct view *view)
 	view_peers(model, ordinal, view);
 }
 
+void view_refuse(const struct model *model, int ordinal, struct view *view)
+{
+	const struct server_truth *server = &model->servers[ordinal];
+
+	view->way = ASK_TUNNEL;
+	view_fail(view, ERR_FORBIDDEN, "Consul refuses the question: ACL not found");
+	view->status.known = true;
+	view->status.leader_address = server->agent.leader_ip ? address_text(server->agent.leader_ip) : NULL;
+	for (int i = 0; i < server->claim.data.config.count; i++)
+		strv_take(&view->status.peers, address_text(server->claim.data.config.peers[i].ip));
+}
+
 void view_lose_claims(struct snapshot *snapshot)
 {
 	while (snapshot->claim_count > 0)

@@ -30,6 +30,9 @@ bool view_can_ask(struct server *server);
 /* What the process of the ordinal says of itself now. */
 void view_ask(const struct model *model, int ordinal, struct view *view);
 
+/* The server knows no token, and tells only what needs none. */
+void view_refuse(const struct model *model, int ordinal, struct view *view);
+
 /* It does not answer. */
 void view_fail(struct view *view, enum err_kind kind, const char *message);
 

@@ -85,6 +85,11 @@ static bool ask_one(struct sim_world *sim, struct server *server, bool *ret_half
 		view_fail(&server->view, ERR_UNREACHABLE, "connection refused");
 		return false;
 	}
+	if (sim->has_acls && refuses_token(model, ordinal)) {
+		view_refuse(model, ordinal, &server->view);
+		*ret_half = true;
+		return true;
+	}
 	view_ask(model, ordinal, &server->view);
 	*ret_half = model->faults_on && random_chance(&model->random, 10);
 	if (*ret_half)

@@ -100,6 +100,12 @@ struct recovery {
 
 #define RECOVERY_INIT { 0 }
 
+/*
+ * Gives raft peers to the views of servers that refuse the token, from what they tell without one (view.status). A server that
+ * has had no leader since its start knows no token. How new its data is stays unknown. Call it before recovery_plan.
+ */
+void recovery_take_status(struct snapshot *snapshot, const struct remains *remains);
+
 /* remains: one for each server of the snapshot, in the same order. Never fails. */
 void recovery_plan(const struct snapshot *snapshot, const struct remains *remains,
                    const struct recovery_options *options, struct recovery *ret_recovery);

@@ -71,6 +71,7 @@ static int observe_cluster(void *context, struct err *err)
 	now->remains = xcalloc(now->snapshot.server_count + 1, sizeof(*now->remains));
 	if (world->inspect(world->context, &now->snapshot, now->remains, err) < 0)
 		return -1;
+	recovery_take_status(&now->snapshot, now->remains);
 	recovery_plan(&now->snapshot, now->remains, &(struct recovery_options){ .force = acting->force },
 	              &now->recovery);
 	return 0;

@@ -98,7 +98,7 @@ void recovery_choose_best(struct recovering *recovering)
 		const struct server *server = &snapshot->servers[i];
 		const struct view *view = &server->view;
 
-		if (!tells_of_itself(server) || !view->self_known || !view->peers_known ||
+		if (!tells_of_itself(server) || !(view->self_known || view->status.known) || !view->peers_known ||
 		    !recovery_peer(view, recovery_id(recovering, server)) || !is_on_disk(recovering, server))
 			continue;
 		if (!recovering->best || is_further(&view->self, &recovering->best->view.self) ||
@@ -229,7 +229,10 @@ static enum fate judge_speaker(struct recovering *recovering, const struct serve
 		return FATE_RETURNS;
 	}
 	if (recovery_peer(recovering->peers, recovery_id(recovering, server))) {
-		buf_adds(why, server == recovering->best ? "runs with the newest data" : "runs with data");
+		if (server->view.status.known)
+			buf_adds(why, "runs with data; without a token it does not tell how new that is");
+		else
+			buf_adds(why, server == recovering->best ? "runs with the newest data" : "runs with data");
 		return FATE_REMAINS;
 	}
 	buf_addf(why, "has data, but is not a raft peer of %s", recovering->best->name);

@@ -12,8 +12,10 @@ static const struct server *find_led(const struct snapshot *snapshot)
 	for (size_t i = 0; i < snapshot->server_count; i++) {
 		const struct self *self = &snapshot->servers[i].view.self;
 
-		if (!recovery_is_running(&snapshot->servers[i]) || !snapshot->servers[i].view.self_known)
+		if (!recovery_is_running(&snapshot->servers[i]))
 			continue;
+		if (snapshot->servers[i].view.status.leader_address)
+			return &snapshot->servers[i];
 		if (self->role == RAFT_LEADER || (self->leader_address && self->last_contact_ms >= 0 &&
 		                                  self->last_contact_ms <= LAST_CONTACT_MAX_MS))
 			return &snapshot->servers[i];
@@ -40,8 +42,8 @@ static bool differs(const struct recovering *recovering, const struct server *le
 	const struct view *view = &server->view;
 	const struct remains *remains = &recovering->remains[server - recovering->snapshot->servers];
 
-	return leader && remains->known && remains->writable && leader->view.peers_known && server != leader &&
-	       recovery_is_running(server) && view->self_known && view->peers_known &&
+	return leader && leader->view.self_known && remains->known && remains->writable && leader->view.peers_known &&
+	       server != leader && recovery_is_running(server) && view->self_known && view->peers_known &&
 	       view->self.last_log_term == leader->view.self.last_log_term &&
 	       recovery_peer(&leader->view, recovery_id(recovering, server)) &&
 	       !(recovery_has_ids(view, &leader->view) && recovery_has_ids(&leader->view, view));
@@ -187,7 +189,7 @@ bool recovery_ends_with_leader(struct recovering *recovering, bool force)
 		                led->name);
 	else if (led)
 		recovery_refuse(recovering, true, ERR_REFUSED, "%s still hears a leader: %s", led->name,
-		                led->view.self.leader_address);
+		                led->view.self_known ? led->view.self.leader_address : led->view.status.leader_address);
 	assessment_release(&assessment);
 	return recovery->kind == RECOVERY_TIDY || recovery->text;
 }

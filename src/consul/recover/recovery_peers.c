@@ -120,7 +120,7 @@ static bool may_still_vote(const struct recovering *recovering, const char *name
 		voters += view->peers[i].voter;
 		remaining += view->peers[i].voter && row && row->fate == FATE_REMAINS;
 	}
-	return view->self.commit_index < view->self.last_log_index &&
+	return (!view->self_known || view->self.commit_index < view->self.last_log_index) &&
 	       (view_member_by_name(view, name) || 2 * remaining == voters);
 }
 

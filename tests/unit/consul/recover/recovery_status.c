@@ -1,0 +1,84 @@
+/* A recovery of servers that know no token, because they have had no leader since their start. */
+#include <criterion/criterion.h>
+
+#include "recovery_scene.h"
+#include "util/mem.h"
+
+/* It tells only the addresses of its peers. Its raft.db exists even without data. */
+static void refuse(struct recovery_scene *scene, size_t server)
+{
+	struct view *view = &scene->snapshot.servers[server].view;
+	struct status_view status = { .known = true };
+
+	for (size_t i = 0; i < view->peer_count; i++)
+		strv_add(&status.peers, view->peers[i].address);
+	recovery_scene_silence(scene, server);
+	view->status = status;
+	scene->remains[server].has_raft = true;
+}
+
+/* The servers from first on have lost their data, and all but those below sighted refuse. */
+static void begin(struct recovery_scene *scene, size_t servers, size_t first, size_t sighted)
+{
+	recovery_scene_begin(scene, servers);
+	for (size_t i = first; i < servers; i++)
+		recovery_scene_empty(scene, i);
+	recovery_scene_forget(scene);
+	for (size_t i = sighted; i < servers; i++)
+		refuse(scene, i);
+}
+
+static void expect(struct recovery_scene *scene, const char *judgement)
+{
+	recovery_take_status(&scene->snapshot, scene->remains);
+	recovery_scene_expect(scene, judgement);
+}
+
+#define ONE_REMAINS "GO consul-0:remains consul-1:empty consul-2:empty 10.0.0.11:8300:gone 10.0.0.12:8300:gone"
+
+Test(recovery_status, servers_without_peers_have_no_newer_data)
+{
+	struct recovery_scene scene;
+
+	begin(&scene, 3, 1, 1);
+	expect(&scene, ONE_REMAINS);
+	recovery_scene_end(&scene);
+}
+
+Test(recovery_status, the_only_server_with_data_needs_no_token_at_its_new_address)
+{
+	struct recovery_scene scene;
+
+	begin(&scene, 3, 1, 0);
+	replace_string(&scene.snapshot.servers[0].pod.ip, xstrdup("10.0.0.99"));
+	expect(&scene, ONE_REMAINS);
+	cr_expect_str_eq(scene.recovery.peers_json,
+	                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.99:8300\",\"non_voter\":false}]");
+	recovery_scene_end(&scene);
+}
+
+Test(recovery_status, two_logs_cannot_be_compared)
+{
+	struct recovery_scene scene;
+
+	begin(&scene, 5, 2, 0);
+	recovery_take_status(&scene.snapshot, scene.remains);
+	free(recovery_scene_judge(&scene));
+	cr_expect(scene.recovery.forceable);
+	recovery_scene_text(&scene, "cannot tell how new the data of consul-1 is: consul-0 may have older data");
+	recovery_scene_end(&scene);
+}
+
+Test(recovery_status, a_leader_is_seen_without_a_token)
+{
+	struct recovery_scene scene;
+
+	begin(&scene, 3, 3, 0);
+	scene.options.force = true;
+	scene.snapshot.servers[1].view.status.leader_address = xstrdup("10.0.0.10:8300");
+	recovery_take_status(&scene.snapshot, scene.remains);
+	free(recovery_scene_judge(&scene));
+	cr_expect_eq(scene.recovery.kind, RECOVERY_REFUSED);
+	recovery_scene_text(&scene, "*a leader*");
+	recovery_scene_end(&scene);
+}
