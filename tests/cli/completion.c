@@ -383,7 +383,9 @@ Test(completion, install_without_a_path_looks_on_path)
 	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
 	cr_assert(str_starts_with(result.output, root), "%s", result.output);
 	run_result_release(&result);
-	run_program(&(struct run_options){ .name = "kubectl-consul", .argv = RUN_ARGV("completion", "install") },
+	run_program(&(struct run_options){ .name = "kubectl-consul",
+	                                   .argv = RUN_ARGV("completion", "install"),
+	                                   .environment = (const char *const[]){ "PATH=/nowhere", NULL } },
 	            &result);
 	cli_assert_error(&result, 1, "error: cannot find the directory of kubectl-consul");
 	run_result_release(&result);

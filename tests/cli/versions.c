@@ -99,7 +99,7 @@ Test(versions, an_upgrade_that_is_too_far_is_refused_with_the_next_step)
 		  { "--image", REPOSITORY "2.1.0", "--skip-preflight" },
 		  4,
 		  { "Consul 1.21.5 cannot be upgraded to 2.1.0 in one step",
-		    "--image " REPOSITORY "2.0.4 -n consul" } },
+		    "next step: kubectl consul upgrade " REPOSITORY "2.0.4 -n consul" } },
 		{ "1.8.7", { "--image", REPOSITORY "1.14.11", "--dry-run" }, 4, { "in one step", "next step: " } },
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "--preflight" },
