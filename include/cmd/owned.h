@@ -37,9 +37,11 @@ void owned_warn(const struct cmd_context *context, const struct owner *owner);
 int owned_refuse(const struct snapshot *snapshot, const char *what, const struct strv *way, struct err *err);
 
 /*
- * Before deploy creates a cluster with the default name: names an owner's servers in the same namespace, and if may_ask, asks
- * on a terminal. Blocks for one request.
+ * Fills ret_owner, which has zeros, if deploy made the cluster and it has an owner by now. If deploy is about to create one
+ * without --name, the user most likely means an owner's servers in the same namespace: names them, and if may_ask, asks on a
+ * terminal. Blocks for one request.
  */
-int owned_beside(const struct cmd_context *context, bool may_ask, struct err *err) __attribute__((warn_unused_result));
+int owned_before_deploy(const struct cmd_context *context, bool may_ask, struct owner *ret_owner, struct err *err)
+    __attribute__((warn_unused_result));
 
 #endif

@@ -21,15 +21,23 @@ static int rotate(const struct cmd_context *context, const struct deploy_options
 	return rotate_run(context, &rotation, ret_exit_code, err);
 }
 
-/* Without --name a user who has a release most likely means that. */
-static int look_beside(const struct cmd_context *context, const struct deploy_options *options, struct err *err)
+/* With -f the preflight names the owner of each object. */
+static int deploy(const struct cmd_context *context, const struct deploy_options *options, int *ret_exit_code,
+                  struct err *err)
 {
-	bool applies = options->mode == DEPLOY_APPLY;
+	_cleanup_(owner_release) struct owner owner = { 0 };
+	bool changes = options->mode == DEPLOY_APPLY && options->dry_run == CMD_DRY_RUN_NONE;
+	bool plans = options->mode == DEPLOY_APPLY || options->mode == DEPLOY_PREFLIGHT || options->mode == DEPLOY_DIFF;
 
-	if (option_was_given(context->words, "name") || options->files.count > 0 ||
-	    !(applies || options->mode == DEPLOY_PREFLIGHT || options->mode == DEPLOY_DIFF))
-		return 0;
-	return owned_beside(context, applies && options->dry_run == CMD_DRY_RUN_NONE && !options->yes, err);
+	if (plans && options->files.count == 0 &&
+	    owned_before_deploy(context, changes && !options->yes, &owner, err) < 0)
+		return -1;
+	owned_warn(context, &owner);
+	if (deploy_run(context, options, context->global->name, ret_exit_code, err) < 0)
+		return -1;
+	if (changes)
+		owned_warn(context, &owner);
+	return 0;
 }
 
 static int run_deploy(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -41,10 +49,8 @@ static int run_deploy(const struct cmd_context *context, int *ret_exit_code, str
 		return -1;
 	if (options.mode == DEPLOY_ROTATE)
 		return rotate(context, &options, ret_exit_code, err);
-	if (look_beside(context, &options, err) < 0)
-		return -1;
 	if (options.mode != DEPLOY_SCHEMA)
-		return deploy_run(context, &options, context->global->name, ret_exit_code, err);
+		return deploy(context, &options, ret_exit_code, err);
 	schema = values_schema();
 	fputs(schema, context->output);
 	return 0;

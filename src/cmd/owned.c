@@ -8,6 +8,7 @@
 #include "consul/cluster/helm_release.h"
 #include "consul/cluster/lent_fields.h"
 #include "consul/cluster/owner_way.h"
+#include "consul/model/manifest_keys.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -151,7 +152,7 @@ static bool tell_beside(const struct cmd_context *context, const struct handle *
 	return true;
 }
 
-int owned_beside(const struct cmd_context *context, bool may_ask, struct err *err)
+int owned_before_deploy(const struct cmd_context *context, bool may_ask, struct owner *ret_owner, struct err *err)
 {
 	_cleanup_json_ cJSON *list = NULL;
 	_cleanup_free_ char *path = NULL;
@@ -164,9 +165,15 @@ int owned_beside(const struct cmd_context *context, bool may_ask, struct err *er
 	path = kube_path("/apis/apps/v1", handle->namespace_name, "statefulsets", NULL);
 	if (kube_get_optional(handle->client, path, handle_in_ms(handle, READ_MS), &list, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, json_get(list, "items"))
-		if (str_equal(json_string_at(item, "metadata.name"), OBSERVE_DEFAULT_NAME))
-			return 0;
+	cJSON_ArrayForEach (item, json_get(list, "items")) {
+		if (!str_equal(json_string_at(item, "metadata.name"), handle_name(handle)))
+			continue;
+		if (manifest_is_ours(item))
+			owner_read(item, ret_owner);
+		return 0;
+	}
+	if (option_was_given(context->words, "name"))
+		return 0;
 	cJSON_ArrayForEach (item, json_get(list, "items"))
 		has_told |= tell_beside(context, handle, item);
 	if (!has_told || !may_ask || !confirm_is_possible(context))

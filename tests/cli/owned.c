@@ -64,6 +64,28 @@ Test(owned, a_script_is_warned_and_goes_on)
 	expect_deploy(RUN_ARGV("deploy", "--preflight", "--timeout", "1s"), true, false);
 }
 
+Test(owned, the_owner_of_deploys_own_objects_is_named)
+{
+	static const struct apiserver_route synced[] = {
+		{ .path = "/apis/apps/v1/namespaces/consul/statefulsets",
+		  .method = "GET",
+		  .answer = { .body =
+		                  "{\"items\":[{\"metadata\":{\"name\":\"consul\",\"labels\":{\"app.kubernetes.io/"
+		                  "managed-by\":\"kubectl-consul\",\"argocd.argoproj.io/instance\":\"shop\"}}}]}" } },
+		{ 0 },
+	};
+	struct kept kept = { 0 };
+	struct run_result result;
+
+	kept_start(&kept);
+	apiserver_add(kept.server, synced, NULL, NULL);
+	cli_run(kept.kubeconfig, RUN_ARGV("deploy", "--skip-preflight", "--wait=false"), &result);
+	cli_assert_says(&result, "Argo CD application shop owns the StatefulSet, and will set this change back");
+	cli_assert_says(&result, "spec.syncPolicy.automated.enabled: false");
+	run_result_release(&result);
+	kept_end(&kept);
+}
+
 Test(owned, a_name_says_that_a_second_cluster_is_wanted)
 {
 	expect_deploy(RUN_ARGV("deploy", "--skip-preflight", "--wait=false", "--name", "consul"), false, true);
