@@ -6,15 +6,19 @@
 #include "cmd/live.h"
 #include "cmd/owned.h"
 #include "consul/cluster/owner_way.h"
+#include "consul/cluster/encryption.h"
 #include "consul/manifest/manifest.h"
+#include "consul/model/manifest_keys.h"
 #include "consul/security/keyring.h"
 #include "consul/security/renew.h"
 #include "util/clock.h"
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
+#define MARK_MS    ((int64_t)10 * 1000)
 
 static const char *const rotate_choices[] = { "certs", "ca", "gossip-key", NULL };
 
@@ -43,6 +47,7 @@ struct rotating {
 	char *key_in_use; /* secret */
 	struct term_live live;
 	struct progress progress;
+	bool has_changed; /* the present rotation has told of a change */
 	int64_t deadline_ms;
 };
 
@@ -50,6 +55,7 @@ static void tell(void *context, const char *line)
 {
 	struct rotating *rotating = context;
 
+	rotating->has_changed = true;
 	live_log(&rotating->live, line);
 }
 
@@ -68,10 +74,52 @@ static const char *datacenter_of(const struct snapshot *snapshot)
 	return MANIFEST_DATACENTER;
 }
 
-static int rotate_certificates(struct rotating *rotating, struct err *err)
+/* An annotation of the StatefulSet, for `health`. A rotation does not need it: fails only when interrupted. */
+static int mark(const struct rotating *rotating, const char *annotation, bool is_set, struct err *err)
+{
+	const struct handle *handle = rotating->handle;
+	_cleanup_free_ char *path = kube_path("/apis/apps/v1", handle->namespace_name, "statefulsets", handle->name);
+	_cleanup_free_ char *body = json_text_take(json_object(
+	    "metadata",
+	    json_object("annotations", json_object(annotation, is_set ? json_string("true") : cJSON_CreateNull(), NULL),
+	                NULL),
+	    NULL));
+	_cleanup_(kube_call_release) struct kube_call call = {
+		.method = KUBE_PATCH, .path = path, .content_type = "application/merge-patch+json", .body = body
+	};
+
+	return kube_client_perform(handle->client, &call, 1, clock_monotonic_ms() + MARK_MS, err);
+}
+
+typedef int rotate_one(struct rotating *rotating, const struct snapshot *snapshot, struct err *err);
+
+/* The mark stays unless the rotation has ended, or was refused before it began. */
+static int with_mark(struct rotating *rotating, rotate_one *run, bool of_certificates, struct err *err)
+{
+	const char *annotation =
+	    of_certificates ? MANIFEST_ANNOTATION_ROTATES_CERTS : MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY;
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_err_ struct err second = ERR_INIT;
+	bool was_marked;
+
+	if (handle_observe(rotating->handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+		return -1;
+	if (!encryption_is_ours(&snapshot.set))
+		return run(rotating, &snapshot, err);
+	was_marked = of_certificates ? snapshot.rotates_certs : snapshot.rotates_gossip_key;
+	rotating->has_changed = false;
+	if (mark(rotating, annotation, true, err) < 0)
+		return -1;
+	if (run(rotating, &snapshot, err) == 0)
+		return mark(rotating, annotation, false, err);
+	if (!was_marked && !rotating->has_changed && err->kind != ERR_INTERRUPTED && !err_leaves_open(err))
+		(void)mark(rotating, annotation, false, &second);
+	return -1;
+}
+
+static int rotate_certificates(struct rotating *rotating, const struct snapshot *snapshot, struct err *err)
 {
 	struct handle *handle = rotating->handle;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 	const struct key_pair *own = rotating->authority.certificate ? &rotating->authority : NULL;
 	struct renew_request request = {
 		.cluster_domain = rotating->rotation->cluster_domain,
@@ -80,21 +128,16 @@ static int rotate_certificates(struct rotating *rotating, struct err *err)
 		.new_authority = rotating->rotation->authority || own,
 	};
 
-	if (handle_observe(handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
-		return -1;
-	request.datacenter = datacenter_of(&snapshot);
-	return renew_certificates(handle->client, &snapshot, &handle->access, &request, &rotating->progress,
+	request.datacenter = datacenter_of(snapshot);
+	return renew_certificates(handle->client, snapshot, &handle->access, &request, &rotating->progress,
 	                          rotating->deadline_ms, err);
 }
 
-static int rotate_gossip_key(struct rotating *rotating, struct err *err)
+static int rotate_gossip_key(struct rotating *rotating, const struct snapshot *snapshot, struct err *err)
 {
 	struct handle *handle = rotating->handle;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 
-	if (handle_observe(handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
-		return -1;
-	return keyring_rotate(handle->client, &snapshot, &handle->access, &rotating->progress, rotating->deadline_ms,
+	return keyring_rotate(handle->client, snapshot, &handle->access, &rotating->progress, rotating->deadline_ms,
 	                      err);
 }
 
@@ -131,8 +174,9 @@ static int rotate(const struct cmd_context *context, struct rotating *rotating, 
 
 	if (connect_lock(context, rotating->handle, "rotate", &rotating->live, rotating->deadline_ms, err) < 0)
 		return -1;
-	if (((rotation->certificates || rotation->authority) && rotate_certificates(rotating, err) < 0) ||
-	    (rotation->gossip_key && rotate_gossip_key(rotating, err) < 0))
+	if (((rotation->certificates || rotation->authority) &&
+	     with_mark(rotating, rotate_certificates, true, err) < 0) ||
+	    (rotation->gossip_key && with_mark(rotating, rotate_gossip_key, false, err) < 0))
 		return hint_to_go_on(rotating, err);
 	return 0;
 }

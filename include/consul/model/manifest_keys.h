@@ -49,6 +49,10 @@
 /* While its servers are replaced: autopilot's upgrade migration was on before, and must be turned on again. */
 #define MANIFEST_ANNOTATION_MIGRATION "kubectl-consul/upgrade-migration"
 
+/* On the StatefulSet while `rotate` has not finished: `health` sees them there without a right on Secrets. */
+#define MANIFEST_ANNOTATION_ROTATES_CERTS      "kubectl-consul/rotating-certs"
+#define MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY "kubectl-consul/rotating-gossip-key"
+
 /* True when object carries our managed-by label. */
 bool manifest_is_ours(const cJSON *object);
 
