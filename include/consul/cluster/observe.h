@@ -35,8 +35,9 @@ enum observe_wants {
 	OBSERVE_STATUS = 1 << 9,  /* leader and peers of servers whose ACLs refuse the rest (view.status) */
 	OBSERVE_SIGNALS = 1 << 10, /* recent logs, certificates, other datacenters */
 	OBSERVE_DEEP = 1 << 11,   /* with OBSERVE_SIGNALS: what needs a process in the container, or a further round trip */
+	OBSERVE_NEEDS = 1 << 12,       /* whether the Secrets, ConfigMaps and ServiceAccount of the pod template exist */
 
-	OBSERVE_FOR_HEALTH = OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_APART | OBSERVE_COMMITS |
+	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_APART | OBSERVE_COMMITS |
 	                     OBSERVE_STATUS | OBSERVE_SIGNALS | OBSERVE_OWNER,
 	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS | OBSERVE_COMMITS,
 };

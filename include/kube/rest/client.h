@@ -60,6 +60,7 @@ struct kube_call {
 	const char *body;          /* NUL-terminated JSON or YAML, or NULL */
 	const char *as_user;       /* impersonates this user, unless the config impersonates one; NULL: none */
 	bool wants_metadata;       /* of a list: only the metadata of its objects, not the content of Secrets */
+	bool wants_own_metadata;   /* the same of one object */
 	bool wants_text;           /* the answer is plain text (a log): json is a string, up to the first NUL */
 
 	/* out */

@@ -40,6 +40,7 @@ void needs_read_start(struct needs_reading *reading, const char *namespace_name,
 		reading->calls[i] = (struct kube_call){
 			.method = KUBE_GET,
 			.path = reading->paths.items[reading->paths.count - 1],
+			.wants_own_metadata = !reading->with_keys || need->keys.count == 0,
 		};
 		reading->running++;
 		kube_client_start(reading->client, &reading->calls[i], deadline_ms, on_done, reading);
@@ -91,7 +92,7 @@ int needs_read_finish(struct needs_reading *reading, struct snapshot *snapshot, 
 			add_missing(need, snapshot);
 		else if (err_is_set(&call->err))
 			needs_note_unchecked(&snapshot->obstacles, right, &call->err);
-		else if (call->path)
+		else if (call->path && !call->wants_own_metadata)
 			check_keys(need, call->json, snapshot);
 	}
 	return 0;

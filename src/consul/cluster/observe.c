@@ -15,7 +15,9 @@
 #include "budget.h"
 #include "claims_read.h"
 #include "consul/cluster/expect.h"
+#include "consul/model/manifest_keys.h"
 #include "locate.h"
+#include "needs_read.h"
 #include "others.h"
 #include "schedule_read.h"
 #include "targets.h"
@@ -54,6 +56,7 @@ struct observing {
 	struct kube_call calls[CALLS];
 	bool done[CALLS];
 	struct config_maps maps;
+	struct needs_reading needs;
 	struct workload other; /* of find_set */
 	struct beside *beside; /* with OBSERVE_SIGNALS */
 	struct snapshot *snapshot;
@@ -162,6 +165,14 @@ static int take_set(struct observing *observing, struct snapshot *snapshot, stru
 	if (err_is_set(&call->err))
 		return err_move(err, &call->err);
 	owner_read(call->json, &snapshot->owner);
+	snapshot->rotates_certs =
+	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_CERTS) != NULL;
+	snapshot->rotates_gossip_key =
+	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
+	observing->needs.client = observing->client;
+	if (observing->options->wants & OBSERVE_NEEDS)
+		needs_read_start(&observing->needs, snapshot->namespace_name, json_at(call->json, "spec.template"),
+		                 observing->options->deadline_ms);
 	return kube_workload_decode(call->json, observing->workload, &snapshot->set, err);
 }
 
@@ -510,7 +521,8 @@ static int complete(struct observing *observing, struct snapshot *snapshot, stru
 	if (snapshot->other_count + 1 < observing->other.sets)
 		return err_move(err, &observing->other.otherwise);
 	if (((options->wants & OBSERVE_AUTOPILOT) && ask_autopilot(observing, snapshot, err) < 0) ||
-	    wait_for(observing, all_done, err) < 0 || beside_finish(observing->beside, snapshot, err) < 0)
+	    wait_for(observing, all_done, err) < 0 || beside_finish(observing->beside, snapshot, err) < 0 ||
+	    needs_read_finish(&observing->needs, snapshot, err) < 0)
 		return -1;
 	claims_read(&observing->calls[CALL_CLAIMS], observing->calls[CALL_PODS].json, snapshot);
 	take_budget(observing, snapshot);
@@ -524,6 +536,7 @@ static void end(struct observing *observing)
 {
 	beside_free(observing->beside);
 	config_maps_release(&observing->maps);
+	needs_read_release(&observing->needs);
 	workload_release(&observing->other);
 	for (int i = 0; i < CALLS; i++)
 		release_call(observing, i);

@@ -235,6 +235,15 @@ static void on_transfer_done(void *context, CURL *easy, CURLcode code)
 	request_end(request);
 }
 
+static const char *accept_header(const struct kube_call *call)
+{
+	if (call->wants_metadata)
+		return "Accept: application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
+	if (call->wants_own_metadata)
+		return "Accept: application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
+	return "Accept: application/json";
+}
+
 /* -------------------------------------------------------------------------------------- sending */
 
 static int make_headers(struct kube_request *request, struct err *err)
@@ -244,9 +253,7 @@ static int make_headers(struct kube_request *request, struct err *err)
 	_cleanup_free_ char *host = xasprintf("Host: %s", kube_transport_authority(transport));
 
 	libcurl_append(&request->headers, host);
-	libcurl_append(&request->headers,
-	               call->wants_metadata ? "Accept: application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
-	                                    : "Accept: application/json");
+	libcurl_append(&request->headers, accept_header(call));
 	if (call->body) {
 		_cleanup_free_ char *type =
 		    xasprintf("Content-Type: %s", call->content_type ? call->content_type : "application/json");
