@@ -174,7 +174,7 @@ size_t cluster_changes_writes(const struct cluster_changes *changes)
 		const struct apiserver_request *request = apiserver_request_at(api, i);
 
 		count += !str_equal(request->method, "GET") && !str_equal(request->method, "STDIN") &&
-		         !str_equal(request->query, "dryRun=All");
+		         !str_equal(request->query, "dryRun=All") && !str_ends_with(request->path, "reviews");
 	}
 	return count;
 }

@@ -34,7 +34,7 @@ struct cluster_changes {
 void cluster_changes_begin(struct cluster_changes *changes);
 void cluster_changes_end(struct cluster_changes *changes);
 
-/* How many requests other than GET and dry runs reached the API server or an agent: 0 means that nothing was changed. */
+/* How many requests other than GET, reviews and dry runs reached the API server or an agent: 0 means that nothing was changed. */
 size_t cluster_changes_writes(const struct cluster_changes *changes);
 
 /* Who holds the Lease: "" for nobody, NULL when there is none. */

@@ -26,7 +26,7 @@ struct foresee_plan {
 };
 
 /*
- * Replaces snapshot->obstacles. plan: NULL for the template that the StatefulSet has. Blocks for two round trips, until
+ * Replaces snapshot->obstacles. plan: NULL for the template that the StatefulSet has. Blocks for four round trips, until
  * deadline_ms at most; fails only when interrupted.
  */
 int foresee(struct kube_client *client, const struct foresee_plan *plan, int64_t deadline_ms, struct snapshot *snapshot,

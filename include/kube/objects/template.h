@@ -11,7 +11,6 @@
 
 #include <cjson/cJSON.h>
 
-#include "kube/rest/client.h"
 #include "util/str.h"
 
 /*
@@ -19,17 +18,6 @@
  * claims and its identity. The caller owns the result.
  */
 cJSON *kube_template_pod(const cJSON *template, const cJSON *owner, const char *name) __attribute__((warn_unused_result));
-
-enum kube_admission {
-	KUBE_ADMITTED,
-	KUBE_ADMISSION_UNKNOWN,    /* the user may not create pods, or the request failed */
-	KUBE_ADMISSION_NO_ACCOUNT, /* its ServiceAccount does not exist */
-	KUBE_ADMISSION_NO_ROOM,    /* a ResourceQuota has no room for one more pod */
-	KUBE_ADMISSION_REFUSED,    /* by Pod Security, a LimitRange, a policy, a webhook, or a quota that wants limits */
-};
-
-/* What the API server's answer to such a dry run means. *ret_reason: its words, borrowed from call; NULL if admitted. */
-enum kube_admission kube_admission_of(const struct kube_call *call, const char **ret_reason);
 
 /* An object without which the pod does not start. Owns its strings. */
 struct kube_need {

@@ -164,7 +164,9 @@ static int check_comeback(struct deploying *deploying, const struct deploy_plan 
 	const struct apply_object *set = deploy_plan_set(plan);
 	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
 	_cleanup_strv_ struct strv objects = STRV_INIT;
-	struct foresee_plan planned = { .template = json_at(set->json, "spec.template"), .objects = &objects };
+	/* What the server would store also has the fields of other managers. */
+	struct foresee_plan planned = { .template = json_at(set->result ? set->result : set->json, "spec.template"),
+		                        .objects = &objects };
 
 	if (!restarts && scale.replicas <= json_int_at(set->live, "spec.replicas", 1))
 		return 0;

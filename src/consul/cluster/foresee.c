@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "foresight.h"
+#include "kube/objects/trial.h"
 #include "needs_read.h"
 #include "util/buf.h"
 #include "util/json.h"
@@ -14,11 +15,11 @@
 #define NODES_AT_ONCE "500"
 
 /* After these come the volumes, one for each claim. */
-enum { CALL_TRIAL, CALL_PODS, CALL_QUOTAS, CALL_NODES, CALLS };
+enum { CALL_PODS, CALL_QUOTAS, CALL_NODES, CALLS };
 
 struct asking {
 	struct strv paths;
-	char *pod;
+	struct kube_call trial;
 	struct kube_call *calls;
 	size_t count;
 };
@@ -28,7 +29,7 @@ static void asking_release(struct asking *asking)
 	for (size_t i = 0; i < asking->count; i++)
 		kube_call_release(&asking->calls[i]);
 	free(asking->calls);
-	free(asking->pod);
+	kube_call_release(&asking->trial);
 	strv_release(&asking->paths);
 }
 
@@ -52,14 +53,12 @@ static char *with_escaped(const char *prefix, const char *text)
 	return buf_detach(&path);
 }
 
-static void prepare(struct asking *asking, const struct foresight *sight, const struct snapshot *snapshot)
+static void prepare(struct asking *asking, const struct snapshot *snapshot)
 {
 	const struct kube_statefulset *set = &snapshot->set;
 	const char *namespace_name = snapshot->namespace_name;
 	_cleanup_free_ char *pods = with_escaped("pods?labelSelector=", set->selector);
-	_cleanup_free_ char *name = xasprintf("%s-%" PRId64, set->name, set->ordinal_start + set->replicas);
 
-	strv_take(&asking->paths, kube_path("/api/v1", namespace_name, "pods?dryRun=All", NULL));
 	strv_take(&asking->paths, kube_path("/api/v1", namespace_name, pods, NULL));
 	strv_take(&asking->paths, kube_path("/api/v1", namespace_name, "resourcequotas", NULL));
 	strv_add(&asking->paths, "/api/v1/nodes?limit=" NODES_AT_ONCE);
@@ -71,9 +70,21 @@ static void prepare(struct asking *asking, const struct foresight *sight, const 
 	asking->calls = xcalloc(asking->count, sizeof(*asking->calls));
 	for (size_t i = 0; i < asking->count; i++)
 		asking->calls[i] = (struct kube_call){ .method = KUBE_GET, .path = asking->paths.items[i] };
-	asking->pod = json_text_take(kube_template_pod(sight->template, sight->set, name));
-	asking->calls[CALL_TRIAL].method = KUBE_POST;
-	asking->calls[CALL_TRIAL].body = asking->pod;
+}
+
+/* It has the name of the server that would be added next. */
+static int try_pod(struct kube_client *client, const struct foresight *sight, const struct snapshot *snapshot,
+                   int64_t deadline_ms, struct kube_call *ret_call, struct err *err)
+{
+	const struct kube_statefulset *set = &snapshot->set;
+	_cleanup_free_ char *name = xasprintf("%s-%" PRId64, set->name, set->ordinal_start + set->replicas);
+	_cleanup_free_ char *pod = json_text_take(kube_template_pod(sight->template, sight->set, name));
+	bool as_controller;
+
+	if (kube_trial_may_impersonate(client, deadline_ms, &as_controller, err) < 0)
+		return -1;
+	return kube_trial_send(client, snapshot->namespace_name, as_controller ? "StatefulSet" : NULL, pod, deadline_ms,
+	                       ret_call, err);
 }
 
 /* NULL, and a note, if the list could not be read. */
@@ -113,13 +124,13 @@ static void judge(struct asking *asking, struct foresight *sight, struct snapsho
 		if (calls[i].json)
 			cJSON_AddItemToArray(volumes, TAKE(calls[i].json));
 	sight->volumes = volumes;
-	sight->admitted = calls[CALL_TRIAL].json;
+	sight->admitted = asking->trial.json;
 	sight->pods = items_of(&calls[CALL_PODS], "list pods", snapshot);
 	sight->quotas = items_of(&calls[CALL_QUOTAS], "list resourcequotas", snapshot);
 	sight->nodes = items_of(&calls[CALL_NODES], "list nodes", snapshot);
 	if (sight->pods)
 		foresee_quotas(sight, snapshot);
-	judge_trial(&calls[CALL_TRIAL], sight->is_planned, snapshot);
+	judge_trial(&asking->trial, sight->is_planned, snapshot);
 	if (!str_is_empty(json_string_at(calls[CALL_NODES].json, "metadata.continue")))
 		strv_add(&snapshot->obstacles.failed, "there are more than " NODES_AT_ONCE " nodes");
 	else if (cJSON_GetArraySize(sight->nodes) > 0)
@@ -149,8 +160,9 @@ int foresee(struct kube_client *client, const struct foresee_plan *plan, int64_t
 	sight.set = set.json;
 	sight.template = plan ? plan->template : json_at(set.json, "spec.template");
 	needs_read_start(&needs, snapshot->namespace_name, sight.template, deadline_ms);
-	prepare(&asking, &sight, snapshot);
+	prepare(&asking, snapshot);
 	if (kube_client_perform(client, asking.calls, asking.count, deadline_ms, err) < 0 ||
+	    try_pod(client, &sight, snapshot, deadline_ms, &asking.trial, err) < 0 ||
 	    needs_read_finish(&needs, snapshot, err) < 0)
 		return -1;
 	judge(&asking, &sight, snapshot);

@@ -7,6 +7,7 @@
 #include "consul/manifest/extra.h"
 #include "consul/manifest/image_reference.h"
 #include "consul/model/value.h"
+#include "kube/objects/quota.h"
 #include "util/json.h"
 
 enum {
@@ -65,44 +66,9 @@ static bool is_datacenter(const char *text)
 	return length > 0 && length <= LABEL_MAX && strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789_-") == length;
 }
 
-/* What a suffix of a Kubernetes quantity multiplies by; 0 when there is none such. */
-static double quantity_factor(const char *suffix)
-{
-	static const struct {
-		const char *suffix;
-		double factor;
-	} factors[] = { { "", 1 },        { "k", 1e3 },     { "M", 1e6 },     { "G", 1e9 },     { "T", 1e12 },
-		        { "P", 1e15 },    { "E", 1e18 },    { "Ki", 0x1p10 }, { "Mi", 0x1p20 }, { "Gi", 0x1p30 },
-		        { "Ti", 0x1p40 }, { "Pi", 0x1p50 }, { "Ei", 0x1p60 } };
-
-	for (size_t i = 0; i < ARRAY_SIZE(factors); i++)
-		if (str_equal(suffix, factors[i].suffix))
-			return factors[i].factor;
-	return 0;
-}
-
-/* The amount, or -1 when it is none. (Exponents are left to others.) */
-static double quantity_amount(const char *text)
-{
-	size_t whole = strspn(text, digits);
-	size_t fraction = text[whole] == '.' ? strspn(text + whole + 1, digits) : 0;
-	size_t length = text[whole] == '.' ? whole + 1 + fraction : whole;
-	_cleanup_free_ char *number = NULL;
-	double factor;
-
-	if (whole + fraction == 0 || length > 20)
-		return -1;
-	number = xstrndup(text, length);
-	/* Divided, 500m is exactly 0.5. */
-	if (str_equal(text + length, "m"))
-		return strtod(number, NULL) / 1000;
-	factor = quantity_factor(text + length);
-	return factor > 0 ? strtod(number, NULL) * factor : -1;
-}
-
 bool manifest_same_quantity(const char *a, const char *b)
 {
-	double left = quantity_amount(a), right = quantity_amount(b);
+	double left = kube_quantity(a), right = kube_quantity(b);
 
 	return str_equal(a, b) || (left >= 0 && left >= right && left <= right);
 }
@@ -131,7 +97,7 @@ static int check_names(const struct manifest_settings *settings, struct err *err
 
 static int check_storage(const struct manifest_settings *settings, struct err *err)
 {
-	double bytes = quantity_amount(settings->storage_size);
+	double bytes = kube_quantity(settings->storage_size);
 
 	if (bytes < 0)
 		return bad(err, "storage-size", settings->storage_size, "use a number with a unit, such as 10Gi");
@@ -180,7 +146,7 @@ int manifest_check_volume(const struct manifest_settings *settings, struct err *
 	                       : tag && value_version_minor(tag + (*tag == 'v')) >= WAL_MINOR;
 	double mebibytes = cJSON_IsNumber(segment) ? segment->valuedouble : WAL_SEGMENT_MIB;
 
-	if (!has_wal || quantity_amount(settings->storage_size) > 2 * mebibytes * 0x1p20)
+	if (!has_wal || kube_quantity(settings->storage_size) > 2 * mebibytes * 0x1p20)
 		return 0;
 	what = xasprintf("Consul's log takes %.0f MiB at a time, and needs room for two such files; use 1Gi or more",
 	                 mebibytes);

@@ -1,31 +1,11 @@
 /* The pods that the API server tests before a deploy: see struct trial in preflight_scene.h. */
 #include <stdlib.h>
-#include <string.h>
 
+#include "kube/objects/template.h"
+#include "kube/objects/trial.h"
 #include "preflight_scene.h"
 #include "util/json.h"
 #include "util/mem.h"
-
-/* The StatefulSet's controller gives a pod these volumes. */
-static void add_claims(const struct apply_object *object, cJSON *spec)
-{
-	cJSON *volumes = cJSON_GetObjectItemCaseSensitive(spec, "volumes");
-	const cJSON *claim, *volume;
-
-	if (!volumes)
-		volumes = cJSON_AddArrayToObject(spec, "volumes");
-	cJSON_ArrayForEach (claim, json_at(object->json, "spec.volumeClaimTemplates")) {
-		const char *name = json_string_at(claim, "metadata.name");
-
-		cJSON_ArrayForEach (volume, volumes)
-			if (str_equal(json_string_at(volume, "name"), name))
-				break;
-		if (!volume)
-			cJSON_AddItemToArray(volumes,
-			                     json_object("name", json_string(name), "persistentVolumeClaim",
-			                                 json_object("claimName", json_string(name), NULL), NULL));
-	}
-}
 
 /* The pods' ServiceAccount, if it is among the objects and does not exist yet. Borrowed. */
 static const char *new_account(const struct apply_list *objects, const struct apply_object *object)
@@ -43,20 +23,14 @@ static const char *new_account(const struct apply_list *objects, const struct ap
 
 static char *pod_text(const struct apply_object *object, bool has_account)
 {
-	const cJSON *template = scene_template(object), *metadata = json_get(template, "metadata");
-	cJSON *spec = cJSON_Duplicate(json_get(template, "spec"), true);
-	_cleanup_json_ cJSON *pod =
-	    json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata",
-	                json_object("generateName", json_string("preflight-"), "labels",
-	                            cJSON_Duplicate(json_get(metadata, "labels"), true), "annotations",
-	                            cJSON_Duplicate(json_get(metadata, "annotations"), true), NULL),
-	                "spec", spec, NULL);
+	_cleanup_json_ cJSON *pod = kube_template_pod(
+	    scene_template(object), object->live ? object->live : object->json, "kubectl-consul-preflight");
+	cJSON *spec = cJSON_GetObjectItemCaseSensitive(pod, "spec");
 
 	if (!has_account) {
 		json_set(spec, "serviceAccountName", NULL);
 		json_set(spec, "serviceAccount", NULL);
 	}
-	add_claims(object, spec);
 	return json_text(pod);
 }
 
@@ -85,84 +59,35 @@ void trials_release(struct trials *trials)
 
 /* --------------------------------------------------------------------------------------------- asking */
 
-#define FORBIDDEN  "is forbidden: "
-#define CONTROLLER "system:serviceaccount:kube-system:"
-
-/* Asked first, because a refused impersonation raises alarms in audit logs. */
-static const char may_impersonate[] =
-    "{\"apiVersion\":\"authorization.k8s.io/v1\",\"kind\":\"SelfSubjectAccessReview\",\"spec\":{\"resourceAttributes\":"
-    "{\"verb\":\"impersonate\",\"group\":\"\",\"resource\":\"serviceaccounts\",\"namespace\":\"kube-system\"}}}";
-
-/* The user that creates the pods of an object; NULL: the user of this program. */
-static const char *controller_of(const struct apply_object *object)
-{
-	static const char *const rows[][2] = {
-		{ "StatefulSet", CONTROLLER "statefulset-controller" },
-		{ "Deployment", CONTROLLER "replicaset-controller" },
-		{ "DaemonSet", CONTROLLER "daemon-set-controller" },
-		{ "Job", CONTROLLER "job-controller" },
-		{ "CronJob", CONTROLLER "job-controller" },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-		if (scene_is_kind(object, rows[i][0]))
-			return rows[i][1];
-	return NULL;
-}
-
-/* The reason in "pods "x" is forbidden: REASON"; NULL: it is another answer. */
-static const char *reason_of(const struct err *err)
-{
-	const char *begin = err->kind == ERR_FORBIDDEN ? strstr(err->message, FORBIDDEN) : NULL;
-
-	return begin ? begin + strlen(FORBIDDEN) : NULL;
-}
-
-static bool lacks_permission(const struct err *err)
-{
-	return reason_of(err) && str_starts_with(reason_of(err), "User \"");
-}
-
-/* A namespace may be too young to have its default ServiceAccount. */
+/*
+ * A namespace may be too young to have its default ServiceAccount. Pods that exist free their share of a quota when
+ * they are replaced (consul/cluster/foresee.h).
+ */
 const char *trial_refusal(const struct trial *trial)
 {
-	const char *reason = reason_of(&trial->call.err);
+	const char *reason;
+	enum kube_admission admission = kube_admission_of(&trial->call, &reason);
 
-	if (!reason || lacks_permission(&trial->call.err) || strstr(reason, "error looking up service account"))
+	if (admission == KUBE_ADMISSION_NO_ROOM)
+		return trial->object->live ? NULL : reason;
+	/* The pod of a file that has only some fields may be invalid. */
+	if (trial->object->is_part && trial->call.http_status == 422)
 		return NULL;
-	return reason;
+	return admission == KUBE_ADMISSION_REFUSED ? reason : NULL;
 }
 
-static int send(struct kube_client *client, const char *path, const char *as_user, struct trial *trial,
-                int64_t deadline_ms, struct err *err)
-{
-	kube_call_release(&trial->call);
-	trial->call = (struct kube_call){ .method = KUBE_POST, .path = path, .body = trial->body, .as_user = as_user };
-	return kube_client_perform(client, &trial->call, 1, deadline_ms, err);
-}
-
-/* Admission may let an administrator create a pod that it refuses to the controller. */
 int trials_ask(struct kube_client *client, const char *namespace_name, struct trials *trials, int64_t deadline_ms,
                struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/api/v1", namespace_name, "pods?dryRun=All", NULL);
-	_cleanup_(kube_call_release) struct kube_call review = {
-		.method = KUBE_POST,
-		.path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
-		.body = may_impersonate
-	};
+	bool as_controller = false;
 
-	if (trials->count > 0 && kube_client_perform(client, &review, 1, deadline_ms, err) < 0)
+	if (trials->count > 0 && kube_trial_may_impersonate(client, deadline_ms, &as_controller, err) < 0)
 		return -1;
 	for (size_t i = 0; i < trials->count; i++) {
 		struct trial *trial = &trials->items[i];
-		const char *controller =
-		    json_bool_at(review.json, "status.allowed", false) ? controller_of(trial->object) : NULL;
+		const char *kind = as_controller ? json_string_at(trial->object->json, "kind") : NULL;
 
-		if (send(client, path, controller, trial, deadline_ms, err) < 0)
-			return -1;
-		if (controller && lacks_permission(&trial->call.err) &&
-		    send(client, path, NULL, trial, deadline_ms, err) < 0)
+		if (kube_trial_send(client, namespace_name, kind, trial->body, deadline_ms, &trial->call, err) < 0)
 			return -1;
 	}
 	return 0;

@@ -6,8 +6,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-#define FORBIDDEN "is forbidden: "
-
 /* ------------------------------------------------------------------------------------------ the pod */
 
 static cJSON *copy_of(const cJSON *json)
@@ -60,29 +58,6 @@ cJSON *kube_template_pod(const cJSON *template, const cJSON *owner, const char *
 	}
 	return json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata", metadata, "spec",
 	                   spec, NULL);
-}
-
-enum kube_admission kube_admission_of(const struct kube_call *call, const char **ret_reason)
-{
-	const char *message = call->err.message, *forbidden = message ? strstr(message, FORBIDDEN) : NULL;
-	const char *reason = forbidden ? forbidden + strlen(FORBIDDEN) : message;
-
-	*ret_reason = NULL;
-	/* Only a pod that was admitted can collide with another one of its name. */
-	if (!message || call->err.kind == ERR_CONFLICT)
-		return KUBE_ADMITTED;
-	*ret_reason = reason;
-	if (strstr(reason, "error looking up service account"))
-		return KUBE_ADMISSION_NO_ACCOUNT;
-	if (str_starts_with(reason, "exceeded quota"))
-		return KUBE_ADMISSION_NO_ROOM;
-	if (!*reason || str_starts_with(reason, "User \"") || str_starts_with(reason, "status unknown for quota"))
-		return KUBE_ADMISSION_UNKNOWN;
-	/* A webhook that cannot be called fails the request only if it is meant to. */
-	if (forbidden || call->http_status == 422 || strstr(reason, "denied the request") ||
-	    strstr(reason, "failed calling webhook"))
-		return KUBE_ADMISSION_REFUSED;
-	return KUBE_ADMISSION_UNKNOWN;
 }
 
 /* ------------------------------------------------------------------------------------ what it needs */
