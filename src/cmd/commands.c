@@ -8,7 +8,7 @@
 	each(health) each(status) \
 	each(scale) each(reap) each(failover) each(recover) each(restart) \
 	each(upgrade) each(rotate) each(uninstall) \
-	each(ui) each(exec) each(shell) each(logs) \
+	each(ui) each(exec) each(shell) each(logs) each(report) \
 	each(snapshot) each(snapshot_save) each(snapshot_inspect) each(snapshot_restore) each(snapshot_schedule) \
 	each(snapshot_fetch) \
 	each(explain) each(version) each(completion) each(options) each(help)

@@ -79,6 +79,7 @@ Test(handle, every_command_finds_the_servers_without_their_name)
 		{ "ui", "--pod", "vault-consul-1", "--no-browser" },
 		{ "exec", "members" },
 		{ "logs" },
+		{ "report", "-" },
 		{ "snapshot", "save", "-" },
 		{ "snapshot", "restore", ARCHIVE, "--dry-run" },
 		{ "snapshot", "schedule", "--show" },

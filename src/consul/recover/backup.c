@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "backup_file.h"
+#include "consul/recover/backup_file.h"
 #include "consul/agent/ask_way.h"
 #include "consul/agent/shell.h"
 #include "kube/stream/exec.h"

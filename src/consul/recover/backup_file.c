@@ -1,4 +1,4 @@
-/* See backup_file.h. */
+/* See include/consul/recover/backup_file.h. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 
 #include <openssl/rand.h>
 
-#include "backup_file.h"
+#include "consul/recover/backup_file.h"
 #include "util/mem.h"
 #include "util/str.h"
 
