@@ -23,7 +23,7 @@
  * has no R, the next deploy creates it; servers know it after their next start.
  *
  * Two policies, each with one token: kubectl-consul-probe (operator "read") and kubectl-consul-agent (node_prefix ""
- * write, service_prefix "" read). A policy of ours that has the rules of an earlier release gets today's.
+ * write, service_prefix "" read). One of our policies that has the rules of an earlier release gets today's.
  *
  * Sources: Consul's api-docs acl, acl/policies, acl/tokens (SecretID on create from 1.5; BootstrapSecret from 1.11);
  * agent_master: agent/config/deprecated.go, "acl.tokens.agent_recovery" in the docs of the configuration;

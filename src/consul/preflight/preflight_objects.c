@@ -1,6 +1,7 @@
 /* Checks of the objects: owner, pod security, image. See include/consul/preflight/preflight.h. */
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/manifest.h"
+#include "consul/manifest/values.h"
 #include "consul/model/manifest_keys.h"
 #include "preflight_scene.h"
 #include "util/json.h"
@@ -150,7 +151,18 @@ static void hint_refused(const struct trial *trial, struct preflight_check *chec
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
-/* An answer that tells nothing matters for the user's own objects only: the built-in ones fit the strictest level. */
+/* The built-in pods fit the strictest level of pod security, unless values change what it checks. */
+static bool may_be_unfit(const struct apply_object *object)
+{
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	_cleanup_json_ cJSON *values = NULL;
+
+	return object->source ||
+	       values_stored(json_at(object->json, "metadata.annotations"), &values, &unreadable) < 0 ||
+	       json_get(values, "securityContext") || json_get(values, "containerSecurityContext") ||
+	       json_get(values, "volumes");
+}
+
 void check_pod_security(const struct scene *scene, struct preflight_check *check)
 {
 	bool all_answered = true;
@@ -165,7 +177,7 @@ void check_pod_security(const struct scene *scene, struct preflight_check *check
 			check_say(check, PREFLIGHT_PROBLEM, "the namespace refuses the pods of %s: %s",
 			          trial->object->resource, refusal);
 			hint_refused(trial, check);
-		} else if (err_is_set(err) && trial->object->source) {
+		} else if (err_is_set(err) && may_be_unfit(trial->object)) {
 			check_say(check, PREFLIGHT_UNKNOWN, "the API server did not test the pods of %s: %s",
 			          trial->object->resource, err->message);
 		}
