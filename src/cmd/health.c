@@ -16,6 +16,8 @@
 
 /* The default of --timeout for one check. */
 #define CHECK_TIMEOUT_MS ((int64_t)15 * 1000)
+/* After that, unless --timeout is given: a silent server must not leave the other checks without time. */
+#define SIGNALS_MS ((int64_t)15 * 1000)
 /* The default of --timeout for --wait. */
 #define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
 /* Between two checks of --watch and --wait; of all clusters. */
@@ -155,7 +157,7 @@ static int look_for_causes(struct health *health, struct check *check, struct er
 static int check_cluster(struct health *health, int64_t patience_ms, int64_t deadline_ms, struct check *ret_check,
                          struct err *err)
 {
-	health->handle->deadline_ms = clock_sooner(deadline_ms, patience_ms);
+	health->handle->deadline_ms = clock_sooner(deadline_ms, health->options->all ? patience_ms : patience_ms + SIGNALS_MS);
 	if (health->options->all) {
 		if (health_all_look(health->handle, &ret_check->all, err) < 0)
 			return -1;
@@ -358,8 +360,9 @@ static int check_once(struct health *health, int *ret_exit_code, struct err *err
 	const struct cmd_context *context = health->context;
 	int64_t timeout_ms =
 	    global_timeout_ms(context->global, health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS);
+	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, timeout_ms + SIGNALS_MS);
 	struct check check = CHECK_INIT;
-	int status = check_cluster(health, timeout_ms, CLOCK_NEVER, &check, err);
+	int status = check_cluster(health, timeout_ms, deadline_ms, &check, err);
 
 	if (status == 0) {
 		if (!health->options->all)

@@ -5,6 +5,7 @@
 #include "cmd/cmd.h"
 #include "cmd/connect.h"
 #include "consul/cluster/log_lines.h"
+#include "consul/cluster/log_signs.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -31,7 +32,7 @@ static const struct option logs_option_table[] = {
 	OPTION(struct logs_options, tail, OPTION_INT, "tail", .min = 0, .max = 1000000, .value_name = "N",
 	       .help = "At most the last N lines of each server. 20 unless --since, --errors or --previous is given."),
 	OPTION(struct logs_options, errors, OPTION_FLAG, "errors",
-	       .help = "Only warnings and errors; repeated ones are counted."),
+	       .help = "Only warnings and errors; repeated ones are counted, and known causes are named."),
 	OPTION(struct logs_options, previous, OPTION_FLAG, "previous", .letter = 'p',
 	       .help = "The log of each server's container before its last restart."),
 	{ 0 },
@@ -54,6 +55,7 @@ struct logs {
 	bool is_following;      /* the first round is over */
 	struct log_line folded; /* the last line that was shown with --errors; text NULL: none */
 	int64_t repeats;        /* how often it came again since then */
+	struct strv causes;     /* that were told */
 };
 
 /* --------------------------------------------------------------------------------------------- servers */
@@ -212,6 +214,18 @@ static void tell_repeats(struct logs *logs)
 	logs->repeats = 0;
 }
 
+/* Each cause once, after the first line that has it. */
+static void tell_cause(struct logs *logs, const struct log_line *line)
+{
+	const struct log_sign *sign = log_sign_of(line->text);
+	const char *cause = sign && !sign->cause ? trouble_text(sign->trouble) : sign ? sign->cause : NULL;
+
+	if (!cause || strv_contains(&logs->causes, cause))
+		return;
+	strv_add(&logs->causes, cause);
+	fprintf(logs->context->output, "%s cause: %s\n", logs->sources[line->server].pod, cause);
+}
+
 static void show_folded(struct logs *logs, const struct log_line *line)
 {
 	if (!log_line_is_trouble(line))
@@ -222,6 +236,7 @@ static void show_folded(struct logs *logs, const struct log_line *line)
 	}
 	tell_repeats(logs);
 	print_line(logs, line);
+	tell_cause(logs, line);
 	free(logs->folded.text);
 	logs->folded = log_line_copy(line);
 }
@@ -275,6 +290,7 @@ static void release(struct logs *logs)
 		free(logs->sources[i].container);
 		free(logs->sources[i].last.text);
 	}
+	strv_release(&logs->causes);
 	free(logs->sources);
 	free(logs->folded.text);
 }

@@ -339,7 +339,7 @@ Test(health, via_exec_is_one_command_for_each_server)
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	assert_row(&result, "consul-0", "exec");
 	cr_assert_eq(count_tunnels(cluster), 0);
-	cr_assert_eq(count_execs(cluster), 3);
+	cr_assert_eq(count_execs(cluster), 3 + 3); /* and one for the room, with -o wide */
 	run_result_release(&result);
 	cluster_stop(cluster);
 }
@@ -347,16 +347,16 @@ Test(health, via_exec_is_one_command_for_each_server)
 struct way_case {
 	const char *name;
 	enum cluster_way way;
-	unsigned execs;
+	unsigned execs; /* three of them ask for the room, because of -o wide */
 	const char *asked_by;
 };
 
 Test(health, the_other_way_is_taken_where_one_is_barred)
 {
 	static const struct way_case ways[] = {
-		{ "exec only", WAY_EXEC, 3, "exec" },
-		{ "tunnel only", WAY_TUNNEL, 0, "tunnel" },
-		{ "no shell: each command by itself", WAY_NO_SHELL, 12, "exec" },
+		{ "exec only", WAY_EXEC, 3 + 3, "exec" },
+		{ "tunnel only", WAY_TUNNEL, 3, "tunnel" },
+		{ "no shell: each command by itself", WAY_NO_SHELL, 12 + 3, "exec" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {

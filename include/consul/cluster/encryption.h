@@ -23,6 +23,7 @@ struct encryption {
 	enum encrypted https;  /* the port on which servers are asked; there may be another one without TLS */
 	bool has_certificates; /* at least one certificate is known */
 	int64_t days_left;     /* of the certificate that expires first; negative: it has expired */
+	const char *whose;     /* that is: "servers", "authority" or "mesh authority" */
 };
 
 void encryption_of(const struct snapshot *snapshot, struct encryption *ret);
@@ -35,7 +36,7 @@ bool encryption_is_ours(const struct kube_statefulset *set);
 bool encryption_has_our_certificates(const struct kube_statefulset *set);
 
 /*
- * One line for people, UTF-8: "encrypted  gossip · RPC, verified · HTTPS; certificates: 364 days left". New
+ * One line for people, UTF-8: "encrypted  gossip · RPC, verified · HTTPS; certificates: 364 days left (servers)". New
  * string; NULL when nothing is known.
  */
 char *encryption_line(const struct encryption *encryption);

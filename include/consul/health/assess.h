@@ -20,7 +20,7 @@
  *
  * HEALTHY: every replica is a live voter with a leader all agree on (warnings may be there).
  * DEGRADED: there is a leader and a quorum, but something is broken or missing.
- * CRITICAL: no quorum or no leader. UNKNOWN: no server answered; the exit code is that of CRITICAL.
+ * CRITICAL: no quorum, no leader, or no write commits. UNKNOWN: no server answered; the exit code is that of CRITICAL.
  */
 enum verdict { VERDICT_HEALTHY, VERDICT_DEGRADED, VERDICT_CRITICAL, VERDICT_UNKNOWN };
 
@@ -30,7 +30,7 @@ const char *verdict_name(enum verdict verdict); /* "HEALTHY" … */
 struct quorum {
 	bool known;
 	int64_t voters;      /* in the peer set */
-	int64_t live_voters; /* whose pod runs, and which answered: others count as dead */
+	int64_t live_voters; /* whose pod runs, and which answered; in a verdict also those that the leader vouches for */
 	int64_t quorum;      /* voters / 2 + 1 */
 	int64_t tolerance;   /* further failures that the cluster survives: live and healthy voters - quorum */
 };

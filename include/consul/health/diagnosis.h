@@ -85,6 +85,9 @@ struct diagnosis_check {
 /* Each ends with an empty row. */
 extern const struct diagnosis_check pod_checks[];
 extern const struct diagnosis_check data_checks[];
+extern const struct diagnosis_check room_checks[];
+extern const struct diagnosis_check work_checks[];
+extern const struct diagnosis_check trust_checks[];
 extern const struct diagnosis_check ask_checks[];
 extern const struct diagnosis_check apart_checks[];
 extern const struct diagnosis_check member_checks[];
@@ -99,6 +102,15 @@ extern const struct diagnosis_check encryption_checks[];
 /* Joins the planes, and fills everything in assessment but findings, verdict and summary. */
 void diagnosis_begin(struct diagnosis *diagnosis, const struct snapshot *snapshot, struct assessment *assessment);
 void diagnosis_release(struct diagnosis *diagnosis);
+
+/* Before the checks: counts the voters as alive that could not be asked, and that a working leader vouches for. */
+void diagnosis_heed_leader(struct diagnosis *diagnosis);
+
+/* No server tells its state or its peers, but some tell what needs no token (view.status). */
+bool diagnosis_has_only_status(const struct diagnosis *diagnosis);
+
+/* After the checks, in that case: takes leader and voters from there, or adds the finding that there is no leader. */
+void diagnosis_heed_status(struct diagnosis *diagnosis);
 
 /*
  * Adds a finding of the kind with this name (which must exist: asserted) about a place, or about the cluster if it is
@@ -147,6 +159,9 @@ const char *place_name(const struct place *place);
 /* It runs and answers, and raft has nothing in it: the server lost its data, or never had any. */
 bool place_is_empty(const struct place *place);
 
+/* The kernel has killed its container for lack of memory. */
+bool place_is_out_of_memory(const struct place *place);
+
 /* The member entry of this server has the address of an earlier pod. */
 bool place_has_former_entry(const struct place *place);
 
@@ -170,6 +185,9 @@ const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, c
 
 /* False when fewer voters are alive than needed; true when the voters are not known. */
 bool diagnosis_has_quorum(const struct diagnosis *diagnosis);
+
+/* The leader that all agree on commits no writes. */
+bool diagnosis_is_stalled(const struct diagnosis *diagnosis);
 
 /* There is a quorum and one leader. Without them, what single servers lack is only a consequence. */
 bool diagnosis_works(const struct diagnosis *diagnosis);

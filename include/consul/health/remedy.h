@@ -34,6 +34,21 @@ void remedy_find_address(const char *address, struct finding *finding);
 /* `kubectl consul health OPTION` for this cluster. */
 void remedy_health(const char *option, struct finding *finding);
 
+/* The warnings and errors in the servers' recent logs. */
+void remedy_errors(struct finding *finding);
+
+/* Doubles the claims of these servers; `explain` if one has no claim. */
+void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
+
+/* Doubles the memory limit of the server's StatefulSet, and replaces the pods that are killed at every start. */
+void remedy_memory(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
+
+/* Raises http_max_conns_per_client above limit; 0: that is not known. */
+void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding);
+
+/* Makes Consul forget these failed client agents. New string. */
+char *remedy_forget_clients(const struct snapshot *snapshot, const struct strv *names);
+
 /* `kubectl consul explain` for this kind of finding: if the solution does not fit in one command. */
 void remedy_explain(struct finding *finding);
 

@@ -25,6 +25,7 @@ struct certificate {
 	char *fingerprint; /* SHA-256, lower-case hex */
 	bool is_authority;
 	struct strv names; /* DNS names and addresses */
+	char *pem;         /* the text that certificate_read was given; else NULL */
 };
 
 #define CERTIFICATE_INIT { 0 }

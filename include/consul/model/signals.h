@@ -53,6 +53,7 @@ struct server_signals {
 	struct room volume; /* the file system of the data directory; only with OBSERVE_DEEP */
 	struct room memory; /* of the container, without the cache of files; the same */
 	struct err room_err;
+	bool is_disowned; /* it still uses a certificate for RPC that the present file of authorities does not accept */
 };
 
 /* --------------------------------------------------------------------------------------------- cluster */

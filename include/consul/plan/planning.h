@@ -44,6 +44,12 @@ bool plan_saves_quorum(struct planning *planning, const struct place *place);
 /* A dead voter without a pod: it weakens the quorum, and only the user can know whether it may return (reap NAME). */
 bool plan_has_dead_stranger(struct planning *planning);
 
+/*
+ * Rules 9 and 10, before victim is stopped, or with NULL before a server is added: writes do not commit, or would not without
+ * it; or a server that starts could not connect to the others (plan_symptoms.c).
+ */
+bool plan_cannot_spare(struct planning *planning, const struct place *victim);
+
 /* One server more or less, and the last steps (plan_scale.c). */
 bool plan_scales(struct planning *planning);
 

@@ -71,6 +71,7 @@ struct kube_mount {
 struct kube_container {
 	char *name;
 	char *image;
+	char *memory_limit; /* "1Gi"; NULL: none */
 	struct strv command;
 	struct strv args;
 	struct kube_env *env;

@@ -254,6 +254,8 @@ static void take_files(struct beside *beside, struct snapshot *snapshot)
 		read_file(beside, snapshot, pairs[i].leaf, &leaf);
 		trust_add(&snapshot->signals.trust, pairs[i].uses, leaf.place ? buf_text(&leaf.text) : NULL, leaf.place,
 		          authorities.place ? buf_text(&authorities.text) : NULL, authorities.place);
+		if (leaf.place && authorities.place)
+			tls_files_find_disowned(snapshot, &pairs[i], buf_text(&leaf.text), buf_text(&authorities.text));
 	}
 }
 

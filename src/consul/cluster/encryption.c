@@ -53,24 +53,40 @@ static void add(enum encrypted *all, enum encrypted one)
 		*all = ENCRYPTED_PARTLY;
 }
 
+static void add_end(const struct snapshot *snapshot, const struct certificate *certificate, const char *whose,
+                    int64_t *nearest, struct encryption *encryption)
+{
+	if (!certificate->known || certificate->not_after >= *nearest)
+		return;
+	*nearest = certificate->not_after;
+	encryption->has_certificates = true;
+	encryption->days_left = certificate_days_left(certificate, snapshot->taken_at);
+	encryption->whose = whose;
+}
+
+static const char *holder_of(const struct trusted *trusted)
+{
+	if (trusted->is_leaf)
+		return "servers";
+	return trusted->uses == 1u << TRUST_MESH ? "mesh authority" : "authority";
+}
+
 void encryption_of(const struct snapshot *snapshot, struct encryption *ret)
 {
+	const struct trust *trust = &snapshot->signals.trust;
+	int64_t nearest = INT64_MAX;
+
 	*ret = (struct encryption){ 0 };
 	for (size_t i = 0; i < snapshot->server_count; i++) {
 		const struct server *server = &snapshot->servers[i];
-		const struct certificate *certificate = &server->view.certificate;
-		int64_t days;
 
 		add(&ret->gossip, gossip_of(server));
 		add(&ret->rpc, encryption_rpc(server));
 		add(&ret->https, https_of(server));
-		if (!certificate->known)
-			continue;
-		days = certificate_days_left(certificate, snapshot->taken_at);
-		if (!ret->has_certificates || days < ret->days_left)
-			ret->days_left = days;
-		ret->has_certificates = true;
+		add_end(snapshot, &server->view.certificate, "servers", &nearest, ret);
 	}
+	for (size_t i = 0; i < trust->count; i++)
+		add_end(snapshot, &trust->items[i].certificate, holder_of(&trust->items[i]), &nearest, ret);
 }
 
 bool encryption_is_ours(const struct kube_statefulset *set)
@@ -92,9 +108,9 @@ static char *certificate_words(const struct encryption *encryption)
 	if (!encryption->has_certificates)
 		return xstrdup("");
 	if (encryption->days_left < 0)
-		return xstrdup("; certificates: expired");
-	return xasprintf("; certificates: %" PRId64 " day%s left", encryption->days_left,
-	                 encryption->days_left == 1 ? "" : "s");
+		return xasprintf("; certificates: expired (%s)", encryption->whose);
+	return xasprintf("; certificates: %" PRId64 " day%s left (%s)", encryption->days_left,
+	                 encryption->days_left == 1 ? "" : "s", encryption->whose);
 }
 
 char *encryption_line(const struct encryption *encryption)

@@ -5,6 +5,7 @@
 #include "consul/cluster/apart.h"
 #include "consul/cluster/helm_release.h"
 #include "consul/cluster/remains.h"
+#include "handle_signals.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -91,6 +92,7 @@ static int find_causes(struct handle *handle, unsigned wants, struct snapshot *s
 void handle_observe_all(struct handle_observation *observations, size_t count, unsigned wants, int64_t patience_ms)
 {
 	_cleanup_free_ struct observed *clusters = xcalloc(count + 1, sizeof(*clusters));
+	int64_t begun_ms = clock_monotonic_ms();
 
 	for (size_t i = 0; i < count; i++) {
 		struct handle *handle = observations[i].handle;
@@ -108,6 +110,8 @@ void handle_observe_all(struct handle_observation *observations, size_t count, u
 		struct handle *handle = observations[i].handle;
 
 		if (err_move(&observations[i].err, &clusters[i].err) == 0 &&
+		    handle_read_signals(handle, wants, begun_ms, patience_ms, observations[i].snapshot,
+		                        &observations[i].err) == 0 &&
 		    find_causes(handle, wants, observations[i].snapshot, &observations[i].err) == 0 && !handle->name)
 			handle->name = xstrdup(observations[i].snapshot->set.name);
 	}

@@ -6,7 +6,7 @@
 #include "util/mem.h"
 
 /* For what may decide the verdict. An exec takes seconds on a busy node. */
-#define SIGNAL_MS ((int64_t)8 * 1000)
+#define SIGNAL_MS ((int64_t)12 * 1000)
 /* Two times that differ by less are the same deadline. */
 #define SLACK_MS ((int64_t)50)
 

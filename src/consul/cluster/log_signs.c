@@ -19,6 +19,33 @@
 	}
 
 static const struct log_sign signs[] = {
+	/* Certain signs of why a server does not start. */
+	{ .words = { "Unrecognized msg type", "" }, .trouble = REMAINS_NEWER },
+	{ .words = { "is a Consul Enterprise log entry", "" }, .trouble = REMAINS_ENTERPRISE },
+	{ .words = { "failed to restore snapshot", "invalid config entry kind" }, .trouble = REMAINS_NEWER },
+	{ .words = { "panic: failed to decode request", "invalid config entry kind" }, .trouble = REMAINS_NEWER },
+	{ .words = { "refusing to rejoin cluster", "server_rejoin_age_max" }, .trouble = REMAINS_TOO_OLD },
+	{ .words = { "recovery failed to parse peers.json", "" }, .trouble = REMAINS_BAD_PEERS },
+	{ .words = { "recovery failed: refused to recover cluster with no initial state", "" },
+	  .trouble = REMAINS_BAD_PEERS },
+	{ .words = { "failed to delete peers.json", "" }, .trouble = REMAINS_BAD_PEERS },
+	{ .words = { "panic: log not found", "" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "WAL is corrupt" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "unsealed segment is not at tail" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "fail to open write-ahead-log", ".wal: no such file or directory" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "fail to open write-ahead-log", "uses an unknown codec" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "invalid database" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "file size too small" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "version mismatch" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "checksum error" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "failed to load any existing snapshots" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "failed to restore any of the available snapshots" },
+	  .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "failed to load current term" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "failed to find last log" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "failed to get last log at index" }, .trouble = REMAINS_CORRUPT },
+	{ .words = { "Failed to start Raft: ", "failed to get log at index" }, .trouble = REMAINS_CORRUPT },
+
 	COMPLAINS(COMPLAINT_FULL, "no space left on device", "", "the data volume is full"),
 	COMPLAINS(COMPLAINT_FULL, "disk quota exceeded", "", "the data volume has reached its quota"),
 	COMPLAINS(COMPLAINT_FILES, "too many open files", "",

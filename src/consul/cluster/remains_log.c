@@ -59,41 +59,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/cluster/log_signs.h"
 #include "consul/cluster/newer.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 #define WORDS_BYTES 300 /* how much of a line is shown */
-
-/* Certain signs of a trouble. A line must have all words of an entry; the first such entry counts. */
-static const struct {
-	enum remains_trouble trouble;
-	const char *words[2];
-} signs[] = {
-	{ REMAINS_NEWER, { "Unrecognized msg type", "" } },
-	{ REMAINS_ENTERPRISE, { "is a Consul Enterprise log entry", "" } },
-	{ REMAINS_NEWER, { "failed to restore snapshot", "invalid config entry kind" } },
-	{ REMAINS_NEWER, { "panic: failed to decode request", "invalid config entry kind" } },
-	{ REMAINS_TOO_OLD, { "refusing to rejoin cluster", "server_rejoin_age_max" } },
-	{ REMAINS_BAD_PEERS, { "recovery failed to parse peers.json", "" } },
-	{ REMAINS_BAD_PEERS, { "recovery failed: refused to recover cluster with no initial state", "" } },
-	{ REMAINS_BAD_PEERS, { "failed to delete peers.json", "" } },
-	{ REMAINS_CORRUPT, { "panic: log not found", "" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "WAL is corrupt" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "unsealed segment is not at tail" } },
-	{ REMAINS_CORRUPT, { "fail to open write-ahead-log", ".wal: no such file or directory" } },
-	{ REMAINS_CORRUPT, { "fail to open write-ahead-log", "uses an unknown codec" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "invalid database" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "file size too small" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "version mismatch" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "checksum error" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "failed to load any existing snapshots" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "failed to restore any of the available snapshots" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "failed to load current term" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "failed to find last log" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "failed to get last log at index" } },
-	{ REMAINS_CORRUPT, { "Failed to start Raft: ", "failed to get log at index" } },
-};
 
 /* Errors before Consul runs. After that, it reports many errors that do not end it. */
 static const char *const complaints[] = {
@@ -164,15 +135,14 @@ static void take_words(struct remains *remains, enum remains_trouble trouble, co
 
 static bool take_sign(struct remains *remains, const char *line)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
-		if (!strstr(line, signs[i].words[0]) || !strstr(line, signs[i].words[1]))
-			continue;
-		/* If a newer Consul wrote the data, no snapshot can be loaded: the earlier message has the cause. */
-		if (signs[i].trouble != REMAINS_CORRUPT || !newer_is(remains->trouble))
-			take_words(remains, signs[i].trouble, line);
-		return true;
-	}
-	return false;
+	const struct log_sign *sign = log_sign_of(line);
+
+	if (!sign || sign->trouble == REMAINS_FINE)
+		return false;
+	/* If a newer Consul wrote the data, no snapshot can be loaded: the earlier message has the cause. */
+	if (sign->trouble != REMAINS_CORRUPT || !newer_is(remains->trouble))
+		take_words(remains, sign->trouble, line);
+	return true;
 }
 
 static void read_trace(struct reading *reading, const char *line)

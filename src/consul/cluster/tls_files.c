@@ -35,6 +35,32 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 	return count;
 }
 
+/* A handshake shows no intermediates here, and shows the certificate of RPC only if HTTPS uses the same files. */
+void tls_files_find_disowned(struct snapshot *snapshot, const struct tls_pair *pair, const char *leaf_pem,
+                             const char *authorities_pem)
+{
+	static const char begin[] = "-----BEGIN CERTIFICATE";
+	const unsigned int both = 1u << TRUST_RPC | 1u << TRUST_HTTPS;
+	const char *first = strstr(leaf_pem, begin);
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	_cleanup_free_ char *fingerprint = NULL;
+
+	if ((pair->uses & both) != both || !first || strstr(first + 1, begin) ||
+	    certificate_fingerprint(leaf_pem, &fingerprint, &unreadable) < 0)
+		return;
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct server *server = &snapshot->servers[i];
+		const struct certificate *loaded = &server->view.certificate;
+		_cleanup_err_ struct err refusal = ERR_INIT;
+
+		if (server->other || !loaded->pem || str_equal(loaded->fingerprint, fingerprint) ||
+		    loaded->not_after < snapshot->taken_at || server->view.self.verifies_outgoing != 1)
+			continue;
+		server->signals.is_disowned =
+		    certificate_verify(loaded->pem, authorities_pem, snapshot->taken_at, &refusal) < 0;
+	}
+}
+
 /* The key that the source puts into the file of this name; NULL: none. */
 static const char *key_of(const cJSON *source, const char *file)
 {

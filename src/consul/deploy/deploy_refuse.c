@@ -122,8 +122,8 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 
 static int refuse_reset(const struct deploy_request *request, struct err *err)
 {
-	err_set(err, ERR_REFUSED, "statefulset.apps/%s has no ACLs to reset", request->name);
-	return err_hint(err, "omit --reset-acls");
+	err_set(err, ERR_REFUSED, "statefulset.apps/%s has no ACLs to reset that deploy has set up", request->name);
+	return err_hint(err, "omit --reset-acls; for a new token of other ACLs see: kubectl consul explain acl-denied");
 }
 
 /* The servers' configuration is unknown: a new one might turn off TLS, or change the datacenter. */

@@ -73,14 +73,17 @@ static void add_voters(const struct diagnosis *diagnosis, struct strv *parts)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
 	int64_t replicas = snapshot_size(diagnosis->snapshot);
+	size_t answering = 0;
 
 	FOR_EACH_PLACE (place, diagnosis)
 		replicas -= place->wanted && place->reserve;
+	FOR_EACH_PLACE (place, diagnosis)
+		answering += place->answered || place->server->view.status.known;
 	if (quorum->known)
 		strv_addf(parts, "%" PRId64 "/%" PRId64 " voters", quorum->live_voters,
 		          quorum->voters > replicas ? quorum->voters : replicas);
 	else
-		strv_addf(parts, "%zu/%" PRId64 " servers answer", diagnosis->answered, replicas);
+		strv_addf(parts, "%zu/%" PRId64 " servers answer", answering, replicas);
 }
 
 static char *make_summary(const struct diagnosis *diagnosis)
@@ -91,7 +94,7 @@ static char *make_summary(const struct diagnosis *diagnosis)
 
 	if (diagnosis->snapshot->set.replicas == 0 && diagnosis->snapshot->server_count == 0)
 		return xstrdup("scaled to 0 servers");
-	if (diagnosis->answered == 0)
+	if (diagnosis->answered == 0 && !diagnosis_has_only_status(diagnosis))
 		return xasprintf("none of %" PRId64 " servers answers", snapshot_size(diagnosis->snapshot));
 	add_voters(diagnosis, &parts);
 	if (diagnosis->leaders_disagree)
@@ -99,9 +102,13 @@ static char *make_summary(const struct diagnosis *diagnosis)
 	else if (assessment->leader_name)
 		strv_addf(&parts, "leader %s", assessment->leader_name);
 	else
-		strv_add(&parts, refusal_hides_leader(diagnosis) ? "leader unknown" : "no leader");
+		strv_add(&parts, refusal_hides_leader(diagnosis) && !diagnosis_has_only_status(diagnosis)
+		                     ? "leader unknown"
+		                     : "no leader");
 	if (quorum->known && quorum->live_voters < quorum->quorum)
 		strv_addf(&parts, "quorum of %" PRId64 " lost", quorum->quorum);
+	else if (diagnosis_is_stalled(diagnosis))
+		strv_add(&parts, "writes do not commit");
 	else if (quorum->known && assessment->leader_name)
 		add_tolerance(assessment, &parts);
 	return strv_join(&parts, SEPARATOR, SEPARATOR);
@@ -134,7 +141,7 @@ static int compare_findings(const void *a, const void *b)
 
 static enum verdict judge(const struct diagnosis *diagnosis)
 {
-	if (diagnosis->answered == 0)
+	if (diagnosis->answered == 0 && !diagnosis_has_only_status(diagnosis))
 		return VERDICT_UNKNOWN;
 	if (diagnosis_has(diagnosis, SEVERITY_CRITICAL))
 		return VERDICT_CRITICAL;
@@ -155,8 +162,9 @@ static void run_check(struct diagnosis *diagnosis, const struct diagnosis_check 
 static void run_checks(struct diagnosis *diagnosis)
 {
 	const struct diagnosis_check *const tables[] = {
-		pod_checks,    workload_checks, data_checks,  ask_checks,    apart_checks,      member_checks,
-		leader_checks, raft_checks,     setup_checks, update_checks, encryption_checks, owner_checks,
+		pod_checks,    workload_checks, data_checks,   ask_checks,        apart_checks,
+		member_checks, leader_checks,   room_checks,   work_checks,       trust_checks,
+		raft_checks,   setup_checks,    update_checks, encryption_checks, owner_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
@@ -170,8 +178,10 @@ void assess(const struct snapshot *snapshot, struct assessment *ret_assessment)
 
 	*ret_assessment = (struct assessment)ASSESSMENT_INIT;
 	diagnosis_begin(&diagnosis, snapshot, ret_assessment);
+	diagnosis_heed_leader(&diagnosis);
 	count_alive(&diagnosis);
 	run_checks(&diagnosis);
+	diagnosis_heed_status(&diagnosis);
 	ret_assessment->verdict = judge(&diagnosis);
 	ret_assessment->summary = make_summary(&diagnosis);
 	for (size_t i = 0; i < ret_assessment->server_count; i++)

@@ -5,6 +5,8 @@
 #include "consul/agent/shell.h"
 #include "kube/rest/status.h"
 
+#include <inttypes.h>
+
 #include "util/mem.h"
 #include "util/words.h"
 
@@ -96,6 +98,33 @@ static struct finding *add_together(struct diagnosis *diagnosis, enum failure fa
 	                        with_error ? ": " : "", with_error ? words : "");
 	group_mark(&group, finding, true);
 	return finding;
+}
+
+static void check_crowded(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *number = NULL;
+	struct finding *finding;
+	int64_t limit = 0;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (!place->server->view.is_crowded)
+			continue;
+		group_add(&group, place);
+		place->explained |= !place->answered;
+		if (place->server->view.self.connections_max > limit)
+			limit = place->server->view.self.connections_max;
+	}
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, "too-many-connections", group_single(&group),
+	                        "%s refuse%s connections from the pod's loopback address", group_names(&group),
+	                        group.count == 1 ? "s" : "");
+	group_mark(&group, finding, false);
+	number = limit > 0 ? xasprintf(" (%" PRId64 ")", limit) : xstrdup("");
+	finding_set_cause(
+	    finding, "clients in the pod, or behind a proxy there, have used up http_max_conns_per_client%s", number);
+	remedy_connections(diagnosis, limit, finding);
 }
 
 /* Kubernetes itself answers: without it there is no snapshot. */
@@ -409,6 +438,37 @@ static void add_unchecked(struct strv *list, const char *what, bool known, const
 		strv_addf(list, "%s (%s)", what, err->message);
 }
 
+/* right: what the user may lack in Kubernetes; NULL: err says it. */
+static void add_unread(struct strv *list, const char *what, const struct err *err, const char *right)
+{
+	if (err && err_is_set(err))
+		strv_addf(list, "%s (%s)", what, right && err->kind == ERR_FORBIDDEN ? right : err->message);
+}
+
+static void add_unread_signals(const struct diagnosis *diagnosis, struct strv *list)
+{
+	const struct signals *signals = &diagnosis->snapshot->signals;
+	const struct err *log = NULL, *room = NULL;
+
+	/* Servers that do not answer have a finding. */
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct server_signals *own = &place->server->signals;
+
+		if (place->answered && err_is_set(&own->log.err))
+			log = &own->log.err;
+		if (place->answered && err_is_set(&own->room_err))
+			room = &own->room_err;
+	}
+	if (signals->stall.is_undecided)
+		strv_add(list, "whether writes commit (the leader did not answer again)");
+	add_unread(list, "elections and errors in the logs", log, "you may not get pods/log");
+	add_unread(list, "room on volumes and in memory", room, "you may not exec into the pods");
+	add_unread(list, "certificate authorities", &signals->trust.err, NULL);
+	add_unread(list, "the authority of the service mesh", &signals->trust.mesh_err, NULL);
+	add_unread(list, "other datacenters", &signals->federation.err, NULL);
+	add_unread(list, "ACL replication", &signals->federation.replication_err, NULL);
+}
+
 static void check_not_checked(struct diagnosis *diagnosis)
 {
 	const struct snapshot *snapshot = diagnosis->snapshot;
@@ -417,24 +477,19 @@ static void check_not_checked(struct diagnosis *diagnosis)
 
 	add_unchecked(&names, "PodDisruptionBudgets", snapshot->budget.known, &snapshot->budget.err);
 	add_unchecked(&names, "PersistentVolumeClaims", snapshot->claims_known, &snapshot->claims_err);
+	add_unread_signals(diagnosis, &names);
 	if (names.count == 0)
 		return;
-	list = list_names(&names);
+	list = strv_join(&names, ", ", " and ");
 	remedy_explain(diagnosis_add(diagnosis, "not-checked", NULL, "not checked: %s", list));
 }
 
 const struct diagnosis_check ask_checks[] = {
-	{ .cluster = check_proxy },
-	{ .cluster = check_exec_denied },
-	{ .cluster = check_portforward_denied },
-	{ .cluster = check_acl_denied },
-	{ .cluster = check_client_certificate },
-	{ .cluster = check_other_agent },
-	{ .cluster = check_tls_mismatch },
-	{ .server = check_agent_silent },
-	{ .cluster = check_acl_limited },
-	{ .server = check_incomplete },
-	{ .cluster = check_raft_from_self },
-	{ .cluster = check_not_checked },
-	{ 0 },
+	{ .cluster = check_crowded },     { .cluster = check_proxy },
+	{ .cluster = check_exec_denied }, { .cluster = check_portforward_denied },
+	{ .cluster = check_acl_denied },  { .cluster = check_client_certificate },
+	{ .cluster = check_other_agent }, { .cluster = check_tls_mismatch },
+	{ .server = check_agent_silent }, { .cluster = check_acl_limited },
+	{ .server = check_incomplete },   { .cluster = check_raft_from_self },
+	{ .cluster = check_not_checked }, { 0 },
 };

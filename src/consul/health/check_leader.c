@@ -4,6 +4,7 @@
 #include "consul/cluster/waiting.h"
 #include "consul/health/refusal_cause.h"
 #include "consul/health/remedy.h"
+#include "consul/health/symptoms.h"
 
 #include <inttypes.h>
 
@@ -185,11 +186,26 @@ static const struct place *find_too_old(const struct diagnosis *diagnosis)
 	return voters >= diagnosis->assessment->quorum.quorum ? found : NULL;
 }
 
+/* The same for servers that need more memory. */
+static const struct place *find_killed(const struct diagnosis *diagnosis)
+{
+	int64_t voters = diagnosis->assessment->quorum.live_voters;
+	const struct place *found = NULL;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (!place->wanted || place->live || !place_is_out_of_memory(place))
+			continue;
+		found = found ? found : place;
+		voters++;
+	}
+	return voters >= diagnosis->assessment->quorum.quorum ? found : NULL;
+}
+
 /* Whether the voters can return, and what to do. */
 static void explain_loss(const struct diagnosis *diagnosis, const struct loss *loss, struct finding *finding)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
-	const struct place *too_old = find_too_old(diagnosis);
+	const struct place *too_old = find_too_old(diagnosis), *killed = find_killed(diagnosis);
 	int64_t with_back = quorum->live_voters + (int64_t)loss->back.count;
 	_cleanup_free_ char *back = list_names(&loss->back), *scaled = list_names(&loss->scaled), *command = NULL;
 
@@ -201,6 +217,9 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		finding_set_cause(finding, "this Consul cannot read the servers' data, which is whole: go back to the "
 		                           "image that wrote it");
 		remedy_newer_image(diagnosis, too_old, finding);
+	} else if (killed) {
+		finding_set_cause(finding, "the kernel kills them at their memory limit; their data is whole");
+		remedy_memory(diagnosis, killed, finding);
 	} else if (only_moved(diagnosis)) {
 		finding_set_cause(finding, "they run again with new addresses; raft needs some seconds to find them");
 		remedy_health("--watch", finding);
@@ -273,6 +292,7 @@ static char *bootstrap_cause(const struct diagnosis *diagnosis)
 
 static void check_no_leader(struct diagnosis *diagnosis)
 {
+	_cleanup_group_ struct group full = GROUP_INIT;
 	_cleanup_free_ char *cause = NULL;
 	struct finding *finding;
 
@@ -285,6 +305,20 @@ static void check_no_leader(struct diagnosis *diagnosis)
 		                  diagnosis->assessment->quorum.live_voters);
 	else
 		finding = diagnosis_add(diagnosis, "no-leader", NULL, "no leader that the servers agree on");
+	symptom_group(diagnosis, symptom_is_full, &full);
+	if (full.count > 0) {
+		finding_set_cause(
+		    finding, "a leader that cannot write steps down, and there is no room on the data volume of %s",
+		    group_names(&full));
+		remedy_volumes(diagnosis, &full, finding);
+		return;
+	}
+	cause = symptom_expired(diagnosis->snapshot);
+	if (cause) {
+		finding_set_cause(finding, "%s has expired: the servers cannot connect to each other", cause);
+		finding_set_command(finding, "kubectl consul explain authority-expired");
+		return;
+	}
 	cause = bootstrap_cause(diagnosis);
 	finding_set_cause(finding, "%s",
 	                  cause ? cause

@@ -1,5 +1,6 @@
 /* Findings 1xx: what Kubernetes says of the servers' pods. See include/consul/health/diagnosis.h. */
 #include "consul/agent/crash.h"
+#include "consul/cluster/log_signs.h"
 #include "consul/cluster/newer.h"
 #include "consul/cluster/waiting.h"
 #include "consul/health/remedy.h"
@@ -366,8 +367,6 @@ static char *last_end(const struct diagnosis *diagnosis, const struct kube_conta
 
 static const char *end_cause(const struct kube_container *container)
 {
-	if (str_equal(container->last_reason, "OOMKilled") || str_equal(container->terminated_reason, "OOMKilled"))
-		return "its memory limit is too low";
 	if (container->was_terminated && container->last_exit_code == 137)
 		return "killed (SIGKILL): out of memory, by a liveness probe, or by a user";
 	if (container->was_terminated && (container->last_exit_code == 126 || container->last_exit_code == 127))
@@ -376,6 +375,24 @@ static const char *end_cause(const struct kube_container *container)
 		return "it stopped normally: after `consul leave`, or a signal";
 	return "Consul ended with an error (configuration, data directory, gossip key, server_rejoin_age_max): see the "
 	       "last lines of its log";
+}
+
+/* Why its container ended, and what to do. previous: the reason is in the log of the container before this one. */
+static void explain_end(const struct diagnosis *diagnosis, const struct place *place, bool previous,
+                        struct finding *finding)
+{
+	const struct server *server = place->server;
+	const struct log_sign *sign = server->last_words ? log_sign_of(server->last_words) : NULL;
+
+	if (place_is_out_of_memory(place)) {
+		const char *limit = server->container->memory_limit;
+
+		finding_set_cause(finding, "its memory limit is too low%s%s", limit ? ": " : "", limit ? limit : "");
+		remedy_memory(diagnosis, place, finding);
+		return;
+	}
+	finding_set_cause(finding, "%s", sign && sign->cause ? sign->cause : end_cause(server->container));
+	remedy_logs(place, previous, finding);
 }
 
 static void add_too_old(struct diagnosis *diagnosis, struct place *place)
@@ -431,8 +448,7 @@ static bool check_crashing(struct diagnosis *diagnosis, struct place *place)
 	finding = diagnosis_add(
 	    diagnosis, "pod-crashing", place, "container %s of pod %s is not running after %" PRId64 " restart%s: %s",
 	    container->name, place_name(place), container->restarts, container->restarts == 1 ? "" : "s", end);
-	finding_set_cause(finding, "%s", end_cause(container));
-	remedy_logs(place, container->was_terminated, finding);
+	explain_end(diagnosis, place, container->was_terminated, finding);
 	return true;
 }
 
@@ -515,8 +531,7 @@ static void check_restarted(struct diagnosis *diagnosis)
 		finding =
 		    diagnosis_add(diagnosis, "pod-restarted", place, "%s restarted recently (%" PRId64 " in all): %s",
 		                  place_name(place), container->restarts, end);
-		finding_set_cause(finding, "%s", end_cause(container));
-		remedy_logs(place, true, finding);
+		explain_end(diagnosis, place, true, finding);
 	}
 }
 

@@ -105,8 +105,11 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	FOR_EACH_PLACE (place, diagnosis)
 		if (!err && place->answered && err_is_set(&place->server->view.peers_err))
 			err = &place->server->view.peers_err;
-	finding = diagnosis_add(diagnosis, "raft-unknown", NULL, "no server reports the voters%s%s", err ? ": " : "",
-	                        err ? err->message : "");
+	finding = diagnosis_add(diagnosis, "raft-unknown", NULL, "%s%s%s",
+	                        diagnosis_has_only_status(diagnosis)
+	                            ? "the servers tell only their leader and their peers, which all count as voters"
+	                            : "no server reports the voters",
+	                        err ? ": " : "", err ? err->message : "");
 	finding_set_cause(finding, err && refusal_is_acl(err) ? "no token, or one that lacks operator = \"read\""
 	                                                      : "this Consul may be too old to report them");
 	remedy_explain(finding);

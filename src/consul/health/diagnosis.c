@@ -112,6 +112,14 @@ bool place_is_empty(const struct place *place)
 	return view->self_known && view->self.is_server && view->self.last_log_index == 0;
 }
 
+bool place_is_out_of_memory(const struct place *place)
+{
+	const struct kube_container *container = place->server->container;
+
+	return container &&
+	       (str_equal(container->last_reason, "OOMKilled") || str_equal(container->terminated_reason, "OOMKilled"));
+}
+
 bool place_has_former_entry(const struct place *place)
 {
 	return place->member && place->server->pod.ip && !str_equal(place->member->address, place->server->pod.ip);
@@ -154,6 +162,13 @@ bool diagnosis_has_quorum(const struct diagnosis *diagnosis)
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
 
 	return !quorum->known || quorum->live_voters >= quorum->quorum;
+}
+
+bool diagnosis_is_stalled(const struct diagnosis *diagnosis)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+
+	return diagnosis->snapshot->signals.stall.watched_ms > 0 && leader && leader->view.self.role == RAFT_LEADER;
 }
 
 bool diagnosis_works(const struct diagnosis *diagnosis)

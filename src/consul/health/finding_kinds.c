@@ -145,6 +145,49 @@ const struct finding_kind finding_kinds[] = {
 	  "file, keeps it, and ends at each start. The data is whole.\n\n"
 	  "Consul starts again without the file. This changes nothing, and prints the commands that remove it:\n\n"
 	  "    kubectl consul recover -n NAMESPACE" },
+	{ "CON130", "volume-full", SEVERITY_DEGRADED, "A server's data volume is full",
+	  "The server cannot store new log entries. It still answers, and raft still lists it as a voter. When too "
+	  "many voters are in this state, no write commits (writes-stalled); a leader in this state steps down. "
+	  "Nothing is damaged by itself. Do not delete files in raft/, and do not restart servers: a server may not "
+	  "start on a full volume.\n\n"
+	  "If the StorageClass has allowVolumeExpansion, enlarge the claim. Consul goes on by itself when the file "
+	  "system has grown; `kubectl describe pvc` says if the driver needs a new pod for that:\n\n"
+	  "    kubectl patch pvc CLAIM -n NAMESPACE -p "
+	  "'{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"20Gi\"}}}}'\n\n"
+	  "Else look for files that are not Consul's, and for snapshots that were not completed "
+	  "(raft/snapshots/*.tmp), and remove those:\n\n"
+	  "    kubectl exec POD -n NAMESPACE -c CONTAINER -- du -ak /consul/data\n\n"
+	  "A volume that is no claim, such as an emptyDir, gets its size from the pod template or from the node's "
+	  "disk. Save a snapshot before you change the template: new pods start without data." },
+	{ "CON131", "volume-filling", SEVERITY_WARNING, "A server's data volume is nearly full",
+	  "80 % or more of the file system with the data directory are used. The data is there up to four times: in "
+	  "raft's log, in two snapshots, and in the snapshot that is being written. All servers store the same, so "
+	  "their volumes become full at about the same time, and then no write commits.\n\n"
+	  "Enlarge the volumes now: `kubectl consul explain volume-full`. If a volume is a directory of the node, the "
+	  "figure is that of the node's disk." },
+	{ "CON132", "memory-near-limit", SEVERITY_WARNING, "A server's memory is near its limit",
+	  "The container uses 80 % or more of its memory limit, not counting the cache of files. Consul keeps all data "
+	  "in memory, and needs more while it saves or loads a snapshot. At the limit the kernel kills the server "
+	  "(OOMKilled). All servers have the same data, so they reach the limit together, and then none of them can "
+	  "start.\n\n"
+	  "Raise the limit. Kubernetes then replaces the pods one at a time; delete those that are killed at every "
+	  "start, if their data is on a claim:\n\n"
+	  "    kubectl set resources statefulset/NAME -n NAMESPACE -c CONTAINER --limits=memory=2Gi\n\n"
+	  "Make the same change where the StatefulSet comes from: `resources` in the file of `kubectl consul deploy "
+	  "--values`, or `server.resources` of the Helm chart. If the container has no limit, its node has too little "
+	  "memory: set a request." },
+	{ "CON133", "storage-errors", SEVERITY_DEGRADED, "Raft cannot use a server's data volume",
+	  "Again and again the server's log says that raft cannot write or read its files, for another reason than a "
+	  "full volume. The server still counts as a voter, but may store nothing. Usually its disk fails, or the node "
+	  "has mounted the volume read-only after errors; the events of the pod and of the node tell more.\n\n"
+	  "If the other servers are healthy, delete the pod, so that the volume is mounted again. If the errors "
+	  "return, delete its claim and the pod: the server gets a new volume, and its data from the leader." },
+	{ "CON134", "out-of-files", SEVERITY_DEGRADED, "A server has too many open files",
+	  "Again and again the server's log says `too many open files`. Each connection of a client needs a file "
+	  "descriptor, and without one the server can neither accept connections nor save a snapshot. Find the clients "
+	  "that hold the connections, and limit them with limits.http_max_conns_per_client and "
+	  "limits.rpc_max_conns_per_client. The limit of the process (`ulimit -n`) comes from the node's container "
+	  "runtime." },
 
 	/* ----------------------------------------------------------------------------- 2xx: asking */
 	{ "CON201", "agent-silent", SEVERITY_DEGRADED, "A server does not answer",
@@ -185,6 +228,13 @@ const struct finding_kind finding_kinds[] = {
 	  "`ACL not found` means that Consul does not know the token: it was deleted, or belongs to another cluster. "
 	  "If it is the token of the Secret, the set-up of the ACLs is not complete, or the ACLs were reset: "
 	  "`kubectl consul deploy` completes it.\n\n"
+	  "If every management token is lost, the leader gives a new one, and all other tokens stay. `health` names "
+	  "the leader. The first command fails with `reset index: N`; write that number into the data directory; the "
+	  "third prints the token (SecretID). In a cluster that deploy made, `kubectl consul deploy --reset-acls` does "
+	  "this.\n\n"
+	  "    kubectl exec LEADER -n NAMESPACE -- consul acl bootstrap\n\n"
+	  "    kubectl exec LEADER -n NAMESPACE -- sh -c 'echo N >/consul/data/acl-bootstrap-reset'\n\n"
+	  "    kubectl exec LEADER -n NAMESPACE -- consul acl bootstrap\n\n"
 	  "A server that has had no leader since it started knows no token at all, because it gets the tokens from "
 	  "the other servers. Then the cluster needs a leader first (CON401, CON402). Servers that deploy has set up "
 	  "accept a recovery token without a leader. It is in the same Secret, and `kubectl consul` uses it by "
@@ -209,10 +259,11 @@ const struct finding_kind finding_kinds[] = {
 	  "The raft endpoint did not answer, so the report shows the peers that each server has in its own log "
 	  "(latest_configuration in `consul info`). While the servers are in contact with a leader, these are the "
 	  "same peers, but without node names." },
-	{ "CON209", "not-checked", SEVERITY_INFO, "Some objects were not checked",
-	  "Kubernetes did not let you list these objects, so `health` did not check what depends on them. The rest "
-	  "of the report is valid. For the complete report you need list on persistentvolumeclaims and "
-	  "poddisruptionbudgets (policy)." },
+	{ "CON209", "not-checked", SEVERITY_INFO, "Some things were not checked",
+	  "`health` could not read these, so it did not check what depends on them. That never changes the verdict, "
+	  "and the rest of the report is valid. For the complete report you need list on persistentvolumeclaims and "
+	  "poddisruptionbudgets (policy), get on pods/log, get on the Secrets or ConfigMaps with the servers' "
+	  "certificates, and for --deep get and create on pods/exec, and a shell in the container." },
 	{ "CON210", "client-certificate", SEVERITY_DEGRADED, "Consul requires a client certificate",
 	  "The servers have `verify_incoming` (or `verify_incoming_https`, or `tls.https.verify_incoming`) on, and "
 	  "no plain HTTP port. They answer only a client with a certificate from their own authority.\n\n"
@@ -231,6 +282,16 @@ const struct finding_kind finding_kinds[] = {
 	  "in a Secret or in the image. Name it in the server's container, by a variable or a container port:\n\n"
 	  "    env: [{name: CONSUL_HTTP_ADDR, value: '127.0.0.1:PORT'}]\n    ports: [{name: http, containerPort: "
 	  "PORT}]" },
+	{ "CON212", "too-many-connections", SEVERITY_DEGRADED, "A server refuses connections from its own pod",
+	  "Consul accepts only http_max_conns_per_client connections from one address (200 by default). The loopback "
+	  "address of the pod has used them up, so Consul answers 429 on its HTTP port, and closes connections to its "
+	  "HTTPS port. All that comes through a proxy in the pod or through `kubectl port-forward` has that address, "
+	  "and so have the probes that run in the container. Blocking queries (watches) each hold a connection.\n\n"
+	  "`kubectl consul` then asks by exec, through the pod's own address, for which Consul counts separately. "
+	  "Raise the limit in the servers' configuration. For a cluster that deploy made (--set-config replaces your "
+	  "earlier settings: deploy lists what would go, and asks):\n\n"
+	  "    kubectl consul deploy -n NAMESPACE --set-config 'limits { http_max_conns_per_client = 400 }'\n\n"
+	  "In other clusters `consul reload` applies the new limit without a restart." },
 	{ "CON220", "proxy-blocks", SEVERITY_DEGRADED, "A proxy blocks exec and port-forward",
 	  "Kubernetes answers, but exec and port-forward do not reach the servers. `kubectl exec` and `kubectl "
 	  "port-forward` need an HTTP/1.1 upgrade to a WebSocket. A proxy or load balancer in front of the API "
@@ -282,9 +343,10 @@ const struct finding_kind finding_kinds[] = {
 	  "no harm. Consul forgets them after 72 hours." },
 	{ "CON307", "member-elsewhere", SEVERITY_WARNING, "A live server is not one of these pods",
 	  "The cluster has a live server that is not a pod of this StatefulSet. It runs on a virtual machine, in "
-	  "another namespace, or in another StatefulSet. `health` cannot ask it, and counts it as dead if it is a "
-	  "voter. If you do not know this server, find out what it is before you scale: its address is in the "
-	  "message." },
+	  "another namespace, or in another StatefulSet. `health` cannot ask it. While there is a leader, it counts "
+	  "such a voter as alive if autopilot finds it healthy (without autopilot: if gossip has it as alive). "
+	  "Commands that stop servers count it as dead. If you do not know this server, find out what it is before you "
+	  "scale: its address is in the message." },
 	{ "CON310", "service-hides-unready", SEVERITY_DEGRADED, "The Service has no names for pods that are not ready",
 	  "The servers find each other by the names that the StatefulSet's Service gives to its pods (retry_join). "
 	  "Without publishNotReadyAddresses a pod has a name only when it is ready. If a server is ready only when "
@@ -307,6 +369,36 @@ const struct finding_kind finding_kinds[] = {
 	  "the key that is in use into the configuration, or the next new server has the same problem. If `kubectl "
 	  "consul deploy` made the cluster, this gives all servers and the Secret a new key:\n\n"
 	  "    kubectl consul rotate gossip-key -n NAMESPACE" },
+	{ "CON313", "gossip-errors", SEVERITY_WARNING, "Gossip fails again and again",
+	  "The server's recent log has repeated complaints of gossip, although no server has started meanwhile. Gossip "
+	  "needs port 8301 (between datacenters 8302), UDP and TCP, in both directions between all agents, and the "
+	  "same gossip key. A server that lacks CPU answers too late, and has to refute that it has failed. If that "
+	  "goes on, the others mark it as failed, and autopilot removes it from raft." },
+	{ "CON320", "datacenter-lost", SEVERITY_DEGRADED, "Another datacenter is lost",
+	  "The WAN pool has failed servers of that datacenter, and no live one; or the primary datacenter has no live "
+	  "server there. Requests for that datacenter fail. Without the primary datacenter, ACLs, config entries and "
+	  "intentions cannot be changed, and tokens that are not replicated stop working.\n\n"
+	  "Check that datacenter with `kubectl consul health`. If it is healthy, the network between the datacenters "
+	  "blocks port 8302 (UDP and TCP), or the servers there have new addresses that retry_join_wan does not lead "
+	  "to. If it is gone for good, Consul forgets it after 72 hours, or at once with this for each of its servers "
+	  "(Consul 1.11 and later):\n\n"
+	  "    kubectl consul exec -n NAMESPACE -- force-leave -prune -wan NODE.DATACENTER" },
+	{ "CON321", "acl-replication", SEVERITY_DEGRADED, "ACL replication fails",
+	  "This is a secondary datacenter, and the last attempt of its leader to copy policies, roles and tokens from "
+	  "the primary datacenter has failed. New tokens do not work here, and deleted ones still do.\n\n"
+	  "`ACL not found` and `Permission denied` mean that the replication token was deleted, or lacks acl = "
+	  "\"write\". Create a new one in the primary datacenter, put it into acl.tokens.replication of these servers, "
+	  "and give it to each running server:\n\n"
+	  "    kubectl consul exec -n NAMESPACE --pod POD -- acl set-agent-token replication TOKEN\n\n"
+	  "Other messages mean that port 8300 of the primary's servers cannot be reached, or that they have no "
+	  "leader." },
+	{ "CON322", "clients-failed", SEVERITY_WARNING, "Client agents have failed",
+	  "These client agents stopped without leaving the cluster, usually with their node. The servers are not "
+	  "affected. Consul marks the nodes as critical, but keeps them and their services in the catalog for 72 "
+	  "hours; queries that ignore health checks still return them.\n\n"
+	  "Remove an agent that will not return. With ACLs this needs operator:write:\n\n"
+	  "    kubectl consul exec -n NAMESPACE -- force-leave -prune NODE\n\n"
+	  "If nodes come and go by design, set leave_on_terminate and advertise_reconnect_timeout in the clients." },
 
 	/* ------------------------------------------------------------------------------- 4xx: raft */
 	{ "CON401", "quorum-lost", SEVERITY_CRITICAL, "Too few voters are alive: no quorum",
@@ -397,6 +489,21 @@ const struct finding_kind finding_kinds[] = {
 	  "more. It heard from the leader later than last_contact_threshold allows (200 ms by default), has another "
 	  "term, or its log is more than max_trailing_logs entries behind. Its disk, CPU or network is too slow, or "
 	  "throttled by limits. `health` leaves it out of the failures that the cluster tolerates." },
+	{ "CON414", "writes-stalled", SEVERITY_CRITICAL, "Writes do not commit",
+	  "There is a leader, and its followers answer its heartbeats, but too few of them store its log entries. "
+	  "Every write hangs until its client gives up. Reads still work, also consistent ones, and so does `snapshot "
+	  "save`: save one now. `health` writes nothing to find this out: the leader has entries beyond its commit "
+	  "index, and that index stands still for four seconds.\n\n"
+	  "Usually the followers' volumes are full (volume-full), or their disks fail or hang. When a quorum can write "
+	  "again, the waiting entries are committed by themselves. Until then no command stops a server: it could not "
+	  "leave or join, since these are writes, too." },
+	{ "CON415", "leader-unstable", SEVERITY_DEGRADED, "The leader changes again and again",
+	  "The servers have logged three or more elections in the last five minutes, and after the last start of any "
+	  "server. During each election writes fail. The finding ends five minutes after the elections do.\n\n"
+	  "A follower calls an election when it has not heard from the leader in time. The leader is throttled by a "
+	  "CPU limit, its node is overloaded, its disk needs seconds for a write, or the network loses packets. Remove "
+	  "the CPU limit, set a CPU request, and use faster volumes. A higher performance.raft_multiplier (1 to 10) "
+	  "makes the servers more patient, and a real failover slower." },
 
 	/* ------------------------------------------------------------------------- 5xx: the set-up */
 	{ "CON501", "few-replicas", SEVERITY_WARNING, "Fewer than three servers",
@@ -543,6 +650,39 @@ const struct finding_kind finding_kinds[] = {
 	  "`kubectl consul restart` rolls out an update that is held back, one server at a time, the leader last. "
 	  "Set the partition to 0 only after that: Kubernetes stops the next server as soon as the last one is ready, "
 	  "which may be before it votes. In HashiCorp's chart the partition is the value server.updatePartition." },
+	{ "CON524", "authority-expired", SEVERITY_DEGRADED, "A certificate authority has expired",
+	  "Certificates are valid only as long as their authority is, whatever their own dates say. Connections that "
+	  "are open go on, so the cluster seems healthy, and Consul logs nothing. Every new connection fails: a server "
+	  "that restarts cannot connect to the others, and the next election may fail. `kubectl consul` therefore "
+	  "stops no server while the authority of RPC has expired.\n\n"
+	  "If `kubectl consul deploy` created the authority:\n\n"
+	  "    kubectl consul rotate ca -n NAMESPACE\n\n"
+	  "In other clusters put a new authority into the file that the finding names, and certificates from it into "
+	  "cert_file and key_file. An authority that is renewed with its old key and name needs no new certificates. "
+	  "When the pods see the files (a Secret needs a minute or two), run this for every server before any of them "
+	  "restarts. Clients need the new authority, too.\n\n"
+	  "    kubectl consul exec -n NAMESPACE --pod POD -- reload\n\n"
+	  "The authority of the service mesh is in Consul's data: `consul connect ca set-config` replaces it. If only "
+	  "its intermediate has expired, the leader's log says why it could not renew it." },
+	{ "CON525", "authority-expires", SEVERITY_WARNING, "A certificate authority expires soon",
+	  "An authority that the cluster depends on expires in less than 30 days, and with it all certificates that it "
+	  "has signed. Until that day everything works. Replace it before: `kubectl consul explain authority-expired` "
+	  "tells how.\n\n"
+	  "Of a file with several authorities, the one counts that has signed the servers' certificate. `health` reads "
+	  "the files from their Secret or ConfigMap; with --deep also from the container, and then it checks the "
+	  "authority of the service mesh as well." },
+	{ "CON526", "tls-errors", SEVERITY_WARNING, "TLS connections fail again and again",
+	  "The server's recent log has repeated TLS errors on port 8300, although no server has started meanwhile. The "
+	  "line names the address of the other end. If that is a client agent, it lacks the authority, or has no valid "
+	  "certificate, and cannot work. If it is a server, it will not return to raft: restart no other server before "
+	  "that is repaired." },
+	{ "CON527", "authority-not-loaded", SEVERITY_DEGRADED, "Servers have not loaded the new authority",
+	  "The Secret has a new certificate, and an authority that does not accept the certificate that these servers "
+	  "still use. Their open connections go on. A server that restarts reads the new files, and then cannot "
+	  "connect to them. `kubectl consul` therefore stops no server.\n\n"
+	  "Pods see a changed Secret after a minute or two. Then let every server load the files, one right after the "
+	  "other:\n\n"
+	  "    kubectl consul exec -n NAMESPACE --pod POD -- reload" },
 	{ "CON535", "leave-by-hook", SEVERITY_INFO, "A preStop hook makes the servers leave",
 	  "Before Kubernetes stops the container, it runs `consul leave` in it. That has the same effect as "
 	  "leave_on_terminate: the server leaves raft and gossip normally, and a planned restart causes no election "

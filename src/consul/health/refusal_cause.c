@@ -117,6 +117,9 @@ char *refusal_cause(const struct diagnosis *diagnosis)
 	if (diagnosis->snapshot->token.source == TOKEN_GIVEN)
 		return xasprintf("%s lacks %s", token, rules);
 	missing = missing_token(diagnosis);
-	return xasprintf("no token was given%s; give one with --token-file FILE or CONSUL_HTTP_TOKEN; it needs %s",
-	                 missing, rules);
+	return xasprintf("no token was given%s; give one with --token-file FILE or CONSUL_HTTP_TOKEN; it needs %s%s",
+	                 missing, rules,
+	                 !*missing && diagnosis_has_only_status(diagnosis)
+	                     ? "; if all tokens are lost, the leader can give a new one"
+	                     : "");
 }

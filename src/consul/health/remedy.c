@@ -77,6 +77,11 @@ void remedy_health(const char *option, struct finding *finding)
 	finding_set_command(finding, "kubectl consul health %s {set}", option);
 }
 
+void remedy_errors(struct finding *finding)
+{
+	finding_set_command(finding, "kubectl consul logs --errors --since 5m {set}");
+}
+
 void remedy_explain(struct finding *finding)
 {
 	finding_set_command(finding, "kubectl consul explain %s", finding->kind->name);

@@ -3,6 +3,7 @@
 
 #include "consul/model/certificate.h"
 #include "consul/cluster/encryption.h"
+#include "consul/health/symptoms.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -145,6 +146,25 @@ static cJSON *certificate_json(const struct snapshot *snapshot, const struct cer
 			   NULL);
 }
 
+static cJSON *room_json(const struct room *room)
+{
+	if (room->size == 0)
+		return NULL;
+	return json_object("usedBytes", counter_json(room->used),
+			   "sizeBytes", counter_json(room->size),
+			   "percent", json_int(room_percent(room)),
+			   NULL);
+}
+
+static cJSON *complaints_json(const struct recent_log *log)
+{
+	cJSON *counts = log->known ? cJSON_CreateObject() : NULL;
+
+	for (enum complaint kind = COMPLAINT_FULL; counts && kind < COMPLAINT_ELECTION; kind++)
+		json_set(counts, complaint_name(kind), json_int(log->of[kind].count));
+	return counts;
+}
+
 static cJSON *servers_json(const struct snapshot *snapshot, const struct assessment *assessment)
 {
 	cJSON *list = cJSON_CreateArray();
@@ -163,6 +183,10 @@ static cJSON *servers_json(const struct snapshot *snapshot, const struct assessm
 						       "raft", raft_json(status),
 						       "self", self_json(status),
 						       "certificate", certificate_json(snapshot, &status->server->view.certificate),
+						       "refusesConnections", status->server->view.is_crowded ? json_bool(true) : NULL,
+						       "volume", room_json(&status->server->signals.volume),
+						       "memory", room_json(&status->server->signals.memory),
+						       "complaints", complaints_json(&status->server->signals.log),
 						       NULL));
 	}
 	return list;
@@ -237,6 +261,63 @@ static cJSON *encryption_json(const struct snapshot *snapshot)
 			   "rpc", encrypted_json(encryption.rpc),
 			   "https", encrypted_json(encryption.https),
 			   "certificateDaysLeft", encryption.has_certificates ? json_int(encryption.days_left) : NULL,
+			   "certificateOf", json_string(encryption.whose),
+			   NULL);
+}
+
+static cJSON *trust_json(const struct snapshot *snapshot)
+{
+	const struct trust *trust = &snapshot->signals.trust;
+	cJSON *list = trust->count > 0 ? cJSON_CreateArray() : NULL;
+
+	for (size_t i = 0; i < trust->count; i++) {
+		const struct trusted *trusted = &trust->items[i];
+		cJSON *item = certificate_json(snapshot, &trusted->certificate), *uses = cJSON_CreateArray();
+
+		for (enum trust_use use = TRUST_RPC; use <= TRUST_MESH; use++)
+			if (trusted->uses & 1u << use)
+				cJSON_AddItemToArray(uses, json_string(trust_use_name(use)));
+		json_set(item, "authority", json_bool(!trusted->is_leaf));
+		json_set(item, "uses", uses);
+		json_set(item, "place", json_string(trusted->place));
+		cJSON_AddItemToArray(list, item);
+	}
+	return list;
+}
+
+/* ------------------------------------------------------------------------------------------ signals */
+
+static cJSON *elections_json(const struct snapshot *snapshot)
+{
+	const struct complained *elections = symptom_elections(snapshot);
+
+	return elections ? json_int(elections->count) : NULL;
+}
+
+static cJSON *failed_clients_json(const struct assessment *assessment)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	symptom_failed_clients(assessment, &names);
+	return assessment->members_of ? counter_json(names.count) : NULL;
+}
+
+static cJSON *lost_json(const struct strv *lost)
+{
+	cJSON *list = lost->count > 0 ? cJSON_CreateArray() : NULL;
+
+	for (size_t i = 0; i < lost->count; i++)
+		cJSON_AddItemToArray(list, json_string(lost->items[i]));
+	return list;
+}
+
+static cJSON *replication_json(const struct federation *federation)
+{
+	if (!federation->replication_known)
+		return NULL;
+	return json_object("works", json_bool(!federation->replication_fails),
+			   "lastSuccessAt", time_json(federation->replicated_at),
+			   "error", federation->replication_fails ? json_string(federation->replication_words) : NULL,
 			   NULL);
 }
 
@@ -310,7 +391,13 @@ cJSON *report_json(const struct snapshot *snapshot, const struct assessment *ass
 			   "quorum", quorum_json(&assessment->quorum),
 			   "leader", assessment->leader_name ? json_string(assessment->leader_name) : cJSON_CreateNull(),
 			   "viewsAgree", json_bool(assessment->views_agree),
+			   "writesCommit", flag_json(symptom_writes_commit(snapshot, assessment)),
+			   "recentElections", elections_json(snapshot),
+			   "failedClients", failed_clients_json(assessment),
+			   "lostDatacenters", lost_json(&snapshot->signals.federation.lost),
+			   "aclReplication", replication_json(&snapshot->signals.federation),
 			   "encryption", encryption_json(snapshot),
+			   "certificates", trust_json(snapshot),
 			   "snapshots", schedule_json(&snapshot->schedule),
 			   "servers", servers_json(snapshot, assessment),
 			   "members", members_json(assessment),

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "consul/cluster/encryption.h"
+#include "consul/health/symptoms.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -23,6 +24,11 @@ enum cluster_value {
 	LIVE_VOTERS,
 	QUORUM,
 	TOLERANCE,
+	WRITES_COMMIT,
+	ELECTIONS,
+	FAILED_CLIENTS,
+	LOST_DATACENTERS,
+	REPLICATES,
 	CLUSTER_VALUES
 };
 
@@ -39,6 +45,11 @@ enum server_value {
 	LAST_CONTACT,
 	RESTARTS,
 	CERTIFICATE_END,
+	IS_CROWDED,
+	VOLUME_USED,
+	VOLUME_SIZE,
+	MEMORY_USED,
+	MEMORY_LIMIT,
 	SERVER_VALUES
 };
 
@@ -59,11 +70,22 @@ static double when(bool known, int64_t value)
 	return known ? (double)value : NAN;
 }
 
+static int64_t count_failed_clients(const struct assessment *assessment)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	symptom_failed_clients(assessment, &names);
+	return (int64_t)names.count;
+}
+
 static double value_of_cluster(const struct metrics *metrics, enum cluster_value value)
 {
 	const struct snapshot *snapshot = metrics->snapshot;
 	const struct assessment *assessment = metrics->assessment;
 	const struct quorum *quorum = &assessment->quorum;
+	const struct federation *federation = &snapshot->signals.federation;
+	const struct complained *elections = symptom_elections(snapshot);
+	int64_t commits = symptom_writes_commit(snapshot, assessment);
 	const double values[CLUSTER_VALUES] = {
 		[TAKEN_AT] = when(snapshot->taken_at > 0, snapshot->taken_at),
 		[REPLICAS] = (double)snapshot->set.replicas,
@@ -73,6 +95,12 @@ static double value_of_cluster(const struct metrics *metrics, enum cluster_value
 		[LIVE_VOTERS] = when(quorum->known, quorum->live_voters),
 		[QUORUM] = when(quorum->known, quorum->quorum),
 		[TOLERANCE] = when(quorum->known, quorum->tolerance),
+		[WRITES_COMMIT] = when(commits >= 0, commits),
+		[ELECTIONS] = elections ? (double)elections->count : NAN,
+		[FAILED_CLIENTS] = when(assessment->members_of != NULL, count_failed_clients(assessment)),
+		[LOST_DATACENTERS] =
+		    when(assessment->members_of && !err_is_set(&federation->err), (int64_t)federation->lost.count),
+		[REPLICATES] = when(federation->replication_known, !federation->replication_fails),
 	};
 
 	return values[value];
@@ -84,6 +112,7 @@ static double value_of_server(const struct metrics *metrics, const struct server
 	const struct server *server = status->server;
 	const struct view *view = &server->view;
 	const struct self *self = &view->self;
+	const struct room *volume = &server->signals.volume, *memory = &server->signals.memory;
 	const double values[SERVER_VALUES] = {
 		[IS_UP] = view_answered(view),
 		[IS_READY] = server->has_pod && server->pod.ready,
@@ -97,6 +126,11 @@ static double value_of_server(const struct metrics *metrics, const struct server
 		[LAST_CONTACT] = when(view->self_known && self->last_contact_ms >= 0, self->last_contact_ms) / 1000,
 		[RESTARTS] = server->container ? (double)server->container->restarts : NAN,
 		[CERTIFICATE_END] = when(view->certificate.known, view->certificate.not_after),
+		[IS_CROWDED] = when(view_answered(view) || view->is_crowded, view->is_crowded),
+		[VOLUME_USED] = when(volume->size > 0, (int64_t)volume->used),
+		[VOLUME_SIZE] = when(volume->size > 0, (int64_t)volume->size),
+		[MEMORY_USED] = when(memory->size > 0, (int64_t)memory->used),
+		[MEMORY_LIMIT] = when(memory->size > 0, (int64_t)memory->size),
 	};
 
 	return values[value];
@@ -235,6 +269,40 @@ static void server_samples(const struct metrics *metrics, const struct family *f
 	}
 }
 
+static void complaint_samples(const struct metrics *metrics, const struct family *family)
+{
+	for (size_t i = 0; i < metrics->snapshot->server_count; i++) {
+		const struct server *server = &metrics->snapshot->servers[i];
+
+		for (enum complaint kind = COMPLAINT_FULL; server->signals.log.known && kind < COMPLAINT_ELECTION;
+		     kind++) {
+			_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+			add_label(&labels, "server", server->name);
+			add_label(&labels, "kind", complaint_name(kind));
+			add_sample(metrics, family->name, "", &labels, (double)server->signals.log.of[kind].count);
+		}
+	}
+}
+
+/* One for each use: of the authority that ends first. */
+static void authority_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct trust *trust = &metrics->snapshot->signals.trust;
+
+	for (enum trust_use use = TRUST_RPC; use <= TRUST_MESH; use++) {
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+		int64_t end = INT64_MAX;
+
+		for (size_t i = 0; i < trust->count; i++)
+			if (!trust->items[i].is_leaf && (trust->items[i].uses & 1u << use) &&
+			    trust->items[i].certificate.not_after < end)
+				end = trust->items[i].certificate.not_after;
+		add_label(&labels, "use", trust_use_name(use));
+		add_sample(metrics, family->name, "", &labels, when(end < INT64_MAX, end));
+	}
+}
+
 /* ------------------------------------------------------------------------------------------- families */
 
 /* clang-format off */
@@ -255,6 +323,17 @@ static const struct family families[] = {
 	{ "consul_raft_quorum", "gauge", NULL, "Voters that are needed.", .cluster_value = QUORUM },
 	{ "consul_raft_failure_tolerance", "gauge", NULL, "Further failures that the cluster survives.",
 	  .cluster_value = TOLERANCE },
+	{ "consul_raft_writes_commit", "gauge", NULL, "Whether the leader commits its log entries.",
+	  .cluster_value = WRITES_COMMIT },
+	{ "consul_raft_recent_elections", "gauge", NULL, "Elections of the last five minutes, after the last start of a server.",
+	  .cluster_value = ELECTIONS },
+	{ "consul_failed_clients", "gauge", NULL, "Client agents that gossip has as failed.", .cluster_value = FAILED_CLIENTS },
+	{ "consul_lost_datacenters", "gauge", NULL, "Other datacenters without a live server.",
+	  .cluster_value = LOST_DATACENTERS },
+	{ "consul_acl_replication_works", "gauge", NULL, "Whether the last replication of ACLs has succeeded.",
+	  .cluster_value = REPLICATES },
+	{ "consul_authority_expiry_timestamp_seconds", "gauge", "seconds", "When the certificate authority expires.",
+	  .samples = authority_samples },
 	{ "consul_encrypted", "gauge", NULL, "1: fully encrypted; 0.5: on some servers, or in one direction; 0: not.",
 	  .samples = encryption_samples },
 	{ "consul_server_info", "gauge", NULL, "The servers.", .samples = server_samples },
@@ -275,6 +354,15 @@ static const struct family families[] = {
 	{ "consul_server_restarts", "counter", NULL, "Restarts of the server's container.", .server_value = RESTARTS },
 	{ "consul_server_certificate_expiry_timestamp_seconds", "gauge", "seconds",
 	  "When the certificate expires that the server's HTTPS port presented.", .server_value = CERTIFICATE_END },
+	{ "consul_server_refuses_connections", "gauge", NULL,
+	  "Whether the pod's loopback address has used up http_max_conns_per_client.", .server_value = IS_CROWDED },
+	{ "consul_server_volume_used_bytes", "gauge", "bytes", "What is used of the data volume.", .server_value = VOLUME_USED },
+	{ "consul_server_volume_size_bytes", "gauge", "bytes", "The size of the data volume.", .server_value = VOLUME_SIZE },
+	{ "consul_server_memory_used_bytes", "gauge", "bytes", "The container's memory, without the cache of files.",
+	  .server_value = MEMORY_USED },
+	{ "consul_server_memory_limit_bytes", "gauge", "bytes", "The container's memory limit.", .server_value = MEMORY_LIMIT },
+	{ "consul_server_recent_complaints", "gauge", NULL, "Lines of this kind in the server's log of the last five minutes.",
+	  .samples = complaint_samples },
 };
 /* clang-format on */
 

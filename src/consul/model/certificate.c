@@ -133,12 +133,16 @@ int certificate_read(const char *pem, struct certificate *ret, struct err *err)
 {
 	_cleanup_x509s_ STACK_OF(X509) *list = NULL;
 
-	return certificate_load(pem, &list, err) < 0 ? -1 : describe(sk_X509_value(list, 0), ret, err);
+	if (certificate_load(pem, &list, err) < 0 || describe(sk_X509_value(list, 0), ret, err) < 0)
+		return -1;
+	ret->pem = xstrdup(pem);
+	return 0;
 }
 
 void certificate_release(struct certificate *certificate)
 {
 	free(certificate->subject);
+	free_secret(certificate->pem); /* a key may follow the certificate */
 	free(certificate->issuer);
 	free(certificate->fingerprint);
 	strv_release(&certificate->names);

@@ -30,6 +30,8 @@ const char *rule_name(enum rule rule)
 		[RULE_OLD_DATA] = "no server starts with data that is too old",
 		[RULE_DATA] = "the last copy of the data is never erased",
 		[RULE_COMES_BACK] = "no server is stopped or added that cannot start",
+		[RULE_WRITES] = "no server stops while writes do not commit",
+		[RULE_CONNECTS] = "no server stops that could not connect again",
 		[RULE_ONE_CLUSTER] = "a joining server never starts a separate cluster",
 	};
 
@@ -248,6 +250,22 @@ static void check_arithmetic(struct planning *planning)
 	step_release(&step);
 }
 
+/* Rules 9 and 10 for every step that leads to the stop or the start of a server. */
+static void check_symptoms(struct planning *planning)
+{
+	struct plan *plan = planning->plan;
+	struct step step = plan->step;
+	bool stops = step.kind == STEP_RESTART || step.kind == STEP_LEAVE || step.kind == STEP_TRANSFER_LEADER ||
+	             (step.kind == STEP_REPLICAS && step.number < planning->snapshot->set.replicas);
+	const struct place *victim = stops ? plan_place(&planning->diagnosis, step.subject) : NULL;
+
+	if (plan->kind != PLAN_STEP || (stops ? !victim : step.kind != STEP_REPLICAS) ||
+	    !plan_cannot_spare(planning, victim))
+		return;
+	plan->step = (struct step)STEP_INIT;
+	step_release(&step);
+}
+
 typedef int step_guard(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
                        struct err *err);
 
@@ -294,6 +312,7 @@ void plan_next(const struct snapshot *snapshot, const struct goal *goal, struct 
 	check_arithmetic(&planning);
 	check_guard(&planning, data_guard_step, RULE_DATA);
 	check_guard(&planning, comeback_guard_step, RULE_COMES_BACK);
+	check_symptoms(&planning);
 	diagnosis_release(&planning.diagnosis);
 	assessment_release(&planning.assessment);
 }

@@ -3,6 +3,8 @@
 
 #include "consul/cluster/data_home.h"
 #include "consul/plan/comeback.h"
+#include "consul/health/remedy.h"
+#include "consul/health/symptoms.h"
 #include "consul/plan/planning.h"
 #include "consul/agent/tell.h"
 #include "consul/model/value.h"
@@ -193,6 +195,20 @@ static void note_unknown_names(const struct diagnosis *diagnosis, const struct g
 			strv_addf(list, "no server is named %s: nothing to reap", goal->servers->items[i]);
 }
 
+static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *command = NULL;
+
+	symptom_failed_clients(diagnosis->assessment, &names);
+	if (names.count == 0)
+		return;
+	command = remedy_forget_clients(diagnosis->snapshot, &names);
+	strv_addf(list,
+	          "%zu client agent%s failed; reap removes only servers; to remove agents that will not return: %s",
+	          names.count, names.count == 1 ? " has" : "s have", command);
+}
+
 void plan_notes(const struct snapshot *snapshot, const struct goal *goal, struct strv *list)
 {
 	struct diagnosis diagnosis;
@@ -210,6 +226,7 @@ void plan_notes(const struct snapshot *snapshot, const struct goal *goal, struct
 	case GOAL_REAP:
 		note_left(&diagnosis, goal, list);
 		note_unknown_names(&diagnosis, goal, list);
+		note_clients(&diagnosis, list);
 		break;
 	case GOAL_ROLLOUT:
 		note_alone(snapshot, goal, list);

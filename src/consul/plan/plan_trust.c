@@ -437,7 +437,8 @@ static bool is_unstable(struct planning *planning, const struct place *place)
 		return plan_wait(planning, place, "%s: %s, but it knows no leader", name, role);
 	if (status->lag_known && status->lag > LAG_MAX_ENTRIES)
 		return plan_wait(planning, place, "%s: %s, %" PRIu64 " log entries behind", name, role, status->lag);
-	if (!place->server->pod.ready)
+	/* The probe is refused as well, and only a restart with a higher limit ends that. */
+	if (!place->server->pod.ready && !place->server->view.is_crowded)
 		return plan_wait_for(planning, place);
 	return false;
 }

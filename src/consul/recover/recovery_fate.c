@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/model/claim_age.h"
+#include "consul/cluster/log_signs.h"
 #include "consul/cluster/newer.h"
 #include "recovering.h"
 #include "consul/model/value.h"
@@ -309,6 +310,7 @@ static bool is_about_to_change(const struct server *server)
 static enum fate judge_absent(struct recovering *recovering, const struct server *server, struct buf *why)
 {
 	const struct remains *remains = remains_of(recovering, server);
+	const struct log_sign *sign = remains->last_words ? log_sign_of(remains->last_words) : NULL;
 	struct waiting waiting = WAITING_INIT;
 	enum fate fate;
 
@@ -319,6 +321,8 @@ static enum fate judge_absent(struct recovering *recovering, const struct server
 		buf_addf(why, "%s%s%s; ", waiting.reason, remains->last_words ? ": " : "",
 		         remains->last_words ? remains->last_words : "");
 		waiting_release(&waiting);
+		if (sign && sign->cause)
+			buf_addf(why, "%s; ", sign->cause);
 	} else {
 		buf_adds(why, "no pod; ");
 	}

@@ -167,7 +167,7 @@ static bool forbids(struct planning *planning, const char *pod, const char **ret
 	if (!victim)
 		return refuse_victim(planning, pod);
 	if (refuse_to_erase(planning, victim) || refuse_loss(planning, victim) || plan_is_moving(planning) ||
-	    plan_is_unsettled(planning, NULL) || refuse_disagreement(planning))
+	    plan_cannot_spare(planning, victim) || plan_is_unsettled(planning, NULL) || refuse_disagreement(planning))
 		return true;
 	*ret_pod = victim->server->name;
 	return false;

@@ -29,7 +29,11 @@
 
 static int world_observe(void *context, struct snapshot *ret_snapshot, struct err *err)
 {
-	return handle_observe(context, OBSERVE_FOR_CHANGE, OBSERVE_MS, ret_snapshot, err);
+	struct handle *handle = context;
+
+	/* Later, every turn of a run would start processes in servers that have enough to do. */
+	return handle_observe(handle, OBSERVE_FOR_CHANGE | (handle->is_changing ? 0 : OBSERVE_SIGNALS | OBSERVE_DEEP),
+	                      OBSERVE_MS, ret_snapshot, err);
 }
 
 static int world_foresee(void *context, struct snapshot *seen, struct err *err)
@@ -37,6 +41,14 @@ static int world_foresee(void *context, struct snapshot *seen, struct err *err)
 	const struct handle *handle = context;
 
 	return foresee(handle->client, NULL, handle_in_ms(handle, OBSERVE_MS), seen, err);
+}
+
+static const struct handle *begin_change(void *context)
+{
+	struct handle *handle = context;
+
+	handle->is_changing = true;
+	return handle;
 }
 
 static int world_keep(void *context, struct err *err)
@@ -84,7 +96,7 @@ static int world_set_replicas(void *context, const struct snapshot *seen, int64_
 	if (!set->resource_version)
 		return err_set(err, ERR_PROTOCOL, "cannot scale statefulset.apps/%s: it has no resourceVersion",
 		               set->name);
-	if (patch(context, path, "/scale", "application/merge-patch+json", body, err) < 0)
+	if (patch(begin_change(context), path, "/scale", "application/merge-patch+json", body, err) < 0)
 		return explain_scale(seen, replicas, err);
 	return 0;
 }
@@ -167,7 +179,7 @@ int world_kube_delete_pod(struct kube_client *client, const struct snapshot *sna
 
 static int world_delete_pod(void *context, const struct snapshot *seen, const char *name, struct err *err)
 {
-	const struct handle *handle = context;
+	const struct handle *handle = begin_change(context);
 	const struct server *server = snapshot_server_by_name(seen, name);
 	bool deleted;
 
@@ -229,7 +241,7 @@ static enum tell_kind order_of(const struct step *step)
 
 static int world_tell(void *context, const struct snapshot *seen, const struct step *step, struct err *err)
 {
-	const struct handle *handle = context;
+	const struct handle *handle = begin_change(context);
 	const struct server *server = step->through ? snapshot_server_by_name(seen, step->through) : NULL;
 	_cleanup_free_ char *number = xasprintf("%" PRId64, step->number);
 	bool leaves = step->kind == STEP_LEAVE;
@@ -257,7 +269,7 @@ static int world_tell(void *context, const struct snapshot *seen, const struct s
 static int world_crash(void *context, const struct snapshot *seen, struct crash_order *orders, size_t count,
                        struct err *err)
 {
-	const struct handle *handle = context;
+	const struct handle *handle = begin_change(context);
 
 	return crash(handle->client, seen, orders, count, handle_in_ms(handle, CHANGE_MS), err);
 }

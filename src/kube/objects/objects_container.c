@@ -165,6 +165,7 @@ const struct kube_volume *kube_volume_find(const struct kube_volume *volumes, si
 static const struct json_field spec_fields[] = {
 	JSON_FIELD(struct kube_container, name, JSON_STRING, "name", true),
 	JSON_FIELD(struct kube_container, image, JSON_STRING, "image", false),
+	JSON_FIELD(struct kube_container, memory_limit, JSON_TEXT, "resources.limits.memory", false),
 	{ 0 },
 };
 

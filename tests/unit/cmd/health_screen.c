@@ -88,7 +88,8 @@ Test(health_screen, what_is_encrypted_fits_in_eighty_columns)
 
 	present_certificate(364);
 	text = screen(&(struct term){ .is_tty = true, .utf8 = true, .width = 80 }, (struct health_screen_options){ 0 });
-	cr_assert(has_line(text, "encrypted  gossip · RPC, verified · HTTPS; certificates: 364 days left"), "%s", text);
+	cr_assert(has_line(text, "encrypted  gossip · RPC, verified · HTTPS; certificates: 364 days left (servers)"),
+	          "%s", text);
 	assessment_release(&assessment);
 	ascii = screen(&(struct term){ .is_tty = true, .width = 60 }, (struct health_screen_options){ 0 });
 	for (const char *at = ascii; *at; at++)

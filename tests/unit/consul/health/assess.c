@@ -80,7 +80,7 @@ Test(assess, clients_and_left_members_do_not_degrade)
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "web-0", "10.0.0.99", MEMBER_FAILED, false);
-	sample_expect(&snapshot, "HEALTHY");
+	sample_expect(&snapshot, "HEALTHY clients-failed");
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "consul-3", "10.0.0.13", MEMBER_LEFT, true);
 	sample_expect(&snapshot, "HEALTHY leftover-left");
@@ -354,6 +354,8 @@ Test(assess, a_silent_server_counts_as_dead)
 	sample_init(&snapshot, 3);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "no answer in 5 s");
 	sample_silence(&snapshot, 2, ERR_TIMEOUT, "no answer in 5 s");
+	sample_see(&snapshot, -1, "consul-1", MEMBER_FAILED);
+	sample_see(&snapshot, -1, "consul-2", MEMBER_FAILED);
 	sample_expect(&snapshot, "CRITICAL quorum-lost agent-silent(consul-1) agent-silent(consul-2)");
 }
 
@@ -542,13 +544,13 @@ Test(assess, a_server_elsewhere_is_named)
 }
 
 /* Two more voters elsewhere: they cannot be asked, so they count as dead, and nothing is to spare. */
-Test(assess, voters_elsewhere_count_as_dead)
+Test(assess, voters_elsewhere_count_as_dead_unless_they_are_known_to_live)
 {
 	struct snapshot snapshot;
 
 	sample_init(&snapshot, 3);
-	sample_add_member(&snapshot, "vm-1", "192.168.0.5", MEMBER_ALIVE, true);
-	sample_add_member(&snapshot, "vm-2", "192.168.0.6", MEMBER_ALIVE, true);
+	sample_add_member(&snapshot, "vm-1", "192.168.0.5", MEMBER_LEAVING, true);
+	sample_add_member(&snapshot, "vm-2", "192.168.0.6", MEMBER_LEAVING, true);
 	sample_add_peer(&snapshot, "vm-1", "192.168.0.5", true);
 	sample_add_peer(&snapshot, "vm-2", "192.168.0.6", true);
 	sample_expect(&snapshot, "DEGRADED redundancy-lost member-elsewhere");

@@ -279,12 +279,13 @@ Test(assess_encryption, the_encryption_line)
 	sample_init(&snapshot, 3);
 	present_all(&snapshot, 364);
 	expect_line(&snapshot, "encrypted  gossip \xc2\xb7 RPC, verified \xc2\xb7 HTTPS; certificates: 364 days "
-	                       "left");
+	                       "left (servers)");
 	sample_init(&snapshot, 3);
 	present_all(&snapshot, 364);
 	present(&snapshot, 1, 1, "bb");
 	set_rpc(&snapshot, 1, 1, 0);
-	expect_line(&snapshot, "encrypted  gossip \xc2\xb7 RPC in part \xc2\xb7 HTTPS; certificates: 1 day left");
+	expect_line(&snapshot,
+	            "encrypted  gossip \xc2\xb7 RPC in part \xc2\xb7 HTTPS; certificates: 1 day left (servers)");
 	sample_init(&snapshot, 3);
 	set_rpc_all(&snapshot, 0, 0);
 	expect_line(&snapshot, "encrypted  gossip; plain: RPC and HTTP API");
@@ -297,7 +298,7 @@ Test(assess_encryption, the_encryption_line)
 	set_rpc_all(&snapshot, -1, -1);
 	present_all(&snapshot, -2);
 	snapshot.servers[0].view.self.gossip_encrypted = false;
-	expect_line(&snapshot, "encrypted  gossip on some servers \xc2\xb7 HTTPS; certificates: expired");
+	expect_line(&snapshot, "encrypted  gossip on some servers \xc2\xb7 HTTPS; certificates: expired (servers)");
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_TIMEOUT, "no answer");

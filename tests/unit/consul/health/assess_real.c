@@ -82,9 +82,8 @@ Test(assess_real, a_server_that_left)
 	take_view(&snapshot, 0, "left", false);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "no answer");
 	sample_silence(&snapshot, 2, ERR_TIMEOUT, "no answer");
-	sample_expect(&snapshot,
-	              "CRITICAL quorum-lost agent-silent(consul-1) agent-silent(consul-2) gossip-unencrypted "
-	              "rpc-unencrypted leftover-left leave-on-terminate-off");
+	sample_expect(&snapshot, "DEGRADED agent-silent(consul-1) agent-silent(consul-2) gossip-unencrypted "
+	                         "rpc-unencrypted leftover-left leave-on-terminate-off");
 }
 
 Test(assess_real, alone_without_a_leader)
