@@ -72,7 +72,7 @@ struct self {
 	int64_t https_port;    /* 0: none, or not known */
 	char *cert_files[TLS_PORTS]; /* paths in the container; NULL: none, or not known */
 	char *ca_files[TLS_PORTS];   /* the same; a file or a directory */
-	bool has_mesh;               /* the service mesh is on, and with it an authority of its own */
+	bool has_mesh;               /* the service mesh is on; it has its own authority */
 	int64_t connections_max;     /* http_max_conns_per_client; 0: none, or not known */
 	char *primary_datacenter;    /* NULL: not known */
 	int64_t datacenters;         /* that it knows, also lost ones */
