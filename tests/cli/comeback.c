@@ -197,6 +197,26 @@ Test(comeback, only_what_is_known_is_refused_and_before_the_first_change)
 	}
 }
 
+Test(comeback, health_tells_of_a_missing_object_and_reads_no_secret)
+{
+	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
+	struct edited edited = { cluster, MOUNTS("") };
+	const struct apiserver_route set[] = {
+		{ .method = "GET", .path = "*/statefulsets/consul", .make = get_edited_set, .context = &edited }, { 0 }
+	};
+	struct run_result result;
+
+	apiserver_add(cluster_api(cluster), set, NULL, NULL);
+	cli_run_on(cluster, RUN_ARGV("health"), &result);
+	cli_assert_says(&result, "CON530");
+	cli_assert_says(&result, "secret/gossip does not exist");
+	cr_expect(strstr(
+	    apiserver_request_header(apiserver_find(cluster_api(cluster), "GET", "*/secrets/gossip", 0), "Accept"),
+	    "as=PartialObjectMetadata;"));
+	run_result_release(&result);
+	cluster_stop(cluster);
+}
+
 /* The first pod is tested for the plan, the second before the first step. */
 Test(comeback, a_rule_that_comes_during_the_run_stops_the_next_step)
 {

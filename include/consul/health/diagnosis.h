@@ -98,6 +98,7 @@ extern const struct diagnosis_check update_checks[];
 extern const struct diagnosis_check owner_checks[];
 extern const struct diagnosis_check workload_checks[];
 extern const struct diagnosis_check encryption_checks[];
+extern const struct diagnosis_check next_checks[];
 
 /* Joins the planes, and fills everything in assessment but findings, verdict and summary. */
 void diagnosis_begin(struct diagnosis *diagnosis, const struct snapshot *snapshot, struct assessment *assessment);

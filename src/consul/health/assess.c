@@ -162,9 +162,9 @@ static void run_check(struct diagnosis *diagnosis, const struct diagnosis_check 
 static void run_checks(struct diagnosis *diagnosis)
 {
 	const struct diagnosis_check *const tables[] = {
-		pod_checks,    workload_checks, data_checks,   ask_checks,        apart_checks,
-		member_checks, leader_checks,   room_checks,   work_checks,       trust_checks,
-		raft_checks,   setup_checks,    update_checks, encryption_checks, owner_checks,
+		pod_checks,    workload_checks,   data_checks, ask_checks,   apart_checks, member_checks,
+		leader_checks, room_checks,       work_checks, trust_checks, raft_checks,  setup_checks,
+		update_checks, encryption_checks, next_checks, owner_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)

@@ -683,6 +683,21 @@ const struct finding_kind finding_kinds[] = {
 	  "Pods see a changed Secret after a minute or two. Then let every server load the files, one right after the "
 	  "other:\n\n"
 	  "    kubectl consul exec -n NAMESPACE --pod POD -- reload" },
+	{ "CON530", "object-missing", SEVERITY_WARNING, "An object that new pods need does not exist",
+	  "The pod template names a Secret, ConfigMap or ServiceAccount that was deleted. Servers that run are not "
+	  "affected, but a pod that is deleted or evicted does not come back. `restart` and `scale` refuse to stop or "
+	  "add servers meanwhile; do not drain their nodes.\n\n"
+	  "Create the object again: from a backup, or with the tool that made it (Helm, Argo CD, Flux). The files of "
+	  "a Secret or ConfigMap can still be read in a pod that runs.\n\n"
+	  "For a cluster that deploy made, `kubectl consul deploy` creates its ServiceAccount and its ConfigMap "
+	  "again." },
+	{ "CON531", "rotation-unfinished", SEVERITY_WARNING, "A rotation has not finished",
+	  "`kubectl consul rotate` has begun to change the certificates, the CA or the gossip key, and has not "
+	  "finished: it still runs, or it was interrupted. The cluster works, but it may still accept the old key or "
+	  "CA.\n\n"
+	  "`kubectl consul rotate certs` finishes a change of the certificates or of the CA; if the CA is your own, "
+	  "add "
+	  "--tls-ca-cert and --tls-ca-key. `kubectl consul rotate gossip-key` finishes a change of that key." },
 	{ "CON535", "leave-by-hook", SEVERITY_INFO, "A preStop hook makes the servers leave",
 	  "Before Kubernetes stops the container, it runs `consul leave` in it. That has the same effect as "
 	  "leave_on_terminate: the server leaves raft and gossip normally, and a planned restart causes no election "
