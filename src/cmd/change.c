@@ -435,7 +435,7 @@ static int finish(struct change_run *run, const struct outlook *agreed, int stat
 
 	if (goal->kind == GOAL_REAP || (owner->kind == OWNER_NONE && !owner->is_rolling && !goal->held_revision))
 		return status;
-	if (status < 0 && err->kind == ERR_INTERRUPTED) {
+	if (status < 0 && (goal->kind == GOAL_SCALE || err->kind == ERR_INTERRUPTED)) {
 		for (size_t i = 0; goal->kind == GOAL_SCALE && i < agreed->owner_notes.count; i++)
 			strv_add(notes, agreed->owner_notes.items[i]);
 		return status;
