@@ -109,6 +109,8 @@ bool place_is_empty(const struct place *place)
 
 	if (view->peers_known)
 		return view->peer_count == 0;
+	if (view->status.known)
+		return view->status.peers.count == 0;
 	return view->self_known && view->self.is_server && view->self.last_log_index == 0;
 }
 

@@ -149,6 +149,31 @@ static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
 		assessment->quorum = quorum;
 }
 
+/* Too few servers can have data for a quorum of the peers that the others tell. False: that is not known. */
+static bool add_quorum_lost(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group empty = GROUP_INIT;
+	size_t peers = 0, others = 0;
+	struct finding *finding;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (place_is_empty(place))
+			group_add(&empty, place);
+		else
+			others++;
+		if (place->server->view.status.peers.count > peers)
+			peers = place->server->view.status.peers.count;
+	}
+	if (empty.count == 0 || peers == 0 || others > peers / 2)
+		return false;
+	finding = diagnosis_add(diagnosis, "quorum-lost", NULL,
+	                        "no leader, and at most %zu of %zu raft peers run with data", others, peers);
+	finding_set_cause(finding, "%s run%s without data, in place of voters that are lost", group_names(&empty),
+	                  empty.count == 1 ? "s" : "");
+	remedy_plugin(diagnosis, "recover", finding);
+	return true;
+}
+
 void diagnosis_heed_status(struct diagnosis *diagnosis)
 {
 	const struct status_view *led;
@@ -161,6 +186,8 @@ void diagnosis_heed_status(struct diagnosis *diagnosis)
 		take_led(diagnosis, led);
 		return;
 	}
+	if (!led && add_quorum_lost(diagnosis))
+		return;
 	finding = led ? diagnosis_add(diagnosis, "leaders-disagree", NULL, "the servers name different leaders")
 	              : diagnosis_add(diagnosis, "no-leader", NULL, "no server knows a leader");
 	finding_set_cause(finding,

@@ -24,8 +24,19 @@ bool refusal_is_unknown_token(const struct diagnosis *diagnosis)
 	return any;
 }
 
+/* What the servers tell without a token. */
+static bool has_leader_by_status(const struct diagnosis *diagnosis)
+{
+	FOR_EACH_PLACE (place, diagnosis)
+		if (place->server->view.status.leader_address)
+			return true;
+	return false;
+}
+
 bool refusal_lacks_leader(const struct diagnosis *diagnosis)
 {
+	if (diagnosis_has_only_status(diagnosis))
+		return !has_leader_by_status(diagnosis) && refusal_is_unknown_token(diagnosis);
 	return diagnosis->answered > 0 && !diagnosis->leader_address && !diagnosis->leaders_disagree &&
 	       !refusal_hides_leader(diagnosis) && refusal_is_unknown_token(diagnosis);
 }

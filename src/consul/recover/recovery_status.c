@@ -43,11 +43,12 @@ static void add_peers(const struct snapshot *snapshot, struct view *view)
 		view->peers[view->peer_count++] = (struct peer){
 			.id = xstrdup(reported ? reported->id : addresses->items[i]),
 			.address = xstrdup(addresses->items[i]),
+			.leader = str_equal(addresses->items[i], view->status.leader_address),
 			.voter = !reported || reported->voter,
 		};
 	}
 	view->peers_known = true;
-	view->peers_source = PEERS_SELF;
+	view->peers_source = view->status.leader_address ? PEERS_RAFT : PEERS_SELF;
 }
 
 /* In the peers of all servers, so that equal peer sets stay equal. */

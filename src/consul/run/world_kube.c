@@ -32,8 +32,9 @@ static int world_observe(void *context, struct snapshot *ret_snapshot, struct er
 	struct handle *handle = context;
 
 	/* Later, every turn of a run would start processes in servers that have enough to do. */
-	return handle_observe(handle, OBSERVE_FOR_CHANGE | (handle->is_changing ? 0 : OBSERVE_SIGNALS | OBSERVE_DEEP),
-	                      OBSERVE_MS, ret_snapshot, err);
+	return handle_observe(
+	    handle, OBSERVE_FOR_CHANGE | OBSERVE_STATUS | (handle->is_changing ? 0 : OBSERVE_SIGNALS | OBSERVE_DEEP),
+	    OBSERVE_MS, ret_snapshot, err);
 }
 
 static int world_foresee(void *context, struct snapshot *seen, struct err *err)

@@ -138,3 +138,39 @@ Test(assess_owner, scale_says_how_to_pause_flux)
 	cr_expect(strv_contains(&lines, "to pause Flux HelmRelease shop, set spec.suspend: true in it"));
 	snapshot_release(&snapshot);
 }
+
+/* A server that has had no leader since its start. */
+static void refuse(struct snapshot *snapshot, size_t server, size_t peers)
+{
+	struct status_view *status = &snapshot->servers[server].view.status;
+
+	sample_silence(snapshot, server, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
+	status->known = true;
+	for (size_t i = 0; i < peers; i++)
+		strv_addf(&status->peers, "10.0.0.%zu:8300", 10 + i);
+}
+
+static void lose_two(struct snapshot *snapshot, bool has_restarted)
+{
+	init_helm(snapshot, 3);
+	snapshot->token.source = TOKEN_GIVEN;
+	sample_no_leader(snapshot);
+	refuse(snapshot, 1, 0);
+	refuse(snapshot, 2, 0);
+	if (has_restarted)
+		refuse(snapshot, 0, 3);
+}
+
+Test(assess_owner, lost_data_is_seen_without_a_token)
+{
+	struct snapshot snapshot;
+
+	for (int has_restarted = 0; has_restarted < 2; has_restarted++) {
+		lose_two(&snapshot, has_restarted);
+		expect_advice(&snapshot, "quorum-lost", "consul-1 and consul-2 run without data",
+		              "kubectl consul recover -n ns");
+		lose_two(&snapshot, has_restarted);
+		expect_advice(&snapshot, "acl-denied", "a server without a leader since its start knows no token",
+		              "kubectl consul health --watch -n ns");
+	}
+}
