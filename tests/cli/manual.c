@@ -33,7 +33,13 @@ static const struct cluster_server crashing[] = {
 static const struct cluster_server scaled[] = {
 	{ WELL }, { WELL }, { WELL }, { WELL, .no_pod = true, .member = 'f' }, { WELL, .no_pod = true, .member = 'f' }
 };
-static const struct apiserver_route clock[] = { { .path = "/version", .answer.body = "{}" }, { 0 } };
+/* What a change asks before its plan: the clock, the nodes, and whether a pod is admitted. */
+static const struct apiserver_route checks[] = {
+	{ .path = "/version", .answer.body = "{}" },
+	{ .path = "/api/v1/nodes", .answer.body = "{\"items\":[{\"metadata\":{\"name\":\"node-0\"}}]}" },
+	{ .method = "POST", .path = "*/pods", .answer.body = "{}" },
+	{ 0 },
+};
 
 struct screen {
 	const char *page, *command;
@@ -43,12 +49,14 @@ struct screen {
 static const struct screen screens[] = {
 	{ "README.md", "health -n consul", { TLS, .servers = crashing, .count = 3, .leader = 3 } },
 	{ "src/manual/health.md", "health -n consul", { TLS, .servers = well, .count = 3 } },
-	{ "src/manual/scale.md", "scale 5 -n consul --dry-run", { TLS, .servers = well, .count = 3 } },
+	{ "src/manual/scale.md",
+	  "scale 5 -n consul --dry-run",
+	  { TLS, .servers = well, .count = 3, .api.routes = checks } },
 	{ "src/manual/reap.md", "reap -n consul --dry-run", { TLS, .servers = scaled, .count = 5, .replicas = 3 } },
 	{ "src/manual/failover.md", "failover -n consul --dry-run", { TLS, .servers = well, .count = 3 } },
 	{ "src/manual/upgrade.md",
 	  "restart -n consul --dry-run",
-	  { TLS, .servers = well, .count = 3, .api.routes = clock } },
+	  { TLS, .servers = well, .count = 3, .api.routes = checks } },
 };
 
 /* ------------------------------------------------------------------------------------- the terminal */
