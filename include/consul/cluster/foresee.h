@@ -3,7 +3,7 @@
  * ConfigMap or ServiceAccount that is gone, the namespace's admission rules, its ResourceQuotas, and the nodes.
  *
  * Changes nothing: the pod that it creates is a dry run. What cannot be read is noted as not checked, and is no obstacle.
- * Not foreseen: an image that cannot be pulled, and nodes that other pods have filled.
+ * It does not see an image that cannot be pulled, and nodes that other pods have filled.
  *
  * RBAC, all optional: get on those objects and on persistentvolumes; create and list on pods; list on resourcequotas and nodes.
  */

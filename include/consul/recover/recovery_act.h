@@ -29,7 +29,7 @@ void recovery_look_release(struct recovery_look *look);
 struct recovery_act_options {
 	struct recovery_options recovery;
 	int64_t deadline_ms; /* of world->now_ms */
-	bool has_timeout; /* the user chose that deadline: the wait for a leader has no limit of its own */
+	bool has_timeout; /* the user chose that deadline: the wait for a leader has no other limit */
 	act_tell *tell;      /* may be NULL. ACT_STEP and ACT_DONE have a text, but no step */
 	void *tell_context;
 };

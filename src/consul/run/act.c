@@ -229,7 +229,7 @@ static int check_replicas(struct run *run, struct err *err)
 	    "find out who did it (an autoscaler, a GitOps controller, a colleague), and agree on the number first");
 }
 
-/* What would keep a pod from starting is read anew before each step that needs one: a run may take hours. */
+/* What would keep a pod from starting is read again before each step that needs one: a run may take hours. */
 static int make_plan(struct run *run, struct plan *plan, struct err *err)
 {
 	struct snapshot *seen = &run->result->last;
