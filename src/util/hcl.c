@@ -436,7 +436,7 @@ static void add(cJSON *object, const char *key, cJSON *value)
 	}
 	if (cJSON_IsObject(value))
 		value = json_array(value);
-	while (value->child)
+	while (cJSON_GetArrayItem(value, 0))
 		cJSON_AddItemToArray(there, cJSON_DetachItemFromArray(value, 0));
 	cJSON_Delete(value);
 }

@@ -38,8 +38,9 @@ int validate_in_server(struct kube_client *client, const struct server *server, 
 	ret_validation->outcome = VALIDATE_UNKNOWN;
 	if (validate_files(set, &files) < 0)
 		return 0;
+	length = xasprintf("%zu", strlen(files.extra));
 	argv[4] = files.extra_name;
-	argv[5] = length = xasprintf("%zu", strlen(files.extra));
+	argv[5] = length;
 	exec = kube_exec_in(&server->pod, server->container, argv);
 	exec.input = input = xasprintf("%s\n%s", files.server, files.extra);
 	exec.input_length = strlen(input);

@@ -760,7 +760,7 @@ const struct finding_kind finding_kinds[] = {
 	  "continue with the next:\n\n"
 	  "    kubectl delete pod POD -n NAMESPACE\n\n"
 	  "    kubectl consul health --wait -n NAMESPACE\n\n"
-	  "    kubectl exec OTHER-POD -n NAMESPACE -- consul force-leave NODE\n\n"
+	  "    kubectl exec OTHER-POD -n NAMESPACE -c CONTAINER -- consul force-leave NODE\n\n"
 	  "To move to a StatefulSet, make a cluster in another namespace, restore the snapshot there, and let the "
 	  "clients join its servers:\n\n"
 	  "    kubectl consul deploy -n OTHER-NAMESPACE\n\n"

@@ -3,6 +3,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/values.h"
 #include "consul/model/manifest_keys.h"
+#include "kube/objects/trial.h"
 #include "preflight_scene.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -137,7 +138,12 @@ void check_owner(const struct scene *scene, struct preflight_check *check)
 static void hint_refused(const struct trial *trial, struct preflight_check *check)
 {
 	_cleanup_free_ char *account = trial->new_account ? shell_word(trial->new_account) : NULL, *command = NULL;
+	const char *reason;
 
+	if (kube_admission_of(&trial->call, &reason) == KUBE_ADMISSION_NO_ROOM) {
+		check_hint(check, PREFLIGHT_PROBLEM, "raise the quota, or choose another namespace with -n");
+		return;
+	}
 	check_hint(check, PREFLIGHT_PROBLEM, "%s, or choose another namespace with -n",
 	           trial->object->source
 	               ? "change the pod template"
