@@ -32,7 +32,7 @@
 #define STABILIZATION_S     ((int64_t)60)         /* a non-voter is new: autopilot's 10 s, and some slack */
 #define JOIN_S              ((int64_t)45)         /* a server that started may still join: measured up to 30 s */
 #define LAG_MAX_ENTRIES     ((uint64_t)250)       /* autopilot's max_trailing_logs by default */
-#define UNHEALTHY_S         ((int64_t)30)         /* autopilot finds a voter unhealthy for longer than a moment */
+#define UNHEALTHY_S         ((int64_t)30)         /* autopilot finds servers unhealthy for a while after an election */
 #define LAST_CONTACT_MAX_MS ((int64_t)10 * 1000)  /* the longest election timeout of a Consul with defaults */
 #define REJOIN_AGE_MAX_S    ((int64_t)168 * 3600) /* server_rejoin_age_max by default */
 
@@ -48,7 +48,7 @@ struct place {
 	bool answered;
 	bool live;                   /* counts as alive for the quorum, if it votes */
 	const char *reserve;         /* why it does not vote on purpose: "a read replica"; NULL: it should vote. Static */
-	int64_t unhealthy_s;         /* how long autopilot has found this live voter unhealthy; 0: less than UNHEALTHY_S */
+	bool unhealthy;              /* autopilot finds this live voter unhealthy, and has watched it for UNHEALTHY_S */
 	bool explained;              /* a finding explains why it does not work as it should */
 	enum severity worst;
 };

@@ -289,11 +289,10 @@ static bool check_unhealthy(struct diagnosis *diagnosis, struct place *place)
 {
 	struct finding *finding;
 
-	if (!place->unhealthy_s || place->worst >= SEVERITY_WARNING)
+	if (!place->unhealthy || place->worst >= SEVERITY_WARNING)
 		return false;
 	finding = diagnosis_add(
-	    diagnosis, "voter-unhealthy", place, "autopilot has found %s unhealthy for %" PRId64 " s%s",
-	    place_name(place), place->unhealthy_s,
+	    diagnosis, "voter-unhealthy", place, "autopilot finds %s unhealthy at this moment%s", place_name(place),
 	    diagnosis->assessment->quorum.tolerance == 0 ? ", and without it the cluster tolerates no failure" : "");
 	finding_set_cause(finding, "it hears from the leader too late (last_contact_threshold), or its log is behind");
 	remedy_health("--watch", finding);

@@ -485,8 +485,8 @@ const struct finding_kind finding_kinds[] = {
 	  "three do, but need three votes instead of two, and have one more server that can fail. Use three, five or "
 	  "seven." },
 	{ "CON413", "voter-unhealthy", SEVERITY_WARNING, "Autopilot finds a voter unhealthy",
-	  "The server votes and answers, but the leader's autopilot has found it unhealthy for half a minute or "
-	  "more. It heard from the leader later than last_contact_threshold allows (200 ms by default), has another "
+	  "The server votes and answers, but the leader's autopilot finds it unhealthy. That may pass in a "
+	  "moment. It heard from the leader later than last_contact_threshold allows (200 ms by default), has another "
 	  "term, or its log is more than max_trailing_logs entries behind. Its disk, CPU or network is too slow, or "
 	  "throttled by limits. `health` leaves it out of the failures that the cluster tolerates." },
 	{ "CON414", "writes-stalled", SEVERITY_CRITICAL, "Writes do not commit",

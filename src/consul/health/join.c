@@ -351,7 +351,10 @@ static void find_reserves(struct diagnosis *diagnosis)
 	}
 }
 
-/* A voter that autopilot finds unhealthy does not count for the tolerance. */
+/*
+ * A voter that autopilot finds unhealthy does not count for the tolerance. For how long it has been so is unknown: in
+ * raft-autopilot 0.1.6 (state.go) StableSince is the time at which this leader first saw the server.
+ */
 static void heed_autopilot(struct diagnosis *diagnosis)
 {
 	struct quorum *quorum = &diagnosis->assessment->quorum;
@@ -363,7 +366,7 @@ static void heed_autopilot(struct diagnosis *diagnosis)
 		if (!judged || judged->healthy || judged->stable_since <= 0 || since_s < UNHEALTHY_S || !place->live ||
 		    !place->peer->voter)
 			continue;
-		place->unhealthy_s = since_s;
+		place->unhealthy = true;
 		quorum->tolerance -= quorum->tolerance > 0;
 	}
 }
