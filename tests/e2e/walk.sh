@@ -1,0 +1,308 @@
+#!/usr/bin/env bash
+# The lived-in cluster: nothing in it is a default, and commands follow each other at random; some are interrupted and run
+# again. After each one, what is true counts, not what was printed: Consul and Kubernetes themselves are asked.
+#
+#   walk.sh                    a short fixed walk; with E2E_LONG=1 twelve random steps, and their seed is printed
+#   SEED=7 [STEPS=12] walk.sh  the walk of this seed
+#   WALK='scale! ca' walk.sh   these steps; "!" interrupts one
+#
+# A command joins the walk with a function step_NAME and its name in $steps.
+# shellcheck source=tests/e2e/lib.sh
+source "$(dirname "$0")/lib.sh"
+[ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses"; exit 0; }
+
+cluster=registry datacenter=north domain=corp.example
+
+# ----------------------------------------------------------------------------------------------------- steps
+# Each changes what is wanted, and runs its commands. $step is its number.
+
+steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip failover reap recover restore schedule
+	client uninstall orphan delete)
+
+# What is wanted. The pod template depends on the first three; $earlier has them as in the template before.
+image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 size=3
+
+new_template() { earlier="$image $rack $edit"; }
+# With a higher raft_multiplier a busy machine has fewer elections.
+settings() { echo "node_meta { rack = \"r$rack\" } performance { raft_multiplier = 4 }"; }
+values() {
+	echo "{resources: {requests: {cpu: 120m, memory: 96Mi}}, podLabels: {tier: gold}, labels: {team: t$team},
+		service: {type: NodePort}}" >"$scratch/values.yaml"
+	echo "$scratch/values.yaml"
+}
+set_variable() { new_template && edit=$step && kube set env "statefulset/$cluster" -c consul "EDIT=$edit"; }
+
+step_deploy() { no_restart run deploy; }
+step_settings() { new_template && rack=$step && run deploy --set-config "$(settings)"; }
+step_values() { team=$step && no_restart run deploy --values "$(values)"; }
+step_edit() { set_variable && kube rollout status "statefulset/$cluster" --timeout 15m; }
+step_scale() { size=$((8 - size)) && run scale "$size" --yes; }
+step_restart() { random "$size" && run restart "$cluster-$random" --yes; }
+step_certs() { no_restart run deploy --rotate-certs; }
+step_ca() { no_restart run rotate ca; }
+step_gossip() { no_restart run rotate gossip-key; }
+step_failover() { run failover --leader --yes; }
+step_reap() { no_restart run reap --yes; }
+step_schedule() { no_restart run snapshot schedule --keep "$step" --storage-size 200Mi; }
+step_client() { no_restart run deploy --print-client agent; }
+step_orphan() { kube delete statefulset "$cluster" --cascade=orphan && no_restart run deploy; }
+step_restore() { run snapshot save "$scratch/$step.snap" --overwrite && run snapshot restore "$scratch/$step.snap" --yes; }
+
+# The same image by its other name.
+step_upgrade() {
+	new_template
+	if [ "$image" = "$E2E_IMAGE" ]; then image=${E2E_IMAGE#docker.io/}; else image=$E2E_IMAGE; fi
+	run upgrade "$image"
+}
+
+# Not interrupted: once all servers are replaced, the same command goes forward again.
+step_rollback() {
+	local wanted
+	[ -n "$earlier" ] || step_settings || return
+	wanted=$earlier
+	new_template
+	read -r image rack edit <<<"$wanted"
+	interrupts='' run upgrade --rollback
+}
+
+# With an edit that no deploy has seen.
+step_uninstall() { set_variable && earlier='' && run uninstall --yes && run deploy; }
+
+# Without a word to the plugin. The deploy before it has seen all edits.
+step_delete() {
+	earlier=''
+	if [ "$retention" = Retain ]; then
+		interrupts='' run deploy && kube delete statefulset "$cluster" --cascade=foreground || return
+	else
+		kube delete statefulset "$cluster" --cascade=orphan && kube delete pods -l "$servers" || return
+	fi
+	run deploy
+}
+
+# All servers but the first two of five, or the first of three, are lost with their data.
+step_recover() {
+	local lost
+	mapfile -t lost < <(seq -f "$cluster-%g" $((size / 2)) $((size - 1)))
+	until_true 300 has_steps "$(address "$cluster-0")" stale || return
+	kube delete pvc "${lost[@]/#/data-}" --wait=false && kube delete pod "${lost[@]}" --grace-period=0 --force || return
+	slowly 600 points_to_recover && run recover --yes
+}
+points_to_recover() { ours health; [ "$code" = 2 ] && [[ $out == *'kubectl consul recover'* ]]; }
+
+# --------------------------------------------------------------------------------------------- running a step
+
+servers=app.kubernetes.io/component=server,app.kubernetes.io/instance=$cluster
+
+kube() { kubectl -n "$namespace" "$@"; }
+target() { target=(--kubeconfig "$scratch/kubeconfig" --context lived-in -n "$namespace" --name "$cluster"); }
+ours() { plugin "$@" "${target[@]}"; }
+
+# until_true, for questions that cost much.
+slowly() {
+	local end=$((SECONDS + $1))
+	until "${@:2}" >"$scratch/slowly" 2>&1; do
+		[ "$SECONDS" -lt "$end" ] || { cat "$scratch/slowly"; return 1; }
+		sleep 3
+	done
+}
+
+# random BOUND: sets $random. The shell's own numbers differ between its versions.
+random() { state=$(((state * 1103515245 + 12345) % 2147483648)) && random=$((state / 65536 % $1)); }
+
+# The command gets Ctrl-C after up to eight seconds, unless it has ended by then.
+interrupted() {
+	random 80
+	code=0
+	timeout --foreground --preserve-status -s INT "$((random / 10)).$((random % 10))5" \
+		env --default-signal=INT "$KUBECTL_CONSUL" "$@" "${target[@]}" --timeout 15m >"$scratch/out" 2>&1 || code=$?
+	out=$(<"$scratch/out") err=''
+	echo "exit code $code with Ctrl-C: $*"
+	[ "$code" = 130 ]
+}
+
+# DEGRADED (3) may pass. A refusal (4) is right during an election, which a busy machine may have at any time: once.
+run() {
+	local again=''
+	if [ -z "$interrupts" ] || { interrupted "$@" && again=1; }; then ours "$@" --timeout 15m; fi
+	if [ "$code" = 4 ]; then
+		echo "refused, and run again: $*: $err" | tee -a "$scratch/notes"
+		ours health --wait --timeout 10m
+		ours "$@" --timeout 15m
+	fi
+	[ "$code" != 0 ] && [ "$code" != 3 ] || return 0
+	[[ $again && $1 = uninstall && $err == *'there is nothing of a cluster'* ]] && return
+	echo "exit code $code: $*"
+	show_last
+	return 1
+}
+
+pod_ids() { kube get pods -l "$servers" -o jsonpath='{.items[*].metadata.uid}'; }
+no_restart() {
+	local before
+	before=$(pod_ids)
+	"$@" || return
+	[ "$(pod_ids)" = "$before" ] || { echo 'servers were replaced' && show_last && return 1; }
+}
+
+# ------------------------------------------------------------------------------------------------ what is true
+
+address() { kube get pod "$1" -o jsonpath='{.status.podIP}'; }
+
+# As a client outside would: it checks the certificate, for a name in the cluster's own domain.
+anonymous() { # ADDRESS PATH [OPTION…]
+	local host=$cluster-client.$namespace.svc.$domain
+	curl -sS -m 120 --cacert "$scratch/ca.crt" --resolve "$host:8501:$1" "https://$host:8501/v1/$2" "${@:3}"
+}
+api() { anonymous "$@" -f -H @"$scratch/header"; }
+
+bulk_sum() { api "$1" 'kv/bulk/?recurse' | grep -o '"Value":"[^"]*"' | cksum; }
+has_steps() { [ "$(api "$1" "kv/steps/?keys&${2:-consistent}" | jq length)" = "$step" ]; }
+write_step() { api "$first" "kv/steps/$step" -X PUT -d "$step"; }
+
+server_facts() { # ADDRESS
+	api "$1" agent/self | jq -r '.DebugConfig as $c | "\(.Config.Datacenter) \(.Config.Version) mesh \($c.ConnectEnabled)" +
+		" rack \(.Meta.rack) election \($c.ConsulRaftElectionTimeout) gossip \(.Stats.serf_lan.encrypted)"'
+	anonymous "$1" kv/steps/0 -o /dev/null -w 'read %{http_code}, '
+	anonymous "$1" kv/open -X PUT -o /dev/null -w 'write %{http_code}, '
+	curl -s -m 10 -o /dev/null -w 'plain %{http_code}\n' "http://$1:8500/v1/status/leader"
+}
+
+certificate_names() { # ADDRESS
+	openssl s_client -connect "$1:8501" </dev/null 2>/dev/null | openssl x509 -noout -ext subjectAltName |
+		sed 1d | tr , '\n' | sort | xargs
+}
+
+facts() {
+	local ip
+	jq -r '.items[] | select(.kind == "Pod") | (.spec.containers[] | select(.name == "consul")) as $c |
+		"\($c.image) \($c.resources.requests.memory) \(.metadata.labels.tier)" +
+		" edit \([$c.env[] | select(.name == "EDIT").value] | join("")), \([.spec.containers[].name] | join(" "))"' \
+		"$scratch/objects"
+	jq -r '.items[] | select(.kind == "StatefulSet") | "\(.spec.replicas) servers, \(.metadata.labels.team)," +
+		" \(.spec.volumeClaimTemplates[0].spec.resources.requests.storage)," +
+		" \(.spec.persistentVolumeClaimRetentionPolicy.whenDeleted), \(.spec.updateStrategy.type)"' "$scratch/objects"
+	jq -r '.items[] | select(.kind == "Service") | "\(.spec.type) \(.metadata.labels.team)"' "$scratch/objects"
+	for ip in $addresses; do server_facts "$ip"; certificate_names "$ip"; done
+}
+
+wanted_facts() {
+	local i
+	for ((i = 0; i < size; i++)); do echo "$image 96Mi gold edit $edit, $containers"; done
+	echo "$size servers, t$team, 300Mi, $retention, RollingUpdate"
+	printf '%s\n' "ClusterIP t$team" "NodePort t$team"
+	for ((i = 0; i < size; i++)); do
+		echo "$datacenter ${E2E_IMAGE##*:} mesh true rack r$rack election 4s gossip true"
+		printf '%s\n' 'read 403, write 403, plain 000' "$names"
+	done
+}
+
+look() {
+	kube get pods,statefulsets,services -l "$servers" -o json >"$scratch/objects"
+	addresses=$(jq -r '.items[] | select(.kind == "Pod") | .status.podIP' "$scratch/objects")
+	first=${addresses%%$'\n'*}
+	secret_of "$cluster-tls" 'ca\.crt' >"$scratch/ca.crt"
+}
+is_as_wanted() { look && diff <(wanted_facts) <(facts 2>&1); }
+has_keys() { has_steps "$first" && [ "$(bulk_sum "$first")" = "$bulk" ]; }
+
+health_agrees() {
+	local raft
+	raft=$(api "$first" operator/raft/configuration |
+		jq -r '"HEALTHY \(.Servers[] | select(.Leader).Node) \([.Servers[] | select(.Voter)] | length)/\(.Servers | length)"')
+	ours health -o json
+	diff <(echo "$raft") <(jq -r '"\(.verdict) \(.leader) \(.quorum.liveVoters)/\(.quorum.voters)"' <<<"$out") &&
+		[[ $raft == *" $size/$size" ]] && [ "$(api "$first" agent/members | jq 'map(select(.Status == 1)) | length')" = "$size" ] ||
+		{ echo "raft: $raft" && jq -c '.findings[]' <<<"$out" && return 1; }
+}
+
+all_is_true() { # LABEL
+	check "$1: every setting and certificate name is kept, and a token is needed" slowly 120 is_as_wanted
+	[ "$failures" -eq 0 ] || return
+	check "$1: health agrees with Consul" slowly 600 health_agrees
+	check "$1: all keys are there" slowly 120 has_keys
+}
+
+# ---------------------------------------------------------------------------------------------- the cluster
+
+# The current context is of a user without rights.
+write_kubeconfig() {
+	kubectl config view --raw --minify -o json | jq '.users += [.users[0] | .name = "nobody" | .user.as = "nobody"] |
+		.contexts += [.contexts[0] | .name = "lived-in"] | .contexts[0].context.user = "nobody"' >"$scratch/kubeconfig"
+}
+
+# A first container in the servers' pods.
+inject_sidecar() {
+	add_policy Mutating <<END || return
+  reinvocationPolicy: Never
+  mutations:
+  - patchType: JSONPatch
+    jsonPatch:
+      expression: >-
+        [JSONPatch{op: "add", path: "/spec/containers/0", value: Object.spec.containers{name: "agent",
+          image: "$E2E_IMAGE", command: ["dumb-init", "sleep", "100000"]}}]
+END
+	slowly 300 is_injected
+}
+is_injected() { [[ $(kube run trial --image "$E2E_IMAGE" --dry-run=server -o yaml) == *dumb-init* ]]; }
+
+# 40 keys of 500 kB.
+write_keys() {
+	local i
+	for ((i = 0; i < 40; i++)); do
+		head -c 500000 /dev/urandom >"$scratch/value"
+		slowly 300 api "$first" "kv/bulk/$i" -X PUT --data-binary @"$scratch/value" || return
+		printf '"Value":"%s"\n' "$(base64 -w 0 "$scratch/value")" >"$scratch/bulk.$i"
+	done
+	bulk=$(cd "$scratch" && LC_ALL=C && cat bulk.* | cksum)
+}
+
+move_in() {
+	new_namespace walk
+	target
+	write_kubeconfig
+	containers=consul
+	if kubectl get mutatingadmissionpolicies >/dev/null 2>&1; then
+		containers='agent consul'
+		inject_sidecar || return
+	else
+		echo 'skipped: the sidecar, because this Kubernetes has no MutatingAdmissionPolicy' >>"$scratch/notes"
+	fi
+	run deploy --image "$image" --datacenter "$datacenter" --cluster-domain "$domain" --acls --mesh --storage-size 300Mi \
+		--set-config "$(settings)" --values "$(values)" || return
+	kube patch statefulset "$cluster" -p "{\"spec\":{\"persistentVolumeClaimRetentionPolicy\":{\"whenDeleted\":\"$retention\"}}}"
+	# Only an edit of the pod template leaves a trace when kubectl deletes the StatefulSet: deploy has to see this one.
+	run deploy || return
+	echo "X-Consul-Token: $(secret_of "$cluster-acl-bootstrap" token)" >"$scratch/header"
+	look
+	names=$(certificate_names "$first")
+	write_keys
+}
+
+# ------------------------------------------------------------------------------------------------- the walk
+
+[ -n "${WALK:-}${SEED:-}" ] || if [ -n "${E2E_LONG:-}" ]; then SEED=$RANDOM; else WALK='certs orphan uninstall!'; fi
+state=$((${SEED:-0} * 7919 + 1))
+if ((${SEED:-0} % 2)); then retention=Retain; else retention=Delete; fi
+read -ra walk <<<"${WALK:-}"
+while [ -z "${WALK:-}" ] && [ ${#walk[@]} -lt "${STEPS:-12}" ]; do
+	random ${#steps[@]} && next=${steps[random]}
+	random 3 && ((random == 0)) && next+='!'
+	walk+=("$next")
+done
+echo "# ${SEED:+SEED=$SEED: }${walk[*]}"
+
+tell_notes() { [ ! -e "$scratch/notes" ] || { sed 's/^/#   /' "$scratch/notes" && rm "$scratch/notes"; }; }
+
+step=0 interrupts=''
+check 'a cluster in which nothing is a default' move_in
+tell_notes
+for next in "${walk[@]}"; do
+	[ "$failures" -eq 0 ] || exit 1
+	check "step $step is written down" slowly 300 write_step
+	step=$((step + 1)) interrupts=${next//[^!]/} began=$SECONDS
+	check "$step $next" "step_${next%!}"
+	grep -s 'with Ctrl-C' "$scratch/check" | sed 's/^/#   /'
+	tell_notes
+	[ "$failures" -ne 0 ] || all_is_true "$step $next"
+	echo "#   $((SECONDS - began)) s"
+done
