@@ -86,7 +86,7 @@ void kube_client_start(struct kube_client *client, struct kube_call *call, int64
 void kube_client_cancel(struct kube_client *client, struct kube_call *call);
 
 /*
- * Starts count calls at the same time, and blocks until all are done. Each has its own err; the function fails only
+ * Sends count calls, up to 100 at the same time, and blocks until all are done. Each has its own err; the function fails only
  * when interrupted, and then unfinished calls have that error, too.
  */
 int kube_client_perform(struct kube_client *client, struct kube_call *calls, size_t count, int64_t deadline_ms,

@@ -116,24 +116,27 @@ static void add_api(struct buf *path, const char *api_version)
 	buf_add_url(path, slash ? slash + 1 : api_version);
 }
 
-/* Asks the server for the plural of a kind and whether it lives in namespaces. */
-static int look_up(struct kube_client *client, const char *api_version, const char *kind, int64_t deadline_ms,
-                   char **ret_plural, bool *ret_namespaced, struct err *err)
+/* Asks the server for the plural of a kind and whether it lives in namespaces. apis: its answers so far. */
+static int look_up(struct kube_client *client, cJSON *apis, const char *api_version, const char *kind,
+                   int64_t deadline_ms, char **ret_plural, bool *ret_namespaced, struct err *err)
 {
 	_cleanup_buf_ struct buf path = BUF_TEXT;
-	_cleanup_json_ cJSON *list = NULL;
+	cJSON *list = NULL;
 	_cleanup_free_ char *shown_kind = str_visible(kind, 64);
 	_cleanup_free_ char *shown_version = str_visible(api_version, 64);
 	struct err failure = ERR_INIT;
 	const cJSON *item;
 
 	add_api(&path, api_version);
-	if (kube_client_get(client, buf_text(&path), deadline_ms, &list, &failure) < 0) {
+	if (!json_get(apis, api_version) &&
+	    kube_client_get(client, buf_text(&path), deadline_ms, &list, &failure) < 0) {
 		if (failure.kind != ERR_NOT_FOUND)
 			return err_move(err, &failure);
 		err_release(&failure);
 	}
-	cJSON_ArrayForEach (item, json_get(list, "resources")) {
+	if (list)
+		json_set(apis, api_version, list);
+	cJSON_ArrayForEach (item, json_get(json_get(apis, api_version), "resources")) {
 		const char *name = json_string_at(item, "name");
 
 		if (name && !strchr(name, '/') && str_equal(json_string_at(item, "kind"), kind)) {
@@ -178,7 +181,7 @@ static void set_paths(struct apply_object *object, const char *plural, bool name
 	replace_string(&object->path, xstrdup(buf_text(&path)));
 }
 
-static int locate(struct kube_client *client, struct apply_object *object, const char *namespace_name,
+static int locate(struct kube_client *client, struct apply_object *object, const char *namespace_name, cJSON *apis,
                   int64_t deadline_ms, struct err *err)
 {
 	const char *api_version = json_string_at(object->json, "apiVersion"),
@@ -192,7 +195,7 @@ static int locate(struct kube_client *client, struct apply_object *object, const
 	replace_string(&object->resource, resource_name(group, kind, json_string_at(object->json, "metadata.name")));
 	if (known && !is_served(known, api_version))
 		replace_string(&plural, NULL);
-	if (!plural && look_up(client, api_version, kind, deadline_ms, &plural, &namespaced, err) < 0)
+	if (!plural && look_up(client, apis, api_version, kind, deadline_ms, &plural, &namespaced, err) < 0)
 		return -1;
 	set_paths(object, plural, namespaced, namespace_name);
 	return 0;
@@ -223,28 +226,31 @@ static int fix_budget_version(struct kube_client *client, struct apply_list *lis
 	return 0;
 }
 
-/* By rank; what has the same one stays in its order (a simple insertion sort, lists are short). */
+/* By rank; what has the same one stays in its order. */
 static void sort_by_rank(struct apply_list *list)
 {
-	for (size_t i = 1; i < list->count; i++) {
-		struct apply_object moved = list->items[i];
-		size_t at = i;
+	struct apply_object *sorted = xcalloc(list->count + 1, sizeof(*sorted));
+	size_t count = 0;
 
-		for (; at > 0 && list->items[at - 1].rank > moved.rank; at--)
-			list->items[at] = list->items[at - 1];
-		list->items[at] = moved;
-	}
+	for (int rank = 0; count < list->count; rank++)
+		for (size_t i = 0; i < list->count; i++)
+			if (list->items[i].rank == rank)
+				sorted[count++] = list->items[i];
+	free(list->items);
+	list->items = sorted;
 }
 
 int apply_locate(struct kube_client *client, struct apply_list *list, const char *namespace_name, int64_t deadline_ms,
                  struct err *err)
 {
+	_cleanup_json_ cJSON *apis = cJSON_CreateObject();
+
 	if (fix_budget_version(client, list, deadline_ms, err) < 0)
 		return -1;
 	for (size_t i = 0; i < list->count; i++) {
 		struct apply_object *object = &list->items[i];
 
-		if (locate(client, object, namespace_name, deadline_ms, err) < 0)
+		if (locate(client, object, namespace_name, apis, deadline_ms, err) < 0)
 			return object->source ? err_wrap(err, "%s", object->source) : -1;
 	}
 	sort_by_rank(list);

@@ -66,12 +66,12 @@ static bool is_same(const struct right *a, const struct right *b)
 	       a->of_cluster == b->of_cluster && ((!a->name && !b->name) || str_equal(a->name, b->name));
 }
 
-/* Each right once, with its heavier weight. */
-static void add(struct rights *rights, const struct right *wanted)
+/* Each right once, with its heavier weight. is_new: no search is needed. */
+static void add(struct rights *rights, const struct right *wanted, bool is_new)
 {
 	struct right *right;
 
-	for (size_t i = 0; i < rights->count; i++) {
+	for (size_t i = 0; !is_new && i < rights->count; i++) {
 		right = &rights->items[i];
 		if (is_same(right, wanted)) {
 			right->weight = wanted->weight < right->weight ? wanted->weight : right->weight;
@@ -87,7 +87,7 @@ static void add(struct rights *rights, const struct right *wanted)
 	right->name = xstrdup_null(wanted->name);
 }
 
-static void add_verbs(struct rights *rights, const char *verbs, const struct right *like)
+static void add_verbs(struct rights *rights, const char *verbs, const struct right *like, bool is_new)
 {
 	_cleanup_strv_ struct strv words = STRV_INIT;
 
@@ -96,7 +96,7 @@ static void add_verbs(struct rights *rights, const char *verbs, const struct rig
 		struct right right = *like;
 
 		right.verb = words.items[i];
-		add(rights, &right);
+		add(rights, &right, is_new);
 	}
 }
 
@@ -127,11 +127,11 @@ static void add_object(const struct preflight_request *request, const struct app
 	wish.weight = RIGHT_WISHED;
 	wish.loss = "existing Secrets are not found";
 	if (!object->create_only || request->acls)
-		add_verbs(rights, object->live ? "get patch" : "get patch create", &right);
+		add_verbs(rights, object->live ? "get patch" : "get patch create", &right, true);
 	else
-		add_verbs(rights, "get", &wish);
+		add_verbs(rights, "get", &wish, true);
 	if (object->create_only && !request->acls && !object->live)
-		add_verbs(rights, "create", &right);
+		add_verbs(rights, "create", &right, true);
 	free(right.group);
 	free(right.resource);
 	free(right.name);
@@ -158,7 +158,7 @@ void rights_collect(const struct preflight_request *request, struct rights *righ
 		if (row->flags & NAMESPACE_ITSELF)
 			right.name = (char *)(uintptr_t)request->namespace_name;
 		if (row->when & when)
-			add_verbs(rights, row->verbs, &right);
+			add_verbs(rights, row->verbs, &right, false);
 	}
 }
 
@@ -186,26 +186,26 @@ bool right_counts(const struct scene *scene, const struct right *right)
 	return right->weight != RIGHT_WAY || !str_equal(right->verb, "create") || scene->minor >= MINOR_UPGRADE_CREATES;
 }
 
-static enum right_answer get_answer(const struct scene *scene, const char *resource, const char *name)
+static bool get_has(const struct scene *scene, const char *resource, const char *name, enum right_answer answer)
 {
 	for (size_t i = 0; i < scene->rights.count; i++) {
 		const struct right *right = &scene->rights.items[i];
 
-		if (str_equal(right->verb, "get") && str_equal(right->resource, resource) &&
+		if (right->answer == answer && str_equal(right->verb, "get") && str_equal(right->resource, resource) &&
 		    str_equal(right->name, name))
-			return right->answer;
+			return true;
 	}
-	return RIGHT_NOT_TOLD;
+	return false;
 }
 
 bool rights_may_get(const struct scene *scene, const char *resource, const char *name)
 {
-	return get_answer(scene, resource, name) == RIGHT_GIVEN;
+	return get_has(scene, resource, name, RIGHT_GIVEN);
 }
 
 bool rights_get_is_missing(const struct scene *scene, const char *resource, const char *name)
 {
-	return get_answer(scene, resource, name) == RIGHT_MISSING;
+	return get_has(scene, resource, name, RIGHT_MISSING);
 }
 
 /* "get, create pods/exec": the verbs of one resource together, whatever the names. */
@@ -213,27 +213,24 @@ static void add_shown(const struct scene *scene, bool (*is_meant)(const struct s
                       struct strv *shown)
 {
 	const struct rights *rights = &scene->rights;
+	_cleanup_strv_ struct strv done = STRV_INIT;
 
 	for (size_t i = 0; i < rights->count; i++) {
 		const struct right *first = &rights->items[i];
+		_cleanup_free_ char *title =
+		    xasprintf("%s%s%s", first->resource, *first->group ? "." : "", first->group);
 		_cleanup_strv_ struct strv verbs = STRV_INIT;
 		_cleanup_free_ char *joined = NULL;
-		bool is_first = true;
 
-		for (size_t k = 0; k < rights->count; k++) {
-			const struct right *right = &rights->items[k];
-
-			if (!str_equal(right->resource, first->resource) || !str_equal(right->group, first->group) ||
-			    !is_meant(scene, right))
-				continue;
-			is_first = is_first && k >= i;
-			if (!strv_contains(&verbs, right->verb))
-				strv_add(&verbs, right->verb);
-		}
-		if (verbs.count == 0 || !is_first || !is_meant(scene, first))
+		if (!is_meant(scene, first) || strv_contains(&done, title))
 			continue;
+		strv_add(&done, title);
+		for (const struct right *right = first; right < rights->items + rights->count; right++)
+			if (str_equal(right->resource, first->resource) && str_equal(right->group, first->group) &&
+			    is_meant(scene, right))
+				strv_add_once(&verbs, right->verb);
 		joined = strv_join(&verbs, ", ", ", ");
-		strv_addf(shown, "%s %s%s%s", joined, first->resource, *first->group ? "." : "", first->group);
+		strv_addf(shown, "%s %s", joined, title);
 	}
 }
 

@@ -140,12 +140,19 @@ char *role_text(const struct scene *scene, bool wished, bool of_cluster)
 {
 	const struct rights *rights = &scene->rights;
 	cJSON *rules = cJSON_CreateArray();
+	_cleanup_strv_ struct strv done = STRV_INIT;
 	_cleanup_free_ char *command = NULL;
 	struct buf out = BUF_TEXT;
 
-	for (size_t i = 0; i < rights->count; i++)
-		if (is_given(&rights->items[i], wished, of_cluster))
-			add_rule(rules, &rights->items[i], verbs_of(rights, &rights->items[i], wished, of_cluster));
+	for (size_t i = 0; i < rights->count; i++) {
+		const struct right *right = &rights->items[i];
+		_cleanup_free_ char *title = xasprintf("%s/%s", right->group, right->resource);
+
+		if (!is_given(right, wished, of_cluster) || strv_contains(&done, title))
+			continue;
+		strv_add(&done, title);
+		add_rule(rules, right, verbs_of(rights, right, wished, of_cluster));
+	}
 	if (cJSON_GetArraySize(rules) == 0) {
 		cJSON_Delete(rules);
 		return NULL;

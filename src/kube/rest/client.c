@@ -11,6 +11,9 @@
 /* Most idle requests that are kept for reuse, each with an easy handle of a few KiB. */
 #define SPARE_MAX 16
 
+/* Of kube_client_perform. Each request takes some 100 KiB, and libcurl's work grows with the square of their number. */
+#define AT_ONCE 100
+
 /* --------------------------------------------------------------------------------------- new, free */
 
 int kube_client_new(struct loop *loop, const struct kube_config *config, const struct kube_client_options *options,
@@ -196,25 +199,46 @@ void kube_client_cancel(struct kube_client *client, struct kube_call *call)
 
 /* ------------------------------------------------------------------------------------------ perform */
 
-static void count_down(void *context, struct kube_call *call)
+struct performing {
+	struct kube_client *client;
+	struct kube_call *calls;
+	size_t count;
+	size_t started;
+	size_t left;
+	int64_t deadline_ms;
+};
+
+static void on_performed(void *context, struct kube_call *call);
+
+static void start_next(struct performing *performing)
 {
-	size_t *left = context;
+	if (performing->started < performing->count)
+		kube_client_start(performing->client, &performing->calls[performing->started++],
+		                  performing->deadline_ms, on_performed, performing);
+}
+
+static void on_performed(void *context, struct kube_call *call)
+{
+	struct performing *performing = context;
 
 	(void)call;
-	(*left)--;
+	performing->left--;
+	start_next(performing);
 }
 
 int kube_client_perform(struct kube_client *client, struct kube_call *calls, size_t count, int64_t deadline_ms,
                         struct err *err)
 {
-	size_t left = count;
+	struct performing performing = {
+		.client = client, .calls = calls, .count = count, .left = count, .deadline_ms = deadline_ms
+	};
 
-	for (size_t i = 0; i < count; i++)
-		kube_client_start(client, &calls[i], deadline_ms, count_down, &left);
-	if (loop_run_all(client->loop, &left, err) == 0)
+	while (performing.started < count && performing.started < AT_ONCE)
+		start_next(&performing);
+	if (loop_run_all(client->loop, &performing.left, err) == 0)
 		return 0;
 	for (size_t i = 0; i < count; i++) {
-		if (!find_request(client, &calls[i]))
+		if (i < performing.started && !find_request(client, &calls[i]))
 			continue;
 		kube_client_cancel(client, &calls[i]);
 		if (!err_is_set(&calls[i].err))

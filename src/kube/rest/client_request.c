@@ -83,7 +83,10 @@ static int outcome(struct kube_request *request, CURLcode code, struct err *err)
 {
 	const long status = request->call->http_status;
 
-	/* libcurl reports a header line above its own limit as out of memory. */
+	/* After the status line, that is how libcurl reports a header line above its own limit. */
+	if (code == CURLE_OUT_OF_MEMORY && status == 0)
+		return err_set(err, ERR_FAILED, "%s %s: this program has run out of memory",
+		               kube_method_name(request->call->method), request->call->path);
 	if (request->is_too_large || code == CURLE_OUT_OF_MEMORY || (int)code == LIBCURL_TOO_LARGE)
 		return too_large(request, err);
 	if (code != CURLE_OK)

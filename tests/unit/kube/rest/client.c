@@ -197,6 +197,21 @@ Test(client, simultaneous_calls_have_their_own_results)
 	perform(client, NULL, 0);
 }
 
+/* Without HTTP/2 each of the calls under way needs a connection. */
+Test(client, many_calls_are_not_sent_all_at_once)
+{
+	struct kube_call calls[300];
+
+	for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
+		calls[i] = (struct kube_call){ .path = "/pods" };
+	perform(client, calls, ARRAY_SIZE(calls));
+	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
+		cr_expect_not_null(calls[i].json);
+		kube_call_release(&calls[i]);
+	}
+	cr_expect_leq(apiserver_connections(server), 100);
+}
+
 Test(client, a_hundred_simultaneous_calls)
 {
 	struct kube_call calls[100] = { { .path = NULL } };
