@@ -26,6 +26,10 @@ check 'the newest two are kept' test "$(kubectl -n "$namespace" logs job/third |
 plugin snapshot fetch -n "$namespace" "$scratch/last.snap"
 expect 'fetch copies the newest one' 0 '^snapshot saved: .*last.snap$' '^keys +1$'
 
+head -c 400000 /dev/urandom | base64 | head -c 400000 | "$KUBECTL_CONSUL" exec -n "$namespace" kv put large - >/dev/null
+plugin snapshot schedule -n "$namespace" --keep 1000
+expect 'it warns of snapshots that do not fit' 0 'Warning: the claim has 100.* MiB, but 1000 snapshots'
+
 plugin health -A
 expect 'health -A has a line for each cluster' "$code" "^HEALTHY +$namespace +consul "
 plugin health -A --as someone-without-rights

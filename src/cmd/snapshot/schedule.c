@@ -12,16 +12,21 @@
 #include "consul/manifest/schedule.h"
 #include "consul/model/manifest_keys.h"
 #include "consul/preflight/preflight.h"
+#include "consul/recover/backup.h"
 #include "consul/security/snapshot_token.h"
 #include "kube/objects/delete.h"
+#include "kube/objects/quota.h"
 #include "util/clock.h"
 #include "util/cron.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/random.h"
 #include "util/str.h"
+#include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)60 * 1000)
+/* For the size of a snapshot. */
+#define MEASURE_MS ((int64_t)20 * 1000)
 
 struct schedule_options {
 	const char *cron;
@@ -275,6 +280,44 @@ static int apply(struct scheduling *scheduling, struct apply_list *list, struct 
 	return 0;
 }
 
+/* The bytes that the claim has, or will have; negative: not known. */
+static double claim_bytes(const struct apply_list *list)
+{
+	for (const struct apply_object *object = list->items; object < list->items + list->count; object++)
+		if (str_equal(json_string_at(object->json, "kind"), "PersistentVolumeClaim")) {
+			const cJSON *claim = object->create_only && object->live ? object->live : object->json;
+			double requested = kube_quantity(json_string_at(claim, "spec.resources.requests.storage"));
+			double capacity = kube_quantity(json_string_at(object->live, "status.capacity.storage"));
+
+			return capacity > requested ? capacity : requested;
+		}
+	return -1;
+}
+
+/* Takes a snapshot only to count its bytes. If that fails, the jobs still warn. Fails only when interrupted. */
+static int warn_of_size(const struct scheduling *scheduling, int64_t keep, double room, struct err *err)
+{
+	struct handle *handle = scheduling->handle;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_free_ char *size = NULL, *has = NULL, *needed = NULL;
+	struct backup_info info = { 0 };
+
+	fflush(scheduling->context->output);
+	if (backup_fetch(handle->client, scheduling->server, &handle->access, &(struct backup_target){ 0 },
+	                 clock_sooner(scheduling->deadline_ms, MEASURE_MS), &info, &failure) < 0)
+		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+	if (room < 0 || (double)info.bytes * (double)(keep + 1) <= room)
+		return 0;
+	size = size_text(info.bytes);
+	has = size_text((uint64_t)room);
+	needed = size_text(info.bytes * (uint64_t)(keep + 1));
+	cmd_tell(scheduling->context,
+	         "Warning: the claim has %s, but %" PRId64 " snapshots of today's %s and the next one need %s. "
+	         "If it is full, the jobs remove the oldest. Give a larger --storage-size or a lower --keep.",
+	         has, keep, size, needed);
+	return 0;
+}
+
 static int make(struct scheduling *scheduling, struct err *err)
 {
 	struct handle *handle = scheduling->handle;
@@ -293,6 +336,8 @@ static int make(struct scheduling *scheduling, struct err *err)
 	if (status == 0 && settings.acls && scheduling->options->dry_run == CMD_DRY_RUN_NONE)
 		status = snapshot_token_add(handle->client, &scheduling->snapshot, scheduling->server, &handle->access,
 		                            scheduling->deadline_ms, err);
+	if (status == 0 && scheduling->options->dry_run == CMD_DRY_RUN_NONE)
+		status = warn_of_size(scheduling, settings.keep, claim_bytes(&list), err);
 	apply_list_release(&list);
 	free_secret(token);
 	return status;

@@ -26,18 +26,39 @@ enum { READER_SECONDS = 1800 };
 /*
  * A snapshot gets its name when consul has checked it. Names sort by time; only those of the cluster are counted. What
  * a job that was killed has left is removed by the next one.
+ *
+ * If the claim is full, the oldest snapshots make room, but never the newest. "Unexpected response code" is an error of
+ * the server, whose own disk may be full.
  */
-static const char script[] = "set -eu\n"
-                             "umask 077\n"
-                             "cd " DIRECTORY "\n"
-                             "rm -f .part*\n"
-                             "consul snapshot save .part\n"
-                             "mv .part \"$CLUSTER-$(date -u +%Y-%m-%dT%H%M%SZ).snap\"\n"
-                             "ls -r \"$CLUSTER\"-*.snap | tail -n +$((KEEP + 1)) | while read -r old; do\n"
-                             "  rm -f \"$old\"\n"
-                             "  echo \"removed $old\"\n"
-                             "done\n"
-                             "ls -l\n";
+static const char script[] =
+    "set -eu\n"
+    "umask 077\n"
+    "cd " DIRECTORY "\n"
+    "rm -f .part*\n"
+    "saved() { ls -r \"$CLUSTER\"-*.snap 2>/dev/null; }\n"
+    "keep() { saved | tail -n +$(($1 + 1)) | while read -r old; do rm -f \"$old\"; echo \"removed $old$2\"; done; }\n"
+    "keep \"$KEEP\" ''\n"
+    "until said=$(consul snapshot save .part 2>&1); do\n"
+    "  echo \"$said\"\n"
+    "  rm -f .part*\n"
+    "  case $said in\n"
+    "  *'Unexpected response code'*) exit 1 ;;\n"
+    "  *'no space left on device'* | *'disk quota exceeded'*) ;;\n"
+    "  *) exit 1 ;;\n"
+    "  esac\n"
+    "  count=$(saved | wc -l)\n"
+    "  [ $count -gt 1 ] || { echo 'error: the claim is too small for a new snapshot'; exit 1; }\n"
+    "  keep $((count - 1)) ' to make room'\n"
+    "done\n"
+    "echo \"$said\"\n"
+    "size=$(($(wc -c <.part) / 1024 + 1))\n"
+    "mv .part \"$CLUSTER-$(date -u +%Y-%m-%dT%H%M%SZ).snap\"\n"
+    "keep \"$KEEP\" ''\n"
+    "ls -l\n"
+    "room=$({ df -Pk . | awk 'NR == 2 { print $4 }'; du -k \"$CLUSTER\"-*.snap; } |\n"
+    "  awk '{ sum += $1 } END { printf \"%.0f\", sum }') || exit 0\n"
+    "[ $((room / size)) -ge \"$KEEP\" ] ||\n"
+    "  echo \"warning: the claim has room for $((room / size)) snapshots of $size KiB, not for $KEEP\"\n";
 
 static cJSON *copy_at(const cJSON *object, const char *path)
 {

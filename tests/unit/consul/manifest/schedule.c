@@ -5,6 +5,7 @@
 
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/schedule.h"
+#include "support/run.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -135,4 +136,56 @@ Test(schedule, its_pods_run_as_the_servers_do_and_without_a_sidecar)
 		cr_expect_not_null(json_named(json_at(pods[i], "spec.imagePullSecrets"), "pull"));
 		cr_expect_str_eq(json_string_at(pods[i], "metadata.labels|sidecar.istio.io/inject"), "false");
 	}
+}
+
+/*
+ * Runs the job's script in a directory with the snapshots 1 to 4, where FIT files of 1 KiB fit. consul fails with
+ * FAILURE, if that is set. Prints what is left; the new snapshot is "new".
+ */
+static const char scene[] =
+    "mkdir \"$HOME/snapshots\"; cd \"$HOME/snapshots\"; for n in 1 2 3 4; do echo >consul-$n.snap; done\n"
+    "cd() { :; }; date() { echo new; }; files() { ls | wc -l; }\n"
+    "df() { printf 'title\\ndisk 0 0 %s\\n' $((FIT - $(files))); }; du() { echo $(files); }\n"
+    "consul() {\n"
+    "  echo >.part\n"
+    "  [ -z \"$FAILURE\" ] || { echo \"$FAILURE\" >&2; return 1; }\n"
+    "  [ $(files) -lt $FIT ] || { echo 'Error writing: no space left on device' >&2; return 1; }\n"
+    "}\n"
+    "(eval \"$0\"); echo \"exit $?:\" $(ls -A | sed 's/consul-//; s/.snap//')";
+
+static void expect_job(const char *keep, const char *fit, const char *failure, const char *end)
+{
+	_cleanup_json_secret_ cJSON *objects = schedule_render(&plain);
+	const cJSON *containers =
+	    json_at(object_of(objects, "CronJob"), "spec.jobTemplate.spec.template.spec.containers");
+	const cJSON *command = json_get(json_named(containers, SCHEDULE_CONTAINER), "command");
+	struct run_result result;
+
+	run_program(
+	    &(struct run_options){ .program = "/bin/sh",
+	                           .argv = RUN_ARGV("-c", scene, cJSON_GetStringValue(cJSON_GetArrayItem(command, 2))),
+	                           .environment = RUN_ARGV("CLUSTER=consul", keep, fit, failure) },
+	    &result);
+	cr_expect(str_ends_with(result.output, end), "%s %s:\n%s%s", keep, fit, result.output, result.error_output);
+	cr_expect_eq(strstr(result.output, "warning") != NULL, strstr(end, " KiB") != NULL, "%s", result.output);
+	run_result_release(&result);
+}
+
+Test(schedule, a_job_keeps_the_newest)
+{
+	expect_job("KEEP=3", "FIT=9", "FAILURE=", "exit 0: 3 4 new\n");
+}
+
+Test(schedule, a_job_makes_room_but_keeps_the_last_snapshot)
+{
+	expect_job("KEEP=2", "FIT=4", "FAILURE=", "exit 0: 4 new\n");
+	expect_job("KEEP=7", "FIT=3", "FAILURE=", "room for 3 snapshots of 1 KiB, not for 7\nexit 0: 3 4 new\n");
+	expect_job("KEEP=7", "FIT=1", "FAILURE=", "too small for a new snapshot\nexit 1: 4\n");
+}
+
+Test(schedule, other_failures_cost_no_snapshot)
+{
+	expect_job("KEEP=4", "FIT=9", "FAILURE=connection refused", "exit 1: 1 2 3 4\n");
+	expect_job("KEEP=4", "FIT=9", "FAILURE=Unexpected response code: 500 (no space left on device)",
+	           "exit 1: 1 2 3 4\n");
 }
