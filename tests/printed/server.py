@@ -19,6 +19,7 @@ RESOURCES = {
         ("pods", "Pod", True), ("services", "Service", True), ("secrets", "Secret", True), ("events", "Event", True),
         ("configmaps", "ConfigMap", True), ("serviceaccounts", "ServiceAccount", True), ("endpoints", "Endpoints", True),
         ("persistentvolumeclaims", "PersistentVolumeClaim", True), ("persistentvolumes", "PersistentVolume", False),
+        ("resourcequotas", "ResourceQuota", True),
         ("namespaces", "Namespace", False), ("nodes", "Node", False),
     ],
     "apps/v1": [

@@ -692,7 +692,7 @@ const struct finding_kind finding_kinds[] = {
 	  "For a cluster that deploy made, `kubectl consul deploy` creates its ServiceAccount and its ConfigMap "
 	  "again." },
 	{ "CON531", "rotation-unfinished", SEVERITY_WARNING, "A rotation has not finished",
-	  "`kubectl consul rotate` has begun to change the certificates, the CA or the gossip key, and has not "
+	  "A rotation has begun to change the certificates, the CA or the gossip key, and has not "
 	  "finished: it still runs, or it was interrupted. The cluster works, but it may still accept the old key or "
 	  "CA.\n\n"
 	  "`kubectl consul rotate certs` finishes a change of the certificates or of the CA; if the CA is your own, "
