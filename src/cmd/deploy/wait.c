@@ -66,8 +66,8 @@ static int look_at(struct waiting *waiting, struct look *ret_look, struct err *e
 {
 	int64_t deadline_ms = clock_sooner(waiting->deadline_ms, HANDLE_OBSERVE_MS);
 
-	if (handle_observe(waiting->handle, OBSERVE_LOGS, deadline_ms - clock_monotonic_ms(), &ret_look->snapshot,
-	                   err) < 0)
+	if (handle_observe(waiting->handle, OBSERVE_LOGS | OBSERVE_COMMITS | OBSERVE_SIGNALS,
+	                   deadline_ms - clock_monotonic_ms(), &ret_look->snapshot, err) < 0)
 		return -1;
 	assess(&ret_look->snapshot, &ret_look->assessment);
 	deploy_progress(&ret_look->snapshot, &ret_look->assessment, &ret_look->progress);

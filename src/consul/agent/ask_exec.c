@@ -18,8 +18,9 @@
  * The script uses curl or wget if the image has one, because each start of the CLI costs the server's container some 40
  * ms of CPU; else, and if that fails, the CLI. Address and token come from the container's environment, as for the CLI,
  * or the token from the first line of stdin. That token is in no argv: curl reads it from stdin, the CLI from its
- * environment, and wget is not used, since it can do neither. wget gets no timeout, on which some builds of busybox
- * crash. Each answer ends with a line "BOUNDARY NAME json|text STATUS".
+ * environment, and wget is not used, since it can do neither. HTTPS is left to the CLI unless the certificate is not
+ * verified. wget gets no timeout, on which some builds of busybox crash. Each answer ends with a line "BOUNDARY NAME
+ * json|text STATUS".
  */
 static const char script_head[] =
     "b=$0 k=$1\n"
@@ -29,15 +30,16 @@ static const char script_head[] =
     "for e; do export \"$e\"; done\n"
     "a=${CONSUL_HTTP_ADDR:-127.0.0.1:8500}\n"
     "case $a in *://*) ;; *) a=http://$a ;; esac\n"
-    "[ \"$CONSUL_HTTP_SSL\" = true ] && a=https\n"
+    "v=; [ \"$CONSUL_HTTP_SSL\" = true ] && a=https://${a#*://}\n"
+    "case $a,$CONSUL_HTTP_SSL_VERIFY in https://*,false) v=1 ;; esac\n"
     "t=${CONSUL_HTTP_TOKEN:+X-Consul-Token: $CONSUL_HTTP_TOKEN}\n"
     "if [ -n \"$CONSUL_HTTP_TOKEN_FILE\" ]; then g() { false; }\n"
-    "elif command -v curl >/dev/null; then g() { printf '%s\\n' \"$t\" | curl -fs -m 5 ${t:+-H @-} \"$1\"; }\n"
+    "elif command -v curl >/dev/null; then g() { printf '%s\\n' \"$t\" | curl -fs -m 5 ${v:+-k} ${t:+-H @-} \"$1\"; }\n"
     "elif [ \"$k\" = token ]; then g() { false; }\n"
-    "else g() { wget -q -O - ${t:+--header \"$t\"} \"$1\"; }; fi\n"
+    "else g() { wget -q -O - ${v:+--no-check-certificate} ${t:+--header \"$t\"} \"$1\"; }; fi\n"
     "ask() {\n"
     "n=$1 p=$2; shift 2\n"
-    "case $a in http://*)\n"
+    "case $v$a in http://*|1https://*)\n"
     "o=$(g \"$a$p\" 2>/dev/null) &&\n"
     "{ printf '%s\\n%s %s json 0\\n' \"$o\" \"$b\" \"$n\"; return; } ;;\n"
     "esac\n"

@@ -7,6 +7,8 @@
 
 /* For what may decide the verdict. An exec takes seconds on a busy node. */
 #define SIGNAL_MS ((int64_t)12 * 1000)
+/* The consul command starts three times, in a container that has too much to do. */
+#define CROWDED_MS ((int64_t)40 * 1000)
 /* Two times that differ by less are the same deadline. */
 #define SLACK_MS ((int64_t)50)
 
@@ -14,19 +16,20 @@ static int read_signals(struct handle *handle, unsigned wants, struct snapshot *
 {
 	static const struct {
 		unsigned wants; /* 0: always */
+		int64_t patience_ms;
 		int (*read)(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
 		            int64_t deadline_ms, struct err *err);
 	} readers[] = {
-		{ 0, signals_ask_crowded },
-		{ OBSERVE_STATUS, signals_ask_status },
-		{ OBSERVE_COMMITS, signals_watch_commits },
-		{ OBSERVE_SIGNALS, signals_ask_federation },
+		{ 0, CROWDED_MS, signals_ask_crowded },
+		{ OBSERVE_STATUS, SIGNAL_MS, signals_ask_status },
+		{ OBSERVE_COMMITS, SIGNAL_MS, signals_watch_commits },
+		{ OBSERVE_SIGNALS, SIGNAL_MS, signals_ask_federation },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(readers); i++)
 		if ((wants & readers[i].wants) == readers[i].wants &&
-		    readers[i].read(handle->client, &handle->access, snapshot, handle_in_ms(handle, SIGNAL_MS), err) <
-		        0)
+		    readers[i].read(handle->client, &handle->access, snapshot,
+		                    handle_in_ms(handle, readers[i].patience_ms), err) < 0)
 			return -1;
 	return 0;
 }

@@ -70,7 +70,7 @@ static const struct log_sign signs[] = {
 	COMPLAINS(COMPLAINT_TLS, "Non-TLS connection attempted with VerifyIncoming set", "",
 	          "another agent connects without TLS, and verify_incoming is on"),
 	COMPLAINS(COMPLAINT_GOSSIP, "memberlist", "probes failed, network may be misconfigured",
-	          "the network drops UDP on the gossip port; only TCP gets through"),
+	          "the network drops UDP on the gossip port, or an agent lacks CPU and answers too late"),
 	COMPLAINS(COMPLAINT_GOSSIP, "memberlist", "Refuting a suspect message",
 	          "other agents get no answers from this server in time: it lacks CPU, or the network drops packets"),
 	COMPLAINS(COMPLAINT_GOSSIP, "memberlist", "o installed keys could decrypt the message",

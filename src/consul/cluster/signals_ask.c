@@ -6,6 +6,7 @@
 
 #include "consul/agent/ask_way.h"
 #include "consul/agent/refusal.h"
+#include "consul/model/ports.h"
 #include "consul/model/value.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -36,6 +37,7 @@ const struct server *signals_leader(const struct snapshot *snapshot)
 struct asking {
 	const struct server *server;
 	const char *paths[2]; /* NULL: not asked */
+	bool is_plain;        /* on the HTTP port, also if the server was asked by HTTPS */
 	struct kube_tunnel *tunnel;
 	struct kube_tunnel_call calls[2];
 };
@@ -62,8 +64,10 @@ static void on_answer(void *context, struct kube_tunnel_call *call)
 static void start(struct kube_client *client, struct asking *asking, const char *token, int64_t deadline_ms,
                   size_t *left)
 {
+	const struct agent_settings *agent = &asking->server->agent;
+	const struct ask_endpoint plain = { .port = (uint16_t)(agent->http_port > 0 ? agent->http_port : PORT_HTTP) };
 	const struct kube_tunnel_options options =
-	    ask_tunnel_options(&asking->server->pod, ask_endpoint_of(&asking->server->agent), token);
+	    ask_tunnel_options(&asking->server->pod, asking->is_plain ? plain : ask_endpoint_of(agent), token);
 
 	asking->tunnel = kube_tunnel_open(client, &options);
 	for (size_t i = 0; i < ARRAY_SIZE(asking->calls); i++) {
@@ -117,13 +121,13 @@ static const struct server *find_speaker(const struct snapshot *snapshot)
 
 /* -------------------------------------------------------------------------------- too many connections */
 
-/* On the HTTPS port Consul closes such a connection without a word; then the exec after it tells. */
 static bool says_crowded(const struct err *err)
 {
 	return err->message && (strstr(err->message, "too many concurrent connections") ||
 	                        strstr(err->message, "with 429") || strstr(err->message, "response code: 429"));
 }
 
+/* On the HTTPS port Consul closes such a connection without a word. */
 static bool may_be_crowded(const struct err *err)
 {
 	return says_crowded(err) || (err->kind == ERR_UNREACHABLE && err->message &&
@@ -136,6 +140,31 @@ static bool any_plane(const struct view *view, bool (*has)(const struct err *err
 	return has(&view->self_err) || has(&view->members_err) || has(&view->peers_err);
 }
 
+/* Sets is_crowded. Where the answers leave a doubt, the HTTP port tells: both ports count the same connections. */
+static int find_crowded(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
+                        int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ struct asking *askings = xcalloc(snapshot->server_count + 1, sizeof(*askings));
+	size_t count = 0;
+	int status;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct server *server = &snapshot->servers[i];
+
+		server->view.is_crowded = any_plane(&server->view, says_crowded);
+		if (!server->view.is_crowded && access->via != ASK_EXEC && any_plane(&server->view, may_be_crowded))
+			askings[count++] =
+			    (struct asking){ .server = server, .paths = { "/v1/status/leader" }, .is_plain = true };
+	}
+	status = count > 0 ? ask_all(client, askings, count, NULL, deadline_ms, err) : 0;
+	for (size_t i = 0; i < count; i++) {
+		snapshot->servers[askings[i].server - snapshot->servers].view.is_crowded =
+		    says_crowded(&askings[i].calls[0].err);
+		asking_release(&askings[i]);
+	}
+	return status;
+}
+
 /* One server, as it is asked through its own address. */
 struct detour {
 	struct server *server;
@@ -146,7 +175,7 @@ struct detour {
 static void take_detour(struct detour *detour)
 {
 	struct view *view = &detour->server->view;
-	bool is_crowded = any_plane(view, says_crowded);
+	bool is_crowded = view->is_crowded;
 
 	if (detour->view.self_known) {
 		/* Where Consul only closed the connection, it was for the limit if another address is served. */
@@ -168,12 +197,13 @@ int signals_ask_crowded(struct kube_client *client, const struct access *access,
 	size_t count = 0;
 	int status = 0;
 
+	if (find_crowded(client, access, snapshot, deadline_ms, err) < 0)
+		return -1;
 	by_exec.via = ASK_EXEC;
 	for (size_t i = 0; i < snapshot->server_count; i++) {
 		struct server *server = &snapshot->servers[i];
 		struct detour *detour = &detours[count];
 
-		server->view.is_crowded = any_plane(&server->view, says_crowded);
 		if (!any_plane(&server->view, may_be_crowded) || access->via == ASK_TUNNEL || !server->pod.ip)
 			continue;
 		*detour = (struct detour){ .server = server, .agent = server->agent, .view = VIEW_INIT };

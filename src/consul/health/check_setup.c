@@ -38,7 +38,8 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct place *place)
 	_cleanup_free_ char *others = NULL;
 	struct finding *finding;
 
-	if (!place->running || server->pod.ready || diagnosis_has(diagnosis, SEVERITY_CRITICAL))
+	if (!place->running || server->pod.ready || server->view.is_crowded ||
+	    diagnosis_has(diagnosis, SEVERITY_CRITICAL))
 		return false;
 	others = unready_containers(&server->pod, server->container);
 	finding = diagnosis_add(diagnosis, "pod-not-ready", place, "pod %s is not ready, although Consul in it answers",
