@@ -21,6 +21,9 @@
 #define SETTLES_MS       ((int64_t)30 * 1000)
 #define LOOK_INTERVAL_MS ((int64_t)1000)
 #define TIMEOUT_MS       ((int64_t)15 * 60 * 1000)
+/* How often the progress of a copy is shown: on a terminal, and elsewhere. */
+#define REDRAW_MS ((int64_t)100)
+#define LINE_MS   ((int64_t)5000)
 
 struct recover_options {
 	bool yes;
@@ -41,7 +44,8 @@ static const struct option recover_option_table[] = {
 	       .complete = COMPLETE_FILE,
 	       .help =
 	           "Before any change, save a snapshot of Consul's data to this file. The file must not exist yet, and "
-	           "will contain all secrets of the cluster."),
+	           "will contain all secrets of the cluster. If the server makes no snapshot, as after a restart, its "
+	           "raft directory is saved as FILE.raft/POD.tar."),
 	OPTION(struct recover_options, force, OPTION_FLAG, "force",
 	       .help =
 	           "Recover without servers that may return or may have newer data: data that only they have is lost. "
@@ -57,6 +61,7 @@ struct recover_run {
 	struct recovery_look look;
 	bool saved;        /* --save is done */
 	bool has_snapshot; /* --snapshot is done */
+	int64_t shown_ms;  /* the progress of a copy */
 	bool begun;        /* something was, or may have been, changed */
 };
 
@@ -76,6 +81,7 @@ static struct recovery_act_options options_of(struct recover_run *run)
 	return (struct recovery_act_options){
 		.recovery = { .force = run->options->force },
 		.deadline_ms = run->base.deadline_ms,
+		.has_timeout = change_has_timeout(&run->base),
 		.tell = change_tell,
 		.tell_context = &run->telling,
 	};
@@ -83,17 +89,37 @@ static struct recovery_act_options options_of(struct recover_run *run)
 
 /* -------------------------------------------------------------------------------------------- carrying it out */
 
-static int save(struct recover_run *run, struct err *err)
+static void show_copied(void *context, uint64_t total)
+{
+	struct recover_run *run = context;
+	const struct recovery_server *best = run->look.recovery.best;
+	_cleanup_free_ char *done = NULL, *all = NULL, *text = NULL;
+
+	if (clock_monotonic_ms() < run->shown_ms + (run->base.live.term.is_tty ? REDRAW_MS : LINE_MS))
+		return;
+	run->shown_ms = clock_monotonic_ms();
+	done = size_text(total);
+	all = best->remains->raft_bytes > total ? size_text(best->remains->raft_bytes) : NULL;
+	text =
+	    xasprintf("copying the raft directory of %s: %s%s%s", best->name, done, all ? " of " : "", all ? all : "");
+	change_tell(&run->telling, &(struct act_event){ .kind = ACT_WAITING, .text = text });
+}
+
+static int save_raft(struct recover_run *run, const char *directory, struct err *err)
 {
 	const struct recovery_server *best = run->look.recovery.best;
+	const struct raft_copy copy = { .server = best->server,
+		                        .data_dir = best->remains->data_dir,
+		                        .directory = directory,
+		                        .on_bytes = show_copied,
+		                        .context = run };
 	_cleanup_free_ char *path = NULL, *shown = NULL;
 	uint64_t bytes = 0;
 
-	if (!run->options->directory || run->look.recovery.kind != RECOVERY_GO)
-		return 0;
-	if (raft_copy_save(run->base.handle->client, best->server, best->remains->data_dir, run->options->directory,
-	                   run->base.deadline_ms, &path, &bytes, err) < 0)
+	run->shown_ms = clock_monotonic_ms();
+	if (raft_copy_save(run->base.handle->client, &copy, run->base.deadline_ms, &path, &bytes, err) < 0)
 		return err_wrap(err, "cannot save the raft directory of %s", best->name);
+	term_live_clear(&run->base.live);
 	shown = str_visible(path, 0);
 	run->saved = true;
 	fprintf(run->base.context->output, "raft directory of %s saved: %s (%llu bytes)\n", best->name, shown,
@@ -102,16 +128,37 @@ static int save(struct recover_run *run, struct err *err)
 	return 0;
 }
 
-/* Without a leader the snapshot has the data of this one server. */
+static int save(struct recover_run *run, struct err *err)
+{
+	if (!run->options->directory || run->look.recovery.kind != RECOVERY_GO)
+		return 0;
+	return save_raft(run, run->options->directory, err);
+}
+
+/*
+ * Without a leader the snapshot has the data of this one server. If that has restarted since, it has not applied its
+ * log, and makes no snapshot: then its raft directory is the copy.
+ */
 static int save_backup(struct recover_run *run, struct err *err)
 {
 	const struct recovery *recovery = &run->look.recovery;
+	const struct cmd_context *context = run->base.context;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_free_ char *directory = NULL;
 
 	if (!run->options->backup_path || recovery->kind != RECOVERY_GO)
 		return 0;
 	if (save_snapshot_of(recovery->best->server, run->base.handle, run->options->backup_path, run->base.deadline_ms,
-	                     run->base.context->output, err) < 0)
-		return -1;
+	                     context->output, &failure) < 0) {
+		if (failure.kind != ERR_UNAVAILABLE && failure.kind != ERR_FORBIDDEN)
+			return err_move(err, &failure);
+		cmd_tell(context, "Warning: %s", failure.message);
+		cmd_tell(context, "Warning: %s is not written; the raft directory is the copy of the data instead",
+		         run->options->backup_path);
+		directory = xasprintf("%s.raft", run->options->backup_path);
+		if (!run->saved && save_raft(run, directory, err) < 0)
+			return -1;
+	}
 	run->has_snapshot = true;
 	return 0;
 }
@@ -221,6 +268,14 @@ static void tell_how_to_go_on(struct recover_run *run, struct err *err)
 	hint_to_go_on(run, words, err);
 }
 
+/* Each part of a recovery takes longer with more data. */
+static void renew_clock(struct recover_run *run)
+{
+	const struct recovery_server *best = run->look.recovery.best;
+
+	change_renew_clock(&run->base, best && best->remains ? ACT_LOAD_MS(best->remains->raft_bytes) : 0);
+}
+
 static int carry_out(struct recover_run *run, struct err *err)
 {
 	struct change_run *base = &run->base;
@@ -229,12 +284,14 @@ static int carry_out(struct recover_run *run, struct err *err)
 	int status;
 
 	change_begin_clock(base);
-	options = options_of(run);
+	renew_clock(run);
 	status = change_take_lease(base, err);
 	if (status == 0)
 		status = save(run, err);
 	if (status == 0)
 		status = save_backup(run, err);
+	renew_clock(run);
+	options = options_of(run);
 	if (status == 0)
 		status = recovery_act(&base->world, &options, &run->look.recovery, &run->begun, err);
 	term_live_clear(&base->live);
@@ -345,7 +402,7 @@ const struct command cmd_recover = {
 	    "Refused while there is a leader, while enough voters are alive, while a server may return with its data "
 	    "(its pod is Pending or restarts, or it was scaled away), or if newer data would be lost. In the last two "
 	    "cases --force continues, and says what it ignores. An interrupted run can be started again. --timeout is "
-	    "15m by default.\n\n"
+	    "15m by default, and more for much data.\n\n"
 	    "Exit codes: 0 done, or shown; 1 it failed; 4 refused by a safety rule; 124 timed out; 130 interrupted.",
 	.examples = "# Show what is left, and what would be done\n"
 	            "kubectl consul recover -n consul\n"

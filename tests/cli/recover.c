@@ -4,11 +4,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <criterion/criterion.h>
 
 #include "support/cluster_changes.h"
 #include "support/cluster_state.h"
+#include "util/file.h"
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -266,6 +269,67 @@ Test(recover, a_server_that_is_listed_as_leaving_at_the_very_end_joins_again)
 	cli_assert_says(&late.result, "consul-2 joins again");
 	cli_assert_says(&late.result, "HEALTHY consul/consul 3/3 voters");
 	play_end(&late);
+}
+
+Test(recover, without_a_snapshot_the_raft_directory_is_saved)
+{
+	static const char empty_tar[1024];
+	static const struct apiserver_route routes[] = {
+		{ .pod = "*", .path = "/v1/snapshot", .answer = { .status = 500, .body = "nothing new to snapshot" } },
+		{ 0 }
+	};
+	static const struct apiserver_exec execs[] = {
+		{ .pod = "*",
+		  .command = "*exec tar*",
+		  .answer = { .output = empty_tar, .output_length = sizeof(empty_tar) } },
+		{ .pod = "*", .command = "*od -An*" },
+		{ 0 },
+	};
+	struct play play = { .options = { .servers = lost, .leader = NO_LEADER, .min_quorum = 2 } };
+	char directory[] = "/tmp/recover-XXXXXX";
+	_cleanup_free_ char *file = file_join(mkdtemp(directory), "a.snap"), *raft = xasprintf("%s.raft", file);
+	_cleanup_free_ char *tar = file_join(raft, "consul-0.tar");
+
+	play_begin(&play);
+	apiserver_add(cluster_api(play.cluster), routes, execs, NULL);
+	cli_run_on(play.cluster, RUN_ARGV("recover", "--yes", "--snapshot", file), &play.result);
+	cr_expect_eq(play.result.exit_code, 0, "%s", play.result.error_output);
+	cli_assert_says(&play.result, "a.snap is not written; the raft directory is the copy");
+	cr_expect_eq(play.crashes, 1);
+	cr_expect(unlink(tar) == 0 && rmdir(raft) == 0 && rmdir(directory) == 0);
+	play_end(&play);
+}
+
+/* The StatefulSet, whose container takes variables from a Secret that does not exist. */
+static void on_set(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct play *play = context;
+	cJSON *set = cluster_statefulset(&play->cluster->state, "consul");
+	_cleanup_free_ char *text = NULL;
+
+	(void)request;
+	json_set(json_at(set, "spec.template.spec.containers")->child, "envFrom",
+	         cJSON_Parse("[{\"secretRef\":{\"name\":\"gone\"}}]"));
+	text = json_text_take(set);
+	answer->scratch.max = BUF_TEXT_MAX;
+	buf_adds(&answer->scratch, text);
+	answer->body = answer->scratch.data;
+}
+
+Test(recover, a_survivor_that_could_not_start_again_is_not_killed)
+{
+	struct play play = { .options = { .servers = lost, .leader = NO_LEADER } };
+	const struct apiserver_route routes[] = {
+		{ .method = "GET", .path = "*/statefulsets/consul", .make = on_set, .context = &play }, { 0 }
+	};
+
+	play_begin(&play);
+	apiserver_add(cluster_api(play.cluster), routes, NULL, NULL);
+	cli_run_on(play.cluster, RUN_ARGV("recover", "--yes"), &play.result);
+	cr_expect_eq(play.result.exit_code, 4, "%s", play.result.error_output);
+	cli_assert_says(&play.result, "consul-0 would not come back: secret/gone does not exist");
+	cr_expect_eq(play.crashes, 0);
+	play_end(&play);
 }
 
 Test(recover, a_crash_that_is_refused)

@@ -148,7 +148,8 @@ static int begin_file(struct tar *tar, uint64_t size, struct err *err)
 	_cleanup_free_ char *name = tar->next_name ? TAKE(tar->next_name) : read_name(tar->block);
 
 	tar->kind = TAR_FILE;
-	if (tar->block[TYPE_AT] != '0' && tar->block[TYPE_AT] != '\0')
+	if (tar->block[TYPE_AT] != '0' && tar->block[TYPE_AT] != '\0' &&
+	    !(tar->has_directories && tar->block[TYPE_AT] == '5'))
 		return fail_for_type(name, err);
 	if (tar->has_next_size)
 		size = tar->next_size;

@@ -30,6 +30,7 @@ enum tar_kind { TAR_FILE, TAR_PAX, TAR_LONG_NAME };
 struct tar {
 	const struct tar_events *events;
 	void *context;
+	bool has_directories; /* they are entries without data; else they are an error */
 	enum tar_state state; /* TAR_END: the archive is whole */
 	enum tar_kind kind;
 	bool had_zero_block;

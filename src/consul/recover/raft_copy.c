@@ -4,140 +4,231 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <openssl/evp.h>
-
 #include "backup_file.h"
 #include "backup_tar.h"
+#include "bolt_head.h"
 #include "consul/agent/shell.h"
 #include "kube/stream/exec.h"
 #include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-/* A server without a leader writes its vote at every election, every 1 to 10 s: most copies fit in between. */
-#define TRIES      8
-#define SUM_LENGTH 64 /* hexadecimal digits of a SHA-256 */
+/* A head is read in milliseconds, and a vote comes every 1 to 10 s. */
+#define HEAD_TRIES 30
+/* Without a leader the log changes only if raft compacts it. */
+#define COPY_TRIES 3
 
-/* Exit codes of the script. */
+/* Exit codes of the scripts. */
 enum { EXIT_NO_DIRECTORY = 66, EXIT_NO_PROGRAM = 69 };
 
-/* $1: the data directory. The first line on stderr is the sum. */
+/* $1: the data directory. */
 static const char script[] = "cd \"$1\" && [ -d raft ] || exit 66\n"
-                             "command -v tar >/dev/null && command -v sha256sum >/dev/null || exit 69\n"
+                             "command -v tar >/dev/null || exit 69\n"
                              "set -- raft; [ ! -e node-id ] || set -- node-id raft\n"
-                             "s=$(tar -cf - \"$@\" 2>/dev/null | sha256sum); echo \"${s%% *}\" >&2\n"
                              "exec tar -cf - \"$@\"\n";
+
+/* Where the two log stores keep the votes. */
+static const char *const stores[] = { "raft/raft.db", "raft/wal/wal-meta.db" };
+
+/* The heads of the stores at one moment each. */
+struct heads {
+	struct buf printed[ARRAY_SIZE(stores)];
+	struct bolt_head of[ARRAY_SIZE(stores)];
+};
+
+static void heads_release(struct heads *heads)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(stores); i++)
+		buf_release(&heads->printed[i]);
+}
 
 struct copying {
 	struct kube_client *client;
-	const struct server *server;
-	const char *data_dir;
+	const struct raft_copy *what;
 	int64_t deadline_ms;
 	struct backup_file *file;
-	EVP_MD_CTX *digest;
 	uint64_t bytes;       /* that came */
-	bool has_failed_here; /* the disk */
+	bool has_failed_here; /* the disk, or the archive */
+
+	/* One try. */
+	struct tar tar;
+	const struct heads *heads;    /* from before it */
+	const struct bolt_head *head; /* of the entry that arrives; NULL: it is no store */
+	uint64_t offset;              /* in that entry */
+	unsigned char *piece;         /* what tar is being fed */
 };
+
+static int fail_exec(const struct copying *copying, struct kube_exec *exec, const char *what, struct err *err)
+{
+	_cleanup_free_ char *words = shell_last_words(buf_text(&exec->error_output), exec->error_output.len);
+	const char *pod = copying->what->server->name, *data_dir = copying->what->data_dir;
+
+	if (err_is_set(&exec->err) && copying->has_failed_here)
+		return err_move(err, &exec->err);
+	if (err_is_set(&exec->err))
+		return shell_fail(copying->client, copying->what->server, "a copy of its data", &exec->err, err);
+	if (exec->exit_code == EXIT_NO_DIRECTORY)
+		return err_set(err, ERR_FAILED, "pod %s: directory %s/raft does not exist", pod, data_dir);
+	if (exec->exit_code != EXIT_NO_PROGRAM)
+		return err_set(err, ERR_FAILED, "pod %s: %s of %s/raft failed with exit code %d: %s", pod, what,
+		               data_dir, exec->exit_code, words);
+	err_set(err, ERR_FAILED, "pod %s: a copy needs tar, dd and od in the container", pod);
+	return err_hint(err,
+	                "omit --save, and copy the data in another way: kubectl debug or a snapshot of the volume");
+}
+
+/* -------------------------------------------------------------------------------------------- heads */
+
+static int read_head_once(const struct copying *copying, size_t store, struct heads *heads, struct err *err)
+{
+	const struct server *server = copying->what->server;
+	_cleanup_free_ char *path = file_join(copying->what->data_dir, stores[store]);
+	const char *const argv[] = { "sh", "-c", bolt_head_script, "sh", path, NULL };
+	_cleanup_(kube_exec_release) struct kube_exec exec = kube_exec_in(&server->pod, server->container, argv);
+
+	if (kube_exec_perform(copying->client, &exec, 1, copying->deadline_ms, err) < 0)
+		return -1;
+	/* The script has followed a page that was overwritten. */
+	if (exec.err.kind == ERR_TOO_LARGE)
+		return err_set(err, ERR_CONFLICT, "pod %s: %s: it was written to meanwhile", server->name, path);
+	if (err_is_set(&exec.err) || exec.exit_code != 0)
+		return fail_exec(copying, &exec, "a read", err);
+	buf_release(&heads->printed[store]);
+	heads->printed[store] = exec.output;
+	exec.output = (struct buf)BUF_TEXT;
+	if (bolt_head_read(&heads->printed[store], &heads->of[store], err) < 0)
+		return err_wrap(err, "pod %s: %s", server->name, path);
+	return 0;
+}
+
+static int read_heads(const struct copying *copying, struct heads *heads, struct err *err)
+{
+	for (size_t store = 0; store < ARRAY_SIZE(stores); store++)
+		for (int tries = 1; read_head_once(copying, store, heads, err) < 0; tries++) {
+			if (err->kind != ERR_CONFLICT || tries == HEAD_TRIES)
+				return -1;
+			err_release(err);
+		}
+	return 0;
+}
+
+/* -------------------------------------------------------------------------------------- the archive */
+
+static int on_entry(void *context, const char *name, uint64_t size, struct err *err)
+{
+	struct copying *copying = context;
+
+	(void)size;
+	(void)err;
+	copying->head = NULL;
+	copying->offset = 0;
+	for (size_t i = 0; i < ARRAY_SIZE(stores); i++)
+		if (str_equal(name, stores[i]))
+			copying->head = &copying->heads->of[i];
+	return 0;
+}
+
+static int on_data(void *context, const void *data, size_t length, struct err *err)
+{
+	struct copying *copying = context;
+
+	(void)err;
+	if (copying->head)
+		bolt_head_put(copying->head, copying->offset,
+		              copying->piece + ((const unsigned char *)data - copying->piece), length);
+	copying->offset += length;
+	return 0;
+}
+
+static int on_entry_end(void *context, struct err *err)
+{
+	(void)context;
+	(void)err;
+	return 0;
+}
 
 /* A kube_sink. */
 static int take(void *context, const void *data, size_t length, struct err *err)
 {
 	struct copying *copying = context;
+	_cleanup_free_ unsigned char *piece = xmalloc(length + 1);
 
-	if (EVP_DigestUpdate(copying->digest, data, length) != 1)
-		abort();
+	copying->piece = memcpy(piece, data, length);
 	copying->bytes += length;
-	if (backup_file_write(copying->file, data, length, err) == 0)
+	if (copying->what->on_bytes)
+		copying->what->on_bytes(copying->what->context, copying->bytes);
+	if (tar_feed(&copying->tar, piece, length, err) < 0)
+		err_wrap(err, "the copy of pod %s is incomplete", copying->what->server->name);
+	else if (backup_file_write(copying->file, piece, length, err) == 0)
 		return 0;
 	copying->has_failed_here = true;
 	return -1;
 }
 
-static void finish_sum(struct copying *copying, char *ret_sum)
+/* GNU tar exits with 1 after a vote, and also if a file was removed. */
+static int run_tar(struct copying *copying, bool *ret_whole, struct err *err)
 {
-	unsigned char sum[EVP_MAX_MD_SIZE];
-	unsigned length = 0;
+	const struct server *server = copying->what->server;
+	const char *const argv[] = { "sh", "-c", script, "sh", copying->what->data_dir, NULL };
+	_cleanup_(kube_exec_release) struct kube_exec exec = kube_exec_in(&server->pod, server->container, argv);
+	const char *said;
 
-	if (EVP_DigestFinal_ex(copying->digest, sum, &length) != 1 || length * 2 != SUM_LENGTH)
-		abort();
-	for (size_t i = 0; i < length; i++)
-		snprintf(ret_sum + 2 * i, 3, "%02x", sum[i]);
-}
-
-static int fail_exit(const struct copying *copying, const struct kube_exec *exec, struct err *err)
-{
-	_cleanup_free_ char *words = shell_last_words(buf_text(&exec->error_output), exec->error_output.len);
-	const char *pod = copying->server->name;
-
-	switch (exec->exit_code) {
-	case EXIT_NO_DIRECTORY:
-		return err_set(err, ERR_FAILED, "pod %s: directory %s/raft does not exist", pod, copying->data_dir);
-	case EXIT_NO_PROGRAM:
-		err_set(err, ERR_FAILED, "pod %s: a copy needs tar and sha256sum in the container", pod);
-		return err_hint(
-		    err, "omit --save, and copy the data in another way: kubectl debug or a snapshot of the volume");
-	default:
-		return err_set(err, ERR_FAILED, "pod %s: tar of %s/raft failed with exit code %d: %s", pod,
-		               copying->data_dir, exec->exit_code, words);
-	}
-}
-
-/* *ret_same: the copy has the sum of the first run. GNU tar also exits with 1 if the server wrote meanwhile. */
-static int take_outcome(struct copying *copying, struct kube_exec *exec, bool *ret_same, struct err *err)
-{
-	char sum[SUM_LENGTH + 1];
-
-	if (err_is_set(&exec->err) && copying->has_failed_here)
-		return err_move(err, &exec->err);
-	if (err_is_set(&exec->err))
-		return shell_fail(copying->client, copying->server, "a copy of its data", &exec->err, err);
-	finish_sum(copying, sum);
-	*ret_same = exec->exit_code == 0 && str_starts_with(buf_text(&exec->error_output), sum);
-	if (exec->exit_code == 0 || strstr(buf_text(&exec->error_output), "changed as we read it"))
-		return 0;
-	return fail_exit(copying, exec, err);
-}
-
-static int copy_once(struct copying *copying, bool *ret_same, struct err *err)
-{
-	const char *const argv[] = { "sh", "-c", script, "sh", copying->data_dir, NULL };
-	_cleanup_(kube_exec_release) struct kube_exec exec =
-	    kube_exec_in(&copying->server->pod, copying->server->container, argv);
-
-	if (backup_file_restart(copying->file, err) < 0)
-		return -1;
-	if (EVP_DigestInit_ex(copying->digest, EVP_sha256(), NULL) != 1)
-		abort();
-	copying->bytes = 0;
 	exec.sink = take;
 	exec.sink_context = copying;
 	if (kube_exec_perform(copying->client, &exec, 1, copying->deadline_ms, err) < 0)
 		return -1;
-	return take_outcome(copying, &exec, ret_same, err);
+	said = buf_text(&exec.error_output);
+	*ret_whole = !strstr(said, "removed before we read it") && !strstr(said, "shrank by");
+	if (err_is_set(&exec.err) ||
+	    (exec.exit_code != 0 && !(exec.exit_code == 1 && (!*ret_whole || strstr(said, "changed as we read it")))))
+		return fail_exec(copying, &exec, "tar", err);
+	if (copying->tar.state != TAR_END)
+		return err_set(err, ERR_INVALID, "the copy of pod %s is incomplete: its tar has no end", server->name);
+	return 0;
+}
+
+static int copy_once(struct copying *copying, bool *ret_whole, struct err *err)
+{
+	static const struct tar_events events = { on_entry, on_data, on_entry_end };
+	_cleanup_(heads_release) struct heads before = { 0 }, after = { 0 };
+	int status;
+
+	if (backup_file_restart(copying->file, err) < 0 || read_heads(copying, &before, err) < 0)
+		return -1;
+	copying->bytes = 0;
+	copying->heads = &before;
+	copying->tar = (struct tar)TAR_INIT(&events, copying);
+	copying->tar.has_directories = true;
+	status = run_tar(copying, ret_whole, err);
+	tar_release(&copying->tar);
+	copying->heads = NULL;
+	if (status < 0 || read_heads(copying, &after, err) < 0)
+		return -1;
+	for (size_t i = 0; i < ARRAY_SIZE(stores); i++)
+		*ret_whole &= bolt_head_has_same_log(&before.of[i], &after.of[i]);
+	return 0;
 }
 
 static int copy(struct copying *copying, struct err *err)
 {
-	bool is_same = false;
+	for (int i = 0; i < COPY_TRIES; i++) {
+		bool is_whole = false;
 
-	for (int i = 0; i < TRIES && !is_same; i++)
-		if (copy_once(copying, &is_same, err) < 0)
-			break;
-	if (err->kind == ERR_TIMEOUT && copying->bytes > 0)
-		err_hint(err, "received %" PRIu64 " bytes: allow more time with --timeout", copying->bytes);
-	if (is_same || err_is_set(err))
-		return is_same ? 0 : -1;
-	err_set(err, ERR_CONFLICT, "pod %s: %s/raft changed during each of %d copies", copying->server->name,
-	        copying->data_dir, TRIES);
-	return err_hint(
-	    err,
-	    "a server without a leader writes its vote at every election: try again, or take a snapshot of the volume");
+		if (copy_once(copying, &is_whole, err) == 0 && is_whole)
+			return 0;
+		if (err->kind == ERR_TIMEOUT && copying->bytes > 0)
+			err_hint(err, "received %" PRIu64 " bytes: allow more time with --timeout", copying->bytes);
+		if (err_is_set(err))
+			return -1;
+	}
+	err_set(err, ERR_CONFLICT, "pod %s: the log in %s/raft changed during each of %d copies",
+	        copying->what->server->name, copying->what->data_dir, COPY_TRIES);
+	return err_hint(err, "a log grows only if there is a leader: check the plan again, without --yes");
 }
 
 /* ---------------------------------------------------------------------------------------- directory */
@@ -150,14 +241,14 @@ static int make_directory(const char *directory, bool *ret_made, struct err *err
 	return err_set(err, ERR_CONFIG, "cannot create directory %s: %s", directory, strerror(errno));
 }
 
-int raft_copy_save(struct kube_client *client, const struct server *server, const char *data_dir, const char *directory,
-                   int64_t deadline_ms, char **ret_path, uint64_t *ret_bytes, struct err *err)
+int raft_copy_save(struct kube_client *client, const struct raft_copy *what, int64_t deadline_ms, char **ret_path,
+                   uint64_t *ret_bytes, struct err *err)
 {
+	const struct server *server = what->server;
+	const char *directory = what->directory;
 	_cleanup_free_ char *name = xasprintf("%s.tar", server->name), *path = file_join(directory, name);
 	struct backup_file file = BACKUP_FILE_INIT;
-	struct copying copying = {
-		.client = client, .server = server, .data_dir = data_dir, .deadline_ms = deadline_ms, .file = &file
-	};
+	struct copying copying = { .client = client, .what = what, .deadline_ms = deadline_ms, .file = &file };
 	bool has_made;
 	int status;
 
@@ -167,14 +258,12 @@ int raft_copy_save(struct kube_client *client, const struct server *server, cons
 		return err_set(err, ERR_NOT_FOUND, "pod %s: there is no Consul container to copy from", server->name);
 	if (make_directory(directory, &has_made, err) < 0)
 		return -1;
-	copying.digest = EVP_MD_CTX_new();
 	status = backup_file_open(&file, path, err);
 	if (status == 0)
 		status = copy(&copying, err);
 	if (status == 0)
 		status = backup_file_keep(&file, err);
 	backup_file_release(&file);
-	EVP_MD_CTX_free(copying.digest);
 	if (status == 0) {
 		*ret_path = TAKE(path);
 		*ret_bytes = copying.bytes;

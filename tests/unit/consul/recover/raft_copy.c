@@ -20,13 +20,62 @@ static char *target; /* directory of the copy */
 static char *path;
 static uint64_t bytes;
 
+enum { PAGE = 4096, PAGES = 8, LOG_PAGE = 6 };
+
+static void put_number(unsigned char *at, uint64_t number, size_t size)
+{
+	for (size_t i = 0; i < size; i++)
+		at[i] = (unsigned char)(number >> (8 * i));
+}
+
+/* An element of the root page: a bucket with a name of four letters, its own root page, and one byte of content. */
+static void put_bucket(unsigned char *root, size_t index, const char *name, uint64_t page, uint64_t content)
+{
+	unsigned char *element = root + 16 + 16 * index;
+
+	put_number(element + 4, 100 + 50 * index, 4);
+	put_number(element + 8, 4, 4);
+	put_number(element + 12, 17, 4);
+	memcpy(element + 100 + 50 * index, name, 4);
+	put_number(element + 104 + 50 * index, page, 8);
+	put_number(element + 120 + 50 * index, content, 1);
+}
+
+/* A BoltDB file after this transaction, from the format's description. Its root and freelist take turns between two
+ * places. */
+static void write_store(const char *name, uint64_t transaction, uint64_t log_page)
+{
+	static unsigned char pages[PAGES][PAGE];
+	_cleanup_free_ char *file_path = file_join(scene.directory, name);
+	FILE *file = fopen(file_path, "w");
+
+	memset(pages, 0, sizeof(pages));
+	for (uint64_t id = 0; id < PAGES; id++)
+		put_number(pages[id], id, 8);
+	for (uint64_t number = transaction - 1; number <= transaction; number++) {
+		unsigned char *meta = pages[number % 2], *root = pages[2 + number % 2];
+
+		put_number(meta + 16, 0xED0CDAED, 4);
+		put_number(meta + 24, PAGE, 4);
+		put_number(meta + 32, 2 + number % 2, 8);
+		put_number(meta + 48, 4 + number % 2, 8);
+		put_number(meta + 64, number, 8);
+		put_number(root + 8, 2, 2);
+		put_number(root + 10, 2, 2);
+		put_bucket(root, 0, "conf", 0, number);
+		put_bucket(root, 1, "logs", log_page, 0);
+		put_number(pages[4 + number % 2] + 16, number, 8);
+	}
+	cr_assert(file && fwrite(pages, sizeof(pages), 1, file) == 1 && fclose(file) == 0);
+}
+
 static void set_up(void)
 {
 	shell_scene_start(&scene);
 	target = file_join(scene.directory, "copy");
 	path = NULL;
 	shell_scene_mkdir(&scene, "data/raft");
-	shell_scene_write(&scene, "data/raft/raft.db", "the log");
+	write_store("data/raft/raft.db", 10, LOG_PAGE);
 	shell_scene_write(&scene, "data/node-id", "an id");
 	shell_scene_mkdir(&scene, "data/serf");
 }
@@ -43,10 +92,13 @@ TestSuite(raft_copy, .init = set_up, .fini = tear_down, .timeout = 300);
 static int save_within(int64_t milliseconds)
 {
 	struct reality *reality = &scene.reality;
+	const struct raft_copy copy = { .server = &reality->seen.servers[0],
+		                        .data_dir = scene.data_dir,
+		                        .directory = target };
 
 	err_release(&reality->err);
-	return raft_copy_save(reality->client, &reality->seen.servers[0], scene.data_dir, target,
-	                      clock_monotonic_ms() + milliseconds, &path, &bytes, &reality->err);
+	return raft_copy_save(reality->client, &copy, clock_monotonic_ms() + milliseconds, &path, &bytes,
+	                      &reality->err);
 }
 
 static void expect_saved(void)
@@ -100,7 +152,6 @@ Test(raft_copy, has_the_raft_directory_and_the_id)
 	expect_listed("node-id\nraft/\nraft/raft.db\n");
 	cr_assert_eq(stat(target, &info), 0);
 	cr_expect_eq(info.st_mode & 0777, 0700);
-	cr_expect_eq(scene.scripts, 1);
 }
 
 Test(raft_copy, goes_without_an_id)
@@ -113,35 +164,72 @@ Test(raft_copy, goes_without_an_id)
 	expect_listed("raft/\nraft/raft.db\n");
 }
 
-Test(raft_copy, begins_again_when_the_server_wrote_meanwhile)
+/* The store in the copy has these pages as the file of this name has them. */
+static void expect_pages(const char *store, const char *name, const char *pages)
 {
-	shell_scene_run_scripts(&scene);
-	/* The second of two runs comes upon another file, the first time. */
-	put_tar("/bin/tar \"$@\"\n"
-	        "[ -e \"${0%/*}/wrote\" ] || { echo >\"${0%/*}/wrote\"\n"
-	        "echo 'the longer log' >raft/raft.db; }\n");
-	expect_saved();
-	cr_expect_eq(scene.scripts, 2);
+	_cleanup_free_ char *script =
+	    xasprintf("cd %s && tar -xf %s && for p in %s; do cmp -i $((p * %d)) -n %d %s %s || exit; done",
+	              scene.directory, path, pages, PAGE, PAGE, store, name);
+	struct run_result result;
+
+	run_program(&(struct run_options){ .program = "/bin/sh", .argv = RUN_ARGV("-c", script) }, &result);
+	cr_expect_eq(result.exit_code, 0, "%s%s", result.output, result.error_output);
+	run_result_release(&result);
 }
 
-Test(raft_copy, gives_up_on_a_server_that_keeps_writing)
+Test(raft_copy, votes_during_the_copy_are_taken_back)
 {
 	shell_scene_run_scripts(&scene);
-	replace_string(&scene.prologue, xstrdup("sha256sum() { echo \"0123  -\"; }\n"));
-	expect_failure(save_within(SCENE_LONG_MS), ERR_CONFLICT, "/data/raft changed during each of 8 copies");
-	cr_expect_eq(scene.scripts, 8);
-	cr_expect(strstr(scene.reality.err.hint, "at every election"), "%s", scene.reality.err.hint);
-	/* GNU tar says it itself. */
-	replace_string(&scene.prologue, xstrdup(""));
-	put_tar("echo 'tar: raft/raft.db: file changed as we read it' >&2\nexit 1\n");
-	expect_failure(save_within(SCENE_LONG_MS), ERR_CONFLICT, "changed during each");
+	shell_scene_mkdir(&scene, "data/raft/wal");
+	write_store("data/raft/wal/wal-meta.db", 10, LOG_PAGE);
+	write_store("before", 10, LOG_PAGE);
+	write_store("later", 15, LOG_PAGE);
+	put_tar("cp ../later raft/raft.db; cp ../later raft/wal/wal-meta.db; /bin/tar \"$@\"\n"
+	        "echo 'tar: raft/raft.db: file changed as we read it' >&2; exit 1\n");
+	expect_saved();
+	expect_pages("raft/raft.db", "before", "0 1 2 4 6");
+	expect_pages("raft/wal/wal-meta.db", "before", "0 1 2 4 6");
+}
+
+Test(raft_copy, begins_again_when_the_log_has_changed)
+{
+	shell_scene_run_scripts(&scene);
+	write_store("later", 15, LOG_PAGE + 1);
+	put_tar("/bin/tar \"$@\"; cp ../later raft/raft.db\n");
+	expect_saved();
+	expect_pages("raft/raft.db", "later", "0 1 3 5 7");
+}
+
+Test(raft_copy, gives_up_on_a_log_that_keeps_changing)
+{
+	shell_scene_run_scripts(&scene);
+	write_store("other", 15, LOG_PAGE + 1);
+	put_tar("/bin/tar \"$@\"; mv raft/raft.db ../x; mv ../other raft/raft.db; mv ../x ../other\n");
+	expect_failure(save_within(SCENE_LONG_MS), ERR_CONFLICT, "/data/raft changed during each of 3 copies");
+}
+
+Test(raft_copy, reads_the_head_again_if_a_vote_comes_in_between)
+{
+	shell_scene_run_scripts(&scene);
+	write_store("later", 15, LOG_PAGE);
+	replace_string(&scene.prologue,
+	               xasprintf("dd() { command dd \"$@\"; cp %s/later \"$f\"; }\n", scene.directory));
+	expect_saved();
+	expect_pages("raft/raft.db", "later", "0 1 3 5 6");
+}
+
+Test(raft_copy, an_archive_without_its_end_is_not_kept)
+{
+	shell_scene_run_scripts(&scene);
+	put_tar("/bin/tar \"$@\" | head -c 5120\n");
+	expect_failure(save_within(SCENE_LONG_MS), ERR_INVALID, "its tar has no end");
 }
 
 Test(raft_copy, says_what_is_missing)
 {
 	shell_scene_run_scripts(&scene);
-	replace_string(&scene.prologue, xstrdup("command() { [ \"$2\" != sha256sum ]; }\n"));
-	expect_failure(save_within(SCENE_LONG_MS), ERR_FAILED, "needs tar and sha256sum");
+	replace_string(&scene.prologue, xstrdup("command() { [ \"$2\" != od ]; }\n"));
+	expect_failure(save_within(SCENE_LONG_MS), ERR_FAILED, "needs tar, dd and od");
 	replace_string(&scene.prologue, xstrdup(""));
 	put_tar("echo 'tar: raft/raft.db: Permission denied' >&2\nexit 2\n");
 	expect_failure(save_within(SCENE_LONG_MS), ERR_FAILED,
@@ -189,8 +277,11 @@ Test(raft_copy, an_incomplete_copy_is_not_kept)
 		  .answer = { .end = EXEC_FAILURE, .text = "exec: \\\"sh\\\": executable file not found in $PATH" } },
 		{ 0 },
 	};
-	static const struct apiserver_exec hangs[] = { { .pod = "*", .answer = { .output = "half", .end = EXEC_HANG } },
-		                                       { 0 } };
+	static const struct apiserver_exec hangs[] = {
+		{ .pod = "*", .command = "*exec tar*", .answer = { .output = "half", .end = EXEC_HANG } },
+		{ .pod = "*" },
+		{ 0 }
+	};
 	int64_t ms = PATIENCE_SHORT_MS;
 
 	apiserver_add(scene.reality.server, NULL, rows, NULL);
