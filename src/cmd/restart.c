@@ -143,7 +143,8 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	if (pods->count > 0 || options->older_than ||
 	    !(snapshot_has_held_update(&snapshot) || snapshot.owner.is_rolling)) {
 		time = clock_format_rfc3339(change.goal.created_before);
-		change.again = again = xasprintf("restart%s --older-than %s", names, time);
+		again = xasprintf("restart%s --older-than %s", names, time);
+		change.again = again;
 		return change_run(context, &change, err);
 	}
 	/* By template alone, so that a second run leaves out the servers that have the update. */

@@ -72,6 +72,8 @@ static void add_gone(struct recovering *recovering, const struct peer *peer, con
 
 	row->why = xstrdup(why);
 	take_peer(row, peer);
+	if (str_equal(peer->id, peer->address)) /* the id is not known */
+		replace_string(&row->id, NULL);
 }
 
 /* The server was scaled away, or runs elsewhere. A server that has left may return: one that reboots leaves, too. */
