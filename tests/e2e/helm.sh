@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# A release with ACLs, as a user of HashiCorp's chart meets the plugin: every command with no option but -n, Helm 3 and 4 after a
+# scale, and a lost quorum, in which no token works. Updates are in helm_upgrade.sh.
+# shellcheck source=tests/e2e/helm/lib.sh
+source "$(dirname "$0")/helm/lib.sh"
+
+new_namespace helm
+install_release
+expect 'health reads the token of the chart' 0 '^HEALTHY' '3/3 voters'
+check 'and says so once' test "$(grep -c 'ACL token in secret/m-consul-bootstrap-acl-token' <<<"$err")" = 1
+
+# ------------------------------------------------------------------------------------------------ without --name
+
+finds() { # PATTERN COMMAND ARGUMENT…
+	plugin_until 0 "${@:2}" </dev/null
+	expect "$2 finds the servers" 0 "$1"
+}
+finds '^HEALTHY' status -n "$namespace"
+finds "$servers-2 .*alive" exec -n "$namespace" members
+finds 'Success' exec -n "$namespace" kv put kept yes
+finds 'Consul agent running' logs -n "$namespace" --tail 1000
+finds 'nothing to reap' reap -n "$namespace" --yes
+finds "replace $servers-0" restart -n "$namespace" --dry-run
+finds "$servers-[012]" failover -n "$namespace" --dry-run
+finds "$scratch/saved.snap" snapshot save "$scratch/saved.snap" -n "$namespace"
+finds '^version' upgrade -n "$namespace"
+check 'shell finds the servers' grep "$servers-2 .*alive" <(
+	script -qec "'$KUBECTL_CONSUL' shell -n $namespace" /dev/null <<<$'consul members\nexit\n')
+kc recover
+expect 'recover finds the servers' 4 'the cluster has a leader'
+kc uninstall --yes
+expect 'uninstall leaves them to Helm' 1 'helm uninstall'
+"$KUBECTL_CONSUL" ui -n "$namespace" --no-browser >"$scratch/ui" 2>&1 &
+ui_pid=$!
+check 'ui finds the servers' until_true 120 grep -q 'token in secret/m-consul-bootstrap-acl-token' "$scratch/ui"
+kill "$ui_pid"
+wait "$ui_pid"
+
+kc upgrade registry.example/consul:latest
+expect "upgrade prints the owner's way" 4 'Helm release m owns' \
+	'helm upgrade m .* --version 0.1.0 .*server.image=registry.example/consul:latest,server.updatePartition=3' \
+	'2. kubectl consul restart' 'server.updatePartition=0'
+kc rotate certs
+expect "rotate prints the owner's way" 4 'Helm release m owns' 'helm upgrade m '
+kc deploy --image "$E2E_IMAGE" --dry-run
+expect 'deploy names the release' 0 'Helm release m runs Consul servers' 'a second, empty cluster'
+
+role_for "nosecret-$$" portforward exec
+plugin scale 5 -n "$namespace" --dry-run --as "nosecret-$$"
+expect 'without a token scale says that' 4 'no token was given, and you may not get secret/m-consul-bootstrap-acl-token'
+check 'and does not wait' lacks 'waiting'
+
+# ------------------------------------------------------------------------------------------------------- scale
+
+kc scale 4 --force --yes --timeout 8m
+expect 'scale names the owner' 0 'Helm release m owns the StatefulSet, and has replicas: 3' 'fails halfway'
+check 'before and after its steps' test "$(grep -c 'server.replicas=4,server.updatePartition=4' <<<"$out")" = 2
+kc_until 0 health
+expect 'health warns of the other number' 0 'CON542 .*replicas: 4, but Helm release m has 3'
+fails_with_conflict() { ! set_values server.replicas=3 >"$scratch/helm.out" 2>&1 && grep conflict "$scratch/helm.out"; }
+check 'Helm 4 fails with a conflict, as the note says' fails_with_conflict
+major=3
+check 'Helm 3 goes back to three, and holds an update' set_values server.updatePartition=3,server.logLevel=debug
+check 'health warns of min_quorum' until_true 300 now_says 'CON544 .*min_quorum is 3' health
+expect 'and advises restart for the update' 0 'CON523' 'next +kubectl consul restart'
+check 'and no edit of the StatefulSet' lacks 'kubectl (patch|edit)'
+kc_until 0 restart --dry-run
+expect 'restart plans the update' 0 "replace $servers-0" 'OnDelete during this run'
+
+the_rest_is_long 'a release that has lost its quorum'
+
+kc scale 3 --yes --timeout 8m
+expect 'scale corrects min_quorum' 0 'min_quorum 3 -> 2'
+kc snapshot restore "$scratch/saved.snap" --yes --timeout 8m
+expect 'snapshot restore finds the servers' 0
+kc failover --yes --timeout 8m
+expect 'failover crashes the leader' 0
+kc_until 0 health
+
+# ----------------------------------------------------------------------------------------------------- recover
+
+kubectl -n "$namespace" delete pvc "data-$namespace-$servers-"{1,2,3} --wait=false >/dev/null
+kubectl -n "$namespace" delete pod "$servers-"{1,2} --grace-period=1 >/dev/null
+check 'two servers lose their data' until_true 300 now_says "$servers-1 and $servers-2 run without data" health
+expect 'health advises recover' 2 '^CRITICAL' 'next +kubectl consul recover'
+kc_until 0 recover
+expect 'recover knows that they are empty' 0 "these servers have no data, and join by themselves: $servers-1 and $servers-2"
+
+kubectl -n "$namespace" delete pod "$servers-0" --grace-period=1 >/dev/null
+check 'the survivor restarts, and knows no token' until_true 300 now_says "deny access to $servers-0, " health
+expect 'health still advises recover' 2 '^CRITICAL' 'run without data' 'next +kubectl consul recover'
+check 'and does not blame the token' lacks 'was deleted|were reset|by itself'
+kc recover --yes --timeout 12m
+expect 'recover needs no token, and no --force' 0 'write raft/peers.json' '^HEALTHY .*3/3 voters'
+kc exec kv get kept
+expect 'the key is still there' 0 '^yes$'

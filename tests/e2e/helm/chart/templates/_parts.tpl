@@ -1,0 +1,16 @@
+{{- define "labels" -}}
+{app: consul, chart: consul-helm, component: server, release: {{ .Release.Name }}}
+{{- end }}
+
+{{- define "settings" -}}
+{{- $n := int .Values.server.replicas -}}
+{{- $s := dict "server" true "bootstrap_expect" $n "client_addr" "0.0.0.0" "data_dir" "/consul/data"
+    "disable_update_check" true "log_level" .Values.server.logLevel "ui_config" (dict "enabled" true)
+    "retry_join" (list (printf "%s-consul-server.%s.svc:8301" .Release.Name .Release.Namespace)) -}}
+{{- $s = merge $s (dict "leave_on_terminate" true "autopilot" (dict "min_quorum" (add1 (div $n 2)))) -}}
+{{- if .Values.token -}}
+{{- $s = set $s "acl" (dict "enabled" true "default_policy" "deny" "down_policy" "extend-cache"
+    "tokens" (dict "initial_management" .Values.token)) -}}
+{{- end -}}
+{{- toJson $s -}}
+{{- end }}

@@ -1,0 +1,78 @@
+{{- $name := printf "%s-consul-server" .Release.Name }}
+{{- $labels := include "labels" . }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: {{ $name }}-config, labels: {{ $labels }}}
+data:
+  server.json: {{ include "settings" . | quote }}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: {{ $name }}, labels: {{ $labels }}}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ $labels }}
+  ports: [{name: http, port: 8500}]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: {{ $name }}, labels: {{ $labels }}}
+spec:
+  maxUnavailable: {{ min 1 (sub .Values.server.replicas 1) }}
+  selector: {matchLabels: {{ $labels }}}
+{{- if .Values.token }}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: {{ .Release.Name }}-consul-bootstrap-acl-token}
+stringData: {token: {{ quote .Values.token }}}
+{{- end }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: {{ $name }}, labels: {{ $labels }}}
+spec:
+  replicas: {{ .Values.server.replicas }}
+  serviceName: {{ $name }}
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {{ $labels }}}
+  {{- if .Values.server.updatePartition }}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: {{ .Values.server.updatePartition }}}}
+  {{- end }}
+  template:
+    metadata:
+      labels: {{ $labels }}
+      annotations:
+        settings-sum: {{ include "settings" . | sha256sum | quote }}
+    spec:
+      securityContext: {runAsUser: 100, runAsGroup: 1000, fsGroup: 1000}
+      volumes:
+      - {name: settings, configMap: {name: {{ $name }}-config}}
+      - {name: late, emptyDir: {}}
+      containers:
+      - name: consul
+        image: {{ required "set server.image" .Values.server.image }}
+        env: [{name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]
+        command:
+        - /bin/sh
+        - -ec
+        # A part of the settings is written at the start, and cannot be read from the API server.
+        - |
+          echo '{}' >/consul/late/more.json
+          exec docker-entrypoint.sh consul agent -advertise="$OWN_IP" -config-dir=/consul/config -config-dir=/consul/late
+        ports: [{name: http, containerPort: 8500}, {name: server, containerPort: 8300}]
+        # Ready as soon as it knows of a leader, even if it has no vote yet.
+        readinessProbe:
+          exec: {command: [/bin/sh, -c, 'wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :8300']}
+          initialDelaySeconds: 5
+          periodSeconds: 3
+          timeoutSeconds: 5
+          failureThreshold: 2
+        volumeMounts:
+        - {name: data-{{ .Release.Namespace }}, mountPath: /consul/data}
+        - {name: settings, mountPath: /consul/config}
+        - {name: late, mountPath: /consul/late}
+  volumeClaimTemplates:
+  - metadata: {name: data-{{ .Release.Namespace }}}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}

@@ -1,0 +1,6 @@
+server:
+  image: ""          # Consul and busybox are enough
+  replicas: 3        # also bootstrap_expect, and so a part of the pods' checksum
+  updatePartition: 0 # above 0, only pods from this ordinal on get a new template
+  logLevel: info     # a setting to change
+token: ""            # turns ACLs on; kept in the Secret RELEASE-consul-bootstrap-acl-token

@@ -1,0 +1,58 @@
+# shellcheck shell=bash
+# What the tests with Helm share: the release "m" of the chart beside this file, with ACLs. Ends the test if there is no Helm.
+# shellcheck source=tests/e2e/lib.sh
+source "$(dirname "$0")/lib.sh"
+
+for major in 3 4; do
+	found=$(tests/e2e/helm/get "$major") || { echo "# skipped: all tests with Helm, because $found" && exit 0; }
+	helms[major]=$found
+done
+major=4
+servers=m-consul-server
+management_token=11111111-2222-3333-4444-555555555555
+export HELM_CACHE_HOME=$scratch/helm HELM_CONFIG_HOME=$scratch/helm HELM_DATA_HOME=$scratch/helm
+
+# Helm of the version in $major, with the tests' chart in the place of HashiCorp's.
+helm() { "${helms[major]}" "${@/#hashicorp\/consul/tests/e2e/helm/chart}"; }
+
+read_token() { token=$management_token; }
+
+install_release() { # [OPTION…]
+	read_token
+	check "Helm $major installs the chart" helm install m hashicorp/consul -n "$namespace" --timeout 8m \
+		--set "server.image=$E2E_IMAGE,token=$token" "$@"
+	kc health --wait --timeout 6m
+	kc_until 0 health
+}
+
+set_values() { helm upgrade m hashicorp/consul -n "$namespace" --reuse-values --set "$1"; } # VALUES
+
+# The plugin, with no option but -n. In $out each finding is one line.
+kc() { # COMMAND ARGUMENT…
+	plugin "$1" -n "$namespace" "${@:2}" </dev/null
+	out=$(sed -zE 's/\n {4,}/ /g' <<<"$out")
+}
+kc_ends_with() { kc "${@:2}" && [ "$code" = "$1" ]; }
+kc_until() { until_true 300 kc_ends_with "$@" || true; } # CODE COMMAND ARGUMENT…
+
+says() { grep -qE -- "$1" <<<"$out"$'\n'"$err"; } # PATTERN: of the last plugin
+lacks() { ! says "$1" || { show_last && false; }; }
+now_says() { kc "${@:2}" && says "$1"; } # PATTERN COMMAND ARGUMENT…
+
+# Runs the last Helm command that the plugin has printed, as it stands.
+follow_advice() {
+	local advice
+	advice=$(grep -oE 'helm upgrade m .*' <<<"$out"$'\n'"$err" | tail -n 1)
+	echo "$advice"
+	[ -n "$advice" ] && eval "$advice"
+}
+
+set_json() { kubectl -n "$namespace" get statefulset "$servers" -o json --show-managed-fields; }
+
+# All that the owner has written to the StatefulSet, and who manages it.
+as_owned() {
+	set_json | jq -S '{spec, annotations: .metadata.annotations, managers: [.metadata.managedFields[] |
+		select(.subresource != "status") | {manager, operation, fieldsV1}] | sort_by(.manager, .operation)}'
+}
+
+pod_uids() { kubectl -n "$namespace" get pods -l component=server -o jsonpath='{.items[*].metadata.uid}'; }

@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# With Helm 4 and with Helm 3, under a writing client: an update that the partition holds back, then 3 -> 5 -> 3, each with the
+# Helm commands that the plugin prints. helm_upgrade.sh [MAJOR…]
+# shellcheck source=tests/e2e/helm/lib.sh
+source "$(dirname "$0")/helm/lib.sh"
+
+the_rest_is_long 'updates of a release'
+
+# Stops restart when its first server is back.
+interrupt_restart() {
+	local pid
+	"$KUBECTL_CONSUL" restart -n "$namespace" --yes >"$scratch/restart" 2>&1 &
+	pid=$!
+	until_true 600 grep -q 'step 2' "$scratch/restart"
+	kill "$pid"
+	wait "$pid"
+}
+
+update() {
+	local before
+	check "Helm $major holds back a downgrade" set_values server.updatePartition=3,server.image=hashicorp/consul:1.7.0
+	kc restart --yes
+	expect "Helm $major: restart checks the version" 4 '1\.7\.0'
+	check "Helm $major holds back a setting" set_values "server.image=$E2E_IMAGE,server.logLevel=warn"
+	before=$(as_owned)
+	interrupt_restart
+	check "Helm $major: health says that restart was interrupted" until_true 300 now_says 'CON545 .*has not reached' health
+	kc_until 0 restart --dry-run
+	check "Helm $major: restart leaves out the updated server" test "$(grep -c ' replace ' <<<"$out")" -lt 3
+	kc restart --yes --timeout 15m
+	expect "Helm $major: the same command continues" 0 'all servers are updated and voting'
+	check "Helm $major: the object is as Helm left it" diff <(echo "$before") <(as_owned)
+	finish_update 'a setting'
+}
+
+finish_update() { # WHAT
+	local before
+	before=$(pod_uids)
+	check "Helm $major, $1: the last upgrade works" follow_advice
+	kc health --wait --timeout 6m
+	check "Helm $major, $1: it restarts no server" test "$before" = "$(pod_uids)"
+	check "Helm $major, $1: health has no word of the owner" lacks 'CON523|CON54[2-5]'
+	measured "Helm $major, $1"
+}
+
+only_helm_manages() { ! as_owned | jq -r '.managers[].manager' | grep -v '^helm$'; }
+
+scale_to() { # NUMBER
+	kc scale "$1" --yes --timeout 15m
+	expect "Helm $major: scale $1" 0 "has $1 servers, all voting"
+	check "Helm $major takes the number $1" follow_advice
+	kc restart --yes --timeout 15m
+	expect "Helm $major: restart rolls out the new checksum" 0 'all servers are updated and voting'
+	check "Helm $major has all its fields back" only_helm_manages
+	finish_update "$1 servers"
+}
+
+[ $# -gt 0 ] || set -- 4 3
+for major; do
+	new_namespace "helm$major"
+	install_release
+	expect "Helm $major: three servers" 0 '3/3 voters'
+	# The writing client follows this Service.
+	kubectl -n "$namespace" expose service "$servers" --name=consul --cluster-ip=None >/dev/null
+	measure_start
+	measure_skip
+	update
+	scale_to 5
+	scale_to 3
+	measure_stop
+	[ -n "${E2E_KUBECONFIG:-}" ] || echo "#   Helm $major: writes stopped for $(writer_value longest-gap-ms) ms at most"
+	kubectl delete namespace "$namespace" --wait=false >/dev/null
+done
