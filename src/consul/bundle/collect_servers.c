@@ -27,14 +27,15 @@ struct question {
 	bool is_for_leader;
 };
 
+/* Those that a server may hold come last. */
 static const struct question questions[] = {
 	{ .name = "self", .path = "/v1/agent/self", .command = { "info" } },
 	{ .name = "members", .path = "/v1/agent/members", .command = { "members", "-detailed" } },
 	{ .name = "members-wan", .path = "/v1/agent/members?wan=1", .command = { "members", "-detailed", "-wan" } },
+	{ .name = "metrics", .path = "/v1/agent/metrics" },
 	{ .name = "raft",
 	  .path = "/v1/operator/raft/configuration?stale",
 	  .command = { "operator", "raft", "list-peers", "-stale=true" } },
-	{ .name = "metrics", .path = "/v1/agent/metrics" },
 	{ .name = "autopilot", .path = "/v1/operator/autopilot/health", .is_for_leader = true },
 };
 
@@ -77,10 +78,9 @@ static void start_answers(struct collecting *collecting, struct visit *visit)
 {
 	const struct handle *handle = collecting->handle;
 	const struct server *server = visit->server;
-	struct kube_tunnel_options options =
+	const struct kube_tunnel_options options =
 	    ask_tunnel_options(&server->pod, ask_endpoint_of(&server->agent), token_for(server, &handle->access));
 
-	options.all_at_once = true;
 	visit->tunnel = kube_tunnel_open(handle->client, &options);
 	for (size_t i = 0; i < ARRAY_SIZE(questions); i++) {
 		if (questions[i].is_for_leader && server->view.self.role != RAFT_LEADER)
