@@ -14,7 +14,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-extern char **environ;
+extern char **environ; /* NOLINT(readability-redundant-declaration): macOS does not declare it */
 
 enum { MODE = 1, MS, ADDRESS, PORT, COMMAND };
 

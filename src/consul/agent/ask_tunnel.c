@@ -248,7 +248,7 @@ static void on_answer(void *context, struct kube_tunnel_call *call)
 struct ask_tunnel *ask_tunnel_start(struct kube_client *client, const struct ask_target *target, int64_t deadline_ms,
                                     ask_way_done *done, void *context)
 {
-	const struct ask_endpoint endpoint = ask_endpoint_of(target->agent);
+	const struct ask_endpoint endpoint = ask_endpoint_of(target->agent), plain = { .port = target->plain_port };
 	struct ask_tunnel *way = xcalloc(1, sizeof(*way));
 
 	way->client = client;
@@ -258,7 +258,7 @@ struct ask_tunnel *ask_tunnel_start(struct kube_client *client, const struct ask
 	way->context = context;
 	way->held = loop_timer_new(kube_client_loop(client), on_held, way);
 	way->is_shortcut = endpoint.https && target->plain_port > 0;
-	open_tunnel(way, way->is_shortcut ? (struct ask_endpoint){ .port = target->plain_port } : endpoint);
+	open_tunnel(way, way->is_shortcut ? plain : endpoint);
 	kube_tunnel_hold(way->tunnel);
 	return way;
 }

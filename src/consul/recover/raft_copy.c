@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup_file.h"
 #include "backup_tar.h"
 #include "bolt_head.h"
 #include "consul/agent/shell.h"
+#include "consul/recover/backup_file.h"
 #include "kube/stream/exec.h"
 #include "util/file.h"
 #include "util/mem.h"

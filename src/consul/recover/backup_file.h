@@ -1,2 +1,0 @@
-/* For raft_copy.c. */
-#include "consul/recover/backup_file.h"
