@@ -3,6 +3,15 @@
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
 
+/* Not the Secrets: deploy cannot know what they had. */
+static bool is_made_by_deploy(const struct kube_statefulset *set, const char *object)
+{
+	_cleanup_free_ char *account = xasprintf("serviceaccount/%s", set->name);
+	_cleanup_free_ char *config = xasprintf("configmap/%s-server", set->name);
+
+	return str_equal(object, account) || str_equal(object, config);
+}
+
 static void check_objects(struct diagnosis *diagnosis)
 {
 	const struct obstacles *obstacles = &diagnosis->snapshot->obstacles;
@@ -16,9 +25,8 @@ static void check_objects(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, "object-missing", NULL, "%s: no server can start in a new pod",
 		                        obstacle->text);
 		finding_set_cause(finding, "the pod template needs the object; pods that run keep what they have read");
-		/* A Secret that deploy makes again has other content. */
 		if (encryption_is_ours(&diagnosis->snapshot->set) &&
-		    str_starts_with(obstacle->object, "serviceaccount/"))
+		    is_made_by_deploy(&diagnosis->snapshot->set, obstacle->object))
 			remedy_plugin(diagnosis, "deploy", finding);
 		else
 			remedy_explain(finding);

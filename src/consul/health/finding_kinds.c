@@ -690,7 +690,7 @@ const struct finding_kind finding_kinds[] = {
 	  "Create the object again: from a backup, or with the tool that made it (Helm, Argo CD, Flux). The files of "
 	  "a Secret or ConfigMap can still be read in a pod that runs.\n\n"
 	  "For a cluster that deploy made, `kubectl consul deploy` creates its ServiceAccount and its ConfigMap "
-	  "again." },
+	  "again, and says how to get the gossip key back." },
 	{ "CON531", "rotation-unfinished", SEVERITY_WARNING, "A rotation has not finished",
 	  "A rotation has begun to change the certificates, the CA or the gossip key, and has not "
 	  "finished: it still runs, or it was interrupted. The cluster works, but it may still accept the old key or "
