@@ -5,10 +5,11 @@
 
 JOBS=$(nproc)
 
-# Sections, so that the linker can leave out what nobody calls; the same hardening as the program's.
+# Sections, so that the linker can leave out what nobody calls; the same hardening as the program's. Nothing unwinds the
+# stack on Linux.
 library_flags() {
 	local more=
-	[[ $PLATFORM != linux-* ]] || more=-fstack-clash-protection
+	[[ $PLATFORM != linux-* ]] || more='-fstack-clash-protection -fno-asynchronous-unwind-tables'
 	echo "-O2 -g0 -fPIE -ffunction-sections -fdata-sections -fstack-protector-strong $more" \
 		"-fno-common -ffile-prefix-map=$WORK=. -ffile-prefix-map=$ROOT=."
 }
@@ -67,6 +68,8 @@ build_openssl() {
 	darwin-arm64) target=darwin64-arm64 ;;
 	esac
 	[[ $PLATFORM == linux-* ]] || declare_macos_random
+	# zig's linker refuses a constant of the assembler among the symbols. One that begins with L is not among them.
+	[[ $PLATFORM != darwin-arm64 ]] || sed -i 's/\bmixin\b/Lmixin/g' crypto/chacha/asm/chacha-armv8-sve.pl
 	CC=$ROOT/bin/cc AR=$ROOT/bin/ar RANLIB="$ROOT/bin/ar s" CFLAGS=$(library_flags) \
 		./Configure "$target" --prefix=/usr --openssldir=/etc/ssl --libdir=lib no-shared no-module no-dso no-engine \
 		no-legacy no-autoload-config no-filenames no-tests no-dtls no-ssl no-ssl3 no-tls1 no-tls1_1 \
@@ -76,6 +79,8 @@ build_openssl() {
 		no-makedepend no-ui-console no-apps no-docs no-quic no-http no-argon2 no-thread-pool no-ml-dsa no-slh-dsa
 	# The command line would go into the library, with its paths.
 	sed -i 's/^\$cflags = .*/$cflags = "compiler: cc";/' util/mkbuildinf.pl
+	# AES-GCM for AVX-512 would be a tenth of the program. The code for AES-NI stays.
+	sed -i 's/^if (\$avx512vaes>0)/if (0)/' crypto/modes/asm/aes-gcm-avx512.pl
 	make -j"$JOBS" build_generated
 	make -j"$JOBS" libcrypto.a libssl.a
 	cp -r include/openssl "$ROOT/include"
