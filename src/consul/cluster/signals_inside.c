@@ -143,7 +143,7 @@ int signals_look_inside(struct kube_client *client, const struct access *access,
 			continue;
 		}
 		insides[count].server = server;
-		prepare(&insides[count], err_is_set(&missing) || server->other);
+		prepare(&insides[count], err_is_set(&missing) || trust->count == 0 || server->other);
 		execs[count] =
 		    kube_exec_in(&server->pod, server->container, (const char *const *)insides[count].argv.items);
 		count++;
