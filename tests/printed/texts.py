@@ -49,6 +49,8 @@ ARGUMENTS = {
     "kubectl consul %s%s {set}": [("upgrade 2.1.0", " --via-versions")],
     "kubectl consul deploy %s {set}": [("--acls",), ("--acl-default-policy deny",), ("--no-tls",)],
     "kubectl consul reap%s%s {set}": [("", ""), (" ", "consul-1 consul-2")],
+    "kubectl patch pvc%s": [(" " + NAME, "20Gi")],
+    "kubectl set resources": [(NAME, NAME, "2Gi", "")],
     "kubectl consul explain %s": [("acl-denied",)],
     "kubectl consul snapshot %s {set}": [("save", NAME), ("restore", NAME)],
     "echo %s | kubectl create": [("'%s'" % json.dumps({**BUDGET, "metadata": {"name": NAME}}),)],

@@ -129,8 +129,6 @@ void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct
 
 char *remedy_forget_clients(const struct snapshot *snapshot, const struct strv *names)
 {
-	static const char failed[] =
-	    "jsonpath='{range .members[?(@.status==\"failed\")]}{.server} {.name}{\"\\n\"}{end}'";
 	const struct where where = snapshot_where(snapshot);
 	_cleanup_free_ char *words = shell_words(names);
 
@@ -139,9 +137,8 @@ char *remedy_forget_clients(const struct snapshot *snapshot, const struct strv *
 	if (names->count <= CLIENTS_NAMED_MAX)
 		return where_text(
 		    where, "for n in%s; do kubectl consul exec {set} -- force-leave -prune -- \"$n\"; done", words);
-	return where_text(
-	    where,
-	    "kubectl consul health {set} -o %s | sed -n 's/^false //p' | while read -r n; do kubectl consul "
-	    "exec {set} -- force-leave -prune -- \"$n\" </dev/null; done",
-	    failed);
+	return where_text(where,
+	                  "kubectl consul health {set} -o jsonpath='{range .members[?(@.status==\"failed\")]}{.server} "
+	                  "{.name}{\"\\n\"}{end}' "
+	                  "| sed -n 's/^false //p' | xargs -r -n 1 kubectl consul exec {set} -- force-leave -prune --");
 }
