@@ -182,7 +182,7 @@ $(eval $(call suite,unit-kube,tests/unit/kube,$(SUPPORT) $(KUBE)))
 $(eval $(call suite,unit-consul,tests/unit/consul,$(SUPPORT) $(CONSUL)))
 $(eval $(call suite,unit-cmd,tests/unit/cmd,$(SUPPORT) $(CMD)))
 $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the snapshots that screens are tried with
-$(eval $(call suite,cli,tests/cli,$(SUPPORT) $(UTIL)))
+$(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
 
 unit: $(UNIT)
 	$(Q)ONLY='$(ONLY)' tests/run suites $(UNIT)

@@ -74,7 +74,11 @@ char *where_vtext(struct where where, const char *format, va_list arguments)
 {
 	_cleanup_free_ char *expanded = expand(where, format);
 
+	/* It has the conversions of format, which the compiler has checked, and no others. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
 	return xvasprintf(expanded, arguments);
+#pragma GCC diagnostic pop
 }
 
 char *where_text(struct where where, const char *format, ...)
