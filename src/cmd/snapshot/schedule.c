@@ -150,7 +150,7 @@ static void print_age(FILE *output, int64_t now_s, const char *time)
 	_cleanup_free_ char *age = NULL;
 
 	if (!time || clock_parse_rfc3339(time, &saved_s) < 0) {
-		fputs("last saved   not yet\n", output);
+		fputs("last saved   no job has completed yet\n", output);
 		return;
 	}
 	age = clock_format_age(now_s - saved_s);

@@ -126,7 +126,7 @@ static const struct {
 	{ "disable_keyring_file", NULL },
 	{ "domain", NULL },
 	{ "enable_acl_replication", "--acls" },
-	{ "encrypt", "`kubectl consul rotate gossip-key`" },
+	{ "encrypt", "the command `rotate gossip-key`" },
 	{ "encrypt_verify_incoming", NULL },
 	{ "encrypt_verify_outgoing", NULL },
 	{ "http_config.allow_write_http_from", NULL },
