@@ -54,8 +54,9 @@ static void check_min_quorum(struct diagnosis *diagnosis)
 	int64_t size = snapshot_size(snapshot), min_quorum = snapshot->autopilot.min_quorum;
 	struct finding *finding;
 
+	/* HashiCorp's chart wants the quorum; other sources may want up to all servers. */
 	if (snapshot->owner.kind == OWNER_NONE || !snapshot->autopilot.known || min_quorum == 0 ||
-	    min_quorum == size / 2 + 1)
+	    (snapshot->owner.is_chart ? min_quorum == size / 2 + 1 : min_quorum <= size))
 		return;
 	finding =
 	    diagnosis_add(diagnosis, "min-quorum", NULL,

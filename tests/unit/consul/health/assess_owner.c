@@ -45,6 +45,10 @@ Test(assess_owner, an_owner_alone_is_no_finding)
 	init_helm(&snapshot, 3);
 	sample_set_min_quorum(&snapshot, 2);
 	sample_expect(&snapshot, "HEALTHY");
+	init_helm(&snapshot, 3);
+	snapshot.owner.is_chart = false;
+	sample_set_min_quorum(&snapshot, 3);
+	sample_expect(&snapshot, "HEALTHY");
 }
 
 Test(assess_owner, another_number_names_what_undoes_it)
