@@ -1,7 +1,6 @@
 /* `kubectl consul deploy`: creates a cluster, or changes it. */
 #include "cmd/deploy.h"
 
-#include "cmd/owned.h"
 #include "cmd/rotate.h"
 #include "consul/manifest/values.h"
 #include "util/mem.h"
@@ -21,25 +20,6 @@ static int rotate(const struct cmd_context *context, const struct deploy_options
 	return rotate_run(context, &rotation, ret_exit_code, err);
 }
 
-/* With -f the preflight names the owner of each object. */
-static int deploy(const struct cmd_context *context, const struct deploy_options *options, int *ret_exit_code,
-                  struct err *err)
-{
-	_cleanup_(owner_release) struct owner owner = { 0 };
-	bool changes = options->mode == DEPLOY_APPLY && options->dry_run == CMD_DRY_RUN_NONE;
-	bool plans = options->mode == DEPLOY_APPLY || options->mode == DEPLOY_PREFLIGHT || options->mode == DEPLOY_DIFF;
-
-	if (plans && options->files.count == 0 &&
-	    owned_before_deploy(context, changes && !options->yes, &owner, err) < 0)
-		return -1;
-	owned_warn(context, &owner);
-	if (deploy_run(context, options, context->global->name, ret_exit_code, err) < 0)
-		return -1;
-	if (changes)
-		owned_warn(context, &owner);
-	return 0;
-}
-
 static int run_deploy(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	_cleanup_free_ char *schema = NULL;
@@ -50,7 +30,7 @@ static int run_deploy(const struct cmd_context *context, int *ret_exit_code, str
 	if (options.mode == DEPLOY_ROTATE)
 		return rotate(context, &options, ret_exit_code, err);
 	if (options.mode != DEPLOY_SCHEMA)
-		return deploy(context, &options, ret_exit_code, err);
+		return deploy_run(context, &options, context->global->name, ret_exit_code, err);
 	schema = values_schema();
 	fputs(schema, context->output);
 	return 0;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "cmd/confirm.h"
+#include "cmd/owned.h"
 #include "deploying.h"
 #include "cmd/deploy_wait.h"
 #include "consul/security/acl.h"
@@ -425,6 +426,25 @@ static int deploy(struct deploying *deploying, int *ret_exit_code, struct err *e
 	return 0;
 }
 
+/* With -f the preflight names the owner of each object; `upgrade` has named it already. */
+static int deploy_beside_owner(struct deploying *deploying, int *ret_exit_code, struct err *err)
+{
+	const struct deploy_options *options = deploying->options;
+	_cleanup_(owner_release) struct owner owner = { 0 };
+	bool changes = options->mode == DEPLOY_APPLY && options->dry_run == CMD_DRY_RUN_NONE;
+	bool plans = options->mode == DEPLOY_APPLY || options->mode == DEPLOY_PREFLIGHT || options->mode == DEPLOY_DIFF;
+
+	if (plans && !options->is_upgrade && options->files.count == 0 &&
+	    owned_before_deploy(deploying->context, changes && !options->yes, &owner, err) < 0)
+		return -1;
+	owned_warn(deploying->context, &owner);
+	if (deploy(deploying, ret_exit_code, err) < 0)
+		return -1;
+	if (changes)
+		owned_warn(deploying->context, &owner);
+	return 0;
+}
+
 int deploy_run(const struct cmd_context *context, const struct deploy_options *options, const char *set_name,
                int *ret_exit_code, struct err *err)
 {
@@ -440,7 +460,7 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 	if (status == 0) {
 		deploying.handle = connect_set(context, set_name);
 		deploy_options_request(&deploying, now_s);
-		status = deploy(&deploying, ret_exit_code, err);
+		status = deploy_beside_owner(&deploying, ret_exit_code, err);
 	}
 	upgrade_release(&deploying.upgrade);
 	strv_release(&deploying.steps);

@@ -105,12 +105,14 @@ bool encryption_has_our_certificates(const struct kube_statefulset *set)
 
 static char *certificate_words(const struct encryption *encryption)
 {
+	const char *whose = str_equal(encryption->whose, "servers") ? "server certificate" : encryption->whose;
+
 	if (!encryption->has_certificates)
 		return xstrdup("");
 	if (encryption->days_left < 0)
-		return xasprintf("; certificates: expired (%s)", encryption->whose);
-	return xasprintf("; certificates: %" PRId64 " day%s left (%s)", encryption->days_left,
-	                 encryption->days_left == 1 ? "" : "s", encryption->whose);
+		return xasprintf("; %s: expired", whose);
+	return xasprintf("; %s: %" PRId64 " day%s left", whose, encryption->days_left,
+	                 encryption->days_left == 1 ? "" : "s");
 }
 
 char *encryption_line(const struct encryption *encryption)

@@ -138,6 +138,10 @@ int signals_look_inside(struct kube_client *client, const struct access *access,
 
 		if (!signals_can_read(server) || server->view.self_err.kind == ERR_TIMEOUT)
 			continue;
+		if (server->view.self_err.kind == ERR_UNAUTHORIZED) {
+			err_copy(&server->signals.room_err, &server->view.self_err);
+			continue;
+		}
 		if (access->via == ASK_TUNNEL) {
 			err_set(&server->signals.room_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
 			continue;

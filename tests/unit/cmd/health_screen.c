@@ -88,13 +88,13 @@ Test(health_screen, what_is_encrypted_fits_in_eighty_columns)
 
 	present_certificate(364);
 	text = screen(&(struct term){ .is_tty = true, .utf8 = true, .width = 80 }, (struct health_screen_options){ 0 });
-	cr_assert(has_line(text, "encrypted  gossip · RPC, verified · HTTPS; certificates: 364 days left (servers)"),
-	          "%s", text);
+	cr_assert(has_line(text, "encrypted  gossip · RPC, verified · HTTPS; server certificate: 364 days left"), "%s",
+	          text);
 	assessment_release(&assessment);
 	ascii = screen(&(struct term){ .is_tty = true, .width = 60 }, (struct health_screen_options){ 0 });
 	for (const char *at = ascii; *at; at++)
 		cr_assert_geq(*at, 0, "%s", ascii);
-	cr_assert_not_null(strstr(ascii, "certificates: 364"), "%s", ascii);
+	cr_assert_not_null(strstr(ascii, "certificate: 364"), "%s", ascii);
 }
 
 Test(health_screen, without_answers_there_is_no_encryption_line)

@@ -284,8 +284,7 @@ Test(assess_encryption, the_encryption_line)
 	present_all(&snapshot, 364);
 	present(&snapshot, 1, 1, "bb");
 	set_rpc(&snapshot, 1, 1, 0);
-	expect_line(&snapshot,
-	            "encrypted  gossip \xc2\xb7 RPC in part \xc2\xb7 HTTPS; certificates: 1 day left (servers)");
+	expect_line(&snapshot, "encrypted  gossip \xc2\xb7 RPC in part \xc2\xb7 HTTPS; server certificate: 1 day left");
 	sample_init(&snapshot, 3);
 	set_rpc_all(&snapshot, 0, 0);
 	expect_line(&snapshot, "encrypted  gossip; plain: RPC and HTTP API");
@@ -298,7 +297,7 @@ Test(assess_encryption, the_encryption_line)
 	set_rpc_all(&snapshot, -1, -1);
 	present_all(&snapshot, -2);
 	snapshot.servers[0].view.self.gossip_encrypted = false;
-	expect_line(&snapshot, "encrypted  gossip on some servers \xc2\xb7 HTTPS; certificates: expired (servers)");
+	expect_line(&snapshot, "encrypted  gossip on some servers \xc2\xb7 HTTPS; server certificate: expired");
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_silence(&snapshot, i, ERR_TIMEOUT, "no answer");
