@@ -134,9 +134,8 @@ const struct option deploy_option_table[] = {
 	  .kind = OPTION_STRING,
 	  DEPLOY_AT(cluster_domain),
 	  .value_name = "DOMAIN",
-	  .help =
-	      "DNS domain of the Kubernetes cluster, for the names in the servers' certificate. "
-	      "Default: " CERTIFICATE_DOMAIN " for a new cluster. `kubectl consul rotate certs` changes it later." },
+	  .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate. "
+	          "Default: " CERTIFICATE_DOMAIN " for a new cluster. `rotate certs` changes it later." },
 
 	{ .name = "filename",
 	  .heading = "Configuration and your own files",

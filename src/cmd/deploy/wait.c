@@ -33,6 +33,7 @@ struct waiting {
 	bool acls_changed; /* since the last observation */
 	bool reset_acls;
 	bool existed;
+	bool answered; /* in one of the observations, a server named the leader */
 	int64_t started_ms;
 	int64_t deadline_ms;
 	int64_t stuck_since_ms; /* CLOCK_NEVER: not stuck */
@@ -313,9 +314,12 @@ static bool lasted(int64_t since_ms, int64_t milliseconds)
 static int judge(struct waiting *waiting, const struct look *look, bool *ret_over, int *ret_exit_code, struct err *err)
 {
 	const struct deploy_progress *progress = &look->progress;
+	bool is_unknown = look->assessment.verdict == VERDICT_UNKNOWN;
 
 	waiting->stuck_since_ms = since(waiting->stuck_since_ms, progress->stuck);
-	waiting->done_since_ms = since(waiting->done_since_ms, progress->done);
+	/* Servers that can be asked are not judged by an observation in which none of them answers. */
+	waiting->answered |= look->assessment.leader_name != NULL;
+	waiting->done_since_ms = since(waiting->done_since_ms, progress->done && !(is_unknown && waiting->answered));
 	waiting->acls_changed = false;
 	if (set_up_acls(waiting, look, err) < 0)
 		return -1;
