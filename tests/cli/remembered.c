@@ -40,7 +40,8 @@ static void write_files(void)
 
 	cr_assert_eq(certificate_make_authority("the user's CA", clock_wall_s(), 1000, &pair, &err), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
-		const char *texts[] = { pair.certificate, pair.key, "nodeSelector: {disk: nvme}", "a license" };
+		const char *texts[] = { pair.certificate, pair.key, "{nodeSelector: {disk: nvme}, labels: {team: a}}",
+			                "a license" };
 		int fd;
 
 		snprintf(files[i].path, sizeof(files[i].path), "/tmp/remembered-XXXXXX");
@@ -347,6 +348,21 @@ Test(remembered, data_without_a_record_needs_its_options)
 	kept_end(&kept);
 }
 
+/* Whether the StatefulSet, which is the last object, would have it. */
+static bool has_label(const struct kept *kept, const char *label)
+{
+	struct run_result result;
+	_cleanup_json_ cJSON *list = NULL;
+	const cJSON *items;
+
+	run(kept, "deploy -o json", "", &result);
+	list = cJSON_Parse(result.output);
+	run_result_release(&result);
+	items = json_get(list, "items");
+	return json_get(json_at(cJSON_GetArrayItem(items, cJSON_GetArraySize(items) - 1), "metadata.labels"), label) !=
+	       NULL;
+}
+
 /* As `kubectl delete statefulset --cascade=orphan`, of a cluster without a record. */
 static void leave_pods(struct kept *kept, bool with_revision)
 {
@@ -391,7 +407,7 @@ Test(remembered, pods_that_are_left_say_what_the_cluster_is)
 		cr_expect(has(&kept, "--storage-size 20Gi", "\"storage\": \"20Gi\""));
 		cr_expect(has(&kept, "", with_revision ? "\"type\": \"RollingUpdate\"" : "\"type\": \"OnDelete\""));
 		if (with_revision)
-			cr_expect(has(&kept, "", "\"disk\": \"nvme\""));
+			cr_expect(has(&kept, "", "\"disk\": \"nvme\"") && has_label(&kept, "team"));
 		else
 			expect_run(&kept, "deploy --skip-preflight", 1, "values and edits of the pod template");
 

@@ -128,6 +128,19 @@ static cJSON *plain_set(const struct deploy_request *request, const struct deplo
 	return set;
 }
 
+/* A revision has the annotations of its StatefulSet, but not the labels: those of the values would count as removed. */
+static void take_metadata(cJSON *metadata, const cJSON *revision)
+{
+	const cJSON *annotations = json_at(revision, "metadata.annotations"), *label;
+	const char *text = cJSON_GetStringValue(json_get(annotations, MANIFEST_ANNOTATION_VALUES));
+	_cleanup_json_ cJSON *values = text ? cJSON_Parse(text) : NULL;
+
+	json_set(metadata, "annotations", cJSON_Duplicate(annotations, true));
+	cJSON_ArrayForEach (label, json_get(values, "labels"))
+		if (label->string)
+			json_set(member(metadata, "labels"), label->string, cJSON_Duplicate(label, true));
+}
+
 /* Other tools may have changed the template after the record was written. */
 static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 {
@@ -136,7 +149,7 @@ static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 
 	json_set(template, "$patch", NULL);
 	if (!is_recorded)
-		json_set(metadata, "annotations", cJSON_Duplicate(json_at(revision, "metadata.annotations"), true));
+		take_metadata(metadata, revision);
 	/* Who has set which field is not known: all of them stay. */
 	if (!cJSON_Compare(template, json_at(set, "spec.template"), true))
 		json_set(metadata, "managedFields",
