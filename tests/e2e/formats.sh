@@ -1,0 +1,181 @@
+#!/usr/bin/env bash
+# Today's program on clusters that earlier releases made: 3058987 (format 1) and d628472 (format 2). It judges, deploys again,
+# scales and upgrades them, and brings them back when their StatefulSet is gone. Data, objects and settings stay, and no server
+# restarts without need. A release is built from its commit, once for all clones.
+#
+#   formats.sh [FORM...]   tls (the default); with E2E_LONG=1 also: acls no-tls left-1 left-2
+# shellcheck source=tests/e2e/lib.sh
+source "$(dirname "$0")/lib.sh"
+
+recorded=tests/cli/fixtures/3058987/no-tls.yaml
+
+build_release() {
+	local sources=$scratch/released
+	mkdir -p "$sources" "${released%/*}" && git archive "$release" | tar x -C "$sources" &&
+		env -u MAKEFLAGS -u BUILD nice make -s -C "$sources" -j"$(nproc)" VARIANT=debug &&
+		cp "$sources/build/debug/kubectl-consul" "$released.$$" && mv "$released.$$" "$released"
+}
+
+release_deploys() { KUBECTL_CONSUL=$released deploy_ours "$@"; }
+
+# A shallow clone does not have the commit. What its deploy applied was recorded without TLS.
+apply_recorded() {
+	sed -e "s/namespace: consul$/namespace: $namespace/; s/consul\.consul\.svc/consul.$namespace.svc/" \
+		-e "s#image: .*#image: $E2E_IMAGE#; s/storage: .*/storage: 1Gi/" "$recorded" |
+		kubectl apply --server-side --field-manager=kubectl-consul -f - &&
+		"$KUBECTL_CONSUL" health -n "$namespace" --wait --timeout 6m
+}
+
+objects() { # their identities, and what the Secrets hold
+	kubectl -n "$namespace" get statefulset,service,serviceaccount,configmap,secret,poddisruptionbudget,pvc -o \
+		jsonpath='{range .items[*]}{.kind}/{.metadata.name} {.metadata.uid}{"\n"}{end}'
+	kubectl -n "$namespace" get secrets -o jsonpath='{range .items[*]}{.metadata.name} {.data}{"\n"}{end}'
+}
+objects_stay() { ! diff <(echo "$objects") <(objects) | grep '^<'; }
+
+first_three() { # identities and restarts
+	kubectl -n "$namespace" get pods consul-0 consul-1 consul-2 -o \
+		jsonpath='{range .items[*]}{.metadata.name} {.metadata.uid} {.status.containerStatuses[0].restartCount}{"\n"}{end}'
+}
+no_restart() { diff <(echo "$servers") <(first_three); }
+all_replaced() { [ "$(comm -12 <(echo "$servers") <(first_three) | wc -l)" = 0 ]; }
+
+keys='released/1:value-1 released/2:value-2 released/3:value-3'
+write_keys() {
+	local i
+	for i in 1 2 3; do consul_in consul-0 kv put "released/$i" "value-$i" || return; done
+}
+has_keys() { [ "$(consul_in consul-1 kv get -recurse released/ | sort | xargs)" = "$keys" ]; }
+
+# ------------------------------------------------------------------------------------------ one form of cluster
+
+today() { # [OPTION...]: a cluster that the release deployed with them, and today's program on it
+	local form="release ${*:-with TLS}"
+	new_namespace "format1${1:-}"
+	if [ ! -x "$released" ]; then
+		form='recorded release'
+		check "$form: runs" apply_recorded
+	else
+		check "$form: deploys" release_deploys "$@"
+	fi
+	read_token
+	check "$form: keys are written" write_keys
+	objects=$(objects)
+	servers=$(first_three)
+
+	plugin_until 0 health -n "$namespace"
+	expect "$form: health" 0 '^HEALTHY' '3/3 voters'
+	plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 6m "$@"
+	expect "$form: deploy with the same options changes no server" 0 'statefulset.apps/consul unchanged' 'HEALTHY'
+	plugin deploy -n "$namespace" --timeout 6m --values - <<<'{labels: {team: registry}, service: {type: NodePort}}'
+	expect "$form: takes values" 0 'service/consul-client configured' 'HEALTHY'
+	plugin scale 5 -n "$namespace" --yes --timeout 6m
+	expect "$form: scale 3 -> 5" 0
+	check "$form: 5 voters" exactly 5
+	plugin scale 3 -n "$namespace" --yes --timeout 6m
+	expect "$form: scale 5 -> 3" 0
+	check "$form: 3 voters" exactly 3
+	check "$form: the first three servers did not restart" no_restart
+
+	plugin deploy -n "$namespace" --timeout 9m "${upgrade[@]}"
+	expect "$form: deploy ${upgrade[0]}" 0 'HEALTHY' '3/3 voters'
+	check "$form: all servers are replaced" all_replaced
+	check "$form: 3 voters after that" exactly 3
+	check "$form: the keys are there" until_true 60 has_keys
+	check "$form: all objects are there, with the same secrets" objects_stay
+}
+
+# ----------------------------------------------------------------------------------- without its StatefulSet
+
+kube() { kubectl -n "$namespace" "$@"; }
+deploy_again() { plugin deploy -n "$namespace" --timeout 9m "$@"; }
+
+# What the cluster is. $ignored: what a newer release adds to a new pod template.
+settings() {
+	kube get statefulset/consul service/consul-client -o json | jq -S ".items[] | [.metadata.labels, .spec.type, .spec.replicas,
+		.spec.volumeClaimTemplates[0].spec.resources, (.spec.template | del($ignored))]"
+}
+is_the_same() { diff <(echo "$settings") <(settings); }
+is_closed() { [[ $(in_pod consul-0 consul kv get released/1 2>&1) == *403* ]]; }
+is_back() { is_the_same && until_true 120 has_keys && is_closed; }
+
+# The first release has no uninstall.
+release_uninstalls() {
+	if [ "$release" = 3058987 ]; then
+		kube delete statefulset,service,configmap,pdb,serviceaccount -l app.kubernetes.io/managed-by=kubectl-consul \
+			--cascade=foreground
+	else
+		"$released" uninstall -n "$namespace" --yes
+	fi
+}
+
+left() { # OPTION...: those that only the user can know after the release's uninstall
+	local form="release $release, left"
+	echo '{"log_level": "debug"}' >"$scratch/settings.json"
+	set -- --set-config "$scratch/settings.json" "$@"
+	new_namespace "left-$release"
+	check "$form: deploys" release_deploys --acls --datacenter north "$@"
+	[ "$release" = 3058987 ] ||
+		check "$form: has a schedule" "$released" snapshot schedule -n "$namespace" --storage-size 100Mi
+	read_token
+	check "$form: keys are written" write_keys
+	ignored=.none
+	objects=$(objects) servers=$(first_three) settings=$(settings)
+
+	deploy_again
+	expect "$form: deploy changes nothing" 0 'statefulset.apps/consul unchanged' 'HEALTHY'
+	check "$form: all objects are there, with the same secrets" objects_stay
+	[ "$release" = 3058987 ] || check "$form: so is the schedule" kube get cronjob consul-snapshot
+
+	kube delete configmap consul-record >/dev/null
+	kube delete statefulset consul --cascade=orphan >/dev/null
+	deploy_again
+	expect "$form: deploy adopts pods without a record" 0 'statefulset.apps/consul created' 'HEALTHY'
+	check "$form: no server has restarted" no_restart
+	check "$form: settings and keys are there, and a token is needed" is_back
+
+	check "$form: is uninstalled" release_uninstalls
+	deploy_again
+	expect "$form: deploy does not guess the version" 4 'at least: --image IMAGE$'
+	deploy_again --image "$E2E_IMAGE"
+	expect "$form: it asks before it may forget a setting" 1 'give --set-config' 'nothing was changed'
+	deploy_again --image "$E2E_IMAGE" --yes "$@"
+	expect "$form: with the options it deploys" 0 'HEALTHY'
+	[ "$release" != 3058987 ] || ignored='.spec.topologySpreadConstraints, .metadata.annotations["kubectl-consul/server"],
+		(.spec.volumes[] | select(.name == "config"))'
+	settings=$(jq -S ".[4] |= del($ignored)" <<<"$settings")
+	check "$form: settings and keys are there after that, and a token is needed" is_back
+	check "$form: the datacenter is the same" grep -q ' north ' <(consul_in consul-0 members)
+}
+
+# --------------------------------------------------------------------------------------------------- all forms
+
+use_release() { # COMMIT: false if this clone cannot build it
+	release=$1
+	released=${XDG_CACHE_HOME:-$HOME/.cache}/kubectl-consul/released/$release/kubectl-consul
+	[ ! -x "$released" ] || return 0
+	git cat-file -e "$release^{commit}" 2>/dev/null || { echo "# skipped: this clone does not have commit $release" && return 1; }
+	check "release $release is built from its commit" build_release
+	[ -x "$released" ] || exit 1
+}
+
+# The same image by another name, where it has one: the pod template changes, the behaviour does not.
+upgrade=(--image "${E2E_IMAGE#docker.io/}")
+if [ "${upgrade[1]}" = "$E2E_IMAGE" ]; then
+	echo '{"log_level": "debug"}' >"$scratch/settings.json"
+	upgrade=(--set-config "$scratch/settings.json")
+fi
+
+echo '{resources: {requests: {cpu: 120m, memory: 96Mi}}, labels: {team: a}, service: {type: NodePort}}' >"$scratch/values.yaml"
+
+[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2}
+for form; do
+	case $form in
+	tls) use_release 3058987; today ;;
+	acls | no-tls) ! use_release 3058987 || today "--$form" ;;
+	left-1) ! use_release 3058987 || left ;;
+	left-2) ! use_release d628472 || left --mesh --values "$scratch/values.yaml" ;;
+	*) not_ok "no form is named $form" ;;
+	esac
+	[ ${#namespaces[@]} -eq 0 ] || kubectl delete namespace "$namespace" --wait=false >/dev/null 2>&1
+done
