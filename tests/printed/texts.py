@@ -83,13 +83,14 @@ def literals(source):
         if token[0] == '"':
             if text is None:
                 text, begun = "", line
-                is_help = bool(HELP.search(source, max(0, match.start() - 60), match.start()))
+                is_help |= bool(HELP.search(source, max(0, match.start() - 60), match.start()))
             text += re.sub(r"\\(.)", lambda m: ESCAPES.get(m.group(1), m.group(1)), token[1:-1])
         elif token in FORMATS and text is not None:
             text += FORMATS[token]
         elif not token.isspace() and not token.startswith(("/*", "//")) and text is not None:
             yield begun, text, is_help
             text = None
+        is_help &= token not in (",", "}")
         line += token.count("\n")
 
 

@@ -278,8 +278,8 @@ Test(assess_encryption, the_encryption_line)
 
 	sample_init(&snapshot, 3);
 	present_all(&snapshot, 364);
-	expect_line(&snapshot, "encrypted  gossip \xc2\xb7 RPC, verified \xc2\xb7 HTTPS; certificates: 364 days "
-	                       "left (servers)");
+	expect_line(&snapshot,
+	            "encrypted  gossip \xc2\xb7 RPC, verified \xc2\xb7 HTTPS; server certificate: 364 days left");
 	sample_init(&snapshot, 3);
 	present_all(&snapshot, 364);
 	present(&snapshot, 1, 1, "bb");
