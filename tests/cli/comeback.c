@@ -94,6 +94,9 @@ static const struct {
 	  "not fully checked" },
 	{ DRY("failover"), NULL, { TRIAL(422, "no") }, 0, "no pod that is deleted would come back" },
 
+	/* a lost answer */
+	{ RESTART, NULL, { TRIAL(503, "busy") }, 1, "cannot check whether new pods can start" },
+
 	/* quotas */
 	{ DRY("restart"),
 	  NULL,

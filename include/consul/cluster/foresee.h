@@ -2,7 +2,7 @@
  * consul/cluster/foresee.h - finds what would keep the next pod of a server from running (consul/model/obstacle.h): a Secret,
  * ConfigMap or ServiceAccount that is gone, the namespace's admission rules, its ResourceQuotas, and the nodes.
  *
- * Changes nothing: the pod that it creates is a dry run. What cannot be read is noted as not checked, and is no obstacle.
+ * Changes nothing: the pod that it creates is a dry run. What the user may not read is noted as not checked, and is no obstacle.
  * It does not see an image that cannot be pulled, and nodes that other pods have filled.
  *
  * RBAC, all optional: get on those objects and on persistentvolumes; create and list on pods; list on resourcequotas and nodes.
@@ -27,7 +27,7 @@ struct foresee_plan {
 
 /*
  * Replaces snapshot->obstacles. plan: NULL for the template that the StatefulSet has. Blocks for four round trips, until
- * deadline_ms at most; fails only when interrupted.
+ * deadline_ms at most; fails if the API server does not answer, and the obstacles are then those that were found.
  */
 int foresee(struct kube_client *client, const struct foresee_plan *plan, int64_t deadline_ms, struct snapshot *snapshot,
             struct err *err) __attribute__((warn_unused_result));

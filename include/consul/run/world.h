@@ -23,7 +23,7 @@ struct world {
 	/* One snapshot, with autopilot's settings. The caller releases ret_snapshot (SNAPSHOT_INIT) in either case. */
 	int (*observe)(void *context, struct snapshot *ret_snapshot, struct err *err);
 
-	/* Fills seen->obstacles (consul/cluster/foresee.h). Fails only when interrupted. May be NULL. */
+	/* Fills seen->obstacles (consul/cluster/foresee.h). May be NULL. */
 	int (*foresee)(void *context, struct snapshot *seen, struct err *err);
 
 	/* Checks the Lease: no other run may change this cluster. Called before every observation and every change. */

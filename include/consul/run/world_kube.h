@@ -1,7 +1,7 @@
 /*
  * consul/run/world_kube.h - the real world of consul/run/world.h: Kubernetes, and the servers in its pods.
  *
- * Each function blocks for at most: observe, foresee and inspect 8 s, tell 10 s (leave 3 s, since an agent answers only after it has
+ * Each function blocks for at most: observe and inspect 8 s, foresee 16 s, tell 10 s (leave 3 s, since an agent answers only after it has
  * left), set_expect 13 s (kubelets need time to notice it), each of the others 10 s; and never beyond the handle's deadline.
  *
  * set_expect applies the ConfigMap as deploy does. ERR_REFUSED: another field manager owns that field.

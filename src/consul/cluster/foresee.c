@@ -11,6 +11,8 @@
 #include "util/json.h"
 #include "util/mem.h"
 
+#define CANNOT_CHECK "cannot check whether new pods can start"
+
 /* Nodes are large objects. With more of them, one will hardly be missing. */
 #define NODES_AT_ONCE "500"
 
@@ -138,6 +140,24 @@ static void judge(struct asking *asking, struct foresight *sight, struct snapsho
 	sight->volumes = NULL;
 }
 
+/* A lost answer is no missing permission. Nodes are left out: a large cluster may never list them in time. */
+static int check_answered(const struct asking *asking, const struct needs_reading *needs, struct err *err)
+{
+	const struct err *lost = NULL;
+	const char *reason;
+
+	for (size_t i = 0; i < needs->needs.count; i++)
+		lost = err_leaves_open(&needs->calls[i].err) ? &needs->calls[i].err : lost;
+	for (size_t i = 0; i < CALL_NODES; i++)
+		lost = err_leaves_open(&asking->calls[i].err) ? &asking->calls[i].err : lost;
+	if (err_leaves_open(&asking->trial.err) && kube_admission_of(&asking->trial, &reason) == KUBE_ADMISSION_UNKNOWN)
+		lost = &asking->trial.err;
+	if (!lost)
+		return 0;
+	err_copy(err, lost);
+	return err_wrap(err, CANNOT_CHECK);
+}
+
 int foresee(struct kube_client *client, const struct foresee_plan *plan, int64_t deadline_ms, struct snapshot *snapshot,
             struct err *err)
 {
@@ -153,10 +173,8 @@ int foresee(struct kube_client *client, const struct foresee_plan *plan, int64_t
 	obstacles_release(&snapshot->obstacles);
 	if (kube_client_perform(client, &set, 1, deadline_ms, err) < 0)
 		return -1;
-	if (err_is_set(&set.err)) {
-		needs_note_unchecked(&snapshot->obstacles, "get statefulsets", &set.err);
-		return 0;
-	}
+	if (err_move(err, &set.err) < 0)
+		return err_wrap(err, CANNOT_CHECK);
 	sight.set = set.json;
 	sight.template = plan ? plan->template : json_at(set.json, "spec.template");
 	needs_read_start(&needs, snapshot->namespace_name, sight.template, deadline_ms);
@@ -166,5 +184,5 @@ int foresee(struct kube_client *client, const struct foresee_plan *plan, int64_t
 	    needs_read_finish(&needs, snapshot, err) < 0)
 		return -1;
 	judge(&asking, &sight, snapshot);
-	return 0;
+	return check_answered(&asking, &needs, err);
 }

@@ -164,11 +164,15 @@ static int observe_settled(struct acting *acting, struct err *err)
 static int check_comeback(const struct world *world, struct recovery_look *look, struct err *err)
 {
 	struct recovery *recovery = &look->recovery;
+	_cleanup_err_ struct err failure = ERR_INIT;
 
 	if (!world->foresee || recovery->kind == RECOVERY_REFUSED || !recovery->peers_json)
 		return 0;
-	if (world->foresee(world->context, &look->snapshot, err) < 0)
-		return -1;
+	/* The cluster is down: only what is known stops its recovery. */
+	if (world->foresee(world->context, &look->snapshot, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	if (err_is_set(&failure))
+		strv_add(&recovery->notes, failure.message);
 	for (size_t i = 0; i < recovery->count; i++)
 		if (recovery_gets_peers(recovery, &recovery->servers[i]) &&
 		    comeback_guard_crash(&look->snapshot, recovery->servers[i].server, err) < 0)

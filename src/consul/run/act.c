@@ -234,14 +234,19 @@ static int make_plan(struct run *run, struct plan *plan, struct err *err)
 {
 	struct snapshot *seen = &run->result->last;
 	const struct step *pending = run->result->pending;
+	_cleanup_err_ struct err failure = ERR_INIT;
 
 	plan_next(seen, &run->goal, plan);
 	if (!run->world->foresee || plan->kind != PLAN_STEP || !comeback_concerns_step(seen, &run->goal, &plan->step) ||
 	    (pending && step_equal(pending, &plan->step)))
 		return 0;
 	plan_release(plan);
-	if (run->world->foresee(run->world->context, seen, err) < 0)
-		return -1;
+	if (run->world->foresee(run->world->context, seen, &failure) < 0) {
+		if (!err_leaves_open(&failure))
+			return err_move(err, &failure);
+		*plan = (struct plan){ .kind = PLAN_WAIT, .text = xstrdup(failure.message) };
+		return 0;
+	}
 	if (seen->obstacles.failed.count > 0) {
 		_cleanup_free_ char *text =
 		    xasprintf("not fully checked whether the next pod can start: %s", seen->obstacles.failed.items[0]);

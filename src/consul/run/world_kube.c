@@ -41,7 +41,7 @@ static int world_foresee(void *context, struct snapshot *seen, struct err *err)
 {
 	const struct handle *handle = context;
 
-	return foresee(handle->client, NULL, handle_in_ms(handle, OBSERVE_MS), seen, err);
+	return foresee(handle->client, NULL, handle_in_ms(handle, 2 * OBSERVE_MS), seen, err);
 }
 
 static const struct handle *begin_change(void *context)
