@@ -21,7 +21,12 @@ update() {
 	check "Helm $major holds back a downgrade" set_values server.updatePartition=3,server.image=hashicorp/consul:1.7.0
 	kc restart --yes
 	expect "Helm $major: restart checks the version" 4 '1\.7\.0'
-	check "Helm $major holds back a setting" set_values "server.image=$E2E_IMAGE,server.logLevel=warn"
+	check "Helm $major holds back a wrong setting" set_values "server.image=$E2E_IMAGE,server.logLevel=wrong"
+	before=$(as_owned)
+	kc restart --yes --timeout 15m
+	expect "Helm $major: restart stops at the first server" 1 'the partition is back'
+	check "Helm $major: and leaves the object as it was" diff <(echo "$before") <(as_owned)
+	check "Helm $major holds back a setting" set_values server.logLevel=warn
 	before=$(as_owned)
 	interrupt_restart
 	check "Helm $major: health says that restart was interrupted" until_true 300 now_says 'CON545 .*has not reached' health
