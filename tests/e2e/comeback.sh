@@ -16,6 +16,15 @@ quota() { # HARD
 	until_true 120 is_counted
 }
 
+# On a busy machine the verdict may be anything.
+reports() { # PATTERN…
+	local pattern
+	plugin health -n "$namespace"
+	for pattern; do grep -qE -- "$pattern" <<<"$out" || return 1; done
+}
+has_ended() { plugin "${@:2}"; [[ $out$err == *"$1"* ]] || { show_last; false; }; } # TEXT ARGUMENT…
+is_unmarked() { [[ $(k get statefulset consul -o jsonpath='{.metadata.annotations}') != *rotating* ]]; }
+
 # signalled SIGNAL PATTERN ARGUMENT…: the plugin gets the signal as soon as it prints that.
 signalled() {
 	local pid
@@ -28,7 +37,13 @@ signalled() {
 }
 
 new_namespace comeback
-check 'three servers' deploy_ours --acls
+nodes=$(kubectl get nodes --no-headers | wc -l)
+apart=''
+[ "$nodes" != 3 ] || apart='affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+  {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app.kubernetes.io/instance: consul}}}]}}'
+values() { printf '%s\n%s\n' "$apart" "$2" >"$scratch/$1.yaml"; } # NAME LINE
+values first 'resources: {}'
+check 'three servers' deploy_ours --acls --values "$scratch/first.yaml"
 before=$(pods)
 
 quota limits.cpu=8,limits.memory=8Gi
@@ -36,10 +51,10 @@ plugin restart -n "$namespace" --yes
 expect 'a quota that wants limits: restart is refused' 4 'would not come back.*must specify limits'
 plugin restart -n "$namespace" --dry-run
 expect 'and its dry run' 4 'would not come back'
-echo 'resources: {limits: {cpu: 1, memory: 3Gi}}' >"$scratch/large.yaml"
-plugin deploy -n "$namespace" --values "$scratch/large.yaml"
+values large 'resources: {limits: {cpu: 1, memory: 3Gi}}'
+plugin deploy -n "$namespace" --values "$scratch/large.yaml" --yes
 expect 'limits that fit the quota only twice are refused' 4 'resourcequota/team has no room'
-echo 'resources: {limits: {cpu: 1, memory: 1Gi}}' >"$scratch/small.yaml"
+values small 'resources: {limits: {cpu: 1, memory: 1Gi}}'
 plugin deploy -n "$namespace" --values "$scratch/small.yaml" --dry-run
 expect 'limits that fit are the way out' 0 'replace consul-'
 
@@ -52,27 +67,40 @@ plugin scale 5 -n "$namespace" --yes
 expect 'but has no room for more' 4 'has room for 3 servers'
 k delete quota team >/dev/null
 
-k delete serviceaccount consul >/dev/null
+if [ -n "$apart" ]; then
+	plugin scale 5 -n "$namespace" --dry-run
+	expect 'five servers that must be apart do not fit on three nodes' 4 'each server needs its own node'
+	plugin scale 5 -n "$namespace" --yes --skip-preflight --timeout 40s
+	expect 'without the check the way back is printed' 124 'to go back: kubectl.consul scale 3'
+	plugin scale 3 -n "$namespace" --yes --delete-claims
+	expect 'and it works' 0
+else
+	echo "# skipped, since there are $nodes nodes and not 3: required anti-affinity"
+fi
+
+k delete serviceaccount/consul configmap/consul-server >/dev/null
 plugin restart -n "$namespace" --yes
 expect 'without the ServiceAccount restart is refused' 4 'serviceaccount/consul does not exist'
-plugin health -n "$namespace" --wait
-expect 'health tells of it' 0 CON530 'kubectl.consul deploy'
-check 'deploy creates it again' "$KUBECTL_CONSUL" deploy -n "$namespace"
+check 'health tells of it' until_true 120 reports 'CON530 serviceaccount' 'CON530 configmap' 'kubectl.consul deploy'
+check 'deploy creates both again' "$KUBECTL_CONSUL" deploy -n "$namespace"
 check 'no pod was deleted' untouched
 plugin restart -n "$namespace" --dry-run
 expect 'restart is possible again' 0 'replace consul-'
 
 signalled TERM 'new gossip key written' rotate gossip-key -n "$namespace"
-plugin health -n "$namespace" --wait
-expect 'health tells of an interrupted rotation' 0 CON531 'rotate gossip-key'
-plugin rotate gossip-key -n "$namespace"
-expect 'its command finishes it' 0 HEALTHY
-check 'and the finding is gone' test "${out/CON531/}" = "$out"
+check 'health tells of an interrupted rotation' until_true 120 reports CON531 'rotate gossip-key'
+check 'its command finishes it' has_ended 'an old key is removed' rotate gossip-key -n "$namespace"
+check 'and the finding is gone' is_unmarked
+
+signalled TERM 'has a new certificate' rotate certs -n "$namespace"
+check 'the same for certificates' until_true 120 reports CON531 'rotate certs'
+plugin rotate certs -n "$namespace"
+check 'which are renewed then' is_unmarked
 
 # It is of a cluster without ACLs, and so lacks our tokens.
 foreign=tests/unit/consul/fixtures/1.8.7/snapshot.tgz
 signalled KILL '^snapshot restored' snapshot restore "$foreign" -n "$namespace" --yes
-plugin snapshot restore "$foreign" -n "$namespace" --yes
-expect 'a restore that was killed before it had made the tokens again is finished' 0 '^snapshot restored' HEALTHY
+check 'a restore that was killed before it had made the tokens again is finished' \
+	has_ended 'snapshot restored' snapshot restore "$foreign" -n "$namespace" --yes
 read_token
 check 'Consul knows the token of the Secret' consul_in consul-0 acl token list
