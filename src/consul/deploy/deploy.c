@@ -436,7 +436,8 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 
 	if (status == 0 && !existing.set)
 		status = deploy_read_former(client, request, deadline_ms, &existing, err);
-	full.image = image = wanted_image(request, &existing);
+	image = wanted_image(request, &existing);
+	full.image = image;
 	if (status == 0 && !existing.set)
 		status = deploy_complete_request(&existing, &full, ret_plan, err);
 	if (status == 0)
