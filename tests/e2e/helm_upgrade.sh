@@ -28,6 +28,7 @@ update() {
 	check "Helm $major: and leaves the object as it was" diff <(echo "$before") <(as_owned)
 	check "Helm $major holds back a setting" set_values server.logLevel=warn
 	before=$(as_owned)
+	kc health --wait --timeout 6m # the server that did not start has the new ConfigMap now
 	interrupt_restart
 	check "Helm $major: health says that restart was interrupted" until_true 300 now_says 'CON545 .*has not reached' health
 	kc_until 0 restart --dry-run

@@ -128,7 +128,8 @@ void plan_hint_health(struct planning *planning, const char *what)
 
 bool goal_replaces(const struct goal *goal, const struct snapshot *snapshot, const struct server *server)
 {
-	bool is_old = snapshot_has_old_pod(snapshot, server) && !snapshot_is_held(snapshot, server);
+	bool is_old =
+	    snapshot_has_old_pod(snapshot, server) && (goal->held_revision || !snapshot_is_held(snapshot, server));
 
 	/* Otherwise Kubernetes and this run would each stop a server. */
 	if (!goal->created_before || snapshot_is_rolling(snapshot))

@@ -67,6 +67,8 @@ Test(plan_rollout, a_restart_does_not_wait_for_an_update_that_a_partition_holds_
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
 	snapshot.set.partition = 3;
 	plan_check(&snapshot, RESTART(NULL), "step restart consul-2: *");
+	/* A run that will lift it stops no server before that. */
+	plan_check(&snapshot, &(struct goal){ .kind = GOAL_ROLLOUT, .held_revision = "new" }, "wait consul-2: *");
 	snapshot.set.partition = 2;
 	plan_expect(&snapshot, RESTART(NULL), "wait consul-2: a rolling update is in progress*");
 }
