@@ -88,12 +88,7 @@ today() { # [OPTION...]: a cluster that the release deployed with them, and toda
 # ----------------------------------------------------------------------------------- without its StatefulSet
 
 kube() { kubectl -n "$namespace" "$@"; }
-
-# Elections on a busy machine make a cluster DEGRADED (3) for minutes.
-deploy_again() {
-	plugin deploy -n "$namespace" --timeout 9m "$@"
-	[ "$code" != 3 ] || code=0
-}
+deploy_again() { plugin deploy -n "$namespace" --timeout 9m "$@"; }
 
 # What the cluster is. $ignored: what a newer release adds to a new pod template.
 settings() {
@@ -128,14 +123,14 @@ left() { # OPTION...: those that only the user can know after the release's unin
 	objects=$(objects) servers=$(first_three) settings=$(settings)
 
 	deploy_again
-	expect "$form: deploy changes nothing" 0 'statefulset.apps/consul unchanged' '3/3 voters'
+	expect "$form: deploy changes nothing" 0 'statefulset.apps/consul unchanged' 'HEALTHY'
 	check "$form: all objects are there, with the same secrets" objects_stay
 	[ "$release" = 3058987 ] || check "$form: so is the schedule" kube get cronjob consul-snapshot
 
 	kube delete configmap consul-record >/dev/null
 	kube delete statefulset consul --cascade=orphan >/dev/null
 	deploy_again
-	expect "$form: deploy adopts pods without a record" 0 'statefulset.apps/consul created' '3/3 voters'
+	expect "$form: deploy adopts pods without a record" 0 'statefulset.apps/consul created' 'HEALTHY'
 	check "$form: no server has restarted" no_restart
 	check "$form: settings and keys are there, and a token is needed" is_back
 
@@ -145,7 +140,7 @@ left() { # OPTION...: those that only the user can know after the release's unin
 	deploy_again --image "$E2E_IMAGE"
 	expect "$form: it asks before it may forget a setting" 1 'give --set-config' 'nothing was changed'
 	deploy_again --image "$E2E_IMAGE" --yes "$@"
-	expect "$form: with the options it deploys" 0 '3/3 voters'
+	expect "$form: with the options it deploys" 0 'HEALTHY'
 	[ "$release" != 3058987 ] || ignored='.spec.topologySpreadConstraints, .metadata.annotations["kubectl-consul/server"],
 		(.spec.volumes[] | select(.name == "config"))'
 	settings=$(jq -S ".[4] |= del($ignored)" <<<"$settings")
