@@ -142,8 +142,8 @@ known_everywhere() { # to a server that has not heard of it yet it is another cl
 	for pod in consul-0 consul-1 consul-2; do consul_in "$pod" acl token read -self || return 1; done
 }
 check 'a token that may nearly nothing' until_true 60 known_everywhere
-plugin_until 2 health -n "$namespace" --token-file "$scratch/weak"
-expect 'health with a token that lacks a right names the rule' 2 'CON204' 'lacks .*"read"' 'operator'
+plugin_until 3 health -n "$namespace" --token-file "$scratch/weak"
+expect 'health with a token that lacks a right names the rule' 3 'leader consul-' 'CON204' 'lacks .*"read"' 'operator'
 
 the_rest_is_long 'scale'
 measure_start
