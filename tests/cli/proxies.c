@@ -329,8 +329,8 @@ Test(proxies, answers_to_connect)
 		start(rows[i].options);
 		url = proxy_url(rows[i].prefix);
 		expect_error(url, NULL, rows[i].error, rows[i].says);
-		/* Those for the servers are made while the first request is on its way; none is tried again. */
-		cr_expect_leq(proxy_connections(proxy), 8, "row %zu: tried %u times", i, proxy_connections(proxy));
+		/* Five requests, and meanwhile three for servers, or seven if that takes long; none is tried again. */
+		cr_expect_leq(proxy_connections(proxy), 5 + 7, "row %zu: tried %u times", i, proxy_connections(proxy));
 		cr_expect_eq(proxy_tunnels(proxy), 0);
 	}
 }
