@@ -157,7 +157,8 @@ static int look_for_causes(struct health *health, struct check *check, struct er
 static int check_cluster(struct health *health, int64_t patience_ms, int64_t deadline_ms, struct check *ret_check,
                          struct err *err)
 {
-	health->handle->deadline_ms = clock_sooner(deadline_ms, health->options->all ? patience_ms : patience_ms + SIGNALS_MS);
+	health->handle->deadline_ms =
+	    clock_sooner(deadline_ms, health->options->all ? patience_ms : patience_ms + SIGNALS_MS);
 	if (health->options->all) {
 		if (health_all_look(health->handle, &ret_check->all, err) < 0)
 			return -1;

@@ -169,7 +169,7 @@ static void get_edited_set(void *context, const struct apiserver_request *reques
 	answer->body = answer->scratch.data;
 }
 
-TestSuite(comeback, .timeout = 600);
+TestSuite(comeback, .timeout = 300);
 
 Test(comeback, only_what_is_known_is_refused_and_before_the_first_change)
 {
@@ -202,6 +202,7 @@ Test(comeback, only_what_is_known_is_refused_and_before_the_first_change)
 
 Test(comeback, health_tells_of_a_missing_object_and_reads_no_secret)
 {
+	_cleanup_free_ char *accept = NULL;
 	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
 	struct edited edited = { cluster, MOUNTS("") };
 	const struct apiserver_route set[] = {
@@ -213,9 +214,8 @@ Test(comeback, health_tells_of_a_missing_object_and_reads_no_secret)
 	cli_run_on(cluster, RUN_ARGV("health"), &result);
 	cli_assert_says(&result, "CON530");
 	cli_assert_says(&result, "secret/gossip does not exist");
-	cr_expect(strstr(
-	    apiserver_request_header(apiserver_find(cluster_api(cluster), "GET", "*/secrets/gossip", 0), "Accept"),
-	    "as=PartialObjectMetadata;"));
+	accept = apiserver_request_header(apiserver_find(cluster_api(cluster), "GET", "*/secrets/gossip", 0), "Accept");
+	cr_expect(strstr(accept, "as=PartialObjectMetadata;"));
 	run_result_release(&result);
 	cluster_stop(cluster);
 }

@@ -27,7 +27,7 @@ static void stop(void)
 	cluster = NULL;
 }
 
-TestSuite(far, .fini = stop, .timeout = 600);
+TestSuite(far, .fini = stop, .timeout = 300);
 
 /* The StatefulSet has the label of deploy. */
 static void get_own_set(void *context, const struct apiserver_request *request, struct http_answer *answer)

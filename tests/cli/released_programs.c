@@ -189,12 +189,12 @@ static void run_lines(const char *release)
 	world_end(&world);
 }
 
-Test(released_programs, every_command_line_of_the_first_release_ends_as_it_did, .timeout = 600)
+Test(released_programs, every_command_line_of_the_first_release_ends_as_it_did, .timeout = 300)
 {
 	run_lines(CLI_RELEASED);
 }
 
-Test(released_programs, every_command_line_of_the_second_release_ends_as_it_did, .timeout = 600)
+Test(released_programs, every_command_line_of_the_second_release_ends_as_it_did, .timeout = 300)
 {
 	run_lines(SECOND_RELEASE);
 }

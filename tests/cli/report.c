@@ -156,7 +156,7 @@ static void tear_down(void)
 	free(path);
 }
 
-TestSuite(report, .init = set_up, .fini = tear_down, .timeout = 600);
+TestSuite(report, .init = set_up, .fini = tear_down, .timeout = 300);
 
 /* What the system's tar prints. A new string. */
 static char *tar(const char *options)
