@@ -283,7 +283,7 @@ int connect_lock(const struct cmd_context *context, struct handle *handle, const
                  int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ char *who = holder(context, label);
-	struct term_live own, *shown = live ? live : &own;
+	struct term_live own = { 0 }, *shown = live ? live : &own;
 	int status;
 
 	if (!live)

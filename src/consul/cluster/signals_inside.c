@@ -86,16 +86,16 @@ static void split_output(const char *text, struct strv *ret_parts)
 }
 
 /* False: a file could not be read. */
-static bool take_pair(const struct server *server, const struct tls_pair *pair, char *const texts[static 2],
-                      struct trust *trust)
+static bool take_pair(const struct server *server, const struct tls_pair *pair, const char *leaf_text,
+                      const char *authorities_text, struct trust *trust)
 {
 	_cleanup_free_ char *leaf = pair->leaf ? xasprintf("%s in %s", pair->leaf, server->name) : NULL;
 	_cleanup_free_ char *authorities =
 	    pair->authorities ? xasprintf("%s in %s", pair->authorities, server->name) : NULL;
 
-	trust_add(trust, pair->uses, leaf && *texts[0] ? texts[0] : NULL, leaf,
-	          authorities && *texts[1] ? texts[1] : NULL, authorities);
-	return (!leaf || *texts[0]) && (!authorities || *texts[1]);
+	trust_add(trust, pair->uses, leaf && *leaf_text ? leaf_text : NULL, leaf,
+	          authorities && *authorities_text ? authorities_text : NULL, authorities);
+	return (!leaf || *leaf_text) && (!authorities || *authorities_text);
 }
 
 /* True: it gave all files. */
@@ -117,7 +117,8 @@ static bool take(const struct inside *inside, struct kube_exec *exec, struct tru
 		err_set(&signals->room_err, ERR_FAILED, "df does not tell the size of the data directory");
 	has_all = inside->pair_count > 0 && parts.count == 1 + 2 * inside->pair_count;
 	for (size_t i = 0; parts.count == 1 + 2 * inside->pair_count && i < inside->pair_count; i++)
-		has_all &= take_pair(inside->server, &inside->pairs[i], &parts.items[1 + 2 * i], trust);
+		has_all &=
+		    take_pair(inside->server, &inside->pairs[i], parts.items[1 + 2 * i], parts.items[2 + 2 * i], trust);
 	return has_all;
 }
 

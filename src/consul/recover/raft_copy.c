@@ -201,6 +201,7 @@ static int copy_once(struct copying *copying, bool *ret_whole, struct err *err)
 	if (backup_file_restart(copying->file, err) < 0 || read_heads(copying, &before, err) < 0)
 		return -1;
 	copying->bytes = 0;
+	/* cppcheck-suppress autoVariables ; only while tar runs */
 	copying->heads = &before;
 	copying->tar = (struct tar)TAR_INIT(&events, copying);
 	copying->tar.has_directories = true;

@@ -514,6 +514,7 @@ static void observe_cluster(const struct cluster_options *how, struct snapshot *
 	cr_assert_eq(reality.world.observe(reality.world.context, ret_snapshot, &reality.err), 0, "%s",
 	             reality.err.message);
 	*ret_asked = apiserver_count(cluster_api(cluster), "GET", "/v1/operator/autopilot/configuration");
+	handle_release(&reality.handle);
 	kube_client_free(reality.client);
 	loop_free(reality.loop);
 	kube_config_release(&reality.config);
