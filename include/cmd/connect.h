@@ -12,7 +12,7 @@
 #include "util/term.h"
 
 /*
- * The handle for -n and --name. The first call reads the kubeconfig and the user's ACL token; nothing is sent. Without --name
+ * The handle for -n and --name. The first call reads the kubeconfig and the user's ACL token, and sends no request. Without --name
  * the first observation finds the servers.
  */
 int connect_open(const struct cmd_context *context, struct handle **ret_handle, struct err *err)

@@ -1,7 +1,7 @@
 /*
  * consul/cluster/helm_release.h - what Helm has deployed last, from the Secret in which it keeps the release.
  *
- * RBAC: list on secrets. Without it, or with another storage driver, nothing is known.
+ * RBAC: list on secrets. Without it, or with another storage driver, the release stays unknown.
  *
  * Source: Helm's pkg/storage/driver (secrets.go, util.go): the key "release" has JSON, compressed by gzip, in base64.
  */

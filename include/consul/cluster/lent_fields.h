@@ -30,7 +30,7 @@ int lent_fields_take_strategy(const struct handle *handle, const char *revision,
 int lent_fields_give_back(const struct handle *handle, const struct owner *known, bool with_strategy, struct err *err)
     __attribute__((warn_unused_result));
 
-/* ------------------------------------------------------------- pure: the next merge patch for set; NULL: nothing is left */
+/* ------------------------------------------------------------- pure: the next merge patch for set; NULL: none is needed */
 
 cJSON *lent_fields_taking(const cJSON *set) __attribute__((warn_unused_result));
 cJSON *lent_fields_giving(const cJSON *set, const struct owner *known, bool with_strategy)

@@ -89,7 +89,7 @@ struct kube_tunnel_call {
 	void *sink_context;
 	bool wants_certificate; /* https: sets certificate */
 	/*
-	 * Not 0: nothing is requested. A TLS handshake with this port of the pod sets certificate, beside the requests
+	 * Not 0: the call sends no request. A TLS handshake with this port of the pod sets certificate, beside the requests
 	 * that are queued with it; its failure does not concern them.
 	 */
 	uint16_t handshake_port;
