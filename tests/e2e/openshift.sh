@@ -61,6 +61,12 @@ expect 'the values choose the ids' 0
 check 'the server has them' runs_as $((first_id + 1))
 check 'the ServiceAccount has its annotation' \
 	test "$(kubectl -n "$namespace" get serviceaccount consul -o jsonpath='{.metadata.annotations.role}')" = consul
+agents_run() {
+	"$KUBECTL_CONSUL" deploy -n "$namespace" --print-client agent | kubectl apply -f - &&
+		kubectl -n "$namespace" rollout status daemonset/consul-agent --timeout 6m
+}
+check 'client agents are admitted, and join' agents_run
+kubectl -n "$namespace" delete daemonset consul-agent >/dev/null
 check 'a scheduled job is admitted, too' job_completes first
 end_project
 

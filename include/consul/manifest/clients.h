@@ -23,8 +23,11 @@
 /* Whether client agents need a certificate from the Secret NAME-agent. */
 bool clients_have_certificate(const struct manifest_settings *settings);
 
-/* A ConfigMap, a Service and a DaemonSet, all named NAME-agent: one client agent for each node. A JSON array. */
-cJSON *clients_agent(const struct manifest_settings *settings) __attribute__((warn_unused_result));
+/*
+ * A ConfigMap, a Service and a DaemonSet, all named NAME-agent: one client agent for each node. A JSON array. The pods have the
+ * security contexts of the servers' StatefulSet, which the namespace is known to admit.
+ */
+cJSON *clients_agent(const struct manifest_settings *settings, const cJSON *set) __attribute__((warn_unused_result));
 
 /* A part of a pod template: the environment of the container consul-dataplane, and its volume. Needs mesh. */
 cJSON *clients_dataplane(const struct manifest_settings *settings) __attribute__((warn_unused_result));

@@ -84,12 +84,12 @@ static char *documents(cJSON *objects)
 	return buf_detach(&out);
 }
 
-static char *text_of(const struct manifest_settings *settings, enum clients_kind kind)
+static char *text_of(const struct manifest_settings *settings, const cJSON *set, enum clients_kind kind)
 {
 	_cleanup_json_ cJSON *json = NULL;
 
 	if (kind == CLIENTS_AGENT)
-		return documents(clients_agent(settings));
+		return documents(clients_agent(settings, set));
 	json = kind == CLIENTS_HELM ? clients_helm(settings) : clients_dataplane(settings);
 	return yaml_text(json);
 }
@@ -120,7 +120,7 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 	if (status == 0 && kind != CLIENTS_HELM)
 		status = client_keys_make(client, snapshot, access, &keys, progress, deadline_ms, err);
 	if (status == 0)
-		*ret_text = text_of(&settings, kind);
+		*ret_text = text_of(&settings, existing.set, kind);
 	deploy_existing_release(&existing);
 	return status;
 }

@@ -143,7 +143,7 @@ static cJSON *field_env(const char *name, const char *field)
 			   NULL);
 }
 
-static cJSON *agent_container(const struct manifest_settings *settings)
+static cJSON *agent_container(const struct manifest_settings *settings, const cJSON *set)
 {
 	return json_object(
 		"name", json_string("consul"),
@@ -165,7 +165,7 @@ static cJSON *agent_container(const struct manifest_settings *settings)
 		"resources", json_object(
 			"requests", json_object("cpu", json_string("50m"), "memory", json_string("64Mi"), NULL),
 			NULL),
-		"securityContext", pod_container_security(),
+		"securityContext", cJSON_Duplicate(json_at(manifest_consul_container(set), "securityContext"), true),
 		"volumeMounts", json_array(pod_mount("data", "/consul/data", false),
 					   pod_mount("config", "/consul/config", false),
 					   settings->tls == MANIFEST_TLS_OFF ? NULL : pod_mount("tls", "/consul/tls", false),
@@ -216,7 +216,7 @@ static cJSON *agent_volumes(const struct manifest_settings *settings)
 			  empty_dir("tmp"));
 }
 
-static cJSON *agent_daemon_set(const struct manifest_settings *settings)
+static cJSON *agent_daemon_set(const struct manifest_settings *settings, const cJSON *set)
 {
 	return json_object(
 		"apiVersion", json_string("apps/v1"),
@@ -229,8 +229,8 @@ static cJSON *agent_daemon_set(const struct manifest_settings *settings)
 				"spec", json_object(
 					"automountServiceAccountToken", json_bool(false),
 					"enableServiceLinks", json_bool(false),
-					"securityContext", pod_security(!settings->platform_ids),
-					"containers", json_array(agent_container(settings)),
+					"securityContext", cJSON_Duplicate(json_at(set, "spec.template.spec.securityContext"), true),
+					"containers", json_array(agent_container(settings, set)),
 					"volumes", agent_volumes(settings),
 					NULL),
 				NULL),
@@ -238,9 +238,9 @@ static cJSON *agent_daemon_set(const struct manifest_settings *settings)
 		NULL);
 }
 
-cJSON *clients_agent(const struct manifest_settings *settings)
+cJSON *clients_agent(const struct manifest_settings *settings, const cJSON *set)
 {
-	return json_array(agent_config_map(settings), agent_service(settings), agent_daemon_set(settings));
+	return json_array(agent_config_map(settings), agent_service(settings), agent_daemon_set(settings, set));
 }
 
 /* ------------------------------------------------------------------------------- consul-dataplane */

@@ -135,7 +135,7 @@ Test(clients, consul_dataplane_gets_only_variables_that_it_reads)
 
 static cJSON *agent_config(const struct manifest_settings *settings)
 {
-	_cleanup_json_ cJSON *objects = clients_agent(settings);
+	_cleanup_json_ cJSON *objects = clients_agent(settings, NULL);
 	const cJSON *text = json_get(json_at(cJSON_GetArrayItem(objects, 0), "data"), "client.json");
 	cJSON *config = NULL;
 	struct err err = ERR_INIT;
@@ -149,7 +149,7 @@ Test(clients, agents_have_a_certificate_in_a_secret_or_from_the_servers)
 {
 	struct manifest_settings plain = secured(false), mesh = secured(true);
 	_cleanup_json_ cJSON *with_secret = agent_config(&plain), *with_servers = agent_config(&mesh);
-	_cleanup_json_ cJSON *objects = clients_agent(&mesh);
+	_cleanup_json_ cJSON *objects = clients_agent(&mesh, NULL);
 	_cleanup_free_ char *text = json_text(objects);
 
 	cr_expect(clients_have_certificate(&plain));
@@ -175,10 +175,25 @@ Test(clients, agents_of_old_versions_get_the_names_that_these_know)
 	cr_expect_null(json_at(config, "ports.grpc_tls"));
 }
 
+Test(clients, agents_have_the_ids_of_the_servers)
+{
+	struct manifest_settings settings = secured(false);
+	_cleanup_json_ cJSON *set =
+	    cJSON_Parse("{\"spec\":{\"template\":{\"spec\":{\"securityContext\":{\"runAsUser\":5001,\"fsGroup\":5000},"
+	                "\"containers\":[{\"name\":\"consul\",\"securityContext\":{\"runAsGroup\":5002}}]}}}}");
+	_cleanup_json_ cJSON *objects = clients_agent(&settings, set);
+	const cJSON *pod = json_at(cJSON_GetArrayItem(objects, 2), "spec.template.spec");
+
+	cr_expect_eq(json_int_at(pod, "securityContext.runAsUser", 0), 5001);
+	cr_expect_eq(json_int_at(pod, "securityContext.fsGroup", 0), 5000);
+	cr_expect_eq(json_int_at(cJSON_GetArrayItem(json_get(pod, "containers"), 0), "securityContext.runAsGroup", 0),
+	             5002);
+}
+
 Test(clients, agents_are_no_servers_for_any_selector)
 {
 	struct manifest_settings settings = secured(false);
-	_cleanup_json_ cJSON *objects = clients_agent(&settings), *selector = manifest_selector_labels(&settings);
+	_cleanup_json_ cJSON *objects = clients_agent(&settings, NULL), *selector = manifest_selector_labels(&settings);
 	const cJSON *labels = json_at(cJSON_GetArrayItem(objects, 2), "spec.template.metadata.labels"), *label;
 	bool selected = true;
 
