@@ -461,6 +461,18 @@ static int delete_all(struct uninstall *uninstall, struct err *err)
 	return has_waited ? 0 : wait_for_pods(uninstall, err);
 }
 
+/* Without this time the next deploy only knows less, so a user may lack the right. */
+static int record_stop(const struct uninstall *uninstall, struct err *err)
+{
+	const struct handle *handle = uninstall->base.handle;
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (!uninstall->is_recorded || record_save_stopped(handle->client, handle->namespace_name, handle->name,
+	                                                   uninstall->set, uninstall->base.deadline_ms, &failure) == 0)
+		return 0;
+	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+}
+
 /* No other run may change the cluster meanwhile. The Lease itself goes at the end. */
 static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 {
@@ -475,6 +487,8 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 		status = save_record(uninstall, err);
 	if (status == 0)
 		status = delete_all(uninstall, err);
+	if (status == 0)
+		status = record_stop(uninstall, err);
 	change_give_lease_back(base);
 	if (status < 0 || kube_client_perform(base->handle->client, &call, 1, base->deadline_ms, err) < 0)
 		return -1;

@@ -95,7 +95,8 @@ static void add_claims(struct kept *kept, int count)
 		_cleanup_free_ char *text = xasprintf(
 		    "{\"metadata\":{\"name\":\"data-consul-%d\",\"uid\":\"claim-%d\",\"labels\":{\"app.kubernetes.io/"
 		    "name\":"
-		    "\"consul\",\"app.kubernetes.io/instance\":\"consul\",\"app.kubernetes.io/component\":\"server\"}},"
+		    "\"consul\",\"app.kubernetes.io/instance\":\"consul\",\"app.kubernetes.io/component\":\"server\"},"
+		    "\"creationTimestamp\":\"2020-01-01T00:00:00Z\"},"
 		    "\"spec\":{\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}},\"status\":{\"phase\":\"Bound\"}}",
 		    i, i);
 
@@ -305,6 +306,24 @@ Test(remembered, a_record_that_is_older_than_the_acls_does_not_open_the_data)
 	json_set(kept.objects, SET, NULL);
 	expect_run(&kept, "deploy", REFUSED, "give --acls, or --acls=false");
 	cr_expect(has(&kept, "--acls", ACLS_DENY));
+	kept_end(&kept);
+}
+
+Test(remembered, the_absence_of_servers_counts_from_uninstall)
+{
+	_cleanup_free_ char *long_ago = clock_format_rfc3339(clock_wall_s() - (int64_t)240 * 3600);
+	struct kept kept;
+
+	begin(&kept, "");
+	expect_run(&kept, "uninstall --yes", 0, "statefulset.apps/consul deleted");
+	cr_expect_not_null(json_at(json_get(kept.objects, RECORD), "data.stopped"));
+	expect_run(&kept, "deploy --dry-run", 0, "statefulset.apps/consul created");
+
+	json_set(cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(kept.objects, RECORD), "data"),
+	         "stopped", json_string(long_ago));
+	expect_run(&kept, "deploy --dry-run", REFUSED, "server_rejoin_age_max = \"264h\"");
+	expect_run(&kept, "deploy --dry-run --set-config server_rejoin_age_max=\"264h\"", 0,
+	           "statefulset.apps/consul created");
 	kept_end(&kept);
 }
 

@@ -88,6 +88,8 @@ struct deploy_plan {
 	enum manifest_acls acls_after;
 	bool mesh;
 	bool sets_up_acls;         /* ACLs must be set up when there is a leader */
+	int64_t stopped_s;         /* when uninstall ended the servers that come back; 0: unknown */
+	int64_t rejoin_age_max_s;  /* of the settings: see extra_rejoin_age_max_s */
 	struct deploy_return former;
 	char *going_back_to;       /* the ControllerRevision of deploy_plan_rollback */
 };

@@ -9,6 +9,7 @@
 #define CONSUL_EXTRA_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include <cjson/cJSON.h>
 
@@ -26,6 +27,9 @@ cJSON *extra_keys(const cJSON *extra) __attribute__((warn_unused_result));
 
 /* One setting, "connect.enabled", as Consul finds it; owned by the caller. NULL: it is not set. */
 cJSON *extra_at(const cJSON *extra, const char *path) __attribute__((warn_unused_result));
+
+/* server_rejoin_age_max in seconds. 0: it is not set, or not to a duration that can be read. */
+int64_t extra_rejoin_age_max_s(const cJSON *extra);
 
 /* Whether both have the same keys and values, in whichever form. */
 bool extra_is_same(const cJSON *a, const cJSON *b);

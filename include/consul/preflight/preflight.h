@@ -58,6 +58,8 @@ struct preflight_request {
 	const char *refusal_paste;        /* the commands to get there, one on each line */
 	const char *way;                  /* "Consul 1.12.9 to 1.14.11"; NULL: no upgrade */
 	bool blind;                       /* live objects may be unread: whether the StatefulSet exists is unknown */
+	int64_t stopped_s;                /* when the servers of an earlier cluster stopped; 0: unknown */
+	int64_t rejoin_age_max_s;         /* server_rejoin_age_max of the settings; 0: the default */
 };
 
 /*

@@ -209,6 +209,8 @@ int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan
 		.refusal = deploying->upgrade.refusal,
 		.refusal_paste = next,
 		.way = way,
+		.stopped_s = plan->stopped_s,
+		.rejoin_age_max_s = plan->rejoin_age_max_s,
 	};
 	_cleanup_buf_ struct buf screen = BUF_TEXT;
 	size_t problems;

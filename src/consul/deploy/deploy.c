@@ -342,6 +342,8 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 		plan->sets_up_acls |= settings.secrets.tokens != NULL;
 		plan->new_secrets = secrets.any;
 		plan->exists = existing->state == DEPLOY_LIVE;
+		plan->stopped_s = existing->stopped_s;
+		plan->rejoin_age_max_s = extra_rejoin_age_max_s(settings.extra);
 		deploy_set_names(request, existing, &settings);
 		if (!existing->set)
 			manifest_warn_replicas(settings.replicas, &plan->warnings);

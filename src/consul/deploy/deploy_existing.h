@@ -57,6 +57,7 @@ struct deploy_existing {
 
 	/* deploy_read_former */
 	struct deploy_data data;
+	int64_t stopped_s; /* DEPLOY_STOPPED: record_stopped_s */
 	bool has_old_pods; /* pods that are left may have another template than set */
 	bool known_by_pod; /* set has only the image and the configuration of the former one */
 };

@@ -224,6 +224,7 @@ static void take_left(const struct left *left, const struct deploy_request *requ
 	take_volumes(set, request);
 	existing->set = set;
 	existing->state = left->pod ? DEPLOY_ORPHANED : DEPLOY_STOPPED;
+	existing->stopped_s = is_recorded && !left->pod && !left->revision ? record_stopped_s(left->record) : 0;
 	existing->has_old_pods = has_old_pods(left, request->name);
 	existing->known_by_pod = !is_recorded && !left->revision;
 }

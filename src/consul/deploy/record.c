@@ -2,6 +2,7 @@
 #include "consul/deploy/record.h"
 
 #include "consul/model/manifest_keys.h"
+#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -54,23 +55,31 @@ cJSON *record_read(const cJSON *config_map)
 	return manifest_is_ours(set) && cJSON_IsObject(json_at(set, "spec.template.metadata")) ? TAKE(set) : NULL;
 }
 
+int64_t record_stopped_s(const cJSON *config_map)
+{
+	const char *text = json_string_at(config_map, "data|" RECORD_STOPPED);
+	int64_t stopped_s;
+
+	return text && clock_parse_rfc3339(text, &stopped_s) == 0 ? stopped_s : 0;
+}
+
 bool record_is_current(const cJSON *config_map, const cJSON *set)
 {
 	_cleanup_free_ char *text = record_text(set);
 
-	return str_equal(json_string_at(config_map, "data|" RECORD_KEY), text);
+	return str_equal(json_string_at(config_map, "data|" RECORD_KEY), text) && record_stopped_s(config_map) == 0;
 }
 
 /* With the labels of the StatefulSet: a policy may ask for them on every object. */
 static int write_record(struct kube_client *client, const char *object, const char *name, const cJSON *set,
-                        int64_t deadline_ms, struct err *err)
+                        const char *stopped, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ char *text = record_text(set);
 	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY "&force=true", object);
 	_cleanup_free_ char *body = json_text_take(
 	    json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
 	                json_object("name", json_string(name), "labels", copy_at(set, "metadata.labels"), NULL), "data",
-	                json_object(RECORD_KEY, json_string(text), NULL), NULL));
+	                json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL), NULL));
 	_cleanup_(kube_call_release) struct kube_call call = {
 		.method = KUBE_PATCH, .path = path, .content_type = "application/apply-patch+yaml", .body = body
 	};
@@ -96,9 +105,21 @@ int record_save(struct kube_client *client, const char *namespace_name, const ch
 		else if (record->json && !manifest_is_ours(record->json))
 			status = err_set(err, ERR_REFUSED, "it exists and was not created by kubectl consul");
 		else
-			status = write_record(client, record_path, record_name, set->json, deadline_ms, err);
+			status = write_record(client, record_path, record_name, set->json, NULL, deadline_ms, err);
 	}
 	kube_call_release(set);
 	kube_call_release(record);
 	return status < 0 ? err_wrap(err, "cannot write configmap/%s", record_name) : 0;
+}
+
+int record_save_stopped(struct kube_client *client, const char *namespace_name, const char *name, const cJSON *set,
+                        int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, name);
+	_cleanup_free_ char *path = kube_path("/api/v1", namespace_name, "configmaps", record_name);
+	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
+
+	if (write_record(client, path, record_name, set, now, deadline_ms, err) < 0)
+		return err_wrap(err, "cannot write configmap/%s", record_name);
+	return 0;
 }

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "consul/model/manifest_keys.h"
+#include "util/clock.h"
 #include "util/hcl.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -84,6 +85,15 @@ cJSON *extra_at(const cJSON *extra, const char *path)
 	_cleanup_json_ cJSON *keys = extra_keys(extra);
 
 	return cJSON_Duplicate(find(keys, path), true);
+}
+
+int64_t extra_rejoin_age_max_s(const cJSON *extra)
+{
+	_cleanup_json_ cJSON *setting = extra_at(extra, "server_rejoin_age_max");
+	_cleanup_err_ struct err err = ERR_INIT;
+	int64_t ms;
+
+	return cJSON_IsString(setting) && clock_parse_timeout(setting->valuestring, &ms, &err) == 0 ? ms / 1000 : 0;
 }
 
 /* ------------------------------------------------------------------------------- what may be added */

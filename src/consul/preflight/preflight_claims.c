@@ -11,7 +11,7 @@
 #include "util/mem.h"
 
 /* server_rejoin_age_max came with Consul 1.15. */
-enum { REJOIN_AGE_SINCE_MINOR = 15 };
+enum { REJOIN_AGE_SINCE_MINOR = 15, HOUR_S = 3600 };
 
 /* Most claims that are named. */
 enum { CLAIMS_SHOWN = 5 };
@@ -132,13 +132,44 @@ static bool refuses_old_data(const struct apply_object *set)
 	return !dot || strtol(dot + 1, NULL, 10) >= REJOIN_AGE_SINCE_MINOR;
 }
 
+static int64_t rejoin_age_max_s(const struct scene *scene)
+{
+	return scene->request->rejoin_age_max_s > 0 ? scene->request->rejoin_age_max_s : REJOIN_AGE_MAX_S;
+}
+
+/* The age of a claim says only how long its server was away at most. */
+static bool may_be_too_old(const struct scene *scene, const struct leftovers *leftovers)
+{
+	return leftovers->oldest_s > rejoin_age_max_s(scene) && refuses_old_data(leftovers->set);
+}
+
+/* For how long the servers have been away; -1: unknown. Claims that were made after they stopped may have other data.
+ */
+static int64_t away_s(const struct scene *scene, const struct leftovers *leftovers)
+{
+	int64_t since_stop = scene->now_s - scene->request->stopped_s;
+
+	if (scene->request->stopped_s == 0 || since_stop > leftovers->oldest_s)
+		return -1;
+	return since_stop > 0 ? since_stop : 0;
+}
+
+/* The setting with which servers start that were away for this long, and for a day more. */
+static void hint_rejoin_age(struct preflight_check *check, enum preflight_outcome outcome, const char *when,
+                            int64_t away)
+{
+	check_hint(check, outcome,
+	           "%s, add this to the settings (--set-config): server_rejoin_age_max = \"%" PRId64 "h\"", when,
+	           away / HOUR_S + 24);
+}
+
 /*
  * A new StatefulSet with data of an earlier one: its servers will use the raft peers, the keyring and the ACLs in it.
  */
 static void say_of_new(const struct scene *scene, const struct leftovers *leftovers, struct preflight_check *check)
 {
 	_cleanup_free_ char *shown = shown_leftovers(leftovers);
-	int64_t servers = scene_ordinals(leftovers->set).count;
+	int64_t servers = scene_ordinals(leftovers->set).count, away = away_s(scene, leftovers);
 
 	if (makes_new(scene, leftovers->set, "-gossip")) {
 		check_say(
@@ -146,15 +177,14 @@ static void say_of_new(const struct scene *scene, const struct leftovers *leftov
 		    "data of an earlier cluster is in %s: servers with its gossip key could not join the new ones",
 		    shown);
 		hint_delete(scene, leftovers, "to use the data, first restore the Secrets of that cluster", check);
-	} else if (leftovers->oldest_s > REJOIN_AGE_MAX_S && refuses_old_data(leftovers->set)) {
+	} else if (may_be_too_old(scene, leftovers) && away > rejoin_age_max_s(scene)) {
+		_cleanup_free_ char *age = clock_format_age(away);
+
 		check_say(check, PREFLIGHT_PROBLEM,
-		          "data of an earlier cluster is in %s: Consul does not start with data of a server that was "
-		          "away for more than 168 hours",
-		          shown);
-		hint_delete(scene, leftovers,
-		            "if those servers ran within the last 168 hours, or server_rejoin_age_max is higher, use "
-		            "--skip-preflight",
-		            check);
+		          "the servers of the data in %s stopped %s ago: Consul does not start after more than %" PRId64
+		          " hours",
+		          shown, age, rejoin_age_max_s(scene) / HOUR_S);
+		hint_rejoin_age(check, PREFLIGHT_PROBLEM, "to use the data", away);
 	} else if (leftovers->servers <= servers / 2) {
 		check_say(check, PREFLIGHT_NOTE,
 		          "data of an earlier cluster is in %s, but not for a majority of %" PRId64
@@ -165,6 +195,12 @@ static void say_of_new(const struct scene *scene, const struct leftovers *leftov
 		check_say(check, PREFLIGHT_NOTE,
 		          "data of an earlier cluster is in %s; if it had ACLs, its tokens are lost", shown);
 		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
+	} else if (may_be_too_old(scene, leftovers) && away < 0) {
+		check_say(check, PREFLIGHT_NOTE,
+		          "the servers will use the data of an earlier cluster: %s; Consul does not start with it if "
+		          "they were away for more than %" PRId64 " hours",
+		          shown, rejoin_age_max_s(scene) / HOUR_S);
+		hint_rejoin_age(check, PREFLIGHT_NOTE, "if they were", leftovers->oldest_s);
 	} else {
 		check_say(check, PREFLIGHT_NOTE, "the servers will use the data of an earlier cluster: %s", shown);
 		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
@@ -183,15 +219,15 @@ static void say_of_unknown(const struct leftovers *leftovers, struct preflight_c
 }
 
 /* An existing StatefulSet: data of its servers without a pod. */
-static void say_of_existing(const struct leftovers *leftovers, struct preflight_check *check)
+static void say_of_existing(const struct scene *scene, const struct leftovers *leftovers, struct preflight_check *check)
 {
 	_cleanup_free_ char *shown = shown_leftovers(leftovers);
 
-	if (leftovers->oldest_s > REJOIN_AGE_MAX_S && refuses_old_data(leftovers->set)) {
+	if (may_be_too_old(scene, leftovers)) {
 		check_say(check, PREFLIGHT_NOTE,
 		          "servers without a pod will use their own data: %s; Consul does not start with it if they "
-		          "were away for more than 168 hours",
-		          shown);
+		          "were away for more than %" PRId64 " hours",
+		          shown, rejoin_age_max_s(scene) / HOUR_S);
 		check_hint(check, PREFLIGHT_NOTE, "`kubectl consul health {set}` shows since when a server is gone");
 	} else {
 		check_say(check, PREFLIGHT_FINE, "servers without a pod will use their own data: %s", shown);
@@ -205,7 +241,7 @@ static void look_at_leftovers(const struct scene *scene, const struct apply_obje
 
 	collect_leftovers(scene, claims, &leftovers);
 	if (leftovers.servers > 0 && set->live)
-		say_of_existing(&leftovers, check);
+		say_of_existing(scene, &leftovers, check);
 	else if (leftovers.servers > 0 && scene->request->blind)
 		say_of_unknown(&leftovers, check);
 	else if (leftovers.servers > 0)

@@ -252,7 +252,11 @@ void scene_run(struct preflight_scene *scene, const struct preflight_case *how)
 		                             .exists = how->exists,
 		                             .restarts = how->restarts,
 		                             .scales = how->scales,
-		                             .blind = how->blind };
+		                             .blind = how->blind,
+		                             .stopped_s = how->stopped_hours
+		                                              ? clock_wall_s() - (int64_t)how->stopped_hours * 3600
+		                                              : 0,
+		                             .rejoin_age_max_s = (int64_t)how->rejoin_hours * 3600 };
 
 	scene_start(scene, how);
 	make_objects(scene);

@@ -33,6 +33,8 @@ struct preflight_case {
 	bool gossip_exists;
 	bool from_file;         /* objects have a source */
 	bool acls, exists, restarts, scales, blind;
+	int stopped_hours;      /* ago; 0: unknown */
+	int rejoin_hours;       /* server_rejoin_age_max; 0: not set */
 	bool cut;               /* lists say that they go on */
 };
 
