@@ -569,6 +569,7 @@ static void settle_self(const struct future *future, struct server *server)
 		future_add_self(future, server);
 	else if (self->last_log_index < future->view.self.last_log_index)
 		self->last_log_index = future->view.self.last_log_index;
+	self->last_contact_ms = 0;
 	future_tell(future, server);
 }
 

@@ -640,3 +640,23 @@ Test(plan_rollout, a_template_that_is_not_applied_yet)
 	                                          "done", NULL });
 	snapshot_release(&snapshot);
 }
+
+Test(plan_rollout, a_server_that_has_just_started_is_foreseen_to_hear_the_leader)
+{
+	struct steps steps = STEPS_INIT;
+	struct snapshot snapshot;
+	struct plan last;
+
+	sample_init(&snapshot, 3);
+	sample_new_template(&snapshot);
+	sample_renew(&snapshot, 2);
+	sample_set_voter(&snapshot, -1, "consul-2", false);
+	replace_string(&snapshot.servers[2].pod.ip, xstrdup("10.0.0.99"));
+	snapshot.servers[2].view.self.last_contact_ms = -1;
+	plan_forward(&snapshot, ROLLOUT, &steps, &last);
+	cr_expect_not_null(steps.waits_for);
+	cr_expect_gt(steps.count, 0, "%s", last.text);
+	plan_release(&last);
+	steps_release(&steps);
+	snapshot_release(&snapshot);
+}
