@@ -8,6 +8,7 @@
  *   1. bundle old+new, certificate by the old one      all servers trust both
  *   2. bundle old+new, certificate by the new one
  *   3. bundle new,     certificate by the new one      no server trusts the old one
+ * An authority that has expired gets only turn 3.
  * Secret NAME-ca has the authority in use (tls.crt, tls.key), and the next one during such a change (next.crt,
  * next.key). The two Secrets show the state of a change: after an interruption the next run continues.
  *

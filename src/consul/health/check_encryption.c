@@ -34,11 +34,22 @@ static char *format_date(int64_t wall_s)
 	return text;
 }
 
-/* deploy creates new certificates if it created the old ones. */
+static bool authority_ends(const struct diagnosis *diagnosis)
+{
+	const struct trust *trust = &diagnosis->snapshot->signals.trust;
+
+	for (size_t i = 0; i < trust->count; i++)
+		if (!trust->items[i].is_leaf && (trust->items[i].uses & 1u << TRUST_RPC) &&
+		    days_left(diagnosis, &trust->items[i].certificate) < CERTIFICATE_WARN_DAYS)
+			return true;
+	return false;
+}
+
+/* deploy creates new certificates if it created the old ones. None lasts longer than its authority. */
 static void advise_rotation(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	if (encryption_has_our_certificates(&diagnosis->snapshot->set))
-		remedy_plugin(diagnosis, "rotate certs", finding);
+		remedy_plugin(diagnosis, authority_ends(diagnosis) ? "rotate ca" : "rotate certs", finding);
 	else
 		remedy_explain(finding);
 }

@@ -127,6 +127,7 @@ static void tell_step(const struct run *run, enum renew_kind kind)
 		[RENEW_TRUST_BOTH] = { "tls", "trusts the old authority and the new one (turn 1 of 3)" },
 		[RENEW_USE_NEW] = { "tls", "has a certificate by the new authority (turn 2 of 3)" },
 		[RENEW_TRUST_NEW] = { "tls", "trusts only the new authority (turn 3 of 3)" },
+		[RENEW_REPLACE] = { "tls", "has the new authority in the place of the expired one" },
 		[RENEW_ADOPT] = { "ca", "has only the new authority" },
 	};
 

@@ -33,6 +33,7 @@ struct facts {
 	const char *domain;                 /* the cluster domain in server; NULL: none */
 	bool changes_domain;                /* the request has another one */
 	bool by_next;                       /* signed the server's certificate */
+	bool has_expired;                   /* the authority in use */
 };
 
 static void facts_release(struct facts *facts)
@@ -87,6 +88,7 @@ static int read_facts(const struct renew_state *state, const struct renew_order 
 	if (certificate_read(state->authority.certificate, &facts->authority, err) < 0 ||
 	    is_part(state->authority.certificate, state->bundle, &facts->trusts_authority, err) < 0)
 		return err_wrap(err, "the authority in use");
+	facts->has_expired = facts->authority.not_after <= order->now_s;
 	if (request->authority && certificate_read(request->authority->certificate, &facts->given, err) < 0)
 		return err_wrap(err, "the given authority");
 	return read_next(state, facts, err);
@@ -210,6 +212,12 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 		        facts->next.subject, facts->next.fingerprint);
 		return err_hint(err, "finish that change first: run this without an authority, or with that one");
 	}
+	/* An expired authority can sign nothing, and no connection depends on it any more. */
+	if (facts->has_expired && (facts->trusts_authority || !facts->trusts_next || !facts->by_next)) {
+		if (find_key(&state->next, &facts->next, facts, request, "the next authority", &signer, err) < 0)
+			return -1;
+		return make(RENEW_REPLACE, state->next.certificate, NULL, &signer, order, facts, step, err);
+	}
 	if (!facts->trusts_next || (!facts->trusts_authority && !facts->by_next))
 		return trust_both(state, order, facts, step, err);
 	if (!order->settled) {
@@ -267,6 +275,14 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 	    (order->begun || (!request->new_authority && !order->settled && is_fresh(facts, order)))) {
 		step->kind = order->settled ? RENEW_DONE : RENEW_SETTLE;
 		return 0;
+	}
+	if (facts->has_expired && request->new_authority)
+		return prepare(order, step, err);
+	if (facts->has_expired) {
+		err_set(err, ERR_REFUSED, "the authority in use (%s) has expired, and can sign no certificate",
+		        facts->authority.subject);
+		return where_hint_command(err, (struct where){ order->reach, order->namespace_name, order->name },
+		                          "to change to a new one", "rotate ca");
 	}
 	/* Turn 1 needs it, too: check this before anything is written. */
 	if (find_key(&state->authority, &facts->authority, facts, request, "the authority in use", &signer, err) < 0)

@@ -34,6 +34,7 @@ enum renew_kind {
 	RENEW_TRUST_BOTH,  /* turn 1 */
 	RENEW_USE_NEW,     /* turn 2 */
 	RENEW_TRUST_NEW,   /* turn 3 */
+	RENEW_REPLACE,     /* the only turn, if the authority in use has expired */
 	RENEW_ADOPT,       /* make the next authority the one in use, in NAME-ca */
 };
 

@@ -110,6 +110,39 @@ Test(renew, another_authority_needs_three_restarts)
 	fake_stop(&fake);
 }
 
+Test(renew, an_expired_authority_is_replaced_in_one_turn_without_its_key)
+{
+	_cleanup_(renew_step_release) struct renew_step prepared = RENEW_STEP_INIT, replaced = RENEW_STEP_INIT;
+	_cleanup_(renew_step_release) struct renew_step last = RENEW_STEP_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct renew_order order = {
+		.request = &plain, .name = "consul", .namespace_name = "demo", .now_s = FAKE_NOW + 4000 * FAKE_DAY_S
+	};
+	struct renew_state state;
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	state = fake.secrets;
+	state.authority.key = NULL;
+	cr_assert_eq(renew_next(&state, &order, &prepared, &err), -1);
+	cr_expect(strstr(err.hint, "kubectl consul rotate ca"), "%s", err.hint);
+	err_release(&err);
+
+	order.request = &another;
+	cr_assert_eq(renew_next(&state, &order, &prepared, &err), 0, "%s", err.message);
+	state.next = prepared.next;
+	cr_assert_eq(renew_next(&state, &order, &replaced, &err), 0, "%s", err.message);
+	cr_assert_eq(replaced.kind, RENEW_REPLACE);
+	cr_expect_eq(certificate_verify(replaced.server.certificate, replaced.bundle, order.now_s, &err), 0);
+
+	state.bundle = replaced.bundle;
+	state.certificate = replaced.server.certificate;
+	order.settled = true;
+	cr_assert_eq(renew_next(&state, &order, &last, &err), 0, "%s", err.message);
+	cr_expect_eq(last.kind, RENEW_ADOPT);
+	fake_stop(&fake);
+}
+
 /* ---------------------------------------------------------------------------------------- killed anywhere */
 
 /* One run that is killed at a call, then whole ones. False: the run was over before that call. */
