@@ -6,6 +6,7 @@
 
 #include "consul/cluster/data_home.h"
 #include "consul/cluster/encryption.h"
+#include "consul/cluster/owner_way.h"
 #include "util/mem.h"
 #include "util/words.h"
 
@@ -92,17 +93,35 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 	           : xstrdup("");
 }
 
+/* While the cluster works, a partition leaves the update to `restart`. False: there is no owner. */
+static bool remedy_owners_memory(const struct diagnosis *diagnosis, const char *limit, struct finding *finding)
+{
+	const struct snapshot *snapshot = diagnosis->snapshot;
+	bool works = diagnosis_works(diagnosis);
+	_cleanup_free_ char *values = xasprintf("server.resources.limits.memory=%s,server.updatePartition=%" PRId64,
+	                                        limit, works ? snapshot->set.replicas : 0);
+	_cleanup_free_ char *command = NULL, *then = NULL;
+
+	if (snapshot->owner.kind == OWNER_NONE)
+		return false;
+	command = owner_way_command(snapshot, values);
+	if (!command)
+		return remedy_owner(diagnosis, values, "a higher memory limit", finding);
+	then = works ? where_text(snapshot_where(snapshot), " && kubectl consul restart {set}")
+	             : delete_killed(diagnosis, &snapshot->set);
+	finding_set_command(finding, "%s%s", command, then);
+	return true;
+}
+
 void remedy_memory(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
 {
 	const struct kube_statefulset *set = snapshot_set_of(diagnosis->snapshot, place->server);
 	const struct kube_container *container = place->server->container;
 	const struct data_home home = data_home_of(diagnosis->snapshot, place->server);
 	_cleanup_free_ char *limit = container ? doubled(container->memory_limit) : NULL;
-	_cleanup_free_ char *name = NULL, *set_word = NULL, *then = NULL, *values = NULL;
+	_cleanup_free_ char *name = NULL, *set_word = NULL, *then = NULL;
 
-	values = limit ? xasprintf("server.resources.limits.memory=%s", limit) : NULL;
-	if (limit && set == &diagnosis->snapshot->set &&
-	    remedy_owner(diagnosis, values, "a higher memory limit", finding))
+	if (limit && set == &diagnosis->snapshot->set && remedy_owners_memory(diagnosis, limit, finding))
 		return;
 	/* The update replaces every pod. */
 	if (!limit || set->workload != KUBE_STATEFULSET || !data_home_outlives_pod(&home)) {

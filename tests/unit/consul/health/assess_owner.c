@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "consul/cluster/owner_way.h"
+#include "consul/cluster/signals_read.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 
@@ -94,6 +95,18 @@ Test(assess_owner, advice_names_the_charts_value)
 	snapshot.owner.is_chart = false;
 	replace_string(&snapshot.set.update_strategy, xstrdup("Recreate"));
 	expect_advice(&snapshot, "updates-at-once", "in the source of Helm release m", "kubectl consul explain helm");
+}
+
+Test(assess_owner, more_memory_is_rolled_out_by_restart)
+{
+	struct snapshot snapshot;
+
+	init_helm(&snapshot, 3);
+	signals_take_room("limit 104857600\nanon 94371840\n", &snapshot.servers[0].signals);
+	snapshot.servers[0].pod.containers[0].memory_limit = xstrdup("100Mi");
+	expect_advice(&snapshot, "memory-near-limit", "",
+	              HELM_UPGRADE "server.resources.limits.memory=200Mi,server.updatePartition=3 && "
+	                           "kubectl consul restart -n ns");
 }
 
 Test(assess_owner, the_partition_goes_only_after_restart)
