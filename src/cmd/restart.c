@@ -88,7 +88,7 @@ static int check_version(const struct cmd_context *context, struct handle *handl
 	else
 		strv_addf(&way, "upgrade to %s first", upgrade.images.items[0]);
 	if (upgrade.images.count > 0 && snapshot->owner.kind != OWNER_NONE)
-		owner_way_upgrade(snapshot, upgrade.images.items[0], &way);
+		owner_way_upgrade(snapshot, upgrade.images.items[0], false, &way);
 	strv_take(&way, where_text(snapshot_where(snapshot), "to do it anyway: kubectl consul restart --force {set}"));
 	hint = strv_join(&way, "\n", "\n");
 	err_set(err, ERR_REFUSED, "%s", upgrade.refusal);

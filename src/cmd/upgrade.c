@@ -73,7 +73,8 @@ static void add_owners_way(const struct snapshot *snapshot, const struct upgrade
 
 	if (way)
 		strv_addf(lines, "repeat these steps for each version: %s", way);
-	owner_way_upgrade(snapshot, upgrade->images.count > 0 ? upgrade->images.items[0] : upgrade->image, lines);
+	owner_way_upgrade(snapshot, upgrade->images.count > 0 ? upgrade->images.items[0] : upgrade->image, false,
+	                  lines);
 }
 
 static int refuse_owned(const struct snapshot *snapshot, const struct deploy_options *options, struct err *err)
@@ -85,7 +86,7 @@ static int refuse_owned(const struct snapshot *snapshot, const struct deploy_opt
 	_cleanup_free_ char *image = upgrade_image_for(options->image, present ? present : MANIFEST_IMAGE);
 
 	if (!image) {
-		owner_way_upgrade(snapshot, "PREVIOUS-IMAGE", &way);
+		owner_way_upgrade(snapshot, "PREVIOUS-IMAGE", options->force, &way);
 		return owned_refuse(snapshot, "a rollback", &way, err);
 	}
 	assess(snapshot, &assessment);
@@ -94,7 +95,10 @@ static int refuse_owned(const struct snapshot *snapshot, const struct deploy_opt
 		err_set(err, ERR_REFUSED, "%s", upgrade.refusal);
 		return err_hint(err, "%s", upgrade.advice);
 	}
-	add_owners_way(snapshot, &upgrade, &way);
+	if (upgrade.refusal && options->force)
+		owner_way_upgrade(snapshot, image, true, &way);
+	else
+		add_owners_way(snapshot, &upgrade, &way);
 	return owned_refuse(snapshot, "an upgrade", &way, err);
 }
 

@@ -46,8 +46,8 @@ void owner_way_restart(const struct snapshot *snapshot, struct strv *lines);
 /* What is left to do when that `restart` has put the partition back. This one needs no owner. */
 void owner_way_after_restart(const struct snapshot *snapshot, struct strv *lines);
 
-/* The three steps to another image. */
-void owner_way_upgrade(const struct snapshot *snapshot, const char *image, struct strv *lines);
+/* The three steps to another image. force: `restart` would refuse its version. */
+void owner_way_upgrade(const struct snapshot *snapshot, const char *image, bool force, struct strv *lines);
 
 /* A command that goes back to this image; NULL: to the previous pod template. */
 char *owner_way_back(const struct snapshot *snapshot, const char *image) __attribute__((warn_unused_result));

@@ -155,14 +155,15 @@ void owner_way_after_restart(const struct snapshot *snapshot, struct strv *lines
 		add_way(lines, "to finish the update:", snapshot, NO_PARTITION, "partition: 0");
 }
 
-void owner_way_upgrade(const struct snapshot *snapshot, const char *image, struct strv *lines)
+void owner_way_upgrade(const struct snapshot *snapshot, const char *image, bool force, struct strv *lines)
 {
 	int64_t replicas = snapshot->set.replicas;
 	_cleanup_free_ char *values = xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, replicas);
 	_cleanup_free_ char *field = xasprintf("the image %s and partition: %" PRId64, image, replicas);
 
 	add_way(lines, "1.", snapshot, values, field);
-	strv_take(lines, where_text(snapshot_where(snapshot), "2. kubectl consul restart {set}"));
+	strv_take(lines,
+	          where_text(snapshot_where(snapshot), "2. kubectl consul restart%s {set}", force ? " --force" : ""));
 	add_way(lines, "3.", snapshot, NO_PARTITION, "partition: 0");
 	owner_way_pause(&snapshot->owner, lines);
 }
