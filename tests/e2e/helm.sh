@@ -11,30 +11,7 @@ check 'and says so once' test "$(grep -c 'ACL token in secret/m-consul-bootstrap
 
 # ------------------------------------------------------------------------------------------------ without --name
 
-finds() { # PATTERN COMMAND ARGUMENT…
-	plugin_until 0 "${@:2}" </dev/null
-	expect "$2 finds the servers" 0 "$1"
-}
-finds '^HEALTHY' status -n "$namespace"
-finds "$servers-2 .*alive" exec -n "$namespace" members
-finds 'Success' exec -n "$namespace" kv put kept yes
-finds 'Consul agent running' logs -n "$namespace" --tail 1000
-finds 'nothing to reap' reap -n "$namespace" --yes
-finds "replace $servers-0" restart -n "$namespace" --dry-run
-finds "$servers-[012]" failover -n "$namespace" --dry-run
-finds "$scratch/saved.snap" snapshot save "$scratch/saved.snap" -n "$namespace"
-finds '^version' upgrade -n "$namespace"
-check 'shell finds the servers' grep "$servers-2 .*alive" <(
-	script -qec "'$KUBECTL_CONSUL' shell -n $namespace" /dev/null <<<$'consul members\nexit\n')
-kc recover
-expect 'recover finds the servers' 4 'the cluster has a leader'
-kc uninstall --yes
-expect 'uninstall leaves them to Helm' 1 'helm uninstall'
-"$KUBECTL_CONSUL" ui -n "$namespace" --no-browser >"$scratch/ui" 2>&1 &
-ui_pid=$!
-check 'ui finds the servers' until_true 120 grep -q 'token in secret/m-consul-bootstrap-acl-token' "$scratch/ui"
-kill "$ui_pid"
-wait "$ui_pid"
+every_command_finds
 
 kc upgrade registry.example/consul:latest
 expect "upgrade prints the owner's way" 4 'Helm release m owns' \
@@ -79,18 +56,41 @@ kc_until 0 health
 
 # ----------------------------------------------------------------------------------------------------- recover
 
-kubectl -n "$namespace" delete pvc "data-$namespace-$servers-"{1,2,3} --wait=false >/dev/null
-kubectl -n "$namespace" delete pod "$servers-"{1,2} --grace-period=1 >/dev/null
-check 'two servers lose their data' until_true 300 now_says "$servers-1 and $servers-2 run without data" health
-expect 'health advises recover' 2 '^CRITICAL' 'next +kubectl consul recover'
-kc_until 0 recover
-expect 'recover knows that they are empty' 0 "these servers have no data, and join by themselves: $servers-1 and $servers-2"
+lose_two() {
+	kubectl -n "$namespace" delete pvc "data-$namespace-$servers-"{1,2,3} --ignore-not-found --wait=false >/dev/null
+	kubectl -n "$namespace" delete pod "$servers-"{1,2} --grace-period=1 >/dev/null
+	check 'two servers lose their data' until_true 300 now_says "$servers-1 and $servers-2 run without data" health
+	expect 'health advises recover' 2 '^CRITICAL' 'next +kubectl consul recover'
+	kc_until 0 recover
+	expect 'recover knows that they are empty' 0 "these servers have no data, and join by themselves: $servers-1 and $servers-2"
+	kubectl -n "$namespace" delete pod "$servers-0" --grace-period=1 >/dev/null
+}
 
-kubectl -n "$namespace" delete pod "$servers-0" --grace-period=1 >/dev/null
-check 'the survivor restarts, and knows no token' until_true 300 now_says "deny access to $servers-0, " health
-expect 'health still advises recover' 2 '^CRITICAL' 'run without data' 'next +kubectl consul recover'
-check 'and does not blame the token' lacks 'was deleted|were reset|by itself'
-kc recover --yes --timeout 12m
-expect 'recover needs no token, and no --force' 0 'write raft/peers.json' '^HEALTHY .*3/3 voters'
-kc exec kv get kept
-expect 'the key is still there' 0 '^yes$'
+recovers() {
+	until_true 120 now_says 'next +kubectl consul recover' health
+	expect 'health still advises recover' 2 '^CRITICAL' 'run without data' 'next +kubectl consul recover'
+	check 'and does not blame the token' lacks 'was deleted|were reset|by itself'
+	kc recover --yes --timeout 12m
+	expect 'recover needs no --force' 0 'write raft/peers.json' '^HEALTHY .*3/3 voters'
+	kc exec kv get kept
+	expect 'the key is still there' 0 '^yes$'
+}
+
+ask_survivor() { consul_in "$servers-0" info 2>&1; }
+knows_no_token() { [[ $(ask_survivor) == *'ACL not found'* ]]; }
+
+# A server that starts loads its last raft snapshot, and applies its log only under a leader. The restore has left a snapshot.
+lose_two
+check 'the survivor restarts, and has the token from its snapshot' until_true 300 ask_survivor
+recovers
+kubectl delete namespace "$namespace" --wait=false >/dev/null
+
+# A new release has the token only in its log.
+new_namespace helm-new
+major=4
+install_release
+finds 'Success' exec -n "$namespace" kv put kept yes
+lose_two
+check 'the survivor restarts, and knows no token' until_true 300 knows_no_token
+check 'health says so' until_true 300 now_says "deny access to $servers-0, " health
+recovers

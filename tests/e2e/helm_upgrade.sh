@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# With Helm 4 and with Helm 3, under a writing client: an update that the partition holds back, then 3 -> 5 -> 3, each with the
-# Helm commands that the plugin prints. helm_upgrade.sh [MAJOR…]
+# With Helm 4 and with Helm 3, under a writing client: an upgrade from the oldest Consul, updates that the partition holds back,
+# then 3 -> 5 -> 3, each with the Helm commands that the plugin prints. helm_upgrade.sh [MAJOR…]
 # shellcheck source=tests/e2e/helm/lib.sh
 source "$(dirname "$0")/helm/lib.sh"
 
@@ -14,6 +14,21 @@ interrupt_restart() {
 	until_true 600 grep -q 'step 2' "$scratch/restart"
 	kill "$pid"
 	wait "$pid"
+}
+
+all_run() { [ "$(consul_in "$servers-0" members | awk 'NR > 1 { print $5 }' | sort -u)" = "$1" ]; } # VERSION
+
+# The versions in between cannot be built here.
+upgrade() {
+	local step
+	kc upgrade "$E2E_IMAGE" --force
+	way=$err
+	for step in 1 2 3; do check "Helm $major: upgrade, step $step" paste "$(step_of "$step")"; done
+	check "Helm $major: all servers run the new version" all_run "${E2E_IMAGE##*:}"
+	kc health --deep
+	expect "Helm $major: healthy right after it" 0
+	check "Helm $major: with no alarm" lacks 'CON(13[0-4]|212|313|32[0-2]|41[45]|52[3-7]|54[2-5])'
+	measured "Helm $major, an upgrade" 30000 # Consul 1.8 does not hand over, and the chart has raft_multiplier 5
 }
 
 update() {
@@ -43,7 +58,7 @@ finish_update() { # WHAT
 	local before
 	before=$(pod_uids)
 	check "Helm $major, $1: the last upgrade works" follow_advice
-	kc health --wait --timeout 6m
+	kc_until 0 health
 	check "Helm $major, $1: it restarts no server" test "$before" = "$(pod_uids)"
 	check "Helm $major, $1: health has no word of the owner" lacks 'CON523|CON54[2-5]'
 	measured "Helm $major, $1"
@@ -61,15 +76,18 @@ scale_to() { # NUMBER
 	finish_update "$1 servers"
 }
 
+first_image=$E2E_IMAGE
+[ -n "${E2E_KUBECONFIG:-}" ] || first_image=$(tests/lab/lab consul old)
 [ $# -gt 0 ] || set -- 4 3
 for major; do
 	new_namespace "helm$major"
-	install_release
+	install_release --set "server.image=$first_image,ui.enabled=false"
 	expect "Helm $major: three servers" 0 '3/3 voters'
 	# The writing client follows this Service.
 	kubectl -n "$namespace" expose service "$servers" --name=consul --cluster-ip=None >/dev/null
 	measure_start
 	measure_skip
+	[ "$first_image" = "$E2E_IMAGE" ] || upgrade
 	update
 	scale_to 5
 	scale_to 3

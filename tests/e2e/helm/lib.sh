@@ -56,3 +56,49 @@ as_owned() {
 }
 
 pod_uids() { kubectl -n "$namespace" get pods -l component=server -o jsonpath='{.items[*].metadata.uid}'; }
+
+finds() { # PATTERN COMMAND ARGUMENT…
+	plugin_until 0 "${@:2}" </dev/null
+	expect "$2 finds the servers" 0 "$1"
+}
+
+# Leaves the key "kept", and $scratch/saved.snap.
+every_command_finds() {
+	finds '^HEALTHY' status -n "$namespace"
+	finds "$servers-2 .*alive" exec -n "$namespace" members
+	finds 'Success' exec -n "$namespace" kv put kept yes
+	finds 'Consul agent running' logs -n "$namespace" --tail 1000
+	finds 'nothing to reap' reap -n "$namespace" --yes
+	finds "replace $servers-0" restart -n "$namespace" --dry-run
+	finds "$servers-[012]" failover -n "$namespace" --dry-run
+	finds "$scratch/saved.snap" snapshot save "$scratch/saved.snap" -n "$namespace"
+	finds '^version' upgrade -n "$namespace"
+	check 'shell finds the servers' grep "$servers-2 .*alive" <(
+		script -qec "'$KUBECTL_CONSUL' shell -n $namespace" /dev/null <<<$'consul members\nexit\n')
+	kc recover
+	expect 'recover finds the servers' 4 'the cluster has a leader'
+	kc uninstall --yes
+	expect 'uninstall leaves them to Helm' 1 'helm uninstall'
+	"$KUBECTL_CONSUL" ui -n "$namespace" --no-browser >"$scratch/ui" 2>&1 &
+	local ui_pid=$!
+	check 'ui finds the servers' until_true 120 grep -q 'token in secret/m-consul-bootstrap-acl-token' "$scratch/ui"
+	kill "$ui_pid"
+	wait "$ui_pid"
+}
+
+way=''
+mkdir "$scratch/bin"
+ln -s "$KUBECTL_CONSUL" "$scratch/bin/kubectl-consul"
+
+# The command in step NUMBER of the way that the plugin has printed, from $way.
+step_of() { grep -E "^ *(hint: +)?$1\. " <<<"$way" | grep -oE '(helm upgrade|kubectl consul) .*'; } # NUMBER
+
+# Runs a printed command as it stands; the plugin on a terminal, where its question gets a "y".
+paste() { # COMMAND
+	echo "$1"
+	case $1 in
+	helm*) eval "$1" ;;
+	kubectl*) PATH=$scratch/bin:$PATH script -qec "$1" /dev/null <<<y ;;
+	*) return 1 ;;
+	esac
+}

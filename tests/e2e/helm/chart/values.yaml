@@ -3,4 +3,12 @@ server:
   replicas: 3        # also bootstrap_expect, and so a part of the pods' checksum
   updatePartition: 0 # above 0, only pods from this ordinal on get a new template
   logLevel: info     # a setting to change
+  resources: {}
 token: ""            # turns ACLs on; kept in the Secret RELEASE-consul-bootstrap-acl-token
+ui:
+  enabled: true      # Consul 1.8 does not know the setting
+global:
+  tls:
+    enabled: false   # HTTPS only; each upgrade makes a new certificate for the servers
+  gossipEncryption:
+    autoGenerate: false

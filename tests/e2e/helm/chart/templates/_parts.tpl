@@ -5,12 +5,21 @@
 {{- define "settings" -}}
 {{- $n := int .Values.server.replicas -}}
 {{- $s := dict "server" true "bootstrap_expect" $n "client_addr" "0.0.0.0" "data_dir" "/consul/data"
-    "disable_update_check" true "log_level" .Values.server.logLevel "ui_config" (dict "enabled" true)
+    "disable_update_check" true "log_level" .Values.server.logLevel
     "retry_join" (list (printf "%s-consul-server.%s.svc:8301" .Release.Name .Release.Namespace)) -}}
 {{- $s = merge $s (dict "leave_on_terminate" true "autopilot" (dict "min_quorum" (add1 (div $n 2)))) -}}
+{{- if .Values.ui.enabled -}}
+{{- $s = set $s "ui_config" (dict "enabled" true) -}}
+{{- end -}}
+{{- if .Values.global.tls.enabled -}}
+{{- $s = merge $s (dict "ports" (dict "http" -1 "https" 8501) "tls" (dict
+    "internal_rpc" (dict "verify_incoming" true "verify_server_hostname" true)
+    "defaults" (dict "verify_outgoing" true "ca_file" "/consul/tls/ca/tls.crt"
+        "cert_file" "/consul/tls/server/tls.crt" "key_file" "/consul/tls/server/tls.key"))) -}}
+{{- end -}}
 {{- if .Values.token -}}
 {{- $s = set $s "acl" (dict "enabled" true "default_policy" "deny" "down_policy" "extend-cache"
-    "tokens" (dict "initial_management" .Values.token)) -}}
+    "tokens" (dict "master" .Values.token)) -}}
 {{- end -}}
 {{- toJson $s -}}
 {{- end }}

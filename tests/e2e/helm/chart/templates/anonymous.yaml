@@ -1,4 +1,6 @@
 {{- if .Values.token }}
+{{- $tls := .Values.global.tls.enabled }}
+{{- $host := printf "%s-consul-server.%s.svc" .Release.Name .Release.Namespace }}
 # Requests without a token may read nodes and services, so that DNS works. They see the members, but not raft.
 apiVersion: v1
 kind: Pod
@@ -7,11 +9,21 @@ metadata:
   annotations: {helm.sh/hook: post-install, helm.sh/hook-delete-policy: hook-succeeded}
 spec:
   restartPolicy: OnFailure
+  {{- if $tls }}
+  volumes: [{name: ca, secret: {secretName: {{ .Release.Name }}-consul-ca-cert}}]
+  {{- end }}
   containers:
   - name: allow
     image: {{ .Values.server.image }}
+    {{- if $tls }}
+    volumeMounts: [{name: ca, mountPath: /ca}]
     env:
-    - {name: CONSUL_HTTP_ADDR, value: "{{ .Release.Name }}-consul-server.{{ .Release.Namespace }}.svc:8500"}
+    - {name: CONSUL_HTTP_ADDR, value: "https://{{ $host }}:8501"}
+    - {name: CONSUL_CACERT, value: /ca/tls.crt}
+    {{- else }}
+    env:
+    - {name: CONSUL_HTTP_ADDR, value: "{{ $host }}:8500"}
+    {{- end }}
     - {name: CONSUL_HTTP_TOKEN, value: {{ quote .Values.token }}}
     command:
     - /bin/sh

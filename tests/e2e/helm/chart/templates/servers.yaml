@@ -1,5 +1,7 @@
 {{- $name := printf "%s-consul-server" .Release.Name }}
 {{- $labels := include "labels" . }}
+{{- $tls := .Values.global.tls.enabled }}
+{{- $gossip := .Values.global.gossipEncryption.autoGenerate }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: {{ $name }}-config, labels: {{ $labels }}}
@@ -50,10 +52,24 @@ spec:
       volumes:
       - {name: settings, configMap: {name: {{ $name }}-config}}
       - {name: late, emptyDir: {}}
+      {{- if $tls }}
+      - {name: ca, secret: {secretName: {{ .Release.Name }}-consul-ca-cert}}
+      - {name: cert, secret: {secretName: {{ $name }}-cert}}
+      {{- end }}
       containers:
       - name: consul
         image: {{ required "set server.image" .Values.server.image }}
-        env: [{name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]
+        env:
+        - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+        {{- if $tls }}
+        - {name: CONSUL_HTTP_ADDR, value: "https://localhost:8501"}
+        - {name: CONSUL_CACERT, value: /consul/tls/ca/tls.crt}
+        {{- end }}
+        {{- if $gossip }}
+        - name: GOSSIP_KEY
+          valueFrom: {secretKeyRef: {name: {{ .Release.Name }}-consul-gossip-encryption-key, key: key}}
+        {{- end }}
+        resources: {{ toJson .Values.server.resources }}
         command:
         - /bin/sh
         - -ec
@@ -61,18 +77,30 @@ spec:
         - |
           echo '{}' >/consul/late/more.json
           exec docker-entrypoint.sh consul agent -advertise="$OWN_IP" -config-dir=/consul/config -config-dir=/consul/late
-        ports: [{name: http, containerPort: 8500}, {name: server, containerPort: 8300}]
+          {{- if $gossip }} -encrypt="${GOSSIP_KEY}"{{ end }}
+        ports:
+        - {{ ternary "{name: https, containerPort: 8501}" "{name: http, containerPort: 8500}" $tls }}
+        - {name: server, containerPort: 8300}
         # Ready as soon as it knows of a leader, even if it has no vote yet.
         readinessProbe:
+          {{- if $tls }}
+          exec: {command: [consul, catalog, nodes]}
+          periodSeconds: 10
+          {{- else }}
           exec: {command: [/bin/sh, -c, 'wget -qO- http://127.0.0.1:8500/v1/status/leader | grep -q :8300']}
-          initialDelaySeconds: 5
           periodSeconds: 3
+          {{- end }}
+          initialDelaySeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
         volumeMounts:
         - {name: data-{{ .Release.Namespace }}, mountPath: /consul/data}
         - {name: settings, mountPath: /consul/config}
         - {name: late, mountPath: /consul/late}
+        {{- if $tls }}
+        - {name: ca, mountPath: /consul/tls/ca}
+        - {name: cert, mountPath: /consul/tls/server}
+        {{- end }}
   volumeClaimTemplates:
   - metadata: {name: data-{{ .Release.Namespace }}}
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
