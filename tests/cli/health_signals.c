@@ -23,6 +23,18 @@ Test(health_signals, writes_that_do_not_commit_are_critical_with_the_full_volume
 	run_result_release(&result);
 }
 
+Test(health_signals, the_start_of_a_server_is_left_out_of_its_log)
+{
+	static const struct cluster_server servers[] = { { 0 }, { .restarts = 1, .restarted_s = 60 }, { 0 } };
+	struct run_result result;
+
+	cli_run_with(&(struct cluster_options){ .servers = servers, .count = 3 }, RUN_ARGV("health", "-v", "6"),
+	             &result);
+	cli_assert_says(&result, "consul-0/log?timestamps=true&sinceSeconds=300&");
+	cli_assert_says(&result, "consul-1/log?timestamps=true&sinceTime=");
+	run_result_release(&result);
+}
+
 Test(health_signals, a_timeout_that_ends_the_watch_of_the_commits_is_no_verdict)
 {
 	struct run_result result;

@@ -208,10 +208,11 @@ void cluster_get_log(void *context, const struct apiserver_request *request, str
 	const char *pod = strstr(request->path, "/pods/") + strlen("/pods/");
 	_cleanup_free_ char *name = xstrndup(pod, strcspn(pod, "/"));
 	_cleanup_free_ char *since = match_query(request->query, "sinceSeconds", 0);
+	_cleanup_free_ char *since_time = match_query(request->query, "sinceTime", 0);
 	int index = cluster_find(&cluster->state, name);
 	const char *says = index >= 0 ? cluster->state.servers[index].says : NULL;
 
-	if (index < 0 || (!since && !says)) {
+	if (index < 0 || (!since && !since_time && !says)) {
 		answer->status = HTTP_PASS;
 		return;
 	}

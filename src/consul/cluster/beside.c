@@ -16,6 +16,10 @@
 #define LOG_LINES 500
 /* A server that starts or stops causes elections and lost gossip for this long. */
 #define SETTLE_S ((int64_t)15)
+/* Consul logs some hundred lines in its first seconds, and the kubelet sends each line by itself. */
+#define START_S ((int64_t)10)
+/* A complaint that lasts is in the log again within this time: the leader repeats a write every ten seconds. */
+#define REPEATS_S ((int64_t)15)
 /* How long the requests may take longer than the servers. */
 #define REST_MS ((int64_t)3000)
 /* Of a Secret. */
@@ -86,13 +90,30 @@ static bool is_all_over(void *context)
 
 /* ------------------------------------------------------------------------------------------------ logs */
 
-static void start_log(struct beside *beside, const struct server *server)
+/* The recent log, without the server's start once there is enough after it. sinceTime is by the node's clock, as
+ * started_at. */
+static void add_since(struct buf *path, const struct server *server, int64_t now_s)
+{
+	int64_t running_at = server->container->started_at + START_S;
+	_cleanup_free_ char *time = NULL;
+
+	if (now_s - running_at < REPEATS_S || now_s - running_at >= SIGNALS_LOG_S) {
+		buf_addf(path, "sinceSeconds=%d", SIGNALS_LOG_S);
+		return;
+	}
+	time = clock_format_rfc3339(running_at);
+	buf_adds(path, "sinceTime=");
+	buf_add_url(path, time);
+}
+
+static void start_log(struct beside *beside, const struct server *server, int64_t now_s)
 {
 	_cleanup_free_ char *pod = kube_path("/api/v1", server->pod.namespace_name, "pods", server->name);
 	struct buf path = BUF_TEXT;
 
-	buf_addf(&path, "%s/log?timestamps=true&sinceSeconds=%d&tailLines=%d&container=", pod, SIGNALS_LOG_S,
-	         LOG_LINES);
+	buf_addf(&path, "%s/log?timestamps=true&", pod);
+	add_since(&path, server, now_s);
+	buf_addf(&path, "&tailLines=%d&container=", LOG_LINES);
 	buf_add_url(&path, server->container->name);
 	request_for(beside, buf_detach(&path), server->name);
 }
@@ -110,7 +131,7 @@ static void start_logs(struct beside *beside, const struct snapshot *snapshot)
 {
 	for (size_t i = 0; i < snapshot->server_count && i < SIGNALS_SERVERS_MAX; i++)
 		if (signals_can_read(&snapshot->servers[i]))
-			start_log(beside, &snapshot->servers[i]);
+			start_log(beside, &snapshot->servers[i], snapshot->taken_at);
 }
 
 /* Since when no server has started. One that is away now is the cause of what the others say. */
