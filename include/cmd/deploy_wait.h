@@ -12,7 +12,7 @@
 #include "util/err.h"
 
 struct deploy_wait_options {
-	int64_t deadline_ms;
+	int64_t deadline_ms; /* progress of the servers moves it ahead, by the handle's idle_ms */
 	bool acls;           /* set up ACLs when there is a leader (consul/security/acl.h) */
 	bool reset_acls;     /* reset their bootstrap if its token was lost */
 	bool exists;         /* the cluster existed before: ACLs that cannot be set up are a warning */

@@ -19,6 +19,9 @@ int64_t clock_monotonic_ms(void);
 /* The earlier of deadline_ms and the time in that many milliseconds. */
 int64_t clock_sooner(int64_t deadline_ms, int64_t milliseconds);
 
+/* The later of the two: for work that has made progress. With 0 milliseconds it is deadline_ms, even if that has passed. */
+int64_t clock_later(int64_t deadline_ms, int64_t milliseconds);
+
 /* Seconds since 1970, UTC. */
 int64_t clock_wall_s(void);
 

@@ -349,6 +349,7 @@ static int save_backup(struct change_run *run, struct err *err)
 {
 	if (save_from_leader(run->context, run->handle, run->change->backup_path, run->deadline_ms, err) < 0)
 		return -1;
+	change_renew_clock(run, 0);
 	run->saved = true;
 	return 0;
 }

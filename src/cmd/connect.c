@@ -169,6 +169,7 @@ static struct handle *add_handle(const struct cmd_context *context, const char *
 	struct handle *handle = xcalloc(1, sizeof(*handle));
 
 	*handle = handle_make(connection->client, connection->config.namespace_name, set_name, &like);
+	handle->idle_ms = context->global->timeout_ms > 0 ? 0 : HANDLE_IDLE_MS;
 	connection->handles = xreallocarray(connection->handles, connection->handle_count + 1, sizeof(struct handle *));
 	return connection->handles[connection->handle_count++] = handle;
 }

@@ -179,8 +179,8 @@ static int read_logs(struct logs *logs, struct log_lines *lines, struct err *err
 		strv_take(&paths, log_path(logs, &logs->sources[i]));
 	for (size_t i = 0; i < logs->source_count; i++)
 		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i], .wants_text = true };
-	status = kube_client_perform(logs->handle->client, calls, logs->source_count, clock_monotonic_ms() + TIMEOUT_MS,
-	                             err);
+	status = kube_client_perform(logs->handle->client, calls, logs->source_count,
+	                             clock_monotonic_ms() + global_timeout_ms(logs->context->global, TIMEOUT_MS), err);
 	if (status == 0 && is_hopeless(logs, calls))
 		status = err_move(err, &calls[0].err);
 	for (size_t i = 0; i < logs->source_count; i++) {

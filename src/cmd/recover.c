@@ -89,6 +89,14 @@ static struct recovery_act_options options_of(struct recover_run *run)
 
 /* -------------------------------------------------------------------------------------------- carrying it out */
 
+/* Each part of a recovery takes longer with more data. */
+static void renew_clock(struct recover_run *run)
+{
+	const struct recovery_server *best = run->look.recovery.best;
+
+	change_renew_clock(&run->base, best && best->remains ? ACT_LOAD_MS(best->remains->raft_bytes) : 0);
+}
+
 static void show_copied(void *context, uint64_t total)
 {
 	struct recover_run *run = context;
@@ -105,6 +113,37 @@ static void show_copied(void *context, uint64_t total)
 	change_tell(&run->telling, &(struct act_event){ .kind = ACT_WAITING, .text = text });
 }
 
+/* A raft_copy.check_log. */
+static int check_log(void *context, struct err *err)
+{
+	struct recover_run *run = context;
+	const struct server *copied = run->look.recovery.best->server;
+	int64_t until_ms = clock_monotonic_ms() + SETTLES_MS;
+
+	renew_clock(run);
+	for (;;) {
+		_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+		const struct server *server;
+
+		if (handle_observe(run->base.handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+			return -1;
+		server = snapshot_server_by_name(&snapshot, copied->name);
+		if (server && server->view.self_known) {
+			if (server->view.self.last_log_index == copied->view.self.last_log_index &&
+			    server->view.self.last_log_term == copied->view.self.last_log_term)
+				return 0;
+			err_set(err, ERR_CONFLICT, "its log has changed since the plan was shown");
+			return err_hint(err,
+			                "a log grows only if there is a leader: check the plan again, without --yes");
+		}
+		if (clock_monotonic_ms() >= until_ms)
+			return err_set(err, ERR_UNAVAILABLE,
+			               "the server does not say whether its log has changed during the copy");
+		if (handle_sleep(run->base.handle, LOOK_INTERVAL_MS, err) < 0)
+			return -1;
+	}
+}
+
 static int save_raft(struct recover_run *run, const char *directory, struct err *err)
 {
 	const struct recovery_server *best = run->look.recovery.best;
@@ -112,11 +151,14 @@ static int save_raft(struct recover_run *run, const char *directory, struct err 
 		                        .data_dir = best->remains->data_dir,
 		                        .directory = directory,
 		                        .on_bytes = show_copied,
-		                        .context = run };
+		                        .check_log = check_log,
+		                        .context = run,
+		                        .idle_ms = run->base.handle->idle_ms };
 	_cleanup_free_ char *path = NULL, *shown = NULL;
 	uint64_t bytes = 0;
 
 	run->shown_ms = clock_monotonic_ms();
+	renew_clock(run);
 	if (raft_copy_save(run->base.handle->client, &copy, run->base.deadline_ms, &path, &bytes, err) < 0)
 		return err_wrap(err, "cannot save the raft directory of %s", best->name);
 	term_live_clear(&run->base.live);
@@ -268,14 +310,6 @@ static void tell_how_to_go_on(struct recover_run *run, struct err *err)
 	hint_to_go_on(run, words, err);
 }
 
-/* Each part of a recovery takes longer with more data. */
-static void renew_clock(struct recover_run *run)
-{
-	const struct recovery_server *best = run->look.recovery.best;
-
-	change_renew_clock(&run->base, best && best->remains ? ACT_LOAD_MS(best->remains->raft_bytes) : 0);
-}
-
 static int carry_out(struct recover_run *run, struct err *err)
 {
 	struct change_run *base = &run->base;
@@ -401,8 +435,9 @@ const struct command cmd_recover = {
 	    "command prints what you can paste to repair them.\n\n"
 	    "Refused while there is a leader, while enough voters are alive, while a server may return with its data "
 	    "(its pod is Pending or restarts, or it was scaled away), or if newer data would be lost. In the last two "
-	    "cases --force continues, and says what it ignores. An interrupted run can be started again. --timeout is "
-	    "15m by default, and more for much data.\n\n"
+	    "cases --force continues, and says what it ignores. An interrupted run can be started again. Without "
+	    "--timeout, "
+	    "a copy goes on while data arrives, and each other part has 15m, and more for much data.\n\n"
 	    "Exit codes: 0 done, or shown; 1 it failed; 4 refused by a safety rule; 124 timed out; 130 interrupted.",
 	.examples = "# Show what is left, and what would be done\n"
 	            "kubectl consul recover -n consul\n"

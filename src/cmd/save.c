@@ -22,9 +22,11 @@ int save_check_path(const char *path, struct err *err)
 int save_snapshot_of(const struct server *server, struct handle *handle, const char *path, int64_t deadline_ms,
                      FILE *told, struct err *err)
 {
+	const struct backup_target target = { .path = path, .idle_ms = handle->idle_ms };
 	struct backup_info info = { 0 };
 
-	if (backup_save(handle->client, server, &handle->access, path, deadline_ms, &info, err) < 0)
+	if (backup_fetch(handle->client, server, &handle->access, &target, clock_later(deadline_ms, handle->idle_ms),
+	                 &info, err) < 0)
 		return err_wrap(err, "cannot save a snapshot");
 	fprintf(told, "snapshot saved: %s (index %llu, %llu bytes)\n", path, (unsigned long long)info.index,
 	        (unsigned long long)info.bytes);

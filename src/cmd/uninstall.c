@@ -546,6 +546,7 @@ static int run(struct uninstall *uninstall, struct err *err)
 	change_begin_clock(base);
 	if (options->backup_path && save(uninstall, err) < 0)
 		return -1;
+	change_renew_clock(base, 0);
 	return delete_with_lease(uninstall, err);
 }
 
@@ -578,7 +579,7 @@ const struct command cmd_uninstall = {
 	               "of their settings and the Secrets stay: a later `deploy` of the same name brings the cluster "
 	               "back as it was. --delete-data and --delete-keys delete them, too. What is deleted and what is "
 	               "kept is shown first; then you are asked.\n\n"
-	               "--timeout is 5m unless given.",
+	               "--timeout is 5m unless given; the time for --snapshot does not count then.",
 	.examples = "# What would be deleted, and what is kept?\n"
 	            "kubectl consul uninstall -n consul --dry-run\n"
 	            "\n"

@@ -203,7 +203,7 @@ const struct command cmd_upgrade = {
 	    "Other versions are refused with the next step; --via-versions takes all steps. If a server does not start "
 	    "again, the upgrade stops, and says why. To continue an interrupted run, run the same command again.\n\n"
 	    "If Helm, Argo CD or Flux made the cluster, the command changes nothing, and prints the owner's way.\n\n"
-	    "Exit codes as of deploy. --timeout is 15m unless given.",
+	    "Exit codes as of deploy. Without --timeout, it goes on while the servers make progress.",
 	.examples = "# The present version, and the way to the default\n"
 	            "kubectl consul upgrade -n consul\n"
 	            "\n"

@@ -18,6 +18,13 @@ int64_t clock_monotonic_ms(void)
 	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+int64_t clock_later(int64_t deadline_ms, int64_t milliseconds)
+{
+	int64_t end_ms = clock_monotonic_ms() + milliseconds;
+
+	return milliseconds > 0 && end_ms > deadline_ms ? end_ms : deadline_ms;
+}
+
 int64_t clock_sooner(int64_t deadline_ms, int64_t milliseconds)
 {
 	int64_t end_ms = clock_monotonic_ms() + milliseconds;

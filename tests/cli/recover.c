@@ -271,9 +271,42 @@ Test(recover, a_server_that_is_listed_as_leaving_at_the_very_end_joins_again)
 	play_end(&late);
 }
 
+static const char empty_tar[1024];
+
+static void on_tar_while_the_log_grows(void *context, const struct exec_request *request, struct exec_answer *answer)
+{
+	struct play *play = context;
+
+	(void)request;
+	play->cluster->state.servers[0].lag--;
+	answer->output = empty_tar;
+	answer->output_length = sizeof(empty_tar);
+}
+
+Test(recover, a_copy_during_which_the_log_has_grown_is_not_kept)
+{
+	static const struct cluster_server behind[] = { ALONE(.lag = 1), EMPTY(), EMPTY() };
+	struct play play = { .options = { .servers = behind, .leader = NO_LEADER, .min_quorum = 2 } };
+	const struct apiserver_exec execs[] = {
+		{ .pod = "*", .command = "*exec tar*", .make = on_tar_while_the_log_grows, .context = &play },
+		{ .pod = "*", .command = "*od -An*" },
+		{ 0 },
+	};
+	char directory[] = "/tmp/recover-XXXXXX";
+
+	cr_assert(mkdtemp(directory));
+	play_begin(&play);
+	apiserver_add(cluster_api(play.cluster), NULL, execs, NULL);
+	cli_run_on(play.cluster, RUN_ARGV("recover", "--yes", "--save", directory), &play.result);
+	cr_expect_eq(play.result.exit_code, 1, "%s", play.result.error_output);
+	cli_assert_says(&play.result, "its log has changed since the plan was shown");
+	cr_expect_eq(play.crashes, 0);
+	cr_expect_eq(rmdir(directory), 0);
+	play_end(&play);
+}
+
 Test(recover, without_a_snapshot_the_raft_directory_is_saved)
 {
-	static const char empty_tar[1024];
 	static const struct apiserver_route routes[] = {
 		{ .pod = "*", .path = "/v1/snapshot", .answer = { .status = 500, .body = "nothing new to snapshot" } },
 		{ 0 }

@@ -23,6 +23,9 @@
 /* One observation, unless the caller has a reason for another time. */
 #define HANDLE_OBSERVE_MS ((int64_t)15 * 1000)
 
+/* handle.idle_ms, unless the user has given a time. */
+#define HANDLE_IDLE_MS ((int64_t)5 * 60 * 1000)
+
 struct handle {
 	struct kube_client *client; /* borrowed */
 	const char *namespace_name; /* the same */
@@ -30,6 +33,7 @@ struct handle {
 	struct access access;       /* one for the whole run, so that a token is read once */
 	struct kube_lease *lease;   /* NULL: not locked */
 	int64_t deadline_ms;        /* of what the run does now, monotonic: nothing here waits longer; 0: none */
+	int64_t idle_ms;            /* a transfer of data goes on until it has stood still that long; 0: until its deadline */
 	bool is_changing;           /* the run has begun to stop or add servers */
 };
 

@@ -73,6 +73,7 @@ struct backup_target {
 	void *sink_context;
 	void (*on_bytes)(void *context, uint64_t total); /* after each piece; may be NULL */
 	void *on_bytes_context;
+	int64_t idle_ms; /* each piece moves the deadline that far ahead; 0: nothing does */
 };
 
 /* backup_save to any target. Once a sink has got something, no second way is tried. */

@@ -24,13 +24,19 @@ struct raft_copy {
 	const char *data_dir;
 	const char *directory;
 	void (*on_bytes)(void *context, uint64_t total); /* after each piece; may be NULL */
+	/*
+	 * After the copy: fails unless raft's last entry is still that from before it. BoltDB uses pages again, so two
+	 * writes to the log can end in a head that seems unchanged; raft's index and term never return. May be NULL.
+	 */
+	int (*check_log)(void *context, struct err *err);
 	void *context;
+	int64_t idle_ms; /* each piece moves the deadline that far ahead; 0: nothing does */
 };
 
 /*
  * Saves raft and node-id from server's data_dir as DIRECTORY/POD.tar, with mode 0600, since it contains all secrets of the
  * cluster. The file must not exist yet. Creates the directory, with mode 0700, if needed; its parent must exist. *ret_path
- * is a new string, *ret_bytes the size. Blocks until deadline_ms at most; after a failure nothing is left. ERR_CONFIG: the
+ * is a new string, *ret_bytes the size. Blocks until the deadline at most; after a failure nothing is left. ERR_CONFIG: the
  * file cannot be written, or exists. ERR_FAILED: tar is missing or failed. ERR_NOT_FOUND: there is no such pod, or its
  * container does not run. ERR_CONFLICT: the log kept changing.
  */

@@ -26,11 +26,11 @@
 
 /*
  * Sends size bytes of the regular file fd, which must be a whole snapshot (consul/recover/backup.h). Blocks until Consul has
- * restored it, until deadline_ms at most. ERR_FORBIDDEN: no management token. *ret_in_doubt: it failed, but Consul may have
- * replaced the data, or may still do so.
+ * restored it, until deadline_ms at most, which each piece that is sent moves idle_ms ahead. ERR_FORBIDDEN: no management
+ * token. *ret_in_doubt: it failed, but Consul may have replaced the data, or may still do so.
  */
 int restore_send(struct kube_client *client, const struct server *leader, const struct access *access, int fd,
-                 uint64_t size, int64_t deadline_ms, bool *ret_in_doubt, struct err *err)
+                 uint64_t size, int64_t deadline_ms, int64_t idle_ms, bool *ret_in_doubt, struct err *err)
     __attribute__((warn_unused_result));
 
 /*

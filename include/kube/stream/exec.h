@@ -40,6 +40,7 @@ struct kube_exec {
 	size_t input_length;
 	kube_sink *sink;         /* gets stdout, without a limit; NULL: it is kept in output */
 	void *sink_context;
+	int64_t idle_ms;         /* each piece for the sink moves the deadline that far ahead; 0: nothing does */
 
 	/* out */
 	struct buf output;       /* stdout, also if the command failed */

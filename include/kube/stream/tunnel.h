@@ -87,6 +87,7 @@ struct kube_tunnel_call {
 	int file;
 	kube_sink *sink;  /* gets the body of an answer of status 200, without a limit; NULL: it is kept in body_out */
 	void *sink_context;
+	int64_t idle_ms; /* each piece of the file, or for the sink, moves the deadline that far ahead; 0: nothing does */
 	bool wants_certificate; /* https: sets certificate */
 	/*
 	 * Not 0: the call sends no request. A TLS handshake with this port of the pod sets certificate, beside the requests

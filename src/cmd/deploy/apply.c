@@ -7,6 +7,10 @@
 #include "util/mem.h"
 #include "util/str.h"
 
+/* Reading or trying all objects; and more for each object of the user's files. */
+#define STEP_MS   ((int64_t)60 * 1000)
+#define OBJECT_MS ((int64_t)250)
+
 static const char *dry_run_words(enum cmd_dry_run dry_run)
 {
 	switch (dry_run) {
@@ -20,13 +24,24 @@ static const char *dry_run_words(enum cmd_dry_run dry_run)
 	return "";
 }
 
+int64_t deploy_step_ms(const struct deploying *deploying)
+{
+	return global_timeout_ms(deploying->context->global,
+	                         STEP_MS + OBJECT_MS * (int64_t)deploying->inputs.objects.count);
+}
+
+int64_t deploy_deadline_ms(const struct deploying *deploying)
+{
+	return clock_monotonic_ms() + deploy_step_ms(deploying);
+}
+
 struct apply_options deploy_apply_options(const struct deploying *deploying, const struct deploy_plan *plan,
                                           enum apply_mode mode)
 {
 	return (struct apply_options){
 		.mode = mode,
 		.force_conflicts = deploy_forces(deploying, plan),
-		.deadline_ms = clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS,
+		.deadline_ms = deploy_deadline_ms(deploying),
 	};
 }
 
@@ -75,7 +90,7 @@ int deploy_record(struct deploying *deploying, const struct deploy_plan *plan, s
 		_cleanup_err_ struct err failure = ERR_INIT;
 
 		if (record_save(deploying->handle->client, deploying->handle->namespace_name, plan->sets.items[i],
-		                clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &failure) == 0)
+		                deploy_deadline_ms(deploying), &failure) == 0)
 			continue;
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
@@ -103,6 +118,8 @@ int deploy_apply(struct deploying *deploying, struct deploy_plan *plan, bool qui
 	for (size_t i = 0; i < plan->objects.count && status == 0; i++) {
 		struct apply_object *object = &plan->objects.items[i];
 
+		if (deploying->handle->idle_ms > 0)
+			options.deadline_ms = clock_later(options.deadline_ms, STEP_MS);
 		status = check_locks(deploying, plan, err);
 		if (status == 0)
 			status = apply_send(deploying->handle->client, object, &options, err);

@@ -52,8 +52,7 @@ int deploy_print_client(struct deploying *deploying, struct err *err)
 
 	if (status == 0)
 		status = clients_text(deploying->handle->client, &deploying->request, kind, &snapshot,
-		                      &deploying->handle->access, &progress,
-		                      clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &text, err);
+		                      &deploying->handle->access, &progress, deploy_deadline_ms(deploying), &text, err);
 	if (status == 0) {
 		print_note(context->output, kind, name);
 		fputs(text, context->output);

@@ -16,8 +16,6 @@
 #include "consul/model/snapshot.h"
 #include "util/err.h"
 
-/* Reading and applying all objects. */
-#define DEPLOY_APPLY_TIMEOUT_MS ((int64_t)60 * 1000)
 /* Replacing servers, and rotating keys, when --timeout does not say. */
 #define DEPLOY_ROLL_TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 
@@ -85,6 +83,10 @@ int deploy_apply(struct deploying *deploying, struct deploy_plan *plan, bool qui
 /* Writes the record of the plan's clusters (consul/deploy/record.h), as deploy_apply does. A failure is a warning. */
 int deploy_record(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
     __attribute__((warn_unused_result));
+
+/* The time for one step of requests: --timeout, else a minute, and more for many objects; and when it ends if it begins now. */
+int64_t deploy_step_ms(const struct deploying *deploying);
+int64_t deploy_deadline_ms(const struct deploying *deploying);
 
 /* How the plan's objects are sent. */
 struct apply_options deploy_apply_options(const struct deploying *deploying, const struct deploy_plan *plan,

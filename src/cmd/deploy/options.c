@@ -87,8 +87,8 @@ const struct option deploy_option_table[] = {
 	  .kind = OPTION_FLAG,
 	  DEPLOY_AT(wait),
 	  .default_text = "true",
-	  .help = "Wait until all servers are voting, then show their health. --timeout limits the time: 5m by "
-	          "default, 15m if servers are replaced. Running servers are only replaced with --wait." },
+	  .help = "Wait until all servers are voting, then show their health. Without --timeout, it goes on while "
+	          "the servers make progress. Running servers are only replaced with --wait." },
 	{ .name = "snapshot",
 	  .kind = OPTION_STRING,
 	  DEPLOY_AT(backup_path),

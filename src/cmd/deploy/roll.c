@@ -205,7 +205,7 @@ int deploy_roll(struct deploying *deploying, struct deploy_plan *plan, struct er
 	struct goal goal = { .kind = GOAL_ROLLOUT };
 	struct apply_object *set = deploy_plan_set(plan);
 	_cleanup_free_ char *again = words_to_go_on(deploying);
-	int64_t deadline_ms = clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS;
+	int64_t deadline_ms = deploy_deadline_ms(deploying);
 
 	manifest_set_rolling(set->json, false);
 	if (deploy_mark_migration(deploying, set, err) < 0 || check_set(deploying, plan, set, deadline_ms, err) < 0 ||

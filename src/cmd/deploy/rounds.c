@@ -29,7 +29,7 @@ static int make_plan(struct deploying *deploying, struct deploy_plan *plan, stru
 	const struct deploy_options *options = deploying->options;
 	struct kube_client *client = deploying->handle->client;
 	const char *namespace_name = deploying->handle->namespace_name;
-	int64_t deadline_ms = clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS;
+	int64_t deadline_ms = deploy_deadline_ms(deploying);
 
 	if (options->files.count > 0) {
 		copy_objects(&deploying->inputs.objects, &plan->objects);
@@ -147,8 +147,8 @@ static int renew_license(struct deploying *deploying, struct err *err)
 
 	if (!deploying->request.license)
 		return 0;
-	if (deploy_update_license(deploying->handle->client, &deploying->request,
-	                          clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &changed, err) < 0)
+	if (deploy_update_license(deploying->handle->client, &deploying->request, deploy_deadline_ms(deploying),
+	                          &changed, err) < 0)
 		return -1;
 	if (changed)
 		cmd_tell(deploying->context,
@@ -250,8 +250,8 @@ static int tell_all_that_is_wrong(struct deploying *deploying, struct err *failu
 	    failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND || failure->kind == ERR_REFUSED;
 
 	if (may_be_more && options->files.count == 0 && !options->rollback && !options->skip_preflight &&
-	    deploy_plan_blindly(deploying->handle->client, &deploying->request,
-	                        clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &plan, &problems) == 0 &&
+	    deploy_plan_blindly(deploying->handle->client, &deploying->request, deploy_deadline_ms(deploying), &plan,
+	                        &problems) == 0 &&
 	    deploy_preflight(deploying, &plan, false, at_least, &problems) < 0 && problems.kind == ERR_REFUSED &&
 	    failure->kind != ERR_REFUSED) {
 		err_release(failure);
@@ -312,20 +312,20 @@ static int try_plan(struct deploying *deploying, struct deploy_plan *plan, bool 
 		return 0;
 	}
 	return deploy_try(deploying->handle->client, plan, deploy_forces(deploying, plan),
-	                  clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, ret_restarts, err);
+	                  deploy_deadline_ms(deploying), ret_restarts, err);
 }
 
 /* Servers that will be replaced then find their tokens under the names of their version. */
 static int name_recovery(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
 {
 	return acl_add_agent_file(deploying->handle->client, deploying->handle->namespace_name, plan->sets.items[0],
-	                          clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, err);
+	                          deploy_deadline_ms(deploying), err);
 }
 
 /* Users who may apply files need not have the right to use Leases. */
 static int lock_for_files(const struct deploying *deploying, struct handle *handle, struct err *err)
 {
-	if (connect_lock(deploying->context, handle, "deploy -f", NULL, handle_in_ms(handle, DEPLOY_APPLY_TIMEOUT_MS),
+	if (connect_lock(deploying->context, handle, "deploy -f", NULL, handle_in_ms(handle, deploy_step_ms(deploying)),
 	                 err) == 0)
 		return 0;
 	if (err->kind != ERR_FORBIDDEN)
@@ -347,7 +347,7 @@ static int lock(struct deploying *deploying, const struct deploy_plan *plan, boo
 		if (!plan->exists)
 			return 0;
 		return connect_lock(context, deploying->handle, context->command->name, NULL,
-		                    handle_in_ms(deploying->handle, DEPLOY_APPLY_TIMEOUT_MS), err);
+		                    handle_in_ms(deploying->handle, deploy_step_ms(deploying)), err);
 	}
 	deploying->has_locked = true;
 	for (size_t i = 0; i < plan->objects.count; i++) {

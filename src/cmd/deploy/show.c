@@ -214,8 +214,7 @@ int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan
 	};
 	_cleanup_buf_ struct buf screen = BUF_TEXT;
 	size_t problems;
-	int status =
-	    preflight(deploying->handle->client, &request, clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &found, err);
+	int status = preflight(deploying->handle->client, &request, deploy_deadline_ms(deploying), &found, err);
 
 	if (status == 0) {
 		problems = preflight_problems(&found);

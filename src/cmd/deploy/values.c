@@ -55,8 +55,7 @@ int deploy_show_values(struct deploying *deploying, struct err *err)
 	_cleanup_free_ char *path = kube_path("/apis/apps/v1", deploying->handle->namespace_name, "statefulsets", name);
 	_cleanup_json_ cJSON *set = NULL;
 
-	if (kube_client_get(deploying->handle->client, path, clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, &set,
-	                    err) < 0)
+	if (kube_client_get(deploying->handle->client, path, deploy_deadline_ms(deploying), &set, err) < 0)
 		return -1;
 	if (!manifest_is_ours(set))
 		return err_set(err, ERR_REFUSED, "statefulset.apps/%s was not created by deploy: it has no values",

@@ -154,8 +154,7 @@ static int plan_step(struct deploying *deploying, struct deploy_plan *plan, stru
 
 	request.image = image;
 	deploy_plan_release(plan);
-	if (deploy_plan(deploying->handle->client, &request, clock_monotonic_ms() + DEPLOY_APPLY_TIMEOUT_MS, plan,
-	                err) < 0)
+	if (deploy_plan(deploying->handle->client, &request, deploy_deadline_ms(deploying), plan, err) < 0)
 		return -1;
 	plan->unfinished = true;
 	return 0;
@@ -304,7 +303,8 @@ static int save(struct deploying *deploying, const char *set_name, struct err *e
 	_cleanup_free_ char *path = given ? xstrdup(given) : default_path(deploying, set_name);
 
 	if (save_from_leader(deploying->context, deploy_handle(deploying, set_name), path,
-	                     clock_monotonic_ms() + SAVE_TIMEOUT_MS, err) == 0)
+	                     clock_monotonic_ms() + global_timeout_ms(deploying->context->global, SAVE_TIMEOUT_MS),
+	                     err) == 0)
 		return 0;
 	return err->kind == ERR_CONFIG && !given ? err_hint(err, "choose another file with --snapshot") : -1;
 }

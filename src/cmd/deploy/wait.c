@@ -7,6 +7,7 @@
 #include "cmd/live.h"
 #include "consul/security/acl.h"
 #include "consul/health/assess.h"
+#include "consul/health/diagnosis.h"
 #include "consul/deploy/deploy.h"
 #include "consul/run/world_kube.h"
 #include "consul/plan/data_guard.h"
@@ -36,6 +37,8 @@ struct waiting {
 	bool answered; /* in one of the observations, a server named the leader */
 	int64_t started_ms;
 	int64_t deadline_ms;
+	int64_t most_steps; /* see note_progress */
+	uint64_t least_lag;
 	int64_t stuck_since_ms; /* CLOCK_NEVER: not stuck */
 	int64_t done_since_ms;  /* CLOCK_NEVER: not done */
 	struct term_live live;
@@ -93,7 +96,10 @@ static void show_progress(struct waiting *waiting, const struct deploy_progress 
 	         (long long)progress->voters, (long long)progress->wanted);
 	if (progress->updates)
 		buf_addf(&block, ", %lld/%lld are updated", (long long)progress->updated, (long long)progress->wanted);
-	buf_addf(&block, " (%s of %s)\n", passed, allowed);
+	if (waiting->handle->idle_ms > 0)
+		buf_addf(&block, " (%s)\n", passed);
+	else
+		buf_addf(&block, " (%s of %s)\n", passed, allowed);
 	for (size_t i = 0; i < progress->waiting_count; i++)
 		buf_addf(&block, "  %s: %s\n", progress->waiting[i].server, progress->waiting[i].reason);
 	show(waiting, buf_text(&block), progress->summary);
@@ -310,12 +316,38 @@ static bool lasted(int64_t since_ms, int64_t milliseconds)
 	return since_ms != CLOCK_NEVER && clock_monotonic_ms() - since_ms >= milliseconds;
 }
 
+/* Only a new best counts: a server that crashes again and again makes no progress. */
+static void note_progress(struct waiting *waiting, const struct look *look)
+{
+	const struct server *leader = look->assessment.leader;
+	uint64_t newest = leader ? leader->view.self.commit_index : 0, lag = 0;
+	int64_t steps = look->progress.voters + look->progress.updated;
+
+	for (size_t i = 0; i < look->snapshot.server_count; i++) {
+		const struct view *view = &look->snapshot.servers[i].view;
+
+		steps += view->self_known;
+		if (view->self.applied_index + LAG_MAX_ENTRIES < newest)
+			lag += newest - view->self.applied_index;
+	}
+	if (steps > waiting->most_steps) {
+		waiting->most_steps = steps;
+		waiting->least_lag = UINT64_MAX;
+	} else if (newest > 0 && lag < waiting->least_lag) {
+		waiting->least_lag = lag;
+	} else {
+		return;
+	}
+	waiting->deadline_ms = clock_later(waiting->deadline_ms, waiting->handle->idle_ms);
+}
+
 /* Acts on one observation. *ret_over: the wait is over. */
 static int judge(struct waiting *waiting, const struct look *look, bool *ret_over, int *ret_exit_code, struct err *err)
 {
 	const struct deploy_progress *progress = &look->progress;
 	bool is_unknown = look->assessment.verdict == VERDICT_UNKNOWN;
 
+	note_progress(waiting, look);
 	waiting->stuck_since_ms = since(waiting->stuck_since_ms, progress->stuck);
 	/* Servers that can be asked are not judged by an observation in which none of them answers. */
 	waiting->answered |= look->assessment.leader_name != NULL;
@@ -406,7 +438,7 @@ int deploy_wait(const struct cmd_context *context, struct handle *handle, const 
 		.reset_acls = options->reset_acls,
 		.existed = options->exists,
 		.started_ms = clock_monotonic_ms(),
-		.deadline_ms = options->deadline_ms,
+		.deadline_ms = clock_later(options->deadline_ms, handle->idle_ms),
 		.stuck_since_ms = CLOCK_NEVER,
 		.done_since_ms = CLOCK_NEVER,
 	};

@@ -177,6 +177,7 @@ static int copy(struct fetching *fetching, const char *name, const char *path, s
 		.replaces_file = options->overwrite,
 		.sink = to_output ? snapshot_file_pour : NULL,
 		.sink_context = fetching->context->output,
+		.idle_ms = fetching->handle->idle_ms,
 	};
 	_cleanup_free_ char *file = xasprintf(SCHEDULE_DIRECTORY "/%s", name);
 	struct backup_info info = { 0 };
@@ -245,7 +246,7 @@ const struct command cmd_snapshot_fetch = {
 	    "or "
 	    "to standard output (-), and checks it. No Consul server is needed: a pod mounts the claim for that time. "
 	    "Without a name the file has the one that it has in the claim.\n\n"
-	    "--timeout is 5m unless given.",
+	    "Without --timeout, it waits 5m for the pod, and goes on while data arrives.",
 	.examples = "# The servers have lost their data: restore the last snapshot\n"
 	            "kubectl consul snapshot fetch -n consul consul.snap\n"
 	            "kubectl consul snapshot restore -n consul consul.snap",

@@ -163,6 +163,17 @@ static int hint_to_go_on(const struct restoring *restoring, struct err *err)
 	return where_hint_command(err, handle_where(restoring->handle), "to finish it", words);
 }
 
+/* After the last byte, Consul and each follower load the data, and show no progress. 0: the user has given a time. */
+static int64_t idle_ms(const struct restoring *restoring)
+{
+	return restoring->handle->idle_ms > 0 ? TIMEOUT_MS + ACT_LOAD_MS(restoring->file.info.bytes) : 0;
+}
+
+static void renew_clock(struct restoring *restoring)
+{
+	restoring->deadline_ms = clock_later(restoring->deadline_ms, idle_ms(restoring));
+}
+
 static int send_file(struct restoring *restoring, struct err *err)
 {
 	struct handle *handle = restoring->handle;
@@ -171,7 +182,7 @@ static int send_file(struct restoring *restoring, struct err *err)
 	cmd_tell(restoring->context, "Restoring %s. Consul checks the data, and gives it to all servers.",
 	         restoring->file.shown);
 	if (restore_send(handle->client, restoring->leader, &handle->access, restoring->file.fd,
-	                 restoring->file.info.bytes, restoring->deadline_ms, &in_doubt, err) == 0)
+	                 restoring->file.info.bytes, restoring->deadline_ms, idle_ms(restoring), &in_doubt, err) == 0)
 		return 0;
 	if (!in_doubt)
 		return err_wrap(err, "cannot restore %s", restoring->file.shown);
@@ -194,8 +205,10 @@ static int restore(struct restoring *restoring, struct err *err)
 	    save_snapshot_of(restoring->leader, handle, restoring->options->backup_path, restoring->deadline_ms, output,
 	                     err) < 0)
 		return -1;
+	renew_clock(restoring);
 	if (handle_check_lock(handle, err) < 0 || send_file(restoring, err) < 0)
 		return -1;
+	renew_clock(restoring);
 	fprintf(output, "snapshot restored: %s\n", restoring->file.shown);
 	fflush(output);
 	if (restore_mend(handle->client, &restoring->snapshot, restoring->leader, &handle->access, &progress,
@@ -271,7 +284,6 @@ static int run(struct restoring *restoring, int *ret_exit_code, struct err *err)
 		return 0;
 	if (!options->yes && confirm(context, clock_monotonic_ms() + timeout_ms, err) < 0)
 		return -1;
-	timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS + ACT_LOAD_MS(restoring->file.info.bytes));
 	restoring->deadline_ms = clock_monotonic_ms() + timeout_ms;
 	if (restore_with_lease(restoring, err) < 0)
 		return -1;
@@ -309,7 +321,8 @@ const struct command cmd_snapshot_restore = {
 	               "made, they are created again; the others stay. Gossip key and certificates are not in a "
 	               "snapshot, and do not "
 	               "change.\n\n"
-	               "Exit codes as of health. --timeout is 15m unless given, and more for a large file.",
+	               "Exit codes as of health. Without --timeout, it goes on while data is sent; then Consul has 15m "
+	               "to load it, and more for a large file.",
 	.examples = "# What would be replaced?\n"
 	            "kubectl consul snapshot restore -n consul consul.snap --dry-run\n"
 	            "\n"

@@ -69,6 +69,7 @@ static int save(const struct cmd_context *context, struct saving *saving, const 
 		.sink_context = context->output,
 		.on_bytes = show_progress,
 		.on_bytes_context = saving,
+		.idle_ms = saving->handle->idle_ms,
 	};
 	struct backup_info info = { 0 };
 	int status;
@@ -124,7 +125,7 @@ const struct command cmd_snapshot_save = {
 	               "An existing file is replaced only with --overwrite.\n\n"
 	               "The file contains every secret of the cluster: only you may read it. With ACLs a management "
 	               "token is needed. "
-	               "--timeout is 15m unless given.",
+	               "Without --timeout, it waits 15m for Consul, and goes on while data arrives.",
 	.examples = "# To a file\n"
 	            "kubectl consul snapshot save -n consul consul.snap\n"
 	            "\n"

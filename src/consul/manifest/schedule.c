@@ -15,8 +15,9 @@ enum { JOB_SECONDS = 1800, JOB_TRIES = 2 };
 /* A start that was missed, while no node had room, counts for so long. */
 enum { START_SECONDS = 3600 };
 
-/* How long the pod of schedule_reader runs, if it is not deleted. */
-enum { READER_SECONDS = 1800 };
+/* How long the pod of schedule_reader runs, if it is not deleted; and at most, while a copy is under way. */
+enum { READER_SECONDS = 1800, READER_MOST_SECONDS = 24 * 3600 };
+#define READER_SCRIPT "sleep %d; while grep -qsx cat /proc/[0-9]*/comm; do sleep 10; done"
 
 #define TLS_DIRECTORY   "/consul/tls"
 #define TOKEN_DIRECTORY "/consul/token"
@@ -227,12 +228,13 @@ cJSON *schedule_reader(const cJSON *cron_job_object)
 	const cJSON *live_container = json_named(json_get(live, "containers"), SCHEDULE_CONTAINER);
 	cJSON *spec = cJSON_Duplicate(live, true), *container_copy = cJSON_Duplicate(live_container, true);
 
-	json_set(container_copy, "command", json_array(json_string("/bin/sleep"), json_stringf("%d", READER_SECONDS)));
+	json_set(container_copy, "command",
+	         json_array(json_string("/bin/sh"), json_string("-c"), json_stringf(READER_SCRIPT, READER_SECONDS)));
 	json_set(container_copy, "env", NULL);
 	json_set(container_copy, "volumeMounts", only(json_get(live_container, "volumeMounts"), "snapshots"));
 	json_set(spec, "containers", json_array(container_copy));
 	json_set(spec, "volumes", only(json_get(live, "volumes"), "snapshots"));
-	json_set(spec, "activeDeadlineSeconds", json_int(READER_SECONDS));
+	json_set(spec, "activeDeadlineSeconds", json_int(READER_MOST_SECONDS));
 	json_set(spec, "terminationGracePeriodSeconds", json_int(1));
 	return json_object(
 	    "apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata",

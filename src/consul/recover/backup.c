@@ -133,6 +133,7 @@ static int save_by_tunnel(struct saving *saving, long *ret_status, struct err *e
 	call.path = needs_stale_read(server) ? PATH_STALE : PATH;
 	call.sink = take;
 	call.sink_context = saving;
+	call.idle_ms = saving->target->idle_ms;
 	status = kube_tunnel_perform(tunnel, &call, saving->deadline_ms, err);
 	kube_tunnel_free(tunnel);
 	*ret_status = call.http_status;
@@ -215,6 +216,7 @@ static int save_by_exec(struct saving *saving, struct err *err)
 	exec.input_length = input.len;
 	exec.sink = take;
 	exec.sink_context = saving;
+	exec.idle_ms = saving->target->idle_ms;
 	if (kube_exec_perform(saving->client, &exec, 1, saving->deadline_ms, err) < 0)
 		return -1;
 	return err_is_set(&exec.err) ? fail_exec(saving, &exec, err) : take_exit(server, &exec, err);
@@ -390,6 +392,7 @@ static int run_cat(struct saving *saving, const char *path, struct err *err)
 
 	exec.sink = take;
 	exec.sink_context = saving;
+	exec.idle_ms = saving->target->idle_ms;
 	if (kube_exec_perform(saving->client, &exec, 1, saving->deadline_ms, err) < 0 || err_move(err, &exec.err) < 0)
 		return -1;
 	if (exec.exit_code != 0) {

@@ -14,6 +14,7 @@
 #include "consul/agent/shell.h"
 #include "consul/recover/backup_file.h"
 #include "kube/stream/exec.h"
+#include "util/clock.h"
 #include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -160,6 +161,7 @@ static int take(void *context, const void *data, size_t length, struct err *err)
 
 	copying->piece = memcpy(piece, data, length);
 	copying->bytes += length;
+	copying->deadline_ms = clock_later(copying->deadline_ms, copying->what->idle_ms);
 	if (copying->what->on_bytes)
 		copying->what->on_bytes(copying->what->context, copying->bytes);
 	if (tar_feed(&copying->tar, piece, length, err) < 0)
@@ -180,6 +182,7 @@ static int run_tar(struct copying *copying, bool *ret_whole, struct err *err)
 
 	exec.sink = take;
 	exec.sink_context = copying;
+	exec.idle_ms = copying->what->idle_ms;
 	if (kube_exec_perform(copying->client, &exec, 1, copying->deadline_ms, err) < 0)
 		return -1;
 	said = buf_text(&exec.error_output);
@@ -262,6 +265,8 @@ int raft_copy_save(struct kube_client *client, const struct raft_copy *what, int
 	status = backup_file_open(&file, path, err);
 	if (status == 0)
 		status = copy(&copying, err);
+	if (status == 0 && what->check_log)
+		status = what->check_log(what->context, err);
 	if (status == 0)
 		status = backup_file_keep(&file, err);
 	backup_file_release(&file);

@@ -21,7 +21,7 @@
 #define AGAIN_MS ((int64_t)500)
 
 int restore_send(struct kube_client *client, const struct server *leader, const struct access *access, int fd,
-                 uint64_t size, int64_t deadline_ms, bool *ret_in_doubt, struct err *err)
+                 uint64_t size, int64_t deadline_ms, int64_t idle_ms, bool *ret_in_doubt, struct err *err)
 {
 	struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
 	struct agent_call answer = AGENT_CALL();
@@ -37,6 +37,7 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 	call.path = SNAPSHOT_PATH;
 	call.file = fd;
 	call.file_size = size;
+	call.idle_ms = idle_ms;
 	tunnel = kube_tunnel_open(client, &options);
 	status = kube_tunnel_perform(tunnel, &call, deadline_ms, err);
 	kube_tunnel_free(tunnel);

@@ -21,6 +21,7 @@ struct run {
 	struct kube_exec *exec;
 	struct kube_websocket *websocket;
 	struct loop_timer *deadline;
+	int64_t deadline_ms;
 	const char *waits_for;
 	size_t input_sent;
 	kube_exec_done *done;
@@ -120,8 +121,11 @@ static void take_stdout(struct run *run, const struct channel_event *event)
 		take_output(run, &exec->output, "output", event);
 		return;
 	}
-	if (exec->sink(exec->sink_context, event->data, event->length, &err) == 0)
+	if (exec->sink(exec->sink_context, event->data, event->length, &err) == 0) {
+		run->deadline_ms = clock_later(run->deadline_ms, exec->idle_ms);
+		loop_timer_set(run->deadline, run->deadline_ms);
 		return;
+	}
 	err_move(&exec->err, &err);
 	finish(run);
 }
@@ -201,6 +205,7 @@ void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t
 	run->context = context;
 	run->waits_for = "the API server to start the command";
 	run->deadline = loop_timer_new(kube_client_loop(client), on_deadline, run);
+	run->deadline_ms = deadline_ms;
 	loop_timer_set(run->deadline, deadline_ms);
 	run->websocket = kube_websocket_open(client, path, protocols, &events, run);
 	/* This is sent after the upgrade, and fits, because the queue is empty. */

@@ -46,11 +46,21 @@ static size_t on_header(char *line, size_t size, size_t count, void *context)
 	return length;
 }
 
+static void note_progress(struct tunnel_request *request)
+{
+	request->deadline_ms = clock_later(request->deadline_ms, request->call->idle_ms);
+	if (!request->is_whole_when_quiet)
+		loop_timer_set(request->timer, request->deadline_ms);
+}
+
 static size_t pour(struct tunnel_request *request, const char *bytes, size_t length)
 {
 	struct kube_tunnel_call *call = request->call;
 
-	return call->sink(call->sink_context, bytes, length, &request->sink_err) < 0 ? 0 : length;
+	if (call->sink(call->sink_context, bytes, length, &request->sink_err) < 0)
+		return 0;
+	note_progress(request);
+	return length;
 }
 
 static size_t on_body(char *bytes, size_t size, size_t count, void *context)
@@ -85,6 +95,7 @@ static size_t on_upload(char *bytes, size_t size, size_t count, void *context)
 	if (got < 0 || (got == 0 && wanted > 0))
 		return CURL_READFUNC_ABORT;
 	request->uploaded += (uint64_t)got;
+	note_progress(request);
 	return (size_t)got;
 }
 

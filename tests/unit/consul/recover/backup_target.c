@@ -8,6 +8,7 @@
 #include "unit/kube/connected.h"
 #include "consul/recover/backup.h"
 #include "unit/consul/fixture.h"
+#include "util/clock.h"
 #include "util/file.h"
 #include "util/str.h"
 
@@ -89,7 +90,7 @@ static void hear(void *context, uint64_t total)
 	((struct poured *)context)->told = total;
 }
 
-static int fetch(const struct backup_target *target)
+static int fetch_within(const struct backup_target *target, enum ask_way via, int64_t milliseconds)
 {
 	struct server server = {
 		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = VIEW_INIT
@@ -98,7 +99,47 @@ static int fetch(const struct backup_target *target)
 	server.pod.name = server.name;
 	server.pod.namespace_name = (char[]){ "ns" };
 	err_release(&world.err);
-	return backup_fetch(world.client, &server, NULL, target, soon_ms(LONG_MS), &info, &world.err);
+	return backup_fetch(world.client, &server, &(struct access){ .via = via }, target, soon_ms(milliseconds), &info,
+	                    &world.err);
+}
+
+static int fetch(const struct backup_target *target)
+{
+	return fetch_within(target, ASK_NONE, LONG_MS);
+}
+
+/* On a busy machine the first deadline may pass before any data arrives: then again with more time. */
+static void expect_later_deadline(enum ask_way via)
+{
+	struct poured poured = { 0 };
+	struct backup_target target = { .on_bytes = hear, .on_bytes_context = &poured, .idle_ms = 200 };
+	int64_t begun_ms;
+
+	do {
+		target.idle_ms *= 2;
+		begun_ms = clock_monotonic_ms();
+		cr_assert_eq(fetch_within(&target, via, target.idle_ms / 4), -1);
+		cr_assert_eq(world.err.kind, ERR_TIMEOUT, "%s", world.err.message);
+	} while (poured.told == 0);
+	cr_assert_geq(clock_monotonic_ms() - begun_ms, target.idle_ms);
+}
+
+Test(backup_target, data_moves_the_deadline_and_silence_ends_it)
+{
+	static const struct apiserver_route routes[] = {
+		{ .pod = "*",
+		  .path = "/v1/snapshot",
+		  .make = make_answer,
+		  .answer = { .fault = FAULT_SILENCE, .fault_bytes = 1000 } },
+		{ 0 },
+	};
+	static struct apiserver_exec execs[] = { { .pod = "*", .answer = { .output_length = 1000, .end = EXEC_HANG } },
+		                                 { 0 } };
+
+	execs[0].answer.output = archive;
+	apiserver_add(world.server, routes, execs, NULL);
+	expect_later_deadline(ASK_TUNNEL);
+	expect_later_deadline(ASK_EXEC);
 }
 
 Test(backup_target, replaces_a_file_only_if_that_is_asked_for)

@@ -19,6 +19,7 @@ static struct shell_scene scene;
 static char *target; /* directory of the copy */
 static char *path;
 static uint64_t bytes;
+static struct raft_copy more; /* what a test adds to the request */
 
 enum { PAGE = 4096, PAGES = 8, LOG_PAGE = 6 };
 
@@ -92,10 +93,11 @@ TestSuite(raft_copy, .init = set_up, .fini = tear_down, .timeout = 300);
 static int save_within(int64_t milliseconds)
 {
 	struct reality *reality = &scene.reality;
-	const struct raft_copy copy = { .server = &reality->seen.servers[0],
-		                        .data_dir = scene.data_dir,
-		                        .directory = target };
+	struct raft_copy copy = more;
 
+	copy.server = &reality->seen.servers[0];
+	copy.data_dir = scene.data_dir;
+	copy.directory = target;
 	err_release(&reality->err);
 	return raft_copy_save(reality->client, &copy, clock_monotonic_ms() + milliseconds, &path, &bytes,
 	                      &reality->err);
@@ -206,6 +208,19 @@ Test(raft_copy, gives_up_on_a_log_that_keeps_changing)
 	write_store("other", 15, LOG_PAGE + 1);
 	put_tar("/bin/tar \"$@\"; mv raft/raft.db ../x; mv ../other raft/raft.db; mv ../x ../other\n");
 	expect_failure(save_within(SCENE_LONG_MS), ERR_CONFLICT, "/data/raft changed during each of 3 copies");
+}
+
+static int refuse_log(void *context, struct err *err)
+{
+	(void)context;
+	return err_set(err, ERR_CONFLICT, "the log has grown");
+}
+
+Test(raft_copy, is_not_kept_if_raft_tells_of_another_log)
+{
+	shell_scene_run_scripts(&scene);
+	more.check_log = refuse_log;
+	expect_failure(save_within(SCENE_LONG_MS), ERR_CONFLICT, "the log has grown");
 }
 
 Test(raft_copy, reads_the_head_again_if_a_vote_comes_in_between)
