@@ -321,6 +321,7 @@ void plan_next(const struct snapshot *snapshot, const struct goal *goal, struct 
 void plan_forward(struct snapshot *snapshot, const struct goal *goal, struct steps *ret_steps, struct plan *ret_last)
 {
 	_cleanup_strv_ struct strv gone = STRV_INIT;
+	_cleanup_free_ char *awaited = NULL;
 	struct goal learning = *goal;
 
 	learning.gone = &gone;
@@ -328,9 +329,19 @@ void plan_forward(struct snapshot *snapshot, const struct goal *goal, struct ste
 		plan_next(snapshot, &learning, ret_last);
 		if (ret_last->kind == PLAN_WAIT && ret_steps->count == 0 && !ret_steps->waits_for) {
 			ret_steps->waits_for = TAKE(ret_last->text);
+			awaited = TAKE(ret_last->subject);
 			plan_release(ret_last);
 			plan_predict_settled(snapshot);
 			continue;
+		}
+		/* How the awaited server comes back is a guess, and no reason to refuse: the run will see it. */
+		if (ret_last->kind == PLAN_REFUSE && ret_last->may_pass && !ret_last->broken && ret_steps->count == 0 &&
+		    awaited && str_equal(awaited, ret_last->subject)) {
+			plan_release(ret_last);
+			*ret_last = (struct plan)PLAN_INIT;
+			ret_last->kind = PLAN_WAIT;
+			ret_last->text = TAKE(ret_steps->waits_for);
+			ret_last->subject = TAKE(awaited);
 		}
 		if (ret_last->kind != PLAN_STEP || ret_steps->count == STEPS_MAX)
 			return;

@@ -641,6 +641,23 @@ Test(plan_rollout, a_template_that_is_not_applied_yet)
 	snapshot_release(&snapshot);
 }
 
+Test(plan_rollout, a_silent_voter_whose_pod_is_being_deleted_is_waited_for)
+{
+	struct steps steps = STEPS_INIT;
+	struct snapshot snapshot;
+	struct plan last;
+
+	sample_init(&snapshot, 3);
+	sample_new_template(&snapshot);
+	sample_silence(&snapshot, 2, ERR_FAILED, "connection refused");
+	snapshot.servers[2].pod.deleting = true;
+	plan_forward(&snapshot, ROLLOUT, &steps, &last);
+	cr_expect_neq(last.kind, PLAN_REFUSE, "%s", last.text);
+	plan_release(&last);
+	steps_release(&steps);
+	snapshot_release(&snapshot);
+}
+
 Test(plan_rollout, a_server_that_has_just_started_is_foreseen_to_hear_the_leader)
 {
 	struct steps steps = STEPS_INIT;
