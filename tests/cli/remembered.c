@@ -367,6 +367,33 @@ Test(remembered, data_without_a_record_needs_its_options)
 	kept_end(&kept);
 }
 
+static void hide_claims(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	static const char refusal[] =
+	    "{\"kind\":\"Status\",\"code\":403,\"reason\":\"Forbidden\",\"message\":\"forbidden\"}";
+
+	if (!str_equal(request->path, CORE "persistentvolumeclaims")) {
+		kept_answer_list(context, request, answer);
+		return;
+	}
+	answer->status = 403;
+	answer->body = refusal;
+}
+
+Test(remembered, claims_that_may_not_be_listed_may_have_data)
+{
+	struct kept kept = { .lists = true, .answer = hide_claims };
+
+	kept_start(&kept);
+	expect_run(&kept, "deploy --image 1.14.11 --wait=false --skip-preflight", 0, "statefulset.apps/consul created");
+	json_set(kept.objects, SET, NULL);
+	cr_expect(has(&kept, "", "\"image\": \"hashicorp/consul:1.14.11\""));
+	json_set(kept.objects, RECORD, NULL);
+	expect_run(&kept, "deploy", REFUSED, "there may be data of an earlier cluster");
+	cr_expect(has(&kept, "--image 1.14.11", "\"replicas\": 3"));
+	kept_end(&kept);
+}
+
 /* Whether the StatefulSet, which is the last object, would have it. */
 static bool has_label(const struct kept *kept, const char *label)
 {

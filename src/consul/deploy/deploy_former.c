@@ -280,15 +280,17 @@ int deploy_read_former(struct kube_client *client, const struct deploy_request *
 
 /* ---------------------------------------------------------------------------- data without a record */
 
-static int refuse_unknown(const struct deploy_request *request, const struct strv *unknown, const struct strv *options,
-                          struct err *err)
+static int refuse_unknown(const struct deploy_request *request, bool is_seen, const struct strv *unknown,
+                          const struct strv *options, struct err *err)
 {
 	_cleanup_free_ char *what = strv_join(unknown, ", ", " and "), *words = strv_join(options, " ", " ");
 
 	err_set(err, ERR_REFUSED,
-	        "there is data of an earlier cluster \"%s\", but no configmap/%s" RECORD_SUFFIX
+	        "there %s data of an earlier cluster \"%s\"%s, but no configmap/%s" RECORD_SUFFIX
 	        " that says what it was: its %s %s unknown",
-	        request->name, request->name, what, unknown->count == 1 ? "is" : "are");
+	        is_seen ? "is" : "may be", request->name,
+	        is_seen ? "" : " (its Secrets exist, and you may not list claims)", request->name, what,
+	        unknown->count == 1 ? "is" : "are");
 	return where_hint(err, deploy_where(request),
 	                  "give the options that it had, at least: %s\n"
 	                  "also --mesh, --set-config and --values, if it had them\n"
@@ -316,7 +318,7 @@ static int check_given(const struct deploy_request *request, const struct deploy
 			strv_add(&unknown, rows[i].what);
 			strv_add(&options, rows[i].option);
 		}
-	return unknown.count > 0 ? refuse_unknown(request, &unknown, &options, err) : 0;
+	return unknown.count > 0 ? refuse_unknown(request, existing->data.known, &unknown, &options, err) : 0;
 }
 
 static void add_unknown(const struct deploy_request *request, const struct deploy_existing *existing,
@@ -326,6 +328,8 @@ static void add_unknown(const struct deploy_request *request, const struct deplo
 		strv_add(losses, "the ACL default policy allow, if the cluster had it (give --acl-default-policy)");
 	if (request->tls == DEPLOY_AS_IS && !existing->tls.known)
 		strv_add(losses, "plain HTTP, if the cluster had no TLS (give --tls or --no-tls)");
+	if (!existing->data.known && !request->replicas)
+		strv_add(losses, "the number of servers, if it was not the default (give --replicas)");
 	if (request->mesh == DEPLOY_AS_IS)
 		strv_add(losses, "the service mesh, if the cluster had it (give --mesh or --mesh=false)");
 	if (!request->extra && !json_get(request->values, "config"))
@@ -338,13 +342,14 @@ int deploy_complete_request(const struct deploy_existing *existing, struct deplo
                             struct deploy_plan *plan, struct err *err)
 {
 	const struct deploy_data *data = &existing->data;
-	bool has_some = data->servers > 0 && (data->labelled || existing->gossip.there);
+	/* If the claims may not be listed, the Secrets are the only sign of data. */
+	bool has_some =
+	    data->known ? data->servers > 0 && (data->labelled || existing->gossip.there) : existing->gossip.there;
 
 	if (has_some && check_given(request, existing, err) < 0)
 		return -1;
 	if (has_some)
 		add_unknown(request, existing, &plan->losses);
-	/* If the claims may not be listed, there may be data. */
 	if ((has_some || !data->known) && request->acls == DEPLOY_ACLS_AS_IS && existing->acl.there) {
 		request->acls = DEPLOY_ACLS_ON;
 		strv_addf(&plan->warnings, "ACLs stay on, because secret/%s-acl exists", request->name);
