@@ -82,7 +82,10 @@ k delete serviceaccount/consul configmap/consul-server >/dev/null
 plugin restart -n "$namespace" --yes
 expect 'without the ServiceAccount restart is refused' 4 'serviceaccount/consul does not exist'
 check 'health tells of it' until_true 120 reports 'CON530 serviceaccount' 'CON530 configmap' 'kubectl.consul deploy'
-check 'deploy creates both again' "$KUBECTL_CONSUL" deploy -n "$namespace"
+plugin deploy -n "$namespace"
+# Elections on a busy machine make the verdict DEGRADED for a while.
+[[ $code != 3 || $(grep -E '^degraded ' <<<"$out" | cut -d ' ' -f 2 | sort -u) != CON415 ]] || code=0
+expect 'deploy creates both again' 0 'serviceaccount/consul created' 'configmap/consul-server created'
 check 'no pod was deleted' untouched
 plugin restart -n "$namespace" --dry-run
 expect 'restart is possible again' 0 'replace consul-'

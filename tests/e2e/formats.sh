@@ -3,7 +3,7 @@
 # scales and upgrades them, and brings them back when their StatefulSet is gone. Data, objects and settings stay, and no server
 # restarts without need. A release is built from its commit, once for all clones.
 #
-#   formats.sh [FORM...]   tls (the default); with E2E_LONG=1 also: acls no-tls left-1 left-2
+#   formats.sh [FORM...]   tls (the default); with E2E_LONG=1 also: acls no-tls left-1 left-2 roles
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
@@ -148,6 +148,79 @@ left() { # OPTION...: those that only the user can know after the release's unin
 	check "$form: the datacenter is the same" grep -q ' north ' <(consul_in consul-0 members)
 }
 
+# ------------------------------------------------------------------------------------ the Roles of a release
+
+# grant USER VERBS:RESOURCES...: the Role for health as the release's manual prints it, and these rights.
+grant() {
+	local user=$1 rule count=0
+	kube create rolebinding "$user" --role consul-health --user "$user" >/dev/null
+	for rule in "${@:2}"; do
+		count=$((count + 1))
+		kube create role "$user-$count" --verb "${rule%:*}" --resource "${rule#*:}" >/dev/null
+		kube create rolebinding "$user-$count" --role "$user-$count" --user "$user" >/dev/null
+	done
+}
+
+may() { # USER ARGUMENT...
+	plugin "${@:2:1}" -n "$namespace" --as "$1" "${@:3}"
+	expect "the Role of $release: ${*:2}" 0
+}
+
+# What the release's preflight tells a user without rights to paste.
+paste_role() { # OPTION...
+	"$released" deploy -n "$namespace" --as deployer --preflight "$@" 2>&1 |
+		sed -n '/^ *kubectl apply -f - <</,/^ *EOF$/p' >"$scratch/paste"
+	grep -q 'kind: Role$' "$scratch/paste" && bash "$scratch/paste"
+}
+
+# Each user has what the table in the release's src/manual/access.md gives to one command.
+roles() {
+	local leases=get,create,update:leases.coordination.k8s.io exec=get,create:pods/exec
+	local scale=("$leases" patch:statefulsets.apps/scale get:configmaps list:events)
+	local made=statefulsets.apps,poddisruptionbudgets.policy,services,configmaps,serviceaccounts,secrets,persistentvolumeclaims
+	new_namespace roles
+	git show "$release:src/manual/access.md" | sed -n '/^    apiVersion: rbac/,/^$/p' | kube create -f - >/dev/null
+	grant reader
+	grant reaper "$leases"
+	grant scaler "${scale[@]}" delete:persistentvolumeclaims
+	grant driller "$leases" "$exec"
+	grant recoverer "${scale[@]}" "$exec" get:pods/log
+	grant restarter "$leases" delete:pods
+	grant runner "$exec"
+	grant logger get:pods/log
+	grant restorer "$leases" "$exec" get:secrets
+	grant scheduler get,create,patch,delete:cronjobs.batch,secrets,persistentvolumeclaims get:services
+	grant remover "list,delete:$made,cronjobs.batch" "$leases" delete:leases.coordination.k8s.io
+	check "release $release prints a Role for deploy" paste_role --acls --image "$E2E_IMAGE"
+	may deployer deploy --acls --image "$E2E_IMAGE" --storage-size 1Gi --timeout 9m
+	read_token
+	check 'keys are written' write_keys
+
+	plugin_until 0 health -n "$namespace" --as reader
+	expect "the Role of $release: health" 0 '^HEALTHY' '3/3 voters'
+	may reader snapshot save "$scratch/roles.snap"
+	may runner exec members
+	may logger logs --tail 1
+	may reaper reap --yes
+	plugin recover -n "$namespace" --as recoverer --yes
+	expect "the Role of $release: recover finds the leader" 4 'there is nothing to recover'
+	may scheduler snapshot schedule --storage-size 100Mi
+	may restorer snapshot restore "$scratch/roles.snap" --yes
+	may scaler scale 5 --yes --timeout 9m
+	may scaler scale 3 --yes --delete-claims --timeout 9m
+	may restarter restart consul-1 --yes --timeout 9m
+	may driller failover --yes --timeout 9m
+	kube create rolebinding deployer --role reaper-1 --user deployer >/dev/null # the release asks for the Lease by now, too
+	may deployer deploy --timeout 9m
+	# This user cannot renew the record, and the next one may not list the claims.
+	kube label statefulset consul edited=yes >/dev/null
+	may remover uninstall --yes
+	deploy_again --as deployer
+	expect 'deploy does not guess the version of data that it cannot see' 4 'at least: --image IMAGE$'
+	may deployer deploy --image "$E2E_IMAGE" --storage-size 1Gi --yes --timeout 9m
+	check 'the keys are there, and a token is needed' eval 'until_true 120 has_keys && is_closed'
+}
+
 # --------------------------------------------------------------------------------------------------- all forms
 
 use_release() { # COMMIT: false if this clone cannot build it
@@ -168,13 +241,14 @@ fi
 
 echo '{resources: {requests: {cpu: 120m, memory: 96Mi}}, labels: {team: a}, service: {type: NodePort}}' >"$scratch/values.yaml"
 
-[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2}
+[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2 roles}
 for form; do
 	case $form in
 	tls) use_release 3058987; today ;;
 	acls | no-tls) ! use_release 3058987 || today "--$form" ;;
 	left-1) ! use_release 3058987 || left ;;
 	left-2) ! use_release d628472 || left --mesh --values "$scratch/values.yaml" ;;
+	roles) ! use_release d628472 || roles ;;
 	*) not_ok "no form is named $form" ;;
 	esac
 	[ ${#namespaces[@]} -eq 0 ] || kubectl delete namespace "$namespace" --wait=false >/dev/null 2>&1

@@ -5,6 +5,7 @@
 #   walk.sh                    a short fixed walk; with E2E_LONG=1 twelve random steps, and their seed is printed
 #   SEED=7 [STEPS=12] walk.sh  the walk of this seed
 #   WALK='scale! ca' walk.sh   these steps; "!" interrupts one
+#   NO_SIDECAR=1 walk.sh       for a program that cannot work beside one, such as release d628472
 #
 # A command joins the walk with a function step_NAME and its name in $steps.
 # shellcheck source=tests/e2e/lib.sh
@@ -24,7 +25,10 @@ image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 size=3
 
 new_template() { earlier="$image $rack $edit"; }
 # With a higher raft_multiplier a busy machine has fewer elections.
-settings() { echo "node_meta { rack = \"r$rack\" } performance { raft_multiplier = 4 }"; }
+settings() {
+	echo "node_meta { rack = \"r$rack\" } performance { raft_multiplier = 4 }" >"$scratch/settings.hcl"
+	echo "$scratch/settings.hcl"
+}
 values() {
 	echo "{resources: {requests: {cpu: 120m, memory: 96Mi}}, podLabels: {tier: gold}, labels: {team: t$team},
 		service: {type: NodePort}}" >"$scratch/values.yaml"
@@ -261,7 +265,9 @@ move_in() {
 	target
 	write_kubeconfig
 	containers=consul
-	if kubectl get mutatingadmissionpolicies >/dev/null 2>&1; then
+	if [ -n "${NO_SIDECAR:-}" ]; then
+		echo 'skipped: the sidecar' >>"$scratch/notes"
+	elif kubectl get mutatingadmissionpolicies >/dev/null 2>&1; then
 		containers='agent consul'
 		inject_sidecar || return
 	else
