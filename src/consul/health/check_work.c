@@ -11,6 +11,11 @@
 
 /* In the recent log. One or two may be a node's hiccup. */
 #define ELECTIONS_MIN 3
+/*
+ * A server that returns after a cut of the network causes several elections within seconds, and then none. So they are
+ * over when the leader has stayed for as long as they went on, and at least for this time.
+ */
+#define CALM_MIN_S 60
 
 /* -------------------------------------------------------------------------------------------- commits */
 
@@ -63,13 +68,16 @@ static void check_elections(struct diagnosis *diagnosis)
 	_cleanup_free_ char *span = NULL, *last = NULL;
 	_cleanup_group_ struct group full = GROUP_INIT;
 	struct finding *finding;
-	int64_t now_s;
+	int64_t now_s, calm_s;
 
 	if (!elections || elections->count < ELECTIONS_MIN)
 		return;
 	now_s = diagnosis->snapshot->taken_at > elections->last_at ? diagnosis->snapshot->taken_at : elections->last_at;
+	calm_s = now_s - elections->last_at;
+	if (calm_s > CALM_MIN_S && calm_s > elections->last_at - elections->first_at)
+		return;
 	span = clock_format_age(now_s - elections->first_at);
-	last = clock_format_age(now_s - elections->last_at);
+	last = clock_format_age(calm_s);
 	finding = diagnosis_add(diagnosis, "leader-unstable", NULL, "%" PRId64 " elections in %s, the last one %s ago",
 	                        elections->count, span, last);
 	symptom_group(diagnosis, symptom_is_full, &full);

@@ -501,7 +501,8 @@ const struct finding_kind finding_kinds[] = {
 	  "leave or join, since these are writes, too." },
 	{ "CON415", "leader-unstable", SEVERITY_DEGRADED, "The leader changes again and again",
 	  "The servers have logged three or more elections in the last five minutes, and after the last start of any "
-	  "server. During each election writes fail. The finding ends five minutes after the elections do.\n\n"
+	  "server. During each election writes fail. The finding ends when the leader has stayed for as long as the "
+	  "elections went on, and for at least a minute.\n\n"
 	  "A follower calls an election when it has not heard from the leader in time. The leader is throttled by a "
 	  "CPU limit, its node is overloaded, its disk needs seconds for a write, or the network loses packets. Remove "
 	  "the CPU limit, set a CPU request, and use faster volumes. A higher performance.raft_multiplier (1 to 10) "

@@ -167,6 +167,27 @@ Test(symptoms, elections_count_only_after_the_last_start_of_a_server)
 	sample_expect(&snapshot, "DEGRADED leader-unstable");
 }
 
+Test(symptoms, elections_are_over_when_the_leader_has_stayed_as_long)
+{
+	static const struct {
+		int64_t times, ago_s;
+		const char *expected;
+	} rows[] = {
+		{ 3, 55, "DEGRADED leader-unstable" },
+		{ 3, 65, "HEALTHY" },
+		{ 7, 115, "DEGRADED leader-unstable" },
+		{ 7, 125, "HEALTHY" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct snapshot snapshot;
+
+		sample_init(&snapshot, 3);
+		say(&snapshot, 2, ELECTED, rows[i].times, rows[i].ago_s);
+		sample_expect(&snapshot, rows[i].expected);
+	}
+}
+
 Test(symptoms, a_complaint_counts_if_it_repeats_and_goes_on)
 {
 	static const struct {
