@@ -178,9 +178,19 @@ bool diagnosis_works(const struct diagnosis *diagnosis)
 	return diagnosis->leader_address && diagnosis_has_quorum(diagnosis);
 }
 
+/* A new server reads the leader's log from its beginning, and for a moment has peers that were all replaced long ago.
+ */
+static bool follows_leader(const struct diagnosis *diagnosis, const struct self *self)
+{
+	return diagnosis->leader_address && self->role == RAFT_FOLLOWER &&
+	       str_equal(self->leader_address, diagnosis->leader_address) &&
+	       self->last_log_index < diagnosis->peers_of->view.self.last_log_index;
+}
+
 bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct place *place)
 {
-	return diagnosis->peers_of && place->server->view.peer_count > 0 &&
+	return diagnosis->peers_of && !follows_leader(diagnosis, &place->server->view.self) &&
+	       place->server->view.peer_count > 0 &&
 	       !view_shares_peer(&place->server->view, &diagnosis->peers_of->view);
 }
 

@@ -126,6 +126,18 @@ Test(plan, a_joining_server_does_not_disagree)
 	plan_expect(&snapshot, SCALE(4), "wait consul-3: consul-3: joined, not a voter yet");
 }
 
+/* Seen on 1.14 after all three servers had got new volumes. */
+Test(plan, a_new_server_that_reads_the_first_peers_of_the_log_is_of_no_other_cluster)
+{
+	struct snapshot snapshot;
+
+	sample_init(&snapshot, 3);
+	sample_set_voter(&snapshot, -1, "consul-2", false);
+	set_peers(&snapshot, 2, "10.0.0.77");
+	snapshot.servers[2].view.self.last_log_index = 1;
+	plan_expect(&snapshot, SCALE(3), "wait consul-2: *");
+}
+
 Test(plan, a_server_of_another_cluster_stops_everything_for_good)
 {
 	struct snapshot snapshot;
