@@ -110,6 +110,10 @@ int change_act(struct change_run *run, struct err *err) __attribute__((warn_unus
 
 /* ------------------------------------------------------------------------------------------------------------ options */
 
+/* The value of --older-than, a time or an age, in seconds; text NULL: all that exists at now_s is older. ERR_USAGE. */
+int change_read_older_than(const char *text, int64_t now_s, int64_t *ret_before_s, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Rows for --yes and --dry-run; the members are a bool and an enum change_dry_run. */
 enum change_dry_run { CHANGE_DRY_RUN_NONE, CHANGE_DRY_RUN_CLIENT };
 extern const char *const change_dry_run_choices[]; /* "none", "client" */
@@ -117,6 +121,12 @@ extern const char *const change_dry_run_choices[]; /* "none", "client" */
 #define CHANGE_OPTION_YES(type_, member_)                                                                              \
 	{ .name = "yes", .letter = 'y', .kind = OPTION_FLAG, OPTION_AT(type_, member_),                                \
 	  .help = "Do not ask for confirmation. Required in scripts." }
+
+#define CHANGE_OPTION_SNAPSHOT(type_, member_)                                                                         \
+	{ .name = "snapshot", .kind = OPTION_STRING, OPTION_AT(type_, member_), .value_name = "FILE",                  \
+	  .complete = COMPLETE_FILE,                                                                                   \
+	  .help = "Save a snapshot of Consul's data to this new file before the first change. It contains all "        \
+	          "secrets of the cluster." }
 
 #define CHANGE_OPTION_SKIP_PREFLIGHT(type_, member_)                                                                   \
 	{ .name = "skip-preflight", .kind = OPTION_FLAG, OPTION_AT(type_, member_),                                    \

@@ -22,6 +22,28 @@
 
 const char *const change_dry_run_choices[] = { "none", "client", NULL };
 
+int change_read_older_than(const char *text, int64_t now_s, int64_t *ret_before_s, struct err *err)
+{
+	_cleanup_err_ struct err no_age = ERR_INIT;
+	int64_t age_ms = 0;
+
+	/* One second more: objects of this very second count as well. */
+	*ret_before_s = now_s + 1;
+	if (!text)
+		return 0;
+	if (clock_parse_rfc3339(text, ret_before_s) == 0) {
+		/* New objects would be too old, too, and be replaced again and again. */
+		if (*ret_before_s > now_s + 1)
+			return err_set(err, ERR_USAGE, "--older-than \"%s\" is in the future", text);
+		*ret_before_s = *ret_before_s > 0 ? *ret_before_s : 1;
+		return 0;
+	}
+	if (clock_parse_timeout(text, &age_ms, &no_age) < 0)
+		return err_set(err, ERR_USAGE, "--older-than \"%s\" is neither a time nor an age", text);
+	*ret_before_s = now_s > age_ms / 1000 ? now_s - age_ms / 1000 : 1;
+	return 0;
+}
+
 /* The observed cluster, and the plan for it. */
 struct outlook {
 	struct snapshot snapshot;     /* the current state; after make_plan: the state after the plan */
@@ -116,7 +138,8 @@ static void make_plan(const struct change_run *run, struct outlook *outlook)
 	/* The partition is not lifted yet; a dry run of deploy has not applied the new template. */
 	if (run->change->goal.held_revision)
 		replace_string(&outlook->snapshot.set.update_strategy, xstrdup("OnDelete"));
-	else if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before)
+	else if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before &&
+	         !run->change->goal.old_claims)
 		plan_predict_template(&outlook->snapshot);
 	plan_notes(&outlook->snapshot, &run->change->goal, &outlook->notes);
 	plan_forward(&outlook->snapshot, &run->change->goal, &outlook->steps, &outlook->last);
@@ -434,7 +457,8 @@ static int finish(struct change_run *run, const struct outlook *agreed, int stat
 	const struct goal *goal = &run->change->goal;
 	_cleanup_err_ struct err second = ERR_INIT;
 
-	if (goal->kind == GOAL_REAP || (owner->kind == OWNER_NONE && !owner->is_rolling && !goal->held_revision))
+	if (goal->kind == GOAL_REAP || goal->old_claims ||
+	    (owner->kind == OWNER_NONE && !owner->is_rolling && !goal->held_revision))
 		return status;
 	if (status < 0 && (goal->kind == GOAL_SCALE || err->kind == ERR_INTERRUPTED)) {
 		for (size_t i = 0; goal->kind == GOAL_SCALE && i < agreed->owner_notes.count; i++)
@@ -506,6 +530,8 @@ static int check_names(const struct goal *goal, const struct snapshot *snapshot,
 
 		if (!server)
 			return pick_fail_unknown(snapshot, goal->servers->items[i], err);
+		if (goal->old_claims && !server->other && !snapshot_wants_ordinal(snapshot, server->ordinal))
+			return err_set(err, ERR_USAGE, "%s is not among the replicas of the StatefulSet", server->name);
 		if (server->other)
 			return err_set(err, ERR_USAGE, "%s belongs to StatefulSet %s: choose that with --name",
 			               server->name, server->other->name);

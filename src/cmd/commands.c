@@ -6,7 +6,7 @@
 #define COMMANDS(each) \
 	each(deploy) \
 	each(health) each(status) \
-	each(scale) each(reap) each(failover) each(recover) each(restart) \
+	each(scale) each(reap) each(failover) each(recover) each(restart) each(replace) \
 	each(upgrade) each(rotate) each(uninstall) \
 	each(ui) each(exec) each(shell) each(logs) each(report) \
 	each(snapshot) each(snapshot_save) each(snapshot_inspect) each(snapshot_restore) each(snapshot_schedule) \

@@ -96,28 +96,6 @@ static int check_version(const struct cmd_context *context, struct handle *handl
 	return err_label(err, "refused");
 }
 
-static int read_limit(const char *text, int64_t now_s, int64_t *ret_before_s, struct err *err)
-{
-	_cleanup_err_ struct err no_age = ERR_INIT;
-	int64_t age_ms = 0;
-
-	/* One second more: pods of this very second are to restart as well. */
-	*ret_before_s = now_s + 1;
-	if (!text)
-		return 0;
-	if (clock_parse_rfc3339(text, ret_before_s) == 0) {
-		/* New pods would be too old, too, and restart again and again. */
-		if (*ret_before_s > now_s + 1)
-			return err_set(err, ERR_USAGE, "--older-than \"%s\" is in the future", text);
-		*ret_before_s = *ret_before_s > 0 ? *ret_before_s : 1;
-		return 0;
-	}
-	if (clock_parse_timeout(text, &age_ms, &no_age) < 0)
-		return err_set(err, ERR_USAGE, "--older-than \"%s\" is neither a time nor an age", text);
-	*ret_before_s = now_s > age_ms / 1000 ? now_s - age_ms / 1000 : 1;
-	return 0;
-}
-
 static int run_restart(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct restart_options *options = context->options;
@@ -137,7 +115,7 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 
 	(void)ret_exit_code;
 	if (connect_open(context, &handle, err) < 0 || look(handle, &snapshot, err) < 0 ||
-	    read_limit(options->older_than, snapshot.taken_at, &change.goal.created_before, err) < 0)
+	    change_read_older_than(options->older_than, snapshot.taken_at, &change.goal.created_before, err) < 0)
 		return -1;
 	connect_tell_found(context, &snapshot);
 	if (pods->count > 0 || options->older_than ||

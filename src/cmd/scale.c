@@ -23,11 +23,7 @@ struct scale_options {
 static const struct option scale_option_table[] = {
 	CHANGE_OPTION_YES(struct scale_options, yes),
 	CHANGE_OPTION_DRY_RUN(struct scale_options, dry_run),
-	OPTION(struct scale_options, backup_path, OPTION_STRING, "snapshot", .value_name = "FILE",
-	       .complete = COMPLETE_FILE,
-	       .help =
-	           "Save a snapshot of Consul's data to this new file before the first change. It contains all secrets "
-	           "of the cluster."),
+	CHANGE_OPTION_SNAPSHOT(struct scale_options, backup_path),
 	OPTION(struct scale_options, delete_claims, OPTION_FLAG, "delete-claims",
 	       .help =
 	           "Delete the data (PersistentVolumeClaims) of removed servers, and old data that a new server would "

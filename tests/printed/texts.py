@@ -49,6 +49,7 @@ ARGUMENTS = {
     "kubectl consul %s%s {set}": [("upgrade 2.1.0", " --via-versions")],
     "kubectl consul deploy %s {set}": [("--acls",), ("--acl-default-policy deny",), ("--no-tls",)],
     "kubectl consul reap%s%s {set}": [("", ""), (" ", "consul-1 consul-2")],
+    "kubectl consul deploy --storage-size %s": [("20Gi",)],
     "kubectl patch pvc%s": [(" " + NAME, "20Gi")],
     "kubectl set resources": [(NAME, NAME, "2Gi", "")],
     "kubectl consul explain %s": [("acl-denied",)],

@@ -31,6 +31,9 @@ struct data_home {
 /* DATA_HOME_UNKNOWN for a server that has no pod. */
 struct data_home data_home_of(const struct snapshot *snapshot, const struct server *server);
 
+/* The claim with the server's data; for a server without a pod, the claim that its next pod will mount. NULL: none is known. */
+const struct kube_claim *data_home_claim(const struct snapshot *snapshot, const struct server *server);
+
 /* The next container of the same pod still has the data. */
 bool data_home_outlives_container(const struct data_home *home);
 

@@ -3,7 +3,7 @@
  * (consul/manifest/apply.h); then judges the progress of the servers.
  *
  * A value that the request omits stays as it is. An apply never changes the number of servers (scale does), existing Secrets,
- * bootstrap_expect, the datacenter, and claim templates.
+ * bootstrap_expect, the datacenter, and claim templates (see consul/plan/volumes.h).
  *
  * That also holds if the StatefulSet is gone, and its data or its pods are left (consul/deploy/record.h): the cluster comes back
  * as it was, with the changes of the request. Then the claim templates can change, too.

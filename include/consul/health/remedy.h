@@ -40,6 +40,9 @@ void remedy_errors(struct finding *finding);
 /* Doubles the claims of these servers; `explain` if one has no claim. */
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
+/* Gives the server a new volume. False, and the finding is unchanged: `replace` would refuse that. */
+bool remedy_replace(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
+
 /* Doubles the memory limit of the server's StatefulSet, and replaces the pods that are killed at every start. */
 void remedy_memory(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
 

@@ -25,6 +25,7 @@ struct obstacle {
 	char *server;   /* OBSTACLE_SERVER: its pod */
 	int64_t room;   /* OBSTACLE_GROWTH: the most replicas that fit */
 	char *object;   /* "secret/consul-gossip", if the obstacle is that it does not exist; else NULL */
+	bool is_of_volume; /* OBSTACLE_SERVER: with a new volume another node could run it */
 	bool may_pass;  /* an autoscaler may add a node: no reason to refuse */
 	char *text;     /* "secret/consul-gossip does not exist" */
 	char *hint;     /* what to do */

@@ -132,6 +132,9 @@ struct where snapshot_where(const struct snapshot *snapshot);
 /* The server of this name; NULL when there is none. */
 const struct server *snapshot_server_by_name(const struct snapshot *snapshot, const char *pod_name);
 
+/* The claim of this name, which may be NULL; NULL when there is none. */
+const struct kube_claim *snapshot_claim_by_name(const struct snapshot *snapshot, const char *name);
+
 /* Whether the raft peers of view have this server, by the address of its pod or by its name. */
 bool snapshot_is_peer(const struct view *view, const struct server *server);
 

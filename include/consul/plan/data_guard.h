@@ -16,6 +16,8 @@
  * again before the next one stops. A single server cannot, nor can any server while there is no quorum. Nor can one of
  * two servers: a single copy would be left.
  *
+ * A claim that a server uses is deleted only by 3.
+ *
  * A server that restarts without data and with bootstrap_expect 1 would start a separate cluster: refused.
  *
  * 3 does not count for a crash. A recovery has no quorum, and its raft/peers.json must outlive the process; and a drill

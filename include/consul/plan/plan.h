@@ -33,6 +33,10 @@
  * then the followers from the highest ordinal; then the leader. A single server is restarted, too, if its data outlives
  * that. Rule 5 has one exception: without a leader an old pod in which nothing can run is replaced if its data is on a
  * claim. There is no other way back from a template with which no server starts.
+ *
+ * A rollout with old_claims replaces volumes instead: a server is stopped in the same way, but its claim is deleted right
+ * before its pod. It returns empty, with another node id; a raft peer with the former id is removed. That needs three
+ * servers, and always a leader.
  */
 #ifndef CONSUL_PLAN_H
 #define CONSUL_PLAN_H
@@ -75,6 +79,9 @@ struct goal {
 	/* rollout: the revision that a partition holds back, for which the run lifts it (consul/cluster/lent_fields.h); NULL: none. */
 	const char *held_revision;
 
+	/* rollout: replaces only the servers whose data is on a claim with one of these UIDs, and deletes that claim. NULL: none. */
+	const struct strv *old_claims;
+
 	/* What the run has learned about this cluster (consul/run/act.h); NULL and false at first. */
 	const char *cannot_leave; /* the pod whose server cannot leave */
 	const struct strv *gone;  /* node names of the servers that were scaled away, where they are not their pods' */
@@ -98,7 +105,7 @@ enum step_kind {
 	STEP_PRUNE,           /* object: node name */
 	STEP_REMOVE_PEER,     /* object: the peer's id, or its address if by_address */
 	STEP_MIN_QUORUM,      /* number: autopilot's min_quorum */
-	STEP_DELETE_CLAIM,    /* object: name of the claim */
+	STEP_DELETE_CLAIM,    /* object: name of the claim; uid: its present one */
 	STEP_EXPECT,          /* number: bootstrap_expect of servers that will join */
 	STEP_JOIN,            /* through: the server that joins again; object: the address to join */
 	STEP_RESTART,         /* object: the pod that is deleted, so that Kubernetes recreates it; uid: its present one */
@@ -115,7 +122,7 @@ struct step {
 	char *through;        /* the pod whose agent gets the order; NULL: none does */
 	char *subject;        /* the server it is about, as users call it: pod, node name or address; NULL: the cluster */
 	char *node;           /* STEP_REPLICAS down: the server's node name, if that is not the pod's name; else NULL */
-	char *uid;            /* STEP_RESTART: of the old pod; one with another UID is its replacement */
+	char *uid;            /* of the old pod or claim; one with another UID is its replacement */
 	struct quorum before; /* in the snapshot */
 	struct quorum after;  /* after the step, if nothing else changes */
 	char *text;           /* "replicas 3 -> 4: consul-3 joins": one line */

@@ -35,6 +35,9 @@ bool plan_is_unsettled(struct planning *planning, const struct place *except);
 /* Something is left of servers that are gone, or that the user named: makes them leave, removes them. */
 bool plan_cleans(struct planning *planning);
 
+/* Only raft peers that belong to no server: the former ids of servers that have a new volume. */
+bool plan_cleans_peers(struct planning *planning);
+
 /* Rules 1 and 2 for this wanted server alone. */
 bool plan_is_server_unsettled(struct planning *planning, const struct place *place);
 
@@ -55,6 +58,15 @@ bool plan_scales(struct planning *planning);
 
 /* Replaces pods of older revisions, one at a time (plan_rollout.c). */
 bool plan_rolls(struct planning *planning);
+
+/* The same for the servers on goal->old_claims. */
+bool plan_replaces_volumes(struct planning *planning);
+
+/* Rule 6: the claims could not be listed. */
+bool plan_lacks_claims(struct planning *planning);
+
+/* The step that deletes the claim of this server, or the refusal if another pod mounts it. */
+bool plan_deletes_claim(struct planning *planning, const struct kube_claim *claim, const char *server);
 
 /* ------------------------------------------------------------------------------- stopping a server */
 

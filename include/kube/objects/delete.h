@@ -17,4 +17,11 @@
 int kube_delete_as_seen(struct kube_client *client, const char *path, const char *uid, const char *resource_version,
                         int64_t deadline_ms, bool *ret_deleted, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Deletes the object with this uid, but not the objects that it owns (kubectl delete --cascade=orphan), and waits until it is
+ * gone. Blocks.
+ */
+int kube_delete_alone(struct kube_client *client, const char *path, const char *uid, int64_t deadline_ms, struct err *err)
+    __attribute__((warn_unused_result));
+
 #endif

@@ -187,6 +187,8 @@ struct kube_claim {
 	char *phase;                     /* "Bound", "Pending", "Lost" */
 	char *storage_class;             /* NULL: none named */
 	char *requested;                 /* "1Gi" */
+	char *capacity;                  /* of its volume; NULL: not known */
+	char *growth;                    /* "NodeResizePending", "ControllerResizeInfeasible" (from 1.31); NULL: none */
 	char *volume;                    /* NULL: not bound */
 	char *node;                      /* the node of the volume; NULL: unknown */
 	enum kube_node_state node_state; /* not decoded: see consul/cluster/volume_node.h */

@@ -1,6 +1,6 @@
 /*
  * One run of `deploy` or `upgrade`, and its parts. rounds.c calls all others. Among those, roll.c calls apply.c, migration.c
- * and version.c, show.c calls apply.c and version.c, and any may call values.c; no call leads back.
+ * and version.c, show.c calls apply.c and version.c, volumes.c calls roll.c, and any may call values.c; no call leads back.
  */
 #ifndef CMD_DEPLOYING_H
 #define CMD_DEPLOYING_H
@@ -14,6 +14,8 @@
 #include "consul/deploy/deploy.h"
 #include "consul/deploy/upgrade.h"
 #include "consul/model/snapshot.h"
+#include "consul/plan/volumes.h"
+#include "consul/plan/plan.h"
 #include "util/err.h"
 
 /* Replacing servers, and rotating keys, when --timeout does not say. */
@@ -46,6 +48,9 @@ struct deploying {
 	bool saved;               /* the snapshot */
 	struct strv agreed;       /* losses of a plan that the user has agreed to */
 	bool removal_agreed;      /* the user wants servers to be removed */
+	bool told_volumes;        /* how they change */
+	bool volumes_done;        /* the servers have them */
+	bool volumes_agreed;      /* the user wants the volumes to change */
 	struct strv validated;    /* images and settings that Consul has accepted */
 	bool told_acls;           /* the steps of a change of ACLs were printed */
 	bool told_record;         /* that the record cannot be written */
@@ -185,6 +190,13 @@ int deploy_can_roll(struct deploying *deploying, const char *set_name, bool *ret
 int deploy_roll(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
     __attribute__((warn_unused_result));
 
+/* Runs the engine with this goal, without a question; again: the words of the command that continues it. */
+int deploy_change(struct deploying *deploying, const struct goal *goal, const char *again, struct err *err)
+    __attribute__((warn_unused_result));
+
+/* The words of the command that continues an interrupted run. New string. */
+char *deploy_words_to_go_on(const struct deploying *deploying) __attribute__((warn_unused_result));
+
 /* Adds the command that continues an interrupted run to the hint, unless the hint has it. Returns -1. */
 int deploy_hint_to_go_on(const struct deploying *deploying, struct err *err);
 
@@ -194,6 +206,34 @@ int deploy_show_steps(struct deploying *deploying, struct err *err) __attribute_
 /* Scales an existing cluster to --replicas, with the engine (GOAL_SCALE). */
 int deploy_scale(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
     __attribute__((warn_unused_result));
+
+/* --------------------------------------------------------------------------------------------- volumes.c
+ * --storage-size and --storage-class of a cluster that exists, in this order: claims expand; the StatefulSet is deleted without
+ * its pods, and the next round creates it again from its record with the new claim template; the other claims are replaced.
+ * Each round finds out what is left to do.
+ */
+
+struct deploy_volumes {
+	struct snapshot snapshot;
+	struct volume_spec wanted; /* borrowed from the options and the plan */
+	struct volumes_plan plan;
+};
+
+#define DEPLOY_VOLUMES_INIT { .snapshot = SNAPSHOT_INIT }
+
+/* Finds out what has to change, and prints it once. ERR_REFUSED: it cannot be done. Changes nothing. */
+int deploy_plan_volumes(struct deploying *deploying, const struct deploy_plan *plan, struct deploy_volumes *ret,
+                        struct err *err) __attribute__((warn_unused_result));
+
+/* Asks once, unless there is nothing to change. An error as in cmd/confirm.h. */
+int deploy_agree_volumes(struct deploying *deploying, const struct deploy_volumes *volumes, struct err *err)
+    __attribute__((warn_unused_result));
+
+/* With the Lease held. The deploy has to be planned again afterwards. */
+int deploy_change_volumes(struct deploying *deploying, struct deploy_volumes *volumes, struct err *err)
+    __attribute__((warn_unused_result));
+
+void deploy_volumes_release(struct deploy_volumes *volumes);
 
 /* ------------------------------------------------------------------------------------------- migration.c
  * Consul Enterprise's upgrade migration gives servers of a newer version no vote until there are as many as of the older one,

@@ -52,13 +52,16 @@ const struct option deploy_option_table[] = {
 	  .kind = OPTION_STRING,
 	  DEPLOY_AT(storage_size),
 	  .value_name = "SIZE",
-	  .help = "Size of each server's volume. Default: " MANIFEST_STORAGE_SIZE ". Cannot be changed later." },
+	  .help =
+	      "Size of each server's volume. Default: " MANIFEST_STORAGE_SIZE
+	      ". In a running cluster the volumes expand, or else are replaced one at a time. They do not shrink." },
 	{ .name = "storage-class",
 	  .kind = OPTION_STRING,
 	  DEPLOY_AT(storage_class),
 	  .value_name = "NAME",
 	  .complete = COMPLETE_STORAGE_CLASS,
-	  .help = "StorageClass of the volumes. Default: the default class of Kubernetes. Cannot be changed later." },
+	  .help = "StorageClass of the volumes. Default: the default class of Kubernetes. In a running cluster the "
+	          "volumes are replaced, one at a time." },
 	{ .name = "preflight",
 	  .kind = OPTION_FLAG,
 	  DEPLOY_AT(preflight),

@@ -10,6 +10,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
+#include "util/words.h"
 
 /* How long to wait for a leader. */
 #define LOOK_PATIENCE_MS ((int64_t)10 * 1000)
@@ -110,7 +111,7 @@ int deploy_can_roll(struct deploying *deploying, const char *set_name, bool *ret
 
 /* ---------------------------------------------------------------------------------------- the engine */
 
-static int change(struct deploying *deploying, const struct goal *goal, const char *again, struct err *err)
+int deploy_change(struct deploying *deploying, const struct goal *goal, const char *again, struct err *err)
 {
 	bool dry_run = deploying->options->dry_run != CMD_DRY_RUN_NONE;
 	struct change change = {
@@ -170,20 +171,32 @@ static int give_back(struct deploying *deploying, struct deploy_plan *plan, stru
 	return apply_send(deploying->handle->client, set, &options, err) < 0 ? -1 : deploy_record(deploying, plan, err);
 }
 
-/* The options that are needed to continue: the cluster has the others. New string. */
-static char *words_to_go_on(const struct deploying *deploying)
+/* Only the options that are needed: the cluster has the others. */
+char *deploy_words_to_go_on(const struct deploying *deploying)
 {
 	const struct deploy_options *options = deploying->options;
 	bool names_image = options->is_upgrade || options->rollback || options->via_versions;
 	_cleanup_free_ char *words = names_image ? deploy_image_words(options, options->image) : xstrdup("deploy");
 	_cleanup_free_ char *size = options->replicas ? xasprintf(" --replicas %" PRId64, options->replicas) : NULL;
+	_cleanup_strv_ struct strv volumes = STRV_INIT;
+	_cleanup_free_ char *volume_words = NULL;
 
-	return xasprintf("%s%s%s", words, options->via_versions ? " --via-versions" : "", size ? size : "");
+	if (options->storage_size && !deploying->volumes_done) {
+		strv_add(&volumes, "--storage-size");
+		strv_add(&volumes, options->storage_size);
+	}
+	if (options->storage_class && !deploying->volumes_done) {
+		strv_add(&volumes, "--storage-class");
+		strv_add(&volumes, options->storage_class);
+	}
+	volume_words = shell_words(&volumes);
+	return xasprintf("%s%s%s%s", words, options->via_versions ? " --via-versions" : "", size ? size : "",
+	                 volume_words);
 }
 
 int deploy_hint_to_go_on(const struct deploying *deploying, struct err *err)
 {
-	_cleanup_free_ char *words = words_to_go_on(deploying);
+	_cleanup_free_ char *words = deploy_words_to_go_on(deploying);
 
 	return where_hint_command(err, handle_where(deploying->handle), "to go on from here", words);
 }
@@ -204,7 +217,7 @@ int deploy_roll(struct deploying *deploying, struct deploy_plan *plan, struct er
 {
 	struct goal goal = { .kind = GOAL_ROLLOUT };
 	struct apply_object *set = deploy_plan_set(plan);
-	_cleanup_free_ char *again = words_to_go_on(deploying);
+	_cleanup_free_ char *again = deploy_words_to_go_on(deploying);
 	int64_t deadline_ms = deploy_deadline_ms(deploying);
 
 	manifest_set_rolling(set->json, false);
@@ -216,7 +229,7 @@ int deploy_roll(struct deploying *deploying, struct deploy_plan *plan, struct er
 		return -1;
 	if (wait_until_observed(deploying, set, err) < 0 || deploy_switch_migration(deploying, set, false, err) < 0)
 		return -1;
-	if (change(deploying, &goal, again, err) < 0)
+	if (deploy_change(deploying, &goal, again, err) < 0)
 		return hint_to_go_back(deploying, plan, err);
 	if (deploy_switch_migration(deploying, set, true, err) < 0)
 		return -1;
@@ -232,7 +245,7 @@ int deploy_show_steps(struct deploying *deploying, struct err *err)
 {
 	struct goal goal = { .kind = GOAL_ROLLOUT };
 
-	return change(deploying, &goal, "deploy", err);
+	return deploy_change(deploying, &goal, "deploy", err);
 }
 
 int deploy_scale(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
@@ -244,5 +257,5 @@ int deploy_scale(struct deploying *deploying, const struct deploy_plan *plan, st
 
 	if (!plan->exists || wanted == 0 || json_int_at(set->live, "spec.replicas", 1) == wanted)
 		return 0;
-	return change(deploying, &goal, again, err);
+	return deploy_change(deploying, &goal, again, err);
 }

@@ -368,6 +368,7 @@ static int deploy_once(struct deploying *deploying, struct deploy_plan *plan, bo
                        struct err *err)
 {
 	bool restarts = false, over = false, rolled = false;
+	_cleanup_(deploy_volumes_release) struct deploy_volumes volumes = DEPLOY_VOLUMES_INIT;
 	struct err failure = ERR_INIT;
 
 	if (make_plan(deploying, plan, &failure) < 0)
@@ -378,14 +379,15 @@ static int deploy_once(struct deploying *deploying, struct deploy_plan *plan, bo
 	if (deploy_judge_image(deploying, plan, err) < 0 || deploy_begin_acls(deploying, plan, err) < 0)
 		return -1;
 	warn(deploying, plan);
-	if (try_plan(deploying, plan, &restarts, err) < 0)
+	if (try_plan(deploying, plan, &restarts, err) < 0 || deploy_plan_volumes(deploying, plan, &volumes, err) < 0)
 		return -1;
 	if (show(deploying, plan, restarts, &over, err) < 0)
 		return -1;
 	if (over)
 		return 0;
 	if (check_wait(deploying, plan, restarts, err) < 0 || check_size(deploying, plan, err) < 0 ||
-	    deploy_agree(deploying, plan, err) < 0 || confirm_removal(deploying, plan, err) < 0)
+	    deploy_agree(deploying, plan, err) < 0 || confirm_removal(deploying, plan, err) < 0 ||
+	    deploy_agree_volumes(deploying, &volumes, err) < 0)
 		return -1;
 	/*
 	 * Plan again with the Lease held: the run that held it may have changed the cluster. Also if no server
@@ -397,6 +399,9 @@ static int deploy_once(struct deploying *deploying, struct deploy_plan *plan, bo
 		return restarts && plan->acls ? name_recovery(deploying, plan, err) : 0;
 	if (deploy_begin_version(deploying, plan, restarts, err) < 0)
 		return -1;
+	*ret_again = !volumes_plan_is_empty(&volumes.plan);
+	if (*ret_again)
+		return deploy_change_volumes(deploying, &volumes, err);
 	deploying->has_begun |= plan->unfinished;
 	if (carry_out(deploying, plan, restarts, &rolled, err) < 0)
 		return -1;

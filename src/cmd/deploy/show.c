@@ -55,6 +55,11 @@ static int list_old(struct deploying *deploying, const char *set_name, bool chan
 	return status;
 }
 
+static const char *apart_from(const struct deploying *deploying)
+{
+	return deploying->told_volumes ? "apart from the volumes, " : "";
+}
+
 static int tell_restarts(struct deploying *deploying, const struct deploy_plan *plan, const struct apply_object *set,
                          struct err *err)
 {
@@ -70,7 +75,7 @@ static int tell_restarts(struct deploying *deploying, const struct deploy_plan *
 		return -1;
 	list = strv_join(&names, ", ", " and ");
 	if (names.count == 0)
-		fputs("no server is restarted\n", output);
+		fprintf(output, "%sno server is restarted\n", apart_from(deploying));
 	else
 		fprintf(output, "to be replaced, one at a time, the leader last: %s\n", list);
 	if (plan->unfinished)
@@ -115,7 +120,7 @@ int deploy_show_difference(struct deploying *deploying, struct deploy_plan *plan
 	difference_screen_add(buf_text(&text), &context->output_term, &screen);
 	fputs(buf_text(&screen), context->output);
 	if (!differs)
-		fputs("no object would change\n", context->output);
+		fprintf(context->output, "%sno object would change\n", apart_from(deploying));
 	return tell_all_restarts(deploying, plan, err);
 }
 

@@ -206,7 +206,8 @@ void change_screen_goal(const struct snapshot *snapshot, const struct goal *goal
 			line = xasprintf("%s: nothing is left to reap", name);
 		break;
 	case GOAL_ROLLOUT:
-		line = xasprintf("%s: all servers are updated and voting%s", name, end);
+		line = xasprintf("%s: all servers %s%s", name,
+		                 goal->old_claims ? "have the data and vote" : "are updated and voting", end);
 		break;
 	}
 	change_screen_line(out, term, line, "    ");

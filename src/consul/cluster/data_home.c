@@ -37,12 +37,11 @@ static enum data_home_kind judge_unmounted(const struct server *server)
 	return has_writable_volume(server) ? DATA_HOME_UNKNOWN : DATA_HOME_CONTAINER;
 }
 
-static bool is_being_deleted(const struct snapshot *snapshot, const char *claim)
+static bool is_being_deleted(const struct snapshot *snapshot, const char *name)
 {
-	for (size_t i = 0; claim && i < snapshot->claim_count; i++)
-		if (str_equal(snapshot->claims[i].name, claim))
-			return snapshot->claims[i].deleting;
-	return false;
+	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, name);
+
+	return claim && claim->deleting;
 }
 
 struct data_home data_home_of(const struct snapshot *snapshot, const struct server *server)
@@ -76,6 +75,21 @@ struct data_home data_home_of(const struct snapshot *snapshot, const struct serv
 	home.claim = volume->claim;
 	home.claim_deleting = is_being_deleted(snapshot, volume->claim);
 	return home;
+}
+
+const struct kube_claim *data_home_claim(const struct snapshot *snapshot, const struct server *server)
+{
+	if (server->has_pod)
+		return snapshot_claim_by_name(snapshot, data_home_of(snapshot, server).claim);
+	/* A claim template has the name of its volume. */
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct data_home home = data_home_of(snapshot, &snapshot->servers[i]);
+		_cleanup_free_ char *name = home.claim ? xasprintf("%s-%s", home.volume, server->name) : NULL;
+
+		if (name && snapshot->servers[i].other == server->other)
+			return snapshot_claim_by_name(snapshot, name);
+	}
+	return NULL;
 }
 
 bool data_home_outlives_container(const struct data_home *home)

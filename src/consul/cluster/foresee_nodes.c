@@ -55,21 +55,25 @@ static void check_server(const struct foresight *sight, const struct server *ser
 	_cleanup_free_ char *word = NULL;
 	struct obstacle *obstacle;
 	const cJSON *node;
-	bool local;
+	bool local, has_other = false;
 
 	if (!why)
 		return;
 	if (cJSON_GetArraySize(sight->volumes) == 0 && server->pod.claims.count > 0)
 		strv_add_once(&snapshot->obstacles.not_allowed, "get persistentvolumes");
-	cJSON_ArrayForEach (node, sight->nodes)
-		if (!kube_node_refuses(node, spec) && reaches_data(sight, snapshot, server, node) &&
-		    !is_taken(sight, snapshot, server, node))
+	cJSON_ArrayForEach (node, sight->nodes) {
+		if (kube_node_refuses(node, spec) || is_taken(sight, snapshot, server, node))
+			continue;
+		if (reaches_data(sight, snapshot, server, node))
 			return;
+		has_other = true;
+	}
 	local = is_local(sight, snapshot, server, own);
 	word = shell_word(server->pod.node);
 	obstacle = obstacles_add(&snapshot->obstacles, OBSTACLE_SERVER, "node %s %s, and %s %s", server->pod.node, why,
 	                         local ? "only that node has the volume of" : "no other node can run", server->name);
 	obstacle->server = xstrdup(server->name);
+	obstacle->is_of_volume = has_other;
 	obstacle->may_pass = !local && kube_nodes_may_grow(sight->nodes);
 	obstacle->hint =
 	    where_text(snapshot_where(snapshot),

@@ -375,22 +375,21 @@ static char *summary_of(const struct deploy_request *request, const struct deplo
 static void warn_former(const struct deploy_request *request, const struct deploy_existing *existing,
                         struct deploy_plan *plan)
 {
-	const struct deploy_data *data = &existing->data;
-
-	if ((request->storage_size && data->size && !manifest_same_quantity(request->storage_size, data->size)) ||
-	    (request->storage_class && data->class && !str_equal(request->storage_class, data->class)))
-		strv_add(&plan->warnings,
-		         "--storage-size and --storage-class apply to new PersistentVolumeClaims: those "
-		         "that exist stay as they are");
 	if (existing->known_by_pod && !request->values)
 		strv_add(&plan->losses,
 		         "values and edits of the pod template, if the cluster had any (give --values FILE, or "
 		         "allow list on controllerrevisions)");
 }
 
+static bool has_other_volumes(const struct deploy_request *request, const struct deploy_data *data)
+{
+	return (request->storage_size && data->size && !manifest_same_quantity(request->storage_size, data->size)) ||
+	       (request->storage_class && data->class && !str_equal(request->storage_class, data->class));
+}
+
 /*
- * Stopped servers all start at once, so they can take any change but that of their number. Pods that are left have to
- * be adopted first: only the servers of a StatefulSet can be replaced one at a time.
+ * Stopped servers all start at once, so they can take any change but that of their number and volumes. Pods that are
+ * left have to be adopted first: only the servers of a StatefulSet can be replaced one at a time.
  */
 static int plan_former(struct kube_client *client, const struct deploy_request *request,
                        const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
@@ -414,8 +413,8 @@ static int plan_former(struct kube_client *client, const struct deploy_request *
 		return -1;
 	if (existing->has_old_pods)
 		manifest_set_rolling(deploy_plan_set(plan)->json, false);
-	plan->unfinished |=
-	    waits || (request->replicas && request->replicas != json_int_at(existing->set, "spec.replicas", 1));
+	plan->unfinished |= waits || has_other_volumes(request, &existing->data) ||
+	                    (request->replicas && request->replicas != json_int_at(existing->set, "spec.replicas", 1));
 	return 0;
 }
 

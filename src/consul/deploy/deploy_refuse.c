@@ -53,19 +53,9 @@ int deploy_refuse_other_cluster(const char *resource, const char *cluster, struc
 
 static int check_set(const struct deploy_request *request, const cJSON *set, struct err *err)
 {
-	const char *size = json_string_at(deploy_live_claim(set), "spec.resources.requests.storage");
-	const char *class = json_string_at(deploy_live_claim(set), "spec.storageClassName");
 	_cleanup_free_ char *resource = xasprintf("statefulset.apps/%s", request->name);
 
-	if (!manifest_is_ours(set))
-		return deploy_refuse_foreign(resource, set, err);
-	if (request->storage_size && size && !manifest_same_quantity(request->storage_size, size))
-		return refuse_fixed(request, "storage-size", size,
-		                    "the size in a StatefulSet's claim template cannot be changed", err);
-	if (request->storage_class && !str_equal(request->storage_class, class ? class : ""))
-		return refuse_fixed(request, "storage-class", class ? class : "",
-		                    "the class of a StatefulSet's claim template cannot be changed", err);
-	return 0;
+	return manifest_is_ours(set) ? 0 : deploy_refuse_foreign(resource, set, err);
 }
 
 /* Servers keep their first key in their data: new servers could not join with another one. */

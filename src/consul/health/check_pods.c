@@ -240,7 +240,8 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 
 	if (claim && claim->node_state == KUBE_NODE_GONE) {
 		finding_set_cause(finding, "its volume is on a node that is no longer in the cluster");
-		finding_set_command(finding, "kubectl consul explain node-lost");
+		if (!remedy_replace(diagnosis, place, finding))
+			finding_set_command(finding, "kubectl consul explain node-lost");
 	} else if (claim && is_cordoned(claim, place)) {
 		_cleanup_free_ char *node = shell_word(claim->node);
 
@@ -429,7 +430,8 @@ static bool add_unusable(struct diagnosis *diagnosis, struct place *place)
 	finding = diagnosis_add(diagnosis, kinds[server->trouble], place, "%s does not start: %s", place_name(place),
 	                        trouble_text(server->trouble));
 	finding_set_cause(finding, "Consul says: %s", server->last_words);
-	remedy_plugin(diagnosis, "recover", finding);
+	if (server->trouble != REMAINS_CORRUPT || !remedy_replace(diagnosis, place, finding))
+		remedy_plugin(diagnosis, "recover", finding);
 	place->explained = true;
 	return true;
 }

@@ -22,7 +22,7 @@ const struct finding_kind finding_kinds[] = {
 	  "anti-affinity and fewer nodes than servers; a taint that the pod does not tolerate; or a volume in a "
 	  "zone, or on a node, that is gone or cordoned.\n\n"
 	  "If the volume is on a node that will never return, the server cannot start anywhere else. If the other "
-	  "servers are healthy and have a quorum, delete the claim together with the pod. The server then starts "
+	  "servers are healthy and have a quorum, `kubectl consul replace POD` gives it a new volume. It then starts "
 	  "without data, with a new node id, and copies the data from the leader." },
 	{ "CON104", "pod-image", SEVERITY_DEGRADED, "A server's image cannot be pulled",
 	  "The node cannot get the container image: the name or tag is wrong, the registry requires credentials "
@@ -46,7 +46,7 @@ const struct finding_kind finding_kinds[] = {
 	  "data directory that the process cannot write to; a wrong gossip key; too little memory (OOMKilled, exit "
 	  "code 137); a full volume; and, from Consul 1.15 on, `server_rejoin_age_max`: a server that was away for "
 	  "more than a week refuses to start with its old data.\n\n"
-	  "In the last case, if the other servers are healthy and have a quorum, delete the claim and the pod. The "
+	  "In the last case, if the other servers are healthy and have a quorum, run `kubectl consul replace POD`. The "
 	  "server then starts without data, and copies it from the leader." },
 	{ "CON108", "pod-terminating", SEVERITY_DEGRADED, "A server's pod is being deleted",
 	  "A rollout, a drain of the node, or a user deletes this pod. Kubernetes creates it again, with the same "
@@ -86,9 +86,9 @@ const struct finding_kind finding_kinds[] = {
 	  "within a minute or two and starts the server on another node:\n\n"
 	  "    kubectl delete node NODE\n\n"
 	  "A volume that was on the node is lost with it, and the new pod stays Pending. If the other servers are "
-	  "healthy and have a quorum, delete the server's claim as well. The server then starts with a new volume "
+	  "healthy and have a quorum, replace the server. It then starts with a new volume "
 	  "and copies the data from the leader:\n\n"
-	  "    kubectl delete pvc CLAIM -n NAMESPACE" },
+	  "    kubectl consul replace POD -n NAMESPACE" },
 	{ "CON114", "data-on-no-volume", SEVERITY_WARNING, "Servers' data is on no volume",
 	  "The data directory is in the container's own file system, which Kubernetes erases when the container "
 	  "ends. A server that restarts comes back empty and gets its data from the others. If too many servers "
@@ -111,9 +111,9 @@ const struct finding_kind finding_kinds[] = {
 	  "empty. A deletion cannot be undone.\n\n"
 	  "Save a snapshot first, with the command that `health` prints. Do not delete the pods, and do not drain "
 	  "the nodes, before that.\n\n"
-	  "With three or more healthy servers, replace one at a time. It gets a new claim, and its data from the "
-	  "leader. Before the next, wait until `kubectl consul health` shows all servers as voters:\n\n"
-	  "    kubectl delete pod POD -n NAMESPACE\n\n"
+	  "With three or more healthy servers, replace those servers. One at a time, each gets a new claim, and its "
+	  "data from the leader:\n\n"
+	  "    kubectl consul replace POD -n NAMESPACE\n\n"
 	  "With fewer servers you must load the data from the snapshot afterwards: `kubectl consul snapshot "
 	  "restore FILE`. To keep the volume itself, set the persistentVolumeReclaimPolicy of its PersistentVolume to "
 	  "Retain." },
@@ -131,7 +131,8 @@ const struct finding_kind finding_kinds[] = {
 	  "gets everything from the leader. Without a leader, first use the data of the servers that can still read "
 	  "theirs. If no server can, only a snapshot is left: start the servers empty, and restore it with `kubectl "
 	  "consul snapshot restore FILE`.\n\n"
-	  "This changes nothing. It prints the commands for your cluster, and they keep a copy of the data:\n\n"
+	  "With a leader, `kubectl consul replace POD` gives the server a new volume. In any case this prints the "
+	  "commands for your cluster, and changes nothing:\n\n"
 	  "    kubectl consul recover -n NAMESPACE" },
 	{ "CON121", "away-too-long", SEVERITY_DEGRADED, "A server was away for too long",
 	  "From version 1.15 on, Consul does not start with the data of a server that was stopped for longer than "
@@ -150,7 +151,11 @@ const struct finding_kind finding_kinds[] = {
 	  "many voters are in this state, no write commits (writes-stalled); a leader in this state steps down. "
 	  "Nothing is damaged by itself. Do not delete files in raft/, and do not restart servers: a server may not "
 	  "start on a full volume.\n\n"
-	  "If the StorageClass has allowVolumeExpansion, enlarge the claim. Consul goes on by itself when the file "
+	  "For a cluster that deploy made, this expands the volumes, or else replaces them one at a time, which needs "
+	  "a quorum that can still write:\n\n"
+	  "    kubectl consul deploy --storage-size 20Gi -n NAMESPACE\n\n"
+	  "For other clusters, if the StorageClass has allowVolumeExpansion, enlarge the claim. Consul goes on by "
+	  "itself when the file "
 	  "system has grown; `kubectl describe pvc` says if the driver needs a new pod for that:\n\n"
 	  "    kubectl patch pvc CLAIM -n NAMESPACE -p "
 	  "'{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"20Gi\"}}}}'\n\n"
@@ -181,7 +186,7 @@ const struct finding_kind finding_kinds[] = {
 	  "full volume. The server still counts as a voter, but may store nothing. Usually its disk fails, or the node "
 	  "has mounted the volume read-only after errors; the events of the pod and of the node tell more.\n\n"
 	  "If the other servers are healthy, delete the pod, so that the volume is mounted again. If the errors "
-	  "return, delete its claim and the pod: the server gets a new volume, and its data from the leader." },
+	  "return, `kubectl consul replace POD` gives the server a new volume, and its data from the leader." },
 	{ "CON134", "out-of-files", SEVERITY_DEGRADED, "A server has too many open files",
 	  "Again and again the server's log says `too many open files`. Each connection of a client needs a file "
 	  "descriptor, and without one the server can neither accept connections nor save a snapshot. Find the clients "

@@ -7,6 +7,7 @@
 #include "consul/cluster/data_home.h"
 #include "consul/cluster/encryption.h"
 #include "consul/cluster/owner_way.h"
+#include "kube/objects/quota.h"
 #include "util/mem.h"
 #include "util/words.h"
 
@@ -26,24 +27,28 @@ static char *doubled(const char *quantity)
 	return xasprintf("%" PRId64 "%s", 2 * amount, quantity + digits);
 }
 
-static const struct kube_claim *claim_of(const struct snapshot *snapshot, const struct server *server)
+/* Twice the largest claim, for all servers: they store the same. */
+static char *deploy_size(const struct snapshot *snapshot)
 {
-	const struct data_home home = data_home_of(snapshot, server);
+	const char *largest = NULL;
 
-	for (size_t i = 0; home.claim && i < snapshot->claim_count; i++)
-		if (str_equal(snapshot->claims[i].name, home.claim))
-			return &snapshot->claims[i];
-	return NULL;
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct kube_claim *claim = data_home_claim(snapshot, &snapshot->servers[i]);
+
+		if (claim && kube_quantity(claim->requested) > kube_quantity(largest))
+			largest = claim->requested;
+	}
+	return snapshot->other_count == 0 && encryption_is_ours(&snapshot->set) ? doubled(largest) : NULL;
 }
 
 /* One command for each size that the claims have. */
-void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
+static void patch_claims(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
 {
 	_cleanup_strv_ struct strv sizes = STRV_INIT, commands = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
 
 	for (size_t i = 0; i < group->count; i++) {
-		const struct kube_claim *claim = claim_of(diagnosis->snapshot, group->places[i]->server);
+		const struct kube_claim *claim = data_home_claim(diagnosis->snapshot, group->places[i]->server);
 		_cleanup_free_ char *size = claim ? doubled(claim->requested) : NULL;
 
 		if (!size) {
@@ -57,7 +62,7 @@ void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group
 		_cleanup_free_ char *size = doubled(sizes.items[k]), *words = NULL;
 
 		for (size_t i = 0; i < group->count; i++) {
-			const struct kube_claim *claim = claim_of(diagnosis->snapshot, group->places[i]->server);
+			const struct kube_claim *claim = data_home_claim(diagnosis->snapshot, group->places[i]->server);
 
 			if (claim && str_equal(claim->requested, sizes.items[k]))
 				strv_add(&names, claim->name);
@@ -70,6 +75,30 @@ void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group
 	}
 	text = strv_join(&commands, " && ", " && ");
 	finding_set_command(finding, "%s", text);
+}
+
+void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
+{
+	_cleanup_free_ char *size = deploy_size(diagnosis->snapshot);
+
+	if (size)
+		finding_set_command(finding, "kubectl consul deploy --storage-size %s {set}", size);
+	else
+		patch_claims(diagnosis, group, finding);
+}
+
+bool remedy_replace(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+{
+	const struct snapshot *snapshot = diagnosis->snapshot;
+
+	if (!diagnosis_works(diagnosis) || snapshot_size(snapshot) < 3 || place->server->ordinal < 0 ||
+	    !data_home_claim(snapshot, place->server))
+		return false;
+	FOR_EACH_PLACE (other, diagnosis)
+		if (other != place && other->wanted && !other->live)
+			return false;
+	finding_set_command(finding, "kubectl consul replace %s {set}", place->word);
+	return true;
 }
 
 /* Kubernetes does not replace pods while others are not ready. Those whose data would go with them are left to the

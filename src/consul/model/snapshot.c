@@ -125,6 +125,14 @@ bool snapshot_wants_ordinal(const struct snapshot *snapshot, int64_t ordinal)
 	return snapshot_would_want(snapshot, ordinal, snapshot->set.replicas);
 }
 
+const struct kube_claim *snapshot_claim_by_name(const struct snapshot *snapshot, const char *name)
+{
+	for (size_t i = 0; name && i < snapshot->claim_count; i++)
+		if (str_equal(snapshot->claims[i].name, name))
+			return &snapshot->claims[i];
+	return NULL;
+}
+
 bool snapshot_is_peer(const struct view *view, const struct server *server)
 {
 	if (server->pod.ip && view_peer_by_ip(view, server->pod.ip))

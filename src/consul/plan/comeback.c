@@ -27,7 +27,8 @@ bool comeback_concerns_step(const struct snapshot *snapshot, const struct goal *
 		return false;
 	if (goal->kind == GOAL_SCALE)
 		return step->kind == STEP_REPLICAS || step->kind == STEP_EXPECT || step->kind == STEP_DELETE_CLAIM;
-	return (step->kind == STEP_RESTART || step->kind == STEP_LEAVE || step->kind == STEP_TRANSFER_LEADER) &&
+	return (step->kind == STEP_RESTART || step->kind == STEP_LEAVE || step->kind == STEP_TRANSFER_LEADER ||
+	        step->kind == STEP_DELETE_CLAIM) &&
 	       server && server->container && server->container->running && !server->pod.deleting;
 }
 
@@ -36,6 +37,8 @@ static bool stands_in_way(const struct obstacle *obstacle, const struct goal *go
 {
 	if (obstacle->kind == OBSTACLE_GROWTH)
 		return !server && goal->replicas > obstacle->room;
+	if (obstacle->is_of_volume && goal->old_claims)
+		return false;
 	return obstacle->kind != OBSTACLE_SERVER || str_equal(obstacle->server, server);
 }
 

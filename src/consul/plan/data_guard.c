@@ -185,6 +185,8 @@ static bool outlives_step(const struct snapshot *snapshot, const struct goal *go
 {
 	if (step->kind == STEP_LEAVE && !goal_replaces(goal, snapshot, server))
 		return data_home_outlives_container(home);
+	if (goal->old_claims)
+		return false;
 	return data_home_outlives_pod(home) &&
 	       !(is_claim_unseen(snapshot, home) && may_be_told_later(&snapshot->claims_err));
 }
@@ -224,18 +226,40 @@ static int check_pair(const struct snapshot *snapshot, const struct goal *goal, 
 	return refuse(snapshot, server, &home, err);
 }
 
-/* The server that the step restarts; NULL: none. */
+/* The server that the step restarts, or whose claim it deletes; NULL: none. */
 static const struct server *subject_of(const struct snapshot *snapshot, const struct step *step)
 {
+	if (step->kind == STEP_DELETE_CLAIM)
+		return snapshot_wants_name(snapshot, step->subject) ? snapshot_server_by_name(snapshot, step->subject)
+		                                                    : NULL;
 	if (step->kind != STEP_LEAVE && step->kind != STEP_RESTART)
 		return NULL;
 	return snapshot_server_by_name(snapshot, step->kind == STEP_LEAVE ? step->through : step->object);
+}
+
+/* The first step that leads to the loss of a server's data: all that its end will need must hold already. */
+static int check_erasing(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
+                         const struct server *server, struct err *err)
+{
+	/* Consul has forgotten a server that was away for days; the planner has checked that the others are one
+	 * cluster. */
+	bool is_forgotten = !view_answered(&server->view) && step->after.known && step->after.live_voters >= 2 &&
+	                    step->after.live_voters >= step->after.quorum;
+
+	if (!is_forgotten && !others_have_it(snapshot, step, server))
+		return err_set(
+		    err, ERR_UNAVAILABLE,
+		    "%s may have the last copy of the data: the other servers are not a quorum of its cluster",
+		    server->name);
+	return check_return(snapshot, goal, step, server, err);
 }
 
 int data_guard_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step, struct err *err)
 {
 	const struct server *server = subject_of(snapshot, step);
 
+	if (server && goal->old_claims && goal_replaces(goal, snapshot, server))
+		return check_erasing(snapshot, goal, step, server, err);
 	if (server && check_pair(snapshot, goal, server, err) < 0)
 		return -1;
 	if (server && others_have_it(snapshot, step, server))

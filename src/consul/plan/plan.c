@@ -8,12 +8,15 @@
 #include "consul/plan/comeback.h"
 #include "consul/plan/data_guard.h"
 #include "consul/plan/planning.h"
+#include "consul/cluster/data_home.h"
 #include "consul/cluster/waiting.h"
 #include "util/clock.h"
 #include "util/mem.h"
 
 /* Each step brings the goal nearer; a plan without an end is a programming mistake. */
 #define STEPS_MAX 100000
+/* Pods and claims are listed at different moments: a younger pod may have a claim that the list lacks. */
+#define CLAIM_SHOWS_S 20
 
 /* ------------------------------------------------------------------------------------------ names */
 
@@ -126,11 +129,26 @@ void plan_hint_health(struct planning *planning, const char *what)
 	plan_hint(planning, "%s; details: kubectl consul health {set}", what);
 }
 
+/* Before Kubernetes 1.27 a pod that was created while its old claim still existed never gets a new one. */
+static bool has_old_volume(const struct goal *goal, const struct snapshot *snapshot, const struct server *server)
+{
+	const struct kube_claim *claim = data_home_claim(snapshot, server);
+
+	if (!server->has_pod || server->other)
+		return false;
+	if (claim)
+		return claim->uid && strv_contains(goal->old_claims, claim->uid);
+	return snapshot->claims_known && data_home_of(snapshot, server).claim && !server->pod.node &&
+	       snapshot->taken_at - server->pod.created_at > CLAIM_SHOWS_S;
+}
+
 bool goal_replaces(const struct goal *goal, const struct snapshot *snapshot, const struct server *server)
 {
 	bool is_old =
 	    snapshot_has_old_pod(snapshot, server) && (goal->held_revision || !snapshot_is_held(snapshot, server));
 
+	if (goal->old_claims)
+		return has_old_volume(goal, snapshot, server);
 	/* Otherwise Kubernetes and this run would each stop a server. */
 	if (!goal->created_before || snapshot_is_rolling(snapshot))
 		return is_old;
@@ -257,6 +275,7 @@ static void check_symptoms(struct planning *planning)
 	struct plan *plan = planning->plan;
 	struct step step = plan->step;
 	bool stops = step.kind == STEP_RESTART || step.kind == STEP_LEAVE || step.kind == STEP_TRANSFER_LEADER ||
+	             (step.kind == STEP_DELETE_CLAIM && planning->goal->old_claims) ||
 	             (step.kind == STEP_REPLICAS && step.number < planning->snapshot->set.replicas);
 	const struct place *victim = stops ? plan_place(&planning->diagnosis, step.subject) : NULL;
 
@@ -297,7 +316,7 @@ static bool decides(struct planning *planning)
 		return plan_distrusts(planning) || plan_cleans(planning) ||
 		       (!(goal->servers && goal->servers->count > 0) && plan_is_moving(planning));
 	if (goal->kind == GOAL_ROLLOUT)
-		return plan_rolls(planning);
+		return goal->old_claims ? plan_replaces_volumes(planning) : plan_rolls(planning);
 	return is_wrong_size(planning) || plan_distrusts(planning) || plan_is_moving(planning) ||
 	       plan_cleans(planning) || plan_scales(planning);
 }

@@ -238,7 +238,7 @@ static bool is_orphan(const struct planning *planning, size_t index)
 	return !peer->name || is_gone(planning, peer->name);
 }
 
-static bool clean_peers(struct planning *planning)
+bool plan_cleans_peers(struct planning *planning)
 {
 	const struct view *view = &planning->diagnosis.peers_of->view;
 	const struct place *peerless = find_peerless(planning);
@@ -441,7 +441,7 @@ bool plan_cleans(struct planning *planning)
 	if (is_selective(planning))
 		return clean_named_members(planning) || clean_named_peers(planning) || clean_other_lists(planning);
 	/* First of all: a live member shows that other servers have these names, or that gossip has not noticed yet. */
-	return has_live_leftover(planning) || clean_members(planning) || clean_peers(planning) ||
+	return has_live_leftover(planning) || clean_members(planning) || plan_cleans_peers(planning) ||
 	       clean_other_lists(planning);
 }
 

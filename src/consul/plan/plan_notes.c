@@ -160,13 +160,13 @@ static void note_data(const struct snapshot *snapshot, const struct goal *goal, 
 	_cleanup_free_ char *warning = data_home_warning(snapshot), *names = NULL;
 	_cleanup_strv_ struct strv empty = STRV_INIT;
 
-	if (warning)
+	if (warning && !goal->old_claims)
 		strv_add(list, warning);
 	for (size_t i = 0; goal->kind == GOAL_ROLLOUT && i < snapshot->server_count; i++) {
 		const struct server *server = &snapshot->servers[i];
 		struct data_home home = data_home_of(snapshot, server);
 
-		if (goes(snapshot, goal, server) && !data_home_outlives_pod(&home))
+		if (goes(snapshot, goal, server) && (goal->old_claims || !data_home_outlives_pod(&home)))
 			strv_add(&empty, server->name);
 	}
 	names = list_names(&empty);

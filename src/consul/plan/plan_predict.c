@@ -272,6 +272,24 @@ static void predicted_no_claim(struct snapshot *snapshot, const char *name)
 	}
 }
 
+/* Kubernetes keeps a claim while a pod uses it. */
+static bool is_in_use(const struct snapshot *snapshot, const struct kube_claim *claim)
+{
+	const struct server *server = snapshot_server_by_name(snapshot, snapshot_claim_pod(snapshot, claim->name));
+
+	return server && server->has_pod && !server->pod.deleting;
+}
+
+static void predict_deleted_claim(struct snapshot *snapshot, const char *name)
+{
+	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, name);
+
+	if (claim && is_in_use(snapshot, claim))
+		snapshot->claims[claim - snapshot->claims].deleting = true;
+	else
+		predicted_no_claim(snapshot, name);
+}
+
 /* ------------------------------------------------------------------------------------------ leaving */
 
 static void leaves_raft(struct future *future, const struct place *place)
@@ -431,7 +449,7 @@ void plan_predict(struct snapshot *snapshot, const struct step *step)
 	if (step->kind == STEP_EXPECT)
 		snapshot->expect.expect = step->number;
 	if (step->kind == STEP_DELETE_CLAIM)
-		predicted_no_claim(snapshot, step->object);
+		predict_deleted_claim(snapshot, step->object);
 	look_ahead(snapshot, step, &future);
 	if (step->kind == STEP_REPLICAS)
 		predict_replicas(snapshot, step, &future);
@@ -488,6 +506,8 @@ static void settle_pod(const struct snapshot *snapshot, struct server *server)
 		replace_string(&pod->uid, xasprintf("predicted-%s", server->name));
 		replace_string(&pod->revision, xstrdup_null(snapshot_set_of(snapshot, server)->update_revision));
 	}
+	if (!pod->node)
+		pod->node = xstrdup("predicted");
 	if (!pod->ip)
 		pod->ip = predicted_ip(snapshot, server);
 	replace_string(&pod->phase, xstrdup("Running"));
@@ -576,7 +596,7 @@ static void settle_self(const struct future *future, struct server *server)
 static void drop_deleted_claims(struct snapshot *snapshot)
 {
 	for (size_t i = snapshot->claim_count; i-- > 0;)
-		if (snapshot->claims[i].deleting)
+		if (snapshot->claims[i].deleting && !is_in_use(snapshot, &snapshot->claims[i]))
 			predicted_no_claim(snapshot, snapshot->claims[i].name);
 }
 
@@ -587,6 +607,7 @@ void plan_predict_settled(struct snapshot *snapshot)
 	struct future future;
 	_cleanup_free_ bool *settled = xcalloc(snapshot->server_count, sizeof(*settled));
 
+	drop_deleted_claims(snapshot);
 	diagnosis_begin(&diagnosis, snapshot, &assessment);
 	future_begin(&diagnosis, &future);
 	settle_servers(snapshot, &diagnosis, &future, settled);
@@ -600,7 +621,6 @@ void plan_predict_settled(struct snapshot *snapshot)
 		else if (!snapshot_wants(snapshot, server))
 			predicted_no_server(snapshot, server->name);
 	}
-	drop_deleted_claims(snapshot);
 	snapshot->set.observed_generation = snapshot->set.generation;
 	for (size_t i = 0; i < snapshot->other_count; i++)
 		snapshot->others[i].observed_generation = snapshot->others[i].generation;

@@ -1,9 +1,11 @@
-/* Replaces the pods of older revisions, one after the other: see include/consul/plan/planning.h. */
+/* Replaces the pods of older revisions, or on old volumes, one after the other: see include/consul/plan/planning.h. */
 #include <inttypes.h>
 
 #include "consul/plan/planning.h"
+#include "consul/cluster/data_home.h"
 #include "consul/cluster/waiting.h"
 #include "util/mem.h"
+#include "util/words.h"
 
 /* A container that is not ready and has ended so often, the last time so recently, will hardly become ready. */
 #define CRASHES_MIN   2
@@ -78,9 +80,15 @@ static bool is_held_up(const struct planning *planning, const struct place *plac
 static bool restart(struct planning *planning, const struct victim *victim, const char *how, bool with_its_vote)
 {
 	const char *name = victim->place->server->name;
-	struct step *step = plan_step(planning, STEP_RESTART, name, "replace %s: it %s", name, how);
+	const struct kube_claim *claim =
+	    planning->goal->old_claims ? data_home_claim(planning->snapshot, victim->place->server) : NULL;
 	bool counts = victim->voter && victim->place->live;
+	struct step *step;
 
+	/* Kubernetes keeps the claim until the pod is gone. */
+	if (claim && !claim->deleting)
+		return plan_deletes_claim(planning, claim, name);
+	step = plan_step(planning, STEP_RESTART, name, "replace %s: it %s", name, how);
 	step->object = xstrdup(name);
 	step->uid = xstrdup_null(victim->place->server->pod.uid);
 	plan_arithmetic(&step->after, with_its_vote && victim->voter ? -1 : 0, counts ? -1 : 0);
@@ -299,5 +307,60 @@ bool plan_rolls(struct planning *planning)
 		return plan_is_unsettled(planning, NULL);
 	if (!is_ours_to_roll(planning))
 		return wait_for_update(planning, next);
+	return replaces(planning, next);
+}
+
+/* ------------------------------------------------------------------------------------------- volumes */
+
+static bool are_too_few(struct planning *planning)
+{
+	const struct snapshot *snapshot = planning->snapshot;
+	int64_t size = snapshot_size(snapshot);
+
+	if (size >= 3)
+		return false;
+	plan_refuse(planning, RULE_DATA, false, NULL,
+	            "a server gets a new volume only while two others have the data, and %s",
+	            size == 2 ? "there are only 2 servers" : "there is only one server");
+	plan_hint(planning, "add servers first, and remove them afterwards: kubectl consul scale %" PRId64 " {set}",
+	          snapshot->set.replicas + 3 - size);
+	return true;
+}
+
+/* Rule 3: Kubernetes ends a pod only through its node. */
+static bool is_out_of_reach(struct planning *planning, const struct place *place)
+{
+	_cleanup_free_ char *node = NULL;
+
+	if (!place->server->pod.node_lost || place->answered || !place->server->pod.node)
+		return false;
+	node = shell_word(place->server->pod.node);
+	plan_refuse(planning, RULE_COULD_RETURN, false, place, "%s may still run: its node %s is NotReady",
+	            place->server->name, place->server->pod.node);
+	plan_hint(
+	    planning,
+	    "if the node will never return, make sure that it is off, and delete it first: kubectl delete node %s "
+	    "{context}",
+	    node);
+	return true;
+}
+
+bool plan_replaces_volumes(struct planning *planning)
+{
+	const struct place *next;
+
+	if (plan_lacks_claims(planning) || plan_distrusts(planning))
+		return true;
+	next = find_next(planning);
+	if (next && (are_too_few(planning) || is_out_of_reach(planning, next)))
+		return true;
+	if (plan_is_moving(planning) || saves_quorum(planning) || waits_for_pods(planning) ||
+	    plan_cleans_peers(planning))
+		return true;
+	if (!next)
+		return plan_is_unsettled(planning, NULL);
+	/* A server that does not start holds the update up. */
+	if (snapshot_is_rolling(planning->snapshot) && !stays_down(next))
+		return plan_wait(planning, NULL, "the end of a rolling update");
 	return replaces(planning, next);
 }

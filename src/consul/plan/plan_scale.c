@@ -11,7 +11,7 @@
 
 /* ----------------------------------------------------------------------------------------- claims */
 
-static bool are_unknown(struct planning *planning)
+bool plan_lacks_claims(struct planning *planning)
 {
 	const struct snapshot *snapshot = planning->snapshot;
 
@@ -34,7 +34,7 @@ static bool may_be_of_a_voter(struct planning *planning, const struct kube_claim
 	return false;
 }
 
-static bool delete_claim(struct planning *planning, const struct kube_claim *claim, const char *server)
+bool plan_deletes_claim(struct planning *planning, const struct kube_claim *claim, const char *server)
 {
 	_cleanup_free_ char *age = plan_claim_age(planning->snapshot, claim);
 	struct step *step;
@@ -42,6 +42,17 @@ static bool delete_claim(struct planning *planning, const struct kube_claim *cla
 	if (claim->mounted_by)
 		return plan_refuse(planning, RULE_COULD_RETURN, false, NULL, "pod %s still mounts claim %s",
 		                   claim->mounted_by, claim->name);
+	step = plan_step(planning, STEP_DELETE_CLAIM, server, "delete claim %s (%s old)", claim->name, age);
+	step->object = xstrdup(claim->name);
+	step->uid = xstrdup_null(claim->uid);
+	return true;
+}
+
+/* The claim of a server that has no pod. */
+static bool delete_claim(struct planning *planning, const struct kube_claim *claim, const char *server)
+{
+	if (claim->mounted_by)
+		return plan_deletes_claim(planning, claim, server);
 	if (planning->snapshot->mounts_unknown) {
 		plan_refuse(
 		    planning, RULE_COULD_RETURN, false, NULL,
@@ -53,11 +64,7 @@ static bool delete_claim(struct planning *planning, const struct kube_claim *cla
 		          claim->name);
 		return true;
 	}
-	if (may_be_of_a_voter(planning, claim))
-		return true;
-	step = plan_step(planning, STEP_DELETE_CLAIM, server, "delete claim %s (%s old)", claim->name, age);
-	step->object = xstrdup(claim->name);
-	return true;
+	return may_be_of_a_voter(planning, claim) || plan_deletes_claim(planning, claim, server);
 }
 
 /* Of servers that were scaled away, if the user wants it. */
@@ -67,7 +74,7 @@ static bool deletes_claims(struct planning *planning)
 
 	if (!planning->goal->delete_claims)
 		return false;
-	if (are_unknown(planning))
+	if (plan_lacks_claims(planning))
 		return true;
 	for (size_t i = 0; i < snapshot->claim_count; i++) {
 		const struct kube_claim *claim = &snapshot->claims[i];
@@ -131,7 +138,7 @@ static bool prepares_claims(struct planning *planning, int64_t ordinal, const ch
 	                 (!planning->goal->force && planning->snapshot->claims_err.kind != ERR_FORBIDDEN);
 
 	/* Without the permission to list claims plan_notes has told the user. */
-	if ((must_know && are_unknown(planning)) || refuses_old_data(planning))
+	if ((must_know && plan_lacks_claims(planning)) || refuses_old_data(planning))
 		return true;
 	for (size_t i = 0; (claim = plan_claim(planning->snapshot, ordinal, i)); i++) {
 		if (claim->deleting)

@@ -78,12 +78,12 @@ static bool has_peer(const struct diagnosis *diagnosis, const char *id_or_addres
 	return false;
 }
 
-static bool has_claim(const struct snapshot *snapshot, const char *name)
+/* Kubernetes may have made a new one of the same name already. */
+static bool has_claim(const struct snapshot *snapshot, const struct step *step)
 {
-	for (size_t i = 0; i < snapshot->claim_count; i++)
-		if (str_equal(snapshot->claims[i].name, name) && !snapshot->claims[i].deleting)
-			return true;
-	return false;
+	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, step->object);
+
+	return claim && !claim->deleting && (!step->uid || str_equal(claim->uid, step->uid));
 }
 
 /* The new pod exists; the plan then waits until it is healthy. */
@@ -125,7 +125,7 @@ static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 	case STEP_DELETE_CLAIM:
 		break;
 	}
-	return snapshot->claims_known && !has_claim(snapshot, step->object);
+	return snapshot->claims_known && !has_claim(snapshot, step);
 }
 
 bool step_shows(const struct snapshot *snapshot, const struct step *step)

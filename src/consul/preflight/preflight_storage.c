@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "kube/objects/storage.h"
 #include "preflight_scene.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -37,30 +38,9 @@ static int64_t count_unbound(const struct scene *scene, const struct wanted *wan
 static int64_t count_free_volumes(const struct scene *scene, const char *class)
 {
 	const struct err *err;
-	const cJSON *volumes = scene_list(scene, FACT_VOLUMES, &err), *volume;
-	int64_t count = 0;
+	const cJSON *volumes = scene_list(scene, FACT_VOLUMES, &err);
 
-	if (err)
-		return -1;
-	cJSON_ArrayForEach (volume, volumes) {
-		const char *own = json_string_at(volume, "spec.storageClassName");
-
-		count +=
-		    str_equal(json_string_at(volume, "status.phase"), "Available") && str_equal(own ? own : "", class);
-	}
-	return count;
-}
-
-static bool is_default(const cJSON *class)
-{
-	static const char *const keys[] = { "storageclass.kubernetes.io/is-default-class",
-		                            "storageclass.beta.kubernetes.io/is-default-class" };
-	const cJSON *annotations = json_at(class, "metadata.annotations");
-
-	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-		if (str_equal(cJSON_GetStringValue(json_get(annotations, keys[i])), "true"))
-			return true;
-	return false;
+	return err ? -1 : kube_free_volumes(volumes, class);
 }
 
 /* "fast, slow", or "none". */
@@ -72,32 +52,10 @@ static char *class_names(const cJSON *classes, bool defaults_only)
 	cJSON_ArrayForEach (class, classes) {
 		const char *name = json_string_at(class, "metadata.name");
 
-		if (name && (!defaults_only || is_default(class)))
+		if (name && (!defaults_only || kube_class_is_default(class)))
 			strv_add(&names, name);
 	}
 	return names.count > 0 ? strv_join(&names, ", ", ", ") : xstrdup("none");
-}
-
-/* The default class; *ret_count is the number of default classes. */
-static const cJSON *default_class(const cJSON *classes, size_t *ret_count)
-{
-	const cJSON *class, *newest = NULL;
-	const char *made = "";
-
-	*ret_count = 0;
-	cJSON_ArrayForEach (class, classes) {
-		const char *at = json_string_at(class, "metadata.creationTimestamp");
-
-		if (!is_default(class))
-			continue;
-		(*ret_count)++;
-		/* RFC 3339 in UTC: text sorts as time does. */
-		if (!newest || (at && strcmp(at, made) > 0)) {
-			newest = class;
-			made = at ? at : "";
-		}
-	}
-	return newest;
 }
 
 static bool has_several_nodes(const struct scene *scene)
@@ -110,12 +68,12 @@ static bool has_several_nodes(const struct scene *scene)
 static void say_class(const struct scene *scene, const struct wanted *wanted, const cJSON *class,
                       struct preflight_check *check)
 {
-	const char *name = json_string_at(class, "metadata.name"), *kind = json_string_at(class, "provisioner");
+	const char *name = json_string_at(class, "metadata.name");
 	const char *mode = json_string_at(class, "volumeBindingMode");
 	const char *which = wanted->class ? "" : ", the default class";
 	int64_t unclaimed = count_free_volumes(scene, name ? name : "");
 
-	if (str_equal(kind, "kubernetes.io/no-provisioner") && unclaimed >= 0 && unclaimed < wanted->count) {
+	if (kube_class_is_manual(class) && unclaimed >= 0 && unclaimed < wanted->count) {
 		check_say(check, PREFLIGHT_NOTE,
 		          "%s: \"%s\"%s does not create volumes, and only %" PRId64 " of the %" PRId64
 		          " required ones are free",
@@ -186,7 +144,7 @@ static void look_at_class(const struct scene *scene, const struct wanted *wanted
 		check_unknown(check, "StorageClasses", err);
 		return;
 	}
-	class = wanted->class ? scene_find(classes, wanted->class) : default_class(classes, &defaults);
+	class = wanted->class ? scene_find(classes, wanted->class) : kube_default_class(classes, &defaults);
 	if (!class && wanted->count > 0 && unclaimed >= wanted->count)
 		say_by_hand(wanted, unclaimed, check); /* volumes may have a class that does not exist */
 	else if (!class)

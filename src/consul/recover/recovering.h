@@ -23,6 +23,7 @@ struct recovering {
 	const struct server *best;  /* NULL: no server answers and has data */
 	const struct view *peers;   /* the peer set of best, which counts; NULL: none */
 	int64_t heard_at;           /* of consul/model/claim_age.h */
+	int64_t led_voters;         /* the live voters, if they are a quorum with a leader; else 0 */
 	bool may_pass;              /* a server is starting or stopping, or did not answer */
 	struct strv objections;     /* what --force ignores */
 	struct strv doubts;         /* no reasons to refuse, but the user should know them */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "consul/health/diagnosis.h"
+#include "consul/cluster/data_home.h"
 #include "consul/cluster/newer.h"
 #include "consul/model/user.h"
 #include "kube/objects/sidecar.h"
@@ -210,11 +211,37 @@ static void add_commands(struct recovering *recovering, const struct recovery_se
 	patient_release(&patient);
 }
 
+/* `replace` needs all other servers as live voters. False: the user has to do it by hand. */
+static bool add_replace(struct recovering *recovering)
+{
+	const struct recovery *recovery = recovering->recovery;
+	_cleanup_strv_ struct strv pods = STRV_INIT;
+	_cleanup_free_ char *words = NULL;
+	int64_t size = snapshot_size(recovering->snapshot);
+
+	for (size_t i = 0; i < recovery->count; i++) {
+		const struct recovery_server *row = &recovery->servers[i];
+
+		if (row->fate == FATE_BROKEN && row->remains->trouble == REMAINS_CORRUPT && row->server->ordinal >= 0 &&
+		    data_home_claim(recovering->snapshot, row->server))
+			strv_add(&pods, row->name);
+	}
+	if (pods.count == 0 || size < 3 || recovering->led_voters + (int64_t)pods.count < size)
+		return false;
+	words = shell_words(&pods);
+	strv_add(&recovering->recovery->commands, "# a new volume, and the data from the leader");
+	strv_take(&recovering->recovery->commands,
+	          where_text(snapshot_where(recovering->snapshot), "kubectl consul replace%s {set}", words));
+	return true;
+}
+
 /* First the servers with intact data: they may be enough for a quorum. */
 void recovery_add_commands(struct recovering *recovering)
 {
 	struct recovery *recovery = recovering->recovery;
 
+	if (recovering->led_voters > 0 && add_replace(recovering))
+		return;
 	for (int whole = 1; whole >= 0; whole--)
 		for (size_t i = 0; i < recovery->count; i++)
 			if (recovery->servers[i].fate == FATE_BROKEN &&

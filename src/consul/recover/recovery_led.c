@@ -138,6 +138,8 @@ static void refuse_for_broken(struct recovering *recovering, const struct assess
 {
 	_cleanup_free_ char *watch = where_command(snapshot_where(recovering->snapshot), "health --watch");
 
+	if (assessment->quorum.live_voters >= assessment->quorum.quorum)
+		recovering->led_voters = assessment->quorum.live_voters;
 	judge_places(recovering, assessment->leader);
 	recovering->recovery->hint = xasprintf("repair %s with the commands above; follow it with: %s", broken, watch);
 	recovery_refuse(recovering, false, ERR_REFUSED,

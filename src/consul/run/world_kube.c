@@ -134,18 +134,10 @@ static int world_set_expect(void *context, const struct snapshot *seen, int64_t 
 	return handle_sleep(handle, CONFIG_SPREADS_MS, err);
 }
 
-static const struct kube_claim *find_claim(const struct snapshot *seen, const char *name)
-{
-	for (size_t i = 0; i < seen->claim_count; i++)
-		if (str_equal(seen->claims[i].name, name))
-			return &seen->claims[i];
-	return NULL;
-}
-
 static int world_delete_claim(void *context, const struct snapshot *seen, const char *name, struct err *err)
 {
-	const struct handle *handle = context;
-	const struct kube_claim *claim = find_claim(seen, name);
+	const struct handle *handle = begin_change(context);
+	const struct kube_claim *claim = snapshot_claim_by_name(seen, name);
 	_cleanup_free_ char *path = kube_path("/api/v1", seen->namespace_name, "persistentvolumeclaims", name);
 	bool deleted;
 
@@ -154,9 +146,14 @@ static int world_delete_claim(void *context, const struct snapshot *seen, const 
 		               "cannot delete persistentvolumeclaim/%s: its uid and resourceVersion are not known",
 		               name);
 	if (kube_delete_as_seen(handle->client, path, claim->uid, claim->resource_version,
-	                        handle_in_ms(handle, CHANGE_MS), &deleted, err) < 0)
-		return err_wrap(err, "cannot delete persistentvolumeclaim/%s", name);
-	return 0;
+	                        handle_in_ms(handle, CHANGE_MS), &deleted, err) == 0)
+		return 0;
+	if (err->kind == ERR_FORBIDDEN)
+		where_hint(
+		    err, snapshot_where(seen),
+		    "a Role must allow \"delete\" on \"persistentvolumeclaims\"; check: kubectl auth can-i delete "
+		    "persistentvolumeclaims {namespace}");
+	return err_wrap(err, "cannot delete persistentvolumeclaim/%s", name);
 }
 
 static int explain_delete_pod(const struct snapshot *seen, const char *name, struct err *err)

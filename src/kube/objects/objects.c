@@ -229,6 +229,8 @@ static const struct json_field claim_fields[] = {
 	JSON_FIELD(struct kube_claim, phase, JSON_STRING, "status.phase", false),
 	JSON_FIELD(struct kube_claim, storage_class, JSON_STRING, "spec.storageClassName", false),
 	JSON_FIELD(struct kube_claim, requested, JSON_STRING, "spec.resources.requests.storage", false),
+	JSON_FIELD(struct kube_claim, capacity, JSON_STRING, "status.capacity.storage", false),
+	JSON_FIELD(struct kube_claim, growth, JSON_STRING, "status.allocatedResourceStatuses.storage", false),
 	JSON_FIELD(struct kube_claim, volume, JSON_STRING, "spec.volumeName", false),
 	JSON_FIELD(struct kube_claim, created_at, JSON_TIME, "metadata.creationTimestamp", false),
 	JSON_FIELD(struct kube_claim, node, JSON_STRING, "metadata.annotations|volume.kubernetes.io/selected-node",

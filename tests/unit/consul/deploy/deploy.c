@@ -1,6 +1,7 @@
 /* Planning and applying, against an API server that keeps what it is given. */
 #include <criterion/criterion.h>
 
+#include "consul/cluster/volumes.h"
 #include "keeping_server.h"
 #include "consul/deploy/deploy.h"
 #include "consul/agent/gossip_keys.h"
@@ -137,6 +138,11 @@ Test(deploy, an_object_that_always_changes_is_an_error)
 	fixture_stop(&fixture);
 }
 
+static struct volume_spec first_claim(const struct fixture *fixture)
+{
+	return volume_spec_of(json_at(deploy_plan_set(&fixture->plan)->json, "spec.volumeClaimTemplates")->child);
+}
+
 Test(deploy, what_a_deploy_never_changes_is_refused)
 {
 	struct deploy_request replicas = usual, size = usual, class = usual, datacenter = usual, same = usual;
@@ -154,8 +160,11 @@ Test(deploy, what_a_deploy_never_changes_is_refused)
 	/* The number of servers is the engine's to change, after all else. */
 	cr_assert_eq(fixture_plan(&fixture, &replicas), 0);
 	cr_expect_eq(json_int_at(deploy_plan_set(&fixture.plan)->json, "spec.replicas", 0), 3);
-	expect_refused(&fixture, &size, "--storage-size \"10Gi\"");
-	expect_refused(&fixture, &class, "--storage-class");
+	/* So are the volumes: no apply can change a claim template. */
+	cr_assert_eq(fixture_plan(&fixture, &size), 0);
+	cr_expect_str_eq(first_claim(&fixture).size, "10Gi");
+	cr_assert_eq(fixture_plan(&fixture, &class), 0);
+	cr_expect_null(first_claim(&fixture).class);
 	expect_refused(&fixture, &datacenter, "--datacenter \"dc1\"");
 	cr_assert_eq(fixture_plan(&fixture, &same), 0, "%s", fixture.err.message);
 	fixture_stop(&fixture);

@@ -76,7 +76,8 @@ static void check_step(const struct step *step)
 	cr_expect(!strchr(step->text, '\n'));
 	cr_expect_eq(step->through != NULL, step->kind != STEP_REPLICAS && step->kind != STEP_DELETE_CLAIM &&
 	                                        step->kind != STEP_EXPECT && step->kind != STEP_RESTART);
-	cr_expect_eq(step->uid != NULL, step->kind == STEP_RESTART, "%s", step->text);
+	cr_expect_eq(step->uid != NULL, step->kind == STEP_RESTART || step->kind == STEP_DELETE_CLAIM, "%s",
+	             step->text);
 	cr_expect_eq(step->subject == NULL, step->kind == STEP_MIN_QUORUM || step->kind == STEP_EXPECT, "%s",
 	             step->text);
 	if (step->kind == STEP_LEAVE)

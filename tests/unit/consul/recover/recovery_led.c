@@ -97,7 +97,7 @@ Test(recovery_led, a_server_with_damaged_data_gets_its_commands)
 	recovery_scene_text(
 	    &scene, "the cluster has a leader, consul-0, and needs no recovery: only consul-2 cannot use its data");
 	commands = strv_join(&scene.recovery.commands, "\n", "\n");
-	cr_expect(strstr(commands, "kubectl delete pvc data-consul-2 -n ns --wait=false &&\n"), "%s", commands);
+	cr_expect(strstr(commands, "\nkubectl consul replace consul-2 -n ns"), "%s", commands);
 	cr_expect_str_eq(
 	    scene.recovery.hint,
 	    "repair consul-2 with the commands above; follow it with: kubectl consul health --watch -n ns");

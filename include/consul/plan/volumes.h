@@ -1,0 +1,52 @@
+/*
+ * consul/plan/volumes.h - which claims have to change, so that the servers' volumes get a size and a class. Pure.
+ *
+ * Volumes only grow: a claim that is larger than wanted stays, and no volume is replaced by a smaller one.
+ */
+#ifndef CONSUL_PLAN_VOLUMES_H
+#define CONSUL_PLAN_VOLUMES_H
+
+#include <stdbool.h>
+
+#include "consul/cluster/volumes.h"
+#include "consul/model/snapshot.h"
+#include "util/err.h"
+#include "util/str.h"
+
+/* Names of claims. */
+struct volumes_plan {
+	struct strv expanded; /* they are too small: their request is raised */
+	struct strv growing;  /* their request is large enough, and their volume is not yet */
+	struct strv replaced; /* their servers get new ones */
+	struct strv unused;   /* they differ too, but their servers were scaled away: they stay */
+	bool template_changes;
+};
+
+#define VOLUMES_PLAN_INIT { 0 }
+
+/*
+ * wanted always has a size; its class is NULL if claims keep theirs. template: the present one. All claims that are too
+ * small are in expanded: the caller moves those that cannot expand (volumes_plan_replace). ERR_REFUSED: a volume would shrink,
+ * or the claims are not known. The caller releases ret_plan in either case.
+ */
+int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *template, const struct volume_spec *wanted,
+                 struct volumes_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
+
+/* Moves the claim at this index from expanded to replaced. */
+void volumes_plan_replace(struct volumes_plan *plan, size_t index);
+
+bool volumes_plan_is_empty(const struct volumes_plan *plan);
+
+/* What will be done, one line each. */
+void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, const struct volume_spec *wanted,
+                        struct strv *lines);
+
+/* Whether the claim template has to change. */
+bool volumes_differ(const struct volume_spec *template, const struct volume_spec *wanted);
+
+/* Whether the claim's volume is smaller than its request. */
+bool volumes_is_growing(const struct kube_claim *claim);
+
+void volumes_plan_release(struct volumes_plan *plan);
+
+#endif

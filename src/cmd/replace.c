@@ -1,0 +1,184 @@
+/* `kubectl consul replace`: servers get new, empty volumes, one at a time, and copy the data from the leader. */
+#include "cmd/change.h"
+#include "cmd/cmd.h"
+#include "cmd/connect.h"
+#include "cmd/save.h"
+#include "consul/cluster/data_home.h"
+#include "consul/cluster/volumes.h"
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/words.h"
+
+#define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
+/* A server on a younger claim may still be copying the data. */
+#define JOINING_S ((int64_t)60 * 60)
+
+struct replace_options {
+	bool all;
+	const char *older_than;
+	const char *backup_path;
+	bool yes;
+	bool skip_preflight;
+	enum change_dry_run dry_run;
+};
+
+static const struct option replace_option_table[] = {
+	OPTION(struct replace_options, all, OPTION_FLAG, "all", .help = "All servers, the leader last."),
+	OPTION(struct replace_options, older_than, OPTION_STRING, "older-than", .value_name = "TIME",
+	       .help = "Only servers whose claims were created earlier than this: a time such as 2026-01-31T10:00:00Z, "
+	               "or an age such as 2h."),
+	CHANGE_OPTION_YES(struct replace_options, yes),
+	CHANGE_OPTION_DRY_RUN(struct replace_options, dry_run),
+	CHANGE_OPTION_SNAPSHOT(struct replace_options, backup_path),
+	CHANGE_OPTION_SKIP_PREFLIGHT(struct replace_options, skip_preflight),
+	{ 0 },
+};
+
+/* The claims to delete. */
+struct choice {
+	struct strv names;
+	struct strv uids;
+};
+
+static void choice_release(struct choice *choice)
+{
+	strv_release(&choice->names);
+	strv_release(&choice->uids);
+}
+
+static int refuse_unclaimed(const struct snapshot *snapshot, const struct server *server, struct err *err)
+{
+	const struct data_home home = data_home_of(snapshot, server);
+
+	if (home.kind == DATA_HOME_VOLUME || home.kind == DATA_HOME_UNKNOWN) {
+		err_set(err, ERR_REFUSED,
+		        "the data of %s is not known to be on a claim that its StatefulSet would create again",
+		        server->name);
+		where_hint(err, snapshot_where(snapshot), "details: kubectl describe pod %s {namespace}", server->name);
+	} else {
+		err_set(err, ERR_REFUSED, "%s has no claim: each new pod starts without data", server->name);
+		where_hint(err, snapshot_where(snapshot), "to get a new pod: kubectl consul restart %s {set}",
+		           server->name);
+	}
+	return err_label(err, "refused");
+}
+
+/* An earlier run has given the server a new volume, and was interrupted before the server could vote. */
+static bool is_joining(const struct snapshot *snapshot, const struct server *server, const struct kube_claim *claim)
+{
+	const struct kube_container *container = server->container;
+
+	return server->has_pod && !server->pod.ready && !server->pod.deleting && !claim->deleting &&
+	       (server->pod.node || !claim->volume) && container && container->restarts == 0 &&
+	       claim->created_at + 1 >= server->pod.created_at && snapshot->taken_at - claim->created_at < JOINING_S;
+}
+
+static int choose(const struct cmd_context *context, const struct snapshot *snapshot, int64_t before_s,
+                  struct choice *ret_choice, struct err *err)
+{
+	const struct strv *pods = &context->words->operands;
+
+	if (!snapshot->claims_known) {
+		err_copy(err, &snapshot->claims_err);
+		return err_wrap(err, "cannot list the servers' claims");
+	}
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct server *server = &snapshot->servers[i];
+		const struct kube_claim *claim = data_home_claim(snapshot, server);
+		const char *claim_name = data_home_of(snapshot, server).claim;
+
+		if (!snapshot_wants_ordinal(snapshot, server->ordinal) ||
+		    (pods->count > 0 && !strv_contains(pods, server->name)))
+			continue;
+		if (server->has_pod &&
+		    !(claim_name && str_equal(snapshot_claim_pod(snapshot, claim_name), server->name)))
+			return refuse_unclaimed(snapshot, server, err);
+		if (!claim || !claim->uid || claim->created_at >= before_s)
+			continue;
+		if (is_joining(snapshot, server, claim)) {
+			cmd_tell(context, "%s has a new volume already, and is still joining.", server->name);
+			continue;
+		}
+		strv_add(&ret_choice->names, claim->name);
+		strv_add(&ret_choice->uids, claim->uid);
+	}
+	return 0;
+}
+
+static int check_operands(const struct cmd_context *context, struct err *err)
+{
+	const struct replace_options *options = context->options;
+	bool has_pods = context->words->operands.count > 0;
+
+	if (has_pods && options->all)
+		return err_set(err, ERR_USAGE, "POD and --all cannot be combined");
+	if (!has_pods && !options->all)
+		return err_set(err, ERR_USAGE, "name the server, or give --all: %s POD", context->title);
+	return options->backup_path ? save_check_path(options->backup_path, err) : 0;
+}
+
+static int run_replace(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct replace_options *options = context->options;
+	const struct strv *pods = &context->words->operands;
+	_cleanup_free_ char *time = NULL, *names = shell_words(pods), *again = NULL;
+	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(choice_release) struct choice choice = { 0 };
+	struct change change = {
+		.goal = { .kind = GOAL_ROLLOUT,
+		          .unchecked = options->skip_preflight,
+		          .servers = pods->count > 0 ? pods : NULL,
+		          .old_claims = &choice.uids },
+		.label = "replace",
+		.backup_path = options->backup_path,
+		.yes = options->yes,
+		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
+		.timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS),
+	};
+	struct handle *handle = NULL;
+	int64_t before_s = 0;
+
+	(void)ret_exit_code;
+	if (check_operands(context, err) < 0 || connect_open(context, &handle, err) < 0 ||
+	    handle_observe(handle, OBSERVE_FOR_CHANGE, HANDLE_OBSERVE_MS, &snapshot, err) < 0 ||
+	    change_read_older_than(options->older_than, snapshot.taken_at, &before_s, err) < 0)
+		return -1;
+	connect_tell_found(context, &snapshot);
+	if (choose(context, &snapshot, before_s, &choice, err) < 0 ||
+	    (!options->skip_preflight && volumes_check_new(handle, &snapshot, &choice.names, NULL, err) < 0))
+		return -1;
+	time = clock_format_rfc3339(before_s);
+	again = xasprintf("replace%s%s --older-than %s", names, options->all ? " --all" : "", time);
+	change.again = again;
+	return change_run(context, &change, err);
+}
+
+const struct command cmd_replace = {
+	.name = "replace",
+	.group = "Cluster",
+	.summary = "Give a server a new, empty volume",
+	.operands = "[POD...]",
+	.operands_max = OBSERVE_SERVERS_MAX,
+	.operand = COMPLETE_SERVER,
+	.also = "wipe rebuild",
+	.description =
+	    "Deletes the PersistentVolumeClaim and the pod of a server, and waits until the server has copied all data "
+	    "from the leader and votes again. Use it for a damaged disk, or for a node that will never return. Several "
+	    "servers are replaced one at a time, the leader last. The steps are shown first; then you are asked.\n\n"
+	    "It is refused unless all other servers are healthy and are a quorum, so it needs at least three servers. "
+	    "If several servers are down, name all of them. No pod is deleted by force.\n\n"
+	    "If it is interrupted, it prints the command that continues. Without --timeout, it goes on while the "
+	    "servers make progress.",
+	.examples = "# Which steps would it take?\n"
+	            "kubectl consul replace consul-1 -n consul --dry-run\n"
+	            "\n"
+	            "# Give consul-1 a new volume, with a snapshot of the data first\n"
+	            "kubectl consul replace consul-1 -n consul --snapshot before.snap\n"
+	            "\n"
+	            "# All servers, after the claim template has changed\n"
+	            "kubectl consul replace --all -n consul",
+	.options = replace_option_table,
+	.options_size = sizeof(struct replace_options),
+	.run = run_replace,
+};

@@ -1,0 +1,123 @@
+/* See include/consul/plan/volumes.h. */
+#include "consul/plan/volumes.h"
+
+#include "consul/cluster/data_home.h"
+#include "kube/objects/quota.h"
+#include "util/mem.h"
+#include "util/words.h"
+
+static bool is_less(const char *a, const char *b)
+{
+	return a && b && kube_quantity(a) >= 0 && kube_quantity(a) < kube_quantity(b);
+}
+
+bool volumes_differ(const struct volume_spec *template, const struct volume_spec *wanted)
+{
+	return is_less(wanted->size, template->size) || is_less(template->size, wanted->size) ||
+	       (wanted->class && !str_equal(wanted->class, template->class));
+}
+
+bool volumes_is_growing(const struct kube_claim *claim)
+{
+	return is_less(claim->capacity, claim->requested);
+}
+
+static int refuse_shrinking(const struct kube_claim *claim, const char *size, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "claim %s has %s, and volumes do not shrink to %s", claim->name, claim->requested,
+	        size);
+	return err_hint(err, "give --storage-size %s, or more", claim->requested);
+}
+
+/* The claims of other claim templates, which users have added, have none of Consul's data. */
+static bool is_for_data(const struct snapshot *snapshot, const struct kube_claim *claim)
+{
+	const char *pod = snapshot_claim_pod(snapshot, claim->name);
+	const struct server *server = snapshot_server_by_name(snapshot, pod);
+	const struct kube_claim *data = server ? data_home_claim(snapshot, server) : NULL;
+
+	return snapshot_claim_ordinal(snapshot, claim->name) >= 0 && (!data || data == claim);
+}
+
+int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *template, const struct volume_spec *wanted,
+                 struct volumes_plan *ret_plan, struct err *err)
+{
+	bool template_shrinks = is_less(wanted->size, template->size);
+
+	ret_plan->template_changes = volumes_differ(template, wanted);
+	/* Users who may deploy need not see claims. */
+	if (!snapshot->claims_known && ret_plan->template_changes)
+		return err_set(err, ERR_REFUSED, "the volumes cannot change, since claims cannot be listed: %s",
+		               snapshot->claims_err.message ? snapshot->claims_err.message : "unknown reason");
+	for (size_t i = 0; i < snapshot->claim_count; i++) {
+		const struct kube_claim *claim = &snapshot->claims[i];
+		bool moves = wanted->class && claim->storage_class && !str_equal(wanted->class, claim->storage_class);
+		bool is_small = is_less(claim->requested, wanted->size);
+
+		if (!is_for_data(snapshot, claim))
+			continue;
+		if (!snapshot_wants_ordinal(snapshot, snapshot_claim_ordinal(snapshot, claim->name))) {
+			if (moves || is_small)
+				strv_add(&ret_plan->unused, claim->name);
+		} else if ((moves || template_shrinks) && is_less(wanted->size, claim->requested)) {
+			return refuse_shrinking(claim, wanted->size, err);
+		} else if (moves || (is_small && (claim->deleting || !claim->volume))) {
+			strv_add(&ret_plan->replaced, claim->name);
+		} else if (is_small) {
+			strv_add(&ret_plan->expanded, claim->name);
+		} else if (volumes_is_growing(claim) && is_less(claim->capacity, wanted->size)) {
+			strv_add(&ret_plan->growing, claim->name);
+		}
+	}
+	return 0;
+}
+
+void volumes_plan_replace(struct volumes_plan *plan, size_t index)
+{
+	struct strv *from = &plan->expanded;
+	struct strv rest = STRV_INIT;
+
+	for (size_t i = 0; i < from->count; i++)
+		strv_add(i == index ? &plan->replaced : &rest, from->items[i]);
+	strv_release(from);
+	*from = rest;
+}
+
+bool volumes_plan_is_empty(const struct volumes_plan *plan)
+{
+	return !plan->template_changes && plan->expanded.count + plan->growing.count + plan->replaced.count == 0;
+}
+
+void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, const struct volume_spec *wanted,
+                        struct strv *lines)
+{
+	_cleanup_free_ char *expanded = list_names(&plan->expanded), *growing = list_names(&plan->growing);
+	_cleanup_free_ char *replaced = list_names(&plan->replaced), *unused = list_names(&plan->unused);
+	_cleanup_free_ char *spec =
+	    xasprintf("%s%s%s", wanted->size, wanted->class ? " of class " : "", wanted->class ? wanted->class : "");
+
+	if (plan->expanded.count > 0)
+		strv_addf(lines, "expand %s to %s; no data moves", expanded, wanted->size);
+	if (plan->growing.count > 0)
+		strv_addf(lines, "wait for the expansion of %s", growing);
+	if (plan->template_changes)
+		strv_addf(lines,
+		          "create statefulset.apps/%s again, with %s in its claim template; its pods keep running",
+		          set_name, spec);
+	if (plan->replaced.count > 0)
+		strv_addf(lines,
+		          "delete %s, one at a time; each server gets a new volume with %s, and copies the data from "
+		          "the leader",
+		          replaced, spec);
+	if (plan->unused.count > 0)
+		strv_addf(lines, "keep %s unchanged: no server uses %s", unused,
+		          plan->unused.count == 1 ? "it" : "them");
+}
+
+void volumes_plan_release(struct volumes_plan *plan)
+{
+	strv_release(&plan->expanded);
+	strv_release(&plan->growing);
+	strv_release(&plan->replaced);
+	strv_release(&plan->unused);
+}

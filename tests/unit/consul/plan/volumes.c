@@ -1,0 +1,137 @@
+/* replace: the steps and refusals of the planner; and which claims change for another size or class. */
+#include <criterion/criterion.h>
+
+#include "consul/plan/volumes.h"
+#include "plan_check.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+static void init(struct snapshot *snapshot, size_t servers)
+{
+	sample_init(snapshot, servers);
+	for (size_t i = 0; i < servers; i++) {
+		_cleanup_free_ char *name = xasprintf("data-consul-%zu", i);
+		struct kube_claim *claim = sample_add_claim(snapshot, name, 3600);
+
+		claim->requested = xstrdup("10Gi");
+		claim->capacity = xstrdup("10Gi");
+		claim->storage_class = xstrdup("slow");
+		claim->volume = xstrdup(name);
+	}
+}
+
+/* Releases the snapshot. */
+static void expect_replacing(struct snapshot *snapshot, const char *expected)
+{
+	_cleanup_strv_ struct strv uids = STRV_INIT;
+	const struct goal goal = { .kind = GOAL_ROLLOUT, .old_claims = &uids };
+
+	strv_add(&uids, "uid-data-consul-1");
+	plan_expect(snapshot, &goal, expected);
+}
+
+Test(volumes, the_claim_goes_before_the_pod)
+{
+	struct snapshot snapshot;
+
+	init(&snapshot, 3);
+	sample_stop(&snapshot, 1, "CrashLoopBackOff");
+	expect_replacing(&snapshot, "step delete-claim data-consul-1*");
+
+	init(&snapshot, 3);
+	sample_stop(&snapshot, 1, "CrashLoopBackOff");
+	snapshot.claims[1].deleting = true;
+	expect_replacing(&snapshot, "step restart consul-1*");
+
+	init(&snapshot, 3);
+	replace_string(&snapshot.claims[1].uid, xstrdup("new"));
+	expect_replacing(&snapshot, "done");
+}
+
+Test(volumes, a_claim_stays_while_the_others_could_not_do_without_it)
+{
+	struct snapshot snapshot;
+
+	init(&snapshot, 2);
+	expect_replacing(&snapshot, "refuse *only 2 servers*kubectl consul scale 3*");
+
+	init(&snapshot, 5);
+	sample_stop(&snapshot, 3, "CrashLoopBackOff");
+	expect_replacing(&snapshot, "refuse consul-3*");
+
+	init(&snapshot, 3);
+	sample_no_leader(&snapshot);
+	expect_replacing(&snapshot, "refuse *no leader*");
+
+	init(&snapshot, 3);
+	sample_set_expect(&snapshot, 1, false);
+	expect_replacing(&snapshot, "refuse *separate cluster*");
+
+	init(&snapshot, 3);
+	snapshot.claims_known = false;
+	expect_replacing(&snapshot, "refuse *claims cannot be listed*");
+}
+
+Test(volumes, a_server_on_a_lost_node_may_still_run)
+{
+	struct snapshot snapshot;
+
+	init(&snapshot, 3);
+	sample_silence(&snapshot, 1, ERR_TIMEOUT, "no answer");
+	replace_string(&snapshot.servers[1].pod.node, xstrdup("n1"));
+	snapshot.servers[1].pod.node_lost = true;
+	expect_replacing(&snapshot, "refuse consul-1*kubectl delete node n1*");
+}
+
+Test(volumes, a_claim_that_another_pod_mounts_would_never_go)
+{
+	struct snapshot snapshot;
+
+	init(&snapshot, 3);
+	sample_stop(&snapshot, 1, "CrashLoopBackOff");
+	snapshot.claims[1].mounted_by = xstrdup("backup");
+	expect_replacing(&snapshot, "refuse *pod backup still mounts*");
+}
+
+Test(volumes, the_former_id_is_removed_from_raft)
+{
+	struct snapshot snapshot;
+
+	init(&snapshot, 3);
+	replace_string(&snapshot.claims[1].uid, xstrdup("new"));
+	sample_add_peer(&snapshot, NULL, "10.0.0.99", true);
+	expect_replacing(&snapshot, "step remove-peer*");
+}
+
+Test(volumes, only_claims_that_are_smaller_or_of_another_class_change)
+{
+	static const struct {
+		struct volume_spec wanted;
+		const char *first; /* the request of the first claim */
+		const char *expected;
+	} rows[] = {
+		{ { "10240Mi", NULL }, "10Gi", "0 expanded, 0 replaced, template stays" },
+		{ { "10Gi", "slow" }, "20Gi", "0 expanded, 0 replaced, template stays" },
+		{ { "10Gi", NULL }, "5Gi", "1 expanded, 0 replaced, template stays" },
+		{ { "20Gi", NULL }, "20Gi", "2 expanded, 0 replaced, template changes" },
+		{ { "20Gi", "fast" }, "10Gi", "0 expanded, 3 replaced, template changes" },
+		{ { "5Gi", NULL }, "10Gi", "claim data-consul-0 has 10Gi, and volumes do not shrink to 5Gi" },
+		{ { "10Gi", "fast" }, "20Gi", "claim data-consul-0 has 20Gi, and volumes do not shrink to 10Gi" },
+	};
+	const struct volume_spec template = { "10Gi", "slow" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_(volumes_plan_release) struct volumes_plan plan = VOLUMES_PLAN_INIT;
+		_cleanup_err_ struct err err = ERR_INIT;
+		_cleanup_free_ char *text = NULL;
+		struct snapshot snapshot;
+
+		init(&snapshot, 3);
+		replace_string(&snapshot.claims[0].requested, xstrdup(rows[i].first));
+		if (volumes_plan(&snapshot, &template, &rows[i].wanted, &plan, &err) == 0)
+			text = xasprintf("%zu expanded, %zu replaced, template %s", plan.expanded.count,
+			                 plan.replaced.count, plan.template_changes ? "changes" : "stays");
+		cr_expect_str_eq(text ? text : err.message, rows[i].expected);
+		snapshot_release(&snapshot);
+	}
+}
