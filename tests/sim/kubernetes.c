@@ -60,7 +60,7 @@ void kubernetes_delete_claim(struct model *model, int ordinal)
 
 	server->claim.deleting = true;
 	if (server->pod.phase == PHASE_NONE)
-		server->claim = (struct claim){ 0 };
+		kubernetes_lose_disk(model, ordinal);
 }
 
 /* ------------------------------------------------------------------------------------- the controller */
@@ -259,6 +259,8 @@ static void remove_pod(struct model *model, int ordinal)
 
 	trace(model, "pod %d is gone", ordinal);
 	server->pod = (struct pod){ .phase = PHASE_NONE };
+	if (server->claim.deleting && server->trouble == TROUBLE_CORRUPT)
+		server->trouble = TROUBLE_NONE;
 	if (server->claim.deleting || !has_claims(model))
 		server->claim = (struct claim){ 0 };
 }
@@ -276,6 +278,8 @@ void kubernetes_lose_disk(struct model *model, int ordinal)
 {
 	kubernetes_lose_pod(model, ordinal);
 	model->servers[ordinal].claim = (struct claim){ 0 };
+	if (model->servers[ordinal].trouble == TROUBLE_CORRUPT)
+		model->servers[ordinal].trouble = TROUBLE_NONE;
 }
 
 static void stop_container(struct model *model, int ordinal)

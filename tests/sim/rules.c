@@ -39,7 +39,7 @@ void rules_look_begins(struct rules *rules)
 		seen->pod_running = server->pod.running;
 		seen->pod_stuck =
 		    !server->pod.running && (server->pod.phase == PHASE_PENDING || server->pod.restarts > 1);
-		seen->outdated = seen->pod_exists && !kubernetes_is_newest(model, i);
+		seen->outdated = seen->pod_exists && rules_is_outdated(rules, i);
 		seen->uid = server->pod.uid;
 		seen->claim_exists = server->claim.exists;
 		seen->claim_deleting = server->claim.deleting;

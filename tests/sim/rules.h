@@ -16,7 +16,7 @@
 struct seen_server {
 	bool pod_exists, pod_deleting, pod_running;
 	bool pod_stuck;           /* it will not run: no image, or it has crashed again and again */
-	bool outdated;            /* of an old template */
+	bool outdated;            /* of an old template, or on a claim that shall go */
 	int uid;
 	bool claim_exists, claim_deleting;
 	int64_t claim_used_at;
@@ -64,6 +64,9 @@ enum told { TOLD_DOWN, TOLD_LEADER_LOST, TOLD_NEW_LEADER, TOLD_RESTARTED, TOLD_A
 /* What the tool was asked to do, as far as the rules need it. */
 struct wish {
 	bool scale, rollout;      /* else: reap */
+	bool replace;             /* rollout: of volumes, not of a template */
+	int old_claims[ORDINALS]; /* replace: the UIDs of the claims that shall go; 0: it stays */
+	int old_ids[ORDINALS];    /* replace: the node ids on them */
 	bool flawed;              /* rollout: what can never be reached */
 	int replicas;
 	bool force, delete_claims, prune;
@@ -165,7 +168,13 @@ void rules_restart_dead(struct rules *rules, int ordinal, const struct raft_conf
 void rules_restart_leave(struct rules *rules, int ordinal, const struct raft_config *config);
 void rules_restart_transfer(struct rules *rules, int ordinal, const struct raft_config *config);
 
-/* NULL: all pods are of the newest template. */
+/* The claim of a wanted server is deleted. */
+void rules_replace(struct rules *rules, int ordinal, const struct raft_config *config);
+
+/* The wish is not yet true of this server's pod. */
+bool rules_is_outdated(const struct rules *rules, int ordinal);
+
+/* NULL: all pods are of the newest template, or on new claims. */
 const char *rules_missing_rollout(const struct rules *rules);
 
 /* ----------------------------------------------------------------------------------- rules_recovery.c */

@@ -434,7 +434,8 @@ void rules_order(struct rules *rules, enum order order, int subject)
 	if (!rules_check_agreement(rules, order, changes_peers))
 		return;
 	if (rules->wish.rollout && order != ORDER_RESTART && order != ORDER_LEAVE && order != ORDER_TRANSFER &&
-	    order != ORDER_JOIN)
+	    order != ORDER_JOIN &&
+	    !(rules->wish.replace && (order == ORDER_DELETE_CLAIM || order == ORDER_REMOVE_PEER)))
 		rules_violation(rules, "9 wishes", "%s of %d in a rollout", order_names[order], subject);
 	switch (order) {
 	case ORDER_REPLICAS:
@@ -455,7 +456,10 @@ void rules_order(struct rules *rules, enum order order, int subject)
 			rules_violation(rules, "1 quorum", "min_quorum %d is more than there are servers", subject);
 		break;
 	case ORDER_DELETE_CLAIM:
-		check_claim(rules, subject);
+		if (rules->wish.replace)
+			rules_replace(rules, subject, config);
+		else
+			check_claim(rules, subject);
 		break;
 	case ORDER_EXPECT:
 		if (subject < 2)
@@ -514,7 +518,8 @@ static bool shows(const struct rules *rules, enum order order, int subject)
 	case ORDER_MIN_QUORUM:
 		return seen->min_quorum == subject;
 	case ORDER_DELETE_CLAIM:
-		return !seen->servers[subject].claim_exists || seen->servers[subject].claim_deleting;
+		return !seen->servers[subject].claim_exists || seen->servers[subject].claim_deleting ||
+		       (rules->wish.replace && seen->servers[subject].claim_uid != rules->wish.old_claims[subject]);
 	case ORDER_EXPECT:
 		return seen->expect == subject;
 	case ORDER_RESTART:

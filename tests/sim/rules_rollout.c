@@ -135,13 +135,49 @@ void rules_restart_transfer(struct rules *rules, int ordinal, const struct raft_
 	check_leader_last(rules, ORDER_TRANSFER, ordinal, config);
 }
 
+/* Whatever happens to the server next, the others must be a quorum, and one of them must have all that it has. */
+void rules_replace(struct rules *rules, int ordinal, const struct raft_config *config)
+{
+	const struct seen *seen = &rules->seen;
+	bool without[ORDINALS] = { false };
+	uint64_t own = raft_common(&seen->servers[ordinal].log, &seen->acknowledged);
+	int copies = 0;
+
+	without[ordinal] = true;
+	check_wish(rules, ORDER_DELETE_CLAIM, ordinal);
+	check_others(rules, ORDER_DELETE_CLAIM, ordinal, is_down(rules, ordinal, config));
+	rules_check_sudden(rules, ORDER_DELETE_CLAIM, without);
+	for (int i = 0; i < ORDINALS; i++)
+		copies += i != ordinal && rules_seen_live(&seen->servers[i]) && !seen->servers[i].other_cluster &&
+		          raft_common(&seen->servers[i].log, &seen->acknowledged) >= own;
+	if (copies == 0 || seen->replicas < 3)
+		rules_violation(rules, "10 data", "the claim of server %d is deleted, with %d copies among %d servers",
+		                ordinal, copies, seen->replicas);
+	if (seen->expect == 1)
+		rules_violation(rules, "5 agreement", "server %d loses its claim, and will start a cluster of its own",
+		                ordinal);
+}
+
+bool rules_is_outdated(const struct rules *rules, int ordinal)
+{
+	const struct claim *claim = &rules->model->servers[ordinal].claim;
+
+	if (rules->wish.replace)
+		return claim->exists && claim->uid == rules->wish.old_claims[ordinal];
+	return !kubernetes_is_newest(rules->model, ordinal);
+}
+
 const char *rules_missing_rollout(const struct rules *rules)
 {
 	const struct model *model = rules->model;
 
 	for (int i = 0; i < ORDINALS; i++)
-		if (wanted(model, i) && !kubernetes_is_newest(model, i))
-			return "a pod is of an old template";
+		if (wanted(model, i) && rules_is_outdated(rules, i))
+			return rules->wish.replace ? "a server has its old claim" : "a pod is of an old template";
+	for (int i = 0; rules->wish.replace && i < model->committed.count; i++)
+		for (int k = 0; k < ORDINALS; k++)
+			if (wanted(model, k) && model->committed.peers[i].id == rules->wish.old_ids[k])
+				return "raft has the former id of a server";
 	return NULL;
 }
 

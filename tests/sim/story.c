@@ -17,7 +17,8 @@
 /* The goals: below the first a scale, below the second a reap, and so on; else a drill. */
 #define SCALE_PERCENT   38
 #define REAP_PERCENT    54
-#define ROLLOUT_PERCENT 76
+#define REPLACE_PERCENT 63
+#define ROLLOUT_PERCENT 78
 #define RECOVER_PERCENT 92
 
 static int scaled_to(const struct story *story)
@@ -204,6 +205,8 @@ static bool is_right(const struct story *story, const struct err *err)
 		return true;
 	if (rules_against_replacing(&story->rules))
 		return true;
+	if (wish->replace && (model->set.replicas < 3 || model->set.expect == 1))
+		return true;
 	/* A named server has returned. */
 	for (int i = 0; i < ORDINALS; i++)
 		if (wish->named[i] && story->model.servers[i].pod.phase != PHASE_NONE)
@@ -283,7 +286,7 @@ static int run_act(struct story *story, const struct goal *goal, struct err *err
 	/*
 	 * Deploy applies updateStrategy OnDelete each time before it replaces pods: another user may have changed it.
 	 */
-	if (story->rules.wish.rollout && !model->set.on_delete)
+	if (story->rules.wish.rollout && !story->rules.wish.replace && !model->set.on_delete)
 		kubernetes_set_template(model, model->set.template, true);
 	if (model->traits.disturbance == 0 && !model->traits.leave_forbidden &&
 	    forecast_make(&story->sim, &story->world, goal, &forecast))
@@ -385,6 +388,8 @@ bool story_run(uint64_t seed, bool verbose, struct totals *totals)
 			choose_reap(&story, &goal);
 		if (kind < REAP_PERCENT)
 			story_pursue(&story, &goal, &story_act);
+		else if (kind < REPLACE_PERCENT && has_claims(&story.model))
+			story_replace(&story);
 		else if (kind < ROLLOUT_PERCENT)
 			story_rollout(&story);
 		else if (kind < RECOVER_PERCENT)
@@ -392,7 +397,8 @@ bool story_run(uint64_t seed, bool verbose, struct totals *totals)
 		else
 			story_drill(&story);
 		strv_release(&story.names);
-		if (rules_is_lost(&story.rules) || (story.rules.wish.recover && rules_missing(&story.rules)))
+		if (rules_is_lost(&story.rules) ||
+		    ((story.rules.wish.recover || story.rules.wish.replace) && rules_missing(&story.rules)))
 			break;
 	}
 	if (story.rules.violations)

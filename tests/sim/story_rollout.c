@@ -122,3 +122,42 @@ void story_rollout(struct story *story)
 	if (!rules_missing(&story->rules))
 		kubernetes_set_template(model, model->set.template, false);
 }
+
+/* Only where the others go on without it. */
+static void damage(struct model *model, int ordinal)
+{
+	struct server_truth *server = &model->servers[ordinal];
+
+	if (raft_voters(&model->committed) < 3 || model->committed.count != model->set.replicas || !server->agent.up)
+		return;
+	trace(model, "the disk of server %d is damaged", ordinal);
+	server->trouble = TROUBLE_CORRUPT;
+	server->hurt = true;
+	agent_die(model, ordinal, 1);
+	model_advance(model, SECONDS(random_between(&model->random, 0, 120)));
+}
+
+void story_replace(struct story *story)
+{
+	struct model *model = &story->model;
+	struct wish *wish = &story->rules.wish;
+	_cleanup_strv_ struct strv uids = STRV_INIT;
+	struct goal goal = { .kind = GOAL_ROLLOUT, .old_claims = &uids };
+	int first = model->traits.start + random_int(&model->random, 0, model->set.replicas - 1);
+	int permille = random_int(&model->random, 0, 2) * 500;
+
+	*wish = (struct wish){ .rollout = true, .replace = true, .replicas = model->set.replicas };
+	if (random_chance(&model->random, 400))
+		damage(model, first);
+	for (int i = 0; i < ORDINALS; i++) {
+		if (!wanted(model, i) || !model->servers[i].claim.exists ||
+		    (i != first && !random_chance(&model->random, permille)))
+			continue;
+		wish->old_claims[i] = model->servers[i].claim.uid;
+		wish->old_ids[i] = model->servers[i].claim.data.id;
+		strv_addf(&uids, "uid-%d", wish->old_claims[i]);
+		trace(model, "GOAL replace the claim of server %d", i);
+	}
+	rules_count_anew(&story->rules);
+	story_pursue(story, &goal, &story_act);
+}

@@ -47,6 +47,9 @@ bool story_is_calm(const struct story *story); /* the last fault has no effect a
 /* Another template, brought to all servers; or a bad one, and back. */
 void story_rollout(struct story *story);
 
+/* New volumes for some servers, of which one may be damaged, or for all: `replace`, and deploy with another class. */
+void story_replace(struct story *story);
+
 /* A disaster, and the recovery from it. */
 void story_recover(struct story *story);
 
