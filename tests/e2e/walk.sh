@@ -18,10 +18,10 @@ cluster=registry datacenter=north domain=corp.example
 # Each changes what is wanted, and runs its commands. $step is its number.
 
 steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip failover reap recover restore schedule
-	client uninstall orphan delete)
+	client uninstall orphan delete replace storage)
 
 # What is wanted. The pod template depends on the first three; $earlier has them as in the template before.
-image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 size=3
+image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 size=3 mebibytes=300
 
 new_template() { earlier="$image $rack $edit"; }
 # With a higher raft_multiplier a busy machine has fewer elections.
@@ -42,6 +42,8 @@ step_values() { team=$step && no_restart run deploy --values "$(values)"; }
 step_edit() { set_variable && kube rollout status "statefulset/$cluster" --timeout 15m; }
 step_scale() { size=$((8 - size)) && run scale "$size" --yes; }
 step_restart() { random "$size" && run restart "$cluster-$random" --yes; }
+step_replace() { random "$size" && run replace "$cluster-$random" --yes; }
+step_storage() { mebibytes=$((mebibytes + 10)) && run deploy --storage-size "${mebibytes}Mi" --yes; }
 step_certs() { no_restart run deploy --rotate-certs; }
 step_ca() { no_restart run rotate ca; }
 step_gossip() { no_restart run rotate gossip-key; }
@@ -185,6 +187,7 @@ facts() {
 	jq -r '.items[] | select(.kind == "StatefulSet") | "\(.spec.replicas) servers, \(.metadata.labels.team)," +
 		" \(.spec.volumeClaimTemplates[0].spec.resources.requests.storage)," +
 		" \(.spec.persistentVolumeClaimRetentionPolicy.whenDeleted), \(.spec.updateStrategy.type)"' "$scratch/objects"
+	kube get pvc "data-$cluster-0" -o jsonpath='{.status.capacity.storage}{"\n"}'
 	jq -r '.items[] | select(.kind == "Service") | "\(.spec.type) \(.metadata.labels.team)"' "$scratch/objects"
 	for ip in $addresses; do server_facts "$ip"; certificate_names "$ip"; done
 }
@@ -192,8 +195,8 @@ facts() {
 wanted_facts() {
 	local i
 	for ((i = 0; i < size; i++)); do echo "$image 96Mi gold edit $edit, $containers"; done
-	echo "$size servers, t$team, 300Mi, $retention, RollingUpdate"
-	printf '%s\n' "ClusterIP t$team" "NodePort t$team"
+	echo "$size servers, t$team, ${mebibytes}Mi, $retention, RollingUpdate"
+	printf '%s\n' "${mebibytes}Mi" "ClusterIP t$team" "NodePort t$team"
 	for ((i = 0; i < size; i++)); do
 		echo "$datacenter ${E2E_IMAGE##*:} mesh true rack r$rack election 4s gossip true"
 		printf '%s\n' 'read 403, write 403, plain 000' "$names"

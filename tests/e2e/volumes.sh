@@ -1,0 +1,142 @@
+#!/usr/bin/env bash
+# Servers get new or larger volumes while a client writes: `replace`, and `deploy --storage-size` and `--storage-class`.
+#
+# The lab's volumes are directories, and have no size. For a class that expands, this file plays the storage driver: it sets the
+# capacity that the claim reports. A full volume is a tmpfs, which that driver enlarges.
+# shellcheck source=tests/e2e/lib.sh
+source "$(dirname "$0")/lib.sh"
+[ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's volumes can be damaged and expanded"; exit 0; }
+
+kube() { kubectl -n "$namespace" "$@"; }
+ours() { plugin "$@" -n "$namespace" --timeout 15m; }
+uids() { kube get "$@" -o 'jsonpath={..metadata.uid}'; }
+volumes() { kube get pvc -o json | jq -r '[.items[] | "\(.status.capacity.storage) \(.spec.storageClassName)"] | unique[]'; }
+template() { kube get statefulset consul -o json | jq -r '.spec.volumeClaimTemplates[0].spec.resources.requests.storage'; }
+# On a busy machine an election may make the verdict at the end DEGRADED.
+done_well() { [ "$code" != 3 ] || code=0; expect "$1" 0 "${@:2}"; }
+has_key() { [ "$(consul_in "$1" kv get -stale kept)" = yes ]; }
+all_have_key() { has_key consul-0 && has_key consul-1 && has_key consul-2; }
+directory_of() { kubectl get pv "$(kube get pvc "data-$1" -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={.spec.local.path}'; }
+
+# Ends the command with SIGKILL when it has printed this.
+killed_at() { # PATTERN ARGUMENT…
+	local pid
+	"$KUBECTL_CONSUL" "${@:2}" -n "$namespace" >"$scratch/killed" 2>&1 &
+	pid=$!
+	until grep -qE "$1" "$scratch/killed"; do kill -0 "$pid" || { cat "$scratch/killed" && return 1; }; sleep 0.02; done
+	kill -KILL "$pid"
+	wait "$pid"
+	kube delete lease consul-kubectl-consul # else the next run waits for its end
+}
+
+new_namespace volumes
+deploy_ours --acls --set-config 'node_meta { rack = "r7" }' >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+read_token
+until_true 120 consul_in consul-0 kv put kept yes
+measure_start
+measure_skip
+
+victim=$(other_than "$(leader)")
+before=$(uids pvc "data-$victim")
+ours replace "$victim" --dry-run
+expect 'replace shows its steps' 0 "delete claim data-$victim" "replace $victim"
+check 'and changes nothing' test "$(uids pvc "data-$victim")" = "$before"
+role_for reader portforward
+ours replace "$victim" --yes --as reader
+expect 'no claim goes without the right to delete its pod' 4 'may not delete'
+ours replace "$victim" --yes
+done_well 'a follower is replaced' 'all servers have the data and vote'
+check 'it has another claim' test "$(uids pvc "data-$victim")" != "$before"
+check 'and the data' until_true 120 has_key "$victim"
+check '3 voters, none failed' until_true 120 exactly 3
+measured 'a follower is replaced'
+ours deploy --storage-size 500Mi --yes
+expect 'volumes do not shrink' 4 'do not shrink'
+ours deploy --storage-class "none-$$" --yes
+expect 'a class that does not exist is refused' 4 'does not exist'
+
+the_rest_is_long 'a damaged disk, other sizes and classes'
+
+victim=$(other_than "$(leader)")
+in_pod "$victim" sh -c 'dd if=/dev/urandom of=/consul/data/raft/new bs=4096 count=16 && mv /consul/data/raft/new /consul/data/raft/raft.db' 2>/dev/null
+crash "$victim"
+advises() { plugin health -n "$namespace"; grep -q "kubectl consul replace $victim" <<<"$out"; }
+check 'for a damaged disk health prints replace' until_true 300 advises
+ours replace "$(other_than "$victim")" --yes
+expect 'no other server is replaced meanwhile' 4 "$victim"
+check 'replace is killed between claim and pod' killed_at 'step 2' replace "$victim" --yes
+ours replace "$victim" --yes
+done_well 'the same command continues'
+check 'the former id is out of raft' until_true 120 exactly 3
+check 'the server has the data' until_true 120 has_key "$victim"
+measured 'a damaged server is replaced'
+
+pods=$(uids pods)
+ours deploy --storage-size 2Gi
+expect 'deploy shows the plan, and asks' 1 'delete data-consul-0, data-consul-1 and data-consul-2' '--yes'
+check 'deploy is killed while there is no StatefulSet' killed_at 'deleted, without its pods' deploy --storage-size 2Gi --yes
+check 'no pod has ended' test "$(uids pods)" = "$pods"
+ours deploy --storage-size 2Gi --yes
+done_well 'a class that does not expand: the same command replaces the servers'
+check 'volumes and template have the size' test "$(volumes) $(template)" = '2Gi lab-local 2Gi'
+check 'all servers have the data' until_true 120 all_have_key
+measured 'another size, by replacing'
+
+kubectl create -f - >/dev/null <<END
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata:
+  name: $namespace
+  ownerReferences: [{apiVersion: v1, kind: Namespace, name: $namespace, uid: $(kubectl get namespace "$namespace" -o 'jsonpath={.metadata.uid}')}]
+provisioner: $(kubectl get storageclass lab-local -o 'jsonpath={.provisioner}')
+volumeBindingMode: WaitForFirstConsumer
+allowVolumeExpansion: true
+END
+ours deploy --storage-class "$namespace" --yes
+done_well 'another class'
+check 'the volumes have it' test "$(volumes)" = "2Gi $namespace"
+check 'all servers have the data' until_true 120 all_have_key
+measured 'another class'
+
+drive() { # SIZE [COMMAND]: the driver's part, once deploy has asked for that size
+	local pod
+	is_asked() { [ "$(kube get pvc "data-$pod" -o 'jsonpath={.spec.resources.requests.storage}')" = "$1" ]; }
+	for pod in consul-0 consul-1 consul-2; do
+		until_true 600 is_asked "$1" && "${2:-true}" "$pod" &&
+			kube patch pvc "data-$pod" --subresource status --type merge -p "{\"status\":{\"capacity\":{\"storage\":\"$1\"}}}" >/dev/null
+	done
+}
+before=$(uids pods,pvc)
+drive 3Gi &
+ours deploy --storage-size 3Gi --yes
+wait $!
+done_well 'a class that expands' 'no data moves'
+check 'volumes and template have the size' test "$(volumes) $(template)" = "3Gi $namespace 3Gi"
+check 'pods and claims are the same' test "$(uids pods,pvc)" = "$before"
+measured 'another size, by expansion'
+measure_stop
+check 'the settings are kept' eval 'kube get pod consul-0 -o yaml | grep -q r7'
+check 'a request without a token is refused' eval '! in_pod consul-0 consul kv get kept'
+
+# The followers' data moves to 40 MiB of memory, which is then filled.
+on_node() { lab_node "$(node_of "$1")" exec "${@:2}"; } # POD COMMAND…
+mapfile -t followers < <(first_servers 3 | tr ' ' '\n' | grep -v "^$(leader)$")
+for pod in "${followers[@]}"; do
+	directory=$(directory_of "$pod")
+	on_node "$pod" mount -t tmpfs -o size=40m,mode=777 tmpfs "$directory"
+	ours restart "$pod" --yes
+	ours health --wait
+done
+for pod in "${followers[@]}"; do in_pod "$pod" sh -c 'head -c 50000000 /dev/zero >/consul/data/filler' 2>/dev/null; done
+big() { consul_in "$(leader)" kv put big "$(head -c 90000 /dev/urandom | base64 -w 0)"; }
+is_stalled() { timeout 10 bash -c "$(declare -f big consul_in leader leader_of); namespace=$namespace token=$token; big"; plugin health -n "$namespace"; grep -q 'CON130\|CON414' <<<"$out"; }
+check 'full volumes' until_true 300 is_stalled
+check 'health prints the command that enlarges them' grep -q 'kubectl consul deploy --storage-size 6Gi' <<<"$out"
+enlarge() { [[ " ${followers[*]} " != *" $1 "* ]] || on_node "$1" mount -o remount,size=200m "$(directory_of "$1")"; }
+drive 6Gi enlarge &
+ours deploy --storage-size 6Gi --yes
+wait $!
+done_well 'that command works without a quorum that can write'
+healthy_again
+check 'and the cluster takes writes' until_true 120 big
+for pod in "${followers[@]}"; do on_node "$pod" umount -l "$(directory_of "$pod")"; done
