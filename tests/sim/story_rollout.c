@@ -147,6 +147,9 @@ void story_replace(struct story *story)
 	int permille = random_int(&model->random, 0, 2) * 500;
 
 	*wish = (struct wish){ .rollout = true, .replace = true, .replicas = model->set.replicas };
+	/* As in a cluster that began with one server, and was scaled with kubectl. */
+	if (random_chance(&model->random, 40))
+		model->set.expect = 1;
 	if (random_chance(&model->random, 400))
 		damage(model, first);
 	for (int i = 0; i < ORDINALS; i++) {
