@@ -16,6 +16,9 @@ new_namespace full
 	foreign_manifest | sed '/^  volumeClaimTemplates:/,$d; s/^  replicas: 3/&\n  podManagementPolicy: Parallel/'
 	echo '      volumes: [{name: data, emptyDir: {medium: Memory, sizeLimit: 24Mi}}]'
 } | kubectl -n "$namespace" apply -f - >/dev/null
+# Servers that start together may each find only themselves.
+joins() { in_pod consul-0 consul join "$(kubectl -n "$namespace" get pod "$1" -o 'jsonpath={.status.podIP}')"; }
+until_true 300 joins consul-1 && until_true 300 joins consul-2
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'the servers start' 0 HEALTHY
 
