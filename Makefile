@@ -242,21 +242,18 @@ WHOLE         := $(if $(filter output-sync,$(.FEATURES)),-Otarget)
 # What every change must pass. It installs what is missing, and says what this machine cannot run.
 # A failure does not keep the rest from running.
 test: deps-test
-	$(Q)status=0; $(MAKE) $(JOBS) -k check || status=1; $(MAKE) --no-print-directory e2e || status=1; exit $$status
+	$(Q)status=0; $(MAKE) --no-print-directory check || status=1; $(MAKE) --no-print-directory e2e || status=1; exit $$status
 
-# Everything, before a release or the end of a large change: the long tests on the cluster as well, the sanitized program
-# there, mutants of the planner, fuzzing, the release for each platform, and bare roots of Debian.
+# Everything, before a release or the end of a large change: all tests on the cluster with the sanitized program, mutants of
+# the planner, fuzzing, the release for each platform, and bare roots of Debian. A failure does not keep the rest from running.
+ALL_STEPS      = check 'asan E2E=1 E2E_LONG=1' mutants fuzz deb-check dist-check release-check debian
+
 test-all: deps-test
-	$(Q)$(MAKE) $(JOBS) check
-	$(Q)$(MAKE) --no-print-directory mutants fuzz
-	$(Q)$(MAKE) --no-print-directory e2e E2E_LONG=1
-	$(Q)$(MAKE) --no-print-directory asan E2E=1
-	$(Q)$(MAKE) --no-print-directory deb-check dist-check release-check
-	$(Q)$(MAKE) --no-print-directory debian
+	+$(Q)tests/run steps '$(MAKE) --no-print-directory' $(ALL_STEPS)
 
 # Another make: this one has asked for the libraries before they were installed.
 check: deps-test
-	$(Q)$(MAKE) --no-print-directory all kubectl-cases unit cli printed completion sim fuzz-replay krew release-refusals scripts
+	$(Q)$(MAKE) $(JOBS) -k all kubectl-cases unit cli printed completion sim fuzz-replay krew release-refusals scripts
 
 # The scripts that run tests, install packages, fetch sources and choose a cluster.
 .PHONY: scripts debian

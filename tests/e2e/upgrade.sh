@@ -65,7 +65,7 @@ leader_of() { consul_in "$1" operator raft list-peers | awk '$4 == "leader" { pr
 
 led=$(leader)
 stops_at_first
-# Both ways: asan's quick run takes the one, the full run the other.
+# Both ways: the short run takes the one, the long run the other.
 if [ -n "${E2E_LONG:-}" ]; then
 	plugin deploy -n "$namespace" --rollback --diff
 	expect 'deploy --rollback --diff names only the server that is to go back' 0 'the leader last: consul-[012]$'
