@@ -19,8 +19,8 @@
 struct connection {
 	struct kube_config config;
 	struct kube_client_options client_options;
-	char *options, *plugin_options, *helm_options; /* of client_options.reach */
-	char *token;                                   /* the user's; secret */
+	char *options, *as_options, *plugin_options, *helm_options; /* of client_options.reach */
+	char *token;                                                /* the user's; secret */
 	struct loop *loop;
 	struct kube_client *client; /* NULL: not open */
 	struct handle **handles;
@@ -80,7 +80,7 @@ static char *without_password(const char *url)
 	return at ? xasprintf("%.*s%s", kept, url, at + 1) : xstrdup_null(url);
 }
 
-/* All that chooses the API server and the user, except --token, --username and --password. */
+/* All that chooses the API server and the user, except --token, --username, --password, and as_options. */
 static char *kubectl_options(const struct global_options *global)
 {
 	_cleanup_free_ char *server = without_password(global->server);
@@ -97,6 +97,13 @@ static char *kubectl_options(const struct global_options *global)
 	add_option(&out, "tls-server-name", global->tls_server_name);
 	if (global->insecure_skip_tls_verify)
 		buf_adds(&out, " --insecure-skip-tls-verify");
+	return buf_detach(&out);
+}
+
+static char *as_options(const struct global_options *global)
+{
+	struct buf out = BUF_TEXT;
+
 	add_option(&out, "as", global->as);
 	add_option(&out, "as-uid", global->as_uid);
 	for (size_t i = 0; i < global->as_groups.count; i++)
@@ -146,6 +153,7 @@ static int open_client(const struct cmd_context *context, struct connection *con
 	if (take_token(context, connection, err) < 0 || kube_config_load(&inputs, &connection->config, err) < 0)
 		return -1;
 	connection->options = kubectl_options(global);
+	connection->as_options = as_options(global);
 	connection->plugin_options = plugin_options(global);
 	connection->helm_options = helm_options(global);
 	connection->client_options = (struct kube_client_options){
@@ -153,8 +161,9 @@ static int open_client(const struct cmd_context *context, struct connection *con
 		.request_timeout_ms = global->request_timeout_ms,
 		.disable_compression = global->disable_compression,
 		.verbosity = (int)global->verbosity,
-		.reach = { context->program->name, connection->options, connection->plugin_options,
-		           connection->helm_options, global->cluster || global->user || global->client_certificate },
+		.reach = { context->program->name, connection->options, connection->as_options,
+		           connection->plugin_options, connection->helm_options,
+		           global->cluster || global->user || global->client_certificate },
 	};
 	connection->loop = loop_new();
 	loop_set_interrupt(connection->loop, context->interrupt_fd);
@@ -245,6 +254,7 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 	kube_config_release(&connection->config);
 	free_secret(connection->token);
 	free(connection->options);
+	free(connection->as_options);
 	free(connection->plugin_options);
 	free(connection->helm_options);
 	free(connection->handles);

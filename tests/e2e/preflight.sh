@@ -75,3 +75,11 @@ kubectl delete persistentvolume "$namespace" >/dev/null
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --acls -o yaml
 kubectl_accepts() { kubectl -n "$namespace" apply --dry-run=server -f - <"$scratch/out"; }
 check 'kubectl accepts deploy --acls -o yaml' kubectl_accepts
+
+# An administrator tries it for a user, and pastes what is printed.
+new_namespace preflight-as
+plugin deploy -n "$namespace" --image "$E2E_IMAGE" --as newcomer --preflight
+sed -n '/^ *kubectl apply -f - .*<</,/^ *EOF$/p' <<<"$out"$'\n'"$err" >"$scratch/paste"
+check 'the Role for a user of --as can be pasted' bash -e "$scratch/paste"
+check 'and that user has it' until_true 60 kubectl auth can-i create statefulsets -n "$namespace" --as newcomer
+kubectl delete clusterrole,clusterrolebinding "$namespace-consul-deploy" --ignore-not-found >/dev/null

@@ -14,7 +14,9 @@ FORMATS = {"PRId64": "d", "PRIu64": "u"}
 
 NAME = "consul"
 CONTEXT = "--context right"
-MARKS = {"{context}": CONTEXT, "{namespace}": f"-n {NAME} {CONTEXT}", "{set}": f"-n {NAME} --name {NAME} {CONTEXT}"}
+MARKS = {
+    "{context}": CONTEXT, "{admin}": CONTEXT, "{namespace}": f"-n {NAME} {CONTEXT}", "{set}": f"-n {NAME} --name {NAME} {CONTEXT}",
+}
 BUDGET = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "spec": {"maxUnavailable": 1}}
 
 # Their texts are put together while the program runs: stories.py has it print them.

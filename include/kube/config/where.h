@@ -7,6 +7,7 @@
  *     "kubectl consul scale 5 {set}"          -n prod --name vault-consul --context paris --via exec
  *     "kubectl logs %s {namespace}"           -n prod --context paris
  *     "kubectl uncordon %s {context}"         --context paris; or nothing, and no space before it
+ *     "kubectl apply -f - {admin}"            the same without --as: for an administrator, who grants what that user lacks
  *     "helm status m {helm}"                  -n prod --kube-context paris
  *
  * Only the format has marks: the arguments stay as they are, and the caller quotes them (shell_word). tests/printed runs every
@@ -26,6 +27,7 @@
 struct reach {
 	const char *program;        /* in the place of "kubectl consul"; NULL: that */
 	const char *options;        /* kubectl's: " --context paris"; NULL: none */
+	const char *as_options;     /* those that impersonate: " --as alice"; NULL: none */
 	const char *plugin_options; /* " --via exec"; NULL: none */
 	const char *helm_options;   /* options in Helm's words: " --kube-context paris"; NULL: none */
 	bool is_beyond_helm;        /* Helm has no such options: print no command with {helm} */

@@ -340,14 +340,16 @@ static bool grant_secret(const struct diagnosis *diagnosis, struct finding *find
 	_cleanup_free_ char *user_word = user ? shell_word(user) : NULL;
 	_cleanup_free_ char *secret = access_secret(&diagnosis->snapshot->set, &diagnosis->snapshot->owner);
 	_cleanup_free_ char *secret_word = shell_word(secret);
+	_cleanup_free_ char *space = shell_word(diagnosis->snapshot->namespace_name);
 	const char *set = diagnosis->set_word;
 
 	if (!user)
 		return false;
-	finding_set_command(finding,
-	                    "kubectl create role %s-token {namespace} --verb=get --resource=secrets --resource-name=%s "
-	                    "&& kubectl create rolebinding %s-token {namespace} --role=%s-token --user=%s",
-	                    set, secret_word, set, set, user_word);
+	finding_set_command(
+	    finding,
+	    "kubectl create role %s-token -n %s {admin} --verb=get --resource=secrets --resource-name=%s "
+	    "&& kubectl create rolebinding %s-token -n %s {admin} --role=%s-token --user=%s",
+	    set, space, secret_word, set, space, set, user_word);
 	return true;
 }
 

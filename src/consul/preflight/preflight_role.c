@@ -157,7 +157,7 @@ char *role_text(const struct scene *scene, bool wished, bool of_cluster)
 		cJSON_Delete(rules);
 		return NULL;
 	}
-	command = where_text(scene->where, "kubectl apply -f - {context} <<'EOF'\n");
+	command = where_text(scene->where, "kubectl apply -f - {admin} <<'EOF'\n");
 	buf_adds(&out, command);
 	add_documents(scene, of_cluster ? "ClusterRole" : "Role", rules, &out);
 	buf_adds(&out, "EOF");

@@ -31,6 +31,12 @@ static void add_option(struct buf *format, const char *option, const char *value
 	add_literal(format, word);
 }
 
+static void add_kubectl_options(struct buf *format, const struct reach *reach)
+{
+	add_literal(format, reach->options);
+	add_literal(format, reach->as_options);
+}
+
 static bool skips(const char **at, const char *mark)
 {
 	if (!str_starts_with(*at, mark))
@@ -48,15 +54,17 @@ static char *expand(struct where where, const char *at)
 
 	while (*at) {
 		if (skips(&at, " {context}")) {
+			add_kubectl_options(&format, &reach);
+		} else if (skips(&at, " {admin}")) {
 			add_literal(&format, reach.options);
 		} else if (skips(&at, " {namespace}")) {
 			add_option(&format, "-n", namespace_name);
-			add_literal(&format, reach.options);
+			add_kubectl_options(&format, &reach);
 		} else if (skips(&at, " {set}")) {
 			add_option(&format, "-n", namespace_name);
 			if (where.set_name && !str_equal(where.set_name, WHERE_DEFAULT_SET))
 				add_option(&format, "--name", where.set_name);
-			add_literal(&format, reach.options);
+			add_kubectl_options(&format, &reach);
 			add_literal(&format, reach.plugin_options);
 		} else if (skips(&at, " {helm}")) {
 			add_option(&format, "-n", namespace_name);
