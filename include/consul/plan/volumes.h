@@ -27,7 +27,7 @@ struct volumes_plan {
 /*
  * wanted always has a size; its class is NULL if claims keep theirs. template: the present one. All claims that are too
  * small are in expanded: the caller moves those that cannot expand (volumes_plan_replace). ERR_REFUSED: a volume would shrink,
- * or the claims are not known. The caller releases ret_plan in either case.
+ * or the claims may not be listed. ERR_UNAVAILABLE: listing them has failed. The caller releases ret_plan in either case.
  */
 int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *template, const struct volume_spec *wanted,
                  struct volumes_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));

@@ -39,16 +39,32 @@ static bool is_for_data(const struct snapshot *snapshot, const struct kube_claim
 	return snapshot_claim_ordinal(snapshot, claim->name) >= 0 && (!data || data == claim);
 }
 
+/*
+ * Users who may deploy need not see claims. For all others a right template says nothing: a run may have ended before
+ * the claims had changed.
+ */
+static int judge_blindly(const struct err *why, bool template_changes, struct err *err)
+{
+	const char *reason = why->message ? why->message : "unknown reason";
+
+	if (why->kind != ERR_FORBIDDEN) {
+		err_set(err, ERR_UNAVAILABLE, "cannot tell whether the volumes are as wanted: %s", reason);
+		return err_hint(err, "run the command again");
+	}
+	if (template_changes)
+		return err_set(err, ERR_REFUSED, "the volumes cannot change, since claims cannot be listed: %s",
+		               reason);
+	return 0;
+}
+
 int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *template, const struct volume_spec *wanted,
                  struct volumes_plan *ret_plan, struct err *err)
 {
 	bool template_shrinks = is_less(wanted->size, template->size);
 
 	ret_plan->template_changes = volumes_differ(template, wanted);
-	/* Users who may deploy need not see claims. */
-	if (!snapshot->claims_known && ret_plan->template_changes)
-		return err_set(err, ERR_REFUSED, "the volumes cannot change, since claims cannot be listed: %s",
-		               snapshot->claims_err.message ? snapshot->claims_err.message : "unknown reason");
+	if (!snapshot->claims_known)
+		return judge_blindly(&snapshot->claims_err, ret_plan->template_changes, err);
 	for (size_t i = 0; i < snapshot->claim_count; i++) {
 		const struct kube_claim *claim = &snapshot->claims[i];
 		bool moves = wanted->class && claim->storage_class && !str_equal(wanted->class, claim->storage_class);

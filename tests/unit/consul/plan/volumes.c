@@ -135,3 +135,33 @@ Test(volumes, only_claims_that_are_smaller_or_of_another_class_change)
 		snapshot_release(&snapshot);
 	}
 }
+
+Test(volumes, claims_that_could_not_be_read_are_not_called_right)
+{
+	static const struct {
+		enum err_kind why;
+		const char *size;
+		enum err_kind expected;
+	} rows[] = {
+		{ ERR_TIMEOUT, "10Gi", ERR_UNAVAILABLE },
+		{ ERR_TIMEOUT, "20Gi", ERR_UNAVAILABLE },
+		{ ERR_FORBIDDEN, "20Gi", ERR_REFUSED },
+		{ ERR_FORBIDDEN, "10Gi", ERR_NONE },
+	};
+	const struct volume_spec template = { "10Gi", "slow" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_(volumes_plan_release) struct volumes_plan plan = VOLUMES_PLAN_INIT;
+		_cleanup_err_ struct err err = ERR_INIT;
+		const struct volume_spec wanted = { rows[i].size, NULL };
+		struct snapshot snapshot;
+		int status;
+
+		init(&snapshot, 3);
+		snapshot.claims_known = false;
+		err_set(&snapshot.claims_err, rows[i].why, "no list");
+		status = volumes_plan(&snapshot, &template, &wanted, &plan, &err);
+		cr_expect(err.kind == rows[i].expected && (status == 0) == !err_is_set(&err), "row %zu", i);
+		snapshot_release(&snapshot);
+	}
+}
