@@ -50,7 +50,9 @@ void kubernetes_create_claim(struct model *model, int ordinal)
 	struct claim *claim = &model->servers[ordinal].claim;
 
 	if (!claim->exists)
-		*claim = (struct claim){ .exists = true, .uid = ++model->uids, .created_at = model->now };
+		*claim = (struct claim){
+			.exists = true, .uid = ++model->uids, .volume = model->set.volume, .created_at = model->now
+		};
 	claim->used_at = model->now;
 }
 

@@ -173,9 +173,16 @@ struct pod {
 	int64_t stuck_until;     /* but not before */
 };
 
+/* Both count up from 0: see view_size and view_class. */
+struct volume_kind {
+	int size, class;
+};
+
 struct claim {
 	bool exists;
 	int uid;
+	struct volume_kind volume; /* as requested */
+	int64_t grown_at;        /* until then the volume is one size smaller */
 	int64_t created_at;      /* negative: before the story begins */
 	int64_t used_at;         /* last, by a process that has ended; Kubernetes does not know */
 	bool deleting;
@@ -227,6 +234,7 @@ struct set_truth {
 	int flawed_revision;     /* 0: none */
 	enum flaw flaw;
 	int expect;              /* bootstrap_expect, as processes that start have it */
+	struct volume_kind volume; /* of the claim template */
 };
 
 /* A change that is made after its caller has given up waiting. */

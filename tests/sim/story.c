@@ -17,7 +17,8 @@
 /* The goals: below the first a scale, below the second a reap, and so on; else a drill. */
 #define SCALE_PERCENT   38
 #define REAP_PERCENT    54
-#define REPLACE_PERCENT 63
+#define REPLACE_PERCENT 61
+#define VOLUMES_PERCENT 66
 #define ROLLOUT_PERCENT 78
 #define RECOVER_PERCENT 92
 
@@ -390,6 +391,8 @@ bool story_run(uint64_t seed, bool verbose, struct totals *totals)
 			story_pursue(&story, &goal, &story_act);
 		else if (kind < REPLACE_PERCENT && has_claims(&story.model))
 			story_replace(&story);
+		else if (kind < VOLUMES_PERCENT && has_claims(&story.model))
+			story_volumes(&story);
 		else if (kind < ROLLOUT_PERCENT)
 			story_rollout(&story);
 		else if (kind < RECOVER_PERCENT)

@@ -1,5 +1,5 @@
 /*
- * What story.c and story_rollout.c share.
+ * What story.c and the stories of single commands share.
  */
 #ifndef SIM_STORY_STATE_H
 #define SIM_STORY_STATE_H
@@ -8,6 +8,12 @@
 #include "story.h"
 #include "util/str.h"
 #include "world.h"
+
+struct volume_change {
+	struct volume_kind wanted;
+	bool moves;   /* to another class */
+	bool expands; /* the present class can */
+};
 
 struct story {
 	struct model model;
@@ -18,6 +24,7 @@ struct story {
 	struct strv names; /* of the servers to reap */
 	int64_t deadline_ms; /* of the run */
 	int victim;        /* of a drill; -1: whoever leads */
+	struct volume_change volumes;
 	int delays;        /* of a recovery, by a rolling update */
 };
 
@@ -47,8 +54,11 @@ bool story_is_calm(const struct story *story); /* the last fault has no effect a
 /* Another template, brought to all servers; or a bad one, and back. */
 void story_rollout(struct story *story);
 
-/* New volumes for some servers, of which one may be damaged, or for all: `replace`, and deploy with another class. */
+/* New volumes for some servers, of which one may be damaged, or for all: `replace`. */
 void story_replace(struct story *story);
+
+/* deploy with another --storage-size or --storage-class. */
+void story_volumes(struct story *story);
 
 /* A disaster, and the recovery from it. */
 void story_recover(struct story *story);

@@ -76,6 +76,20 @@ int view_ordinal(const char *name)
 	return ordinal_of_pod(name);
 }
 
+const char *view_size(int size)
+{
+	static const char *const sizes[] = { "900Mi", "1Gi", "2Gi", "3G", "10Gi", "1Ti" };
+
+	return sizes[size];
+}
+
+const char *view_class(int class)
+{
+	static const char *const classes[] = { "slow", "fast", "faster", "fastest" };
+
+	return classes[class];
+}
+
 int view_claim_ordinal(const char *name)
 {
 	return str_starts_with(name, "data-") ? ordinal_of_pod(name + 5) : -1;
@@ -238,7 +252,9 @@ static void view_claim(const struct model *model, int ordinal, struct snapshot *
 	claim->uid = uid_text(truth->uid);
 	claim->resource_version = number_text(truth->uid);
 	claim->phase = xstrdup("Bound");
-	claim->requested = xstrdup("1Gi");
+	claim->requested = xstrdup(view_size(truth->volume.size));
+	claim->capacity = xstrdup(view_size(truth->volume.size - (model->now < truth->grown_at)));
+	claim->storage_class = xstrdup(view_class(truth->volume.class));
 	claim->volume = xasprintf("volume-%d", truth->uid);
 	claim->created_at = wall_s(truth->created_at);
 	claim->deleting = truth->deleting;

@@ -14,6 +14,10 @@ char *view_pod_name(int ordinal);
 char *view_claim_name(int ordinal);
 char *view_node_name(const struct model *model, int ordinal);
 
+/* The members of a struct volume_kind, as Kubernetes writes them. */
+const char *view_size(int size);
+const char *view_class(int class);
+
 /* The ordinal of a pod's or node's name, of a claim's name; the number of an id or an address. -1: none of ours. */
 int view_ordinal(const char *name);
 int view_claim_ordinal(const char *name);
