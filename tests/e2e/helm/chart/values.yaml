@@ -1,4 +1,5 @@
 server:
+  storage: 1Gi       # of each claim
   image: ""          # Consul and busybox are enough
   replicas: 3        # also bootstrap_expect, and so a part of the pods' checksum
   updatePartition: 0 # above 0, only pods from this ordinal on get a new template

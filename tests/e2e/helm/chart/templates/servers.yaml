@@ -103,4 +103,4 @@ spec:
         {{- end }}
   volumeClaimTemplates:
   - metadata: {name: data-{{ .Release.Namespace }}}
-    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: {{ .Values.server.storage }} }}}
