@@ -20,7 +20,7 @@ static const struct peer *peer_at(const struct view *view, const char *address)
 	return NULL;
 }
 
-/* The same peers with the same votes. */
+/* The same peers with the same votes. A server that lost its data may have its old address, and a new id. */
 static bool same_peers(const struct view *a, const struct view *b)
 {
 	if (a->peers == b->peers)
@@ -29,8 +29,10 @@ static bool same_peers(const struct view *a, const struct view *b)
 		return false;
 	for (size_t i = 0; i < a->peer_count; i++) {
 		const struct peer *other = peer_at(b, a->peers[i].address);
+		const char *id = a->peers[i].id;
 
-		if (!other || other->voter != a->peers[i].voter)
+		if (!other || other->voter != a->peers[i].voter ||
+		    (!str_is_empty(id) && !str_is_empty(other->id) && !str_equal_nocase(id, other->id)))
 			return false;
 	}
 	return true;

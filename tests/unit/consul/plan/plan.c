@@ -111,6 +111,9 @@ Test(plan, nothing_is_changed_where_peer_sets_disagree)
 	set_peers(&snapshot, 2, "10.0.0.10 10.0.0.11 10.0.0.77");
 	expect_both(&snapshot, expected);
 	sample_init(&snapshot, 3);
+	replace_string(&snapshot.servers[2].view.peers[1].id, xstrdup("a-former-id"));
+	expect_both(&snapshot, expected);
+	sample_init(&snapshot, 3);
 	set_peers(&snapshot, 2, "10.0.0.10 10.0.0.11 10.0.0.12 10.0.0.13");
 	expect_both(&snapshot, expected);
 }
