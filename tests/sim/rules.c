@@ -337,7 +337,8 @@ static bool may_run(const struct model *model, int ordinal)
 
 	if (server->agent.up)
 		return true;
-	return wanted(model, ordinal) && (!model->traits.ordered || server->pod.phase != PHASE_NONE);
+	return wanted(model, ordinal) && server->trouble != TROUBLE_CORRUPT &&
+	       (!model->traits.ordered || server->pod.phase != PHASE_NONE);
 }
 
 /* It may win an election some day: a majority of those that it knows as voters may run, and would vote for it. */

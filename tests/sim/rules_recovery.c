@@ -168,6 +168,25 @@ static void check_confirmed(struct rules *rules, const bool *servers)
 			                i, servers[i] ? "a" : "no");
 }
 
+/* Whose log must be kept. Where a server has refused the token, --force promises only that of the voters, and says so.
+ */
+static const struct seen_server *promised(const struct rules *rules, const bool *servers,
+                                          const struct raft_config *peers, const struct seen_server *best)
+{
+	const struct seen *seen = &rules->seen;
+	const struct seen_server *best_voter;
+	bool voters[ORDINALS], is_blind = false;
+
+	for (int i = 0; i < ORDINALS; i++) {
+		const struct raft_peer *peer = raft_find(peers, seen->ids[i]);
+
+		voters[i] = servers[i] && peer && peer->voter;
+		is_blind |= servers[i] && seen->servers[i].half && is_told(rules, i);
+	}
+	best_voter = best_of(seen, voters);
+	return rules->wish.forced && is_blind && best_voter ? best_voter : best;
+}
+
 void rules_recover(struct rules *rules, const bool *servers, const struct raft_config *peers)
 {
 	const struct seen_server *best = best_of(&rules->seen, servers);
@@ -187,7 +206,7 @@ void rules_recover(struct rules *rules, const bool *servers, const struct raft_c
 		return;
 	check_confirmed(rules, servers);
 	check_left_out(rules, servers, best);
-	rules->kept = raft_common(&best->log, &rules->model->acknowledged);
+	rules->kept = raft_common(&promised(rules, servers, peers, best)->log, &rules->model->acknowledged);
 }
 
 void rules_recovered(struct rules *rules, int ordinal)
