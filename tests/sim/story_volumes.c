@@ -112,7 +112,9 @@ static int one_round(struct story *story, struct err *err)
 		return change_template(story, err) < 0 ? -1 : 1;
 	if (plan.expanded.count + plan.growing.count > 0)
 		return pause_a_little(story, err) < 0 ? -1 : 1;
-	return volumes_plan_is_empty(&plan) ? 0 : replace(story, &seen, &plan.replaced, err);
+	if (volumes_plan_is_empty(&plan))
+		return 0;
+	return replace(story, &seen, &plan.replaced, err) < 0 ? -1 : 1;
 }
 
 static int run_deploy(struct story *story, const struct goal *goal, struct err *err)
@@ -137,6 +139,9 @@ static bool is_right(const struct story *story, const struct err *err)
 {
 	const struct model *model = &story->model;
 
+	/* Others have started a second cluster: deploy waits in vain. */
+	if (err->kind == ERR_TIMEOUT && rules_is_split(&story->rules))
+		return true;
 	for (int i = 0; err->kind == ERR_REFUSED && story->volumes.moves && i < ORDINALS; i++)
 		if (wanted(model, i) && model->servers[i].claim.volume.size > story->volumes.wanted.size)
 			return true;

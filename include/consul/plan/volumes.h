@@ -20,6 +20,7 @@ struct volumes_plan {
 	struct strv replaced; /* their servers get new ones */
 	struct strv unused;   /* they differ too, but their servers were scaled away: they stay */
 	bool template_changes;
+	bool has_former_id;   /* raft has a peer that is no server's, as after a run that ended in its last step */
 };
 
 #define VOLUMES_PLAN_INIT { 0 }
@@ -34,6 +35,9 @@ int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *temp
 
 /* Moves the claim at this index from expanded to replaced. */
 void volumes_plan_replace(struct volumes_plan *plan, size_t index);
+
+/* The first claim that is not as wanted; NULL: all are. */
+const char *volumes_plan_claim(const struct volumes_plan *plan);
 
 bool volumes_plan_is_empty(const struct volumes_plan *plan);
 

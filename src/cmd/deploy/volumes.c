@@ -117,6 +117,8 @@ int deploy_plan_volumes(struct deploying *deploying, const struct deploy_plan *p
 	    volumes_plan(&ret->snapshot, &template, &ret->wanted, &ret->plan, err) < 0 ||
 	    find_expandable(deploying, ret, err) < 0)
 		return -1;
+	/* A script that repeats its deploy is not stopped by a question for that: health names the peer. */
+	ret->plan.has_former_id &= options->yes || confirm_is_possible(deploying->context);
 	if (volumes_plan_is_empty(&ret->plan) || deploying->told_volumes)
 		return 0;
 	if (!options->skip_preflight &&
@@ -234,6 +236,23 @@ static int wait_for_growth(struct deploying *deploying, const struct strv *claim
 	return 0;
 }
 
+/* No further round: if a webhook changes each new claim, it would replace the volumes for ever. */
+static int check_claims(struct deploying *deploying, const struct volume_spec *wanted, struct err *err)
+{
+	_cleanup_(deploy_volumes_release) struct deploy_volumes after = DEPLOY_VOLUMES_INIT;
+	const char *claim;
+
+	if (deploy_observe(deploying, deploying->request.name, &after.snapshot, err) < 0 ||
+	    volumes_plan(&after.snapshot, wanted, wanted, &after.plan, err) < 0)
+		return -1;
+	claim = volumes_plan_claim(&after.plan);
+	if (!claim)
+		return 0;
+	err_set(err, ERR_FAILED, "claim %s still has another size or class", claim);
+	return where_hint(err, snapshot_where(&after.snapshot),
+	                  "details: kubectl describe persistentvolumeclaim %s {namespace}", claim);
+}
+
 int deploy_change_volumes(struct deploying *deploying, struct deploy_volumes *volumes, struct err *err)
 {
 	_cleanup_strv_ struct strv uids = STRV_INIT;
@@ -246,7 +265,8 @@ int deploy_change_volumes(struct deploying *deploying, struct deploy_volumes *vo
 	if (volumes->plan.template_changes)
 		return delete_set(deploying, &volumes->snapshot.set, err);
 	if (wait_for_growth(deploying, &volumes->plan.growing, err) < 0 ||
-	    (uids.count > 0 && deploy_change(deploying, &goal, again, err) < 0))
+	    ((uids.count > 0 || volumes->plan.has_former_id) && deploy_change(deploying, &goal, again, err) < 0) ||
+	    check_claims(deploying, &volumes->wanted, err) < 0)
 		return -1;
 	deploying->volumes_done = true;
 	return 0;

@@ -2,6 +2,7 @@
 #include "consul/plan/volumes.h"
 
 #include "consul/cluster/data_home.h"
+#include "consul/plan/plan.h"
 #include "kube/objects/quota.h"
 #include "util/mem.h"
 #include "util/words.h"
@@ -57,6 +58,16 @@ static int judge_blindly(const struct err *why, bool template_changes, struct er
 	return 0;
 }
 
+static bool has_former_id(const struct snapshot *snapshot)
+{
+	const struct strv none = STRV_INIT;
+	const struct goal goal = { .kind = GOAL_ROLLOUT, .old_claims = &none };
+	_cleanup_(plan_release) struct plan next = PLAN_INIT;
+
+	plan_next(snapshot, &goal, &next);
+	return next.kind == PLAN_STEP && next.step.kind == STEP_REMOVE_PEER;
+}
+
 int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *template, const struct volume_spec *wanted,
                  struct volumes_plan *ret_plan, struct err *err)
 {
@@ -85,6 +96,7 @@ int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *temp
 			strv_add(&ret_plan->growing, claim->name);
 		}
 	}
+	ret_plan->has_former_id = volumes_plan_is_empty(ret_plan) && has_former_id(snapshot);
 	return 0;
 }
 
@@ -99,9 +111,19 @@ void volumes_plan_replace(struct volumes_plan *plan, size_t index)
 	*from = rest;
 }
 
+const char *volumes_plan_claim(const struct volumes_plan *plan)
+{
+	const struct strv *lists[] = { &plan->replaced, &plan->expanded, &plan->growing };
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		if (lists[i]->count > 0)
+			return lists[i]->items[0];
+	return NULL;
+}
+
 bool volumes_plan_is_empty(const struct volumes_plan *plan)
 {
-	return !plan->template_changes && plan->expanded.count + plan->growing.count + plan->replaced.count == 0;
+	return !plan->template_changes && !plan->has_former_id && !volumes_plan_claim(plan);
 }
 
 void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, const struct volume_spec *wanted,
@@ -125,6 +147,9 @@ void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, c
 		          "delete %s, one at a time; each server gets a new volume with %s, and copies the data from "
 		          "the leader",
 		          replaced, spec);
+	if (plan->has_former_id)
+		strv_add(lines,
+		         "remove a raft peer that belongs to no server; a server with a new volume has a new id");
 	if (plan->unused.count > 0)
 		strv_addf(lines, "keep %s unchanged: no server uses %s", unused,
 		          plan->unused.count == 1 ? "it" : "them");

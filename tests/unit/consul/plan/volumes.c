@@ -165,3 +165,19 @@ Test(volumes, claims_that_could_not_be_read_are_not_called_right)
 		snapshot_release(&snapshot);
 	}
 }
+
+Test(volumes, right_claims_and_a_former_id_are_an_unfinished_change)
+{
+	const struct volume_spec spec = { "10Gi", "slow" };
+	_cleanup_(volumes_plan_release) struct volumes_plan plan = VOLUMES_PLAN_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct snapshot snapshot;
+
+	init(&snapshot, 3);
+	cr_assert_eq(volumes_plan(&snapshot, &spec, &spec, &plan, &err), 0);
+	cr_expect(volumes_plan_is_empty(&plan));
+	sample_add_peer(&snapshot, NULL, "10.0.0.99", true);
+	cr_assert_eq(volumes_plan(&snapshot, &spec, &spec, &plan, &err), 0);
+	cr_expect(plan.has_former_id && !volumes_plan_is_empty(&plan) && !volumes_plan_claim(&plan));
+	snapshot_release(&snapshot);
+}
