@@ -20,6 +20,12 @@ static const struct peer *peer_at(const struct view *view, const char *address)
 	return NULL;
 }
 
+/* With raft protocol 2 the address stands for it. */
+static bool has_id(const struct peer *peer)
+{
+	return !str_is_empty(peer->id) && !str_equal(peer->id, peer->address);
+}
+
 /* The same peers with the same votes. A server that lost its data may have its old address, and a new id. */
 static bool same_peers(const struct view *a, const struct view *b)
 {
@@ -29,10 +35,9 @@ static bool same_peers(const struct view *a, const struct view *b)
 		return false;
 	for (size_t i = 0; i < a->peer_count; i++) {
 		const struct peer *other = peer_at(b, a->peers[i].address);
-		const char *id = a->peers[i].id;
 
 		if (!other || other->voter != a->peers[i].voter ||
-		    (!str_is_empty(id) && !str_is_empty(other->id) && !str_equal_nocase(id, other->id)))
+		    (has_id(other) && has_id(&a->peers[i]) && !str_equal_nocase(other->id, a->peers[i].id)))
 			return false;
 	}
 	return true;
