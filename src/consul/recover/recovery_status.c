@@ -74,6 +74,28 @@ static void find_itself(struct snapshot *snapshot, const struct server *server, 
 			name_peer(snapshot, view->peers[k].address, id);
 }
 
+/* The id of the server with data that has this address now; NULL: none has. */
+static const char *id_at(const struct snapshot *snapshot, const struct remains *remains, const char *address)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot->servers[i].view.peer_count > 0 && value_address_is(address, snapshot->servers[i].pod.ip))
+			return remains[i].node_id;
+	return NULL;
+}
+
+/*
+ * After an interrupted recovery one server has the new addresses of all, and the others have the old ones. One address
+ * alone proves nothing: Kubernetes gives it to other pods.
+ */
+static void find_recovered(struct snapshot *snapshot, const struct remains *remains, const struct view *view)
+{
+	for (size_t k = 0; k < view->peer_count; k++)
+		if (!id_at(snapshot, remains, view->peers[k].address))
+			return;
+	for (size_t k = 0; k < view->peer_count; k++)
+		name_peer(snapshot, view->peers[k].address, id_at(snapshot, remains, view->peers[k].address));
+}
+
 void recovery_take_status(struct snapshot *snapshot, const struct remains *remains)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++)
@@ -81,6 +103,8 @@ void recovery_take_status(struct snapshot *snapshot, const struct remains *remai
 			add_peers(snapshot, &snapshot->servers[i].view);
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		find_itself(snapshot, &snapshot->servers[i], remains[i].node_id, false);
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		find_recovered(snapshot, remains, &snapshot->servers[i].view);
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		find_itself(snapshot, &snapshot->servers[i], remains[i].node_id, true);
 }

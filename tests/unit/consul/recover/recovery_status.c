@@ -69,6 +69,25 @@ Test(recovery_status, two_logs_cannot_be_compared)
 	recovery_scene_end(&scene);
 }
 
+Test(recovery_status, an_interrupted_recovery_has_made_no_second_cluster)
+{
+	struct recovery_scene scene;
+	struct strv *first;
+
+	begin(&scene, 5, 2, 0);
+	first = &scene.snapshot.servers[0].view.status.peers;
+	replace_string(&scene.snapshot.servers[0].pod.ip, xstrdup("10.0.0.98"));
+	replace_string(&scene.snapshot.servers[1].pod.ip, xstrdup("10.0.0.99"));
+	strv_release(first);
+	strv_add(first, "10.0.0.98:8300");
+	strv_add(first, "10.0.0.99:8300");
+	recovery_take_status(&scene.snapshot, scene.remains);
+	free(recovery_scene_judge(&scene));
+	cr_expect(scene.recovery.forceable);
+	recovery_scene_text(&scene, "2 of 2 voters are alive*cannot tell how new the data of*");
+	recovery_scene_end(&scene);
+}
+
 Test(recovery_status, a_leader_is_seen_without_a_token)
 {
 	struct recovery_scene scene;
