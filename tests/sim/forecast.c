@@ -79,9 +79,12 @@ static bool is_out_of_raft(const struct sim_world *sim, int ordinal)
  */
 static bool need_not_leave(const struct sim_world *sim, const struct step *expected, const struct step *step)
 {
-	int ordinal = step->kind == STEP_RESTART ? view_ordinal(step->object) : -1;
+	const char *pod = step->kind == STEP_RESTART    ? step->object
+	                  : step->kind == STEP_REPLICAS ? step->subject
+	                                                : NULL;
+	int ordinal = pod ? view_ordinal(pod) : -1;
 
-	return ordinal >= 0 && expected && expected->kind == STEP_LEAVE && str_equal(expected->through, step->object) &&
+	return ordinal >= 0 && expected && expected->kind == STEP_LEAVE && str_equal(expected->through, pod) &&
 	       (is_out_of_raft(sim, ordinal) || !sim->rules->seen.servers[ordinal].pod_running);
 }
 
