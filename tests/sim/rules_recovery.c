@@ -168,23 +168,30 @@ static void check_confirmed(struct rules *rules, const bool *servers)
 			                i, servers[i] ? "a" : "no");
 }
 
-/* Whose log must be kept. Where a server has refused the token, --force promises only that of the voters, and says so.
+/*
+ * Whose log must be kept. Where a server has refused the token, --force promises only that of an elected voter, and
+ * says so. A voter is elected only if its log is as new as those of a majority. With one unknown log the best voter
+ * must win.
  */
 static const struct seen_server *promised(const struct rules *rules, const bool *servers,
                                           const struct raft_config *peers, const struct seen_server *best)
 {
 	const struct seen *seen = &rules->seen;
-	const struct seen_server *best_voter;
-	bool voters[ORDINALS], is_blind = false;
+	const struct seen_server *least = NULL;
+	bool voters[ORDINALS];
+	int blind = 0;
 
 	for (int i = 0; i < ORDINALS; i++) {
 		const struct raft_peer *peer = raft_find(peers, seen->ids[i]);
 
 		voters[i] = servers[i] && peer && peer->voter;
-		is_blind |= servers[i] && seen->servers[i].half && is_told(rules, i);
+		blind += servers[i] && seen->servers[i].half && is_told(rules, i);
 	}
-	best_voter = best_of(seen, voters);
-	return rules->wish.forced && is_blind && best_voter ? best_voter : best;
+	for (int left = blind > 1 ? (raft_voters(peers) + 1) / 2 : 1; left > 0 && best_of(seen, voters); left--) {
+		least = best_of(seen, voters);
+		voters[least - seen->servers] = false;
+	}
+	return rules->wish.forced && blind > 0 && least ? least : best;
 }
 
 void rules_recover(struct rules *rules, const bool *servers, const struct raft_config *peers)

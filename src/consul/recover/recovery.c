@@ -363,11 +363,23 @@ static void object_to_row(struct recovering *recovering, const struct recovery_s
 
 /* ---------------------------------------------------------------------------------------- peers.json */
 
-/* A server with a shorter log than the best gets its vote later. */
+bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row)
+{
+	return row == recovery->best || (row->fate == FATE_REMAINS && row->voter && !row->log_known);
+}
+
+/*
+ * A server with a shorter log than the best gets its vote later. So does one with the same log if another log is not
+ * known: the election compares those, and two servers must not outvote a newer one.
+ */
 static bool votes_at_once(const struct recovery *recovery, const struct recovery_server *row)
 {
-	return row == recovery->best || (row->voter && (!row->log_known || !recovery->best->log_known ||
-	                                                !recovery_is_ahead(recovery->best, row)));
+	if (recovery_may_be_newest(recovery, row))
+		return true;
+	for (size_t i = 0; i < recovery->count; i++)
+		if (&recovery->servers[i] != recovery->best && recovery_may_be_newest(recovery, &recovery->servers[i]))
+			return false;
+	return row->voter && (!recovery->best->log_known || !recovery_is_ahead(recovery->best, row));
 }
 
 cJSON *recovery_peer_json(const char *id, const char *address, bool votes)

@@ -192,12 +192,24 @@ static void note_second_leader(struct recovery *recovery)
 		         "they elect a second leader, and later writes can be lost");
 }
 
+static char *whose_data(const struct recovery *recovery)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	for (size_t i = 0; i < recovery->count; i++)
+		if (recovery_may_be_newest(recovery, &recovery->servers[i]))
+			strv_add(&names, recovery->servers[i].name);
+	list = strv_join(&names, ", ", " or ");
+	return xasprintf("%s%s", list, names.count > 1 ? ", whichever is elected" : "");
+}
+
 void recovery_note(struct recovering *recovering)
 {
 	struct recovery *recovery = recovering->recovery;
 	const struct quorum *quorum = &recovery->quorum;
 	_cleanup_free_ char *empty = names_of(recovery, FATE_EMPTY), *losses = NULL;
-	_cleanup_free_ char *warning = data_home_warning(recovering->snapshot);
+	_cleanup_free_ char *warning = data_home_warning(recovering->snapshot), *whose = whose_data(recovery);
 	int64_t lost = quorum->voters - quorum->live_voters;
 
 	for (size_t i = 0; i < recovering->objections.count; i++)
@@ -208,8 +220,8 @@ void recovery_note(struct recovering *recovering)
 		losses = xasprintf("; data that only the lost voters had (%" PRId64 " of %" PRId64 ") is lost", lost,
 		                   quorum->voters);
 	strv_addf(&recovery->notes,
-	          "all servers will have the data of %s, including writes that were never committed%s",
-	          recovery->best->name, losses ? losses : "");
+	          "all servers will have the data of %s, including writes that were never committed%s", whose,
+	          losses ? losses : "");
 	for (size_t i = 0; i < recovery->count; i++)
 		note_behind(recovery, &recovery->servers[i]);
 	for (size_t i = 0; i < recovery->count; i++)

@@ -69,6 +69,23 @@ Test(recovery_status, two_logs_cannot_be_compared)
 	recovery_scene_end(&scene);
 }
 
+Test(recovery_status, two_equal_logs_do_not_outvote_an_unknown_one)
+{
+	struct recovery_scene scene;
+
+	begin(&scene, 7, 3, 2);
+	scene.options.force = true;
+	recovery_take_status(&scene.snapshot, scene.remains);
+	free(recovery_scene_judge(&scene));
+	cr_expect_str_eq(scene.recovery.peers_json,
+	                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false},"
+	                 "{\"id\":\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":true},"
+	                 "{\"id\":\"id-2\",\"address\":\"10.0.0.12:8300\",\"non_voter\":false}]");
+	cr_expect(
+	    recovery_scene_is_noted(&scene, "all servers will have the data of consul-0 or consul-2, whichever"));
+	recovery_scene_end(&scene);
+}
+
 Test(recovery_status, an_interrupted_recovery_has_made_no_second_cluster)
 {
 	struct recovery_scene scene;
