@@ -16,7 +16,11 @@ names_server() { plugin health -n "$namespace" && [ "$code" = 3 ] && grep 'consu
 check 'health names the server' until_true 60 names_server
 
 commands() { sed -n '/^## A node will never return/,/^## M/s/^    kubectl/kubectl/p' src/manual/recover.md; }
-run_commands() { commands | sed "s/NODE/$node/; s/-n consul/-n $namespace/" | timeout 240 bash -ex; }
+# On a terminal, where the question gets a "y".
+run_commands() {
+	commands | sed "s/NODE/$node/; s/-n consul/-n $namespace/" >"$scratch/commands"
+	PATH=${KUBECTL_CONSUL%/*}:$PATH script -qec "bash -ex $scratch/commands" /dev/null <<<y
+}
 check 'the manual has two commands' [ "$(commands | wc -l)" = 2 ]
 check 'they succeed' run_commands
 plugin health -n "$namespace" --wait --timeout 6m
