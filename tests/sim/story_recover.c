@@ -34,10 +34,26 @@ static int scale(struct story *story, struct err *err)
 	return story_run_act(story, &goal, err);
 }
 
+/* As the notes of --force say. Most were kept away before; this is for one that has failed since. */
+static void keep_away(struct model *model, const struct recovery *recovery)
+{
+	for (size_t i = 0; i < recovery->count; i++) {
+		const struct recovery_server *row = &recovery->servers[i];
+		struct server_truth *server = row->server ? &model->servers[row->server->ordinal] : NULL;
+
+		if (row->fate != FATE_RETURNS || !server || server->agent.up || server->blocked_until == NEVER)
+			continue;
+		trace(model, "somebody keeps %s away", row->name);
+		server->blocked_until = NEVER;
+		kubernetes_lose_pod(model, (int)row->server->ordinal);
+	}
+}
+
 static int carry_out(struct story *story, const struct recovery_act_options *options, const struct recovery *recovery,
                      struct err *err)
 {
 	bool begun;
+	int status;
 
 	for (size_t i = 0; i < recovery->count; i++)
 		trace(&story->model, "tool: %s %s: %s", recovery->servers[i].name, fate_name(recovery->servers[i].fate),
@@ -62,7 +78,10 @@ static int carry_out(struct story *story, const struct recovery_act_options *opt
 			disaster_spread(&story->model);
 		model_advance(&story->model, SECONDS(random_between(&story->model.random, 1, 60)));
 	}
-	if (recovery_act(&story->world, options, recovery, &begun, err) < 0)
+	status = recovery_act(&story->world, options, recovery, &begun, err);
+	if (begun && options->recovery.force)
+		keep_away(&story->model, recovery);
+	if (status < 0)
 		return -1;
 	rules_recovery_done(&story->rules);
 	story->totals->recovered += recovery->kind == RECOVERY_GO;
