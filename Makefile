@@ -230,9 +230,9 @@ $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 sim: $(BUILD)/sim
 	$(Q)$(if $(SEED),$< --seed $(SEED) -v,tests/run sim $< $(SEEDS))
 
-# Each way to break a rule that we could think of must be noticed.
+# Each way to break a rule that we could think of must be noticed. ONLY: names of tests/sim/mutants.
 mutants: $(BUILD)/sim
-	$(Q)COMPILE="$(COMPILE)" LINK="$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS)" LIBS="$(LIBS)" tests/run mutants $(BUILD)
+	$(Q)COMPILE="$(COMPILE)" LINK="$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS)" LIBS="$(LIBS)" tests/run mutants $(BUILD) $(ONLY)
 
 # For targets that call make: all processors and one job more, since tests mostly wait; or the caller's number. What a target
 # prints comes whole.

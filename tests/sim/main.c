@@ -4,6 +4,7 @@
  *     sim [--seeds COUNT] [--from SEED] [-j WORKERS] [--stop]   so many seeds; --stop: until the first violation
  *     sim --seed SEED [-v]                                      one, exactly as before; -v tells all that happens
  *
+ * With --first replace, volumes or recovery each story begins with that goal.
  * Exit code 0: no rule was violated.
  */
 #include <inttypes.h>
@@ -25,6 +26,7 @@
 
 struct options {
 	uint64_t from, seeds, workers;
+	int first;
 	bool one, verbose, stop;
 };
 
@@ -37,13 +39,14 @@ struct shared {
 
 static int usage(void)
 {
-	fprintf(stderr, "usage: sim [--seeds COUNT] [--from SEED] [-j WORKERS] [--stop] | --seed SEED [-v]\n");
+	fprintf(stderr,
+	        "usage: sim [--first GOAL] [--seeds COUNT] [--from SEED] [-j WORKERS] [--stop] | --seed SEED [-v]\n");
 	return 2;
 }
 
 static int parse(int argc, char **argv, struct options *options)
 {
-	*options = (struct options){ .from = 1, .seeds = 3000, .workers = 1 };
+	*options = (struct options){ .from = 1, .seeds = 3000, .workers = 1, .first = -1 };
 	for (int i = 1; i < argc; i++) {
 		uint64_t *number = NULL;
 
@@ -51,6 +54,8 @@ static int parse(int argc, char **argv, struct options *options)
 			options->verbose = true;
 		else if (str_equal(argv[i], "--stop"))
 			options->stop = true;
+		else if (str_equal(argv[i], "--first") && i + 1 < argc && story_kind(argv[i + 1]) >= 0)
+			options->first = story_kind(argv[++i]);
 		else if (str_equal(argv[i], "--seeds"))
 			number = &options->seeds;
 		else if (str_equal(argv[i], "--from") || str_equal(argv[i], "--seed"))
@@ -76,7 +81,8 @@ static void work(const struct options *options, uint64_t worker, struct shared *
 	for (uint64_t i = worker; i < options->seeds && !shared->stop; i += options->workers) {
 		shared->seed[worker] = options->from + i;
 		setitimer(ITIMER_PROF, &(struct itimerval){ .it_value.tv_sec = SEED_CPU_S }, NULL);
-		if (!story_run(options->from + i, false, totals) && (options->stop || totals->violations >= TOLD_MAX))
+		if (!story_run(options->from + i, options->first, false, totals) &&
+		    (options->stop || totals->violations >= TOLD_MAX))
 			shared->stop = true;
 	}
 }
@@ -146,5 +152,5 @@ int main(int argc, char **argv)
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	if (!options.one)
 		return run_many(&options);
-	return story_run(options.from, options.verbose, &totals) ? 0 : 1;
+	return story_run(options.from, options.first, options.verbose, &totals) ? 0 : 1;
 }

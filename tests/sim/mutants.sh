@@ -14,7 +14,7 @@ archives="$build/libconsul.a $build/libkube.a $build/libutil.a"
 
 # One mutant; what went wrong is printed.
 try() { # NAME
-	local patch=tests/sim/mutants/$1.patch place=$build/mutants/$1 file changed=()
+	local patch=tests/sim/mutants/$1.patch place=$build/mutants/$1 file changed=() first=()
 	rm -rf "$place"
 	mkdir -p "$place"
 	for file in $(sed -n 's,^+++ b/\([^[:space:]]*\).*,\1,p' "$patch"); do
@@ -35,7 +35,9 @@ try() { # NAME
 	# What is named first is not looked for in the archives.
 	# shellcheck disable=SC2086
 	$LINK -o "$place/sim" $objects "$place"/*.o $archives ${LIBS:-}
-	if "$place/sim" --seeds "$seeds" --stop >"$place/log" 2>&1; then
+	# Such goals are rare.
+	case $1 in replace-* | volumes-* | recovery-*) first=(--first "${1%%-*}") ;; esac
+	if "$place/sim" "${first[@]}" --seeds "$seeds" --stop >"$place/log" 2>&1; then
 		echo "$patch is not noticed in $seeds seeds"
 		return 1
 	fi

@@ -370,7 +370,16 @@ void story_pursue(struct story *story, const struct goal *goal, const struct pur
 	}
 }
 
-bool story_run(uint64_t seed, bool verbose, struct totals *totals)
+int story_kind(const char *name)
+{
+	if (str_equal(name, "replace"))
+		return REPLACE_PERCENT - 1;
+	if (str_equal(name, "volumes"))
+		return VOLUMES_PERCENT - 1;
+	return str_equal(name, "recovery") ? RECOVER_PERCENT - 1 : -1;
+}
+
+bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
 {
 	struct story story = { .totals = totals };
 	struct random later;
@@ -383,6 +392,8 @@ bool story_run(uint64_t seed, bool verbose, struct totals *totals)
 		struct goal goal = GOAL_INIT;
 		int kind = random_int(&later, 0, 99);
 
+		if (i == 0 && first >= 0)
+			kind = first;
 		if (kind < SCALE_PERCENT)
 			choose_scale(&story, &goal);
 		else if (kind < REAP_PERCENT)

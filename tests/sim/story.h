@@ -33,7 +33,10 @@ void totals_add_leaderless(struct totals *totals, int64_t milliseconds);
 /* The time that so many of a thousand do not exceed; -1: there was no rollout. */
 int64_t totals_leaderless_ms(const struct totals *totals, int permille);
 
-/* True when no rule was violated. */
-bool story_run(uint64_t seed, bool verbose, struct totals *totals);
+/* The kind of goal with this name: replace, volumes or recovery. -1: there is none. */
+int story_kind(const char *name);
+
+/* True when no rule was violated. first: the story_kind of the first goal, or -1 for any. */
+bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals);
 
 #endif
