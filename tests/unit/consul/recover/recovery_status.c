@@ -81,8 +81,7 @@ Test(recovery_status, two_equal_logs_do_not_outvote_an_unknown_one)
 	                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false},"
 	                 "{\"id\":\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":true},"
 	                 "{\"id\":\"id-2\",\"address\":\"10.0.0.12:8300\",\"non_voter\":false}]");
-	cr_expect(
-	    recovery_scene_is_noted(&scene, "all servers will have the data of consul-0 or consul-2, whichever"));
+	cr_expect(recovery_scene_is_noted(&scene, "all servers will have the data of consul-0 or consul-2, whichever"));
 	recovery_scene_end(&scene);
 }
 
