@@ -17,12 +17,15 @@ check 'health names the server' until_true 60 names_server
 
 commands() { sed -n '/^## A node will never return/,/^## M/s/^    kubectl/kubectl/p' src/manual/recover.md; }
 # On a terminal, where the question gets a "y".
-run_commands() {
-	commands | sed "s/NODE/$node/; s/-n consul/-n $namespace/" >"$scratch/commands"
-	PATH=${KUBECTL_CONSUL%/*}:$PATH script -qec "bash -ex $scratch/commands" /dev/null <<<y
+run_command() { # LINE
+	commands | sed "$1!d; s/NODE/$node/; s/-n consul/-n $namespace/" >"$scratch/command"
+	PATH=${KUBECTL_CONSUL%/*}:$PATH script -qec "bash -ex $scratch/command" /dev/null <<<y
 }
 check 'the manual has two commands' [ "$(commands | wc -l)" = 2 ]
-check 'they succeed' run_commands
+check 'the node is deleted' run_command 1
+advises_replace() { plugin health -n "$namespace"; [[ $out == *'kubectl consul replace consul-1'* ]]; }
+check 'health advises replace' until_true 300 advises_replace
+check 'replace succeeds' run_command 2
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'healthy with a new server' 0 'HEALTHY' '3/3 voters'
 is_elsewhere() { [ -n "$(node_of consul-1)" ] && [ "$(node_of consul-1)" != "$node" ]; }

@@ -340,7 +340,7 @@ static bool is_out_of_reach(struct planning *planning, const struct place *place
 	plan_hint(
 	    planning,
 	    "if the node will never return, make sure that it is off, and delete it first: kubectl delete node %s "
-	    "{context}",
+	    "{context}\nKubernetes then takes about a minute to remove the pod",
 	    node);
 	return true;
 }
