@@ -126,7 +126,7 @@ static void check_quorum_gone(struct rules *rules, const bool *servers)
 
 		if (!could_lead(model, i, false))
 			continue;
-		/* Without a token nobody can tell that its lost peers had no vote. It keeps all its data. */
+		/* Without a token the server does not report which peers vote. It keeps all its data. */
 		if (servers[i] && rules->seen.servers[i].half && raft_voters(&model->servers[i].claim.data.config) == 1)
 			continue;
 		for (int k = 0; k < ORDINALS; k++) {

@@ -43,7 +43,7 @@ static void keep_away(struct model *model, const struct recovery *recovery)
 
 		if (row->fate != FATE_RETURNS || !server || server->agent.up || server->blocked_until == NEVER)
 			continue;
-		trace(model, "somebody keeps %s away", row->name);
+		trace(model, "the user prevents %s from starting", row->name);
 		server->blocked_until = NEVER;
 		kubernetes_lose_pod(model, (int)row->server->ordinal);
 	}

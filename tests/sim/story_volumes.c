@@ -160,7 +160,7 @@ void story_volumes(struct story *story)
 	change->expands = random_chance(&model->random, 500);
 	change->wanted.class += change->moves;
 	change->wanted.size += !change->moves || random_chance(&model->random, 500);
-	/* Somebody has expanded one claim by hand. */
+	/* The user has expanded one claim with kubectl. */
 	if (first->exists && random_chance(&model->random, 150))
 		first->volume.size = model->set.volume.size + random_int(&model->random, 1, 2);
 	story->rules.wish = (struct wish){ .rollout = true, .replace = true, .replicas = model->set.replicas };
