@@ -95,7 +95,7 @@ settings() {
 	kube get statefulset/consul service/consul-client -o json | jq -S ".items[] | [.metadata.labels, .spec.type, .spec.replicas,
 		.spec.volumeClaimTemplates[0].spec.resources, (.spec.template | del($ignored))]"
 }
-is_the_same() { diff <(echo "$settings") <(settings); }
+is_the_same() { local now && now=$(settings) && diff <(echo "$settings") <(echo "$now"); }
 is_closed() { [[ $(in_pod consul-0 consul kv get released/1 2>&1) == *403* ]]; }
 is_back() { is_the_same && until_true 120 has_keys && is_closed; }
 
@@ -142,7 +142,7 @@ left() { # OPTION...: those that only the user can know after the release's unin
 	deploy_again --image "$E2E_IMAGE" --yes "$@"
 	expect "$form: with the options it deploys" 0 'HEALTHY'
 	[ "$release" != 3058987 ] || ignored='.spec.topologySpreadConstraints, .metadata.annotations["kubectl-consul/server"],
-		(.spec.volumes[] | select(.name == "config"))'
+		(.spec.volumes[]? | select(.name == "config"))'
 	settings=$(jq -S ".[4] |= del($ignored)" <<<"$settings")
 	check "$form: settings and keys are there after that, and a token is needed" is_back
 	check "$form: the datacenter is the same" grep -q ' north ' <(consul_in consul-0 members)
