@@ -42,3 +42,9 @@ in_catalog() { # each server with the address of its present pod
 		-o jsonpath='{range .items[*]}{.metadata.name} {.status.podIP}{"\n"}{end}' | sort | diff - "$scratch/nodes"
 }
 check 'the catalog has the servers that run now' until_true 90 in_catalog
+
+the_rest_is_long 'a restore with --via exec'
+check 'the key is changed' consul_in consul-0 kv put greeting later
+plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --yes --via exec
+expect 'restore --via exec' 0 '^keys +1 +1$' '^snapshot restored: ' '^HEALTHY'
+check 'the key is as it was saved' test "$(consul_in consul-0 kv get greeting)" = hello
