@@ -246,7 +246,8 @@ test: deps-test
 
 # Everything, before a release or the end of a large change: all tests on the cluster with the sanitized program, mutants of
 # the planner, fuzzing, the release for each platform, and bare roots of Debian. A failure does not keep the rest from running.
-ALL_STEPS      = check 'asan E2E=1 E2E_LONG=1' mutants fuzz deb-check dist-check release-check debian
+# Tests on the cluster mostly wait, so what needs no cluster runs beside them; it builds other variants.
+ALL_STEPS      = check asan 'e2e VARIANT=asan E2E_LONG=1 & mutants, fuzz, deb-check, dist-check, debian' release-check
 
 test-all: deps-test
 	+$(Q)tests/run steps '$(MAKE) --no-print-directory' $(ALL_STEPS)
@@ -368,7 +369,7 @@ dist: export HOMEPAGE := $(HOMEPAGE)
 dist: export RELEASE_URL := $(RELEASE_URL)
 dist:
 	$(Q)for platform in $(PLATFORMS); do $(MAKE) --no-print-directory static PLATFORM=$$platform || exit 1; done
-	$(Q)rm -rf build/man # their date is that of the last commit
+	$(Q)rm -rf build/release/pages # their date is that of the last commit
 	$(Q)$(MAKE) --no-print-directory VARIANT=release man
 	$(Q)tests/dist/pack $(VERSION) $(DIST) $(PLATFORMS)
 	$(Q)cat $(DIST)/SHA256SUMS
@@ -436,8 +437,9 @@ deps deps-test deps-lint deps-fuzz:
 
 # The man pages: kubectl-consul(1) from the same tables as help, and one for each page of the manual. This machine has to run
 # what prints them: never a program for another platform.
-MAN1          := build/man/kubectl-consul.1
-MAN7          := $(PAGES:src/manual/%.md=build/man/kubectl-consul-%.7)
+MAN           := build/$(patsubst static,release,$(VARIANT))/pages
+MAN1          := $(MAN)/kubectl-consul.1
+MAN7          := $(PAGES:src/manual/%.md=$(MAN)/kubectl-consul-%.7)
 MAN_DATE       = $(shell date -u -d "@$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct 2>/dev/null || date +%s)}" +%F 2>/dev/null || date -u +%F)
 
 ifneq ($(PLATFORM),$(NATIVE))
@@ -451,7 +453,7 @@ $(BUILD)/man: $(BUILD)/src/man.o $(CMD)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
-$(MAN1) $(MAN7): build/man/kubectl-consul%: $(BUILD)/man
+$(MAN1) $(MAN7): $(MAN)/kubectl-consul%: $(BUILD)/man
 	$(call say,MAN,$@)
 	$(Q)mkdir -p $(@D)
 	$(Q)$< $(MAN_DATE) $(patsubst -%.7,%,$(filter %.7,$*)) > $@
@@ -469,7 +471,7 @@ install: $(BINARY) man
 
 uninstall:
 	rm -f $(BINDIR)/kubectl-consul $(BINDIR)/kubectl_complete-consul $(MANDIR)/man1/kubectl-consul.1 \
-		$(MAN7:build/man/%=$(MANDIR)/man7/%)
+		$(MAN7:$(MAN)/%=$(MANDIR)/man7/%)
 
 compdb:
 	$(Q)$(MAKE) --no-print-directory -Bnk V=1 all unit cli | tests/compdb > compile_commands.json

@@ -168,7 +168,7 @@ is_reproducible() {
 	mkdir -p "$copy"
 	git ls-files -z --cached --others --exclude-standard | xargs -0 cp --parents -t "$copy"
 	SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)} \
-		timeout 1200 env -u MAKEFLAGS -u MFLAGS make -s -j2 -C "$copy" dist VERSION="$version" PLATFORMS="${platforms[*]}" \
+		timeout 3600 env -u MAKEFLAGS -u MFLAGS make -s -j2 -C "$copy" dist VERSION="$version" PLATFORMS="${platforms[*]}" \
 		>"$work/again.log" 2>&1 ||
 		{ tail -n 20 "$work/again.log" && return 1; }
 	diff -r "$copy/build/dist" "$out"
@@ -198,7 +198,7 @@ check_names() { # PLATFORM
 run_cli() { # BINARY OPTION…
 	local binary=$1
 	shift
-	KUBECTL_CONSUL=$binary timeout 600 "$CLI_SUITE" "$@" >"$work/cli.log" 2>&1 || { tail -n 30 "$work/cli.log" && return 1; }
+	KUBECTL_CONSUL=$binary timeout "${SUITE_SECONDS:-1800}" "$CLI_SUITE" "$@" >"$work/cli.log" 2>&1 || { tail -n 30 "$work/cli.log" && return 1; }
 }
 
 # A program that is not for this machine, as one file.
