@@ -10,7 +10,7 @@ source "$(dirname "$0")/lib.sh"
 recorded=tests/cli/fixtures/3058987/no-tls.yaml
 
 build_release() {
-	local sources=$scratch/released
+	local sources=$scratch/$release
 	mkdir -p "$sources" "${released%/*}" && git archive "$release" | tar x -C "$sources" &&
 		env -u MAKEFLAGS -u BUILD nice make -s -C "$sources" -j"$(nproc)" VARIANT=debug &&
 		cp "$sources/build/debug/kubectl-consul" "$released.$$" && mv "$released.$$" "$released"
