@@ -27,6 +27,7 @@ expect 'and is not restored' 1 'half.snap is damaged'
 plugin uninstall -n "$namespace" --yes --delete-data --delete-keys
 expect 'all claims and keys are lost' 0 'persistentvolumeclaim/data-consul-2 deleted' 'secret/consul-acl-bootstrap deleted'
 deploy_ours --acls >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
+read_token
 plugin snapshot restore -n "$namespace" "$scratch/consul.snap"
 expect 'restore shows what it replaces, and asks' 1 '^keys +0 +1$' '^ACL tokens +4 +5$' 'nothing was changed'
 plugin snapshot restore -n "$namespace" "$scratch/consul.snap" --yes --snapshot "$scratch/before.snap"
@@ -35,7 +36,9 @@ plugin exec -n "$namespace" kv get greeting
 expect 'the key is there; the token in the Secret works' 0 '^hello$'
 CONSUL_HTTP_TOKEN=$own_token plugin exec -n "$namespace" kv get greeting
 expect "so does the user's own" 0 '^hello$'
-read_token
+check 'the Secret has the same token as before' test "$(secret_of consul-acl-bootstrap token)" = "$token"
+managers() { consul_in consul-0 acl token list -format json | jq '[.[] | select(.Policies[0].Name == "global-management")] | length'; }
+check "the only management tokens are the snapshot's two and this one" test "$(managers)" = 3
 in_catalog() { # each server with the address of its present pod
 	consul_in consul-0 catalog nodes | awk 'NR > 1 { print $1, $3 }' | sort >"$scratch/nodes"
 	kubectl -n "$namespace" get pods -l app.kubernetes.io/component=server \

@@ -9,7 +9,8 @@
 #include "util/mem.h"
 
 /* What bootstrapping gives out when it chooses. */
-#define CHOSEN "c405e000-0000-4000-8000-%012d"
+#define GLOBAL_ID "00000000-0000-0000-0000-000000000001"
+#define CHOSEN    "c405e000-0000-4000-8000-%012d"
 
 static void say(struct http_answer *answer, int status, char *text)
 {
@@ -148,7 +149,35 @@ static void bootstrap(struct cluster_secrets *secrets, const cJSON *body, struct
 	secrets->bootstrapped = true;
 	secrets->reset = false;
 	strv_add(&secrets->managers, token);
-	say_json(answer, json_object("ID", json_string(token), "SecretID", json_string(token), NULL));
+	say_json(answer, json_object("AccessorID", json_string(token), "SecretID", json_string(token), NULL));
+}
+
+static void add_manager(struct cluster_secrets *secrets, const char *token, struct http_answer *answer)
+{
+	if (strlen(token) != strlen(GLOBAL_ID)) {
+		say(answer, 500, xstrdup("Invalid Token: SecretID is not a valid UUID"));
+		return;
+	}
+	strv_add(&secrets->managers, token);
+	say_json(answer, json_object("SecretID", json_string(token), NULL));
+}
+
+/* Here a token's accessor is its secret. */
+static void delete_manager(struct cluster_secrets *secrets, const char *accessor, const char *token,
+                           struct http_answer *answer)
+{
+	struct strv others = STRV_INIT;
+
+	if (str_equal(accessor, token)) {
+		say(answer, 500, xstrdup("Deletion of the request's authorization token is not permitted"));
+		return;
+	}
+	for (size_t i = 0; i < secrets->managers.count; i++)
+		if (!str_equal(secrets->managers.items[i], accessor))
+			strv_add(&others, secrets->managers.items[i]);
+	strv_release(&secrets->managers);
+	secrets->managers = others;
+	say(answer, 200, xstrdup("true"));
 }
 
 static void add_policy(struct cluster_secrets *secrets, const cJSON *body, struct http_answer *answer)
@@ -170,6 +199,8 @@ static void add_token(struct cluster_secrets *secrets, const cJSON *body, struct
 
 	if (strv_contains(&secrets->tokens, token))
 		say(answer, 500, xstrdup("Invalid Token: SecretID is already in use"));
+	else if (str_equal(json_string_at(json_get(body, "Policies")->child, "ID"), GLOBAL_ID))
+		add_manager(secrets, token, answer);
 	else if (!strv_contains(&secrets->policies, policy))
 		say(answer, 500, xstrdup("No such policy"));
 	else {
@@ -223,6 +254,8 @@ static void answer_acl(void *context, const struct apiserver_request *request, s
 		say(answer, 403, xstrdup("Permission denied"));
 	else if (str_equal(request->method, "PUT"))
 		write_acl(secrets, request, answer);
+	else if (str_equal(request->method, "DELETE"))
+		delete_manager(secrets, strrchr(request->path, '/') + 1, token, answer);
 	else
 		list_policies(secrets, answer);
 }

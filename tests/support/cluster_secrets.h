@@ -35,7 +35,7 @@ struct cluster_secrets {
 	/* Consul's ACLs */
 	const char *acl_refusal; /* what all of the ACL API answers, with acl_status; NULL: nothing special */
 	int acl_status;
-	bool chooses;        /* bootstrapping takes no secret (before 1.11) */
+	bool chooses;        /* bootstrapping takes no secret (before 1.15) */
 	bool bootstrapped;
 	bool reset;          /* the right index is in the leader's file */
 	struct strv managers, tokens, policies; /* secrets, secrets, names */

@@ -9,7 +9,7 @@
  *   NAME-acl-bootstrap  token       the management token; no pod mounts it
  *                       recovery    R, the recovery token of every server
  * The UUIDs exist before Consul knows them: a token is created in Consul with the UUID from the Secret, so that no
- * server restarts. Only Consul before 1.11 chooses the management token itself; it is then written to the Secret.
+ * server restarts. Only Consul before 1.15 chooses the management token itself; it is then written to the Secret.
  *
  * Consul refuses an unknown token under any default policy: with "deny" only the leader is ready until Consul knows P.
  * So ACLs are set up as soon as there is a leader, not when all servers are ready. While some servers still run without
@@ -25,7 +25,7 @@
  * Two policies, each with one token: kubectl-consul-probe (operator "read") and kubectl-consul-agent (node_prefix ""
  * write, service_prefix "" read). One of our policies that has the rules of an earlier release gets today's.
  *
- * Sources: Consul's api-docs acl, acl/policies, acl/tokens (SecretID on create from 1.5; BootstrapSecret from 1.11);
+ * Sources: Consul's api-docs acl, acl/policies, acl/tokens (SecretID on create from 1.5; BootstrapSecret from 1.15);
  * agent_master: agent/config/deprecated.go, "acl.tokens.agent_recovery" in the docs of the configuration;
  * "acl-bootstrap-reset" in the data directory of the leader (docs, "Reset the ACL system"): on 1.8.7 only the leader
  * reads it, and deletes it.
@@ -38,6 +38,7 @@
 
 #include "consul/agent/access.h"
 #include "consul/model/snapshot.h"
+#include "consul/run/progress.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 
@@ -57,13 +58,20 @@ typedef void acl_tell(void *context, const char *line);
  *
  * ERR_UNAVAILABLE: no server answers, there is no leader, or some servers still run without ACLs: try again later.
  * ERR_FORBIDDEN: RBAC on the Secrets or pods/portforward, or the user's token is unknown or lacks permissions.
- * ERR_NOT_FOUND, ERR_INVALID: the Secrets. Consul before 1.11 returns the management token only once: if this program
+ * ERR_NOT_FOUND, ERR_INVALID: the Secrets. Consul before 1.15 returns the management token only once: if this program
  * is killed before it writes the token, a reset is needed. Blocks. Afterwards access has the management token, unless
  * the user gave one or its Secret does not exist.
  */
 int acl_setup(struct kube_client *client, const struct snapshot *snapshot, struct access *access, bool *reset,
               acl_tell *tell, void *tell_context, int64_t deadline_ms, struct err *err)
     __attribute__((warn_unused_result));
+
+/*
+ * As acl_setup with reset, for data that came from a snapshot. The management token stays that of the Secret on every
+ * version of Consul, because others may have a copy of it.
+ */
+int acl_restore(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+                const struct progress *progress, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Adds agent-1.11.json to secret/NAME-acl, or updates it, so that a pod template can use it. If the Secret cannot be

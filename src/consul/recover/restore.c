@@ -136,13 +136,10 @@ static bool drop_given(struct access *access, const struct err *err)
 int restore_mend_acls(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
                       const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
-	bool reset = true;
-
 	for (;;) {
 		_cleanup_err_ struct err failure = ERR_INIT;
 
-		if (acl_setup(client, snapshot, access, &reset, progress->tell, progress->context, deadline_ms,
-		              &failure) == 0)
+		if (acl_restore(client, snapshot, access, progress, deadline_ms, &failure) == 0)
 			return 0;
 		if (drop_given(access, &failure))
 			continue;

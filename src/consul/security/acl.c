@@ -73,11 +73,12 @@ static int read_management(struct acl_setup *setup, struct err *err)
 	}
 	if (secret_text(setup->secret, KEY_TOKEN, &setup->management, err) < 0)
 		return -1;
-	if (!setup->management)
+	if (!setup->management) {
 		setup->state.management = ACL_NO;
-	else if (access_check_token(setup->management, err) < 0)
-		return err_wrap(err, "secret/%s", setup->name);
-	return 0;
+		setup->state.revives = false;
+		return 0;
+	}
+	return access_check_token(setup->management, err) < 0 ? err_wrap(err, "secret/%s", setup->name) : 0;
 }
 
 /* ----------------------------------------------------------------------------------------- the leader */
@@ -196,11 +197,11 @@ static int take_bootstrap(struct acl_setup *setup, const struct agent_call *call
 {
 	char *token = NULL;
 
-	if (acl_decode_bootstrap(buf_text(&call->answer), call->answer.len, &token, err) < 0)
+	if (acl_decode_bootstrap(buf_text(&call->answer), call->answer.len, &token, &setup->chosen_path, err) < 0)
 		return err_wrap(err, "Consul on %s", setup->leader->name);
 	setup->state.unkept = !str_equal(token, setup->management);
 	setup->state.management = ACL_YES;
-	free_secret(setup->management);
+	setup->former = setup->management;
 	setup->management = token;
 	if (!setup->state.unkept)
 		tell_bootstrapped(setup);
@@ -217,7 +218,7 @@ static bool is_lost(const struct agent_call *call)
 	return call->http_status >= 500 && !strstr(text, "No cluster leader") && !strstr(text, "legacy mode");
 }
 
-/* Consul before 1.11 ignores the body and chooses the token itself, which then must be written to the Secret. */
+/* Consul before 1.15 ignores the body and chooses the token itself. */
 static int bootstrap(struct acl_setup *setup, struct err *err)
 {
 	const struct secret_change same = { KEY_TOKEN, setup->management ? setup->management : "" };
@@ -267,6 +268,35 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 	progress_tell(&setup->progress, "ACL bootstrapping reset on the leader %s: the management token was lost",
 	              setup->leader->name);
 	setup->state.bootstrapped = false;
+	return 0;
+}
+
+/* If Consul does not take the Secret's token, such as one that is no UUID, its own is kept instead. */
+static int revive(struct acl_setup *setup, struct err *err)
+{
+	_cleanup_secret_ char *body = acl_management_body(setup->former);
+	_cleanup_agent_call_ struct agent_call add =
+	    AGENT_CALL(.method = KUBE_PUT, .path = "/v1/acl/token", .body = body);
+	_cleanup_agent_call_ struct agent_call drop = AGENT_CALL(.method = KUBE_DELETE, .path = setup->chosen_path);
+	_cleanup_err_ struct err failure = ERR_INIT;
+	enum acl_word word = ACL_WORD_FINE;
+
+	if (ask(setup, &add, "create the management token", &word, &failure) < 0) {
+		if (!strstr(buf_text(&add.answer), "Invalid Token"))
+			return err_move(err, &failure);
+		progress_tell(&setup->progress, "secret/%s gets another token: %s", setup->name, failure.message);
+		setup->state.revives = false;
+		return 0;
+	}
+	free_secret(setup->management);
+	setup->management = TAKE(setup->former);
+	setup->state.unkept = false;
+	tell_bootstrapped(setup);
+	if (ask(setup, &drop, "delete an ACL token", &word, &failure) == 0)
+		return 0;
+	if (failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	progress_tell(&setup->progress, "the unused token of that bootstrap may be left: %s", failure.message);
 	return 0;
 }
 
@@ -409,6 +439,7 @@ static int (*const steps[])(struct acl_setup *setup, struct err *err) = {
 	[ACL_STEP_ASK_MANAGEMENT] = ask_management,
 	[ACL_STEP_BOOTSTRAP] = bootstrap,
 	[ACL_STEP_RESET] = reset_bootstrap,
+	[ACL_STEP_REVIVE] = revive,
 	[ACL_STEP_KEEP] = keep,
 	[ACL_STEP_ASK_POLICIES] = ask_policies,
 	[ACL_STEP_ADD_POLICY] = add_policy,
@@ -424,39 +455,64 @@ static void setup_release(struct acl_setup *setup)
 	for (int i = 0; i < ACL_TOKENS; i++)
 		free_secret(setup->tokens[i]);
 	free_secret(setup->management);
+	free_secret(setup->former);
+	free(setup->chosen_path);
 	json_free_secret(setup->servers);
 	json_free_secret(setup->secret);
 	err_release(&setup->missing);
 	free(setup->name);
 }
 
-int acl_setup(struct kube_client *client, const struct snapshot *snapshot, struct access *access, bool *reset,
-              acl_tell *tell, void *tell_context, int64_t deadline_ms, struct err *err)
+static struct acl_setup setup_of(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+                                 const struct progress *progress, int64_t deadline_ms)
 {
-	_cleanup_(setup_release) struct acl_setup setup = {
+	return (struct acl_setup){
 		.client = client,
 		.snapshot = snapshot,
 		.access = access,
-		.progress = { .tell = tell, .context = tell_context },
+		.progress = *progress,
 		.deadline_ms = deadline_ms,
 		.name = xasprintf("%s-acl-bootstrap", snapshot->set.name),
-		.reset = reset,
-		.state = { .may_reset = *reset },
 	};
+}
+
+static int run_steps(struct acl_setup *setup, bool *reset, struct err *err)
+{
 	struct acl_step step;
 
-	if (read_server_tokens(&setup, err) < 0 || read_management(&setup, err) < 0 || find_leader(&setup, err) < 0)
+	setup->reset = reset;
+	setup->state.may_reset = *reset;
+	if (read_server_tokens(setup, err) < 0 || read_management(setup, err) < 0 || find_leader(setup, err) < 0)
 		return -1;
-	while ((step = acl_next(&setup.state)).kind != ACL_STEP_DONE) {
-		setup.which = step.which;
-		if (steps[step.kind](&setup, err) < 0)
+	while ((step = acl_next(&setup->state)).kind != ACL_STEP_DONE) {
+		setup->which = step.which;
+		if (steps[step.kind](setup, err) < 0)
 			return -1;
 	}
-	if (acl_keep_recovery(&setup, err) < 0 || update_policies(&setup, err) < 0)
+	if (acl_keep_recovery(setup, err) < 0 || update_policies(setup, err) < 0)
 		return -1;
-	if (!access->given && setup.management)
-		access_take(access, TAKE(setup.management));
+	if (!setup->access->given && setup->management)
+		access_take(setup->access, TAKE(setup->management));
 	return 0;
+}
+
+int acl_setup(struct kube_client *client, const struct snapshot *snapshot, struct access *access, bool *reset,
+              acl_tell *tell, void *tell_context, int64_t deadline_ms, struct err *err)
+{
+	const struct progress progress = { .tell = tell, .context = tell_context };
+	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, snapshot, access, &progress, deadline_ms);
+
+	return run_steps(&setup, reset, err);
+}
+
+int acl_restore(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+                const struct progress *progress, int64_t deadline_ms, struct err *err)
+{
+	bool reset = true;
+	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, snapshot, access, progress, deadline_ms);
+
+	setup.state.revives = true;
+	return run_steps(&setup, &reset, err);
 }
 
 /* ------------------------------------------------------------------------------------------- clients */
@@ -486,16 +542,11 @@ static int create_client(struct acl_setup *setup, const char *token, struct err 
 int acl_add_client(struct kube_client *client, const struct snapshot *snapshot, struct access *access, int which,
                    const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
-	struct acl_setup setup = { .client = client,
-		                   .snapshot = snapshot,
-		                   .access = access,
-		                   .progress = *progress,
-		                   .deadline_ms = deadline_ms,
-		                   .name = xasprintf("%s-acl-bootstrap", snapshot->set.name),
-		                   .which = which };
+	struct acl_setup setup = setup_of(client, snapshot, access, progress, deadline_ms);
 	enum acl_known known = ACL_NOT_ASKED;
 	int status = read_management(&setup, err);
 
+	setup.which = which;
 	if (status == 0)
 		status = find_leader(&setup, err);
 	if (status == 0)

@@ -12,6 +12,7 @@
 
 #define RESET_INDEX  "reset index: "
 #define PROBE_HEADER "X-Consul-Token:"
+#define GLOBAL_ID    "00000000-0000-0000-0000-000000000001" /* of the policy global-management, which can be renamed */
 #define AGENT_RULES  "node_prefix \"\" { policy = \"write\" }\nservice_prefix \"\" { policy = \"read\" }"
 
 static const struct {
@@ -106,18 +107,23 @@ enum acl_word acl_read(long http_status, const char *text, int64_t *ret_reset_in
 	return read_refusal(http_status, text);
 }
 
-int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, struct err *err)
+int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, char **ret_path, struct err *err)
 {
 	_cleanup_json_secret_ cJSON *json = NULL;
 	_cleanup_err_ struct err cause = ERR_INIT;
-	const char *token;
+	struct buf path = BUF_TEXT;
+	const char *token, *accessor;
 
 	/* The error shows no part of the answer. */
 	if (json_parse(text, length, &json, &cause) < 0)
 		return err_set(err, ERR_PROTOCOL, "the answer to bootstrapping is not JSON");
 	token = json_string_at(json, "SecretID");
-	if (!token || access_check_token(token, &cause) < 0)
+	accessor = json_string_at(json, "AccessorID");
+	if (!token || !accessor || access_check_token(token, &cause) < 0)
 		return err_set(err, ERR_PROTOCOL, "the answer to bootstrapping has no token");
+	buf_adds(&path, "/v1/acl/token/");
+	buf_add_url(&path, accessor);
+	*ret_path = buf_detach(&path);
 	*ret_token = xstrdup(token);
 	return 0;
 }
@@ -179,6 +185,13 @@ char *acl_token_body(int which, const char *secret)
 	return json_text_take(json_object("SecretID", json_string(secret), "Description",
 	                                  json_string(rows[which].description), "Policies",
 	                                  json_array(json_object("Name", json_string(rows[which].name), NULL)), NULL));
+}
+
+char *acl_management_body(const char *secret)
+{
+	return json_text_take(json_object("SecretID", json_string(secret), "Description",
+	                                  json_string("management token, made by kubectl-consul"), "Policies",
+	                                  json_array(json_object("ID", json_string(GLOBAL_ID), NULL)), NULL));
 }
 
 static int take_token(const char *token, const char *key, char **ret_token, struct err *err)
@@ -255,7 +268,7 @@ struct acl_step acl_next(const struct acl_state *state)
 	if (state->management != ACL_YES)
 		return next_management(state);
 	if (state->unkept)
-		return step(ACL_STEP_KEEP, 0);
+		return step(state->revives ? ACL_STEP_REVIVE : ACL_STEP_KEEP, 0);
 	if (!state->policies_asked)
 		return step(ACL_STEP_ASK_POLICIES, 0);
 	for (int i = 0; i < ACL_TOKENS; i++)

@@ -36,8 +36,8 @@ enum acl_word {
 /* Sets *ret_reset_index for BOOTSTRAPPED only. */
 enum acl_word acl_read(long http_status, const char *text, int64_t *ret_reset_index);
 
-/* The management token in the answer to bootstrapping: a new string, freed by free_secret. */
-int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, struct err *err)
+/* The management token in the answer to bootstrapping, freed by free_secret, and its path in the API: new strings. */
+int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, char **ret_path, struct err *err)
     __attribute__((warn_unused_result));
 
 /* -------------------------------------------------------------------- the tokens that servers need */
@@ -60,9 +60,10 @@ bool acl_policy_has_changed(int which);
  */
 char *acl_policy_update(int which, const char *text, size_t length, char **ret_path) __attribute__((warn_unused_result));
 
-/* Bodies of requests; new strings, the second one freed by free_secret. */
+/* Bodies of requests; new strings, those of tokens freed by free_secret. */
 char *acl_policy_body(int which) __attribute__((warn_unused_result));
 char *acl_token_body(int which, const char *secret) __attribute__((warn_unused_result));
+char *acl_management_body(const char *secret) __attribute__((warn_unused_result));
 
 /* The tokens in "agent.json" and "probe" of Secret NAME-acl; freed by free_secret. ERR_INVALID does not quote them. */
 int acl_decode_agent(const char *text, char **ret_token, struct err *err) __attribute__((warn_unused_result));
@@ -85,6 +86,7 @@ struct acl_state {
 	bool given;               /* the user gave a management token: do not bootstrap */
 	bool missing;             /* its Secret does not exist, or may not be read */
 	bool may_reset;
+	bool revives;             /* the token in the Secret is to stay, also if Consul chooses another */
 	enum acl_known management; /* Consul knows the management token */
 	bool bootstrapped;        /* Consul bootstraps only once, unless it is reset */
 	bool unkept;              /* the management token must still be written to its Secret */
@@ -97,6 +99,7 @@ enum acl_step_kind {
 	ACL_STEP_ASK_MANAGEMENT,
 	ACL_STEP_BOOTSTRAP,
 	ACL_STEP_RESET,
+	ACL_STEP_REVIVE, /* create the Secret's token with the one that Consul chose, and delete that */
 	ACL_STEP_KEEP, /* write the management token to its Secret, before any other step can fail */
 	ACL_STEP_ASK_POLICIES,
 	ACL_STEP_ADD_POLICY,
@@ -130,8 +133,10 @@ struct acl_setup {
 	char *name;         /* NAME-acl-bootstrap */
 	cJSON *secret;      /* that Secret */
 	struct err missing; /* why there is none */
-	char *management;   /* secret, as below */
+	char *management;   /* secret, as the next two */
+	char *former;       /* what the Secret has, if Consul chose another */
 	char *tokens[ACL_TOKENS];
+	char *chosen_path; /* of the token that bootstrapping made */
 	int64_t reset_index;
 	int resets;
 	bool *reset; /* of acl_setup; NULL: it is not bootstrapped */

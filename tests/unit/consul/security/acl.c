@@ -148,7 +148,7 @@ Test(acl, existing_objects_are_not_created_again)
 
 Test(acl, a_killed_run_is_continued)
 {
-	/* Before 1.11: bootstrap, Secret, two policies, two tokens; else all but the Secret. */
+	/* Before 1.15: bootstrap, Secret, two policies, two tokens; else all but the Secret. */
 	for (int i = 1; i <= 6 * 4; i++) {
 		struct fixture fixture;
 		struct cluster_secrets how = { .chooses = i & 1, .fail_after = i & 2, .fail_at = (i - 1) / 4 + 1 };
@@ -203,6 +203,70 @@ Test(acl, a_reset_needs_a_lost_token_and_is_done_on_the_leader)
 	cr_expect(str_starts_with(buf_text(&fixture.told),
 	                          "ACL bootstrapping reset on the leader consul-0: the management token was lost\n"));
 	stop(&fixture);
+}
+
+/* The snapshot is of another cluster, whose management token is USERS. */
+static void start_restored(struct fixture *fixture, const struct cluster_secrets *how)
+{
+	start(fixture, how);
+	fixture->secrets.bootstrapped = true;
+	strv_add(&fixture->secrets.managers, USERS);
+}
+
+static int run_restore(struct fixture *fixture)
+{
+	const struct progress progress = { .tell = take_line, .context = fixture };
+
+	err_release(&fixture->scene.err);
+	return acl_restore(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, &progress,
+	                   clock_monotonic_ms() + TELL_LONG_MS, &fixture->scene.err);
+}
+
+Test(acl, after_a_restore_the_secrets_token_stays)
+{
+	for (int chooses = 0; chooses <= 1; chooses++) {
+		struct fixture fixture;
+
+		start_restored(&fixture, &(struct cluster_secrets){ .chooses = chooses });
+		cr_assert_eq(run_restore(&fixture), 0, "%s", fixture.scene.err.message);
+		expect_complete(&fixture);
+		cr_expect_str_eq(fixture.access.found, MANAGER);
+		cr_expect(strv_contains(&fixture.secrets.managers, USERS));
+		cr_expect_eq(fixture.secrets.managers.count, 2, "no other management token is left");
+		stop(&fixture);
+	}
+}
+
+Test(acl, it_stays_if_any_write_fails)
+{
+	/* A refused bootstrap, one after the reset, the Secret's token, two policies, two tokens. */
+	for (int i = 0; i < 7 * 2; i++) {
+		struct fixture fixture;
+
+		start_restored(&fixture,
+		               &(struct cluster_secrets){ .chooses = true, .fail_after = i & 1, .fail_at = i / 2 + 1 });
+		cr_expect_eq(run_restore(&fixture), -1, "case %d", i);
+		cr_assert_eq(run_restore(&fixture), 0, "case %d: %s", i, fixture.scene.err.message);
+		expect_complete(&fixture);
+		cr_expect_str_eq(fixture.access.found, MANAGER, "case %d", i);
+		stop(&fixture);
+	}
+}
+
+Test(acl, a_secret_without_a_usable_token_gets_that_of_consul)
+{
+	static const char *const tokens[] = { "no-uuid", NULL };
+
+	for (size_t i = 0; i < ARRAY_SIZE(tokens); i++) {
+		struct fixture fixture;
+
+		start_restored(&fixture, &(struct cluster_secrets){ .chooses = true });
+		cluster_secrets_put(&fixture.secrets, "consul-acl-bootstrap", "token", tokens[i]);
+		cr_assert_eq(run_restore(&fixture), 0, "%s", fixture.scene.err.message);
+		expect_complete(&fixture);
+		cr_expect(!tokens[i] || strstr(buf_text(&fixture.told), "consul-acl-bootstrap gets another token: "));
+		stop(&fixture);
+	}
 }
 
 Test(acl, a_reset_works_if_only_the_servers_tokens_are_known)
