@@ -330,13 +330,27 @@ void rules_done(struct rules *rules)
 		rules_violation(rules, "9 wishes", "it says it is done, but %s", missing);
 }
 
-/* With OrderedReady no pod is created before the one below is ready, which needs a leader. */
+static bool is_above_one_without_leader(const struct model *model, int ordinal)
+{
+	for (int below = 0; below < ordinal; below++)
+		if (wanted(model, below) && model->servers[below].agent.up && !model->servers[below].pod.ready)
+			return true;
+	return false;
+}
+
+/*
+ * With OrderedReady no pod is created before the one below is ready, which needs a leader. A pod of a bad template runs
+ * only when it is created again.
+ */
 static bool may_run(const struct model *model, int ordinal)
 {
 	const struct server_truth *server = &model->servers[ordinal];
 
 	if (server->agent.up)
 		return true;
+	if (model->traits.ordered && server->pod.revision == model->set.flawed_revision &&
+	    is_above_one_without_leader(model, ordinal))
+		return false;
 	return wanted(model, ordinal) && server->trouble != TROUBLE_CORRUPT &&
 	       (!model->traits.ordered || server->pod.phase != PHASE_NONE);
 }
