@@ -181,6 +181,9 @@ bool place_has_lost(const struct place *place, const struct server *other);
 /* It started long enough ago: what it has not told the other servers yet, it will not tell by itself. */
 bool place_has_settled(const struct diagnosis *diagnosis, const struct place *place);
 
+/* With OrderedReady Kubernetes creates a pod only when all before it are ready: the first that is not, or NULL. */
+struct place *place_waits_for(const struct diagnosis *diagnosis, const struct place *place);
+
 /* The raft peer, in the set that counts, of a member: by id, else by address; NULL when it has none. */
 const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, const struct member *member);
 

@@ -57,23 +57,6 @@ static struct finding *add_alike(struct diagnosis *diagnosis, const char *kind,
 
 /* -------------------------------------------------------------------------------- pods that do not exist */
 
-/* With OrderedReady Kubernetes creates a pod only when all before it are ready: the first that is not, or NULL. */
-static struct place *waits_for(struct diagnosis *diagnosis, const struct place *place)
-{
-	const struct kube_statefulset *other = place->server->other;
-
-	if (str_equal(snapshot_set_of(diagnosis->snapshot, place->server)->pod_management, "Parallel"))
-		return NULL;
-	FOR_EACH_PLACE (before, diagnosis) {
-		if (before == place)
-			break;
-		if (before->wanted && before->server->other == other && (other || before->server->ordinal >= 0) &&
-		    (!before->server->has_pod || !before->server->pod.ready))
-			return before;
-	}
-	return NULL;
-}
-
 static void check_missing(struct diagnosis *diagnosis)
 {
 	const struct kube_statefulset *set = &diagnosis->snapshot->set;
@@ -81,7 +64,7 @@ static void check_missing(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && !place->server->has_pod && !waits_for(diagnosis, place))
+		if (place->wanted && !place->server->has_pod && !place_waits_for(diagnosis, place))
 			group_add(&group, place);
 	if (group.count == 0)
 		return;
@@ -107,7 +90,7 @@ static void check_waiting(struct diagnosis *diagnosis)
 	FOR_EACH_PLACE (place, diagnosis) {
 		if (!place->wanted || place->server->has_pod || place->explained)
 			continue;
-		first = first ? first : waits_for(diagnosis, place);
+		first = first ? first : place_waits_for(diagnosis, place);
 		group_add(&group, place);
 	}
 	if (!first)

@@ -159,6 +159,22 @@ bool place_has_settled(const struct diagnosis *diagnosis, const struct place *pl
 	return started_at > 0 && diagnosis->snapshot->taken_at - started_at >= JOIN_S;
 }
 
+struct place *place_waits_for(const struct diagnosis *diagnosis, const struct place *place)
+{
+	const struct kube_statefulset *other = place->server->other;
+
+	if (str_equal(snapshot_set_of(diagnosis->snapshot, place->server)->pod_management, "Parallel"))
+		return NULL;
+	FOR_EACH_PLACE (before, diagnosis) {
+		if (before == place)
+			break;
+		if (before->wanted && before->server->other == other && (other || before->server->ordinal >= 0) &&
+		    (!before->server->has_pod || !before->server->pod.ready))
+			return before;
+	}
+	return NULL;
+}
+
 bool diagnosis_has_quorum(const struct diagnosis *diagnosis)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;

@@ -99,8 +99,13 @@ bool plan_refuse(struct planning *planning, enum rule rule, bool may_pass, const
 
 bool plan_wait_for(struct planning *planning, const struct place *place)
 {
+	const struct place *before =
+	    place->wanted && !place->server->has_pod ? place_waits_for(&planning->diagnosis, place) : NULL;
 	struct waiting waiting = WAITING_INIT;
 
+	if (before)
+		return plan_wait(planning, place, "%s: Kubernetes will create its pod when %s is ready (OrderedReady)",
+		                 place->server->name, before->server->name);
 	waiting_explain(place->server, place->peer != NULL, place->peer && place->peer->voter, &waiting);
 	if (waiting.broken && place->wanted) {
 		plan_refuse(planning, RULE_ONE_CHANGE, true, place, "%s is not healthy: %s", place->server->name,

@@ -567,6 +567,19 @@ Test(plan_rollout, with_ordered_ready_the_lowest_blocked_pod_is_replaced_first)
 	plan_expect(&snapshot, ROLLOUT, "wait consul-2: consul-2: its pod does not exist yet (events)");
 }
 
+Test(plan_rollout, with_ordered_ready_the_wait_for_a_pod_names_the_one_in_its_way)
+{
+	struct snapshot snapshot;
+
+	init(&snapshot, 3);
+	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
+	sample_lose_pod(&snapshot, 2);
+	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: its pod does not exist yet (events)");
+	snapshot.servers[1].pod.ready = false;
+	plan_expect(&snapshot, ROLLOUT,
+	            "wait consul-2: consul-2: Kubernetes will create its pod when consul-1 is ready (OrderedReady)");
+}
+
 /* A user has scaled down with kubectl: Kubernetes does that when all remaining pods are ready. */
 Test(plan_rollout, with_ordered_ready_a_blocked_pod_is_replaced_before_others_are_stopped)
 {
