@@ -79,7 +79,7 @@ static int carry_out(struct story *story, const struct recovery_act_options *opt
 		model_advance(&story->model, SECONDS(random_between(&story->model.random, 1, 60)));
 	}
 	status = recovery_act(&story->world, options, recovery, &begun, err);
-	if (begun && options->recovery.force)
+	if (begun && story->rules.wish.forced)
 		keep_away(&story->model, recovery);
 	if (status < 0)
 		return -1;
@@ -102,6 +102,13 @@ static void go_on(struct story *story)
 		faults_last_until(model, model->now + MINUTES(1) * model->set.replicas);
 }
 
+/* A server has missed the leader's peers, and the quorum needs it: recover says that --force restarts it. */
+static bool is_told_to_restart(const struct story *story, const struct recovery *recovery)
+{
+	return recovery->kind == RECOVERY_REFUSED && recovery->forceable && story_is_calm(story) &&
+	       raft_leader(&story->model) >= 0;
+}
+
 static int run(struct story *story, const struct goal *goal, struct err *err)
 {
 	struct recovery_act_options options = { .recovery = { .force = story->rules.wish.forced },
@@ -115,6 +122,12 @@ static int run(struct story *story, const struct goal *goal, struct err *err)
 	story->sim.hides_claims = story->model.traits.claims_hidden;
 	story->sim.has_acls = story->model.traits.has_acls;
 	status = recovery_look(&story->world, &options, &look, err);
+	if (status == 0 && is_told_to_restart(story, &look.recovery)) {
+		trace(&story->model, "the user adds --force, as recover says");
+		options.recovery.force = true;
+		recovery_look_release(&look);
+		status = recovery_look(&story->world, &options, &look, err);
+	}
 	if (status == 0)
 		status = carry_out(story, &options, &look.recovery, err);
 	story->sim.hides_claims = story->sim.has_acls = false;
