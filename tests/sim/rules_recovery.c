@@ -343,6 +343,30 @@ static bool has_unknown_log(const struct model *model)
 	return running > 1 && refusing > 0;
 }
 
+static bool share_an_address(const struct raft_config *a, const struct raft_config *b)
+{
+	for (int i = 0; i < a->count; i++)
+		for (int k = 0; k < b->count; k++)
+			if (a->peers[i].ip == b->peers[k].ip)
+				return true;
+	return false;
+}
+
+/* Without a token a server tells only the addresses of its peers, and an old claim has old ones. */
+static bool look_split_without_token(const struct model *model)
+{
+	for (int i = 0; i < ORDINALS; i++) {
+		for (int k = 0; k < ORDINALS; k++) {
+			const struct server_truth *a = &model->servers[i], *b = &model->servers[k];
+
+			if (a->agent.up && has_data(a) && refuses_token(model, i) && b->agent.up && has_data(b) &&
+			    !share_an_address(&a->claim.data.config, &b->claim.data.config))
+				return true;
+		}
+	}
+	return false;
+}
+
 bool rules_look_split(const struct model *model)
 {
 	for (int i = 0; i < ORDINALS; i++) {
@@ -370,6 +394,8 @@ const char *rules_against_recovery(const struct rules *rules, bool force)
 		return "there is a leader";
 	if (rules_is_split(rules) || rules_look_split(model))
 		return "there are two clusters";
+	if (look_split_without_token(model))
+		return "without a token they look like two clusters";
 	if (model->traits.no_shell)
 		return "nothing can be done by exec";
 	if (model->traits.home == HOME_CONTAINER)

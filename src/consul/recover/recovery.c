@@ -131,6 +131,12 @@ static bool refuse_two_clusters(struct recovering *recovering)
 			one = side_of(snapshot, a);
 			other = side_of(snapshot, b);
 			recovering->recovery->hint = xstrdup("how to choose one: kubectl consul explain CON403");
+			if (!a->view.self_known || !b->view.self_known)
+				return recovery_refuse(
+				    recovering, false, ERR_REFUSED,
+				    "there may be two clusters: the raft peers of %s and those of %s have "
+				    "no address in common, and without a token their ids are unknown",
+				    one, other);
 			return recovery_refuse(
 			    recovering, false, ERR_REFUSED,
 			    "there are two clusters: the raft peers of %s and those of %s have nothing in common", one,

@@ -69,6 +69,26 @@ Test(recovery_status, two_logs_cannot_be_compared)
 	recovery_scene_end(&scene);
 }
 
+/* consul-1 may have a claim from before the pods got new addresses. */
+Test(recovery_status, other_addresses_do_not_prove_two_clusters)
+{
+	struct recovery_scene scene;
+	struct strv *addresses;
+
+	begin(&scene, 5, 2, 1);
+	addresses = &scene.snapshot.servers[1].view.status.peers;
+	for (size_t i = 0; i < addresses->count; i++)
+		replace_string(&addresses->items[i], xasprintf("10.9.0.%zu:8300", i));
+	replace_string(&scene.remains[1].node_id, xstrdup("id-9"));
+	recovery_take_status(&scene.snapshot, scene.remains);
+	free(recovery_scene_judge(&scene));
+	cr_expect_not(scene.recovery.forceable);
+	recovery_scene_text(&scene,
+	                    "there may be two clusters: the raft peers of consul-0 and those of consul-1 have no "
+	                    "address in common, and without a token their ids are unknown");
+	recovery_scene_end(&scene);
+}
+
 Test(recovery_status, two_equal_logs_do_not_outvote_an_unknown_one)
 {
 	struct recovery_scene scene;
