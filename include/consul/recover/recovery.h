@@ -21,7 +21,8 @@
  *   - broken: Consul stops during its start, and says that it cannot use the data (consul/cluster/remains.h)
  *   - gone: its claim does not exist, or is too young
  *   - stranger: it has data of another cluster, or is in no peer set of this one
- * A server that was scaled away may return if its claim exists: by scaling up.
+ * A server that was scaled away may return if its claim exists: by scaling up. If nothing shows that it still votes, its
+ * claim is only named; but after a restart of the best server nothing can show that, and the recovery needs force.
  */
 #ifndef CONSUL_RECOVERY_H
 #define CONSUL_RECOVERY_H

@@ -25,6 +25,7 @@ struct recovering {
 	int64_t heard_at;           /* of consul/model/claim_age.h */
 	int64_t led_voters;         /* the live voters, if they are a quorum with a leader; else 0 */
 	bool may_pass;              /* a server is starting or stopping, or did not answer */
+	struct strv scaled_away;    /* servers that have a claim and no row: nothing shows that they still vote */
 	struct strv objections;     /* what --force ignores */
 	struct strv doubts;         /* no reasons to refuse, but the user should know them */
 	struct strv hints;
@@ -37,6 +38,9 @@ bool recovery_is_broken(const struct recovering *recovering, const struct server
 
 /* Finds the server with the newest data, and since when there is no leader. */
 void recovery_choose_best(struct recovering *recovering);
+
+/* The best server has had no leader since its start, or does not tell: it cannot say what was committed. */
+bool recovery_may_have_restarted(const struct recovering *recovering);
 
 /* Adds a row for each server of the snapshot. */
 void recovery_judge_places(struct recovering *recovering);
@@ -102,6 +106,9 @@ void recovery_hint_none(struct recovering *recovering);
 void recovery_hint_wait(struct recovering *recovering);
 
 void recovery_hint_broken(struct recovering *recovering, const struct recovery_server *row);
+
+/* The command that starts the servers that were scaled away and may have data. */
+void recovery_hint_scale_back(struct recovering *recovering);
 
 /* What to do about a server that may return. */
 void recovery_hint_return(struct recovering *recovering, const struct recovery_server *row);

@@ -297,6 +297,26 @@ static void object_to_haste(struct recovering *recovering)
 	}
 }
 
+/*
+ * A server whose removal from raft was never committed may have led after it. A restart erases the signs of that: the
+ * commit index, and the members in gossip.
+ */
+static void object_to_scaled_away(struct recovering *recovering)
+{
+	const struct strv *servers = &recovering->scaled_away;
+	_cleanup_free_ char *names = NULL;
+
+	if (servers->count == 0 || !recovery_may_have_restarted(recovering))
+		return;
+	names = list_names(servers);
+	object(recovering, "cannot tell whether the %s of %s (scaled away) %s newer data, because %s %s",
+	       servers->count == 1 ? "claim" : "claims", names, servers->count == 1 ? "has" : "have",
+	       recovering->best->name,
+	       recovering->peers->self_known ? "has restarted since it had a leader"
+	                                     : "does not tell without a token what was committed");
+	recovery_hint_scale_back(recovering);
+}
+
 /* The same ids with the same votes. */
 static bool same_peers(const struct view *a, const struct view *b)
 {
@@ -482,6 +502,7 @@ static void plan(struct recovering *recovering, bool force)
 	if (refuse_to_erase(recovering) || refuse_unwritable(recovering) || recovery_refuse_second_leader(recovering))
 		return;
 	object_to_haste(recovering);
+	object_to_scaled_away(recovering);
 	for (size_t i = 0; i < recovery->count; i++)
 		object_to_row(recovering, &recovery->servers[i]);
 	decide(recovering, force);
@@ -493,6 +514,7 @@ void recovery_plan(const struct snapshot *snapshot, const struct remains *remain
 	struct recovering recovering = { .snapshot = snapshot, .remains = remains, .recovery = ret_recovery };
 
 	plan(&recovering, options->force);
+	strv_release(&recovering.scaled_away);
 	strv_release(&recovering.objections);
 	strv_release(&recovering.doubts);
 	strv_release(&recovering.hints);

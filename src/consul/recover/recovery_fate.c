@@ -112,6 +112,14 @@ void recovery_choose_best(struct recovering *recovering)
 	recovering->heard_at = claim_age_heard_at(snapshot);
 }
 
+/* Raft also counts a vote that it grants as contact, but only a leader raises the commit index. */
+bool recovery_may_have_restarted(const struct recovering *recovering)
+{
+	const struct view *view = recovering->peers;
+
+	return view && (!view->self_known || view->self.commit_index == 0 || view->self.last_contact_ms < 0);
+}
+
 /* ---------------------------------------------------------------------------------------------- claims */
 
 /*

@@ -147,6 +147,8 @@ static size_t add_leftover_claims(struct recovering *recovering, bool must_be)
 			    &recovering->doubts,
 			    "%s was scaled away, but its claim %s exists: if it has a voter's data, that data is lost",
 			    name, snapshot->claims[i].name);
+			if (!strv_contains(&recovering->scaled_away, name))
+				strv_add(&recovering->scaled_away, name);
 			continue;
 		}
 		row = recovery_add(recovering, FATE_RETURNS, name);

@@ -49,11 +49,13 @@ void recovery_hint_none(struct recovering *recovering)
 		                                        set);
 }
 
-/* Starts all servers that were scaled away and may have data. New string. */
-static char *scale_back(const struct recovering *recovering)
+void recovery_hint_scale_back(struct recovering *recovering)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
+	_cleanup_free_ char *command = NULL;
 
+	for (size_t i = 0; recovery_may_have_restarted(recovering) && i < recovering->scaled_away.count; i++)
+		strv_add(&pods, recovering->scaled_away.items[i]);
 	for (size_t i = 0; i < recovering->recovery->count; i++) {
 		const struct recovery_server *row = &recovering->recovery->servers[i];
 
@@ -61,7 +63,8 @@ static char *scale_back(const struct recovering *recovering)
 		    (row->fate == FATE_REMAINS && !snapshot_wants(recovering->snapshot, row->server)))
 			strv_add(&pods, row->name);
 	}
-	return remedy_scale_back(recovering->snapshot, &pods);
+	command = remedy_scale_back(recovering->snapshot, &pods);
+	add_hint(recovering, xasprintf("start the servers that were scaled away: %s", command));
 }
 
 /* The permission that is missing to list claims. */
@@ -128,11 +131,10 @@ void recovery_hint_return(struct recovering *recovering, const struct recovery_s
 {
 	const struct snapshot *snapshot = recovering->snapshot;
 	_cleanup_free_ char *name = shell_word(row->name);
-	_cleanup_free_ char *command = scale_back(recovering);
 
 	hint_claims(recovering);
 	if (snapshot_set_of_name(snapshot, row->name) && !snapshot_wants_name(snapshot, row->name))
-		add_hint(recovering, xasprintf("start the servers that were scaled away: %s", command));
+		recovery_hint_scale_back(recovering);
 	else if (row->server && is_stuck(row->server))
 		add_hint(recovering, where_text(snapshot_where(recovering->snapshot),
 		                                "details: kubectl describe pod %s {namespace}", name));

@@ -65,6 +65,53 @@ Test(recovery_claims, old_claims_do_not_count)
 	recovery_scene_end(&scene);
 }
 
+/* consul-3 may have led after a removal that was never committed. Each sign of a restart is enough. */
+Test(recovery_claims, after_a_restart_old_claims_need_force)
+{
+	for (int i = 0; i < 4; i++) {
+		const bool has_voted = i & 1, is_forced = i & 2;
+		struct recovery_scene scene;
+
+		recovery_scene_begin(&scene, 3);
+		recovery_scene_empty(&scene, 1);
+		recovery_scene_empty(&scene, 2);
+		recovery_scene_forget(&scene);
+		sample_add_claim(&scene.snapshot, "data-consul-3", 8640000);
+		sample_add_claim(&scene.snapshot, "data-consul-4", 8640000);
+		if (has_voted)
+			scene.snapshot.servers[0].view.self.commit_index = 0;
+		else
+			scene.snapshot.servers[0].view.self.last_contact_ms = -1;
+		scene.options.force = is_forced;
+		free(recovery_scene_judge(&scene));
+		if (is_forced) {
+			cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
+			cr_expect(recovery_scene_is_noted(&scene, "--force ignores this: cannot tell whether the"));
+		} else {
+			recovery_scene_text(&scene, "cannot tell whether the claims of consul-3 and consul-4 (scaled "
+			                            "away) have newer data, because consul-0 has restarted since*");
+			cr_expect(scene.recovery.forceable);
+			cr_expect(strstr(scene.recovery.hint, "--replicas=5"), "%s", scene.recovery.hint);
+		}
+		recovery_scene_end(&scene);
+	}
+}
+
+Test(recovery_claims, a_restart_without_old_claims_needs_no_force)
+{
+	struct recovery_scene scene;
+
+	recovery_scene_begin(&scene, 3);
+	recovery_scene_empty(&scene, 1);
+	recovery_scene_empty(&scene, 2);
+	recovery_scene_forget(&scene);
+	scene.snapshot.servers[0].view.self.commit_index = 0;
+	scene.snapshot.servers[0].view.self.last_contact_ms = -1;
+	free(recovery_scene_judge(&scene));
+	cr_expect_eq(scene.recovery.kind, RECOVERY_GO, "%s", scene.recovery.text);
+	recovery_scene_end(&scene);
+}
+
 /* Scaled from 3 to 2. Unless its removal is committed, consul-2 may still be a voter, and have newer data. */
 Test(recovery_claims, a_removal_that_may_not_be_committed)
 {
