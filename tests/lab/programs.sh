@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Where Kubernetes, containerd and Consul come from. The tests need the versions that build.sh
-# compiles. With LAB_PACKAGES=1, which the demo sets, a package stands in for each of them that
-# is not compiled yet. A compiled program in the cache always goes first.
+# Where Kubernetes, containerd and Consul come from. LAB_COMPILE says which of them build.sh must
+# compile: none, consul or all. Packages stand in for the others. A compiled program in the cache
+# always goes first.
 
 programs_conda() { type -P micromamba || type -P mamba || type -P conda; }
 
@@ -16,40 +16,37 @@ programs_kubernetes() {
 
 programs_daemons() { realpath -m "${LAB_KUBERNETES:-$(programs_kubernetes)}"; } # what `up` starts
 
-programs_are_compiled() { [[ -d $CONTAINERD_BIN && -d $KUBERNETES_BIN && -d $CONSUL_BIN ]]; }
+programs_daemons_are_compiled() { [[ -d $CONTAINERD_BIN && -d $KUBERNETES_BIN ]]; }
 
 # The Go modules that the next start will compile, one in each line.
 programs_to_compile() {
-  if [[ -z ${LAB_PACKAGES:-} ]]; then
+  if [[ $LAB_COMPILE == all ]]; then
     [[ -d $CONTAINERD_BIN ]] || echo containerd
     [[ -d $KUBERNETES_BIN ]] || echo kubernetes
-    [[ -d $CONSUL_BIN ]] || echo consul
   elif [[ ! -d $(programs_kubernetes) ]] && ! programs_conda >/dev/null; then
     echo kubernetes
   fi
+  [[ $LAB_COMPILE == none || -d $CONSUL_BIN ]] || echo consul
 }
 
 programs_fill_cache() {
   local modules module
   mapfile -t modules < <(programs_to_compile)
+  [[ $LAB_COMPILE == all || ${modules[0]:-} != kubernetes ]] ||
+    step "with micromamba, mamba or conda on PATH, Kubernetes need not be compiled"
   build_fetch_modules "${modules[@]}"
   deps_runtime
   deps_old_consul
-  if [[ -n ${LAB_PACKAGES:-} ]]; then
-    [[ -d $CONTAINERD_BIN ]] || deps_unpack "$CONTAINERD_PACKAGE" containerd/trixie
-    [[ -d $(programs_kubernetes) ]] || programs_fetch_kubernetes || modules=(kubernetes)
-  fi
   for module in "${modules[@]}"; do "build_$module"; done
+  [[ -d $CONTAINERD_BIN ]] || deps_unpack "$CONTAINERD_PACKAGE" containerd/trixie
+  [[ -d $(programs_kubernetes) ]] || programs_fetch_kubernetes || build_kubernetes
 }
 
 # The programs need only the C library, so they are taken out of conda's environment. The
 # user's own environments and package cache stay as they are.
 programs_fetch_kubernetes() {
   local conda work log=$LAB_CACHE/conda.log
-  if ! conda=$(programs_conda); then
-    step "with micromamba, mamba or conda on PATH, Kubernetes need not be compiled"
-    return 1
-  fi
+  conda=$(programs_conda) || return 1
   step "fetching Kubernetes $KUBERNETES_PACKAGE_VERSION from conda-forge, with ${conda##*/}"
   mkdir -p "${KUBERNETES_PACKAGE%/*}"
   work=$(mktemp -d "$KUBERNETES_PACKAGE.XXXXXX") || return 1
@@ -67,10 +64,10 @@ programs_fetch_kubernetes() {
 programs_consuls() {
   local binary=${LAB_CONSUL:-} own='' version
   local -a others=("$CONSUL_OLD_VERSION $CONSUL_OLD_ROOT/usr/bin/consul")
-  if [[ -z ${LAB_PACKAGES:-} || -d $CONSUL_BIN ]]; then
+  if [[ $LAB_COMPILE != none || -d $CONSUL_BIN ]]; then
     others=("$CONSUL_VERSION $CONSUL_BIN/consul" "${others[@]}")
   fi
-  [[ -n $binary || -z ${LAB_PACKAGES:-} ]] || binary=$(programs_consul_on_path "${others[0]%% *}") || true
+  [[ -n $binary || $LAB_COMPILE != none ]] || binary=$(programs_consul_on_path "${others[0]%% *}") || true
   if [[ -n $binary ]]; then
     own=$(programs_consul_version "$binary") || return 1
     echo "$own $(readlink -f "$binary")"
