@@ -1,4 +1,4 @@
-# kubectl-consul. `make` builds, `make test` shows that it works, `make demo` lets you try it.
+# kubectl-consul. `make` builds, `make test` shows that it works, `make demo` lets you try it; `make help` lists more.
 #
 #   variables   VARIANT=release|debug|asan|fuzz|static  PLATFORM=linux-amd64|… (static)  CC=gcc|clang  V=1  WERROR=1  PREFIX DESTDIR
 #   objects     build/<variant>/…, so that variants live side by side
@@ -25,6 +25,36 @@ PLATFORMS := linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 .SUFFIXES:
 .PHONY: default all test test-all check unit cli sim mutants krew e2e asan lint fuzz bench lab-up lab-down demo steady \
         static dist dist-check deb deb-check release release-check man install uninstall clean compdb
+
+define HELP
+Build
+  make              the program: build/release/kubectl-consul
+  make deps         install the libraries that it needs
+  make install      install it with its man pages; PREFIX=/usr/local
+  make demo         start Kubernetes on this machine, and deploy Consul in it
+  make lab-down     stop that cluster, and delete its data
+Test
+  make test         before a commit: the quick tests, and a tour on a cluster
+  make unit, cli    one kind of them; ONLY='scale/*' chooses tests
+  make check        all tests that need no cluster
+  make e2e          tests on a cluster; FILES=tests/e2e/scale.sh, E2E_LONG=1
+  make lint         format, clang-tidy, cppcheck, shellcheck, layers
+  make asan         tests with AddressSanitizer and UBSan
+  make sim          plans against random faults; SEEDS=3000, or one: SEED=7
+  make screens      write the manual's blocks that show the program's output
+  make bench        measure speed and memory; needs an idle machine
+  make test-all     every test, before a release; takes hours
+Package
+  make krew-install build an archive, and install it with your krew
+  make deb          a Debian package, in build/deb
+  make release      all that a release publishes
+More: src/manual/development.md
+endef
+
+.PHONY: help
+help: export HELP := $(HELP)
+help:
+	@echo "$$HELP"
 
 # ------------------------------------------------------------------------------------------- flags
 
@@ -55,11 +85,14 @@ WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversio
                  -Wmissing-prototypes -Wwrite-strings -Wcast-qual -Wpointer-arith -Wundef -Wvla -Wswitch-enum \
                  -Wimplicit-fallthrough -Wnull-dereference -fno-common
 HARDENING     := -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong $(SYSTEM_HARDEN) -fPIE
-CPPFLAGS      += -Iinclude -D_GNU_SOURCE $(PKG_CFLAGS)
-STD           := -std=c11 $(WARNINGS) $(if $(WERROR),-Werror) -g
+DEFINES       := -Iinclude -D_GNU_SOURCE
+CPPFLAGS      += $(DEFINES) $(PKG_CFLAGS)
+STD           := -std=c11 $(WARNINGS) -g
+TEST_INCLUDES := -Isrc -Itests
 
 ifeq ($(VARIANT),release)
 OPTIMIZE      := -O2 $(HARDENING)
+TEST_OPTIMIZE := -O0 -U_FORTIFY_SOURCE
 LINK          := $(LINK_RELEASE)
 else ifeq ($(VARIANT),debug)
 OPTIMIZE      := -O0
@@ -94,7 +127,8 @@ endif
 
 # ccache, where it is installed, compiles the same text once for all clones: no path of this one is in the objects.
 CCACHE        := $(shell command -v ccache)
-COMPILE        = $(CCACHE) $(CC) $(STD) $(OPTIMIZE) $(CPPFLAGS) $(CFLAGS) -ffile-prefix-map=$(CURDIR)=. -MMD -MP
+COMPILE        = $(CCACHE) $(CC) $(STD) $(if $(WERROR),-Werror) $(OPTIMIZE) $(CPPFLAGS) $(CFLAGS) \
+                 -ffile-prefix-map=$(CURDIR)=. -MMD -MP
 
 # ----------------------------------------------------------------------------- program, by layers
 # One archive for each layer: what links against a layer cannot use one above it.
@@ -132,13 +166,13 @@ $(BUILD)/manual.c: src/manual src/manual/pages.awk $(PAGES)
 	$(Q)mkdir -p $(@D)
 	$(Q)awk -f src/manual/pages.awk $(PAGES) > $@
 
-$(BUILD)/manual.o: $(BUILD)/manual.c
+$(BUILD)/manual.o: $(BUILD)/manual.c $(BUILD)/flags
 	$(call say,CC,$<)
 	$(Q)$(COMPILE) -c -o $@ $<
 
 $(call lib,cmd): $(BUILD)/manual.o
 
-$(BUILD)/%.o: %.c Makefile
+$(BUILD)/%.o: %.c $(BUILD)/flags
 	$(call say,CC,$<)
 	$(Q)mkdir -p $(@D)
 	$(Q)$(COMPILE) -c -o $@ $<
@@ -148,10 +182,14 @@ VERSIONED     := $(addprefix $(BUILD)/,src/man.o src/cmd/version.o src/kube/rest
 $(VERSIONED): CPPFLAGS += -DKUBECTL_CONSUL_VERSION='"$(VERSION)"'
 $(VERSIONED): $(BUILD)/version
 
+# Files that change only with their TEXT. The flags are those that this file sets: with the caller's CC or CFLAGS among
+# them, `sudo make install` would compile everything again.
 .PHONY: always
-$(BUILD)/version: always
+$(BUILD)/version: TEXT := $(VERSION)
+$(BUILD)/flags: TEXT := $(STD) $(OPTIMIZE) $(DEFINES) $(TEST_OPTIMIZE) $(TEST_INCLUDES) $(LINK) $(LIBRARIES)
+$(BUILD)/version $(BUILD)/flags: always
 	$(Q)mkdir -p $(@D)
-	$(Q)echo $(VERSION) | cmp -s - $@ || echo $(VERSION) > $@
+	$(Q)echo '$(TEXT)' | cmp -s - $@ || echo '$(TEXT)' > $@
 
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)
 
@@ -160,8 +198,11 @@ $(BUILD)/version: always
 # that lie beside the sources.
 
 SUPPORT       := $(call lib,support)
-$(BUILD)/tests/%.o: CPPFLAGS += -Isrc -Itests
+$(BUILD)/tests/%.o: CPPFLAGS += $(TEST_INCLUDES)
 TEST_LIBS     := -lcriterion $(LIBS) -lssl -lcrypto -lpthread
+
+# Test cases run once, so optimizing them takes longer than it saves. The simulation and the scripted servers compute more.
+$(foreach kind,unit cli kubectl,$(BUILD)/tests/$(kind)/%.o): OPTIMIZE += $(TEST_OPTIMIZE)
 
 $(patsubst %.c,$(BUILD)/%.o,$(shell find tests/unit tests/cli tests/support -name '*.c')): | deps-test
 
@@ -239,22 +280,39 @@ mutants: $(BUILD)/sim
 JOBS           = --no-print-directory $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell expr $$(getconf _NPROCESSORS_ONLN) + 1) $(WHOLE))
 WHOLE         := $(if $(filter output-sync,$(.FEATURES)),-Otarget)
 
-# What every change must pass. It installs what is missing, and says what this machine cannot run.
-# A failure does not keep the rest from running.
+# Runs steps, also after a failure, and ends with a line for each: see tests/run. Tests on a cluster mostly wait, so what needs
+# no cluster runs beside them. The two sides must not build the same files.
+STEPS         := BEGAN=$(shell date +%s) tests/run steps '$(MAKE) --no-print-directory'
+
+# Before a commit. It installs what is missing, and says what this machine cannot run. The cluster is the demo's.
+test: export LAB_COMPILE := none
 test: deps-test
-	$(Q)status=0; $(MAKE) --no-print-directory check || status=1; $(MAKE) --no-print-directory e2e || status=1; exit $$status
+	+$(Q)REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
+		$(STEPS) 'cluster & program' 'check-quick & tour'
 
-# Everything, before a release or the end of a large change: all tests on the cluster with the sanitized program, mutants of
-# the planner, fuzzing, the release for each platform, and bare roots of Debian. A failure does not keep the rest from running.
-# Tests on the cluster mostly wait, so what needs no cluster runs beside them; it builds other variants.
-ALL_STEPS      = check asan 'e2e VARIANT=asan E2E_LONG=1 & mutants, fuzz, deb-check, dist-check, debian' release-check
-
+# Everything, before a release or the end of a large change: all tests on the compiled Kubernetes with the sanitized program,
+# mutants of the planner, fuzzing, the release for each platform, and bare roots of Debian.
+test-all: export LAB_COMPILE := all
 test-all: deps-test
-	+$(Q)tests/run steps '$(MAKE) --no-print-directory' $(ALL_STEPS)
+	+$(Q)$(STEPS) check asan 'tour e2e VARIANT=asan E2E_LONG=1 -k & mutants, fuzz, deb-check, dist-check, debian' release-check
 
-# Another make: this one has asked for the libraries before they were installed.
+# What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
+# another make: this one has asked for the libraries before they were installed.
+CHECK_QUICK   := all printed unit cli
+CHECK_REST    := kubectl-cases completion sim fuzz-replay krew release-refusals scripts
+
+.PHONY: program check-quick check-rest
+program: deps
+	$(Q)$(MAKE) $(JOBS) all
+
+check-quick: deps-test
+	$(Q)$(MAKE) $(JOBS) -k $(CHECK_QUICK) sim SEEDS=300
+
+check-rest: deps-test
+	$(Q)$(MAKE) $(JOBS) -k $(CHECK_REST)
+
 check: deps-test
-	$(Q)$(MAKE) $(JOBS) -k all kubectl-cases unit cli printed completion sim fuzz-replay krew release-refusals scripts
+	$(Q)$(MAKE) $(JOBS) -k $(CHECK_QUICK) $(CHECK_REST)
 
 # The scripts that run tests, install packages, fetch sources and choose a cluster.
 .PHONY: scripts debian
@@ -272,7 +330,8 @@ debian:
 krew:
 	$(Q)tests/run krew
 
-# The real binary on a real cluster: that of E2E_KUBECONFIG, the lab, or kind. E2E_LONG=1 adds the tests that take minutes.
+# The real binary on a real cluster: that of E2E_KUBECONFIG, the lab, or kind. E2E_LONG=1 adds the tests that take minutes;
+# FILES chooses some of tests/e2e.
 E2E_TOOLS     := $(patsubst tests/e2e/%.c,$(BUILD)/e2e/%,$(wildcard tests/e2e/*.c))
 
 $(BUILD)/e2e/%: $(BUILD)/tests/e2e/%.o $(KUBE)
@@ -281,7 +340,16 @@ $(BUILD)/e2e/%: $(BUILD)/tests/e2e/%.o $(KUBE)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 e2e: $(BINARY) $(E2E_TOOLS)
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/run e2e
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/run e2e $(FILES)
+
+# The main commands, one after the other on one cluster.
+.PHONY: tour cluster
+tour: $(BINARY)
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/run tour
+
+# Starts that cluster, if one can run here.
+cluster:
+	$(Q)tests/run cluster
 
 # The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
 asan: deps-test
@@ -318,8 +386,7 @@ lab-down:
 	$(Q)tests/lab/kind down
 	$(Q)tests/lab/lab down
 
-demo: deps
-	$(Q)$(MAKE) $(JOBS) all
+demo: program
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/demo
 
 BENCH         := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(wildcard tests/bench/*.c))
@@ -329,18 +396,18 @@ $(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(SUPPORT) $(CONSUL)
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(TEST_LIBS)
 
-$(BUILD)/bench/ask_one: $(BUILD)/tests/bench/ask_one.o $(CONSUL)
+$(BUILD)/bench/health_floor: $(BUILD)/tests/bench/health_floor.o $(CONSUL)
 	$(call say,LINK,$@)
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
-# The program that users install: that of a release for PLATFORM, which must be this machine's. ask_one, with which it is
-# compared, has the same libraries.
+# The program that users install: that of a release for PLATFORM, which must be this machine's. health_floor, with which it
+# is compared, has the same libraries.
 STATIC        := build/static-$(PLATFORM)
 
-bench: $(filter-out %/ask_one,$(BENCH))
-	$(Q)$(MAKE) --no-print-directory static ALSO=$(STATIC)/bench/ask_one
-	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(STATIC)/kubectl-consul ASK_ONE=$(CURDIR)/$(STATIC)/bench/ask_one \
+bench: $(filter-out %/health_floor,$(BENCH))
+	$(Q)$(MAKE) --no-print-directory static ALSO=$(STATIC)/bench/health_floor
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(STATIC)/kubectl-consul HEALTH_FLOOR=$(CURDIR)/$(STATIC)/bench/health_floor \
 		BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
 
 # How long writes stop during changes: the tests on the cluster that measure it, one at a time, with their limits.

@@ -215,6 +215,33 @@ exactly() {
 	[ "$listed" = "$(first_servers "$1")" ] && [ -z "$failed" ]
 }
 
+# ------------------------------------------------------------------------------------------------ a lost quorum
+
+last_index() { consul_in "$1" info | awk '$1 == "last_log_index" { print $3 }'; }
+same_log() { # POD POD
+	local index
+	index=$(last_index "$1") && [ -n "$index" ] && [ "$index" = "$(last_index "$2")" ]
+}
+
+# Their claims, their data and their pods, at once.
+destroy() { # POD…
+	kubectl -n "$namespace" delete pvc "${@/#/data-}" --wait=false
+	kubectl -n "$namespace" delete pod "$@" --grace-period=0 --force
+} >/dev/null 2>&1
+
+node_id() { in_pod "$1" cat /consul/data/node-id; }
+is_another() { local id; id=$(node_id "$1") && [ -n "$id" ] && [ "$id" != "$2" ]; } # POD FORMER
+points_to_recover() { plugin health -n "$namespace"; [ "$code" = 2 ] && [[ $out == *'kubectl consul recover'* ]]; }
+
+# lose POD…: destroyed, back without data; until health has found that out.
+lose() {
+	local former
+	former=$(node_id "$1")
+	destroy "$@"
+	check "$* come back without data" until_true 180 is_another "$1" "$former"
+	check 'health is CRITICAL and points to recover' until_true 120 points_to_recover
+}
+
 # ----------------------------------------------------------------------------------------------------- nodes
 
 disturbs_nodes=''

@@ -9,7 +9,6 @@ megabytes=${E2E_MEGABYTES:-200}
 
 data() { tests/e2e/forwarded "$namespace" "$2" tests/e2e/fill.py "$1" {} "$megabytes"; } # write|check POD
 has_all_data() { check "$1 has every key and service of $megabytes MB" data check "$2" && sed 's/^/#   /' "$scratch/check"; }
-last_index() { consul_in "$1" info | awk '$1 == "last_log_index" { print $3 }'; }
 has_whole_log() { local index; index=$(last_index "$(leader)") && [ "$(last_index "$1")" -ge "$index" ]; } # POD
 finds_survivor() { plugin recover -n "$namespace"; [ "$code" = 0 ] && [[ $out =~ consul-1\ .*remains ]]; }
 started_at() { kubectl -n "$namespace" get pod consul-1 -o jsonpath='{.status.containerStatuses[0].state.running.startedAt}'; }

@@ -4,12 +4,6 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-# Their claims, their data and their pods, at once.
-destroy() { # POD…
-	kubectl -n "$namespace" delete pvc "${@/#/data-}" --wait=false
-	kubectl -n "$namespace" delete pod "$@" --grace-period=0 --force
-} >/dev/null 2>&1
-
 write_keys() { # FOLDER NUMBER: FOLDER/1 …, one after the other
 	kubectl -n "$namespace" exec -i consul-1 -- sh -c '
 		read -r CONSUL_HTTP_TOKEN && [ -z "$CONSUL_HTTP_TOKEN" ] || export CONSUL_HTTP_TOKEN
@@ -19,31 +13,14 @@ write_keys() { # FOLDER NUMBER: FOLDER/1 …, one after the other
 has_keys() { # FOLDER NUMBER
 	[ "$(consul_in consul-1 kv get -recurse "$1/" | grep -c ':value-')" -eq "$2" ]
 }
-last_index() { consul_in "$1" info | awk '$1 == "last_log_index" { print $3 }'; }
-same_log() { # POD POD
-	local index
-	index=$(last_index "$1") && [ -n "$index" ] && [ "$index" = "$(last_index "$2")" ]
-}
 
-node_id() { in_pod "$1" cat /consul/data/node-id; }
-is_another() { local id; id=$(node_id "$1") && [ -n "$id" ] && [ "$id" != "$2" ]; } # POD FORMER
 pod_addresses() { kubectl -n "$namespace" get pods -o jsonpath='{.items[*].status.podIP}'; }
-points_to_recover() { plugin health -n "$namespace"; [ "$code" = 2 ] && [[ $out == *'kubectl consul recover'* ]]; }
 nothing_waits() { # POD…: no peers.json that a later start would take
 	local pod
 	for pod in "$@"; do in_pod "$pod" test ! -e /consul/data/raft/peers.json || return 1; done
 }
 saved_whole() { [ "$(tar -tf "$1" | grep -cE '(^|/)(raft/raft.db|node-id)$')" -eq 2 ]; } # FILE
 show_output() { sed 's/^/#   /' "$scratch/out"; }
-
-# lose POD…: destroyed, back without data; until health has found that out.
-lose() {
-	local former
-	former=$(node_id "$1")
-	destroy "$@"
-	check "$* come back without data" until_true 180 is_another "$1" "$former"
-	check 'health is CRITICAL and points to recover' until_true 120 points_to_recover
-}
 
 recovered() { # FOLDER NUMBER SERVERS
 	local all
