@@ -1,7 +1,7 @@
 /*
  * Runs a command, prints its error, and sets the exit code.
  *
- * Under the name kubectl_complete-consul (a link) it is kubectl's completion for this plugin: cmd/complete.h.
+ * Under the name kubectl_complete-consul (a link) it is kubectl's completion for this plugin: cmd/cli/complete.h.
  *
  * Exit codes: 0 fine, 1 error, 2 critical, 3 degraded, 4 refused by a safety rule, 124 timeout, 130 interrupted.
  */
@@ -13,9 +13,9 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "cmd/cli/complete.h"
+#include "cmd/cli/interrupt.h"
 #include "cmd/cmd.h"
-#include "cmd/complete.h"
-#include "cmd/interrupt.h"
 #include "util/mem.h"
 #include "util/str.h"
 

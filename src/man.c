@@ -1,7 +1,7 @@
-/* The build's tool that prints the man pages: man DATE [PAGE]. See include/cmd/man.h. */
+/* The build's tool that prints the man pages: man DATE [PAGE]. See include/cmd/cli/roff.h. */
 #include <stdio.h>
 
-#include "cmd/man.h"
+#include "cmd/cli/roff.h"
 
 int main(int argc, char **argv)
 {

@@ -2,11 +2,11 @@
  * cmd/cmd.h - what a subcommand is, what it gets, and how one is found and run.
  *
  * A subcommand is one file src/cmd/NAME.c that ends in one constant, `const struct command cmd_NAME`, and its place in the
- * table of src/cmd/commands.c. Help, the overview, the man page and completion come from that constant. A command turns
+ * table of src/cmd/cli/commands.c. Help, the overview, the man page and completion come from that constant. A command turns
  * options into one call below and prints the result; it holds no logic a test would want.
  *
- * A command that talks to a cluster gets its handle from connect_open (cmd/connect.h), with the global options (-n, --name, …)
- * taken care of. pick_server (cmd/pick.h) gives a server that answers; a command that changes a cluster uses cmd/change.h.
+ * A command that talks to a cluster gets its handle from connect_open (cmd/common/connect.h), with the global options (-n, --name, …)
+ * taken care of. pick_server (cmd/common/choose_server.h) gives a server that answers; a command that changes a cluster uses cmd/common/change.h.
  *
  * Results go to context->output (standard output), progress and warnings to context->messages (standard error). Errors are
  * returned; only main prints them.
@@ -17,13 +17,13 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "cmd/environment.h"
-#include "cmd/global.h"
+#include "cmd/cli/environment.h"
+#include "cmd/cli/global_options.h"
 #include "util/err.h"
 #include "util/option.h"
 #include "util/term.h"
 
-/* What kind of thing an operand or an option's value is: how it is completed (cmd/complete.h). */
+/* What kind of thing an operand or an option's value is: how it is completed (cmd/cli/complete.h). */
 enum complete {
 	COMPLETE_NOTHING,
 	COMPLETE_FILE,
@@ -57,7 +57,7 @@ struct cmd_context {
 	const void *options;                 /* the command's own struct, parsed (command->options_size bytes) */
 	const struct option_words *words;    /* operands; which options were given */
 	const struct cmd_environment *environment;
-	struct connection *connection;       /* for cmd/connect.h */
+	struct connection *connection;       /* for cmd/common/connect.h */
 	FILE *output;
 	FILE *messages;
 	int input_fd;                        /* standard input: answers are read from it */

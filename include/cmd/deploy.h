@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "cmd/cmd.h"
-#include "cmd/input.h"
+#include "cmd/common/key_files.h"
 #include "consul/deploy/deploy.h"
 #include "consul/deploy/upgrade.h"
 #include "util/err.h"

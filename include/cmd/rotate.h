@@ -5,7 +5,7 @@
 #include <stdbool.h>
 
 #include "cmd/cmd.h"
-#include "cmd/input.h"
+#include "cmd/common/key_files.h"
 
 /* Borrowed. */
 struct rotation {

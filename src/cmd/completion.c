@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cmd/cli/complete.h"
 #include "cmd/cmd.h"
-#include "cmd/complete.h"
 #include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "cmd/pick.h"
+#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
 #include "consul/agent/cli.h"
 #include "util/clock.h"
 #include "util/mem.h"

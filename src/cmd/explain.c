@@ -1,6 +1,6 @@
 /* `explain`: the pages of the manual, what a finding means, what a word means. Offline. */
+#include "cmd/cli/manual.h"
 #include "cmd/cmd.h"
-#include "cmd/manual.h"
 
 #include "consul/health/finding.h"
 #include "consul/health/glossary.h"

@@ -2,13 +2,13 @@
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "cmd/health_all.h"
-#include "cmd/health_output.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
+#include "cmd/health/all_namespaces.h"
+#include "cmd/health/output.h"
 #include "cmd/screen/health.h"
-#include "cmd/live.h"
 #include "consul/health/assess.h"
-#include "consul/health/report_nagios.h"
+#include "consul/health/output_nagios.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

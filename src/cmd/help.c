@@ -1,7 +1,7 @@
 /* The overview, a command's help, and `help`. See include/cmd/cmd.h. */
 #include "cmd/cmd.h"
 
-#include "cmd/manual.h"
+#include "cmd/cli/manual.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "consul/cluster/log_lines.h"
-#include "consul/cluster/log_signs.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/log_lines.h"
+#include "consul/model/log_patterns.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"

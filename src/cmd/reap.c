@@ -1,11 +1,11 @@
 /* `kubectl consul reap`: removes servers that are gone from gossip and raft. */
-#include "cmd/change.h"
 #include "cmd/cmd.h"
+#include "cmd/common/change.h"
 #include "consul/health/diagnosis.h"
-#include "consul/cluster/observe.h"
+#include "consul/observe/observe.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 

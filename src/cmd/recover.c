@@ -2,20 +2,20 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cmd/change.h"
-#include "cmd/screen/change.h"
 #include "cmd/cmd.h"
-#include "cmd/live.h"
+#include "cmd/common/change.h"
+#include "cmd/common/live_progress.h"
+#include "cmd/common/snapshot_first.h"
+#include "cmd/screen/change.h"
 #include "cmd/screen/recover.h"
-#include "cmd/save.h"
 #include "consul/health/diagnosis.h"
+#include "consul/recover/apply.h"
 #include "consul/recover/raft_copy.h"
-#include "consul/recover/recovery_act.h"
-#include "consul/run/world_kube.h"
+#include "consul/run/ops_kube.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 /* How long to wait for HEALTHY when all servers vote. */
 #define SETTLES_MS       ((int64_t)30 * 1000)

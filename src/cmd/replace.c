@@ -1,14 +1,14 @@
 /* `kubectl consul replace`: servers get new, empty volumes, one at a time, and copy the data from the leader. */
-#include "cmd/change.h"
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "cmd/save.h"
-#include "consul/cluster/data_home.h"
-#include "consul/cluster/volumes.h"
+#include "cmd/common/change.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/snapshot_first.h"
+#include "consul/model/data_volume.h"
+#include "consul/startcheck/storage.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 /* A server on a younger claim may still be copying the data. */

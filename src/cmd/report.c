@@ -1,17 +1,17 @@
-/* `kubectl consul report`: one archive for a ticket (consul/bundle/bundle.h). */
+/* `kubectl consul report`: one archive for a ticket (consul/report/archive.h). */
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "cmd/live.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
 #include "cmd/screen/health.h"
-#include "consul/bundle/bundle.h"
-#include "consul/health/report.h"
-#include "consul/recover/backup_file.h"
+#include "consul/health/output_json.h"
+#include "consul/report/archive.h"
 #include "snapshot/file.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
-#include "util/words.h"
+#include "util/private_file.h"
 
 #define TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 #define OBSERVE_MS ((int64_t)30 * 1000)

@@ -1,14 +1,14 @@
 /* `kubectl consul restart`: all servers or some restart, one at a time, the leader last. */
-#include "cmd/change.h"
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "consul/cluster/helm_release.h"
-#include "consul/cluster/owner_way.h"
+#include "cmd/common/change.h"
+#include "cmd/common/connect.h"
 #include "consul/deploy/upgrade.h"
+#include "consul/model/owner_advice.h"
+#include "consul/observe/helm_release.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 #define NOTICE_MS  ((int64_t)30 * 1000)

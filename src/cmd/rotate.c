@@ -1,21 +1,21 @@
 /* `kubectl consul rotate`: see include/cmd/rotate.h. */
 #include "cmd/rotate.h"
 
-#include "cmd/connect.h"
-#include "cmd/deploy_wait.h"
-#include "cmd/live.h"
-#include "cmd/owned.h"
-#include "consul/cluster/owner_way.h"
-#include "consul/cluster/encryption.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
+#include "cmd/common/owner_notes.h"
+#include "cmd/deploy/wait.h"
 #include "consul/manifest/manifest.h"
-#include "consul/model/manifest_keys.h"
-#include "consul/security/keyring.h"
-#include "consul/security/renew.h"
+#include "consul/model/encryption.h"
+#include "consul/model/labels.h"
+#include "consul/model/owner_advice.h"
+#include "consul/security/rotate_certs.h"
+#include "consul/security/rotate_gossip_key.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 #define MARK_MS    ((int64_t)10 * 1000)

@@ -1,9 +1,9 @@
 /* `kubectl consul scale N`: changes the number of servers, one at a time. */
 #include <inttypes.h>
 
-#include "cmd/change.h"
 #include "cmd/cmd.h"
-#include "cmd/save.h"
+#include "cmd/common/change.h"
+#include "cmd/common/snapshot_first.h"
 #include "consul/manifest/manifest.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,8 +1,8 @@
 /* `kubectl consul shell`: a shell in a server's container, where the consul command works at once. */
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "cmd/live.h"
-#include "cmd/pick.h"
+#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
 #include "consul/agent/cli.h"
 #include "kube/stream/terminal.h"
 #include "util/clock.h"

@@ -1,21 +1,21 @@
 /* `kubectl consul uninstall`: deletes what `deploy` made; data and keys only if they are named. */
 #include <stdlib.h>
 
-#include "cmd/change.h"
 #include "cmd/cmd.h"
-#include "cmd/confirm.h"
-#include "cmd/connect.h"
-#include "cmd/live.h"
-#include "cmd/save.h"
-#include "consul/deploy/record.h"
-#include "consul/health/backup_command.h"
-#include "consul/model/manifest_keys.h"
+#include "cmd/common/change.h"
+#include "cmd/common/confirm.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
+#include "cmd/common/snapshot_first.h"
+#include "consul/deploy/record_configmap.h"
+#include "consul/health/snapshot_advice.h"
+#include "consul/model/labels.h"
 #include "kube/objects/delete.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 #define TIMEOUT_MS  ((int64_t)5 * 60 * 1000)
 #define INTERVAL_MS ((int64_t)500)

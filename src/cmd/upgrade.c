@@ -1,11 +1,11 @@
 /* `kubectl consul upgrade`: another version of Consul for a cluster that exists. The core is deploy's: cmd/deploy.h. */
-#include "cmd/connect.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/owner_notes.h"
 #include "cmd/deploy.h"
-#include "cmd/owned.h"
-#include "consul/cluster/encryption.h"
-#include "consul/cluster/owner_way.h"
+#include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/image_reference.h"
-#include "consul/manifest/upgrade_path.h"
+#include "consul/model/encryption.h"
+#include "consul/model/owner_advice.h"
 #include "util/mem.h"
 #include "util/str.h"
 

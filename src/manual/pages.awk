@@ -1,6 +1,6 @@
-# The pages as C, for include/cmd/manual.h: awk -f pages.awk PAGE.md...
+# The pages as C, for include/cmd/cli/manual.h: awk -f pages.awk PAGE.md...
 BEGIN {
-	print "#include \"cmd/manual.h\""
+	print "#include \"cmd/cli/manual.h\""
 	print "#pragma GCC diagnostic ignored \"-Woverlength-strings\""
 	print "const struct manual_page manual_pages[] = {"
 }

@@ -6,7 +6,7 @@
  */
 #include <stdio.h>
 
-#include "consul/agent/ask.h"
+#include "consul/agent/query.h"
 #include "consul/model/ports.h"
 #include "util/clock.h"
 #include "util/mem.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "support/archive.h"
-#include "consul/recover/backup.h"
+#include "consul/snapshot/save.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,7 +8,7 @@
 
 #include <openssl/err.h>
 
-#include "consul/security/authority.h"
+#include "consul/security/ca.h"
 #include "consul/model/certificate.h"
 #include "util/buf.h"
 

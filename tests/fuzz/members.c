@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/agent/ask_cache.h"
+#include "consul/agent/query_cache.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

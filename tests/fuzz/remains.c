@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/cluster/remains.h"
+#include "consul/observe/data_dir.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

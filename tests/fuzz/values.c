@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/manifest/keep.h"
+#include "consul/manifest/merge.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/values.h"
 #include "util/json.h"

@@ -2,7 +2,7 @@
 
 Each string literal of the C sources that names kubectl is one text, with adjacent literals joined. A command begins at
 "kubectl" and ends where the text goes on in words. What printf puts in is replaced by names that server.py knows,
-and the marks of include/kube/config/where.h as in a run with "--context right".
+and the marks of include/kube/config/printed_command.h as in a run with "--context right".
 """
 import json
 import pathlib
@@ -20,7 +20,7 @@ MARKS = {
 BUDGET = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "spec": {"maxUnavailable": 1}}
 
 # Their texts are put together while the program runs: stories.py has it print them.
-COMPOSED = ("recovery_hands.c", "preflight_role.c")
+COMPOSED = ("manual_repair.c", "role.c")
 
 # They explain in general, and no run fills them in; so do the members of a command that become its help.
 GENERAL = ("finding_kinds.c", "glossary.c")
@@ -156,7 +156,7 @@ def printed(sources):
 
 
 def written(pages):
-    """(page:line, command, True) for each kubectl command in the manual's code; tests/unit/cmd/manual.c has those of the plugin."""
+    """(page:line, command, True) for each kubectl command in the manual's code; tests/unit/cmd/cli/manual.c has those of the plugin."""
     for path in sorted(pathlib.Path(pages).glob("*.md")):
         text = path.read_text()
         for match in re.finditer(r"^    kubectl (?!consul |krew )(?:.*\\\n)*.*$", text, re.M):

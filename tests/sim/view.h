@@ -4,7 +4,7 @@
 #ifndef SIM_VIEW_H
 #define SIM_VIEW_H
 
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "model.h"
 
 #define VIEW_DATA_DIR "/consul/data"

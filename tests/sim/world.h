@@ -1,11 +1,11 @@
 /*
- * The simulated cluster as a world (consul/run/world.h), with the faults between the tool and the cluster: calls fail,
+ * The simulated cluster as a world (consul/run/ops.h), with the faults between the tool and the cluster: calls fail,
  * answers are lost, and the tool is killed.
  */
 #ifndef SIM_WORLD_H
 #define SIM_WORLD_H
 
-#include "consul/run/act.h"
+#include "consul/run/reconcile.h"
 #include "model.h"
 #include "rules.h"
 

@@ -10,7 +10,7 @@
 
 #include "consul/health/assess.h"
 #include "consul/plan/plan.h"
-#include "consul/run/act.h"
+#include "consul/run/reconcile.h"
 #include "util/buf.h"
 #include "util/term.h"
 

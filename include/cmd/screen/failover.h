@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "consul/failover/drill.h"
+#include "consul/failover/drill_json.h"
 #include "consul/health/assess.h"
-#include "consul/run/drill.h"
-#include "consul/run/drill_report.h"
 #include "util/buf.h"
 #include "util/term.h"
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 
 #include "consul/health/assess.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "util/buf.h"
 #include "util/term.h"
 

@@ -6,7 +6,7 @@
 #ifndef CMD_RECOVER_SCREEN_H
 #define CMD_RECOVER_SCREEN_H
 
-#include "consul/recover/recovery_act.h"
+#include "consul/recover/apply.h"
 #include "util/buf.h"
 #include "util/term.h"
 

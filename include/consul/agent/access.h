@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "consul/model/agent_view.h"
 #include "consul/model/owner.h"
-#include "consul/model/view.h"
 #include "kube/objects/objects.h"
 #include "kube/rest/client.h"
 #include "util/err.h"

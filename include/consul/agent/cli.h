@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 #include "kube/rest/sink.h"
 #include "kube/stream/exec.h"

@@ -26,7 +26,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 

@@ -8,7 +8,7 @@
 
 #include "consul/agent/access.h"
 #include "consul/deploy/deploy.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
@@ -17,7 +17,7 @@ enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
 
 /*
  * The YAML of this kind for the cluster of request (consul/manifest/clients.h), without secrets. Creates the Secret that it
- * refers to (consul/security/client_keys.h), and changes no server. Of request these count: namespace_name, name, authority
+ * refers to (consul/security/client_credentials.h), and changes no server. Of request these count: namespace_name, name, authority
  * (where the user keeps the key), now_s. ERR_NOT_FOUND: there is no such cluster. ERR_REFUSED: deploy did not make it, the mesh
  * is off, or the authority's key is missing. Blocks.
  */

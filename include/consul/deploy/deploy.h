@@ -5,7 +5,7 @@
  * A value that the request omits stays as it is. An apply never changes the number of servers (scale does), existing Secrets,
  * bootstrap_expect, the datacenter, and claim templates (see consul/plan/volumes.h).
  *
- * That also holds if the StatefulSet is gone, and its data or its pods are left (consul/deploy/record.h): the cluster comes back
+ * That also holds if the StatefulSet is gone, and its data or its pods are left (consul/deploy/record_configmap.h): the cluster comes back
  * as it was, with the changes of the request. Then the claim templates can change, too.
  *
  * Running servers change TLS in three rounds (enum manifest_tls), and ACLs in two: if a plan is unfinished, carry it out and
@@ -20,8 +20,8 @@
 #include "consul/health/assess.h"
 #include "consul/manifest/apply.h"
 #include "consul/manifest/manifest.h"
-#include "consul/model/snapshot.h"
-#include "consul/security/authority.h"
+#include "consul/model/cluster_state.h"
+#include "consul/security/ca.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 #include "util/str.h"

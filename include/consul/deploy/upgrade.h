@@ -1,7 +1,7 @@
 /*
  * consul/deploy/upgrade.h - judges whether running servers can be upgraded to another image. Pure.
  *
- * The servers report their version; the new one is in the tag of the image (consul/manifest/upgrade_path.h). The tag does not
+ * The servers report their version; the new one is in the tag of the image (consul/deploy/upgrade_path.h). The tag does not
  * count if the servers' version differs from the tag of their image, and the new image is from the same repository:
  * "company/consul:7.2" has other numbers than Consul.
  *

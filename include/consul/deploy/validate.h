@@ -16,7 +16,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "consul/health/finding.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 
 /*
  * "The leader that all agree on": every server that names a leader names the same address; that server reports itself as

@@ -1,7 +1,7 @@
 /*
  * consul/health/diagnosis.h - what assess works with while it judges a snapshot.
  *
- * First join.c joins the three planes: every server gets its gossip member and its raft peer, by IP address first, by node
+ * First correlate.c joins the three planes: every server gets its gossip member and its raft peer, by IP address first, by node
  * id second, by name last, because foreign clusters name nodes as they like, and pods return with other addresses.
  * Then the checks run, one function for each kind of finding, in the order of the tables in check_*.c. A new finding is a
  * row in finding_kinds.c, a function, and a row in its table. The commands that findings print are in consul/health/remedy.h.
@@ -23,7 +23,7 @@
 #include <stddef.h>
 
 #include "consul/health/assess.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "util/str.h"
 
 /* ------------------------------------------------------------------------------------------ limits */
@@ -120,7 +120,7 @@ void diagnosis_heed_status(struct diagnosis *diagnosis);
 struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct place *place, const char *format,
                               ...) __attribute__((format(printf, 4, 5)));
 void finding_set_cause(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* With the marks of kube/config/where.h. */
+/* With the marks of kube/config/printed_command.h. */
 void finding_set_command(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Marks the row of a place that a finding about the cluster is also about. */

@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-#include "kube/config/where.h"
+#include "kube/config/printed_command.h"
 
 enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_DEGRADED, SEVERITY_CRITICAL };
 

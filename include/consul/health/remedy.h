@@ -16,7 +16,7 @@ void remedy_describe_pod(const struct place *place, struct finding *finding);
 /* Saves a snapshot to a local file; if no server can make one, `explain`. */
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding);
 
-/* Goes back to the image that wrote the server's data (consul/cluster/newer.h). */
+/* Goes back to the image that wrote the server's data (consul/model/data_too_new.h). */
 void remedy_newer_image(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
 
 /* The description of the pod's node, which must be known. */
@@ -62,7 +62,7 @@ void remedy_explain(struct finding *finding);
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding);
 
 /*
- * For a change of an object that an owner would set back (consul/cluster/owner_way.h): the owner's command; or else the cause
+ * For a change of an object that an owner would set back (consul/model/owner_advice.h): the owner's command; or else the cause
  * names the chart's values, or the field. Set the cause first. False: there is no owner, and the finding is as it was.
  */
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding);

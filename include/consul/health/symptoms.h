@@ -1,4 +1,4 @@
-/* consul/health/symptoms.h - what the signals (consul/model/signals.h) mean, for findings and for the planner. Pure. */
+/* consul/health/symptoms.h - what the signals (consul/model/diagnostics.h) mean, for findings and for the planner. Pure. */
 #ifndef CONSUL_SYMPTOMS_H
 #define CONSUL_SYMPTOMS_H
 

@@ -2,7 +2,7 @@
  * consul/manifest/clients.h - what clients of a cluster need: client agents, consul-dataplane, HashiCorp's chart. Pure.
  *
  * Each result refers to Secrets, and contains none: NAME-gossip and NAME-tls (ca.crt) of the servers, and those that
- * consul/security/client_keys.h creates. All of it belongs in the namespace of the servers.
+ * consul/security/client_credentials.h creates. All of it belongs in the namespace of the servers.
  *
  * Sources: Consul's "Configuration reference"; consul-dataplane's CLI reference; "Helm chart reference" (values.yaml of
  * consul-k8s 1.0 to 2.1) and "Join external servers to Consul on Kubernetes". Client agents were tried on Consul 1.14.11; the

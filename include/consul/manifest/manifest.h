@@ -22,7 +22,7 @@
  *    ConfigMap, and keeps the value of the first deploy. The rest of the configuration is in annotations of the template,
  *    which become files in the pod (downward API): a change is a new revision, and a server of an older revision restarts
  *    with the configuration of that revision.
- *  - What users have set for pods and objects stays: consul/manifest/keep.h; `deploy --values`: consul/manifest/values.h.
+ *  - What users have set for pods and objects stays: consul/manifest/merge.h; `deploy --values`: consul/manifest/values.h.
  *  - Secrets are not in the template: certificates and keys are renewed without a restart.
  *  - With TLS the plain HTTP API is on the pod's loopback only, for the readiness probe and for pods/exec.
  *  - Every planned stop is a clean leave, and ready means: the pod's own address is a raft voter.
@@ -38,7 +38,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "consul/security/authority.h"
+#include "consul/security/ca.h"
 #include "util/err.h"
 #include "util/str.h"
 
@@ -117,7 +117,7 @@ struct manifest_settings {
 	struct manifest_secrets secrets;
 	const cJSON *server_config; /* instead of the configuration of the other settings; NULL: not replaced */
 	const cJSON *shared_config; /* also in the ConfigMap, for pods of a template without annotations; NULL: none */
-	const cJSON *extra; /* the user's own settings, of consul/manifest/extra.h; NULL: none */
+	const cJSON *extra; /* the user's own settings, of consul/manifest/user_config.h; NULL: none */
 	const char *license_secret; /* Consul Enterprise: the Secret that has its licence; NULL: none is mounted */
 	enum manifest_names names;
 	bool names_recovery; /* ACLs: servers read MANIFEST_AGENT_FILE_1_11; needs at least MANIFEST_NAMES_1_11 */

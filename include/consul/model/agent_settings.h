@@ -2,7 +2,7 @@
  * consul/model/agent_settings.h - what the pod and its ConfigMaps say of the Consul agent in it. Pure.
  *
  * Whether a pod runs a Consul server, in which container, where its API answers, and where its data is. If the agent itself
- * has answered (consul/model/view.h), that answer is better.
+ * has answered (consul/model/agent_view.h), that answer is better.
  *
  * It reads what Consul reads: see consul/model/agent_command.h (command, args, scripts, environment, entrypoints),
  * consul/model/agent_files.h (files in ConfigMaps) and consul/model/agent_config.h (their order); but not Secrets.
@@ -71,6 +71,16 @@ void agent_settings_of_set(const struct kube_statefulset *set, const cJSON *conf
 
 /* The same of a pod. */
 void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps, struct agent_settings *ret);
+
+/* The port of the agent's HTTP API in the pod. */
+struct ask_endpoint {
+	uint16_t port;
+	bool https;
+};
+struct ask_endpoint ask_endpoint_of(const struct agent_settings *agent);
+
+/* The HTTPS port, even if requests use plain HTTP; https is false if the settings name none. */
+struct ask_endpoint ask_certificate_endpoint_of(const struct agent_settings *agent);
 
 void agent_settings_release(struct agent_settings *settings);
 

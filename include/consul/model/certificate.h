@@ -1,7 +1,7 @@
 /*
  * consul/model/certificate.h - reads and verifies certificates. OpenSSL; no socket, no file, no clock.
  *
- * Times are seconds since 1970. PEM texts are NUL-terminated. Making certificates: consul/security/authority.h.
+ * Times are seconds since 1970. PEM texts are NUL-terminated. Making certificates: consul/security/ca.h.
  */
 #ifndef CONSUL_CERTIFICATE_H
 #define CONSUL_CERTIFICATE_H

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 
 #define CLAIM_AGE_UNKNOWN ((int64_t)-1)
 

@@ -2,7 +2,7 @@
  * consul/model/owner.h - the tool that owns the servers' StatefulSet, and sets changes to it back: Helm, Argo CD or Flux. Pure.
  *
  * Read from the object's labels, annotations and metadata.managedFields. What only Helm's release says is added by
- * consul/cluster/helm_release.h; consul/cluster/owner_way.h has the advice for the user.
+ * consul/observe/helm_release.h; consul/model/owner_advice.h has the advice for the user.
  *
  * Sources: Helm's pkg/action/validate.go; Argo CD, "Resource Tracking"; Flux, "Helm Releases" and "Kustomization";
  * hashicorp/consul-k8s, charts/consul (server-statefulset.yaml, server-acl-init-job.yaml).

@@ -14,7 +14,7 @@
  * 5. Without a leader, or while leaders or peer sets disagree, the program changes nothing.
  * 6. A server that does not answer counts as dead.
  * 7. The last copy of the data is never erased: see consul/plan/data_guard.h.
- * 8. No server is stopped or added if it is known that it would not start: see consul/plan/comeback.h.
+ * 8. No server is stopped or added if it is known that it would not start: see consul/plan/start_guard.h.
  * 9. No live server is stopped, and none is added, while writes do not commit, or would not without it.
  * 10. The same while a server that starts could not connect to the others: a certificate of RPC has expired.
  *
@@ -46,7 +46,7 @@
 #include <stdint.h>
 
 #include "consul/health/assess.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "util/err.h"
 #include "util/str.h"
 
@@ -76,13 +76,13 @@ struct goal {
 	 */
 	int64_t created_before;
 
-	/* rollout: the revision that a partition holds back, for which the run lifts it (consul/cluster/lent_fields.h); NULL: none. */
+	/* rollout: the revision that a partition holds back, for which the run lifts it (consul/run/partition_override.h); NULL: none. */
 	const char *held_revision;
 
 	/* rollout: replaces only the servers whose data is on a claim with one of these UIDs, and deletes that claim. NULL: none. */
 	const struct strv *old_claims;
 
-	/* What the run has learned about this cluster (consul/run/act.h); NULL and false at first. */
+	/* What the run has learned about this cluster (consul/run/reconcile.h); NULL and false at first. */
 	const char *cannot_leave; /* the pod whose server cannot leave */
 	const struct strv *gone;  /* node names of the servers that were scaled away, where they are not their pods' */
 	bool cannot_transfer;     /* leadership cannot be transferred */

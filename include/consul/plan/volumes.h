@@ -8,8 +8,8 @@
 
 #include <stdbool.h>
 
-#include "consul/cluster/volumes.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
+#include "consul/startcheck/storage.h"
 #include "util/err.h"
 #include "util/str.h"
 

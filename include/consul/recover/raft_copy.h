@@ -4,7 +4,7 @@
  *
  * For a cluster without a quorum. Its servers vote all the time, and cannot be paused: Consul is PID 1, which ignores SIGSTOP
  * from within its container. So tar runs by exec beside the server, and the pages that votes write are replaced by those of one
- * moment before (src/consul/recover/bolt_head.h). If the log itself has changed meanwhile, the copy begins again. The server is
+ * moment before (src/consul/recover/boltdb_meta.h). If the log itself has changed meanwhile, the copy begins again. The server is
  * not touched. Streamed, never held in memory. Needs sh, tar, dd and od in the image.
  *
  * RBAC: get (and create) on pods/exec.
@@ -14,7 +14,7 @@
 
 #include <stdint.h>
 
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 

@@ -18,7 +18,7 @@
  *   - may return: it has no pod, does not run or does not answer, but its claim may have its data: the claim is not younger
  *     than the last contact of the remaining servers with a leader (or than the last vote that they granted, which raft counts
  *     as contact). Without claim templates only a younger pod proves that the data is gone
- *   - broken: Consul stops during its start, and says that it cannot use the data (consul/cluster/remains.h)
+ *   - broken: Consul stops during its start, and says that it cannot use the data (consul/observe/data_dir.h)
  *   - gone: its claim does not exist, or is too young
  *   - stranger: it has data of another cluster, or is in no peer set of this one
  * A server that was scaled away may return if its claim exists: by scaling up. If nothing shows that it still votes, its
@@ -31,9 +31,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/cluster/remains.h"
 #include "consul/health/assess.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
+#include "consul/observe/data_dir.h"
 #include "util/err.h"
 #include "util/str.h"
 

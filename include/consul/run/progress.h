@@ -5,7 +5,7 @@
 #ifndef CONSUL_PROGRESS_H
 #define CONSUL_PROGRESS_H
 
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "util/err.h"
 
 /* The caller of such a change. Borrowed. Both functions may be NULL, and get context. */

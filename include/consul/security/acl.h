@@ -37,7 +37,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
 #include "kube/rest/client.h"
 #include "util/err.h"

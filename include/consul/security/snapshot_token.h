@@ -1,5 +1,5 @@
 /*
- * consul/security/snapshot_token.h - the ACL token with which scheduled snapshots are saved (consul/manifest/schedule.h).
+ * consul/security/snapshot_token.h - the ACL token with which scheduled snapshots are saved (consul/manifest/cronjob.h).
  *
  * It is in the Secret NAME-snapshot before Consul knows it, like the servers' own tokens (consul/security/acl.h). Its policy
  * kubectl-consul-snapshot has the one rule that Consul wants for a snapshot, acl = "write": a snapshot has all tokens.
@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 

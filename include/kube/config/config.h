@@ -15,11 +15,11 @@
 
 #include <cjson/cJSON.h>
 
-#include "kube/config/authorities.h"
 #include "kube/config/exec_credential.h"
 #include "kube/config/impersonation.h"
 #include "kube/config/kuberc.h"
 #include "kube/config/proxy.h"
+#include "kube/config/system_ca.h"
 #include "util/err.h"
 #include "util/str.h"
 

@@ -191,7 +191,7 @@ struct kube_claim {
 	char *growth;                    /* "NodeResizePending", "ControllerResizeInfeasible" (from 1.31); NULL: none */
 	char *volume;                    /* NULL: not bound */
 	char *node;                      /* the node of the volume; NULL: unknown */
-	enum kube_node_state node_state; /* not decoded: see consul/cluster/volume_node.h */
+	enum kube_node_state node_state; /* not decoded: see consul/observe/pv_node.h */
 	char *mounted_by;                /* not decoded: a pod that uses it, if the caller sets it; NULL */
 	int64_t created_at;
 	bool deleting;

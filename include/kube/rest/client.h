@@ -14,7 +14,7 @@
 #include <cjson/cJSON.h>
 
 #include "kube/config/config.h"
-#include "kube/config/where.h"
+#include "kube/config/printed_command.h"
 #include "util/err.h"
 #include "util/loop.h"
 #include "util/str.h"

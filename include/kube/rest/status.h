@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "kube/config/where.h"
+#include "kube/config/printed_command.h"
 #include "util/err.h"
 
 /* "Bad Gateway"; NULL: no text for this status. */

@@ -1,7 +1,7 @@
 /*
  * kube/stream/websocket.h - one WebSocket connection to the API server, for exec and tunnels.
  *
- * libcurl connects (TCP, TLS, client certificate; CURLOPT_CONNECT_ONLY), kube/stream/upgrade.h does the upgrade,
+ * libcurl connects (TCP, TLS, client certificate; CURLOPT_CONNECT_ONLY), kube/stream/handshake.h does the upgrade,
  * kube/stream/frames.h (wslay) the framing. kube_websocket_warm opens connections before it is known which pods they
  * are for, and kube_websocket_open uses them.
  *

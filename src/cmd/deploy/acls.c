@@ -1,8 +1,8 @@
-/* ACLs are turned on, or their default policy changes, while servers run: see deploying.h. */
-#include "deploying.h"
-#include "cmd/live.h"
-#include "consul/model/value.h"
+/* ACLs are turned on, or their default policy changes, while servers run: see run.h. */
+#include "cmd/common/live_progress.h"
+#include "consul/model/parse.h"
 #include "consul/security/acl.h"
+#include "run.h"
 #include "util/clock.h"
 #include "util/mem.h"
 

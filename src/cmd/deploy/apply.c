@@ -1,8 +1,8 @@
-/* Sending a plan's objects: see deploying.h. */
+/* Sending a plan's objects: see run.h. */
 #include <stdlib.h>
 
-#include "deploying.h"
-#include "consul/deploy/record.h"
+#include "consul/deploy/record_configmap.h"
+#include "run.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,10 +1,10 @@
-/* How clients reach the cluster: --print-client, and the last lines of a deploy. See deploying.h. */
+/* How clients reach the cluster: --print-client, and the last lines of a deploy. See run.h. */
 #include <stdlib.h>
 
-#include "deploying.h"
 #include "consul/deploy/clients.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "consul/model/ports.h"
+#include "run.h"
 #include "util/clock.h"
 #include "util/mem.h"
 

@@ -1,10 +1,10 @@
-/* Upgrade migration of Consul Enterprise while servers are replaced: see deploying.h. */
+/* Upgrade migration of Consul Enterprise while servers are replaced: see run.h. */
 #include <string.h>
 
-#include "deploying.h"
+#include "consul/agent/operation.h"
 #include "consul/health/assess.h"
-#include "consul/model/manifest_keys.h"
-#include "consul/agent/tell.h"
+#include "consul/model/labels.h"
+#include "run.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

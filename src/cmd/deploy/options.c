@@ -4,11 +4,11 @@
 #include <assert.h>
 #include <string.h>
 
-#include "deploying.h"
-#include "cmd/save.h"
-#include "consul/manifest/extra.h"
+#include "cmd/common/snapshot_first.h"
 #include "consul/manifest/manifest.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/manifest/user_config.h"
+#include "consul/model/labels.h"
+#include "run.h"
 #include "util/file.h"
 #include "util/json.h"
 #include "util/mem.h"

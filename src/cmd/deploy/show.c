@@ -1,13 +1,13 @@
-/* What a run would do: -o, --diff and the preflight. See deploying.h. */
+/* What a run would do: -o, --diff and the preflight. See run.h. */
 #include <stdlib.h>
 
-#include "cmd/screen/difference.h"
+#include "cmd/screen/diff.h"
 #include "cmd/screen/preflight.h"
-#include "consul/cluster/foresee.h"
-#include "consul/manifest/difference.h"
-#include "consul/plan/comeback.h"
+#include "consul/manifest/diff.h"
+#include "consul/plan/start_guard.h"
 #include "consul/preflight/preflight.h"
-#include "deploying.h"
+#include "consul/startcheck/startcheck.h"
+#include "run.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

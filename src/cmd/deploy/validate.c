@@ -1,9 +1,9 @@
-/* Consul checks the settings and the image before the first change: see deploying.h. */
+/* Consul checks the settings and the image before the first change: see run.h. */
 #include <stdlib.h>
 
-#include "deploying.h"
-#include "cmd/live.h"
+#include "cmd/common/live_progress.h"
 #include "consul/deploy/validate.h"
+#include "run.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

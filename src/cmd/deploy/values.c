@@ -1,11 +1,11 @@
-/* The values of a cluster, and what a deploy would take away from users: see deploying.h. */
+/* The values of a cluster, and what a deploy would take away from users: see run.h. */
 #include <string.h>
 
-#include "cmd/confirm.h"
-#include "deploying.h"
+#include "cmd/common/confirm.h"
 #include "consul/manifest/values.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "kube/objects/objects.h"
+#include "run.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/json.h"

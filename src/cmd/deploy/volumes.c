@@ -1,16 +1,16 @@
-/* The volumes of a cluster that exists get another size or class: see deploying.h. */
+/* The volumes of a cluster that exists get another size or class: see run.h. */
 #include <string.h>
 
-#include "cmd/confirm.h"
-#include "consul/deploy/record.h"
-#include "consul/run/act.h"
-#include "consul/run/world_kube.h"
-#include "deploying.h"
+#include "cmd/common/confirm.h"
+#include "consul/deploy/record_configmap.h"
+#include "consul/run/ops_kube.h"
+#include "consul/run/reconcile.h"
 #include "kube/objects/delete.h"
+#include "run.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 #define LOOK_INTERVAL_MS ((int64_t)2000)
 

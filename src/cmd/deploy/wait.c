@@ -1,17 +1,17 @@
-/* See include/cmd/deploy_wait.h. */
-#include "cmd/deploy_wait.h"
+/* See include/cmd/deploy/wait.h. */
+#include "cmd/deploy/wait.h"
 
 #include <stdlib.h>
 
+#include "cmd/common/live_progress.h"
 #include "cmd/screen/health.h"
-#include "cmd/live.h"
-#include "consul/security/acl.h"
+#include "consul/deploy/deploy.h"
+#include "consul/deploy/unjoined.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
-#include "consul/deploy/deploy.h"
-#include "consul/run/world_kube.h"
 #include "consul/plan/data_guard.h"
-#include "consul/deploy/deploy_lone.h"
+#include "consul/run/ops_kube.h"
+#include "consul/security/acl.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"

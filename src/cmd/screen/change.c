@@ -6,10 +6,10 @@
 
 #include "consul/health/diagnosis.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/table.h"
-#include "util/words.h"
 
 /* text, made visible and fit for this terminal. New string. */
 static char *shown(const struct term *term, const char *text)

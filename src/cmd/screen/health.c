@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "cmd/cmd.h"
-#include "consul/cluster/encryption.h"
+#include "consul/model/encryption.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/table.h"
-#include "util/words.h"
 
 enum term_style health_screen_style(enum verdict verdict)
 {

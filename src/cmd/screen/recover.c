@@ -6,10 +6,10 @@
 #include "cmd/screen/change.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/table.h"
-#include "util/words.h"
 
 /* How much of a node id is shown, as in Consul's UI. */
 #define ID_SHOWN 8

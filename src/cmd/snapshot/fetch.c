@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
+#include "cmd/common/connect.h"
+#include "consul/manifest/cronjob.h"
 #include "file.h"
-#include "consul/manifest/schedule.h"
 #include "kube/objects/delete.h"
 #include "kube/stream/exec.h"
 #include "util/clock.h"

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 #define PIECE      ((size_t)64 * 1024)
 #define LABEL_SIZE 17 /* of the column of names */

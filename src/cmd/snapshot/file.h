@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "cmd/cmd.h"
-#include "consul/recover/backup.h"
+#include "consul/snapshot/save.h"
 #include "util/buf.h"
 #include "util/err.h"
 

@@ -2,22 +2,22 @@
  * fit. */
 #include <inttypes.h>
 
-#include "cmd/change.h"
 #include "cmd/cmd.h"
-#include "cmd/confirm.h"
-#include "cmd/connect.h"
-#include "cmd/pick.h"
-#include "cmd/save.h"
+#include "cmd/common/change.h"
+#include "cmd/common/choose_server.h"
+#include "cmd/common/confirm.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/snapshot_first.h"
 #include "cmd/screen/health.h"
-#include "file.h"
 #include "consul/health/assess.h"
-#include "consul/recover/census.h"
-#include "consul/recover/restore.h"
+#include "consul/snapshot/live_counts.h"
+#include "consul/snapshot/restore.h"
+#include "file.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/table.h"
-#include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 /* How long the cluster may take to be healthy again: readiness probes, and servers that register again. */

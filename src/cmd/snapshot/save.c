@@ -1,14 +1,14 @@
 /* `kubectl consul snapshot save`: Consul's data to a file or to standard output. */
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "cmd/live.h"
-#include "cmd/pick.h"
+#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
+#include "consul/health/snapshot_advice.h"
 #include "file.h"
-#include "consul/health/backup_command.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 #define TIMEOUT_MS  ((int64_t)15 * 60 * 1000)
 #define PROGRESS_MS ((int64_t)100) /* between two changes of what is shown */

@@ -3,26 +3,26 @@
 #include <stdlib.h>
 
 #include "cmd/cmd.h"
-#include "cmd/connect.h"
-#include "cmd/pick.h"
+#include "cmd/common/choose_server.h"
+#include "cmd/common/connect.h"
 #include "consul/agent/access.h"
-#include "consul/cluster/observe.h"
 #include "consul/manifest/apply.h"
+#include "consul/manifest/cronjob.h"
 #include "consul/manifest/manifest.h"
-#include "consul/manifest/schedule.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
+#include "consul/observe/observe.h"
 #include "consul/preflight/preflight.h"
-#include "consul/recover/backup.h"
 #include "consul/security/snapshot_token.h"
+#include "consul/snapshot/save.h"
 #include "kube/objects/delete.h"
 #include "kube/objects/quota.h"
 #include "util/clock.h"
 #include "util/cron.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/random.h"
 #include "util/str.h"
-#include "util/words.h"
 
 #define TIMEOUT_MS ((int64_t)60 * 1000)
 /* For the size of a snapshot. */

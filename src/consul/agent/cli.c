@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "consul/agent/ask_way.h"
-#include "consul/agent/shell.h"
+#include "consul/agent/exec_error.h"
+#include "consul/agent/query_transport.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "consul/agent/shell.h"
+#include "consul/agent/exec_error.h"
 #include "kube/stream/exec.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,5 +1,5 @@
 /*
- * consul/agent/decode.h - decodes a server's answers into a view (consul/model/view.h). Pure.
+ * consul/agent/decode.h - decodes a server's answers into a view (consul/model/agent_view.h). Pure.
  *
  * Every answer has two forms: the JSON of the HTTP API (tunnel) and the text of the CLI (exec). Sources: Consul's
  * command/members, command/operator/raft, command/info, agent/agent_endpoint.go, by version.
@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/model/view.h"
+#include "consul/model/agent_view.h"
 #include "util/err.h"
 
 #define DECODE_MEMBERS_MAX ((size_t)16384) /* clients are members, too */

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "consul/model/value.h"
+#include "consul/model/parse.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

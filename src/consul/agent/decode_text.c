@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "consul/model/value.h"
+#include "consul/model/parse.h"
 #include "util/mem.h"
 #include "util/str.h"
 

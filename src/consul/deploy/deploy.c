@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "deploy_existing.h"
-#include "consul/manifest/difference.h"
-#include "consul/manifest/extra.h"
-#include "consul/manifest/keep.h"
-#include "consul/manifest/upgrade_path.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/deploy/upgrade_path.h"
+#include "consul/manifest/diff.h"
+#include "consul/manifest/merge.h"
+#include "consul/manifest/user_config.h"
+#include "consul/model/labels.h"
 #include "consul/model/user.h"
+#include "existing.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"

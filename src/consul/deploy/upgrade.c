@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/image_reference.h"
-#include "consul/manifest/upgrade_path.h"
 #include "util/mem.h"
 
 /* What the servers run. */

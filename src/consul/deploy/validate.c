@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "kube/stream/exec.h"
 #include "util/buf.h"
 #include "util/clock.h"

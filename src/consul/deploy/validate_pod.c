@@ -1,11 +1,11 @@
 /* The pod in which Consul checks a configuration: see include/consul/deploy/validate.h. */
 #include <string.h>
 
-#include "consul/cluster/waiting.h"
 #include "consul/deploy/validate.h"
-#include "consul/manifest/extra.h"
 #include "consul/manifest/manifest.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/manifest/user_config.h"
+#include "consul/model/labels.h"
+#include "consul/observe/not_ready_reason.h"
 #include "kube/objects/objects.h"
 #include "kube/objects/sidecar.h"
 #include "util/buf.h"

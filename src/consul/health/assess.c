@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "consul/health/acl_denial.h"
 #include "consul/health/diagnosis.h"
-#include "consul/health/refusal_cause.h"
 #include "util/mem.h"
 
 #define SEPARATOR " \xc2\xb7 " /* " · " */

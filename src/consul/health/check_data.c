@@ -1,10 +1,10 @@
 /* Findings 114 to 117: whether the servers' data survives a restart. See include/consul/health/diagnosis.h. */
-#include "consul/cluster/data_home.h"
 #include "consul/health/diagnosis.h"
-#include "consul/cluster/remains.h"
 #include "consul/health/remedy.h"
+#include "consul/model/data_volume.h"
+#include "consul/observe/data_dir.h"
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 typedef bool is_kind(const struct data_home *home);
 

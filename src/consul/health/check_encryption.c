@@ -4,12 +4,12 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "consul/model/certificate.h"
-#include "consul/cluster/encryption.h"
 #include "consul/health/remedy.h"
+#include "consul/model/certificate.h"
+#include "consul/model/encryption.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 #define DATE_LENGTH 10 /* of an RFC 3339 time */
 

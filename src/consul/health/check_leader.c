@@ -1,15 +1,15 @@
 /* Findings 401 to 403: quorum and leader. See include/consul/health/diagnosis.h. */
-#include "consul/model/claim_age.h"
-#include "consul/cluster/newer.h"
-#include "consul/cluster/waiting.h"
-#include "consul/health/refusal_cause.h"
+#include "consul/health/acl_denial.h"
 #include "consul/health/remedy.h"
 #include "consul/health/symptoms.h"
+#include "consul/model/claim_age.h"
+#include "consul/model/data_too_new.h"
+#include "consul/observe/not_ready_reason.h"
 
 #include <inttypes.h>
 
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 /* The voters that count as dead, by whether they can return. Strings: names, or an address. */
 struct loss {

@@ -4,9 +4,9 @@
 #include <assert.h>
 
 #include "consul/health/remedy.h"
-#include "consul/model/value.h"
+#include "consul/model/parse.h"
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 /* The member list has the address of an earlier pod. */
 static void set_former_cause(struct finding *finding, const struct place *place)

@@ -1,9 +1,9 @@
 /* Findings 542 to 545: the cluster, and the tool that owns it. See include/consul/health/diagnosis.h. */
 #include <inttypes.h>
 
-#include "consul/cluster/owner_way.h"
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
+#include "consul/model/owner_advice.h"
 #include "util/mem.h"
 
 static void add_other_number(struct diagnosis *diagnosis)

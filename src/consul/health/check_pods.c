@@ -1,15 +1,15 @@
 /* Findings 1xx: what Kubernetes says of the servers' pods. See include/consul/health/diagnosis.h. */
 #include "consul/agent/crash.h"
-#include "consul/cluster/log_signs.h"
-#include "consul/cluster/newer.h"
-#include "consul/cluster/waiting.h"
 #include "consul/health/remedy.h"
+#include "consul/model/data_too_new.h"
+#include "consul/model/log_patterns.h"
+#include "consul/observe/not_ready_reason.h"
 
 #include <inttypes.h>
 
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 static enum waiting_kind waiting_of(const struct place *place)
 {

@@ -4,13 +4,13 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#include "consul/agent/refusal.h"
-#include "consul/health/refusal_cause.h"
+#include "consul/agent/permission_error.h"
+#include "consul/health/acl_denial.h"
 #include "consul/health/remedy.h"
-#include "consul/model/value.h"
+#include "consul/model/parse.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 /* --------------------------------------------------------------------------------------- peer sets */
 

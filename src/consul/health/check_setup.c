@@ -3,16 +3,16 @@
 
 #include <inttypes.h>
 
-#include "consul/model/manifest_keys.h"
 #include "consul/health/remedy.h"
-#include "consul/cluster/encryption.h"
-#include "consul/cluster/stop.h"
-#include "consul/model/value.h"
+#include "consul/model/encryption.h"
+#include "consul/model/labels.h"
+#include "consul/model/leave_on_terminate.h"
+#include "consul/model/parse.h"
 #include "util/clock.h"
 #include "util/cron.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 #define SNAPSHOT_JOB_S         600 /* a job for a snapshot may take so long */
 #define REJOIN_AGE_SINCE_MINOR 15  /* server_rejoin_age_max came with Consul 1.15 */

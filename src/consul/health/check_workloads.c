@@ -3,8 +3,8 @@
 
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 /* Outside of StatefulSets pods have no fixed names: which one is missing is not known, only how many. */
 static void check_too_few_pods(struct diagnosis *diagnosis)

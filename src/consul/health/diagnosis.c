@@ -1,13 +1,13 @@
-/* See include/consul/health/diagnosis.h. The join of the planes is in join.c. */
+/* See include/consul/health/diagnosis.h. The join of the planes is in correlate.c. */
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
 #include <stdarg.h>
 
-#include "consul/model/value.h"
+#include "consul/model/parse.h"
 #include "util/buf.h"
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct place *place, const char *format,
                               ...)

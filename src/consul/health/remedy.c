@@ -3,17 +3,17 @@
 
 #include <inttypes.h>
 
-#include "consul/health/backup_command.h"
-#include "consul/agent/ask_way.h"
-#include "consul/cluster/newer.h"
-#include "consul/cluster/owner_way.h"
-#include "consul/agent/refusal.h"
-#include "consul/health/refusal_cause.h"
-#include "consul/cluster/remains.h"
+#include "consul/agent/permission_error.h"
+#include "consul/agent/query_transport.h"
+#include "consul/health/acl_denial.h"
+#include "consul/health/snapshot_advice.h"
+#include "consul/model/data_too_new.h"
+#include "consul/model/owner_advice.h"
+#include "consul/observe/data_dir.h"
 #include "util/buf.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/words.h"
 
 void remedy_logs(const struct place *place, bool previous, struct finding *finding)
 {

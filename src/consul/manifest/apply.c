@@ -1,9 +1,9 @@
-/* See include/consul/manifest/apply.h: sending, and telling what changed. Where objects belong is in apply_locate.c. */
+/* See include/consul/manifest/apply.h: sending, and telling what changed. Where objects belong is in apply_discovery.c. */
 #include "consul/manifest/apply.h"
 
 #include <stdlib.h>
 
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -1,7 +1,7 @@
 /* See include/consul/manifest/clients.h. */
 #include "consul/manifest/clients.h"
 
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "pod.h"
 #include "util/json.h"

@@ -2,7 +2,7 @@
 #include "consul/manifest/manifest.h"
 
 #include "consul/manifest/values.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -123,7 +123,7 @@ static cJSON *bootstrap_secret(const struct manifest_settings *settings)
 		NULL));
 }
 
-/* scale changes bootstrap_expect here (consul/cluster/expect.h). */
+/* scale changes bootstrap_expect here (consul/model/bootstrap_expect.h). */
 static cJSON *config_map(const struct manifest_settings *settings)
 {
 	_cleanup_json_ cJSON *config = settings->shared_config ? cJSON_Duplicate(settings->shared_config, true)

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/manifest/extra.h"
 #include "consul/manifest/manifest.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/manifest/user_config.h"
+#include "consul/model/labels.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/words.h"
 #include "util/yaml.h"
 #include "values_fields.h"
 

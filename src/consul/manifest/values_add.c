@@ -1,8 +1,8 @@
 /* What values do to the objects, and how they replace each other: see include/consul/manifest/values.h. */
 #include "consul/manifest/values.h"
 
-#include "consul/manifest/extra.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/manifest/user_config.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "values_fields.h"

@@ -14,7 +14,7 @@ enum values_kind {
 	VALUES_TEXTS,      /* an object: any keys, with strings */
 	VALUES_QUANTITIES, /* an object: any keys, with quantities */
 	VALUES_OBJECT,     /* an object with these fields */
-	VALUES_SETTINGS,   /* of consul/manifest/extra.h: an object, or HCL */
+	VALUES_SETTINGS,   /* of consul/manifest/user_config.h: an object, or HCL */
 	VALUES_FREE,       /* an object that others check */
 };
 

@@ -2,10 +2,10 @@
 #include "consul/model/agent_command.h"
 
 #include "consul/model/agent_files.h"
+#include "consul/model/shell_parse.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/script.h"
 
 /* Most bytes of one variable's value: variables that refer to others could grow without limit. */
 #define VALUE_MAX ((size_t)64 * 1024)

@@ -284,3 +284,18 @@ void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps,
 
 	agent_settings_read(&source, ret);
 }
+
+struct ask_endpoint ask_endpoint_of(const struct agent_settings *agent)
+{
+	bool https = agent->https_port > 0 && (agent->http_port == 0 || agent->prefers_https);
+	int64_t port = https ? agent->https_port : agent->http_port;
+
+	return (struct ask_endpoint){ .port = (uint16_t)(port > 0 ? port : PORT_HTTP), .https = https };
+}
+
+struct ask_endpoint ask_certificate_endpoint_of(const struct agent_settings *agent)
+{
+	if (agent->https_port > 0)
+		return (struct ask_endpoint){ .port = (uint16_t)agent->https_port, .https = true };
+	return ask_endpoint_of(agent);
+}

@@ -7,7 +7,7 @@
 #include <openssl/pem.h>
 
 #include "consul/model/certificate_pem.h"
-#include "consul/model/value.h"
+#include "consul/model/parse.h"
 #include "util/pem.h"
 
 #define DAY_S ((int64_t)24 * 3600)

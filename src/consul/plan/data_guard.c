@@ -1,9 +1,9 @@
 /* See include/consul/plan/data_guard.h. */
 #include "consul/plan/data_guard.h"
 
-#include "consul/health/backup_command.h"
-#include "consul/cluster/data_home.h"
-#include "consul/cluster/remains.h"
+#include "consul/health/snapshot_advice.h"
+#include "consul/model/data_volume.h"
+#include "consul/observe/data_dir.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -5,11 +5,11 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-#include "consul/plan/comeback.h"
+#include "consul/model/data_volume.h"
+#include "consul/observe/not_ready_reason.h"
 #include "consul/plan/data_guard.h"
-#include "consul/plan/planning.h"
-#include "consul/cluster/data_home.h"
-#include "consul/cluster/waiting.h"
+#include "consul/plan/planner.h"
+#include "consul/plan/start_guard.h"
 #include "util/clock.h"
 #include "util/mem.h"
 

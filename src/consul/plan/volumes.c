@@ -1,11 +1,11 @@
 /* See include/consul/plan/volumes.h. */
 #include "consul/plan/volumes.h"
 
-#include "consul/cluster/data_home.h"
+#include "consul/model/data_volume.h"
 #include "consul/plan/plan.h"
 #include "kube/objects/quota.h"
+#include "util/format.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 static bool is_less(const char *a, const char *b)
 {

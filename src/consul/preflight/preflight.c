@@ -5,8 +5,8 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-#include "consul/cluster/observe.h"
-#include "preflight_scene.h"
+#include "consul/observe/observe.h"
+#include "input.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"

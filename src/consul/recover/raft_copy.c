@@ -9,14 +9,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "backup_tar.h"
-#include "bolt_head.h"
-#include "consul/agent/shell.h"
-#include "consul/recover/backup_file.h"
+#include "boltdb_meta.h"
+#include "consul/agent/exec_error.h"
+#include "consul/snapshot/tar.h"
 #include "kube/stream/exec.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/mem.h"
+#include "util/private_file.h"
 #include "util/str.h"
 
 /* A head is read in milliseconds, and a vote comes every 1 to 10 s. */

@@ -1,18 +1,18 @@
-/* See include/consul/recover/recovery.h: the decision. recovery_fate.c and recovery_peers.c judge the servers. */
+/* See include/consul/recover/recovery.h: the decision. classify_servers.c and classify_peers.c judge the servers. */
 #include "consul/recover/recovery.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
 
-#include "consul/plan/data_guard.h"
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
+#include "consul/plan/data_guard.h"
 #include "consul/run/progress.h"
-#include "recovering.h"
+#include "planner.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/words.h"
 
 const char *fate_name(enum fate fate)
 {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/model/manifest_keys.h"
-#include "consul/model/value.h"
+#include "consul/model/labels.h"
+#include "consul/model/parse.h"
 #include "consul/security/secret.h"
 #include "kube/stream/exec.h"
 #include "util/json.h"

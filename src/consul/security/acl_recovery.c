@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "consul/model/manifest_keys.h"
-#include "util/random.h"
+#include "consul/model/labels.h"
 #include "consul/security/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "util/random.h"
 #include "util/str.h"
 
 /* All versions know the first name; from 1.11 on they log a warning about it. */

@@ -14,7 +14,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "consul/agent/agent.h"
+#include "consul/agent/http.h"
 #include "consul/run/progress.h"
 #include "consul/security/acl.h"
 #include "util/err.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "util/base64.h"
 #include "util/buf.h"
 #include "util/json.h"

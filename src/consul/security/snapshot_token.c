@@ -2,8 +2,8 @@
 #include "consul/security/snapshot_token.h"
 
 #include "acl_setup.h"
-#include "consul/agent/agent.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/agent/http.h"
+#include "consul/model/labels.h"
 #include "consul/security/secret.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -6,11 +6,11 @@
 #include <strings.h>
 
 #include "kube/rest/status.h"
-#include "warning.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
+#include "warning.h"
 
 #define READ_BUFFER_BYTES  65536L
 #define RETRIES_MAX        10

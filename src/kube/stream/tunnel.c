@@ -1,10 +1,10 @@
-/* See include/kube/stream/tunnel.h; tunnel_lane.h has an overview. */
+/* See include/kube/stream/tunnel.h; tunnel_connection.h has an overview. */
 #include "kube/stream/tunnel.h"
 
 #include <assert.h>
 #include <string.h>
 
-#include "tunnel_lane.h"
+#include "tunnel_connection.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"

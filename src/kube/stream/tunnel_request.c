@@ -1,10 +1,10 @@
-/* One HTTP request in a tunnel, by libcurl. See tunnel_lane.h. */
+/* One HTTP request in a tunnel, by libcurl. See tunnel_connection.h. */
 #include <assert.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
-#include "tunnel_lane.h"
+#include "tunnel_connection.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "frames.h"
+#include "handshake.h"
 #include "kube/rest/status.h"
-#include "upgrade.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

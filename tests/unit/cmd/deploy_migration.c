@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "support/cluster.h"
-#include "cmd/deploy/deploying.h"
-#include "consul/model/manifest_keys.h"
+#include "cmd/deploy/run.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/loop.h"
 #include "util/mem.h"

@@ -1,9 +1,9 @@
-/* cmd/screen/difference.h */
+/* cmd/screen/diff.h */
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "cmd/screen/difference.h"
-#include "consul/manifest/difference.h"
+#include "cmd/screen/diff.h"
+#include "consul/manifest/diff.h"
 #include "util/json.h"
 #include "util/mem.h"
 

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "cmd/cmd.h"
-#include "cmd/manual.h"
+#include "cmd/cli/manual.h"
 #include "consul/health/finding.h"
 #include "consul/health/glossary.h"
 #include "util/json.h"

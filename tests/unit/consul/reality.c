@@ -5,7 +5,7 @@
 
 #include "sample.h"
 #include "util/mem.h"
-#include "consul/run/world_kube.h"
+#include "consul/run/ops_kube.h"
 
 void reality_connect_to(struct reality *reality, const char *url)
 {

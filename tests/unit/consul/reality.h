@@ -1,11 +1,11 @@
 /*
- * The real world of act (consul/run/world_kube.h) on a scripted API server, and a snapshot of three servers, which was seen
+ * The real world of act (consul/run/ops_kube.h) on a scripted API server, and a snapshot of three servers, which was seen
  * before the test.
  */
 #ifndef TEST_REALITY_H
 #define TEST_REALITY_H
 
-#include "consul/run/world_kube.h"
+#include "consul/run/ops_kube.h"
 #include "kube/config/config.h"
 #include "support/apiserver.h"
 

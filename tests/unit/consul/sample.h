@@ -11,9 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/cluster/data_home.h"
+#include "consul/model/data_volume.h"
 #include "consul/health/assess.h"
-#include "consul/model/snapshot.h"
+#include "consul/model/cluster_state.h"
 
 #define SAMPLE_NOW ((int64_t)1700000000)
 

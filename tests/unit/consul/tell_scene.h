@@ -4,8 +4,8 @@
 #ifndef TEST_TELL_SCENE_H
 #define TEST_TELL_SCENE_H
 
-#include "consul/agent/tell.h"
-#include "consul/cluster/observe.h"
+#include "consul/agent/operation.h"
+#include "consul/observe/observe.h"
 #include "support/cluster.h"
 #include "support/patience.h"
 

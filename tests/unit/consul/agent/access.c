@@ -7,7 +7,7 @@
 
 #include "support/cluster.h"
 #include "support/patience.h"
-#include "consul/cluster/observe.h"
+#include "consul/observe/observe.h"
 #include "util/clock.h"
 #include "util/mem.h"
 

@@ -4,7 +4,7 @@
 
 #include "keeping_server.h"
 #include "consul/deploy/deploy.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "util/base64.h"
 #include "util/clock.h"
 #include "util/json.h"

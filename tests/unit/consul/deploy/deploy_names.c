@@ -5,7 +5,7 @@
 #include "unit/consul/fixture.h"
 #include "keeping_server.h"
 #include "consul/deploy/deploy.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 

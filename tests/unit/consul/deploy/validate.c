@@ -5,7 +5,7 @@
 
 #include "consul/deploy/validate.h"
 #include "consul/manifest/manifest.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "consul/cluster/owner_way.h"
-#include "consul/cluster/signals_read.h"
+#include "consul/model/owner_advice.h"
+#include "consul/observe/diagnostics.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 

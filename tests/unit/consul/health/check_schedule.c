@@ -4,7 +4,7 @@
 #include "unit/consul/sample.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "consul/cluster/schedule_read.h"
+#include "consul/observe/cronjob.h"
 
 #define HOUR ((int64_t)3600)
 

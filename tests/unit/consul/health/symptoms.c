@@ -1,11 +1,11 @@
 /* A cluster with a leader that is broken all the same: what health says, and what the planner refuses. */
 #include <criterion/criterion.h>
 
-#include "consul/cluster/encryption.h"
-#include "consul/cluster/log_signs.h"
-#include "consul/cluster/signals_read.h"
-#include "consul/cluster/tls_files.h"
-#include "consul/security/authority.h"
+#include "consul/model/encryption.h"
+#include "consul/model/log_patterns.h"
+#include "consul/observe/diagnostics.h"
+#include "consul/observe/tls_files.h"
+#include "consul/security/ca.h"
 #include "unit/consul/plan/plan_check.h"
 #include "util/buf.h"
 #include "util/clock.h"

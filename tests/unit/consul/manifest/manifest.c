@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "consul/manifest/manifest.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 

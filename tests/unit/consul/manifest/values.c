@@ -4,7 +4,7 @@
 
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/values.h"
-#include "consul/model/manifest_keys.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 

@@ -7,7 +7,7 @@
 #include <openssl/x509v3.h>
 
 #include "support/pki.h"
-#include "consul/security/authority.h"
+#include "consul/security/ca.h"
 #include "util/buf.h"
 #include "util/clock.h"
 

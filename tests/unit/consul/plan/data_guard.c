@@ -5,8 +5,8 @@
 #include <criterion/criterion.h>
 
 #include "unit/consul/run/act_script.h"
-#include "consul/health/backup_command.h"
-#include "consul/run/drill.h"
+#include "consul/health/snapshot_advice.h"
+#include "consul/failover/drill.h"
 #include "plan_check.h"
 #include "unit/consul/recover/recovery_scene.h"
 #include "util/mem.h"

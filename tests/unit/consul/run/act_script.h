@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/run/act.h"
+#include "consul/run/reconcile.h"
 #include "unit/consul/sample.h"
 #include "util/buf.h"
 

@@ -11,7 +11,7 @@
 #include <openssl/x509v3.h>
 
 #include "support/pki.h"
-#include "consul/security/authority.h"
+#include "consul/security/ca.h"
 #include "util/buf.h"
 
 #define NOW   ((int64_t)1800000000) /* 2027 */

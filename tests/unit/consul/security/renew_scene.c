@@ -5,7 +5,7 @@
 
 #include "consul/model/certificate.h"
 #include "util/mem.h"
-#include "consul/security/authority.h"
+#include "consul/security/ca.h"
 
 struct key_pair fake_authority, fake_other;
 

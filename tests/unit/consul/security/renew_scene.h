@@ -6,8 +6,8 @@
 #ifndef TEST_RENEW_SCENE_H
 #define TEST_RENEW_SCENE_H
 
-#include "consul/security/authority.h"
-#include "consul/security/renew_next.h"
+#include "consul/security/ca.h"
+#include "consul/security/rotate_certs_next.h"
 #include "util/str.h"
 
 #define FAKE_NOW     ((int64_t)1800000000)

@@ -1,0 +1,63 @@
+/*
+ * cmd/cli/manual.h - the manual: the pages src/manual/NAME.md, which the build puts into the program. Pure.
+ *
+ * They are Markdown of these forms only, so that a terminal and man(1) can show them, too:
+ *
+ *     # Title                   the first line
+ *     ## Section
+ *     a paragraph               up to the next empty line
+ *     - item, 1. item           its further lines are indented
+ *         code                  indented by four spaces; kept as it is
+ *     | a | table |             with a header, and a line of dashes below that
+ *     [scale](scale.md)         another page: shown as the command that prints it
+ */
+#ifndef CMD_CLI_MANUAL_H
+#define CMD_CLI_MANUAL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "util/buf.h"
+#include "util/term.h"
+
+struct manual_page {
+	const char *name; /* "scale" */
+	const char *text; /* Markdown */
+};
+
+/* By name, ended by a row whose name is NULL. Made by src/manual/pages.awk. */
+extern const struct manual_page manual_pages[];
+
+/* In any case; NULL when there is none. */
+const struct manual_page *manual_find(const char *name);
+
+/* The first line without its mark. New string. */
+char *manual_title(const struct manual_page *page) __attribute__((warn_unused_result));
+
+/* The page for a terminal. */
+void manual_show(const struct manual_page *page, const struct term *term, struct buf *out);
+
+/* ------------------------------------------------------------------------------- for other forms */
+
+enum manual_kind { MANUAL_TITLE, MANUAL_SECTION, MANUAL_PARAGRAPH, MANUAL_ITEM, MANUAL_CODE, MANUAL_TABLE };
+
+struct manual_part {
+	enum manual_kind kind;
+	char *text; /* one line without its mark (an item has it); of code and tables lines, each ended */
+};
+
+/* The next part of text, which moves on behind it; false at the end. */
+bool manual_next(const char **text, struct manual_part *ret_part);
+void manual_part_release(struct manual_part *part);
+
+/* The page's text with each link to a page as before, its name, after; of any other link its text is left. New string. */
+char *manual_linked(const struct manual_page *page, const char *before, const char *after)
+    __attribute__((warn_unused_result));
+
+/* A section's title as terminals and man pages have it: in capitals. New string. */
+char *manual_capitals(const char *text) __attribute__((warn_unused_result));
+
+/* A table in columns; the last one is wrapped so that lines fit width. */
+void manual_add_table(const char *text, size_t width, struct buf *out);
+
+#endif

@@ -1,0 +1,51 @@
+/*
+ * cmd/common/log_lines.h - the logs of several servers as one, by time. Pure.
+ *
+ * Each line of a log as Kubernetes gives it (timestamps=true) begins with its time, RFC 3339 with up to nine digits of a
+ * second's fraction.
+ */
+#ifndef CMD_COMMON_LOG_LINES_H
+#define CMD_COMMON_LOG_LINES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct log_line {
+	int64_t second;     /* since 1970 */
+	int32_t nanosecond;
+	size_t server;      /* whose it is: an index of the caller's */
+	char *text;         /* without the time; fit to be shown */
+};
+
+struct log_lines {
+	struct log_line *items;
+	size_t count;
+};
+
+#define LOG_LINES_INIT { 0 }
+
+/*
+ * Adds the lines of text, one server's log, that are later than after (NULL: all of them). Lines without a
+ * time are left out.
+ */
+void log_lines_add(struct log_lines *lines, const char *text, size_t server, const struct log_line *after);
+
+/* By time; lines of the same time stay in the order in which they were added. */
+void log_lines_sort(struct log_lines *lines);
+
+/* Whether Consul calls the line a warning or an error: "[WARN]", "[ERROR]"; a panic, too. */
+bool log_line_is_trouble(const struct log_line *line);
+
+/*
+ * Whether two lines of the same server say the same, but for what is a number in them (Consul begins each line with its
+ * own time).
+ */
+bool log_line_repeats(const struct log_line *line, const struct log_line *earlier);
+
+/* A copy, owned by the caller. */
+struct log_line log_line_copy(const struct log_line *line);
+
+void log_lines_release(struct log_lines *lines);
+
+#endif

@@ -1,0 +1,33 @@
+/*
+ * consul/discovery/all_namespaces.h - finds the Consul clusters of all namespaces that the user may read.
+ *
+ * Lists StatefulSets, Deployments and DaemonSets of the whole Kubernetes cluster; without that right, those of each namespace.
+ * What runs servers is found by the pod templates and labels (consul/discovery/statefulset.h): no pods are read.
+ *
+ * RBAC: list on statefulsets in all namespaces; or list on namespaces, and list on statefulsets in some.
+ */
+#ifndef CONSUL_DISCOVERY_ALL_NAMESPACES_H
+#define CONSUL_DISCOVERY_ALL_NAMESPACES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "kube/rest/client.h"
+#include "util/err.h"
+#include "util/str.h"
+
+/* As many of both: the cluster's workload, by namespace and name. */
+struct everywhere {
+	struct strv namespaces;
+	struct strv names;
+	struct strv unread; /* namespaces that the user may not read */
+};
+
+#define EVERYWHERE_INIT { 0 }
+void everywhere_release(struct everywhere *everywhere);
+
+/* ERR_FORBIDDEN names the right that is missing. Blocks until deadline_ms at most. */
+int everywhere_find(struct kube_client *client, int64_t deadline_ms, struct everywhere *ret_everywhere, struct err *err)
+    __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,42 @@
+/*
+ * consul/health/output_nagios.h - a cluster's health as the one line of a monitoring plugin: what `health -o nagios` prints. Pure.
+ *
+ * Status words, exit codes and performance data are those of the Monitoring Plugins Development Guidelines
+ * (https://www.monitoring-plugins.org/doc/guidelines.html):
+ *
+ *     CONSUL WARNING - consul/consul: 2/3 voters · leader consul-0 · …; CON201 consul-1 does not answer | voters=3;;;0 …
+ *
+ * The performance data, each with its thresholds as label=value;warn;crit;min;max:
+ *
+ * replicas          that the StatefulSet wants
+ * answered          servers that answered; fewer than replicas warn
+ * voters            in raft's peer set
+ * live_voters       fewer than voters warn, fewer than the quorum are critical
+ * tolerance         further failures that the cluster survives
+ * leader            1, or 0 if the servers do not agree on one
+ * lag               log entries that the server furthest behind the leader lacks
+ * findings          of warning or worse
+ * certificate_days  whole days until the first certificate expires; negative after that
+ *
+ * Values that are not known are left out.
+ */
+#ifndef CONSUL_HEALTH_OUTPUT_NAGIOS_H
+#define CONSUL_HEALTH_OUTPUT_NAGIOS_H
+
+#include "consul/health/assess.h"
+#include "consul/model/cluster_state.h"
+
+/* In the order of the exit codes. */
+enum nagios_status { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN };
+
+/* HEALTHY, DEGRADED, CRITICAL. UNKNOWN, that no server answers, is critical, too. */
+enum nagios_status nagios_status_of(enum verdict verdict);
+
+/* The line without its end, UTF-8. New string. */
+char *report_nagios(const struct snapshot *snapshot, const struct assessment *assessment)
+	__attribute__((warn_unused_result));
+
+/* The same if the cluster could not be checked (NAGIOS_UNKNOWN). New string. */
+char *report_nagios_unknown(const char *message) __attribute__((warn_unused_result));
+
+#endif

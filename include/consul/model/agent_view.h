@@ -1,0 +1,196 @@
+/*
+ * consul/model/agent_view.h - what ONE server reports: gossip members, raft peers, and its own state. Plain data.
+ *
+ * consul/agent/decode.h fills it from the agent's HTTP answers or the CLI's output; the code that reads it need not know which.
+ * A plane that is not known has an err that says why.
+ */
+#ifndef CONSUL_MODEL_AGENT_VIEW_H
+#define CONSUL_MODEL_AGENT_VIEW_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "consul/model/certificate.h"
+#include "util/err.h"
+#include "util/str.h"
+
+enum member_status { MEMBER_UNKNOWN, MEMBER_ALIVE, MEMBER_LEAVING, MEMBER_LEFT, MEMBER_FAILED };
+
+struct member {
+	char *name;
+	char *address;      /* "10.244.0.7", without the port */
+	int64_t port;       /* serf's; 0 when unknown */
+	enum member_status status;
+	bool is_server;
+	char *id;           /* node id; NULL: not in the output */
+	char *version;      /* "1.8.7" */
+	char *datacenter;
+	int64_t protocol;   /* 0 when unknown */
+	int64_t expect;     /* bootstrap_expect; 0 when unknown */
+	bool read_replica;  /* Consul Enterprise: it has the data and never votes */
+};
+
+struct peer {
+	char *name;         /* node name; NULL for "(unknown)" */
+	char *id;
+	char *address;      /* "10.244.0.7:8300" */
+	bool leader;
+	bool voter;
+	int64_t protocol;   /* raft protocol; 0 when unknown */
+};
+
+enum raft_role { RAFT_UNKNOWN, RAFT_LEADER, RAFT_FOLLOWER, RAFT_CANDIDATE, RAFT_SHUTDOWN };
+
+/* RPC, HTTPS and gRPC, in this order: each may have its own certificates. */
+enum { TLS_PORTS = 3 };
+
+/* The agent on itself: /v1/agent/self, or `consul info`. */
+struct self {
+	char *name;            /* node name; NULL: not known (`consul info`) */
+	char *id;              /* NULL: not known */
+	char *datacenter;      /* NULL: not known */
+	char *version;         /* "1.8.7"; NULL: not known */
+	bool is_server;
+	enum raft_role role;
+	char *leader_address;  /* "10.244.0.7:8300"; NULL: it knows no leader */
+	uint64_t term;         /* a server that is cut off raises it with each failed election */
+	uint64_t last_log_index; /* of its last entry, in its log or in its snapshot */
+	uint64_t last_log_term;  /* of that entry; 0: not known, or it has none */
+	uint64_t commit_index;
+	uint64_t applied_index;
+	int64_t last_contact_ms; /* since its last contact with the leader; 0 on the leader; -1: never, or not known */
+	bool gossip_encrypted;
+	bool gossip_known;     /* gossip_encrypted is known */
+	int64_t leave_on_terminate; /* 1, 0, or -1: not known; the same for those below */
+	int64_t verifies_outgoing;  /* it uses TLS to other servers, and verifies them */
+	int64_t verifies_incoming;  /* it accepts RPC only by TLS, with a certificate from the authority */
+	int64_t verifies_hostname;  /* and only with a server's certificate */
+	int64_t acls_enabled;
+	int64_t acls_allow;         /* their default policy: requests that no rule covers are allowed, also without a token */
+	char *data_dir;        /* "/consul/data"; NULL: not known (`consul info`) */
+	int64_t https_port;    /* 0: none, or not known */
+	char *cert_files[TLS_PORTS]; /* paths in the container; NULL: none, or not known */
+	char *ca_files[TLS_PORTS];   /* the same; a file or a directory */
+	bool has_mesh;               /* the service mesh is on; it has its own authority */
+	int64_t connections_max;     /* http_max_conns_per_client; 0: none, or not known */
+	char *primary_datacenter;    /* NULL: not known */
+	int64_t datacenters;         /* that it knows, also lost ones */
+	int64_t wan_failed;          /* failed servers of all of them */
+};
+
+#define SELF_INIT                                                                                                      \
+	{ .last_contact_ms = -1, .leave_on_terminate = -1, .verifies_outgoing = -1, .verifies_incoming = -1,           \
+	  .verifies_hostname = -1, .acls_enabled = -1, .acls_allow = -1 }
+
+/* Autopilot's opinion of one server. Owns its strings. */
+struct autopilot_server {
+	char *id;
+	char *type;           /* "voter"; Enterprise: "read-replica", "zone-voter", "zone-standby", "zone-extra-voter" */
+	bool healthy;         /* alive, in contact with the leader, and without lag */
+	int64_t stable_since; /* since when healthy has this value: wall clock, seconds; 0: not known */
+};
+
+/* Of the leader: from Consul 1.10 on, and only through a tunnel. */
+struct autopilot_view {
+	bool known;
+	struct autopilot_server *servers;
+	size_t server_count;
+	struct err err; /* why not known, if it was asked */
+};
+
+/* What every agent tells without a token: /v1/status/leader and /v1/status/peers. */
+struct status_view {
+	bool known;           /* asked only if ACLs refuse self */
+	char *leader_address; /* NULL: it knows no leader */
+	struct strv peers;    /* "10.244.0.7:8300", also those that do not vote yet; none: the server has no data */
+};
+
+/* How the server was asked. */
+enum ask_way { ASK_NONE, ASK_TUNNEL, ASK_EXEC };
+
+/* Where the peers come from: the raft endpoint, or latest_configuration in `info`/`self` (no leader needed). */
+enum peers_source { PEERS_NONE, PEERS_RAFT, PEERS_SELF };
+
+struct view {
+	enum ask_way way;
+
+	bool is_other_agent; /* a client agent answered in the server's place; its answers are not kept */
+	bool is_crowded;     /* it refuses connections from its loopback address: http_max_conns_per_client */
+
+	bool members_known;
+	struct member *members;
+	size_t member_count;
+	size_t *members_shared; /* how many views use this list (view_share); NULL: only this one */
+	struct err members_err;
+
+	bool peers_known;
+	enum peers_source peers_source;
+	struct peer *peers;
+	size_t peer_count;
+	size_t *peers_shared;   /* the same */
+	struct err peers_err; /* of the raft endpoint; may be set although peers_known (from self) */
+
+	bool self_known;
+	struct self self;
+	struct err self_err;
+
+	struct autopilot_view autopilot; /* of the leader; else not known */
+	struct status_view status;       /* is no plane: view_answered ignores it */
+
+	struct certificate certificate; /* that its HTTPS port presented, if it has one */
+	bool certificate_beside;        /* another port was asked, without TLS */
+};
+
+#define VIEW_INIT { .self = SELF_INIT, .certificate = CERTIFICATE_INIT }
+
+void member_release(struct member *member);
+void peer_release(struct peer *peer);
+void self_release(struct self *self);
+void autopilot_view_release(struct autopilot_view *autopilot);
+
+/*
+ * Sets the last entry, if it is later than the present one. A server has its last entry in its log or, if that was compacted,
+ * in its snapshot. Consul reports both, and 0 for the one that it does not have.
+ */
+void self_take_last(struct self *self, uint64_t index, uint64_t term);
+void view_release(struct view *view);
+
+/* Empties one plane, which is then not known; its err stays. */
+void view_clear_members(struct view *view);
+void view_clear_peers(struct view *view);
+
+/*
+ * Sorts the members of both views by name and address. If their members, or their peers, are equal, both views then use the
+ * same list, so that all equal lists of a large cluster take the memory of one.
+ */
+void view_share(struct view *view, struct view *with);
+
+/* Replaces a list of view with the known one of another view; both then share it. Members are sorted. */
+void view_use_members(struct view *view, struct view *of);
+void view_use_peers(struct view *view, struct view *of);
+
+/* Moves the peers of from to view, and replaces those of view. */
+void view_move_peers(struct view *view, struct view *from, enum peers_source source);
+
+/* True if at least one plane is known. */
+bool view_answered(const struct view *view);
+
+/* The first err of self, members, peers, in this order; NULL when there is none. */
+const struct err *view_first_err(const struct view *view);
+
+/* Words as Consul prints them: "alive", "leader", … */
+const char *member_status_name(enum member_status status);
+const char *raft_role_name(enum raft_role role);
+const char *ask_way_name(enum ask_way way);           /* "tunnel", "exec", "none" */
+const char *peers_source_name(enum peers_source source); /* "raft", "self", "none" */
+
+/* The member / peer with this address ("ip" / "ip:port") or NULL. */
+const struct member *view_member_by_address(const struct view *view, const char *ip);
+const struct member *view_member_by_name(const struct view *view, const char *name);
+const struct peer *view_peer_by_ip(const struct view *view, const char *ip);
+
+/* True when the peers of both have a server in common, by address or id. */
+bool view_shares_peer(const struct view *a, const struct view *b);
+
+#endif

@@ -1,0 +1,190 @@
+/*
+ * consul/model/cluster_state.h - the state of a cluster at one moment, on three planes: Kubernetes, gossip, raft. Plain data.
+ *
+ * consul/observe/observe.h fills it (or the simulation and the tests), and assess and plan read it. Who is the leader, and
+ * whether the cluster is healthy: see consul/health/assess.h.
+ */
+#ifndef CONSUL_MODEL_CLUSTER_STATE_H
+#define CONSUL_MODEL_CLUSTER_STATE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "consul/model/agent_settings.h"
+#include "consul/model/agent_view.h"
+#include "consul/model/diagnostics.h"
+#include "consul/model/owner.h"
+#include "consul/model/start_blocker.h"
+#include "consul/model/startup_error.h"
+#include "kube/config/printed_command.h"
+#include "kube/objects/objects.h"
+#include "util/err.h"
+
+/* A server: a pod that exists, or an ordinal below the replica count that has no pod. */
+struct server {
+	char *name;            /* the pod's name */
+	int64_t ordinal;       /* in snapshot.set; -1 for a pod that is not named SET-N */
+	const struct kube_statefulset *other; /* the other StatefulSet of its pod, in snapshot.others; NULL: snapshot.set */
+	bool has_pod;
+	struct kube_pod pod;   /* KUBE_POD_INIT when it has none */
+	const struct kube_container *container; /* the one that runs Consul; borrowed from pod; NULL: not known */
+	struct agent_settings agent; /* what the pod says of its agent */
+	struct view view;      /* what the server reports; empty if it was not asked */
+	enum remains_trouble trouble; /* why the container ended, if its log was read (consul/observe/data_dir.h) */
+	char *last_words;      /* the line of that log with the reason; NULL: none, or it was not read */
+	bool other_key;        /* it has none of the cluster's gossip keys, if that was checked (consul/observe/join_failure.h) */
+	struct server_signals signals;
+};
+
+struct budget_state {
+	bool known;            /* could be listed */
+	bool exists;           /* one selects the servers' pods */
+	bool old_policy;       /* this Kubernetes has only policy/v1beta1 */
+	struct kube_budget budget;
+	int64_t others;        /* pods that it selects and that are not servers */
+	struct strv crowded;   /* servers' pods that several budgets select: Kubernetes does not evict them */
+	struct strv rivals;    /* the other budgets that select them */
+	bool rival_has_others; /* the first of them selects other pods as well */
+	struct err err;        /* why not known */
+};
+
+/* Autopilot's settings for servers that come and go. */
+struct autopilot_state {
+	bool known;
+	bool has_min_quorum;   /* this Consul has the setting (about 1.6.2) */
+	int64_t min_quorum;    /* 0: not set */
+	bool cleans_up;        /* cleanup_dead_servers */
+	bool migrates;         /* Enterprise: servers with a newer version do not vote until there are enough of them */
+	struct err err;        /* why not known; empty if it was not asked */
+};
+
+/*
+ * bootstrap_expect of a server that starts now. It matters only without data: with 1, such a server does not wait for others,
+ * and starts a separate cluster.
+ */
+struct expect_state {
+	bool known;
+	int64_t expect;
+	bool can_change; /* it is in the ConfigMap that deploy made */
+	char *resource_version; /* of that ConfigMap, and the configuration in it; NULL: it is set elsewhere */
+	cJSON *config;
+	char *place;     /* where it is set, if it cannot be changed: "-bootstrap-expect=1"; NULL: not known */
+	struct err err;  /* why it could not be read; empty if there is nothing to read, or it was not asked */
+};
+
+/* The CronJob that saves snapshots (consul/manifest/cronjob.h). */
+struct schedule_state {
+	bool exists;        /* false also if it could not be read, or was not asked for */
+	char *cron;         /* "0 3 * * *" */
+	bool suspended;
+	int64_t created_at;
+	int64_t saved_at;   /* when the last job succeeded; 0: none has yet */
+};
+
+/* The ACL token for the questions to servers (consul/agent/access.h): none, the user's, or that of the Secret. */
+enum token_source { TOKEN_NONE, TOKEN_GIVEN, TOKEN_FOUND };
+
+struct token_state {
+	enum token_source source;
+	struct err err; /* why the Secret's token could not be read; empty if it was read or not needed, or there is no Secret */
+};
+
+/*
+ * A cluster may have its servers in several StatefulSets, most often one for each zone. The user chooses one of them: set,
+ * which scale, reap and deploy change. servers also has the servers of the others, so that code that counts voters, finds the
+ * leader, or waits for healthy servers does that for the whole cluster. They have no ordinal (-1), so that code that adds,
+ * removes or replaces servers finds only those of set.
+ */
+struct snapshot {
+	char *namespace_name;
+	const struct reach *reach; /* of the run that took it; borrowed; NULL: none */
+	struct kube_statefulset set;
+	struct agent_settings agent; /* what the set's pod template says of the agent */
+	struct owner owner;          /* of set */
+	struct kube_statefulset *others; /* the other StatefulSets of the same cluster (consul/discovery/sibling_workloads.h), by name */
+	size_t other_count;
+	struct server *servers;   /* by ordinal, ascending; then pods without an ordinal; then those of others */
+	size_t server_count;
+	struct kube_claim *claims; /* of the claim templates of set and others, also those of removed servers */
+	size_t claim_count;
+	bool claims_known;
+	struct err claims_err;
+	bool mounts_unknown;      /* there are more pods than were listed: another pod may mount a claim */
+	struct budget_state budget;
+	struct autopilot_state autopilot; /* only with OBSERVE_AUTOPILOT */
+	struct expect_state expect;       /* the same */
+	struct schedule_state schedule;   /* only with OBSERVE_SCHEDULE */
+	struct obstacles obstacles;       /* missing objects with OBSERVE_NEEDS; all after foresee (consul/startcheck/startcheck.h) */
+	bool rotates_certs;               /* `rotate` has begun that and not finished it: a mark on the StatefulSet */
+	bool rotates_gossip_key;
+	struct token_state token;
+	struct signals signals;
+	bool hides_unready;       /* the set's Service has no names for pods that are not ready, if that was checked */
+	int64_t taken_at;         /* seconds, by the API server's clock; if not known, by this machine's */
+};
+
+#define SNAPSHOT_INIT { .set = KUBE_STATEFULSET_INIT, .agent = AGENT_SETTINGS_INIT }
+
+/* For commands that lead to this cluster. */
+struct where snapshot_where(const struct snapshot *snapshot);
+
+/* The server of this name; NULL when there is none. */
+const struct server *snapshot_server_by_name(const struct snapshot *snapshot, const char *pod_name);
+
+/* The claim of this name, which may be NULL; NULL when there is none. */
+const struct kube_claim *snapshot_claim_by_name(const struct snapshot *snapshot, const char *name);
+
+/* Whether the raft peers of view have this server, by the address of its pod or by its name. */
+bool snapshot_is_peer(const struct view *view, const struct server *server);
+
+/* The StatefulSet of a server's pod: set, or one of others. */
+const struct kube_statefulset *snapshot_set_of(const struct snapshot *snapshot, const struct server *server);
+
+/* The same by the pod's name, whether the pod exists or not; NULL: no StatefulSet of the cluster has such a pod. */
+const struct kube_statefulset *snapshot_set_of_name(const struct snapshot *snapshot, const char *pod_name);
+
+/* The number of servers in all StatefulSets, if set has this number of replicas. */
+int64_t snapshot_size_with(const struct snapshot *snapshot, int64_t replicas);
+
+/* The same with its present replicas. */
+int64_t snapshot_size(const struct snapshot *snapshot);
+
+/* The N of a claim named TEMPLATE-SET-N of set; -1: it has another name. */
+int64_t snapshot_claim_ordinal(const struct snapshot *snapshot, const char *claim_name);
+
+/* The SET-N in a claim's name TEMPLATE-SET-N, of any StatefulSet of the cluster: its pod. NULL: it has another name. */
+const char *snapshot_claim_pod(const struct snapshot *snapshot, const char *claim_name);
+
+/* Adds the pods of StatefulSets that are scaled to 0, whose claims still exist. */
+void snapshot_asleep(const struct snapshot *snapshot, struct strv *ret_pods);
+
+/* Whether the replicas of its StatefulSet include the server; true for a pod that is not named SET-N. */
+bool snapshot_wants(const struct snapshot *snapshot, const struct server *server);
+
+/* The same by the pod's name; false if no StatefulSet of the cluster has such a pod. */
+bool snapshot_wants_name(const struct snapshot *snapshot, const char *pod_name);
+
+/* Whether the replicas of set include this ordinal; false for -1. */
+bool snapshot_wants_ordinal(const struct snapshot *snapshot, int64_t ordinal);
+
+/* The same with this number of replicas. */
+bool snapshot_would_want(const struct snapshot *snapshot, int64_t ordinal, int64_t replicas);
+
+/* Whether the server's pod exists, and has an older revision than the newest. */
+bool snapshot_has_old_pod(const struct snapshot *snapshot, const struct server *server);
+
+/* Whether the partition of its StatefulSet keeps updates from the server: a new pod gets the old template, too. */
+bool snapshot_is_held(const struct snapshot *snapshot, const struct server *server);
+
+/* Whether an update waits for a server of set that is held; or did so, until a `restart` that has not ended. */
+bool snapshot_has_held_update(const struct snapshot *snapshot);
+
+/* Whether Kubernetes itself is replacing the pods of set. */
+bool snapshot_is_rolling(const struct snapshot *snapshot);
+
+void snapshot_server_release(struct server *server);
+void expect_release(struct expect_state *state);
+void snapshot_release(struct snapshot *snapshot);
+
+#endif

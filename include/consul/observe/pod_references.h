@@ -1,0 +1,36 @@
+/*
+ * pod_references.h - whether the Secrets, ConfigMaps and the ServiceAccount of a pod template exist. The requests run beside the
+ * caller's own.
+ */
+#ifndef CONSUL_OBSERVE_POD_REFERENCES_H
+#define CONSUL_OBSERVE_POD_REFERENCES_H
+
+#include "consul/model/cluster_state.h"
+#include "kube/objects/template.h"
+#include "kube/rest/client.h"
+
+/* The caller sets the first three members, and zeros. */
+struct needs_reading {
+	struct kube_client *client;
+	bool with_keys;              /* else only metadata is read, and no content of a Secret */
+	const struct strv *provided; /* not read: "secret/consul-tls"; may be NULL */
+
+	struct kube_needs needs;
+	struct strv paths;
+	struct kube_call *calls; /* one for each need; without a path: not started */
+	size_t running;
+};
+
+void needs_read_start(struct needs_reading *reading, const char *namespace_name, const cJSON *template,
+                      int64_t deadline_ms);
+
+/* Waits for the answers, if any were asked for, and adds to snapshot->obstacles. Fails only when interrupted. */
+int needs_read_finish(struct needs_reading *reading, struct snapshot *snapshot, struct err *err)
+    __attribute__((warn_unused_result));
+
+void needs_read_release(struct needs_reading *reading);
+
+/* Notes that a check was not possible. right: "list nodes". */
+void needs_note_unchecked(struct obstacles *obstacles, const char *right, const struct err *why);
+
+#endif

@@ -1,0 +1,32 @@
+/*
+ * consul/run/ops_kube.h - the real world of consul/run/ops.h: Kubernetes, and the servers in its pods.
+ *
+ * Each function blocks for at most: observe and inspect 8 s, foresee 16 s, tell 10 s (leave 3 s, since an agent answers only after it has
+ * left), set_expect 13 s (kubelets need time to notice it), each of the others 10 s; and never beyond the handle's deadline.
+ *
+ * set_expect applies the ConfigMap as deploy does. ERR_REFUSED: another field manager owns that field.
+ *
+ * RBAC beyond observe's: patch on statefulsets/scale; patch on configmaps; delete on persistentvolumeclaims, and on
+ * pods (rollout); list on events (optional, for explain); and what consul/startcheck/startcheck.h, kube/objects/lease.h,
+ * consul/agent/operation.h,
+ * consul/agent/crash.h and consul/observe/data_dir.h name.
+ */
+#ifndef CONSUL_RUN_OPS_KUBE_H
+#define CONSUL_RUN_OPS_KUBE_H
+
+#include <stdint.h>
+
+#include "consul/observe/cluster.h"
+#include "consul/run/ops.h"
+
+/* ret_world borrows handle. */
+void world_kube(struct handle *handle, struct world *ret_world);
+
+/*
+ * Deletes the pod of this server, never by force. A pod that has changed or is gone since the snapshot is left alone, and
+ * *ret_deleted is false.
+ */
+int world_kube_delete_pod(struct kube_client *client, const struct snapshot *snapshot, const struct server *server,
+                      int64_t deadline_ms, bool *ret_deleted, struct err *err) __attribute__((warn_unused_result));
+
+#endif

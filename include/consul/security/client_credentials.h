@@ -1,0 +1,45 @@
+/*
+ * consul/security/client_credentials.h - certificate and ACL token of clients, in a Secret of their own.
+ *
+ *   NAME-agent      agent.json  {"acl":{"tokens":{"agent":"UUID"}}}, a file of the client agents' configuration
+ *                   tls.crt, tls.key: signed by the servers' authority, as client.DATACENTER.consul
+ *   NAME-dataplane  token
+ *
+ * Their ACL policies: kubectl-consul-client (node_prefix "" write, service_prefix "" read), as Consul's documentation has it
+ * for agents; kubectl-consul-dataplane (service_prefix "" write, node_prefix "" read). RBAC: get, create and patch on secrets.
+ */
+#ifndef CONSUL_SECURITY_CLIENT_CREDENTIALS_H
+#define CONSUL_SECURITY_CLIENT_CREDENTIALS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "consul/agent/access.h"
+#include "consul/model/cluster_state.h"
+#include "consul/run/progress.h"
+#include "consul/security/ca.h"
+#include "kube/rest/client.h"
+#include "util/err.h"
+
+enum client_keys_kind { CLIENT_KEYS_AGENT, CLIENT_KEYS_DATAPLANE };
+
+/* Borrowed. */
+struct client_keys_request {
+	enum client_keys_kind kind;
+	const char *datacenter;
+	bool acls;                        /* they need a token */
+	const struct key_pair *authority; /* signs the certificate, and has a key; NULL: they need none */
+	const char *bundle;               /* the authorities that the servers trust */
+	int64_t now_s;
+};
+
+/*
+ * Creates what is missing, and replaces a certificate that ends within 60 days or that the servers do not trust. snapshot must
+ * be recent; access has a management token, if one is needed. ERR_FORBIDDEN, ERR_NOT_FOUND: it has none; ERR_UNAVAILABLE: the
+ * servers have no leader. Blocks.
+ */
+int client_keys_make(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+                     const struct client_keys_request *request, const struct progress *progress, int64_t deadline_ms,
+                     struct err *err) __attribute__((warn_unused_result));
+
+#endif

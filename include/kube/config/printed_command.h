@@ -1,0 +1,63 @@
+/*
+ * kube/config/printed_command.h - commands for the user to paste. They lead to the cluster, namespace and StatefulSet of the run that
+ * prints them. Pure.
+ *
+ * Every text with such a command is built here, from a printf format with a mark in each command:
+ *
+ *     "kubectl consul scale 5 {set}"          -n prod --name vault-consul --context paris --via exec
+ *     "kubectl logs %s {namespace}"           -n prod --context paris
+ *     "kubectl uncordon %s {context}"         --context paris; or nothing, and no space before it
+ *     "kubectl apply -f - {admin}"            the same without --as: for an administrator, who grants what that user lacks
+ *     "helm status m {helm}"                  -n prod --kube-context paris
+ *
+ * Only the format has marks: the arguments stay as they are, and the caller quotes them (shell_word). tests/printed runs every
+ * such command, and fails if one reaches another cluster.
+ */
+#ifndef KUBE_CONFIG_PRINTED_COMMAND_H
+#define KUBE_CONFIG_PRINTED_COMMAND_H
+
+#include <stdarg.h>
+
+#include "util/err.h"
+
+/* The StatefulSet that needs no --name. */
+#define WHERE_DEFAULT_SET "consul"
+
+/* What the user typed to reach the cluster, without secrets. Options are quoted for a shell, each after a space. */
+struct reach {
+	const char *program;        /* in the place of "kubectl consul"; NULL: that */
+	const char *options;        /* kubectl's: " --context paris"; NULL: none */
+	const char *as_options;     /* those that impersonate: " --as alice"; NULL: none */
+	const char *plugin_options; /* " --via exec"; NULL: none */
+	const char *helm_options;   /* options in Helm's words: " --kube-context paris"; NULL: none */
+	bool is_beyond_helm;        /* Helm has no such options: print no command with {helm} */
+};
+
+/* Borrowed. */
+struct where {
+	const struct reach *reach;  /* NULL: no options */
+	const char *namespace_name; /* NULL: "default" */
+	const char *set_name;       /* NULL: WHERE_DEFAULT_SET */
+};
+
+/* A new string. */
+char *where_text(struct where where, const char *format, ...)
+    __attribute__((format(printf, 2, 3), warn_unused_result));
+char *where_vtext(struct where where, const char *format, va_list arguments)
+    __attribute__((format(printf, 2, 0), warn_unused_result));
+
+/* "kubectl consul WORDS {set}". words are quoted already: "scale 5 --force". A new string. */
+char *where_command(struct where where, const char *words) __attribute__((warn_unused_result));
+
+/* err_hint with marks. Returns -1. */
+int where_hint(struct err *err, struct where where, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* err_add_hint with where_command. Returns -1. */
+int where_hint_command(struct err *err, struct where where, const char *label, const char *words);
+
+#ifdef __clang_analyzer__ /* as in util/err.h */
+#define where_hint(err_, ...)         err_failed(err_, __VA_ARGS__)
+#define where_hint_command(err_, ...) err_failed(err_, __VA_ARGS__)
+#endif
+
+#endif

@@ -1,0 +1,287 @@
+/* See include/cmd/cli/manual.h. */
+#include "cmd/cli/manual.h"
+
+#include <string.h>
+
+#include "util/mem.h"
+#include "util/str.h"
+
+#define CODE_INDENT "    "
+#define COLUMN_GAP  3
+#define COLUMNS_MAX 8
+/* What the last column of a table has at least, however narrow the terminal is. */
+#define LAST_COLUMN_MIN 20
+/* Stands for a blank at which no line may end: one column wide, and in no page. */
+#define HELD_BLANK '\x7f'
+
+const struct manual_page *manual_find(const char *name)
+{
+	for (const struct manual_page *page = manual_pages; page->name; page++)
+		if (str_equal_nocase(page->name, name))
+			return page;
+	return NULL;
+}
+
+char *manual_title(const struct manual_page *page)
+{
+	return xstrndup(page->text + strlen("# "), strcspn(page->text, "\n") - strlen("# "));
+}
+
+char *manual_capitals(const char *text)
+{
+	char *capitals = xstrdup(text);
+
+	for (char *at = capitals; *at; at++)
+		if (*at >= 'a' && *at <= 'z')
+			*at = (char)(*at - 'a' + 'A');
+	return capitals;
+}
+
+char *manual_linked(const struct manual_page *page, const char *before, const char *after)
+{
+	struct buf out = BUF_TEXT;
+	const char *text = page->text, *middle;
+
+	while ((middle = strstr(text, "]("))) {
+		const char *open = str_last(text, (size_t)(middle - text), '['), *close = strchr(middle, ')');
+		_cleanup_free_ char *start = xstrndup(text, (size_t)(open - text));
+		_cleanup_free_ char *shown = xstrndup(open + 1, (size_t)(middle - open - 1));
+		_cleanup_free_ char *target = xstrndup(middle + 2, (size_t)(close - middle - 2));
+		bool is_page = !strchr(target, '/') && str_ends_with(target, ".md");
+
+		buf_adds(&out, start);
+		if (is_page)
+			buf_addf(&out, "%s%.*s%s", before, (int)(strlen(target) - strlen(".md")), target, after);
+		else
+			buf_adds(&out, shown);
+		text = close + 1;
+	}
+	buf_adds(&out, text);
+	return buf_detach(&out);
+}
+
+/* ------------------------------------------------------------------------------------------- parts */
+
+/* The length of an item's mark, "- " or "12. "; 0: text begins with none. */
+static size_t mark_length(const char *text)
+{
+	size_t digits = strspn(text, "0123456789");
+
+	if (str_starts_with(text, "- "))
+		return 2;
+	return digits > 0 && str_starts_with(text + digits, ". ") ? digits + 2 : 0;
+}
+
+static enum manual_kind kind_of(const char *text)
+{
+	if (str_starts_with(text, "# "))
+		return MANUAL_TITLE;
+	if (str_starts_with(text, "## "))
+		return MANUAL_SECTION;
+	if (str_starts_with(text, CODE_INDENT))
+		return MANUAL_CODE;
+	if (*text == '|')
+		return MANUAL_TABLE;
+	return mark_length(text) > 0 ? MANUAL_ITEM : MANUAL_PARAGRAPH;
+}
+
+/* Whether the line at text belongs to the part that was begun. */
+static bool goes_on(enum manual_kind kind, const char *text)
+{
+	switch (kind) {
+	case MANUAL_TITLE:
+	case MANUAL_SECTION:
+		return false;
+	case MANUAL_CODE: /* with empty lines between two of code */
+		return str_starts_with(text + strspn(text, "\n"), CODE_INDENT);
+	case MANUAL_TABLE:
+		return *text == '|';
+	case MANUAL_ITEM:
+		return *text == ' ';
+	case MANUAL_PARAGRAPH:
+		break;
+	}
+	return *text && *text != '\n';
+}
+
+bool manual_next(const char **text, struct manual_part *ret_part)
+{
+	const char *at = *text + strspn(*text, "\n");
+	struct buf out = BUF_TEXT;
+	bool keeps_lines;
+
+	if (!*at)
+		return false;
+	ret_part->kind = kind_of(at);
+	keeps_lines = ret_part->kind == MANUAL_CODE || ret_part->kind == MANUAL_TABLE;
+	if (ret_part->kind == MANUAL_TITLE || ret_part->kind == MANUAL_SECTION)
+		at += strspn(at, "# ");
+	do {
+		size_t length = strcspn(at, "\n");
+		size_t blanks = keeps_lines ? 0 : strspn(at, " ");
+
+		if (!keeps_lines && out.len > 0)
+			buf_addc(&out, ' ');
+		buf_addf(&out, "%.*s%s", (int)(length - blanks), at + blanks, keeps_lines ? "\n" : "");
+		at += length + (at[length] == '\n');
+	} while (goes_on(ret_part->kind, at));
+	ret_part->text = buf_detach(&out);
+	*text = at;
+	return true;
+}
+
+void manual_part_release(struct manual_part *part)
+{
+	free(part->text);
+	part->text = NULL;
+}
+
+/* --------------------------------------------------------------------------------------- wrapping */
+
+/* Holds the blanks between backquotes: a command stays on one line when text is wrapped. */
+static void hold_blanks(char *text)
+{
+	bool is_quoted = false;
+
+	for (; *text; text++) {
+		is_quoted = is_quoted != (*text == '`');
+		if (is_quoted && *text == ' ')
+			*text = HELD_BLANK;
+	}
+}
+
+static void add_unheld(const char *text, struct buf *out)
+{
+	for (; *text; text++)
+		buf_addc(out, *text == HELD_BLANK ? ' ' : *text);
+}
+
+/* ------------------------------------------------------------------------------------------ tables */
+
+/* The cells of one line, without blanks around them and marks of code in them. */
+static void split_row(const char *line, size_t length, struct strv *cells)
+{
+	_cleanup_free_ char *copy = xstrndup(line, length);
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+
+	hold_blanks(copy);
+	strv_split(&parts, copy, '|');
+	for (size_t i = 1; i + 1 < parts.count && cells->count < COLUMNS_MAX; i++) {
+		char *cell = parts.items[i] + strspn(parts.items[i], " "), *to = cell;
+		size_t end = strlen(cell);
+
+		while (end > 0 && cell[end - 1] == ' ')
+			end--;
+		for (size_t k = 0; k < end; k++)
+			if (cell[k] != '`')
+				*to++ = cell[k];
+		*to = '\0';
+		strv_add(cells, cell);
+	}
+}
+
+static void add_blanks(struct buf *out, size_t count)
+{
+	buf_addf(out, "%*s", (int)count, "");
+}
+
+/* The widths of all columns but the last, and what is left for that one. */
+static void add_row(const struct strv *cells, const size_t *widths, size_t last_width, struct buf *out)
+{
+	_cleanup_buf_ struct buf last = BUF_TEXT;
+	const char *text;
+	size_t start = 0;
+
+	for (size_t i = 0; i + 1 < cells->count; i++) {
+		buf_adds(out, cells->items[i]);
+		add_blanks(out, widths[i] + COLUMN_GAP - term_text_width(cells->items[i]));
+		start += widths[i] + COLUMN_GAP;
+	}
+	term_add_wrapped(&last, cells->items[cells->count - 1], last_width, "");
+	for (text = buf_text(&last); text[strcspn(text, "\n")]; text += strcspn(text, "\n") + 1) {
+		buf_addf(out, "%.*s\n", (int)strcspn(text, "\n"), text);
+		add_blanks(out, start);
+	}
+	buf_addf(out, "%s\n", text);
+}
+
+void manual_add_table(const char *text, size_t width, struct buf *out)
+{
+	size_t widths[COLUMNS_MAX] = { 0 }, taken = 0, row = 0;
+	_cleanup_buf_ struct buf table = BUF_TEXT;
+
+	for (const char *line = text; *line; line += strcspn(line, "\n") + 1) {
+		_cleanup_strv_ struct strv cells = STRV_INIT;
+
+		split_row(line, strcspn(line, "\n"), &cells);
+		for (size_t i = 0; i + 1 < cells.count; i++)
+			if (term_text_width(cells.items[i]) > widths[i])
+				widths[i] = term_text_width(cells.items[i]);
+	}
+	for (size_t i = 0; i < COLUMNS_MAX; i++)
+		taken += widths[i] > 0 ? widths[i] + COLUMN_GAP : 0;
+	width = width > taken + LAST_COLUMN_MIN ? width - taken : LAST_COLUMN_MIN;
+	for (const char *line = text; *line; line += strcspn(line, "\n") + 1, row++) {
+		_cleanup_free_ char *header = row == 0 ? manual_capitals(line) : NULL;
+		_cleanup_strv_ struct strv cells = STRV_INIT;
+
+		split_row(header ? header : line, strcspn(line, "\n"), &cells);
+		if (row != 1 && cells.count > 0)
+			add_row(&cells, widths, width, &table);
+	}
+	add_unheld(buf_text(&table), out);
+}
+
+/* ---------------------------------------------------------------------------------- in a terminal */
+
+static void add_prose(const char *text, size_t width, const char *indent, struct buf *out)
+{
+	_cleanup_free_ char *held = xstrdup(text);
+	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
+
+	hold_blanks(held);
+	term_add_wrapped(&wrapped, held, width, indent);
+	add_unheld(buf_text(&wrapped), out);
+	buf_addc(out, '\n');
+}
+
+static void show_part(const struct manual_part *part, const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *text = term_text(term, part->text);
+	_cleanup_free_ char *capitals = part->kind == MANUAL_SECTION ? manual_capitals(text) : NULL;
+	_cleanup_free_ char *indent = xasprintf("%*s", (int)mark_length(text), "");
+
+	switch (part->kind) {
+	case MANUAL_TITLE:
+	case MANUAL_SECTION:
+		term_add_styled(out, term, TERM_BOLD, capitals ? capitals : text);
+		buf_addc(out, '\n');
+		break;
+	case MANUAL_PARAGRAPH:
+	case MANUAL_ITEM:
+		add_prose(text, term_prose_width(term), indent, out);
+		break;
+	case MANUAL_CODE:
+		buf_adds(out, text);
+		break;
+	case MANUAL_TABLE:
+		manual_add_table(text, term_prose_width(term), out);
+		break;
+	}
+}
+
+void manual_show(const struct manual_page *page, const struct term *term, struct buf *out)
+{
+	_cleanup_free_ char *linked = manual_linked(page, "`kubectl consul explain ", "`");
+	const char *text = linked;
+	struct manual_part part;
+	enum manual_kind before = MANUAL_TITLE;
+
+	for (bool first = true; manual_next(&text, &part); first = false) {
+		if (!first && !(part.kind == MANUAL_ITEM && before == MANUAL_ITEM))
+			buf_addc(out, '\n');
+		show_part(&part, term, out);
+		before = part.kind;
+		manual_part_release(&part);
+	}
+}

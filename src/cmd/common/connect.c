@@ -1,0 +1,308 @@
+/* See include/cmd/common/connect.h. */
+#include "cmd/common/connect.h"
+
+#include <unistd.h>
+
+#include "cmd/common/live_progress.h"
+#include "util/clock.h"
+#include "util/file.h"
+#include "util/format.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define HOST_NAME_BYTES 256
+
+/* A larger file does not hold a token. */
+#define TOKEN_FILE_MAX ((size_t)64 * 1024)
+
+/* What the handles of a run share. */
+struct connection {
+	struct kube_config config;
+	struct kube_client_options client_options;
+	char *options, *as_options, *plugin_options, *helm_options; /* of client_options.reach */
+	char *token;                                                /* the user's; secret */
+	struct loop *loop;
+	struct kube_client *client; /* NULL: not open */
+	struct handle **handles;
+	size_t handle_count;
+	bool has_told; /* connect_tell_found */
+};
+
+/* ------------------------------------------------------------------------------------------ the token */
+
+static int read_token(const char *path, char **ret_token, struct err *err)
+{
+	_cleanup_buf_ struct buf text = { .max = TOKEN_FILE_MAX, .secret = true };
+
+	if (str_equal(path, "-"))
+		return err_set(err, ERR_USAGE, "an ACL token cannot be read from standard input: give a file");
+	if (file_read_text(path, &text, err) < 0)
+		return -1;
+	if (access_parse_token(buf_text(&text), text.len, ret_token, err) < 0)
+		return err_wrap(err, "%s", path);
+	return 0;
+}
+
+/* The user's token; the command line counts before the environment. */
+static int take_token(const struct cmd_context *context, struct connection *connection, struct err *err)
+{
+	const char *option = context->global->token_file, *text = context->environment->consul_token;
+	const char *file = context->environment->consul_token_file;
+	int status = 0;
+
+	if (option)
+		status = read_token(option, &connection->token, err) < 0 ? err_wrap(err, "--token-file") : 0;
+	else if (!str_is_empty(text))
+		status = access_parse_token(text, strlen(text), &connection->token, err) < 0
+		             ? err_wrap(err, "CONSUL_HTTP_TOKEN")
+		             : 0;
+	else if (!str_is_empty(file))
+		status = read_token(file, &connection->token, err) < 0 ? err_wrap(err, "CONSUL_HTTP_TOKEN_FILE") : 0;
+	return status;
+}
+
+/* ------------------------------------------------------------------------------- for printed commands */
+
+static void add_option(struct buf *out, const char *name, const char *value)
+{
+	_cleanup_free_ char *word = value ? shell_word(value) : NULL;
+
+	if (word)
+		buf_addf(out, " --%s %s", name, word);
+}
+
+/* NULL if url is. */
+static char *without_password(const char *url)
+{
+	const char *scheme_end = url ? strstr(url, "://") : NULL, *at = url ? strrchr(url, '@') : NULL;
+	int kept = scheme_end && scheme_end < at ? (int)(scheme_end - url) + 3 : 0;
+
+	return at ? xasprintf("%.*s%s", kept, url, at + 1) : xstrdup_null(url);
+}
+
+/* All that chooses the API server and the user, except --token, --username, --password, and as_options. */
+static char *kubectl_options(const struct global_options *global)
+{
+	_cleanup_free_ char *server = without_password(global->server);
+	struct buf out = BUF_TEXT;
+
+	add_option(&out, "kubeconfig", global->kubeconfig);
+	add_option(&out, "context", global->context);
+	add_option(&out, "cluster", global->cluster);
+	add_option(&out, "user", global->user);
+	add_option(&out, "server", server);
+	add_option(&out, "certificate-authority", global->certificate_authority);
+	add_option(&out, "client-certificate", global->client_certificate);
+	add_option(&out, "client-key", global->client_key);
+	add_option(&out, "tls-server-name", global->tls_server_name);
+	if (global->insecure_skip_tls_verify)
+		buf_adds(&out, " --insecure-skip-tls-verify");
+	return buf_detach(&out);
+}
+
+static char *as_options(const struct global_options *global)
+{
+	struct buf out = BUF_TEXT;
+
+	add_option(&out, "as", global->as);
+	add_option(&out, "as-uid", global->as_uid);
+	for (size_t i = 0; i < global->as_groups.count; i++)
+		add_option(&out, "as-group", global->as_groups.items[i]);
+	for (size_t i = 0; i < global->as_user_extra.count; i++)
+		add_option(&out, "as-user-extra", global->as_user_extra.items[i]);
+	return buf_detach(&out);
+}
+
+/* Helm has no words for --cluster, --user and a client certificate. */
+static char *helm_options(const struct global_options *global)
+{
+	_cleanup_free_ char *server = without_password(global->server);
+	struct buf out = BUF_TEXT;
+
+	add_option(&out, "kubeconfig", global->kubeconfig);
+	add_option(&out, "kube-context", global->context);
+	add_option(&out, "kube-apiserver", server);
+	add_option(&out, "kube-ca-file", global->certificate_authority);
+	add_option(&out, "kube-tls-server-name", global->tls_server_name);
+	if (global->insecure_skip_tls_verify)
+		buf_adds(&out, " --kube-insecure-skip-tls-verify");
+	add_option(&out, "kube-as-user", global->as);
+	for (size_t i = 0; i < global->as_groups.count; i++)
+		add_option(&out, "kube-as-group", global->as_groups.items[i]);
+	return buf_detach(&out);
+}
+
+static char *plugin_options(const struct global_options *global)
+{
+	struct buf out = BUF_TEXT;
+
+	add_option(&out, "token-file", global->token_file);
+	add_option(&out, "via", global->via == ASK_NONE ? NULL : ask_way_name(global->via));
+	return buf_detach(&out);
+}
+
+/* -------------------------------------------------------------------------------------------- handles */
+
+static int open_client(const struct cmd_context *context, struct connection *connection, struct err *err)
+{
+	const struct global_options *global = context->global;
+	struct kube_config_inputs inputs;
+
+	global_config_inputs(global, context->environment, &inputs);
+	inputs.stdin_is_terminal = cmd_environment_term(context->environment, context->input_fd).is_tty;
+	if (take_token(context, connection, err) < 0 || kube_config_load(&inputs, &connection->config, err) < 0)
+		return -1;
+	connection->options = kubectl_options(global);
+	connection->as_options = as_options(global);
+	connection->plugin_options = plugin_options(global);
+	connection->helm_options = helm_options(global);
+	connection->client_options = (struct kube_client_options){
+		.command = context->title,
+		.request_timeout_ms = global->request_timeout_ms,
+		.disable_compression = global->disable_compression,
+		.verbosity = (int)global->verbosity,
+		.reach = { context->program->name, connection->options, connection->as_options,
+		           connection->plugin_options, connection->helm_options,
+		           global->cluster || global->user || global->client_certificate },
+	};
+	connection->loop = loop_new();
+	loop_set_interrupt(connection->loop, context->interrupt_fd);
+	return kube_client_new(connection->loop, &connection->config, &connection->client_options, &connection->client,
+	                       err);
+}
+
+static struct handle *add_handle(const struct cmd_context *context, const char *set_name)
+{
+	struct connection *connection = context->connection;
+	const struct access like = { .via = context->global->via, .given = connection->token };
+	struct handle *handle = xcalloc(1, sizeof(*handle));
+
+	*handle = handle_make(connection->client, connection->config.namespace_name, set_name, &like);
+	handle->idle_ms = context->global->timeout_ms > 0 ? 0 : HANDLE_IDLE_MS;
+	connection->handles = xreallocarray(connection->handles, connection->handle_count + 1, sizeof(struct handle *));
+	return connection->handles[connection->handle_count++] = handle;
+}
+
+int connect_open(const struct cmd_context *context, struct handle **ret_handle, struct err *err)
+{
+	struct connection *connection = context->connection;
+
+	if (connection->handle_count == 0) {
+		if (open_client(context, connection, err) < 0)
+			return -1;
+		add_handle(context, option_was_given(context->words, "name") ? context->global->name : NULL);
+	}
+	*ret_handle = connection->handles[0];
+	return 0;
+}
+
+struct handle *connect_set(const struct cmd_context *context, const char *set_name)
+{
+	const struct connection *connection = context->connection;
+
+	for (size_t i = 0; i < connection->handle_count; i++)
+		if (str_equal(connection->handles[i]->name, set_name))
+			return connection->handles[i];
+	return add_handle(context, set_name);
+}
+
+static void tell_workload(const struct cmd_context *context, const struct snapshot *snapshot)
+{
+	const struct kube_statefulset *set = &snapshot->set;
+	_cleanup_free_ char *name = str_visible(set->name, 0);
+
+	if (option_was_given(context->words, "name"))
+		return;
+	if (snapshot->other_count > 0 || set->workload != KUBE_STATEFULSET)
+		cmd_tell(context, "Using %s \"%s\"%s.", kube_workload_kind(set->workload), name,
+		         snapshot->other_count > 0 ? " and the others with servers of the same cluster" : "");
+	else if (!str_equal(name, OBSERVE_DEFAULT_NAME))
+		cmd_tell(context,
+		         "Using StatefulSet \"%s\", the only one in namespace \"%s\" that runs Consul servers.", name,
+		         snapshot->namespace_name);
+}
+
+void connect_tell_found(const struct cmd_context *context, const struct snapshot *snapshot)
+{
+	struct connection *connection = context->connection;
+
+	if (connection->has_told)
+		return;
+	connection->has_told = true;
+	tell_workload(context, snapshot);
+	if (snapshot->token.source == TOKEN_FOUND && snapshot->owner.token_secret)
+		cmd_tell(context, "Using the ACL token in secret/%s.", snapshot->owner.token_secret);
+}
+
+struct connection *connect_new(void)
+{
+	return xcalloc(1, sizeof(struct connection));
+}
+
+void connect_free(const struct cmd_context *context, struct connection *connection)
+{
+	const struct strv *warnings = connection->client ? kube_client_warnings(connection->client) : NULL;
+
+	for (size_t i = 0; i < connection->handle_count; i++) {
+		handle_release(connection->handles[i]);
+		free(connection->handles[i]);
+	}
+	for (size_t i = 0; warnings && i < warnings->count; i++)
+		cmd_tell(context, "Warning: %s", warnings->items[i]);
+	kube_client_free(connection->client);
+	loop_free(connection->loop);
+	kube_config_release(&connection->config);
+	free_secret(connection->token);
+	free(connection->options);
+	free(connection->as_options);
+	free(connection->plugin_options);
+	free(connection->helm_options);
+	free(connection->handles);
+	free(connection);
+}
+
+/* ------------------------------------------------------------------------------------------ the Lease */
+
+static char *holder(const struct cmd_context *context, const char *label)
+{
+	const struct cmd_environment *environment = context->environment;
+	_cleanup_free_ char *user =
+	    environment->user ? xstrdup(environment->user) : xasprintf("uid %ld", (long)getuid());
+	char host[HOST_NAME_BYTES] = "";
+
+	if (gethostname(host, sizeof(host) - 1) < 0)
+		host[0] = '\0';
+	return xasprintf("%s%s%s (pid %ld, %s)", user, *host ? "@" : "", host, (long)getpid(), label);
+}
+
+static void show_holder(void *context, const char *who, int64_t quiet_ms, int64_t left_ms)
+{
+	struct term_live *live = context;
+	_cleanup_free_ char *name = str_visible(who, 0);
+	_cleanup_free_ char *quiet = clock_format_age(quiet_ms / 1000);
+	_cleanup_free_ char *left = clock_format_age((left_ms + 999) / 1000);
+	_cleanup_free_ char *line = xasprintf("waiting: the cluster is being changed by %s", name);
+	_cleanup_free_ char *block =
+	    xasprintf("%s\n"
+	              "  no sign of it for %s; this run takes over in %s if that does not change\n",
+	              line, quiet, left);
+
+	live_show(live, block, line);
+}
+
+int connect_lock(const struct cmd_context *context, struct handle *handle, const char *label, struct term_live *live,
+                 int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ char *who = holder(context, label);
+	struct term_live own = { 0 }, *shown = live ? live : &own;
+	int status;
+
+	if (!live)
+		live_begin(&own, handle, context->messages, &context->messages_term);
+	status = handle_lock(handle, who, deadline_ms, show_holder, shown, err);
+	if (status == 0)
+		term_live_clear(shown);
+	if (!live)
+		live_end(&own, handle);
+	return status;
+}

@@ -1,0 +1,142 @@
+/* See include/cmd/common/log_lines.h. */
+#include "cmd/common/log_lines.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define FRACTION_DIGITS 9
+/* Consul writes no longer ones; a panic's are shorter. */
+#define LINE_SHOWN ((size_t)16 * 1024)
+
+static bool is_digit(char c)
+{
+	return c >= '0' && c <= '9';
+}
+
+/* ".123456789" in nanoseconds; 0 where there is none. */
+static int32_t read_fraction(const char *time)
+{
+	const char *at = strchr(time, '.');
+	int32_t number = 0;
+
+	for (int i = 0; i < FRACTION_DIGITS; i++) {
+		bool has_digit = at && is_digit(at[1]);
+
+		number = number * 10 + (has_digit ? at[1] - '0' : 0);
+		at = has_digit ? at + 1 : NULL;
+	}
+	return number;
+}
+
+static int compare_times(const struct log_line *a, const struct log_line *b)
+{
+	if (a->second != b->second)
+		return a->second < b->second ? -1 : 1;
+	return (a->nanosecond > b->nanosecond) - (a->nanosecond < b->nanosecond);
+}
+
+static void add_line(struct log_lines *lines, const char *line, size_t length, size_t server,
+                     const struct log_line *after)
+{
+	const char *space = memchr(line, ' ', length);
+	_cleanup_free_ char *time = space ? xstrndup(line, (size_t)(space - line)) : NULL, *text = NULL;
+	struct log_line added = { .server = server };
+
+	if (!time || clock_parse_rfc3339(time, &added.second) < 0)
+		return;
+	added.nanosecond = read_fraction(time);
+	if (after && compare_times(&added, after) <= 0)
+		return;
+	text = xstrndup(space + 1, length - (size_t)(space + 1 - line));
+	added.text = str_visible(text, LINE_SHOWN);
+	lines->items = xreallocarray(lines->items, lines->count + 1, sizeof(*lines->items));
+	lines->items[lines->count++] = added;
+}
+
+void log_lines_add(struct log_lines *lines, const char *text, size_t server, const struct log_line *after)
+{
+	while (*text) {
+		size_t length = strcspn(text, "\n");
+
+		add_line(lines, text, length, server, after);
+		text += length + (text[length] == '\n');
+	}
+}
+
+/* ---------------------------------------------------------------------------------------------- order */
+
+/* Merge sort keeps lines of the same time in their order, which qsort need not. */
+static void sort(struct log_line *items, struct log_line *scratch, size_t count)
+{
+	size_t half = count / 2, left = 0, right = half;
+
+	if (count < 2)
+		return;
+	sort(items, scratch, half);
+	sort(items + half, scratch, count - half);
+	for (size_t i = 0; i < count; i++) {
+		bool takes_left = right == count || (left < half && compare_times(&items[left], &items[right]) <= 0);
+
+		scratch[i] = takes_left ? items[left++] : items[right++];
+	}
+	memcpy(items, scratch, count * sizeof(*items));
+}
+
+void log_lines_sort(struct log_lines *lines)
+{
+	_cleanup_free_ struct log_line *scratch = xcalloc(lines->count + 1, sizeof(*scratch));
+
+	sort(lines->items, scratch, lines->count);
+}
+
+/* -------------------------------------------------------------------------------------------- judging */
+
+bool log_line_is_trouble(const struct log_line *line)
+{
+	static const char *const words[] = { "[WARN]", "[ERROR]", "[ERR]", "panic: ", "==> Error" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
+		if (strstr(line->text, words[i]))
+			return true;
+	return false;
+}
+
+bool log_line_repeats(const struct log_line *line, const struct log_line *earlier)
+{
+	const char *a = line->text, *b = earlier->text;
+
+	if (line->server != earlier->server)
+		return false;
+	for (;;) {
+		while (is_digit(*a))
+			a++;
+		while (is_digit(*b))
+			b++;
+		if (*a != *b)
+			return false;
+		if (!*a)
+			return true;
+		a++;
+		b++;
+	}
+}
+
+struct log_line log_line_copy(const struct log_line *line)
+{
+	struct log_line copy = *line;
+
+	copy.text = xstrdup(line->text);
+	return copy;
+}
+
+void log_lines_release(struct log_lines *lines)
+{
+	for (size_t i = 0; i < lines->count; i++)
+		free(lines->items[i].text);
+	free(lines->items);
+	*lines = (struct log_lines)LOG_LINES_INIT;
+}

@@ -1,0 +1,326 @@
+/* Another version of Consul for servers that run: see run.h. */
+#include <stdlib.h>
+
+#include "cmd/common/snapshot_first.h"
+#include "run.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* A snapshot of some gigabytes takes minutes. */
+#define SAVE_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
+
+static const char *image_of(const cJSON *set)
+{
+	return json_string_at(manifest_consul_container(set), "image");
+}
+
+/* ------------------------------------------------------------------------------------------- judging */
+
+static int look_and_judge(struct deploying *deploying, const char *set_name, const char *image,
+                          struct upgrade *ret_upgrade, struct err *err)
+{
+	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct assessment assessment = ASSESSMENT_INIT;
+	int status = deploy_observe(deploying, set_name, &snapshot, err);
+
+	if (status == 0) {
+		assess(&snapshot, &assessment);
+		upgrade_judge(&assessment, image, ret_upgrade);
+	}
+	assessment_release(&assessment);
+	snapshot_release(&snapshot);
+	return status;
+}
+
+/* If the servers do not answer, this is an error only for --via-versions. */
+static int judge_if_possible(struct deploying *deploying, const char *set_name, const char *image,
+                             struct upgrade *ret_upgrade, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (look_and_judge(deploying, set_name, image, ret_upgrade, &failure) == 0)
+		return 0;
+	if (failure.kind == ERR_INTERRUPTED || deploying->options->via_versions)
+		return err_move(err, &failure);
+	ret_upgrade->warning = xasprintf("the servers' versions are unknown: %s", failure.message);
+	return 0;
+}
+
+bool deploy_can_go_back(struct deploying *deploying, const struct deploy_plan *plan)
+{
+	const char *image = image_of(deploy_plan_set(plan)->live);
+	struct upgrade back = UPGRADE_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	bool can;
+
+	if (!image)
+		return true;
+	/* A continued upgrade finds the new image in the StatefulSet: then the servers are of two minor versions. */
+	can =
+	    look_and_judge(deploying, plan->sets.items[0], image, &back, &failure) == 0 && !back.refusal && !back.mixed;
+	upgrade_release(&back);
+	return can;
+}
+
+static int refuse_unknown_steps(const struct upgrade *upgrade, const char *image, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "--via-versions: the steps to \"%s\" are not known", image);
+	return err_hint(err, "%s", upgrade->warning ? upgrade->warning : "no server reports its version");
+}
+
+/* Otherwise deploy would repeat the same step for ever. */
+static int refuse_same_step(const struct upgrade *upgrade, const char *image, struct err *err)
+{
+	err_set(err, ERR_FAILED, "all servers run the image \"%s\", and still report Consul %s", image, upgrade->from);
+	return err_hint(err, "check which version your registry has under this tag");
+}
+
+/* --via-versions: the set gets the image of the next step. */
+static int take_step(struct deploying *deploying, struct deploy_plan *plan, struct apply_object *set,
+                     const struct upgrade *upgrade, struct err *err)
+{
+	const char *step = upgrade->images.count > 0 ? upgrade->images.items[0] : NULL;
+	_cleanup_free_ char *key = NULL;
+
+	if (!step)
+		return refuse_unknown_steps(upgrade, image_of(set->json), err);
+	key = xasprintf("%s %s", set->resource, step);
+	if (deploying->has_begun && strv_contains(&deploying->steps, key))
+		return refuse_same_step(upgrade, step, err);
+	strv_add(&deploying->steps, key);
+	if (upgrade->images.count > 1) {
+		plan->unfinished = true;
+		manifest_set_image(set->json, step);
+	}
+	return 0;
+}
+
+/* With several clusters the first refusal counts, or else the first upgrade. */
+static void keep(struct deploying *deploying, struct upgrade *upgrade)
+{
+	if (deploying->upgrade.refusal || (deploying->upgrade.from && !upgrade->refusal)) {
+		upgrade_release(upgrade);
+		return;
+	}
+	upgrade_release(&deploying->upgrade);
+	deploying->upgrade = *upgrade;
+}
+
+/* For --force, and for options that only show the change. */
+static void turn_refusal_into_warning(const struct deploying *deploying, struct upgrade *upgrade, struct strv *warnings)
+{
+	bool force = deploying->options->force;
+
+	strv_addf(warnings, "%s%s", upgrade->refusal,
+	          force ? " (--force: it is deployed anyway)" : ": deploy refuses this");
+	replace_string(&upgrade->refusal, NULL);
+	strv_release(&upgrade->images);
+	strv_release(&upgrade->versions);
+}
+
+static int judge_set(struct deploying *deploying, struct deploy_plan *plan, struct apply_object *set,
+                     struct strv *warnings, struct err *err)
+{
+	const struct deploy_options *options = deploying->options;
+	bool only_shows = options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT;
+	struct upgrade upgrade = UPGRADE_INIT;
+
+	if (judge_if_possible(deploying, json_string_at(set->json, "metadata.name"), image_of(set->json), &upgrade,
+	                      err) < 0)
+		return -1;
+	if (options->via_versions && (!upgrade.refusal || upgrade.images.count > 1)) {
+		replace_string(&upgrade.refusal, NULL);
+		if (take_step(deploying, plan, set, &upgrade, err) < 0) {
+			upgrade_release(&upgrade);
+			return -1;
+		}
+	}
+	if (upgrade.refusal && (options->force || only_shows))
+		turn_refusal_into_warning(deploying, &upgrade, warnings);
+	if (upgrade.warning)
+		strv_add(warnings, upgrade.warning);
+	keep(deploying, &upgrade);
+	return 0;
+}
+
+/* The built-in objects may depend on the version: they are planned again with the image of the step. */
+static int plan_step(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+{
+	_cleanup_free_ char *image = xstrdup(image_of(deploy_plan_set(plan)->json));
+	struct deploy_request request = deploying->request;
+
+	request.image = image;
+	deploy_plan_release(plan);
+	if (deploy_plan(deploying->handle->client, &request, deploy_deadline_ms(deploying), plan, err) < 0)
+		return -1;
+	plan->unfinished = true;
+	return 0;
+}
+
+/* With --via-versions the servers start with their former image, and the next round takes the steps. */
+static void judge_data(struct deploying *deploying, const struct deploy_return *former, struct strv *warnings)
+{
+	const struct deploy_options *options = deploying->options;
+	struct upgrade *upgrade = &deploying->upgrade;
+
+	if (!former->image || !former->wanted_image || str_equal(former->image, former->wanted_image))
+		return;
+	upgrade_judge_data(former->image, former->wanted_image, upgrade);
+	if (options->via_versions && upgrade->images.count > 0) {
+		upgrade_release(upgrade);
+		return;
+	}
+	if (upgrade->refusal)
+		replace_string(&upgrade->refusal, xasprintf("the data of cluster \"%s\" is of Consul %s: %s",
+		                                            deploying->request.name, upgrade->from, upgrade->refusal));
+	if (upgrade->refusal && (options->force || options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT))
+		turn_refusal_into_warning(deploying, upgrade, warnings);
+	if (upgrade->warning)
+		strv_add(warnings, upgrade->warning);
+}
+
+int deploy_judge_image(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+{
+	_cleanup_strv_ struct strv warnings = STRV_INIT;
+
+	upgrade_release(&deploying->upgrade);
+	judge_data(deploying, &plan->former, &warnings);
+	for (size_t i = 0; i < plan->objects.count; i++) {
+		struct apply_object *object = &plan->objects.items[i];
+		const char *image = deploy_is_cluster(plan, object) ? image_of(object->json) : NULL;
+
+		if (image && !str_equal(image, image_of(object->live)) &&
+		    judge_set(deploying, plan, object, &warnings, err) < 0)
+			return -1;
+	}
+	if (deploying->options->via_versions && deploying->options->files.count == 0 &&
+	    deploying->upgrade.images.count > 1 && plan_step(deploying, plan, err) < 0)
+		return -1;
+	for (size_t i = 0; i < warnings.count; i++)
+		strv_add(&plan->warnings, warnings.items[i]);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------ refusing */
+
+char *deploy_image_words(const struct deploy_options *options, const char *image)
+{
+	_cleanup_free_ char *image_word = image ? shell_word(image) : NULL;
+	struct buf words = BUF_TEXT;
+
+	if (options->rollback)
+		return xstrdup("upgrade --rollback");
+	if (options->files.count == 0)
+		return xasprintf(options->replicas ? "deploy --image %s" : "upgrade %s", image_word);
+	buf_adds(&words, "deploy");
+	for (size_t i = 0; i < options->files.count; i++) {
+		_cleanup_free_ char *word = shell_word(options->files.items[i]);
+
+		buf_addf(&words, " -f %s", word);
+	}
+	return buf_detach(&words);
+}
+
+static char *command_for(struct where where, const struct deploy_options *options, const struct upgrade *upgrade,
+                         const char *image, const char *option)
+{
+	_cleanup_free_ char *words = upgrade->of_data ? shell_word(image) : deploy_image_words(options, image);
+
+	if (upgrade->of_data)
+		return where_text(where, "kubectl consul deploy --image %s%s {set}", words, option);
+	return where_text(where, "kubectl consul %s%s {set}", words, option);
+}
+
+char *deploy_next_versions(struct where where, const struct deploy_options *options, const struct upgrade *upgrade)
+{
+	const struct strv *images = &upgrade->images;
+	_cleanup_free_ char *next = NULL, *all = NULL;
+
+	if (images->count == 0) {
+		next = command_for(where, options, upgrade, upgrade->image, " --force");
+		if (upgrade->of_data)
+			return xasprintf("%s\nomit --image to keep the version\nto do it anyway: %s", upgrade->advice,
+			                 next);
+		if (upgrade->mixed && options->files.count == 0)
+			all = where_command(where, "deploy");
+		return xasprintf("%s%s%s\nto do it anyway: %s", upgrade->advice, all ? "\nto finish the upgrade: " : "",
+		                 all ? all : "", next);
+	}
+	if (options->files.count > 0)
+		next = xasprintf("use the image %s in your files", images->items[0]);
+	else
+		next = command_for(where, options, upgrade, images->items[0], "");
+	if (strv_contains(&options->files, "-"))
+		return xasprintf("next step: %s", next);
+	all = command_for(where, options, upgrade, upgrade->image, " --via-versions");
+	return xasprintf("next step: %s\nall %zu steps in turn: %s", next, images->count, all);
+}
+
+int deploy_refuse_image(const struct deploying *deploying, struct err *err)
+{
+	_cleanup_free_ char *next = NULL;
+
+	if (!deploying->upgrade.refusal)
+		return 0;
+	next = deploy_next_versions(handle_where(deploying->handle), deploying->options, &deploying->upgrade);
+	err_set(err, ERR_REFUSED, "%s", deploying->upgrade.refusal);
+	return err_hint(err, "%s", next);
+}
+
+/* ------------------------------------------------------------------------------------------ beginning */
+
+void deploy_tell_way(const struct deploying *deploying)
+{
+	_cleanup_free_ char *way = deploying->options->via_versions ? upgrade_way(&deploying->upgrade) : NULL;
+
+	if (way)
+		fprintf(deploying->context->output, "upgrade: %s\n", way);
+	fflush(deploying->context->output);
+}
+
+/* In the working directory: "consul-consul-1.8.7-20261219T021500Z.snap", for namespace, StatefulSet, version and time.
+ */
+static char *default_path(const struct deploying *deploying, const char *set_name)
+{
+	const char *from = deploying->upgrade.from;
+	_cleanup_free_ char *time = clock_format_rfc3339(clock_wall_s());
+	struct buf path = BUF_TEXT;
+
+	buf_addf(&path, "%s-%s-%s%s", deploying->handle->namespace_name, set_name, from ? from : "", from ? "-" : "");
+	for (const char *at = time; *at; at++)
+		if (*at != ':' && *at != '-')
+			buf_addc(&path, *at);
+	buf_adds(&path, ".snap");
+	return buf_detach(&path);
+}
+
+static int save(struct deploying *deploying, const char *set_name, struct err *err)
+{
+	const char *given = deploying->options->backup_path;
+	_cleanup_free_ char *path = given ? xstrdup(given) : default_path(deploying, set_name);
+
+	if (save_from_leader(deploying->context, deploy_handle(deploying, set_name), path,
+	                     clock_monotonic_ms() + global_timeout_ms(deploying->context->global, SAVE_TIMEOUT_MS),
+	                     err) == 0)
+		return 0;
+	return err->kind == ERR_CONFIG && !given ? err_hint(err, "choose another file with --snapshot") : -1;
+}
+
+int deploy_begin_version(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, struct err *err)
+{
+	const struct deploy_options *options = deploying->options;
+	bool wanted = options->backup_path || (options->via_versions && (restarts || deploying->upgrade.from));
+
+	if (plan->former.summary)
+		return 0; /* the next round saves the snapshot */
+	for (size_t i = 0; wanted && !deploying->saved && i < plan->objects.count; i++)
+		if (deploy_is_cluster(plan, &plan->objects.items[i]) &&
+		    save(deploying, json_string_at(plan->objects.items[i].json, "metadata.name"), err) < 0)
+			return -1;
+	deploying->saved |= wanted;
+	deploy_tell_way(deploying);
+	return 0;
+}

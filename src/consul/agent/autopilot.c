@@ -1,0 +1,168 @@
+/* See include/consul/agent/operation.h and operation_transport.h: autopilot's settings, read and changed; and answers to orders. */
+#include <string.h>
+
+#include "consul/agent/operation_transport.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define KEY_MIGRATION "DisableUpgradeMigration"
+#define NO_SETTINGS   "not an autopilot configuration: it has no CleanupDeadServers"
+
+/* -------------------------------------------------------------------------------------------- reading */
+
+static int read_json(const cJSON *json, struct autopilot_state *ret, struct err *err)
+{
+	const cJSON *cleans_up = json_get(json, "CleanupDeadServers"), *min_quorum = json_get(json, "MinQuorum");
+	int64_t number = json_int_at(json, "MinQuorum", -1);
+
+	if (!cJSON_IsBool(cleans_up))
+		return err_set(err, ERR_INVALID, NO_SETTINGS);
+	if (min_quorum && number < 0)
+		return err_set(err, ERR_INVALID, "MinQuorum is not a number");
+	ret->cleans_up = cJSON_IsTrue(cleans_up);
+	ret->has_min_quorum = min_quorum != NULL;
+	ret->min_quorum = min_quorum ? number : 0;
+	ret->migrates = cJSON_IsFalse(json_get(json, KEY_MIGRATION));
+	ret->known = true;
+	return 0;
+}
+
+int tell_decode_autopilot_json(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
+{
+	_cleanup_json_ cJSON *json = NULL;
+
+	if (json_parse(text, length, &json, err) < 0)
+		return -1;
+	return read_json(json, ret, err);
+}
+
+/* The settings read so far. */
+struct settings {
+	bool has_cleans_up, cleans_up;
+	bool has_min_quorum;
+	int64_t min_quorum;
+	bool migrates;
+};
+
+/* "CleanupDeadServers = true"; other lines are skipped. */
+static int read_line(char *line, struct settings *settings, struct err *err)
+{
+	char *equals = strstr(line, " = ");
+	const char *value;
+
+	if (!equals)
+		return 0;
+	*equals = '\0';
+	value = equals + strlen(" = ");
+	if (str_equal(line, "CleanupDeadServers")) {
+		if (!str_equal(value, "true") && !str_equal(value, "false"))
+			return err_set(err, ERR_INVALID, "CleanupDeadServers is neither true nor false");
+		settings->has_cleans_up = true;
+		settings->cleans_up = str_equal(value, "true");
+	} else if (str_equal(line, "MinQuorum")) {
+		if (str_to_int64(value, &settings->min_quorum) < 0 || settings->min_quorum < 0)
+			return err_set(err, ERR_INVALID, "MinQuorum is not a number");
+		settings->has_min_quorum = true;
+	} else if (str_equal(line, KEY_MIGRATION)) {
+		settings->migrates = str_equal(value, "false");
+	}
+	return 0;
+}
+
+int tell_decode_autopilot_text(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
+{
+	_cleanup_free_ char *copy = xstrndup(text, length);
+	struct settings settings = { 0 };
+	char *line, *state = NULL;
+
+	for (line = strtok_r(copy, "\r\n", &state); line; line = strtok_r(NULL, "\r\n", &state))
+		if (read_line(line, &settings, err) < 0)
+			return -1;
+	if (!settings.has_cleans_up)
+		return err_set(err, ERR_INVALID, NO_SETTINGS);
+	ret->cleans_up = settings.cleans_up;
+	ret->has_min_quorum = settings.has_min_quorum;
+	ret->min_quorum = settings.has_min_quorum ? settings.min_quorum : 0;
+	ret->migrates = settings.migrates;
+	ret->known = true;
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------- changing */
+
+/* Sets key to value (taken over) in the settings. *ret_body is NULL if that changes nothing. */
+static int edit(const char *text, size_t length, const char *key, cJSON *value, char **ret_body, int64_t *ret_index,
+                struct err *err)
+{
+	_cleanup_json_ cJSON *json = NULL, *wanted = value;
+	struct autopilot_state now = { 0 };
+	int64_t index;
+	bool is_so;
+
+	if (json_parse(text, length, &json, err) < 0 || read_json(json, &now, err) < 0)
+		return -1;
+	if (!json_get(json, key))
+		return err_set(err, ERR_NOT_FOUND, "the autopilot configuration has no %s", key);
+	index = json_int_at(json, "ModifyIndex", -1);
+	if (index < 0)
+		return err_set(err, ERR_INVALID, "the autopilot configuration has no ModifyIndex");
+	is_so = cJSON_Compare(json_get(json, key), wanted, true);
+	while (json_get(json, key)) /* there may be several */
+		json_set(json, key, NULL);
+	json_set(json, key, TAKE(wanted));
+	*ret_index = index;
+	*ret_body = is_so ? NULL : json_text(json);
+	return 0;
+}
+
+int tell_edit_min_quorum(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
+                         struct err *err)
+{
+	int64_t wanted;
+
+	if (str_to_int64(argument, &wanted) < 0)
+		return err_set(err, ERR_INVALID, "\"%s\" is not a number", argument);
+	return edit(text, length, "MinQuorum", json_int(wanted), ret_body, ret_index, err);
+}
+
+int tell_edit_migration(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
+                        struct err *err)
+{
+	return edit(text, length, KEY_MIGRATION, json_bool(str_equal(argument, "1")), ret_body, ret_index, err);
+}
+
+/* -------------------------------------------------------------------------------------------- answers */
+
+/* The order was sent: if the answer is not JSON, the outcome is unknown. */
+static int parse_answer(const char *text, size_t length, cJSON **ret_json, struct err *err)
+{
+	if (json_parse(text, length, ret_json, err) == 0)
+		return 0;
+	err->kind = ERR_PROTOCOL;
+	return -1;
+}
+
+int tell_check_changed(const char *text, size_t length, struct err *err)
+{
+	_cleanup_json_ cJSON *json = NULL;
+
+	if (parse_answer(text, length, &json, err) < 0)
+		return -1;
+	if (cJSON_IsTrue(json))
+		return 0;
+	if (cJSON_IsFalse(json))
+		return err_set(err, ERR_CONFLICT, "another user changed the settings at the same time");
+	return err_set(err, ERR_PROTOCOL, "the answer to a change is neither true nor false");
+}
+
+int tell_check_transferred(const char *text, size_t length, struct err *err)
+{
+	_cleanup_json_ cJSON *json = NULL;
+
+	if (parse_answer(text, length, &json, err) < 0)
+		return -1;
+	if (!json_bool_at(json, "Success", false))
+		return err_set(err, ERR_FAILED, "the leader did not confirm it");
+	return 0;
+}

@@ -1,0 +1,87 @@
+/* See include/consul/agent/permission_error.h. */
+#include "consul/agent/permission_error.h"
+
+#include <string.h>
+
+#include "consul/agent/access.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+bool refusal_is_acl(const struct err *err)
+{
+	static const char *const words[] = { "Consul refuses", "Permission denied", "ACL not found",
+		                             "no member is listed" };
+
+	if (err->kind != ERR_FORBIDDEN || !err->message)
+		return false;
+	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
+		if (strcasestr(err->message, words[i]))
+			return true;
+	return false;
+}
+
+const struct err *refusal_first(const struct view *view)
+{
+	const struct err *const planes[] = { &view->self_err, &view->members_err, &view->peers_err };
+
+	for (size_t i = 0; i < ARRAY_SIZE(planes); i++)
+		if (refusal_is_acl(planes[i]))
+			return planes[i];
+	return NULL;
+}
+
+/* Kubernetes allows neither way. NULL: something else has failed. */
+static char *forbidden_words(const struct err *err)
+{
+	_cleanup_free_ char *user = refusal_user(err), *forward = refusal_right(err, "pods/portforward"),
+	                    *exec = refusal_right(err, "pods/exec");
+
+	if (!user || !strchr(forward, ' ') || !strchr(exec, ' '))
+		return NULL;
+	return xasprintf("user \"%s\" has neither %s nor %s", user, forward, exec);
+}
+
+char *refusal_words(const struct err *err)
+{
+	const char *end = strstr(err->message, "; by exec: ");
+	char *forbidden = forbidden_words(err);
+	const char *start;
+
+	if (forbidden)
+		return forbidden;
+	if (!end || !str_starts_with(err->message, "by tunnel: Consul refuses"))
+		return xstrdup(err->message);
+	start = err->message + strlen("by tunnel: ");
+	return xstrndup(start, (size_t)(end - start));
+}
+
+bool refusal_was_got_round(const struct view *view)
+{
+	return view->self_known && view->peers_source == PEERS_SELF && refusal_is_acl(&view->peers_err) &&
+	       access_is_unknown_token(view->peers_err.message);
+}
+
+char *refusal_user(const struct err *err)
+{
+	const char *name = err->message ? strstr(err->message, "User \"") : NULL;
+	size_t length = name ? strcspn(name + 6, "\"") : 0;
+
+	return length > 0 ? xstrndup(name + 6, length) : NULL;
+}
+
+/* '… cannot get resource "pods/exec" …' */
+char *refusal_right(const struct err *err, const char *resource)
+{
+	static const char cannot[] = " cannot ";
+	_cleanup_free_ char *object = xasprintf(" resource \"%s\"", resource);
+
+	for (const char *at = err->message ? err->message : ""; (at = strstr(at, cannot));) {
+		size_t length;
+
+		at += strlen(cannot);
+		length = strcspn(at, " ");
+		if (length > 0 && str_starts_with(at + length, object))
+			return xasprintf("%.*s on %s", (int)length, at, resource);
+	}
+	return xstrdup(resource);
+}

@@ -1,0 +1,291 @@
+/* What a deploy refuses to change: see src/consul/deploy/existing.h. */
+#include <inttypes.h>
+
+#include "consul/manifest/user_config.h"
+#include "consul/model/certificate.h"
+#include "consul/model/labels.h"
+#include "consul/observe/observe.h"
+#include "existing.h"
+#include "util/format.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+struct where deploy_where(const struct deploy_request *request)
+{
+	return (struct where){ request->reach, request->namespace_name, request->name };
+}
+
+int deploy_refuse_scaling(struct where where, int64_t wanted, int64_t live, struct err *err)
+{
+	err_set(err, ERR_REFUSED,
+	        "statefulset.apps/%s has %" PRId64 " replicas, not %" PRId64
+	        "; applying files does not change the number of servers",
+	        where.set_name, live, wanted);
+	return where_hint(err, where, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
+}
+
+static int refuse_fixed(const struct deploy_request *request, const char *option, const char *live, const char *why,
+                        struct err *err)
+{
+	_cleanup_free_ char *shown = str_visible(live, 64);
+
+	err_set(err, ERR_REFUSED, "statefulset.apps/%s has --%s \"%s\"; %s", request->name, option, shown, why);
+	return err_hint(err, "omit --%s to keep it", option);
+}
+
+int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *err)
+{
+	const cJSON *manager = json_get(json_at(live, "metadata.labels"), "app.kubernetes.io/managed-by");
+	_cleanup_free_ char *shown = cJSON_IsString(manager) ? str_visible(manager->valuestring, 64) : NULL;
+
+	err_set(err, ERR_REFUSED, "%s exists and was not created by kubectl consul%s%s%s", resource,
+	        shown ? " (managed by \"" : "", shown ? shown : "", shown ? "\")" : "");
+	return err_hint(err, "choose another name with --name, or apply your own files with -f");
+}
+
+int deploy_refuse_other_cluster(const char *resource, const char *cluster, struct err *err)
+{
+	_cleanup_free_ char *shown = str_visible(cluster, 64);
+
+	err_set(err, ERR_REFUSED, "%s belongs to another cluster in this namespace, \"%s\"", resource, shown);
+	return err_hint(err, "choose another name with --name, or another namespace with -n");
+}
+
+static int check_set(const struct deploy_request *request, const cJSON *set, struct err *err)
+{
+	_cleanup_free_ char *resource = xasprintf("statefulset.apps/%s", request->name);
+
+	return manifest_is_ours(set) ? 0 : deploy_refuse_foreign(resource, set, err);
+}
+
+/* Servers keep their first key in their data: new servers could not join with another one. */
+static int refuse_new_key(const struct deploy_request *request, struct err *err)
+{
+	const char *name = request->name;
+
+	err_set(
+	    err, ERR_REFUSED,
+	    "statefulset.apps/%s exists, but its secret/%s-gossip does not; with a new key, new servers could not join",
+	    name, name);
+	return where_hint(err, deploy_where(request),
+	                  "the key in use is the first one in: kubectl exec {namespace} %s-0 -c consul -- cat "
+	                  "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
+	                  name, MANIFEST_GOSSIP_FILE);
+}
+
+/* The servers' certificates are lost: they do not trust a new authority. */
+static int refuse_new_authority(const struct deploy_request *request, struct err *err)
+{
+	const char *name = request->name;
+
+	err_set(err, ERR_REFUSED,
+	        "the servers of statefulset.apps/%s use TLS, but neither secret/%s-tls nor secret/%s-ca exists; with a "
+	        "new CA, new servers could not join",
+	        name, name, name);
+	return err_hint(err,
+	                "before any server restarts, create secret/%s-tls again from ca.crt, tls.crt and tls.key, "
+	                "which a running server has in /consul/tls",
+	                name);
+}
+
+static int refuse_open(const struct deploy_request *request, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs, and deploy does not turn them off", request->name);
+	return where_hint_command(err, deploy_where(request), "to allow requests without a token",
+	                          "deploy --acl-default-policy allow");
+}
+
+static int refuse_datacenter(const struct deploy_request *request, const struct deploy_existing *existing,
+                             const char *datacenter, struct err *err)
+{
+	_cleanup_free_ char *shown = str_visible(datacenter, 64);
+
+	if (existing->state == DEPLOY_LIVE)
+		return refuse_fixed(request, "datacenter", datacenter, "a Consul datacenter cannot be renamed", err);
+	err_set(err, ERR_REFUSED,
+	        "the data of cluster \"%s\" is of datacenter \"%s\"; a Consul datacenter cannot be renamed",
+	        request->name, shown);
+	return where_hint(err, deploy_where(request),
+	                  "omit --datacenter to keep it\n"
+	                  "if you do not need the data: kubectl consul uninstall --delete-data --delete-keys {set}");
+}
+
+static int refuse_reset(const struct deploy_request *request, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "statefulset.apps/%s has no ACLs to reset that deploy has set up", request->name);
+	return err_hint(err, "omit --reset-acls; for a new token of other ACLs see: kubectl consul explain acl-denied");
+}
+
+/* The servers' configuration is unknown: a new one might turn off TLS, or change the datacenter. */
+static int refuse_unknown_config(const struct deploy_request *request, struct err *err)
+{
+	err_set(err, ERR_REFUSED,
+	        "statefulset.apps/%s exists, but its configmap/%s-server does not, and its pod template has no "
+	        "configuration: the servers' settings are unknown",
+	        request->name, request->name);
+	return err_hint(
+	    err, "create the ConfigMap again, with the servers' configuration under the key " MANIFEST_SERVER_FILE);
+}
+
+static int check_secrets(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	if (existing->gossip.known && !existing->gossip.there)
+		return refuse_new_key(request, err);
+	if (manifest_tls_of(existing->config) != MANIFEST_TLS_OFF && existing->tls.known && !existing->tls.there &&
+	    existing->authority.known && !existing->authority.there)
+		return refuse_new_authority(request, err);
+	return 0;
+}
+
+static int hint_to_rotate(const struct deploy_request *request, struct err *err)
+{
+	return where_hint_command(err, deploy_where(request), "to change the CA without a restart",
+	                          "rotate ca --tls-ca-cert FILE --tls-ca-key FILE");
+}
+
+/* NAME-ca does not exist or may not be read: check the servers' certificate instead. */
+static int check_signer(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	if (manifest_tls_of(existing->config) == MANIFEST_TLS_OFF || !existing->certificate ||
+	    certificate_verify(existing->certificate, request->authority->certificate, request->now_s, &reason) == 0)
+		return 0;
+	err_set(err, ERR_REFUSED, "the certificate in secret/%s-tls is not signed by the given CA: %s", request->name,
+	        reason.message);
+	return hint_to_rotate(request, err);
+}
+
+static int check_authority(const struct deploy_request *request, const struct deploy_existing *existing,
+                           struct err *err)
+{
+	struct certificate given = CERTIFICATE_INIT, live = CERTIFICATE_INIT;
+	int status = 0;
+
+	if (!request->authority)
+		return 0;
+	if (!existing->authority_pair.certificate)
+		return check_signer(request, existing, err);
+	if (certificate_read(request->authority->certificate, &given, err) < 0 ||
+	    certificate_read(existing->authority_pair.certificate, &live, err) < 0) {
+		status = -1;
+	} else if (!str_equal(given.fingerprint, live.fingerprint)) {
+		err_set(err, ERR_REFUSED, "secret/%s-ca contains another CA: %s", request->name, live.subject);
+		status = hint_to_rotate(request, err);
+	}
+	certificate_release(&given);
+	certificate_release(&live);
+	return status;
+}
+
+/* Deploy never changes a certificate that exists. */
+static int check_domain(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	_cleanup_free_ char *word = NULL, *words = NULL;
+
+	if (!request->cluster_domain || !existing->certified_domain ||
+	    certificate_same_domain(request->cluster_domain, existing->certified_domain))
+		return 0;
+	word = shell_word(request->cluster_domain);
+	err_set(err, ERR_REFUSED,
+	        "the certificate in secret/%s-tls has the names of the cluster domain %s, not those of %s",
+	        request->name, existing->certified_domain, request->cluster_domain);
+	if (existing->state != DEPLOY_LIVE || manifest_tls_of(existing->config) == MANIFEST_TLS_OFF)
+		err_hint(err, "first deploy the servers with TLS, and without --cluster-domain");
+	words = xasprintf("rotate certs --cluster-domain %s", word);
+	return where_hint_command(err, deploy_where(request), "to change the names without a restart", words);
+}
+
+/* Without TLS nothing would be signed, and the CA would be forgotten. */
+static int check_signs(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	const char *goal = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS);
+	bool stays_off = existing->set && request->tls == DEPLOY_AS_IS &&
+	                 manifest_tls_named(goal, manifest_tls_of(existing->config)) == MANIFEST_TLS_OFF;
+
+	if (!request->authority || !(stays_off || request->tls == DEPLOY_NO))
+		return 0;
+	err_set(err, ERR_REFUSED, "cluster \"%s\" has no TLS: --tls-ca-cert would sign nothing", request->name);
+	return err_hint(err, "add --tls to turn TLS on");
+}
+
+int deploy_check_certificate(const struct deploy_request *request, const struct deploy_existing *existing,
+                             const char *datacenter, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("server.%s.consul", datacenter);
+	struct certificate certificate = CERTIFICATE_INIT;
+	int status;
+
+	if (!existing->bundle || !existing->certificate) {
+		status = err_set(err, ERR_INVALID, "it lacks " MANIFEST_KEY_AUTHORITY " or " MANIFEST_KEY_CERTIFICATE);
+	} else {
+		status = certificate_verify(existing->certificate, existing->bundle, request->now_s, err);
+		if (status == 0)
+			status = certificate_read(existing->certificate, &certificate, err);
+		if (status == 0 && !certificate_has_name(&certificate, name))
+			status = err_set(err, ERR_INVALID, "its certificate is not valid for %s", name);
+	}
+	certificate_release(&certificate);
+	if (status == 0)
+		return 0;
+	err->kind = ERR_REFUSED;
+	err_wrap(err, "secret/%s-tls exists already, but the servers cannot use it", request->name);
+	return where_hint(err, deploy_where(request),
+	                  "if you do not need these Secrets, delete them, and deploy creates new ones: kubectl delete "
+	                  "secret %s-tls %s-ca {namespace}",
+	                  request->name, request->name);
+}
+
+/* ----------------------------------------------------------------------------------------- licence */
+
+/* The license may also come from `kubectl set env`, or from the user's own image. */
+static bool has_license(const struct deploy_existing *existing, const struct manifest_settings *settings)
+{
+	_cleanup_json_ cJSON *path = extra_at(settings->extra, "license_path");
+	const cJSON *variable;
+
+	if (settings->license_secret || path)
+		return true;
+	cJSON_ArrayForEach (variable, json_get(manifest_consul_container(existing->set), "env"))
+		if (str_equal(json_string_at(variable, "name"), "CONSUL_LICENSE") ||
+		    str_equal(json_string_at(variable, "name"), "CONSUL_LICENSE_PATH"))
+			return true;
+	return false;
+}
+
+int deploy_check_license(const struct deploy_existing *existing, const struct manifest_settings *settings,
+                         struct err *err)
+{
+	if (!manifest_needs_license(settings->image) || has_license(existing, settings))
+		return 0;
+	err_set(err, ERR_REFUSED, "%s is Consul Enterprise, which does not start without a license", settings->image);
+	return err_hint(err,
+	                "give it with --license-file FILE, or --license-secret NAME for a Secret that has it under "
+	                "the key \"" MANIFEST_KEY_LICENSE "\"");
+}
+
+/* -------------------------------------------------------------------------------------------- all */
+
+int deploy_check_existing(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	const char *datacenter = json_string_at(existing->config, "datacenter");
+	bool has_acls = existing->set ? manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF
+	                              : request->acls != DEPLOY_ACLS_AS_IS && request->acls != DEPLOY_ACLS_OFF;
+
+	if (check_signs(request, existing, err) < 0 || check_authority(request, existing, err) < 0 ||
+	    check_domain(request, existing, err) < 0)
+		return -1;
+	if (request->reset_acls && !has_acls)
+		return refuse_reset(request, err);
+	if (!existing->set)
+		return 0;
+	if (check_set(request, existing->set, err) < 0)
+		return -1;
+	if (request->datacenter && datacenter && !str_equal(request->datacenter, datacenter))
+		return refuse_datacenter(request, existing, datacenter, err);
+	if (!existing->config)
+		return refuse_unknown_config(request, err);
+	if (request->acls == DEPLOY_ACLS_OFF && has_acls)
+		return refuse_open(request, err);
+	return deploy_has_servers(existing) ? check_secrets(request, existing, err) : 0;
+}

@@ -1,0 +1,125 @@
+/* See include/consul/deploy/record_configmap.h. */
+#include "consul/deploy/record_configmap.h"
+
+#include "consul/model/labels.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+static cJSON *copy_at(const cJSON *object, const char *path)
+{
+	return cJSON_Duplicate(json_at(object, path), true);
+}
+
+/* They tell what was set from Kubernetes' defaults (consul/manifest/merge.h). */
+static cJSON *managers_of(const cJSON *set)
+{
+	cJSON *managers = cJSON_CreateArray();
+	const cJSON *entry;
+
+	cJSON_ArrayForEach (entry, json_at(set, "metadata.managedFields")) {
+		cJSON *fields = json_object("f:metadata", copy_at(entry, "fieldsV1.f:metadata"), "f:spec",
+		                            copy_at(entry, "fieldsV1.f:spec"), NULL);
+
+		if (!fields->child) {
+			cJSON_Delete(fields);
+			continue;
+		}
+		cJSON_AddItemToArray(managers, json_object("manager", json_string(MANIFEST_MANAGED_BY), "operation",
+		                                           json_string("Apply"), "fieldsV1", fields, NULL));
+	}
+	return managers;
+}
+
+static char *record_text(const cJSON *set)
+{
+	cJSON *annotations = copy_at(set, "metadata.annotations"), *spec = copy_at(set, "spec");
+
+	if (annotations)
+		json_set(annotations, "kubectl.kubernetes.io/last-applied-configuration", NULL);
+	if (spec)
+		json_set(spec, "updateStrategy", NULL);
+	return json_text_take(
+	    json_object("apiVersion", json_string("apps/v1"), "kind", json_string("StatefulSet"), "metadata",
+	                json_object("name", copy_at(set, "metadata.name"), "labels", copy_at(set, "metadata.labels"),
+	                            "annotations", annotations, "managedFields", managers_of(set), NULL),
+	                "spec", spec, NULL));
+}
+
+cJSON *record_read(const cJSON *config_map)
+{
+	const char *text = json_string_at(config_map, "data|" RECORD_KEY);
+	_cleanup_json_ cJSON *set = text && manifest_is_ours(config_map) ? cJSON_Parse(text) : NULL;
+
+	return manifest_is_ours(set) && cJSON_IsObject(json_at(set, "spec.template.metadata")) ? TAKE(set) : NULL;
+}
+
+int64_t record_stopped_s(const cJSON *config_map)
+{
+	const char *text = json_string_at(config_map, "data|" RECORD_STOPPED);
+	int64_t stopped_s;
+
+	return text && clock_parse_rfc3339(text, &stopped_s) == 0 ? stopped_s : 0;
+}
+
+bool record_is_current(const cJSON *config_map, const cJSON *set)
+{
+	_cleanup_free_ char *text = record_text(set);
+
+	return str_equal(json_string_at(config_map, "data|" RECORD_KEY), text) && record_stopped_s(config_map) == 0;
+}
+
+/* With the labels of the StatefulSet: a policy may ask for them on every object. */
+static int write_record(struct kube_client *client, const char *object, const char *name, const cJSON *set,
+                        const char *stopped, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ char *text = record_text(set);
+	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY "&force=true", object);
+	_cleanup_free_ char *body = json_text_take(
+	    json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
+	                json_object("name", json_string(name), "labels", copy_at(set, "metadata.labels"), NULL), "data",
+	                json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL), NULL));
+	_cleanup_(kube_call_release) struct kube_call call = {
+		.method = KUBE_PATCH, .path = path, .content_type = "application/apply-patch+yaml", .body = body
+	};
+
+	return kube_client_do(client, &call, deadline_ms, err);
+}
+
+int record_save(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
+                struct err *err)
+{
+	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, name);
+	_cleanup_free_ char *set_path = kube_path("/apis/apps/v1", namespace_name, "statefulsets", name);
+	_cleanup_free_ char *record_path = kube_path("/api/v1", namespace_name, "configmaps", record_name);
+	struct kube_call calls[] = { { .path = set_path }, { .path = record_path } }, *set = &calls[0],
+	                 *record = &calls[1];
+	int status = kube_client_perform(client, calls, ARRAY_SIZE(calls), deadline_ms, err);
+
+	if (status == 0 && set->err.kind != ERR_NOT_FOUND)
+		status = err_move(err, &set->err);
+	if (status == 0 && manifest_is_ours(set->json) && !record_is_current(record->json, set->json)) {
+		if (record->err.kind != ERR_NOT_FOUND && err_move(err, &record->err) < 0)
+			status = -1;
+		else if (record->json && !manifest_is_ours(record->json))
+			status = err_set(err, ERR_REFUSED, "it exists and was not created by kubectl consul");
+		else
+			status = write_record(client, record_path, record_name, set->json, NULL, deadline_ms, err);
+	}
+	kube_call_release(set);
+	kube_call_release(record);
+	return status < 0 ? err_wrap(err, "cannot write configmap/%s", record_name) : 0;
+}
+
+int record_save_stopped(struct kube_client *client, const char *namespace_name, const char *name, const cJSON *set,
+                        int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, name);
+	_cleanup_free_ char *path = kube_path("/api/v1", namespace_name, "configmaps", record_name);
+	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
+
+	if (write_record(client, path, record_name, set, now, deadline_ms, err) < 0)
+		return err_wrap(err, "cannot write configmap/%s", record_name);
+	return 0;
+}

@@ -1,0 +1,366 @@
+/* A cluster whose StatefulSet is gone, from what is left of it: see src/consul/deploy/existing.h. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "consul/deploy/record_configmap.h"
+#include "consul/manifest/manifest.h"
+#include "consul/model/labels.h"
+#include "existing.h"
+#include "kube/objects/objects.h"
+#include "util/buf.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+enum { READ_RECORD, READ_CLAIMS, READ_PODS, READ_REVISIONS, READS };
+
+/* Borrowed from the answers; NULL: there is none. */
+struct left {
+	const cJSON *record;
+	const cJSON *revision; /* the newest ControllerRevision */
+	const cJSON *pod;      /* of the highest ordinal, which a rolling update replaces first */
+	int64_t pod_ordinal;
+	const cJSON *pods; /* the list */
+};
+
+static cJSON *member(cJSON *object, const char *key)
+{
+	return cJSON_GetObjectItemCaseSensitive(object, key);
+}
+
+/* ------------------------------------------------------------------------------------ what is left */
+
+static char *labelled_path(const struct deploy_request *request, const char *group, const char *resource)
+{
+	_cleanup_free_ char *list = kube_path(group, request->namespace_name, resource, NULL);
+	struct buf path = BUF_TEXT;
+
+	buf_addf(&path, "%s?labelSelector=", list);
+	buf_add_url(&path, "app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY
+	                   ",app.kubernetes.io/component=server,app.kubernetes.io/instance=");
+	buf_add_url(&path, request->name);
+	return buf_detach(&path);
+}
+
+static int64_t ordinal_of(const char *base, const cJSON *object)
+{
+	const char *name = json_string_at(object, "metadata.name");
+
+	return name && !json_at(object, "metadata.deletionTimestamp") ? kube_ordinal(base, name) : -1;
+}
+
+/* A claim that is made from a volume snapshot may be pending until a pod uses it. */
+static bool has_data(const cJSON *claim)
+{
+	return !str_equal(json_string_at(claim, "status.phase"), "Pending") || json_at(claim, "spec.volumeName") ||
+	       json_at(claim, "spec.dataSource") || json_at(claim, "spec.dataSourceRef");
+}
+
+/* By name: claims that users have made again, with a copy of the data, may have no labels. */
+static void take_claims(const cJSON *claims, const char *name, struct deploy_data *data)
+{
+	_cleanup_free_ char *base = xasprintf("data-%s", name);
+	const cJSON *claim;
+
+	cJSON_ArrayForEach (claim, json_get(claims, "items")) {
+		int64_t ordinal = ordinal_of(base, claim);
+
+		if (ordinal < data->servers || ordinal >= MANIFEST_REPLICAS_MAX || !has_data(claim))
+			continue;
+		data->servers = ordinal + 1;
+		data->labelled = str_equal(json_string_at(claim, "metadata.labels|app.kubernetes.io/instance"), name);
+		replace_string(&data->size, xstrdup_null(json_string_at(claim, "spec.resources.requests.storage")));
+		replace_string(&data->class, xstrdup_null(json_string_at(claim, "spec.storageClassName")));
+	}
+}
+
+/* Kubernetes is about to delete a pod that still names its owner. */
+static int64_t orphan_ordinal(const char *name, const cJSON *pod)
+{
+	return json_at(pod, "metadata.ownerReferences") ? -1 : ordinal_of(name, pod);
+}
+
+static struct left find_left(const struct kube_call *calls, const char *name)
+{
+	struct left left = { .record = calls[READ_RECORD].json, .pods = calls[READ_PODS].json, .pod_ordinal = -1 };
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, json_get(left.pods, "items"))
+		if (orphan_ordinal(name, item) > left.pod_ordinal) {
+			left.pod = item;
+			left.pod_ordinal = orphan_ordinal(name, item);
+		}
+	cJSON_ArrayForEach (item, json_get(calls[READ_REVISIONS].json, "items"))
+		if (cJSON_IsObject(json_at(item, "data.spec.template.metadata")) &&
+		    json_int_at(item, "revision", 0) > json_int_at(left.revision, "revision", 0))
+			left.revision = item;
+	return left;
+}
+
+/* Whether Kubernetes may want to replace one of the pods. */
+static bool has_old_pods(const struct left *left, const char *name)
+{
+	const char *newest = json_string_at(left->revision, "metadata.name");
+	const cJSON *pod;
+
+	cJSON_ArrayForEach (pod, json_get(left->pods, "items"))
+		if (orphan_ordinal(name, pod) >= 0 &&
+		    (!newest || !str_equal(json_string_at(pod, "metadata.labels|controller-revision-hash"), newest)))
+			return true;
+	return false;
+}
+
+/* --------------------------------------------------------------------------- the former StatefulSet */
+
+/* Without a record: all but the pod template. */
+static cJSON *plain_set(const struct deploy_request *request, const struct deploy_data *data)
+{
+	const struct manifest_settings settings = {
+		.namespace_name = request->namespace_name,
+		.name = request->name,
+		.image = MANIFEST_IMAGE,
+		.datacenter = MANIFEST_DATACENTER,
+		.storage_size = data->size ? data->size : MANIFEST_STORAGE_SIZE,
+		.storage_class = data->class,
+	};
+	cJSON *set = manifest_statefulset(&settings);
+
+	json_set(member(set, "metadata"), "annotations", NULL);
+	return set;
+}
+
+/* A revision has the annotations of its StatefulSet, but not the labels: those of the values would count as removed. */
+static void take_metadata(cJSON *metadata, const cJSON *revision)
+{
+	const cJSON *annotations = json_at(revision, "metadata.annotations"), *label;
+	const char *text = cJSON_GetStringValue(json_get(annotations, MANIFEST_ANNOTATION_VALUES));
+	_cleanup_json_ cJSON *values = text ? cJSON_Parse(text) : NULL;
+
+	json_set(metadata, "annotations", cJSON_Duplicate(annotations, true));
+	cJSON_ArrayForEach (label, json_get(values, "labels"))
+		if (label->string)
+			json_set(member(metadata, "labels"), label->string, cJSON_Duplicate(label, true));
+}
+
+/* Other tools may have changed the template after the record was written. */
+static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
+{
+	cJSON *template = cJSON_Duplicate(json_at(revision, "data.spec.template"), true);
+	cJSON *metadata = member(set, "metadata");
+
+	json_set(template, "$patch", NULL);
+	if (!is_recorded)
+		take_metadata(metadata, revision);
+	/* Who has set which field is not known: all of them stay. */
+	if (!cJSON_Compare(template, json_at(set, "spec.template"), true))
+		json_set(metadata, "managedFields",
+		         cJSON_Parse("[{\"manager\":\"" MANIFEST_MANAGED_BY "\",\"operation\":\"Apply\",\"fieldsV1\":"
+		                     "{\"f:metadata\":{\"f:labels\":{},\"f:annotations\":{}},\"f:spec\":{}}}]"));
+	json_set(member(set, "spec"), "template", template);
+}
+
+/* Only the image and Consul's configuration: the rest of a pod is mixed with what Kubernetes and injectors add. */
+static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
+{
+	static const char *const keys[] = { MANIFEST_ANNOTATION_SERVER, MANIFEST_ANNOTATION_SETTINGS };
+	cJSON *template = member(member(set, "spec"), "template"),
+	      *annotations = member(member(template, "metadata"), "annotations");
+	const char *image = json_string_at(json_named(json_at(pod, "spec.containers"), "consul"), "image");
+
+	for (size_t i = 0; annotations && i < ARRAY_SIZE(keys); i++)
+		json_set(annotations, keys[i],
+		         cJSON_Duplicate(json_get(json_at(pod, "metadata.annotations"), keys[i]), true));
+	if (image)
+		manifest_set_image(set, image);
+	/* They name the Secret of the license. */
+	if (!is_recorded)
+		json_set(member(template, "spec"), "volumes", cJSON_Duplicate(json_at(pod, "spec.volumes"), true));
+}
+
+/* Never fewer than there are pods, which Kubernetes would delete. */
+static int64_t former_replicas(const cJSON *set, const struct left *left, const struct deploy_existing *existing)
+{
+	int64_t start = json_int_at(set, "spec.ordinals.start", 0), recorded = json_int_at(set, "spec.replicas", 0);
+	int64_t pods = left->pod_ordinal + 1 - start, claims = existing->data.servers - start;
+
+	if (recorded > 0)
+		return recorded > pods ? recorded : pods;
+	if (pods <= 0)
+		return claims > 0 ? claims : MANIFEST_REPLICAS;
+	/* The last pod of an odd number may be deleted just now, to get another volume. */
+	return pods + (pods % 2 == 0 && (claims > pods || json_int_at(existing->shared, "bootstrap_expect", 0) > pods));
+}
+
+/* This is the moment at which a claim template can change. */
+static void take_volumes(cJSON *set, const struct deploy_request *request)
+{
+	cJSON *spec = member(cJSON_GetArrayItem(member(member(set, "spec"), "volumeClaimTemplates"), 0), "spec");
+	cJSON *requests = member(member(spec, "resources"), "requests");
+
+	if (requests && request->storage_size)
+		json_set(requests, "storage", json_string(request->storage_size));
+	if (spec && request->storage_class)
+		json_set(spec, "storageClassName", json_string(request->storage_class));
+}
+
+static void take_left(const struct left *left, const struct deploy_request *request, struct deploy_existing *existing)
+{
+	cJSON *set;
+	bool is_recorded;
+
+	/* The user has deleted the data: this is a new cluster. */
+	if (!left->pod && existing->data.known && existing->data.servers == 0)
+		return;
+	set = record_read(left->record);
+	is_recorded = set != NULL;
+	if (!set && !left->revision && !left->pod)
+		return;
+	if (!set)
+		set = plain_set(request, &existing->data);
+	if (left->revision)
+		take_revision(set, left->revision, is_recorded);
+	else if (left->pod)
+		take_pod(set, left->pod, is_recorded);
+	json_set(member(set, "spec"), "replicas", json_int(former_replicas(set, left, existing)));
+	take_volumes(set, request);
+	existing->set = set;
+	existing->state = left->pod ? DEPLOY_ORPHANED : DEPLOY_STOPPED;
+	existing->stopped_s = is_recorded && !left->pod && !left->revision ? record_stopped_s(left->record) : 0;
+	existing->has_old_pods = has_old_pods(left, request->name);
+	existing->known_by_pod = !is_recorded && !left->revision;
+}
+
+/* An earlier release may have turned ACLs on after the record was written. */
+static int check_acls(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	if (existing->state != DEPLOY_STOPPED || !existing->acl.there || request->acls != DEPLOY_ACLS_AS_IS ||
+	    manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF)
+		return 0;
+	err_set(err, ERR_REFUSED,
+	        "the record of cluster \"%s\" has no ACLs, but secret/%s-acl exists: the data may need them",
+	        request->name, request->name);
+	return err_hint(err, "give --acls, or --acls=false if that Secret is not in use");
+}
+
+int deploy_read_former(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                       struct deploy_existing *existing, struct err *err)
+{
+	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, request->name);
+	char *paths[READS] = {
+		[READ_RECORD] = kube_path("/api/v1", request->namespace_name, "configmaps", record_name),
+		[READ_CLAIMS] = kube_path("/api/v1", request->namespace_name, "persistentvolumeclaims", NULL),
+		[READ_PODS] = labelled_path(request, "/api/v1", "pods"),
+		[READ_REVISIONS] = labelled_path(request, "/apis/apps/v1", "controllerrevisions"),
+	};
+	struct kube_call calls[READS];
+	int status;
+
+	for (int i = 0; i < READS; i++)
+		calls[i] = (struct kube_call){ .path = paths[i] };
+	status = kube_client_perform(client, calls, READS, deadline_ms, err);
+	for (int i = 0; i < READS && status == 0; i++)
+		if (calls[i].err.kind != ERR_NOT_FOUND && calls[i].err.kind != ERR_FORBIDDEN &&
+		    err_move(err, &calls[i].err) < 0)
+			status = err_wrap(err, "cannot look for an earlier cluster \"%s\"", request->name);
+	if (status == 0) {
+		struct left left = find_left(calls, request->name);
+
+		existing->data.known = calls[READ_CLAIMS].err.kind != ERR_FORBIDDEN;
+		take_claims(calls[READ_CLAIMS].json, request->name, &existing->data);
+		take_left(&left, request, existing);
+		if (existing->set &&
+		    (deploy_take_set(request, existing, err) < 0 || check_acls(request, existing, err) < 0))
+			status = -1;
+	}
+	for (int i = 0; i < READS; i++) {
+		kube_call_release(&calls[i]);
+		free(paths[i]);
+	}
+	return status;
+}
+
+/* ---------------------------------------------------------------------------- data without a record */
+
+static int refuse_unknown(const struct deploy_request *request, bool is_seen, const struct strv *unknown,
+                          const struct strv *options, struct err *err)
+{
+	_cleanup_free_ char *what = strv_join(unknown, ", ", " and "), *words = strv_join(options, " ", " ");
+
+	err_set(err, ERR_REFUSED,
+	        "there %s data of an earlier cluster \"%s\"%s, but no configmap/%s" RECORD_SUFFIX
+	        " that says what it was: its %s %s unknown",
+	        is_seen ? "is" : "may be", request->name,
+	        is_seen ? "" : " (its Secrets exist, and you may not list claims)", request->name, what,
+	        unknown->count == 1 ? "is" : "are");
+	return where_hint(err, deploy_where(request),
+	                  "give the options that it had, at least: %s\n"
+	                  "also --mesh, --set-config and --values, if it had them\n"
+	                  "if you do not need the data: kubectl consul uninstall --delete-data {set}",
+	                  words);
+}
+
+/* What the data depends on, or what protects it. */
+static int check_given(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
+{
+	const struct {
+		bool is_known;
+		const char *what, *option;
+	} rows[] = {
+		{ request->image != NULL, "version of Consul", "--image IMAGE" },
+		{ request->datacenter || existing->certified_datacenter, "datacenter", "--datacenter NAME" },
+		{ request->acls != DEPLOY_ACLS_AS_IS || existing->acl.there ||
+		      (existing->acl.known && existing->gossip.there),
+		  "use of ACLs", "--acls=true|false" },
+	};
+	_cleanup_strv_ struct strv unknown = STRV_INIT, options = STRV_INIT;
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		if (!rows[i].is_known) {
+			strv_add(&unknown, rows[i].what);
+			strv_add(&options, rows[i].option);
+		}
+	return unknown.count > 0 ? refuse_unknown(request, existing->data.known, &unknown, &options, err) : 0;
+}
+
+static void add_unknown(const struct deploy_request *request, const struct deploy_existing *existing,
+                        struct strv *losses)
+{
+	if (request->acls == DEPLOY_ACLS_AS_IS && existing->acl.there)
+		strv_add(losses, "the ACL default policy allow, if the cluster had it (give --acl-default-policy)");
+	if (request->tls == DEPLOY_AS_IS && !existing->tls.known)
+		strv_add(losses, "plain HTTP, if the cluster had no TLS (give --tls or --no-tls)");
+	if (!existing->data.known && !request->replicas)
+		strv_add(losses, "the number of servers, if it was not the default (give --replicas)");
+	if (request->mesh == DEPLOY_AS_IS)
+		strv_add(losses, "the service mesh, if the cluster had it (give --mesh or --mesh=false)");
+	if (!request->extra && !json_get(request->values, "config"))
+		strv_add(losses, "Consul settings, if the cluster had any (give --set-config FILE or '{}')");
+	if (!request->values)
+		strv_add(losses, "values, if the cluster had any (give --values FILE)");
+}
+
+int deploy_complete_request(const struct deploy_existing *existing, struct deploy_request *request,
+                            struct deploy_plan *plan, struct err *err)
+{
+	const struct deploy_data *data = &existing->data;
+	/* If the claims may not be listed, the Secrets are the only sign of data. */
+	bool has_some =
+	    data->known ? data->servers > 0 && (data->labelled || existing->gossip.there) : existing->gossip.there;
+
+	if (has_some && check_given(request, existing, err) < 0)
+		return -1;
+	if (has_some)
+		add_unknown(request, existing, &plan->losses);
+	if ((has_some || !data->known) && request->acls == DEPLOY_ACLS_AS_IS && existing->acl.there) {
+		request->acls = DEPLOY_ACLS_ON;
+		strv_addf(&plan->warnings, "ACLs stay on, because secret/%s-acl exists", request->name);
+	}
+	if (!has_some)
+		return 0;
+	if (request->tls == DEPLOY_AS_IS && existing->tls.known && !existing->tls.there && existing->gossip.there)
+		request->tls = DEPLOY_NO;
+	request->datacenter = request->datacenter ? request->datacenter : existing->certified_datacenter;
+	request->replicas = request->replicas ? request->replicas : data->servers;
+	request->storage_size = request->storage_size ? request->storage_size : data->size;
+	request->storage_class = request->storage_class ? request->storage_class : data->class;
+	return 0;
+}

@@ -1,0 +1,186 @@
+/* Keys, certificates and tokens that are made once: see src/consul/deploy/existing.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "consul/agent/gossip_keys.h"
+#include "consul/model/labels.h"
+#include "consul/security/secret.h"
+#include "existing.h"
+#include "util/mem.h"
+#include "util/random.h"
+
+void deploy_secrets_release(struct deploy_secrets *secrets)
+{
+	free_secret(secrets->gossip_key);
+	key_pair_release(&secrets->authority);
+	key_pair_release(&secrets->server);
+	free_secret(secrets->tokens.agent);
+	free_secret(secrets->tokens.probe);
+	free_secret(secrets->tokens.management);
+	free_secret(secrets->tokens.recovery);
+	free(secrets->license_secret);
+	*secrets = (struct deploy_secrets)DEPLOY_SECRETS_INIT;
+}
+
+static int must_be_readable(const struct deploy_request *request, const struct deploy_secret *secret,
+                            const char *suffix, struct err *err)
+{
+	if (secret->known)
+		return 0;
+	err_set(err, ERR_FORBIDDEN, "no permission to read secret/%s%s, so deploy cannot keep what it contains",
+	        request->name, suffix);
+	return where_hint(
+	    err, deploy_where(request),
+	    "a Role must allow \"get\" on \"secrets\"; check: kubectl auth can-i get secrets {namespace}");
+}
+
+/* --------------------------------------------------------------------------------------------- TLS */
+
+/* The user's authority, the one in the Secret, or a new one. *ret_signer has a key, and is borrowed. */
+static int make_authority(const struct deploy_request *request, const struct deploy_existing *existing,
+                          struct deploy_secrets *secrets, const struct key_pair **ret_signer, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("%s.%s CA", request->name, request->namespace_name);
+
+	if (request->authority) {
+		secrets->authority.certificate = xstrdup(request->authority->certificate);
+		*ret_signer = request->authority;
+		return 0;
+	}
+	if (!existing->authority.there) {
+		*ret_signer = &secrets->authority;
+		return certificate_make_authority(name, request->now_s, CERTIFICATE_AUTHORITY_DAYS, &secrets->authority,
+		                                  err);
+	}
+	if (!existing->authority_pair.certificate || !existing->authority_pair.key) {
+		err_set(err, ERR_REFUSED, "secret/%s-ca has no %s: the CA's key is stored elsewhere", request->name,
+		        existing->authority_pair.certificate ? MANIFEST_KEY_KEY : MANIFEST_KEY_CERTIFICATE);
+		return err_hint(err, "give it with --tls-ca-cert and --tls-ca-key");
+	}
+	secrets->authority.certificate = xstrdup(existing->authority_pair.certificate);
+	*ret_signer = &existing->authority_pair;
+	return 0;
+}
+
+static int issue(const struct deploy_request *request, const struct manifest_settings *settings, const char *domain,
+                 const struct key_pair *signer, struct key_pair *ret_server, struct err *err)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
+	_cleanup_free_ char *common_name = xasprintf("server.%s.consul", settings->datacenter);
+	struct certificate_request wanted = {
+		.common_name = common_name,
+		.names = &names,
+		.addresses = &addresses,
+		.days = CERTIFICATE_SERVER_DAYS,
+	};
+
+	certificate_server_names(settings->datacenter, request->name, request->namespace_name, domain, &names,
+	                         &addresses);
+	return certificate_issue(signer, &wanted, request->now_s, ret_server, err);
+}
+
+/* An existing NAME-tls is used unchanged. */
+static int make_certificates(const struct deploy_request *request, const struct deploy_existing *existing,
+                             struct manifest_settings *settings, struct deploy_secrets *secrets, struct err *err)
+{
+	const struct key_pair *signer = NULL;
+
+	if (existing->set && !existing->tls.known && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
+		return 0; /* the servers run with it */
+	if (must_be_readable(request, &existing->tls, "-tls", err) < 0 ||
+	    must_be_readable(request, &existing->authority, "-ca", err) < 0)
+		return -1;
+	if (existing->tls.there) {
+		bool in_use = deploy_has_servers(existing) && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF;
+
+		return in_use ? 0 : deploy_check_certificate(request, existing, settings->datacenter, err);
+	}
+	if (make_authority(request, existing, secrets, &signer, err) < 0 ||
+	    issue(request, settings, existing->cluster_domain, signer, &secrets->server, err) < 0)
+		return err_wrap(err, "cannot create the servers' certificate");
+	settings->secrets.authority = &secrets->authority;
+	settings->secrets.server = &secrets->server;
+	secrets->any = true;
+	return 0;
+}
+
+/* -------------------------------------------------------------------------------------------- ACLs */
+
+static int make_tokens(const struct deploy_request *request, const struct deploy_existing *existing,
+                       struct manifest_settings *settings, struct deploy_secrets *secrets, struct err *err)
+{
+	struct manifest_tokens *tokens = &secrets->tokens;
+
+	/* The servers use it; the user may have deleted the management token. */
+	if (existing->set && manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF && !request->reset_acls &&
+	    (!existing->acl.known || existing->acl.there))
+		return 0;
+	if (must_be_readable(request, &existing->acl, "-acl", err) < 0 ||
+	    must_be_readable(request, &existing->bootstrap, "-acl-bootstrap", err) < 0)
+		return -1;
+	if (existing->acl.there && existing->bootstrap.there)
+		return 0;
+	if (random_uuid(&tokens->agent, err) < 0 || random_uuid(&tokens->probe, err) < 0 ||
+	    random_uuid(&tokens->management, err) < 0 || random_uuid(&tokens->recovery, err) < 0)
+		return -1;
+	settings->secrets.tokens = tokens;
+	secrets->any = true;
+	return 0;
+}
+
+/* ----------------------------------------------------------------------------------------- licence */
+
+/* A file's is kept in NAME-license. */
+static void set_license(const struct deploy_request *request, const struct deploy_existing *existing,
+                        struct manifest_settings *settings, struct deploy_secrets *secrets)
+{
+	settings->license_secret =
+	    request->license_secret ? request->license_secret : manifest_license_secret_of(existing->set);
+	if (!request->license)
+		return;
+	secrets->license_secret = xasprintf("%s-license", request->name);
+	settings->license_secret = secrets->license_secret;
+	settings->secrets.license = request->license;
+}
+
+int deploy_update_license(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                          bool *ret_changed, struct err *err)
+{
+	const struct secret_change change = { MANIFEST_KEY_LICENSE, request->license };
+	_cleanup_free_ char *name = xasprintf("%s-license", request->name);
+	_cleanup_json_secret_ cJSON *secret = NULL;
+	char *present = NULL;
+	int status;
+
+	if (secret_read(client, request->namespace_name, name, deadline_ms, &secret, err) < 0) {
+		if (err->kind != ERR_NOT_FOUND)
+			return -1;
+		err_release(err);
+		return 0;
+	}
+	status = secret_text(secret, MANIFEST_KEY_LICENSE, &present, err);
+	*ret_changed = status == 0 && !str_equal(present, request->license);
+	if (*ret_changed)
+		status = secret_change(client, &secret, &change, 1, false, deadline_ms, err);
+	free_secret(present);
+	return status;
+}
+
+int deploy_make_secrets(const struct deploy_request *request, const struct deploy_existing *existing,
+                        struct manifest_settings *settings, struct deploy_secrets *ret, struct err *err)
+{
+	set_license(request, existing, settings, ret);
+	if (deploy_check_license(existing, settings, err) < 0)
+		return -1;
+	if (!existing->gossip.there && !(existing->set && !existing->gossip.known)) {
+		if (random_base64(GOSSIP_KEY_BYTES, &ret->gossip_key, err) < 0)
+			return -1;
+		settings->secrets.gossip_key = ret->gossip_key;
+		ret->any = true;
+	}
+	if (settings->tls != MANIFEST_TLS_OFF && make_certificates(request, existing, settings, ret, err) < 0)
+		return -1;
+	if (settings->acls && make_tokens(request, existing, settings, ret, err) < 0)
+		return -1;
+	return 0;
+}

@@ -1,0 +1,209 @@
+/*
+ * What users have set for a cluster, and what another deploy makes of it: see src/consul/deploy/existing.h and
+ * include/consul/manifest/merge.h.
+ */
+#include "existing.h"
+
+#include "consul/manifest/merge.h"
+#include "consul/manifest/user_config.h"
+#include "consul/manifest/values.h"
+#include "consul/model/labels.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* ----------------------------------------------------------------------------------------- values */
+
+void deploy_values_release(struct deploy_values *values)
+{
+	cJSON_Delete(values->values);
+	cJSON_Delete(values->extra);
+	*values = (struct deploy_values){ 0 };
+}
+
+void deploy_take_values(const struct deploy_request *request, const struct deploy_existing *existing,
+                        struct manifest_settings *settings, struct deploy_values *ret, struct deploy_plan *plan)
+{
+	const cJSON *before = existing->values;
+	_cleanup_strv_ struct strv removed = STRV_INIT;
+
+	/* No server restarts for another way to write the same settings. */
+	if (existing->set && extra_is_same(request->extra, existing->extra))
+		settings->extra = existing->extra;
+	if (request->values) {
+		values_list_removed(before, request->values, &removed);
+		for (size_t i = 0; i < removed.count; i++)
+			strv_addf(&plan->losses, "values: %s", removed.items[i]);
+		settings->values = request->values;
+		if (!request->extra)
+			settings->extra = ret->extra = values_config(before, request->values, existing->extra);
+	} else if (request->extra && json_get(before, "config")) {
+		/* --set-config replaces them. */
+		ret->values = cJSON_Duplicate(before, true);
+		json_set(ret->values, "config", cJSON_Duplicate(request->extra, true));
+		settings->values = ret->values;
+	}
+}
+
+/* ----------------------------------------------------------------------------- the cluster as it is */
+
+/* Whether the pods have the servers' tokens under the name that Consul 1.11 and later know. */
+static bool names_recovery(const cJSON *set)
+{
+	const cJSON *volume, *source, *item;
+
+	cJSON_ArrayForEach (volume, json_at(set, "spec.template.spec.volumes"))
+		cJSON_ArrayForEach (source, json_at(volume, "projected.sources"))
+			cJSON_ArrayForEach (item, json_at(source, "secret.items"))
+				if (str_equal(json_string_at(item, "key"), MANIFEST_AGENT_FILE_1_11))
+					return true;
+	return false;
+}
+
+static enum manifest_names names_of(const cJSON *config, bool has_recovery)
+{
+	if (json_at(config, "ports.grpc_tls"))
+		return MANIFEST_NAMES_1_14;
+	if (json_get(config, "tls"))
+		return MANIFEST_NAMES_1_12;
+	return has_recovery ? MANIFEST_NAMES_1_11 : MANIFEST_NAMES_OLDEST;
+}
+
+/* The settings that a deploy without options would find: what it makes of them is what deploy has made. */
+static struct manifest_settings present_settings(const struct deploy_request *request,
+                                                 const struct deploy_existing *existing)
+{
+	const struct deploy_request nothing = { .namespace_name = request->namespace_name, .name = request->name };
+	struct manifest_settings settings = deploy_resolve(&nothing, existing);
+
+	settings.tls = settings.tls_wanted = manifest_tls_of(existing->config);
+	settings.acls = manifest_acls_of(existing->config);
+	settings.mesh = manifest_mesh_of(existing->config);
+	settings.license_secret = manifest_license_secret_of(existing->set);
+	settings.names_recovery = names_recovery(existing->set);
+	settings.names = names_of(existing->config, settings.names_recovery);
+	return settings;
+}
+
+/* The objects without their Secrets; the StatefulSet has what cannot be changed. */
+static cJSON *render(const struct manifest_settings *settings, const struct deploy_existing *existing)
+{
+	struct manifest_settings plain = *settings;
+	cJSON *objects, *object;
+
+	plain.secrets = (struct manifest_secrets){ 0 };
+	objects = manifest_render(&plain);
+	cJSON_ArrayForEach (object, objects)
+		if (str_equal(json_string_at(object, "kind"), "StatefulSet"))
+			manifest_keep_immutable(object, existing->set);
+	return objects;
+}
+
+static const cJSON *find(const cJSON *objects, const cJSON *wanted)
+{
+	const cJSON *object;
+
+	cJSON_ArrayForEach (object, objects)
+		if (str_equal(json_string_at(object, "kind"), json_string_at(wanted, "kind")) &&
+		    str_equal(json_string_at(object, "metadata.name"), json_string_at(wanted, "metadata.name")))
+			return object;
+	return NULL;
+}
+
+/* ---------------------------------------------------------------------------------------- merging */
+
+/* What the plan's objects are compared with; owned. Empty: pod templates of earlier versions have no configuration. */
+struct versions {
+	cJSON *before;
+	cJSON *plain;
+};
+
+static void make_versions(const struct deploy_request *request, const struct deploy_existing *existing,
+                          const struct manifest_settings *settings, struct versions *ret)
+{
+	struct manifest_settings present = present_settings(request, existing), plain = *settings;
+
+	plain.values = NULL;
+	ret->before = render(&present, existing);
+	ret->plain = request->values ? render(&plain, existing) : NULL;
+}
+
+static void release_versions(struct versions *versions)
+{
+	cJSON_Delete(versions->before);
+	cJSON_Delete(versions->plain);
+}
+
+/* wanted is replaced. */
+static void merge(const struct versions *versions, const struct deploy_request *request, const char *resource,
+                  cJSON **wanted, const cJSON *live, struct deploy_plan *plan)
+{
+	struct keep keep = {
+		.before = find(versions->before, *wanted),
+		.plain = find(versions->plain, *wanted),
+		.overwrites = request->overwrites,
+		.losses = &plan->losses,
+	};
+	cJSON *merged = keep_merge(&keep, resource, *wanted, live);
+
+	cJSON_Delete(*wanted);
+	*wanted = merged;
+	plan->takes_over |= keep.takes_over;
+}
+
+void deploy_keep(const struct deploy_request *request, const struct deploy_existing *existing,
+                 const struct manifest_settings *settings, struct deploy_plan *plan)
+{
+	struct versions versions;
+
+	if (!existing->set || !existing->annotated)
+		return;
+	make_versions(request, existing, settings, &versions);
+	for (size_t i = 0; i < plan->objects.count; i++) {
+		struct apply_object *object = &plan->objects.items[i];
+		const cJSON *live = !object->live && object == deploy_plan_set(plan) ? existing->set : object->live;
+
+		if (live && !object->create_only)
+			merge(&versions, request, object->resource, &object->json, live, plan);
+	}
+	release_versions(&versions);
+}
+
+/* Whether the servers' template would stay as it is. */
+static bool stays(const struct deploy_request *request, const struct deploy_existing *existing,
+                  const struct manifest_settings *settings)
+{
+	struct deploy_plan ignored = DEPLOY_PLAN_INIT;
+	struct versions versions = { 0 };
+	cJSON *set = manifest_statefulset(settings);
+	bool same;
+
+	values_add(settings->values, settings->name, set);
+	manifest_keep_immutable(set, existing->set);
+	if (existing->annotated) {
+		make_versions(request, existing, settings, &versions);
+		merge(&versions, request, "", &set, existing->set, &ignored);
+	}
+	same = !keep_replaces_pods(set, existing->set);
+	release_versions(&versions);
+	cJSON_Delete(set);
+	deploy_plan_release(&ignored);
+	return same;
+}
+
+void deploy_set_names(const struct deploy_request *request, const struct deploy_existing *existing,
+                      struct manifest_settings *settings)
+{
+	enum manifest_names newest = manifest_names_of_image(settings->image);
+	bool has_recovery = existing->acl.there ? existing->acl_names_recovery : settings->secrets.tokens != NULL;
+
+	if (existing->set) {
+		struct manifest_settings present = present_settings(request, existing);
+
+		settings->names = present.names;
+		settings->names_recovery = present.names_recovery;
+		if (stays(request, existing, settings))
+			return;
+	}
+	settings->names = newest;
+	settings->names_recovery = settings->acls && has_recovery && newest >= MANIFEST_NAMES_1_11;
+}

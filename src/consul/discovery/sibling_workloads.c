@@ -1,0 +1,278 @@
+/* See include/consul/discovery/sibling_workloads.h. */
+#include "consul/discovery/sibling_workloads.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "consul/discovery/statefulset.h"
+#include "consul/model/agent_settings.h"
+#include "consul/model/parse.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* ---------------------------------------------------------------------------------- missing servers */
+
+static bool has_pod_at(const struct snapshot *snapshot, const char *address)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (value_address_is(address, snapshot->servers[i].pod.ip))
+			return true;
+	return false;
+}
+
+/* Servers that have left are not missing. */
+static bool is_missing(const struct snapshot *snapshot, const struct member *member)
+{
+	return member->is_server && member->status != MEMBER_LEFT && !snapshot_set_of_name(snapshot, member->name) &&
+	       !has_pod_at(snapshot, member->address);
+}
+
+static bool misses_member(const struct snapshot *snapshot, const struct view *view)
+{
+	for (size_t i = 0; i < view->member_count; i++)
+		if (is_missing(snapshot, &view->members[i]))
+			return true;
+	return false;
+}
+
+static bool misses_peer(const struct snapshot *snapshot, const struct view *view)
+{
+	for (size_t i = 0; i < view->peer_count; i++) {
+		const struct peer *peer = &view->peers[i];
+
+		if (!(peer->name && snapshot_set_of_name(snapshot, peer->name)) && !has_pod_at(snapshot, peer->address))
+			return true;
+	}
+	return false;
+}
+
+bool others_may_exist(const struct snapshot *snapshot)
+{
+	const struct view *before = NULL;
+	bool answered = false;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct view *view = &snapshot->servers[i].view;
+
+		if (!view_answered(view))
+			continue;
+		answered = true;
+		/* Servers with equal lists share one (view_share). */
+		if ((!before || before->members != view->members) && misses_member(snapshot, view))
+			return true;
+		if ((!before || before->peers != view->peers) && misses_peer(snapshot, view))
+			return true;
+		before = view;
+	}
+	return !answered;
+}
+
+/* ------------------------------------------------------------------------------------- StatefulSets */
+
+/* Whether a server in any member list passes the test. */
+static bool any_member(const struct snapshot *snapshot, bool (*is_it)(const struct member *member, const char *text),
+                       const char *text)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct view *view = &snapshot->servers[i].view;
+
+		if (i > 0 && view->members == snapshot->servers[i - 1].view.members)
+			continue;
+		for (size_t k = 0; k < view->member_count; k++)
+			if (view->members[k].is_server && view->members[k].status != MEMBER_LEFT &&
+			    is_it(&view->members[k], text))
+				return true;
+	}
+	return false;
+}
+
+static bool is_of_set(const struct member *member, const char *set_name)
+{
+	return kube_ordinal(set_name, member->name) >= 0;
+}
+
+/* Another pod may have the address of a server that is gone. */
+static bool lives_at(const struct member *member, const char *ip)
+{
+	return member->status == MEMBER_ALIVE && str_equal(member->address, ip);
+}
+
+static bool has_member_pod(const struct snapshot *snapshot, const cJSON *pods, const char *set_name)
+{
+	const cJSON *pod;
+
+	cJSON_ArrayForEach (pod, json_get(pods, "items")) {
+		const char *name = json_string_at(pod, "metadata.name"), *ip = json_string_at(pod, "status.podIP");
+
+		if (name && ip && kube_ordinal(set_name, name) >= 0 && any_member(snapshot, lives_at, ip))
+			return true;
+	}
+	return false;
+}
+
+static bool is_of_cluster(const struct snapshot *snapshot, const cJSON *pods, const struct kube_statefulset *set)
+{
+	const char *service = snapshot->set.service_name;
+
+	if (str_equal(set->name, snapshot->set.name))
+		return false;
+	return (!str_is_empty(service) && str_equal(set->service_name, service) && discover_runs_servers(set, NULL)) ||
+	       any_member(snapshot, is_of_set, set->name) || has_member_pod(snapshot, pods, set->name);
+}
+
+static int compare_sets(const void *a, const void *b)
+{
+	return str_compare_natural(((const struct kube_statefulset *)a)->name,
+	                           ((const struct kube_statefulset *)b)->name);
+}
+
+int others_find(const cJSON *sets, const cJSON *pods, struct snapshot *snapshot, struct err *err)
+{
+	const cJSON *items, *item;
+
+	if (kube_list_items(sets, &items, err) < 0)
+		return -1;
+	snapshot->others = xcalloc((size_t)cJSON_GetArraySize(items) + 1, sizeof(*snapshot->others));
+	cJSON_ArrayForEach (item, items) {
+		struct kube_statefulset set = KUBE_STATEFULSET_INIT;
+
+		if (kube_statefulset_decode(item, &set, err) < 0) {
+			kube_statefulset_release(&set);
+			return -1;
+		}
+		if (is_of_cluster(snapshot, pods, &set))
+			snapshot->others[snapshot->other_count++] = set;
+		else
+			kube_statefulset_release(&set);
+	}
+	qsort(snapshot->others, snapshot->other_count, sizeof(*snapshot->others), compare_sets);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------- Deployments and DaemonSets */
+
+static struct kube_statefulset *find_other(struct snapshot *snapshot, const struct kube_pod *pod)
+{
+	for (size_t i = 0; i < snapshot->other_count; i++)
+		if (kube_workload_owns(&snapshot->others[i], pod))
+			return &snapshot->others[i];
+	return NULL;
+}
+
+/* Pods with hostNetwork share the address of their node: a client agent may have the address of a server. */
+static bool is_live_server(const struct snapshot *snapshot, const struct kube_pod *pod)
+{
+	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
+
+	if (!pod->ip || !any_member(snapshot, lives_at, pod->ip))
+		return false;
+	agent_settings_of_pod(pod, NULL, &agent);
+	return agent.kind == AGENT_SERVER || agent.kind == AGENT_UNKNOWN;
+}
+
+static void add_by_pod(const cJSON *json, const struct kube_pod *pod, struct snapshot *snapshot)
+{
+	struct kube_statefulset set = KUBE_STATEFULSET_INIT;
+
+	if (kube_workload_owns(&snapshot->set, pod) || find_other(snapshot, pod) || !is_live_server(snapshot, pod))
+		return;
+	set.name = kube_pod_workload(json, &set.workload);
+	if (!set.name || set.workload == KUBE_STATEFULSET) {
+		kube_statefulset_release(&set);
+		return;
+	}
+	set.replicas = 0;
+	set.pod_management = xstrdup("Parallel");
+	snapshot->others = xreallocarray(snapshot->others, snapshot->other_count + 1, sizeof(*snapshot->others));
+	snapshot->others[snapshot->other_count++] = set;
+}
+
+static int for_each_pod(const cJSON *pods, struct snapshot *snapshot,
+                        void (*take)(const cJSON *json, const struct kube_pod *pod, struct snapshot *snapshot),
+                        struct err *err)
+{
+	const cJSON *items, *item;
+
+	if (kube_list_items(pods, &items, err) < 0)
+		return -1;
+	cJSON_ArrayForEach (item, items) {
+		struct kube_pod pod = KUBE_POD_INIT;
+		int status = kube_pod_decode(item, &pod, err);
+
+		if (status == 0)
+			take(item, &pod, snapshot);
+		kube_pod_release(&pod);
+		if (status < 0)
+			return -1;
+	}
+	return 0;
+}
+
+static void count_pod(const cJSON *json, const struct kube_pod *pod, struct snapshot *snapshot)
+{
+	struct kube_statefulset *other = find_other(snapshot, pod);
+
+	(void)json;
+	if (other && other->workload != KUBE_STATEFULSET)
+		other->replicas++;
+}
+
+int others_find_by_pods(const cJSON *pods, struct snapshot *snapshot, struct err *err)
+{
+	return for_each_pod(pods, snapshot, add_by_pod, err) < 0 ? -1 : for_each_pod(pods, snapshot, count_pod, err);
+}
+
+/* ------------------------------------------------------------------------------------------- other clusters */
+
+/* Both have raft peers, and none in common. */
+static bool is_stranger(const struct snapshot *snapshot, const struct kube_statefulset *set)
+{
+	bool compared = false;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct view *own = &snapshot->servers[i].view;
+
+		for (size_t k = 0; !snapshot->servers[i].other && own->peer_count > 0 && k < snapshot->server_count;
+		     k++) {
+			const struct view *view = &snapshot->servers[k].view;
+
+			if (snapshot->servers[k].other != set || view->peer_count == 0)
+				continue;
+			if (view_shares_peer(own, view))
+				return false;
+			compared = true;
+		}
+	}
+	return compared && !any_member(snapshot, is_of_set, set->name);
+}
+
+/* Removes one of others, with its servers. */
+static void drop(struct snapshot *snapshot, size_t index)
+{
+	struct kube_statefulset *set = &snapshot->others[index];
+	size_t kept = 0;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct server *server = &snapshot->servers[i];
+
+		if (server->other == set) {
+			snapshot_server_release(server);
+			continue;
+		}
+		if (server->other && server->other > set)
+			server->other--; /* the ones after it move up */
+		snapshot->servers[kept++] = *server;
+	}
+	snapshot->server_count = kept;
+	kube_statefulset_release(set);
+	snapshot->other_count--;
+	memmove(set, set + 1, (snapshot->other_count - index) * sizeof(*set));
+}
+
+void others_drop_strangers(struct snapshot *snapshot)
+{
+	for (size_t i = snapshot->other_count; i-- > 0;)
+		if (is_stranger(snapshot, &snapshot->others[i]))
+			drop(snapshot, i);
+}

@@ -1,0 +1,495 @@
+/* Findings 2xx: how asking the servers went, each failure with its own fix. See include/consul/health/diagnosis.h. */
+#include "consul/agent/exec_error.h"
+#include "consul/agent/permission_error.h"
+#include "consul/health/acl_denial.h"
+#include "consul/health/remedy.h"
+#include "kube/rest/status.h"
+
+#include <inttypes.h>
+
+#include "util/format.h"
+#include "util/mem.h"
+
+/* Why a server was not asked. Kubernetes, Consul, Go, curl and OpenSSL each have different words for it. */
+enum failure {
+	FAILURE_NONE,
+	FAILURE_PROXY,
+	FAILURE_ACL,
+	FAILURE_EXEC_DENIED,
+	FAILURE_FORWARD_DENIED,
+	FAILURE_CERTIFICATE, /* Consul requires one of the client */
+	FAILURE_TLS,
+	FAILURE_OTHER_AGENT,
+	FAILURE_SILENT
+};
+
+static bool has_any(const char *text, const char *const *words)
+{
+	for (; *words; words++)
+		if (strcasestr(text, *words))
+			return true;
+	return false;
+}
+
+static enum failure failure_of(const struct err *err)
+{
+	static const char *const tls_words[] = { "HTTP request to an HTTPS server",
+		                                 "HTTP response to HTTPS client",
+		                                 "wrong version number",
+		                                 "SSL",
+		                                 "x509",
+		                                 "certificate",
+		                                 "tls: ",
+		                                 NULL };
+	/* The alerts of TLS 1.3 and 1.2, in the words of OpenSSL and Go. */
+	static const char *const certificate_words[] = { "certificate required", "alert bad certificate",
+		                                         "tls: bad certificate", NULL };
+	const char *message = err->message ? err->message : "";
+
+	if (!err_is_set(err))
+		return FAILURE_NONE;
+	if (kube_status_is_of_proxy(err))
+		return FAILURE_PROXY;
+	if (err->kind == ERR_FORBIDDEN && strstr(message, "pods/portforward"))
+		return FAILURE_FORWARD_DENIED;
+	if (refusal_is_acl(err)) /* by tunnel; exec was tried after that, and its error matters less */
+		return FAILURE_ACL;
+	if (err->kind == ERR_FORBIDDEN)
+		return FAILURE_EXEC_DENIED;
+	if (has_any(message, certificate_words))
+		return FAILURE_CERTIFICATE;
+	return has_any(message, tls_words) ? FAILURE_TLS : FAILURE_SILENT;
+}
+
+/* Of a server that runs but answered nothing at all; else FAILURE_NONE. */
+static enum failure total_failure(const struct place *place)
+{
+	const struct err *err = view_first_err(&place->server->view);
+
+	if (place->explained || !place->running || place->answered)
+		return FAILURE_NONE;
+	if (place->server->view.is_other_agent)
+		return FAILURE_OTHER_AGENT;
+	return err ? failure_of(err) : FAILURE_SILENT;
+}
+
+/*
+ * One finding for all servers with this failure, since they have the same cause; with_error quotes the first one's
+ * error, which is *ret_err. NULL: no server has it.
+ */
+static struct finding *add_together(struct diagnosis *diagnosis, enum failure failure, const char *kind,
+                                    const char *what, bool with_error, const struct err **ret_err)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *words = NULL;
+	struct finding *finding;
+
+	*ret_err = NULL;
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (total_failure(place) != failure)
+			continue;
+		*ret_err = *ret_err ? *ret_err : view_first_err(&place->server->view);
+		group_add(&group, place);
+	}
+	if (!*ret_err)
+		return NULL;
+	words = refusal_words(*ret_err);
+	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s%s%s", what, group_names(&group),
+	                        with_error ? ": " : "", with_error ? words : "");
+	group_mark(&group, finding, true);
+	return finding;
+}
+
+static void check_crowded(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *number = NULL;
+	struct finding *finding;
+	int64_t limit = 0;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (!place->server->view.is_crowded)
+			continue;
+		group_add(&group, place);
+		place->explained |= !place->answered;
+		if (place->server->view.self.connections_max > limit)
+			limit = place->server->view.self.connections_max;
+	}
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, "too-many-connections", group_single(&group),
+	                        "%s refuse%s connections from the pod's loopback address", group_names(&group),
+	                        group.count == 1 ? "s" : "");
+	group_mark(&group, finding, false);
+	number = limit > 0 ? xasprintf(" (%" PRId64 ")", limit) : xstrdup("");
+	finding_set_cause(
+	    finding, "clients in the pod, or behind a proxy there, have used up http_max_conns_per_client%s", number);
+	remedy_connections(diagnosis, limit, finding);
+}
+
+/* Kubernetes itself answers: without it there is no snapshot. */
+static void check_proxy(struct diagnosis *diagnosis)
+{
+	const struct err *err;
+	struct finding *finding =
+	    add_together(diagnosis, FAILURE_PROXY, "proxy-blocks", "exec and port-forward do not reach", false, &err);
+	const char *words;
+
+	if (!finding)
+		return;
+	words = strstr(err->message, "a proxy before");
+	if (words)
+		finding_set_cause(finding, "%.*s", (int)strcspn(words, ";"), words);
+	else
+		finding_set_cause(finding, "a proxy or load balancer in front of the API server closes the connection "
+		                           "instead of upgrading it to a WebSocket");
+	remedy_config(finding);
+}
+
+/* The user that Kubernetes refuses, as its error names them: user "jane". New string. */
+static char *refused_user(const struct err *err)
+{
+	_cleanup_free_ char *name = refusal_user(err);
+
+	return name ? xasprintf("user \"%s\"", name) : xstrdup("your Kubernetes user");
+}
+
+static void check_exec_denied(struct diagnosis *diagnosis)
+{
+	_cleanup_free_ char *user = NULL, *right = NULL;
+	const struct err *err;
+	struct finding *finding =
+	    add_together(diagnosis, FAILURE_EXEC_DENIED, "exec-denied", "you may not exec into", false, &err);
+
+	if (!finding)
+		return;
+	user = refused_user(err);
+	right = refusal_right(err, "pods/exec");
+	finding_set_cause(finding, "%s lacks %s in namespace %s", user, right, diagnosis->snapshot->namespace_name);
+	remedy_explain(finding);
+}
+
+/* By tunnel alone, or by exec as well; or exec was allowed, and failed for another reason. */
+static void check_portforward_denied(struct diagnosis *diagnosis)
+{
+	_cleanup_free_ char *user = NULL, *forward = NULL, *exec = NULL;
+	const struct err *err;
+	struct finding *finding = add_together(diagnosis, FAILURE_FORWARD_DENIED, "portforward-denied",
+	                                       "you may not forward ports to", false, &err);
+	const char *by_exec;
+
+	if (!finding)
+		return;
+	user = refused_user(err);
+	by_exec = strstr(err->message, "; by exec: ");
+	forward = refusal_right(err, "pods/portforward");
+	exec = refusal_right(err, "pods/exec");
+	if (strstr(err->message, "pods/exec"))
+		finding_set_cause(finding, "%s has neither %s nor %s in namespace %s", user, forward, exec,
+		                  diagnosis->snapshot->namespace_name);
+	else
+		finding_set_cause(finding, "%s lacks %s in namespace %s%s", user, forward,
+		                  diagnosis->snapshot->namespace_name, by_exec ? by_exec : "");
+	remedy_explain(finding);
+}
+
+/* How the first server whose ACLs refused something was asked. */
+static enum ask_way refused_way(const struct diagnosis *diagnosis)
+{
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (refusal_first(&place->server->view))
+			return place->server->view.way;
+	}
+	return ASK_NONE;
+}
+
+static void check_acl_denied(struct diagnosis *diagnosis)
+{
+	enum ask_way way = refused_way(diagnosis);
+	_cleanup_free_ char *cause = NULL;
+	const struct err *err;
+	struct finding *finding =
+	    add_together(diagnosis, FAILURE_ACL, "acl-denied", "Consul's ACLs deny access to", true, &err);
+
+	if (!finding)
+		return;
+	cause = refusal_cause(diagnosis);
+	finding_set_cause(finding, "%s", cause);
+	remedy_acl(diagnosis, way, finding);
+}
+
+/* By exec, the consul command uses the server's own certificate (consul/agent/query_transport.h). */
+static void check_client_certificate(struct diagnosis *diagnosis)
+{
+	const struct err *err;
+	struct finding *finding = add_together(diagnosis, FAILURE_CERTIFICATE, "client-certificate",
+	                                       "a client certificate is required by", false, &err);
+
+	if (!finding)
+		return;
+	finding_set_cause(finding, "verify_incoming is on: clients need a certificate from the servers' authority");
+	if (strstr(err->message, "by exec: ") || strstr(err->message, "consul "))
+		remedy_explain(finding);
+	else
+		remedy_health("--via exec", finding);
+}
+
+static void check_other_agent(struct diagnosis *diagnosis)
+{
+	const struct err *err;
+	struct finding *finding = add_together(diagnosis, FAILURE_OTHER_AGENT, "other-agent",
+	                                       "a client agent answers in place of", false, &err);
+
+	if (!finding)
+		return;
+	finding_set_cause(finding, "the pod runs a client agent too, and the server's own port is not known");
+	remedy_explain(finding);
+}
+
+static void check_tls_mismatch(struct diagnosis *diagnosis)
+{
+	const struct err *err;
+	struct finding *finding =
+	    add_together(diagnosis, FAILURE_TLS, "tls-mismatch", "the HTTP connection fails to", true, &err);
+
+	if (!finding)
+		return;
+	finding_set_cause(finding, "the agent's port speaks HTTPS, and HTTP was tried, or the reverse; or its "
+	                           "certificate is not trusted");
+	remedy_health("--via exec", finding);
+}
+
+/* The process ended a moment ago: Kubernetes finds no container, and the pod's status is older. */
+static bool has_just_ended(const struct err *err)
+{
+	return err && strcasestr(err->message, "container not found");
+}
+
+/* Its node may be lost. Then logs and exec do not work either, because they need the kubelet. */
+static bool is_out_of_reach(const struct place *place, const struct err *err)
+{
+	return err && place->server->pod.node &&
+	       (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"));
+}
+
+/* The error in short: after two ways of asking it may say the same thing twice, in the words of two programs. */
+static char *silence_of(const struct err *err)
+{
+	const char *port = err ? strstr(err->message, "port ") : NULL;
+	size_t digits = port ? strspn(port + 5, "0123456789") : 0;
+
+	if (!err)
+		return xstrdup("does not answer: no answer");
+	if (has_just_ended(err))
+		return xstrdup("does not answer: its container has just ended");
+	if (!strcasestr(err->message, "connection refused"))
+		return xasprintf("does not answer: %s", err->message);
+	return digits > 0 ? xasprintf("does not answer: nothing listens on port %.*s (connection refused)", (int)digits,
+	                              port + 5)
+	                  : xstrdup("does not answer: nothing listens on its port (connection refused)");
+}
+
+static const char *silent_cause(const struct err *err)
+{
+	if (!err)
+		return "it was not asked";
+	if (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"))
+		return "the process hangs, its disk is stuck, or its node is lost";
+	if (has_just_ended(err))
+		return "its process has just ended; Kubernetes starts it again";
+	if (strcasestr(err->message, "refused"))
+		return "the agent is still starting, or listens on another port or address than expected";
+	if (shell_is_missing(err) || strcasestr(err->message, "no consul command"))
+		return "the image has no consul command, or no shell, in the usual places";
+	if (strcasestr(err->message, "containers"))
+		return "it is not known which container runs Consul";
+	return "see the error";
+}
+
+static bool check_agent_silent(struct diagnosis *diagnosis, struct place *place)
+{
+	const struct err *err = view_first_err(&place->server->view);
+	_cleanup_free_ char *silence = silence_of(err);
+	struct finding *finding;
+
+	if (total_failure(place) != FAILURE_SILENT)
+		return false;
+	finding = diagnosis_add(diagnosis, "agent-silent", place, "%s %s%s", place_name(place),
+	                        has_just_ended(err) ? "" : "runs but ", silence);
+	finding_set_cause(finding, "%s", silent_cause(err));
+	if (has_just_ended(err))
+		remedy_health("--watch", finding);
+	else if (is_out_of_reach(place, err))
+		remedy_describe_node(place, finding);
+	else
+		remedy_logs(place, false, finding);
+	return true;
+}
+
+/* ---------------------------------------------------------------------------- answers that are incomplete */
+
+/* The err of a plane that is not known; NULL when it is known, or when there is no err. */
+static const struct err *missing_plane(const struct view *view, size_t plane, const char **ret_name)
+{
+	const struct {
+		const char *name;
+		bool known;
+		const struct err *err;
+	} planes[] = {
+		{ "its own state", view->self_known, &view->self_err },
+		{ "its members", view->members_known, &view->members_err },
+		{ "its raft peers", view->peers_known, &view->peers_err },
+	};
+
+	*ret_name = planes[plane].name;
+	return !planes[plane].known && err_is_set(planes[plane].err) ? planes[plane].err : NULL;
+}
+
+enum { PLANES = 3, RAFT_PLANE = 2 };
+
+/*
+ * A server without a leader does not know the token, nor does one that has had a leader for a moment only. If it
+ * reported everything in another way, nothing is missing.
+ */
+static bool is_limited(const struct diagnosis *diagnosis, const struct view *view)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+
+	if (refusal_was_got_round(view))
+		return leader && refusal_was_got_round(&leader->view);
+	return refusal_first(view) != NULL;
+}
+
+static void check_acl_limited(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_free_ char *cause = NULL;
+	struct finding *finding;
+
+	FOR_EACH_PLACE (place, diagnosis)
+		if (place->answered && is_limited(diagnosis, &place->server->view))
+			group_add(&group, place);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, "acl-limited", NULL, "Consul's ACLs refuse some questions to %s: %s",
+	                        group_names(&group), refusal_first(&group.places[0]->server->view)->message);
+	group_mark(&group, finding, false);
+	cause = refusal_cause(diagnosis);
+	finding_set_cause(finding, "%s", cause);
+	remedy_acl(diagnosis, refused_way(diagnosis), finding);
+}
+
+/*
+ * Missing raft peers are reported here only if other servers have them. If no server has them, that is raft-unknown;
+ * without a leader there are none to be had.
+ */
+static bool check_incomplete(struct diagnosis *diagnosis, struct place *place)
+{
+	const struct view *view = &place->server->view;
+
+	for (size_t plane = 0; place->answered && plane < PLANES; plane++) {
+		const char *name;
+		const struct err *err = missing_plane(view, plane, &name);
+		struct finding *finding;
+
+		if (!err || failure_of(err) == FAILURE_ACL ||
+		    (plane == RAFT_PLANE && (!diagnosis->peers_of || !diagnosis->leader_address)))
+			continue;
+		finding = diagnosis_add(diagnosis, "answer-incomplete", place, "%s did not report %s: %s",
+		                        place_name(place), name, err->message);
+		remedy_health(view->way == ASK_EXEC ? "--via tunnel" : "--via exec", finding);
+	}
+	return false;
+}
+
+static void check_raft_from_self(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct err *err = NULL;
+	struct finding *finding;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct view *view = &place->server->view;
+
+		if (!view->peers_known || view->peers_source != PEERS_SELF ||
+		    failure_of(&view->peers_err) == FAILURE_ACL)
+			continue;
+		if (!err && err_is_set(&view->peers_err))
+			err = &view->peers_err;
+		group_add(&group, place);
+	}
+	if (group.count == 0 || !diagnosis->leader_address)
+		return;
+	finding =
+	    diagnosis_add(diagnosis, "raft-from-self", NULL, "the raft peers of %s come from the servers' own logs%s%s",
+	                  group_names(&group), err ? ": " : "", err ? err->message : "");
+	finding_set_cause(finding, "the servers have had no leader since they started, or this Consul has no such "
+	                           "command");
+}
+
+/* What was not checked, and why: usually the user may not list it. */
+static void add_unchecked(struct strv *list, const char *what, bool known, const struct err *err)
+{
+	if (known || !err_is_set(err))
+		return;
+	if (err->kind == ERR_FORBIDDEN)
+		strv_addf(list, "%s (you may not list them)", what);
+	else
+		strv_addf(list, "%s (%s)", what, err->message);
+}
+
+/* right: what the user may lack in Kubernetes; NULL: err says it. */
+static void add_unread(struct strv *list, const char *what, const struct err *err, const char *right)
+{
+	if (err && err_is_set(err))
+		strv_addf(list, "%s (%s)", what, right && err->kind == ERR_FORBIDDEN ? right : err->message);
+}
+
+static void add_unread_signals(const struct diagnosis *diagnosis, struct strv *list)
+{
+	const struct signals *signals = &diagnosis->snapshot->signals;
+	const struct err *log = NULL, *room = NULL;
+
+	/* Servers that do not answer have a finding. */
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct server_signals *own = &place->server->signals;
+
+		if (place->answered && err_is_set(&own->log.err))
+			log = &own->log.err;
+		if (place->answered && err_is_set(&own->room_err))
+			room = &own->room_err;
+	}
+	if (signals->stall.is_undecided)
+		strv_add(list, "whether writes commit (the leader did not answer again)");
+	add_unread(list, "elections and errors in the logs", log, "you may not get pods/log");
+	add_unread(list, "room on volumes and in memory", room, "you may not exec into the pods");
+	add_unread(list, "certificate authorities", &signals->trust.err, NULL);
+	add_unread(list, "the authority of the service mesh", &signals->trust.mesh_err, NULL);
+	add_unread(list, "other datacenters", &signals->federation.err, NULL);
+	add_unread(list, "ACL replication", &signals->federation.replication_err, NULL);
+}
+
+static void check_not_checked(struct diagnosis *diagnosis)
+{
+	const struct snapshot *snapshot = diagnosis->snapshot;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	add_unchecked(&names, "PodDisruptionBudgets", snapshot->budget.known, &snapshot->budget.err);
+	add_unchecked(&names, "PersistentVolumeClaims", snapshot->claims_known, &snapshot->claims_err);
+	add_unread_signals(diagnosis, &names);
+	if (names.count == 0)
+		return;
+	list = strv_join(&names, ", ", " and ");
+	remedy_explain(diagnosis_add(diagnosis, "not-checked", NULL, "not checked: %s", list));
+}
+
+const struct diagnosis_check ask_checks[] = {
+	{ .cluster = check_crowded },     { .cluster = check_proxy },
+	{ .cluster = check_exec_denied }, { .cluster = check_portforward_denied },
+	{ .cluster = check_acl_denied },  { .cluster = check_client_certificate },
+	{ .cluster = check_other_agent }, { .cluster = check_tls_mismatch },
+	{ .server = check_agent_silent }, { .cluster = check_acl_limited },
+	{ .server = check_incomplete },   { .cluster = check_raft_from_self },
+	{ .cluster = check_not_checked }, { 0 },
+};

@@ -1,0 +1,119 @@
+/* Findings 130 to 134: room on the data volumes and in memory, and raft's store. See include/consul/health/diagnosis.h.
+ */
+#include "consul/health/diagnosis.h"
+
+#include <inttypes.h>
+
+#include "consul/health/remedy.h"
+#include "consul/health/symptoms.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+/* "22.4 MiB of 24.0 MiB" */
+static char *room_text(const struct room *room)
+{
+	_cleanup_free_ char *used = size_text(room->used), *size = size_text(room->size);
+
+	return xasprintf("%s of %s", used, size);
+}
+
+static void check_full(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const char *words = NULL;
+	struct finding *finding;
+
+	symptom_group(diagnosis, symptom_is_full, &group);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, "volume-full", group_single(&group), "the data volume%s of %s %s full",
+	                        group.count == 1 ? "" : "s", group_names(&group), group.count == 1 ? "is" : "are");
+	group_mark(&group, finding, false);
+	for (size_t i = 0; i < group.count && !words; i++)
+		words = group.places[i]->server->signals.log.of[COMPLAINT_FULL].words;
+	if (words)
+		finding_set_cause(finding, "Consul says: %s", words);
+	else
+		finding_set_cause(finding, "df shows no room: writes fail as soon as raft's log grows");
+	remedy_volumes(diagnosis, &group, finding);
+}
+
+static const struct room *volume_of(const struct diagnosis *diagnosis, const struct place *place)
+{
+	return symptom_is_full(diagnosis->snapshot, place->server) ? NULL : &place->server->signals.volume;
+}
+
+static const struct room *memory_of(const struct diagnosis *diagnosis, const struct place *place)
+{
+	(void)diagnosis;
+	return &place->server->signals.memory;
+}
+
+/* The servers that use ROOM_WARN_PERCENT or more. Returns the fullest room; NULL: there is no such server. */
+static const struct room *find_tight(struct diagnosis *diagnosis,
+                                     const struct room *(*room_of)(const struct diagnosis *, const struct place *),
+                                     struct group *group)
+{
+	const struct room *fullest = NULL;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct room *room = room_of(diagnosis, place);
+
+		if (!room || room->size == 0 || room_percent(room) < ROOM_WARN_PERCENT)
+			continue;
+		group_add(group, place);
+		if (!fullest || room_percent(room) > room_percent(fullest))
+			fullest = room;
+	}
+	return fullest;
+}
+
+static void check_filling(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct room *fullest = find_tight(diagnosis, volume_of, &group);
+	_cleanup_free_ char *text = fullest ? room_text(fullest) : NULL;
+	struct finding *finding;
+
+	if (!fullest)
+		return;
+	finding =
+	    diagnosis_add(diagnosis, "volume-filling", group_single(&group),
+	                  "the data volume%s of %s %s %" PRId64 " %% full: %s", group.count == 1 ? "" : "s",
+	                  group_names(&group), group.count == 1 ? "is" : "are up to", room_percent(fullest), text);
+	group_mark(&group, finding, false);
+	finding_set_cause(finding, "raft's log and snapshots grow with the data; on full volumes no write commits");
+	remedy_volumes(diagnosis, &group, finding);
+}
+
+static void check_memory(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct room *fullest = find_tight(diagnosis, memory_of, &group);
+	_cleanup_free_ char *text = fullest ? room_text(fullest) : NULL;
+	struct finding *finding;
+
+	if (!fullest)
+		return;
+	finding = diagnosis_add(diagnosis, "memory-near-limit", group_single(&group),
+	                        "%s %s %" PRId64 " %% of the memory limit: %s", group_names(&group),
+	                        group.count == 1 ? "uses" : "use up to", room_percent(fullest), text);
+	group_mark(&group, finding, false);
+	finding_set_cause(finding, "Consul keeps all data in memory; at the limit the kernel kills the server");
+	remedy_memory(diagnosis, group.places[0], finding);
+}
+
+static void check_storage(struct diagnosis *diagnosis)
+{
+	symptom_report(diagnosis, COMPLAINT_STORAGE, "storage-errors", "raft cannot use the data volume of");
+}
+
+static void check_files(struct diagnosis *diagnosis)
+{
+	symptom_report(diagnosis, COMPLAINT_FILES, "out-of-files", "too many files are open on");
+}
+
+const struct diagnosis_check room_checks[] = {
+	{ .cluster = check_full },    { .cluster = check_filling }, { .cluster = check_memory },
+	{ .cluster = check_storage }, { .cluster = check_files },   { 0 },
+};

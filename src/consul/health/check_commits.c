@@ -1,0 +1,173 @@
+/* Whether a cluster with a leader does its work: commits, stability, other datacenters, clients. See diagnosis.h. */
+#include "consul/health/diagnosis.h"
+
+#include <inttypes.h>
+
+#include "consul/health/remedy.h"
+#include "consul/health/symptoms.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+/* In the recent log. One or two may be a node's hiccup. */
+#define ELECTIONS_MIN 3
+/*
+ * A server that returns after a cut of the network causes several elections within seconds, and then none. So they are
+ * over when the leader has stayed for as long as they went on, and at least for this time.
+ */
+#define CALM_MIN_S 60
+
+/* -------------------------------------------------------------------------------------------- commits */
+
+static bool has_failing_storage(const struct snapshot *snapshot, const struct server *server)
+{
+	(void)snapshot;
+	return server->signals.log.of[COMPLAINT_STORAGE].count > 0;
+}
+
+static void explain_stall(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_group_ struct group full = GROUP_INIT, failing = GROUP_INIT;
+
+	symptom_group(diagnosis, symptom_is_full, &full);
+	symptom_group(diagnosis, has_failing_storage, &failing);
+	remedy_errors(finding);
+	if (full.count > 0) {
+		finding_set_cause(finding, "the data volume%s of %s %s full", full.count == 1 ? "" : "s",
+		                  group_names(&full), full.count == 1 ? "is" : "are");
+		remedy_volumes(diagnosis, &full, finding);
+	} else if (failing.count > 0) {
+		finding_set_cause(finding, "%s: %s", group_names(&failing),
+		                  failing.places[0]->server->signals.log.of[COMPLAINT_STORAGE].cause);
+	} else {
+		finding_set_cause(finding,
+		                  "too few voters store the leader's entries: their disks are full, broken or stuck");
+	}
+}
+
+static void check_stalled(struct diagnosis *diagnosis)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+	uint64_t waiting;
+
+	if (!diagnosis_is_stalled(diagnosis))
+		return;
+	waiting = leader->view.self.last_log_index - leader->view.self.commit_index;
+	explain_stall(diagnosis, diagnosis_add(diagnosis, "writes-stalled", NULL,
+	                                       "writes do not commit: %" PRIu64
+	                                       " log entr%s on %s, and none was committed in %" PRId64 " s",
+	                                       waiting, waiting == 1 ? "y waits" : "ies wait", leader->name,
+	                                       diagnosis->snapshot->signals.stall.watched_ms / 1000));
+}
+
+/* ------------------------------------------------------------------------------------------ stability */
+
+static void check_elections(struct diagnosis *diagnosis)
+{
+	const struct complained *elections = symptom_elections(diagnosis->snapshot);
+	_cleanup_free_ char *span = NULL, *last = NULL;
+	_cleanup_group_ struct group full = GROUP_INIT;
+	struct finding *finding;
+	int64_t now_s, calm_s;
+
+	if (!elections || elections->count < ELECTIONS_MIN)
+		return;
+	now_s = diagnosis->snapshot->taken_at > elections->last_at ? diagnosis->snapshot->taken_at : elections->last_at;
+	calm_s = now_s - elections->last_at;
+	if (calm_s > CALM_MIN_S && calm_s > elections->last_at - elections->first_at)
+		return;
+	span = clock_format_age(now_s - elections->first_at);
+	last = clock_format_age(calm_s);
+	finding = diagnosis_add(diagnosis, "leader-unstable", NULL, "%" PRId64 " elections in %s, the last one %s ago",
+	                        elections->count, span, last);
+	symptom_group(diagnosis, symptom_is_full, &full);
+	finding_set_cause(finding, "%s",
+	                  full.count > 0 ? "a leader that cannot write to its full volume steps down"
+	                                 : "no server restarted: the leader stalls for lack of CPU, or its disk or "
+	                                   "network is slow");
+	remedy_errors(finding);
+}
+
+static void check_gossip(struct diagnosis *diagnosis)
+{
+	symptom_report(diagnosis, COMPLAINT_GOSSIP, "gossip-errors", "gossip does not get through on");
+}
+
+static void check_tls(struct diagnosis *diagnosis)
+{
+	symptom_report(diagnosis, COMPLAINT_TLS, "tls-errors", "TLS connections fail on");
+}
+
+/* ---------------------------------------------------------------------------------------------- others */
+
+static void check_datacenters(struct diagnosis *diagnosis)
+{
+	const struct strv *lost = &diagnosis->snapshot->signals.federation.lost;
+	_cleanup_free_ char *list = list_names(lost);
+	const char *primary = NULL;
+	struct finding *finding;
+
+	if (lost->count == 0)
+		return;
+	FOR_EACH_PLACE (place, diagnosis)
+		if (!primary && place->server->view.self.primary_datacenter &&
+		    strv_contains(lost, place->server->view.self.primary_datacenter))
+			primary = place->server->view.self.primary_datacenter;
+	finding = diagnosis_add(diagnosis, "datacenter-lost", NULL, "datacenter%s %s %s lost: no server there is alive",
+	                        lost->count == 1 ? "" : "s", list, lost->count == 1 ? "is" : "are");
+	finding_set_cause(finding, "the servers there are down, or port 8302 does not reach them%s%s%s",
+	                  primary ? "; " : "", primary ? primary : "",
+	                  primary ? " is the primary datacenter, which ACLs and config entries come from" : "");
+	finding_set_command(finding, "kubectl consul exec {set} -- members -wan");
+}
+
+/* Without the primary datacenter it fails as a consequence. */
+static void check_replication(struct diagnosis *diagnosis)
+{
+	const struct federation *federation = &diagnosis->snapshot->signals.federation;
+	const struct server *leader = diagnosis->assessment->leader;
+	_cleanup_free_ char *age = NULL;
+	struct finding *finding;
+
+	if (!federation->replication_fails || !leader ||
+	    strv_contains(&federation->lost, leader->view.self.primary_datacenter))
+		return;
+	age = clock_format_age(diagnosis->snapshot->taken_at - federation->replicated_at);
+	finding = diagnosis_add(diagnosis, "acl-replication", NULL, "ACL replication from %s fails%s%s%s",
+	                        leader->view.self.primary_datacenter,
+	                        federation->replicated_at > 0 ? "; its last success was " : ", and has never succeeded",
+	                        federation->replicated_at > 0 ? age : "", federation->replicated_at > 0 ? " ago" : "");
+	if (federation->replication_words)
+		finding_set_cause(finding, "Consul says: %s", federation->replication_words);
+	else
+		finding_set_cause(finding,
+		                  "the replication token is missing or was deleted, or port 8300 does not reach "
+		                  "the primary datacenter");
+	remedy_explain(finding);
+}
+
+static void check_clients(struct diagnosis *diagnosis)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *command = NULL;
+	struct finding *finding;
+
+	symptom_failed_clients(diagnosis->assessment, &names);
+	if (names.count == 0)
+		return;
+	list = list_names(&names);
+	finding = diagnosis_add(diagnosis, "clients-failed", NULL, "%zu client agent%s failed: %s", names.count,
+	                        names.count == 1 ? " has" : "s have", list);
+	finding_set_cause(finding,
+	                  "a node was lost or removed, and its agent did not leave; remove only agents that will "
+	                  "not return");
+	command = remedy_forget_clients(diagnosis->snapshot, &names);
+	finding_set_command(finding, "%s", command);
+}
+
+const struct diagnosis_check work_checks[] = {
+	{ .cluster = check_stalled },     { .cluster = check_elections },
+	{ .cluster = check_gossip },      { .cluster = check_tls },
+	{ .cluster = check_datacenters }, { .cluster = check_replication },
+	{ .cluster = check_clients },     { 0 },
+};

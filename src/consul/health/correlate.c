@@ -1,0 +1,534 @@
+/*
+ * Joins the three planes, see include/consul/health/diagnosis.h: whose view counts, which member and peer a server is,
+ * which server leads, which are alive.
+ */
+#include "consul/health/diagnosis.h"
+
+#include <stdlib.h>
+
+#include "consul/model/parse.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+/* A leader sends heartbeats at least every second, with Consul's longest timeouts by default (raft_multiplier 5). */
+#define HEARTBEATS_MS ((int64_t)2000)
+
+static bool is_running(const struct server *server)
+{
+	return server->has_pod && !str_equal(server->pod.phase, "Failed") &&
+	       !str_equal(server->pod.phase, "Succeeded") &&
+	       (server->container ? server->container->running : str_equal(server->pod.phase, "Running"));
+}
+
+static void begin_places(struct diagnosis *diagnosis)
+{
+	const struct snapshot *snapshot = diagnosis->snapshot;
+
+	diagnosis->places = xcalloc(snapshot->server_count, sizeof(*diagnosis->places));
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct server *server = &snapshot->servers[i];
+
+		diagnosis->places[i] = (struct place){
+			.server = server,
+			.word = shell_word(server->name),
+			.wanted = snapshot_wants(snapshot, server),
+			.running = is_running(server),
+			.answered = view_answered(&server->view),
+		};
+		diagnosis->answered += diagnosis->places[i].answered;
+	}
+}
+
+/* ------------------------------------------------------------------------------------- the leader */
+
+struct opinions {
+	const char *address; /* the first that a server named */
+	int64_t contact_ms;  /* the latest contact that any server had to it; -1: not known */
+	bool self_told;      /* a server named it in its own state, not only in the peer set */
+};
+
+/* False: the server does not report a leader. *ret_address is NULL if it knows none. */
+static bool opinion_of(const struct view *view, const char **ret_address)
+{
+	*ret_address = NULL;
+	if (view->self_known && view->self.is_server) {
+		*ret_address = view->self.leader_address;
+		return true;
+	}
+	if (!view->peers_known || view->peers_source != PEERS_RAFT)
+		return false;
+	for (size_t i = 0; i < view->peer_count; i++)
+		if (view->peers[i].leader)
+			*ret_address = view->peers[i].address;
+	return true;
+}
+
+static void add_opinion(struct diagnosis *diagnosis, const struct view *view, struct opinions *opinions)
+{
+	const char *address;
+
+	if (!opinion_of(view, &address) || !address)
+		return;
+	if (!opinions->address)
+		opinions->address = address;
+	else if (!str_equal(opinions->address, address))
+		diagnosis->leaders_disagree = true;
+	opinions->self_told |= view->self_known;
+	if (view->self_known && view->self.last_contact_ms >= 0 &&
+	    (opinions->contact_ms < 0 || view->self.last_contact_ms < opinions->contact_ms))
+		opinions->contact_ms = view->self.last_contact_ms;
+}
+
+/* The pod with the leader's address; if servers advertise another address, the one that reports itself as leader with
+ * it. */
+static struct place *place_of_leader(const struct diagnosis *diagnosis, const char *address)
+{
+	FOR_EACH_PLACE (place, diagnosis)
+		if (value_address_is(address, place->server->pod.ip))
+			return place;
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct self *self = &place->server->view.self;
+
+		if (self->role == RAFT_LEADER && str_equal(self->leader_address, address))
+			return place;
+	}
+	FOR_EACH_PLACE (place, diagnosis)
+		if (place->peer && str_equal(place->peer->address, address))
+			return place;
+	return NULL;
+}
+
+/* The leader reports itself as leader; if it does not answer, or is not one of these pods, it had recent contact. */
+static bool leader_is_confirmed(const struct diagnosis *diagnosis, const struct opinions *opinions)
+{
+	const struct place *place = place_of_leader(diagnosis, opinions->address);
+
+	if (place && place->server->view.self_known)
+		return place->server->view.self.role == RAFT_LEADER;
+	if (place && !place->running)
+		return false;
+	return !opinions->self_told || (opinions->contact_ms >= 0 && opinions->contact_ms <= LAST_CONTACT_MAX_MS);
+}
+
+static struct opinions collect_opinions(struct diagnosis *diagnosis)
+{
+	struct opinions opinions = { .contact_ms = -1 };
+
+	FOR_EACH_PLACE (place, diagnosis)
+		add_opinion(diagnosis, &place->server->view, &opinions);
+	return opinions;
+}
+
+/* ---------------------------------------------------------------------------------- whose view counts */
+
+/* The term only breaks ties: a server that is cut off raises its term with each failed election. */
+static bool has_longer_log(const struct view *a, const struct view *b)
+{
+	if (a->self.last_log_index != b->self.last_log_index)
+		return a->self.last_log_index > b->self.last_log_index;
+	return a->self.term > b->self.term;
+}
+
+static const struct server *choose_view(const struct diagnosis *diagnosis, bool (*is_fit)(const struct view *view))
+{
+	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct server *best = NULL;
+
+	if (diagnosis->leader_address) {
+		const struct place *leader = place_of_leader(diagnosis, diagnosis->leader_address);
+
+		if (leader && is_fit(&leader->server->view))
+			return leader->server;
+	}
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct server *server = &snapshot->servers[i];
+
+		if (is_fit(&server->view) && (!best || has_longer_log(&server->view, &best->view)))
+			best = server;
+	}
+	return best;
+}
+
+static bool has_members(const struct view *view)
+{
+	return view->members_known && view->member_count > 0;
+}
+
+static bool has_peers(const struct view *view)
+{
+	return view->peers_known && view->peer_count > 0;
+}
+
+/* --------------------------------------------------------------------------------------- members and peers of servers
+ */
+
+/* By the rule of this pass. Another server may have the address of a member that is gone. */
+static bool member_matches(const struct diagnosis *diagnosis, const struct member *member, const struct server *server,
+                           int pass)
+{
+	bool is_there = member->status == MEMBER_ALIVE || member->status == MEMBER_LEAVING;
+
+	switch (pass) {
+	case 0:
+		return is_there && server->pod.ip && str_equal(member->address, server->pod.ip);
+	case 1:
+		return member->id && str_equal(member->id, server->view.self.id);
+	case 2:
+		return str_equal(member->name, server->view.self.name) || str_equal(member->name, server->name);
+	default:
+		return server->pod.ip && str_equal(member->address, server->pod.ip) &&
+		       !snapshot_set_of_name(diagnosis->snapshot, member->name);
+	}
+}
+
+static void join_members(struct diagnosis *diagnosis)
+{
+	const struct view *view = &diagnosis->members_of->view;
+
+	diagnosis->member_taken = xcalloc(view->member_count, sizeof(bool));
+	for (int pass = 0; pass < 4; pass++) {
+		FOR_EACH_PLACE (place, diagnosis) {
+			for (size_t k = 0; !place->member && k < view->member_count; k++) {
+				if (diagnosis->member_taken[k] || !view->members[k].is_server ||
+				    !member_matches(diagnosis, &view->members[k], place->server, pass))
+					continue;
+				place->member = &view->members[k];
+				diagnosis->member_taken[k] = true;
+			}
+		}
+	}
+}
+
+/*
+ * A server that lost its data has another id, and may have the address of a server that is gone. With raft protocol 2
+ * the address is the id.
+ */
+static bool is_of_other(const struct peer *peer, const struct self *self)
+{
+	return !str_is_empty(peer->id) && !str_is_empty(self->id) && !str_equal(peer->id, peer->address) &&
+	       !str_equal(peer->id, self->id);
+}
+
+static bool peer_matches(const struct peer *peer, const struct place *place, int pass)
+{
+	const struct self *self = &place->server->view.self;
+
+	switch (pass) {
+	case 0:
+		return value_address_is(peer->address, place->server->pod.ip) && !is_of_other(peer, self);
+	case 1:
+		return peer->id &&
+		       (str_equal(peer->id, self->id) || (place->member && str_equal(peer->id, place->member->id)));
+	default:
+		return peer->name && (str_equal(peer->name, self->name) || str_equal(peer->name, place->server->name) ||
+		                      (place->member && str_equal(peer->name, place->member->name)));
+	}
+}
+
+static void join_peers(struct diagnosis *diagnosis)
+{
+	const struct view *view = &diagnosis->peers_of->view;
+
+	diagnosis->peer_taken = xcalloc(view->peer_count, sizeof(bool));
+	for (int pass = 0; pass < 3; pass++) {
+		FOR_EACH_PLACE (place, diagnosis) {
+			for (size_t k = 0; !place->peer && k < view->peer_count; k++) {
+				if (diagnosis->peer_taken[k] || !peer_matches(&view->peers[k], place, pass))
+					continue;
+				place->peer = &view->peers[k];
+				diagnosis->peer_taken[k] = true;
+			}
+		}
+	}
+}
+
+/* Only the address of the peer is known, and no member has it. */
+static bool is_anonymous(const struct diagnosis *diagnosis, const struct peer *peer)
+{
+	const struct view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+
+	if (peer->name)
+		return false;
+	for (size_t i = 0; members && i < members->member_count; i++)
+		if (value_address_is(peer->address, members->members[i].address) ||
+		    (peer->id && str_equal(peer->id, members->members[i].id)))
+			return false;
+	return true;
+}
+
+static size_t count_anonymous_peers(const struct diagnosis *diagnosis)
+{
+	const struct view *view = &diagnosis->peers_of->view;
+	size_t count = 0;
+
+	for (size_t i = 0; i < view->peer_count; i++)
+		count += !diagnosis->peer_taken[i] && is_anonymous(diagnosis, &view->peers[i]);
+	return count;
+}
+
+/*
+ * By elimination: a server without a pod, a member or a peer gets a peer that belongs to no other server. This happens
+ * when a single server returns, and only its own log has the peers.
+ */
+static void join_anonymous_peers(struct diagnosis *diagnosis)
+{
+	const struct view *view = &diagnosis->peers_of->view;
+	bool is_guess = count_anonymous_peers(diagnosis) > 1;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (!place->wanted || place->answered || place->running || place->member)
+			continue;
+		for (size_t k = 0; !place->peer && k < view->peer_count; k++) {
+			if (diagnosis->peer_taken[k] || !is_anonymous(diagnosis, &view->peers[k]))
+				continue;
+			place->peer = &view->peers[k];
+			place->peer_is_guessed = is_guess;
+			diagnosis->peer_taken[k] = true;
+		}
+	}
+}
+
+/* A peer with an old address is alive only if the server still has contact with the leader. */
+static bool is_live(const struct place *place)
+{
+	const struct self *self = &place->server->view.self;
+
+	if (!place->running || !place->answered || self->role == RAFT_SHUTDOWN)
+		return false;
+	if (place->peer && is_of_other(place->peer, self))
+		return false;
+	if (!place->peer || value_address_is(place->peer->address, place->server->pod.ip))
+		return true;
+	return self->role == RAFT_LEADER ||
+	       (place->server->view.self_known && self->leader_address && self->last_contact_ms >= 0 &&
+	        self->last_contact_ms <= LAST_CONTACT_MAX_MS);
+}
+
+static void count_quorum(struct diagnosis *diagnosis)
+{
+	struct quorum *quorum = &diagnosis->assessment->quorum;
+	const struct view *view;
+
+	if (!diagnosis->peers_of)
+		return;
+	view = &diagnosis->peers_of->view;
+	*quorum = (struct quorum){ .known = true };
+	for (size_t i = 0; i < view->peer_count; i++)
+		quorum->voters += view->peers[i].voter;
+	FOR_EACH_PLACE (place, diagnosis)
+		quorum->live_voters += place->peer && place->peer->voter && place->live;
+	quorum->quorum = quorum->voters / 2 + 1;
+	if (quorum->live_voters > quorum->quorum)
+		quorum->tolerance = quorum->live_voters - quorum->quorum;
+}
+
+/* --------------------------------------------------------------------------- autopilot */
+
+static const struct autopilot_server *autopilot_of(const struct diagnosis *diagnosis, const struct place *place)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+	const struct autopilot_view *autopilot = leader ? &leader->view.autopilot : NULL;
+
+	for (size_t i = 0; autopilot && place->peer && i < autopilot->server_count; i++)
+		if (autopilot->servers[i].id && str_equal(autopilot->servers[i].id, place->peer->id))
+			return &autopilot->servers[i];
+	return NULL;
+}
+
+/* Gossip shows read replicas; only autopilot knows the standby servers of redundancy zones. */
+static void find_reserves(struct diagnosis *diagnosis)
+{
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct autopilot_server *judged = autopilot_of(diagnosis, place);
+
+		if (!place->peer || place->peer->voter)
+			continue;
+		if ((place->member && place->member->read_replica) ||
+		    (judged && str_equal(judged->type, "read-replica")))
+			place->reserve = "a read replica";
+		else if (judged && str_equal(judged->type, "zone-standby"))
+			place->reserve = "the standby of its redundancy zone";
+	}
+}
+
+/*
+ * A voter that autopilot finds unhealthy does not count for the tolerance. For how long it has been so is unknown: in
+ * raft-autopilot 0.1.6 (state.go) StableSince is the time at which this leader first saw the server.
+ */
+static void heed_autopilot(struct diagnosis *diagnosis)
+{
+	struct quorum *quorum = &diagnosis->assessment->quorum;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct autopilot_server *judged = autopilot_of(diagnosis, place);
+		int64_t since_s = judged ? diagnosis->snapshot->taken_at - judged->stable_since : 0;
+
+		if (!judged || judged->healthy || judged->stable_since <= 0 || since_s < UNHEALTHY_S || !place->live ||
+		    !place->peer->voter)
+			continue;
+		place->unhealthy = true;
+		quorum->tolerance -= quorum->tolerance > 0;
+	}
+}
+
+/* ------------------------------------------------------------------------------------ the assessment */
+
+/* The voters that know no leader leave the others without a majority. */
+static bool is_outvoted(const struct diagnosis *diagnosis)
+{
+	const struct quorum *quorum = &diagnosis->assessment->quorum;
+	int64_t without = 0;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		const char *address;
+
+		if (place->peer && place->peer->voter && opinion_of(&place->server->view, &address) && !address)
+			without++;
+	}
+	return quorum->known && quorum->voters - without < quorum->quorum;
+}
+
+/*
+ * The leader does not answer, gossip reports it as failed, and its followers have missed several heartbeats: it was
+ * lost with its node. Followers name it until their election begins.
+ */
+static bool is_lost(const struct place *place, int64_t contact_ms)
+{
+	return !place->answered && contact_ms > HEARTBEATS_MS && place->member &&
+	       place->member->status == MEMBER_FAILED;
+}
+
+/* The leader's pod is gone or stopped, or the leader removed itself from raft when it left: its followers do not know
+ * yet. contact_ms: since the latest contact that any of them had to it. */
+static bool is_gone(const struct diagnosis *diagnosis, int64_t contact_ms)
+{
+	const struct server *peers_of = diagnosis->peers_of;
+	const struct place *place;
+
+	if (!diagnosis->leader_address)
+		return false;
+	place = place_of_leader(diagnosis, diagnosis->leader_address);
+	if (place)
+		return !place->running || is_lost(place, contact_ms);
+	for (size_t i = 0; peers_of && i < peers_of->view.peer_count; i++)
+		if (str_equal(peers_of->view.peers[i].address, diagnosis->leader_address))
+			return false;
+	return peers_of != NULL;
+}
+
+/* There is a leader, but these servers have no contact with it: they do not count for the quorum. */
+static void discount_lonely(struct diagnosis *diagnosis)
+{
+	FOR_EACH_PLACE (place, diagnosis) {
+		const char *address;
+
+		if (opinion_of(&place->server->view, &address) && !address)
+			place->live = false;
+	}
+}
+
+static void name_leader(struct diagnosis *diagnosis)
+{
+	struct assessment *assessment = diagnosis->assessment;
+	const struct place *place;
+	const struct peer *peer = NULL;
+
+	if (!diagnosis->leader_address)
+		return;
+	place = place_of_leader(diagnosis, diagnosis->leader_address);
+	if (place) {
+		assessment->leader = place->server;
+		assessment->leader_name = xstrdup(place->server->name);
+		return;
+	}
+	for (size_t i = 0; diagnosis->peers_of && i < diagnosis->peers_of->view.peer_count; i++)
+		if (str_equal(diagnosis->peers_of->view.peers[i].address, diagnosis->leader_address))
+			peer = &diagnosis->peers_of->view.peers[i];
+	assessment->leader_name = xstrdup(peer && peer->name ? peer->name : diagnosis->leader_address);
+}
+
+static void fill_lag(const struct diagnosis *diagnosis, struct server_status *status)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+	const struct view *view = &status->server->view;
+
+	if (!leader || !leader->view.self_known || !view->self_known)
+		return;
+	status->lag_known = true;
+	if (leader->view.self.last_log_index > view->self.last_log_index)
+		status->lag = leader->view.self.last_log_index - view->self.last_log_index;
+}
+
+static void fill_statuses(struct diagnosis *diagnosis)
+{
+	struct assessment *assessment = diagnosis->assessment;
+	size_t count = diagnosis->snapshot->server_count;
+
+	assessment->members_of = diagnosis->members_of;
+	assessment->peers_of = diagnosis->peers_of;
+	assessment->server_count = count;
+	assessment->servers = xcalloc(count, sizeof(*assessment->servers));
+	for (size_t i = 0; i < count; i++) {
+		const struct place *place = &diagnosis->places[i];
+		struct server_status *status = &assessment->servers[i];
+		const char *version = place->server->view.self.version;
+
+		*status = (struct server_status){
+			.server = place->server,
+			.member = place->member ? place->member->status : MEMBER_UNKNOWN,
+			.peer = place->peer != NULL,
+			.voter = place->peer && place->peer->voter,
+			.reserve = place->reserve,
+			.leader = place->server == assessment->leader,
+			.version = version         ? version
+			           : place->member ? place->member->version
+			                           : NULL,
+			.member_entry = place->member,
+			.peer_entry = place->peer,
+		};
+		fill_lag(diagnosis, status);
+	}
+}
+
+void diagnosis_begin(struct diagnosis *diagnosis, const struct snapshot *snapshot, struct assessment *assessment)
+{
+	struct opinions opinions;
+
+	*diagnosis = (struct diagnosis){ .snapshot = snapshot, .assessment = assessment };
+	diagnosis->set_word = shell_word(snapshot->set.name ? snapshot->set.name : WHERE_DEFAULT_SET);
+	begin_places(diagnosis);
+	opinions = collect_opinions(diagnosis);
+	if (opinions.address && !diagnosis->leaders_disagree && leader_is_confirmed(diagnosis, &opinions))
+		diagnosis->leader_address = opinions.address;
+	diagnosis->members_of = choose_view(diagnosis, has_members);
+	diagnosis->peers_of = choose_view(diagnosis, has_peers);
+	if (diagnosis->members_of)
+		join_members(diagnosis);
+	if (diagnosis->peers_of) {
+		join_peers(diagnosis);
+		join_anonymous_peers(diagnosis);
+	}
+	FOR_EACH_PLACE (place, diagnosis)
+		place->live = is_live(place);
+	count_quorum(diagnosis);
+	if (is_outvoted(diagnosis) || is_gone(diagnosis, opinions.contact_ms))
+		diagnosis->leader_address = NULL;
+	if (diagnosis->leader_address) {
+		discount_lonely(diagnosis);
+		count_quorum(diagnosis);
+	}
+	name_leader(diagnosis);
+	find_reserves(diagnosis);
+	heed_autopilot(diagnosis);
+	fill_statuses(diagnosis);
+}
+
+void diagnosis_release(struct diagnosis *diagnosis)
+{
+	FOR_EACH_PLACE (place, diagnosis)
+		free(place->word);
+	free(diagnosis->places);
+	free(diagnosis->member_taken);
+	free(diagnosis->peer_taken);
+	free(diagnosis->set_word);
+}

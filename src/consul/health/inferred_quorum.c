@@ -1,0 +1,196 @@
+/*
+ * What the servers tell of others that could not be asked: see include/consul/health/diagnosis.h. Good for a verdict,
+ * but not for the planner, for which a server that does not answer is dead.
+ */
+#include "consul/health/diagnosis.h"
+
+#include "consul/health/remedy.h"
+#include "consul/model/parse.h"
+#include "util/mem.h"
+
+/* A follower hears a live leader several times a second. */
+#define FRESH_CONTACT_MS ((int64_t)1000)
+
+static void set_live_voters(struct quorum *quorum, int64_t live_voters)
+{
+	int64_t above = live_voters - (quorum->live_voters > quorum->quorum ? quorum->live_voters : quorum->quorum);
+
+	quorum->tolerance += above > 0 ? above : 0;
+	quorum->live_voters = live_voters;
+}
+
+/* ------------------------------------------------------------------------------------- by the leader */
+
+/* A leader without a quorum steps down within a second or two. */
+static bool leads_now(const struct diagnosis *diagnosis)
+{
+	if (!diagnosis->leader_address || diagnosis_is_stalled(diagnosis))
+		return false;
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct view *view = &place->server->view;
+
+		if (view->self_known && view->self.leader_address && view->self.last_contact_ms >= 0 &&
+		    view->self.last_contact_ms <= FRESH_CONTACT_MS)
+			return true;
+	}
+	return false;
+}
+
+static const struct member *member_of(const struct diagnosis *diagnosis, const struct peer *peer)
+{
+	const struct view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+
+	for (size_t i = 0; view && i < view->member_count; i++)
+		if (view->members[i].is_server && diagnosis_peer_of_member(diagnosis, &view->members[i]) == peer)
+			return &view->members[i];
+	return NULL;
+}
+
+/* By autopilot, else by gossip. member may be NULL. */
+static bool is_vouched_for(const struct diagnosis *diagnosis, const struct peer *peer, const struct member *member)
+{
+	const struct server *leader = diagnosis->assessment->leader;
+	const struct autopilot_view *autopilot = leader ? &leader->view.autopilot : NULL;
+
+	for (size_t i = 0; autopilot && i < autopilot->server_count; i++)
+		if (str_equal(autopilot->servers[i].id, peer->id))
+			return autopilot->servers[i].healthy;
+	return member && member->status == MEMBER_ALIVE;
+}
+
+void diagnosis_heed_leader(struct diagnosis *diagnosis)
+{
+	struct quorum *quorum = &diagnosis->assessment->quorum;
+	int64_t elsewhere = 0, doubtful = 0;
+
+	if (!quorum->known || !leads_now(diagnosis))
+		return;
+	for (size_t i = 0; i < diagnosis->peers_of->view.peer_count; i++) {
+		const struct peer *peer = &diagnosis->peers_of->view.peers[i];
+		const struct member *member =
+		    peer->voter && !diagnosis->peer_taken[i] ? member_of(diagnosis, peer) : NULL;
+
+		if (!member || !is_vouched_for(diagnosis, peer, member))
+			continue;
+		/* Gossip and autopilot notice late that a pod was scaled away. */
+		if (snapshot_set_of_name(diagnosis->snapshot, member->name))
+			doubtful++;
+		else
+			elsewhere++;
+	}
+	FOR_EACH_PLACE (place, diagnosis)
+		doubtful += place->running && !place->answered && place->peer && place->peer->voter &&
+		            is_vouched_for(diagnosis, place->peer, place->member);
+	set_live_voters(quorum, quorum->live_voters + elsewhere);
+	if (quorum->live_voters < quorum->quorum && quorum->live_voters + doubtful >= quorum->quorum)
+		set_live_voters(quorum, quorum->quorum);
+}
+
+/* ----------------------------------------------------------------------------------- without a token */
+
+bool diagnosis_has_only_status(const struct diagnosis *diagnosis)
+{
+	bool has_status = false;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (place->server->view.self_known || place->server->view.peers_known)
+			return false;
+		has_status |= place->server->view.status.known;
+	}
+	return has_status;
+}
+
+/* Of a server that names a leader; NULL: none does. */
+static const struct status_view *find_led(struct diagnosis *diagnosis)
+{
+	const struct status_view *led = NULL;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		const struct status_view *status = &place->server->view.status;
+
+		if (!status->leader_address)
+			continue;
+		diagnosis->leaders_disagree |= led && !str_equal(led->leader_address, status->leader_address);
+		led = status;
+	}
+	return led;
+}
+
+static bool has_peer(const struct status_view *status, const char *ip)
+{
+	for (size_t i = 0; i < status->peers.count; i++)
+		if (value_address_is(status->peers.items[i], ip))
+			return true;
+	return false;
+}
+
+static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
+{
+	struct assessment *assessment = diagnosis->assessment;
+	struct quorum quorum = { .known = true, .voters = (int64_t)led->peers.count };
+	int64_t live_voters = 0;
+
+	for (size_t i = 0; i < assessment->server_count; i++) {
+		struct server_status *status = &assessment->servers[i];
+		const struct server *server = status->server;
+
+		status->peer = status->voter = has_peer(led, server->pod.ip);
+		status->leader = value_address_is(led->leader_address, server->pod.ip);
+		live_voters += status->voter && server->view.status.leader_address;
+		if (status->leader)
+			assessment->leader = server;
+	}
+	replace_string(&assessment->leader_name,
+	               xstrdup(assessment->leader ? assessment->leader->name : led->leader_address));
+	quorum.quorum = quorum.voters / 2 + 1;
+	set_live_voters(&quorum, live_voters);
+	/* Else the leader has voters that are not these pods. */
+	if (live_voters >= quorum.quorum)
+		assessment->quorum = quorum;
+}
+
+/* Too few servers can have data for a quorum of the peers that the others tell. False: that is not known. */
+static bool add_quorum_lost(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group empty = GROUP_INIT;
+	size_t peers = 0, others = 0;
+	struct finding *finding;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		if (place_is_empty(place))
+			group_add(&empty, place);
+		else
+			others++;
+		if (place->server->view.status.peers.count > peers)
+			peers = place->server->view.status.peers.count;
+	}
+	if (empty.count == 0 || peers == 0 || others > peers / 2)
+		return false;
+	finding = diagnosis_add(diagnosis, "quorum-lost", NULL,
+	                        "no leader, and at most %zu of %zu raft peers run with data", others, peers);
+	finding_set_cause(finding, "%s run%s without data, in place of voters that are lost", group_names(&empty),
+	                  empty.count == 1 ? "s" : "");
+	remedy_plugin(diagnosis, "recover", finding);
+	return true;
+}
+
+void diagnosis_heed_status(struct diagnosis *diagnosis)
+{
+	const struct status_view *led;
+	struct finding *finding;
+
+	if (!diagnosis_has_only_status(diagnosis))
+		return;
+	led = find_led(diagnosis);
+	if (led && !diagnosis->leaders_disagree) {
+		take_led(diagnosis, led);
+		return;
+	}
+	if (!led && add_quorum_lost(diagnosis))
+		return;
+	finding = led ? diagnosis_add(diagnosis, "leaders-disagree", NULL, "the servers name different leaders")
+	              : diagnosis_add(diagnosis, "no-leader", NULL, "no server knows a leader");
+	finding_set_cause(finding,
+	                  "an election is in progress, or voters are lost; without a token Consul tells no more");
+	remedy_plugin(diagnosis, "recover", finding);
+}

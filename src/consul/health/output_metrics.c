@@ -1,0 +1,379 @@
+/* See include/consul/health/output_metrics.h. */
+#include "consul/health/output_metrics.h"
+
+#include <math.h>
+
+#include "consul/health/symptoms.h"
+#include "consul/model/encryption.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+struct metrics {
+	const struct snapshot *snapshot;
+	const struct assessment *assessment;
+	struct buf labels; /* namespace="…",statefulset="…" */
+	struct buf *out;
+};
+
+enum cluster_value {
+	TAKEN_AT = 1,
+	REPLICAS,
+	HAS_LEADER,
+	VIEWS_AGREE,
+	VOTERS,
+	LIVE_VOTERS,
+	QUORUM,
+	TOLERANCE,
+	WRITES_COMMIT,
+	ELECTIONS,
+	FAILED_CLIENTS,
+	LOST_DATACENTERS,
+	REPLICATES,
+	CLUSTER_VALUES
+};
+
+enum server_value {
+	IS_UP = 1,
+	IS_READY,
+	IS_ALIVE,
+	SEEN_ALIVE_BY,
+	IS_VOTER,
+	IS_LEADER,
+	LAG,
+	TERM,
+	APPLIED_INDEX,
+	LAST_CONTACT,
+	RESTARTS,
+	CERTIFICATE_END,
+	IS_CROWDED,
+	VOLUME_USED,
+	VOLUME_SIZE,
+	MEMORY_USED,
+	MEMORY_LIMIT,
+	SERVER_VALUES
+};
+
+/* Exactly one of the last three is set. */
+struct family {
+	const char *name;
+	const char *type;
+	const char *unit; /* NULL: none; else the end of the name */
+	const char *help;
+	enum cluster_value cluster_value;
+	enum server_value server_value;
+	void (*samples)(const struct metrics *metrics, const struct family *family); /* with other labels */
+};
+
+/* NAN is a value that is not known. */
+static double when(bool known, int64_t value)
+{
+	return known ? (double)value : NAN;
+}
+
+static int64_t count_failed_clients(const struct assessment *assessment)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	symptom_failed_clients(assessment, &names);
+	return (int64_t)names.count;
+}
+
+static double value_of_cluster(const struct metrics *metrics, enum cluster_value value)
+{
+	const struct snapshot *snapshot = metrics->snapshot;
+	const struct assessment *assessment = metrics->assessment;
+	const struct quorum *quorum = &assessment->quorum;
+	const struct federation *federation = &snapshot->signals.federation;
+	const struct complained *elections = symptom_elections(snapshot);
+	int64_t commits = symptom_writes_commit(snapshot, assessment);
+	const double values[CLUSTER_VALUES] = {
+		[TAKEN_AT] = when(snapshot->taken_at > 0, snapshot->taken_at),
+		[REPLICAS] = (double)snapshot->set.replicas,
+		[HAS_LEADER] = assessment->leader_name != NULL,
+		[VIEWS_AGREE] = assessment->views_agree,
+		[VOTERS] = when(quorum->known, quorum->voters),
+		[LIVE_VOTERS] = when(quorum->known, quorum->live_voters),
+		[QUORUM] = when(quorum->known, quorum->quorum),
+		[TOLERANCE] = when(quorum->known, quorum->tolerance),
+		[WRITES_COMMIT] = when(commits >= 0, commits),
+		[ELECTIONS] = elections ? (double)elections->count : NAN,
+		[FAILED_CLIENTS] = when(assessment->members_of != NULL, count_failed_clients(assessment)),
+		[LOST_DATACENTERS] =
+		    when(assessment->members_of && !err_is_set(&federation->err), (int64_t)federation->lost.count),
+		[REPLICATES] = when(federation->replication_known, !federation->replication_fails),
+	};
+
+	return values[value];
+}
+
+static double value_of_server(const struct metrics *metrics, const struct server_status *status,
+                              enum server_value value)
+{
+	const struct server *server = status->server;
+	const struct view *view = &server->view;
+	const struct self *self = &view->self;
+	const struct room *volume = &server->signals.volume, *memory = &server->signals.memory;
+	const double values[SERVER_VALUES] = {
+		[IS_UP] = view_answered(view),
+		[IS_READY] = server->has_pod && server->pod.ready,
+		[IS_ALIVE] = when(status->asked > 0, status->member == MEMBER_ALIVE),
+		[SEEN_ALIVE_BY] = when(status->asked > 0, status->seen_alive_by),
+		[IS_VOTER] = when(metrics->assessment->quorum.known, status->voter),
+		[IS_LEADER] = status->leader,
+		[LAG] = when(status->lag_known, (int64_t)status->lag),
+		[TERM] = when(view->self_known, (int64_t)self->term),
+		[APPLIED_INDEX] = when(view->self_known, (int64_t)self->applied_index),
+		[LAST_CONTACT] = when(view->self_known && self->last_contact_ms >= 0, self->last_contact_ms) / 1000,
+		[RESTARTS] = server->container ? (double)server->container->restarts : NAN,
+		[CERTIFICATE_END] = when(view->certificate.known, view->certificate.not_after),
+		[IS_CROWDED] = when(view_answered(view) || view->is_crowded, view->is_crowded),
+		[VOLUME_USED] = when(volume->size > 0, (int64_t)volume->used),
+		[VOLUME_SIZE] = when(volume->size > 0, (int64_t)volume->size),
+		[MEMORY_USED] = when(memory->size > 0, (int64_t)memory->used),
+		[MEMORY_LIMIT] = when(memory->size > 0, (int64_t)memory->size),
+	};
+
+	return values[value];
+}
+
+/* ------------------------------------------------------------------------------------------- samples */
+
+/* Without control characters, because users also read metrics on a terminal. */
+static void add_label(struct buf *out, const char *name, const char *value)
+{
+	_cleanup_free_ char *visible = str_visible(value, 0);
+
+	if (out->len > 0 && out->data[out->len - 1] != '{')
+		buf_addc(out, ',');
+	buf_addf(out, "%s=\"", name);
+	for (const char *at = visible; *at; at++) {
+		if (*at == '"' || *at == '\\')
+			buf_addf(out, "\\%c", *at);
+		else
+			buf_addc(out, *at);
+	}
+	buf_addc(out, '"');
+}
+
+/* labels: further ones, ready. Adds nothing if the value is not known. */
+static void add_sample(const struct metrics *metrics, const char *name, const char *suffix, const struct buf *labels,
+                       double value)
+{
+	if (isnan(value))
+		return;
+	buf_addf(metrics->out, "%s%s{%s", name, suffix, buf_text(&metrics->labels));
+	if (labels && labels->len > 0)
+		buf_addf(metrics->out, ",%s", buf_text(labels));
+	buf_addf(metrics->out, "} %.15g\n", value);
+}
+
+static void add_family(const struct metrics *metrics, const struct family *family)
+{
+	size_t begin = metrics->out->len, samples;
+	const char *suffix = str_equal(family->type, "counter") ? "_total" : "";
+
+	buf_addf(metrics->out, "# TYPE %s %s\n", family->name, family->type);
+	if (family->unit)
+		buf_addf(metrics->out, "# UNIT %s %s\n", family->name, family->unit);
+	buf_addf(metrics->out, "# HELP %s %s\n", family->name, family->help);
+	samples = metrics->out->len;
+	if (family->samples)
+		family->samples(metrics, family);
+	if (family->cluster_value)
+		add_sample(metrics, family->name, suffix, NULL, value_of_cluster(metrics, family->cluster_value));
+	for (size_t i = 0; family->server_value && i < metrics->assessment->server_count; i++) {
+		const struct server_status *status = &metrics->assessment->servers[i];
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		add_label(&labels, "server", status->server->name);
+		add_sample(metrics, family->name, suffix, &labels,
+		           value_of_server(metrics, status, family->server_value));
+	}
+	if (metrics->out->len == samples)
+		metrics->out->len = begin;
+}
+
+/* ------------------------------------------------------------------------------------- with other labels */
+
+static void verdict_samples(const struct metrics *metrics, const struct family *family)
+{
+	static const enum verdict verdicts[] = { VERDICT_HEALTHY, VERDICT_DEGRADED, VERDICT_CRITICAL, VERDICT_UNKNOWN };
+
+	for (size_t i = 0; i < ARRAY_SIZE(verdicts); i++) {
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		add_label(&labels, family->name, verdict_name(verdicts[i]));
+		add_sample(metrics, family->name, "", &labels, metrics->assessment->verdict == verdicts[i]);
+	}
+}
+
+/* Several findings of one kind about the cluster are one sample. */
+static void finding_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct findings *findings = &metrics->assessment->findings;
+
+	for (size_t i = 0; i < findings->count; i++) {
+		const struct finding *finding = &findings->items[i], *before = i > 0 ? finding - 1 : NULL;
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		if (before && before->kind == finding->kind && str_equal(before->server, finding->server))
+			continue;
+		add_label(&labels, "code", finding->kind->code);
+		add_label(&labels, "name", finding->kind->name);
+		add_label(&labels, "severity", severity_name(finding->kind->severity));
+		add_label(&labels, "server", finding->server ? finding->server : "");
+		add_sample(metrics, family->name, "", &labels, 1);
+	}
+}
+
+static void encryption_samples(const struct metrics *metrics, const struct family *family)
+{
+	struct encryption encryption;
+	const struct {
+		const char *plane;
+		const enum encrypted *state;
+	} planes[] = { { "gossip", &encryption.gossip }, { "rpc", &encryption.rpc }, { "https", &encryption.https } };
+
+	encryption_of(metrics->snapshot, &encryption);
+	for (size_t i = 0; i < ARRAY_SIZE(planes); i++) {
+		enum encrypted state = *planes[i].state;
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		if (state == ENCRYPTED_UNKNOWN)
+			continue;
+		add_label(&labels, "plane", planes[i].plane);
+		add_sample(metrics, family->name, "", &labels,
+		           state == ENCRYPTED_FULLY    ? 1
+		           : state == ENCRYPTED_PARTLY ? 0.5
+		                                       : 0);
+	}
+}
+
+static void add_label_if(struct buf *labels, const char *name, const char *value)
+{
+	if (value)
+		add_label(labels, name, value);
+}
+
+static void server_samples(const struct metrics *metrics, const struct family *family)
+{
+	for (size_t i = 0; i < metrics->assessment->server_count; i++) {
+		const struct server_status *status = &metrics->assessment->servers[i];
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		add_label(&labels, "server", status->server->name);
+		add_label_if(&labels, "version", status->version);
+		add_label_if(&labels, "node", status->server->pod.node);
+		add_label_if(&labels, "pod_ip", status->server->pod.ip);
+		add_sample(metrics, family->name, "", &labels, 1);
+	}
+}
+
+static void complaint_samples(const struct metrics *metrics, const struct family *family)
+{
+	for (size_t i = 0; i < metrics->snapshot->server_count; i++) {
+		const struct server *server = &metrics->snapshot->servers[i];
+
+		for (enum complaint kind = COMPLAINT_FULL; server->signals.log.known && kind < COMPLAINT_ELECTION;
+		     kind++) {
+			_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+			add_label(&labels, "server", server->name);
+			add_label(&labels, "kind", complaint_name(kind));
+			add_sample(metrics, family->name, "", &labels, (double)server->signals.log.of[kind].count);
+		}
+	}
+}
+
+/* One for each use: of the authority that ends first. */
+static void authority_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct trust *trust = &metrics->snapshot->signals.trust;
+
+	for (enum trust_use use = TRUST_RPC; use <= TRUST_MESH; use++) {
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+		int64_t end = INT64_MAX;
+
+		for (size_t i = 0; i < trust->count; i++)
+			if (!trust->items[i].is_leaf && (trust->items[i].uses & 1u << use) &&
+			    trust->items[i].certificate.not_after < end)
+				end = trust->items[i].certificate.not_after;
+		add_label(&labels, "use", trust_use_name(use));
+		add_sample(metrics, family->name, "", &labels, when(end < INT64_MAX, end));
+	}
+}
+
+/* ------------------------------------------------------------------------------------------- families */
+
+/* clang-format off */
+static const struct family families[] = {
+	{ "kubectl_consul_verdict", "gauge", NULL, "The verdict of health: 1 for that one, 0 for the others.",
+	  .samples = verdict_samples },
+	{ "kubectl_consul_finding", "gauge", NULL, "The findings of health, by code; kubectl consul explain says more.",
+	  .samples = finding_samples },
+	{ "kubectl_consul_taken_timestamp_seconds", "gauge", "seconds", "When the cluster was checked.",
+	  .cluster_value = TAKEN_AT },
+	{ "consul_replicas", "gauge", NULL, "Servers that the StatefulSet wants.", .cluster_value = REPLICAS },
+	{ "consul_has_leader", "gauge", NULL, "Whether there is a leader that all servers agree on.",
+	  .cluster_value = HAS_LEADER },
+	{ "consul_views_agree", "gauge", NULL, "Whether all servers have the same member list.",
+	  .cluster_value = VIEWS_AGREE },
+	{ "consul_raft_voters", "gauge", NULL, "Voters in the peer set.", .cluster_value = VOTERS },
+	{ "consul_raft_live_voters", "gauge", NULL, "Voters that run and answer.", .cluster_value = LIVE_VOTERS },
+	{ "consul_raft_quorum", "gauge", NULL, "Voters that are needed.", .cluster_value = QUORUM },
+	{ "consul_raft_failure_tolerance", "gauge", NULL, "Further failures that the cluster survives.",
+	  .cluster_value = TOLERANCE },
+	{ "consul_raft_writes_commit", "gauge", NULL, "Whether the leader commits its log entries.",
+	  .cluster_value = WRITES_COMMIT },
+	{ "consul_raft_recent_elections", "gauge", NULL, "Elections of the last five minutes, after the last start of a server.",
+	  .cluster_value = ELECTIONS },
+	{ "consul_failed_clients", "gauge", NULL, "Client agents that gossip has as failed.", .cluster_value = FAILED_CLIENTS },
+	{ "consul_lost_datacenters", "gauge", NULL, "Other datacenters without a live server.",
+	  .cluster_value = LOST_DATACENTERS },
+	{ "consul_acl_replication_works", "gauge", NULL, "Whether the last replication of ACLs has succeeded.",
+	  .cluster_value = REPLICATES },
+	{ "consul_authority_expiry_timestamp_seconds", "gauge", "seconds", "When the certificate authority expires.",
+	  .samples = authority_samples },
+	{ "consul_encrypted", "gauge", NULL, "1: fully encrypted; 0.5: on some servers, or in one direction; 0: not.",
+	  .samples = encryption_samples },
+	{ "consul_server_info", "gauge", NULL, "The servers.", .samples = server_samples },
+	{ "consul_server_up", "gauge", NULL, "Whether the server answered.", .server_value = IS_UP },
+	{ "consul_server_ready", "gauge", NULL, "Whether the server's pod is ready.", .server_value = IS_READY },
+	{ "consul_server_alive", "gauge", NULL, "Whether gossip has the server as alive.", .server_value = IS_ALIVE },
+	{ "consul_server_seen_alive_by", "gauge", NULL, "Servers that have this one as alive.",
+	  .server_value = SEEN_ALIVE_BY },
+	{ "consul_server_voter", "gauge", NULL, "Whether the server is a voter.", .server_value = IS_VOTER },
+	{ "consul_server_leader", "gauge", NULL, "Whether the server is the leader.", .server_value = IS_LEADER },
+	{ "consul_server_raft_lag_entries", "gauge", "entries", "Log entries that the server is behind the leader.",
+	  .server_value = LAG },
+	{ "consul_server_raft_term", "gauge", NULL, "The raft term the server is in.", .server_value = TERM },
+	{ "consul_server_raft_applied_index", "gauge", NULL, "The last log entry that the server applied.",
+	  .server_value = APPLIED_INDEX },
+	{ "consul_server_raft_last_contact_seconds", "gauge", "seconds", "Time since the server heard from the leader.",
+	  .server_value = LAST_CONTACT },
+	{ "consul_server_restarts", "counter", NULL, "Restarts of the server's container.", .server_value = RESTARTS },
+	{ "consul_server_certificate_expiry_timestamp_seconds", "gauge", "seconds",
+	  "When the certificate expires that the server's HTTPS port presented.", .server_value = CERTIFICATE_END },
+	{ "consul_server_refuses_connections", "gauge", NULL,
+	  "Whether the pod's loopback address has used up http_max_conns_per_client.", .server_value = IS_CROWDED },
+	{ "consul_server_volume_used_bytes", "gauge", "bytes", "What is used of the data volume.", .server_value = VOLUME_USED },
+	{ "consul_server_volume_size_bytes", "gauge", "bytes", "The size of the data volume.", .server_value = VOLUME_SIZE },
+	{ "consul_server_memory_used_bytes", "gauge", "bytes", "The container's memory, without the cache of files.",
+	  .server_value = MEMORY_USED },
+	{ "consul_server_memory_limit_bytes", "gauge", "bytes", "The container's memory limit.", .server_value = MEMORY_LIMIT },
+	{ "consul_server_recent_complaints", "gauge", NULL, "Lines of this kind in the server's log of the last five minutes.",
+	  .samples = complaint_samples },
+};
+/* clang-format on */
+
+void report_metrics(const struct snapshot *snapshot, const struct assessment *assessment, struct buf *out)
+{
+	struct metrics metrics = { .snapshot = snapshot, .assessment = assessment, .labels = BUF_TEXT, .out = out };
+
+	add_label(&metrics.labels, "namespace", snapshot->namespace_name);
+	add_label(&metrics.labels, kube_workload_word(snapshot->set.workload), snapshot->set.name);
+	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
+		add_family(&metrics, &families[i]);
+	buf_adds(out, "# EOF\n");
+	buf_release(&metrics.labels);
+}

@@ -1,0 +1,173 @@
+/* What include/consul/manifest/manifest.h takes as settings: names, quantities, image references. */
+#include "consul/manifest/manifest.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "consul/manifest/image_reference.h"
+#include "consul/manifest/user_config.h"
+#include "consul/model/parse.h"
+#include "kube/objects/quota.h"
+#include "util/json.h"
+
+enum {
+	LABEL_MAX = 63,      /* a DNS label */
+	NAME_MAX_BYTES = 52, /* leaves room for "-gossip" and for a pod's "-NAME-HASH" in a label */
+	SUBDOMAIN_MAX = 253,
+	REPLICAS_WISE_MAX = 7,
+	STORAGE_SMALLEST = 1 << 20, /* bytes; less is a forgotten unit */
+};
+
+static const char lower[] = "abcdefghijklmnopqrstuvwxyz";
+static const char digits[] = "0123456789";
+
+static bool is_one_of(char character, const char *set)
+{
+	return character && strchr(set, character);
+}
+
+static bool is_lower_or_digit(char character)
+{
+	return is_one_of(character, lower) || is_one_of(character, digits);
+}
+
+/* RFC 1123: lower case letters, digits and '-', not '-' first or last. */
+static bool is_label(const char *text, size_t length)
+{
+	if (length == 0 || length > LABEL_MAX || !is_lower_or_digit(text[0]) || !is_lower_or_digit(text[length - 1]))
+		return false;
+	for (size_t i = 0; i < length; i++)
+		if (!is_lower_or_digit(text[i]) && text[i] != '-')
+			return false;
+	return true;
+}
+
+/* Labels joined by dots. */
+static bool is_subdomain(const char *text)
+{
+	if (strlen(text) > SUBDOMAIN_MAX)
+		return false;
+	for (;;) {
+		size_t length = strcspn(text, ".");
+
+		if (!is_label(text, length))
+			return false;
+		if (!text[length])
+			return true;
+		text += length + 1;
+	}
+}
+
+/* As Consul takes it, but for upper case, which it would fold. */
+static bool is_datacenter(const char *text)
+{
+	size_t length = strlen(text);
+
+	return length > 0 && length <= LABEL_MAX && strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789_-") == length;
+}
+
+bool manifest_same_quantity(const char *a, const char *b)
+{
+	double left = kube_quantity(a), right = kube_quantity(b);
+
+	return str_equal(a, b) || (left >= 0 && left >= right && left <= right);
+}
+
+static int bad(struct err *err, const char *option, const char *value, const char *what)
+{
+	_cleanup_free_ char *shown = str_visible(value, LABEL_MAX + 1);
+
+	return err_set(err, ERR_USAGE, "invalid value \"%s\" for --%s: %s", shown, option, what);
+}
+
+static int check_names(const struct manifest_settings *settings, struct err *err)
+{
+	if (!is_label(settings->namespace_name, strlen(settings->namespace_name)))
+		return bad(err, "namespace", settings->namespace_name,
+		           "use lower case letters, digits and '-', at most 63 characters");
+	if (!is_label(settings->name, strlen(settings->name)) || !is_one_of(settings->name[0], lower) ||
+	    strlen(settings->name) > NAME_MAX_BYTES)
+		return bad(err, "name", settings->name,
+		           "use lower case letters, digits and '-', at most 52 characters, and begin with a letter");
+	if (!is_datacenter(settings->datacenter))
+		return bad(err, "datacenter", settings->datacenter,
+		           "use lower case letters, digits, '-' and '_', at most 63 characters");
+	return 0;
+}
+
+static int check_storage(const struct manifest_settings *settings, struct err *err)
+{
+	double bytes = kube_quantity(settings->storage_size);
+
+	if (bytes < 0)
+		return bad(err, "storage-size", settings->storage_size, "use a number with a unit, such as 10Gi");
+	if (bytes < STORAGE_SMALLEST)
+		return bad(err, "storage-size", settings->storage_size,
+		           "too small for Consul's data; use Mi, Gi or Ti");
+	if (!str_is_empty(settings->storage_class) && !is_subdomain(settings->storage_class))
+		return bad(err, "storage-class", settings->storage_class,
+		           "use lower case letters, digits, '-' and '.'");
+	return 0;
+}
+
+int manifest_check(const struct manifest_settings *settings, struct err *err)
+{
+	struct err problem = ERR_INIT;
+
+	if (check_names(settings, err) < 0)
+		return -1;
+	if (settings->replicas < 1 || settings->replicas > MANIFEST_REPLICAS_MAX)
+		return err_set(err, ERR_USAGE,
+		               "invalid value \"%" PRId64 "\" for --replicas: use 1 to %d servers, usually 3 or 5",
+		               settings->replicas, MANIFEST_REPLICAS_MAX);
+	if (image_reference_check(settings->image, &problem) < 0) {
+		bad(err, "image", settings->image, problem.message);
+		err_release(&problem);
+		return -1;
+	}
+	if (settings->license_secret && !is_subdomain(settings->license_secret))
+		return bad(err, "license-secret", settings->license_secret,
+		           "use lower case letters, digits, '-' and '.'");
+	return check_storage(settings, err);
+}
+
+/*
+ * The write-ahead log is the default of new servers from Consul 1.21 on. It allocates each segment at once, and the
+ * next before it deletes the first (hashicorp/raft-wal).
+ */
+enum { WAL_MINOR = 21, WAL_SEGMENT_MIB = 64 };
+
+int manifest_check_volume(const struct manifest_settings *settings, struct err *err)
+{
+	_cleanup_json_ cJSON *backend = extra_at(settings->extra, "raft_logstore.backend");
+	_cleanup_json_ cJSON *segment = extra_at(settings->extra, "raft_logstore.wal.segment_size_mb");
+	_cleanup_free_ char *tag = image_reference_tag(settings->image), *what = NULL;
+	bool has_wal = backend ? str_equal(cJSON_GetStringValue(backend), "wal")
+	                       : tag && value_version_minor(tag + (*tag == 'v')) >= WAL_MINOR;
+	double mebibytes = cJSON_IsNumber(segment) ? segment->valuedouble : WAL_SEGMENT_MIB;
+
+	if (!has_wal || kube_quantity(settings->storage_size) > 2 * mebibytes * 0x1p20)
+		return 0;
+	what = xasprintf("Consul's log takes %.0f MiB at a time, and needs room for two such files; use 1Gi or more",
+	                 mebibytes);
+	return bad(err, "storage-size", settings->storage_size, what);
+}
+
+void manifest_warn_replicas(int64_t replicas, struct strv *warnings)
+{
+	int64_t tolerated = (replicas - 1) / 2;
+
+	if (replicas < 3)
+		strv_addf(warnings, "%" PRId64 " server%s tolerate%s no failure; use at least 3 to tolerate one",
+		          replicas, replicas == 1 ? "" : "s", replicas == 1 ? "s" : "");
+	else if (replicas % 2 == 0)
+		strv_addf(warnings,
+		          "%" PRId64 " servers tolerate %" PRId64 " failure%s, no more than %" PRId64
+		          " servers do; use an odd number",
+		          replicas, tolerated, tolerated == 1 ? "" : "s", replicas - 1);
+	if (replicas > REPLICAS_WISE_MAX)
+		strv_addf(warnings,
+		          "every write waits for a majority of %" PRId64
+		          " servers; more than %d only make writes slower",
+		          replicas, (int)REPLICAS_WISE_MAX);
+}

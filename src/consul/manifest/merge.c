@@ -1,0 +1,487 @@
+/* See include/consul/manifest/merge.h. */
+#include "consul/manifest/merge.h"
+
+#include <string.h>
+
+#include "consul/manifest/apply.h"
+#include "consul/manifest/manifest.h"
+#include "consul/model/labels.h"
+#include "util/buf.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* Longest value in a loss. */
+#define SHOWN_BYTES 60
+
+/* One field in all versions of the object; NULL: that version does not have it. */
+struct field {
+	const struct field *above;
+	const char *name; /* NULL: an item of a list, or the object itself */
+	const cJSON *key; /* of an item: what tells it from the others */
+	bool in_template;
+	const cJSON *before, *wanted, *plain, *live;
+	/* Nodes of managedFields: who has set it; created: we have, but not by an apply, which conflicts with our own
+	 * apply. */
+	const cJSON *ours, *others, *created;
+};
+
+/* --------------------------------------------------------------------------------------- owners
+ * A node of managedFields has "f:KEY" for a key of an object, "k:{...}" for an item of a list, and "." for the thing
+ * itself. A node without children owns everything below it.
+ */
+
+static void add_owner(cJSON **tree, const cJSON *fields)
+{
+	const cJSON *item;
+
+	if (!*tree)
+		*tree = cJSON_CreateObject();
+	cJSON_ArrayForEach (item, fields) {
+		cJSON *present = cJSON_GetObjectItemCaseSensitive(*tree, item->string);
+
+		if (present)
+			add_owner(&present, item);
+		else
+			cJSON_AddItemToObject(*tree, item->string, cJSON_Duplicate(item, true));
+	}
+}
+
+/* Owned; NULL: there is no such owner. */
+struct owners {
+	cJSON *ours, *others, *created;
+};
+
+/* False: Kubernetes does not say who set the fields. */
+static bool read_owners(const cJSON *live, struct owners *ret)
+{
+	const cJSON *entry;
+
+	cJSON_ArrayForEach (entry, json_at(live, "metadata.managedFields")) {
+		bool is_ours = str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY);
+		bool is_applied = str_equal(json_string_at(entry, "operation"), "Apply");
+		const cJSON *fields = json_get(entry, "fieldsV1");
+
+		if (fields && fields->child)
+			add_owner(!is_ours ? &ret->others : is_applied ? &ret->ours : &ret->created, fields);
+	}
+	return ret->ours || ret->others || ret->created;
+}
+
+static void release_owners(struct owners *owners)
+{
+	cJSON_Delete(owners->ours);
+	cJSON_Delete(owners->others);
+	cJSON_Delete(owners->created);
+}
+
+static const cJSON *owner_of_key(const cJSON *owner, const char *key)
+{
+	_cleanup_free_ char *name = xasprintf("f:%s", key);
+
+	return !owner || !owner->child ? owner : json_get(owner, name);
+}
+
+static const cJSON *owner_of_item(const cJSON *owner, const cJSON *item)
+{
+	const cJSON *node;
+
+	if (!owner || !owner->child)
+		return owner;
+	cJSON_ArrayForEach (node, owner) {
+		_cleanup_json_ cJSON *keys = str_starts_with(node->string, "k:") ? cJSON_Parse(node->string + 2) : NULL;
+
+		if (keys && apply_is_part(keys, item))
+			return node;
+	}
+	return NULL;
+}
+
+/* What an owner has set of a value. New. */
+static cJSON *owned_part(const cJSON *value, const cJSON *owner)
+{
+	const cJSON *item;
+	cJSON *part;
+
+	if (!owner->child || !(cJSON_IsObject(value) || cJSON_IsArray(value)))
+		return cJSON_Duplicate(value, true);
+	part = cJSON_IsObject(value) ? cJSON_CreateObject() : cJSON_CreateArray();
+	cJSON_ArrayForEach (item, value) {
+		const cJSON *below = item->string ? owner_of_key(owner, item->string) : owner_of_item(owner, item);
+
+		if (below && item->string)
+			cJSON_AddItemToObject(part, item->string, owned_part(item, below));
+		else if (below)
+			cJSON_AddItemToArray(part, owned_part(item, below));
+	}
+	return part;
+}
+
+/* ---------------------------------------------------------------------------------------- fields */
+
+/* Lists whose items are told apart by keys; all others are one value, for server-side apply, too. */
+static const struct list {
+	const char *name;
+	const char *keys[2];
+} lists[] = {
+	{ "containers", { "name" } },
+	{ "initContainers", { "name" } },
+	{ "volumes", { "name" } },
+	{ "env", { "name" } },
+	{ "imagePullSecrets", { "name" } },
+	{ "volumeMounts", { "mountPath" } },
+	{ "volumeDevices", { "devicePath" } },
+	{ "topologySpreadConstraints", { "topologyKey", "whenUnsatisfiable" } },
+	{ "ports", { "containerPort", "protocol" } },
+	{ "ports", { "port", "protocol" } },
+};
+
+static const struct list *list_of(const struct field *field)
+{
+	const cJSON *sample = field->wanted ? field->wanted : field->before ? field->before : field->live;
+
+	if (!cJSON_IsArray(sample) || !field->name)
+		return NULL;
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		if (str_equal(field->name, lists[i].name) && json_get(sample->child, lists[i].keys[0]))
+			return &lists[i];
+	return NULL;
+}
+
+static const cJSON *same_item(const cJSON *items, const cJSON *item, const struct list *list)
+{
+	const cJSON *other;
+
+	cJSON_ArrayForEach (other, items) {
+		const cJSON *a = json_get(item, list->keys[0]), *b = json_get(other, list->keys[0]);
+		const char *second = list->keys[1];
+
+		if (a && b && cJSON_Compare(a, b, true) &&
+		    (!second || str_equal(json_string_at(item, second), json_string_at(other, second))))
+			return other;
+	}
+	return NULL;
+}
+
+static struct field field_of_key(const struct field *above, const char *key)
+{
+	return (struct field){
+		.above = above,
+		.name = key,
+		.in_template = above->in_template || str_equal(key, "template"),
+		.before = json_get(above->before, key),
+		.wanted = json_get(above->wanted, key),
+		.plain = json_get(above->plain, key),
+		.live = json_get(above->live, key),
+		.ours = owner_of_key(above->ours, key),
+		.others = owner_of_key(above->others, key),
+		.created = owner_of_key(above->created, key),
+	};
+}
+
+static struct field field_of_item(const struct field *above, const cJSON *item, const struct list *list)
+{
+	return (struct field){
+		.above = above,
+		.key = json_get(item, list->keys[0]),
+		.in_template = above->in_template,
+		.before = same_item(above->before, item, list),
+		.wanted = same_item(above->wanted, item, list),
+		.plain = same_item(above->plain, item, list),
+		.live = same_item(above->live, item, list),
+		.ours = owner_of_item(above->ours, item),
+		.others = owner_of_item(above->others, item),
+		.created = owner_of_item(above->created, item),
+	};
+}
+
+static bool is_map(const struct field *field)
+{
+	return (!field->live || cJSON_IsObject(field->live)) && (!field->wanted || cJSON_IsObject(field->wanted)) &&
+	       (!field->before || cJSON_IsObject(field->before));
+}
+
+static bool is_equal(const cJSON *a, const cJSON *b)
+{
+	return a && b ? cJSON_Compare(a, b, true) : a == b;
+}
+
+/* Whether live has a single value as it is in wanted: "0.5" CPU is "500m", and Kubernetes adds default values. */
+static bool is_met(const struct field *field)
+{
+	const char *group = field->above ? field->above->name : NULL;
+
+	if (cJSON_IsString(field->wanted) && cJSON_IsString(field->live) &&
+	    (str_equal(group, "limits") || str_equal(group, "requests")))
+		return manifest_same_quantity(field->wanted->valuestring, field->live->valuestring);
+	return apply_is_part(field->wanted, field->live);
+}
+
+/* Whether live has what deploy made of it. */
+static bool is_as_made(const struct field *field)
+{
+	struct field made = *field;
+
+	made.wanted = field->before;
+	return field->before && is_met(&made);
+}
+
+/* ---------------------------------------------------------------------------------------- merging */
+
+static cJSON *merge(struct keep *keep, const struct field *field);
+
+static cJSON *copy(const cJSON *value)
+{
+	return value ? cJSON_Duplicate(value, true) : NULL;
+}
+
+static void add_path(const struct field *field, struct buf *path)
+{
+	if (!field->above)
+		return;
+	add_path(field->above, path);
+	if (cJSON_IsNumber(field->key))
+		buf_addf(path, "[%d]", field->key->valueint);
+	else if (field->key)
+		buf_addf(path, "[%s]", cJSON_IsString(field->key) ? field->key->valuestring : "");
+	else if (field->name)
+		buf_addf(path, "%s%s", field->above->above ? "." : "", field->name);
+}
+
+/* The live value was set by a user or another tool, and the request overwrites or removes it. */
+static void lose(struct keep *keep, const struct field *field)
+{
+	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_free_ char *value = json_text(field->live), *shown = str_visible(value, SHOWN_BYTES), *place = NULL;
+	const struct field *object = field;
+
+	while (object->above)
+		object = object->above;
+	if (!field->ours && !field->others)
+		return; /* a default of Kubernetes */
+	add_path(field, &path);
+	place = str_visible(buf_text(&path), 0);
+	strv_addf(keep->losses, "%s: %s %s", object->name, place, shown);
+}
+
+static bool is_requested(const struct keep *keep, const struct field *field)
+{
+	return keep->overwrites || !is_equal(field->before, field->wanted) ||
+	       (keep->plain && !is_equal(field->plain, field->wanted));
+}
+
+/* Deploy answers for these itself: what they have is never another's. */
+static bool is_own(const struct field *field)
+{
+	static const char *const names[] = { "apiVersion", "kind", "updateStrategy", "server.json", NULL };
+
+	return !field->in_template &&
+	       (str_is_one_of(field->name, names) || str_starts_with(field->name, MANIFEST_ANNOTATION_PREFIX));
+}
+
+/* Consul's configuration is JSON in an annotation of the template: its settings are fields like all others. */
+static cJSON *merge_text(struct keep *keep, const struct field *field)
+{
+	static const cJSON everything = { 0 };
+	_cleanup_json_ cJSON *before = NULL, *wanted = NULL, *live = NULL, *merged = NULL;
+	struct field inner = *field;
+	_cleanup_free_ char *text = NULL;
+
+	if (!field->name || !str_starts_with(field->name, MANIFEST_ANNOTATION_PREFIX) || !field->wanted)
+		return NULL;
+	before = field->before ? cJSON_Parse(field->before->valuestring) : NULL;
+	wanted = cJSON_Parse(field->wanted->valuestring);
+	live = cJSON_Parse(field->live->valuestring);
+	if (!cJSON_IsObject(wanted) || !cJSON_IsObject(live))
+		return NULL;
+	inner.before = before;
+	inner.wanted = wanted;
+	inner.plain = wanted; /* values have their own way to these settings: values_config */
+	inner.live = live;
+	inner.ours = &everything;
+	merged = merge(keep, &inner);
+	if (is_equal(merged, live))
+		return copy(field->live);
+	text = json_text(merged);
+	return json_string(text);
+}
+
+static cJSON *merge_value(struct keep *keep, const struct field *field)
+{
+	cJSON *text;
+
+	if (!field->wanted) {
+		if (field->ours && !field->others && !is_as_made(field))
+			lose(keep, field);
+		return NULL;
+	}
+	/* For server-side apply "0.5" and "500m" are a conflict, and so are default values in a list. */
+	if (is_met(field))
+		return copy(field->others ? field->live : field->wanted);
+	if (keep->overwrites)
+		return copy(field->wanted);
+	if (!is_requested(keep, field))
+		return copy(field->live);
+	text = merge_text(keep, field);
+	if (text)
+		return text;
+	keep->takes_over |= field->others || field->created;
+	/* A value that others have set, too, is a conflict even if it is what deploy has made. */
+	if (field->others || !is_as_made(field))
+		lose(keep, field);
+	return copy(field->wanted);
+}
+
+static cJSON *merge_map(struct keep *keep, const struct field *field)
+{
+	const cJSON *const versions[] = { field->wanted, field->live };
+	cJSON *merged = cJSON_CreateObject();
+	const cJSON *item;
+
+	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
+		cJSON_ArrayForEach (item, versions[i]) {
+			struct field below = field_of_key(field, item->string);
+			cJSON *value;
+
+			if (i > 0 && below.wanted)
+				continue;
+			value = is_own(&below) ? copy(below.wanted) : merge(keep, &below);
+			if (value)
+				cJSON_AddItemToObject(merged, item->string, value);
+		}
+	if (merged->child || field->wanted)
+		return merged;
+	cJSON_Delete(merged);
+	return NULL;
+}
+
+/* In the live order: another one is another pod template. */
+static cJSON *merge_list(struct keep *keep, const struct field *field, const struct list *list)
+{
+	const cJSON *const versions[] = { field->live, field->wanted };
+	cJSON *merged = cJSON_CreateArray();
+	const cJSON *item;
+
+	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
+		cJSON_ArrayForEach (item, versions[i]) {
+			struct field below = field_of_item(field, item, list);
+			cJSON *value = i > 0 && below.live ? NULL : merge(keep, &below);
+
+			if (value)
+				cJSON_AddItemToArray(merged, value);
+		}
+	if (merged->child || field->wanted)
+		return merged;
+	cJSON_Delete(merged);
+	return NULL;
+}
+
+/* What to send of a field. New; NULL: nothing. */
+static cJSON *merge(struct keep *keep, const struct field *field)
+{
+	const struct list *list = list_of(field);
+
+	if (!field->wanted && !field->before)
+		return field->live && field->ours ? owned_part(field->live, field->ours) : NULL;
+	if (!field->live) {
+		/* It was removed. Ports of a Service are added again: a later version may need more of them. */
+		bool stays_away = field->wanted && (field->in_template || !field->key) && !is_requested(keep, field);
+
+		return stays_away ? NULL : copy(field->wanted);
+	}
+	/* An item without its other half would be invalid. */
+	if (field->key && !field->wanted) {
+		if (field->ours && !field->others && !is_as_made(field))
+			lose(keep, field);
+		return NULL;
+	}
+	if (is_map(field))
+		return merge_map(keep, field);
+	return list ? merge_list(keep, field, list) : merge_value(keep, field);
+}
+
+cJSON *keep_merge(struct keep *keep, const char *resource, const cJSON *wanted, const cJSON *live)
+{
+	struct owners owners = { 0 };
+	cJSON *merged;
+
+	if (read_owners(live, &owners)) {
+		struct field object = { .name = resource,
+			                .before = keep->before,
+			                .wanted = wanted,
+			                .plain = keep->plain,
+			                .live = live,
+			                .ours = owners.ours,
+			                .others = owners.others,
+			                .created = owners.created };
+
+		merged = merge(keep, &object);
+	} else {
+		merged = cJSON_Duplicate(wanted, true);
+	}
+	release_owners(&owners);
+	return merged;
+}
+
+/* -------------------------------------------------------------------------------------- restarts */
+
+static bool changes(const struct field *field);
+
+static bool changes_map(const struct field *field)
+{
+	const cJSON *const versions[] = { field->wanted, field->live };
+	const cJSON *item;
+
+	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
+		cJSON_ArrayForEach (item, versions[i]) {
+			struct field below = field_of_key(field, item->string);
+
+			if (changes(&below))
+				return true;
+		}
+	return false;
+}
+
+static bool changes_list(const struct field *field, const struct list *list)
+{
+	const cJSON *const versions[] = { field->wanted, field->live };
+	const cJSON *item;
+
+	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
+		cJSON_ArrayForEach (item, versions[i]) {
+			struct field below = field_of_item(field, item, list);
+
+			if (changes(&below))
+				return true;
+		}
+	return false;
+}
+
+/* Whether an apply of wanted changes live: it removes what only we have set and do not send any more. */
+static bool changes(const struct field *field)
+{
+	const struct list *list = list_of(field);
+
+	if (!field->live)
+		return field->wanted != NULL;
+	if (!field->wanted && (!field->ours || !field->ours->child))
+		return field->ours && !field->others && !field->created;
+	if (is_map(field))
+		return changes_map(field);
+	if (list)
+		return changes_list(field, list);
+	return field->wanted ? !is_met(field) : !field->others && !field->created;
+}
+
+bool keep_replaces_pods(const cJSON *set, const cJSON *live)
+{
+	struct owners owners = { 0 };
+	bool is_known = read_owners(live, &owners), replaces;
+	struct field object = {
+		.wanted = set, .live = live, .ours = owners.ours, .others = owners.others, .created = owners.created
+	};
+	struct field spec = field_of_key(&object, "spec"), template = field_of_key(&spec, "template");
+
+	replaces = is_known ? changes(&template) : !apply_is_part(template.wanted, template.live);
+	release_owners(&owners);
+	return replaces;
+}

@@ -1,0 +1,222 @@
+/* The configuration of the servers: what deploy sets, and what a configuration tells. */
+#include <string.h>
+
+#include "consul/manifest/manifest.h"
+
+#include "consul/manifest/image_reference.h"
+#include "consul/manifest/user_config.h"
+#include "consul/model/labels.h"
+#include "consul/model/parse.h"
+#include "consul/model/ports.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define TLS_DIRECTORY "/consul/tls/"
+
+/* Before 1.14 there is one port, which speaks TLS where the HTTP API does. */
+bool manifest_has_grpc(const struct manifest_settings *settings)
+{
+	return settings->mesh && (settings->tls != MANIFEST_TLS_ON || settings->names < MANIFEST_NAMES_1_14);
+}
+
+bool manifest_has_grpc_tls(const struct manifest_settings *settings)
+{
+	return settings->mesh && settings->tls != MANIFEST_TLS_OFF && settings->names >= MANIFEST_NAMES_1_14;
+}
+
+/* Builders are laid out as the YAML they become. */
+/* clang-format off */
+
+static void add_tls_oldest(cJSON *config, enum manifest_tls mode)
+{
+	json_set(config, "ca_file", json_string(TLS_DIRECTORY MANIFEST_KEY_AUTHORITY));
+	json_set(config, "cert_file", json_string(TLS_DIRECTORY MANIFEST_KEY_CERTIFICATE));
+	json_set(config, "key_file", json_string(TLS_DIRECTORY MANIFEST_KEY_KEY));
+	json_set(config, "verify_outgoing", json_bool(mode >= MANIFEST_TLS_SPOKEN));
+	json_set(config, "verify_server_hostname", json_bool(mode >= MANIFEST_TLS_SPOKEN));
+	json_set(config, "verify_incoming_rpc", json_bool(mode == MANIFEST_TLS_ON));
+}
+
+/* The same settings. */
+static cJSON *tls_stanza(enum manifest_tls mode)
+{
+	return json_object(
+		"defaults", json_object("ca_file", json_string(TLS_DIRECTORY MANIFEST_KEY_AUTHORITY),
+					"cert_file", json_string(TLS_DIRECTORY MANIFEST_KEY_CERTIFICATE),
+					"key_file", json_string(TLS_DIRECTORY MANIFEST_KEY_KEY),
+					"verify_outgoing", json_bool(mode >= MANIFEST_TLS_SPOKEN),
+					NULL),
+		"internal_rpc", json_object("verify_incoming", json_bool(mode == MANIFEST_TLS_ON),
+					    "verify_server_hostname", json_bool(mode >= MANIFEST_TLS_SPOKEN),
+					    NULL),
+		NULL);
+}
+
+/*
+ * For RPC servers need a certificate by the authority with the name "server"; HTTPS clients need none.
+ */
+static void add_tls(cJSON *config, const struct manifest_settings *settings)
+{
+	if (settings->tls == MANIFEST_TLS_OFF)
+		return;
+	if (settings->names >= MANIFEST_NAMES_1_12)
+		json_set(config, "tls", tls_stanza(settings->tls));
+	else
+		add_tls_oldest(config, settings->tls);
+	if (settings->tls == MANIFEST_TLS_ON)
+		json_set(config, "addresses", json_object("http", json_string("127.0.0.1"), NULL));
+}
+
+static cJSON *acls(enum manifest_acls mode)
+{
+	return json_object("enabled", json_bool(true),
+			   "default_policy", json_string(mode == MANIFEST_ACLS_ALLOW ? "allow" : "deny"),
+			   "down_policy", json_string("extend-cache"),
+			   NULL);
+}
+
+/* -bind, -advertise, -client and -node are arguments, since they differ by pod. */
+static cJSON *new_config(const struct manifest_settings *settings)
+{
+	cJSON *config = json_object(
+		"datacenter", json_string(settings->datacenter),
+		"data_dir", json_string("/consul/data"),
+		"retry_join", json_array(json_stringf("%s.%s.svc", settings->name, settings->namespace_name)),
+		"retry_interval", json_string("3s"),
+		"leave_on_terminate", json_bool(true),
+		"skip_leave_on_interrupt", json_bool(true),
+		"performance", json_object("raft_multiplier", json_int(1), NULL),
+		"autopilot", json_object("cleanup_dead_servers", json_bool(true),
+					 "last_contact_threshold", json_string("200ms"),
+					 "max_trailing_logs", json_int(250),
+					 "server_stabilization_time", json_string("10s"),
+					 NULL),
+		"connect", json_object("enabled", json_bool(settings->mesh), NULL),
+		"disable_update_check", json_bool(true),
+		"ports", json_object("server", json_int(PORT_SERVER),
+				     "serf_lan", json_int(PORT_SERF_LAN),
+				     "serf_wan", json_int(PORT_SERF_WAN),
+				     "http", json_int(PORT_HTTP),
+				     "https", json_int(settings->tls == MANIFEST_TLS_OFF ? -1 : PORT_HTTPS),
+				     "grpc", json_int(manifest_has_grpc(settings) ? PORT_GRPC : -1),
+				     "grpc_tls", settings->names >= MANIFEST_NAMES_1_14 ?
+					     json_int(manifest_has_grpc_tls(settings) ? PORT_GRPC_TLS : -1) : NULL,
+				     "dns", json_int(PORT_DNS),
+				     NULL),
+		NULL);
+
+	add_tls(config, settings);
+	if (settings->acls)
+		json_set(config, "acl", acls(settings->acls));
+	if (settings->mesh && settings->tls == MANIFEST_TLS_ON)
+		json_set(config, "auto_encrypt", json_object("allow_tls", json_bool(true), NULL));
+	return config;
+}
+
+/* clang-format on */
+
+cJSON *manifest_server_config(const struct manifest_settings *settings)
+{
+	cJSON *config;
+
+	if (!settings->server_config)
+		return new_config(settings);
+	config = cJSON_Duplicate(settings->server_config, true);
+	json_set(config, "bootstrap_expect", NULL);
+	return config;
+}
+
+int manifest_configuration(const cJSON *pod_template, cJSON **ret_server, cJSON **ret_extra, struct err *err)
+{
+	const cJSON *annotations = json_at(pod_template, "metadata.annotations");
+	const cJSON *server = json_get(annotations, MANIFEST_ANNOTATION_SERVER);
+	const cJSON *extra = json_get(annotations, MANIFEST_ANNOTATION_SETTINGS);
+
+	if (cJSON_IsString(server) && json_parse(server->valuestring, strlen(server->valuestring), ret_server, err) < 0)
+		return err_wrap(err, "annotation " MANIFEST_ANNOTATION_SERVER " of the pod template");
+	if (cJSON_IsString(extra) && extra_from_text(extra->valuestring, ret_extra, err) < 0)
+		return err_wrap(err, "annotation " MANIFEST_ANNOTATION_SETTINGS " of the pod template");
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------- names */
+
+enum manifest_names manifest_names_of_image(const char *image)
+{
+	_cleanup_free_ char *tag = image_reference_tag(image);
+	int64_t minor = tag ? value_version_minor(tag + (*tag == 'v')) : -1;
+
+	if (minor >= 14)
+		return MANIFEST_NAMES_1_14;
+	if (minor >= 12)
+		return MANIFEST_NAMES_1_12;
+	return minor >= 11 ? MANIFEST_NAMES_1_11 : MANIFEST_NAMES_OLDEST;
+}
+
+/* The first Consul Enterprise that needs a licence to start: 1.M. */
+enum { LICENSE_MINOR = 10 };
+
+bool manifest_needs_license(const char *image)
+{
+	_cleanup_free_ char *tag = image_reference_tag(image);
+	int64_t minor = tag ? value_version_minor(tag + (*tag == 'v')) : -1;
+
+	return (strstr(image, "consul-enterprise") || (tag && strstr(tag, "-ent"))) &&
+	       (minor < 0 || minor >= LICENSE_MINOR);
+}
+
+/* ------------------------------------------------------------------------------------------- modes */
+
+static const char *const tls_names[] = {
+	[MANIFEST_TLS_OFF] = "off",
+	[MANIFEST_TLS_ACCEPTED] = "accepted",
+	[MANIFEST_TLS_SPOKEN] = "spoken",
+	[MANIFEST_TLS_ON] = "on",
+};
+
+const char *manifest_tls_name(enum manifest_tls tls)
+{
+	return tls_names[tls];
+}
+
+enum manifest_tls manifest_tls_named(const char *name, enum manifest_tls otherwise)
+{
+	for (enum manifest_tls tls = MANIFEST_TLS_OFF; tls <= MANIFEST_TLS_ON; tls++)
+		if (str_equal(name, tls_names[tls]))
+			return tls;
+	return otherwise;
+}
+
+enum manifest_tls manifest_next_tls(enum manifest_tls live, enum manifest_tls wanted)
+{
+	if (live == wanted)
+		return live;
+	return live < wanted ? live + 1 : live - 1;
+}
+
+enum manifest_tls manifest_tls_of(const cJSON *config)
+{
+	bool is_stanza = json_get(config, "tls") != NULL;
+
+	if (!json_at(config, is_stanza ? "tls.defaults.cert_file" : "cert_file"))
+		return MANIFEST_TLS_OFF;
+	if (json_bool_at(config, is_stanza ? "tls.internal_rpc.verify_incoming" : "verify_incoming_rpc", false))
+		return MANIFEST_TLS_ON;
+	if (json_bool_at(config, is_stanza ? "tls.defaults.verify_outgoing" : "verify_outgoing", false))
+		return MANIFEST_TLS_SPOKEN;
+	return MANIFEST_TLS_ACCEPTED;
+}
+
+enum manifest_acls manifest_acls_of(const cJSON *config)
+{
+	if (!json_bool_at(config, "acl.enabled", false))
+		return MANIFEST_ACLS_OFF;
+	return str_equal(json_string_at(config, "acl.default_policy"), "allow") ? MANIFEST_ACLS_ALLOW
+	                                                                        : MANIFEST_ACLS_DENY;
+}
+
+bool manifest_mesh_of(const cJSON *config)
+{
+	return json_bool_at(config, "connect.enabled", false);
+}

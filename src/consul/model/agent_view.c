@@ -1,0 +1,297 @@
+/* See include/consul/model/agent_view.h. */
+#include "consul/model/agent_view.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "consul/model/parse.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+void member_release(struct member *member)
+{
+	free(member->name);
+	free(member->address);
+	free(member->id);
+	free(member->version);
+	free(member->datacenter);
+	*member = (struct member){ 0 };
+}
+
+void peer_release(struct peer *peer)
+{
+	free(peer->name);
+	free(peer->id);
+	free(peer->address);
+	*peer = (struct peer){ 0 };
+}
+
+void self_release(struct self *self)
+{
+	free(self->name);
+	free(self->id);
+	free(self->datacenter);
+	free(self->version);
+	free(self->leader_address);
+	free(self->data_dir);
+	free(self->primary_datacenter);
+	for (size_t i = 0; i < TLS_PORTS; i++) {
+		free(self->cert_files[i]);
+		free(self->ca_files[i]);
+	}
+	*self = (struct self)SELF_INIT;
+}
+
+void autopilot_view_release(struct autopilot_view *autopilot)
+{
+	for (size_t i = 0; i < autopilot->server_count; i++) {
+		free(autopilot->servers[i].id);
+		free(autopilot->servers[i].type);
+	}
+	free(autopilot->servers);
+	err_release(&autopilot->err);
+	*autopilot = (struct autopilot_view){ 0 };
+}
+
+/* True: other views still use the list. *shared is NULL afterwards. */
+static bool leave_shared(size_t **shared)
+{
+	size_t *count = TAKE(*shared);
+
+	if (!count)
+		return false;
+	if (--*count > 0)
+		return true;
+	free(count);
+	return false;
+}
+
+void view_clear_members(struct view *view)
+{
+	if (!leave_shared(&view->members_shared)) {
+		for (size_t i = 0; i < view->member_count; i++)
+			member_release(&view->members[i]);
+		free(view->members);
+	}
+	view->members = NULL;
+	view->member_count = 0;
+	view->members_known = false;
+}
+
+void view_clear_peers(struct view *view)
+{
+	if (!leave_shared(&view->peers_shared)) {
+		for (size_t i = 0; i < view->peer_count; i++)
+			peer_release(&view->peers[i]);
+		free(view->peers);
+	}
+	view->peers = NULL;
+	view->peer_count = 0;
+	view->peers_known = false;
+	view->peers_source = PEERS_NONE;
+}
+
+void view_move_peers(struct view *view, struct view *from, enum peers_source source)
+{
+	view_clear_peers(view);
+	view->peers = TAKE(from->peers);
+	view->peers_shared = TAKE(from->peers_shared);
+	view->peer_count = from->peer_count;
+	view->peers_known = true;
+	view->peers_source = source;
+	from->peer_count = 0;
+}
+
+static int compare_members(const void *a, const void *b)
+{
+	const struct member *left = a, *right = b;
+	int order = strcmp(left->name, right->name);
+
+	return order ? order : strcmp(left->address, right->address);
+}
+
+/* A shared list is sorted already. */
+static void sort_members(struct view *view)
+{
+	for (size_t i = 1; !view->members_shared && i < view->member_count; i++) {
+		if (compare_members(&view->members[i - 1], &view->members[i]) > 0) {
+			qsort(view->members, view->member_count, sizeof(*view->members), compare_members);
+			return;
+		}
+	}
+}
+
+static bool same_member(const struct member *a, const struct member *b)
+{
+	return str_equal(a->name, b->name) && str_equal(a->address, b->address) && a->port == b->port &&
+	       a->status == b->status && a->is_server == b->is_server && str_equal(a->id, b->id) &&
+	       str_equal(a->version, b->version) && str_equal(a->datacenter, b->datacenter) &&
+	       a->protocol == b->protocol && a->expect == b->expect && a->read_replica == b->read_replica;
+}
+
+static bool same_members(const struct view *a, const struct view *b)
+{
+	if (a->member_count != b->member_count)
+		return false;
+	for (size_t i = 0; i < a->member_count; i++)
+		if (!same_member(&a->members[i], &b->members[i]))
+			return false;
+	return true;
+}
+
+static bool same_peers(const struct view *a, const struct view *b)
+{
+	if (a->peer_count != b->peer_count || a->peers_source != b->peers_source)
+		return false;
+	for (size_t i = 0; i < a->peer_count; i++) {
+		const struct peer *left = &a->peers[i], *right = &b->peers[i];
+
+		if (!str_equal(left->name, right->name) || !str_equal(left->id, right->id) ||
+		    !str_equal(left->address, right->address) || left->leader != right->leader ||
+		    left->voter != right->voter || left->protocol != right->protocol)
+			return false;
+	}
+	return true;
+}
+
+/* Counts one more view for the list. */
+static size_t *join_shared(size_t **shared)
+{
+	if (!*shared) {
+		*shared = xmalloc(sizeof(**shared));
+		**shared = 1;
+	}
+	++**shared;
+	return *shared;
+}
+
+void view_use_members(struct view *view, struct view *of)
+{
+	sort_members(of);
+	view_clear_members(view);
+	view->members = of->members;
+	view->member_count = of->member_count;
+	view->members_shared = join_shared(&of->members_shared);
+	view->members_known = true;
+}
+
+void view_use_peers(struct view *view, struct view *of)
+{
+	view_clear_peers(view);
+	view->peers = of->peers;
+	view->peer_count = of->peer_count;
+	view->peers_source = of->peers_source;
+	view->peers_shared = join_shared(&of->peers_shared);
+	view->peers_known = true;
+}
+
+void view_share(struct view *view, struct view *with)
+{
+	if (view == with)
+		return;
+	sort_members(view);
+	sort_members(with);
+	if (view->members_known && with->members_known && view->members != with->members && same_members(view, with))
+		view_use_members(view, with);
+	if (view->peers_known && with->peers_known && view->peers != with->peers && same_peers(view, with))
+		view_use_peers(view, with);
+}
+
+void self_take_last(struct self *self, uint64_t index, uint64_t term)
+{
+	if (index <= self->last_log_index)
+		return;
+	self->last_log_index = index;
+	self->last_log_term = term;
+}
+
+void view_release(struct view *view)
+{
+	view_clear_members(view);
+	view_clear_peers(view);
+	self_release(&view->self);
+	err_release(&view->members_err);
+	err_release(&view->peers_err);
+	err_release(&view->self_err);
+	autopilot_view_release(&view->autopilot);
+	free(view->status.leader_address);
+	strv_release(&view->status.peers);
+	certificate_release(&view->certificate);
+	*view = (struct view)VIEW_INIT;
+}
+
+bool view_answered(const struct view *view)
+{
+	return view->self_known || view->members_known || view->peers_known;
+}
+
+const struct err *view_first_err(const struct view *view)
+{
+	if (err_is_set(&view->self_err))
+		return &view->self_err;
+	if (err_is_set(&view->members_err))
+		return &view->members_err;
+	return err_is_set(&view->peers_err) ? &view->peers_err : NULL;
+}
+
+const char *member_status_name(enum member_status status)
+{
+	static const char *const names[] = { "unknown", "alive", "leaving", "left", "failed" };
+
+	return names[status];
+}
+
+const char *raft_role_name(enum raft_role role)
+{
+	static const char *const names[] = { "unknown", "leader", "follower", "candidate", "shutdown" };
+
+	return names[role];
+}
+
+const char *ask_way_name(enum ask_way way)
+{
+	static const char *const names[] = { "none", "tunnel", "exec" };
+
+	return names[way];
+}
+
+const char *peers_source_name(enum peers_source source)
+{
+	static const char *const names[] = { "none", "raft", "self" };
+
+	return names[source];
+}
+
+const struct member *view_member_by_address(const struct view *view, const char *ip)
+{
+	for (size_t i = 0; ip && i < view->member_count; i++)
+		if (str_equal(view->members[i].address, ip))
+			return &view->members[i];
+	return NULL;
+}
+
+const struct member *view_member_by_name(const struct view *view, const char *name)
+{
+	for (size_t i = 0; name && i < view->member_count; i++)
+		if (str_equal(view->members[i].name, name))
+			return &view->members[i];
+	return NULL;
+}
+
+const struct peer *view_peer_by_ip(const struct view *view, const char *ip)
+{
+	for (size_t i = 0; i < view->peer_count; i++)
+		if (value_address_is(view->peers[i].address, ip))
+			return &view->peers[i];
+	return NULL;
+}
+
+bool view_shares_peer(const struct view *a, const struct view *b)
+{
+	for (size_t i = 0; i < a->peer_count; i++)
+		for (size_t k = 0; k < b->peer_count; k++)
+			if (str_equal(a->peers[i].address, b->peers[k].address) ||
+			    (a->peers[i].id && str_equal(a->peers[i].id, b->peers[k].id)))
+				return true;
+	return false;
+}

@@ -1,0 +1,129 @@
+/* See include/consul/model/bootstrap_expect.h. */
+#include "consul/model/bootstrap_expect.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "consul/model/labels.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define KEY_EXPECT "bootstrap_expect"
+#define KEY_ALONE  "bootstrap"
+
+/* ----------------------------------------------------------------------------------- configuration */
+
+/* 0: it has none. */
+static int64_t number_in(const cJSON *config)
+{
+	int64_t number = json_int_at(config, KEY_EXPECT, 0);
+
+	if (number > 0)
+		return number;
+	return json_bool_at(config, KEY_ALONE, false) ? 1 : 0;
+}
+
+int expect_config(const cJSON *config_map, cJSON **ret_config, struct err *err)
+{
+	const cJSON *text = json_get(json_get(config_map, "data"), MANIFEST_SERVER_FILE);
+
+	if (!cJSON_IsString(text))
+		return 0;
+	return json_parse(text->valuestring, strlen(text->valuestring), ret_config, err);
+}
+
+/* False: it has no number. err is set if it cannot be read. */
+static bool read_config_map(const cJSON *config_map, struct expect_state *state)
+{
+	_cleanup_json_ cJSON *config = NULL;
+
+	if (expect_config(config_map, &config, &state->err) < 0)
+		return false;
+	state->expect = number_in(config);
+	if (state->expect == 0)
+		return false;
+	state->resource_version = xstrdup_null(json_string_at(config_map, "metadata.resourceVersion"));
+	state->can_change = state->resource_version && manifest_is_ours(config_map);
+	state->config = TAKE(config);
+	return true;
+}
+
+char *expect_apply(const struct snapshot *seen, int64_t expect)
+{
+	const struct expect_state *state = &seen->expect;
+	cJSON *metadata = manifest_metadata_of(seen->namespace_name, seen->set.name, "-server");
+	_cleanup_json_ cJSON *config = cJSON_Duplicate(state->config, true), *object = NULL;
+	_cleanup_free_ char *text = NULL;
+
+	/* Replaced in its place, so that the text is the same that deploy renders. */
+	if (json_get(config, KEY_EXPECT))
+		cJSON_ReplaceItemInObjectCaseSensitive(config, KEY_EXPECT, json_int(expect));
+	else
+		json_set(config, KEY_EXPECT, json_int(expect));
+	json_set(config, KEY_ALONE, NULL);
+	json_set(metadata, "resourceVersion", json_string(state->resource_version));
+	text = json_text_pretty(config);
+	object = json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata", metadata,
+	                     "data", json_object(MANIFEST_SERVER_FILE, json_string(text), NULL), NULL);
+	return json_text(object);
+}
+
+/* --------------------------------------------------------------------------------------- pod template */
+
+/* "-bootstrap-expect=1 of container consul in statefulset/registry", "server.json in configmap/registry" */
+static char *place_of(const struct snapshot *snapshot)
+{
+	const struct agent_settings *agent = &snapshot->agent;
+
+	if (!agent->expect_place || strstr(agent->expect_place, " in configmap/") || !agent->container)
+		return xstrdup_null(agent->expect_place);
+	return xasprintf("%s of container %s in statefulset/%s", agent->expect_place, agent->container->name,
+	                 snapshot->set.name);
+}
+
+/* From the configuration of a new pod. */
+static bool read_template(const struct snapshot *snapshot, struct expect_state *state)
+{
+	replace_string(&state->place, place_of(snapshot));
+	if (snapshot->agent.expect <= 0)
+		return false;
+	state->expect = snapshot->agent.expect;
+	return true;
+}
+
+/* ------------------------------------------------------------------------------------ running servers */
+
+static bool read_tags(const struct server *leader, struct expect_state *state)
+{
+	for (size_t i = 0; leader && i < leader->view.member_count; i++) {
+		const struct member *member = &leader->view.members[i];
+
+		if (member->is_server && member->status == MEMBER_ALIVE && member->expect == 1) {
+			state->expect = 1;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* For a cluster that deploy made. True: look no further, whether the number is known or not. */
+static bool read_ours(const struct kube_call *config_map, struct expect_state *state)
+{
+	if (err_is_set(&config_map->err)) {
+		if (config_map->err.kind == ERR_NOT_FOUND)
+			return false;
+		err_copy(&state->err, &config_map->err);
+		return config_map->err.kind != ERR_FORBIDDEN;
+	}
+	state->known = read_config_map(config_map->json, state);
+	return state->known || err_is_set(&state->err);
+}
+
+void expect_read(const struct snapshot *snapshot, const struct kube_call *config_map, const struct server *leader,
+                 struct expect_state *ret_state)
+{
+	if (str_equal(snapshot->set.managed_by, MANIFEST_MANAGED_BY) && read_ours(config_map, ret_state))
+		return;
+	ret_state->known = read_template(snapshot, ret_state) || read_tags(leader, ret_state);
+}

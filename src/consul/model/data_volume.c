@@ -1,0 +1,130 @@
+/* See include/consul/model/data_volume.h. */
+#include "consul/model/data_volume.h"
+
+#include "util/format.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define CUSTOMARY_DATA_DIR "/consul/data"
+
+char *remains_data_dir(const struct server *server)
+{
+	if (server->view.self_known && server->view.self.data_dir)
+		return xstrdup(server->view.self.data_dir);
+	return xstrdup(server->agent.data_dir ? server->agent.data_dir : CUSTOMARY_DATA_DIR);
+}
+
+static const struct kube_volume *volume_of(const struct server *server, const struct kube_mount *mount)
+{
+	return kube_volume_find(server->pod.volumes, server->pod.volume_count, mount->volume);
+}
+
+/* Whether a volume could have the data, wherever the data directory is. */
+static bool has_writable_volume(const struct server *server)
+{
+	const struct kube_container *container = server->container;
+
+	for (size_t i = 0; i < container->mount_count; i++) {
+		const struct kube_volume *volume = volume_of(server, &container->mounts[i]);
+
+		if (!volume || volume->life != KUBE_VOLUME_READ_ONLY)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * No volume is mounted at the data directory. That is certain only if the agent or its complete configuration has the
+ * data directory, or if no other volume could have the data.
+ */
+static enum data_home_kind judge_unmounted(const struct server *server)
+{
+	if ((server->view.self_known && server->view.self.data_dir) ||
+	    (server->agent.data_dir && server->agent.missing.count == 0))
+		return DATA_HOME_CONTAINER;
+	return has_writable_volume(server) ? DATA_HOME_UNKNOWN : DATA_HOME_CONTAINER;
+}
+
+static bool is_being_deleted(const struct snapshot *snapshot, const char *name)
+{
+	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, name);
+
+	return claim && claim->deleting;
+}
+
+struct data_home data_home_of(const struct snapshot *snapshot, const struct server *server)
+{
+	struct data_home home = { .kind = DATA_HOME_UNKNOWN };
+	_cleanup_free_ char *data_dir = NULL, *raft = NULL;
+	const struct kube_mount *mount;
+	const struct kube_volume *volume;
+
+	if (!server->has_pod || !server->container)
+		return home;
+	if (server->agent.in_memory) {
+		home.kind = DATA_HOME_CONTAINER;
+		return home;
+	}
+	data_dir = remains_data_dir(server);
+	if (data_dir[0] != '/')
+		return home;
+	raft = xasprintf("%s/raft", data_dir);
+	mount = kube_container_mount(server->container, raft);
+	if (!mount) {
+		home.kind = judge_unmounted(server);
+		return home;
+	}
+	volume = volume_of(server, mount);
+	/* Consul cannot write to a read-only volume, so its data must be elsewhere. */
+	if (!volume || volume->life == KUBE_VOLUME_READ_ONLY)
+		return home;
+	home.kind = volume->life == KUBE_VOLUME_OF_POD ? DATA_HOME_POD : DATA_HOME_VOLUME;
+	home.volume = volume->name;
+	home.claim = volume->claim;
+	home.claim_deleting = is_being_deleted(snapshot, volume->claim);
+	return home;
+}
+
+const struct kube_claim *data_home_claim(const struct snapshot *snapshot, const struct server *server)
+{
+	if (server->has_pod)
+		return snapshot_claim_by_name(snapshot, data_home_of(snapshot, server).claim);
+	/* A claim template has the name of its volume. */
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct data_home home = data_home_of(snapshot, &snapshot->servers[i]);
+		_cleanup_free_ char *name = home.claim ? xasprintf("%s-%s", home.volume, server->name) : NULL;
+
+		if (name && snapshot->servers[i].other == server->other)
+			return snapshot_claim_by_name(snapshot, name);
+	}
+	return NULL;
+}
+
+bool data_home_outlives_container(const struct data_home *home)
+{
+	return home->kind >= DATA_HOME_POD;
+}
+
+bool data_home_outlives_pod(const struct data_home *home)
+{
+	return home->kind == DATA_HOME_VOLUME && !home->claim_deleting;
+}
+
+char *data_home_warning(const struct snapshot *snapshot)
+{
+	_cleanup_strv_ struct strv claims = STRV_INIT;
+	_cleanup_free_ char *names = NULL;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct data_home home = data_home_of(snapshot, &snapshot->servers[i]);
+
+		if (home.claim_deleting)
+			strv_add(&claims, home.claim);
+	}
+	if (claims.count == 0)
+		return NULL;
+	names = list_names(&claims);
+	return xasprintf("claim%s %s %s being deleted: the data on %s is erased when the pod is deleted",
+	                 claims.count == 1 ? "" : "s", names, claims.count == 1 ? "is" : "are",
+	                 claims.count == 1 ? "it" : "each");
+}

@@ -1,0 +1,33 @@
+/* See include/consul/model/labels.h. */
+#include "consul/model/labels.h"
+
+#include "util/json.h"
+#include "util/str.h"
+
+bool manifest_is_ours(const cJSON *object)
+{
+	const cJSON *labels = json_at(object, "metadata.labels");
+	const cJSON *managed_by = json_get(labels, "app.kubernetes.io/managed-by");
+
+	return cJSON_IsString(managed_by) && str_equal(managed_by->valuestring, MANIFEST_MANAGED_BY);
+}
+
+cJSON *manifest_selector_of(const char *name)
+{
+	return json_object("app.kubernetes.io/name", json_string("consul"), "app.kubernetes.io/instance",
+	                   json_string(name), "app.kubernetes.io/component", json_string("server"), NULL);
+}
+
+cJSON *manifest_labels_of(const char *name)
+{
+	cJSON *labels = manifest_selector_of(name);
+
+	json_set(labels, "app.kubernetes.io/managed-by", json_string(MANIFEST_MANAGED_BY));
+	return labels;
+}
+
+cJSON *manifest_metadata_of(const char *namespace_name, const char *name, const char *suffix)
+{
+	return json_object("name", json_stringf("%s%s", name, suffix), "namespace", json_string(namespace_name),
+	                   "labels", manifest_labels_of(name), NULL);
+}

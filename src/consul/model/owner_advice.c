@@ -1,0 +1,223 @@
+/* See include/consul/model/owner_advice.h. */
+#include "consul/model/owner_advice.h"
+
+#include <inttypes.h>
+
+#include "util/buf.h"
+#include "util/format.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+#define NO_PARTITION "server.updatePartition=0"
+
+static const struct {
+	const char *undoing; /* what sets a change back */
+	const char *pause;
+} habits[] = {
+	[OWNER_HELM] = { "the next `helm upgrade`", NULL },
+	[OWNER_ARGO] = { "its next sync", "spec.syncPolicy.automated.enabled: false" },
+	[OWNER_FLUX_RELEASE] = { "its next upgrade or drift correction", "spec.suspend: true" },
+	[OWNER_FLUX_KUSTOMIZATION] = { "its next reconciliation", "spec.suspend: true" },
+};
+
+/* ------------------------------------------------------------------------------------------ one value */
+
+static bool takes_helm(const struct snapshot *snapshot)
+{
+	return snapshot->owner.kind == OWNER_HELM && !(snapshot->reach && snapshot->reach->is_beyond_helm);
+}
+
+/* Without --version Helm would change to the newest chart, and with it to another Consul. values may be NULL. */
+static char *helm_upgrade(const struct snapshot *snapshot, const char *values)
+{
+	const struct owner *owner = &snapshot->owner;
+	_cleanup_free_ char *release = NULL, *version = NULL, *word = values ? shell_word(values) : NULL;
+
+	if (!takes_helm(snapshot) || !owner->is_chart || !owner->chart_version)
+		return NULL;
+	release = shell_word(owner->release);
+	version = shell_word(owner->chart_version);
+	return where_text(snapshot_where(snapshot),
+	                  "helm upgrade %s hashicorp/consul {helm} --version %s --reuse-values%s%s", release, version,
+	                  word ? " --set " : "", word ? word : "");
+}
+
+char *owner_way_command(const struct snapshot *snapshot, const char *values)
+{
+	return values ? helm_upgrade(snapshot, values) : NULL;
+}
+
+char *owner_way_words(const struct snapshot *snapshot, const char *values, const char *field)
+{
+	const struct owner *owner = &snapshot->owner;
+
+	if (owner->is_chart && values)
+		return xasprintf("set %s in the values of %s", values, owner->title);
+	return xasprintf("set %s in the source of %s", field, owner->title);
+}
+
+char *owner_way(const struct snapshot *snapshot, const char *values, const char *field)
+{
+	char *command = owner_way_command(snapshot, values);
+
+	return command ? command : owner_way_words(snapshot, values, field);
+}
+
+static void add_way(struct strv *lines, const char *label, const struct snapshot *snapshot, const char *values,
+                    const char *field)
+{
+	_cleanup_free_ char *way = owner_way(snapshot, values, field);
+
+	strv_addf(lines, "%s %s", label, way);
+}
+
+void owner_way_pause(const struct owner *owner, struct strv *lines)
+{
+	if (habits[owner->kind].pause)
+		strv_addf(lines, "to pause %s, set %s in it", owner->title, habits[owner->kind].pause);
+}
+
+/* --------------------------------------------------------------------------------------------- size */
+
+/* The number is a part of the pods' checksum: without a partition Kubernetes would restart all servers. */
+char *owner_way_size_values(int64_t replicas, int64_t running)
+{
+	return xasprintf("server.replicas=%" PRId64 ",server.updatePartition=%" PRId64, replicas, running);
+}
+
+char *owner_way_threat(const struct owner *owner, int64_t replicas)
+{
+	int64_t more = replicas - owner->replicas;
+	struct buf text = BUF_TEXT;
+
+	buf_adds(&text, habits[owner->kind].undoing);
+	if (owner->kind == OWNER_HELM && owner->applies)
+		buf_adds(&text, " fails halfway with a conflict, or with --force-conflicts");
+	if (!owner->replicas_known)
+		buf_adds(&text, " sets its own number again, all at once");
+	else if (more > 1)
+		buf_addf(&text, " removes %" PRId64 " servers at once, which can cost the quorum", more);
+	else
+		buf_addf(&text, " goes back to %" PRId64 " server%s", owner->replicas, owner->replicas == 1 ? "" : "s");
+	return buf_detach(&text);
+}
+
+void owner_way_scale(const struct snapshot *snapshot, int64_t replicas, struct strv *lines)
+{
+	const struct owner *owner = &snapshot->owner;
+	_cleanup_free_ char *threat = owner_way_threat(owner, replicas),
+	                    *values = owner_way_size_values(replicas, replicas);
+	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
+
+	if (owner->replicas_known && owner->replicas == replicas)
+		return;
+	if (owner->replicas_known)
+		strv_addf(lines, "%s owns the StatefulSet, and has replicas: %" PRId64 "; %s", owner->title,
+		          owner->replicas, threat);
+	else
+		strv_addf(lines, "%s owns the StatefulSet; %s", owner->title, threat);
+	owner_way_pause(owner, lines);
+	add_way(lines, "to make the new number last, after this command:", snapshot, values, field);
+	if (owner->is_chart)
+		strv_take(lines,
+		          where_text(snapshot_where(snapshot),
+		                     "that changes the pod template; to roll it out: kubectl consul restart {set}"));
+}
+
+/* ------------------------------------------------------------------------------------------ updates */
+
+void owner_way_restart(const struct snapshot *snapshot, struct strv *lines)
+{
+	const struct owner *owner = &snapshot->owner;
+
+	strv_add(lines, "a partition holds an update back: the updateStrategy is OnDelete during this run, and is put "
+	                "back at its end");
+	if (owner->kind == OWNER_NONE)
+		return;
+	strv_addf(lines, "%s owns the StatefulSet; %s must wait until then", owner->title, habits[owner->kind].undoing);
+	owner_way_pause(owner, lines);
+}
+
+void owner_way_after_restart(const struct snapshot *snapshot, struct strv *lines)
+{
+	const struct owner *owner = &snapshot->owner;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		if (snapshot->servers[i].other || !snapshot_has_old_pod(snapshot, &snapshot->servers[i]))
+			continue;
+		strv_add(lines,
+		         "the partition is back, and holds the update as before: correct the update, and keep the "
+		         "partition until restart has rolled it out");
+		return;
+	}
+	if (owner->kind != OWNER_NONE &&
+	    (!owner->spec || json_int_at(owner->spec, "updateStrategy.rollingUpdate.partition", 0) > 0))
+		add_way(lines, "to finish the update:", snapshot, NO_PARTITION, "partition: 0");
+}
+
+void owner_way_upgrade(const struct snapshot *snapshot, const char *image, bool force, struct strv *lines)
+{
+	int64_t replicas = snapshot->set.replicas;
+	_cleanup_free_ char *values = xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, replicas);
+	_cleanup_free_ char *field = xasprintf("the image %s and partition: %" PRId64, image, replicas);
+
+	add_way(lines, "1.", snapshot, values, field);
+	strv_take(lines,
+	          where_text(snapshot_where(snapshot), "2. kubectl consul restart%s {set}", force ? " --force" : ""));
+	add_way(lines, "3.", snapshot, NO_PARTITION, "partition: 0");
+	owner_way_pause(&snapshot->owner, lines);
+}
+
+char *owner_way_back(const struct snapshot *snapshot, const char *image)
+{
+	_cleanup_free_ char *values =
+	    image ? xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, snapshot->set.replicas) : NULL;
+	_cleanup_free_ char *release = takes_helm(snapshot) ? shell_word(snapshot->owner.release) : NULL;
+	char *command = owner_way_command(snapshot, values);
+
+	if (command)
+		return command;
+	if (release)
+		return where_text(snapshot_where(snapshot), "helm rollback %s {helm}", release);
+	return where_text(snapshot_where(snapshot), "kubectl consul explain helm");
+}
+
+/* ------------------------------------------------------------------------------------------ secrets */
+
+static void rotate_gossip_key(const struct snapshot *snapshot, struct strv *lines)
+{
+	struct where where = snapshot_where(snapshot);
+
+	strv_take(lines, where_text(where, "1. make a key: kubectl consul exec {set} -- keygen"));
+	strv_take(lines,
+	          where_text(where, "2. give it to all agents: kubectl consul exec {set} -- keyring -install NEW-KEY"));
+	strv_take(lines, where_text(where, "3. use it: kubectl consul exec {set} -- keyring -use NEW-KEY"));
+	strv_addf(lines, "4. for new pods, put it into the Secret of %s",
+	          snapshot->owner.is_chart ? "the value global.gossipEncryption" : snapshot->owner.title);
+	strv_take(lines,
+	          where_text(where, "5. remove the old one: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
+}
+
+void owner_way_rotate(const struct snapshot *snapshot, enum owner_secret secret, struct strv *lines)
+{
+	_cleanup_free_ char *upgrade = helm_upgrade(snapshot, NULL);
+
+	if (secret == OWNER_GOSSIP_KEY) {
+		rotate_gossip_key(snapshot, lines);
+		return;
+	}
+	if (secret == OWNER_AUTHORITY && snapshot->owner.is_chart) {
+		strv_add(lines,
+		         "the values global.tls.caCert and global.tls.caKey name the Secrets with the CA; all agents "
+		         "must trust both CAs before the first server gets a certificate of the new one");
+		return;
+	}
+	if (snapshot->owner.is_chart)
+		strv_addf(lines,
+		          "1. unless the value server.serverCert names your own Secret, each upgrade of the release "
+		          "makes a new certificate%s%s",
+		          upgrade ? ": " : "", upgrade ? upgrade : "");
+	else
+		strv_addf(lines, "1. replace the certificates in the source of %s", snapshot->owner.title);
+	strv_take(lines, where_text(snapshot_where(snapshot), "2. kubectl consul restart {set}"));
+}

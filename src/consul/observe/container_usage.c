@@ -1,0 +1,165 @@
+/* See include/consul/observe/diagnostics.h: what only a process in the container can tell. */
+#include "consul/observe/diagnostics.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "consul/agent/exec_error.h"
+#include "consul/observe/data_dir.h"
+#include "kube/stream/exec.h"
+#include "tls_files.h"
+#include "util/mem.h"
+
+#define FILE_MARK "\n=file\n"
+/* cgroup v1 has a number near 2^63 for "no limit". */
+#define NO_LIMIT ((uint64_t)1 << 60)
+
+/*
+ * $1: the data directory; then files or directories with certificates. Of those it prints only the certificates: a file
+ * may have a key as well. The kernel can drop the cache of files, so only the rest of the memory counts: anon and shmem
+ * with cgroup v2, total_rss and total_shmem with v1. Builtins only, but for df.
+ */
+static const char script[] =
+    "df -Pk \"$1\" | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }; shift\n"
+    "g=/sys/fs/cgroup; m=memory.max; [ -r $g/$m ] || { g=$g/memory; m=memory.limit_in_bytes; }\n"
+    "if read -r l <$g/$m; then echo \"limit $l\"; while read -r k v; do\n"
+    "case $k in anon|shmem|total_rss|total_shmem) echo \"$k $v\" ;; esac; done <$g/memory.stat; fi 2>/dev/null\n"
+    "for p; do printf '\\n=file\\n'; for f in \"$p\" \"${p:-/nowhere}\"/*; do [ -f \"$f\" ] || continue\n"
+    "c=; while read -r l || [ -n \"$l\" ]; do case $l in -----BEGIN\\ CERT*) c=1 ;; esac\n"
+    "[ -z \"$c\" ] || printf '%s\\n' \"$l\"; case $l in -----END*) c= ;; esac; done <\"$f\"; done; done\n";
+
+/* The number in the line "KEY NUMBER". */
+static bool number_of(const struct strv *lines, const char *key, uint64_t *ret_number)
+{
+	size_t length = strlen(key);
+
+	for (size_t i = 0; i < lines->count; i++)
+		if (str_starts_with(lines->items[i], key) && lines->items[i][length] == ' ')
+			return str_to_uint64(lines->items[i] + length + 1, ret_number) == 0 && *ret_number < NO_LIMIT;
+	return false;
+}
+
+void signals_take_room(const char *text, struct server_signals *signals)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	uint64_t used, available, limit, shared;
+
+	strv_split(&lines, text, '\n');
+	if (number_of(&lines, "used", &used) && number_of(&lines, "available", &available) &&
+	    used + available < NO_LIMIT / 1024)
+		signals->volume = (struct room){ .used = used * 1024, .size = (used + available) * 1024 };
+	if (!number_of(&lines, "limit", &limit) ||
+	    !(number_of(&lines, "anon", &used) || number_of(&lines, "total_rss", &used)))
+		return;
+	if (number_of(&lines, "total_shmem", &shared) || number_of(&lines, "shmem", &shared))
+		used += shared;
+	signals->memory = (struct room){ .used = used, .size = limit };
+}
+
+/* One server. */
+struct inside {
+	struct server *server;
+	struct strv argv;
+	struct tls_pair pairs[TLS_PORTS];
+	size_t pair_count;
+};
+
+static void prepare(struct inside *inside, bool with_files)
+{
+	strv_add(&inside->argv, "sh");
+	strv_add(&inside->argv, "-c");
+	strv_add(&inside->argv, script);
+	strv_add(&inside->argv, "sh");
+	strv_take(&inside->argv, remains_data_dir(inside->server));
+	inside->pair_count = with_files ? tls_files_of(inside->server, inside->pairs) : 0;
+	for (size_t i = 0; i < inside->pair_count; i++) {
+		strv_add(&inside->argv, inside->pairs[i].leaf ? inside->pairs[i].leaf : "");
+		strv_add(&inside->argv, inside->pairs[i].authorities ? inside->pairs[i].authorities : "");
+	}
+}
+
+static void split_output(const char *text, struct strv *ret_parts)
+{
+	for (const char *mark; (mark = strstr(text, FILE_MARK)); text = mark + strlen(FILE_MARK))
+		strv_take(ret_parts, xstrndup(text, (size_t)(mark - text)));
+	strv_add(ret_parts, text);
+}
+
+/* False: a file could not be read. */
+static bool take_pair(const struct server *server, const struct tls_pair *pair, const char *leaf_text,
+                      const char *authorities_text, struct trust *trust)
+{
+	_cleanup_free_ char *leaf = pair->leaf ? xasprintf("%s in %s", pair->leaf, server->name) : NULL;
+	_cleanup_free_ char *authorities =
+	    pair->authorities ? xasprintf("%s in %s", pair->authorities, server->name) : NULL;
+
+	trust_add(trust, pair->uses, leaf && *leaf_text ? leaf_text : NULL, leaf,
+	          authorities && *authorities_text ? authorities_text : NULL, authorities);
+	return (!leaf || *leaf_text) && (!authorities || *authorities_text);
+}
+
+/* True: it gave all files. */
+static bool take(const struct inside *inside, struct kube_exec *exec, struct trust *trust)
+{
+	struct server_signals *signals = &inside->server->signals;
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+	bool has_all;
+
+	if (shell_is_missing(&exec->err))
+		err_set(&signals->room_err, ERR_FAILED, "the container has no shell");
+	else
+		err_move(&signals->room_err, &exec->err);
+	if (err_is_set(&signals->room_err))
+		return false;
+	split_output(buf_text(&exec->output), &parts);
+	signals_take_room(parts.items[0], signals);
+	if (signals->volume.size == 0)
+		err_set(&signals->room_err, ERR_FAILED, "df does not tell the size of the data directory");
+	has_all = inside->pair_count > 0 && parts.count == 1 + 2 * inside->pair_count;
+	for (size_t i = 0; parts.count == 1 + 2 * inside->pair_count && i < inside->pair_count; i++)
+		has_all &=
+		    take_pair(inside->server, &inside->pairs[i], parts.items[1 + 2 * i], parts.items[2 + 2 * i], trust);
+	return has_all;
+}
+
+int signals_look_inside(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
+                        int64_t deadline_ms, struct err *err)
+{
+	struct inside insides[SIGNALS_SERVERS_MAX] = { 0 };
+	struct kube_exec execs[SIGNALS_SERVERS_MAX];
+	struct trust *trust = &snapshot->signals.trust;
+	_cleanup_err_ struct err missing = ERR_INIT;
+	bool has_files = false;
+	size_t count = 0;
+	int status;
+
+	err_move(&missing, &trust->err);
+	for (size_t i = 0; i < snapshot->server_count && i < SIGNALS_SERVERS_MAX; i++) {
+		struct server *server = &snapshot->servers[i];
+
+		if (!signals_can_read(server) || server->view.self_err.kind == ERR_TIMEOUT)
+			continue;
+		if (server->view.self_err.kind == ERR_UNAUTHORIZED) {
+			err_copy(&server->signals.room_err, &server->view.self_err);
+			continue;
+		}
+		if (access->via == ASK_TUNNEL) {
+			err_set(&server->signals.room_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
+			continue;
+		}
+		insides[count].server = server;
+		prepare(&insides[count], err_is_set(&missing) || trust->count == 0 || server->other);
+		execs[count] =
+		    kube_exec_in(&server->pod, server->container, (const char *const *)insides[count].argv.items);
+		count++;
+	}
+	status = count > 0 ? kube_exec_perform(client, execs, count, deadline_ms, err) : 0;
+	for (size_t i = 0; i < count; i++) {
+		has_files |= status == 0 && take(&insides[i], &execs[i], trust);
+		kube_exec_release(&execs[i]);
+		strv_release(&insides[i].argv);
+	}
+	if (!has_files && !err_is_set(&trust->err))
+		err_move(&trust->err, &missing);
+	return status;
+}

@@ -1,0 +1,361 @@
+/* See include/consul/observe/data_dir.h. */
+#include "consul/observe/data_dir.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "consul/agent/exec_error.h"
+#include "kube/stream/exec.h"
+#include "util/buf.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define NODE_ID_LENGTH     36
+/* After a panic, the reason comes before the traces of all goroutines. */
+#define LOG_LINES 400
+
+/* The script's own exit codes. */
+enum { EXIT_NO_DIRECTORY = 66, EXIT_NOT_PERMITTED = 77 };
+
+/*
+ * $1: the data directory. Uses builtins, and du if it exists. To a shell, a raft directory that it may not read has no
+ * files: the script must not report that as a server without data. The write-ahead log allocates 64 MiB before its
+ * first entry: its size says nothing of the data.
+ */
+static const char look_script[] =
+    "cd \"$1\" || exit 66\n"
+    "[ ! -e raft ] || { [ -r raft ] && [ -x raft ]; } || { echo 'Permission denied' >&2; exit 77; }\n"
+    "i=; { IFS= read -r i <node-id; } 2>/dev/null\n"
+    "r=no; [ ! -s raft/raft.db ] || r=yes\n"
+    "for f in raft/snapshots/*/state.bin raft/wal/*; do\n"
+    "case $f in *.tmp/*) ;; *) [ ! -s \"$f\" ] || r=yes ;; esac\n"
+    "done\n"
+    "k=; [ -d raft/wal ] || k=$(du -sk raft 2>/dev/null); k=${k%%[!0-9]*}\n"
+    "w=no; [ ! -w raft ] || w=yes\n"
+    "p=no; [ ! -e raft/peers.json ] || p=yes\n"
+    "printf 'node-id %s\\nraft %s\\nkib %s\\nwritable %s\\npeers %s\\nend\\n' \"$i\" $r \"${k:-0}\" $w $p\n";
+
+void remains_release(struct remains *remains)
+{
+	err_release(&remains->err);
+	free(remains->data_dir);
+	free(remains->node_id);
+	free(remains->last_words);
+	*remains = (struct remains)REMAINS_INIT;
+}
+
+/* --------------------------------------------------------------------------------- the data directory */
+
+/* -------------------------------------------------------------------------------------- decoding */
+
+/* The rest of the next line, which must begin with key; moves *text past it. NULL, with err: it does not. */
+static char *take_value(const char **text, const char *end, const char *key, struct err *err)
+{
+	const char *line = *text, *line_end = memchr(line, '\n', (size_t)(end - line));
+	size_t key_length = strlen(key), length = line_end ? (size_t)(line_end - line) : 0;
+
+	if (!line_end || length < key_length || memcmp(line, key, key_length) != 0) {
+		err_set(err, ERR_PROTOCOL, "the script in the data directory did not print \"%s\"", key);
+		return NULL;
+	}
+	*text = line_end + 1;
+	return xstrndup(line + key_length, length - key_length);
+}
+
+static int take_flag(const char **text, const char *end, const char *key, bool *ret, struct err *err)
+{
+	_cleanup_free_ char *value = take_value(text, end, key, err);
+
+	if (!value)
+		return -1;
+	*ret = str_equal(value, "yes");
+	if (!*ret && !str_equal(value, "no"))
+		return err_set(err, ERR_PROTOCOL,
+		               "the script in the data directory printed neither yes nor no for \"%s\"", key);
+	return 0;
+}
+
+/* Lower case, as in Consul; NULL: Consul would not accept it. */
+static char *node_id_of(const char *text)
+{
+	char *id;
+
+	if (strlen(text) != NODE_ID_LENGTH)
+		return NULL;
+	id = xstrdup(text);
+	for (size_t i = 0; i < NODE_ID_LENGTH; i++) {
+		bool is_dash = i == 8 || i == 13 || i == 18 || i == 23;
+
+		if (is_dash ? id[i] != '-' : !isxdigit((unsigned char)id[i])) {
+			free(id);
+			return NULL;
+		}
+		id[i] = (char)tolower((unsigned char)id[i]);
+	}
+	return id;
+}
+
+int remains_decode(const char *text, size_t length, struct remains *ret_remains, struct err *err)
+{
+	_cleanup_free_ char *id = NULL, *kib = NULL, *rest = NULL;
+	const char *end = text + length;
+	bool has_raft, writable, peers_waiting;
+	uint64_t number;
+
+	if (!(id = take_value(&text, end, "node-id ", err)) || take_flag(&text, end, "raft ", &has_raft, err) < 0 ||
+	    !(kib = take_value(&text, end, "kib ", err)) || take_flag(&text, end, "writable ", &writable, err) < 0 ||
+	    take_flag(&text, end, "peers ", &peers_waiting, err) < 0 || !(rest = take_value(&text, end, "end", err)))
+		return -1;
+	if (str_to_uint64(kib, &number) < 0 || number > UINT64_MAX / 1024 || *rest || text != end)
+		return err_set(err, ERR_PROTOCOL, "the script in the data directory printed more than it should");
+	replace_string(&ret_remains->node_id, node_id_of(id));
+	ret_remains->has_raft = has_raft;
+	ret_remains->raft_bytes = number * 1024;
+	ret_remains->writable = writable;
+	ret_remains->peers_waiting = peers_waiting;
+	ret_remains->known = true;
+	return 0;
+}
+
+/* ----------------------------------------------------------------------------------------- asking the servers */
+
+struct inspecting;
+
+/* One server. */
+struct inspection {
+	struct inspecting *all;
+	const struct server *server;
+	struct remains *remains;
+	const char *argv[6];
+	struct kube_exec exec;
+	char *path; /* of the log that is being read */
+	struct kube_call log;
+	bool previous; /* the log of the previous container, not of the present one */
+	bool is_second;
+};
+
+struct inspecting {
+	struct kube_client *client;
+	int64_t deadline_ms;
+	size_t left; /* execs and calls that are not done */
+};
+
+static bool runs(const struct server *server)
+{
+	return server->container->running;
+}
+
+/* "CrashLoopBackOff" */
+static const char *state_of(const struct kube_container *container)
+{
+	if (container->waiting_reason)
+		return container->waiting_reason;
+	return container->terminated_reason ? container->terminated_reason : "state not known";
+}
+
+static int take_exit(const struct inspection *inspection, struct err *err)
+{
+	const char *pod = inspection->server->name, *data_dir = inspection->remains->data_dir;
+	_cleanup_free_ char *words =
+	    shell_last_words(buf_text(&inspection->exec.error_output), inspection->exec.error_output.len);
+
+	switch (inspection->exec.exit_code) {
+	case EXIT_NO_DIRECTORY:
+		return err_set(err, ERR_NOT_FOUND, "pod %s: the data directory %s cannot be read: %s", pod, data_dir,
+		               words);
+	case EXIT_NOT_PERMITTED:
+		return err_set(err, ERR_FORBIDDEN, "pod %s: %s/raft cannot be read: %s", pod, data_dir, words);
+	default:
+		return err_set(err, ERR_FAILED, "pod %s: reading %s exits with %d: %s", pod, data_dir,
+		               inspection->exec.exit_code, words);
+	}
+}
+
+static void on_exec_done(void *context, struct kube_exec *exec)
+{
+	struct inspection *inspection = context;
+	struct err *err = &inspection->remains->err;
+
+	inspection->all->left--;
+	if (err_is_set(&exec->err))
+		shell_fail(inspection->all->client, inspection->server, "reading its data directory", &exec->err, err);
+	else if (exec->exit_code != 0)
+		take_exit(inspection, err);
+	else if (remains_decode(buf_text(&exec->output), exec->output.len, inspection->remains, err) < 0)
+		err_wrap(err, "pod %s", inspection->server->name);
+}
+
+static void start_exec(struct inspection *inspection)
+{
+	const struct server *server = inspection->server;
+	const char *const argv[] = { "sh", "-c", look_script, "sh", inspection->remains->data_dir, NULL };
+
+	memcpy(inspection->argv, argv, sizeof(argv));
+	inspection->exec.namespace_name = server->pod.namespace_name;
+	inspection->exec.pod = server->pod.name;
+	inspection->exec.container = server->container->name;
+	inspection->exec.argv = inspection->argv;
+	inspection->all->left++;
+	kube_exec_start(inspection->all->client, &inspection->exec, inspection->all->deadline_ms, on_exec_done,
+	                inspection);
+}
+
+/* --------------------------------------------------------------------------------------------- logs */
+
+static char *log_path(const struct inspection *inspection)
+{
+	const struct server *server = inspection->server;
+	_cleanup_free_ char *pod = kube_path("/api/v1", server->pod.namespace_name, "pods", server->pod.name);
+	struct buf path = BUF_TEXT;
+
+	buf_addf(&path, "%s/log?container=", pod);
+	buf_add_url(&path, server->container->name);
+	buf_addf(&path, "&tailLines=%d%s", LOG_LINES, inspection->previous ? "&previous=true" : "");
+	return buf_detach(&path);
+}
+
+static void start_log(struct inspection *inspection);
+
+/* If the server runs but does not answer, only known troubles count: REMAINS_TOO_OLD is in the log for a minute. */
+static void take_log(struct inspection *inspection, const char *text)
+{
+	struct remains *remains = inspection->remains;
+
+	remains_read_log(text, strlen(text), remains);
+	if (!runs(inspection->server) || remains->trouble != REMAINS_OTHER)
+		return;
+	remains->trouble = REMAINS_FINE;
+	replace_string(&remains->last_words, NULL);
+}
+
+static void on_log_done(void *context, struct kube_call *call)
+{
+	struct inspection *inspection = context;
+	const struct server *server = inspection->server;
+
+	inspection->all->left--;
+	if (!err_is_set(&call->err)) {
+		take_log(inspection, cJSON_IsString(call->json) ? call->json->valuestring : "");
+		return;
+	}
+	if (!runs(server) && !inspection->is_second && call->err.kind != ERR_FORBIDDEN) {
+		inspection->is_second = true;
+		inspection->previous = !inspection->previous;
+		start_log(inspection);
+		return;
+	}
+	/* No error so far: only the log was wanted. */
+	if (runs(server) || !err_is_set(&inspection->remains->err))
+		return;
+	err_hint(&inspection->remains->err, "its log cannot be read either: %s%s", call->err.message,
+	         call->err.kind == ERR_FORBIDDEN ? " (a Role must allow \"get\" on \"pods/log\")" : "");
+}
+
+static void start_log(struct inspection *inspection)
+{
+	kube_call_release(&inspection->log);
+	replace_string(&inspection->path, log_path(inspection));
+	inspection->log = (struct kube_call){ .method = KUBE_GET, .path = inspection->path, .wants_text = true };
+	inspection->all->left++;
+	kube_client_start(inspection->all->client, &inspection->log, inspection->all->deadline_ms, on_log_done,
+	                  inspection);
+}
+
+/* -------------------------------------------------------------------------------------------- all */
+
+/* A container that has just ended has a log. One that waits for its next start has only the log of the previous run. */
+static void start(struct inspection *inspection)
+{
+	const struct server *server = inspection->server;
+	struct remains *remains = inspection->remains;
+
+	remains->data_dir = remains_data_dir(server);
+	if (!server->has_pod) {
+		err_set(&remains->err, ERR_NOT_FOUND, "there is no pod %s", server->name);
+		return;
+	}
+	if (!server->container) {
+		err_set(&remains->err, ERR_NOT_FOUND, "pod %s: it is not known which of its containers runs Consul",
+		        server->name);
+		return;
+	}
+	if (runs(server)) {
+		start_exec(inspection);
+		if (!view_answered(&server->view))
+			start_log(inspection);
+		return;
+	}
+	err_set(&remains->err, ERR_UNAVAILABLE, "pod %s: its container %s does not run (%s): its data cannot be read",
+	        server->name, server->container->name, state_of(server->container));
+	inspection->previous = !server->container->terminated_reason;
+	if (server->container->was_terminated || server->container->terminated_reason)
+		start_log(inspection);
+}
+
+/* The container ended; or it runs again but is not ready, and may end for the same reason. A lost node gives no logs.
+ */
+static bool has_ended(const struct server *server)
+{
+	const struct kube_container *container = server->container;
+
+	return server->has_pod && !server->pod.node_lost && container && !(container->running && server->pod.ready) &&
+	       (container->was_terminated || container->terminated_reason);
+}
+
+static void start_end(struct inspection *inspection)
+{
+	if (!has_ended(inspection->server))
+		return;
+	inspection->previous = !inspection->server->container->terminated_reason;
+	start_log(inspection);
+}
+
+static int inspect(struct kube_client *client, const struct snapshot *snapshot, bool ended_only,
+                   struct remains *ret_remains, int64_t deadline_ms, struct err *err)
+{
+	struct inspecting all = { .client = client, .deadline_ms = deadline_ms };
+	_cleanup_free_ struct inspection *inspections = xcalloc(snapshot->server_count + 1, sizeof(*inspections));
+	int status;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		inspections[i] =
+		    (struct inspection){ .all = &all, .server = &snapshot->servers[i], .remains = &ret_remains[i] };
+		inspections[i].exec = (struct kube_exec)KUBE_EXEC_INIT;
+		if (ended_only)
+			start_end(&inspections[i]);
+		else
+			start(&inspections[i]);
+	}
+	/* Each ends at its own deadline, so the loop needs none. */
+	status = loop_run_all(kube_client_loop(client), &all.left, err);
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		kube_client_cancel(client, &inspections[i].log);
+		kube_call_release(&inspections[i].log);
+		kube_exec_release(&inspections[i].exec);
+		free(inspections[i].path);
+	}
+	return status;
+}
+
+int remains_look(struct kube_client *client, const struct snapshot *snapshot, struct remains *ret_remains,
+                 int64_t deadline_ms, struct err *err)
+{
+	return inspect(client, snapshot, false, ret_remains, deadline_ms, err);
+}
+
+int remains_read_ends(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ struct remains *remains = xcalloc(snapshot->server_count + 1, sizeof(*remains));
+	int status = inspect(client, snapshot, true, remains, deadline_ms, err);
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct server *server = &snapshot->servers[i];
+
+		server->trouble = remains[i].trouble;
+		replace_string(&server->last_words, TAKE(remains[i].last_words));
+		remains_release(&remains[i]);
+	}
+	return status;
+}

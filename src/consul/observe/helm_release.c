@@ -1,0 +1,129 @@
+/* See include/consul/observe/helm_release.h. */
+#include "consul/observe/helm_release.h"
+
+#include <string.h>
+
+#define ZLIB_CONST
+#include <zlib.h>
+
+#include "util/base64.h"
+#include "util/buf.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/yaml.h"
+
+/* A Secret has a megabyte at most; the release of HashiCorp's chart unpacks to a few. */
+#define PACKED_MAX  ((size_t)2 * 1024 * 1024)
+#define RELEASE_MAX ((size_t)32 * 1024 * 1024)
+#define GZIP_WINDOW (16 + MAX_WBITS)
+#define CHUNK_BYTES 16384
+#define SEPARATOR   "\n---\n"
+
+static int gunzip(const struct buf *packed, struct buf *out, struct err *err)
+{
+	z_stream stream = { .next_in = (const Bytef *)packed->data, .avail_in = (uInt)packed->len };
+	unsigned char chunk[CHUNK_BYTES];
+	int status = inflateInit2(&stream, GZIP_WINDOW);
+
+	while (status == Z_OK) {
+		stream.next_out = chunk;
+		stream.avail_out = sizeof(chunk);
+		status = inflate(&stream, Z_NO_FLUSH);
+		if (buf_add(out, chunk, sizeof(chunk) - stream.avail_out) < 0)
+			status = Z_MEM_ERROR;
+	}
+	inflateEnd(&stream);
+	mem_wipe(chunk, sizeof(chunk));
+	return status == Z_STREAM_END ? 0 : err_set(err, ERR_INVALID, "the release is damaged, or too large");
+}
+
+static int unpack(const cJSON *secret, cJSON **ret_release, struct err *err)
+{
+	_cleanup_buf_ struct buf value = { .max = PACKED_MAX, .secret = true };
+	_cleanup_buf_ struct buf packed = { .max = PACKED_MAX, .secret = true };
+	_cleanup_buf_ struct buf text = { .max = RELEASE_MAX, .secret = true };
+	const char *data = json_string_at(secret, "data.release");
+
+	if (base64_decode(data ? data : "", &value, err) < 0 || base64_decode(buf_text(&value), &packed, err) < 0 ||
+	    gunzip(&packed, &text, err) < 0)
+		return -1;
+	return json_parse(buf_text(&text), text.len, ret_release, err);
+}
+
+/* NULL: the document is another object. */
+static cJSON *spec_in(const char *document, size_t length, const char *set_name)
+{
+	_cleanup_secret_ char *text = xstrndup(document, length);
+	_cleanup_json_secret_ cJSON *object = NULL;
+	_cleanup_err_ struct err invalid = ERR_INIT;
+
+	/* Most of the manifest is CustomResourceDefinitions, which need not be parsed. */
+	if (!strstr(text, "StatefulSet") || yaml_parse_first(text, length, &object, &invalid) < 0 ||
+	    !str_equal(json_string_at(object, "kind"), "StatefulSet") ||
+	    !str_equal(json_string_at(object, "metadata.name"), set_name))
+		return NULL;
+	return json_object("replicas", cJSON_Duplicate(json_at(object, "spec.replicas"), true), "updateStrategy",
+	                   cJSON_Duplicate(json_at(object, "spec.updateStrategy"), true), NULL);
+}
+
+int helm_release_decode(const cJSON *secret, const char *set_name, struct owner *owner, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *release = NULL;
+
+	if (unpack(secret, &release, err) < 0)
+		return -1;
+	for (const char *at = json_string_at(release, "manifest"); at && !owner->spec;) {
+		const char *end = strstr(at, SEPARATOR);
+
+		owner->spec = spec_in(at, end ? (size_t)(end - at) : strlen(at), set_name);
+		at = end ? end + strlen(SEPARATOR) : NULL;
+	}
+	if (!owner->spec)
+		return err_set(err, ERR_NOT_FOUND, "the release has no StatefulSet \"%s\"", set_name);
+	/* Helm 4 keeps to the method of the last revision, which Helm 3 may have made. */
+	if (owner->kind == OWNER_HELM)
+		owner->applies = str_equal(json_string_at(release, "apply_method"), "ssa");
+	/* As a part of another chart it has other names for its values. */
+	if (str_equal(json_string_at(release, "chart.metadata.name"), "consul"))
+		replace_string(&owner->chart_version, xstrdup_null(json_string_at(release, "chart.metadata.version")));
+	if (json_int_at(owner->spec, "replicas", -1) >= 0) {
+		owner->replicas_known = true;
+		owner->replicas = json_int_at(owner->spec, "replicas", 0);
+	}
+	return 0;
+}
+
+/* After an upgrade that was interrupted, several revisions have the status "deployed". */
+static const cJSON *newest_of(const cJSON *list)
+{
+	const cJSON *item, *newest = NULL;
+
+	cJSON_ArrayForEach (item, json_get(list, "items")) {
+		const char *name = json_string_at(item, "metadata.name");
+
+		if (name && (!newest || str_compare_natural(name, json_string_at(newest, "metadata.name")) > 0))
+			newest = item;
+	}
+	return newest;
+}
+
+int helm_release_read(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+{
+	struct owner *owner = &snapshot->owner;
+	_cleanup_buf_ struct buf query = BUF_TEXT;
+	_cleanup_json_secret_ cJSON *list = NULL;
+	_cleanup_err_ struct err unusable = ERR_INIT;
+	_cleanup_free_ char *path = NULL;
+
+	if (!owner->release || !owner->release_namespace || owner->spec)
+		return 0;
+	buf_adds(&query, "secrets?labelSelector=owner=helm,status=deployed,name=");
+	buf_add_url(&query, owner->release);
+	path = kube_path("/api/v1", owner->release_namespace, buf_text(&query), NULL);
+	if (kube_get_optional(client, path, deadline_ms, &list, err) < 0)
+		return -1;
+	if (helm_release_decode(newest_of(list), snapshot->set.name, owner, &unusable) < 0)
+		err_release(&unusable);
+	return 0;
+}

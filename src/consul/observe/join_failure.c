@@ -1,0 +1,144 @@
+/* See include/consul/observe/join_failure.h. */
+#include "consul/observe/join_failure.h"
+
+#include <string.h>
+
+#include "consul/agent/gossip_keys.h"
+#include "consul/agent/http.h"
+#include "util/buf.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define RING_PATH "/v1/operator/keyring?local-only=true"
+
+/* publishNotReadyAddresses replaced this annotation in Kubernetes 1.11; some manifests have both. */
+#define TOLERATE_ANNOTATION "service.alpha.kubernetes.io/tolerate-unready-endpoints"
+
+static bool knows_leader(const struct server *server)
+{
+	return server->view.self_known && server->view.self.leader_address;
+}
+
+/* ---------------------------------------------------------------------------------------- the Service */
+
+/* A server runs but is not ready, and none knows a leader. */
+static bool may_miss_names(const struct snapshot *snapshot)
+{
+	bool is_unready = false;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct server *server = &snapshot->servers[i];
+
+		if (knows_leader(server))
+			return false;
+		is_unready |= server->container && server->container->running && !server->pod.ready;
+	}
+	return is_unready && !str_is_empty(snapshot->set.service_name);
+}
+
+static bool hides_unready(const cJSON *service)
+{
+	const cJSON *annotations = json_at(service, "metadata.annotations");
+
+	return cJSON_IsObject(json_get(service, "spec")) &&
+	       !json_bool_at(service, "spec.publishNotReadyAddresses", false) &&
+	       !str_equal(cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(annotations, TOLERATE_ANNOTATION)),
+	                  "true");
+}
+
+static int look_at_service(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ char *path =
+	    kube_path("/api/v1", snapshot->namespace_name, "services", snapshot->set.service_name);
+	_cleanup_json_ cJSON *service = NULL;
+
+	if (kube_get_optional(client, path, deadline_ms, &service, err) < 0)
+		return -1;
+	snapshot->hides_unready = hides_unready(service);
+	return 0;
+}
+
+/* --------------------------------------------------------------------------------------- gossip keys */
+
+static bool sees(const struct server *viewer, const struct server *other)
+{
+	const struct member *member = other->pod.ip ? view_member_by_address(&viewer->view, other->pod.ip) : NULL;
+
+	return member && member->status == MEMBER_ALIVE;
+}
+
+/* The server that the others should have joined: one that knows a leader, else the first that reports its members. */
+static const struct server *find_cluster(const struct snapshot *snapshot)
+{
+	const struct server *found = NULL;
+
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct server *server = &snapshot->servers[i];
+
+		if (!server->view.members_known)
+			continue;
+		if (knows_leader(server))
+			return server;
+		found = found ? found : server;
+	}
+	return found;
+}
+
+/* The ring has no entries if it cannot be read. */
+static int read_ring(struct kube_client *client, const struct access *access, const struct server *server,
+                     int64_t deadline_ms, struct keyring *ret_ring, struct err *err)
+{
+	struct agent_call call = AGENT_CALL();
+	_cleanup_err_ struct err failure = ERR_INIT;
+	int status;
+
+	call.method = KUBE_GET;
+	call.path = RING_PATH;
+	status = agent_call(client, server, access, &call, deadline_ms, &failure);
+	if (status == 0 && call.http_status == 200)
+		status = keyring_decode(buf_text(&call.answer), call.answer.len, ret_ring, &failure);
+	agent_call_release(&call);
+	return status < 0 && failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+}
+
+static bool share_no_key(const struct keyring *a, const struct keyring *b)
+{
+	for (size_t i = 0; i < a->entry_count; i++)
+		for (size_t k = 0; k < b->entry_count; k++)
+			if (str_equal(a->entries[i].key, b->entries[k].key))
+				return false;
+	return a->entry_count > 0 && b->entry_count > 0;
+}
+
+static int look_at_keys(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
+                        int64_t deadline_ms, struct err *err)
+{
+	const struct server *cluster = find_cluster(snapshot);
+	struct keyring ring = KEYRING_INIT;
+	int status = 0;
+
+	for (size_t i = 0; cluster && i < snapshot->server_count && status == 0; i++) {
+		struct server *server = &snapshot->servers[i];
+		struct keyring own = KEYRING_INIT;
+
+		if (server == cluster || !server->view.members_known || sees(cluster, server) || sees(server, cluster))
+			continue;
+		if (ring.entry_count == 0)
+			status = read_ring(client, access, cluster, deadline_ms, &ring, err);
+		if (status == 0 && ring.entry_count > 0)
+			status = read_ring(client, access, server, deadline_ms, &own, err);
+		server->other_key = share_no_key(&ring, &own);
+		keyring_release(&own);
+	}
+	keyring_release(&ring);
+	return status;
+}
+
+int apart_look(struct kube_client *client, const struct access *access, struct snapshot *snapshot, int64_t deadline_ms,
+               struct err *err)
+{
+	if (may_miss_names(snapshot) && look_at_service(client, snapshot, deadline_ms, err) < 0)
+		return -1;
+	return look_at_keys(client, access, snapshot, deadline_ms, err);
+}

@@ -1,0 +1,296 @@
+/* See include/consul/observe/not_ready_reason.h. */
+#include "consul/observe/not_ready_reason.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* Longer reasons are cut. */
+#define REASON_SHOWN ((size_t)300)
+/* Most events that are read at once. */
+#define EVENTS_READ "500"
+/* Older events have another cause. */
+#define EVENT_AGE_MAX_S 600
+
+enum waiting_kind waiting_kind_of(const char *reason)
+{
+	static const struct {
+		const char *reason;
+		enum waiting_kind kind;
+	} kinds[] = {
+		{ "ContainerCreating", WAITING_STARTING },
+		{ "PodInitializing", WAITING_STARTING },
+		{ "ErrImagePull", WAITING_PULL },
+		{ "ImagePullBackOff", WAITING_PULL },
+		{ "RegistryUnavailable", WAITING_PULL },
+		{ "InvalidImageName", WAITING_IMAGE },
+		{ "ErrImageNeverPull", WAITING_IMAGE },
+		{ "ImageInspectError", WAITING_IMAGE },
+		{ "CreateContainerConfigError", WAITING_CONFIG },
+		{ "CreateContainerError", WAITING_CONFIG },
+		{ "RunContainerError", WAITING_RUN },
+		{ "CrashLoopBackOff", WAITING_CRASHED },
+	};
+
+	for (size_t i = 0; reason && i < ARRAY_SIZE(kinds); i++)
+		if (str_equal(reason, kinds[i].reason))
+			return kinds[i].kind;
+	return reason ? WAITING_OTHER : WAITING_STARTING;
+}
+
+/* Long messages have the cause at the end: after the last colon but one. */
+const char *waiting_cause(const char *message)
+{
+	const char *last = message, *before = message;
+
+	for (const char *at = message; (at = strstr(at, ": ")); at += 2) {
+		before = last;
+		last = at + 2;
+	}
+	return before;
+}
+
+/* On one line, escaped. */
+static char *one_line(const char *text)
+{
+	_cleanup_free_ char *line = str_one_line(text, strlen(text));
+
+	return str_visible(line, REASON_SHOWN);
+}
+
+static char *with_message(const char *reason, const char *message)
+{
+	_cleanup_free_ char *text = str_is_empty(message) ? xstrdup(reason) : xasprintf("%s: %s", reason, message);
+
+	return one_line(text);
+}
+
+/* ----------------------------------------------------------------------------------- from the snapshot */
+
+/* While the node tries to pull an image, the reason changes, and has a message only sometimes: the events have the
+ * cause. */
+static void explain_container(const struct kube_container *container, struct waiting *waiting)
+{
+	const char *reason = container->waiting_reason;
+	enum waiting_kind kind = waiting_kind_of(reason);
+
+	if (!reason && container->terminated_reason) {
+		waiting->reason = with_message("its container ended", container->terminated_reason);
+	} else if (!reason || kind == WAITING_STARTING) {
+		waiting->reason = xstrdup("starting");
+		waiting->look_at_events = true;
+	} else if (kind == WAITING_PULL) {
+		waiting->reason = with_message("cannot pull image", container->image);
+		waiting->look_at_events = true;
+		waiting->broken = true;
+	} else {
+		waiting->reason = with_message(reason, container->waiting_message);
+		waiting->broken = kind != WAITING_OTHER;
+	}
+}
+
+/* Consul's container waits for an init container or a sidecar that does not start. False: it does not. */
+static bool explain_blocker(const struct kube_pod *pod, struct waiting *waiting)
+{
+	const struct kube_container *blocker = kube_pod_blocker(pod);
+
+	if (!blocker || !blocker->waiting_reason || str_equal(blocker->waiting_reason, "PodInitializing"))
+		return false;
+	explain_container(blocker, waiting);
+	replace_string(&waiting->reason, xasprintf("%s: %s", blocker->name, waiting->reason));
+	return true;
+}
+
+static void explain_pod(const struct kube_pod *pod, const struct kube_container *container, struct waiting *waiting)
+{
+	if (pod->deleting) {
+		waiting->reason =
+		    xstrdup(container && !container->running ? "stopped, waiting for Kubernetes to remove the pod"
+		                                             : "stopping");
+	} else if (pod->unscheduled_message) {
+		waiting->reason = with_message("not scheduled", pod->unscheduled_message);
+		waiting->look_at_events = true;
+	} else if (pod->status_reason) {
+		waiting->reason = with_message("its pod has ended", pod->status_reason);
+	} else if (explain_blocker(pod, waiting)) {
+		return;
+	} else if (container) {
+		explain_container(container, waiting);
+	} else {
+		waiting->reason = xstrdup("starting");
+		waiting->look_at_events = true;
+	}
+}
+
+static const char *consul_reason(const struct view *view, bool peer, bool voter)
+{
+	if (voter)
+		return "a voter, not ready yet";
+	if (peer)
+		return "joined, not a voter yet";
+	if (!view_answered(view))
+		return "running, does not answer yet";
+	return "running, not in raft yet";
+}
+
+/* Consul's own reason, if its log was read (consul/observe/data_dir.h): Kubernetes only says that the container ended.
+ */
+static void add_last_words(const struct server *server, struct waiting *waiting)
+{
+	const struct kube_container *container = server->container;
+	const char *state = container ? container->waiting_reason : NULL;
+
+	if (!server->last_words || !container || (state && waiting_kind_of(state) != WAITING_CRASHED))
+		return;
+	replace_string(&waiting->reason,
+	               xasprintf("%s: %s", state ? state : "its container ended", server->last_words));
+}
+
+static bool is_running(const struct server *server)
+{
+	return server->has_pod && server->container && server->container->running && !server->pod.deleting;
+}
+
+void waiting_explain(const struct server *server, bool peer, bool voter, struct waiting *ret_waiting)
+{
+	if (!server->has_pod) {
+		ret_waiting->reason = xstrdup("its pod does not exist yet");
+		ret_waiting->look_at_events = true;
+	} else if (is_running(server)) {
+		ret_waiting->reason = xstrdup(consul_reason(&server->view, peer, voter));
+		ret_waiting->look_at_events = !server->pod.ready;
+	} else {
+		explain_pod(&server->pod, server->container, ret_waiting);
+		add_last_words(server, ret_waiting);
+	}
+}
+
+void waiting_release(struct waiting *waiting)
+{
+	free(waiting->reason);
+	*waiting = (struct waiting)WAITING_INIT;
+}
+
+/* --------------------------------------------------------------------------------------- from events */
+
+/* RFC 3339 times sort as text. */
+static const char *event_time(const cJSON *event)
+{
+	const char *last = json_string_at(event, "lastTimestamp");
+
+	if (!last)
+		last = json_string_at(event, "eventTime");
+	return last ? last : "";
+}
+
+static bool is_recent(const cJSON *event, int64_t now_s)
+{
+	int64_t when_s;
+
+	return clock_parse_rfc3339(event_time(event), &when_s) == 0 && now_s - when_s <= EVENT_AGE_MAX_S;
+}
+
+/* Events that repeat what the pod's status says, which is newer. */
+static const char *const told_by_status[] = { "Unhealthy", "Failed", "BackOff", "FailedScheduling", NULL };
+
+static bool tells_of_pull(const char *reason, const char *message)
+{
+	(void)reason;
+	return str_starts_with(message, "Failed to pull image");
+}
+
+static bool tells_more(const char *reason, const char *message)
+{
+	(void)message;
+	return !str_is_one_of(reason, told_by_status);
+}
+
+/* Containerd and CRI-O pass on these words of the container runtime. */
+#define EXEC_FAILED "exec failed: "
+
+/* A probe whose program is not in the image, such as a shell: the pod never becomes ready. Other files can be missing
+ * for a moment, such as those of a cgroup.
+ */
+static bool tells_of_probe(const char *reason, const char *message)
+{
+	return str_equal(reason, "Unhealthy") && strstr(message, EXEC_FAILED) &&
+	       (strstr(message, "executable file") || strstr(message, ": stat "));
+}
+
+typedef bool tells(const char *reason, const char *message);
+
+/* The newest event about the object with this uid that fits. */
+static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fits, int64_t now_s)
+{
+	const cJSON *event, *newest = NULL;
+
+	cJSON_ArrayForEach (event, items) {
+		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
+
+		if (!uid || !reason || !message || !str_equal(json_string_at(event, "involvedObject.uid"), uid))
+			continue;
+		if (fits(reason, message) && is_recent(event, now_s) &&
+		    (!newest || strcmp(event_time(event), event_time(newest)) > 0))
+			newest = event;
+	}
+	return newest;
+}
+
+/* "executable file `/bin/sh` not found in $PATH: …" */
+static char *probe_cause(const char *message)
+{
+	const char *cause = message;
+
+	for (const char *at = message; (at = strstr(at, EXEC_FAILED));)
+		cause = at += strlen(EXEC_FAILED);
+	return with_message("its probe cannot run", cause);
+}
+
+void waiting_add_event(const cJSON *events, const struct snapshot *snapshot, const struct server *server,
+                       struct waiting *waiting)
+{
+	bool running = is_running(server);
+	const cJSON *event =
+	    newest_event(json_get(events, "items"), server->has_pod ? server->pod.uid : snapshot->set.uid,
+	                 running           ? tells_of_probe
+	                 : waiting->broken ? tells_of_pull
+	                                   : tells_more,
+	                 snapshot->taken_at);
+	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
+	_cleanup_free_ char *shown = NULL;
+
+	if (!waiting->look_at_events || !reason || !message)
+		return;
+	if (running)
+		shown = probe_cause(message);
+	else
+		shown = waiting->broken ? one_line(waiting_cause(message)) : with_message(reason, message);
+	replace_string(&waiting->reason, xasprintf("%s: %s", waiting->reason, shown));
+	waiting->broken |= running || (!server->has_pod && str_equal(reason, "FailedCreate"));
+}
+
+int waiting_read_events(struct kube_client *client, const struct snapshot *snapshot, int64_t deadline_ms,
+                        cJSON **ret_events, struct err *err)
+{
+	_cleanup_free_ char *path = kube_path("/api/v1", snapshot->namespace_name,
+	                                      "events?fieldSelector=type%3DWarning&limit=" EVENTS_READ, NULL);
+
+	return kube_get_optional(client, path, deadline_ms, ret_events, err);
+}
+
+int waiting_explain_by_events(struct kube_client *client, const struct snapshot *snapshot, const struct server *server,
+                              int64_t deadline_ms, struct waiting *waiting, struct err *err)
+{
+	_cleanup_json_ cJSON *events = NULL;
+
+	if (!waiting->look_at_events)
+		return 0;
+	if (waiting_read_events(client, snapshot, deadline_ms, &events, err) < 0)
+		return -1;
+	waiting_add_event(events, snapshot, server, waiting);
+	return 0;
+}

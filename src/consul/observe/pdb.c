@@ -1,0 +1,137 @@
+/* See src/consul/observe/pdb.h. */
+#include "pdb.h"
+
+#include <stdlib.h>
+
+#include "kube/objects/selector.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* One budget, and the pods that it selects. */
+struct candidate {
+	struct kube_budget budget;
+	size_t servers;
+	size_t others;
+	bool crowds; /* selects a pod that another budget selects as well */
+};
+
+struct candidates {
+	struct candidate *items;
+	size_t count;
+};
+
+static void candidates_release(struct candidates *candidates)
+{
+	for (size_t i = 0; i < candidates->count; i++)
+		kube_budget_release(&candidates->items[i].budget);
+	free(candidates->items);
+}
+
+static int decode(const struct budget_input *input, struct candidates *candidates, struct err *err)
+{
+	const cJSON *items, *item;
+
+	if (kube_list_items(input->budgets, &items, err) < 0)
+		return -1;
+	candidates->items = xcalloc((size_t)cJSON_GetArraySize(items) + 1, sizeof(*candidates->items));
+	cJSON_ArrayForEach (item, items) {
+		struct kube_budget *budget = &candidates->items[candidates->count++].budget;
+
+		*budget = (struct kube_budget)KUBE_BUDGET_INIT;
+		if (kube_budget_decode(item, budget, err) < 0)
+			return -1;
+		if (input->old_policy && budget->selector && !budget->selector->child) {
+			cJSON_Delete(budget->selector);
+			budget->selector = NULL;
+		}
+	}
+	return 0;
+}
+
+/* Counts one pod; name NULL: the pod template. */
+static void count_pod(struct candidates *candidates, const char *name, bool is_server, const cJSON *labels,
+                      struct budget_state *state)
+{
+	struct candidate *first = NULL;
+	bool is_crowded = false;
+
+	for (size_t i = 0; i < candidates->count; i++) {
+		struct candidate *candidate = &candidates->items[i];
+
+		if (!kube_selector_matches(candidate->budget.selector, labels))
+			continue;
+		candidate->servers += is_server;
+		candidate->others += !is_server;
+		if (is_server && first)
+			is_crowded = first->crowds = candidate->crowds = true;
+		first = first ? first : candidate;
+	}
+	if (is_crowded && name)
+		strv_add(&state->crowded, name);
+}
+
+static void count_pods(const struct budget_input *input, const struct snapshot *snapshot, struct candidates *candidates,
+                       struct budget_state *state)
+{
+	const cJSON *pod;
+	bool any_server = false;
+
+	cJSON_ArrayForEach (pod, json_get(input->pods, "items")) {
+		const char *name = json_string_at(pod, "metadata.name");
+		const struct server *server = name ? snapshot_server_by_name(snapshot, name) : NULL;
+		bool is_server = server && server->has_pod;
+
+		any_server |= is_server;
+		count_pod(candidates, name, is_server, json_at(pod, "metadata.labels"), state);
+	}
+	if (!any_server)
+		count_pod(candidates, NULL, true, input->template_labels, state);
+}
+
+/* The servers' budget is the one that selects most of them, and then the fewest other pods. */
+static bool is_better(const struct candidate *a, const struct candidate *b, const char *set_name)
+{
+	if (a->servers != b->servers)
+		return a->servers > b->servers;
+	if (a->others != b->others)
+		return a->others < b->others;
+	return str_equal(a->budget.name, set_name) && !str_equal(b->budget.name, set_name);
+}
+
+static void choose(struct candidates *candidates, const char *set_name, struct budget_state *state)
+{
+	struct candidate *best = NULL;
+
+	for (size_t i = 0; i < candidates->count; i++)
+		if (candidates->items[i].servers > 0 && (!best || is_better(&candidates->items[i], best, set_name)))
+			best = &candidates->items[i];
+	if (!best)
+		return;
+	for (size_t i = 0; i < candidates->count; i++) {
+		const struct candidate *rival = &candidates->items[i];
+
+		if (!rival->crowds || rival == best)
+			continue;
+		if (state->rivals.count == 0)
+			state->rival_has_others = rival->others > 0;
+		strv_add(&state->rivals, rival->budget.name);
+	}
+	state->exists = true;
+	state->others = (int64_t)best->others;
+	state->budget = best->budget;
+	best->budget = (struct kube_budget)KUBE_BUDGET_INIT;
+}
+
+void budget_find(const struct budget_input *input, struct snapshot *snapshot)
+{
+	struct budget_state *state = &snapshot->budget;
+	struct candidates candidates = { 0 };
+
+	state->known = decode(input, &candidates, &state->err) == 0;
+	if (state->known) {
+		count_pods(input, snapshot, &candidates, state);
+		choose(&candidates, snapshot->set.name, state);
+		strv_sort(&state->crowded);
+	}
+	candidates_release(&candidates);
+}

@@ -1,0 +1,98 @@
+/* See src/consul/observe/pv_node.h. */
+#include "pv_node.h"
+
+#include "util/buf.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define NODES_AT_ONCE "50" /* a zone may have more, but a cordoned one among the first is enough */
+
+static bool add_expression(struct buf *selector, const cJSON *expression)
+{
+	const cJSON *values = json_get(expression, "values"), *value;
+	const char *key = json_string_at(expression, "key"), *before = "";
+
+	if (!key || !str_equal(json_string_at(expression, "operator"), "In"))
+		return false;
+	buf_addf(selector, "%s%s in (", selector->len > 0 ? "," : "", key);
+	cJSON_ArrayForEach (value, values) {
+		const char *text = cJSON_GetStringValue(value);
+
+		buf_addf(selector, "%s%s", before, text ? text : "");
+		before = ",";
+	}
+	buf_addc(selector, ')');
+	return true;
+}
+
+char *volume_node_selector(const cJSON *volume)
+{
+	const cJSON *terms = json_at(volume, "spec.nodeAffinity.required.nodeSelectorTerms"), *expression;
+	struct buf selector = BUF_TEXT;
+	bool is_clear = cJSON_GetArraySize(terms) == 1;
+
+	cJSON_ArrayForEach (expression, json_get(terms ? terms->child : NULL, "matchExpressions"))
+		is_clear = is_clear && add_expression(&selector, expression);
+	if (is_clear && selector.len > 0)
+		return buf_detach(&selector);
+	buf_release(&selector);
+	return NULL;
+}
+
+static void take_nodes(const cJSON *nodes, struct kube_claim *claim)
+{
+	const cJSON *node;
+
+	claim->node_state = KUBE_NODE_GONE;
+	cJSON_ArrayForEach (node, nodes) {
+		const char *name = json_string_at(node, "metadata.name");
+		bool is_cordoned = json_bool_at(node, "spec.unschedulable", false);
+
+		if (!name || (claim->node_state != KUBE_NODE_GONE && !is_cordoned))
+			continue;
+		replace_string(&claim->node, xstrdup(name));
+		claim->node_state = is_cordoned ? KUBE_NODE_CORDONED : KUBE_NODE_THERE;
+		if (is_cordoned)
+			return;
+	}
+}
+
+static int find_node(struct kube_client *client, struct kube_claim *claim, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_buf_ struct buf volume_path = BUF_TEXT, nodes_path = BUF_TEXT;
+	_cleanup_json_ cJSON *volume = NULL, *nodes = NULL;
+	_cleanup_free_ char *selector = NULL;
+
+	buf_adds(&volume_path, "/api/v1/persistentvolumes/");
+	buf_add_url(&volume_path, claim->volume);
+	if (kube_get_optional(client, buf_text(&volume_path), deadline_ms, &volume, err) < 0)
+		return -1;
+	selector = volume_node_selector(volume);
+	if (!selector)
+		return 0;
+	buf_adds(&nodes_path, "/api/v1/nodes?limit=" NODES_AT_ONCE "&labelSelector=");
+	buf_add_url(&nodes_path, selector);
+	if (kube_get_optional(client, buf_text(&nodes_path), deadline_ms, &nodes, err) < 0)
+		return -1;
+	if (cJSON_IsArray(json_get(nodes, "items")))
+		take_nodes(json_get(nodes, "items"), claim);
+	return 0;
+}
+
+int volume_node_find(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct kube_pod *pod = &snapshot->servers[i].pod;
+		bool is_unscheduled = pod->unscheduled_message && !pod->node;
+
+		for (size_t k = 0; is_unscheduled && k < snapshot->claim_count; k++) {
+			struct kube_claim *claim = &snapshot->claims[k];
+
+			if (claim->volume && strv_contains(&pod->claims, claim->name) &&
+			    find_node(client, claim, deadline_ms, err) < 0)
+				return -1;
+		}
+	}
+	return 0;
+}

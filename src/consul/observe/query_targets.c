@@ -1,0 +1,86 @@
+/* See query_targets.h. */
+#include "query_targets.h"
+
+#include <stdlib.h>
+
+#include "consul/model/labels.h"
+#include "consul/model/ports.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* -1, with the reason: the server cannot be asked now. */
+static int cannot_ask(const struct server *server, struct err *err)
+{
+	if (!server->has_pod)
+		return err_set(err, ERR_NOT_FOUND, "there is no pod %s", server->name);
+	if (!server->container)
+		return err_set(err, ERR_FAILED,
+		               "pod %s has several containers, and it is not known which one runs Consul",
+		               server->name);
+	if (!str_equal(server->pod.phase, "Running"))
+		return err_set(err, ERR_UNAVAILABLE, "pod %s is %s", server->name,
+		               server->pod.phase ? server->pod.phase : "in no phase");
+	if (!server->container->running)
+		return err_set(err, ERR_UNAVAILABLE, "container %s of pod %s is not running%s%s",
+		               server->container->name, server->name, server->container->waiting_reason ? ": " : "",
+		               server->container->waiting_reason ? server->container->waiting_reason : "");
+	return 0;
+}
+
+/* With TLS, the servers of deploy keep their plain port on the loopback address. */
+static uint16_t plain_port_of(const struct snapshot *snapshot, const struct server *server)
+{
+	return str_equal(snapshot_set_of(snapshot, server)->managed_by, MANIFEST_MANAGED_BY) ? PORT_HTTP : 0;
+}
+
+struct ask_target *targets_of(struct snapshot *snapshot, size_t first, size_t *ret_count)
+{
+	struct ask_target *targets = xcalloc(snapshot->server_count, sizeof(*targets));
+
+	*ret_count = 0;
+	for (size_t i = first; i < snapshot->server_count; i++) {
+		struct server *server = &snapshot->servers[i];
+
+		if (cannot_ask(server, &server->view.members_err) < 0) {
+			err_copy(&server->view.peers_err, &server->view.members_err);
+			err_copy(&server->view.self_err, &server->view.members_err);
+			continue;
+		}
+		targets[(*ret_count)++] = (struct ask_target){ .pod = &server->pod,
+			                                       .container = server->container,
+			                                       .agent = &server->agent,
+			                                       .plain_port = plain_port_of(snapshot, server),
+			                                       .view = &server->view };
+	}
+	return targets;
+}
+
+int targets_ask(struct kube_client *client, struct snapshot *snapshot, size_t first, const struct access *access,
+                int64_t deadline_ms, struct err *err)
+{
+	size_t count;
+	struct ask_target *targets = targets_of(snapshot, first, &count);
+	int status = ask_views(client, targets, count, access, deadline_ms, err);
+
+	free(targets);
+	return status;
+}
+
+int targets_find_token(struct kube_client *client, struct snapshot *snapshot, struct access *access,
+                       int64_t deadline_ms, struct err *err)
+{
+	struct token_state *token = &snapshot->token;
+
+	if (!access)
+		return 0;
+	if (access_look(access, client, snapshot->namespace_name, &snapshot->set, &snapshot->owner, deadline_ms, err) <
+	    0)
+		return -1;
+	if (access->given)
+		token->source = TOKEN_GIVEN;
+	else if (access->found)
+		token->source = TOKEN_FOUND;
+	else
+		err_copy(&token->err, &access->err);
+	return 0;
+}

@@ -1,0 +1,629 @@
+/*
+ * The cluster as it is expected to be, for plans that are only shown: see plan_predict and plan_predict_settled in
+ * include/consul/plan/plan.h.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "consul/model/leave_on_terminate.h"
+#include "consul/model/parse.h"
+#include "consul/observe/not_ready_reason.h"
+#include "consul/plan/planner.h"
+#include "util/mem.h"
+
+/* RFC 5737: no server has them. The second is for servers without an ordinal. */
+#define PREDICTED_NET       "192.0.2."
+#define PREDICTED_OTHER_NET "198.51.100."
+
+/*
+ * The member list and the peer set that count, as they will be. They are changed once, and every server that answers
+ * gets a copy: after a step that has had its effect all servers agree.
+ */
+struct future {
+	struct view view; /* members, peers, and of self what a new server has from the others */
+	char *leader;     /* address; NULL: none */
+};
+
+/* ------------------------------------------------------------------------------------- the planes */
+
+static struct member copy_member(const struct member *member)
+{
+	struct member copy = *member;
+
+	copy.name = xstrdup_null(member->name);
+	copy.address = xstrdup_null(member->address);
+	copy.id = xstrdup_null(member->id);
+	copy.version = xstrdup_null(member->version);
+	copy.datacenter = xstrdup_null(member->datacenter);
+	return copy;
+}
+
+static struct peer copy_peer(const struct peer *peer)
+{
+	struct peer copy = *peer;
+
+	copy.name = xstrdup_null(peer->name);
+	copy.id = xstrdup_null(peer->id);
+	copy.address = xstrdup_null(peer->address);
+	return copy;
+}
+
+static void copy_members(struct view *to, const struct view *from)
+{
+	view_clear_members(to);
+	to->members = xcalloc(from->member_count, sizeof(*to->members));
+	for (size_t i = 0; i < from->member_count; i++)
+		to->members[to->member_count++] = copy_member(&from->members[i]);
+	to->members_known = true;
+}
+
+static void copy_peers(struct view *to, const struct view *from)
+{
+	view_clear_peers(to);
+	to->peers = xcalloc(from->peer_count, sizeof(*to->peers));
+	for (size_t i = 0; i < from->peer_count; i++)
+		to->peers[to->peer_count++] = copy_peer(&from->peers[i]);
+	to->peers_known = true;
+	to->peers_source = PEERS_RAFT;
+}
+
+/* From the planes that count now. */
+static void future_begin(const struct diagnosis *diagnosis, struct future *ret_future)
+{
+	*ret_future = (struct future){ .view = VIEW_INIT, .leader = xstrdup_null(diagnosis->leader_address) };
+	if (diagnosis->members_of)
+		copy_members(&ret_future->view, &diagnosis->members_of->view);
+	if (diagnosis->peers_of) {
+		const struct view *like = &diagnosis->peers_of->view;
+
+		copy_peers(&ret_future->view, like);
+		ret_future->view.way = like->way;
+		ret_future->view.self.version = xstrdup_null(like->self.version);
+		ret_future->view.self.term = like->self.term;
+		ret_future->view.self.last_log_index = like->self.last_log_index;
+		ret_future->view.self.leave_on_terminate = like->self.leave_on_terminate;
+	}
+}
+
+static void future_release(struct future *future)
+{
+	view_release(&future->view);
+	free(future->leader);
+}
+
+static void future_drop_member(struct view *view, const char *name)
+{
+	for (size_t i = 0; i < view->member_count; i++) {
+		if (!str_equal(view->members[i].name, name))
+			continue;
+		member_release(&view->members[i]);
+		view->members[i] = view->members[--view->member_count];
+		return;
+	}
+}
+
+static void future_mark_member(struct view *view, const char *name, enum member_status status)
+{
+	for (size_t i = 0; i < view->member_count; i++)
+		if (str_equal(view->members[i].name, name))
+			view->members[i].status = status;
+}
+
+static void future_drop_peer(struct view *view, const char *id_or_address)
+{
+	for (size_t i = 0; i < view->peer_count; i++) {
+		if (!str_equal(view->peers[i].id, id_or_address) && !str_equal(view->peers[i].address, id_or_address))
+			continue;
+		peer_release(&view->peers[i]);
+		view->peers[i] = view->peers[--view->peer_count];
+		return;
+	}
+}
+
+/* This peer leads; id NULL: the first voter with another address than not_address does. */
+static void future_elect(struct future *future, const char *id, const char *not_address)
+{
+	replace_string(&future->leader, NULL);
+	for (size_t i = 0; i < future->view.peer_count; i++) {
+		struct peer *peer = &future->view.peers[i];
+		bool fits = id ? str_equal(peer->id, id) : peer->voter && !str_equal(peer->address, not_address);
+
+		peer->leader = fits && !future->leader;
+		if (peer->leader)
+			future->leader = xstrdup(peer->address);
+	}
+}
+
+/* This server learns what will be. */
+static void future_tell(const struct future *future, struct server *server)
+{
+	struct view *view = &server->view;
+
+	copy_members(view, &future->view);
+	copy_peers(view, &future->view);
+	replace_string(&view->self.leader_address, xstrdup_null(future->leader));
+	if (view->self_known)
+		view->self.role = value_address_is(future->leader, server->pod.ip) ? RAFT_LEADER : RAFT_FOLLOWER;
+}
+
+/* Every server that answers and is in raft learns it. */
+static void future_apply(const struct future *future, struct snapshot *snapshot)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct view *view = &snapshot->servers[i].view;
+
+		if (view_answered(view) && !(view->peers_known && view->peer_count == 0))
+			future_tell(future, &snapshot->servers[i]);
+	}
+}
+
+/* ------------------------------------------------------------------------------------------ servers */
+
+static void predicted_container(const struct snapshot *snapshot, struct server *server)
+{
+	struct kube_container *container = xcalloc(1, sizeof(*container));
+	const char *name = snapshot->set.container_count > 0 ? snapshot->set.containers[0].name : NULL;
+
+	container->name = xstrdup(name ? name : "consul");
+	container->running = container->ready = true;
+	container->started_at = snapshot->taken_at;
+	server->pod.containers = container;
+	server->pod.container_count = 1;
+	server->container = container;
+}
+
+static char *predicted_ip(const struct snapshot *snapshot, const struct server *server)
+{
+	if (server->ordinal >= 0)
+		return xasprintf(PREDICTED_NET "%" PRId64, server->ordinal);
+	return xasprintf(PREDICTED_OTHER_NET "%td", server - snapshot->servers);
+}
+
+/* Later than goal.created_before, which is at most the second after the snapshot's. */
+static int64_t creation_of_next_pod(const struct snapshot *snapshot)
+{
+	return snapshot->taken_at + 1;
+}
+
+static void predicted_pod(const struct snapshot *snapshot, struct server *server)
+{
+	server->has_pod = true;
+	server->pod.name = xstrdup(server->name);
+	server->pod.namespace_name = xstrdup_null(snapshot->namespace_name);
+	server->pod.uid = xasprintf("predicted-%s", server->name);
+	server->pod.phase = xstrdup("Running");
+	server->pod.ip = predicted_ip(snapshot, server);
+	server->pod.revision = xstrdup_null(snapshot_set_of(snapshot, server)->update_revision);
+	server->pod.created_at = creation_of_next_pod(snapshot);
+	server->pod.ready = true;
+	predicted_container(snapshot, server);
+}
+
+static void future_add_self(const struct future *future, struct server *server)
+{
+	const struct view *like = &future->view;
+	struct view *view = &server->view;
+
+	view->way = like->way;
+	view->self_known = true;
+	view->self.name = xstrdup(server->name);
+	view->self.id = xasprintf("predicted-%s", server->name);
+	view->self.version = xstrdup_null(like->self.version);
+	view->self.is_server = true;
+	view->self.role = RAFT_FOLLOWER;
+	view->self.leader_address = xstrdup_null(future->leader);
+	view->self.term = like->self.term;
+	view->self.last_log_index = like->self.last_log_index;
+	view->self.last_contact_ms = 0;
+	view->self.leave_on_terminate = like->self.leave_on_terminate;
+	copy_members(view, &future->view);
+	copy_peers(view, &future->view);
+}
+
+/* A running server tells its id. */
+static char *predicted_id(const struct server *server)
+{
+	return server->view.self.id ? xstrdup(server->view.self.id) : xasprintf("predicted-%s", server->name);
+}
+
+static void future_list_server(const struct server *server, struct future *future)
+{
+	struct view *view = &future->view;
+
+	future_drop_member(view, server->name);
+	view->members = xreallocarray(view->members, view->member_count + 1, sizeof(*view->members));
+	view->members[view->member_count++] = (struct member){ .name = xstrdup(server->name),
+		                                               .address = xstrdup(server->pod.ip),
+		                                               .id = predicted_id(server),
+		                                               .status = MEMBER_ALIVE,
+		                                               .is_server = true };
+	view->peers = xreallocarray(view->peers, view->peer_count + 1, sizeof(*view->peers));
+	view->peers[view->peer_count++] = (struct peer){ .name = xstrdup(server->name),
+		                                         .id = predicted_id(server),
+		                                         .address = xasprintf("%s:8300", server->pod.ip),
+		                                         .voter = true };
+}
+
+static void predicted_no_server(struct snapshot *snapshot, const char *name)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct server *server = &snapshot->servers[i];
+
+		if (!str_equal(server->name, name))
+			continue;
+		snapshot_server_release(server);
+		memmove(server, server + 1, (snapshot->server_count - i - 1) * sizeof(*server));
+		snapshot->server_count--;
+		return;
+	}
+}
+
+static void predicted_no_claim(struct snapshot *snapshot, const char *name)
+{
+	for (size_t i = 0; i < snapshot->claim_count; i++) {
+		if (!str_equal(snapshot->claims[i].name, name))
+			continue;
+		kube_claim_release(&snapshot->claims[i]);
+		snapshot->claim_count--;
+		memmove(&snapshot->claims[i], &snapshot->claims[i + 1],
+		        (snapshot->claim_count - i) * sizeof(*snapshot->claims));
+		return;
+	}
+}
+
+/* Kubernetes keeps a claim while a pod uses it. */
+static bool is_in_use(const struct snapshot *snapshot, const struct kube_claim *claim)
+{
+	const struct server *server = snapshot_server_by_name(snapshot, snapshot_claim_pod(snapshot, claim->name));
+
+	return server && server->has_pod && !server->pod.deleting;
+}
+
+static void predict_deleted_claim(struct snapshot *snapshot, const char *name)
+{
+	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, name);
+
+	if (claim && is_in_use(snapshot, claim))
+		snapshot->claims[claim - snapshot->claims].deleting = true;
+	else
+		predicted_no_claim(snapshot, name);
+}
+
+/* ------------------------------------------------------------------------------------------ leaving */
+
+static void leaves_raft(struct future *future, const struct place *place)
+{
+	_cleanup_free_ char *address = xstrdup(place->peer->address);
+	bool led = str_equal(future->leader, address);
+
+	future_drop_peer(&future->view, address);
+	if (led)
+		future_elect(future, NULL, address);
+}
+
+static void future_leave(struct future *future, const struct place *place)
+{
+	if (place && place->member)
+		future_mark_member(&future->view, place->member->name, MEMBER_LEFT);
+	if (place && place->peer)
+		leaves_raft(future, place);
+}
+
+static void future_force_leave(struct future *future, const char *node)
+{
+	for (size_t i = 0; i < future->view.member_count; i++) {
+		struct member *member = &future->view.members[i];
+		_cleanup_free_ char *address = NULL;
+
+		if (!str_equal(member->name, node))
+			continue;
+		member->status = MEMBER_LEFT;
+		address = xasprintf("%s:8300", member->address);
+		future_drop_peer(&future->view, member->id ? member->id : address);
+		future_drop_peer(&future->view, address);
+	}
+}
+
+/* ------------------------------------------------------------------------------------------- steps */
+
+static void add_server(struct snapshot *snapshot, struct future *future)
+{
+	struct server *server;
+
+	snapshot->servers = xreallocarray(snapshot->servers, snapshot->server_count + 1, sizeof(*snapshot->servers));
+	server = &snapshot->servers[snapshot->server_count];
+	*server = (struct server){ .ordinal = snapshot->set.ordinal_start + snapshot->set.replicas - 1,
+		                   .pod = KUBE_POD_INIT,
+		                   .agent = AGENT_SETTINGS_INIT,
+		                   .view = VIEW_INIT };
+	server->name = xasprintf("%s-%" PRId64, snapshot->set.name, server->ordinal);
+	predicted_pod(snapshot, server);
+	future_list_server(server, future);
+	future_add_self(future, server);
+	snapshot->server_count++;
+}
+
+/* One server less. step->after tells whether it leaves raft. */
+static void predict_down(struct future *future, const struct step *step, const struct place *place)
+{
+	if (place && place->peer && (!place->peer->voter || step->after.voters < step->before.voters))
+		future_leave(future, place);
+	else if (place && place->member && place->member->status == MEMBER_ALIVE)
+		future_mark_member(&future->view, place->member->name, place->peer ? MEMBER_FAILED : MEMBER_LEFT);
+}
+
+/* Its pod is replaced: the others forget the old entry, and get one for the new pod. */
+static void predict_end(struct future *future, const struct place *place)
+{
+	if (place && place->peer)
+		future_leave(future, place);
+	if (place && place->member)
+		future_drop_member(&future->view, place->member->name);
+}
+
+static void predict_in_cluster(const struct diagnosis *diagnosis, const struct step *step, struct future *future)
+{
+	switch (step->kind) {
+	case STEP_REPLICAS:
+		if (step->number < diagnosis->snapshot->set.replicas)
+			predict_down(future, step, plan_place(diagnosis, step->subject));
+		break;
+	case STEP_TRANSFER_LEADER:
+		future_elect(future, str_is_empty(step->object) ? NULL : step->object, diagnosis->leader_address);
+		break;
+	case STEP_LEAVE:
+		future_leave(future, plan_place(diagnosis, step->through));
+		break;
+	case STEP_FORCE_LEAVE:
+		future_force_leave(future, step->object);
+		break;
+	case STEP_PRUNE:
+		future_drop_member(&future->view, step->object);
+		break;
+	case STEP_REMOVE_PEER:
+		future_drop_peer(&future->view, step->object);
+		break;
+	case STEP_JOIN:
+		future_mark_member(&future->view, step->subject, MEMBER_ALIVE);
+		break;
+	case STEP_RESTART:
+		predict_end(future, plan_place(diagnosis, step->object));
+		break;
+	case STEP_MIN_QUORUM:
+	case STEP_DELETE_CLAIM:
+	case STEP_EXPECT:
+		break;
+	}
+}
+
+static void predict_replicas(struct snapshot *snapshot, const struct step *step, struct future *future)
+{
+	bool up = step->number > snapshot->set.replicas;
+
+	snapshot->set.replicas = snapshot->set.status_replicas = snapshot->set.ready_replicas = step->number;
+	if (up)
+		add_server(snapshot, future);
+	else
+		predicted_no_server(snapshot, step->subject);
+}
+
+static void predict_successor(struct snapshot *snapshot, const struct step *step, struct future *future)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct server *server = &snapshot->servers[i];
+
+		if (!str_equal(server->name, step->object))
+			continue;
+		kube_pod_release(&server->pod);
+		view_release(&server->view);
+		server->pod = (struct kube_pod)KUBE_POD_INIT;
+		server->view = (struct view)VIEW_INIT;
+		predicted_pod(snapshot, server);
+		future_list_server(server, future);
+		if (!future->leader)
+			future_elect(future, NULL, NULL);
+		future_add_self(future, server);
+	}
+}
+
+/* What all servers know after the step. */
+static void look_ahead(const struct snapshot *snapshot, const struct step *step, struct future *ret_future)
+{
+	struct diagnosis diagnosis;
+	struct assessment assessment = ASSESSMENT_INIT;
+
+	diagnosis_begin(&diagnosis, snapshot, &assessment);
+	future_begin(&diagnosis, ret_future);
+	predict_in_cluster(&diagnosis, step, ret_future);
+	diagnosis_release(&diagnosis);
+	assessment_release(&assessment);
+}
+
+void plan_predict(struct snapshot *snapshot, const struct step *step)
+{
+	struct future future;
+
+	if (step->kind == STEP_MIN_QUORUM)
+		snapshot->autopilot.min_quorum = step->number;
+	if (step->kind == STEP_EXPECT)
+		snapshot->expect.expect = step->number;
+	if (step->kind == STEP_DELETE_CLAIM)
+		predict_deleted_claim(snapshot, step->object);
+	look_ahead(snapshot, step, &future);
+	if (step->kind == STEP_REPLICAS)
+		predict_replicas(snapshot, step, &future);
+	if (step->kind == STEP_RESTART)
+		predict_successor(snapshot, step, &future);
+	future_apply(&future, snapshot);
+	future_release(&future);
+}
+
+void plan_predict_template(struct snapshot *snapshot)
+{
+	replace_string(&snapshot->set.update_strategy, xstrdup("OnDelete"));
+	replace_string(&snapshot->set.update_revision, xstrdup("predicted"));
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot->servers[i].has_pod && !snapshot->servers[i].pod.revision)
+			snapshot->servers[i].pod.revision = xstrdup("");
+}
+
+/* ----------------------------------------------------------------------------------- what comes by itself */
+
+static bool comes_to_rest(const struct place *place)
+{
+	struct waiting waiting = WAITING_INIT;
+	bool broken;
+
+	if (place->server->pod.deleting)
+		return true; /* it is wanted: Kubernetes recreates the pod */
+	if (place->peer && place->peer->voter)
+		return place->live;
+	waiting_explain(place->server, place->peer != NULL, false, &waiting);
+	broken = waiting.broken;
+	waiting_release(&waiting);
+	return !broken;
+}
+
+/* It was told to leave, and is still in raft. */
+static bool is_leaving(const struct place *place)
+{
+	const struct member *member = place->member;
+
+	return place->peer && member && (member->status == MEMBER_LEAVING || member->status == MEMBER_LEFT);
+}
+
+static void settle_pod(const struct snapshot *snapshot, struct server *server)
+{
+	struct kube_pod *pod = &server->pod;
+
+	if (!server->has_pod) {
+		predicted_pod(snapshot, server);
+		return;
+	}
+	if (pod->deleting) {
+		pod->created_at = creation_of_next_pod(snapshot);
+		replace_string(&pod->uid, xasprintf("predicted-%s", server->name));
+		replace_string(&pod->revision, xstrdup_null(snapshot_set_of(snapshot, server)->update_revision));
+	}
+	if (!pod->node)
+		pod->node = xstrdup("predicted");
+	if (!pod->ip)
+		pod->ip = predicted_ip(snapshot, server);
+	replace_string(&pod->phase, xstrdup("Running"));
+	if (!server->container && pod->container_count == 0)
+		predicted_container(snapshot, server);
+	for (size_t i = 0; i < pod->container_count; i++)
+		pod->containers[i].running = pod->containers[i].ready = true;
+	pod->deleting = false;
+	pod->ready = true;
+}
+
+/* It becomes a voter, and alive in gossip. */
+static void settle_vote(struct future *future, const struct place *place)
+{
+	if (!place->peer) {
+		if (place->member)
+			future_drop_member(&future->view, place->member->name);
+		future_list_server(place->server, future);
+		return;
+	}
+	for (size_t i = 0; i < future->view.peer_count; i++) {
+		struct peer *peer = &future->view.peers[i];
+
+		if (!str_equal(peer->address, place->peer->address))
+			continue;
+		peer->voter = !place->reserve;
+		if (place->member && !str_equal(peer->address, future->leader) &&
+		    !value_address_is(peer->address, place->member->address))
+			replace_string(&peer->address, xasprintf("%s:8300", place->member->address));
+	}
+	if (place->member)
+		future_mark_member(&future->view, place->member->name, MEMBER_ALIVE);
+}
+
+/* A server that does not leave on SIGTERM fails. */
+static void settle_end(struct future *future, const struct place *place)
+{
+	bool voter = place->peer && place->peer->voter;
+
+	if (!voter || is_leaving(place) || (place->live && stop_is_clean(place->server)))
+		future_leave(future, place);
+	else if (place->member)
+		future_mark_member(&future->view, place->member->name, MEMBER_FAILED);
+}
+
+/* Servers that are starting or stopping finish. ret_settled: as many as servers. */
+static void settle_servers(struct snapshot *snapshot, const struct diagnosis *diagnosis, struct future *future,
+                           bool *ret_settled)
+{
+	const struct kube_statefulset *set = &snapshot->set;
+
+	FOR_EACH_PLACE (place, diagnosis) {
+		struct server *server = &snapshot->servers[place - diagnosis->places];
+
+		if (!place->wanted)
+			settle_end(future, place);
+		else if (is_leaving(place) && server->ordinal == set->ordinal_start + set->replicas - 1)
+			future_leave(future, place);
+		else if (comes_to_rest(place)) {
+			settle_pod(snapshot, server);
+			settle_vote(future, place);
+			ret_settled[place - diagnosis->places] = true;
+		}
+	}
+	for (size_t i = 0; diagnosis->members_of && i < diagnosis->members_of->view.member_count; i++) {
+		const struct member *member = &diagnosis->members_of->view.members[i];
+
+		if (member->is_server && member->status == MEMBER_LEAVING && !diagnosis->member_taken[i])
+			future_force_leave(future, member->name);
+	}
+}
+
+/* A server that has just started answers before it is in raft and hears a leader. */
+static void settle_self(const struct future *future, struct server *server)
+{
+	struct self *self = &server->view.self;
+
+	if (!server->view.self_known)
+		future_add_self(future, server);
+	else if (self->last_log_index < future->view.self.last_log_index)
+		self->last_log_index = future->view.self.last_log_index;
+	self->last_contact_ms = 0;
+	future_tell(future, server);
+}
+
+static void drop_deleted_claims(struct snapshot *snapshot)
+{
+	for (size_t i = snapshot->claim_count; i-- > 0;)
+		if (snapshot->claims[i].deleting && !is_in_use(snapshot, &snapshot->claims[i]))
+			predicted_no_claim(snapshot, snapshot->claims[i].name);
+}
+
+void plan_predict_settled(struct snapshot *snapshot)
+{
+	struct diagnosis diagnosis;
+	struct assessment assessment = ASSESSMENT_INIT;
+	struct future future;
+	_cleanup_free_ bool *settled = xcalloc(snapshot->server_count, sizeof(*settled));
+
+	drop_deleted_claims(snapshot);
+	diagnosis_begin(&diagnosis, snapshot, &assessment);
+	future_begin(&diagnosis, &future);
+	settle_servers(snapshot, &diagnosis, &future, settled);
+	diagnosis_release(&diagnosis);
+	assessment_release(&assessment);
+	for (size_t i = snapshot->server_count; i-- > 0;) {
+		struct server *server = &snapshot->servers[i];
+
+		if (settled[i])
+			settle_self(&future, server);
+		else if (!snapshot_wants(snapshot, server))
+			predicted_no_server(snapshot, server->name);
+	}
+	snapshot->set.observed_generation = snapshot->set.generation;
+	for (size_t i = 0; i < snapshot->other_count; i++)
+		snapshot->others[i].observed_generation = snapshot->others[i].generation;
+	future_apply(&future, snapshot);
+	future_release(&future);
+}

@@ -1,0 +1,142 @@
+/* One step of a plan: see include/consul/plan/plan.h. */
+#include <stdlib.h>
+
+#include "consul/plan/planner.h"
+#include "util/mem.h"
+
+const char *step_kind_name(enum step_kind kind)
+{
+	static const char *const names[] = {
+		[STEP_REPLICAS] = "replicas",     [STEP_TRANSFER_LEADER] = "transfer-leader",
+		[STEP_LEAVE] = "leave",           [STEP_FORCE_LEAVE] = "force-leave",
+		[STEP_PRUNE] = "prune",           [STEP_REMOVE_PEER] = "remove-peer",
+		[STEP_MIN_QUORUM] = "min-quorum", [STEP_DELETE_CLAIM] = "delete-claim",
+		[STEP_EXPECT] = "expect",         [STEP_JOIN] = "join",
+		[STEP_RESTART] = "restart",
+	};
+
+	return names[kind];
+}
+
+void step_release(struct step *step)
+{
+	free(step->object);
+	free(step->through);
+	free(step->subject);
+	free(step->node);
+	free(step->uid);
+	free(step->text);
+	*step = (struct step)STEP_INIT;
+}
+
+bool step_equal(const struct step *a, const struct step *b)
+{
+	if (a->kind != b->kind || a->number != b->number)
+		return false;
+	if (a->kind == STEP_LEAVE || a->kind == STEP_JOIN)
+		return str_equal(a->through, b->through);
+	/* Several servers may need this order. */
+	if (a->kind == STEP_FORCE_LEAVE && a->through && b->through && !str_equal(a->through, b->through))
+		return false;
+	if (a->kind == STEP_RESTART && !str_equal(a->uid, b->uid))
+		return false;
+	return str_equal(a->object, b->object) || (!a->object && !b->object);
+}
+
+void steps_release(struct steps *steps)
+{
+	for (size_t i = 0; i < steps->count; i++)
+		step_release(&steps->items[i]);
+	free(steps->waits_for);
+	free(steps->items);
+	*steps = (struct steps)STEPS_INIT;
+}
+
+/* ------------------------------------------------------------------------------------------ effects */
+
+static const struct member *find_member(const struct diagnosis *diagnosis, const char *name)
+{
+	return diagnosis->members_of ? view_member_by_name(&diagnosis->members_of->view, name) : NULL;
+}
+
+/* In the list of the server that got the order: the others may know earlier or later. */
+static bool shows_left(const struct diagnosis *diagnosis, const struct place *told, const char *name)
+{
+	const struct server *server = told && told->server->view.members_known ? told->server : diagnosis->members_of;
+	const struct member *member = server ? view_member_by_name(&server->view, name) : NULL;
+
+	return server && (!member || member->status != MEMBER_FAILED);
+}
+
+static bool has_peer(const struct diagnosis *diagnosis, const char *id_or_address, bool as_voter)
+{
+	const struct view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
+
+	for (size_t i = 0; view && i < view->peer_count; i++)
+		if (str_equal(view->peers[i].id, id_or_address) || str_equal(view->peers[i].address, id_or_address))
+			return view->peers[i].voter || !as_voter;
+	return false;
+}
+
+/* Kubernetes may have made a new one of the same name already. */
+static bool has_claim(const struct snapshot *snapshot, const struct step *step)
+{
+	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, step->object);
+
+	return claim && !claim->deleting && (!step->uid || str_equal(claim->uid, step->uid));
+}
+
+/* The new pod exists; the plan then waits until it is healthy. */
+static bool is_recreated(const struct snapshot *snapshot, const struct step *step)
+{
+	const struct server *server = snapshot_server_by_name(snapshot, step->object);
+
+	return server && server->has_pod && !str_equal(server->pod.uid, step->uid);
+}
+
+static bool shows(const struct diagnosis *diagnosis, const struct step *step)
+{
+	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct place *place = step->through ? plan_place(diagnosis, step->through) : NULL;
+	const struct member *member = step->object ? find_member(diagnosis, step->object) : NULL;
+
+	switch (step->kind) {
+	case STEP_REPLICAS:
+		return snapshot->set.replicas == step->number;
+	case STEP_TRANSFER_LEADER:
+		return !place || place->server != diagnosis->assessment->leader;
+	case STEP_LEAVE: /* the container restarts, and the server may be back without a vote */
+		return diagnosis->peers_of && !has_peer(diagnosis, step->object, true) &&
+		       !(place && place->peer && place->peer->voter);
+	case STEP_REMOVE_PEER:
+		return diagnosis->peers_of && !has_peer(diagnosis, step->object, false);
+	case STEP_FORCE_LEAVE:
+		return shows_left(diagnosis, place, step->object);
+	case STEP_PRUNE:
+		return diagnosis->members_of && !member;
+	case STEP_MIN_QUORUM:
+		return snapshot->autopilot.known && snapshot->autopilot.min_quorum == step->number;
+	case STEP_EXPECT:
+		return snapshot->expect.known && snapshot->expect.expect == step->number;
+	case STEP_JOIN:
+		return place && !place_goodbye_at(diagnosis, place);
+	case STEP_RESTART:
+		return is_recreated(snapshot, step);
+	case STEP_DELETE_CLAIM:
+		break;
+	}
+	return snapshot->claims_known && !has_claim(snapshot, step);
+}
+
+bool step_shows(const struct snapshot *snapshot, const struct step *step)
+{
+	struct diagnosis diagnosis;
+	struct assessment assessment = ASSESSMENT_INIT;
+	bool result;
+
+	diagnosis_begin(&diagnosis, snapshot, &assessment);
+	result = shows(&diagnosis, step);
+	diagnosis_release(&diagnosis);
+	assessment_release(&assessment);
+	return result;
+}

@@ -1,0 +1,276 @@
+/* Existing data of the servers that will start: see include/consul/preflight/preflight.h. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "consul/health/diagnosis.h"
+#include "consul/manifest/image_reference.h"
+#include "consul/manifest/manifest.h"
+#include "input.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* server_rejoin_age_max came with Consul 1.15. */
+enum { REJOIN_AGE_SINCE_MINOR = 15, HOUR_S = 3600 };
+
+/* Most claims that are named. */
+enum { CLAIMS_SHOWN = 5 };
+
+/* The claims of one StatefulSet for servers that will start and have no pod. */
+struct leftovers {
+	const struct apply_object *set;
+	struct strv names; /* of the claims */
+	struct strv shown; /* "data-consul-0 (3d)" */
+	int64_t servers;   /* how many of the servers have some */
+	int64_t oldest_s;
+	struct strv going; /* names of those that are being deleted */
+};
+
+static void leftovers_release(struct leftovers *leftovers)
+{
+	strv_release(&leftovers->names);
+	strv_release(&leftovers->shown);
+	strv_release(&leftovers->going);
+}
+
+static bool take_claim(const struct scene *scene, const cJSON *claim, struct leftovers *leftovers)
+{
+	const char *name = json_string_at(claim, "metadata.name");
+	const char *made = json_string_at(claim, "metadata.creationTimestamp");
+	_cleanup_free_ char *age = NULL;
+	int64_t made_at;
+
+	if (json_at(claim, "metadata.deletionTimestamp")) {
+		strv_add(&leftovers->going, name);
+		return false;
+	}
+	/* One that never had a volume has no data. */
+	if (str_equal(json_string_at(claim, "status.phase"), "Pending"))
+		return false;
+	strv_add(&leftovers->names, name);
+	if (!made || clock_parse_rfc3339(made, &made_at) < 0) {
+		strv_add(&leftovers->shown, name);
+		return true;
+	}
+	age = clock_format_age(scene->now_s - made_at);
+	strv_addf(&leftovers->shown, "%s (%s)", name, age);
+	if (scene->now_s - made_at > leftovers->oldest_s)
+		leftovers->oldest_s = scene->now_s - made_at;
+	return true;
+}
+
+static void collect_leftovers(const struct scene *scene, const cJSON *claims, struct leftovers *leftovers)
+{
+	const struct err *err;
+	const cJSON *pods = scene_list(scene, FACT_PODS, &err), *template;
+	struct ordinals ordinals = scene_ordinals(leftovers->set);
+
+	for (int64_t i = ordinals.start; i < ordinals.start + ordinals.count; i++) {
+		_cleanup_free_ char *pod = xasprintf("%s-%" PRId64, scene_name(leftovers->set), i);
+		bool has_some = false;
+
+		if (scene_find(pods, pod))
+			continue;
+		cJSON_ArrayForEach (template, json_at(leftovers->set->json, "spec.volumeClaimTemplates")) {
+			_cleanup_free_ char *name = scene_claim_name(leftovers->set, template, i);
+			const cJSON *claim = scene_find(claims, name);
+
+			if (claim && take_claim(scene, claim, leftovers))
+				has_some = true;
+		}
+		leftovers->servers += has_some;
+	}
+}
+
+/* "data-consul-0 (3d), data-consul-1 (3d) and 9 more" */
+static char *shown_leftovers(const struct leftovers *leftovers)
+{
+	const struct strv *all = &leftovers->shown;
+	_cleanup_strv_ struct strv some = STRV_INIT;
+
+	for (size_t i = 0; i < all->count && i < CLAIMS_SHOWN; i++)
+		strv_add(&some, all->items[i]);
+	if (all->count > CLAIMS_SHOWN)
+		strv_addf(&some, "%zu more", all->count - CLAIMS_SHOWN);
+	return strv_join(&some, ", ", " and ");
+}
+
+static void hint_delete(const struct scene *scene, const struct leftovers *leftovers, const char *otherwise,
+                        struct preflight_check *check)
+{
+	_cleanup_free_ char *names = strv_join(&leftovers->names, " ", " ");
+	_cleanup_free_ char *command =
+	    where_text(scene->where, "kubectl delete persistentvolumeclaim {namespace} %s", names);
+
+	check_hint(check, PREFLIGHT_PROBLEM, "%s; or delete the data if you do not need it:", otherwise);
+	check_paste(check, PREFLIGHT_PROBLEM, command);
+}
+
+/* Whether deploy will create this Secret, with new content. */
+static bool makes_new(const struct scene *scene, const struct apply_object *set, const char *suffix)
+{
+	_cleanup_free_ char *name = xasprintf("%s%s", scene_name(set), suffix);
+	const struct apply_list *objects = scene->request->objects;
+
+	for (size_t i = 0; i < objects->count; i++) {
+		const struct apply_object *object = &objects->items[i];
+
+		if (scene_is_kind(object, "Secret") && object->create_only && !object->live &&
+		    str_equal(json_string_at(object->json, "metadata.name"), name))
+			return rights_may_get(scene, "secrets", name);
+	}
+	return false;
+}
+
+/* Whether this Consul refuses old data; an unknown version does. */
+static bool refuses_old_data(const struct apply_object *set)
+{
+	const char *image = json_string_at(manifest_consul_container(set->json), "image");
+	_cleanup_free_ char *tag = image ? image_reference_tag(image) : NULL;
+	char *dot = tag && str_starts_with(tag, "1.") ? tag + 1 : NULL;
+
+	return !dot || strtol(dot + 1, NULL, 10) >= REJOIN_AGE_SINCE_MINOR;
+}
+
+static int64_t rejoin_age_max_s(const struct scene *scene)
+{
+	return scene->request->rejoin_age_max_s > 0 ? scene->request->rejoin_age_max_s : REJOIN_AGE_MAX_S;
+}
+
+/* The age of a claim says only how long its server was away at most. */
+static bool may_be_too_old(const struct scene *scene, const struct leftovers *leftovers)
+{
+	return leftovers->oldest_s > rejoin_age_max_s(scene) && refuses_old_data(leftovers->set);
+}
+
+/* For how long the servers have been away; -1: unknown. Claims that were made after they stopped may have other data.
+ */
+static int64_t away_s(const struct scene *scene, const struct leftovers *leftovers)
+{
+	int64_t since_stop = scene->now_s - scene->request->stopped_s;
+
+	if (scene->request->stopped_s == 0 || since_stop > leftovers->oldest_s)
+		return -1;
+	return since_stop > 0 ? since_stop : 0;
+}
+
+/* The setting with which servers start that were away for this long, and for a day more. */
+static void hint_rejoin_age(struct preflight_check *check, enum preflight_outcome outcome, const char *when,
+                            int64_t away)
+{
+	check_hint(check, outcome,
+	           "%s, add this to the settings (--set-config): server_rejoin_age_max = \"%" PRId64 "h\"", when,
+	           away / HOUR_S + 24);
+}
+
+/*
+ * A new StatefulSet with data of an earlier one: its servers will use the raft peers, the keyring and the ACLs in it.
+ */
+static void say_of_new(const struct scene *scene, const struct leftovers *leftovers, struct preflight_check *check)
+{
+	_cleanup_free_ char *shown = shown_leftovers(leftovers);
+	int64_t servers = scene_ordinals(leftovers->set).count, away = away_s(scene, leftovers);
+
+	if (makes_new(scene, leftovers->set, "-gossip")) {
+		check_say(
+		    check, PREFLIGHT_PROBLEM,
+		    "data of an earlier cluster is in %s: servers with its gossip key could not join the new ones",
+		    shown);
+		hint_delete(scene, leftovers, "to use the data, first restore the Secrets of that cluster", check);
+	} else if (may_be_too_old(scene, leftovers) && away > rejoin_age_max_s(scene)) {
+		_cleanup_free_ char *age = clock_format_age(away);
+
+		check_say(check, PREFLIGHT_PROBLEM,
+		          "the servers of the data in %s stopped %s ago: Consul does not start after more than %" PRId64
+		          " hours",
+		          shown, age, rejoin_age_max_s(scene) / HOUR_S);
+		hint_rejoin_age(check, PREFLIGHT_PROBLEM, "to use the data", away);
+	} else if (leftovers->servers <= servers / 2) {
+		check_say(check, PREFLIGHT_NOTE,
+		          "data of an earlier cluster is in %s, but not for a majority of %" PRId64
+		          " servers: those with data and those without would wait for each other",
+		          shown, servers);
+		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
+	} else if (scene->request->acls && makes_new(scene, leftovers->set, "-acl-bootstrap")) {
+		check_say(check, PREFLIGHT_NOTE,
+		          "data of an earlier cluster is in %s; if it had ACLs, its tokens are lost", shown);
+		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
+	} else if (may_be_too_old(scene, leftovers) && away < 0) {
+		check_say(check, PREFLIGHT_NOTE,
+		          "the servers will use the data of an earlier cluster: %s; Consul does not start with it if "
+		          "they were away for more than %" PRId64 " hours",
+		          shown, rejoin_age_max_s(scene) / HOUR_S);
+		hint_rejoin_age(check, PREFLIGHT_NOTE, "if they were", leftovers->oldest_s);
+	} else {
+		check_say(check, PREFLIGHT_NOTE, "the servers will use the data of an earlier cluster: %s", shown);
+		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
+	}
+}
+
+/* The data may be in use: do not propose to delete it. */
+static void say_of_unknown(const struct leftovers *leftovers, struct preflight_check *check)
+{
+	_cleanup_free_ char *shown = shown_leftovers(leftovers);
+
+	check_say(check, PREFLIGHT_UNKNOWN,
+	          "%s exist, but it is unknown whether statefulset.apps/%s does: its servers may need them", shown,
+	          scene_name(leftovers->set));
+	check_hint(check, PREFLIGHT_UNKNOWN, "do not delete them before you know that");
+}
+
+/* An existing StatefulSet: data of its servers without a pod. */
+static void say_of_existing(const struct scene *scene, const struct leftovers *leftovers, struct preflight_check *check)
+{
+	_cleanup_free_ char *shown = shown_leftovers(leftovers);
+
+	if (may_be_too_old(scene, leftovers)) {
+		check_say(check, PREFLIGHT_NOTE,
+		          "servers without a pod will use their own data: %s; Consul does not start with it if they "
+		          "were away for more than %" PRId64 " hours",
+		          shown, rejoin_age_max_s(scene) / HOUR_S);
+		check_hint(check, PREFLIGHT_NOTE, "`kubectl consul health {set}` shows since when a server is gone");
+	} else {
+		check_say(check, PREFLIGHT_FINE, "servers without a pod will use their own data: %s", shown);
+	}
+}
+
+static void look_at_leftovers(const struct scene *scene, const struct apply_object *set, const cJSON *claims,
+                              struct preflight_check *check)
+{
+	struct leftovers leftovers = { .set = set };
+
+	collect_leftovers(scene, claims, &leftovers);
+	if (leftovers.servers > 0 && set->live)
+		say_of_existing(scene, &leftovers, check);
+	else if (leftovers.servers > 0 && scene->request->blind)
+		say_of_unknown(&leftovers, check);
+	else if (leftovers.servers > 0)
+		say_of_new(scene, &leftovers, check);
+	if (leftovers.going.count > 0) {
+		_cleanup_free_ char *names = strv_join(&leftovers.going, ", ", " and ");
+
+		check_say(check, PREFLIGHT_NOTE, "still being deleted: %s", names);
+		check_hint(check, PREFLIGHT_NOTE, "their servers start after that");
+	}
+	leftovers_release(&leftovers);
+}
+
+void check_leftover_claims(const struct scene *scene, struct preflight_check *check)
+{
+	const struct apply_list *objects = scene->request->objects;
+	const struct err *err, *pods_err;
+	const cJSON *claims = scene_list(scene, FACT_CLAIMS, &err);
+
+	scene_list(scene, FACT_PODS, &pods_err);
+	if (err || pods_err) {
+		check_unknown(check, err ? "claims" : "pods", err ? err : pods_err);
+		return;
+	}
+	for (size_t i = 0; i < objects->count; i++)
+		if (scene_is_kind(&objects->items[i], "StatefulSet"))
+			look_at_leftovers(scene, &objects->items[i], claims, check);
+	if (scene_list_is_cut(scene, FACT_CLAIMS) || scene_list_is_cut(scene, FACT_PODS))
+		check_say(check, PREFLIGHT_UNKNOWN, "the namespace has too many claims or pods to check all");
+	if (!check->text)
+		check_say(check, PREFLIGHT_FINE, "none");
+}

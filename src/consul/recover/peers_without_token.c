@@ -1,0 +1,110 @@
+/*
+ * Raft peers for servers that refuse the token: see recovery_take_status in include/consul/recover/recovery.h.
+ *
+ * Without a token a server tells only the addresses of its peers. Their ids come from the other servers and from the
+ * data directories. A peer that no server can be has its address as its id, which never gets into a peers.json.
+ */
+#include "consul/model/parse.h"
+#include "planner.h"
+#include "util/mem.h"
+
+static bool tells_only_status(const struct server *server)
+{
+	return recovery_is_running(server) && server->view.status.known && !server->view.peers_known;
+}
+
+static bool is_nameless(const struct peer *peer)
+{
+	return str_equal(peer->id, peer->address);
+}
+
+/* The peer with this address, as a server with a token reports it; NULL: none does. */
+static const struct peer *reported_peer(const struct snapshot *snapshot, const char *address)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		const struct view *view = &snapshot->servers[i].view;
+
+		for (size_t k = 0; view->self_known && k < view->peer_count; k++)
+			if (str_equal(view->peers[k].address, address) && view->peers[k].id)
+				return &view->peers[k];
+	}
+	return NULL;
+}
+
+static void add_peers(const struct snapshot *snapshot, struct view *view)
+{
+	const struct strv *addresses = &view->status.peers;
+
+	view_clear_peers(view);
+	view->peers = xcalloc(addresses->count + 1, sizeof(*view->peers));
+	for (size_t i = 0; i < addresses->count; i++) {
+		const struct peer *reported = reported_peer(snapshot, addresses->items[i]);
+
+		view->peers[view->peer_count++] = (struct peer){
+			.id = xstrdup(reported ? reported->id : addresses->items[i]),
+			.address = xstrdup(addresses->items[i]),
+			.leader = str_equal(addresses->items[i], view->status.leader_address),
+			.voter = !reported || reported->voter,
+		};
+	}
+	view->peers_known = true;
+	view->peers_source = view->status.leader_address ? PEERS_RAFT : PEERS_SELF;
+}
+
+/* In the peers of all servers, so that equal peer sets stay equal. */
+static void name_peer(struct snapshot *snapshot, const char *address, const char *id)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++) {
+		struct view *view = &snapshot->servers[i].view;
+
+		for (size_t k = 0; view->status.known && !recovery_peer(view, id) && k < view->peer_count; k++)
+			if (is_nameless(&view->peers[k]) && str_equal(view->peers[k].address, address))
+				replace_string(&view->peers[k].id, xstrdup(id));
+	}
+}
+
+/* A server whose pod was recreated has another address. It is one of its peers: for counting them, any will do. */
+static void find_itself(struct snapshot *snapshot, const struct server *server, const char *id, bool has_moved)
+{
+	const struct view *view = &server->view;
+
+	for (size_t k = 0; id && view->status.known && !recovery_peer(view, id) && k < view->peer_count; k++)
+		if (is_nameless(&view->peers[k]) &&
+		    (has_moved || value_address_is(view->peers[k].address, server->pod.ip)))
+			name_peer(snapshot, view->peers[k].address, id);
+}
+
+/* The id of the server with data that has this address now; NULL: none has. */
+static const char *id_at(const struct snapshot *snapshot, const struct remains *remains, const char *address)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot->servers[i].view.peer_count > 0 && value_address_is(address, snapshot->servers[i].pod.ip))
+			return remains[i].node_id;
+	return NULL;
+}
+
+/*
+ * After an interrupted recovery one server has the new addresses of all, and the others have the old ones. One address
+ * alone proves nothing: Kubernetes gives it to other pods.
+ */
+static void find_recovered(struct snapshot *snapshot, const struct remains *remains, const struct view *view)
+{
+	for (size_t k = 0; k < view->peer_count; k++)
+		if (!id_at(snapshot, remains, view->peers[k].address))
+			return;
+	for (size_t k = 0; k < view->peer_count; k++)
+		name_peer(snapshot, view->peers[k].address, id_at(snapshot, remains, view->peers[k].address));
+}
+
+void recovery_take_status(struct snapshot *snapshot, const struct remains *remains)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (tells_only_status(&snapshot->servers[i]))
+			add_peers(snapshot, &snapshot->servers[i].view);
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		find_itself(snapshot, &snapshot->servers[i], remains[i].node_id, false);
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		find_recovered(snapshot, remains, &snapshot->servers[i].view);
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		find_itself(snapshot, &snapshot->servers[i], remains[i].node_id, true);
+}

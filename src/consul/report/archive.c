@@ -1,0 +1,175 @@
+/* See include/consul/report/archive.h: the files, and the archive (POSIX ustar, gzip). */
+#include "consul/report/archive.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ZLIB_CONST
+#include <zlib.h>
+
+#include "util/json.h"
+#include "util/yaml.h"
+
+enum {
+	NAME_MAX_BYTES = 90, /* the header has room for two of them, and the top directory */
+	BLOCK = 512,
+	GZIP_WINDOW = 15 + 16,
+	GZIP_MEMORY = 8,
+};
+
+struct tar_header {
+	char name[100], mode[8], user[8], group[8], size[12], time[12], checksum[8], type, link[100], magic[6],
+	    version[2], owners[64], device[16], prefix[155], padding[12];
+};
+
+_Static_assert(sizeof(struct tar_header) == BLOCK, "a header is one block");
+
+void bundle_release(struct bundle *bundle)
+{
+	for (size_t i = 0; i < bundle->file_count; i++) {
+		free(bundle->files[i].directory);
+		free(bundle->files[i].name);
+		json_free_secret(bundle->files[i].content);
+	}
+	free(bundle->files);
+	strv_release(&bundle->missing);
+	hider_release(&bundle->hider);
+	*bundle = (struct bundle){ 0 };
+}
+
+/* Its end, which tells pods and kinds of files apart. A new string. */
+static char *safe_name(const char *name)
+{
+	const size_t length = strlen(name);
+	char *safe = xstrdup(name + (length > NAME_MAX_BYTES ? length - NAME_MAX_BYTES : 0));
+
+	for (char *at = safe; *at; at++)
+		if (!strchr("abcdefghijklmnopqrstuvwxyz0123456789", *at) && (at == safe || !strchr(".-", *at)))
+			*at = '_';
+	return safe;
+}
+
+void bundle_add(struct bundle *bundle, const char *server, const char *name, cJSON *content)
+{
+	_cleanup_free_ char *safe_server = server ? safe_name(server) : NULL;
+
+	bundle->files = xreallocarray(bundle->files, bundle->file_count + 1, sizeof(*bundle->files));
+	bundle->files[bundle->file_count++] = (struct bundle_file){
+		.directory = server ? xasprintf("/servers/%s", safe_server) : xstrdup(""),
+		.name = safe_name(name),
+		.content = content,
+	};
+}
+
+void bundle_miss(struct bundle *bundle, const struct err *why, const char *format, ...)
+{
+	_cleanup_free_ char *what = NULL, *line = NULL;
+	va_list arguments;
+
+	va_start(arguments, format);
+	what = xvasprintf(format, arguments);
+	va_end(arguments);
+	line = xasprintf("%s: %s", what, why->message);
+	strv_take(&bundle->missing, str_visible(line, 0));
+}
+
+/* ----------------------------------------------------------------------------------------- the archive */
+
+struct archive {
+	z_stream gzip;
+	kube_sink *sink;
+	void *context;
+	const char *top;
+	int64_t time_s;
+};
+
+static int pour(struct archive *archive, const void *bytes, size_t count, int flush, struct err *err)
+{
+	unsigned char out[64 * 1024];
+
+	archive->gzip.next_in = bytes;
+	archive->gzip.avail_in = (uInt)count;
+	do {
+		archive->gzip.next_out = out;
+		archive->gzip.avail_out = sizeof(out);
+		(void)deflate(&archive->gzip, flush); /* fails only for a stream that is not set up */
+		if (archive->sink(archive->context, out, sizeof(out) - archive->gzip.avail_out, err) < 0)
+			return -1;
+	} while (archive->gzip.avail_out == 0);
+	return 0;
+}
+
+static struct tar_header header_of(const struct archive *archive, const struct bundle_file *file, size_t size)
+{
+	struct tar_header header = { .mode = "0000644",
+		                     .user = "0000000",
+		                     .group = "0000000",
+		                     .type = '0',
+		                     .magic = "ustar",
+		                     .version = { '0', '0' } };
+	unsigned sum = 0;
+
+	snprintf(header.name, sizeof(header.name), "%s", file->name);
+	snprintf(header.prefix, sizeof(header.prefix), "%s%s", archive->top, file->directory);
+	snprintf(header.size, sizeof(header.size), "%011" PRIo32, (uint32_t)size);
+	snprintf(header.time, sizeof(header.time), "%011" PRIo32, (uint32_t)archive->time_s);
+	memset(header.checksum, ' ', sizeof(header.checksum));
+	for (size_t i = 0; i < sizeof(header); i++)
+		sum += ((const unsigned char *)&header)[i];
+	snprintf(header.checksum, sizeof(header.checksum), "%06o", sum & 0777777);
+	return header;
+}
+
+static const char zeros[2 * BLOCK];
+
+static char *text_of(const struct bundle_file *file)
+{
+	if (cJSON_IsString(file->content))
+		return xstrdup(file->content->valuestring);
+	return str_ends_with(file->name, ".yaml") ? yaml_text(file->content) : json_text_pretty(file->content);
+}
+
+static int add_file(struct archive *archive, const struct bundle_file *file, struct err *err)
+{
+	_cleanup_free_ char *text = text_of(file);
+	const size_t size = strlen(text);
+	const struct tar_header header = header_of(archive, file, size);
+
+	if (pour(archive, &header, sizeof(header), Z_NO_FLUSH, err) < 0 ||
+	    pour(archive, text, size, Z_NO_FLUSH, err) < 0)
+		return -1;
+	return pour(archive, zeros, (BLOCK - size % BLOCK) % BLOCK, Z_NO_FLUSH, err);
+}
+
+static void add_missing(struct bundle *bundle)
+{
+	_cleanup_free_ char *lines = NULL;
+
+	if (bundle->missing.count == 0)
+		return;
+	for (size_t i = 0; i < bundle->missing.count; i++)
+		replace_string(&bundle->missing.items[i], hide_in_text(&bundle->hider, bundle->missing.items[i]));
+	lines = strv_join(&bundle->missing, "\n", "\n");
+	bundle_add(bundle, NULL, "missing.txt", json_stringf("%s\n", lines));
+}
+
+int bundle_write(struct bundle *bundle, const char *top, int64_t time_s, kube_sink *sink, void *context,
+                 struct err *err)
+{
+	struct archive archive = { .sink = sink, .context = context, .top = top, .time_s = time_s };
+	int status = 0;
+
+	for (size_t i = 0; i < bundle->file_count; i++)
+		hide_in_strings(&bundle->hider, bundle->files[i].content);
+	add_missing(bundle);
+	if (deflateInit2(&archive.gzip, Z_DEFAULT_COMPRESSION, Z_DEFLATED, GZIP_WINDOW, GZIP_MEMORY,
+	                 Z_DEFAULT_STRATEGY) != Z_OK)
+		abort(); /* no memory */
+	for (size_t i = 0; i < bundle->file_count && status == 0; i++)
+		status = add_file(&archive, &bundle->files[i], err);
+	if (status == 0)
+		status = pour(&archive, zeros, sizeof(zeros), Z_FINISH, err);
+	deflateEnd(&archive.gzip);
+	return status;
+}

@@ -1,0 +1,381 @@
+/* See include/consul/report/archive.h: Kubernetes' objects. Those of other programs in the namespace are left out. */
+#include "consul/report/archive.h"
+
+#include <inttypes.h>
+
+#include "util/buf.h"
+#include "util/json.h"
+
+#define PATIENCE_MS ((int64_t)30 * 1000)
+
+/* The kinds, in the order of reading: each may be named by those before it. */
+enum step { STEP_OWN, STEP_NAMED, STEP_EVENTS };
+
+struct collecting;
+
+struct kind {
+	const char *group;
+	const char *resource;
+	const char *kind;
+	enum step step;
+	bool is_global;
+	/* Either the names of its objects, which must exist, or which objects of the list belong to the cluster. */
+	void (*find_names)(const struct collecting *collecting, struct strv *names);
+	bool (*belongs)(const struct collecting *collecting, const cJSON *object);
+};
+
+enum { KIND_SETS, KIND_DEPLOYMENTS, KIND_DAEMONSETS, KIND_PODS, KIND_CLAIMS, KIND_SECRETS, KIND_EVENTS, KINDS = 14 };
+
+struct collecting {
+	struct bundle *bundle;
+	const struct handle *handle;
+	const struct snapshot *snapshot;
+	const char *name;      /* of the workload */
+	cJSON *objects[KINDS]; /* an array for each kind */
+};
+
+/* --------------------------------------------------------------------------------------- which objects */
+
+static void add_workloads(const struct collecting *collecting, enum kube_workload workload, struct strv *names)
+{
+	const struct snapshot *snapshot = collecting->snapshot;
+
+	if (snapshot->set.workload == workload)
+		strv_add(names, collecting->name);
+	for (size_t i = 0; i < snapshot->other_count; i++)
+		if (snapshot->others[i].workload == workload)
+			strv_add(names, snapshot->others[i].name);
+}
+
+static void find_sets(const struct collecting *collecting, struct strv *names)
+{
+	add_workloads(collecting, KUBE_STATEFULSET, names);
+}
+
+static void find_deployments(const struct collecting *collecting, struct strv *names)
+{
+	add_workloads(collecting, KUBE_DEPLOYMENT, names);
+}
+
+static void find_daemonsets(const struct collecting *collecting, struct strv *names)
+{
+	add_workloads(collecting, KUBE_DAEMONSET, names);
+}
+
+static void find_pods(const struct collecting *collecting, struct strv *names)
+{
+	for (size_t i = 0; i < collecting->snapshot->server_count; i++)
+		if (collecting->snapshot->servers[i].has_pod)
+			strv_add(names, collecting->snapshot->servers[i].name);
+}
+
+/* Adds the strings at the paths, from any depth of json. */
+static void find_strings(const cJSON *json, const char *const *paths, struct strv *names)
+{
+	for (const char *const *path = paths; *path; path++)
+		if (!str_is_empty(json_string_at(json, *path)))
+			strv_add_once(names, json_string_at(json, *path));
+	for (const cJSON *item = json->child; item; item = item->next)
+		find_strings(item, paths, names);
+}
+
+static void find_references(const struct collecting *collecting, const char *const *paths, struct strv *names)
+{
+	for (int kind = KIND_SETS; kind <= KIND_CLAIMS; kind++)
+		find_strings(collecting->objects[kind], paths, names);
+}
+
+static void find_config_maps(const struct collecting *collecting, struct strv *names)
+{
+	static const char *const paths[] = { "configMap.name", "configMapKeyRef.name", "configMapRef.name", NULL };
+
+	find_references(collecting, paths, names);
+}
+
+static void find_secrets(const struct collecting *collecting, struct strv *names)
+{
+	static const char *const paths[] = { "secret.secretName", "secret.name", "secretKeyRef.name", "secretRef.name",
+		                             NULL };
+
+	find_references(collecting, paths, names);
+}
+
+static void find_nodes(const struct collecting *collecting, struct strv *names)
+{
+	find_references(collecting, (const char *const[]){ "spec.nodeName", NULL }, names);
+}
+
+static void find_volumes(const struct collecting *collecting, struct strv *names)
+{
+	find_references(collecting, (const char *const[]){ "spec.volumeName", NULL }, names);
+}
+
+static bool is_claim(const struct collecting *collecting, const cJSON *object)
+{
+	const struct snapshot *snapshot = collecting->snapshot;
+	const char *name = json_string_at(object, "metadata.name");
+
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (strv_contains(&snapshot->servers[i].pod.claims, name))
+			return true;
+	return snapshot->set.name && snapshot_claim_pod(snapshot, name);
+}
+
+static bool has_labels(const cJSON *labels, const cJSON *wanted)
+{
+	const cJSON *label;
+
+	cJSON_ArrayForEach (label, wanted)
+		if (!label->string || !cJSON_Compare(label, json_get(labels, label->string), true))
+			return false;
+	return true;
+}
+
+static bool selects_servers(const struct collecting *collecting, const cJSON *selector)
+{
+	const cJSON *object;
+
+	for (int kind = KIND_SETS; kind <= KIND_PODS; kind++)
+		cJSON_ArrayForEach (object, collecting->objects[kind])
+			if (has_labels(json_at(object,
+			                       kind == KIND_PODS ? "metadata.labels" : "spec.template.metadata.labels"),
+			               selector))
+				return true;
+	return false;
+}
+
+/* The Service that the StatefulSet names counts also if its selector is wrong. */
+static bool is_service(const struct collecting *collecting, const cJSON *object)
+{
+	const cJSON *selector = json_at(object, "spec.selector");
+
+	return str_equal(json_string_at(object, "metadata.name"), collecting->snapshot->set.service_name) ||
+	       (selector && selector->child && selects_servers(collecting, selector));
+}
+
+static bool is_budget(const struct collecting *collecting, const cJSON *object)
+{
+	return selects_servers(collecting, json_at(object, "spec.selector.matchLabels"));
+}
+
+static bool is_network_policy(const struct collecting *collecting, const cJSON *object)
+{
+	return selects_servers(collecting, json_at(object, "spec.podSelector.matchLabels"));
+}
+
+static bool is_schedule(const struct collecting *collecting, const cJSON *object)
+{
+	_cleanup_free_ char *name = xasprintf("%s-snapshot", collecting->name);
+
+	return str_equal(json_string_at(object, "metadata.name"), name);
+}
+
+/* Also of pods that are gone. */
+static bool is_event(const struct collecting *collecting, const cJSON *object)
+{
+	const char *name = json_string_at(object, "involvedObject.name");
+	_cleanup_free_ char *prefix = xasprintf("%s-", collecting->name);
+
+	return name && (strv_contains(&collecting->bundle->hider.names, name) || str_starts_with(name, prefix));
+}
+
+/* clang-format off */
+static const struct kind kinds[] = {
+	[KIND_SETS] =        { "/apis/apps/v1", "statefulsets", "StatefulSet", STEP_OWN, .find_names = find_sets },
+	[KIND_DEPLOYMENTS] = { "/apis/apps/v1", "deployments", "Deployment", STEP_OWN, .find_names = find_deployments },
+	[KIND_DAEMONSETS] =  { "/apis/apps/v1", "daemonsets", "DaemonSet", STEP_OWN, .find_names = find_daemonsets },
+	[KIND_PODS] =        { "/api/v1", "pods", "Pod", STEP_OWN, .find_names = find_pods },
+	[KIND_CLAIMS] =      { "/api/v1", "persistentvolumeclaims", "PersistentVolumeClaim", STEP_OWN, .belongs = is_claim },
+	[KIND_SECRETS] =     { "/api/v1", "secrets", "Secret", STEP_NAMED, .find_names = find_secrets },
+	[KIND_EVENTS] =      { "/api/v1", "events", "Event", STEP_EVENTS, .belongs = is_event },
+	{ "/api/v1", "configmaps", "ConfigMap", STEP_NAMED, .find_names = find_config_maps },
+	{ "/api/v1", "services", "Service", STEP_NAMED, .belongs = is_service },
+	{ "/api/v1", "nodes", "Node", STEP_NAMED, .is_global = true, .find_names = find_nodes },
+	{ "/api/v1", "persistentvolumes", "PersistentVolume", STEP_NAMED, .is_global = true, .find_names = find_volumes },
+	{ "/apis/policy/v1", "poddisruptionbudgets", "PodDisruptionBudget", STEP_NAMED, .belongs = is_budget },
+	{ "/apis/networking.k8s.io/v1", "networkpolicies", "NetworkPolicy", STEP_NAMED, .belongs = is_network_policy },
+	{ "/apis/batch/v1", "cronjobs", "CronJob", STEP_NAMED, .belongs = is_schedule },
+};
+/* clang-format on */
+
+_Static_assert(ARRAY_SIZE(kinds) == KINDS, "each kind has an array of objects");
+
+/* --------------------------------------------------------------------------------------------- reading */
+
+/* The requests of one step. */
+struct requests {
+	struct strv paths;
+	struct strv titles; /* "configmaps/consul-server" */
+	size_t *kinds;
+};
+
+static void add_request(const struct collecting *collecting, struct requests *requests, size_t index, const char *name)
+{
+	const struct kind *kind = &kinds[index];
+	bool is_old = collecting->snapshot->budget.old_policy && kind->belongs == is_budget;
+	struct buf path = BUF_TEXT;
+
+	requests->kinds = xreallocarray(requests->kinds, requests->paths.count + 1, sizeof(*requests->kinds));
+	requests->kinds[requests->paths.count] = index;
+	strv_addf(&requests->titles, "%s%s%s", kind->resource, name ? "/" : "", name ? name : "");
+	if (!kind->is_global) {
+		strv_take(&requests->paths, kube_path(is_old ? "/apis/policy/v1beta1" : kind->group,
+		                                      collecting->handle->namespace_name, kind->resource, name));
+		return;
+	}
+	buf_addf(&path, "%s/%s/", kind->group, kind->resource);
+	buf_add_url(&path, name ? name : "");
+	strv_take(&requests->paths, buf_detach(&path));
+}
+
+static void add_requests(const struct collecting *collecting, struct requests *requests, size_t index)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	if (!kinds[index].find_names) {
+		add_request(collecting, requests, index, NULL);
+		return;
+	}
+	kinds[index].find_names(collecting, &names);
+	for (size_t i = 0; i < names.count; i++)
+		add_request(collecting, requests, index, names.items[i]);
+}
+
+/* The items of a list have no kind. */
+static void keep(struct collecting *collecting, size_t index, const cJSON *object)
+{
+	const char *group = kinds[index].group;
+	cJSON *copy = json_object("apiVersion", json_string(strchr(group + 1, '/') + 1), "kind",
+	                          json_string(kinds[index].kind), NULL);
+
+	for (const cJSON *item = object->child; item; item = item->next)
+		if (item->string)
+			json_set(copy, item->string, cJSON_Duplicate(item, true));
+	/* Of a node: the programs of other users. */
+	cJSON_DeleteItemFromObjectCaseSensitive(cJSON_GetObjectItemCaseSensitive(copy, "status"), "images");
+	if (index != KIND_EVENTS)
+		hider_add_name(&collecting->bundle->hider, json_string_at(copy, "metadata.name"));
+	cJSON_AddItemToArray(collecting->objects[index], copy);
+}
+
+static void take(struct collecting *collecting, size_t index, const char *title, const struct kube_call *call)
+{
+	const cJSON *item;
+
+	if (err_is_set(&call->err))
+		bundle_miss(collecting->bundle, &call->err, "%s%s", title,
+		            index == KIND_SECRETS ? ", to hide its values in logs" : "");
+	else if (index == KIND_SECRETS)
+		hider_read_secret(&collecting->bundle->hider, call->json);
+	else if (kinds[index].find_names && call->json)
+		keep(collecting, index, call->json);
+	else
+		cJSON_ArrayForEach (item, json_get(call->json, "items"))
+			if (json_string_at(item, "metadata.name") && kinds[index].belongs(collecting, item))
+				keep(collecting, index, item);
+}
+
+static int read_step(struct collecting *collecting, enum step step, struct err *err)
+{
+	const struct handle *handle = collecting->handle;
+	struct requests requests = { 0 };
+	_cleanup_free_ struct kube_call *calls = NULL;
+	int status;
+
+	for (size_t i = 0; i < KINDS; i++)
+		if (kinds[i].step == step)
+			add_requests(collecting, &requests, i);
+	calls = xcalloc(requests.paths.count, sizeof(*calls));
+	for (size_t i = 0; i < requests.paths.count; i++)
+		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = requests.paths.items[i] };
+	status =
+	    kube_client_perform(handle->client, calls, requests.paths.count, handle_in_ms(handle, PATIENCE_MS), err);
+	for (size_t i = 0; i < requests.paths.count; i++) {
+		take(collecting, requests.kinds[i], requests.titles.items[i], &calls[i]);
+		kube_call_release(&calls[i]);
+	}
+	strv_release(&requests.paths);
+	strv_release(&requests.titles);
+	free(requests.kinds);
+	return status;
+}
+
+/* ----------------------------------------------------------------------------------------------- files */
+
+static const char *text_at(const cJSON *event, const char *path, const char *otherwise)
+{
+	return json_string_at(event, path) ? json_string_at(event, path) : otherwise;
+}
+
+/* The event of a probe or hook that has failed may quote its script. A new string. */
+static char *without_script(const char *message)
+{
+	for (const char *at = message; (at = strstr(at, "sh -"));) {
+		at += strlen("sh -");
+		at += strspn(at, "ceilux");
+		if (at[-1] == 'c' && *at == ' ')
+			return xasprintf("%.*s " HIDDEN, (int)(at - message), message);
+	}
+	return xstrdup(message);
+}
+
+/* One line each, the oldest first. */
+static void add_events(struct bundle *bundle, const cJSON *events)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+	const cJSON *event;
+
+	cJSON_ArrayForEach (event, events) {
+		_cleanup_free_ char *message = without_script(text_at(event, "message", ""));
+		_cleanup_free_ char *line =
+		    xasprintf("%s %s %s/%s %s (x%" PRId64 "): %s",
+		              text_at(event, "lastTimestamp", text_at(event, "metadata.creationTimestamp", "?")),
+		              text_at(event, "type", "?"), text_at(event, "involvedObject.kind", "?"),
+		              text_at(event, "involvedObject.name", "?"), text_at(event, "reason", "?"),
+		              json_int_at(event, "count", 1), message);
+
+		strv_take(&lines, str_one_line(line, strlen(line)));
+	}
+	if (lines.count == 0)
+		return;
+	strv_sort(&lines);
+	text = strv_join(&lines, "\n", "\n");
+	bundle_add(bundle, NULL, "events.txt", json_stringf("%s\n", text));
+}
+
+static void add_files(struct collecting *collecting)
+{
+	add_events(collecting->bundle, collecting->objects[KIND_EVENTS]);
+	for (size_t i = 0; i < KINDS; i++) {
+		_cleanup_free_ char *name = xasprintf("%s.yaml", kinds[i].resource);
+
+		if (i == KIND_EVENTS || !collecting->objects[i]->child)
+			continue;
+		hide_in_object(&collecting->bundle->hider, collecting->objects[i]);
+		bundle_add(collecting->bundle, NULL, name,
+		           json_object("apiVersion", json_string("v1"), "kind", json_string("List"), "items",
+		                       TAKE(collecting->objects[i]), NULL));
+	}
+}
+
+int bundle_collect_objects(struct bundle *bundle, const struct handle *handle, const struct snapshot *snapshot,
+                           struct err *err)
+{
+	struct collecting collecting = { .bundle = bundle,
+		                         .handle = handle,
+		                         .snapshot = snapshot,
+		                         .name = snapshot->set.name ? snapshot->set.name : handle_name(handle) };
+	int status = 0;
+
+	hider_add_name(&bundle->hider, handle->namespace_name);
+	for (size_t i = 0; i < KINDS; i++)
+		collecting.objects[i] = cJSON_CreateArray();
+	for (enum step step = STEP_OWN; step <= STEP_EVENTS && status == 0; step++)
+		status = read_step(&collecting, step, err);
+	if (status == 0)
+		add_files(&collecting);
+	for (size_t i = 0; i < KINDS; i++)
+		json_free_secret(collecting.objects[i]);
+	return status;
+}

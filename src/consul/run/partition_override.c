@@ -1,0 +1,248 @@
+/* See include/consul/run/partition_override.h. */
+#include "consul/run/partition_override.h"
+
+#include <string.h>
+
+#include "consul/model/labels.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define REQUEST_MS ((int64_t)10 * 1000)
+/* Two patches, and some that Kubernetes refuses because it has just written the status. */
+#define PATCHES_MAX 10
+
+#define STRATEGY "f:updateStrategy"
+#define REPLICAS "f:replicas"
+#define OUR_KEY  MANIFEST_MANAGED_BY "/Update"
+
+/* ------------------------------------------------------------------------------------- managedFields */
+
+/* "helm/Apply": Helm 3 and Helm 4 have an entry each. New string. */
+static char *key_of(const cJSON *entry)
+{
+	const char *manager = json_string_at(entry, "manager"), *operation = json_string_at(entry, "operation");
+
+	return xasprintf("%s/%s", manager ? manager : "", operation ? operation : "");
+}
+
+/* Sets a field of the entry's spec; NULL removes it. Kubernetes drops an entry without fields. */
+static void set_field(cJSON *entry, const char *field, cJSON *value)
+{
+	cJSON *fields = cJSON_GetObjectItemCaseSensitive(entry, "fieldsV1");
+	cJSON *spec = cJSON_GetObjectItemCaseSensitive(fields, "f:spec");
+
+	if (!cJSON_IsObject(spec)) {
+		cJSON_Delete(value);
+		return;
+	}
+	json_set(spec, field, value);
+	if (!spec->child)
+		json_set(fields, "f:spec", NULL);
+}
+
+/* What an entry has applied is its source's: only single changes are taken back. */
+static bool is_update(const cJSON *entry)
+{
+	return str_equal(json_string_at(entry, "operation"), "Update");
+}
+
+static void give_replicas(cJSON *entries, const struct owner *owner)
+{
+	cJSON *entry, *last = NULL;
+
+	cJSON_ArrayForEach (entry, entries) {
+		if (owner_is_manager(owner, entry) && json_at(entry, "fieldsV1.f:spec") && (!last || is_update(last)))
+			last = entry;
+		else if (!owner_is_manager(owner, entry) && is_update(entry))
+			set_field(entry, REPLICAS, NULL);
+	}
+	if (last && !owner->has_replicas)
+		set_field(last, REPLICAS, cJSON_CreateObject());
+}
+
+/* managers: as in the annotation; NULL: the owner has set another strategy since. */
+static void give_strategy(cJSON *entries, const cJSON *managers)
+{
+	cJSON *entry;
+
+	cJSON_ArrayForEach (entry, entries) {
+		_cleanup_free_ char *key = key_of(entry);
+		const cJSON *fields = json_get(managers, key);
+
+		if (fields || str_equal(key, OUR_KEY))
+			set_field(entry, STRATEGY, cJSON_Duplicate(fields, true));
+	}
+}
+
+/* ------------------------------------------------------------------------------------------- patches */
+
+static bool is_lifted(const cJSON *set)
+{
+	return str_equal(json_string_at(set, "spec.updateStrategy.type"), "OnDelete");
+}
+
+static int64_t partition_of(const cJSON *spec)
+{
+	return json_int_at(spec, "updateStrategy.rollingUpdate.partition", 0);
+}
+
+/* Takes note, the annotation's new value, entries and strategy; NULL leaves each as it is. */
+static cJSON *patch_of(const cJSON *set, cJSON *note, cJSON *entries, cJSON *strategy)
+{
+	/* clang-format off */
+	return json_object(
+		"metadata", json_object(
+			"resourceVersion", json_string(json_string_at(set, "metadata.resourceVersion")),
+			"annotations", note ? json_object(OWNER_ANNOTATION_HELD, note, NULL) : NULL,
+			"managedFields", entries,
+			NULL),
+		"spec", strategy ? json_object("updateStrategy", strategy, NULL) : NULL,
+		NULL);
+	/* clang-format on */
+}
+
+cJSON *lent_fields_taking(const cJSON *set)
+{
+	_cleanup_free_ char *note = NULL;
+	const cJSON *entry;
+	cJSON *managers;
+
+	if (is_lifted(set))
+		return NULL;
+	managers = cJSON_CreateObject();
+	cJSON_ArrayForEach (entry, json_at(set, "metadata.managedFields")) {
+		_cleanup_free_ char *key = key_of(entry);
+		const cJSON *fields = json_at(entry, "fieldsV1.f:spec." STRATEGY);
+
+		if (fields && !str_equal(key, OUR_KEY))
+			json_set(managers, key, cJSON_Duplicate(fields, true));
+	}
+	note = json_text_take(json_object("updateStrategy", cJSON_Duplicate(json_at(set, "spec.updateStrategy"), true),
+	                                  "managers", managers, NULL));
+	return patch_of(set, json_string(note), NULL,
+	                json_object("type", json_string("OnDelete"), "rollingUpdate", cJSON_CreateNull(), NULL));
+}
+
+/* The annotation; NULL: there is none. An object without members if it was damaged. */
+static cJSON *read_note(const cJSON *set)
+{
+	const char *text = json_string_at(set, "metadata.annotations|" OWNER_ANNOTATION_HELD);
+	_cleanup_err_ struct err invalid = ERR_INIT;
+	cJSON *note = NULL;
+
+	if (text && json_parse(text, strlen(text), &note, &invalid) < 0)
+		return cJSON_CreateObject();
+	return note;
+}
+
+/* An upgrade without a partition leaves OnDelete as it is: then the release knows better than the annotation. */
+static cJSON *strategy_to_restore(const cJSON *note, const struct owner *known)
+{
+	const cJSON *spec = known->spec && partition_of(known->spec) != partition_of(note) ? known->spec : note;
+	const cJSON *rolling = json_at(spec, "updateStrategy.rollingUpdate");
+
+	return json_object("type", json_string("RollingUpdate"), "rollingUpdate",
+	                   rolling ? cJSON_Duplicate(rolling, true) : json_object("partition", json_int(0), NULL),
+	                   NULL);
+}
+
+/* A patch makes this program the manager of what it changes: so first the strategy, then its managers. */
+cJSON *lent_fields_giving(const cJSON *set, const struct owner *known, bool with_strategy)
+{
+	_cleanup_(owner_release) struct owner owner = { 0 };
+	_cleanup_json_ cJSON *note = with_strategy ? read_note(set) : NULL;
+	const cJSON *before = json_at(set, "metadata.managedFields");
+	_cleanup_json_ cJSON *entries = cJSON_Duplicate(before, true);
+	bool is_same = partition_of(json_get(set, "spec")) == partition_of(note);
+
+	if (note && is_lifted(set))
+		return patch_of(set, NULL, NULL, strategy_to_restore(note, known));
+	owner_read(set, &owner);
+	if (note)
+		give_strategy(entries, is_same ? json_get(note, "managers") : NULL);
+	if (known->replicas_known && known->replicas == json_int_at(set, "spec.replicas", -1))
+		give_replicas(entries, &owner);
+	if (!note && (!entries || cJSON_Compare(entries, before, true)))
+		return NULL;
+	return patch_of(set, note ? cJSON_CreateNull() : NULL, TAKE(entries), NULL);
+}
+
+/* ------------------------------------------------------------------------------------------ requests */
+
+static char *path_of(const struct handle *handle)
+{
+	return kube_path("/apis/apps/v1", handle->namespace_name, "statefulsets", handle_name(handle));
+}
+
+static int get_set(const struct handle *handle, cJSON **ret_set, struct err *err)
+{
+	_cleanup_free_ char *path = path_of(handle);
+
+	return kube_client_get(handle->client, path, handle_in_ms(handle, REQUEST_MS), ret_set, err);
+}
+
+/* Takes patch. A conflict is no failure: the caller reads the object again. */
+static int send_patch(const struct handle *handle, cJSON *patch, struct err *err)
+{
+	_cleanup_free_ char *object = path_of(handle), *body = json_text_take(patch);
+	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY, object);
+	_cleanup_(kube_call_release) struct kube_call call = {
+		.method = KUBE_PATCH, .path = path, .content_type = "application/merge-patch+json", .body = body
+	};
+
+	if (handle_check_lock(handle, err) < 0)
+		return -1;
+	if (kube_client_do(handle->client, &call, handle_in_ms(handle, REQUEST_MS), err) == 0)
+		return 0;
+	if (err->kind == ERR_FORBIDDEN)
+		where_hint(err, handle_where(handle),
+		           "a Role must allow \"patch\" on \"statefulsets\" of API group \"apps\"; check: kubectl auth "
+		           "can-i patch statefulsets.apps {namespace}");
+	if (err->kind != ERR_CONFLICT)
+		return -1;
+	err_release(err);
+	return 0;
+}
+
+static int fail_restless(const struct handle *handle, struct err *err)
+{
+	return err_set(err, ERR_CONFLICT, "another user or program keeps changing statefulset.apps/%s",
+	               handle_name(handle));
+}
+
+int lent_fields_take_strategy(const struct handle *handle, const char *revision, struct err *err)
+{
+	for (int i = 0; i < PATCHES_MAX; i++) {
+		_cleanup_json_ cJSON *set = NULL;
+		cJSON *patch;
+
+		if (get_set(handle, &set, err) < 0)
+			return -1;
+		if (!str_equal(json_string_at(set, "status.updateRevision"), revision))
+			return err_set(err, ERR_CONFLICT, "the pod template has changed since the plan was shown");
+		patch = lent_fields_taking(set);
+		if (!patch)
+			return 0;
+		if (send_patch(handle, patch, err) < 0)
+			return err_wrap(err, "cannot lift the partition of statefulset.apps/%s", handle_name(handle));
+	}
+	return fail_restless(handle, err);
+}
+
+int lent_fields_give_back(const struct handle *handle, const struct owner *known, bool with_strategy, struct err *err)
+{
+	for (int i = 0; i < PATCHES_MAX; i++) {
+		_cleanup_json_ cJSON *set = NULL;
+		cJSON *patch;
+
+		if (get_set(handle, &set, err) < 0)
+			return -1;
+		patch = lent_fields_giving(set, known, with_strategy);
+		if (!patch)
+			return 0;
+		if (send_patch(handle, patch, err) < 0)
+			return -1;
+	}
+	return fail_restless(handle, err);
+}

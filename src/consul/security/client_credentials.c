@@ -1,0 +1,198 @@
+/* See include/consul/security/client_credentials.h. */
+#include "consul/security/client_credentials.h"
+
+#include <stdlib.h>
+
+#include "acl_setup.h"
+#include "consul/model/certificate.h"
+#include "consul/model/labels.h"
+#include "consul/security/secret.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/random.h"
+
+/* A certificate that ends sooner is replaced. */
+enum { DAYS_LEFT_MIN = 60 };
+
+static const struct {
+	const char *suffix;
+	const char *token_key;
+	int policy;
+} kinds[] = {
+	[CLIENT_KEYS_AGENT] = { "-agent", MANIFEST_AGENT_FILE, ACL_CLIENT },
+	[CLIENT_KEYS_DATAPLANE] = { "-dataplane", MANIFEST_KEY_TOKEN, ACL_DATAPLANE },
+};
+
+/* One run. */
+struct making {
+	struct kube_client *client;
+	const struct snapshot *snapshot;
+	const struct client_keys_request *request;
+	const struct progress *progress;
+	int64_t deadline_ms;
+	char *name;
+	cJSON *secret;
+	char *token;
+};
+
+/* ------------------------------------------------------------------------------------------ the Secret */
+
+static int create_secret(struct making *making, struct err *err)
+{
+	const struct snapshot *snapshot = making->snapshot;
+	_cleanup_json_ cJSON *secret = json_object(
+	    "apiVersion", json_string("v1"), "kind", json_string("Secret"), "metadata",
+	    manifest_metadata_of(snapshot->namespace_name, snapshot->set.name, kinds[making->request->kind].suffix),
+	    "type", json_string("Opaque"), NULL);
+	_cleanup_free_ char *collection = kube_path("/api/v1", snapshot->namespace_name, "secrets", NULL);
+	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY, collection);
+	_cleanup_free_ char *body = json_text(secret);
+	struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
+	int status = kube_client_do(making->client, &call, making->deadline_ms, err);
+
+	if (status == 0)
+		making->secret = TAKE(call.json);
+	kube_call_release(&call);
+	if (status < 0)
+		return err_wrap(err, "secret/%s", making->name);
+	progress_tell(making->progress, "secret/%s created", making->name);
+	return 0;
+}
+
+static int read_secret(struct making *making, struct err *err)
+{
+	if (secret_read(making->client, making->snapshot->namespace_name, making->name, making->deadline_ms,
+	                &making->secret, err) == 0)
+		return 0;
+	if (err->kind != ERR_NOT_FOUND)
+		return -1;
+	err_release(err);
+	return create_secret(making, err);
+}
+
+static int change(struct making *making, const struct secret_change *changes, size_t count, struct err *err)
+{
+	return secret_change(making->client, &making->secret, changes, count, false, making->deadline_ms, err);
+}
+
+/* ------------------------------------------------------------------------------------------- the token */
+
+/* The token in the text of its key; NULL: there is none that can be used. */
+static char *token_in(enum client_keys_kind kind, const char *text)
+{
+	_cleanup_err_ struct err unusable = ERR_INIT;
+	char *token = NULL;
+
+	if (!text)
+		return NULL;
+	if (kind == CLIENT_KEYS_AGENT)
+		return acl_decode_agent(text, &token, &unusable) == 0 ? token : NULL;
+	return access_check_token(text, &unusable) == 0 ? xstrdup(text) : NULL;
+}
+
+/* The Secret first: a token that Consul knows and that was not saved would be lost. */
+static int keep_token(struct making *making, struct err *err)
+{
+	const char *key = kinds[making->request->kind].token_key;
+	struct secret_change kept = { key, NULL };
+	char *text = NULL;
+	int status = secret_text(making->secret, key, &text, err);
+
+	if (status == 0)
+		making->token = token_in(making->request->kind, text);
+	free_secret(text);
+	if (status < 0 || making->token)
+		return status;
+	if (random_uuid(&making->token, err) < 0)
+		return -1;
+	text = making->request->kind == CLIENT_KEYS_AGENT
+	           ? xasprintf("{\"acl\":{\"tokens\":{\"agent\":\"%s\"}}}", making->token)
+	           : xstrdup(making->token);
+	kept.text = text;
+	status = change(making, &kept, 1, err);
+	free_secret(text);
+	return status;
+}
+
+/* -------------------------------------------------------------------------------------- the certificate */
+
+static bool is_good(const struct client_keys_request *request, const char *pem)
+{
+	struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_err_ struct err reason = ERR_INIT;
+	bool good = pem && certificate_verify(pem, request->bundle, request->now_s, &reason) == 0 &&
+	            certificate_read(pem, &certificate, &reason) == 0 &&
+	            certificate_days_left(&certificate, request->now_s) >= DAYS_LEFT_MIN;
+
+	certificate_release(&certificate);
+	return good;
+}
+
+static int issue(const struct client_keys_request *request, struct key_pair *ret_pair, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("client.%s.consul", request->datacenter);
+	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
+	const struct certificate_request wanted = {
+		.common_name = name, .names = &names, .addresses = &addresses, .days = CERTIFICATE_SERVER_DAYS
+	};
+
+	strv_add(&names, name);
+	strv_add(&names, "localhost");
+	strv_add(&addresses, "127.0.0.1");
+	strv_add(&addresses, "::1");
+	return certificate_issue(request->authority, &wanted, request->now_s, ret_pair, err);
+}
+
+static int keep_certificate(struct making *making, struct err *err)
+{
+	struct key_pair pair = KEY_PAIR_INIT;
+	char *present = NULL;
+	int status = secret_text(making->secret, MANIFEST_KEY_CERTIFICATE, &present, err);
+	bool good = status == 0 && is_good(making->request, present);
+
+	free_secret(present);
+	if (status < 0 || good)
+		return status;
+	status = issue(making->request, &pair, err);
+	if (status == 0) {
+		const struct secret_change changes[] = { { MANIFEST_KEY_CERTIFICATE, pair.certificate },
+			                                 { MANIFEST_KEY_KEY, pair.key } };
+
+		status = change(making, changes, ARRAY_SIZE(changes), err);
+	}
+	key_pair_release(&pair);
+	if (status == 0)
+		progress_tell(making->progress, "secret/%s has a new certificate", making->name);
+	return status;
+}
+
+/* ------------------------------------------------------------------------------------------------ all */
+
+int client_keys_make(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+                     const struct client_keys_request *request, const struct progress *progress, int64_t deadline_ms,
+                     struct err *err)
+{
+	struct making making = {
+		.client = client,
+		.snapshot = snapshot,
+		.request = request,
+		.progress = progress,
+		.deadline_ms = deadline_ms,
+		.name = xasprintf("%s%s", snapshot->set.name, kinds[request->kind].suffix),
+	};
+	int status = 0;
+
+	if (request->acls || request->authority)
+		status = read_secret(&making, err);
+	if (status == 0 && request->authority)
+		status = keep_certificate(&making, err);
+	if (status == 0 && request->acls)
+		status = keep_token(&making, err);
+	if (status == 0 && request->acls)
+		status = acl_add_client(client, snapshot, access, kinds[request->kind].policy, making.token, progress,
+		                        deadline_ms, err);
+	json_free_secret(making.secret);
+	free_secret(making.token);
+	free(making.name);
+	return status;
+}

@@ -1,0 +1,328 @@
+/* See include/consul/security/rotate_gossip_key.h: carries the steps out. rotate_gossip_key_next.c decides which one is next. */
+#include "consul/security/rotate_gossip_key.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "consul/agent/gossip_keys.h"
+#include "consul/agent/http.h"
+#include "consul/model/labels.h"
+#include "consul/security/secret.h"
+#include "rotate_gossip_key_next.h"
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/random.h"
+#include "util/str.h"
+
+#define RING_PATH "/v1/operator/keyring"
+#define KEY_NEXT  "next"
+
+/* How often the keyring is read until it shows the last change. */
+enum { LOOK_MS = 1000 };
+/*
+ * A request asks all agents, and waits for those that do not answer: 3 s in the LAN, 8 s in the WAN (serf's query
+ * timeout). Shorter than the Lease.
+ */
+enum { REQUEST_MS = 15000 };
+/* How often a step is repeated while the keyring does not show it. */
+enum { SAME_MAX = 5 };
+
+struct rotation {
+	struct kube_client *client;
+	const struct snapshot *snapshot;
+	const struct access *access;
+	const struct progress *progress;
+	int64_t deadline_ms;
+
+	const struct server *server; /* gets the requests, and passes them on to the others */
+	int64_t alive;               /* agents that are alive: all of them must answer before each step */
+	char *name;                  /* of the Secret */
+	cJSON *secret;               /* that Secret */
+	char *current, *next;        /* secret */
+	struct keyring ring;
+	bool begun, used;
+	bool resumed; /* an earlier run made the new key */
+};
+
+static void rotation_release(struct rotation *rotation)
+{
+	keyring_release(&rotation->ring);
+	free_secret(rotation->current);
+	free_secret(rotation->next);
+	json_free_secret(rotation->secret);
+	free(rotation->name);
+}
+
+/* ----------------------------------------------------------------------------------------- Secret */
+
+static int take_secret(struct rotation *rotation, struct err *err)
+{
+	_cleanup_secret_ char *file = NULL, *current = NULL, *next = NULL;
+
+	if (secret_text(rotation->secret, MANIFEST_GOSSIP_FILE, &file, err) < 0)
+		return -1;
+	if (keyring_decode_gossip(file ? file : "", &current, err) < 0)
+		return err_wrap(err, "secret/%s", rotation->name);
+	if (secret_text(rotation->secret, KEY_NEXT, &next, err) < 0)
+		return -1;
+	free_secret(rotation->current);
+	free_secret(rotation->next);
+	rotation->current = TAKE(current);
+	rotation->next = TAKE(next);
+	return 0;
+}
+
+static int read_secret(struct rotation *rotation, struct err *err)
+{
+	if (secret_read(rotation->client, rotation->snapshot->namespace_name, rotation->name,
+	                clock_sooner(rotation->deadline_ms, REQUEST_MS), &rotation->secret, err) < 0) {
+		if (err->kind != ERR_NOT_FOUND)
+			return -1;
+		err->kind = ERR_REFUSED;
+		return err_hint(err, "only the gossip key of a cluster that deploy created can be changed");
+	}
+	if (!manifest_is_ours(rotation->secret))
+		return err_set(err, ERR_REFUSED,
+		               "secret/%s was not created by deploy: change the key with the tool that created it",
+		               rotation->name);
+	return take_secret(rotation, err);
+}
+
+static int change_secret(struct rotation *rotation, const struct secret_change *changes, size_t count, struct err *err)
+{
+	if (progress_keep(rotation->progress, err) < 0)
+		return -1;
+	if (secret_change(rotation->client, &rotation->secret, changes, count, false,
+	                  clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0) {
+		if (err->kind == ERR_CONFLICT)
+			err_hint(
+			    err,
+			    "another user changes it at the same time; wait until that is done, then run this again");
+		return -1;
+	}
+	return take_secret(rotation, err);
+}
+
+/* ------------------------------------------------------------------------------------------- ring */
+
+/* key: in the body; NULL: no body. On success call has the answer. */
+static int request(struct rotation *rotation, enum kube_method method, const char *key, const char *what,
+                   struct agent_call *call, struct err *err)
+{
+	_cleanup_secret_ char *body = key ? keyring_body(key) : NULL;
+
+	if (progress_keep(rotation->progress, err) < 0)
+		return -1;
+	call->method = method;
+	call->path = RING_PATH;
+	call->body = body;
+	if (agent_call(rotation->client, rotation->server, rotation->access, call,
+	               clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0)
+		return -1;
+	return call->http_status == 200 ? 0 : agent_refused(call, rotation->server, what, "keyring:write", err);
+}
+
+static int look(struct rotation *rotation, struct err *err)
+{
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+	struct keyring ring = KEYRING_INIT;
+
+	if (request(rotation, KUBE_GET, NULL, "list the gossip keys", &call, err) < 0)
+		return -1;
+	if (keyring_decode(buf_text(&call.answer), call.answer.len, &ring, err) < 0)
+		return err_wrap(err, "Consul on %s", rotation->server->name);
+	keyring_release(&rotation->ring);
+	rotation->ring = ring;
+	return 0;
+}
+
+/* An agent that does not answer now would keep only the old key. */
+static int check_complete(const struct rotation *rotation, struct err *err)
+{
+	for (size_t i = 0; i < rotation->ring.pool_count; i++) {
+		const struct keyring_pool *pool = &rotation->ring.pools[i];
+		int64_t wanted = pool->is_wan ? rotation->snapshot->set.replicas : rotation->alive;
+		_cleanup_free_ char *health = NULL;
+
+		if (pool->nodes >= wanted)
+			continue;
+		health = where_command(snapshot_where(rotation->snapshot), "health");
+		err_set(err, ERR_REFUSED,
+		        "only %" PRId64 " of %" PRId64
+		        " agents in the %s gossip answer %s: no further steps until all do",
+		        pool->nodes, wanted, pool->is_wan ? "WAN" : "LAN", rotation->server->name);
+		return err_hint(err, "wait until `%s` says HEALTHY, then run this again to continue", health);
+	}
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------- steps */
+
+static int prepare(struct rotation *rotation, struct err *err)
+{
+	struct secret_change change = { .key = KEY_NEXT };
+	_cleanup_secret_ char *key = NULL;
+
+	if (random_base64(GOSSIP_KEY_BYTES, &key, err) < 0)
+		return -1;
+	change.text = key;
+	if (change_secret(rotation, &change, 1, err) < 0)
+		return -1;
+	progress_tell(rotation->progress, "new gossip key written to secret/%s", rotation->name);
+	return 0;
+}
+
+/* A step that is one request, which Consul passes on to all agents. */
+static int order(struct rotation *rotation, const struct keyring_step *step, struct err *err)
+{
+	static const struct {
+		enum kube_method method;
+		const char *what, *done;
+	} orders[] = {
+		[KEYRING_STEP_INSTALL] = { KUBE_POST, "install a gossip key", "the new key is installed on" },
+		[KEYRING_STEP_USE] = { KUBE_PUT, "use another gossip key", "the new key is used by" },
+		[KEYRING_STEP_REMOVE] = { KUBE_DELETE, "remove a gossip key", "an old key is removed from" },
+	};
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+
+	if (request(rotation, orders[step->kind].method, step->key, orders[step->kind].what, &call, err) < 0)
+		return -1;
+	rotation->used |= step->kind == KEYRING_STEP_USE;
+	progress_tell(rotation->progress, "%s all %" PRId64 " agents", orders[step->kind].done, rotation->alive);
+	return 0;
+}
+
+static int keep(struct rotation *rotation, const char *key, struct err *err)
+{
+	_cleanup_secret_ char *file = keyring_gossip_file(key);
+	const struct secret_change changes[] = { { MANIFEST_GOSSIP_FILE, file }, { KEY_NEXT, NULL } };
+
+	if (change_secret(rotation, changes, ARRAY_SIZE(changes), err) < 0)
+		return -1;
+	progress_tell(rotation->progress, "secret/%s has the new key for servers that start without data",
+	              rotation->name);
+	return 0;
+}
+
+static int strange(const struct rotation *rotation, struct err *err)
+{
+	err_set(err, ERR_REFUSED, "not all agents use the gossip key in secret/%s: another user changed it",
+	        rotation->name);
+	return err_hint(err, "`consul keyring -list` on a server shows the key in use; write it to the Secret (key "
+	                     "\"" MANIFEST_GOSSIP_FILE "\"), or make all agents use the key in the Secret");
+}
+
+static int do_step(struct rotation *rotation, const struct keyring_step *step, struct err *err)
+{
+	switch (step->kind) {
+	case KEYRING_STEP_PREPARE:
+		return prepare(rotation, err);
+	case KEYRING_STEP_INSTALL:
+	case KEYRING_STEP_USE:
+	case KEYRING_STEP_REMOVE:
+		return order(rotation, step, err);
+	case KEYRING_STEP_KEEP:
+		return keep(rotation, step->key, err);
+	case KEYRING_STEP_STRANGE:
+		return strange(rotation, err);
+	case KEYRING_STEP_DONE:
+		break;
+	}
+	return 0;
+}
+
+/* ---------------------------------------------------------------------------------------------- all */
+
+/* The same step again: the keyring does not show it yet. */
+static int wait_for_ring(struct rotation *rotation, int same, struct err *err)
+{
+	if (same == SAME_MAX)
+		return err_set(err, ERR_UNAVAILABLE, "the keyring of %s does not show the change after %d attempts",
+		               rotation->server->name, same);
+	if (same == 0)
+		return 0;
+	if (clock_left_ms(rotation->deadline_ms, clock_monotonic_ms()) < LOOK_MS)
+		return err_set(err, ERR_TIMEOUT, "the keyring of %s does not show the change yet",
+		               rotation->server->name);
+	return kube_client_sleep(rotation->client, LOOK_MS, rotation->deadline_ms, err);
+}
+
+static int rotate(struct rotation *rotation, struct err *err)
+{
+	enum keyring_step_kind last = KEYRING_STEP_DONE;
+	struct keyring_step step;
+
+	for (int same = 0;;) {
+		if (look(rotation, err) < 0)
+			return -1;
+		if (rotation->next)
+			rotation->begun = true;
+		step =
+		    keyring_next(&rotation->ring, rotation->current, rotation->next, rotation->begun, rotation->used);
+		if (step.kind == KEYRING_STEP_DONE)
+			return 0;
+		if (last == KEYRING_STEP_DONE)
+			rotation->resumed = step.kind != KEYRING_STEP_PREPARE;
+		same = step.kind == last ? same + 1 : 0;
+		last = step.kind;
+		if (step.kind == KEYRING_STEP_REMOVE) /* there may be several old keys */
+			rotation->begun = true;
+		if (check_complete(rotation, err) < 0 || wait_for_ring(rotation, same, err) < 0 ||
+		    do_step(rotation, &step, err) < 0)
+			return -1;
+	}
+}
+
+static void tell_leftovers(const struct rotation *rotation)
+{
+	const struct snapshot *snapshot = rotation->snapshot;
+	_cleanup_strv_ struct strv claims = STRV_INIT;
+	_cleanup_free_ char *names = NULL, *words = NULL, *command = NULL;
+
+	keyring_leftovers(snapshot, &claims);
+	if (claims.count == 0)
+		return;
+	names = strv_join(&claims, ", ", " and ");
+	words = xasprintf("scale %" PRId64 " --delete-claims", snapshot->set.replicas);
+	command = where_command(snapshot_where(snapshot), words);
+	progress_tell(rotation->progress,
+	              "the data in %s has the old key: a server that starts with it cannot join; `%s` deletes it",
+	              names, command);
+}
+
+static const struct server *first_that_answers(const struct snapshot *snapshot)
+{
+	for (size_t i = 0; i < snapshot->server_count; i++)
+		if (snapshot->servers[i].has_pod && snapshot->servers[i].container &&
+		    snapshot->servers[i].view.members_known)
+			return &snapshot->servers[i];
+	return NULL;
+}
+
+int keyring_rotate(struct kube_client *client, const struct snapshot *snapshot, const struct access *access,
+                   const struct progress *progress, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_(rotation_release) struct rotation rotation = {
+		.client = client,
+		.snapshot = snapshot,
+		.access = access,
+		.progress = progress,
+		.deadline_ms = deadline_ms,
+		.server = first_that_answers(snapshot),
+		.alive = keyring_alive(snapshot),
+		.name = xasprintf("%s-gossip", snapshot->set.name),
+	};
+	int status = keyring_check(snapshot, err);
+
+	if (status == 0 && !rotation.server)
+		status = err_set(err, ERR_REFUSED, "no server answers");
+	if (status < 0)
+		return err_wrap(err, "the gossip key was not changed");
+	if (read_secret(&rotation, err) < 0 || rotate(&rotation, err) < 0)
+		return -1;
+	if (rotation.resumed)
+		progress_tell(progress,
+		              "this finished an earlier change, and made no new key: run it again for another key");
+	tell_leftovers(&rotation);
+	return 0;
+}

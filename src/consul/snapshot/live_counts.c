@@ -1,0 +1,142 @@
+/* See include/consul/snapshot/live_counts.h. */
+#include "consul/snapshot/live_counts.h"
+
+#include "consul/agent/http.h"
+#include "consul/agent/query_transport.h"
+#include "kube/stream/tunnel.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* The numbers only help the user to decide. */
+#define PATIENCE_MS ((int64_t)10 * 1000)
+
+/* The tokens come first, since their answer also tells of the rights; the longest lists come last. */
+static const struct {
+	enum backup_kind kind;
+	const char *path;
+} lists[] = {
+	{ BACKUP_TOKENS, "/v1/acl/tokens" },
+	{ BACKUP_POLICIES, "/v1/acl/policies" },
+	{ BACKUP_ROLES, "/v1/acl/roles" },
+	{ BACKUP_QUERIES, "/v1/query" },
+	{ BACKUP_SESSIONS, "/v1/session/list" },
+	{ BACKUP_NODES, "/v1/catalog/nodes" },
+	{ BACKUP_SERVICES, "/v1/internal/ui/services" }, /* one item for each name, with its InstanceCount */
+	{ BACKUP_KEYS, "/v1/kv/?keys" },
+	{ BACKUP_CHECKS, "/v1/health/state/any" },
+};
+
+/* The items of a JSON array of strings or objects, which arrives in pieces. */
+struct counter {
+	uint64_t items;
+	int64_t depth;
+	bool in_string, escaped;
+};
+
+/* A kube_sink. */
+static int count_items(void *context, const void *data, size_t length, struct err *err)
+{
+	struct counter *counter = context;
+	const char *bytes = data;
+
+	(void)err;
+	for (size_t i = 0; i < length; i++) {
+		char byte = bytes[i];
+
+		if (counter->in_string) {
+			counter->in_string = counter->escaped || byte != '"';
+			counter->escaped = !counter->escaped && byte == '\\';
+			continue;
+		}
+		counter->items += counter->depth == 1 && (byte == '"' || byte == '{');
+		counter->depth += (byte == '[' || byte == '{') - (byte == ']' || byte == '}');
+		counter->in_string = byte == '"';
+	}
+	return 0;
+}
+
+static bool count_instances(const struct buf *body, uint64_t *ret_count)
+{
+	_cleanup_err_ struct err ignored = ERR_INIT;
+	_cleanup_json_ cJSON *services = NULL;
+	const cJSON *service;
+
+	if (json_parse(buf_text(body), body->len, &services, &ignored) < 0)
+		return false;
+	cJSON_ArrayForEach (service, services) {
+		int64_t instances = json_int_at(service, "InstanceCount", -1);
+
+		if (instances < 0)
+			return false;
+		*ret_count += (uint64_t)instances;
+	}
+	return true;
+}
+
+static void take_count(enum backup_kind kind, const struct kube_tunnel_call *call, const struct counter *counter,
+                       struct census *census)
+{
+	/* Consul answers so without keys, and without ACLs. */
+	bool has_none = kind == BACKUP_KEYS ? call->http_status == 404 : call->http_status == 401;
+
+	census->counts[kind] = call->http_status == 200 ? counter->items : 0;
+	census->known[kind] = has_none || call->http_status == 200;
+	if (kind == BACKUP_SERVICES && call->http_status == 200)
+		census->known[kind] = count_instances(&call->body_out, &census->counts[kind]);
+}
+
+static int check_way(const struct server *server, struct kube_tunnel_call *tokens, bool *ret_token_unknown,
+                     struct err *err)
+{
+	const struct agent_call answer = { .http_status = tokens->http_status, .answer = tokens->body_out };
+
+	*ret_token_unknown = tokens->http_status != 200 && access_is_unknown_token(buf_text(&tokens->body_out));
+	if (tokens->http_status == 403 || *ret_token_unknown)
+		return agent_refused(&answer, server, "list its ACL tokens", "acl = \"write\"", err);
+	if (tokens->err.kind == ERR_TIMEOUT || err_move(err, &tokens->err) == 0)
+		return 0;
+	return err_wrap(err, "a restore needs a tunnel (pods/portforward), also with --via exec");
+}
+
+static void count_down(void *context, struct kube_tunnel_call *call)
+{
+	size_t *left = context;
+
+	(void)call;
+	(*left)--;
+}
+
+int census_take(struct kube_client *client, const struct server *server, const struct access *access,
+                int64_t deadline_ms, struct census *ret_census, bool *ret_token_unknown, struct err *err)
+{
+	const struct kube_tunnel_options options =
+	    ask_tunnel_options(&server->pod, ask_endpoint_of(&server->agent), access_token(access));
+	struct kube_tunnel *tunnel = kube_tunnel_open(client, &options);
+	struct kube_tunnel_call calls[ARRAY_SIZE(lists)];
+	struct counter counters[ARRAY_SIZE(lists)] = { 0 };
+	size_t left = ARRAY_SIZE(lists);
+	int status;
+
+	*ret_census = (struct census){ 0 };
+	*ret_token_unknown = false;
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		calls[i] = (struct kube_tunnel_call)KUBE_TUNNEL_CALL_INIT;
+		calls[i].method = KUBE_GET;
+		calls[i].path = lists[i].path;
+		calls[i].sink = lists[i].kind == BACKUP_SERVICES ? NULL : count_items;
+		calls[i].sink_context = &counters[i];
+		kube_tunnel_start(tunnel, &calls[i], clock_sooner(deadline_ms, PATIENCE_MS), count_down, &left);
+	}
+	status = loop_run_all(kube_client_loop(client), &left, err);
+	kube_tunnel_free(tunnel);
+	if (status == 0)
+		status = check_way(server, &calls[0], ret_token_unknown, err);
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+		/* Consul shortens the lists for a token that may not read everything. */
+		if (status == 0)
+			take_count(lists[i].kind, &calls[i], &counters[i], ret_census);
+		kube_tunnel_call_release(&calls[i]);
+	}
+	return status;
+}

@@ -1,0 +1,171 @@
+/* See include/consul/snapshot/restore.h. */
+#include "consul/snapshot/restore.h"
+
+#include "consul/agent/http.h"
+#include "consul/agent/operation_transport.h"
+#include "consul/agent/query_transport.h"
+#include "consul/security/acl.h"
+#include "consul/security/snapshot_token.h"
+#include "kube/stream/tunnel.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+#define SNAPSHOT_PATH   "/v1/snapshot"
+#define NODES_PATH      "/v1/catalog/nodes"
+#define DEREGISTER_PATH "/v1/catalog/deregister"
+#define MANAGEMENT      "acl = \"write\""
+
+/* How often ACLs are tried again while there is no leader. */
+#define AGAIN_MS ((int64_t)500)
+
+int restore_send(struct kube_client *client, const struct server *leader, const struct access *access, int fd,
+                 uint64_t size, int64_t deadline_ms, int64_t idle_ms, bool *ret_in_doubt, struct err *err)
+{
+	struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
+	struct agent_call answer = AGENT_CALL();
+	struct kube_tunnel_options options;
+	struct kube_tunnel *tunnel;
+	int status;
+
+	*ret_in_doubt = false;
+	if (tell_check_server(leader, err) < 0)
+		return -1;
+	options = ask_tunnel_options(&leader->pod, ask_endpoint_of(&leader->agent), access_token(access));
+	call.method = KUBE_PUT;
+	call.path = SNAPSHOT_PATH;
+	call.file = fd;
+	call.file_size = size;
+	call.idle_ms = idle_ms;
+	tunnel = kube_tunnel_open(client, &options);
+	status = kube_tunnel_perform(tunnel, &call, deadline_ms, err);
+	kube_tunnel_free(tunnel);
+	answer.http_status = call.http_status;
+	answer.answer = call.body_out;
+	/* Consul checks token and archive first. A later error, such as a lost leadership, may come after the restore.
+	 */
+	*ret_in_doubt = status < 0
+	                    ? err->kind == ERR_INTERRUPTED || err_leaves_open(err)
+	                    : call.http_status >= 500 && !strstr(buf_text(&call.body_out), "failed to read snapshot");
+	if (status == 0 && call.http_status != 200)
+		status = agent_refused(&answer, leader, "restore the snapshot", MANAGEMENT, err);
+	kube_tunnel_call_release(&call);
+	return status;
+}
+
+/* ------------------------------------------------------------------------------------------ the catalog */
+
+static bool is_taken(const cJSON *node, const struct view *view)
+{
+	const char *name = json_string_at(node, "Node"), *id = json_string_at(node, "ID");
+	const struct member *member = name ? view_member_by_name(view, name) : NULL;
+
+	return member && member->status == MEMBER_ALIVE && !str_is_empty(member->id) && !str_is_empty(id) &&
+	       !str_equal_nocase(member->id, id);
+}
+
+int restore_find_taken(const char *nodes, size_t length, const struct view *view, struct strv *ret_names,
+                       struct err *err)
+{
+	_cleanup_json_ cJSON *list = NULL;
+	const cJSON *node;
+
+	if (json_parse(nodes, length, &list, err) < 0)
+		return err_wrap(err, "the nodes in Consul's catalog");
+	cJSON_ArrayForEach (node, list)
+		if (is_taken(node, view))
+			strv_add(ret_names, json_string_at(node, "Node"));
+	return 0;
+}
+
+static int ask(struct kube_client *client, const struct server *leader, const struct access *access,
+               struct agent_call *call, const char *what, const char *right, int64_t deadline_ms, struct err *err)
+{
+	if (agent_call(client, leader, access, call, deadline_ms, err) < 0)
+		return -1;
+	return call->http_status == 200 ? 0 : agent_refused(call, leader, what, right, err);
+}
+
+static int free_name(struct kube_client *client, const struct server *leader, const struct access *access,
+                     const char *name, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_json_ cJSON *json = json_object("Node", json_string(name), NULL);
+	_cleanup_free_ char *body = json_text(json);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+
+	call.method = KUBE_PUT;
+	call.path = DEREGISTER_PATH;
+	call.body = body;
+	return ask(client, leader, access, &call, "remove a node from the catalog", "node:write", deadline_ms, err);
+}
+
+int restore_free_names(struct kube_client *client, const struct server *leader, const struct access *access,
+                       int64_t deadline_ms, struct strv *ret_names, struct err *err)
+{
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+	size_t first = ret_names->count;
+
+	call.method = KUBE_GET;
+	call.path = NODES_PATH;
+	if (ask(client, leader, access, &call, "list the nodes of the catalog", "node:read", deadline_ms, err) < 0 ||
+	    restore_find_taken(buf_text(&call.answer), call.answer.len, &leader->view, ret_names, err) < 0)
+		return -1;
+	for (size_t i = first; i < ret_names->count; i++)
+		if (free_name(client, leader, access, ret_names->items[i], deadline_ms, err) < 0)
+			return -1;
+	return 0;
+}
+
+/* -------------------------------------------------------------------------------------------- repairs */
+
+static bool may_pass(const struct err *err)
+{
+	return err->kind == ERR_UNAVAILABLE || err->kind == ERR_UNREACHABLE;
+}
+
+/* The user's token was one of the data that is gone: the Secret's is used instead. */
+static bool drop_given(struct access *access, const struct err *err)
+{
+	if (!access->given || err->kind != ERR_FORBIDDEN)
+		return false;
+	access->given = NULL;
+	return true;
+}
+
+int restore_mend_acls(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+                      const struct progress *progress, int64_t deadline_ms, struct err *err)
+{
+	for (;;) {
+		_cleanup_err_ struct err failure = ERR_INIT;
+
+		if (acl_restore(client, snapshot, access, progress, deadline_ms, &failure) == 0)
+			return 0;
+		if (drop_given(access, &failure))
+			continue;
+		if (!may_pass(&failure) || clock_monotonic_ms() + AGAIN_MS >= deadline_ms)
+			return err_move(err, &failure);
+		if (loop_sleep(kube_client_loop(client), AGAIN_MS, err) < 0)
+			return -1;
+	}
+}
+
+int restore_mend(struct kube_client *client, const struct snapshot *snapshot, const struct server *leader,
+                 struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	if (access_is_secured(&snapshot->set) &&
+	    (restore_mend_acls(client, snapshot, access, progress, deadline_ms, err) < 0 ||
+	     snapshot_token_add(client, snapshot, leader, access, deadline_ms, err) < 0))
+		return -1;
+	if (restore_free_names(client, leader, access, deadline_ms, &names, err) < 0)
+		return -1;
+	if (names.count == 0)
+		return 0;
+	list = list_names(&names);
+	progress_tell(progress, "the catalog had other nodes named %s: removed, so that the present ones can register",
+	              list);
+	return 0;
+}

@@ -1,0 +1,428 @@
+/* See include/consul/snapshot/save.h: a snapshot by tunnel or by exec, into a file. */
+#include "consul/snapshot/save.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "consul/agent/exec_error.h"
+#include "consul/agent/query_transport.h"
+#include "kube/stream/exec.h"
+#include "kube/stream/tunnel.h"
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/private_file.h"
+#include "util/str.h"
+
+/* How long a snapshot that raft cannot take yet is asked for again, and how often. */
+#define PATIENCE_MS ((int64_t)60 * 1000)
+#define AGAIN_MS    ((int64_t)500)
+#define PATH        "/v1/snapshot"
+#define PATH_STALE  PATH "?stale" /* what this server has, with or without a leader */
+#define SHOWN_BYTES 200           /* how much of Consul's words an err quotes */
+
+/* Of the script: it could not create a directory for the snapshot (sysexits: EX_CANTCREAT). */
+#define EXIT_NO_DIRECTORY 73
+#define EXIT_NOT_FOUND    127
+
+/*
+ * The CLI writes only to a file, and checks it; its stdout is not the archive. The script removes the file's name
+ * before it reads the file, so that nothing is left in the container, however the reading ends.
+ */
+static const char script[] = "if [ \"$1\" = token ]; then\n"
+                             "IFS= read -r CONSUL_HTTP_TOKEN || exit\n"
+                             "export CONSUL_HTTP_TOKEN; unset CONSUL_HTTP_TOKEN_FILE; shift\n"
+                             "fi\n"
+                             "stale=; if [ \"$1\" = stale ]; then stale=-stale; shift; fi\n"
+                             "for e; do export \"$e\"; done\n"
+                             "umask 077\n"
+                             "d=$(mktemp -d \"${TMPDIR:-/tmp}/kubectl-consul.XXXXXX\") || exit 73\n"
+                             "trap 'rm -rf \"$d\"' EXIT\n"
+                             "trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM\n"
+                             "consul snapshot save $stale \"$d/snapshot\" >&2 || exit\n"
+                             "exec 3<\"$d/snapshot\" || exit\n"
+                             "rm -rf \"$d\"\n"
+                             "cat <&3\n";
+
+struct saving {
+	struct kube_client *client;
+	const struct server *server;
+	const struct access *access;
+	int64_t deadline_ms;
+	const struct backup_target *target;
+	struct backup_file *file; /* of target->path */
+	struct backup_check *check;
+	uint64_t bytes;       /* that came */
+	int64_t began_ms;     /* the present way */
+	bool has_failed_here; /* the disk, or the archive: the other way would not help */
+	bool has_poured;      /* the target's sink has got something, which cannot be taken back */
+};
+
+/* A kube_sink. */
+static int take(void *context, const void *data, size_t length, struct err *err)
+{
+	struct saving *saving = context;
+	const struct backup_target *target = saving->target;
+	int status = 0;
+
+	if (target->path)
+		status = backup_file_write(saving->file, data, length, err);
+	else if (target->sink)
+		status = target->sink(target->sink_context, data, length, err);
+	saving->has_poured |= target->sink != NULL;
+	saving->bytes += length;
+	if (target->on_bytes)
+		target->on_bytes(target->on_bytes_context, saving->bytes);
+	if (status == 0) {
+		status = backup_check_feed(saving->check, data, length, err);
+		if (status < 0)
+			err_wrap(err, "the snapshot of pod %s is incomplete", saving->server->name);
+	}
+	saving->has_failed_here = saving->has_failed_here || status < 0;
+	return status;
+}
+
+static int begin(struct saving *saving, struct err *err)
+{
+	backup_check_free(saving->check);
+	saving->check = backup_check_new();
+	saving->bytes = 0;
+	saving->began_ms = clock_monotonic_ms();
+	return saving->target->path ? backup_file_restart(saving->file, err) : 0;
+}
+
+static int fail_as_denied(const struct server *server, const char *words, struct err *err)
+{
+	err_set(err, ERR_FORBIDDEN,
+	        "pod %s: Consul refuses the snapshot (%s): it needs a management token (acl = write)", server->name,
+	        words);
+	return err_hint(err, "use such a token with --token-file FILE or CONSUL_HTTP_TOKEN");
+}
+
+/* A follower is asked only if no leader answers. It may still name one that is dead. */
+static bool needs_stale_read(const struct server *server)
+{
+	return server->view.self_known && server->view.self.role != RAFT_LEADER;
+}
+
+/* ----------------------------------------------------------------------------------------- tunnel */
+
+static int take_status(const struct server *server, const struct kube_tunnel_call *call, struct err *err)
+{
+	_cleanup_free_ char *text = xstrndup(buf_text(&call->body_out), strcspn(buf_text(&call->body_out), "\r\n"));
+	_cleanup_free_ char *shown = str_visible(text, SHOWN_BYTES);
+
+	if (call->http_status == 200)
+		return 0;
+	if (call->http_status == 403)
+		return fail_as_denied(server, *shown ? shown : "403", err);
+	return err_set(err, ERR_UNAVAILABLE, "pod %s: Consul answered %s with %ld: %s", server->name, PATH,
+	               call->http_status, shown);
+}
+
+/* *ret_status is 0 when Consul did not answer. */
+static int save_by_tunnel(struct saving *saving, long *ret_status, struct err *err)
+{
+	const struct server *server = saving->server;
+	const struct kube_tunnel_options options =
+	    ask_tunnel_options(&server->pod, ask_endpoint_of(&server->agent), access_token(saving->access));
+	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
+	struct kube_tunnel *tunnel = kube_tunnel_open(saving->client, &options);
+	int status;
+
+	call.method = KUBE_GET;
+	call.path = needs_stale_read(server) ? PATH_STALE : PATH;
+	call.sink = take;
+	call.sink_context = saving;
+	call.idle_ms = saving->target->idle_ms;
+	status = kube_tunnel_perform(tunnel, &call, saving->deadline_ms, err);
+	kube_tunnel_free(tunnel);
+	*ret_status = call.http_status;
+	return status < 0 ? -1 : take_status(server, &call, err);
+}
+
+/* ------------------------------------------------------------------------------------------- exec */
+
+static bool says_denied(const char *text)
+{
+	return strstr(text, "Permission denied") || strstr(text, "ACL not found") || strstr(text, " 403 ");
+}
+
+static int take_exit(const struct server *server, const struct kube_exec *exec, struct err *err)
+{
+	const char *text = buf_text(&exec->error_output);
+	_cleanup_free_ char *words = shell_last_words(buf_text(&exec->error_output), exec->error_output.len);
+
+	if (exec->exit_code == 0)
+		return 0;
+	if (exec->exit_code == EXIT_NO_DIRECTORY) {
+		err_set(err, ERR_FAILED, "pod %s: cannot create a temporary directory in the container: %s",
+		        server->name, words);
+		return err_hint(err, "make its /tmp writable (an emptyDir), or use a tunnel: --via tunnel");
+	}
+	if (strcasestr(text, "no space left on device")) {
+		err_set(err, ERR_FAILED, "pod %s: the disk of the container's temporary directory is full: %s",
+		        server->name, words);
+		return err_hint(err, "free some space there, or use a tunnel: --via tunnel");
+	}
+	if (exec->exit_code == EXIT_NOT_FOUND && strstr(text, "Usage: consul"))
+		return err_set(err, ERR_UNAVAILABLE, "pod %s: this Consul has no snapshots (they need 0.7.1 or later)",
+		               server->name);
+	if (exec->exit_code == EXIT_NOT_FOUND)
+		return err_set(err, ERR_FAILED, "pod %s: the container has no consul command: %s", server->name, words);
+	if (says_denied(words))
+		return fail_as_denied(server, words, err);
+	return err_set(err, ERR_UNAVAILABLE, "pod %s: consul snapshot save failed with exit code %d: %s", server->name,
+	               exec->exit_code, words);
+}
+
+static int fail_exec(const struct saving *saving, struct kube_exec *exec, struct err *err)
+{
+	if (saving->has_failed_here || !shell_is_missing(&exec->err))
+		return err_move(err, &exec->err);
+	err_set(err, ERR_FAILED, "pod %s: a snapshot by exec needs a shell, which the container does not have",
+	        saving->server->name);
+	return err_hint(err, "use a tunnel: --via tunnel; it needs permission to create pods/portforward");
+}
+
+/* "token" if there is one, "stale" without a leader; then the variables that the container's environment lacks. */
+static void make_words(const struct server *server, bool has_token, struct strv *words)
+{
+	strv_add(words, "sh");
+	strv_add(words, "-c");
+	strv_add(words, script);
+	strv_add(words, "sh");
+	if (has_token)
+		strv_add(words, "token");
+	if (needs_stale_read(server))
+		strv_add(words, "stale");
+	ask_cli_environment(&server->agent, server->pod.ip, words);
+}
+
+static int save_by_exec(struct saving *saving, struct err *err)
+{
+	const struct server *server = saving->server;
+	const char *token = access_token(saving->access);
+	_cleanup_buf_ struct buf input = { .max = BUF_TEXT_MAX, .secret = true };
+	_cleanup_strv_ struct strv words = STRV_INIT;
+	_cleanup_(kube_exec_release) struct kube_exec exec = KUBE_EXEC_INIT;
+
+	make_words(server, token != NULL, &words);
+	if (token) {
+		buf_adds(&input, token);
+		buf_addc(&input, '\n');
+	}
+	exec = kube_exec_in(&server->pod, server->container, (const char *const *)words.items);
+	exec.input = input.data;
+	exec.input_length = input.len;
+	exec.sink = take;
+	exec.sink_context = saving;
+	exec.idle_ms = saving->target->idle_ms;
+	if (kube_exec_perform(saving->client, &exec, 1, saving->deadline_ms, err) < 0)
+		return -1;
+	return err_is_set(&exec.err) ? fail_exec(saving, &exec, err) : take_exit(server, &exec, err);
+}
+
+/* ------------------------------------------------------------------------------------------- both */
+
+/*
+ * As for other questions: exec follows if there is no tunnel or the answer is not Consul's; also if Consul wants a
+ * token that was not given, since the container may have one. Not if the time is up, and not if Consul itself refuses.
+ */
+static bool exec_may_do_better(const struct saving *saving, const struct err *err, long http_status)
+{
+	if (saving->has_failed_here || saving->has_poured || err->kind == ERR_TIMEOUT || err->kind == ERR_NOT_FOUND ||
+	    err->kind == ERR_INTERRUPTED)
+		return false;
+	return http_status < (access_token(saving->access) ? 400 : 404);
+}
+
+/* Both ways failed: one err with both messages, and the tunnel's kind. */
+static int join_errors(struct err *err, struct err *tunnel_err)
+{
+	if (str_equal(err->message, tunnel_err->message))
+		return -1;
+	replace_string(&err->message, xasprintf("by tunnel: %s; by exec: %s", tunnel_err->message, err->message));
+	err->kind = tunnel_err->kind;
+	if (!err->hint)
+		err->hint = TAKE(tunnel_err->hint);
+	return -1;
+}
+
+/* A server that answered by exec before had no tunnel. */
+static int fetch(struct saving *saving, struct err *err)
+{
+	enum ask_way via = access_via(saving->access);
+	_cleanup_err_ struct err tunnel_err = ERR_INIT;
+	long http_status = 0;
+
+	if (begin(saving, err) < 0)
+		return -1;
+	if (via == ASK_EXEC || (via == ASK_NONE && saving->server->view.way == ASK_EXEC))
+		return save_by_exec(saving, err);
+	if (save_by_tunnel(saving, &http_status, &tunnel_err) == 0)
+		return 0;
+	if (via != ASK_NONE || !exec_may_do_better(saving, &tunnel_err, http_status))
+		return err_move(err, &tunnel_err);
+	if (begin(saving, err) < 0)
+		return -1;
+	if (save_by_exec(saving, err) == 0)
+		return 0;
+	/* One refusal by Consul is enough. */
+	if (saving->has_failed_here || err->kind == ERR_INTERRUPTED ||
+	    (http_status == 403 && err->kind == ERR_FORBIDDEN))
+		return -1;
+	return join_errors(err, &tunnel_err);
+}
+
+/* The default of http_config.write_timeout that fits this duration; NULL: none. */
+static const char *write_timeout(int64_t elapsed_ms)
+{
+	static const struct {
+		int64_t limit_s;
+		const char *text;
+	} defaults[] = { { 30, "30s" }, { 900, "15m" } };
+
+	for (size_t i = 0; i < ARRAY_SIZE(defaults); i++)
+		if (elapsed_ms >= defaults[i].limit_s * 1000 - 500 && elapsed_ms <= defaults[i].limit_s * 1000 + 5000)
+			return defaults[i].text;
+	return NULL;
+}
+
+void backup_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err)
+{
+	const char *limit = write_timeout(elapsed_ms);
+	bool was_cut =
+	    err->kind != ERR_INTERRUPTED && err->kind != ERR_CONFIG && (bytes > 0 || strstr(err->message, "EOF"));
+
+	if (err->kind == ERR_TIMEOUT && bytes > 0)
+		err_hint(err, "received %" PRIu64 " bytes: allow more time with --timeout", bytes);
+	else if (limit && was_cut)
+		err_hint(err,
+		         "the transfer ended after %s, the default limit of Consul's HTTP server: raise "
+		         "http_config.write_timeout on the servers (kubectl consul deploy --set-config)",
+		         limit);
+}
+
+static int finish(struct saving *saving, struct backup_info *ret_info, struct err *err)
+{
+	struct backup_info info;
+
+	if (backup_check_finish(saving->check, &info, err) < 0)
+		return err_wrap(err, "the snapshot of pod %s is incomplete", saving->server->name);
+	if (saving->target->path && backup_file_keep(saving->file, err) < 0)
+		return -1;
+	*ret_info = info;
+	return 0;
+}
+
+static int save_once(struct kube_client *client, const struct server *server, const struct access *access,
+                     const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info,
+                     struct err *err)
+{
+	struct backup_file file = BACKUP_FILE_INIT;
+	struct saving saving = { .client = client,
+		                 .server = server,
+		                 .access = access,
+		                 .deadline_ms = deadline_ms,
+		                 .target = target,
+		                 .file = &file };
+	int64_t ended_ms;
+	int status;
+
+	if (!server->has_pod || !server->container)
+		return err_set(err, ERR_NOT_FOUND, "pod %s: there is no Consul container to take a snapshot from",
+		               server->name);
+	file.replaces = target->replaces_file;
+	status = target->path ? backup_file_open(&file, target->path, err) : 0;
+	if (status == 0)
+		status = fetch(&saving, err);
+	ended_ms = clock_monotonic_ms();
+	if (status == 0)
+		status = finish(&saving, ret_info, err);
+	if (status < 0)
+		backup_explain_end(saving.bytes, ended_ms - saving.began_ms, err);
+	backup_check_free(saving.check);
+	backup_file_release(&file);
+	return status;
+}
+
+/*
+ * When the servers have changed, raft takes no snapshot until it has applied another entry. One comes within seconds,
+ * since agents report their coordinates. Source: hashicorp/raft, takeSnapshot.
+ */
+static bool is_too_early(const struct err *err)
+{
+	return err->message && strstr(err->message, "cannot take snapshot now");
+}
+
+int backup_fetch(struct kube_client *client, const struct server *server, const struct access *access,
+                 const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info, struct err *err)
+{
+	int64_t until_ms = clock_monotonic_ms() + PATIENCE_MS;
+
+	if (deadline_ms < until_ms)
+		until_ms = deadline_ms;
+	for (;;) {
+		_cleanup_err_ struct err failure = ERR_INIT;
+
+		if (save_once(client, server, access, target, deadline_ms, ret_info, &failure) == 0)
+			return 0;
+		if (!is_too_early(&failure) || clock_monotonic_ms() + AGAIN_MS >= until_ms)
+			return err_move(err, &failure);
+		if (loop_sleep(kube_client_loop(client), AGAIN_MS, err) < 0)
+			return -1;
+	}
+}
+
+int backup_save(struct kube_client *client, const struct server *server, const struct access *access, const char *path,
+                int64_t deadline_ms, struct backup_info *ret_info, struct err *err)
+{
+	const struct backup_target target = { .path = path };
+
+	return backup_fetch(client, server, access, &target, deadline_ms, ret_info, err);
+}
+
+/* ------------------------------------------------------------------------------- a file in a container */
+
+static int run_cat(struct saving *saving, const char *path, struct err *err)
+{
+	const char *const argv[] = { "cat", path, NULL };
+	_cleanup_(kube_exec_release) struct kube_exec exec =
+	    kube_exec_in(&saving->server->pod, saving->server->container, argv);
+
+	exec.sink = take;
+	exec.sink_context = saving;
+	exec.idle_ms = saving->target->idle_ms;
+	if (kube_exec_perform(saving->client, &exec, 1, saving->deadline_ms, err) < 0 || err_move(err, &exec.err) < 0)
+		return -1;
+	if (exec.exit_code != 0) {
+		_cleanup_free_ char *words = shell_last_words(buf_text(&exec.error_output), exec.error_output.len);
+
+		return err_set(err, ERR_FAILED, "pod %s: %s", saving->server->name, words);
+	}
+	return 0;
+}
+
+int backup_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
+                const char *path, const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info,
+                struct err *err)
+{
+	const struct server place = { .name = pod->name, .pod = *pod, .container = container };
+	struct backup_file file = BACKUP_FILE_INIT;
+	struct saving saving = {
+		.client = client, .server = &place, .deadline_ms = deadline_ms, .target = target, .file = &file
+	};
+	int status;
+
+	file.replaces = target->replaces_file;
+	status = target->path ? backup_file_open(&file, target->path, err) : 0;
+	if (status == 0)
+		status = begin(&saving, err);
+	if (status == 0)
+		status = run_cat(&saving, path, err);
+	if (status == 0)
+		status = finish(&saving, ret_info, err);
+	backup_check_free(saving.check);
+	backup_file_release(&file);
+	return status;
+}

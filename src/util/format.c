@@ -1,0 +1,155 @@
+/* See include/util/format.h. */
+#include "util/format.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "util/buf.h"
+#include "util/mem.h"
+
+#define NAMES_SHOWN 8  /* further ones are only counted */
+#define WORD_MAX    64 /* longer words are not compared */
+#define NEAR_ENOUGH 3  /* the distance of a word that contains the other */
+
+char *list_names(const struct strv *names)
+{
+	_cleanup_strv_ struct strv shown = STRV_INIT;
+
+	if (names->count <= NAMES_SHOWN)
+		return strv_join(names, ", ", " and ");
+	for (size_t i = 0; i + 1 < NAMES_SHOWN; i++)
+		strv_add(&shown, names->items[i]);
+	strv_addf(&shown, "%zu more", names->count - (NAMES_SHOWN - 1));
+	return strv_join(&shown, ", ", " and ");
+}
+
+static bool is_plain(char c)
+{
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+	       (c && strchr("-._/:=,@", c));
+}
+
+char *shell_word(const char *text)
+{
+	struct buf word = BUF_TEXT;
+	bool plain = *text != '\0' && *text != '-';
+
+	for (const char *at = text; *at; at++)
+		plain = plain && is_plain(*at);
+	if (plain)
+		return xstrdup(text);
+	buf_addc(&word, '\'');
+	for (const char *at = text; *at; at++) {
+		if (*at == '\'')
+			buf_adds(&word, "'\\''");
+		else
+			buf_addc(&word, *at);
+	}
+	buf_addc(&word, '\'');
+	return buf_detach(&word);
+}
+
+char *size_text(uint64_t bytes)
+{
+	static const char *const units[] = { "B", "KiB", "MiB", "GiB", "TiB" };
+	double size = (double)bytes;
+	size_t unit = 0;
+
+	while (size >= 1024 && unit + 1 < ARRAY_SIZE(units)) {
+		size /= 1024;
+		unit++;
+	}
+	return unit == 0 ? xasprintf("%" PRIu64 " B", bytes) : xasprintf("%.1f %s", size, units[unit]);
+}
+
+/* ---------------------------------------------------------------------------------------- distance */
+
+static size_t smallest(size_t a, size_t b, size_t c)
+{
+	size_t least = a < b ? a : b;
+
+	return least < c ? least : c;
+}
+
+static bool same_letter(char a, char b)
+{
+	char pair[2][2] = { { a, '\0' }, { b, '\0' } };
+
+	return str_equal_nocase(pair[0], pair[1]);
+}
+
+size_t words_distance(const char *a, const char *b)
+{
+	size_t rows[3][WORD_MAX + 1];
+	size_t *two_above = rows[0], *above = rows[1], *row = rows[2], *spare;
+	size_t a_length = strlen(a), b_length = strlen(b);
+
+	if (a_length > WORD_MAX || b_length > WORD_MAX)
+		return SIZE_MAX;
+	for (size_t j = 0; j <= b_length; j++)
+		two_above[j] = above[j] = j;
+	for (size_t i = 1; i <= a_length; i++) {
+		row[0] = i;
+		for (size_t j = 1; j <= b_length; j++) {
+			size_t change = same_letter(a[i - 1], b[j - 1]) ? 0 : 1;
+
+			row[j] = smallest(above[j] + 1, row[j - 1] + 1, above[j - 1] + change);
+			if (i > 1 && j > 1 && same_letter(a[i - 1], b[j - 2]) && same_letter(a[i - 2], b[j - 1]) &&
+			    two_above[j - 2] + 1 < row[j])
+				row[j] = two_above[j - 2] + 1;
+		}
+		spare = two_above;
+		two_above = above;
+		above = row;
+		row = spare;
+	}
+	return above[b_length];
+}
+
+/* One of them contains the other. */
+static bool is_inside(const char *one, const char *other)
+{
+	size_t length = strlen(one);
+
+	for (; length > 0 && strlen(other) >= length; other++) {
+		_cleanup_free_ char *part = xstrndup(other, length);
+
+		if (str_equal_nocase(part, one))
+			return true;
+	}
+	return false;
+}
+
+const char *words_nearest(const char *word, const struct strv *candidates)
+{
+	const char *nearest = NULL;
+	size_t least = SIZE_MAX;
+
+	for (size_t i = 0; i < candidates->count; i++) {
+		const char *candidate = candidates->items[i];
+		size_t distance = words_distance(word, candidate);
+
+		/* extraVolumes is volumes, but ten letters in common by chance are nothing. */
+		if (distance > NEAR_ENOUGH && (is_inside(candidate, word) || is_inside(word, candidate)))
+			distance = NEAR_ENOUGH;
+		if (distance < least) {
+			nearest = candidate;
+			least = distance;
+		}
+	}
+	return nearest;
+}
+
+char *shell_words(const struct strv *texts)
+{
+	struct buf out = BUF_TEXT;
+
+	for (size_t i = 0; i < texts->count; i++) {
+		_cleanup_free_ char *word = shell_word(texts->items[i]);
+
+		buf_addf(&out, " %s", word);
+	}
+	return buf_detach(&out);
+}

@@ -1,0 +1,223 @@
+/* What users have set for a cluster, and the next deploy. */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "consul/deploy/deploy.h"
+#include "consul/model/labels.h"
+#include "keeping_server.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define SERVICE_PATH "/api/v1/namespaces/ns/services/consul-client"
+/* All of it was applied by deploy, with or without -f. */
+#define OURS   "[{\"manager\":\"kubectl-consul\",\"operation\":\"Apply\",\"fieldsV1\":{\"f:spec\":{}}}]"
+#define OTHERS "[{\"manager\":\"kubectl-edit\",\"operation\":\"Update\",\"fieldsV1\":{\"f:spec\":{}}}]"
+
+static const struct deploy_request usual = {
+	.namespace_name = "ns", .name = "consul", .cluster_domain = "cluster.local", .now_s = 1700000000
+};
+
+static cJSON *member(cJSON *object, const char *key)
+{
+	return cJSON_GetObjectItemCaseSensitive(object, key);
+}
+
+static cJSON *kept_pod(struct fixture *fixture)
+{
+	return member(member(member(fixture_kept(fixture, SET_PATH), "spec"), "template"), "spec");
+}
+
+static void set_managers(struct fixture *fixture, const char *path, const char *managers)
+{
+	json_set(member(fixture_kept(fixture, path), "metadata"), "managedFields", cJSON_Parse(managers));
+}
+
+/* A cluster whose pods have a nodeSelector and another memory request, by `deploy -f`. */
+static void start(struct fixture *fixture)
+{
+	cJSON *container;
+
+	fixture_start(fixture);
+	fixture_deploy(fixture, &usual);
+	json_set(kept_pod(fixture), "nodeSelector", json_object("disk", json_string("ssd"), NULL));
+	container = member(kept_pod(fixture), "containers")->child;
+	json_set(member(member(container, "resources"), "requests"), "memory", json_string("1Gi"));
+	set_managers(fixture, SET_PATH, OURS);
+}
+
+static void plan(struct fixture *fixture, const struct deploy_request *request)
+{
+	cr_assert_eq(fixture_plan(fixture, request), 0, "%s", fixture->err.message);
+}
+
+static void expect_kept(struct fixture *fixture)
+{
+	const cJSON *pod = json_at(deploy_plan_set(&fixture->plan)->json, "spec.template.spec");
+
+	cr_expect_str_eq(json_string_at(pod, "nodeSelector.disk"), "ssd");
+	cr_expect_str_eq(json_string_at(json_get(pod, "containers")->child, "resources.requests.memory"), "1Gi");
+	cr_expect_eq(fixture->plan.losses.count, 0);
+}
+
+Test(deploy_keep, what_files_have_set_stays)
+{
+	struct fixture fixture;
+	struct deploy_request settings = usual, image = usual;
+	_cleanup_json_ cJSON *extra = json_object("log_level", json_string("debug"), NULL);
+
+	settings.extra = extra;
+	image.image = "mine/consul:1.9.0";
+	start(&fixture);
+	plan(&fixture, &usual);
+	expect_kept(&fixture);
+	cr_expect_not(deploy_would_restart(&fixture.plan));
+	plan(&fixture, &settings);
+	expect_kept(&fixture);
+	cr_expect(deploy_would_restart(&fixture.plan));
+	plan(&fixture, &image);
+	expect_kept(&fixture);
+	cr_expect(deploy_would_restart(&fixture.plan));
+	fixture_stop(&fixture);
+}
+
+Test(deploy_keep, values_of_objects_restart_no_server_and_stay)
+{
+	struct fixture fixture;
+	struct deploy_request request = usual;
+	_cleanup_json_ cJSON *values = cJSON_Parse("{\"service\":{\"type\":\"LoadBalancer\"}}"),
+	                     *none = cJSON_CreateObject();
+
+	request.values = values;
+	start(&fixture);
+	plan(&fixture, &request);
+	expect_kept(&fixture);
+	cr_expect_not(deploy_would_restart(&fixture.plan));
+	fixture_deploy(&fixture, &request);
+	fixture_deploy(&fixture, &usual);
+	fixture_expect_all(&fixture, "unchanged");
+	cr_expect_str_eq(json_string_at(fixture_kept(&fixture, SERVICE_PATH), "spec.type"), "LoadBalancer");
+
+	request.values = none;
+	plan(&fixture, &request);
+	cr_assert_eq(fixture.plan.losses.count, 1);
+	cr_expect_str_eq(fixture.plan.losses.items[0], "values: service");
+	fixture_deploy(&fixture, &request);
+	cr_expect_str_eq(json_string_at(fixture_kept(&fixture, SERVICE_PATH), "spec.type"), "ClusterIP");
+	cr_expect_null(
+	    json_get(json_at(fixture_kept(&fixture, SET_PATH), "metadata.annotations"), MANIFEST_ANNOTATION_VALUES));
+	fixture_stop(&fixture);
+}
+
+Test(deploy_keep, what_a_request_overwrites_is_told)
+{
+	struct fixture fixture;
+	struct deploy_request request = usual;
+	_cleanup_json_ cJSON *values = cJSON_Parse("{\"nodeSelector\":{\"disk\":\"nvme\"}}");
+
+	request.values = values;
+	start(&fixture);
+	set_managers(&fixture, SET_PATH, OTHERS);
+	plan(&fixture, &request);
+	cr_assert_eq(fixture.plan.losses.count, 1);
+	cr_expect_str_eq(fixture.plan.losses.items[0],
+	                 "statefulset.apps/consul: spec.template.spec.nodeSelector.disk \"ssd\"");
+	cr_expect(fixture.plan.takes_over);
+	fixture_stop(&fixture);
+}
+
+/* The same values as the cluster has already, from another source. */
+Test(deploy_keep, values_that_are_there_restart_no_server)
+{
+	struct fixture fixture;
+	struct deploy_request request = usual;
+	_cleanup_json_ cJSON *values = cJSON_Parse("{\"nodeSelector\":{\"disk\":\"ssd\"}}");
+
+	request.values = values;
+	start(&fixture);
+	plan(&fixture, &request);
+	expect_kept(&fixture);
+	cr_expect_not(deploy_would_restart(&fixture.plan));
+	fixture_stop(&fixture);
+}
+
+Test(deploy_keep, set_config_replaces_the_settings_of_the_values)
+{
+	struct fixture fixture;
+	struct deploy_request first = usual, second = usual, third = usual;
+	_cleanup_json_ cJSON *values = cJSON_Parse("{\"config\":{\"a\":1}}"), *extra = cJSON_Parse("{\"b\":2}");
+	_cleanup_json_ cJSON *other = cJSON_Parse("{\"labels\":{\"a\":\"b\"}}");
+	const cJSON *text;
+
+	first.values = values;
+	second.extra = extra;
+	third.values = other;
+	fixture_start(&fixture);
+	fixture_deploy(&fixture, &first);
+	fixture_deploy(&fixture, &second);
+	text = json_get(json_at(fixture_kept(&fixture, SET_PATH), "metadata.annotations"), MANIFEST_ANNOTATION_VALUES);
+	cr_assert(cJSON_IsString(text));
+	cr_expect_str_eq(text->valuestring, "{\"config\":{\"b\":2}}");
+	plan(&fixture, &third);
+	cr_assert_eq(fixture.plan.losses.count, 1);
+	cr_expect_str_eq(fixture.plan.losses.items[0], "values: config");
+	fixture_stop(&fixture);
+}
+
+/* Servers are spread over zones, too, but none restarts for it. */
+Test(deploy_keep, only_new_clusters_have_topology_spread_constraints)
+{
+	struct fixture fixture;
+	struct deploy_request image = usual;
+
+	image.image = "mine/consul:1.9.0";
+	fixture_start(&fixture);
+	fixture_deploy(&fixture, &usual);
+	cr_expect_eq(cJSON_GetArraySize(member(kept_pod(&fixture), "topologySpreadConstraints")), 2);
+	json_set(kept_pod(&fixture), "topologySpreadConstraints", NULL);
+	fixture_deploy(&fixture, &usual);
+	fixture_expect_all(&fixture, "unchanged");
+	fixture_deploy(&fixture, &image);
+	cr_expect_null(member(kept_pod(&fixture), "topologySpreadConstraints"));
+	fixture_stop(&fixture);
+}
+
+/* Earlier releases stored HCL as JSON. */
+Test(deploy_keep, the_same_settings_in_hcl_restart_no_server_and_other_ones_do)
+{
+	struct fixture fixture;
+	struct deploy_request request = usual;
+	_cleanup_json_ cJSON *json = cJSON_Parse("{\"limits\":{\"a\":400}}");
+	_cleanup_json_ cJSON *same = json_string("limits { a = 400 }"), *octal = json_string("limits { a = 0400 }");
+
+	fixture_start(&fixture);
+	request.extra = json;
+	fixture_deploy(&fixture, &request);
+	request.extra = same;
+	plan(&fixture, &request);
+	cr_expect_not(deploy_would_restart(&fixture.plan));
+	request.extra = octal;
+	plan(&fixture, &request);
+	cr_expect(deploy_would_restart(&fixture.plan));
+	fixture_deploy(&fixture, &request);
+	plan(&fixture, &usual);
+	cr_expect_not(deploy_would_restart(&fixture.plan));
+	fixture_stop(&fixture);
+}
+
+Test(deploy_keep, the_log_store_is_chosen_once)
+{
+	struct fixture fixture;
+	struct deploy_request request = usual;
+	_cleanup_json_ cJSON *bolt = json_string("raft_logstore { backend = \"boltdb\" }"),
+	                     *none = cJSON_CreateObject();
+
+	fixture_start(&fixture);
+	request.extra = bolt;
+	fixture_deploy(&fixture, &request);
+	plan(&fixture, &usual);
+	request.extra = none;
+	cr_assert_eq(fixture_plan(&fixture, &request), -1);
+	cr_expect_eq(fixture.err.kind, ERR_REFUSED);
+	fixture_stop(&fixture);
+}

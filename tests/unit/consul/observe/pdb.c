@@ -1,0 +1,92 @@
+/* Which PodDisruptionBudgets select the servers, and what health says of them. */
+#include "consul/observe/pdb.h"
+
+#include <criterion/criterion.h>
+
+#include "unit/consul/sample.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+#define POD(name, app) "{\"metadata\":{\"name\":\"" name "\",\"labels\":{\"app\":\"" app "\",\"pod\":\"" name "\"}}}"
+#define SERVERS        POD("consul-0", "consul") "," POD("consul-1", "consul") "," POD("consul-2", "consul")
+#define OTHERS         POD("web-0", "web") "," POD("web-1", "web")
+#define BUDGET(name, selector, size)                                                                                   \
+	"{\"metadata\":{\"name\":\"" name "\"},\"spec\":{\"selector\":" selector "," size "}}"
+#define OWN  BUDGET("consul", "{\"matchLabels\":{\"app\":\"consul\"}}", "\"maxUnavailable\":1")
+#define WIDE BUDGET("all", "{}", "\"maxUnavailable\":1")
+
+static void find(struct snapshot *snapshot, const char *budgets, const char *pods, bool old_policy)
+{
+	_cleanup_free_ char *budget_text = xasprintf("{\"items\":[%s]}", budgets);
+	_cleanup_free_ char *pod_text = xasprintf("{\"items\":[%s]}", pods);
+	_cleanup_json_ cJSON *budget_list = cJSON_Parse(budget_text), *pod_list = cJSON_Parse(pod_text);
+	_cleanup_json_ cJSON *labels = cJSON_Parse("{\"app\":\"consul\"}");
+	const struct budget_input input = {
+		.budgets = budget_list, .old_policy = old_policy, .pods = pod_list, .template_labels = labels
+	};
+
+	cr_assert(budget_list && pod_list);
+	sample_init(snapshot, 3);
+	kube_budget_release(&snapshot->budget.budget);
+	snapshot->budget = (struct budget_state){ 0 };
+	budget_find(&input, snapshot);
+	cr_assert(snapshot->budget.known, "%s", snapshot->budget.err.message);
+}
+
+static void expect(const char *budgets, const char *pods, bool old_policy, const char *judgement)
+{
+	struct snapshot snapshot;
+
+	find(&snapshot, budgets, pods, old_policy);
+	sample_expect(&snapshot, judgement);
+}
+
+Test(budget, which_one_protects_the_servers)
+{
+	expect(OWN, SERVERS, false, "HEALTHY");
+	expect("", SERVERS, false, "HEALTHY budget-missing");
+	/* An empty selector is every pod in policy/v1, and none in v1beta1. */
+	expect(WIDE, SERVERS "," OTHERS, false, "HEALTHY");
+	expect(WIDE, SERVERS "," OTHERS, true, "HEALTHY budget-missing");
+	expect(BUDGET("b", "{\"matchExpressions\":[{\"key\":\"app\",\"operator\":\"In\",\"values\":[\"consul\"]}]}",
+	              "\"maxUnavailable\":1"),
+	       SERVERS, false, "HEALTHY");
+	expect(BUDGET("b", "{\"matchExpressions\":[{\"key\":\"app\",\"operator\":\"NotIn\",\"values\":[\"consul\"]}]}",
+	              "\"maxUnavailable\":1"),
+	       SERVERS "," OTHERS, false, "HEALTHY budget-missing");
+	/* Of five pods three may go: that can be all the servers. */
+	expect(BUDGET("all", "{}", "\"minAvailable\":2"), SERVERS "," OTHERS, false, "HEALTHY budget-permissive");
+	/* No pod yet: the template's labels. */
+	expect(OWN, OTHERS, false, "HEALTHY");
+}
+
+Test(budget, two_for_one_pod)
+{
+	struct snapshot snapshot;
+	struct assessment assessment;
+	const struct finding *finding;
+
+	find(&snapshot, WIDE "," OWN, SERVERS "," OTHERS, false);
+	assess(&snapshot, &assessment);
+	finding = sample_finding(&assessment, "budgets-overlap");
+	cr_expect_str_eq(finding->message,
+	                 "2 PodDisruptionBudgets select consul-0, consul-1 and consul-2: consul and all");
+	cr_expect_str_eq(
+	    finding->cause,
+	    "Kubernetes evicts no pod that two budgets select: every drain of their nodes fails; budget all also "
+	    "selects other pods: exclude the servers in its selector");
+	cr_expect_str_eq(finding->command, "kubectl edit poddisruptionbudget all -n ns");
+	assessment_release(&assessment);
+	snapshot_release(&snapshot);
+
+	find(&snapshot, OWN "," BUDGET("one", "{\"matchLabels\":{\"pod\":\"consul-1\"}}", "\"maxUnavailable\":0"),
+	     SERVERS, false);
+	assess(&snapshot, &assessment);
+	finding = sample_finding(&assessment, "budgets-overlap");
+	cr_expect_str_eq(finding->message, "2 PodDisruptionBudgets select consul-1: consul and one");
+	cr_expect_str_eq(finding->cause,
+	                 "Kubernetes evicts no pod that two budgets select: every drain of its node fails");
+	cr_expect_str_eq(finding->command, "kubectl delete poddisruptionbudget one -n ns");
+	assessment_release(&assessment);
+	sample_expect(&snapshot, "HEALTHY budgets-overlap");
+}

@@ -1,0 +1,452 @@
+/* consul/renew: new certificates, from every state in which a run can have been killed to the same end. */
+#include <criterion/criterion.h>
+
+#include "renew_scene.h"
+#include "consul/security/ca.h"
+#include "consul/model/certificate.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+static const struct renew_request plain = { .datacenter = "dc1", .cluster_domain = "cluster.local" };
+static const struct renew_request another = { .datacenter = "dc1",
+	                                      .cluster_domain = "cluster.local",
+	                                      .new_authority = true };
+
+TestSuite(renew, .init = fake_make_authorities, .fini = fake_release_authorities, .timeout = 300);
+
+static void expect_fine(struct fake *fake, const struct renew_request *request)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	cr_assert_eq(fake_run(fake, request, &err), 0, "killed at %zu before: %s", fake->kill_at, err.message);
+}
+
+static void expect_refused(struct fake *fake, const struct renew_request *request, enum err_kind kind,
+                           const char *message)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	cr_assert_eq(fake_run(fake, request, &err), -1, "not refused: %s", message);
+	cr_expect_eq(err.kind, kind, "%d: %s", (int)err.kind, err.message);
+	cr_expect(strstr(err.message, message), "\"%s\" is not in: %s", message, err.message);
+}
+
+static void expect_lines(const struct fake *fake, const char *expected)
+{
+	_cleanup_free_ char *lines = strv_join(&fake->lines, "\n", "\n");
+
+	cr_expect_str_eq(lines, expected);
+}
+
+/* All present what the Secret has; the Secrets fit together. */
+static void expect_settled(const struct fake *fake)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	for (size_t i = 0; i < FAKE_SERVERS; i++) {
+		cr_expect_str_eq(fake->loaded[i].certificate, fake->secrets.certificate);
+		cr_expect_str_eq(fake->loaded[i].bundle, fake->secrets.bundle);
+	}
+	cr_expect_str_eq(fake->secrets.bundle, fake->secrets.authority.certificate);
+	cr_expect_eq(certificate_verify(fake->secrets.certificate, fake->secrets.bundle, FAKE_NOW, &err), 0);
+	cr_expect_null(fake->secrets.next.certificate);
+	cr_expect_null(fake->secrets.next.key);
+}
+
+/* ----------------------------------------------------------------------------------- to the end at once */
+
+Test(renew, a_certificate_is_renewed_by_the_same_authority)
+{
+	_cleanup_free_ char *before = NULL;
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	before = xstrdup(fake.secrets.certificate);
+	expect_fine(&fake, &plain);
+	expect_settled(&fake);
+	cr_expect_str_neq(fake.secrets.certificate, before);
+	cr_expect_str_eq(fake.secrets.authority.certificate, fake_authority.certificate);
+	cr_expect_eq(fake.writes, 1);
+	expect_lines(&fake, "secret/consul-tls has a new certificate\nconsul-0 presents the new certificate\n"
+	                    "consul-1 presents the new certificate\nconsul-2 presents the new certificate");
+	fake_stop(&fake);
+}
+
+Test(renew, one_that_has_expired_is_renewed)
+{
+	struct fake fake;
+
+	fake_start(&fake, 1);
+	fake.lag_ms = 0;
+	fake.secrets.next = (struct key_pair)KEY_PAIR_INIT;
+	for (size_t i = 0; i < FAKE_SERVERS; i++) /* no server trusts another one now: only the end is checked */
+		replace_string(&fake.loaded[i].certificate, fake_issue(&fake_authority, 365));
+	expect_fine(&fake, &plain);
+	expect_settled(&fake);
+	fake_stop(&fake);
+}
+
+Test(renew, another_authority_needs_three_restarts)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	expect_fine(&fake, &another);
+	expect_settled(&fake);
+	cr_expect_str_neq(fake.secrets.authority.certificate, fake_authority.certificate);
+	cr_expect_not_null(fake.secrets.authority.key);
+	cr_expect_eq(fake.writes, 5);
+	expect_lines(&fake, "secret/consul-ca has the next certificate authority\n"
+	                    "secret/consul-tls trusts the old authority and the new one (turn 1 of 3)\n"
+	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
+	                    "consul-2 presents the new certificate\n"
+	                    "secret/consul-tls has a certificate by the new authority (turn 2 of 3)\n"
+	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
+	                    "consul-2 presents the new certificate\n"
+	                    "secret/consul-tls trusts only the new authority (turn 3 of 3)\n"
+	                    "consul-0 presents the new certificate\nconsul-1 presents the new certificate\n"
+	                    "consul-2 presents the new certificate\n"
+	                    "secret/consul-ca has only the new authority");
+	fake_stop(&fake);
+}
+
+Test(renew, an_expired_authority_is_replaced_in_one_turn_without_its_key)
+{
+	_cleanup_(renew_step_release) struct renew_step prepared = RENEW_STEP_INIT, replaced = RENEW_STEP_INIT;
+	_cleanup_(renew_step_release) struct renew_step last = RENEW_STEP_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct renew_order order = {
+		.request = &plain, .name = "consul", .namespace_name = "demo", .now_s = FAKE_NOW + 4000 * FAKE_DAY_S
+	};
+	struct renew_state state;
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	state = fake.secrets;
+	state.authority.key = NULL;
+	cr_assert_eq(renew_next(&state, &order, &prepared, &err), -1);
+	cr_expect(strstr(err.hint, "kubectl consul rotate ca"), "%s", err.hint);
+	err_release(&err);
+
+	order.request = &another;
+	cr_assert_eq(renew_next(&state, &order, &prepared, &err), 0, "%s", err.message);
+	state.next = prepared.next;
+	cr_assert_eq(renew_next(&state, &order, &replaced, &err), 0, "%s", err.message);
+	cr_assert_eq(replaced.kind, RENEW_REPLACE);
+	cr_expect_eq(certificate_verify(replaced.server.certificate, replaced.bundle, order.now_s, &err), 0);
+
+	state.bundle = replaced.bundle;
+	state.certificate = replaced.server.certificate;
+	order.settled = true;
+	cr_assert_eq(renew_next(&state, &order, &last, &err), 0, "%s", err.message);
+	cr_expect_eq(last.kind, RENEW_ADOPT);
+	fake_stop(&fake);
+}
+
+/* ---------------------------------------------------------------------------------------- killed anywhere */
+
+/* One run that is killed at a call, then whole ones. False: the run was over before that call. */
+static bool kill_and_go_on(const struct renew_request *request, size_t at, bool after, size_t restarted)
+{
+	_cleanup_free_ char *written = NULL;
+	struct fake fake;
+	struct err err = ERR_INIT;
+	bool unsettled = false;
+	int status;
+
+	fake_start(&fake, 365);
+	fake.kill_at = at;
+	fake.kill_after = after;
+	status = fake_run(&fake, request, &err);
+	if (status < 0) {
+		cr_assert_eq(err.kind, ERR_INTERRUPTED, "%s", err.message);
+		err_release(&err);
+		written = xstrdup(fake.secrets.certificate);
+		for (size_t i = 0; i < FAKE_SERVERS; i++)
+			unsettled |= !str_equal(fake.loaded[i].certificate, written);
+		if (restarted < FAKE_SERVERS) {
+			fake_load(&fake, restarted);
+			fake_expect_trust(&fake);
+		}
+		fake.calls = 0;
+		fake.kill_at = FAKE_NEVER;
+		/* A user who only wants a renewal completes the change. */
+		expect_fine(&fake, &plain);
+		expect_settled(&fake);
+		if (unsettled && request == &plain && restarted >= FAKE_SERVERS)
+			cr_expect_str_eq(fake.secrets.certificate, written, "killed at %zu: started again", at);
+	}
+	fake_stop(&fake);
+	return status < 0;
+}
+
+static void kill_everywhere(const struct renew_request *request, size_t restarted)
+{
+	size_t points = 0;
+
+	for (size_t at = 0; kill_and_go_on(request, at, false, restarted); at++)
+		points++;
+	for (size_t at = 0; kill_and_go_on(request, at, true, restarted); at++)
+		points++;
+	cr_expect_gt(points, 25, "%zu points only", points);
+}
+
+Test(renew, a_killed_renewal_is_continued)
+{
+	kill_everywhere(&plain, FAKE_NEVER);
+}
+
+Test(renew, a_killed_change_of_the_authority_is_continued)
+{
+	kill_everywhere(&another, FAKE_NEVER);
+}
+
+Test(renew, a_server_that_starts_again_in_between_is_trusted)
+{
+	kill_everywhere(&another, 1);
+}
+
+/* -------------------------------------------------------------------------------------- other cases */
+
+Test(renew, without_the_lease_nothing_is_changed)
+{
+	size_t points = 0;
+
+	for (bool over = false; !over; points++) {
+		_cleanup_err_ struct err err = ERR_INIT;
+		struct fake fake;
+
+		fake_start(&fake, 365);
+		fake.lost_at = points + 1;
+		over = fake_run(&fake, &another, &err) == 0;
+		if (!over) {
+			cr_expect_eq(err.kind, ERR_CONFLICT, "%s", err.message);
+			cr_expect_eq(fake.effects, 0, "lost at the %zuth time, and changed %zu things", points + 1,
+			             fake.effects);
+			fake.lost_at = 0;
+			expect_fine(&fake, &another);
+		}
+		expect_settled(&fake);
+		fake_stop(&fake);
+	}
+	cr_expect_gt(points, 25, "kept %zu times only", points);
+}
+
+Test(renew, the_lease_is_renewed_while_waiting_for_a_server)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	fake.stuck = 1;
+	expect_refused(&fake, &plain, ERR_TIMEOUT,
+	               "consul-0 does not present the certificate of secret/consul-tls yet");
+	cr_expect_eq(fake.gap_ms, 3000);
+	fake_stop(&fake);
+}
+
+/* ---------------------------------------------------------------------------------------- what goes wrong */
+
+Test(renew, a_server_that_does_not_use_it_stops_all)
+{
+	_cleanup_free_ char *before = NULL;
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	before = xstrdup(fake.secrets.certificate);
+	fake.stuck = 2;
+	expect_refused(&fake, &plain, ERR_TIMEOUT,
+	               "consul-1 does not present the certificate of secret/consul-tls yet");
+	cr_expect_str_eq(fake.loaded[2].certificate, before, "consul-2 was told although consul-1 is late");
+	cr_expect_eq(fake.now_ms, 300000);
+	fake_stop(&fake);
+}
+
+Test(renew, a_failed_reload_is_retried)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	fake.reload_error = ERR_FAILED;
+	expect_refused(&fake, &plain, ERR_TIMEOUT,
+	               "consul-0 does not present the certificate of secret/consul-tls: no reload");
+	fake.reload_error = ERR_NONE;
+	expect_fine(&fake, &plain);
+	expect_settled(&fake);
+	cr_expect_eq(fake.writes, 1);
+	fake_stop(&fake);
+}
+
+Test(renew, a_missing_permission_ends_it_at_once)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	fake.reload_error = ERR_FORBIDDEN;
+	expect_refused(&fake, &plain, ERR_FORBIDDEN, "no reload");
+	cr_expect_eq(fake.now_ms, 0);
+	fake_stop(&fake);
+}
+
+Test(renew, without_https_or_after_a_conflict_nothing_is_done)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	fake.no_https = true;
+	expect_refused(&fake, &plain, ERR_REFUSED, "consul-0 has no HTTPS port: TLS is off");
+	fake.no_https = false;
+	fake.conflict = true;
+	expect_refused(&fake, &plain, ERR_CONFLICT, "it changed");
+	cr_expect_eq(fake.writes, 0);
+	cr_expect_eq(fake.reloads, 0);
+	fake_stop(&fake);
+}
+
+/* ------------------------------------------------------------------------------------- people's authorities */
+
+Test(renew, a_key_that_the_user_keeps_is_required)
+{
+	struct renew_request given = plain, wrong = plain;
+	struct fake fake;
+
+	given.authority = &fake_authority;
+	wrong.authority = &fake_other;
+	fake_start(&fake, 365);
+	free_secret(TAKE(fake.secrets.authority.key));
+	expect_refused(&fake, &plain, ERR_REFUSED, "the key of the authority in use (CN=consul.demo CA)");
+	expect_refused(&fake, &another, ERR_REFUSED, "the key of the authority in use (CN=consul.demo CA)");
+	expect_refused(&fake, &wrong, ERR_REFUSED,
+	               "the given authority (CN=other CA) is not the one in use (CN=consul.demo CA)");
+	cr_expect_eq(fake.writes, 0);
+	expect_fine(&fake, &given);
+	expect_settled(&fake);
+	cr_expect_null(fake.secrets.authority.key, "the user's key was stored");
+	fake_stop(&fake);
+}
+
+Test(renew, the_users_key_allows_another_authority)
+{
+	struct renew_request change = another, not_its_key = another;
+	struct fake fake;
+
+	change.key_in_use = fake_authority.key;
+	not_its_key.key_in_use = fake_other.key;
+	fake_start(&fake, 365);
+	free_secret(TAKE(fake.secrets.authority.key));
+	expect_refused(&fake, &not_its_key, ERR_INVALID, "--tls-ca-key-in-use");
+	cr_expect_eq(fake.writes, 0);
+	expect_fine(&fake, &change);
+	expect_settled(&fake);
+	cr_expect_str_neq(fake.secrets.authority.certificate, fake_authority.certificate);
+	fake_stop(&fake);
+}
+
+Test(renew, a_change_to_the_users_authority_does_not_store_its_key)
+{
+	struct renew_request theirs = another, third = another;
+	struct key_pair new_one = KEY_PAIR_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct fake fake;
+
+	cr_assert_eq(certificate_make_authority("third CA", FAKE_NOW, 10, &new_one, &err), 0);
+	theirs.authority = &fake_other;
+	third.authority = &new_one;
+	fake_start(&fake, 365);
+	fake.kill_at = 9; /* in turn 1 */
+	expect_refused(&fake, &theirs, ERR_INTERRUPTED, "killed");
+	fake.kill_at = FAKE_NEVER;
+	cr_expect_not_null(fake.secrets.next.certificate);
+	cr_expect_null(fake.secrets.next.key);
+	expect_refused(&fake, &plain, ERR_REFUSED, "the key of the next authority (CN=other CA)");
+	expect_refused(&fake, &third, ERR_REFUSED, "a change to another authority (CN=other CA, fingerprint ");
+	expect_fine(&fake, &theirs);
+	expect_settled(&fake);
+	cr_expect_str_eq(fake.secrets.authority.certificate, fake_other.certificate);
+	cr_expect_null(fake.secrets.authority.key);
+	key_pair_release(&new_one);
+	fake_stop(&fake);
+}
+
+/* The users lost it before it signed anything. What the error says to type takes next.crt away. */
+Test(renew, a_change_whose_new_key_is_lost_can_be_cancelled)
+{
+	struct renew_request theirs = another;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct fake fake;
+
+	theirs.authority = &fake_other;
+	fake_start(&fake, 365);
+	fake.kill_at = 9; /* in turn 1 */
+	expect_refused(&fake, &theirs, ERR_INTERRUPTED, "killed");
+	fake.kill_at = FAKE_NEVER;
+	cr_assert_eq(fake_run(&fake, &plain, &err), -1);
+	cr_expect_not_null(strstr(err.hint, "kubectl patch secret consul-ca -n demo --type=json -p "
+	                                    "'[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'"));
+	key_pair_release(&fake.secrets.next);
+	expect_fine(&fake, &plain);
+	cr_expect_str_eq(fake.secrets.authority.certificate, fake_authority.certificate);
+	expect_fine(&fake, &another);
+	expect_settled(&fake);
+	cr_expect_null(strstr(fake.secrets.bundle, fake_other.certificate));
+	fake_stop(&fake);
+}
+
+Test(renew, inconsistent_secrets_are_not_changed)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	replace_string(&fake.secrets.bundle, xstrdup(fake_other.certificate));
+	expect_refused(&fake, &plain, ERR_REFUSED,
+	               "ca.crt of secret/consul-tls does not contain the authority of secret/consul-ca");
+	replace_string(&fake.secrets.bundle, xstrdup(fake_authority.certificate));
+	replace_string(&fake.secrets.certificate, fake_issue(&fake_other, 365));
+	expect_refused(&fake, &plain, ERR_REFUSED,
+	               "the authority of secret/consul-ca did not sign tls.crt of secret/consul-tls");
+	replace_string(&fake.secrets.certificate, xstrdup("no"));
+	expect_refused(&fake, &plain, ERR_INVALID, "secret/consul-tls: tls.crt: it has no certificate in PEM");
+	cr_expect_eq(fake.writes, 0);
+	fake_stop(&fake);
+}
+
+/* --------------------------------------------------------------------------------------------- names */
+
+/* The names of the certificate in the Secret, one after the other. */
+static char *names_of(const struct fake *fake)
+{
+	struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	char *names;
+
+	cr_assert_eq(certificate_read(fake->secrets.certificate, &certificate, &err), 0, "%s", err.message);
+	names = strv_join(&certificate.names, " ", " ");
+	certificate_release(&certificate);
+	return names;
+}
+
+Test(renew, the_names_stay_until_another_domain_is_given)
+{
+	_cleanup_free_ char *first = NULL, *renewed = NULL, *by_another = NULL, *changed = NULL;
+	struct fake fake;
+
+	fake_start(&fake, 100);
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .cluster_domain = "corp.example." });
+	first = names_of(&fake);
+	cr_assert(strstr(first, ".svc.corp.example "), "%s", first);
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1" });
+	renewed = names_of(&fake);
+	cr_expect_str_eq(renewed, first);
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .new_authority = true });
+	by_another = names_of(&fake);
+	cr_expect_str_eq(by_another, first);
+
+	/* Also while the servers still present an earlier certificate. */
+	replace_string(&fake.loaded[0].certificate, fake_issue(&fake_authority, 100));
+	replace_string(&fake.secrets.bundle, xasprintf("%s%s", fake.secrets.bundle, fake_authority.certificate));
+	for (size_t i = 0; i < FAKE_SERVERS; i++)
+		replace_string(&fake.loaded[i].bundle, xstrdup(fake.secrets.bundle));
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .cluster_domain = "other.example" });
+	changed = names_of(&fake);
+	cr_expect(strstr(changed, ".svc.other.example ") && !strstr(changed, "corp.example"), "%s", changed);
+	fake_stop(&fake);
+}

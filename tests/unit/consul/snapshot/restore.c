@@ -1,0 +1,59 @@
+/* After a restore: which nodes of the catalog keep servers from registering. include/consul/snapshot/restore.h. */
+#include <criterion/criterion.h>
+
+#include <string.h>
+
+#include "consul/snapshot/restore.h"
+#include "util/mem.h"
+
+TestSuite(restore, .timeout = 300);
+
+static struct member members[] = {
+	{ .name = (char[]){ "consul-0" }, .id = (char[]){ "aaaa" }, .status = MEMBER_ALIVE, .is_server = true },
+	{ .name = (char[]){ "consul-1" }, .id = (char[]){ "bbbb" }, .status = MEMBER_ALIVE, .is_server = true },
+	{ .name = (char[]){ "consul-2" }, .id = (char[]){ "cccc" }, .status = MEMBER_FAILED, .is_server = true },
+	{ .name = (char[]){ "consul-3" }, .status = MEMBER_ALIVE, .is_server = true },
+	{ .name = (char[]){ "client" }, .id = (char[]){ "dddd" }, .status = MEMBER_ALIVE },
+};
+
+static char *taken(const char *nodes)
+{
+	struct view view = VIEW_INIT;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+
+	view.members_known = true;
+	view.members = members;
+	view.member_count = ARRAY_SIZE(members);
+	if (restore_find_taken(nodes, strlen(nodes), &view, &names, &err) < 0)
+		return xstrdup(err.message);
+	return strv_join(&names, " ", " ");
+}
+
+Test(restore, finds_names_that_other_nodes_have)
+{
+	static const struct {
+		const char *nodes, *names;
+	} cases[] = {
+		{ "[]", "" },
+		{ "[{\"Node\":\"consul-0\",\"ID\":\"AAAA\"}]", "" },
+		{ "[{\"Node\":\"consul-0\",\"ID\":\"old\"},{\"Node\":\"consul-1\",\"ID\":\"bbbb\"}]", "consul-0" },
+		{ "[{\"Node\":\"client\",\"ID\":\"old\"},{\"Node\":\"consul-1\",\"ID\":\"x\"}]", "client consul-1" },
+		/* a server that has failed, one without an id, an external node */
+		{ "[{\"Node\":\"consul-2\",\"ID\":\"old\"},{\"Node\":\"consul-3\",\"ID\":\"old\"}]", "" },
+		{ "[{\"Node\":\"consul-0\",\"ID\":\"\"},{\"Node\":\"other\",\"ID\":\"x\"},{}]", "" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		_cleanup_free_ char *names = taken(cases[i].nodes);
+
+		cr_expect_str_eq(names, cases[i].names, "%zu: %s", i, names);
+	}
+}
+
+Test(restore, refuses_what_is_no_list)
+{
+	_cleanup_free_ char *message = taken("<html>");
+
+	cr_expect(strstr(message, "the nodes in Consul's catalog"), "%s", message);
+}

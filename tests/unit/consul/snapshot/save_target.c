@@ -1,0 +1,200 @@
+/* Where a snapshot goes: over an old file, to a sink, to nowhere. include/consul/snapshot/save.h. */
+#include <dirent.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "unit/kube/connected.h"
+#include "consul/snapshot/save.h"
+#include "unit/consul/fixture.h"
+#include "util/clock.h"
+#include "util/file.h"
+#include "util/str.h"
+
+static struct connected world;
+static char *archive;
+static size_t archive_length;
+static char directory[64];
+static char *path; /* in directory */
+static struct backup_info info;
+static struct kube_container container = { .name = (char[]){ "consul" } };
+
+static void make_answer(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	(void)context;
+	(void)request;
+	answer->body = archive;
+	answer->length = archive_length;
+}
+
+static const struct apiserver_route tunnel_whole[] = {
+	{ .pod = "consul-0",
+	  .path = "/v1/snapshot",
+	  .answer = { .fault = FAULT_CHUNKED, .fault_bytes = 333 },
+	  .make = make_answer },
+	{ 0 },
+};
+
+static void set_up(void)
+{
+	archive = fixture_read("1.8.7/snapshot.tgz", &archive_length);
+	snprintf(directory, sizeof(directory), "/tmp/unit-target-XXXXXX");
+	cr_assert(mkdtemp(directory));
+	path = file_join(directory, "backup.tgz");
+	connected_start(&world, &(struct apiserver_options){ 0 });
+}
+
+static size_t count_files(void)
+{
+	DIR *entries = opendir(directory);
+	size_t count = 0;
+
+	cr_assert_not_null(entries);
+	while (readdir(entries))
+		count++;
+	closedir(entries);
+	return count - 2; /* . and .. */
+}
+
+static void tear_down(void)
+{
+	connected_stop(&world);
+	if (unlink(path) < 0)
+		rmdir(path);
+	cr_expect_eq(rmdir(directory), 0);
+	free(path);
+	free(archive);
+}
+
+TestSuite(backup_target, .init = set_up, .fini = tear_down, .timeout = 300);
+
+struct poured {
+	size_t length, pieces;
+	uint64_t told;
+};
+
+static int pour(void *context, const void *data, size_t length, struct err *err)
+{
+	struct poured *poured = context;
+
+	(void)err;
+	cr_assert(memcmp(archive + poured->length, data, length) == 0);
+	poured->length += length;
+	poured->pieces++;
+	return 0;
+}
+
+static void hear(void *context, uint64_t total)
+{
+	((struct poured *)context)->told = total;
+}
+
+static int fetch_within(const struct backup_target *target, enum ask_way via, int64_t milliseconds)
+{
+	struct server server = {
+		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = VIEW_INIT
+	};
+
+	server.pod.name = server.name;
+	server.pod.namespace_name = (char[]){ "ns" };
+	err_release(&world.err);
+	return backup_fetch(world.client, &server, &(struct access){ .via = via }, target, soon_ms(milliseconds), &info,
+	                    &world.err);
+}
+
+static int fetch(const struct backup_target *target)
+{
+	return fetch_within(target, ASK_NONE, LONG_MS);
+}
+
+/* On a busy machine the first deadline may pass before any data arrives: then again with more time. */
+static void expect_later_deadline(enum ask_way via)
+{
+	struct poured poured = { 0 };
+	struct backup_target target = { .on_bytes = hear, .on_bytes_context = &poured, .idle_ms = 200 };
+	int64_t begun_ms;
+
+	do {
+		target.idle_ms *= 2;
+		begun_ms = clock_monotonic_ms();
+		cr_assert_eq(fetch_within(&target, via, target.idle_ms / 4), -1);
+		cr_assert_eq(world.err.kind, ERR_TIMEOUT, "%s", world.err.message);
+	} while (poured.told == 0);
+	cr_assert_geq(clock_monotonic_ms() - begun_ms, target.idle_ms);
+}
+
+Test(backup_target, data_moves_the_deadline_and_silence_ends_it)
+{
+	static const struct apiserver_route routes[] = {
+		{ .pod = "*",
+		  .path = "/v1/snapshot",
+		  .make = make_answer,
+		  .answer = { .fault = FAULT_SILENCE, .fault_bytes = 1000 } },
+		{ 0 },
+	};
+	static struct apiserver_exec execs[] = { { .pod = "*", .answer = { .output_length = 1000, .end = EXEC_HANG } },
+		                                 { 0 } };
+
+	execs[0].answer.output = archive;
+	apiserver_add(world.server, routes, execs, NULL);
+	expect_later_deadline(ASK_TUNNEL);
+	expect_later_deadline(ASK_EXEC);
+}
+
+Test(backup_target, replaces_a_file_only_if_that_is_asked_for)
+{
+	const struct backup_target target = { .path = path, .replaces_file = true };
+	FILE *file = fopen(path, "wx");
+
+	cr_assert(file && fputs("old", file) >= 0 && fclose(file) == 0);
+	cr_assert_eq(fetch(&target), -1);
+	cr_assert_eq(count_files(), 1);
+	cr_assert_eq(access(path, F_OK), 0, "the old file stays after a failure");
+	apiserver_add(world.server, tunnel_whole, NULL, NULL);
+	cr_assert_eq(fetch(&target), 0, "%s", world.err.message);
+	cr_assert_eq(info.index, 23);
+	cr_assert_eq(count_files(), 1);
+	cr_assert_eq(unlink(path), 0);
+	cr_assert_eq(mkdir(path, 0700), 0);
+	cr_assert_eq(fetch(&target), -1);
+	cr_assert(strstr(world.err.message, "not a regular file"), "%s", world.err.message);
+}
+
+Test(backup_target, goes_to_a_sink_as_it_arrives)
+{
+	struct poured poured = { 0 };
+	struct backup_target target = {
+		.sink = pour, .sink_context = &poured, .on_bytes = hear, .on_bytes_context = &poured
+	};
+
+	apiserver_add(world.server, tunnel_whole, NULL, NULL);
+	cr_assert_eq(fetch(&target), 0, "%s", world.err.message);
+	cr_assert_eq(poured.length, archive_length);
+	cr_assert_eq(poured.told, archive_length);
+	cr_assert_eq(info.index, 23);
+	cr_assert_eq(count_files(), 0);
+	target = (struct backup_target){ 0 };
+	cr_assert_eq(fetch(&target), 0, "%s", world.err.message);
+	cr_assert_eq(info.counts[BACKUP_NODES], 3);
+}
+
+/* Exec would give all of it again, after what the sink has already. */
+Test(backup_target, does_not_begin_again_after_half_a_sink)
+{
+	static const struct apiserver_route cut[] = {
+		{ .pod = "*",
+		  .path = "/v1/snapshot",
+		  .make = make_answer,
+		  .answer = { .fault = FAULT_CLOSE, .fault_bytes = 1000 } },
+		{ 0 },
+	};
+	static const struct apiserver_exec any[] = { { .pod = "*", .command = "*" }, { 0 } };
+	struct poured poured = { 0 };
+	const struct backup_target target = { .sink = pour, .sink_context = &poured };
+
+	apiserver_add(world.server, cut, any, NULL);
+	cr_assert_eq(fetch(&target), -1);
+	cr_assert_leq(poured.length, archive_length);
+	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 0);
+}
