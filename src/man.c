@@ -1,4 +1,4 @@
-/* The build's tool that prints the man pages: man DATE [PAGE]. See include/cmd/cli/roff.h. */
+/* The build's tool that prints the man pages: man DATE [PAGE]. */
 #include <stdio.h>
 
 #include "cmd/cli/roff.h"

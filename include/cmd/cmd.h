@@ -5,8 +5,9 @@
  * table of src/cmd/cli/commands.c. Help, the overview, the man page and completion come from that constant. A command turns
  * options into one call below and prints the result; it holds no logic a test would want.
  *
- * A command that talks to a cluster gets its handle from connect_open (cmd/common/connect.h), with the global options (-n, --name, …)
- * taken care of. pick_server (cmd/common/choose_server.h) gives a server that answers; a command that changes a cluster uses cmd/common/change.h.
+ * A command that talks to a cluster gets its cluster from connect_open (cmd/common/connect.h), with the global options (-n,
+ * --name, …) taken care of. choose_server (cmd/common/choose_server.h) gives a server that answers; a command that changes
+ * a cluster uses cmd/common/change.h.
  *
  * Results go to context->output (standard output), progress and warnings to context->messages (standard error). Errors are
  * returned; only main prints them.
@@ -148,7 +149,7 @@ void cmd_error_text(const struct err *err, const struct term *term, struct buf *
 void cmd_add_line(struct buf *out, const struct term *term, const char *text, const char *indent);
 
 /* Prints a line on context->messages; on a terminal it is wrapped as cmd_error_text does it. */
-void cmd_tell(const struct cmd_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void cmd_notify(const struct cmd_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Ends the line on which a terminal shows the ^C, if err is that of an interrupt. */
 void cmd_end_line(const struct cmd_context *context, const struct err *err);

@@ -56,7 +56,7 @@ struct deploy_options {
 	bool diff;
 	bool via_versions;
 	bool force;
-	const char *backup_path;
+	const char *snapshot_path;
 	bool rollback;
 	bool rotate_certs;
 	bool rotate_authority;
@@ -71,8 +71,8 @@ struct deploy_options {
 	/* From the others. */
 	enum deploy_mode mode;
 	bool is_upgrade; /* the verb: no cluster is created */
-	enum deploy_wish wants_tls;
-	enum deploy_wish wants_mesh;
+	enum tristate wants_tls;
+	enum tristate wants_mesh;
 	enum deploy_acls wants_acls;
 };
 
@@ -87,7 +87,7 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
                int *ret_exit_code, struct err *err) __attribute__((warn_unused_result));
 
 /* The commands that take the servers to upgrade->image, one on each line. New string. */
-char *deploy_next_versions(struct where where, const struct deploy_options *options, const struct upgrade *upgrade)
-    __attribute__((warn_unused_result));
+char *deploy_next_versions(struct command_target target, const struct deploy_options *options,
+			   const struct upgrade *upgrade) __attribute__((warn_unused_result));
 
 #endif

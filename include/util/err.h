@@ -92,7 +92,7 @@ static inline bool err_is_set(const struct err *err)
  * Whether the request may have been carried out: there was no answer, or none in time, or an unreadable one. It may
  * be tried again.
  */
-bool err_leaves_open(const struct err *err) __attribute__((nonnull));
+bool err_is_transient(const struct err *err) __attribute__((nonnull));
 
 /* 0: no error, 4: refused, 124: timeout, 130: interrupted, 1: all others. */
 int err_exit_code(const struct err *err) __attribute__((nonnull));

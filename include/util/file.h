@@ -23,7 +23,8 @@
 int file_read(const char *path, struct buf *out, struct err *err) __attribute__((warn_unused_result, nonnull));
 
 /*
- * The same for a text that people write: converted to UTF-8 (util/encoding.h). Other encodings are an error that names the line.
+ * The same for a text that people write: converted to UTF-8 (util/encoding.h). Other encodings are an error that names the
+ * line.
  */
 int file_read_text(const char *path, struct buf *out, struct err *err) __attribute__((warn_unused_result, nonnull));
 

@@ -19,15 +19,15 @@ char *size_text(uint64_t bytes) __attribute__((warn_unused_result));
  * Letters to insert, remove, replace or swap with their neighbour to make one word the other, in upper or lower case;
  * SIZE_MAX: a word is too long to be compared.
  */
-size_t words_distance(const char *a, const char *b);
+size_t format_edit_distance(const char *a, const char *b);
 
-/* The candidate that is most like word: by words_distance, or because one contains the other. NULL: there is none. */
-const char *words_nearest(const char *word, const struct strv *candidates);
+/* The candidate that is most like word: by format_edit_distance, or because one contains the other. NULL: there is none. */
+const char *format_nearest(const char *word, const struct strv *candidates);
 
 /* text with quotes for a POSIX shell if necessary; a new string. */
-char *shell_word(const char *text) __attribute__((warn_unused_result));
+char *shell_quote(const char *text) __attribute__((warn_unused_result));
 
-/* Each of them as shell_word makes it, after a space; a new string. */
-char *shell_words(const struct strv *texts) __attribute__((warn_unused_result));
+/* Each of them as shell_quote makes it, after a space; a new string. */
+char *shell_quote_all(const struct strv *texts) __attribute__((warn_unused_result));
 
 #endif

@@ -11,31 +11,31 @@
 #include "util/err.h"
 
 /* One such file. */
-struct backup_file {
+struct private_file {
 	char *shown;  /* the path, for messages */
 	char *name;   /* without the directory */
 	char *beside; /* its present name; NULL: there is no file */
 	int directory;
 	int fd;
-	bool replaces; /* set it before backup_file_open: a regular file of that name is replaced */
+	bool replaces; /* set it before private_file_open: a regular file of that name is replaced */
 };
 
-#define BACKUP_FILE_INIT { .directory = -1, .fd = -1 }
+#define PRIVATE_FILE_INIT { .directory = -1, .fd = -1 }
 
 /* ERR_CONFIG: path exists and is not replaced, or cannot be created. */
-int backup_file_open(struct backup_file *file, const char *path, struct err *err) __attribute__((warn_unused_result));
+int private_file_open(struct private_file *file, const char *path, struct err *err) __attribute__((warn_unused_result));
 
 /* ERR_CONFIG: the disk is full, or fails. */
-int backup_file_write(struct backup_file *file, const void *data, size_t length, struct err *err)
-    __attribute__((warn_unused_result));
+int private_file_write(struct private_file *file, const void *data, size_t length, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Empties the file. */
-int backup_file_restart(struct backup_file *file, struct err *err) __attribute__((warn_unused_result));
+int private_file_restart(struct private_file *file, struct err *err) __attribute__((warn_unused_result));
 
 /* Gives the file its name when all of it is on the disk. ERR_CONFIG: another file has the name now, or as write. */
-int backup_file_keep(struct backup_file *file, struct err *err) __attribute__((warn_unused_result));
+int private_file_commit(struct private_file *file, struct err *err) __attribute__((warn_unused_result));
 
-/* Removes the file unless it was kept. Safe on BACKUP_FILE_INIT. */
-void backup_file_release(struct backup_file *file);
+/* Removes the file unless it was kept. Safe on PRIVATE_FILE_INIT. */
+void private_file_release(struct private_file *file);
 
 #endif

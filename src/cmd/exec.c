@@ -13,8 +13,8 @@
 #include "util/str.h"
 
 /* Most bytes of standard input. Snapshots are larger: this command does not restore them. */
-#define INPUT_MAX ((size_t)16 * 1024 * 1024)
-#define PIECE     ((size_t)64 * 1024)
+#define KEY_FILE_MAX ((size_t)16 * 1024 * 1024)
+#define PIECE        ((size_t)64 * 1024)
 
 struct exec_options {
 	const char *pod;
@@ -69,7 +69,7 @@ static int read_input(const struct cmd_context *context, struct buf *input, stru
 			break;
 		if (buf_add(input, piece, (size_t)count) < 0)
 			return err_set(err, ERR_TOO_LARGE, "standard input has more than %zu MiB",
-			               INPUT_MAX / 1024 / 1024);
+			               KEY_FILE_MAX / 1024 / 1024);
 	}
 	mem_wipe(piece, PIECE);
 	return 0;
@@ -86,7 +86,7 @@ static int print_output(void *context, const void *data, size_t length, struct e
 	               strerror(errno));
 }
 
-static int run_in(const struct cmd_context *context, struct handle *handle, const struct server *server,
+static int run_in(const struct cmd_context *context, struct consul_cluster *cluster, const struct server *server,
                   const struct buf *input, int *ret_exit_code, struct err *err)
 {
 	struct cli_call call = CLI_CALL_INIT;
@@ -98,7 +98,7 @@ static int run_in(const struct cmd_context *context, struct handle *handle, cons
 	call.input_length = input ? input->len : 0;
 	call.sink = print_output;
 	call.sink_context = context->output;
-	status = cli_run(handle->client, server, &handle->access, &call,
+	status = cli_run(cluster->client, server, &cluster->access, &call,
 	                 timeout_ms > 0 ? clock_monotonic_ms() + timeout_ms : CLOCK_NEVER, err);
 	fwrite(call.error_output.data ? call.error_output.data : "", 1, call.error_output.len, context->messages);
 	buf_release(&call.error_output);
@@ -114,16 +114,16 @@ static int run_in(const struct cmd_context *context, struct handle *handle, cons
 static int run_exec(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct exec_options *options = context->options;
-	struct handle *handle = NULL;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
-	_cleanup_buf_ struct buf input = { .max = INPUT_MAX, .secret = true };
+	struct consul_cluster *cluster = NULL;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_buf_ struct buf input = { .max = KEY_FILE_MAX, .secret = true };
 	bool has_input = options->stdin_wanted || reads_input(&context->words->operands);
 	const struct server *server;
 
-	if ((has_input && read_input(context, &input, err) < 0) || connect_open(context, &handle, err) < 0 ||
-	    pick_server_for_user(context, options->pod, &snapshot, &server, err) < 0)
+	if ((has_input && read_input(context, &input, err) < 0) || connect_open(context, &cluster, err) < 0 ||
+	    choose_server_for_user(context, options->pod, &state, &server, err) < 0)
 		return -1;
-	return run_in(context, handle, server, has_input ? &input : NULL, ret_exit_code, err);
+	return run_in(context, cluster, server, has_input ? &input : NULL, ret_exit_code, err);
 }
 
 const struct command cmd_exec = {

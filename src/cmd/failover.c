@@ -34,7 +34,7 @@ struct failover_options {
 	bool yes;
 	int64_t rounds;
 	bool probe;
-	const char *backup_path;
+	const char *snapshot_path;
 	enum change_dry_run dry_run;
 	enum failover_output output;
 };
@@ -53,7 +53,7 @@ static const struct option failover_option_table[] = {
 	       .help =
 	           "Write and read keys through the other servers meanwhile, and report how long that failed and "
 	           "whether writes were lost. The keys are below kubectl-consul/probe/ and are removed at the end."),
-	OPTION(struct failover_options, backup_path, OPTION_STRING, "snapshot", .value_name = "FILE",
+	OPTION(struct failover_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
 	       .help =
 	           "Save a snapshot of Consul's data to this file before the first crash. The file must not exist yet, "
@@ -79,29 +79,29 @@ static bool prints_object(const struct cmd_context *context)
 
 /* ----------------------------------------------------------------------------------------------- the outcome */
 
-static void print_object(const struct failover *failover, const struct snapshot *snapshot,
+static void print_object(const struct failover *failover, const struct cluster_state *state,
                          const struct assessment *assessment)
 {
 	const struct failover_options *options = failover->base.context->options;
-	_cleanup_json_ cJSON *json = drill_report_json(snapshot, assessment, failover->rounds, failover->count);
+	_cleanup_json_ cJSON *json = drill_json(state, assessment, failover->rounds, failover->count);
 	_cleanup_free_ char *text = options->output == FAILOVER_OUTPUT_YAML ? yaml_text(json) : json_text_pretty(json);
 
 	fputs(text, failover->base.context->output);
 }
 
-/* What was measured. first: the snapshot before the drills, used if the last observation fails. */
-static int report(struct failover *failover, const struct snapshot *first, struct err *err)
+/* What was measured. first: the state before the drills, used if the last observation fails. */
+static int report(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
 	struct change_run *base = &failover->base;
 	const struct cmd_context *context = base->context;
-	_cleanup_(snapshot_release) struct snapshot last = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state last = CLUSTER_STATE_INIT;
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	int status;
 
 	/* The last observation is reported even if the time is up. */
-	base->handle->deadline_ms = 0;
-	status = base->world.observe(base->world.context, &last, err);
+	base->cluster->deadline_ms = 0;
+	status = base->ops.observe(base->ops.context, &last, err);
 	if (status == 0)
 		assess(&last, &assessment);
 	if (prints_object(context)) {
@@ -139,13 +139,13 @@ static int check_nothing_lost(const struct failover *failover, struct err *err)
 }
 
 /* After a failure: what was done before, and what continues by itself. */
-static int tell_left(struct failover *failover, const struct snapshot *first, struct err *err)
+static int notify_left(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
 	const struct cmd_context *context = failover->base.context;
 	const struct drill_round *last = &failover->rounds[failover->count > 0 ? failover->count - 1 : 0];
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_err_ struct err second = ERR_INIT;
-	_cleanup_free_ char *command = where_command(handle_where(failover->base.handle), "health --wait");
+	_cleanup_free_ char *command = printed_command(cluster_target(failover->base.cluster), "health --wait");
 
 	cmd_end_line(context, err);
 	if (failover->count == 0)
@@ -162,23 +162,23 @@ static int tell_left(struct failover *failover, const struct snapshot *first, st
 
 /* ----------------------------------------------------------------------------------------------- the question */
 
-static int save(struct failover *failover, const struct snapshot *first, struct err *err)
+static int save(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
 	const struct failover_options *options = failover->base.context->options;
-	const struct server *source = backup_source(first);
+	const struct server *source = snapshot_source(first);
 
-	if (!options->backup_path)
+	if (!options->snapshot_path)
 		return 0;
 	if (!source)
 		return err_set(err, ERR_UNAVAILABLE, "no server reports data to save");
-	return save_snapshot_of(source, failover->base.handle, options->backup_path, failover->drill.deadline_ms,
+	return save_snapshot_of(source, failover->base.cluster, options->snapshot_path, failover->drill.deadline_ms,
 	                        prints_object(failover->base.context) ? failover->base.context->messages
 	                                                              : failover->base.context->output,
 	                        err);
 }
 
 /* After the user has confirmed. */
-static int carry_out(struct failover *failover, const struct snapshot *first, struct err *err)
+static int carry_out(struct failover *failover, const struct cluster_state *first, struct err *err)
 {
 	int status;
 
@@ -190,32 +190,32 @@ static int carry_out(struct failover *failover, const struct snapshot *first, st
 		status = failover_run(failover, err);
 	change_give_lease_back(&failover->base);
 	if (status < 0)
-		return tell_left(failover, first, err);
+		return notify_left(failover, first, err);
 	if (report(failover, first, err) < 0)
 		return err_wrap(err, "the drill is over, but the cluster could not be observed after it");
 	return check_nothing_lost(failover, err);
 }
 
-static void add_notes(const struct failover_options *options, const struct snapshot *snapshot, const struct term *term,
-                      struct buf *out)
+static void add_notes(const struct failover_options *options, const struct cluster_state *state,
+                      const struct term *term, struct buf *out)
 {
 	_cleanup_strv_ struct strv notes = STRV_INIT;
-	char *warning = data_home_warning(snapshot);
+	char *warning = data_volume_warning(state);
 
 	if (warning)
 		strv_take(&notes, warning);
-	comeback_crash_notes(snapshot, &notes);
+	start_guard_crash_notes(state, &notes);
 	for (size_t i = 0; i < notes.count; i++) {
 		_cleanup_free_ char *line = xasprintf("note: %s", notes.items[i]);
 
 		change_screen_line(out, term, line, "      ");
 	}
-	if (!options->backup_path)
+	if (!options->snapshot_path)
 		change_screen_line(out, term, "note: --snapshot FILE saves a snapshot of the data first", "      ");
 }
 
 /* The user must see the plan before the question, wherever standard output goes; JSON and YAML never contain it. */
-static void print_plan(const struct failover *failover, const struct snapshot *snapshot, const char *pod)
+static void print_plan(const struct failover *failover, const struct cluster_state *state, const char *pod)
 {
 	const struct cmd_context *context = failover->base.context;
 	const struct failover_options *options = context->options;
@@ -223,18 +223,18 @@ static void print_plan(const struct failover *failover, const struct snapshot *s
 	             (!options->yes && options->dry_run == CHANGE_DRY_RUN_NONE && !context->output_term.is_tty);
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	failover_screen_plan(snapshot, pod, options->pod != NULL, options->rounds,
+	failover_screen_plan(state, pod, options->pod != NULL, options->rounds,
 	                     aside ? &context->messages_term : &context->output_term, &out);
-	add_notes(options, snapshot, aside ? &context->messages_term : &context->output_term, &out);
+	add_notes(options, state, aside ? &context->messages_term : &context->output_term, &out);
 	fputs(buf_text(&out), aside ? context->messages : context->output);
 	fflush(aside ? context->messages : context->output);
 }
 
-static int decide(struct failover *failover, const struct snapshot *snapshot, const char *pod, struct err *err)
+static int decide(struct failover *failover, const struct cluster_state *state, const char *pod, struct err *err)
 {
 	const struct failover_options *options = failover->base.context->options;
 
-	print_plan(failover, snapshot, pod);
+	print_plan(failover, state, pod);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE) {
 		fputs("dry run: no server was crashed\n", prints_object(failover->base.context)
 		                                              ? failover->base.context->messages
@@ -246,20 +246,20 @@ static int decide(struct failover *failover, const struct snapshot *snapshot, co
 		if (confirm(failover->base.context, clock_monotonic_ms() + failover->base.change->timeout_ms, err) < 0)
 			return -1;
 	}
-	return carry_out(failover, snapshot, err);
+	return carry_out(failover, state, err);
 }
 
-static int look_and_decide(struct failover *failover, struct err *err)
+static int observe_and_decide(struct failover *failover, struct err *err)
 {
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const char *pod = NULL;
-	int status = drill_look(&failover->base.world, &failover->drill, &snapshot, &pod, err);
+	int status = drill_observe(&failover->base.ops, &failover->drill, &state, &pod, err);
 
 	term_live_clear(&failover->base.live);
 	if (status < 0)
 		return change_hint_health(&failover->base, err);
-	connect_tell_found(failover->base.context, &snapshot);
-	return decide(failover, &snapshot, pod, err);
+	connect_notify_found(failover->base.context, &state);
+	return decide(failover, &state, pod, err);
 }
 
 /* ------------------------------------------------------------------------------------------------ the command */
@@ -279,7 +279,7 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 		return err_set(err, ERR_USAGE, "--pod and --leader cannot be combined");
 	if (options->pod && str_is_empty(options->pod))
 		return err_set(err, ERR_USAGE, "--pod: the name of a pod must not be empty");
-	if (options->backup_path && save_check_path(options->backup_path, err) < 0)
+	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	failover.rounds = xcalloc((size_t)options->rounds, sizeof(*failover.rounds));
 	for (int64_t i = 0; i < options->rounds; i++)
@@ -287,7 +287,7 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 	status = change_begin(&failover.base, err);
 	if (status == 0) {
 		failover_begin(&failover, options->pod);
-		status = look_and_decide(&failover, err);
+		status = observe_and_decide(&failover, err);
 	}
 	for (int64_t i = 0; i < options->rounds; i++)
 		drill_round_release(&failover.rounds[i]);

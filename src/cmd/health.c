@@ -17,7 +17,7 @@
 /* The default of --timeout for one check. */
 #define CHECK_TIMEOUT_MS ((int64_t)15 * 1000)
 /* After that, unless --timeout is given: a silent server must not leave the other checks without time. */
-#define SIGNALS_MS ((int64_t)15 * 1000)
+#define DIAGNOSTICS_MS ((int64_t)15 * 1000)
 /* The default of --timeout for --wait. */
 #define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
 /* Between two checks of --watch and --wait; of all clusters. */
@@ -108,12 +108,12 @@ struct health {
 	const struct cmd_context *context;
 	const struct health_options *options;
 	struct health_output output;
-	struct handle *handle;
+	struct consul_cluster *cluster;
 };
 
 /* The result of one check. */
 struct check {
-	struct snapshot snapshot;
+	struct cluster_state state;
 	struct assessment assessment;
 	struct health_all all; /* instead, with --all-namespaces */
 	enum verdict verdict;
@@ -121,13 +121,13 @@ struct check {
 
 #define CHECK_INIT                                                                                                     \
 	{                                                                                                              \
-		.snapshot = SNAPSHOT_INIT, .assessment = ASSESSMENT_INIT                                               \
+		.state = CLUSTER_STATE_INIT, .assessment = ASSESSMENT_INIT                                             \
 	}
 
 static void check_release(struct check *check)
 {
 	assessment_release(&check->assessment);
-	snapshot_release(&check->snapshot);
+	cluster_state_release(&check->state);
 	health_all_release(&check->all);
 	*check = (struct check)CHECK_INIT;
 }
@@ -142,33 +142,33 @@ static unsigned wants_of(const struct health *health)
 }
 
 /* What is wrong may have its cause in the containers. Repeated checks would start processes there every second. */
-static int look_for_causes(struct health *health, struct check *check, struct err *err)
+static int find_causes(struct health *health, struct check *check, struct err *err)
 {
 	if (check->assessment.verdict == VERDICT_HEALTHY || health->options->watch || health->options->wait)
 		return 0;
 	assessment_release(&check->assessment);
-	if (handle_deepen(health->handle, &check->snapshot, err) < 0)
+	if (cluster_observe_usage(health->cluster, &check->state, err) < 0)
 		return -1;
-	assess(&check->snapshot, &check->assessment);
+	assess(&check->state, &check->assessment);
 	return 0;
 }
 
 /* deadline_ms: of all checks. */
-static int check_cluster(struct health *health, int64_t patience_ms, int64_t deadline_ms, struct check *ret_check,
+static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadline_ms, struct check *ret_check,
                          struct err *err)
 {
-	health->handle->deadline_ms =
-	    clock_sooner(deadline_ms, health->options->all ? patience_ms : patience_ms + SIGNALS_MS);
+	health->cluster->deadline_ms =
+	    clock_sooner(deadline_ms, health->options->all ? grace_ms : grace_ms + DIAGNOSTICS_MS);
 	if (health->options->all) {
-		if (health_all_look(health->handle, &ret_check->all, err) < 0)
+		if (health_all_observe(health->cluster, &ret_check->all, err) < 0)
 			return -1;
 		ret_check->verdict = health_all_verdict(&ret_check->all);
 		return 0;
 	}
-	if (handle_observe(health->handle, wants_of(health), patience_ms, &ret_check->snapshot, err) < 0)
+	if (cluster_observe(health->cluster, wants_of(health), grace_ms, &ret_check->state, err) < 0)
 		return -1;
-	assess(&ret_check->snapshot, &ret_check->assessment);
-	if (look_for_causes(health, ret_check, err) < 0)
+	assess(&ret_check->state, &ret_check->assessment);
+	if (find_causes(health, ret_check, err) < 0)
 		return -1;
 	ret_check->verdict = ret_check->assessment.verdict;
 	return 0;
@@ -197,9 +197,9 @@ static void render(const struct health *health, const struct check *check, const
 	if (options->all)
 		health_all_screen(&check->all, !options->no_headers, term, out);
 	else if (options->members)
-		health_screen_members(&check->snapshot, &check->assessment, &screen, term, out);
+		health_screen_members(&check->state, &check->assessment, &screen, term, out);
 	else
-		health_screen(&check->snapshot, &check->assessment, &screen, term, out);
+		health_screen(&check->state, &check->assessment, &screen, term, out);
 }
 
 static int add_object(const struct health *health, const struct check *check, bool stream, struct buf *out,
@@ -209,7 +209,7 @@ static int add_object(const struct health *health, const struct check *check, bo
 	_cleanup_json_ cJSON *json = NULL;
 
 	if (!health->options->all)
-		return health_output_add(&health->output, &check->snapshot, &check->assessment, stream, term, out, err);
+		return health_output_add(&health->output, &check->state, &check->assessment, stream, term, out, err);
 	json = health_all_json(&check->all);
 	return health_output_add_object(&health->output, json, stream, term, out, err);
 }
@@ -232,7 +232,7 @@ static int print_check(const struct health *health, const struct check *check, b
 
 /* ------------------------------------------------------------------------------------ repeated checks */
 
-struct watching {
+struct watch_run {
 	struct health *health;
 	struct term_live live;
 	char *last; /* what was printed last, to print changes only */
@@ -250,7 +250,7 @@ static char *change_line(const struct check *check, const struct term *term)
 
 	plain.color = false;
 	plain.width = 0;
-	health_screen_verdict(&check->snapshot, &check->assessment, &plain, &line);
+	health_screen_verdict(&check->state, &check->assessment, &plain, &line);
 	line.data[--line.len] = '\0';
 	for (size_t i = 0; i < findings->count; i++)
 		if (findings->items[i].kind->severity >= SEVERITY_DEGRADED)
@@ -261,9 +261,9 @@ static char *change_line(const struct check *check, const struct term *term)
 	return buf_detach(&line);
 }
 
-static int show_check(struct watching *watching, const struct check *check, struct err *err)
+static int show_check(struct watch_run *run, const struct check *check, struct err *err)
 {
-	const struct health *health = watching->health;
+	const struct health *health = run->health;
 	const struct term *term = &health->context->output_term;
 	_cleanup_free_ char *now = clock_time_of_day();
 	_cleanup_free_ char *line = health->options->all ? health_all_line(&check->all) : change_line(check, term);
@@ -271,54 +271,54 @@ static int show_check(struct watching *watching, const struct check *check, stru
 	int status = 0;
 
 	if (health_output_is_screen(&health->output)) {
-		term_live_refresh(&watching->live);
-		render(health, check, &watching->live.term, &screen);
-		term_live_show(&watching->live, now, buf_text(&screen), line);
+		term_live_refresh(&run->live);
+		render(health, check, &run->live.term, &screen);
+		term_live_show(&run->live, now, buf_text(&screen), line);
 		return 0;
 	}
-	if (!health->options->wait && !str_equal(line, watching->last))
+	if (!health->options->wait && !str_equal(line, run->last))
 		status = print_check(health, check, true, err);
-	replace_string(&watching->last, TAKE(line));
+	replace_string(&run->last, TAKE(line));
 	return status;
 }
 
-static void show_failure(struct watching *watching, const struct err *failure)
+static void show_failure(struct watch_run *run, const struct err *failure)
 {
-	const struct cmd_context *context = watching->health->context;
+	const struct cmd_context *context = run->health->context;
 	_cleanup_free_ char *now = clock_time_of_day();
 	_cleanup_free_ char *text = err_text(failure);
 	_cleanup_free_ char *visible = str_visible(text, 0);
 	_cleanup_free_ char *line = term_text(&context->messages_term, visible);
 	_cleanup_free_ char *block = xasprintf("%s\n", visible);
 
-	if (health_output_is_screen(&watching->health->output))
-		term_live_show(&watching->live, now, block, visible);
+	if (health_output_is_screen(&run->health->output))
+		term_live_show(&run->live, now, block, visible);
 	else
 		fprintf(context->messages, "%s\n", line);
 }
 
 /* Whether the next check may succeed. */
-static bool may_pass(const struct health *health, const struct err *failure)
+static bool is_transient(const struct health *health, const struct err *failure)
 {
 	return failure->kind == ERR_UNAVAILABLE || failure->kind == ERR_UNREACHABLE || failure->kind == ERR_TIMEOUT ||
 	       (failure->kind == ERR_NOT_FOUND && health->options->wait);
 }
 
 /* Shows an error, and goes on, if the next check may succeed. */
-static int watch_once(struct watching *watching, int64_t deadline_ms, struct err *err)
+static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *err)
 {
-	struct health *health = watching->health;
+	struct health *health = run->health;
 	struct check check = CHECK_INIT;
 	struct err failure = ERR_INIT;
 	int64_t timeout_ms = health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS;
 	int status = check_cluster(health, timeout_ms, deadline_ms, &check, &failure);
 
 	if (status == 0) {
-		watching->exit_code = exit_code_of(health, check.verdict);
-		watching->healthy = check.verdict == VERDICT_HEALTHY;
-		status = show_check(watching, &check, err);
-	} else if (may_pass(health, &failure)) {
-		show_failure(watching, &failure);
+		run->exit_code = exit_code_of(health, check.verdict);
+		run->healthy = check.verdict == VERDICT_HEALTHY;
+		status = show_check(run, &check, err);
+	} else if (is_transient(health, &failure)) {
+		show_failure(run, &failure);
 		err_release(&failure);
 		status = 0;
 	} else {
@@ -331,28 +331,27 @@ static int watch_once(struct watching *watching, int64_t deadline_ms, struct err
 static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code, struct err *err)
 {
 	const struct cmd_context *context = health->context;
-	struct watching watching = { .health = health };
+	struct watch_run run = { .health = health };
 	int status;
 
-	live_begin(&watching.live, health->handle, context->output, &context->output_term);
+	live_begin(&run.live, health->cluster, context->output, &context->output_term);
 	for (;;) {
-		status = watch_once(&watching, deadline_ms, err);
-		if (status < 0 || (health->options->wait && watching.healthy) || ferror(context->output) ||
-		    watching.live.failed)
+		status = watch_once(&run, deadline_ms, err);
+		if (status < 0 || (health->options->wait && run.healthy) || ferror(context->output) || run.live.failed)
 			break;
 		if (clock_monotonic_ms() + INTERVAL_MS >= deadline_ms) {
 			status = err_set(err, ERR_TIMEOUT, "timed out waiting for the cluster to be HEALTHY");
-			where_hint(err, handle_where(health->handle),
-			           "kubectl consul health {set} shows what is wrong now");
+			printed_hint(err, cluster_target(health->cluster),
+			             "kubectl consul health {set} shows what is wrong now");
 			break;
 		}
-		status = handle_sleep(health->handle, health->options->all ? ALL_INTERVAL_MS : INTERVAL_MS, err);
+		status = cluster_sleep(health->cluster, health->options->all ? ALL_INTERVAL_MS : INTERVAL_MS, err);
 		if (status < 0)
 			break;
 	}
-	live_end(&watching.live, health->handle);
-	free(watching.last);
-	*ret_exit_code = watching.exit_code;
+	live_end(&run.live, health->cluster);
+	free(run.last);
+	*ret_exit_code = run.exit_code;
 	return status;
 }
 
@@ -361,13 +360,13 @@ static int check_once(struct health *health, int *ret_exit_code, struct err *err
 	const struct cmd_context *context = health->context;
 	int64_t timeout_ms =
 	    global_timeout_ms(context->global, health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS);
-	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, timeout_ms + SIGNALS_MS);
+	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, timeout_ms + DIAGNOSTICS_MS);
 	struct check check = CHECK_INIT;
 	int status = check_cluster(health, timeout_ms, deadline_ms, &check, err);
 
 	if (status == 0) {
 		if (!health->options->all)
-			connect_tell_found(context, &check.snapshot);
+			connect_notify_found(context, &check.state);
 		*ret_exit_code = exit_code_of(health, check.verdict);
 		status = print_check(health, &check, false, err);
 	}
@@ -426,7 +425,7 @@ static int run_health(const struct cmd_context *context, int *ret_exit_code, str
 	int status = read_output(context, &health.output, err);
 
 	if (status == 0) {
-		status = connect_open(context, &health.handle, err);
+		status = connect_open(context, &health.cluster, err);
 		if (status == 0 && (options->watch || options->wait))
 			status = check_repeatedly(&health, ret_exit_code, err);
 		else if (status == 0)
@@ -464,7 +463,7 @@ static int fail_health(const struct cmd_context *context, char *const *words, in
 
 	if (!asks_for_nagios(words))
 		return -1;
-	line = report_nagios_unknown(err->message);
+	line = health_nagios_unknown(err->message);
 	shown = term_text(&context->output_term, line);
 	fprintf(context->output, "%s\n", shown);
 	*ret_exit_code = NAGIOS_UNKNOWN;

@@ -1,4 +1,4 @@
-/* The overview, a command's help, and `help`. See include/cmd/cmd.h. */
+/* The overview, a command's help, and `help`. */
 #include "cmd/cmd.h"
 
 #include "cmd/cli/manual.h"

@@ -48,7 +48,7 @@ struct source {
 struct logs {
 	const struct cmd_context *context;
 	const struct logs_options *options;
-	struct handle *handle;
+	struct consul_cluster *cluster;
 	struct source *sources;
 	size_t source_count;
 	int64_t begun_s;        /* by the API server's clock */
@@ -68,10 +68,10 @@ static struct source *find_source(struct logs *logs, const char *pod)
 	return NULL;
 }
 
-static void add_sources(struct logs *logs, const struct snapshot *snapshot)
+static void add_sources(struct logs *logs, const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (!server->container || find_source(logs, server->name))
 			continue;
@@ -86,19 +86,19 @@ static void add_sources(struct logs *logs, const struct snapshot *snapshot)
 static int find_servers(struct logs *logs, bool first, struct err *err)
 {
 	const struct cmd_context *context = logs->context;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-	if (handle_observe(logs->handle, OBSERVE_ANY_WORKLOAD, global_timeout_ms(context->global, TIMEOUT_MS),
-	                   &snapshot, err) < 0)
+	if (cluster_observe(logs->cluster, OBSERVE_ANY_WORKLOAD, global_timeout_ms(context->global, TIMEOUT_MS), &state,
+	                    err) < 0)
 		return -1;
 	if (first) {
-		connect_tell_found(context, &snapshot);
-		logs->begun_s = snapshot.taken_at;
+		connect_notify_found(context, &state);
+		logs->begun_s = state.taken_at;
 	}
-	add_sources(logs, &snapshot);
+	add_sources(logs, &state);
 	if (logs->source_count == 0)
 		return err_set(err, ERR_NOT_FOUND, "%s in namespace %s has no servers that could have a log",
-		               snapshot.set.name, snapshot.namespace_name);
+		               state.set.name, state.namespace_name);
 	return 0;
 }
 
@@ -118,7 +118,7 @@ static char *log_path(const struct logs *logs, const struct source *source)
 	struct buf path = BUF_TEXT;
 
 	buf_adds(&path, "/api/v1/namespaces/");
-	buf_add_url(&path, logs->handle->namespace_name);
+	buf_add_url(&path, logs->cluster->namespace_name);
 	buf_adds(&path, "/pods/");
 	buf_add_url(&path, source->pod);
 	buf_adds(&path, "/log?timestamps=true&container=");
@@ -179,7 +179,7 @@ static int read_logs(struct logs *logs, struct log_lines *lines, struct err *err
 		strv_take(&paths, log_path(logs, &logs->sources[i]));
 	for (size_t i = 0; i < logs->source_count; i++)
 		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i], .wants_text = true };
-	status = kube_client_perform(logs->handle->client, calls, logs->source_count,
+	status = kube_client_perform(logs->cluster->client, calls, logs->source_count,
 	                             clock_monotonic_ms() + global_timeout_ms(logs->context->global, TIMEOUT_MS), err);
 	if (status == 0 && is_hopeless(logs, calls))
 		status = err_move(err, &calls[0].err);
@@ -206,7 +206,7 @@ static void print_line(const struct logs *logs, const struct log_line *line)
 	        logs->sources[line->server].pod, term_reset(term), text);
 }
 
-static void tell_repeats(struct logs *logs)
+static void notify_repeats(struct logs *logs)
 {
 	if (logs->repeats > 0)
 		fprintf(logs->context->output, "%s said this %" PRId64 " more time%s\n",
@@ -215,10 +215,12 @@ static void tell_repeats(struct logs *logs)
 }
 
 /* Each cause once, after the first line that has it. */
-static void tell_cause(struct logs *logs, const struct log_line *line)
+static void notify_cause(struct logs *logs, const struct log_line *line)
 {
-	const struct log_sign *sign = log_sign_of(line->text);
-	const char *cause = sign && !sign->cause ? trouble_text(sign->trouble) : sign ? sign->cause : NULL;
+	const struct log_pattern *pattern = log_pattern_of(line->text);
+	const char *cause = pattern && !pattern->cause ? startup_error_text(pattern->startup_error)
+	                    : pattern                  ? pattern->cause
+	                                               : NULL;
 
 	if (!cause || strv_contains(&logs->causes, cause))
 		return;
@@ -234,9 +236,9 @@ static void show_folded(struct logs *logs, const struct log_line *line)
 		logs->repeats++;
 		return;
 	}
-	tell_repeats(logs);
+	notify_repeats(logs);
 	print_line(logs, line);
-	tell_cause(logs, line);
+	notify_cause(logs, line);
 	free(logs->folded.text);
 	logs->folded = log_line_copy(line);
 }
@@ -262,7 +264,7 @@ static void show(struct logs *logs, const struct log_lines *lines)
 
 static int run(struct logs *logs, struct err *err)
 {
-	if (connect_open(logs->context, &logs->handle, err) < 0 || find_servers(logs, true, err) < 0)
+	if (connect_open(logs->context, &logs->cluster, err) < 0 || find_servers(logs, true, err) < 0)
 		return -1;
 	for (int64_t round = 1;; round++) {
 		struct log_lines lines = LOG_LINES_INIT;
@@ -274,7 +276,7 @@ static int run(struct logs *logs, struct err *err)
 		if (status < 0 || !logs->options->follow || ferror(logs->context->output))
 			return status;
 		logs->is_following = true;
-		if (handle_sleep(logs->handle, INTERVAL_MS, err) < 0)
+		if (cluster_sleep(logs->cluster, INTERVAL_MS, err) < 0)
 			return -1;
 		if (round % ROUNDS_PER_SNAPSHOT == 0 && find_servers(logs, false, err) < 0 &&
 		    err->kind == ERR_INTERRUPTED)
@@ -304,7 +306,7 @@ static int run_logs(const struct cmd_context *context, int *ret_exit_code, struc
 		return err_set(err, ERR_USAGE, "--follow and --previous exclude each other");
 	status = run(&logs, err);
 	if (logs.source_count > 0)
-		tell_repeats(&logs);
+		notify_repeats(&logs);
 	/* Ctrl-C is how --follow ends: nothing has failed. */
 	if (logs.options->follow && err->kind == ERR_INTERRUPTED) {
 		*ret_exit_code = err_exit_code(err);

@@ -27,7 +27,7 @@ static int run_reap(const struct cmd_context *context, int *ret_exit_code, struc
 {
 	const struct reap_options *options = context->options;
 	const struct strv *servers = &context->words->operands;
-	_cleanup_free_ char *names = shell_words(servers);
+	_cleanup_free_ char *names = shell_quote_all(servers);
 	_cleanup_free_ char *again = xasprintf("reap%s%s", options->prune ? " --prune" : "", names);
 	struct change change = {
 		.goal = { .kind = GOAL_REAP, .prune = options->prune, .servers = servers->count > 0 ? servers : NULL },

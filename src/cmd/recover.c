@@ -29,7 +29,7 @@ struct recover_options {
 	bool yes;
 	bool force;
 	const char *directory;
-	const char *backup_path;
+	const char *snapshot_path;
 };
 
 static const struct option recover_option_table[] = {
@@ -40,7 +40,7 @@ static const struct option recover_option_table[] = {
 	       .help =
 	           "Before any change, save the raft directory of the server whose data is kept as DIR/POD.tar. The "
 	           "file must not exist yet, and will contain all secrets of the cluster."),
-	OPTION(struct recover_options, backup_path, OPTION_STRING, "snapshot", .value_name = "FILE",
+	OPTION(struct recover_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
 	       .help =
 	           "Before any change, save a snapshot of Consul's data to this file. The file must not exist yet, and "
@@ -55,10 +55,10 @@ static const struct option recover_option_table[] = {
 
 /* One run. */
 struct recover_run {
-	struct change_run base; /* the connection, the world, the screen */
+	struct change_run base; /* the connection, the operations, the screen */
 	const struct recover_options *options;
-	struct change_telling telling;
-	struct recovery_look look;
+	struct change_output output;
+	struct recovery_observation observation;
 	bool saved;        /* --save is done */
 	bool has_snapshot; /* --snapshot is done */
 	int64_t shown_ms;  /* the progress of a copy */
@@ -68,22 +68,22 @@ struct recover_run {
 /* "recover --force --save DIR --yes": the options that still have to be carried out. New string. */
 static char *command_words(const struct recover_run *run)
 {
-	_cleanup_free_ char *directory = run->options->directory ? shell_word(run->options->directory) : NULL;
-	_cleanup_free_ char *file = run->options->backup_path ? shell_word(run->options->backup_path) : NULL;
+	_cleanup_free_ char *directory = run->options->directory ? shell_quote(run->options->directory) : NULL;
+	_cleanup_free_ char *file = run->options->snapshot_path ? shell_quote(run->options->snapshot_path) : NULL;
 	bool saves = directory && !run->saved, backs_up = file && !run->has_snapshot;
 
 	return xasprintf("recover%s%s%s%s%s --yes", run->options->force ? " --force" : "", saves ? " --save " : "",
 	                 saves ? directory : "", backs_up ? " --snapshot " : "", backs_up ? file : "");
 }
 
-static struct recovery_act_options options_of(struct recover_run *run)
+static struct recovery_apply_options options_of(struct recover_run *run)
 {
-	return (struct recovery_act_options){
+	return (struct recovery_apply_options){
 		.recovery = { .force = run->options->force },
 		.deadline_ms = run->base.deadline_ms,
 		.has_timeout = change_has_timeout(&run->base),
-		.tell = change_tell,
-		.tell_context = &run->telling,
+		.notify = change_notify,
+		.notify_context = &run->output,
 	};
 }
 
@@ -92,42 +92,42 @@ static struct recovery_act_options options_of(struct recover_run *run)
 /* Each part of a recovery takes longer with more data. */
 static void renew_clock(struct recover_run *run)
 {
-	const struct recovery_server *best = run->look.recovery.best;
+	const struct recovery_server *best = run->observation.recovery.best;
 
-	change_renew_clock(&run->base, best && best->remains ? ACT_LOAD_MS(best->remains->raft_bytes) : 0);
+	change_renew_clock(&run->base, best && best->dir ? RECONCILE_LOAD_MS(best->dir->raft_bytes) : 0);
 }
 
 static void show_copied(void *context, uint64_t total)
 {
 	struct recover_run *run = context;
-	const struct recovery_server *best = run->look.recovery.best;
+	const struct recovery_server *best = run->observation.recovery.best;
 	_cleanup_free_ char *done = NULL, *all = NULL, *text = NULL;
 
 	if (clock_monotonic_ms() < run->shown_ms + (run->base.live.term.is_tty ? REDRAW_MS : LINE_MS))
 		return;
 	run->shown_ms = clock_monotonic_ms();
 	done = size_text(total);
-	all = best->remains->raft_bytes > total ? size_text(best->remains->raft_bytes) : NULL;
+	all = best->dir->raft_bytes > total ? size_text(best->dir->raft_bytes) : NULL;
 	text =
 	    xasprintf("copying the raft directory of %s: %s%s%s", best->name, done, all ? " of " : "", all ? all : "");
-	change_tell(&run->telling, &(struct act_event){ .kind = ACT_WAITING, .text = text });
+	change_notify(&run->output, &(struct reconcile_event){ .kind = RECONCILE_WAITING, .text = text });
 }
 
 /* A raft_copy.check_log. */
 static int check_log(void *context, struct err *err)
 {
 	struct recover_run *run = context;
-	const struct server *copied = run->look.recovery.best->server;
+	const struct server *copied = run->observation.recovery.best->server;
 	int64_t until_ms = clock_monotonic_ms() + SETTLES_MS;
 
 	renew_clock(run);
 	for (;;) {
-		_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 		const struct server *server;
 
-		if (handle_observe(run->base.handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+		if (cluster_observe(run->base.cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 			return -1;
-		server = snapshot_server_by_name(&snapshot, copied->name);
+		server = cluster_state_server_by_name(&state, copied->name);
 		if (server && server->view.self_known) {
 			if (server->view.self.last_log_index == copied->view.self.last_log_index &&
 			    server->view.self.last_log_term == copied->view.self.last_log_term)
@@ -139,27 +139,27 @@ static int check_log(void *context, struct err *err)
 		if (clock_monotonic_ms() >= until_ms)
 			return err_set(err, ERR_UNAVAILABLE,
 			               "the server does not say whether its log has changed during the copy");
-		if (handle_sleep(run->base.handle, LOOK_INTERVAL_MS, err) < 0)
+		if (cluster_sleep(run->base.cluster, LOOK_INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }
 
 static int save_raft(struct recover_run *run, const char *directory, struct err *err)
 {
-	const struct recovery_server *best = run->look.recovery.best;
+	const struct recovery_server *best = run->observation.recovery.best;
 	const struct raft_copy copy = { .server = best->server,
-		                        .data_dir = best->remains->data_dir,
+		                        .data_dir = best->dir->path,
 		                        .directory = directory,
 		                        .on_bytes = show_copied,
 		                        .check_log = check_log,
 		                        .context = run,
-		                        .idle_ms = run->base.handle->idle_ms };
+		                        .idle_ms = run->base.cluster->idle_ms };
 	_cleanup_free_ char *path = NULL, *shown = NULL;
 	uint64_t bytes = 0;
 
 	run->shown_ms = clock_monotonic_ms();
 	renew_clock(run);
-	if (raft_copy_save(run->base.handle->client, &copy, run->base.deadline_ms, &path, &bytes, err) < 0)
+	if (raft_copy_save(run->base.cluster->client, &copy, run->base.deadline_ms, &path, &bytes, err) < 0)
 		return err_wrap(err, "cannot save the raft directory of %s", best->name);
 	term_live_clear(&run->base.live);
 	shown = str_visible(path, 0);
@@ -172,7 +172,7 @@ static int save_raft(struct recover_run *run, const char *directory, struct err 
 
 static int save(struct recover_run *run, struct err *err)
 {
-	if (!run->options->directory || run->look.recovery.kind != RECOVERY_GO)
+	if (!run->options->directory || run->observation.recovery.kind != RECOVERY_GO)
 		return 0;
 	return save_raft(run, run->options->directory, err);
 }
@@ -181,23 +181,23 @@ static int save(struct recover_run *run, struct err *err)
  * Without a leader the snapshot has the data of this one server. If that has restarted since, it has not applied its
  * log, and makes no snapshot: then its raft directory is the copy.
  */
-static int save_backup(struct recover_run *run, struct err *err)
+static int save_snapshot(struct recover_run *run, struct err *err)
 {
-	const struct recovery *recovery = &run->look.recovery;
+	const struct recovery *recovery = &run->observation.recovery;
 	const struct cmd_context *context = run->base.context;
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_free_ char *directory = NULL;
 
-	if (!run->options->backup_path || recovery->kind != RECOVERY_GO)
+	if (!run->options->snapshot_path || recovery->kind != RECOVERY_GO)
 		return 0;
-	if (save_snapshot_of(recovery->best->server, run->base.handle, run->options->backup_path, run->base.deadline_ms,
-	                     context->output, &failure) < 0) {
+	if (save_snapshot_of(recovery->best->server, run->base.cluster, run->options->snapshot_path,
+	                     run->base.deadline_ms, context->output, &failure) < 0) {
 		if (failure.kind != ERR_UNAVAILABLE && failure.kind != ERR_FORBIDDEN)
 			return err_move(err, &failure);
-		cmd_tell(context, "Warning: %s", failure.message);
-		cmd_tell(context, "Warning: %s is not written; the raft directory is the copy of the data instead",
-		         run->options->backup_path);
-		directory = xasprintf("%s.raft", run->options->backup_path);
+		cmd_notify(context, "Warning: %s", failure.message);
+		cmd_notify(context, "Warning: %s is not written; the raft directory is the copy of the data instead",
+		           run->options->snapshot_path);
+		directory = xasprintf("%s.raft", run->options->snapshot_path);
 		if (!run->saved && save_raft(run, directory, err) < 0)
 			return -1;
 	}
@@ -207,12 +207,12 @@ static int save_backup(struct recover_run *run, struct err *err)
 
 static void hint_to_go_on(const struct recover_run *run, const char *words, struct err *err)
 {
-	where_hint_command(err, handle_where(run->base.handle), "to go on from here", words);
+	printed_hint_command(err, cluster_target(run->base.cluster), "to go on from here", words);
 }
 
 static struct goal all_vote(const struct recover_run *run)
 {
-	return (struct goal){ .kind = GOAL_SCALE, .replicas = run->look.snapshot.set.replicas, .force = true };
+	return (struct goal){ .kind = GOAL_SCALE, .replicas = run->observation.state.set.replicas, .force = true };
 }
 
 /* The cluster has a leader: now the other servers have to join. No plan is shown, since they may be restarting. */
@@ -227,7 +227,7 @@ static int complete(struct recover_run *run, struct err *err)
 	change.goal = all_vote(run);
 	change.continues = true;
 	base->change = &change;
-	status = change_act(base, err);
+	status = change_reconcile(base, err);
 	base->change = recovery;
 	again = xasprintf("scale %lld --force --yes", (long long)change.goal.replicas);
 	if (status < 0)
@@ -236,27 +236,27 @@ static int complete(struct recover_run *run, struct err *err)
 }
 
 /* One observation. *ret_settled: the cluster is HEALTHY. */
-static int look_at_the_end(struct change_run *base, struct snapshot *ret_snapshot, bool *ret_settled, struct err *err)
+static int observe_at_end(struct change_run *base, struct cluster_state *ret_state, bool *ret_settled, struct err *err)
 {
 	struct assessment assessment = ASSESSMENT_INIT;
 
-	if (base->world.keep(base->world.context, err) < 0 ||
-	    base->world.observe(base->world.context, ret_snapshot, err) < 0)
+	if (base->ops.check_lease(base->ops.context, err) < 0 ||
+	    base->ops.observe(base->ops.context, ret_state, err) < 0)
 		return -1;
-	assess(ret_snapshot, &assessment);
+	assess(ret_state, &assessment);
 	*ret_settled = assessment.verdict == VERDICT_HEALTHY;
 	assessment_release(&assessment);
 	return 0;
 }
 
 /* Gossip can bring the goodbye of a server's former pod late, when all servers vote already. */
-static bool must_join_again(const struct recover_run *run, const struct snapshot *snapshot)
+static bool must_join_again(const struct recover_run *run, const struct cluster_state *state)
 {
-	_cleanup_(plan_release) struct plan plan = PLAN_INIT;
+	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
 	struct goal goal = all_vote(run);
 
-	plan_next(snapshot, &goal, &plan);
-	return plan.kind == PLAN_STEP && plan.step.kind == STEP_JOIN;
+	plan_next(state, &goal, &decision);
+	return decision.kind == DECISION_STEP && decision.step.kind == STEP_JOIN;
 }
 
 /* The result, even if the time is up: a server that has just begun to vote is ready some seconds later. */
@@ -266,14 +266,13 @@ static int report(struct recover_run *run, bool may_join, struct err *err)
 	int64_t until_ms = clock_monotonic_ms() + SETTLES_MS;
 	bool settled = false;
 
-	base->handle->deadline_ms = 0;
+	base->cluster->deadline_ms = 0;
 	for (;;) {
-		_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-		if (look_at_the_end(base, &snapshot, &settled, err) < 0)
+		if (observe_at_end(base, &state, &settled, err) < 0)
 			return -1;
-		if (!settled && may_join && clock_monotonic_ms() < base->deadline_ms &&
-		    must_join_again(run, &snapshot)) {
+		if (!settled && may_join && clock_monotonic_ms() < base->deadline_ms && must_join_again(run, &state)) {
 			may_join = false;
 			if (complete(run, err) < 0)
 				return -1;
@@ -281,10 +280,10 @@ static int report(struct recover_run *run, bool may_join, struct err *err)
 			continue;
 		}
 		if (settled || clock_monotonic_ms() >= until_ms) {
-			change_print_outcome(base->context, &snapshot);
+			change_print_outcome(base->context, &state);
 			return 0;
 		}
-		if (base->world.sleep(base->world.context, LOOK_INTERVAL_MS, err) < 0)
+		if (base->ops.sleep(base->ops.context, LOOK_INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }
@@ -293,13 +292,13 @@ static void print_commands(const struct recover_run *run)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	recover_screen_commands(&run->look.recovery, &run->base.context->output_term, &out);
+	recover_screen_commands(&run->observation.recovery, &run->base.context->output_term, &out);
 	fputs(buf_text(&out), run->base.context->output);
 	fflush(run->base.context->output);
 }
 
 /* What was done, and the command that continues. */
-static void tell_how_to_go_on(struct recover_run *run, struct err *err)
+static void notify_how_to_go_on(struct recover_run *run, struct err *err)
 {
 	_cleanup_free_ char *words = command_words(run);
 
@@ -313,8 +312,8 @@ static void tell_how_to_go_on(struct recover_run *run, struct err *err)
 static int carry_out(struct recover_run *run, struct err *err)
 {
 	struct change_run *base = &run->base;
-	struct recovery_act_options options;
-	bool tidy = run->look.recovery.kind == RECOVERY_TIDY;
+	struct recovery_apply_options options;
+	bool tidy = run->observation.recovery.kind == RECOVERY_TIDY;
 	int status;
 
 	change_begin_clock(base);
@@ -323,14 +322,14 @@ static int carry_out(struct recover_run *run, struct err *err)
 	if (status == 0)
 		status = save(run, err);
 	if (status == 0)
-		status = save_backup(run, err);
+		status = save_snapshot(run, err);
 	renew_clock(run);
 	options = options_of(run);
 	if (status == 0)
-		status = recovery_act(&base->world, &options, &run->look.recovery, &run->begun, err);
+		status = recovery_apply(&base->ops, &options, &run->observation.recovery, &run->begun, err);
 	term_live_clear(&base->live);
 	if (status < 0)
-		tell_how_to_go_on(run, err);
+		notify_how_to_go_on(run, err);
 	if (status == 0 && !tidy)
 		status = complete(run, err);
 	if (status == 0)
@@ -345,14 +344,14 @@ static int carry_out(struct recover_run *run, struct err *err)
 
 static void print_plan(const struct recover_run *run)
 {
-	const struct recovery *recovery = &run->look.recovery;
+	const struct recovery *recovery = &run->observation.recovery;
 	const struct cmd_context *context = run->base.context;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	recover_screen_servers(&run->look, &context->output_term, &out);
+	recover_screen_servers(&run->observation, &context->output_term, &out);
 	if (recovery->kind != RECOVERY_REFUSED)
-		recover_screen_plan(&run->look, run->options->directory, &context->output_term, &out);
-	if (recovery->kind == RECOVERY_GO && !run->options->directory && !run->options->backup_path)
+		recover_screen_plan(&run->observation, run->options->directory, &context->output_term, &out);
+	if (recovery->kind == RECOVERY_GO && !run->options->directory && !run->options->snapshot_path)
 		change_screen_line(
 		    &out, &context->output_term,
 		    "note: --snapshot FILE saves a snapshot of the data first, --save DIR the whole raft directory",
@@ -366,30 +365,30 @@ static void print_plan(const struct recover_run *run)
 static void say_how(const struct recover_run *run)
 {
 	_cleanup_free_ char *words = command_words(run);
-	_cleanup_free_ char *command = where_command(handle_where(run->base.handle), words);
+	_cleanup_free_ char *command = printed_command(cluster_target(run->base.cluster), words);
 	fprintf(run->base.context->output, "\ndry run: nothing was changed; to carry it out: %s\n", command);
 }
 
-static int look_and_decide(struct recover_run *run, struct err *err)
+static int observe_and_decide(struct recover_run *run, struct err *err)
 {
 	struct change_run *base = &run->base;
-	struct recovery_act_options options;
+	struct recovery_apply_options options;
 	int status;
 
 	change_begin_clock(base);
 	options = options_of(run);
-	change_tell_looking(&run->telling);
-	status = recovery_look(&base->world, &options, &run->look, err);
+	change_notify_observing(&run->output);
+	status = recovery_observe(&base->ops, &options, &run->observation, err);
 	term_live_clear(&base->live);
 	if (status < 0) {
 		if (err->kind == ERR_INTERRUPTED)
 			fputs("nothing was changed\n", base->context->messages);
 		return -1;
 	}
-	connect_tell_found(base->context, &run->look.snapshot);
+	connect_notify_found(base->context, &run->observation.state);
 	print_plan(run);
-	if (run->look.recovery.kind == RECOVERY_REFUSED)
-		return recovery_refusal(&run->look.recovery, err);
+	if (run->observation.recovery.kind == RECOVERY_REFUSED)
+		return recovery_refusal(&run->observation.recovery, err);
 	if (run->options->yes)
 		return carry_out(run, err);
 	say_how(run);
@@ -403,18 +402,18 @@ static int run_recover(const struct cmd_context *context, int *ret_exit_code, st
 		                       .timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS) };
 	struct recover_run run = { .base = CHANGE_RUN_INIT(context, &change),
 		                   .options = options,
-		                   .look = RECOVERY_LOOK_INIT };
+		                   .observation = RECOVERY_OBSERVATION_INIT };
 	int status;
 
 	(void)ret_exit_code;
-	run.telling.run = &run.base;
-	if (options->backup_path && save_check_path(options->backup_path, err) < 0)
+	run.output.run = &run.base;
+	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	status = change_begin(&run.base, err);
 	if (status == 0)
-		status = look_and_decide(&run, err);
-	change_telling_release(&run.telling);
-	recovery_look_release(&run.look);
+		status = observe_and_decide(&run, err);
+	change_output_release(&run.output);
+	recovery_observation_release(&run.observation);
 	change_end(&run.base);
 	return status;
 }

@@ -17,7 +17,7 @@
 struct replace_options {
 	bool all;
 	const char *older_than;
-	const char *backup_path;
+	const char *snapshot_path;
 	bool yes;
 	bool skip_preflight;
 	enum change_dry_run dry_run;
@@ -30,7 +30,7 @@ static const struct option replace_option_table[] = {
 	               "or an age such as 2h."),
 	CHANGE_OPTION_YES(struct replace_options, yes),
 	CHANGE_OPTION_DRY_RUN(struct replace_options, dry_run),
-	CHANGE_OPTION_SNAPSHOT(struct replace_options, backup_path),
+	CHANGE_OPTION_SNAPSHOT(struct replace_options, snapshot_path),
 	CHANGE_OPTION_SKIP_PREFLIGHT(struct replace_options, skip_preflight),
 	{ 0 },
 };
@@ -47,57 +47,58 @@ static void choice_release(struct choice *choice)
 	strv_release(&choice->uids);
 }
 
-static int refuse_unclaimed(const struct snapshot *snapshot, const struct server *server, struct err *err)
+static int refuse_unclaimed(const struct cluster_state *state, const struct server *server, struct err *err)
 {
-	const struct data_home home = data_home_of(snapshot, server);
+	const struct data_volume home = data_volume_of(state, server);
 
-	if (home.kind == DATA_HOME_VOLUME || home.kind == DATA_HOME_UNKNOWN) {
+	if (home.kind == DATA_VOLUME_VOLUME || home.kind == DATA_VOLUME_UNKNOWN) {
 		err_set(err, ERR_REFUSED,
 		        "the data of %s is not known to be on a claim that its StatefulSet would create again",
 		        server->name);
-		where_hint(err, snapshot_where(snapshot), "details: kubectl describe pod %s {namespace}", server->name);
+		printed_hint(err, cluster_state_target(state), "details: kubectl describe pod %s {namespace}",
+		             server->name);
 	} else {
 		err_set(err, ERR_REFUSED, "%s has no claim: each new pod starts without data", server->name);
-		where_hint(err, snapshot_where(snapshot), "to get a new pod: kubectl consul restart %s {set}",
-		           server->name);
+		printed_hint(err, cluster_state_target(state), "to get a new pod: kubectl consul restart %s {set}",
+		             server->name);
 	}
 	return err_label(err, "refused");
 }
 
 /* An earlier run has given the server a new volume, and was interrupted before the server could vote. */
-static bool is_joining(const struct snapshot *snapshot, const struct server *server, const struct kube_claim *claim)
+static bool is_joining(const struct cluster_state *state, const struct server *server, const struct kube_claim *claim)
 {
 	const struct kube_container *container = server->container;
 
 	return server->has_pod && !server->pod.ready && !server->pod.deleting && !claim->deleting &&
 	       (server->pod.node || !claim->volume) && container && container->restarts == 0 &&
-	       claim->created_at + 1 >= server->pod.created_at && snapshot->taken_at - claim->created_at < JOINING_S;
+	       claim->created_at + 1 >= server->pod.created_at && state->taken_at - claim->created_at < JOINING_S;
 }
 
-static int choose(const struct cmd_context *context, const struct snapshot *snapshot, int64_t before_s,
+static int choose(const struct cmd_context *context, const struct cluster_state *state, int64_t before_s,
                   struct choice *ret_choice, struct err *err)
 {
 	const struct strv *pods = &context->words->operands;
 
-	if (!snapshot->claims_known) {
-		err_copy(err, &snapshot->claims_err);
+	if (!state->claims_known) {
+		err_copy(err, &state->claims_err);
 		return err_wrap(err, "cannot list the servers' claims");
 	}
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
-		const struct kube_claim *claim = data_home_claim(snapshot, server);
-		const char *claim_name = data_home_of(snapshot, server).claim;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+		const struct kube_claim *claim = data_volume_claim(state, server);
+		const char *claim_name = data_volume_of(state, server).claim;
 
-		if (!snapshot_wants_ordinal(snapshot, server->ordinal) ||
+		if (!cluster_state_wants_ordinal(state, server->ordinal) ||
 		    (pods->count > 0 && !strv_contains(pods, server->name)))
 			continue;
 		if (server->has_pod &&
-		    !(claim_name && str_equal(snapshot_claim_pod(snapshot, claim_name), server->name)))
-			return refuse_unclaimed(snapshot, server, err);
+		    !(claim_name && str_equal(cluster_state_claim_pod(state, claim_name), server->name)))
+			return refuse_unclaimed(state, server, err);
 		if (!claim || !claim->uid || claim->created_at >= before_s)
 			continue;
-		if (is_joining(snapshot, server, claim)) {
-			cmd_tell(context, "%s has a new volume already, and is still joining.", server->name);
+		if (is_joining(state, server, claim)) {
+			cmd_notify(context, "%s has a new volume already, and is still joining.", server->name);
 			continue;
 		}
 		strv_add(&ret_choice->names, claim->name);
@@ -115,15 +116,15 @@ static int check_operands(const struct cmd_context *context, struct err *err)
 		return err_set(err, ERR_USAGE, "POD and --all cannot be combined");
 	if (!has_pods && !options->all)
 		return err_set(err, ERR_USAGE, "name the server, or give --all: %s POD", context->title);
-	return options->backup_path ? save_check_path(options->backup_path, err) : 0;
+	return options->snapshot_path ? save_check_path(options->snapshot_path, err) : 0;
 }
 
 static int run_replace(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct replace_options *options = context->options;
 	const struct strv *pods = &context->words->operands;
-	_cleanup_free_ char *time = NULL, *names = shell_words(pods), *again = NULL;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_free_ char *time = NULL, *names = shell_quote_all(pods), *again = NULL;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_(choice_release) struct choice choice = { 0 };
 	struct change change = {
 		.goal = { .kind = GOAL_ROLLOUT,
@@ -131,22 +132,22 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 		          .servers = pods->count > 0 ? pods : NULL,
 		          .old_claims = &choice.uids },
 		.label = "replace",
-		.backup_path = options->backup_path,
+		.snapshot_path = options->snapshot_path,
 		.yes = options->yes,
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 		.timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS),
 	};
-	struct handle *handle = NULL;
+	struct consul_cluster *cluster = NULL;
 	int64_t before_s = 0;
 
 	(void)ret_exit_code;
-	if (check_operands(context, err) < 0 || connect_open(context, &handle, err) < 0 ||
-	    handle_observe(handle, OBSERVE_FOR_CHANGE, HANDLE_OBSERVE_MS, &snapshot, err) < 0 ||
-	    change_read_older_than(options->older_than, snapshot.taken_at, &before_s, err) < 0)
+	if (check_operands(context, err) < 0 || connect_open(context, &cluster, err) < 0 ||
+	    cluster_observe(cluster, OBSERVE_FOR_CHANGE, CLUSTER_OBSERVE_MS, &state, err) < 0 ||
+	    change_read_older_than(options->older_than, state.taken_at, &before_s, err) < 0)
 		return -1;
-	connect_tell_found(context, &snapshot);
-	if (choose(context, &snapshot, before_s, &choice, err) < 0 ||
-	    (!options->skip_preflight && volumes_check_new(handle, &snapshot, &choice.names, NULL, err) < 0))
+	connect_notify_found(context, &state);
+	if (choose(context, &state, before_s, &choice, err) < 0 ||
+	    (!options->skip_preflight && startcheck_new_volumes(cluster, &state, &choice.names, NULL, err) < 0))
 		return -1;
 	time = clock_format_rfc3339(before_s);
 	again = xasprintf("replace%s%s --older-than %s", names, options->all ? " --all" : "", time);

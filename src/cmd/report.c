@@ -32,77 +32,77 @@ static const struct option report_option_table[] = {
 	{ 0 },
 };
 
-struct reporting {
+struct report_run {
 	const struct cmd_context *context;
 	const struct report_options *options;
-	struct handle *handle;
-	struct snapshot snapshot;
-	bool is_observed; /* else the snapshot has little more than the StatefulSet */
-	struct bundle bundle;
+	struct consul_cluster *cluster;
+	struct cluster_state state;
+	bool is_observed; /* else the state has little more than the StatefulSet */
+	struct report_archive archive;
 	struct term_live live;
 	char *path; /* "-": standard output */
-	struct backup_file file;
+	struct private_file file;
 	uint64_t size;
 };
 
 /* ------------------------------------------------------------------------------------------ collecting */
 
-static void show_step(struct reporting *reporting, const char *line)
+static void show_step(struct report_run *run, const char *line)
 {
-	if (reporting->live.term.is_tty)
-		live_show(&reporting->live, line, line);
+	if (run->live.term.is_tty)
+		live_show(&run->live, line, line);
 }
 
 /* Before the screen wraps them: a secret on two lines would not be found. */
-static void hide_in_findings(struct hider *hider, struct findings *findings)
+static void redact_in_findings(struct redactor *redactor, struct findings *findings)
 {
 	for (struct finding *finding = findings->items; finding < findings->items + findings->count; finding++) {
 		char **texts[] = { &finding->message, &finding->cause, &finding->command };
 
 		for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 			if (*texts[i])
-				replace_string(texts[i], hide_in_text(hider, *texts[i]));
+				replace_string(texts[i], redact_in_text(redactor, *texts[i]));
 	}
 }
 
-static void add_health(struct reporting *reporting)
+static void add_health(struct report_run *run)
 {
-	const struct health_screen_options options = { .wide = true, .program = reporting->context->program->name };
+	const struct health_screen_options options = { .wide = true, .program = run->context->program->name };
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
-	assess(&reporting->snapshot, &assessment);
-	hide_in_findings(&reporting->bundle.hider, &assessment.findings);
-	health_screen(&reporting->snapshot, &assessment, &options, &(struct term){ .utf8 = true }, &text);
-	bundle_add(&reporting->bundle, NULL, "health.txt", json_string(buf_text(&text)));
-	bundle_add(&reporting->bundle, NULL, "health.json", report_json(&reporting->snapshot, &assessment));
+	assess(&run->state, &assessment);
+	redact_in_findings(&run->archive.redactor, &assessment.findings);
+	health_screen(&run->state, &assessment, &options, &(struct term){ .utf8 = true }, &text);
+	report_add(&run->archive, NULL, "health.txt", json_string(buf_text(&text)));
+	report_add(&run->archive, NULL, "health.json", health_json(&run->state, &assessment));
 }
 
 /* Fails if there is no cluster to report on. */
-static int observe_cluster(struct reporting *reporting, struct err *err)
+static int observe_cluster(struct report_run *run, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	reporting->is_observed = handle_observe(reporting->handle, OBSERVE_FOR_HEALTH | OBSERVE_DEEP, OBSERVE_MS,
-	                                        &reporting->snapshot, &failure) == 0;
-	if (reporting->is_observed)
+	run->is_observed =
+	    cluster_observe(run->cluster, OBSERVE_FOR_HEALTH | OBSERVE_DEEP, OBSERVE_MS, &run->state, &failure) == 0;
+	if (run->is_observed)
 		return 0;
-	if (failure.kind == ERR_INTERRUPTED || !reporting->snapshot.set.name)
+	if (failure.kind == ERR_INTERRUPTED || !run->state.set.name)
 		return err_move(err, &failure);
-	bundle_miss(&reporting->bundle, &failure, "health");
+	report_miss(&run->archive, &failure, "health");
 	return 0;
 }
 
-static int collect_versions(struct reporting *reporting, struct err *err)
+static int collect_versions(struct report_run *run, struct err *err)
 {
-	const struct handle *handle = reporting->handle;
-	struct cmd_context context = *reporting->context;
+	const struct consul_cluster *cluster = run->cluster;
+	struct cmd_context context = *run->context;
 	_cleanup_json_ cJSON *server = NULL;
 	_cleanup_free_ char *own = NULL;
 	const char *kubernetes;
 	size_t length;
 
-	if (kube_get_optional(handle->client, "/version", handle_in_ms(handle, VERSION_MS), &server, err) < 0)
+	if (kube_get_optional(cluster->client, "/version", cluster_deadline(cluster, VERSION_MS), &server, err) < 0)
 		return -1;
 	kubernetes = json_string_at(server, "gitVersion");
 	context.output = open_memstream(&own, &length);
@@ -110,34 +110,32 @@ static int collect_versions(struct reporting *reporting, struct err *err)
 		abort(); /* no memory */
 	cmd_print_version(&context);
 	fclose(context.output);
-	bundle_add(&reporting->bundle, NULL, "versions.txt",
+	report_add(&run->archive, NULL, "versions.txt",
 	           json_stringf("%sKubernetes %s\n", own, kubernetes ? kubernetes : "of an unknown version"));
 	return 0;
 }
 
-static int collect(struct reporting *reporting, struct err *err)
+static int collect(struct report_run *run, struct err *err)
 {
-	show_step(reporting, "Checking the servers\n");
-	if (observe_cluster(reporting, err) < 0)
+	show_step(run, "Checking the servers\n");
+	if (observe_cluster(run, err) < 0)
 		return -1;
-	show_step(reporting, "Reading objects and events\n");
-	if (collect_versions(reporting, err) < 0 ||
-	    bundle_collect_objects(&reporting->bundle, reporting->handle, &reporting->snapshot, err) < 0)
+	show_step(run, "Reading objects and events\n");
+	if (collect_versions(run, err) < 0 || report_collect_objects(&run->archive, run->cluster, &run->state, err) < 0)
 		return -1;
-	show_step(reporting, "Reading the servers' answers and logs\n");
-	if (bundle_collect_servers(&reporting->bundle, reporting->handle, &reporting->snapshot,
-	                           reporting->options->tail, err) < 0)
+	show_step(run, "Reading the servers' answers and logs\n");
+	if (report_collect_servers(&run->archive, run->cluster, &run->state, run->options->tail, err) < 0)
 		return -1;
-	if (reporting->is_observed)
-		add_health(reporting);
+	if (run->is_observed)
+		add_health(run);
 	return 0;
 }
 
 /* --------------------------------------------------------------------------------------------- writing */
 
-static bool is_to_output(const struct reporting *reporting)
+static bool is_to_output(const struct report_run *run)
 {
-	return str_equal(reporting->path, "-");
+	return str_equal(run->path, "-");
 }
 
 /* "consul-report-2026-01-31T100000Z". A new string. */
@@ -152,12 +150,12 @@ static char *directory_name(int64_t time_s)
 	return xasprintf("consul-report-%.*s", (int)kept, time);
 }
 
-static int open_target(struct reporting *reporting, struct err *err)
+static int open_target(struct report_run *run, struct err *err)
 {
-	reporting->file.replaces = reporting->options->overwrite;
-	if (!is_to_output(reporting))
-		return backup_file_open(&reporting->file, reporting->path, err);
-	if (!reporting->context->output_term.is_tty)
+	run->file.replaces = run->options->overwrite;
+	if (!is_to_output(run))
+		return private_file_open(&run->file, run->path, err);
+	if (!run->context->output_term.is_tty)
 		return 0;
 	err_set(err, ERR_USAGE, "standard output is a terminal, and a report is a compressed archive");
 	return err_hint(err, "give a file name, or redirect the output");
@@ -165,48 +163,48 @@ static int open_target(struct reporting *reporting, struct err *err)
 
 static int pour(void *context, const void *bytes, size_t count, struct err *err)
 {
-	struct reporting *reporting = context;
+	struct report_run *run = context;
 
-	reporting->size += count;
-	if (is_to_output(reporting))
-		return snapshot_file_pour(reporting->context->output, bytes, count, err);
-	return backup_file_write(&reporting->file, bytes, count, err);
+	run->size += count;
+	if (is_to_output(run))
+		return snapshot_file_write(run->context->output, bytes, count, err);
+	return private_file_write(&run->file, bytes, count, err);
 }
 
-static void tell_result(const struct reporting *reporting)
+static void notify_result(const struct report_run *run)
 {
-	const struct cmd_context *context = reporting->context;
-	const struct strv *missing = &reporting->bundle.missing;
-	_cleanup_free_ char *size = size_text(reporting->size);
-	_cleanup_free_ char *path = str_visible(is_to_output(reporting) ? "standard output" : reporting->path, 0);
+	const struct cmd_context *context = run->context;
+	const struct strv *missing = &run->archive.missing;
+	_cleanup_free_ char *size = size_text(run->size);
+	_cleanup_free_ char *path = str_visible(is_to_output(run) ? "standard output" : run->path, 0);
 
-	fprintf(is_to_output(reporting) ? context->messages : context->output, "report saved: %s (%zu files, %s)\n",
-	        path, reporting->bundle.file_count, size);
+	fprintf(is_to_output(run) ? context->messages : context->output, "report saved: %s (%zu files, %s)\n", path,
+	        run->archive.file_count, size);
 	fflush(context->output);
 	for (size_t i = 0; i < missing->count && i < MISSING_SHOWN; i++)
-		cmd_tell(context, "not in it: %s", missing->items[i]);
+		cmd_notify(context, "not in it: %s", missing->items[i]);
 	if (missing->count > MISSING_SHOWN)
-		cmd_tell(context, "not in it: %zu more, which its missing.txt lists", missing->count - MISSING_SHOWN);
-	cmd_tell(context, "Secrets are hidden; names and addresses are not. Read it before you publish it.");
+		cmd_notify(context, "not in it: %zu more, which its missing.txt lists", missing->count - MISSING_SHOWN);
+	cmd_notify(context, "Secrets are hidden; names and addresses are not. Read it before you publish it.");
 }
 
-static int report(struct reporting *reporting, const char *top, int64_t now_s, struct err *err)
+static int report(struct report_run *run, const char *top, int64_t now_s, struct err *err)
 {
-	const struct cmd_context *context = reporting->context;
+	const struct cmd_context *context = run->context;
 	int status;
 
-	if (connect_open(context, &reporting->handle, err) < 0 || open_target(reporting, err) < 0)
+	if (connect_open(context, &run->cluster, err) < 0 || open_target(run, err) < 0)
 		return -1;
-	reporting->handle->deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
-	live_begin(&reporting->live, reporting->handle, context->messages, &context->messages_term);
-	status = collect(reporting, err);
-	term_live_clear(&reporting->live);
-	live_end(&reporting->live, reporting->handle);
-	if (status < 0 || bundle_write(&reporting->bundle, top, now_s, pour, reporting, err) < 0 ||
-	    (!is_to_output(reporting) && backup_file_keep(&reporting->file, err) < 0))
+	run->cluster->deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
+	live_begin(&run->live, run->cluster, context->messages, &context->messages_term);
+	status = collect(run, err);
+	term_live_clear(&run->live);
+	live_end(&run->live, run->cluster);
+	if (status < 0 || report_write(&run->archive, top, now_s, pour, run, err) < 0 ||
+	    (!is_to_output(run) && private_file_commit(&run->file, err) < 0))
 		return -1;
-	connect_tell_found(context, &reporting->snapshot);
-	tell_result(reporting);
+	connect_notify_found(context, &run->state);
+	notify_result(run);
 	return 0;
 }
 
@@ -215,20 +213,20 @@ static int run_report(const struct cmd_context *context, int *ret_exit_code, str
 	const struct strv *operands = &context->words->operands;
 	const int64_t now_s = clock_wall_s();
 	_cleanup_free_ char *top = directory_name(now_s);
-	struct reporting reporting = {
+	struct report_run run = {
 		.context = context,
 		.options = context->options,
-		.snapshot = SNAPSHOT_INIT,
+		.state = CLUSTER_STATE_INIT,
 		.path = operands->count > 0 ? xstrdup(operands->items[0]) : xasprintf("%s.tar.gz", top),
-		.file = BACKUP_FILE_INIT,
+		.file = PRIVATE_FILE_INIT,
 	};
-	int status = report(&reporting, top, now_s, err);
+	int status = report(&run, top, now_s, err);
 
 	(void)ret_exit_code;
-	backup_file_release(&reporting.file);
-	bundle_release(&reporting.bundle);
-	snapshot_release(&reporting.snapshot);
-	free(reporting.path);
+	private_file_release(&run.file);
+	report_release(&run.archive);
+	cluster_state_release(&run.state);
+	free(run.path);
 	return status;
 }
 

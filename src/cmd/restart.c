@@ -37,59 +37,60 @@ static const struct option restart_option_table[] = {
 };
 
 /* Right after a `helm upgrade` Kubernetes may not have noticed the new template yet. */
-static int look(struct handle *handle, struct snapshot *snapshot, struct err *err)
+static int observe_once(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
 	int64_t until_ms = clock_monotonic_ms() + NOTICE_MS;
 
-	while (handle_observe(handle, 0, HANDLE_OBSERVE_MS, snapshot, err) == 0) {
-		if (snapshot->set.observed_generation >= snapshot->set.generation || clock_monotonic_ms() >= until_ms)
+	while (cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, state, err) == 0) {
+		if (state->set.observed_generation >= state->set.generation || clock_monotonic_ms() >= until_ms)
 			return 0;
-		snapshot_release(snapshot);
-		*snapshot = (struct snapshot)SNAPSHOT_INIT;
-		if (handle_sleep(handle, AGAIN_MS, err) < 0)
+		cluster_state_release(state);
+		*state = (struct cluster_state)CLUSTER_STATE_INIT;
+		if (cluster_sleep(cluster, AGAIN_MS, err) < 0)
 			return -1;
 	}
 	return -1;
 }
 
-static bool runs_other_image(const struct snapshot *snapshot, const char *image)
+static bool runs_other_image(const struct cluster_state *state, const char *image)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (!snapshot->servers[i].other && snapshot->servers[i].container &&
-		    !str_equal(snapshot->servers[i].container->image, image))
+	for (size_t i = 0; i < state->server_count; i++)
+		if (!state->servers[i].other && state->servers[i].container &&
+		    !str_equal(state->servers[i].container->image, image))
 			return true;
 	return false;
 }
 
 /* The check of `upgrade`, for an update that is held back. */
-static int check_version(const struct cmd_context *context, struct handle *handle, struct snapshot *snapshot,
+static int check_version(const struct cmd_context *context, struct consul_cluster *cluster, struct cluster_state *state,
                          struct err *err)
 {
 	const struct restart_options *options = context->options;
-	const char *image = snapshot->agent.container ? snapshot->agent.container->image : NULL;
+	const char *image = state->agent.container ? state->agent.container->image : NULL;
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_strv_ struct strv way = STRV_INIT;
 	_cleanup_free_ char *hint = NULL;
 
-	if (!image || !runs_other_image(snapshot, image))
+	if (!image || !runs_other_image(state, image))
 		return 0;
-	assess(snapshot, &assessment);
+	assess(state, &assessment);
 	upgrade_judge(&assessment, image, &upgrade);
 	if (!upgrade.refusal || options->force) {
 		if (upgrade.refusal || upgrade.warning)
-			cmd_tell(context, "Warning: %s", upgrade.refusal ? upgrade.refusal : upgrade.warning);
+			cmd_notify(context, "Warning: %s", upgrade.refusal ? upgrade.refusal : upgrade.warning);
 		return 0;
 	}
-	if (helm_release_read(handle->client, snapshot, handle_in_ms(handle, HANDLE_OBSERVE_MS), err) < 0)
+	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err) < 0)
 		return -1;
 	if (upgrade.images.count == 0)
 		strv_add(&way, upgrade.advice);
 	else
 		strv_addf(&way, "upgrade to %s first", upgrade.images.items[0]);
-	if (upgrade.images.count > 0 && snapshot->owner.kind != OWNER_NONE)
-		owner_way_upgrade(snapshot, upgrade.images.items[0], false, &way);
-	strv_take(&way, where_text(snapshot_where(snapshot), "to do it anyway: kubectl consul restart --force {set}"));
+	if (upgrade.images.count > 0 && state->owner.kind != OWNER_NONE)
+		owner_advice_upgrade(state, upgrade.images.items[0], false, &way);
+	strv_take(&way,
+	          printed_text(cluster_state_target(state), "to do it anyway: kubectl consul restart --force {set}"));
 	hint = strv_join(&way, "\n", "\n");
 	err_set(err, ERR_REFUSED, "%s", upgrade.refusal);
 	err_hint(err, "%s", hint);
@@ -100,8 +101,8 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 {
 	const struct restart_options *options = context->options;
 	const struct strv *pods = &context->words->operands;
-	struct handle *handle = NULL;
-	_cleanup_free_ char *time = NULL, *names = shell_words(pods), *again = NULL;
+	struct consul_cluster *cluster = NULL;
+	_cleanup_free_ char *time = NULL, *names = shell_quote_all(pods), *again = NULL;
 	struct change change = {
 		.goal = { .kind = GOAL_ROLLOUT,
 		          .unchecked = options->skip_preflight,
@@ -111,15 +112,15 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 		.timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS),
 	};
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
 	(void)ret_exit_code;
-	if (connect_open(context, &handle, err) < 0 || look(handle, &snapshot, err) < 0 ||
-	    change_read_older_than(options->older_than, snapshot.taken_at, &change.goal.created_before, err) < 0)
+	if (connect_open(context, &cluster, err) < 0 || observe_once(cluster, &state, err) < 0 ||
+	    change_read_older_than(options->older_than, state.taken_at, &change.goal.created_before, err) < 0)
 		return -1;
-	connect_tell_found(context, &snapshot);
+	connect_notify_found(context, &state);
 	if (pods->count > 0 || options->older_than ||
-	    !(snapshot_has_held_update(&snapshot) || snapshot.owner.is_rolling)) {
+	    !(cluster_state_has_held_update(&state) || state.owner.is_rolling)) {
 		time = clock_format_rfc3339(change.goal.created_before);
 		again = xasprintf("restart%s --older-than %s", names, time);
 		change.again = again;
@@ -127,9 +128,9 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	}
 	/* By template alone, so that a second run leaves out the servers that have the update. */
 	change.goal.created_before = 0;
-	change.goal.held_revision = snapshot.set.update_revision;
+	change.goal.held_revision = state.set.update_revision;
 	change.again = options->force ? "restart --force" : "restart";
-	return check_version(context, handle, &snapshot, err) < 0 ? -1 : change_run(context, &change, err);
+	return check_version(context, cluster, &state, err) < 0 ? -1 : change_run(context, &change, err);
 }
 
 const struct command cmd_restart = {

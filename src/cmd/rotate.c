@@ -1,4 +1,4 @@
-/* `kubectl consul rotate`: see include/cmd/rotate.h. */
+/* `kubectl consul rotate`. */
 #include "cmd/rotate.h"
 
 #include "cmd/common/connect.h"
@@ -40,9 +40,9 @@ static const struct option rotate_option_table[] = {
 	{ 0 },
 };
 
-struct rotating {
+struct rotate_run {
 	const struct rotation *rotation;
-	struct handle *handle;
+	struct consul_cluster *cluster;
 	struct key_pair authority;
 	char *key_in_use; /* secret */
 	struct term_live live;
@@ -51,34 +51,34 @@ struct rotating {
 	int64_t deadline_ms;
 };
 
-static void tell(void *context, const char *line)
+static void notify(void *context, const char *line)
 {
-	struct rotating *rotating = context;
+	struct rotate_run *run = context;
 
-	rotating->has_changed = true;
-	live_log(&rotating->live, line);
+	run->has_changed = true;
+	live_log(&run->live, line);
 }
 
-static int keep(void *context, struct err *err)
+static int check_lease(void *context, struct err *err)
 {
-	const struct rotating *rotating = context;
+	const struct rotate_run *run = context;
 
-	return handle_check_lock(rotating->handle, err);
+	return cluster_check_lease(run->cluster, err);
 }
 
-static const char *datacenter_of(const struct snapshot *snapshot)
+static const char *datacenter_of(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].view.self.datacenter)
-			return snapshot->servers[i].view.self.datacenter;
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].view.self.datacenter)
+			return state->servers[i].view.self.datacenter;
 	return MANIFEST_DATACENTER;
 }
 
 /* An annotation of the StatefulSet, for `health`. A rotation does not need it: fails only when interrupted. */
-static int mark(const struct rotating *rotating, const char *annotation, bool is_set, struct err *err)
+static int mark(const struct rotate_run *run, const char *annotation, bool is_set, struct err *err)
 {
-	const struct handle *handle = rotating->handle;
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", handle->namespace_name, "statefulsets", handle->name);
+	const struct consul_cluster *cluster = run->cluster;
+	_cleanup_free_ char *path = kube_path("/apis/apps/v1", cluster->namespace_name, "statefulsets", cluster->name);
 	_cleanup_free_ char *body = json_text_take(json_object(
 	    "metadata",
 	    json_object("annotations", json_object(annotation, is_set ? json_string("true") : cJSON_CreateNull(), NULL),
@@ -88,71 +88,69 @@ static int mark(const struct rotating *rotating, const char *annotation, bool is
 		.method = KUBE_PATCH, .path = path, .content_type = "application/merge-patch+json", .body = body
 	};
 
-	return kube_client_perform(handle->client, &call, 1, clock_monotonic_ms() + MARK_MS, err);
+	return kube_client_perform(cluster->client, &call, 1, clock_monotonic_ms() + MARK_MS, err);
 }
 
-typedef int rotate_one(struct rotating *rotating, const struct snapshot *snapshot, struct err *err);
+typedef int rotate_one(struct rotate_run *run, const struct cluster_state *state, struct err *err);
 
 /* The mark stays unless the rotation has ended, or was refused before it began. */
-static int with_mark(struct rotating *rotating, rotate_one *run, bool of_certificates, struct err *err)
+static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certificates, struct err *err)
 {
 	const char *annotation =
 	    of_certificates ? MANIFEST_ANNOTATION_ROTATES_CERTS : MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_err_ struct err second = ERR_INIT;
 	bool was_marked;
 
-	if (handle_observe(rotating->handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+	if (cluster_observe(run->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
-	if (!encryption_is_ours(&snapshot.set))
-		return run(rotating, &snapshot, err);
-	was_marked = of_certificates ? snapshot.rotates_certs : snapshot.rotates_gossip_key;
-	rotating->has_changed = false;
-	if (mark(rotating, annotation, true, err) < 0)
+	if (!statefulset_is_ours(&state.set))
+		return rotate(run, &state, err);
+	was_marked = of_certificates ? state.rotates_certs : state.rotates_gossip_key;
+	run->has_changed = false;
+	if (mark(run, annotation, true, err) < 0)
 		return -1;
-	if (run(rotating, &snapshot, err) == 0)
-		return mark(rotating, annotation, false, err);
-	if (!was_marked && !rotating->has_changed && err->kind != ERR_INTERRUPTED && !err_leaves_open(err))
-		(void)mark(rotating, annotation, false, &second);
+	if (rotate(run, &state, err) == 0)
+		return mark(run, annotation, false, err);
+	if (!was_marked && !run->has_changed && err->kind != ERR_INTERRUPTED && !err_is_transient(err))
+		(void)mark(run, annotation, false, &second);
 	return -1;
 }
 
-static int rotate_certificates(struct rotating *rotating, const struct snapshot *snapshot, struct err *err)
+static int run_certificates(struct rotate_run *run, const struct cluster_state *state, struct err *err)
 {
-	struct handle *handle = rotating->handle;
-	const struct key_pair *own = rotating->authority.certificate ? &rotating->authority : NULL;
+	struct consul_cluster *cluster = run->cluster;
+	const struct key_pair *own = run->authority.certificate ? &run->authority : NULL;
 	struct renew_request request = {
-		.cluster_domain = rotating->rotation->cluster_domain,
+		.cluster_domain = run->rotation->cluster_domain,
 		.authority = own,
-		.key_in_use = rotating->key_in_use,
-		.new_authority = rotating->rotation->authority || own,
+		.key_in_use = run->key_in_use,
+		.new_authority = run->rotation->authority || own,
 	};
 
-	request.datacenter = datacenter_of(snapshot);
-	return renew_certificates(handle->client, snapshot, &handle->access, &request, &rotating->progress,
-	                          rotating->deadline_ms, err);
+	request.datacenter = datacenter_of(state);
+	return rotate_certs(cluster->client, state, &cluster->access, &request, &run->progress, run->deadline_ms, err);
 }
 
-static int rotate_gossip_key(struct rotating *rotating, const struct snapshot *snapshot, struct err *err)
+static int run_gossip_key(struct rotate_run *run, const struct cluster_state *state, struct err *err)
 {
-	struct handle *handle = rotating->handle;
+	struct consul_cluster *cluster = run->cluster;
 
-	return keyring_rotate(handle->client, snapshot, &handle->access, &rotating->progress, rotating->deadline_ms,
-	                      err);
+	return rotate_gossip_key(cluster->client, state, &cluster->access, &run->progress, run->deadline_ms, err);
 }
 
 static void add_option(struct buf *words, const char *option, const char *value)
 {
-	_cleanup_free_ char *word = value ? shell_word(value) : NULL;
+	_cleanup_free_ char *word = value ? shell_quote(value) : NULL;
 
 	if (word)
 		buf_addf(words, " --%s %s", option, word);
 }
 
 /* The same command, with its files. */
-static int hint_to_go_on(const struct rotating *rotating, struct err *err)
+static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 {
-	const struct rotation *rotation = rotating->rotation;
+	const struct rotation *rotation = run->rotation;
 	_cleanup_buf_ struct buf words = BUF_TEXT;
 
 	if (err->hint)
@@ -163,75 +161,74 @@ static int hint_to_go_on(const struct rotating *rotating, struct err *err)
 	add_option(&words, "tls-ca-key", rotation->files.key);
 	add_option(&words, "tls-ca-key-in-use", rotation->key_in_use_path);
 	add_option(&words, "cluster-domain", rotation->cluster_domain);
-	return where_hint_command(err, handle_where(rotating->handle),
-	                          "no server was restarted, and the cluster keeps working; to go on from here",
-	                          buf_text(&words));
+	return printed_hint_command(err, cluster_target(run->cluster),
+	                            "no server was restarted, and the cluster keeps working; to go on from here",
+	                            buf_text(&words));
 }
 
-static int rotate(const struct cmd_context *context, struct rotating *rotating, struct err *err)
+static int rotate(const struct cmd_context *context, struct rotate_run *run, struct err *err)
 {
-	const struct rotation *rotation = rotating->rotation;
+	const struct rotation *rotation = run->rotation;
 
-	if (connect_lock(context, rotating->handle, "rotate", &rotating->live, rotating->deadline_ms, err) < 0)
+	if (connect_lock(context, run->cluster, "rotate", &run->live, run->deadline_ms, err) < 0)
 		return -1;
-	if (((rotation->certificates || rotation->authority) &&
-	     with_mark(rotating, rotate_certificates, true, err) < 0) ||
-	    (rotation->gossip_key && with_mark(rotating, rotate_gossip_key, false, err) < 0))
-		return hint_to_go_on(rotating, err);
+	if (((rotation->certificates || rotation->authority) && with_mark(run, run_certificates, true, err) < 0) ||
+	    (rotation->gossip_key && with_mark(run, run_gossip_key, false, err) < 0))
+		return hint_to_go_on(run, err);
 	return 0;
 }
 
-static int refuse_owned(const struct rotation *rotation, const struct snapshot *snapshot, struct err *err)
+static int refuse_owned(const struct rotation *rotation, const struct cluster_state *state, struct err *err)
 {
 	_cleanup_strv_ struct strv way = STRV_INIT;
 
 	if (rotation->authority || rotation->certificates)
-		owner_way_rotate(snapshot, rotation->authority ? OWNER_AUTHORITY : OWNER_CERTIFICATES, &way);
+		owner_advice_rotate(state, rotation->authority ? OWNER_AUTHORITY : OWNER_CERTIFICATES, &way);
 	if (rotation->gossip_key)
-		owner_way_rotate(snapshot, OWNER_GOSSIP_KEY, &way);
-	return owned_refuse(snapshot, "a rotation", &way, err);
+		owner_advice_rotate(state, OWNER_GOSSIP_KEY, &way);
+	return owner_refuse(state, "a rotation", &way, err);
 }
 
 /* Before the Lease, which would be all that is left in a namespace without servers. */
-static int find_servers(const struct cmd_context *context, struct rotating *rotating, struct err *err)
+static int find_servers(const struct cmd_context *context, struct rotate_run *run, struct err *err)
 {
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-	if (connect_open(context, &rotating->handle, err) < 0 ||
-	    handle_observe(rotating->handle, OBSERVE_RELEASE, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+	if (connect_open(context, &run->cluster, err) < 0 ||
+	    cluster_observe(run->cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
-	connect_tell_found(context, &snapshot);
-	if (owned_by_other(&snapshot))
-		return refuse_owned(rotating->rotation, &snapshot, err);
-	owned_warn(context, &snapshot.owner);
+	connect_notify_found(context, &state);
+	if (owner_is_other(&state))
+		return refuse_owned(run->rotation, &state, err);
+	owner_warn(context, &state.owner);
 	return 0;
 }
 
 int rotate_run(const struct cmd_context *context, const struct rotation *rotation, int *ret_exit_code, struct err *err)
 {
-	struct rotating rotating = {
+	struct rotate_run run = {
 		.rotation = rotation,
 		.authority = KEY_PAIR_INIT,
-		.progress = { .tell = tell, .keep = keep, .context = &rotating },
+		.progress = { .notify = notify, .check_lease = check_lease, .context = &run },
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS),
 	};
-	const struct deploy_wait_options wait = { .deadline_ms = rotating.deadline_ms };
-	int status = input_read_authority(&rotation->files, clock_wall_s(), &rotating.authority, err);
+	const struct deploy_wait_options wait = { .deadline_ms = run.deadline_ms };
+	int status = key_files_read_authority(&rotation->files, clock_wall_s(), &run.authority, err);
 
 	if (status == 0 && rotation->key_in_use_path)
 		status =
-		    input_read_text("tls-ca-key-in-use", rotation->key_in_use_path, true, &rotating.key_in_use, err);
+		    key_files_read_text("tls-ca-key-in-use", rotation->key_in_use_path, true, &run.key_in_use, err);
 	if (status == 0)
-		status = find_servers(context, &rotating, err);
+		status = find_servers(context, &run, err);
 	if (status == 0) {
-		live_begin(&rotating.live, rotating.handle, context->messages, &context->messages_term);
-		status = rotate(context, &rotating, err);
-		handle_unlock(rotating.handle);
-		live_end(&rotating.live, rotating.handle);
+		live_begin(&run.live, run.cluster, context->messages, &context->messages_term);
+		status = rotate(context, &run, err);
+		cluster_unlock(run.cluster);
+		live_end(&run.live, run.cluster);
 	}
-	key_pair_release(&rotating.authority);
-	free_secret(rotating.key_in_use);
-	return status < 0 ? -1 : deploy_wait(context, rotating.handle, &wait, ret_exit_code, err);
+	key_pair_release(&run.authority);
+	free_secret(run.key_in_use);
+	return status < 0 ? -1 : deploy_wait(context, run.cluster, &wait, ret_exit_code, err);
 }
 
 static int run_rotate(const struct cmd_context *context, int *ret_exit_code, struct err *err)

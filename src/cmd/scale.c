@@ -15,7 +15,7 @@ struct scale_options {
 	bool yes;
 	bool force;
 	bool skip_preflight;
-	const char *backup_path;
+	const char *snapshot_path;
 	bool delete_claims;
 	enum change_dry_run dry_run;
 };
@@ -23,7 +23,7 @@ struct scale_options {
 static const struct option scale_option_table[] = {
 	CHANGE_OPTION_YES(struct scale_options, yes),
 	CHANGE_OPTION_DRY_RUN(struct scale_options, dry_run),
-	CHANGE_OPTION_SNAPSHOT(struct scale_options, backup_path),
+	CHANGE_OPTION_SNAPSHOT(struct scale_options, snapshot_path),
 	OPTION(struct scale_options, delete_claims, OPTION_FLAG, "delete-claims",
 	       .help =
 	           "Delete the data (PersistentVolumeClaims) of removed servers, and old data that a new server would "
@@ -72,7 +72,7 @@ static int run_scale(const struct cmd_context *context, int *ret_exit_code, stru
 		          .unchecked = options->skip_preflight,
 		          .force = options->force,
 		          .delete_claims = options->delete_claims },
-		.backup_path = options->backup_path,
+		.snapshot_path = options->snapshot_path,
 		.yes = options->yes,
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 		.timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS),
@@ -81,7 +81,7 @@ static int run_scale(const struct cmd_context *context, int *ret_exit_code, stru
 	(void)ret_exit_code;
 	if (read_number(context, &change.goal.replicas, err) < 0)
 		return -1;
-	if (options->backup_path && save_check_path(options->backup_path, err) < 0)
+	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	label = xasprintf("scale %" PRId64, change.goal.replicas);
 	again = xasprintf("%s%s%s", label, options->force ? " --force" : "",

@@ -26,7 +26,7 @@ static const struct option shell_option_table[] = {
 	{ 0 },
 };
 
-static int open_shell(const struct cmd_context *context, struct handle *handle, const struct server *server,
+static int open_shell(const struct cmd_context *context, struct consul_cluster *cluster, const struct server *server,
                       int *ret_exit_code, struct err *err)
 {
 	_cleanup_free_ char *file = NULL;
@@ -41,34 +41,34 @@ static int open_shell(const struct cmd_context *context, struct handle *handle, 
 	};
 	int status;
 
-	if (cli_write_environment(handle->client, server, &handle->access, clock_monotonic_ms() + PREPARE_MS, &file,
+	if (cli_write_environment(cluster->client, server, &cluster->access, clock_monotonic_ms() + PREPARE_MS, &file,
 	                          err) < 0)
 		return -1;
 	argv[3] = file;
 	fprintf(context->messages, "A shell in %s; `consul` has its address and token. `exit` ends it.\n",
 	        server->name);
 	fflush(context->messages);
-	status = kube_terminal_run(handle->client, &options, ret_exit_code, err);
+	status = kube_terminal_run(cluster->client, &options, ret_exit_code, err);
 	if (status < 0)
-		cli_remove_environment(handle->client, server, file, clock_monotonic_ms() + PREPARE_MS);
+		cli_remove_environment(cluster->client, server, file, clock_monotonic_ms() + PREPARE_MS);
 	return status;
 }
 
 static int run_shell(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct shell_options *options = context->options;
-	struct handle *handle = NULL;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	struct consul_cluster *cluster = NULL;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct server *server;
 
 	if (!cmd_environment_term(context->environment, context->input_fd).is_tty || !context->output_term.is_tty) {
 		err_set(err, ERR_USAGE, "a shell needs a terminal");
 		return err_hint(err, "the command `exec` runs one consul command without one");
 	}
-	if (connect_open(context, &handle, err) < 0 ||
-	    pick_server_for_user(context, options->pod, &snapshot, &server, err) < 0)
+	if (connect_open(context, &cluster, err) < 0 ||
+	    choose_server_for_user(context, options->pod, &state, &server, err) < 0)
 		return -1;
-	return open_shell(context, handle, server, ret_exit_code, err);
+	return open_shell(context, cluster, server, ret_exit_code, err);
 }
 
 const struct command cmd_shell = {

@@ -34,9 +34,9 @@ struct ui_options {
 struct ui {
 	const struct cmd_context *context;
 	const struct ui_options *options;
-	struct handle *handle;
-	struct ask_endpoint endpoint;
-	struct kube_forward *forward;
+	struct consul_cluster *cluster;
+	struct agent_endpoint endpoint;
+	struct kube_local_port *forward;
 	struct process *browser;
 	bool has_failed; /* a connection has: the server may have gone */
 };
@@ -56,7 +56,7 @@ static const struct option ui_option_table[] = {
 static int ask_interface(struct ui *ui, const struct server *server, long *ret_status, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = "/ui/", .token = "");
-	int status = agent_call(ui->handle->client, server, &ui->handle->access, &call,
+	int status = agent_call(ui->cluster->client, server, &ui->cluster->access, &call,
 	                        clock_monotonic_ms() + ASK_TIMEOUT_MS, err);
 
 	*ret_status = call.http_status;
@@ -75,19 +75,19 @@ static int choose_endpoint(struct ui *ui, const struct server *server, struct er
 
 	plain.agent.prefers_https = false;
 	plain.agent.http_port = plain.agent.http_port > 0 ? plain.agent.http_port : PORT_HTTP;
-	ui->endpoint = ask_endpoint_of(&plain.agent);
+	ui->endpoint = agent_endpoint_of(&plain.agent);
 	if (ask_interface(ui, &plain, &answer, &no_plain) < 0) {
 		if (no_plain.kind == ERR_INTERRUPTED || no_plain.kind == ERR_FORBIDDEN)
 			return err_move(err, &no_plain);
-		ui->endpoint = ask_endpoint_of(&server->agent);
+		ui->endpoint = agent_endpoint_of(&server->agent);
 		if (ask_interface(ui, server, &answer, err) < 0)
 			return -1;
 	}
 	if (answer != 404)
 		return 0;
 	err_set(err, ERR_CONFIG, "the web interface of %s is switched off", server->name);
-	return where_hint(
-	    err, handle_where(ui->handle),
+	return printed_hint(
+	    err, cluster_target(ui->cluster),
 	    "Consul's setting \"ui_config\": {\"enabled\": true} switches it on: in HashiCorp's chart the "
 	    "value ui.enabled\nif deploy made the cluster, `kubectl consul deploy --set-config FILE {set}` "
 	    "sets it, one restart at a time");
@@ -105,8 +105,8 @@ static void on_failure(void *context, const struct err *err)
 
 static int open_port(struct ui *ui, const struct server *server, struct err *err)
 {
-	struct kube_forward_options options = {
-		.namespace_name = ui->handle->namespace_name,
+	struct kube_local_port_options options = {
+		.namespace_name = ui->cluster->namespace_name,
 		.pod = server->name,
 		.port = ui->endpoint.port,
 		.local_port = (uint16_t)ui->options->port,
@@ -114,7 +114,7 @@ static int open_port(struct ui *ui, const struct server *server, struct err *err
 		.context = ui,
 	};
 
-	if (kube_forward_open(ui->handle->client, &options, &ui->forward, err) == 0)
+	if (kube_local_port_open(ui->cluster->client, &options, &ui->forward, err) == 0)
 		return 0;
 	return ui->options->port > 0 ? err_hint(err, "without --port, a free port is used") : -1;
 }
@@ -137,21 +137,21 @@ static void open_browser(struct ui *ui, const char *address)
 
 	if (ui->options->no_browser || !has_desktop || !ui->context->messages_term.is_tty)
 		return;
-	if (process_start(kube_client_loop(ui->handle->client), &options, on_browser_end, NULL, &ui->browser,
+	if (process_start(kube_client_loop(ui->cluster->client), &options, on_browser_end, NULL, &ui->browser,
 	                  &ignored) < 0)
 		ui->browser = NULL;
 }
 
 /* The token of the Secret, to be pasted into "Log in". Never into a pipe or a file. */
-static void print_token(const struct ui *ui, const struct snapshot *snapshot, const struct server *server)
+static void print_token(const struct ui *ui, const struct cluster_state *state, const struct server *server)
 {
 	const struct cmd_context *context = ui->context;
-	const char *token = ui->handle->access.found;
-	_cleanup_free_ char *secret = access_secret(&snapshot->set, &snapshot->owner);
+	const char *token = ui->cluster->access.found;
+	_cleanup_free_ char *secret = access_secret(&state->set, &state->owner);
 
-	if (snapshot->token.source == TOKEN_NONE && refusal_first(&server->view))
+	if (state->token.source == TOKEN_NONE && permission_error_first(&server->view))
 		fprintf(context->output, "Log in with your own ACL token: no Secret that you can read has one\n");
-	if (snapshot->token.source != TOKEN_FOUND || !token)
+	if (state->token.source != TOKEN_FOUND || !token)
 		return;
 	if (context->output_term.is_tty)
 		fprintf(context->output, "Log in with the token %s\n", token);
@@ -159,13 +159,13 @@ static void print_token(const struct ui *ui, const struct snapshot *snapshot, co
 		fprintf(context->output, "Log in with the token in secret/%s\n", secret);
 }
 
-static void print_address(struct ui *ui, const struct snapshot *snapshot, const struct server *server)
+static void print_address(struct ui *ui, const struct cluster_state *state, const struct server *server)
 {
 	_cleanup_free_ char *address = xasprintf("%s://127.0.0.1:%u/ui/", ui->endpoint.https ? "https" : "http",
-	                                         kube_forward_local_port(ui->forward));
+	                                         kube_local_port_number(ui->forward));
 
 	fprintf(ui->context->output, "%s\n", address);
-	print_token(ui, snapshot, server);
+	print_token(ui, state, server);
 	fflush(ui->context->output);
 	if (ui->endpoint.https)
 		fprintf(ui->context->messages, "The browser will warn you, because it does not know the cluster's "
@@ -187,25 +187,25 @@ static bool has_failed(void *context)
  * has_failed stays. */
 static int find_another(struct ui *ui, struct err *err)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct server *server;
 	_cleanup_err_ struct err problem = ERR_INIT;
-	int status = pick_server_for_user(ui->context, ui->options->pod, &snapshot, &server, &problem);
+	int status = choose_server_for_user(ui->context, ui->options->pod, &state, &server, &problem);
 
 	if (status == 0) {
 		fprintf(ui->context->messages, "Connected to %s.\n", server->name);
-		kube_forward_aim(ui->forward, server->name);
+		kube_local_port_aim(ui->forward, server->name);
 		ui->has_failed = false;
 	}
-	snapshot_release(&snapshot);
+	cluster_state_release(&state);
 	if (problem.kind == ERR_INTERRUPTED)
 		return err_move(err, &problem);
-	return handle_sleep(ui->handle, RETRY_MS, err);
+	return cluster_sleep(ui->cluster, RETRY_MS, err);
 }
 
 static int serve(struct ui *ui, struct err *err)
 {
-	while (loop_run(kube_client_loop(ui->handle->client), has_failed, ui, CLOCK_NEVER, err) == 0 &&
+	while (loop_run(kube_client_loop(ui->cluster->client), has_failed, ui, CLOCK_NEVER, err) == 0 &&
 	       find_another(ui, err) == 0)
 		;
 	return -1;
@@ -213,14 +213,14 @@ static int serve(struct ui *ui, struct err *err)
 
 static int run(struct ui *ui, struct err *err)
 {
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct server *server;
 
-	if (connect_open(ui->context, &ui->handle, err) < 0 ||
-	    pick_server_for_user(ui->context, ui->options->pod, &snapshot, &server, err) < 0 ||
+	if (connect_open(ui->context, &ui->cluster, err) < 0 ||
+	    choose_server_for_user(ui->context, ui->options->pod, &state, &server, err) < 0 ||
 	    choose_endpoint(ui, server, err) < 0 || open_port(ui, server, err) < 0)
 		return -1;
-	print_address(ui, &snapshot, server);
+	print_address(ui, &state, server);
 	return serve(ui, err);
 }
 
@@ -237,7 +237,7 @@ static int run_ui(const struct cmd_context *context, int *ret_exit_code, struct 
 		status = 0;
 	}
 	process_free(ui.browser);
-	kube_forward_free(ui.forward);
+	kube_local_port_free(ui.forward);
 	return status;
 }
 

@@ -54,7 +54,7 @@ struct uninstall_options {
 	bool yes;
 	bool data;
 	bool keys;
-	const char *backup_path;
+	const char *snapshot_path;
 	enum change_dry_run dry_run;
 };
 
@@ -63,7 +63,7 @@ static const struct option uninstall_option_table[] = {
 	       .help = "Also delete the servers' data (PersistentVolumeClaims), and the record of their settings."),
 	OPTION(struct uninstall_options, keys, OPTION_FLAG, "delete-keys",
 	       .help = "Also delete the Secrets: gossip key, certificates, ACL tokens. Data that is kept needs them."),
-	OPTION(struct uninstall_options, backup_path, OPTION_STRING, "snapshot", .value_name = "FILE",
+	OPTION(struct uninstall_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
 	       .help = "First save a snapshot of Consul's data to this file, which must not exist yet. It holds every "
 	               "secret of "
@@ -97,14 +97,14 @@ struct uninstall {
 static char *list_path(const struct uninstall *uninstall, const struct kind *kind)
 {
 	_cleanup_free_ char *list =
-	    kube_path(kind->group, uninstall->base.handle->namespace_name, kind->resource, NULL);
+	    kube_path(kind->group, uninstall->base.cluster->namespace_name, kind->resource, NULL);
 	struct buf path = BUF_TEXT;
 
 	buf_addf(&path, "%s?labelSelector=", list);
 	buf_add_url(&path, kind->how == OF_SERVERS ? "app.kubernetes.io/name=consul,app.kubernetes.io/component=server"
 	                                           : "app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY);
 	buf_add_url(&path, ",app.kubernetes.io/instance=");
-	buf_add_url(&path, uninstall->base.handle->name);
+	buf_add_url(&path, uninstall->base.cluster->name);
 	return buf_detach(&path);
 }
 
@@ -112,7 +112,7 @@ static char *list_path(const struct uninstall *uninstall, const struct kind *kin
 static bool is_of_servers(const struct uninstall *uninstall, const struct kind *kind, const char *name)
 {
 	_cleanup_free_ char *base =
-	    xasprintf("%s%s", kind->part == PART_DATA ? "data-" : "", uninstall->base.handle->name);
+	    xasprintf("%s%s", kind->part == PART_DATA ? "data-" : "", uninstall->base.cluster->name);
 
 	return kube_ordinal(base, name) >= 0;
 }
@@ -149,7 +149,7 @@ static bool is_owned_by_set(const struct uninstall *uninstall, const cJSON *clai
 
 static void take_item(struct uninstall *uninstall, const struct kind *kind, const cJSON *item, const char *name)
 {
-	const char *set_name = uninstall->base.handle->name;
+	const char *set_name = uninstall->base.cluster->name;
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, set_name);
 	bool is_record = str_equal(kind->resource, "configmaps") && str_equal(name, record_name);
 
@@ -198,7 +198,7 @@ static int find_objects(struct uninstall *uninstall, struct err *err)
 		calls[i] = (struct kube_call){ .method = KUBE_GET,
 			                       .path = paths.items[i],
 			                       .wants_metadata = kinds[i].part == PART_KEYS };
-	status = kube_client_perform(uninstall->base.handle->client, calls, ARRAY_SIZE(kinds),
+	status = kube_client_perform(uninstall->base.cluster->client, calls, ARRAY_SIZE(kinds),
 	                             uninstall->base.deadline_ms, err);
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
 		if (status == 0 && !may_fail(&kinds[i], &calls[i].err))
@@ -265,7 +265,7 @@ static void print_plan(const struct uninstall *uninstall)
 
 	print_objects(uninstall, true, "To be deleted:");
 	print_objects(uninstall, false, "Kept, for the next deploy:");
-	if (options->data && !options->backup_path && has_claims(uninstall))
+	if (options->data && !options->snapshot_path && has_claims(uninstall))
 		fprintf(output, "The data is lost then. --snapshot FILE saves a copy first.\n");
 	if (options->keys && !options->data && has_claims(uninstall))
 		fprintf(output, "Without its Secrets the data that is kept is hard to use again.\n");
@@ -277,18 +277,17 @@ static void print_plan(const struct uninstall *uninstall)
 static int save(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct server *server;
 
-	if (handle_observe(base->handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+	if (cluster_observe(base->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
-	server = backup_source(&snapshot);
+	server = snapshot_source(&state);
 	if (!server) {
-		err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: no server of %s reports data",
-		        snapshot.set.name);
-		return where_hint_command(err, snapshot_where(&snapshot), "to see why", "health");
+		err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: no server of %s reports data", state.set.name);
+		return printed_hint_command(err, cluster_state_target(&state), "to see why", "health");
 	}
-	return save_snapshot_of(server, base->handle, uninstall->options->backup_path, base->deadline_ms,
+	return save_snapshot_of(server, base->cluster, uninstall->options->snapshot_path, base->deadline_ms,
 	                        base->context->output, err);
 }
 
@@ -301,14 +300,14 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 	if (!uninstall->set || uninstall->options->data)
 		return 0;
 	uninstall->is_recorded = record_is_current(uninstall->record, uninstall->set) ||
-	                         record_save(base->handle->client, base->handle->namespace_name, base->handle->name,
+	                         record_save(base->cluster->client, base->cluster->namespace_name, base->cluster->name,
 	                                     base->deadline_ms, &failure) == 0;
 	if (uninstall->is_recorded)
 		return 0;
 	if (failure.kind != ERR_FORBIDDEN && failure.kind != ERR_REFUSED && failure.kind != ERR_INVALID)
 		return err_move(err, &failure);
-	cmd_tell(base->context, "Warning: the next deploy needs the options of this cluster again: %s",
-	         failure.message);
+	cmd_notify(base->context, "Warning: the next deploy needs the options of this cluster again: %s",
+	           failure.message);
 	for (size_t i = 0; i < uninstall->object_count; i++)
 		if (str_equal(uninstall->objects[i].kind->resource, "configmaps"))
 			uninstall->objects[i].part = PART_CLUSTER;
@@ -323,14 +322,14 @@ static int delete_set_alone(struct uninstall *uninstall, const char *path, const
 	                json_string("Orphan"), "preconditions", json_object("uid", json_string(uid), NULL), NULL));
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path, .body = body };
 
-	if (kube_client_perform(uninstall->base.handle->client, &call, 1, uninstall->base.deadline_ms, err) < 0)
+	if (kube_client_perform(uninstall->base.cluster->client, &call, 1, uninstall->base.deadline_ms, err) < 0)
 		return -1;
 	return call.err.kind == ERR_NOT_FOUND ? 0 : err_move(err, &call.err);
 }
 
 static int delete_object(struct uninstall *uninstall, const struct found *object, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path(object->kind->group, uninstall->base.handle->namespace_name,
+	_cleanup_free_ char *path = kube_path(object->kind->group, uninstall->base.cluster->namespace_name,
 	                                      object->kind->resource, object->name);
 	bool deleted = false;
 	int status;
@@ -338,7 +337,7 @@ static int delete_object(struct uninstall *uninstall, const struct found *object
 	if (object->kind == &kinds[0] && uninstall->owns_claims && !uninstall->options->data)
 		status = delete_set_alone(uninstall, path, object->uid, err);
 	else
-		status = kube_delete_as_seen(uninstall->base.handle->client, path, object->uid, NULL,
+		status = kube_delete_as_seen(uninstall->base.cluster->client, path, object->uid, NULL,
 		                             uninstall->base.deadline_ms, &deleted, err);
 	if (status < 0)
 		return err_wrap(err, "cannot delete %s/%s", object->kind->shown, object->name);
@@ -357,8 +356,8 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
 	if (!name || !uid || !manifest_is_ours(item) || json_at(item, "metadata.ownerReferences") ||
 	    json_at(item, "metadata.deletionTimestamp"))
 		return 0;
-	path = kube_path(kind->group, uninstall->base.handle->namespace_name, kind->resource, name);
-	if (kube_delete_as_seen(uninstall->base.handle->client, path, uid, NULL, uninstall->base.deadline_ms, &deleted,
+	path = kube_path(kind->group, uninstall->base.cluster->namespace_name, kind->resource, name);
+	if (kube_delete_as_seen(uninstall->base.cluster->client, path, uid, NULL, uninstall->base.deadline_ms, &deleted,
 	                        err) < 0)
 		return err_wrap(err, "cannot delete %s/%s, which has no StatefulSet any more", kind->shown, name);
 	return 0;
@@ -377,7 +376,7 @@ static int delete_revisions(struct uninstall *uninstall, struct err *err)
 	_cleanup_err_ struct err failure = ERR_INIT;
 	const cJSON *item;
 
-	if (kube_get_optional(uninstall->base.handle->client, path, uninstall->base.deadline_ms, &list, err) < 0)
+	if (kube_get_optional(uninstall->base.cluster->client, path, uninstall->base.deadline_ms, &list, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, json_get(list, "items"))
 		if (delete_orphan(uninstall, &revisions, item, &failure) < 0)
@@ -394,7 +393,7 @@ static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *e
 
 	const cJSON *item;
 
-	if (kube_client_do(uninstall->base.handle->client, &call, uninstall->base.deadline_ms, err) < 0)
+	if (kube_client_do(uninstall->base.cluster->client, &call, uninstall->base.deadline_ms, err) < 0)
 		return -1;
 	*ret_count = 0;
 	cJSON_ArrayForEach (item, json_get(call.json, "items")) {
@@ -412,9 +411,9 @@ static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *e
 static int fail_with_pods(const struct uninstall *uninstall, int count, struct err *err)
 {
 	err_set(err, ERR_TIMEOUT, "%d pod%s of cluster %s still run%s", count, count == 1 ? "" : "s",
-	        uninstall->base.handle->name, count == 1 ? "s" : "");
-	return where_hint(
-	    err, handle_where(uninstall->base.handle),
+	        uninstall->base.cluster->name, count == 1 ? "s" : "");
+	return printed_hint(
+	    err, cluster_target(uninstall->base.cluster),
 	    "kubectl get pods {namespace} shows them; if `deploy` did not create them, delete their cluster first");
 }
 
@@ -435,7 +434,7 @@ static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 		told = count;
 		if (clock_monotonic_ms() + 2 * INTERVAL_MS >= uninstall->base.deadline_ms)
 			return fail_with_pods(uninstall, count, err);
-		if (handle_sleep(uninstall->base.handle, INTERVAL_MS, err) < 0)
+		if (cluster_sleep(uninstall->base.cluster, INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }
@@ -464,10 +463,10 @@ static int delete_all(struct uninstall *uninstall, struct err *err)
 /* Without this time the next deploy only knows less, so a user may lack the right. */
 static int record_stop(const struct uninstall *uninstall, struct err *err)
 {
-	const struct handle *handle = uninstall->base.handle;
+	const struct consul_cluster *cluster = uninstall->base.cluster;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (!uninstall->is_recorded || record_save_stopped(handle->client, handle->namespace_name, handle->name,
+	if (!uninstall->is_recorded || record_save_stopped(cluster->client, cluster->namespace_name, cluster->name,
 	                                                   uninstall->set, uninstall->base.deadline_ms, &failure) == 0)
 		return 0;
 	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
@@ -477,9 +476,9 @@ static int record_stop(const struct uninstall *uninstall, struct err *err)
 static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
-	_cleanup_free_ char *name = handle_lease_name(base->handle);
+	_cleanup_free_ char *name = cluster_lease_name(base->cluster);
 	_cleanup_free_ char *path =
-	    kube_path("/apis/coordination.k8s.io/v1", base->handle->namespace_name, "leases", name);
+	    kube_path("/apis/coordination.k8s.io/v1", base->cluster->namespace_name, "leases", name);
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
 	int status = change_take_lease(base, err);
 
@@ -490,7 +489,7 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 	if (status == 0)
 		status = record_stop(uninstall, err);
 	change_give_lease_back(base);
-	if (status < 0 || kube_client_perform(base->handle->client, &call, 1, base->deadline_ms, err) < 0)
+	if (status < 0 || kube_client_perform(base->cluster->client, &call, 1, base->deadline_ms, err) < 0)
 		return -1;
 	if (call.err.kind != ERR_NOT_FOUND && err_move(err, &call.err) < 0)
 		return -1;
@@ -503,23 +502,23 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 /* Names the servers that the namespace has instead. */
 static int fail_without_objects(const struct uninstall *uninstall, struct err *err)
 {
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_err_ struct err none = ERR_INIT;
-	const struct handle *named = uninstall->base.handle;
-	struct handle *any = NULL;
+	const struct consul_cluster *named = uninstall->base.cluster;
+	struct consul_cluster *any = NULL;
 
 	err_set(err, ERR_NOT_FOUND, "there is nothing of a cluster \"%s\" that `deploy` made in namespace %s",
 	        named->name, named->namespace_name);
 	if (connect_open(uninstall->base.context, &any, &none) < 0 ||
-	    handle_observe(any, OBSERVE_ANY_WORKLOAD, HANDLE_OBSERVE_MS, &snapshot, &none) < 0)
+	    cluster_observe(any, OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &state, &none) < 0)
 		return err_hint(err, "--name chooses another cluster; one from a chart is deleted by `helm uninstall`");
-	if (str_equal(snapshot.set.managed_by, MANIFEST_MANAGED_BY))
-		return where_hint(err, handle_where(any),
-		                  "to delete the cluster \"%s\": kubectl consul uninstall {set}", snapshot.set.name);
+	if (str_equal(state.set.managed_by, MANIFEST_MANAGED_BY))
+		return printed_hint(err, cluster_target(any),
+		                    "to delete the cluster \"%s\": kubectl consul uninstall {set}", state.set.name);
 	return err_hint(
 	    err,
 	    "%s \"%s\" runs Consul servers, but another tool made it; one from a chart is deleted by `helm uninstall`",
-	    kube_workload_kind(snapshot.set.workload), snapshot.set.name);
+	    kube_workload_kind(state.set.workload), state.set.name);
 }
 
 static int run(struct uninstall *uninstall, struct err *err)
@@ -527,12 +526,12 @@ static int run(struct uninstall *uninstall, struct err *err)
 	const struct uninstall_options *options = uninstall->options;
 	struct change_run *base = &uninstall->base;
 
-	if (options->backup_path && save_check_path(options->backup_path, err) < 0)
+	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	if (change_begin(base, err) < 0)
 		return -1;
 	/* Never another cluster than the one that is named: a second run must not find the next one. */
-	base->handle = connect_set(base->context, base->context->global->name);
+	base->cluster = connect_set(base->context, base->context->global->name);
 	change_begin_clock(base);
 	if (find_objects(uninstall, err) < 0)
 		return -1;
@@ -544,7 +543,7 @@ static int run(struct uninstall *uninstall, struct err *err)
 	if (!options->yes && confirm(base->context, clock_monotonic_ms() + base->change->timeout_ms, err) < 0)
 		return -1;
 	change_begin_clock(base);
-	if (options->backup_path && save(uninstall, err) < 0)
+	if (options->snapshot_path && save(uninstall, err) < 0)
 		return -1;
 	change_renew_clock(base, 0);
 	return delete_with_lease(uninstall, err);

@@ -18,7 +18,7 @@ static const struct option upgrade_option_table[] = {
 	            "the other, each within --timeout. A snapshot of Consul's data is saved first."),
 	UPGRADE(rollback, OPTION_FLAG, "rollback",
 	        .help = "Go back to the previous pod template and its configuration."),
-	UPGRADE(backup_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
+	UPGRADE(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
 	        .help = "First save a snapshot of Consul's data to this new file. It contains all secrets of the "
 	                "cluster. With --via-versions the default is NAMESPACE-NAME-VERSION-TIME.snap in the current "
 	                "directory."),
@@ -37,22 +37,22 @@ static const struct option upgrade_option_table[] = {
 };
 
 /* That of the servers' pods; NULL: there is no pod. Borrowed. */
-static const char *image_of(const struct snapshot *snapshot)
+static const char *image_of(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].container && snapshot->servers[i].container->image)
-			return snapshot->servers[i].container->image;
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].container && state->servers[i].container->image)
+			return state->servers[i].container->image;
 	return NULL;
 }
 
 /* "1.8.7 and 1.10.12"; NULL: no server reports one. New string. */
-static char *versions_of(const struct snapshot *snapshot)
+static char *versions_of(const struct cluster_state *state)
 {
 	_cleanup_strv_ struct strv versions = STRV_INIT;
 
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].view.self.version)
-			strv_add_once(&versions, snapshot->servers[i].view.self.version);
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].view.self.version)
+			strv_add_once(&versions, state->servers[i].view.self.version);
 	return versions.count > 0 ? strv_join(&versions, ", ", " and ") : NULL;
 }
 
@@ -67,84 +67,83 @@ static void print_line(const struct cmd_context *context, const char *label, con
 }
 
 /* The owner's steps to the next version on the way. */
-static void add_owners_way(const struct snapshot *snapshot, const struct upgrade *upgrade, struct strv *lines)
+static void add_owners_way(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
 {
 	_cleanup_free_ char *way = upgrade->images.count > 1 ? upgrade_way(upgrade) : NULL;
 
 	if (way)
 		strv_addf(lines, "repeat these steps for each version: %s", way);
-	owner_way_upgrade(snapshot, upgrade->images.count > 0 ? upgrade->images.items[0] : upgrade->image, false,
-	                  lines);
+	owner_advice_upgrade(state, upgrade->images.count > 0 ? upgrade->images.items[0] : upgrade->image, false,
+	                     lines);
 }
 
-static int refuse_owned(const struct snapshot *snapshot, const struct deploy_options *options, struct err *err)
+static int refuse_owned(const struct cluster_state *state, const struct deploy_options *options, struct err *err)
 {
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_strv_ struct strv way = STRV_INIT;
-	const char *present = image_of(snapshot);
+	const char *present = image_of(state);
 	_cleanup_free_ char *image = upgrade_image_for(options->image, present ? present : MANIFEST_IMAGE);
 
 	if (!image) {
-		owner_way_upgrade(snapshot, "PREVIOUS-IMAGE", options->force, &way);
-		return owned_refuse(snapshot, "a rollback", &way, err);
+		owner_advice_upgrade(state, "PREVIOUS-IMAGE", options->force, &way);
+		return owner_refuse(state, "a rollback", &way, err);
 	}
-	assess(snapshot, &assessment);
+	assess(state, &assessment);
 	upgrade_judge(&assessment, image, &upgrade);
 	if (upgrade.refusal && upgrade.images.count == 0 && !options->force) {
 		err_set(err, ERR_REFUSED, "%s", upgrade.refusal);
 		return err_hint(err, "%s", upgrade.advice);
 	}
 	if (upgrade.refusal && options->force)
-		owner_way_upgrade(snapshot, image, true, &way);
+		owner_advice_upgrade(state, image, true, &way);
 	else
-		add_owners_way(snapshot, &upgrade, &way);
-	return owned_refuse(snapshot, "an upgrade", &way, err);
+		add_owners_way(state, &upgrade, &way);
+	return owner_refuse(state, "an upgrade", &way, err);
 }
 
-static void print_owners_way(const struct cmd_context *context, const struct snapshot *snapshot,
+static void print_owners_way(const struct cmd_context *context, const struct cluster_state *state,
                              const struct upgrade *upgrade)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	strv_addf(&lines, "%s owns the servers. To upgrade them:", snapshot->owner.title);
-	add_owners_way(snapshot, upgrade, &lines);
+	strv_addf(&lines, "%s owns the servers. To upgrade them:", state->owner.title);
+	add_owners_way(state, upgrade, &lines);
 	for (size_t i = 0; i < lines.count; i++)
 		cmd_add_line(&out, &context->output_term, lines.items[i], "   ");
 	fprintf(context->output, "\n%s", buf_text(&out));
 }
 
 /* The present version, and the way to the default. */
-static int show(const struct cmd_context *context, const struct snapshot *snapshot, struct err *err)
+static int show(const struct cmd_context *context, const struct cluster_state *state, struct err *err)
 {
 	static const struct deploy_options plain = { 0 };
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
-	_cleanup_free_ char *versions = versions_of(snapshot), *wanted = image_reference_tag(MANIFEST_IMAGE);
+	_cleanup_free_ char *versions = versions_of(state), *wanted = image_reference_tag(MANIFEST_IMAGE);
 	_cleanup_free_ char *image = NULL, *way = NULL, *next = NULL;
-	const char *present = image_of(snapshot);
+	const char *present = image_of(state);
 
 	if (!versions || !present) {
-		err_set(err, ERR_UNAVAILABLE, "no server of statefulset.apps/%s reports its version",
-		        snapshot->set.name);
-		return where_hint_command(err, snapshot_where(snapshot), "to see why", "health");
+		err_set(err, ERR_UNAVAILABLE, "no server of statefulset.apps/%s reports its version", state->set.name);
+		return printed_hint_command(err, cluster_state_target(state), "to see why", "health");
 	}
 	print_line(context, "version", versions);
 	print_line(context, "image", present);
 	print_line(context, "default", wanted);
 	image = upgrade_image_for(wanted, present);
-	assess(snapshot, &assessment);
+	assess(state, &assessment);
 	upgrade_judge(&assessment, image, &upgrade);
 	way = str_equal(upgrade.from, wanted) ? NULL : upgrade_way(&upgrade);
 	if (way)
 		print_line(context, "way", way);
 	else if (upgrade.warning)
-		cmd_tell(context, "Warning: %s", upgrade.warning);
-	if (way && owned_by_other(snapshot))
-		print_owners_way(context, snapshot, &upgrade);
-	if (way && encryption_is_ours(&snapshot->set)) {
-		next = deploy_next_versions(snapshot_where(snapshot), &plain, &upgrade);
+		cmd_notify(context, "Warning: %s", upgrade.warning);
+	if (way && owner_is_other(state))
+		print_owners_way(context, state, &upgrade);
+	if (way && statefulset_is_ours(&state->set)) {
+		next = deploy_next_versions(cluster_state_target(state), &plain, &upgrade);
 		fprintf(context->output, "\n%s\n", next);
 	}
 	return 0;
@@ -169,22 +168,22 @@ static int read_options(const struct cmd_context *context, struct deploy_options
 
 static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	struct deploy_options options = { 0 };
-	struct handle *handle = NULL;
+	struct consul_cluster *cluster = NULL;
 
-	if (read_options(context, &options, err) < 0 || connect_open(context, &handle, err) < 0 ||
-	    handle_observe(handle, OBSERVE_RELEASE, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+	if (read_options(context, &options, err) < 0 || connect_open(context, &cluster, err) < 0 ||
+	    cluster_observe(cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
-	connect_tell_found(context, &snapshot);
+	connect_notify_found(context, &state);
 	if (!options.image && !options.rollback)
-		return show(context, &snapshot, err);
-	if (owned_by_other(&snapshot))
-		return refuse_owned(&snapshot, &options, err);
-	owned_warn(context, &snapshot.owner);
-	if (deploy_run(context, &options, handle->name, ret_exit_code, err) < 0)
+		return show(context, &state, err);
+	if (owner_is_other(&state))
+		return refuse_owned(&state, &options, err);
+	owner_warn(context, &state.owner);
+	if (deploy_run(context, &options, cluster->name, ret_exit_code, err) < 0)
 		return -1;
-	owned_warn(context, &snapshot.owner);
+	owner_warn(context, &state.owner);
 	return 0;
 }
 

@@ -1,4 +1,3 @@
-/* See include/util/base64.h. */
 #include "util/base64.h"
 
 #include <stdbool.h>

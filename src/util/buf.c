@@ -1,4 +1,3 @@
-/* See include/util/buf.h. */
 #include "util/buf.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See include/util/bytes.h. */
 #include "util/bytes.h"
 
 #include <stdint.h>

@@ -1,4 +1,3 @@
-/* See include/util/clock.h. */
 #include "util/clock.h"
 
 #include <stdbool.h>

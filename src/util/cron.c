@@ -1,4 +1,3 @@
-/* See include/util/cron.h. */
 #include "util/cron.h"
 
 #include <string.h>

@@ -1,4 +1,3 @@
-/* See include/util/diff.h. */
 #include "util/diff.h"
 
 #include <stdint.h>

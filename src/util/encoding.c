@@ -1,4 +1,3 @@
-/* See include/util/encoding.h. */
 #include "util/encoding.h"
 
 #include <stdbool.h>

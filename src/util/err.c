@@ -1,4 +1,3 @@
-/* See include/util/err.h. */
 #include "util/err.h"
 
 #include <assert.h>
@@ -101,7 +100,7 @@ void err_copy(struct err *to, const struct err *from)
 	to->hint = xstrdup_null(from->hint);
 }
 
-bool err_leaves_open(const struct err *err)
+bool err_is_transient(const struct err *err)
 {
 	return err->kind == ERR_UNREACHABLE || err->kind == ERR_UNAVAILABLE || err->kind == ERR_PROTOCOL ||
 	       err->kind == ERR_TIMEOUT;

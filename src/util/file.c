@@ -1,4 +1,3 @@
-/* See include/util/file.h. */
 #include "util/file.h"
 
 #include <dirent.h>

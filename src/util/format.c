@@ -1,4 +1,3 @@
-/* See include/util/format.h. */
 #include "util/format.h"
 
 #include <inttypes.h>
@@ -31,7 +30,7 @@ static bool is_plain(char c)
 	       (c && strchr("-._/:=,@", c));
 }
 
-char *shell_word(const char *text)
+char *shell_quote(const char *text)
 {
 	struct buf word = BUF_TEXT;
 	bool plain = *text != '\0' && *text != '-';
@@ -80,7 +79,7 @@ static bool same_letter(char a, char b)
 	return str_equal_nocase(pair[0], pair[1]);
 }
 
-size_t words_distance(const char *a, const char *b)
+size_t format_edit_distance(const char *a, const char *b)
 {
 	size_t rows[3][WORD_MAX + 1];
 	size_t *two_above = rows[0], *above = rows[1], *row = rows[2], *spare;
@@ -122,14 +121,14 @@ static bool is_inside(const char *one, const char *other)
 	return false;
 }
 
-const char *words_nearest(const char *word, const struct strv *candidates)
+const char *format_nearest(const char *word, const struct strv *candidates)
 {
 	const char *nearest = NULL;
 	size_t least = SIZE_MAX;
 
 	for (size_t i = 0; i < candidates->count; i++) {
 		const char *candidate = candidates->items[i];
-		size_t distance = words_distance(word, candidate);
+		size_t distance = format_edit_distance(word, candidate);
 
 		/* extraVolumes is volumes, but ten letters in common by chance are nothing. */
 		if (distance > NEAR_ENOUGH && (is_inside(candidate, word) || is_inside(word, candidate)))
@@ -142,12 +141,12 @@ const char *words_nearest(const char *word, const struct strv *candidates)
 	return nearest;
 }
 
-char *shell_words(const struct strv *texts)
+char *shell_quote_all(const struct strv *texts)
 {
 	struct buf out = BUF_TEXT;
 
 	for (size_t i = 0; i < texts->count; i++) {
-		_cleanup_free_ char *word = shell_word(texts->items[i]);
+		_cleanup_free_ char *word = shell_quote(texts->items[i]);
 
 		buf_addf(&out, " %s", word);
 	}

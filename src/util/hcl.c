@@ -1,4 +1,4 @@
-/* See include/util/hcl.h. Source: HCL 1's README and scanner (hashicorp/hcl, branch hcl1). */
+/* Source: HCL 1's README and scanner (hashicorp/hcl, branch hcl1). */
 #include "util/hcl.h"
 
 #include <ctype.h>

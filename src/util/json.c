@@ -1,4 +1,3 @@
-/* See include/util/json.h. */
 #include "util/json.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See include/util/json_items.h. */
 #include "util/json_items.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Reading JSON: see include/util/json.h. */
+/* Reading JSON. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Parses the template. See include/util/jsonpath.h. */
+/* Parses the template. */
 #include "util/jsonpath.h"
 
 #include <ctype.h>

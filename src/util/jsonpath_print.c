@@ -1,4 +1,4 @@
-/* Applies the parsed template to an object. See include/util/jsonpath.h. */
+/* Applies the parsed template to an object. */
 #include "util/json.h"
 #include "util/jsonpath.h"
 #include "util/mem.h"

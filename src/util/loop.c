@@ -1,4 +1,3 @@
-/* See include/util/loop.h. */
 #include "util/loop.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See include/util/mem.h. */
 #include "util/mem.h"
 
 #include <assert.h>

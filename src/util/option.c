@@ -1,4 +1,3 @@
-/* See include/util/option.h. */
 #include "util/option.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See include/util/pem.h. */
 #include "util/pem.h"
 
 #include <stdbool.h>

@@ -1,4 +1,3 @@
-/* See include/util/private_file.h. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,7 +11,7 @@
 #include "util/private_file.h"
 #include "util/str.h"
 
-static int fail(const char *what, const struct backup_file *file, int number, struct err *err)
+static int fail(const char *what, const struct private_file *file, int number, struct err *err)
 {
 	err_set(err, ERR_CONFIG, "cannot %s %s: %s", what, file->shown, strerror(number));
 	if (number == ENOSPC || number == EDQUOT)
@@ -20,7 +19,7 @@ static int fail(const char *what, const struct backup_file *file, int number, st
 	return -1;
 }
 
-static int fail_as_existing(const struct backup_file *file, struct err *err)
+static int fail_as_existing(const struct private_file *file, struct err *err)
 {
 	err_set(err, ERR_CONFIG, "%s already exists", file->shown);
 	return err_hint(err, "choose another file name: existing files are never overwritten");
@@ -29,7 +28,7 @@ static int fail_as_existing(const struct backup_file *file, struct err *err)
 /* -------------------------------------------------------------------------------------------- open */
 
 /* The directory of path; its name there goes to file. */
-static int open_directory(struct backup_file *file, const char *path, struct err *err)
+static int open_directory(struct private_file *file, const char *path, struct err *err)
 {
 	const char *slash = strrchr(path, '/');
 	_cleanup_free_ char *directory = slash ? xstrndup(path, (size_t)(slash - path) + 1) : xstrdup(".");
@@ -58,7 +57,7 @@ static char *hidden_name(void)
 	return xasprintf(".kubectl-consul-%016llx", (unsigned long long)number);
 }
 
-int backup_file_open(struct backup_file *file, const char *path, struct err *err)
+int private_file_open(struct private_file *file, const char *path, struct err *err)
 {
 	_cleanup_free_ char *beside = hidden_name();
 	struct stat info;
@@ -84,7 +83,7 @@ int backup_file_open(struct backup_file *file, const char *path, struct err *err
 
 /* ------------------------------------------------------------------------------------------- write */
 
-int backup_file_write(struct backup_file *file, const void *data, size_t length, struct err *err)
+int private_file_write(struct private_file *file, const void *data, size_t length, struct err *err)
 {
 	const char *at = data;
 
@@ -101,7 +100,7 @@ int backup_file_write(struct backup_file *file, const void *data, size_t length,
 	return 0;
 }
 
-int backup_file_restart(struct backup_file *file, struct err *err)
+int private_file_restart(struct private_file *file, struct err *err)
 {
 	if (ftruncate(file->fd, 0) < 0 || lseek(file->fd, 0, SEEK_SET) < 0)
 		return fail("write", file, errno, err);
@@ -111,7 +110,7 @@ int backup_file_restart(struct backup_file *file, struct err *err)
 /* -------------------------------------------------------------------------------------------- keep */
 
 /* A write that succeeded may still fail later (network file systems, full disks): fsync and close report that. */
-static int flush(struct backup_file *file, struct err *err)
+static int flush(struct private_file *file, struct err *err)
 {
 	int fd = file->fd;
 
@@ -124,7 +123,7 @@ static int flush(struct backup_file *file, struct err *err)
 }
 
 /* Without hard links: an empty file reserves the name first, so that no other file is replaced. */
-static int rename_without_links(struct backup_file *file, struct err *err)
+static int rename_without_links(struct private_file *file, struct err *err)
 {
 	int fd = openat(file->directory, file->name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
 	int number;
@@ -141,7 +140,7 @@ static int rename_without_links(struct backup_file *file, struct err *err)
 	return fail("write", file, number, err);
 }
 
-static int replace(struct backup_file *file, struct err *err)
+static int replace(struct private_file *file, struct err *err)
 {
 	if (renameat(file->directory, file->beside, file->directory, file->name) < 0)
 		return fail("replace", file, errno, err);
@@ -150,7 +149,7 @@ static int replace(struct backup_file *file, struct err *err)
 }
 
 /* A link, unlike a rename, does not replace an existing file. */
-static int give_name(struct backup_file *file, struct err *err)
+static int give_name(struct private_file *file, struct err *err)
 {
 	if (file->replaces)
 		return replace(file, err);
@@ -162,7 +161,7 @@ static int give_name(struct backup_file *file, struct err *err)
 	return 0;
 }
 
-int backup_file_keep(struct backup_file *file, struct err *err)
+int private_file_commit(struct private_file *file, struct err *err)
 {
 	if (flush(file, err) < 0 || give_name(file, err) < 0)
 		return -1;
@@ -173,7 +172,7 @@ int backup_file_keep(struct backup_file *file, struct err *err)
 	return 0;
 }
 
-void backup_file_release(struct backup_file *file)
+void private_file_release(struct private_file *file)
 {
 	if (file->fd >= 0)
 		close(file->fd);
@@ -184,5 +183,5 @@ void backup_file_release(struct backup_file *file)
 	free(file->shown);
 	free(file->name);
 	free(file->beside);
-	*file = (struct backup_file)BACKUP_FILE_INIT;
+	*file = (struct private_file)PRIVATE_FILE_INIT;
 }

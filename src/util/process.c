@@ -1,4 +1,3 @@
-/* See include/util/process.h. */
 #include "util/process.h"
 
 #include <assert.h>

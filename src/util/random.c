@@ -1,4 +1,3 @@
-/* See include/util/random.h. */
 #include "util/random.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See include/util/str.h. */
 #include "util/str.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See include/util/system.h. */
 #include "util/system.h"
 
 #include <errno.h>

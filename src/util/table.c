@@ -1,4 +1,3 @@
-/* See include/util/table.h. */
 #include "util/table.h"
 
 #include <assert.h>

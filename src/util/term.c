@@ -1,4 +1,4 @@
-/* Lines that are redrawn are in term_live.c. See include/util/term.h. */
+/* Lines that are redrawn are in term_live.c. */
 #include "util/term.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* The live block. See include/util/term.h. */
+/* The live block. */
 #include "util/term.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* See include/util/yaml.h. Reads libyaml's events. */
+/* Reads libyaml's events. */
 #include "util/yaml.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* See include/util/yaml.h. The values of plain scalars. */
+/* The values of plain scalars. */
 #include "util/yaml.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* See include/util/yaml.h. Writes with libyaml's emitter, in kubectl's styles. */
+/* Writes with libyaml's emitter, in kubectl's styles. */
 #include "util/yaml.h"
 
 #include <assert.h>

@@ -27,8 +27,8 @@ static int ask(struct kube_client *client, const struct servers *servers, int64_
 	struct kube_container container = { .name = (char[]){ "consul" } };
 	struct agent_settings agent = AGENT_SETTINGS_INIT;
 	struct kube_pod pods[PODS_MAX];
-	struct view views[PODS_MAX];
-	struct ask_target targets[PODS_MAX];
+	struct agent_view views[PODS_MAX];
+	struct query_target targets[PODS_MAX];
 	size_t count = servers->count;
 	int status;
 
@@ -37,18 +37,19 @@ static int ask(struct kube_client *client, const struct servers *servers, int64_
 		pods[i] = (struct kube_pod)KUBE_POD_INIT;
 		pods[i].namespace_name = servers->namespace_name;
 		pods[i].name = servers->names[i];
-		views[i] = (struct view)VIEW_INIT;
-		targets[i] =
-		    (struct ask_target){ .pod = &pods[i], .container = &container, .agent = &agent, .view = &views[i] };
+		views[i] = (struct agent_view)AGENT_VIEW_INIT;
+		targets[i] = (struct query_target){
+			.pod = &pods[i], .container = &container, .agent = &agent, .view = &views[i]
+		};
 	}
-	status = ask_views(client, targets, count, &(struct access){ .via = ASK_TUNNEL }, deadline_ms, err);
+	status = query_servers(client, targets, count, &(struct access){ .via = VIA_TUNNEL }, deadline_ms, err);
 	for (size_t i = 0; i < count; i++) {
-		struct view *view = &views[i];
+		struct agent_view *view = &views[i];
 
 		if (status == 0 && (!view->members_known || !view->peers_known || !view->self_known))
 			status = err_set(err, ERR_FAILED, "%s: %s", servers->names[i],
 			                 view->self_err.message ? view->self_err.message : "no whole answer");
-		view_release(view);
+		agent_view_release(view);
 	}
 	return status;
 }

@@ -55,9 +55,9 @@ enum {
 /* Every server's certificate has it, whatever address the pod has by now. */
 #define TLS_NAME "server.dc1.consul"
 
-#define TOKEN_MAX  ((size_t)1024)
-#define ANSWER_MAX ((size_t)256 * 1024 * 1024)
-#define INPUT_MAX  ((size_t)64 * 1024)
+#define TOKEN_MAX    ((size_t)1024)
+#define ANSWER_MAX   ((size_t)256 * 1024 * 1024)
+#define KEY_FILE_MAX ((size_t)64 * 1024)
 
 struct server {
 	char address[64];
@@ -458,7 +458,7 @@ static void read_keys(struct writer *writer)
 static int64_t number_of(const cJSON *item)
 {
 	const char *key = json_string_at(item, "Key"), *value = json_string_at(item, "Value");
-	_cleanup_buf_ struct buf text = BUF_INIT(INPUT_MAX);
+	_cleanup_buf_ struct buf text = BUF_INIT(KEY_FILE_MAX);
 	struct err err = ERR_INIT;
 	int64_t number;
 
@@ -569,7 +569,7 @@ static int read_options(struct writer *writer, int argc, char **argv)
 
 int main(int argc, char **argv)
 {
-	struct writer writer = { .input = BUF_INIT(INPUT_MAX) };
+	struct writer writer = { .input = BUF_INIT(KEY_FILE_MAX) };
 	struct err err = ERR_INIT;
 	int status;
 

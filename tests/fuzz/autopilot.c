@@ -14,8 +14,8 @@ static void decode(bool json, const char *text, size_t length)
 {
 	struct autopilot_state state = { 0 };
 	struct err err = ERR_INIT;
-	int status = json ? tell_decode_autopilot_json(text, length, &state, &err)
-	                  : tell_decode_autopilot_text(text, length, &state, &err);
+	int status = json ? autopilot_decode_json(text, length, &state, &err)
+	                  : autopilot_decode_text(text, length, &state, &err);
 
 	if ((status == 0) != state.known || (status < 0) != err_is_set(&err))
 		abort();
@@ -32,10 +32,10 @@ static void edit(const char *text, size_t length)
 	char *body = NULL;
 	int64_t index = -1;
 
-	if (tell_edit_min_quorum(text, length, "7", &body, &index, &err) == 0) {
+	if (operation_edit_min_quorum(text, length, "7", &body, &index, &err) == 0) {
 		if (index < 0)
 			abort();
-		if (body && (tell_decode_autopilot_json(body, strlen(body), &state, &err) < 0 || state.min_quorum != 7))
+		if (body && (autopilot_decode_json(body, strlen(body), &state, &err) < 0 || state.min_quorum != 7))
 			abort();
 	} else if (!err_is_set(&err) || body) {
 		abort();
@@ -48,10 +48,10 @@ static void check(const char *text, size_t length)
 {
 	struct err err = ERR_INIT;
 
-	if ((tell_check_changed(text, length, &err) < 0) != err_is_set(&err))
+	if ((operation_check_changed(text, length, &err) < 0) != err_is_set(&err))
 		abort();
 	err_release(&err);
-	if ((tell_check_transferred(text, length, &err) < 0) != err_is_set(&err))
+	if ((operation_check_transferred(text, length, &err) < 0) != err_is_set(&err))
 		abort();
 	err_release(&err);
 	free(str_one_line(text, length));

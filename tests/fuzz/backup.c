@@ -16,19 +16,19 @@ static const char good_meta[] = "{\"Index\":1,\"Term\":1}\n";
 
 static void check(const char *bytes, size_t length, size_t step)
 {
-	struct backup_check *archive = backup_check_new();
-	struct backup_info info = { 0 };
+	struct snapshot_check *archive = snapshot_check_new();
+	struct snapshot_info info = { 0 };
 	struct err err = ERR_INIT;
 	int status = 0;
 
 	for (size_t at = 0; status == 0 && at < length; at += step)
-		status = backup_check_feed(archive, bytes + at, length - at < step ? length - at : step, &err);
+		status = snapshot_check_feed(archive, bytes + at, length - at < step ? length - at : step, &err);
 	if (status == 0)
-		status = backup_check_finish(archive, &info, &err);
+		status = snapshot_check_finish(archive, &info, &err);
 	if (err_is_set(&err) != (status < 0) || (status == 0 && info.bytes != length))
 		abort();
 	err_release(&err);
-	backup_check_free(archive);
+	snapshot_check_free(archive);
 }
 
 static void check_tar(const struct buf *tar, size_t step)

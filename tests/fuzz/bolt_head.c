@@ -11,13 +11,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct buf printed = BUF_INIT(size + 1);
 	struct err err = ERR_INIT;
-	struct bolt_head head;
+	struct boltdb_meta head;
 	unsigned char part[3000];
 
-	if (buf_add(&printed, data, size) == 0 && bolt_head_read(&printed, &head, &err) == 0) {
-		if (!bolt_head_has_same_log(&head, &head))
+	if (buf_add(&printed, data, size) == 0 && boltdb_meta_read(&printed, &head, &err) == 0) {
+		if (!boltdb_meta_has_same_log(&head, &head))
 			abort();
-		bolt_head_put(&head, 100, part, sizeof(part));
+		boltdb_meta_put(&head, 100, part, sizeof(part));
 	}
 	err_release(&err);
 	buf_release(&printed);

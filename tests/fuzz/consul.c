@@ -8,10 +8,10 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-typedef int decode_fn(const char *text, size_t length, struct view *view, struct err *err);
+typedef int decode_fn(const char *text, size_t length, struct agent_view *view, struct err *err);
 
 /* A plane is whole or unknown, and a failure says why. */
-static void check_view(const struct view *view)
+static void check_view(const struct agent_view *view)
 {
 	for (size_t i = 0; i < view->member_count; i++)
 		if (!view->members[i].name || !*view->members[i].name || !view->members[i].address)
@@ -25,7 +25,7 @@ static void check_view(const struct view *view)
 		abort();
 }
 
-static void decode(decode_fn *decoder, const char *text, size_t length, struct view *view)
+static void decode(decode_fn *decoder, const char *text, size_t length, struct agent_view *view)
 {
 	struct err err = ERR_INIT;
 
@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		{ decode_members_json, decode_raft_json, decode_self_json },
 		{ decode_members_text, decode_raft_text, decode_info_text },
 	};
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	size_t chosen;
 
 	if (size == 0)
@@ -49,6 +49,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	chosen = data[0] % 6u;
 	for (size_t i = 0; i < 2; i++)
 		decode(decoders[chosen / 3][(chosen + i) % 3], (const char *)data + 1, size - 1, &view);
-	view_release(&view);
+	agent_view_release(&view);
 	return 0;
 }

@@ -13,19 +13,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	_cleanup_(hider_release) struct hider hider = { 0 };
+	_cleanup_(redactor_release) struct redactor hider = { 0 };
 	_cleanup_free_ char *text = xstrndup((const char *)data, size), *shown = NULL;
 	_cleanup_json_ cJSON *json = cJSON_Parse(text);
 
-	hider_add_secret(&hider, SECRET);
-	shown = hide_in_text(&hider, text);
+	redactor_add_secret(&hider, SECRET);
+	shown = redact_in_text(&hider, text);
 	if (strstr(shown, SECRET) || strlen(shown) > 3 * strlen(text))
 		abort();
 	if (!json)
 		return 0;
-	hider_read_secret(&hider, json);
-	hide_in_object(&hider, json);
-	hide_in_answer(&hider, json);
-	hide_in_strings(&hider, json);
+	redactor_read_secret(&hider, json);
+	redact_in_object(&hider, json);
+	redact_in_answer(&hider, json);
+	redact_in_strings(&hider, json);
 	return 0;
 }

@@ -8,7 +8,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* The same for any order. */
-static uint64_t checksum(const struct view *view)
+static uint64_t checksum(const struct agent_view *view)
 {
 	uint64_t sum = 0;
 
@@ -22,24 +22,24 @@ static uint64_t checksum(const struct view *view)
 	return sum;
 }
 
-static void compare(struct ask_cache *cache, const char *text, size_t length)
+static void compare(struct query_cache *cache, const char *text, size_t length)
 {
 	_cleanup_buf_ struct buf body = BUF_INIT(length);
-	struct view cached = VIEW_INIT, plain = VIEW_INIT;
+	struct agent_view cached = AGENT_VIEW_INIT, plain = AGENT_VIEW_INIT;
 
 	if (buf_add(&body, text, length) < 0)
 		abort();
-	ask_cache_take_http(cache, &ask_questions[ASK_MEMBERS], 200, &body, &cached);
-	ask_take_http(&ask_questions[ASK_MEMBERS], 200, buf_text(&body), length, &plain);
+	query_cache_take_http(cache, &query_questions[QUERY_MEMBERS], 200, &body, &cached);
+	query_take_http(&query_questions[QUERY_MEMBERS], 200, buf_text(&body), length, &plain);
 	if (cached.members_known != plain.members_known || checksum(&cached) != checksum(&plain))
 		abort();
-	view_release(&cached);
-	view_release(&plain);
+	agent_view_release(&cached);
+	agent_view_release(&plain);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct ask_cache cache = { 0 };
+	struct query_cache cache = { 0 };
 
 	for (size_t at = 0; at < size;) {
 		size_t length = strnlen((const char *)data + at, size - at);
@@ -47,6 +47,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		compare(&cache, (const char *)data + at, length);
 		at += length + 1;
 	}
-	ask_cache_release(&cache);
+	query_cache_release(&cache);
 	return 0;
 }

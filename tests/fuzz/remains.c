@@ -13,30 +13,30 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void decode(const char *text, size_t length)
 {
-	struct remains remains = REMAINS_INIT;
+	struct data_dir remains = DATA_DIR_INIT;
 	struct err err = ERR_INIT;
-	int status = remains_decode(text, length, &remains, &err);
+	int status = data_dir_decode(text, length, &remains, &err);
 
 	if ((status < 0) != err_is_set(&err) || remains.known != (status == 0))
 		abort();
 	if (remains.node_id && strlen(remains.node_id) != 36)
 		abort();
 	err_release(&err);
-	remains_release(&remains);
+	data_dir_release(&remains);
 }
 
 /* Words come with a trouble, on one line. */
 static void read_log(const char *text, size_t length)
 {
-	struct remains remains = REMAINS_INIT;
+	struct data_dir remains = DATA_DIR_INIT;
 
-	remains_read_log(text, length, &remains);
-	if ((remains.trouble == REMAINS_FINE) != (remains.last_words == NULL))
+	startup_log_read(text, length, &remains);
+	if ((remains.startup_error == STARTUP_FINE) != (remains.exit_message == NULL))
 		abort();
-	for (const char *c = remains.last_words; c && *c; c++)
+	for (const char *c = remains.exit_message; c && *c; c++)
 		if ((unsigned char)*c < ' ')
 			abort();
-	remains_release(&remains);
+	data_dir_release(&remains);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

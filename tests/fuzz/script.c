@@ -17,9 +17,9 @@ static const char *variable(void *context, const char *name)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	_cleanup_free_ char *text = xstrndup((const char *)data, size);
-	_cleanup_script_ struct script script = SCRIPT_INIT;
+	_cleanup_shell_script_ struct shell_script script = SHELL_SCRIPT_INIT;
 
-	script_read(text, variable, NULL, &script);
+	shell_script_read(text, variable, NULL, &script);
 	for (size_t i = 0; i < script.count; i++)
 		if (script.commands[i].count == 0)
 			abort();

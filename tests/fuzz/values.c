@@ -38,14 +38,14 @@ static void apply_again(const cJSON *values)
 	_cleanup_json_ cJSON *objects = manifest_render(&settings), *live = NULL, *merged = NULL;
 	cJSON *set = cJSON_GetArrayItem(objects, cJSON_GetArraySize(objects) - 1);
 	_cleanup_strv_ struct strv losses = STRV_INIT;
-	struct keep keep = { .before = set, .losses = &losses };
+	struct merge keep = { .before = set, .losses = &losses };
 
 	live = cJSON_Duplicate(set, true);
 	json_set(
 	    cJSON_GetObjectItemCaseSensitive(live, "metadata"), "managedFields",
 	    cJSON_Parse("[{\"manager\":\"kubectl-consul\",\"operation\":\"Apply\",\"fieldsV1\":{\"f:spec\":{}}}]"));
-	merged = keep_merge(&keep, "set", set, live);
-	if (losses.count > 0 || keep_replaces_pods(merged, live))
+	merged = merge_user_fields(&keep, "set", set, live);
+	if (losses.count > 0 || merge_replaces_pods(merged, live))
 		abort();
 }
 

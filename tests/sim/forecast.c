@@ -11,21 +11,22 @@ static bool is_cleaning(const struct step *step)
 }
 
 /* What happens by itself before the first step may change the plan. */
-static bool is_at_rest(const struct snapshot *snapshot, const struct goal *goal)
+static bool is_at_rest(const struct cluster_state *snapshot, const struct goal *goal)
 {
-	struct plan first = PLAN_INIT;
+	struct decision first = DECISION_INIT;
 	bool waits;
 
 	plan_next(snapshot, goal, &first);
-	waits = first.kind == PLAN_WAIT;
-	plan_release(&first);
+	waits = first.kind == DECISION_WAIT;
+	decision_release(&first);
 	return !waits;
 }
 
-bool forecast_make(struct sim_world *sim, const struct world *world, const struct goal *goal, struct forecast *ret)
+bool forecast_make(struct sim_world *sim, const struct cluster_ops *world, const struct goal *goal,
+                   struct forecast *ret)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
-	struct plan last = PLAN_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
+	struct decision last = DECISION_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 	bool foreseen = false;
 
@@ -36,12 +37,12 @@ bool forecast_make(struct sim_world *sim, const struct world *world, const struc
 			ret->down[i] =
 			    sim->rules->seen.servers[i].pod_exists && !sim->rules->seen.servers[i].pod_running;
 		ret->min_quorum_open = !snapshot.autopilot.known;
-		foreseen = last.kind == PLAN_DONE;
+		foreseen = last.kind == DECISION_DONE;
 		trace(sim->model, "a dry run shows %zu steps, then: %s", ret->steps.count,
 		      foreseen ? "done" : last.text);
 	}
-	plan_release(&last);
-	snapshot_release(&snapshot);
+	decision_release(&last);
+	cluster_state_release(&snapshot);
 	if (!foreseen)
 		steps_release(&ret->steps);
 	return foreseen;

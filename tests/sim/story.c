@@ -259,12 +259,12 @@ void story_end_run(struct story *story, int status, const struct err *err)
 int story_run_act(struct story *story, const struct goal *goal, struct err *err)
 {
 	struct model *model = &story->model;
-	struct act_options options = { .goal = goal, .tell = sim_tell, .tell_context = &story->sim };
-	struct act_result result = ACT_RESULT_INIT;
+	struct reconcile_options options = { .goal = goal, .notify = sim_tell, .notify_context = &story->sim };
+	struct reconcile_result result = RECONCILE_RESULT_INIT;
 	int status;
 
 	options.deadline_ms = story->deadline_ms;
-	status = act(&story->world, &options, &result, err);
+	status = reconcile(&story->world, &options, &result, err);
 	if (status == 0) {
 		forecast_end(&story->sim);
 		/* The others may learn the leader's last decision a moment later. */
@@ -274,7 +274,7 @@ int story_run_act(struct story *story, const struct goal *goal, struct err *err)
 	}
 	if (status == 0 && result.pending)
 		rules_violation(&story->rules, "9 wishes", "it says it is done, and is at: %s", result.pending->text);
-	act_result_release(&result);
+	reconcile_result_release(&result);
 	return status;
 }
 

@@ -43,7 +43,7 @@ static void tell(void *context, const struct drill *drill, unsigned marks)
 static int run(struct story *story, const struct goal *goal, struct err *err)
 {
 	_cleanup_free_ char *pod = story->victim < 0 ? NULL : view_pod_name(story->victim);
-	struct drill_options options = { .pod = pod, .tell = tell, .context = story };
+	struct drill_options options = { .pod = pod, .notify = tell, .context = story };
 	struct drill drill = DRILL_INIT;
 	int status;
 

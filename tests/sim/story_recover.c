@@ -41,7 +41,7 @@ static void keep_away(struct model *model, const struct recovery *recovery)
 		const struct recovery_server *row = &recovery->servers[i];
 		struct server_truth *server = row->server ? &model->servers[row->server->ordinal] : NULL;
 
-		if (row->fate != FATE_RETURNS || !server || server->agent.up || server->blocked_until == NEVER)
+		if (row->role != ROLE_RETURNS || !server || server->agent.up || server->blocked_until == NEVER)
 			continue;
 		trace(model, "the user prevents %s from starting", row->name);
 		server->blocked_until = NEVER;
@@ -49,14 +49,14 @@ static void keep_away(struct model *model, const struct recovery *recovery)
 	}
 }
 
-static int carry_out(struct story *story, const struct recovery_act_options *options, const struct recovery *recovery,
+static int carry_out(struct story *story, const struct recovery_apply_options *options, const struct recovery *recovery,
                      struct err *err)
 {
 	bool begun;
 	int status;
 
 	for (size_t i = 0; i < recovery->count; i++)
-		trace(&story->model, "tool: %s %s: %s", recovery->servers[i].name, fate_name(recovery->servers[i].fate),
+		trace(&story->model, "tool: %s %s: %s", recovery->servers[i].name, role_name(recovery->servers[i].role),
 		      recovery->servers[i].why);
 	trace(&story->model, "the tool would %s",
 	      recovery->kind == RECOVERY_GO     ? "recover"
@@ -78,7 +78,7 @@ static int carry_out(struct story *story, const struct recovery_act_options *opt
 			disaster_spread(&story->model);
 		model_advance(&story->model, SECONDS(random_between(&story->model.random, 1, 60)));
 	}
-	status = recovery_act(&story->world, options, recovery, &begun, err);
+	status = recovery_apply(&story->world, options, recovery, &begun, err);
 	if (begun && story->rules.wish.forced)
 		keep_away(&story->model, recovery);
 	if (status < 0)
@@ -111,27 +111,27 @@ static bool is_told_to_restart(const struct story *story, const struct recovery 
 
 static int run(struct story *story, const struct goal *goal, struct err *err)
 {
-	struct recovery_act_options options = { .recovery = { .force = story->rules.wish.forced },
-		                                .deadline_ms = story->deadline_ms,
-		                                .tell = sim_tell,
-		                                .tell_context = &story->sim };
-	struct recovery_look look = RECOVERY_LOOK_INIT;
+	struct recovery_apply_options options = { .recovery = { .force = story->rules.wish.forced },
+		                                  .deadline_ms = story->deadline_ms,
+		                                  .notify = sim_tell,
+		                                  .notify_context = &story->sim };
+	struct recovery_observation look = RECOVERY_OBSERVATION_INIT;
 	int status;
 
 	(void)goal;
 	story->sim.hides_claims = story->model.traits.claims_hidden;
 	story->sim.has_acls = story->model.traits.has_acls;
-	status = recovery_look(&story->world, &options, &look, err);
+	status = recovery_observe(&story->world, &options, &look, err);
 	if (status == 0 && is_told_to_restart(story, &look.recovery)) {
 		trace(&story->model, "the user adds --force, as recover says");
 		options.recovery.force = true;
-		recovery_look_release(&look);
-		status = recovery_look(&story->world, &options, &look, err);
+		recovery_observation_release(&look);
+		status = recovery_observe(&story->world, &options, &look, err);
 	}
 	if (status == 0)
 		status = carry_out(story, &options, &look.recovery, err);
 	story->sim.hides_claims = story->sim.has_acls = false;
-	recovery_look_release(&look);
+	recovery_observation_release(&look);
 	if (status == 0 && story_is_calm(story))
 		go_on(story);
 	if (status == 0)

@@ -19,7 +19,7 @@ struct story {
 	struct model model;
 	struct rules rules;
 	struct sim_world sim;
-	struct world world;
+	struct cluster_ops world;
 	struct totals *totals;
 	struct strv names; /* of the servers to reap */
 	int64_t deadline_ms; /* of the run */

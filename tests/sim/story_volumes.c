@@ -30,7 +30,7 @@ static int expand(struct story *story, const char *name, struct err *err)
 
 	if (!wanted(model, ordinal))
 		rules_violation(&story->rules, "7 claims", "claim %d expands, which no server uses", ordinal);
-	if (story->world.keep(&story->sim, err) < 0 || world_begin_change(&story->sim, err) < 0)
+	if (story->world.check_lease(&story->sim, err) < 0 || world_begin_change(&story->sim, err) < 0)
 		return -1;
 	trace(model, "order: expand claim %d", ordinal);
 	if (claim->volume.size > story->volumes.wanted.size)
@@ -42,7 +42,7 @@ static int expand(struct story *story, const char *name, struct err *err)
 
 static int change_template(struct story *story, struct err *err)
 {
-	if (story->world.keep(&story->sim, err) < 0 || world_begin_change(&story->sim, err) < 0)
+	if (story->world.check_lease(&story->sim, err) < 0 || world_begin_change(&story->sim, err) < 0)
 		return -1;
 	trace(&story->model, "order: another claim template");
 	story->model.set.volume = story->volumes.wanted;
@@ -50,7 +50,7 @@ static int change_template(struct story *story, struct err *err)
 }
 
 /* The rules get the claims that must go from the truth, and the tool gets them from its plan. */
-static int replace(struct story *story, const struct snapshot *seen, const struct strv *names, struct err *err)
+static int replace(struct story *story, const struct cluster_state *seen, const struct strv *names, struct err *err)
 {
 	struct model *model = &story->model;
 	struct wish *wish = &story->rules.wish;
@@ -68,7 +68,7 @@ static int replace(struct story *story, const struct snapshot *seen, const struc
 			rules_violation(&story->rules, "10 data", "server %d is to get a smaller volume", i);
 	}
 	for (size_t i = 0; i < names->count; i++)
-		strv_add(&uids, snapshot_claim_by_name(seen, names->items[i])->uid);
+		strv_add(&uids, cluster_state_claim_by_name(seen, names->items[i])->uid);
 	return story_run_act(story, &goal, err);
 }
 
@@ -98,7 +98,7 @@ static int one_round(struct story *story, struct err *err)
 	struct volume_kind present = story->model.set.volume, next = story->volumes.wanted;
 	const struct volume_spec template = { view_size(present.size), view_class(present.class) };
 	const struct volume_spec asked = { view_size(next.size), story->volumes.moves ? view_class(next.class) : NULL };
-	_cleanup_(snapshot_release) struct snapshot seen = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state seen = CLUSTER_STATE_INIT;
 	_cleanup_(volumes_plan_release) struct volumes_plan plan = VOLUMES_PLAN_INIT;
 
 	if (story->world.observe(&story->sim, &seen, err) < 0 || volumes_plan(&seen, &template, &asked, &plan, err) < 0)

@@ -242,7 +242,7 @@ static void view_pod(const struct model *model, int ordinal, struct server *serv
 	server->container = pod->containers;
 }
 
-static void view_claim(const struct model *model, int ordinal, struct snapshot *snapshot)
+static void view_claim(const struct model *model, int ordinal, struct cluster_state *snapshot)
 {
 	const struct claim *truth = &model->servers[ordinal].claim;
 	struct kube_claim *claim = &snapshot->claims[snapshot->claim_count++];
@@ -260,7 +260,7 @@ static void view_claim(const struct model *model, int ordinal, struct snapshot *
 	claim->deleting = truth->deleting;
 }
 
-void view_kubernetes(const struct model *model, struct snapshot *snapshot)
+void view_kubernetes(const struct model *model, struct cluster_state *snapshot)
 {
 	snapshot->namespace_name = xstrdup("sim");
 	snapshot->taken_at = wall_s(model->now);
@@ -278,7 +278,7 @@ void view_kubernetes(const struct model *model, struct snapshot *snapshot)
 			continue;
 		server = &snapshot->servers[snapshot->server_count++];
 		*server = (struct server){
-			.ordinal = ordinal, .pod = KUBE_POD_INIT, .agent = AGENT_SETTINGS_INIT, .view = VIEW_INIT
+			.ordinal = ordinal, .pod = KUBE_POD_INIT, .agent = AGENT_SETTINGS_INIT, .view = AGENT_VIEW_INIT
 		};
 		server->name = view_pod_name(ordinal);
 		if (truth->pod.phase != PHASE_NONE)
@@ -288,7 +288,7 @@ void view_kubernetes(const struct model *model, struct snapshot *snapshot)
 
 /* --------------------------------------------------------------------------------------------- asking */
 
-void view_fail(struct view *view, enum err_kind kind, const char *message)
+void view_fail(struct agent_view *view, enum err_kind kind, const char *message)
 {
 	err_set(&view->members_err, kind, "%s", message);
 	err_set(&view->peers_err, kind, "%s", message);
@@ -325,7 +325,7 @@ static enum member_status status_of(enum status status)
 	return MEMBER_UNKNOWN;
 }
 
-static struct member *add_member(const struct model *model, struct view *view)
+static struct member *add_member(const struct model *model, struct agent_view *view)
 {
 	struct member *member = &view->members[view->member_count++];
 
@@ -335,7 +335,7 @@ static struct member *add_member(const struct model *model, struct view *view)
 	return member;
 }
 
-static void view_members(const struct model *model, int ordinal, struct view *view)
+static void view_members(const struct model *model, int ordinal, struct agent_view *view)
 {
 	const struct agent *agent = &model->servers[ordinal].agent;
 
@@ -362,7 +362,7 @@ static void view_members(const struct model *model, int ordinal, struct view *vi
 	}
 }
 
-static void view_self(const struct model *model, int ordinal, struct view *view)
+static void view_self(const struct model *model, int ordinal, struct agent_view *view)
 {
 	const struct server_truth *server = &model->servers[ordinal];
 	const struct agent *agent = &server->agent;
@@ -398,7 +398,7 @@ static char *name_of_peer(const struct model *model, const struct agent *agent, 
 }
 
 /* With a leader the raft endpoint answers; without one only `self` and `info` tell, which know no names. */
-static void view_peers(const struct model *model, int ordinal, struct view *view)
+static void view_peers(const struct model *model, int ordinal, struct agent_view *view)
 {
 	const struct server_truth *server = &model->servers[ordinal];
 	const struct raft_config *config = &server->claim.data.config;
@@ -420,19 +420,19 @@ static void view_peers(const struct model *model, int ordinal, struct view *view
 	}
 }
 
-void view_ask(const struct model *model, int ordinal, struct view *view)
+void view_ask(const struct model *model, int ordinal, struct agent_view *view)
 {
-	view->way = model->traits.by_exec ? ASK_EXEC : ASK_TUNNEL;
+	view->via = model->traits.by_exec ? VIA_EXEC : VIA_TUNNEL;
 	view_members(model, ordinal, view);
 	view_self(model, ordinal, view);
 	view_peers(model, ordinal, view);
 }
 
-void view_refuse(const struct model *model, int ordinal, struct view *view)
+void view_refuse(const struct model *model, int ordinal, struct agent_view *view)
 {
 	const struct server_truth *server = &model->servers[ordinal];
 
-	view->way = ASK_TUNNEL;
+	view->via = VIA_TUNNEL;
 	view_fail(view, ERR_FORBIDDEN, "Consul refuses the question: ACL not found");
 	view->status.known = true;
 	view->status.leader_address = server->agent.leader_ip ? address_text(server->agent.leader_ip) : NULL;
@@ -440,7 +440,7 @@ void view_refuse(const struct model *model, int ordinal, struct view *view)
 		strv_take(&view->status.peers, address_text(server->claim.data.config.peers[i].ip));
 }
 
-void view_lose_claims(struct snapshot *snapshot)
+void view_lose_claims(struct cluster_state *snapshot)
 {
 	while (snapshot->claim_count > 0)
 		kube_claim_release(&snapshot->claims[--snapshot->claim_count]);
@@ -448,14 +448,14 @@ void view_lose_claims(struct snapshot *snapshot)
 	err_set(&snapshot->claims_err, ERR_UNAVAILABLE, "internal error");
 }
 
-void view_lose_plane(struct view *view, int plane)
+void view_lose_plane(struct agent_view *view, int plane)
 {
 	struct err *const errs[] = { &view->members_err, &view->peers_err, &view->self_err };
 
 	if (plane == 0)
-		view_clear_members(view);
+		agent_view_clear_members(view);
 	else if (plane == 1)
-		view_clear_peers(view);
+		agent_view_clear_peers(view);
 	else
 		self_release(&view->self);
 	view->self_known &= plane != 2;
@@ -463,7 +463,7 @@ void view_lose_plane(struct view *view, int plane)
 		err_set(errs[plane], ERR_PROTOCOL, "the answer did not come whole");
 }
 
-void view_expect(const struct model *model, struct snapshot *snapshot, bool known)
+void view_expect(const struct model *model, struct cluster_state *snapshot, bool known)
 {
 	if (!known) {
 		err_set(&snapshot->expect.err, ERR_UNAVAILABLE, "internal error");
@@ -474,7 +474,7 @@ void view_expect(const struct model *model, struct snapshot *snapshot, bool know
 	snapshot->expect.can_change = model->traits.deployed;
 }
 
-void view_autopilot(const struct model *model, struct snapshot *snapshot, bool known)
+void view_autopilot(const struct model *model, struct cluster_state *snapshot, bool known)
 {
 	struct autopilot_state *autopilot = &snapshot->autopilot;
 

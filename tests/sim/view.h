@@ -25,28 +25,28 @@ int view_id(const char *id);
 char *view_id_text(int id);
 int view_ip(const char *address);
 
-/* StatefulSet, pods and claims. snapshot is SNAPSHOT_INIT. */
-void view_kubernetes(const struct model *model, struct snapshot *snapshot);
+/* StatefulSet, pods and claims. snapshot is CLUSTER_STATE_INIT. */
+void view_kubernetes(const struct model *model, struct cluster_state *snapshot);
 
 /* True: by this snapshot the server is worth asking; else its view says why not. */
 bool view_can_ask(struct server *server);
 
 /* What the process of the ordinal says of itself now. */
-void view_ask(const struct model *model, int ordinal, struct view *view);
+void view_ask(const struct model *model, int ordinal, struct agent_view *view);
 
 /* The server knows no token, and tells only what needs none. */
-void view_refuse(const struct model *model, int ordinal, struct view *view);
+void view_refuse(const struct model *model, int ordinal, struct agent_view *view);
 
 /* It does not answer. */
-void view_fail(struct view *view, enum err_kind kind, const char *message);
+void view_fail(struct agent_view *view, enum err_kind kind, const char *message);
 
 /* The claims could not be listed. */
-void view_lose_claims(struct snapshot *snapshot);
+void view_lose_claims(struct cluster_state *snapshot);
 
 /* One of the three planes is not known after all. */
-void view_lose_plane(struct view *view, int plane);
+void view_lose_plane(struct agent_view *view, int plane);
 
-void view_expect(const struct model *model, struct snapshot *snapshot, bool known);
-void view_autopilot(const struct model *model, struct snapshot *snapshot, bool known);
+void view_expect(const struct model *model, struct cluster_state *snapshot, bool known);
+void view_autopilot(const struct model *model, struct cluster_state *snapshot, bool known);
 
 #endif

@@ -97,7 +97,7 @@ static bool ask_one(struct sim_world *sim, struct server *server, bool *ret_half
 	return true;
 }
 
-static int world_observe(void *context, struct snapshot *ret_snapshot, struct err *err)
+static int world_observe(void *context, struct cluster_state *ret_snapshot, struct err *err)
 {
 	struct sim_world *sim = context;
 	bool has_leader = false;
@@ -185,7 +185,7 @@ void world_send_late(struct sim_world *sim, const struct err *err, struct late_c
 	model->late.at = model->now + random_between(&model->random, 0, 3000);
 }
 
-static int world_set_replicas(void *context, const struct snapshot *seen, int64_t replicas, struct err *err)
+static int world_set_replicas(void *context, const struct cluster_state *seen, int64_t replicas, struct err *err)
 {
 	struct sim_world *sim = context;
 	struct model *model = sim->model;
@@ -207,7 +207,7 @@ static int world_set_replicas(void *context, const struct snapshot *seen, int64_
 	return world_answer(sim, err);
 }
 
-static int world_set_expect(void *context, const struct snapshot *seen, int64_t expect, struct err *err)
+static int world_set_expect(void *context, const struct cluster_state *seen, int64_t expect, struct err *err)
 {
 	struct sim_world *sim = context;
 	struct model *model = sim->model;
@@ -224,7 +224,7 @@ static int world_set_expect(void *context, const struct snapshot *seen, int64_t 
 	return world_answer(sim, err);
 }
 
-static int world_delete_claim(void *context, const struct snapshot *seen, const char *name, struct err *err)
+static int world_delete_claim(void *context, const struct cluster_state *seen, const char *name, struct err *err)
 {
 	struct sim_world *sim = context;
 	struct model *model = sim->model;
@@ -252,11 +252,11 @@ static int world_delete_claim(void *context, const struct snapshot *seen, const 
 	return world_answer(sim, err);
 }
 
-static int world_delete_pod(void *context, const struct snapshot *seen, const char *name, struct err *err)
+static int world_delete_pod(void *context, const struct cluster_state *seen, const char *name, struct err *err)
 {
 	struct sim_world *sim = context;
 	struct model *model = sim->model;
-	const struct server *server = snapshot_server_by_name(seen, name);
+	const struct server *server = cluster_state_server_by_name(seen, name);
 	int ordinal = view_ordinal(name);
 	_cleanup_free_ char *uid = NULL;
 
@@ -357,16 +357,16 @@ static int world_sleep(void *context, int64_t milliseconds, struct err *err)
 	return world_dies(sim) ? world_interrupted(err) : 0;
 }
 
-void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, struct world *ret_world)
+void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, struct cluster_ops *ret_world)
 {
 	*sim = (struct sim_world){ .model = model, .rules = rules };
-	*ret_world = (struct world){
+	*ret_world = (struct cluster_ops){
 		.context = sim,
 		.observe = world_observe,
-		.keep = world_keep,
+		.check_lease = world_keep,
 		.set_replicas = world_set_replicas,
 		.set_expect = world_set_expect,
-		.tell = world_tell,
+		.send = world_tell,
 		.delete_claim = world_delete_claim,
 		.delete_pod = world_delete_pod,
 		.crash = world_crash,
@@ -377,17 +377,17 @@ void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, 
 	};
 }
 
-void sim_tell(void *context, const struct act_event *event)
+void sim_tell(void *context, const struct reconcile_event *event)
 {
 	static const char *const names[] = { "step", "done", "waiting", "note" };
 	struct sim_world *sim = context;
 
-	if (event->kind == ACT_STEP && sim->forecast)
+	if (event->kind == RECONCILE_STEP && sim->forecast)
 		forecast_check(sim, event->step);
 	/* Something came between. */
-	if (event->kind == ACT_NOTE)
+	if (event->kind == RECONCILE_NOTE)
 		sim->forecast = NULL;
-	if (event->kind == ACT_DONE && event->step) {
+	if (event->kind == RECONCILE_DONE && event->step) {
 		int subject;
 		enum order order = order_of(sim, event->step, &subject);
 

@@ -22,7 +22,7 @@ struct sim_world {
 	struct forecast *forecast; /* of the steps; NULL: there is none */
 };
 
-void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, struct world *ret_world);
+void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, struct cluster_ops *ret_world);
 
 /*
  * The steps that a dry run shows. Without faults the tool must then do the same. (Except for leftovers: Consul may
@@ -36,11 +36,11 @@ struct forecast {
 };
 
 /* Makes one from an observation; false: the plan does not end in done. */
-bool forecast_make(struct sim_world *sim, const struct world *world, const struct goal *goal, struct forecast *ret);
+bool forecast_make(struct sim_world *sim, const struct cluster_ops *world, const struct goal *goal, struct forecast *ret);
 void forecast_check(struct sim_world *sim, const struct step *step);
 void forecast_end(struct sim_world *sim);
 
 /* Events of act, for the trace. */
-void sim_tell(void *context, const struct act_event *event);
+void sim_tell(void *context, const struct reconcile_event *event);
 
 #endif

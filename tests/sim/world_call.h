@@ -29,11 +29,11 @@ void world_send_late(struct sim_world *sim, const struct err *err, struct late_c
 /* What the rules say of it. */
 void world_check_order(struct sim_world *sim, const struct step *step);
 
-int world_crash(void *context, const struct snapshot *seen, struct crash_order *orders, size_t count, struct err *err);
-int world_remove_peers(void *context, const struct snapshot *seen, const struct crash_order *order, struct err *err);
-int world_inspect(void *context, const struct snapshot *seen, struct remains *ret_remains, struct err *err);
+int world_crash(void *context, const struct cluster_state *seen, struct crash_order *orders, size_t count, struct err *err);
+int world_remove_peers(void *context, const struct cluster_state *seen, const struct crash_order *order, struct err *err);
+int world_inspect(void *context, const struct cluster_state *seen, struct data_dir *ret_remains, struct err *err);
 
-int world_tell(void *context, const struct snapshot *seen, const struct step *step, struct err *err);
+int world_tell(void *context, const struct cluster_state *seen, const struct step *step, struct err *err);
 
 /* The id of the peer that the step is about, as the leader's set has it. */
 int world_peer_id(const struct sim_world *sim, const struct step *step);

@@ -117,7 +117,8 @@ static void judge(struct sim_world *sim, const struct crash_order *orders, const
 		rules_drill_crash(sim->rules, crashed);
 }
 
-int world_crash(void *context, const struct snapshot *seen, struct crash_order *orders, size_t count, struct err *err)
+int world_crash(void *context, const struct cluster_state *seen, struct crash_order *orders, size_t count,
+                struct err *err)
 {
 	struct sim_world *sim = context;
 	struct raft_config peers;
@@ -148,7 +149,8 @@ int world_crash(void *context, const struct snapshot *seen, struct crash_order *
 	return 0;
 }
 
-int world_remove_peers(void *context, const struct snapshot *seen, const struct crash_order *order, struct err *err)
+int world_remove_peers(void *context, const struct cluster_state *seen, const struct crash_order *order,
+                       struct err *err)
 {
 	struct sim_world *sim = context;
 	int ordinal = view_ordinal(order->pod);
@@ -185,32 +187,32 @@ static const char *log_of(const struct server_truth *server)
 	                                  : "    [INFO]  agent: Exit code: code=0\n";
 }
 
-static void look_at_log(const struct server_truth *server, struct remains *remains)
+static void look_at_log(const struct server_truth *server, struct data_dir *remains)
 {
 	const char *text = log_of(server);
 
 	if (server->pod.phase != PHASE_NONE && !server->pod.running && server->pod.restarts > 0)
-		remains_read_log(text, strlen(text), remains);
+		startup_log_read(text, strlen(text), remains);
 }
 
-static void look_at_data(const struct server_truth *server, struct remains *remains)
+static void look_at_data(const struct server_truth *server, struct data_dir *remains)
 {
 	const struct claim *claim = &server->claim;
 
 	remains->known = remains->writable = true;
-	remains->data_dir = xstrdup(VIEW_DATA_DIR);
+	remains->path = xstrdup(VIEW_DATA_DIR);
 	remains->node_id = claim->data.id ? view_id_text(claim->data.id) : NULL;
 	remains->has_raft = claim->data.log.last > 0;
 	remains->raft_bytes = claim->data.log.last * 100;
 	remains->peers_waiting = claim->peers_waiting;
 }
 
-int world_inspect(void *context, const struct snapshot *seen, struct remains *ret_remains, struct err *err)
+int world_inspect(void *context, const struct cluster_state *seen, struct data_dir *ret_remains, struct err *err)
 {
 	struct sim_world *sim = context;
 
 	for (size_t i = 0; i < seen->server_count; i++)
-		ret_remains[i] = (struct remains)REMAINS_INIT;
+		ret_remains[i] = (struct data_dir)DATA_DIR_INIT;
 	if (world_dies(sim))
 		return world_interrupted(err);
 	world_pass(sim);

@@ -107,7 +107,7 @@ static int carry_out(struct sim_world *sim, const struct step *step, int through
 	return err_set(err, ERR_FAILED, "no order for an agent");
 }
 
-int world_tell(void *context, const struct snapshot *seen, const struct step *step, struct err *err)
+int world_tell(void *context, const struct cluster_state *seen, const struct step *step, struct err *err)
 {
 	struct sim_world *sim = context;
 	struct model *model = sim->model;

@@ -10,7 +10,7 @@
 #include "util/str.h"
 
 #define FRAME_DEFAULT ((size_t)32 * 1024)
-#define INPUT_MAX     ((size_t)64 * 1024 * 1024)
+#define KEY_FILE_MAX  ((size_t)64 * 1024 * 1024)
 
 enum channel { CHANNEL_IN, CHANNEL_OUT, CHANNEL_ERR, CHANNEL_STATUS, CHANNEL_RESIZE, CHANNEL_CLOSE = 255 };
 
@@ -95,7 +95,7 @@ struct exec_session *exec_session_new(struct reactor *reactor, struct script *sc
 	session->upgrade = *upgrade;
 	*upgrade = (struct script_upgrade){ 0 };
 	session->row = session->upgrade.exec;
-	session->input = (struct buf)BUF_INIT(INPUT_MAX);
+	session->input = (struct buf)BUF_INIT(KEY_FILE_MAX);
 	session->timer = (struct reactor_timer){ .on_time = on_delay_over, .context = session };
 	session->ws = ws_new(wire, script, request->connection, &events, session);
 	wire_set_write_limit(wire, session->row->write_bytes);

@@ -1,6 +1,6 @@
 /*
- * cmd/cli/roff.h - the man pages: kubectl-consul(1), made from the tables of commands and options, and kubectl-consul-PAGE(7) for
- * each page of the manual. Pure.
+ * cmd/cli/roff.h - the man pages: kubectl-consul(1), made from the tables of commands and options, and
+ * kubectl-consul-PAGE(7) for each page of the manual. Pure.
  *
  * Language: roff with man(7) macros that groff and mandoc both know; 7-bit. The build's own tool prints it (src/man.c); the
  * program does not hold it.

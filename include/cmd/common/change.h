@@ -30,19 +30,22 @@
 /* What to do, and how. Borrowed. */
 struct change {
 	struct goal goal;
-	const char *label;       /* "scale 5": other users see it as the reason for the Lease */
-	const char *again;       /* "scale 5 --force": the command and its own options, to continue after a failure */
-	const char *backup_path; /* for the snapshot; NULL: none */
-	bool yes;                /* do not ask */
+	const char *label;         /* "scale 5": other users see it as the reason for the Lease */
+	const char *again;         /* "scale 5 --force": the command and its own options, to continue after a failure */
+	const char *snapshot_path; /* for the snapshot; NULL: none */
+	bool yes;                  /* do not ask */
 	bool dry_run;
-	int64_t timeout_ms;      /* for the question, and once more for everything after it */
+	int64_t timeout_ms;        /* for the question, and once more for everything after it */
 
-	bool continues;        /* the command may have changed something before this */
-	bool brief;            /* the caller shows the health afterwards: no verdict at the end */
-	struct handle *handle; /* whose Lease the caller may hold; NULL: that of connect_open */
+	bool continues;                 /* the command may have changed something before this */
+	bool brief;                     /* the caller shows the health afterwards: no verdict at the end */
+	struct consul_cluster *cluster; /* whose Lease the caller may hold; NULL: that of connect_open */
 };
 
-/* 0: the goal is reached, there was nothing to do, or it was a dry run. Errors of consul/run/reconcile.h and cmd/common/confirm.h. */
+/*
+ * 0: the goal is reached, there was nothing to do, or it was a dry run. Errors of consul/run/reconcile.h and
+ * cmd/common/confirm.h.
+ */
 int change_run(const struct cmd_context *context, const struct change *change, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -52,12 +55,12 @@ int change_run(const struct cmd_context *context, const struct change *change, s
 struct change_run {
 	const struct cmd_context *context;
 	const struct change *change;
-	struct handle *handle;
+	struct consul_cluster *cluster;
 	bool has_locked;        /* this run took the Lease, not its caller */
-	struct world world;
+	struct cluster_ops ops;
 	struct term_live live;  /* on context->messages */
 	char *title;            /* "scale 5 in namespace consul": first line of the live block */
-	bool saved;             /* change->backup_path was written */
+	bool saved;             /* change->snapshot_path was written */
 	int64_t replicas;       /* before the first step; 0: not known */
 	int64_t started_ms;     /* of the current part: before or after the question */
 	int64_t deadline_ms;
@@ -65,7 +68,7 @@ struct change_run {
 
 #define CHANGE_RUN_INIT(context_, change_) { .context = (context_), .change = (change_) }
 
-/* Prepares what a run needs: handle, world and live lines. Sends no request. Always call change_end afterwards. */
+/* Prepares what a run needs: cluster, ops and live lines. Sends no request. Always call change_end afterwards. */
 int change_begin(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 void change_end(struct change_run *run);
 
@@ -86,27 +89,27 @@ void change_give_lease_back(struct change_run *run);
 int change_hint_health(const struct change_run *run, struct err *err);
 
 /* What the live block shows. */
-struct change_telling {
+struct change_output {
 	struct change_run *run;
 	char *step; /* the line of the current step */
 	char *waiting;
 };
 
 /*
- * An act_tell whose context is a struct change_telling. A terminal shows the current step in a block, and keeps a line for each
- * step that is done; elsewhere each event is a line.
+ * An reconcile_notify whose context is a struct change_output. A terminal shows the current step in a block, and keeps a
+ * line for each step that is done; elsewhere each event is a line.
  */
-void change_tell(void *context, const struct act_event *event);
+void change_notify(void *context, const struct reconcile_event *event);
 
 /* Before the first observation, which takes seconds if a server hangs. */
-void change_tell_looking(struct change_telling *telling);
-void change_telling_release(struct change_telling *telling);
+void change_notify_observing(struct change_output *output);
+void change_output_release(struct change_output *output);
 
 /* The verdict, and the findings if it is not HEALTHY, as `health` prints them. On context->output. */
-void change_print_outcome(const struct cmd_context *context, const struct snapshot *snapshot);
+void change_print_outcome(const struct cmd_context *context, const struct cluster_state *state);
 
 /* Carries the plan out with the Lease held. After a failure prints the steps that were done or started. */
-int change_act(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
+int change_reconcile(struct change_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------------------------------------------------------ options */
 

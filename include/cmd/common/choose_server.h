@@ -9,21 +9,21 @@
 #include "util/err.h"
 
 /*
- * Observes the cluster of connect_open, and gives the server named pod (NULL: the leader, else the first that answers), borrowed from
- * ret_snapshot (SNAPSHOT_INIT), which the caller releases in either case. ERR_NOT_FOUND: there is no such pod;
- * ERR_UNAVAILABLE: no server answers, and why. Blocks, at the latest for --timeout, else 15 s.
+ * Observes the cluster of connect_open, and gives the server named pod (NULL: the leader, else the first that answers),
+ * borrowed from ret_state (CLUSTER_STATE_INIT), which the caller releases in either case. ERR_NOT_FOUND: there is no such
+ * pod; ERR_UNAVAILABLE: no server answers, and why. Blocks, at the latest for --timeout, else 15 s.
  */
-int pick_server(const struct cmd_context *context, const char *pod, struct snapshot *ret_snapshot,
-                const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
+int choose_server(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
+		  const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * The same where the user talks to the server, perhaps with a token that we do not know: a server that refuses our
  * questions, because of its ACLs, will do if no other answers.
  */
-int pick_server_for_user(const struct cmd_context *context, const char *pod, struct snapshot *ret_snapshot,
-                         const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
+int choose_server_for_user(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
+			   const struct server **ret_server, struct err *err) __attribute__((warn_unused_result));
 
 /* ERR_NOT_FOUND: no server is named pod; the hint names those there are. Returns -1. */
-int pick_fail_unknown(const struct snapshot *snapshot, const char *pod, struct err *err);
+int choose_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err);
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * cmd/common/connect.h - from the user's options to the handle (consul/observe/cluster.h) of the cluster that a command works on.
+ * cmd/common/connect.h - from the user's options to the cluster (consul/observe/cluster.h) that a command works on.
  *
- * Handles belong to the run: they live until the command has returned, and then give their Leases back.
+ * Clusters belong to the run: they live until the command has returned, and then give their Leases back.
  */
 #ifndef CMD_COMMON_CONNECT_H
 #define CMD_COMMON_CONNECT_H
@@ -12,27 +12,27 @@
 #include "util/term.h"
 
 /*
- * The handle for -n and --name. The first call reads the kubeconfig and the user's ACL token, and sends no request. Without --name
- * the first observation finds the servers.
+ * The cluster for -n and --name. The first call reads the kubeconfig and the user's ACL token, and sends no request.
+ * Without --name the first observation finds the servers.
  */
-int connect_open(const struct cmd_context *context, struct handle **ret_handle, struct err *err)
-    __attribute__((warn_unused_result));
+int connect_open(const struct cmd_context *context, struct consul_cluster **ret_cluster, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* After connect_open: the handle for exactly this StatefulSet of the namespace, the same one each time. */
-struct handle *connect_set(const struct cmd_context *context, const char *set_name);
-
-/*
- * Names the workload on context->messages, if it was found without --name and is not the default one; and the Secret of a chart,
- * if its token is used. Once in a run.
- */
-void connect_tell_found(const struct cmd_context *context, const struct snapshot *snapshot);
+/* After connect_open: the cluster for exactly this StatefulSet of the namespace, the same one each time. */
+struct consul_cluster *connect_set(const struct cmd_context *context, const char *set_name);
 
 /*
- * handle_lock for this user; other users see label, "scale 5", as the reason. live shows who holds the Lease meanwhile; NULL: a
- * separate block on context->messages.
+ * Names the workload on context->messages, if it was found without --name and is not the default one; and the Secret of a
+ * chart, if its token is used. Once in a run.
  */
-int connect_lock(const struct cmd_context *context, struct handle *handle, const char *label, struct term_live *live,
-                 int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+void connect_notify_found(const struct cmd_context *context, const struct cluster_state *state);
+
+/*
+ * cluster_lock for this user; other users see label, "scale 5", as the reason. live shows who holds the Lease meanwhile;
+ * NULL: a separate block on context->messages.
+ */
+int connect_lock(const struct cmd_context *context, struct consul_cluster *cluster, const char *label,
+		 struct term_live *live, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /* For the caller of a command: context->connection. Freeing prints the API server's warnings on context->messages. */
 struct connection *connect_new(void);

@@ -1,6 +1,6 @@
 /*
- * cmd/common/live_progress.h - a command's progress: a block that is redrawn in place, also when the terminal is resized; elsewhere lines with
- * the time of day.
+ * cmd/common/live_progress.h - a command's progress: a block that is redrawn in place, also when the terminal is resized;
+ * elsewhere lines with the time of day.
  *
  * A resized block is redrawn while the event loop runs, or else at the next live_show.
  */
@@ -13,17 +13,17 @@
 #include "util/term.h"
 
 /* One at a time. live stays where it is until live_end. */
-void live_begin(struct term_live *live, const struct handle *handle, FILE *file, const struct term *term);
+void live_begin(struct term_live *live, const struct consul_cluster *cluster, FILE *file, const struct term *term);
 
 /* term_live_show and term_live_log (util/term.h), with the current time. */
 void live_show(struct term_live *live, const char *block, const char *summary);
 void live_log(struct term_live *live, const char *line);
 
 /* live_log as the tell of a struct progress (consul/run/progress.h), whose context is the struct term_live. */
-void live_tell(void *live, const char *line);
+void live_notify(void *live, const char *line);
 
 /* Leaves the block on the screen as it is. */
-void live_end(struct term_live *live, const struct handle *handle);
+void live_end(struct term_live *live, const struct consul_cluster *cluster);
 
 /* Readable after the terminal's window has changed (read it empty); stays open. -1: that cannot be told. */
 int live_resizes(void);

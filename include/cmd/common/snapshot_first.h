@@ -19,11 +19,11 @@ int save_check_path(const char *path, struct err *err) __attribute__((warn_unuse
  * moment for an election. ERR_UNAVAILABLE: there is no leader. Blocks until deadline_ms, or for as long as the
  * handle's idle_ms allows: the caller then renews its own deadline.
  */
-int save_from_leader(const struct cmd_context *context, struct handle *handle,
-                     const char *path, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int save_from_leader(const struct cmd_context *context, struct consul_cluster *cluster, const char *path,
+		     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /* Saves the snapshot of this server, which need not be the leader. Prints path and size to told. */
-int save_snapshot_of(const struct server *server, struct handle *handle, const char *path, int64_t deadline_ms,
-                     FILE *told, struct err *err) __attribute__((warn_unused_result));
+int save_snapshot_of(const struct server *server, struct consul_cluster *cluster, const char *path, int64_t deadline_ms,
+		     FILE *told, struct err *err) __attribute__((warn_unused_result));
 
 #endif

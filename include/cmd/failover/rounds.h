@@ -24,7 +24,7 @@ struct failover {
 	struct drill_round *rounds;  /* as many; those with a crash come first */
 	size_t count;                /* rounds with a crash */
 	bool probes;
-	struct probe *probe;         /* of the present round; NULL: none */
+	struct kv_probe *probe;      /* of the present round; NULL: none */
 };
 
 /* Fills drill, so that events are shown on context->messages. drill borrows failover. */

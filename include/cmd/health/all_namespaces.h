@@ -20,9 +20,9 @@
 
 /* One cluster. */
 struct health_one {
-	struct snapshot snapshot; /* at least with the names */
+	struct cluster_state state; /* at least with the names */
 	struct assessment assessment;
-	char *failure;            /* why it could not be checked; NULL: it was */
+	char *failure;              /* why it could not be checked; NULL: it was */
 };
 
 struct health_all {
@@ -38,8 +38,8 @@ void health_all_release(struct health_all *all);
  * Finds and checks them, all at the same time. Fails if they cannot be searched for, not if one cannot be checked. A cluster in
  * a namespace that the user may not read is left out. like: for its client, access and deadline.
  */
-int health_all_look(const struct handle *like, struct health_all *ret_all, struct err *err)
-    __attribute__((warn_unused_result));
+int health_all_observe(const struct consul_cluster *like, struct health_all *ret_all, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The worst verdict; HEALTHY if there is no cluster. */
 enum verdict health_all_verdict(const struct health_all *all);
@@ -51,8 +51,8 @@ void health_all_screen(const struct health_all *all, bool with_header, const str
 char *health_all_line(const struct health_all *all) __attribute__((warn_unused_result));
 
 /*
- * apiVersion, kind "HealthList", items: an object as of consul/health/output_json.h for each cluster that was checked; failures:
- * .namespace .name .message of the others; unreadNamespaces. Owned by the caller.
+ * apiVersion, kind "HealthList", items: an object as of consul/health/output_json.h for each cluster that was checked;
+ * failures: .namespace .name .message of the others; unreadNamespaces. Owned by the caller.
  */
 cJSON *health_all_json(const struct health_all *all) __attribute__((warn_unused_result));
 

@@ -56,9 +56,9 @@ bool health_output_can_watch(const struct health_output *output);
  * Adds the output in a format that is not a screen. stream: one of many; JSON is then one line, YAML a document with "---".
  * ERR_INVALID: the template does not match the report. On a terminal, control characters from the cluster are escaped.
  */
-int health_output_add(const struct health_output *output, const struct snapshot *snapshot,
-                      const struct assessment *assessment, bool stream, const struct term *term, struct buf *out,
-                      struct err *err) __attribute__((warn_unused_result));
+int health_output_add(const struct health_output *output, const struct cluster_state *state,
+		      const struct assessment *assessment, bool stream, const struct term *term, struct buf *out,
+		      struct err *err) __attribute__((warn_unused_result));
 
 /* The same for any object, in JSON, in YAML or by a template: other formats are not for lists. */
 bool health_output_is_object(const struct health_output *output);

@@ -14,8 +14,8 @@
 #include "util/term.h"
 
 /* The cluster in one line, the server that will crash, and what is left without it. named: --pod, for all rounds. */
-void failover_screen_plan(const struct snapshot *snapshot, const char *pod, bool named, int64_t rounds,
-                          const struct term *term, struct buf *out);
+void failover_screen_plan(const struct cluster_state *state, const char *pod, bool named, int64_t rounds,
+			  const struct term *term, struct buf *out);
 
 /* "round 2: consul-1 (the leader) has crashed"; number 0: there is only one round. New string. */
 char *failover_screen_crashed(const struct drill *drill, int64_t number);
@@ -34,7 +34,7 @@ void failover_screen_times(const struct drill_round *rounds, size_t count, bool 
                            struct buf *out);
 
 /* "no write was served for 2.7 s (41 of 220 failed), …": the result of the probe. New string. */
-char *failover_screen_probe(const struct probe_result *probe);
+char *failover_screen_probe(const struct kv_probe_result *probe);
 
 /* After a failure: which server has crashed, when, and which events are missing. Nothing if none has. */
 void failover_screen_left(const struct drill *drill, const struct term *term, struct buf *out);

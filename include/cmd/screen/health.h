@@ -20,7 +20,7 @@ struct health_screen_options {
 enum term_style health_screen_style(enum verdict verdict);
 
 /* "HEALTHY  consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure", with a newline. */
-void health_screen_verdict(const struct snapshot *snapshot, const struct assessment *assessment, const struct term *term,
+void health_screen_verdict(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
 			   struct buf *out);
 
 /*
@@ -35,11 +35,11 @@ void health_screen_findings(const struct assessment *assessment, const struct he
  * Verdict, table, encryption and findings. On a terminal with few rows, warnings that do not fit are only counted, with their
  * titles. If the screen is still too small, the verdict comes again at the end.
  */
-void health_screen(const struct snapshot *snapshot, const struct assessment *assessment,
+void health_screen(const struct cluster_state *state, const struct assessment *assessment,
 		   const struct health_screen_options *options, const struct term *term, struct buf *out);
 
 /* The member table of `consul members` once, the servers that have another one, and "cluster is healthy" if it is. */
-void health_screen_members(const struct snapshot *snapshot, const struct assessment *assessment,
+void health_screen_members(const struct cluster_state *state, const struct assessment *assessment,
 			   const struct health_screen_options *options, const struct term *term, struct buf *out);
 
 /* The exit code (enum cmd_exit) of a command that ends with this verdict. */

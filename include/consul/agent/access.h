@@ -22,8 +22,8 @@
 #include "util/err.h"
 
 struct access {
-	enum ask_way via;  /* ASK_NONE: tunnel, else exec */
-	const char *given; /* the user's token; secret, borrowed; NULL: none */
+	enum agent_via via; /* VIA_NONE: tunnel, else exec */
+	const char *given;  /* the user's token; secret, borrowed; NULL: none */
 
 	/* What observe found; owned. */
 	char *found;       /* the Secret's token; secret; NULL: none */
@@ -35,10 +35,10 @@ struct access {
 #define ACCESS_INIT { 0 }
 
 /*
- * Tunnel or exec (ASK_NONE: auto), and the token to send, borrowed (NULL: none). access may be NULL: auto, without
+ * Tunnel or exec (VIA_NONE: auto), and the token to send, borrowed (NULL: none). access may be NULL: auto, without
  * a token.
  */
-enum ask_way access_via(const struct access *access);
+enum agent_via access_via(const struct access *access);
 const char *access_token(const struct access *access);
 
 /* Sets the token that was found, or the recovery token. Takes ownership; secret. */
@@ -65,9 +65,9 @@ void access_release(struct access *access);
  * ACLs made set. The result is in access; fails only when interrupted. Blocks for one request, until
  * deadline_ms at most. RBAC: get on that Secret; access->err says so if that is missing.
  */
-int access_look(struct access *access, struct kube_client *client, const char *namespace_name,
-                const struct kube_statefulset *set, const struct owner *owner, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int access_find_token(struct access *access, struct kube_client *client, const char *namespace_name,
+		      const struct kube_statefulset *set, const struct owner *owner, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* ---------------------------------------------------------------------------------------------- pure */
 

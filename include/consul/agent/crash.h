@@ -49,14 +49,14 @@ struct crash_order {
  * changed, and no file is left. After ERR_TIMEOUT, ERR_UNREACHABLE and ERR_PROTOCOL the outcome is unknown: check the
  * cluster.
  */
-int crash(struct kube_client *client, const struct snapshot *seen, struct crash_order *orders, size_t count,
-          int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int crash(struct kube_client *client, const struct cluster_state *seen, struct crash_order *orders, size_t count,
+	  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Deletes raft/peers.json from the server's data directory, if there is one, while the server runs. Blocks; errors as
  * crash.
  */
-int crash_remove_peers(struct kube_client *client, const struct snapshot *seen, const struct crash_order *order,
-                       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int crash_remove_peers(struct kube_client *client, const struct cluster_state *seen, const struct crash_order *order,
+		       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -12,16 +12,16 @@
 #include "util/err.h"
 
 /* Whether exec failed because the image does not have the program. */
-bool shell_is_missing(const struct err *err);
+bool exec_error_is_no_shell(const struct err *err);
 
 /* The last line that is not empty, printable and short; "no output". A new string. */
-char *shell_last_words(const char *text, size_t length) __attribute__((warn_unused_result));
+char *exec_error_last_line(const char *text, size_t length) __attribute__((warn_unused_result));
 
 /*
  * Explains in err why an exec failed: no shell, the container does not run, or a missing permission, each with a hint.
  * what needs the shell: "killing its process". Takes cause over; returns -1.
  */
-int shell_fail(const struct kube_client *client, const struct server *server, const char *what,
-               struct err *cause, struct err *err);
+int exec_error_set(const struct kube_client *client, const struct server *server, const char *what, struct err *cause,
+		   struct err *err);
 
 #endif

@@ -42,7 +42,7 @@ int agent_call(struct kube_client *client, const struct server *server, const st
                struct agent_call *call, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /* The answer as one printable line of at most 300 bytes. Only for answers without secrets. New string. */
-char *agent_words(const struct agent_call *call) __attribute__((warn_unused_result));
+char *agent_message(const struct agent_call *call) __attribute__((warn_unused_result));
 
 /*
  * Explains in err an answer that is not a success: Consul did not do what ("reload"). ERR_FORBIDDEN names right, the ACL

@@ -17,25 +17,25 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-enum tell_kind {
-	TELL_JOIN,                /* argument: an address to join */
-	TELL_LEAVE,               /* none: the server leaves, and its process ends some 10 s later */
-	TELL_FORCE_LEAVE,         /* a node name: failed becomes left */
-	TELL_PRUNE,               /* a node name: removed from the member list, failed or left */
-	TELL_REMOVE_PEER_ID,      /* a raft peer's id */
-	TELL_REMOVE_PEER_ADDRESS, /* a raft peer's HOST:PORT */
-	TELL_TRANSFER_LEADER,     /* the id of the next leader, or "": any other server; told to the leader */
-	TELL_MIN_QUORUM,          /* a decimal number: autopilot's min_quorum; its other settings stay */
-	TELL_STOP_MIGRATION,      /* "1" or "0": autopilot's DisableUpgradeMigration (Enterprise) */
+enum operation_kind {
+	OPERATION_JOIN,                /* argument: an address to join */
+	OPERATION_LEAVE,               /* none: the server leaves, and its process ends some 10 s later */
+	OPERATION_FORCE_LEAVE,         /* a node name: failed becomes left */
+	OPERATION_PRUNE,               /* a node name: removed from the member list, failed or left */
+	OPERATION_REMOVE_PEER_ID,      /* a raft peer's id */
+	OPERATION_REMOVE_PEER_ADDRESS, /* a raft peer's HOST:PORT */
+	OPERATION_TRANSFER_LEADER,     /* the id of the next leader, or "": any other server; told to the leader */
+	OPERATION_MIN_QUORUM,          /* a decimal number: autopilot's min_quorum; its other settings stay */
+	OPERATION_STOP_MIGRATION,      /* "1" or "0": autopilot's DisableUpgradeMigration (Enterprise) */
 };
 
-struct tell {
-	enum tell_kind kind;
+struct operation {
+	enum operation_kind kind;
 	const char *argument; /* borrowed; "" if there is none. May be any text: it is escaped */
 };
 
-/* The first Consul that has TELL_TRANSFER_LEADER: 1.M. */
-#define TELL_TRANSFER_MINOR 15
+/* The first Consul that has OPERATION_TRANSFER_LEADER: 1.M. */
+#define OPERATION_TRANSFER_MINOR 15
 
 /*
  * Tells server, by the way that access names, else by the way it answered last (server->view.way), and with the token
@@ -51,25 +51,26 @@ struct tell {
  * sent, or the connection ended before the answer. ERR_PROTOCOL: the answer cannot be read. ERR_UNAVAILABLE: there is
  * no leader (Consul answers that after about 7 s), or the leader has just stepped down.
  *
- * TELL_LEAVE is answered 10 to 15 s later, when the agent has left: with a shorter deadline, ERR_TIMEOUT means success.
- * TELL_FORCE_LEAVE and TELL_PRUNE take up to 3 s.
+ * OPERATION_LEAVE is answered 10 to 15 s later, when the agent has left: with a shorter deadline, ERR_TIMEOUT means success.
+ * OPERATION_FORCE_LEAVE and OPERATION_PRUNE take up to 3 s.
  */
-int tell(struct kube_client *client, const struct server *server, const struct tell *order, const struct access *access,
-         int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int operation_send(struct kube_client *client, const struct server *server, const struct operation *order,
+		   const struct access *access, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Reads autopilot's settings, which are the same for the whole cluster. If that fails, ret_autopilot->err says why;
  * returns -1 only when interrupted.
  */
-int tell_autopilot(struct kube_client *client, const struct server *server, const struct access *access, int64_t deadline_ms,
-                   struct autopilot_state *ret_autopilot, struct err *err) __attribute__((warn_unused_result));
+int autopilot_read(struct kube_client *client, const struct server *server, const struct access *access,
+		   int64_t deadline_ms, struct autopilot_state *ret_autopilot, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------------------------------- pure */
 
 /* /v1/operator/autopilot/configuration, and the output of `consul operator autopilot get-config`. */
-int tell_decode_autopilot_json(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
-    __attribute__((warn_unused_result));
-int tell_decode_autopilot_text(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
-    __attribute__((warn_unused_result));
+int autopilot_decode_json(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
+	__attribute__((warn_unused_result));
+int autopilot_decode_text(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -14,11 +14,11 @@
 #include "util/buf.h"
 
 /* How much of an answer, and of an argument, an err quotes. */
-#define TELL_SHOWN_BYTES 300
+#define OPERATION_SHOWN_BYTES 300
 /* With less time than this an order is not sent. */
-#define TELL_SEND_MS 200
+#define OPERATION_SEND_MS 200
 
-struct tell_row {
+struct operation_row {
 	const char *what;       /* a verb, as after "refuses to": "force-leave" */
 	const char *any_server;    /* what an empty argument means; NULL: it must not be empty */
 	const char *right;      /* the ACL permission */
@@ -39,12 +39,12 @@ struct tell_row {
 };
 
 /* One attempt to give an order. */
-struct tell_try {
+struct operation_try {
 	/* in, borrowed */
 	struct kube_client *client;
 	const struct server *server;
 	const char *token; /* secret; NULL: none */
-	const struct tell_row *row;
+	const struct operation_row *row;
 	const char *argument;
 	int64_t deadline_ms;
 	/* out */
@@ -53,26 +53,26 @@ struct tell_try {
 };
 
 /* ERR_UNREACHABLE if the server has no pod, or Consul's container is not known. */
-int tell_check_server(const struct server *server, struct err *err) __attribute__((warn_unused_result));
+int operation_check_server(const struct server *server, struct err *err) __attribute__((warn_unused_result));
 
 /* Both block. ERR_NOT_FOUND comes from Consul only: if the pod is gone, or no time was left, it is ERR_UNREACHABLE. */
-int tell_by_tunnel(struct tell_try *attempt, struct err *err) __attribute__((warn_unused_result));
-int tell_by_exec(struct tell_try *attempt, struct err *err) __attribute__((warn_unused_result));
+int operation_by_tunnel(struct operation_try *attempt, struct err *err) __attribute__((warn_unused_result));
+int operation_by_exec(struct operation_try *attempt, struct err *err) __attribute__((warn_unused_result));
 
 /* "force-leave consul-7", printable. A new string. */
-char *tell_order_text(const struct tell_try *attempt) __attribute__((warn_unused_result));
+char *operation_text(const struct operation_try *attempt) __attribute__((warn_unused_result));
 
 /*
  * Marks an attempt that failed before the order was sent: untouched, and with a kind that no outcome has. Returns
  * -1.
  */
-int tell_not_sent(struct tell_try *attempt, struct err *err);
+int operation_not_sent(struct operation_try *attempt, struct err *err);
 
 /* Sets err: Consul refused, with these words (one line; may be "") and this status (0: unknown). Returns -1. */
-int tell_refused(struct tell_try *attempt, long http_status, const char *words, struct err *err);
+int operation_refused(struct operation_try *attempt, long http_status, const char *words, struct err *err);
 
 /* Sets err: this version of Consul does not support the order. Returns -1. */
-int tell_unknown(const struct tell_try *attempt, struct err *err);
+int operation_unknown(const struct operation_try *attempt, struct err *err);
 
 /* --------------------------------------------------------------------------------------------- pure */
 
@@ -80,17 +80,17 @@ int tell_unknown(const struct tell_try *attempt, struct err *err);
  * Autopilot's settings with another min_quorum, and their index. *ret_body (a new string) is NULL if nothing changes.
  * ERR_NOT_FOUND: there is no such setting.
  */
-int tell_edit_min_quorum(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
-			 struct err *err) __attribute__((warn_unused_result));
+int operation_edit_min_quorum(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
+			      struct err *err) __attribute__((warn_unused_result));
 
 /* The same for DisableUpgradeMigration: "1" or "0". */
-int tell_edit_migration(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
-			struct err *err) __attribute__((warn_unused_result));
+int operation_edit_migration(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
+			     struct err *err) __attribute__((warn_unused_result));
 
 /* Reads the answer to a change with ?cas. "false": another user was faster (ERR_CONFLICT). */
-int tell_check_changed(const char *text, size_t length, struct err *err) __attribute__((warn_unused_result));
+int operation_check_changed(const char *text, size_t length, struct err *err) __attribute__((warn_unused_result));
 
 /* Reads the answer to a transfer of leadership: {"Success":false}. */
-int tell_check_transferred(const char *text, size_t length, struct err *err) __attribute__((warn_unused_result));
+int operation_check_transferred(const char *text, size_t length, struct err *err) __attribute__((warn_unused_result));
 
 #endif

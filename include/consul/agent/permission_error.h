@@ -10,27 +10,27 @@
 #include "util/err.h"
 
 /* Whether Consul's ACLs caused err: no token, an unknown token, or one that lacks a permission. */
-bool refusal_is_acl(const struct err *err);
+bool permission_error_is_acl(const struct err *err);
 
 /* The server's first such err, in the order self, members, raft peers; NULL: none. */
-const struct err *refusal_first(const struct view *view);
+const struct err *permission_error_first(const struct agent_view *view);
 
 /*
  * The message of err, shorter if both ways failed: which permissions the user lacks in Kubernetes, or why Consul refused the
  * tunnel's request. New string.
  */
-char *refusal_words(const struct err *err);
+char *permission_error_message(const struct err *err);
 
 /*
  * The server does not know the token, but answered its recovery token or no token (consul/agent/query.h): its view is
  * complete.
  */
-bool refusal_was_got_round(const struct view *view);
+bool permission_error_was_bypassed(const struct agent_view *view);
 
 /* The user that Kubernetes' message names: "jane". New string; NULL: none. */
-char *refusal_user(const struct err *err);
+char *permission_error_user(const struct err *err);
 
 /* The RBAC permission that is missing: "create on pods/exec"; without the verb if err has none. New string. */
-char *refusal_right(const struct err *err, const char *resource);
+char *permission_error_right(const struct err *err, const char *resource);
 
 #endif

@@ -4,7 +4,7 @@
  * tunnel: the agent's own HTTP API through kube/stream/tunnel.h; needs neither a shell nor the CLI in the image.
  * exec:   the consul CLI in the container through kube/stream/exec.h, several commands in one exec; uses whatever
  *         address, CA and token the container's environment has.
- * With ASK_NONE (auto), exec is tried when the tunnel fails (forbidden, closed port, TLS).
+ * With VIA_NONE (auto), exec is tried when the tunnel fails (forbidden, closed port, TLS).
  */
 #ifndef CONSUL_AGENT_QUERY_H
 #define CONSUL_AGENT_QUERY_H
@@ -19,16 +19,16 @@
 #include "kube/rest/client.h"
 
 /* One server, and its answers. */
-struct ask_target {
+struct query_target {
 	/* in, borrowed */
 	const struct kube_pod *pod;
 	const struct kube_container *container;
 	const struct agent_settings *agent;
 	uint16_t plain_port; /* of an agent with HTTPS, on its loopback address, which agent does not show; 0: none */
 	/* out: each plane is known or has an err */
-	struct view *view;
+	struct agent_view *view;
 	/* internal */
-	struct ask_cache *cache;
+	struct query_cache *cache;
 	bool in_one_trip; /* all questions at once, also those that may turn out to be needless */
 };
 
@@ -44,12 +44,12 @@ struct ask_target {
  * A server that does not know the Secret's token is asked again with the recovery token, then without a token. Its view
  * then has the raft peers that the server itself reports, and peers_err says that it does not know the token.
  */
-int ask_views(struct kube_client *client, struct ask_target *targets, size_t count, const struct access *access,
-	      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int query_servers(struct kube_client *client, struct query_target *targets, size_t count, const struct access *access,
+		  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* The servers of one cluster, and what ask_views takes. */
-struct ask_group {
-	struct ask_target *targets;
+/* The servers of one cluster, and what query_servers takes. */
+struct query_group {
+	struct query_target *targets;
 	size_t count;
 	const struct access *access;
 	int64_t deadline_ms;
@@ -60,7 +60,7 @@ struct ask_group {
 };
 
 /* The same for several clusters at the same time. */
-int ask_groups(struct kube_client *client, const struct ask_group *groups, size_t count, struct err *err)
+int query_groups(struct kube_client *client, const struct query_group *groups, size_t count, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

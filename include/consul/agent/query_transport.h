@@ -14,86 +14,87 @@
 #include "kube/stream/exec.h"
 #include "kube/stream/tunnel.h"
 
-typedef int ask_decode_fn(const char *text, size_t length, struct view *view, struct err *err);
+typedef int query_decode_fn(const char *text, size_t length, struct agent_view *view, struct err *err);
 
-struct ask_question {
+struct query_question {
 	const char *name;          /* one word */
 	const char *path;          /* of the agent's HTTP API */
 	const char *command[6];    /* of the CLI, NULL-terminated */
-	ask_decode_fn *decode_json;
-	ask_decode_fn *decode_text;
+	query_decode_fn *decode_json;
+	query_decode_fn *decode_text;
 	bool needs_leader;         /* without a leader Consul answers seconds later; `self` replaces it then */
-	size_t err_offset;         /* of the plane's err in struct view */
+	size_t err_offset;         /* of the plane's err in struct agent_view */
 	size_t known_offset;       /* of the plane's "known" flag there */
 };
 
-enum { ASK_MEMBERS, ASK_RAFT, ASK_SELF, ASK_QUESTIONS };
-extern const struct ask_question ask_questions[ASK_QUESTIONS];
+enum { QUERY_MEMBERS, QUERY_RAFT, QUERY_SELF, QUERY_QUESTIONS };
+extern const struct query_question query_questions[QUERY_QUESTIONS];
 
-/* For the leader only, through a tunnel, if its version supports it (ask_has_autopilot). */
-extern const struct ask_question ask_autopilot;
-bool ask_has_autopilot(const struct view *view);
+/* For the leader only, through a tunnel, if its version supports it (query_has_autopilot). */
+extern const struct query_question query_autopilot;
+bool query_has_autopilot(const struct agent_view *view);
 
-struct err *ask_question_err(const struct ask_question *question, struct view *view);
-bool ask_question_is_known(const struct ask_question *question, const struct view *view);
+struct err *query_question_err(const struct query_question *question, struct agent_view *view);
+bool query_question_is_known(const struct query_question *question, const struct agent_view *view);
 
 /* Gives each unknown plane without an err this one, so that a missing answer is never read as an empty one. */
-void ask_mark_unanswered(struct view *view, const struct err *reason);
+void query_mark_unanswered(struct agent_view *view, const struct err *reason);
 
 /*
  * Whether the server says that it has no leader, and has told its peers: questions that need a leader can be
  * skipped.
  */
-bool ask_knows_no_leader(const struct view *view);
+bool query_knows_no_leader(const struct agent_view *view);
 
 /* Decodes an HTTP answer into view, or sets the plane's err. */
-void ask_take_http(const struct ask_question *question, long http_status, const char *body, size_t length,
-		   struct view *view);
+void query_take_http(const struct query_question *question, long http_status, const char *body, size_t length,
+		     struct agent_view *view);
 
 /* Whether Consul (not Kubernetes) refused to tell about itself. */
-bool ask_is_refused(const struct view *view);
+bool query_is_refused(const struct agent_view *view);
 
 /* The same, because it does not know the token. */
-bool ask_token_is_unknown(const struct view *view);
+bool query_token_is_unknown(const struct agent_view *view);
 
 /* In both ways token (NULL: none) is secret, and borrowed until the way is freed. */
 
 /* Called once, from loop_run, when all answers are in the view. */
-typedef void ask_way_done(void *context);
+typedef void query_done(void *context);
 
 /* ------------------------------------------------------------------------------------------ tunnel */
-struct ask_tunnel;
+struct query_tunnel;
 
-/* Opens the tunnel. The questions follow after ask_tunnel_go. */
-struct ask_tunnel *ask_tunnel_start(struct kube_client *client, const struct ask_target *target, int64_t deadline_ms,
-				    ask_way_done *done, void *context);
-void ask_tunnel_go(struct ask_tunnel *way, const char *token);
-void ask_tunnel_free(struct ask_tunnel *way); /* cancels what is under way. NULL is fine */
+/* Opens the tunnel. The questions follow after query_tunnel_go. */
+struct query_tunnel *query_tunnel_start(struct kube_client *client, const struct query_target *target, int64_t deadline_ms,
+					query_done *done, void *context);
+void query_tunnel_go(struct query_tunnel *query, const char *token);
+void query_tunnel_free(struct query_tunnel *query); /* cancels what is under way. NULL is fine */
 
 /* ------------------------------------------------------------------------------------------ exec */
-struct ask_exec;
-struct ask_exec *ask_exec_start(struct kube_client *client, const struct ask_target *target, const char *token,
-				int64_t deadline_ms, ask_way_done *done, void *context);
-void ask_exec_free(struct ask_exec *way); /* cancels what is under way. NULL is fine */
+struct query_exec;
+struct query_exec *query_exec_start(struct kube_client *client, const struct query_target *target, const char *token,
+				    int64_t deadline_ms, query_done *done, void *context);
+void query_exec_free(struct query_exec *query); /* cancels what is under way. NULL is fine */
 
 /* --------------------------------------------------------------------------------------------- pure */
 
 /* A tunnel to the endpoint; token may be NULL. TLS is not verified: the tunnel ends at the pod's own loopback. */
-struct kube_tunnel_options ask_tunnel_options(const struct kube_pod *pod, struct ask_endpoint endpoint, const char *token);
+struct kube_tunnel_options agent_tunnel_options(const struct kube_pod *pod, struct agent_endpoint endpoint,
+						const char *token);
 
 /*
  * Variables that the consul command needs and the container's environment lacks: "CONSUL_HTTP_ADDR=…"; in most
  * containers none. pod_ip: NULL if unknown.
  */
-void ask_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret);
+void agent_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret);
 
 /*
  * The shell script for exec: `sh -c SCRIPT BOUNDARY [token] [NAME=VALUE]…`. With "token" it reads the ACL token from
  * the first line of stdin. A new string, always the same: it is part of a URL, and appears in audit logs.
  */
-char *ask_exec_script(void) __attribute__((warn_unused_result));
+char *query_exec_script(void) __attribute__((warn_unused_result));
 
 /* Decodes the script's output into view; questions without an answer get an err. */
-void ask_exec_take(const char *output, size_t length, const char *boundary, struct view *view);
+void query_exec_take(const char *output, size_t length, const char *boundary, struct agent_view *view);
 
 #endif

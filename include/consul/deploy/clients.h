@@ -17,12 +17,12 @@ enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
 
 /*
  * The YAML of this kind for the cluster of request (consul/manifest/clients.h), without secrets. Creates the Secret that it
- * refers to (consul/security/client_credentials.h), and changes no server. Of request these count: namespace_name, name, authority
- * (where the user keeps the key), now_s. ERR_NOT_FOUND: there is no such cluster. ERR_REFUSED: deploy did not make it, the mesh
- * is off, or the authority's key is missing. Blocks.
+ * refers to (consul/security/client_credentials.h), and changes no server. Of request these count: namespace_name, name,
+ * authority (where the user keeps the key), now_s. ERR_NOT_FOUND: there is no such cluster. ERR_REFUSED: deploy did not
+ * make it, the mesh is off, or the authority's key is missing. Blocks.
  */
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
-                 const struct snapshot *snapshot, struct access *access, const struct progress *progress,
-                 int64_t deadline_ms, char **ret_text, struct err *err) __attribute__((warn_unused_result));
+		 const struct cluster_state *state, struct access *access, const struct progress *progress,
+		 int64_t deadline_ms, char **ret_text, struct err *err) __attribute__((warn_unused_result));
 
 #endif

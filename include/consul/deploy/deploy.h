@@ -5,8 +5,8 @@
  * A value that the request omits stays as it is. An apply never changes the number of servers (scale does), existing Secrets,
  * bootstrap_expect, the datacenter, and claim templates (see consul/plan/volumes.h).
  *
- * That also holds if the StatefulSet is gone, and its data or its pods are left (consul/deploy/record_configmap.h): the cluster comes back
- * as it was, with the changes of the request. Then the claim templates can change, too.
+ * That also holds if the StatefulSet is gone, and its data or its pods are left (consul/deploy/record_configmap.h): the
+ * cluster comes back as it was, with the changes of the request. Then the claim templates can change, too.
  *
  * Running servers change TLS in three rounds (enum manifest_tls), and ACLs in two: if a plan is unfinished, carry it out and
  * plan again.
@@ -29,7 +29,7 @@
 /* Most bytes of one file given by -f. */
 #define DEPLOY_FILE_MAX ((size_t)16 * 1024 * 1024)
 
-enum deploy_wish { DEPLOY_AS_IS, DEPLOY_YES, DEPLOY_NO };
+enum tristate { TRISTATE_UNSET, DEPLOY_YES, DEPLOY_NO };
 
 /* ON: with the default policy deny in a new cluster; in a running one with allow, so that no client is refused. OFF:
  * refused if the cluster has ACLs. */
@@ -37,7 +37,7 @@ enum deploy_acls { DEPLOY_ACLS_AS_IS, DEPLOY_ACLS_ON, DEPLOY_ACLS_DENY, DEPLOY_A
 
 /* The request. Borrowed; NULL and 0: omitted. */
 struct deploy_request {
-	const struct reach *reach; /* for hints */
+	const struct connection_flags *connection; /* for hints */
 	const char *namespace_name;
 	const char *name;
 	const char *image;
@@ -48,9 +48,9 @@ struct deploy_request {
 	const cJSON *extra;
 	const cJSON *values;   /* of consul/manifest/values.h: instead of those that the cluster has */
 	bool overwrites;       /* fields that others have set get the values that deploy has for them */
-	enum deploy_wish tls;  /* DEPLOY_AS_IS turns it on for a new cluster */
+	enum tristate tls;     /* TRISTATE_UNSET turns it on for a new cluster */
 	enum deploy_acls acls;
-	enum deploy_wish mesh; /* DEPLOY_AS_IS leaves it off in a new cluster */
+	enum tristate mesh;    /* TRISTATE_UNSET leaves it off in a new cluster */
 	bool reset_acls;       /* the management token was lost: create another, with its Secret */
 	const char *license;        /* of Consul Enterprise: secret */
 	const char *license_secret; /* or a Secret that has it */
@@ -61,10 +61,10 @@ struct deploy_request {
 };
 
 /* For commands that lead to the cluster of the request. */
-struct where deploy_where(const struct deploy_request *request);
+struct command_target deploy_target(const struct deploy_request *request);
 
 /* A plan that creates the StatefulSet of an earlier cluster again. Owned. */
-struct deploy_return {
+struct deploy_recreate {
 	char *summary;      /* "3 servers of hashicorp/consul:1.14.11, datacenter dc1, TLS, ACLs"; NULL: it is no such plan */
 	char *image;        /* that the cluster had */
 	char *wanted_image; /* of the request; NULL: none */
@@ -80,7 +80,7 @@ struct deploy_plan {
 	bool takes_over;           /* some of it belongs to other field managers: force the apply */
 	bool new_secrets;          /* objects contains new keys or tokens */
 	bool exists;               /* the StatefulSet exists */
-	bool blind;                /* of deploy_plan_blindly */
+	bool blind;                /* of deploy_plan_as_new */
 	bool unfinished;           /* after this plan, plan the same request again */
 	enum manifest_tls tls;     /* after this plan */
 	bool acls;
@@ -89,8 +89,8 @@ struct deploy_plan {
 	bool mesh;
 	bool sets_up_acls;         /* ACLs must be set up when there is a leader */
 	int64_t stopped_s;         /* when uninstall ended the servers that come back; 0: unknown */
-	int64_t rejoin_age_max_s;  /* of the settings: see extra_rejoin_age_max_s */
-	struct deploy_return former;
+	int64_t rejoin_age_max_s;  /* of the settings: see user_config_rejoin_age_max_s */
+	struct deploy_recreate former;
 	char *going_back_to;       /* the ControllerRevision of deploy_plan_rollback */
 };
 
@@ -114,8 +114,8 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 /*
  * The objects of a new cluster, for a preflight after deploy_plan failed. Not to be applied. request has passed deploy_check.
  */
-int deploy_plan_blindly(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
-                        struct deploy_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
+int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+		       struct deploy_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Plans a rollback to the previous pod template, with the configuration in its annotations. ERR_NOT_FOUND: there is none. Uses
@@ -201,16 +201,16 @@ struct deploy_progress {
 	}
 
 /*
- * Judges one snapshot. Pure. While old pods are being replaced (moving), only those of the newest revision can be stuck.
+ * Judges one observation. Pure. While old pods are being replaced (moving), only those of the newest revision can be stuck.
  */
-void deploy_progress(const struct snapshot *snapshot, const struct assessment *assessment,
-                     struct deploy_progress *ret_progress);
+void deploy_progress(const struct cluster_state *state, const struct assessment *assessment,
+		     struct deploy_progress *ret_progress);
 
 /*
  * Adds Kubernetes' events to reasons that need them. Events that may not be read are no failure; an interrupt is.
  */
-int deploy_explain(struct kube_client *client, const struct snapshot *snapshot, struct deploy_progress *progress,
-                   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int deploy_explain(struct kube_client *client, const struct cluster_state *state, struct deploy_progress *progress,
+		   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 void deploy_progress_release(struct deploy_progress *progress);
 
@@ -221,23 +221,23 @@ void deploy_progress_release(struct deploy_progress *progress);
  * pulled it waits for ever: the new pod cannot become a voter alone. (Kubernetes' documentation of StatefulSets calls this
  * "forced rollback": the old pods must be deleted manually.)
  *
- * These are the pods that can be deleted safely, highest ordinal first; borrowed from the snapshot. For each of them:
+ * These are the pods that can be deleted safely, highest ordinal first; borrowed from the state. For each of them:
  *  - its ordinal is wanted, it belongs to the StatefulSet, and it is of an older revision; the status is current
  *  - its Consul container has never run: its image, name or configuration is wrong, or it has no node
  *  - no server has it as a raft peer or a live member, and all running servers have answered
  * The list is empty while another wanted pod that has run is being deleted. Pure.
  */
-struct deploy_never_ran {
+struct deploy_stuck_pods {
 	const struct server **servers;
 	size_t count;
 };
 
-#define DEPLOY_NEVER_RAN_INIT                                                                                          \
+#define DEPLOY_STUCK_PODS_INIT                                                                                          \
 	{                                                                                                              \
 		0                                                                                                      \
 	}
 
-void deploy_never_ran(const struct snapshot *snapshot, struct deploy_never_ran *ret_pods);
-void deploy_never_ran_release(struct deploy_never_ran *pods);
+void deploy_stuck_pods(const struct cluster_state *state, struct deploy_stuck_pods *ret_pods);
+void deploy_stuck_pods_release(struct deploy_stuck_pods *pods);
 
 #endif

@@ -23,8 +23,8 @@
 #define RECORD_STOPPED "stopped"
 
 /*
- * The StatefulSet in a record, owned by the caller: without status and update strategy, and with kubectl-consul as the manager of
- * all fields that any manager had set. NULL: config_map is NULL, not a record, or damaged. Pure.
+ * The StatefulSet in a record, owned by the caller: without status and update strategy, and with kubectl-consul as the
+ * manager of all fields that any manager had set. NULL: config_map is NULL, not a record, or damaged. Pure.
  */
 cJSON *record_read(const cJSON *config_map) __attribute__((warn_unused_result));
 

@@ -1,7 +1,7 @@
 /*
- * consul/deploy/unjoined.h - lone servers: new servers that did not find each other, and never will.
+ * consul/deploy/unjoined.h - unjoined servers: new servers that did not find each other, and never will.
  *
- * A server that starts when DNS has only its own name joins itself, and does not try again. Lone servers wait for
+ * A server that starts when DNS has only its own name joins itself, and does not try again. Unjoined servers wait for
  * bootstrap_expect servers, and never elect a leader.
  */
 #ifndef CONSUL_DEPLOY_UNJOINED_H
@@ -15,30 +15,30 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-/* Borrowed from the snapshot. */
-struct deploy_lone {
+/* Borrowed from the state. */
+struct deploy_unjoined {
 	const struct server **servers; /* without a common member with target, by ordinal */
 	size_t count;                  /* 0: none to join */
 	const struct server *target;   /* the one of the lowest ordinal */
 };
 
-#define DEPLOY_LONE_INIT { 0 }
+#define DEPLOY_UNJOINED_INIT { 0 }
 
 /*
- * Finds the lone servers, and the server to join them to. None, unless for every running server (pure):
+ * Finds the unjoined servers, and the server to join them to. None, unless for every running server (pure):
  *  - it answers with its members, its raft peers and its own state
  *  - it is not the leader and knows none, and has no raft peers and no log: it has never been part of a cluster
  *  - the live servers among its members are pods of this StatefulSet
- * Join only servers that are lone in two observations in a row: servers that start find each other one after the other.
+ * Join only servers that are unjoined in two observations in a row: servers that start find each other one after the other.
  */
-void deploy_lone(const struct snapshot *snapshot, struct deploy_lone *ret_lone);
-void deploy_lone_release(struct deploy_lone *lone);
+void deploy_unjoined(const struct cluster_state *state, struct deploy_unjoined *ret_unjoined);
+void deploy_unjoined_release(struct deploy_unjoined *unjoined);
 
-/* The same text as long as the same pods are lone; NULL: no server is. New string. */
-char *deploy_lone_key(const struct deploy_lone *lone) __attribute__((warn_unused_result));
+/* The same text as long as the same pods are unjoined; NULL: no server is. New string. */
+char *deploy_unjoined_key(const struct deploy_unjoined *unjoined) __attribute__((warn_unused_result));
 
 /*
- * Joins server to target (TELL_JOIN of consul/agent/operation.h), with the tokens of access (NULL: none). Blocks.
+ * Joins server to target (OPERATION_JOIN of consul/agent/operation.h), with the tokens of access (NULL: none). Blocks.
  */
 int deploy_join(struct kube_client *client, const struct server *server, const struct server *target,
 		const struct access *access, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

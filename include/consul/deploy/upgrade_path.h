@@ -1,5 +1,6 @@
 /*
- * consul/deploy/upgrade_path.h - which version of Consul may follow which, and the steps to one that may not follow at once. Pure.
+ * consul/deploy/upgrade_path.h - which version of Consul may follow which, and the steps to one that may not follow at
+ * once. Pure.
  *
  * A line is what its first two numbers say: 1.14, 2.0. What holds (Consul's documentation, pages in brackets):
  *  - An upgrade passes over one line at most: 1.12 to 1.14. From 1.8 and 1.9 the described one is to 1.10.12. [Upgrade
@@ -86,8 +87,8 @@ bool upgrade_image_version(const char *image, struct upgrade_version *ret_versio
 char *upgrade_image_at(const char *image, const struct upgrade_version *version) __attribute__((warn_unused_result));
 
 /*
- * The image that the user means: a version alone ("1.21", "v1.21.7-ent") is that version of the image like; anything else is the
- * name of an image. New string; NULL for NULL.
+ * The image that the user means: a version alone ("1.21", "v1.21.7-ent") is that version of the image like; anything else
+ * is the name of an image. New string; NULL for NULL.
  */
 char *upgrade_image_for(const char *given, const char *like) __attribute__((warn_unused_result));
 

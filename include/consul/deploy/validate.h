@@ -53,7 +53,7 @@ struct validate_pod_options {
 	const cJSON *set;     /* the planned StatefulSet */
 	bool has_account;     /* its ServiceAccount exists */
 	int64_t deadline_ms;
-	int (*keep)(void *context, struct err *err); /* called while waiting; -1 ends it */
+	int (*check_lease)(void *context, struct err *err); /* called while waiting; -1 ends it */
 	void *context;
 };
 
@@ -87,6 +87,6 @@ cJSON *validate_pod(const struct validate_pod_options *options, const char *name
 void validate_read_pod(const cJSON *pod, struct validation *ret_validation);
 
 /* What `consul validate` has printed when it failed: "invalid config key log_levle". New string. */
-char *validate_words(const char *text) __attribute__((warn_unused_result));
+char *validate_message(const char *text) __attribute__((warn_unused_result));
 
 #endif

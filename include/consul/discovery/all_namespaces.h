@@ -17,17 +17,17 @@
 #include "util/str.h"
 
 /* As many of both: the cluster's workload, by namespace and name. */
-struct everywhere {
+struct found_clusters {
 	struct strv namespaces;
 	struct strv names;
 	struct strv unread; /* namespaces that the user may not read */
 };
 
-#define EVERYWHERE_INIT { 0 }
-void everywhere_release(struct everywhere *everywhere);
+#define FOUND_CLUSTERS_INIT { 0 }
+void found_clusters_release(struct found_clusters *everywhere);
 
 /* ERR_FORBIDDEN names the right that is missing. Blocks until deadline_ms at most. */
-int everywhere_find(struct kube_client *client, int64_t deadline_ms, struct everywhere *ret_everywhere, struct err *err)
-    __attribute__((warn_unused_result));
+int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret_everywhere, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -1,8 +1,8 @@
 /*
  * consul/discovery/namespace.h - finds the Consul servers of a namespace that has no StatefulSet of the wanted name.
  *
- * In another StatefulSet (consul/discovery/statefulset.h), or in a Deployment or DaemonSet (consul/discovery/workload.h). Blocks for one
- * round trip to the API server, and for a second one if it needs ConfigMaps.
+ * In another StatefulSet (consul/discovery/statefulset.h), or in a Deployment or DaemonSet (consul/discovery/workload.h).
+ * Blocks for one round trip to the API server, and for a second one if it needs ConfigMaps.
  */
 #ifndef CONSUL_DISCOVERY_NAMESPACE_H
 #define CONSUL_DISCOVERY_NAMESPACE_H
@@ -14,7 +14,7 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-struct locate_input {
+struct discover_input {
 	const char *namespace_name;
 	const char *wanted;       /* the name that no StatefulSet has */
 	bool is_explicit;         /* the user has given that name */
@@ -28,7 +28,7 @@ struct locate_input {
  * Fills an empty ret, which the caller releases. ERR_NOT_FOUND says what there is instead. It also fails if only health can
  * work with the servers, and any_workload is false.
  */
-int locate_servers(struct kube_client *client, const struct locate_input *input, struct workload *ret, struct err *err)
-    __attribute__((warn_unused_result));
+int discover_in_namespace(struct kube_client *client, const struct discover_input *input, struct workload *ret,
+			  struct err *err) __attribute__((warn_unused_result));
 
 #endif

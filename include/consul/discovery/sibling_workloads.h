@@ -14,25 +14,25 @@
 #include "consul/model/cluster_state.h"
 #include "util/err.h"
 
-/* A server names another one that is not in the snapshot, or no server answered. */
-bool others_may_exist(const struct snapshot *snapshot);
+/* A server names another one that is not in the state, or no server answered. */
+bool siblings_may_exist(const struct cluster_state *state);
 
 /*
- * Adds the StatefulSets of sets (a StatefulSetList) that belong to the same cluster to snapshot->others, which is empty. They do
+ * Adds the StatefulSets of sets (a StatefulSetList) that belong to the same cluster to state->others, which is empty. They do
  * if a server's member list has one of their servers, by name or by the address of its pod (pods: a PodList), or if they run
  * servers with the same headless Service, by which servers find each other. The caller adds their servers.
  */
-int others_find(const cJSON *sets, const cJSON *pods, struct snapshot *snapshot, struct err *err)
-    __attribute__((warn_unused_result));
+int siblings_find(const cJSON *sets, const cJSON *pods, struct cluster_state *state, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Adds other workloads whose pods are live servers of the cluster: Deployments and DaemonSets. They are known only from their
  * pods; replicas is the number of these pods.
  */
-int others_find_by_pods(const cJSON *pods, struct snapshot *snapshot, struct err *err)
-    __attribute__((warn_unused_result));
+int siblings_find_by_pods(const cJSON *pods, struct cluster_state *state, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* After their servers were asked: removes StatefulSets that are another cluster, and their servers. */
-void others_drop_strangers(struct snapshot *snapshot);
+void siblings_drop_strangers(struct cluster_state *state);
 
 #endif

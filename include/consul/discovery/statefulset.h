@@ -1,6 +1,6 @@
 /*
- * consul/discovery/statefulset.h - finds the StatefulSet with the Consul servers, by what its pods run, or by the labels of the Helm
- * charts and of the old examples. Pure.
+ * consul/discovery/statefulset.h - finds the StatefulSet with the Consul servers, by what its pods run, or by the labels of
+ * the Helm charts and of the old examples. Pure.
  */
 #ifndef CONSUL_DISCOVERY_STATEFULSET_H
 #define CONSUL_DISCOVERY_STATEFULSET_H
@@ -27,7 +27,7 @@ int discover_missing(const cJSON *list, struct strv *ret_names, struct err *err)
  * servers, or may do so; a new string. If there is none, or several, fails with ERR_NOT_FOUND, and says what there is and what
  * to do. If the user chose the name (is_explicit), it never gives another one.
  */
-int discover_other(const cJSON *list, const cJSON *config_maps, struct where where, bool is_explicit,
+int discover_other(const cJSON *list, const cJSON *config_maps, struct command_target target, bool is_explicit,
 		   char **ret_name, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -27,7 +27,7 @@ struct workload {
 void workload_release(struct workload *workload);
 
 struct workload_input {
-	const struct reach *reach; /* for hints; NULL: none */
+	const struct connection_flags *connection; /* for hints; NULL: none */
 	const char *namespace_name;
 	const cJSON *sets;        /* a StatefulSetList of the namespace */
 	const cJSON *pods;        /* a PodList */

@@ -1,7 +1,8 @@
 /*
  * consul/failover/drill_json.h - drills as JSON: what `failover -o json` and `-o yaml` print. Pure.
  *
- * The schema is versioned as that of consul/health/output_json.h. A field whose value is not known is absent, if not said otherwise.
+ * The schema is versioned as that of consul/health/output_json.h. A field whose value is not known is absent, if not said
+ * otherwise.
  *
  * apiVersion        "kubectl-consul/v1"
  * kind              "Failover"
@@ -39,14 +40,14 @@
 struct drill_round {
 	struct drill drill;
 	bool probed;
-	struct probe_result probe;
+	struct kv_probe_result probe;
 };
 
-#define DRILL_ROUND_INIT { .drill = DRILL_INIT, .probe = PROBE_RESULT_INIT }
+#define DRILL_ROUND_INIT { .drill = DRILL_INIT, .probe = KV_PROBE_RESULT_INIT }
 void drill_round_release(struct drill_round *round);
 
 /* assessment: after the last drill; NULL if that observation failed. The caller owns the result. */
-cJSON *drill_report_json(const struct snapshot *snapshot, const struct assessment *assessment,
-                         const struct drill_round *rounds, size_t count) __attribute__((warn_unused_result));
+cJSON *drill_json(const struct cluster_state *state, const struct assessment *assessment, const struct drill_round *rounds,
+		  size_t count) __attribute__((warn_unused_result));
 
 #endif

@@ -1,12 +1,12 @@
 /*
- * consul/failover/kv_probe.h - a client that writes and reads all the time during a drill, through the servers that are not crashed.
- * It measures for how long Consul served no request, and checks that no acknowledged write was lost.
+ * consul/failover/kv_probe.h - a client that writes and reads all the time during a drill, through the servers that are not
+ * crashed. It measures for how long Consul served no request, and checks that no acknowledged write was lost.
  *
  * It runs on the client's loop, which observations and sleeps drive (consul/run/ops_kube.h): time in which the loop does not
  * run counts as a gap. Tunnels only (kube/stream/tunnel.h), whatever access says; HTTPS inside a tunnel is not verified, as
  * elsewhere. RBAC: get and create on pods/portforward.
  *
- * Every PROBE_INTERVAL_MS a write begins: PUT /v1/kv/kubectl-consul/probe/RANDOM/N, value N, through the servers in
+ * Every KV_PROBE_INTERVAL_MS a write begins: PUT /v1/kv/kubectl-consul/probe/RANDOM/N, value N, through the servers in
  * turn; and a read: GET of the first of those keys, default consistency. With ACLs that needs the rule
  * key_prefix "kubectl-consul/" { policy = "write" }.
  *
@@ -14,9 +14,9 @@
  * there is a leader, even if the client has given up: an old write could overwrite a newer one of the same key, and look
  * like a loss. At the end all acknowledged keys are looked up; writes without an answer may be there or not.
  *
- * Up to PROBE_LANES writes and as many reads run at the same time with each server, each in its own tunnel. Without a leader
+ * Up to KV_PROBE_LANES writes and as many reads run at the same time with each server, each in its own tunnel. Without a leader
  * most requests wait at a server, and the first that is served ends the gap, whenever it was sent. Each is given up after
- * PROBE_TIMEOUT_MS, so that a request at a server that has not noticed the loss of the leader does not lengthen the gap
+ * KV_PROBE_TIMEOUT_MS, so that a request at a server that has not noticed the loss of the leader does not lengthen the gap
  * much. A tunnel that fails rests for a second; the others continue.
  *
  * Measured beside a client that writes to the pods' addresses, on 1.8.7: gaps of 1.3 to 15 s, the same to 40 ms.
@@ -34,64 +34,65 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-#define PROBE_INTERVAL_MS ((int64_t)50)
-#define PROBE_TIMEOUT_MS  ((int64_t)2000)
-#define PROBE_LANES       3
+#define KV_PROBE_INTERVAL_MS ((int64_t)50)
+#define KV_PROBE_TIMEOUT_MS  ((int64_t)2000)
+#define KV_PROBE_LANES       3
 /* All probes write below this prefix: `consul kv delete -recurse` removes what a killed one has left. */
-#define PROBE_PREFIX      "kubectl-consul/probe/"
+#define KV_PROBE_PREFIX      "kubectl-consul/probe/"
 
 /* The outcomes of one kind of request. Pure. Times are monotonic (util/clock.h). */
-struct probe_count {
+struct kv_probe_count {
 	int64_t tried, served, failed; /* tried: served and failed together */
 	int64_t last_served_ms;        /* -1: never */
 	int64_t longest_gap_ms;        /* the longest time between two that were served */
 	struct err first_err;          /* the first failure */
 };
 
-#define PROBE_COUNT_INIT { .last_served_ms = -1 }
-void probe_count_served(struct probe_count *count, int64_t now_ms);
-void probe_count_failed(struct probe_count *count, struct err *err); /* takes err over, and leaves it empty */
-void probe_count_end(struct probe_count *count, int64_t now_ms);     /* a gap that has not ended counts up to now */
-void probe_count_release(struct probe_count *count);
+#define KV_PROBE_COUNT_INIT { .last_served_ms = -1 }
+void kv_probe_count_served(struct kv_probe_count *count, int64_t now_ms);
+void kv_probe_count_failed(struct kv_probe_count *count, struct err *err); /* takes err over, and leaves it empty */
+void kv_probe_count_end(struct kv_probe_count *count, int64_t now_ms);     /* a gap that has not ended counts up to now */
+void kv_probe_count_release(struct kv_probe_count *count);
 
 /* writes.served: the acknowledged writes. */
-struct probe_result {
-	struct probe_count writes, reads;
+struct kv_probe_result {
+	struct kv_probe_count writes, reads;
 	bool checked;         /* all acknowledged writes were looked up at the end, with a consistent read */
 	int64_t lost;         /* how many were missing */
 	struct err check_err; /* why they were not looked up; empty if they were */
 	char *left;           /* the prefix of keys that could not be removed; NULL: all were */
 };
 
-#define PROBE_RESULT_INIT { .writes = PROBE_COUNT_INIT, .reads = PROBE_COUNT_INIT }
-void probe_result_release(struct probe_result *result);
+#define KV_PROBE_RESULT_INIT { .writes = KV_PROBE_COUNT_INIT, .reads = KV_PROBE_COUNT_INIT }
+void kv_probe_result_release(struct kv_probe_result *result);
 
-struct probe;
+struct kv_probe;
 
 /*
  * Starts the probe, and returns when one write and one read were served, or at deadline_ms. It uses all servers of the
- * snapshot but victim (a pod; NULL: all). client and access are borrowed until probe_free, and the token of access may not
+ * state but victim (a pod; NULL: all). client and access are borrowed until kv_probe_free, and the token of access may not
  * change before.
  *
  * ERR_FORBIDDEN, at once: no permission for tunnels, or an ACL token that may not write there; the hint has the missing rule.
  * ERR_UNREACHABLE, at once: there is no server to use. At the deadline: the last error, or ERR_TIMEOUT; then a few keys may be
  * left in Consul.
  */
-int probe_start(struct kube_client *client, const struct snapshot *snapshot, const struct access *access,
-                const char *victim, int64_t deadline_ms, struct probe **ret_probe, struct err *err)
-    __attribute__((warn_unused_result));
+int kv_probe_start(struct kube_client *client, const struct cluster_state *state, const struct access *access,
+		   const char *victim, int64_t deadline_ms, struct kv_probe **ret_probe, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
- * Stops the probe: waits for the requests in progress (PROBE_TIMEOUT_MS at most), checks the acknowledged writes, and
+ * Stops the probe: waits for the requests in progress (KV_PROBE_TIMEOUT_MS at most), checks the acknowledged writes, and
  * removes the keys (a write that Consul carries out later stays). Blocks until deadline_ms at most. Without a leader neither
  * is possible: that is not a failure, and ret_result says so. Fails only with ERR_INTERRUPTED.
  *
- * ret_result (PROBE_RESULT_INIT) has the counts in either case, and the caller releases it. Then only probe_free may follow.
+ * ret_result (KV_PROBE_RESULT_INIT) has the counts in either case, and the caller releases it. Then only kv_probe_free may
+ * follow.
  */
-int probe_stop(struct probe *probe, int64_t deadline_ms, struct probe_result *ret_result, struct err *err)
-    __attribute__((warn_unused_result));
+int kv_probe_stop(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *ret_result, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* Aborts the requests in progress. Without probe_stop before it the keys stay. NULL is fine. */
-void probe_free(struct probe *probe);
+/* Aborts the requests in progress. Without kv_probe_stop before it the keys stay. NULL is fine. */
+void kv_probe_free(struct kv_probe *probe);
 
 #endif

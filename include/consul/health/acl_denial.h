@@ -12,15 +12,15 @@
 #include "consul/health/diagnosis.h"
 
 /* All servers that refuse do not know the token at all. */
-bool refusal_is_unknown_token(const struct diagnosis *diagnosis);
+bool acl_denial_is_unknown_token(const struct diagnosis *diagnosis);
 
 /* There is no leader, and the servers that refuse do not know the token: without a leader since their start they know none. */
-bool refusal_lacks_leader(const struct diagnosis *diagnosis);
+bool acl_denial_lacks_leader(const struct diagnosis *diagnosis);
 
 /* The servers answer, but refuse to report the leader: whether there is one is not known then. */
-bool refusal_hides_leader(const struct diagnosis *diagnosis);
+bool acl_denial_hides_leader(const struct diagnosis *diagnosis);
 
 /* In one line: which token was used, and the rules that it lacks. New string. */
-char *refusal_cause(const struct diagnosis *diagnosis);
+char *acl_denial_cause(const struct diagnosis *diagnosis);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * consul/health/assess.h - snapshot -> verdict, findings, quorum arithmetic. Pure: no socket, clock or environment.
+ * consul/health/assess.h - state -> verdict, findings, quorum arithmetic. Pure: no socket, clock or environment.
  */
 #ifndef CONSUL_ASSESS_H
 #define CONSUL_ASSESS_H
@@ -35,7 +35,7 @@ struct quorum {
 	int64_t tolerance;   /* further failures that the cluster survives: live and healthy voters - quorum */
 };
 
-/* One server with its planes joined: a row of the table. Strings are borrowed from the snapshot. */
+/* One server with its planes joined: a row of the table. Strings are borrowed from the state. */
 struct server_status {
 	const struct server *server;
 	enum member_status member;   /* in the member list that counts */
@@ -56,11 +56,11 @@ struct server_status {
 struct assessment {
 	enum verdict verdict;
 	struct quorum quorum;
-	const struct server *leader;   /* NULL: none, or not one of the snapshot's servers */
+	const struct server *leader;   /* NULL: none, or not one of the state's servers */
 	char *leader_name;             /* pod, else node name, else address; NULL: no leader all agree on */
 	const struct server *members_of; /* whose member list counts: the leader, else the longest log; NULL: none */
 	const struct server *peers_of;   /* whose peer set counts; NULL: none */
-	struct server_status *servers; /* same order as snapshot->servers */
+	struct server_status *servers; /* same order as state->servers */
 	size_t server_count;
 	struct findings findings;
 	bool views_agree;              /* every answered member list has the same members and statuses */
@@ -69,8 +69,8 @@ struct assessment {
 
 #define ASSESSMENT_INIT { 0 }
 
-/* snapshot must outlive the assessment. Never fails. */
-void assess(const struct snapshot *snapshot, struct assessment *ret_assessment);
+/* state must outlive the assessment. Never fails. */
+void assess(const struct cluster_state *state, struct assessment *ret_assessment);
 void assessment_release(struct assessment *assessment);
 
 #endif

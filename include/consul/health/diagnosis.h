@@ -1,5 +1,5 @@
 /*
- * consul/health/diagnosis.h - what assess works with while it judges a snapshot.
+ * consul/health/diagnosis.h - what assess works with while it judges a state.
  *
  * First correlate.c joins the three planes: every server gets its gossip member and its raft peer, by IP address first, by node
  * id second, by name last, because foreign clusters name nodes as they like, and pods return with other addresses.
@@ -8,7 +8,7 @@
  *
  * Each root cause is reported once:
  *  1. Checks run from causes to effects: pods, asking, gossip, raft, set-up.
- *  2. A check that finds out why a server does not work sets place->explained. Checks of effects skip such a server: that
+ *  2. A check that finds out why a server does not work sets info->explained. Checks of effects skip such a server: that
  *     it failed, left, does not answer, is not ready, does not vote, is not in raft.
  *  3. "No quorum", "no leader" and "leaders disagree" are always reported. They explain why servers are not ready, know no
  *     leader, or do not vote, but not why servers do not run.
@@ -37,7 +37,7 @@
 #define REJOIN_AGE_MAX_S    ((int64_t)168 * 3600) /* server_rejoin_age_max by default */
 
 /* One server with its planes joined. */
-struct place {
+struct server_info {
 	const struct server *server;
 	const struct member *member; /* in the member list that counts; NULL: not in it */
 	const struct peer *peer;     /* in the peer set that counts; NULL: not in it */
@@ -54,9 +54,9 @@ struct place {
 };
 
 struct diagnosis {
-	const struct snapshot *snapshot;
+	const struct cluster_state *state;
 	struct assessment *assessment;
-	struct place *places;            /* as many as servers, in the same order */
+	struct server_info *infos;       /* as many as servers, in the same order */
 	const struct server *members_of; /* the server whose member list counts; NULL: no server has one */
 	const struct server *peers_of;   /* the server whose peer set counts */
 	bool *member_taken;              /* for each member of that list: it is one of our servers */
@@ -67,9 +67,9 @@ struct diagnosis {
 	char *set_word;                  /* quoted for a shell */
 };
 
-#define FOR_EACH_PLACE(place_, diagnosis_)                                                                             \
-	for (struct place *place_ = (diagnosis_)->places;                                                              \
-	     place_ < (diagnosis_)->places + (diagnosis_)->snapshot->server_count; place_++)
+#define FOR_EACH_SERVER(info_, diagnosis_) \
+	for (struct server_info *info_ = (diagnosis_)->infos; \
+	     info_ < (diagnosis_)->infos + (diagnosis_)->state->server_count; info_++)
 
 /* ------------------------------------------------------------------------------------------ checks */
 
@@ -79,17 +79,17 @@ struct diagnosis {
  */
 struct diagnosis_check {
 	void (*cluster)(struct diagnosis *diagnosis);
-	bool (*server)(struct diagnosis *diagnosis, struct place *place);
+	bool (*server)(struct diagnosis *diagnosis, struct server_info *info);
 };
 
 /* Each ends with an empty row. */
 extern const struct diagnosis_check pod_checks[];
 extern const struct diagnosis_check data_checks[];
-extern const struct diagnosis_check room_checks[];
-extern const struct diagnosis_check work_checks[];
-extern const struct diagnosis_check trust_checks[];
-extern const struct diagnosis_check ask_checks[];
-extern const struct diagnosis_check apart_checks[];
+extern const struct diagnosis_check capacity_checks[];
+extern const struct diagnosis_check commit_checks[];
+extern const struct diagnosis_check certificate_checks[];
+extern const struct diagnosis_check agent_api_checks[];
+extern const struct diagnosis_check join_checks[];
 extern const struct diagnosis_check member_checks[];
 extern const struct diagnosis_check leader_checks[];
 extern const struct diagnosis_check raft_checks[];
@@ -98,53 +98,53 @@ extern const struct diagnosis_check update_checks[];
 extern const struct diagnosis_check owner_checks[];
 extern const struct diagnosis_check workload_checks[];
 extern const struct diagnosis_check encryption_checks[];
-extern const struct diagnosis_check next_checks[];
+extern const struct diagnosis_check restart_risk_checks[];
 
 /* Joins the planes, and fills everything in assessment but findings, verdict and summary. */
-void diagnosis_begin(struct diagnosis *diagnosis, const struct snapshot *snapshot, struct assessment *assessment);
+void diagnosis_begin(struct diagnosis *diagnosis, const struct cluster_state *state, struct assessment *assessment);
 void diagnosis_release(struct diagnosis *diagnosis);
 
 /* Before the checks: counts the voters as alive that could not be asked, and that a working leader vouches for. */
-void diagnosis_heed_leader(struct diagnosis *diagnosis);
+void diagnosis_infer_from_leader(struct diagnosis *diagnosis);
 
 /* No server tells its state or its peers, but some tell what needs no token (view.status). */
 bool diagnosis_has_only_status(const struct diagnosis *diagnosis);
 
 /* After the checks, in that case: takes leader and voters from there, or adds the finding that there is no leader. */
-void diagnosis_heed_status(struct diagnosis *diagnosis);
+void diagnosis_infer_from_status(struct diagnosis *diagnosis);
 
 /*
- * Adds a finding of the kind with this name (which must exist: asserted) about a place, or about the cluster if it is
+ * Adds a finding of the kind with this name (which must exist: asserted) about a server, or about the cluster if it is
  * NULL. The caller may add a cause and a command. The result is valid until the next finding is added.
  */
-struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct place *place, const char *format,
-                              ...) __attribute__((format(printf, 4, 5)));
+struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct server_info *info, const char *format,
+			      ...) __attribute__((format(printf, 4, 5)));
 void finding_set_cause(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* With the marks of kube/config/printed_command.h. */
 void finding_set_command(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Marks the row of a place that a finding about the cluster is also about. */
-void diagnosis_mark(struct place *place, const struct finding *finding);
+/* Marks the row of a server that a finding about the cluster is also about. */
+void diagnosis_mark(struct server_info *info, const struct finding *finding);
 
 /* True when there is a finding of at least this severity. */
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity);
 
 /* Servers that one finding is about. */
 struct group {
-	struct place **places;
+	struct server_info **infos;
 	size_t count;
 	char *names; /* of group_names */
 };
 
 #define GROUP_INIT { 0 }
 
-void group_add(struct group *group, struct place *place);
+void group_add(struct group *group, struct server_info *info);
 
 /* "consul-0 and consul-2". Owned by the group, which is complete then. */
 const char *group_names(struct group *group);
 
 /* The server that the finding is about, if it is a single one; else NULL: the cluster. */
-struct place *group_single(const struct group *group);
+struct server_info *group_single(const struct group *group);
 
 /* Marks the rows; explain: the finding explains why these servers do not work. */
 void group_mark(const struct group *group, const struct finding *finding, bool explain);
@@ -155,16 +155,16 @@ void group_release(struct group *group);
 /* ------------------------------------------------------------------------------------- about servers */
 
 /* The pod's name. */
-const char *place_name(const struct place *place);
+const char *server_name(const struct server_info *info);
 
 /* It runs and answers, and raft has nothing in it: the server lost its data, or never had any. */
-bool place_is_empty(const struct place *place);
+bool server_is_empty(const struct server_info *info);
 
 /* The kernel has killed its container for lack of memory. */
-bool place_is_out_of_memory(const struct place *place);
+bool server_is_out_of_memory(const struct server_info *info);
 
 /* The member entry of this server has the address of an earlier pod. */
-bool place_has_former_entry(const struct place *place);
+bool server_has_former_entry(const struct server_info *info);
 
 /*
  * The server whose member list has this running server as leaving or left, although it did not leave. This happens when
@@ -173,16 +173,16 @@ bool place_has_former_entry(const struct place *place);
  * Observed with Consul 1.8.7. A server that has lost contact to the other one is no such case: it was cut off, and joins
  * again by itself.
  */
-const struct server *place_goodbye_at(const struct diagnosis *diagnosis, const struct place *place);
+const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info);
 
 /* This server has the other one as failed. Consul's servers try to reach failed ones every 30 s. */
-bool place_has_lost(const struct place *place, const struct server *other);
+bool server_has_lost(const struct server_info *info, const struct server *other);
 
 /* It started long enough ago: what it has not told the other servers yet, it will not tell by itself. */
-bool place_has_settled(const struct diagnosis *diagnosis, const struct place *place);
+bool server_has_settled(const struct diagnosis *diagnosis, const struct server_info *info);
 
 /* With OrderedReady Kubernetes creates a pod only when all before it are ready: the first that is not, or NULL. */
-struct place *place_waits_for(const struct diagnosis *diagnosis, const struct place *place);
+struct server_info *server_waits_for(const struct diagnosis *diagnosis, const struct server_info *info);
 
 /* The raft peer, in the set that counts, of a member: by id, else by address; NULL when it has none. */
 const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, const struct member *member);
@@ -197,9 +197,9 @@ bool diagnosis_is_stalled(const struct diagnosis *diagnosis);
 bool diagnosis_works(const struct diagnosis *diagnosis);
 
 /* Its raft peers have nothing in common with those that count: it belongs to another cluster. */
-bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct place *place);
+bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct server_info *info);
 
 /* The first such server; NULL: there is none. */
-const struct place *diagnosis_find_stranger(const struct diagnosis *diagnosis);
+const struct server_info *diagnosis_find_stranger(const struct diagnosis *diagnosis);
 
 #endif

@@ -34,7 +34,7 @@ struct finding {
 	char *message; /* what is wrong, one line */
 	char *cause;   /* the likely cause, one line; NULL: see the explanation */
 	char *command; /* what to type next; NULL: nothing */
-	struct where where; /* that command leads there; borrowed from the snapshot */
+	struct command_target target; /* that command leads there; borrowed from the state */
 };
 
 struct findings {

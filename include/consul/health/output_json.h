@@ -1,5 +1,5 @@
 /*
- * consul/health/output_json.h - a snapshot and its assessment as JSON: what `health -o json` and `-o yaml` print. Pure.
+ * consul/health/output_json.h - a state and its assessment as JSON: what `health -o json` and `-o yaml` print. Pure.
  *
  * The schema is versioned by apiVersion. Within v1 fields are added, never renamed, removed or given another meaning.
  * A field whose value is not known is absent, unless stated otherwise. Times are RFC 3339 in UTC.
@@ -56,10 +56,10 @@
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
 
-#define REPORT_API_VERSION "kubectl-consul/v1"
+#define OUTPUT_API_VERSION "kubectl-consul/v1"
 
-/* assessment is of this snapshot. The result is owned by the caller. */
-cJSON *report_json(const struct snapshot *snapshot, const struct assessment *assessment)
+/* assessment is of this state. The result is owned by the caller. */
+cJSON *health_json(const struct cluster_state *state, const struct assessment *assessment)
 	__attribute__((warn_unused_result));
 
 #endif

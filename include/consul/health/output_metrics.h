@@ -8,7 +8,8 @@
  * All are gauges and counters: Prometheus' older text format, which node_exporter's textfile collector and the push gateway
  * read, has no stateset and no info.
  *
- * A new family is a row in the table of output_metrics.c. As in consul/health/output_json.h, families keep their name and meaning.
+ * A new family is a row in the table of output_metrics.c. As in consul/health/output_json.h, families keep their name and
+ * meaning.
  */
 #ifndef CONSUL_HEALTH_OUTPUT_METRICS_H
 #define CONSUL_HEALTH_OUTPUT_METRICS_H
@@ -17,7 +18,7 @@
 #include "consul/model/cluster_state.h"
 #include "util/buf.h"
 
-/* assessment is of this snapshot. */
-void report_metrics(const struct snapshot *snapshot, const struct assessment *assessment, struct buf *out);
+/* assessment is of this state. */
+void health_metrics(const struct cluster_state *state, const struct assessment *assessment, struct buf *out);
 
 #endif

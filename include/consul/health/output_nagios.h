@@ -1,5 +1,6 @@
 /*
- * consul/health/output_nagios.h - a cluster's health as the one line of a monitoring plugin: what `health -o nagios` prints. Pure.
+ * consul/health/output_nagios.h - a cluster's health as the one line of a monitoring plugin: what `health -o nagios`
+ * prints. Pure.
  *
  * Status words, exit codes and performance data are those of the Monitoring Plugins Development Guidelines
  * (https://www.monitoring-plugins.org/doc/guidelines.html):
@@ -33,10 +34,10 @@ enum nagios_status { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN 
 enum nagios_status nagios_status_of(enum verdict verdict);
 
 /* The line without its end, UTF-8. New string. */
-char *report_nagios(const struct snapshot *snapshot, const struct assessment *assessment)
+char *health_nagios(const struct cluster_state *state, const struct assessment *assessment)
 	__attribute__((warn_unused_result));
 
 /* The same if the cluster could not be checked (NAGIOS_UNKNOWN). New string. */
-char *report_nagios_unknown(const char *message) __attribute__((warn_unused_result));
+char *health_nagios_unknown(const char *message) __attribute__((warn_unused_result));
 
 #endif

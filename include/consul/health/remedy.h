@@ -10,17 +10,17 @@
 #include "consul/health/diagnosis.h"
 
 /* The log of the server's container (of its previous run), or the description of its pod. */
-void remedy_logs(const struct place *place, bool previous, struct finding *finding);
-void remedy_describe_pod(const struct place *place, struct finding *finding);
+void remedy_logs(const struct server_info *info, bool previous, struct finding *finding);
+void remedy_describe_pod(const struct server_info *info, struct finding *finding);
 
 /* Saves a snapshot to a local file; if no server can make one, `explain`. */
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding);
 
 /* Goes back to the image that wrote the server's data (consul/model/data_too_new.h). */
-void remedy_newer_image(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
+void remedy_newer_image(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /* The description of the pod's node, which must be known. */
-void remedy_describe_node(const struct place *place, struct finding *finding);
+void remedy_describe_node(const struct server_info *info, struct finding *finding);
 
 /* The description of the StatefulSet: its events say why a pod is not created. */
 void remedy_describe_set(const struct diagnosis *diagnosis, struct finding *finding);
@@ -41,16 +41,16 @@ void remedy_errors(struct finding *finding);
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /* Gives the server a new volume. False, and the finding is unchanged: `replace` would refuse that. */
-bool remedy_replace(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
+bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /* Doubles the memory limit of the server's StatefulSet, and replaces the pods that are killed at every start. */
-void remedy_memory(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
+void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /* Raises http_max_conns_per_client above limit; 0: that is not known. */
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding);
 
 /* Makes Consul forget these failed client agents. New string. */
-char *remedy_forget_clients(const struct snapshot *snapshot, const struct strv *names);
+char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 
 /* `kubectl consul explain` for this kind of finding: if the solution does not fit in one command. */
 void remedy_explain(struct finding *finding);
@@ -74,7 +74,7 @@ void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct fi
  * Brings back servers that were scaled away, each in its StatefulSet. With kubectl, because `kubectl consul scale` refuses
  * without a leader; with Helm if its release has fewer. pods: their names. New string.
  */
-char *remedy_scale_back(const struct snapshot *snapshot, const struct strv *pods);
+char *remedy_scale_back(const struct cluster_state *state, const struct strv *pods);
 
 /*
  * Goes before a consul command in the server's container, if the environment there does not lead to the agent:
@@ -86,8 +86,8 @@ char *remedy_environment(const struct server *server);
  * Makes a server that no longer tries to join by itself join the one with this address: `consul join` in it. With ACLs that
  * command needs a token, which must not be in argv: then its pod is deleted, and the new one tries again.
  */
-void remedy_join(const struct diagnosis *diagnosis, const struct place *place, const char *address,
-                 struct finding *finding);
+void remedy_join(const struct diagnosis *diagnosis, const struct server_info *info, const char *address,
+		 struct finding *finding);
 
 /*
  * Lets Kubernetes create all pods at once: replaces the StatefulSet by one with podManagementPolicy Parallel, because that
@@ -99,10 +99,10 @@ void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
 void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding);
 
 /* Gives the server another node id: Consul creates one at the next start; a configured one must be edited. */
-void remedy_node_id(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
+void remedy_node_id(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /* Copies the gossip keys from the server whose member list counts (it must be known), and restarts the pod. */
-void remedy_keyring(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding);
+void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
 /* The API server and the proxy that kubectl and this program use. */
 void remedy_config(struct finding *finding);
@@ -115,6 +115,6 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
  * without one; deploy, which completes the set-up of ACLs; the container's own token, which
  * exec uses; `explain`, which has the rules.
  */
-void remedy_acl(const struct diagnosis *diagnosis, enum ask_way refused, struct finding *finding);
+void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding);
 
 #endif

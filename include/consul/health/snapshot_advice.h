@@ -5,9 +5,9 @@
 #include "consul/model/cluster_state.h"
 
 /* The leader, else the server with the longest log. NULL: no running server reports that it has data. */
-const struct server *backup_source(const struct snapshot *snapshot);
+const struct server *snapshot_source(const struct cluster_state *state);
 
 /* The command to save the snapshot SET.snap, or to restore it: verb is "save" or "restore". New string. */
-char *backup_command(const struct snapshot *snapshot, const char *verb) __attribute__((warn_unused_result));
+char *snapshot_save_command(const struct cluster_state *state, const char *verb) __attribute__((warn_unused_result));
 
 #endif

@@ -1,9 +1,9 @@
 /*
  * consul/manifest/apply.h - locates, reads and applies Kubernetes objects.
  *
- * Server-side apply (PATCH, application/apply-patch+yaml) with MANIFEST_MANAGED_BY as the field manager. Objects that are created
- * only once are POSTed, so that existing ones are never overwritten. Without force_conflicts, a field that another manager
- * has set to another value is an error.
+ * Server-side apply (PATCH, application/apply-patch+yaml) with MANIFEST_MANAGED_BY as the field manager. Objects that are
+ * created only once are POSTed, so that existing ones are never overwritten. Without force_conflicts, a field that another
+ * manager has set to another value is an error.
  *
  * Sources: kubernetes staging/src/k8s.io/apiserver pkg/endpoints/handlers (1.20 and newer).
  */
@@ -60,9 +60,9 @@ struct apply_object *apply_list_add(struct apply_list *list, cJSON *json);
 void apply_list_release(struct apply_list *list);
 
 /*
- * Finds the path of each object, with a request for unknown kinds; gives PodDisruptionBudgets the API version of the server; and
- * sorts: accounts, Secrets, configuration, services, budgets, others, workloads. Objects have passed apply_check. An object
- * without a namespace gets namespace_name.
+ * Finds the path of each object, with a request for unknown kinds; gives PodDisruptionBudgets the API version of the
+ * server; and sorts: accounts, Secrets, configuration, services, budgets, others, workloads. Objects have passed
+ * apply_check. An object without a namespace gets namespace_name.
  */
 int apply_locate(struct kube_client *client, struct apply_list *list, const char *namespace_name, int64_t deadline_ms,
                  struct err *err) __attribute__((warn_unused_result));
@@ -126,8 +126,8 @@ const char *apply_change_name(enum apply_change change);
 bool apply_is_same(const cJSON *a, const cJSON *b);
 
 /*
- * Adds Kubernetes' defaults to the parts of wanted that have one owner as a whole, such as a fieldRef or the claim templates, where
- * live is otherwise the same. Without them, they would be a conflict with their first manager.
+ * Adds Kubernetes' defaults to the parts of wanted that have one owner as a whole, such as a fieldRef or the claim
+ * templates, where live is otherwise the same. Without them, they would be a conflict with their first manager.
  */
 void apply_take_defaults(cJSON *wanted, const cJSON *live);
 

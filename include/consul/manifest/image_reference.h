@@ -3,8 +3,8 @@
  *
  * The API server accepts any name; only kubelet refuses a wrong one (InvalidImageName), when the pod is there.
  *
- * Source: the distribution project's reference grammar. Its newest version takes a first part in upper case for a registry; here
- * it is refused.
+ * Source: the distribution project's reference grammar. Its newest version takes a first part in upper case for a registry;
+ * here it is refused.
  */
 #ifndef CONSUL_IMAGE_REFERENCE_H
 #define CONSUL_IMAGE_REFERENCE_H

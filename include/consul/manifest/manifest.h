@@ -203,8 +203,8 @@ bool manifest_runs_consul(const cJSON *set);
 const cJSON *manifest_consul_container(const cJSON *set);
 
 /*
- * The programs that the image must have for the readiness probe of deploy, besides its shell: { "tr", …, "curl wget", NULL } (one
- * of the last two). Static; NULL: set has another probe.
+ * The programs that the image must have for the readiness probe of deploy, besides its shell: { "tr", …, "curl wget", NULL
+ * } (one of the last two). Static; NULL: set has another probe.
  */
 const char *const *manifest_probe_needs(const cJSON *set);
 

@@ -6,9 +6,9 @@
  *   before   what deploy makes of the settings that the cluster has
  *   wanted   what deploy makes of the settings that are requested
  *   live     what the cluster has
- * A field that is the same in before and wanted was not requested to change: its live value stays. A field that is in neither
- * of them was added, and stays, too. Everything else is as wanted. Where this overwrites a value that a user or another tool has
- * set, it is a loss, which the user must agree to.
+ * A field that is the same in before and wanted was not requested to change: its live value stays. A field that is in
+ * neither of them was added, and stays, too. Everything else is as wanted. Where this overwrites a value that a user or
+ * another tool has set, it is a loss, which the user must agree to.
  *
  * So a default that a later version changes does not reach running clusters (no server restarts for it) unless that version
  * renders before with the former default, as with the names of settings (enum manifest_names).
@@ -25,7 +25,7 @@
 
 #include "util/str.h"
 
-struct keep {
+struct merge {
 	const cJSON *before;
 	const cJSON *plain; /* wanted without the values that are given in this run, which win over live; NULL: none are given */
 	bool overwrites;    /* wanted wins everywhere: only additions stay */
@@ -36,10 +36,10 @@ struct keep {
 };
 
 /* The object to apply, new. resource names it in losses. */
-cJSON *keep_merge(struct keep *keep, const char *resource, const cJSON *wanted, const cJSON *live)
+cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON *wanted, const cJSON *live)
 	__attribute__((warn_unused_result));
 
 /* Whether Kubernetes would replace the pods of the StatefulSet live when set is applied. */
-bool keep_replaces_pods(const cJSON *set, const cJSON *live);
+bool merge_replaces_pods(const cJSON *set, const cJSON *live);
 
 #endif

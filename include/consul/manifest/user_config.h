@@ -16,31 +16,31 @@
 #include "util/err.h"
 
 /* Reads HCL or JSON; *ret_extra is owned by the caller. Errors name the line, or say that it is YAML. */
-int extra_from_text(const char *text, cJSON **ret_extra, struct err *err) __attribute__((warn_unused_result));
+int user_config_from_text(const char *text, cJSON **ret_extra, struct err *err) __attribute__((warn_unused_result));
 
 /* The file for Consul: its content, a new string, and its name, by which Consul knows the format. */
-char *extra_text(const cJSON *extra) __attribute__((warn_unused_result));
-const char *extra_file(const cJSON *extra);
+char *user_config_text(const cJSON *extra) __attribute__((warn_unused_result));
+const char *user_config_file(const cJSON *extra);
 
 /* The settings as an object, owned by the caller; NULL: the HCL cannot be read. */
-cJSON *extra_keys(const cJSON *extra) __attribute__((warn_unused_result));
+cJSON *user_config_keys(const cJSON *extra) __attribute__((warn_unused_result));
 
 /* One setting, "connect.enabled", as Consul finds it; owned by the caller. NULL: it is not set. */
-cJSON *extra_at(const cJSON *extra, const char *path) __attribute__((warn_unused_result));
+cJSON *user_config_at(const cJSON *extra, const char *path) __attribute__((warn_unused_result));
 
 /* server_rejoin_age_max in seconds. 0: it is not set, or not to a duration that can be read. */
-int64_t extra_rejoin_age_max_s(const cJSON *extra);
+int64_t user_config_rejoin_age_max_s(const cJSON *extra);
 
 /* Whether both have the same keys and values, in whichever form. */
-bool extra_is_same(const cJSON *a, const cJSON *b);
+bool user_config_is_same(const cJSON *a, const cJSON *b);
 
 /*
  * Whether the user may add these settings: no secrets, and no keys that deploy sets. ERR_USAGE names all wrong ones, each
  * with the option to use instead.
  */
-int extra_check(const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
+int user_config_check(const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
 
 /* Whether servers whose data was written with the settings before may get these. ERR_REFUSED: the log store differs. */
-int extra_check_backend(const cJSON *before, const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
+int user_config_check_backend(const cJSON *before, const cJSON *extra, struct err *err) __attribute__((warn_unused_result));
 
 #endif

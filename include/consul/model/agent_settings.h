@@ -73,14 +73,14 @@ void agent_settings_of_set(const struct kube_statefulset *set, const cJSON *conf
 void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps, struct agent_settings *ret);
 
 /* The port of the agent's HTTP API in the pod. */
-struct ask_endpoint {
+struct agent_endpoint {
 	uint16_t port;
 	bool https;
 };
-struct ask_endpoint ask_endpoint_of(const struct agent_settings *agent);
+struct agent_endpoint agent_endpoint_of(const struct agent_settings *agent);
 
 /* The HTTPS port, even if requests use plain HTTP; https is false if the settings name none. */
-struct ask_endpoint ask_certificate_endpoint_of(const struct agent_settings *agent);
+struct agent_endpoint agent_certificate_endpoint_of(const struct agent_settings *agent);
 
 void agent_settings_release(struct agent_settings *settings);
 

@@ -107,21 +107,21 @@ struct status_view {
 };
 
 /* How the server was asked. */
-enum ask_way { ASK_NONE, ASK_TUNNEL, ASK_EXEC };
+enum agent_via { VIA_NONE, VIA_TUNNEL, VIA_EXEC };
 
 /* Where the peers come from: the raft endpoint, or latest_configuration in `info`/`self` (no leader needed). */
 enum peers_source { PEERS_NONE, PEERS_RAFT, PEERS_SELF };
 
-struct view {
-	enum ask_way way;
+struct agent_view {
+	enum agent_via via;
 
-	bool is_other_agent; /* a client agent answered in the server's place; its answers are not kept */
-	bool is_crowded;     /* it refuses connections from its loopback address: http_max_conns_per_client */
+	bool is_other_agent;      /* a client agent answered in the server's place; its answers are not kept */
+	bool at_connection_limit; /* it refuses connections from its loopback address: http_max_conns_per_client */
 
 	bool members_known;
 	struct member *members;
 	size_t member_count;
-	size_t *members_shared; /* how many views use this list (view_share); NULL: only this one */
+	size_t *members_shared; /* how many views use this list (agent_view_share); NULL: only this one */
 	struct err members_err;
 
 	bool peers_known;
@@ -136,13 +136,13 @@ struct view {
 	struct err self_err;
 
 	struct autopilot_view autopilot; /* of the leader; else not known */
-	struct status_view status;       /* is no plane: view_answered ignores it */
+	struct status_view status;       /* is no plane: agent_view_answered ignores it */
 
 	struct certificate certificate; /* that its HTTPS port presented, if it has one */
 	bool certificate_beside;        /* another port was asked, without TLS */
 };
 
-#define VIEW_INIT { .self = SELF_INIT, .certificate = CERTIFICATE_INIT }
+#define AGENT_VIEW_INIT { .self = SELF_INIT, .certificate = CERTIFICATE_INIT }
 
 void member_release(struct member *member);
 void peer_release(struct peer *peer);
@@ -154,43 +154,43 @@ void autopilot_view_release(struct autopilot_view *autopilot);
  * in its snapshot. Consul reports both, and 0 for the one that it does not have.
  */
 void self_take_last(struct self *self, uint64_t index, uint64_t term);
-void view_release(struct view *view);
+void agent_view_release(struct agent_view *view);
 
 /* Empties one plane, which is then not known; its err stays. */
-void view_clear_members(struct view *view);
-void view_clear_peers(struct view *view);
+void agent_view_clear_members(struct agent_view *view);
+void agent_view_clear_peers(struct agent_view *view);
 
 /*
  * Sorts the members of both views by name and address. If their members, or their peers, are equal, both views then use the
  * same list, so that all equal lists of a large cluster take the memory of one.
  */
-void view_share(struct view *view, struct view *with);
+void agent_view_share(struct agent_view *view, struct agent_view *with);
 
 /* Replaces a list of view with the known one of another view; both then share it. Members are sorted. */
-void view_use_members(struct view *view, struct view *of);
-void view_use_peers(struct view *view, struct view *of);
+void agent_view_use_members(struct agent_view *view, struct agent_view *of);
+void agent_view_use_peers(struct agent_view *view, struct agent_view *of);
 
 /* Moves the peers of from to view, and replaces those of view. */
-void view_move_peers(struct view *view, struct view *from, enum peers_source source);
+void agent_view_move_peers(struct agent_view *view, struct agent_view *from, enum peers_source source);
 
 /* True if at least one plane is known. */
-bool view_answered(const struct view *view);
+bool agent_view_answered(const struct agent_view *view);
 
 /* The first err of self, members, peers, in this order; NULL when there is none. */
-const struct err *view_first_err(const struct view *view);
+const struct err *agent_view_first_err(const struct agent_view *view);
 
 /* Words as Consul prints them: "alive", "leader", … */
 const char *member_status_name(enum member_status status);
 const char *raft_role_name(enum raft_role role);
-const char *ask_way_name(enum ask_way way);           /* "tunnel", "exec", "none" */
+const char *agent_via_name(enum agent_via via);           /* "tunnel", "exec", "none" */
 const char *peers_source_name(enum peers_source source); /* "raft", "self", "none" */
 
 /* The member / peer with this address ("ip" / "ip:port") or NULL. */
-const struct member *view_member_by_address(const struct view *view, const char *ip);
-const struct member *view_member_by_name(const struct view *view, const char *name);
-const struct peer *view_peer_by_ip(const struct view *view, const char *ip);
+const struct member *agent_view_member_by_address(const struct agent_view *view, const char *ip);
+const struct member *agent_view_member_by_name(const struct agent_view *view, const char *name);
+const struct peer *agent_view_peer_by_ip(const struct agent_view *view, const char *ip);
 
 /* True when the peers of both have a server in common, by address or id. */
-bool view_shares_peer(const struct view *a, const struct view *b);
+bool agent_view_shares_peer(const struct agent_view *a, const struct agent_view *b);
 
 #endif

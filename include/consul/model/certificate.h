@@ -65,7 +65,7 @@ int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certi
     __attribute__((warn_unused_result));
 
 /* The certificates of both texts as one PEM text, each once; second may be NULL. New string. ERR_INVALID: not PEM. */
-int certificate_bundle(const char *first, const char *second, char **ret_bundle, struct err *err)
-    __attribute__((warn_unused_result));
+int certificate_bundle(const char *first, const char *second, char **ret_archive, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -15,11 +15,11 @@
 #define CLAIM_AGE_UNKNOWN ((int64_t)-1)
 
 /*
- * The last time (seconds, by the snapshot's clock) at which a running server with data had contact with a leader; of a server
+ * The last time (seconds, by the state's clock) at which a running server with data had contact with a leader; of a server
  * that has had none since its start, the time of that start. UNKNOWN: no server with data runs or reports it, or an object is
- * newer than the snapshot, so that the clock is wrong.
+ * newer than the state, so that the clock is wrong.
  */
-int64_t claim_age_heard_at(const struct snapshot *snapshot);
+int64_t claim_age_heard_at(const struct cluster_state *state);
 
 /* Created after that, by more than the clocks of machines differ. */
 bool claim_age_is_newer(int64_t created_at, int64_t heard_at);

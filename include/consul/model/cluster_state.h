@@ -23,27 +23,27 @@
 
 /* A server: a pod that exists, or an ordinal below the replica count that has no pod. */
 struct server {
-	char *name;            /* the pod's name */
-	int64_t ordinal;       /* in snapshot.set; -1 for a pod that is not named SET-N */
-	const struct kube_statefulset *other; /* the other StatefulSet of its pod, in snapshot.others; NULL: snapshot.set */
+	char *name;             /* the pod's name */
+	int64_t ordinal;        /* in state.set; -1 for a pod that is not named SET-N */
+	const struct kube_statefulset *other; /* the other StatefulSet of its pod, in state.others; NULL: state.set */
 	bool has_pod;
-	struct kube_pod pod;   /* KUBE_POD_INIT when it has none */
+	struct kube_pod pod;    /* KUBE_POD_INIT when it has none */
 	const struct kube_container *container; /* the one that runs Consul; borrowed from pod; NULL: not known */
 	struct agent_settings agent; /* what the pod says of its agent */
-	struct view view;      /* what the server reports; empty if it was not asked */
-	enum remains_trouble trouble; /* why the container ended, if its log was read (consul/observe/data_dir.h) */
-	char *last_words;      /* the line of that log with the reason; NULL: none, or it was not read */
-	bool other_key;        /* it has none of the cluster's gossip keys, if that was checked (consul/observe/join_failure.h) */
-	struct server_signals signals;
+	struct agent_view view; /* what the server reports; empty if it was not asked */
+	enum startup_error startup_error; /* why the container ended, if its log was read (consul/observe/data_dir.h) */
+	char *exit_message;     /* the line of that log with the reason; NULL: none, or it was not read */
+	bool other_key;         /* it has none of the cluster's gossip keys, if that was checked (consul/observe/join_failure.h) */
+	struct server_diagnostics diagnostics;
 };
 
-struct budget_state {
+struct pdb_state {
 	bool known;            /* could be listed */
 	bool exists;           /* one selects the servers' pods */
 	bool old_policy;       /* this Kubernetes has only policy/v1beta1 */
 	struct kube_budget budget;
 	int64_t others;        /* pods that it selects and that are not servers */
-	struct strv crowded;   /* servers' pods that several budgets select: Kubernetes does not evict them */
+	struct strv at_limit;  /* servers' pods that several budgets select: Kubernetes does not evict them */
 	struct strv rivals;    /* the other budgets that select them */
 	bool rival_has_others; /* the first of them selects other pods as well */
 	struct err err;        /* why not known */
@@ -96,9 +96,9 @@ struct token_state {
  * leader, or waits for healthy servers does that for the whole cluster. They have no ordinal (-1), so that code that adds,
  * removes or replaces servers finds only those of set.
  */
-struct snapshot {
+struct cluster_state {
 	char *namespace_name;
-	const struct reach *reach; /* of the run that took it; borrowed; NULL: none */
+	const struct connection_flags *connection; /* of the run that took it; borrowed; NULL: none */
 	struct kube_statefulset set;
 	struct agent_settings agent; /* what the set's pod template says of the agent */
 	struct owner owner;          /* of set */
@@ -106,85 +106,85 @@ struct snapshot {
 	size_t other_count;
 	struct server *servers;   /* by ordinal, ascending; then pods without an ordinal; then those of others */
 	size_t server_count;
-	struct kube_claim *claims; /* of the claim templates of set and others, also those of removed servers */
+	struct kube_claim *claims;                 /* of the claim templates of set and others, also those of removed servers */
 	size_t claim_count;
 	bool claims_known;
 	struct err claims_err;
 	bool mounts_unknown;      /* there are more pods than were listed: another pod may mount a claim */
-	struct budget_state budget;
+	struct pdb_state budget;
 	struct autopilot_state autopilot; /* only with OBSERVE_AUTOPILOT */
 	struct expect_state expect;       /* the same */
 	struct schedule_state schedule;   /* only with OBSERVE_SCHEDULE */
-	struct obstacles obstacles;       /* missing objects with OBSERVE_NEEDS; all after foresee (consul/startcheck/startcheck.h) */
+	struct start_blockers blockers;       /* missing objects with OBSERVE_NEEDS; all after foresee (consul/startcheck/startcheck.h) */
 	bool rotates_certs;               /* `rotate` has begun that and not finished it: a mark on the StatefulSet */
 	bool rotates_gossip_key;
 	struct token_state token;
-	struct signals signals;
+	struct diagnostics diagnostics;
 	bool hides_unready;       /* the set's Service has no names for pods that are not ready, if that was checked */
 	int64_t taken_at;         /* seconds, by the API server's clock; if not known, by this machine's */
 };
 
-#define SNAPSHOT_INIT { .set = KUBE_STATEFULSET_INIT, .agent = AGENT_SETTINGS_INIT }
+#define CLUSTER_STATE_INIT { .set = KUBE_STATEFULSET_INIT, .agent = AGENT_SETTINGS_INIT }
 
 /* For commands that lead to this cluster. */
-struct where snapshot_where(const struct snapshot *snapshot);
+struct command_target cluster_state_target(const struct cluster_state *state);
 
 /* The server of this name; NULL when there is none. */
-const struct server *snapshot_server_by_name(const struct snapshot *snapshot, const char *pod_name);
+const struct server *cluster_state_server_by_name(const struct cluster_state *state, const char *pod_name);
 
 /* The claim of this name, which may be NULL; NULL when there is none. */
-const struct kube_claim *snapshot_claim_by_name(const struct snapshot *snapshot, const char *name);
+const struct kube_claim *cluster_state_claim_by_name(const struct cluster_state *state, const char *name);
 
 /* Whether the raft peers of view have this server, by the address of its pod or by its name. */
-bool snapshot_is_peer(const struct view *view, const struct server *server);
+bool cluster_state_is_peer(const struct agent_view *view, const struct server *server);
 
 /* The StatefulSet of a server's pod: set, or one of others. */
-const struct kube_statefulset *snapshot_set_of(const struct snapshot *snapshot, const struct server *server);
+const struct kube_statefulset *cluster_state_set_of(const struct cluster_state *state, const struct server *server);
 
 /* The same by the pod's name, whether the pod exists or not; NULL: no StatefulSet of the cluster has such a pod. */
-const struct kube_statefulset *snapshot_set_of_name(const struct snapshot *snapshot, const char *pod_name);
+const struct kube_statefulset *cluster_state_set_of_name(const struct cluster_state *state, const char *pod_name);
 
 /* The number of servers in all StatefulSets, if set has this number of replicas. */
-int64_t snapshot_size_with(const struct snapshot *snapshot, int64_t replicas);
+int64_t cluster_state_size_with(const struct cluster_state *state, int64_t replicas);
 
 /* The same with its present replicas. */
-int64_t snapshot_size(const struct snapshot *snapshot);
+int64_t cluster_state_size(const struct cluster_state *state);
 
 /* The N of a claim named TEMPLATE-SET-N of set; -1: it has another name. */
-int64_t snapshot_claim_ordinal(const struct snapshot *snapshot, const char *claim_name);
+int64_t cluster_state_claim_ordinal(const struct cluster_state *state, const char *claim_name);
 
 /* The SET-N in a claim's name TEMPLATE-SET-N, of any StatefulSet of the cluster: its pod. NULL: it has another name. */
-const char *snapshot_claim_pod(const struct snapshot *snapshot, const char *claim_name);
+const char *cluster_state_claim_pod(const struct cluster_state *state, const char *claim_name);
 
 /* Adds the pods of StatefulSets that are scaled to 0, whose claims still exist. */
-void snapshot_asleep(const struct snapshot *snapshot, struct strv *ret_pods);
+void cluster_state_asleep(const struct cluster_state *state, struct strv *ret_pods);
 
 /* Whether the replicas of its StatefulSet include the server; true for a pod that is not named SET-N. */
-bool snapshot_wants(const struct snapshot *snapshot, const struct server *server);
+bool cluster_state_wants(const struct cluster_state *state, const struct server *server);
 
 /* The same by the pod's name; false if no StatefulSet of the cluster has such a pod. */
-bool snapshot_wants_name(const struct snapshot *snapshot, const char *pod_name);
+bool cluster_state_wants_name(const struct cluster_state *state, const char *pod_name);
 
 /* Whether the replicas of set include this ordinal; false for -1. */
-bool snapshot_wants_ordinal(const struct snapshot *snapshot, int64_t ordinal);
+bool cluster_state_wants_ordinal(const struct cluster_state *state, int64_t ordinal);
 
 /* The same with this number of replicas. */
-bool snapshot_would_want(const struct snapshot *snapshot, int64_t ordinal, int64_t replicas);
+bool cluster_state_would_want(const struct cluster_state *state, int64_t ordinal, int64_t replicas);
 
 /* Whether the server's pod exists, and has an older revision than the newest. */
-bool snapshot_has_old_pod(const struct snapshot *snapshot, const struct server *server);
+bool cluster_state_has_old_pod(const struct cluster_state *state, const struct server *server);
 
 /* Whether the partition of its StatefulSet keeps updates from the server: a new pod gets the old template, too. */
-bool snapshot_is_held(const struct snapshot *snapshot, const struct server *server);
+bool cluster_state_is_held(const struct cluster_state *state, const struct server *server);
 
 /* Whether an update waits for a server of set that is held; or did so, until a `restart` that has not ended. */
-bool snapshot_has_held_update(const struct snapshot *snapshot);
+bool cluster_state_has_held_update(const struct cluster_state *state);
 
 /* Whether Kubernetes itself is replacing the pods of set. */
-bool snapshot_is_rolling(const struct snapshot *snapshot);
+bool cluster_state_is_rolling(const struct cluster_state *state);
 
-void snapshot_server_release(struct server *server);
+void cluster_state_server_release(struct server *server);
 void expect_release(struct expect_state *state);
-void snapshot_release(struct snapshot *snapshot);
+void cluster_state_release(struct cluster_state *state);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * consul/model/diagnostics.h - what shows that a cluster with a leader is broken all the same. Plain data, part of the snapshot.
+ * consul/model/diagnostics.h - what shows that a cluster with a leader is broken all the same. Plain data, part of the state.
  *
  * All zeros is "not read". A signal that was wanted and could not be had has an err: it never changes the verdict.
  */
@@ -17,19 +17,19 @@
 /* ------------------------------------------------------------------------------------------ one server */
 
 /* What a running server says in its log: see consul/model/log_patterns.h. */
-enum complaint {
-	COMPLAINT_NONE,
-	COMPLAINT_FULL,     /* no room on the data volume */
-	COMPLAINT_STORAGE,  /* another failure of raft's store */
-	COMPLAINT_FILES,    /* no file descriptors */
-	COMPLAINT_TLS,      /* on port 8300 */
-	COMPLAINT_GOSSIP,
-	COMPLAINT_ELECTION, /* there is a new leader */
-	COMPLAINTS,
+enum log_error_kind {
+	LOG_ERROR_NONE,
+	LOG_ERROR_FULL,     /* no room on the data volume */
+	LOG_ERROR_STORAGE,  /* another failure of raft's store */
+	LOG_ERROR_FILES,    /* no file descriptors */
+	LOG_ERROR_TLS,      /* on port 8300 */
+	LOG_ERROR_GOSSIP,
+	LOG_ERROR_ELECTION, /* there is a new leader */
+	LOG_ERROR_KINDS,
 };
 
-/* The lines of one complaint. */
-struct complained {
+/* The lines of one kind of error. */
+struct log_error_count {
 	int64_t count;
 	int64_t first_at;
 	int64_t last_at;
@@ -38,22 +38,22 @@ struct complained {
 };
 
 struct recent_log {
-	struct complained of[COMPLAINTS];
+	struct log_error_count of[LOG_ERROR_KINDS];
 	bool known;
 	struct err err;
 };
 
-struct room {
+struct usage {
 	uint64_t used; /* bytes */
 	uint64_t size; /* 0: not known, or there is no limit */
 };
 
-struct server_signals {
+struct server_diagnostics {
 	struct recent_log log;
-	struct room volume; /* the file system of the data directory; only with OBSERVE_DEEP */
-	struct room memory; /* of the container, without the cache of files; the same */
-	struct err room_err;
-	bool is_disowned; /* it still uses a certificate for RPC that the present file of authorities does not accept */
+	struct usage volume; /* the file system of the data directory; only with OBSERVE_DEEP */
+	struct usage memory; /* of the container, without the cache of files; the same */
+	struct err usage_err;
+	bool cert_untrusted; /* it still uses a certificate for RPC that the present file of authorities does not accept */
 };
 
 /* --------------------------------------------------------------------------------------------- cluster */
@@ -65,19 +65,19 @@ struct stall {
 };
 
 /* What a certificate is for. */
-enum trust_use { TRUST_RPC, TRUST_HTTPS, TRUST_GRPC, TRUST_MESH };
+enum cert_use { CERT_USE_RPC, CERT_USE_HTTPS, CERT_USE_GRPC, CERT_USE_MESH };
 
 /* A certificate that the cluster depends on. */
-struct trusted {
+struct cert_in_use {
 	struct certificate certificate;
 	bool is_leaf;      /* a server's own; else an authority */
-	unsigned int uses; /* bits: 1 << enum trust_use */
+	unsigned int uses; /* bits: 1 << enum cert_use */
 	char *place;       /* "ca.crt of secret/consul-tls" */
 };
 
 /* The files that a server would read if it started now, and the authority of the service mesh. */
-struct trust {
-	struct trusted *items;
+struct certificates {
+	struct cert_in_use *items;
 	size_t count;
 	struct err err;      /* why files are missing */
 	struct err mesh_err;
@@ -94,30 +94,30 @@ struct federation {
 	struct err replication_err;
 };
 
-struct signals {
+struct diagnostics {
 	struct stall stall;
-	struct trust trust;
+	struct certificates certs;
 	struct federation federation;
 	bool is_deep; /* it was read with OBSERVE_DEEP */
 };
 
-const char *complaint_name(enum complaint complaint); /* "full", "storage", … */
-const char *trust_use_name(enum trust_use use);       /* "rpc", "https", "grpc", "mesh" */
+const char *log_error_name(enum log_error_kind log_error); /* "full", "storage", … */
+const char *cert_use_name(enum cert_use use);              /* "rpc", "https", "grpc", "mesh" */
 
 /* Used, of 100, rounded up as df does. The size must be known. */
-int64_t room_percent(const struct room *room);
+int64_t usage_percent(const struct usage *usage);
 
 /*
  * Adds the certificate of leaf_pem and the authorities that it depends on (certificate_chain), each once. Either text may be
  * NULL. What is not PEM sets trust->err.
  */
-void trust_add(struct trust *trust, unsigned int uses, const char *leaf_pem, const char *leaf_place,
-               const char *authorities_pem, const char *authorities_place);
+void certificates_add(struct certificates *certs, unsigned int uses, const char *leaf_pem, const char *leaf_place,
+		      const char *authorities_pem, const char *authorities_place);
 
 /* "the authority of RPC and HTTPS", "the servers' certificate for RPC". New string. */
-char *trusted_name(const struct trusted *trusted) __attribute__((warn_unused_result));
+char *cert_in_use_name(const struct cert_in_use *cert) __attribute__((warn_unused_result));
 
-void server_signals_release(struct server_signals *signals);
-void signals_release(struct signals *signals);
+void server_diagnostics_release(struct server_diagnostics *diagnostics);
+void diagnostics_release(struct diagnostics *diagnostics);
 
 #endif

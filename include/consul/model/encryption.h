@@ -26,13 +26,13 @@ struct encryption {
 	const char *whose;     /* that is: "servers", "authority" or "mesh authority" */
 };
 
-void encryption_of(const struct snapshot *snapshot, struct encryption *ret);
+void encryption_of(const struct cluster_state *state, struct encryption *ret);
 
 /* The RPC of one server. FULLY: it uses TLS, and accepts nothing else. */
 enum encrypted encryption_rpc(const struct server *server);
 
 /* Whether deploy made this cluster, and whether its servers use the certificates in deploy's Secret NAME-tls. */
-bool encryption_is_ours(const struct kube_statefulset *set);
+bool statefulset_is_ours(const struct kube_statefulset *set);
 bool encryption_has_our_certificates(const struct kube_statefulset *set);
 
 /*

@@ -1,7 +1,7 @@
 /*
  * consul/model/log_patterns.h - the one table of Consul's log lines and their causes. Pure.
  *
- * `health` counts the complaints of running servers, `logs --errors` names their causes, and `health` and `recover` learn from
+ * `health` counts the errors of running servers, `logs --errors` names their causes, and `health` and `recover` learn from
  * it why a server does not start (consul/observe/data_dir.h).
  */
 #ifndef CONSUL_MODEL_LOG_PATTERNS_H
@@ -12,20 +12,20 @@
 #include "consul/model/diagnostics.h"
 #include "consul/model/startup_error.h"
 
-struct log_sign {
-	const char *words[2];         /* a line must have both */
-	enum remains_trouble trouble; /* if Consul does not start */
-	enum complaint complaint;     /* if it runs */
-	const char *cause;            /* of the complaint */
+struct log_pattern {
+	const char *words[2];             /* a line must have both */
+	enum startup_error startup_error; /* if Consul does not start */
+	enum log_error_kind log_error;    /* if it runs */
+	const char *cause;                /* of the error */
 };
 
 /* The first sign that the line has; NULL: none. */
-const struct log_sign *log_sign_of(const char *line);
+const struct log_pattern *log_pattern_of(const char *line);
 
 /*
- * Counts the complaints in text, a log with Kubernetes' timestamps. Elections, gossip and TLS count only after settled_at:
+ * Counts the errors in text, a log with Kubernetes' timestamps. Elections, gossip and TLS count only after settled_at:
  * servers that stop and start cause such lines.
  */
-void log_signs_count(const char *text, int64_t settled_at, struct recent_log *ret_log);
+void log_patterns_count(const char *text, int64_t settled_at, struct recent_log *ret_log);
 
 #endif

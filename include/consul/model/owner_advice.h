@@ -1,5 +1,6 @@
 /*
- * consul/model/owner_advice.h - how to change a cluster that has an owner (consul/model/owner.h), so that the change lasts. Pure.
+ * consul/model/owner_advice.h - how to change a cluster that has an owner (consul/model/owner.h), so that the change lasts.
+ * Pure.
  *
  * All texts are new strings, or lines of their own; a command comes last in its line. Call these only with an owner.
  *
@@ -18,45 +19,45 @@
  * `helm upgrade` with these values of HashiCorp's chart: "server.replicas=3,server.updatePartition=1". NULL: no values, another
  * chart, or Helm is not the owner.
  */
-char *owner_way_command(const struct snapshot *snapshot, const char *values) __attribute__((warn_unused_result));
+char *owner_advice_command(const struct cluster_state *state, const char *values) __attribute__((warn_unused_result));
 
 /*
  * "set server.replicas=3 in the values of Helm release m". With another chart, or values NULL, it names field: "set replicas: 3
  * in the source of Argo CD application shop".
  */
-char *owner_way_words(const struct snapshot *snapshot, const char *values, const char *field)
-    __attribute__((warn_unused_result));
+char *owner_advice_message(const struct cluster_state *state, const char *values, const char *field)
+	__attribute__((warn_unused_result));
 
 /* The command if there is one, else the words. */
-char *owner_way(const struct snapshot *snapshot, const char *values, const char *field)
-    __attribute__((warn_unused_result));
+char *owner_advice(const struct cluster_state *state, const char *values, const char *field)
+	__attribute__((warn_unused_result));
 
 /* The values for this number of servers, without a restart of those that run. */
-char *owner_way_size_values(int64_t replicas, int64_t running) __attribute__((warn_unused_result));
+char *owner_advice_size_values(int64_t replicas, int64_t running) __attribute__((warn_unused_result));
 
 /* What the owner will do to a cluster of this number of servers, which is not its own. */
-char *owner_way_threat(const struct owner *owner, int64_t replicas) __attribute__((warn_unused_result));
+char *owner_revert_warning(const struct owner *owner, int64_t replicas) __attribute__((warn_unused_result));
 
 /* The owner, what will undo a scale to this number, and how to make it last. Nothing if it is the owner's number. */
-void owner_way_scale(const struct snapshot *snapshot, int64_t replicas, struct strv *lines);
+void owner_advice_scale(const struct cluster_state *state, int64_t replicas, struct strv *lines);
 
 /* What `restart` does to the StatefulSet for an update that is held back. This one needs no owner. */
-void owner_way_restart(const struct snapshot *snapshot, struct strv *lines);
+void owner_advice_restart(const struct cluster_state *state, struct strv *lines);
 
 /* What is left to do when that `restart` has put the partition back. This one needs no owner. */
-void owner_way_after_restart(const struct snapshot *snapshot, struct strv *lines);
+void owner_advice_after_restart(const struct cluster_state *state, struct strv *lines);
 
 /* The three steps to another image. force: `restart` would refuse its version. */
-void owner_way_upgrade(const struct snapshot *snapshot, const char *image, bool force, struct strv *lines);
+void owner_advice_upgrade(const struct cluster_state *state, const char *image, bool force, struct strv *lines);
 
 /* A command that goes back to this image; NULL: to the previous pod template. */
-char *owner_way_back(const struct snapshot *snapshot, const char *image) __attribute__((warn_unused_result));
+char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 
 enum owner_secret { OWNER_CERTIFICATES, OWNER_AUTHORITY, OWNER_GOSSIP_KEY };
 
-void owner_way_rotate(const struct snapshot *snapshot, enum owner_secret secret, struct strv *lines);
+void owner_advice_rotate(const struct cluster_state *state, enum owner_secret secret, struct strv *lines);
 
 /* How to pause Argo CD or Flux; nothing for Helm, which acts only when the user runs it. */
-void owner_way_pause(const struct owner *owner, struct strv *lines);
+void owner_advice_pause(const struct owner *owner, struct strv *lines);
 
 #endif

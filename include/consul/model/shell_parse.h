@@ -13,24 +13,24 @@
 #include "util/str.h"
 
 /* Maximum size of all replaced variables; further ones remain in the words. */
-#define SCRIPT_EXPANDED_MAX ((size_t)1024 * 1024)
+#define SHELL_SCRIPT_EXPANDED_MAX ((size_t)1024 * 1024)
 
 /* The value of a variable, borrowed until the next call; NULL: unknown. */
-typedef const char *script_variable_fn(void *context, const char *name);
+typedef const char *shell_script_variable_fn(void *context, const char *name);
 
-struct script {
+struct shell_script {
 	struct strv *commands; /* none is empty */
 	size_t count;
 };
 
-#define SCRIPT_INIT { 0 }
+#define SHELL_SCRIPT_INIT { 0 }
 
 /* Fills an empty script. */
-void script_read(const char *text, script_variable_fn *variable, void *context, struct script *ret)
+void shell_script_read(const char *text, shell_script_variable_fn *variable, void *context, struct shell_script *ret)
 	__attribute__((nonnull(1, 2, 4)));
 
-void script_release(struct script *script);
+void shell_script_release(struct shell_script *script);
 
-#define _cleanup_script_ __attribute__((cleanup(script_release)))
+#define _cleanup_shell_script_ __attribute__((cleanup(shell_script_release)))
 
 #endif

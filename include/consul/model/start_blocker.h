@@ -12,36 +12,36 @@
 
 #include "util/str.h"
 
-enum obstacle_kind {
-	OBSTACLE_CONTAINER, /* no container starts, not even in a pod that exists */
-	OBSTACLE_POD,       /* no new pod starts */
-	OBSTACLE_SERVER,    /* the next pod of one server does not start */
-	OBSTACLE_GROWTH,    /* there is no room for more than some servers */
+enum start_blocker_kind {
+	BLOCKER_CONTAINER,  /* no container starts, not even in a pod that exists */
+	BLOCKER_POD,        /* no new pod starts */
+	BLOCKER_SERVER,     /* the next pod of one server does not start */
+	BLOCKER_GROWTH,     /* there is no room for more than some servers */
 };
 
 /* Owns its strings. */
-struct obstacle {
-	enum obstacle_kind kind;
-	char *server;   /* OBSTACLE_SERVER: its pod */
-	int64_t room;   /* OBSTACLE_GROWTH: the most replicas that fit */
-	char *object;   /* "secret/consul-gossip", if the obstacle is that it does not exist; else NULL */
-	bool is_of_volume; /* OBSTACLE_SERVER: with a new volume another node could run it */
-	bool may_pass;  /* an autoscaler may add a node: no reason to refuse */
-	char *text;     /* "secret/consul-gossip does not exist" */
-	char *hint;     /* what to do */
+struct start_blocker {
+	enum start_blocker_kind kind;
+	char *server;      /* BLOCKER_SERVER: its pod */
+	int64_t room;      /* BLOCKER_GROWTH: the most replicas that fit */
+	char *object;      /* "secret/consul-gossip", if the blocker is that it does not exist; else NULL */
+	bool is_of_volume; /* BLOCKER_SERVER: with a new volume another node could run it */
+	bool is_transient; /* an autoscaler may add a node: no reason to refuse */
+	char *text;        /* "secret/consul-gossip does not exist" */
+	char *hint;        /* what to do */
 };
 
-struct obstacles {
-	struct obstacle *items;
+struct start_blockers {
+	struct start_blocker *items;
 	size_t count;
 	struct strv not_allowed; /* what could not be checked for lack of a permission: "list nodes" */
 	struct strv failed;      /* the same for other reasons: the errors */
 };
 
-/* Adds an obstacle with this text; the caller sets the rest. Valid until the next one is added. */
-struct obstacle *obstacles_add(struct obstacles *obstacles, enum obstacle_kind kind, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+/* Adds a blocker with this text; the caller sets the rest. Valid until the next one is added. */
+struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind, const char *format,
+					 ...) __attribute__((format(printf, 3, 4)));
 
-void obstacles_release(struct obstacles *obstacles);
+void start_blockers_release(struct start_blockers *blockers);
 
 #endif

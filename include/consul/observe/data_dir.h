@@ -24,10 +24,10 @@
 #include "util/err.h"
 
 /* Of one server. What is not known is NULL or false, and err says why. Owns its strings. */
-struct remains {
+struct data_dir {
 	bool known;          /* its data directory was read; only then are the fields about it valid */
 	struct err err;      /* why not */
-	char *data_dir;      /* "/consul/data" */
+	char *path;          /* "/consul/data" */
 	char *node_id;       /* of the file node-id, lower case; NULL: none */
 	/*
 	 * There is a raft/raft.db that is not empty, or a snapshot. A new server that has never joined has a raft.db without
@@ -40,38 +40,38 @@ struct remains {
 
 	/*
 	 * If the container does not run (CrashLoopBackOff, an error, …): of its last run. If it runs, and the agent does not
-	 * answer: of this run, but never REMAINS_OTHER.
+	 * answer: of this run, but never STARTUP_OTHER.
 	 */
-	enum remains_trouble trouble;
-	char *last_words;    /* the line of the log with the reason, escaped; NULL: none, or it runs */
+	enum startup_error startup_error;
+	char *exit_message;    /* the line of the log with the reason, escaped; NULL: none, or it runs */
 };
 
-#define REMAINS_INIT { 0 }
-void remains_release(struct remains *remains);
+#define DATA_DIR_INIT { 0 }
+void data_dir_release(struct data_dir *dir);
 
 /*
- * Reads the data of all servers at the same time. ret_remains has as many elements (REMAINS_INIT) as the snapshot has servers,
+ * Reads the data of all servers at the same time. ret_dirs has as many elements (DATA_DIR_INIT) as the state has servers,
  * in the same order; the caller releases them in either case. Blocks, at the latest until deadline_ms. An element's err says
  * why that server failed; the function fails only when interrupted.
  */
-int remains_look(struct kube_client *client, const struct snapshot *snapshot, struct remains *ret_remains,
-                 int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int data_dir_read(struct kube_client *client, const struct cluster_state *state, struct data_dir *ret_dirs,
+		  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Reads only the logs of containers that ended and do not run, into trouble and last_words of the snapshot's servers. They stay
+ * Reads only the logs of containers that ended and do not run, into trouble and exit_message of the state's servers. They stay
  * empty if the log cannot be read. Sends no request if all containers run. Blocks, at the latest until deadline_ms; fails only
  * when interrupted.
  */
-int remains_read_ends(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int data_dir_read_exits(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------------------------------- pure */
 
-/* Reads the output of the script. ERR_PROTOCOL: it is something else, and ret_remains is unchanged. */
-int remains_decode(const char *text, size_t length, struct remains *ret_remains, struct err *err)
-    __attribute__((warn_unused_result));
+/* Reads the output of the script. ERR_PROTOCOL: it is something else, and ret_dirs is unchanged. */
+int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* Fills trouble and last_words from the last lines of a log. */
-void remains_read_log(const char *text, size_t length, struct remains *ret_remains);
+/* Fills trouble and exit_message from the last lines of a log. */
+void startup_log_read(const char *text, size_t length, struct data_dir *ret_dirs);
 
 #endif

@@ -15,11 +15,11 @@
 #include "util/err.h"
 
 /*
- * Adds to snapshot->owner what the release says, if there is one. Blocks for one request of up to a megabyte, until deadline_ms
+ * Adds to state->owner what the release says, if there is one. Blocks for one request of up to a megabyte, until deadline_ms
  * at most; fails only when interrupted.
  */
-int helm_release_read(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int helm_release_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The same from the Secret. It may have the user's secrets: only the StatefulSet's spec is kept. Pure. */
 int helm_release_decode(const cJSON *secret, const char *set_name, struct owner *owner, struct err *err)

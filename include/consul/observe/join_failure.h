@@ -18,9 +18,9 @@
 #include "util/err.h"
 
 /*
- * Fills hides_unready and other_key of the snapshot. Blocks, at the latest until deadline_ms; fails only when interrupted.
+ * Fills hides_unready and other_key of the state. Blocks, at the latest until deadline_ms; fails only when interrupted.
  */
-int apart_look(struct kube_client *client, const struct access *access, struct snapshot *snapshot, int64_t deadline_ms,
-               struct err *err) __attribute__((warn_unused_result));
+int join_failure_find(struct kube_client *client, const struct access *access, struct cluster_state *state,
+		      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * consul/observe/observe.h - takes the snapshot (consul/model/cluster_state.h) of a cluster: reads Kubernetes' objects, then asks every server.
+ * consul/observe/observe.h - reads the state (consul/model/cluster_state.h) of a cluster: reads Kubernetes' objects, then
+ * asks every server.
  *
  * Commands observe through consul/observe/cluster.h. Blocks for about two round trips to the API server and one question to a
  * server, however many servers there are.
@@ -15,7 +16,7 @@
 #include "kube/rest/client.h"
 
 /* The name of the StatefulSet when the user gives none. */
-#define OBSERVE_DEFAULT_NAME WHERE_DEFAULT_SET
+#define OBSERVE_DEFAULT_NAME PRINTED_DEFAULT_SET
 
 /* Most servers of a StatefulSet. A larger number is a typing error. */
 #define OBSERVE_SERVERS_MAX 5000
@@ -25,20 +26,20 @@ enum observe_wants {
 	OBSERVE_ANY_WORKLOAD = 1 << 0, /* servers of Deployments and DaemonSets count, too (consul/discovery/workload.h) */
 	OBSERVE_AUTOPILOT = 1 << 1,    /* the leader's settings, and the bootstrap_expect of new servers (consul/model/bootstrap_expect.h) */
 	OBSERVE_SCHEDULE = 1 << 2,     /* the CronJob that saves snapshots */
-	OBSERVE_LOGS = 1 << 3,         /* why containers ended (consul/observe/data_dir.h); only through the handle */
-	OBSERVE_APART = 1 << 4,        /* why servers do not find each other (consul/observe/join_failure.h); the same */
+	OBSERVE_LOGS = 1 << 3,         /* why containers ended (consul/observe/data_dir.h); only through cluster_observe */
+	OBSERVE_JOIN_FAILURE = 1 << 4, /* why servers do not find each other (consul/observe/join_failure.h); the same */
 	OBSERVE_RELEASE = 1 << 5,      /* Helm's release (consul/observe/helm_release.h); the same */
 	OBSERVE_OWNER = 1 << 6,        /* of a cluster with an owner: that, if findings need it, and min_quorum; the same */
 
-	/* The signals of consul/model/diagnostics.h; complete only through the handle. */
+	/* The diagnostics of consul/model/diagnostics.h; complete only through cluster_observe. */
 	OBSERVE_COMMITS = 1 << 8, /* whether writes commit */
 	OBSERVE_STATUS = 1 << 9,  /* leader and peers of servers whose ACLs refuse the rest (view.status) */
-	OBSERVE_SIGNALS = 1 << 10, /* recent logs, certificates, other datacenters */
-	OBSERVE_DEEP = 1 << 11,   /* with OBSERVE_SIGNALS: what needs a process in the container, or a further round trip */
+	OBSERVE_DIAGNOSTICS = 1 << 10, /* recent logs, certificates, other datacenters */
+	OBSERVE_DEEP = 1 << 11,   /* with OBSERVE_DIAGNOSTICS: what needs a process in the container, or a further round trip */
 	OBSERVE_NEEDS = 1 << 12,       /* whether the Secrets, ConfigMaps and ServiceAccount of the pod template exist */
 
-	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_APART | OBSERVE_COMMITS |
-	                     OBSERVE_STATUS | OBSERVE_SIGNALS | OBSERVE_OWNER,
+	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_JOIN_FAILURE | OBSERVE_COMMITS |
+	                     OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_OWNER,
 	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS | OBSERVE_COMMITS,
 };
 
@@ -53,21 +54,21 @@ struct observe_options {
 /*
  * Fails if the StatefulSet cannot be found or read (ERR_NOT_FOUND says what there is instead), if the pods cannot be listed, or
  * if there are more than OBSERVE_SERVERS_MAX servers (ERR_TOO_LARGE); not if servers do not answer. The caller releases
- * ret_snapshot (SNAPSHOT_INIT) in either case.
+ * ret_state (CLUSTER_STATE_INIT) in either case.
  */
-int observe(struct kube_client *client, const struct observe_options *options, struct snapshot *ret_snapshot,
+int observe(struct kube_client *client, const struct observe_options *options, struct cluster_state *ret_state,
 	    struct err *err) __attribute__((warn_unused_result));
 
 /* One of several clusters. */
 struct observed {
 	struct observe_options options;
-	struct snapshot *snapshot; /* as ret_snapshot */
-	struct err err;            /* why there is none; empty: there is. Owned by the caller */
+	struct cluster_state *state; /* as ret_state */
+	struct err err;              /* why there is none; empty: there is. Owned by the caller */
 };
 
 /*
- * The same for several clusters, whose servers are all asked at the same time. Interrupted: clusters that are not done have that
- * error.
+ * The same for several clusters, whose servers are all asked at the same time. Interrupted: clusters that are not done have
+ * that error.
  */
 void observe_all(struct kube_client *client, struct observed *clusters, size_t count);
 

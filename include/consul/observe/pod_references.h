@@ -1,6 +1,6 @@
 /*
- * pod_references.h - whether the Secrets, ConfigMaps and the ServiceAccount of a pod template exist. The requests run beside the
- * caller's own.
+ * pod_references.h - whether the Secrets, ConfigMaps and the ServiceAccount of a pod template exist. The requests run
+ * beside the caller's own.
  */
 #ifndef CONSUL_OBSERVE_POD_REFERENCES_H
 #define CONSUL_OBSERVE_POD_REFERENCES_H
@@ -10,7 +10,7 @@
 #include "kube/rest/client.h"
 
 /* The caller sets the first three members, and zeros. */
-struct needs_reading {
+struct pod_references {
 	struct kube_client *client;
 	bool with_keys;              /* else only metadata is read, and no content of a Secret */
 	const struct strv *provided; /* not read: "secret/consul-tls"; may be NULL */
@@ -21,16 +21,16 @@ struct needs_reading {
 	size_t running;
 };
 
-void needs_read_start(struct needs_reading *reading, const char *namespace_name, const cJSON *template,
-                      int64_t deadline_ms);
+void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,
+			  int64_t deadline_ms);
 
-/* Waits for the answers, if any were asked for, and adds to snapshot->obstacles. Fails only when interrupted. */
-int needs_read_finish(struct needs_reading *reading, struct snapshot *snapshot, struct err *err)
-    __attribute__((warn_unused_result));
+/* Waits for the answers, if any were asked for, and adds to state->blockers. Fails only when interrupted. */
+int pod_references_finish(struct pod_references *reading, struct cluster_state *state, struct err *err)
+	__attribute__((warn_unused_result));
 
-void needs_read_release(struct needs_reading *reading);
+void pod_references_release(struct pod_references *reading);
 
 /* Notes that a check was not possible. right: "list nodes". */
-void needs_note_unchecked(struct obstacles *obstacles, const char *right, const struct err *why);
+void pod_references_note_unchecked(struct start_blockers *blockers, const char *right, const struct err *why);
 
 #endif

@@ -31,18 +31,18 @@
 #include "util/err.h"
 
 /*
- * 0: the step may be done, as planned from this snapshot. ERR_REFUSED: why not, and how to save the data first.
- * ERR_UNAVAILABLE: this snapshot does not tell; the next one may.
+ * 0: the step may be done, as planned from this state. ERR_REFUSED: why not, and how to save the data first.
+ * ERR_UNAVAILABLE: this state does not tell; the next one may.
  */
-int data_guard_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step, struct err *err)
-    __attribute__((warn_unused_result));
+int data_guard_step(const struct cluster_state *state, const struct goal *goal, const struct step *step, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The same for a crash: the process of this server ends at once. */
-int data_guard_crash(const struct snapshot *snapshot, const struct server *server, struct err *err)
-    __attribute__((warn_unused_result));
+int data_guard_crash(const struct cluster_state *state, const struct server *server, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The same for deleting its pod, no matter what the other servers have. */
-int data_guard_pod(const struct snapshot *snapshot, const struct server *server, struct err *err)
-    __attribute__((warn_unused_result));
+int data_guard_pod(const struct cluster_state *state, const struct server *server, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * consul/plan/plan.h - (snapshot, goal) -> the next step, or done, or a wait, or a refusal that names the rule. Pure.
+ * consul/plan/plan.h - (state, goal) -> the next step, or done, or a wait, or a refusal that names the rule. Pure.
  *
- * The program stores no state between steps: an interrupted run can be started again, and continues from what the snapshot
+ * The program stores no state between steps: an interrupted run can be started again, and continues from what the state
  * shows. Each step is checked against these safety rules, here and nowhere else (to remove a dead server needs a leader,
  * a quorum and agreement only: 4, 5 and 6):
  *
@@ -76,10 +76,16 @@ struct goal {
 	 */
 	int64_t created_before;
 
-	/* rollout: the revision that a partition holds back, for which the run lifts it (consul/run/partition_override.h); NULL: none. */
+	/*
+	 * rollout: the revision that a partition holds back, for which the run lifts it (consul/run/partition_override.h);
+	 * NULL: none.
+	 */
 	const char *held_revision;
 
-	/* rollout: replaces only the servers whose data is on a claim with one of these UIDs, and deletes that claim. NULL: none. */
+	/*
+	 * rollout: replaces only the servers whose data is on a claim with one of these UIDs, and deletes that claim.
+	 * NULL: none.
+	 */
 	const struct strv *old_claims;
 
 	/* What the run has learned about this cluster (consul/run/reconcile.h); NULL and false at first. */
@@ -93,7 +99,7 @@ struct goal {
 #define GOAL_INIT { 0 }
 
 /* Whether the server has a pod that a rollout with this goal has to replace. */
-bool goal_replaces(const struct goal *goal, const struct snapshot *snapshot, const struct server *server);
+bool goal_replaces(const struct goal *goal, const struct cluster_state *state, const struct server *server);
 
 /* --------------------------------------------------------------------------------------------- steps */
 
@@ -123,7 +129,7 @@ struct step {
 	char *subject;        /* the server it is about, as users call it: pod, node name or address; NULL: the cluster */
 	char *node;           /* STEP_REPLICAS down: the server's node name, if that is not the pod's name; else NULL */
 	char *uid;            /* of the old pod or claim; one with another UID is its replacement */
-	struct quorum before; /* in the snapshot */
+	struct quorum before; /* in the state */
 	struct quorum after;  /* after the step, if nothing else changes */
 	char *text;           /* "replicas 3 -> 4: consul-3 joins": one line */
 };
@@ -135,8 +141,8 @@ void step_release(struct step *step);
 /* The same order about the same object. */
 bool step_equal(const struct step *a, const struct step *b);
 
-/* Whether the snapshot shows the effect of step. */
-bool step_shows(const struct snapshot *snapshot, const struct step *step);
+/* Whether the state shows the effect of step. */
+bool step_shows(const struct cluster_state *state, const struct step *step);
 
 /* ---------------------------------------------------------------------------------------------- plans */
 
@@ -159,55 +165,55 @@ enum rule {
 /* "one change at a time", … : how a refusal names it. */
 const char *rule_name(enum rule rule);
 
-enum plan_kind {
-	PLAN_DONE,   /* the goal is reached */
-	PLAN_STEP,   /* do step */
-	PLAN_WAIT,   /* wait for what text says: it happens by itself */
-	PLAN_REFUSE, /* rule forbids the next step; text says why, hint what to do */
+enum decision_kind {
+	DECISION_DONE, /* the goal is reached */
+	DECISION_STEP, /* do step */
+	DECISION_WAIT, /* wait for what text says: it happens by itself */
+	PLAN_REFUSE,   /* rule forbids the next step; text says why, hint what to do */
 };
 
 /* Owns its strings and its step. */
-struct plan {
-	enum plan_kind kind;
-	struct step step;   /* PLAN_STEP */
+struct decision {
+	enum decision_kind kind;
+	struct step step;   /* DECISION_STEP */
 	enum rule rule;     /* PLAN_REFUSE */
-	bool may_pass;      /* PLAN_REFUSE: the cause may be an election, a restart or a lost answer: try again for a while */
-	char *subject;      /* PLAN_WAIT, PLAN_REFUSE: the pod it is about; NULL: the cluster */
-	char *text;         /* PLAN_WAIT: "consul-3: joined, not a voter yet"; PLAN_REFUSE: the reason; PLAN_DONE: NULL */
+	bool is_transient;  /* PLAN_REFUSE: the cause may be an election, a restart or a lost answer: try again for a while */
+	char *subject;      /* DECISION_WAIT, PLAN_REFUSE: the pod it is about; NULL: the cluster */
+	char *text;         /* DECISION_WAIT: "consul-3: joined, not a voter yet"; PLAN_REFUSE: the reason; DECISION_DONE: NULL */
 	char *hint;         /* PLAN_REFUSE: what to type or do; may be NULL */
 	bool look_at_events; /* Kubernetes' events about subject may say more */
 	bool broken;         /* waiting alone will hardly help (an image that cannot be pulled) */
 };
 
-#define PLAN_INIT { .step = STEP_INIT }
+#define DECISION_INIT { .step = STEP_INIT }
 
-void plan_next(const struct snapshot *snapshot, const struct goal *goal, struct plan *ret_plan);
-void plan_release(struct plan *plan);
+void plan_next(const struct cluster_state *state, const struct goal *goal, struct decision *ret_decision);
+void decision_release(struct decision *decision);
 
 /* The error that a PLAN_REFUSE is: "refused: TEXT (rule: …)", or without one for RULE_NONE, with its hint. Returns -1. */
-int plan_refusal(const struct plan *plan, struct err *err);
+int decision_refusal(const struct decision *decision, struct err *err);
 
 /*
  * Adds what users should know before they confirm, one line each: leftover claims, an even size, no failure tolerance.
  * Nothing of it stops the plan.
  */
-void plan_notes(const struct snapshot *snapshot, const struct goal *goal, struct strv *list);
+void plan_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list);
 
 /*
- * Changes the snapshot to what is expected after step, for plans that are only shown. After it the snapshot is good for
+ * Changes the state to what is expected after step, for plans that are only shown. After it the state is good for
  * plan_next only.
  */
-void plan_predict(struct snapshot *snapshot, const struct step *step);
+void plan_predict(struct cluster_state *state, const struct step *step);
 
 /* The same for a template that will be applied with updateStrategy OnDelete: then all pods have an old revision. */
-void plan_predict_template(struct snapshot *snapshot);
+void plan_predict_template(struct cluster_state *state);
 
 /* The same for what a plan waits for: all servers that are starting or stopping have finished. */
-void plan_predict_settled(struct snapshot *snapshot);
+void plan_predict_settled(struct cluster_state *state);
 
 /*
- * All steps from the snapshot on, which plan_predict changes: what --dry-run shows. *ret_last is the plan after the last
- * step: PLAN_DONE, or what it would wait for or refuse. The caller owns the steps (steps_release).
+ * All steps from the state on, which plan_predict changes: what --dry-run shows. *ret_last is the plan after the last
+ * step: DECISION_DONE, or what it would wait for or refuse. The caller owns the steps (steps_release).
  */
 struct steps {
 	char *waits_for; /* what must happen by itself before the first step; NULL: nothing */
@@ -217,7 +223,8 @@ struct steps {
 
 #define STEPS_INIT { 0 }
 
-void plan_forward(struct snapshot *snapshot, const struct goal *goal, struct steps *ret_steps, struct plan *ret_last);
+void plan_forward(struct cluster_state *state, const struct goal *goal, struct steps *ret_steps,
+		  struct decision *ret_last);
 void steps_release(struct steps *steps);
 
 #endif

@@ -15,64 +15,64 @@
 #include "consul/health/diagnosis.h"
 #include "consul/plan/plan.h"
 
-struct planning {
-	const struct snapshot *snapshot;
+struct planner {
+	const struct cluster_state *state;
 	const struct goal *goal;
 	struct diagnosis diagnosis; /* the planes joined */
 	struct assessment assessment;
-	struct plan *plan;          /* to be filled */
+	struct decision *decision;  /* to be filled */
 };
 
 /* Rules 5 and 6: the servers do not agree, or too few answer. */
-bool plan_distrusts(struct planning *planning);
+bool plan_check_agreement(struct planner *planner);
 
 /* Rules 2 and 3: Kubernetes has not finished an earlier change. */
-bool plan_is_moving(struct planning *planning);
+bool plan_check_in_progress(struct planner *planner);
 
 /* Rules 1 and 2: a wanted server other than except (may be NULL) is not a live and stable voter. */
-bool plan_is_unsettled(struct planning *planning, const struct place *except);
+bool plan_is_unsettled(struct planner *planner, const struct server_info *except);
 
 /* Something is left of servers that are gone, or that the user named: makes them leave, removes them. */
-bool plan_cleans(struct planning *planning);
+bool plan_reap(struct planner *planner);
 
 /* Only raft peers that belong to no server: the former ids of servers that have a new volume. */
-bool plan_cleans_peers(struct planning *planning);
+bool plan_reap_peers(struct planner *planner);
 
 /* Rules 1 and 2 for this wanted server alone. */
-bool plan_is_server_unsettled(struct planning *planning, const struct place *place);
+bool plan_is_server_unsettled(struct planner *planner, const struct server_info *info);
 
 /* A server votes although its pod is being deleted, and the quorum would not survive its end: it leaves again. */
-bool plan_saves_quorum(struct planning *planning, const struct place *place);
+bool plan_saves_quorum(struct planner *planner, const struct server_info *info);
 
 /* A dead voter without a pod: it weakens the quorum, and only the user can know whether it may return (reap NAME). */
-bool plan_has_dead_stranger(struct planning *planning);
+bool plan_check_orphan_voter(struct planner *planner);
 
 /*
- * Rules 9 and 10, before victim is stopped, or with NULL before a server is added: writes do not commit, or would not without
+ * Rules 9 and 10, before target is stopped, or with NULL before a server is added: writes do not commit, or would not without
  * it; or a server that starts could not connect to the others (write_guard.c).
  */
-bool plan_cannot_spare(struct planning *planning, const struct place *victim);
+bool plan_check_writes(struct planner *planner, const struct server_info *target);
 
 /* One server more or less, and the last steps (scale.c). */
-bool plan_scales(struct planning *planning);
+bool plan_scale(struct planner *planner);
 
 /* Replaces pods of older revisions, one at a time (rollout.c). */
-bool plan_rolls(struct planning *planning);
+bool plan_rollout(struct planner *planner);
 
 /* The same for the servers on goal->old_claims. */
-bool plan_replaces_volumes(struct planning *planning);
+bool plan_replaces_volumes(struct planner *planner);
 
 /* Rule 6: the claims could not be listed. */
-bool plan_lacks_claims(struct planning *planning);
+bool plan_lacks_claims(struct planner *planner);
 
 /* The step that deletes the claim of this server, or the refusal if another pod mounts it. */
-bool plan_deletes_claim(struct planning *planning, const struct kube_claim *claim, const char *server);
+bool plan_deletes_claim(struct planner *planner, const struct kube_claim *claim, const char *server);
 
 /* ------------------------------------------------------------------------------- stopping a server */
 
 /* The next server to stop, to remove or to replace it (stop_server.c). */
-struct victim {
-	const struct place *place;
+struct stop_target {
+	const struct server_info *info;
 	bool voter;
 	bool live;           /* it can be told to leave */
 	bool may_die;        /* the quorum survives its sudden failure, even if it becomes a voter before that */
@@ -81,34 +81,34 @@ struct victim {
 	bool is_leader;
 };
 
-struct victim plan_judge_victim(const struct planning *planning, const struct place *place);
+struct stop_target plan_judge_stop(const struct planner *planner, const struct server_info *info);
 
 /* The step by which Kubernetes stops it. how: "stops", "leaves and stops", … with_its_vote: this removes its raft peer. */
-typedef bool plan_end(struct planning *planning, const struct victim *victim, const char *how, bool with_its_vote);
+typedef bool plan_end(struct planner *planner, const struct stop_target *target, const char *how, bool with_its_vote);
 
 /* All others are live voters: it transfers leadership, leaves or stops (consul/plan/plan.h), or rule 1 refuses. */
-bool plan_takes_away(struct planning *planning, const struct victim *victim, plan_end *end);
+bool plan_stop_server(struct planner *planner, const struct stop_target *target, plan_end *end);
 
 /* ---------------------------------------------------------------------------------------- deciding */
 
 /* Each fills the plan and returns true. */
-bool plan_wait(struct planning *planning, const struct place *place, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-bool plan_refuse(struct planning *planning, enum rule rule, bool may_pass, const struct place *place,
-                 const char *format, ...) __attribute__((format(printf, 5, 6)));
+bool plan_wait(struct planner *planner, const struct server_info *info, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+bool plan_refuse(struct planner *planner, enum rule rule, bool is_transient, const struct server_info *info,
+		 const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 /* Sets the plan's hint; with the marks of kube/config/printed_command.h. */
-void plan_hint(struct planning *planning, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void plan_hint(struct planner *planner, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* "WHAT; details: kubectl consul health …" as the plan's hint. */
-void plan_hint_health(struct planning *planning, const char *what);
+void plan_hint_health(struct planner *planner, const char *what);
 
 /* Waits for a server, for the reason that its pod gives; refuses if waiting will hardly help. */
-bool plan_wait_for(struct planning *planning, const struct place *place);
+bool plan_wait_for(struct planner *planner, const struct server_info *info);
 
 /* Fills the plan with a step. before and after have the present voters: the caller changes after (plan_arithmetic). */
-struct step *plan_step(struct planning *planning, enum step_kind kind, const char *subject, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));
+struct step *plan_step(struct planner *planner, enum step_kind kind, const char *subject, const char *format, ...)
+	__attribute__((format(printf, 4, 5)));
 
 /* Adds so many voters and live voters, or subtracts them. */
 void plan_arithmetic(struct quorum *quorum, int64_t voters, int64_t live_voters);
@@ -116,18 +116,18 @@ void plan_arithmetic(struct quorum *quorum, int64_t voters, int64_t live_voters)
 /* ------------------------------------------------------------------------------------------ facts */
 
 /* Whether all known nodes have the names of their pods, and so tell their ordinals. */
-bool plan_nodes_are_pods(const struct planning *planning);
+bool plan_nodes_are_pods(const struct planner *planner);
 
 /* The server in the pod of this name; NULL: there is none. */
-const struct place *plan_place(const struct diagnosis *diagnosis, const char *name);
+const struct server_info *plan_server(const struct diagnosis *diagnosis, const char *name);
 
 /* The pod whose agent gets an order: the leader's, or else a live voter's, but not except. NULL: there is none. */
-const char *plan_through(const struct planning *planning, const struct place *except);
+const char *plan_through(const struct planner *planner, const struct server_info *except);
 
 /* The n-th claim (from 0) of this ordinal; NULL: there is none. */
-const struct kube_claim *plan_claim(const struct snapshot *snapshot, int64_t ordinal, size_t index);
+const struct kube_claim *plan_claim(const struct cluster_state *state, int64_t ordinal, size_t index);
 
 /* Its age, such as "3d"; "?" if it is not known. New string. */
-char *plan_claim_age(const struct snapshot *snapshot, const struct kube_claim *claim);
+char *plan_claim_age(const struct cluster_state *state, const struct kube_claim *claim);
 
 #endif

@@ -30,8 +30,8 @@ struct volumes_plan {
  * small are in expanded: the caller moves those that cannot expand (volumes_plan_replace). ERR_REFUSED: a volume would shrink,
  * or the claims may not be listed. ERR_UNAVAILABLE: listing them has failed. The caller releases ret_plan in either case.
  */
-int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *template, const struct volume_spec *wanted,
-                 struct volumes_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
+int volumes_plan(const struct cluster_state *state, const struct volume_spec *template, const struct volume_spec *wanted,
+		 struct volumes_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
 
 /* Moves the claim at this index from expanded to replaced. */
 void volumes_plan_replace(struct volumes_plan *plan, size_t index);

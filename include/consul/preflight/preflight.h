@@ -36,7 +36,7 @@ struct preflight_check {
 	char *text;  /* the result */
 	char *hint;  /* what to do, sentences separated by newlines; NULL: nothing */
 	char *paste; /* commands for a shell, printed unchanged (such as a Role); NULL: none */
-	struct where where; /* hint and paste lead there */
+	struct command_target target; /* hint and paste lead there */
 };
 
 struct preflight {
@@ -63,8 +63,8 @@ struct preflight_request {
 };
 
 /*
- * Runs all checks; blocks for one round of requests, and then for the tests of the pods. Fails only if the API server cannot be reached. The caller releases ret
- * (PREFLIGHT_INIT).
+ * Runs all checks; blocks for one round of requests, and then for the tests of the pods. Fails only if the API server
+ * cannot be reached. The caller releases ret (PREFLIGHT_INIT).
  */
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
               struct preflight *ret, struct err *err) __attribute__((warn_unused_result));

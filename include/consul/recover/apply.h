@@ -1,5 +1,5 @@
 /*
- * consul/recover/apply.h - observes a cluster without a quorum, and carries its recovery out, through a world
+ * consul/recover/apply.h - observes a cluster without a quorum, and carries its recovery out, through its operations
  * (consul/run/ops.h). Blocks.
  *
  * Nothing is stored: an interrupted run is started again. Interrupted before the processes were killed, it has changed nothing.
@@ -17,33 +17,33 @@
 #include "util/err.h"
 
 /* One observation, and the plan from it. recovery borrows the others. */
-struct recovery_look {
-	struct snapshot snapshot;
-	struct remains *remains; /* one for each server */
+struct recovery_observation {
+	struct cluster_state state;
+	struct data_dir *dirs; /* one for each server */
 	struct recovery recovery;
 };
 
-#define RECOVERY_LOOK_INIT { .snapshot = SNAPSHOT_INIT, .recovery = RECOVERY_INIT }
-void recovery_look_release(struct recovery_look *look);
+#define RECOVERY_OBSERVATION_INIT { .state = CLUSTER_STATE_INIT, .recovery = RECOVERY_INIT }
+void recovery_observation_release(struct recovery_observation *observation);
 
-struct recovery_act_options {
+struct recovery_apply_options {
 	struct recovery_options recovery;
-	int64_t deadline_ms; /* of world->now_ms */
+	int64_t deadline_ms;      /* of ops->now_ms */
 	bool has_timeout; /* the user chose that deadline: the wait for a leader has no other limit */
-	act_tell *tell;      /* may be NULL. ACT_STEP and ACT_DONE have a text, but no step */
-	void *tell_context;
+	reconcile_notify *notify; /* may be NULL. RECONCILE_STEP and RECONCILE_DONE have a text, but no step */
+	void *notify_context;
 };
 
 /* How long a reason against the recovery that may pass is waited for, even if --force ignores it. */
-#define RECOVERY_PATIENCE_MS ((int64_t)20 * 1000)
+#define RECOVERY_GRACE_MS ((int64_t)20 * 1000)
 
 /*
- * Observes the cluster, every second, until its plan does not change by itself any more, for RECOVERY_PATIENCE_MS and until
+ * Observes the cluster, every second, until its plan does not change by itself any more, for RECOVERY_GRACE_MS and until
  * options->deadline_ms at most. options->tell hears what it waits for. Returns 0 also if the plan is a refusal. The caller
- * releases ret_look (RECOVERY_LOOK_INIT) in either case.
+ * releases ret_observation (RECOVERY_OBSERVATION_INIT) in either case.
  */
-int recovery_look(const struct world *world, const struct recovery_act_options *options,
-                  struct recovery_look *ret_look, struct err *err) __attribute__((warn_unused_result));
+int recovery_observe(const struct cluster_ops *ops, const struct recovery_apply_options *options,
+		     struct recovery_observation *ret_observation, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Carries agreed (RECOVERY_GO or RECOVERY_TIDY) out if the cluster still needs the same; else ERR_CONFLICT, and nothing is
@@ -52,7 +52,7 @@ int recovery_look(const struct world *world, const struct recovery_act_options *
  * was lost has left undone is repeated. To complete the cluster is a goal of consul/plan/plan.h: GOAL_SCALE to spec.replicas.
  * *ret_begun: something was, or may have been, changed. ERR_TIMEOUT names what is missing.
  */
-int recovery_act(const struct world *world, const struct recovery_act_options *options, const struct recovery *agreed,
-                 bool *ret_begun, struct err *err) __attribute__((warn_unused_result));
+int recovery_apply(const struct cluster_ops *ops, const struct recovery_apply_options *options,
+		   const struct recovery *agreed, bool *ret_begun, struct err *err) __attribute__((warn_unused_result));
 
 #endif

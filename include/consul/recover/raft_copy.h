@@ -2,10 +2,10 @@
  * consul/recover/raft_copy.h - saves a copy of one server's raft directory (and node-id) as a local tar archive, complete or
  * not at all.
  *
- * For a cluster without a quorum. Its servers vote all the time, and cannot be paused: Consul is PID 1, which ignores SIGSTOP
- * from within its container. So tar runs by exec beside the server, and the pages that votes write are replaced by those of one
- * moment before (src/consul/recover/boltdb_meta.h). If the log itself has changed meanwhile, the copy begins again. The server is
- * not touched. Streamed, never held in memory. Needs sh, tar, dd and od in the image.
+ * For a cluster without a quorum. Its servers vote all the time, and cannot be paused: Consul is PID 1, which ignores
+ * SIGSTOP from within its container. So tar runs by exec beside the server, and the pages that votes write are replaced by
+ * those of one moment before (src/consul/recover/boltdb_meta.h). If the log itself has changed meanwhile, the copy begins
+ * again. The server is not touched. Streamed, never held in memory. Needs sh, tar, dd and od in the image.
  *
  * RBAC: get (and create) on pods/exec.
  */

@@ -11,7 +11,7 @@
  *
  * Logs are compared as raft does: by the term of the last entry, then by its index. The current term does not count.
  *
- * Each server has a fate, which is judged by its place (pod, wanted ordinal, or leftover claim), since raft has no names for
+ * Each server has a role, which is judged by its place (pod, wanted ordinal, or leftover claim), since raft has no names for
  * servers that gossip has forgotten:
  *   - remains: it runs and answers, and the id in its data directory is a raft peer's
  *   - empty: it runs without raft data or with another id, and joins by itself. The server that it replaced is gone
@@ -37,26 +37,26 @@
 #include "util/err.h"
 #include "util/str.h"
 
-enum fate {
-	FATE_REMAINS,  /* gets peers.json */
-	FATE_EMPTY,    /* runs without data, and joins by itself */
-	FATE_RETURNS,  /* may return with its data: wait for it */
-	FATE_BROKEN,   /* has data with which Consul does not start */
-	FATE_GONE,     /* a voter that cannot return */
-	FATE_STRANGER, /* has data of another cluster, or is not a raft peer */
+enum recovery_role {
+	ROLE_REMAINS,  /* gets peers.json */
+	ROLE_EMPTY,    /* runs without data, and joins by itself */
+	ROLE_RETURNS,  /* may return with its data: wait for it */
+	ROLE_BROKEN,   /* has data with which Consul does not start */
+	ROLE_GONE,     /* a voter that cannot return */
+	ROLE_STRANGER, /* has data of another cluster, or is not a raft peer */
 };
 
-const char *fate_name(enum fate fate); /* "remains", "empty", "may return", "broken", "gone", "stranger" */
+const char *role_name(enum recovery_role role); /* "remains", "empty", "may return", "broken", "gone", "stranger" */
 
 /* One server, or a voter without a server. Owns its strings. */
 struct recovery_server {
-	const struct server *server;   /* borrowed from the snapshot; NULL: there is no such server */
-	const struct remains *remains; /* borrowed; NULL with server */
+	const struct server *server;   /* borrowed from the state; NULL: there is no such server */
+	const struct data_dir *dir;    /* borrowed; NULL with server */
 	char *name;                    /* pod, else node name, else address, else id */
 	char *id;                      /* raft's; NULL: none, or not known */
 	char *address;                 /* HOST:PORT: the present one if it remains, else as raft has it; NULL */
-	enum fate fate;
-	char *why;                     /* why it has this fate: one line */
+	enum recovery_role role;
+	char *why;                     /* why it has this role: one line */
 	bool peer;                     /* in the peer set that counts, or perhaps: some peers have no known server */
 	bool voter;                    /* the same, with a vote */
 	bool differs;                  /* TIDY: it did not get the leader's peers */
@@ -79,18 +79,18 @@ struct recovery_options {
 	bool force;
 };
 
-/* snapshot and remains must outlive it. */
+/* state and dirs must outlive it. */
 struct recovery {
 	enum recovery_kind kind;
-	char *text;      /* REFUSED: the reason; else NULL */
-	char *hint;      /* REFUSED: what to type or do; may be NULL */
+	char *text;        /* REFUSED: the reason; else NULL */
+	char *hint;        /* REFUSED: what to type or do; may be NULL */
 	bool forceable;
-	bool may_pass;   /* the reason may be an election, a restart or a lost answer: try again for a while */
+	bool is_transient; /* the reason may be an election, a restart or a lost answer: try again for a while */
 	enum err_kind exit_is; /* REFUSED: ERR_REFUSED, or ERR_FAILED if too little is known */
 
 	struct quorum quorum;              /* of the peer set that counts */
 	const struct recovery_server *best; /* the server with the newest data; NULL: none */
-	struct recovery_server *servers;   /* in the order of enum fate; those that remain: newest data first. With a leader: only if there is something to do */
+	struct recovery_server *servers;   /* in the order of enum recovery_role; those that remain: newest data first. With a leader: only if there is something to do */
 	size_t count;
 	size_t remaining;                  /* how many remain */
 
@@ -105,11 +105,11 @@ struct recovery {
  * Gives raft peers to the views of servers that refuse the token, from what they tell without one (view.status). A server that
  * has had no leader since its start knows no token. How new its data is stays unknown. Call it before recovery_plan.
  */
-void recovery_take_status(struct snapshot *snapshot, const struct remains *remains);
+void recovery_take_status(struct cluster_state *state, const struct data_dir *dirs);
 
-/* remains: one for each server of the snapshot, in the same order. Never fails. */
-void recovery_plan(const struct snapshot *snapshot, const struct remains *remains,
-                   const struct recovery_options *options, struct recovery *ret_recovery);
+/* dirs: one for each server of the state, in the same order. Never fails. */
+void recovery_plan(const struct cluster_state *state, const struct data_dir *dirs, const struct recovery_options *options,
+		   struct recovery *ret_recovery);
 void recovery_release(struct recovery *recovery);
 
 /* The error that a refusal is, with its hint. Returns -1. */

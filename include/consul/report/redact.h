@@ -2,7 +2,7 @@
  * consul/report/redact.h - takes secrets out of objects, answers and logs. Pure.
  *
  * Step one, for all objects and answers: where users may write anything (variables, commands, annotations, Consul's
- * configuration), a value stays only if it is known to be harmless, by its form or its name. The hider remembers the
+ * configuration), a value stays only if it is known to be harmless, by its form or its name. The redactor remembers the
  * others. Step two, for all that is written: secrets that it knows are hidden everywhere, and all that has the form of one.
  */
 #ifndef CONSUL_REPORT_REDACT_H
@@ -15,7 +15,7 @@
 #define HIDDEN "<hidden>"
 
 /* Empty when zeroed. */
-struct hider {
+struct redactor {
 	struct strv secrets;
 	struct strv names;   /* of objects and nodes: neither they nor parts of them are secrets */
 	struct strv ids;     /* UUIDs of objects and nodes */
@@ -23,24 +23,24 @@ struct hider {
 };
 
 /* Wipes the secrets. */
-void hider_release(struct hider *hider);
+void redactor_release(struct redactor *redactor);
 
 /* Each may be NULL. A secret of a few characters is found only by its place. */
-void hider_add_secret(struct hider *hider, const char *secret);
-void hider_add_name(struct hider *hider, const char *name);
-void hider_add_id(struct hider *hider, const char *id);
+void redactor_add_secret(struct redactor *redactor, const char *secret);
+void redactor_add_name(struct redactor *redactor, const char *name);
+void redactor_add_id(struct redactor *redactor, const char *id);
 
 /* Remembers the values of a Kubernetes Secret. */
-void hider_read_secret(struct hider *hider, const cJSON *secret);
+void redactor_read_secret(struct redactor *redactor, const cJSON *secret);
 
 /* Step one for a Kubernetes object, and for an answer of Consul's HTTP API. */
-void hide_in_object(struct hider *hider, cJSON *object);
-void hide_in_answer(struct hider *hider, cJSON *answer);
+void redact_in_object(struct redactor *redactor, cJSON *object);
+void redact_in_answer(struct redactor *redactor, cJSON *answer);
 
 /* Step two. The result is a new string of at most three times the length. An unknown UUID becomes "<id-N>". */
-char *hide_in_text(struct hider *hider, const char *text) __attribute__((warn_unused_result));
+char *redact_in_text(struct redactor *redactor, const char *text) __attribute__((warn_unused_result));
 
 /* The same for all keys and strings. */
-void hide_in_strings(struct hider *hider, cJSON *json);
+void redact_in_strings(struct redactor *redactor, cJSON *json);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * consul/run/ops_kube.h - the real world of consul/run/ops.h: Kubernetes, and the servers in its pods.
+ * consul/run/ops_kube.h - the real operations of consul/run/ops.h: Kubernetes, and the servers in its pods.
  *
- * Each function blocks for at most: observe and inspect 8 s, foresee 16 s, tell 10 s (leave 3 s, since an agent answers only after it has
- * left), set_expect 13 s (kubelets need time to notice it), each of the others 10 s; and never beyond the handle's deadline.
+ * Each function blocks for at most: observe and inspect 8 s, foresee 16 s, tell 10 s (leave 3 s, since an agent answers
+ * only after it has left), set_expect 13 s (kubelets need time to notice it), each of the others 10 s; and never beyond the
+ * cluster's deadline.
  *
  * set_expect applies the ConfigMap as deploy does. ERR_REFUSED: another field manager owns that field.
  *
@@ -19,14 +20,14 @@
 #include "consul/observe/cluster.h"
 #include "consul/run/ops.h"
 
-/* ret_world borrows handle. */
-void world_kube(struct handle *handle, struct world *ret_world);
+/* ret_ops borrows cluster. */
+void ops_kube(struct consul_cluster *cluster, struct cluster_ops *ret_ops);
 
 /*
- * Deletes the pod of this server, never by force. A pod that has changed or is gone since the snapshot is left alone, and
+ * Deletes the pod of this server, never by force. A pod that has changed or is gone since it was observed is left alone, and
  * *ret_deleted is false.
  */
-int world_kube_delete_pod(struct kube_client *client, const struct snapshot *snapshot, const struct server *server,
-                      int64_t deadline_ms, bool *ret_deleted, struct err *err) __attribute__((warn_unused_result));
+int ops_kube_delete_pod(struct kube_client *client, const struct cluster_state *state, const struct server *server,
+			int64_t deadline_ms, bool *ret_deleted, struct err *err) __attribute__((warn_unused_result));
 
 #endif

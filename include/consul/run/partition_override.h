@@ -20,20 +20,20 @@
 #include "util/err.h"
 
 /* Lifts the partition, unless that is done. ERR_CONFLICT: the newest revision is not this one any more. Blocks. */
-int lent_fields_take_strategy(const struct handle *handle, const char *revision, struct err *err)
-    __attribute__((warn_unused_result));
+int partition_override(const struct consul_cluster *cluster, const char *revision, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
- * Gives back the replicas if the numbers agree, and with_strategy the updateStrategy. known: of a snapshot with
+ * Gives back the replicas if the numbers agree, and with_strategy the updateStrategy. known: of a state with
  * OBSERVE_RELEASE. Changes no pod. Blocks.
  */
-int lent_fields_give_back(const struct handle *handle, const struct owner *known, bool with_strategy, struct err *err)
-    __attribute__((warn_unused_result));
+int partition_restore(const struct consul_cluster *cluster, const struct owner *known, bool with_strategy,
+		      struct err *err) __attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------- pure: the next merge patch for set; NULL: none is needed */
 
-cJSON *lent_fields_taking(const cJSON *set) __attribute__((warn_unused_result));
-cJSON *lent_fields_giving(const cJSON *set, const struct owner *known, bool with_strategy)
-    __attribute__((warn_unused_result));
+cJSON *partition_override_patch(const cJSON *set) __attribute__((warn_unused_result));
+cJSON *partition_restore_patch(const cJSON *set, const struct owner *known, bool with_strategy)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -8,13 +8,13 @@
  * scale, reap and rollout (consul/run/reconcile.h), drills (consul/failover/drill.h) and recoveries (consul/recover/apply.h)
  * are such changes. Changes of ACLs, certificates and gossip keys can be, too:
  *
- *	struct world world;
+ *	struct cluster_ops ops;
  *
- *	world_kube(&kube, &world);
- *	turns = (struct turns){ .world = &world, .observe = read_keys, .act = do_next_step, .context = &rotation,
- *	                        .deadline_ms = deadline_ms, .interval_ms = 1000, .patience_ms = 20000 };
- *	status = turns_run(&turns, err);
- *	turns_release(&turns);
+ *	ops_kube(&kube, &ops);
+ *	poller = (struct poller){ .ops = &ops, .observe = read_keys, .act = do_next_step, .context = &rotation,
+ *	                        .deadline_ms = deadline_ms, .interval_ms = 1000, .grace_ms = 20000 };
+ *	status = poller_run(&poller, err);
+ *	poller_release(&poller);
  */
 #ifndef CONSUL_RUN_POLLER_H
 #define CONSUL_RUN_POLLER_H
@@ -25,11 +25,11 @@
 #include "consul/run/ops.h"
 #include "util/err.h"
 
-/* Times are of world->now_ms. observe and act may change interval_ms, patience_ms and deadline_ms. */
-struct turns {
-	const struct world *world; /* only keep, now_ms and sleep are used */
+/* Times are of ops->now_ms. observe and act may change interval_ms, grace_ms and deadline_ms. */
+struct poller {
+	const struct cluster_ops *ops; /* only keep, now_ms and sleep are used */
 
-	/* Reads what is there. An error that leaves it open (err_leaves_open) is tolerated for patience_ms. */
+	/* Reads what is there. An error that leaves it open (err_is_transient) is tolerated for grace_ms. */
 	int (*observe)(void *context, struct err *err);
 
 	/* Decides, and does at most one thing. *ret_over is false at first. -1 ends the loop. */
@@ -41,25 +41,25 @@ struct turns {
 	void *context;
 	int64_t deadline_ms; /* no turn begins after it: ERR_TIMEOUT */
 	int64_t interval_ms; /* between two turns */
-	int64_t patience_ms;
+	int64_t grace_ms;
 
 	/* Kept by the loop; 0 at first. */
 	bool at_once;          /* set by act: the next turn need not wait */
 	bool blind;            /* the last observation failed */
 	int64_t blind_since_ms;
-	char *waiting_for;     /* the last text of turns_wait; NULL: none. Owned */
+	char *waiting_for;     /* the last text of poller_wait; NULL: none. Owned */
 };
 
-int turns_run(struct turns *turns, struct err *err) __attribute__((warn_unused_result));
-void turns_release(struct turns *turns);
+int poller_run(struct poller *poller, struct err *err) __attribute__((warn_unused_result));
+void poller_release(struct poller *poller);
 
-/* For observe: replaces *snapshot by a new one. On failure it stays as it was. */
-int turns_observe(const struct turns *turns, struct snapshot *snapshot, struct err *err)
-    __attribute__((warn_unused_result));
+/* For observe: replaces *state by a new one. On failure it stays as it was. */
+int poller_observe(const struct poller *poller, struct cluster_state *state, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* For act: says what the loop waits for. */
-void turns_wait(struct turns *turns, const char *text);
+void poller_wait(struct poller *poller, const char *text);
 
-int64_t turns_now(const struct turns *turns);
+int64_t poller_now(const struct poller *poller);
 
 #endif

@@ -11,15 +11,15 @@
 /* The caller of such a change. Borrowed. Both functions may be NULL, and get context. */
 struct progress {
 	/* One line for each thing that was done. */
-	void (*tell)(void *context, const char *line);
+	void (*notify)(void *context, const char *line);
 
 	/* Checks the Lease: called before each write, and every few seconds while waiting. -1 ends the change with err. */
-	int (*keep)(void *context, struct err *err);
+	int (*check_lease)(void *context, struct err *err);
 
 	void *context;
 };
 
-__attribute__((format(printf, 2, 3))) void progress_tell(const struct progress *progress, const char *format, ...);
-int progress_keep(const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+__attribute__((format(printf, 2, 3))) void progress_notify(const struct progress *progress, const char *format, ...);
+int progress_check_lease(const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 #endif

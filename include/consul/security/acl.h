@@ -43,7 +43,7 @@
 #include "util/err.h"
 
 /* Called after each change: "ACLs bootstrapped; the management token is in secret/consul-acl-bootstrap". */
-typedef void acl_tell(void *context, const char *line);
+typedef void acl_notify(void *context, const char *line);
 
 /*
  * Creates what is missing in the Secrets and in Consul. After an interruption the next run continues. If Consul knows
@@ -62,16 +62,16 @@ typedef void acl_tell(void *context, const char *line);
  * is killed before it writes the token, a reset is needed. Blocks. Afterwards access has the management token, unless
  * the user gave one or its Secret does not exist.
  */
-int acl_setup(struct kube_client *client, const struct snapshot *snapshot, struct access *access, bool *reset,
-              acl_tell *tell, void *tell_context, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int acl_setup(struct kube_client *client, const struct cluster_state *state, struct access *access, bool *reset,
+	      acl_notify *notify, void *notify_context, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * As acl_setup with reset, for data that came from a snapshot. The management token stays that of the Secret on every
  * version of Consul, because others may have a copy of it.
  */
-int acl_restore(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
-                const struct progress *progress, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int acl_restore(struct kube_client *client, const struct cluster_state *state, struct access *access,
+		const struct progress *progress, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Adds agent-1.11.json to secret/NAME-acl, or updates it, so that a pod template can use it. If the Secret cannot be

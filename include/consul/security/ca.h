@@ -59,8 +59,8 @@ void certificate_server_names(const char *datacenter, const char *name, const ch
                               const char *cluster_domain, struct strv *names, struct strv *addresses);
 
 /*
- * Adds what former, the names and addresses of an earlier certificate, has besides those in names and addresses; but not the names
- * that end in ".svc.DROPPED_DOMAIN" (NULL: none).
+ * Adds what former, the names and addresses of an earlier certificate, has besides those in names and addresses; but not
+ * the names that end in ".svc.DROPPED_DOMAIN" (NULL: none).
  */
 void certificate_keep_names(const struct strv *former, const char *dropped_domain, struct strv *names,
                             struct strv *addresses);

@@ -21,11 +21,11 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-enum client_keys_kind { CLIENT_KEYS_AGENT, CLIENT_KEYS_DATAPLANE };
+enum client_credentials_kind { CLIENT_CREDENTIALS_AGENT, CLIENT_CREDENTIALS_DATAPLANE };
 
 /* Borrowed. */
-struct client_keys_request {
-	enum client_keys_kind kind;
+struct client_credentials_request {
+	enum client_credentials_kind kind;
 	const char *datacenter;
 	bool acls;                        /* they need a token */
 	const struct key_pair *authority; /* signs the certificate, and has a key; NULL: they need none */
@@ -34,12 +34,12 @@ struct client_keys_request {
 };
 
 /*
- * Creates what is missing, and replaces a certificate that ends within 60 days or that the servers do not trust. snapshot must
+ * Creates what is missing, and replaces a certificate that ends within 60 days or that the servers do not trust. state must
  * be recent; access has a management token, if one is needed. ERR_FORBIDDEN, ERR_NOT_FOUND: it has none; ERR_UNAVAILABLE: the
  * servers have no leader. Blocks.
  */
-int client_keys_make(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
-                     const struct client_keys_request *request, const struct progress *progress, int64_t deadline_ms,
-                     struct err *err) __attribute__((warn_unused_result));
+int client_credentials_make(struct kube_client *client, const struct cluster_state *state, struct access *access,
+			    const struct client_credentials_request *request, const struct progress *progress,
+			    int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 #endif

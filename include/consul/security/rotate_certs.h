@@ -35,12 +35,12 @@ struct renew_request {
 };
 
 /*
- * Renews the certificates. snapshot must be recent. ERR_REFUSED: a server is missing, TLS is off, deploy did not create
+ * Renews the certificates. state must be recent. ERR_REFUSED: a server is missing, TLS is off, deploy did not create
  * the Secret, or the key of the authority in use is missing (the user keeps it) and was not given. ERR_TIMEOUT: a
  * server still presents the old certificate; run it again to continue. Errors of progress are passed on.
  */
-int renew_certificates(struct kube_client *client, const struct snapshot *snapshot, const struct access *access,
-                       const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
-                       struct err *err) __attribute__((warn_unused_result));
+int rotate_certs(struct kube_client *client, const struct cluster_state *state, const struct access *access,
+		 const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
+		 struct err *err) __attribute__((warn_unused_result));
 
 #endif

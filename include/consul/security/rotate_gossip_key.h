@@ -21,7 +21,7 @@
  * removes the others. A run that only finishes an earlier rotation says so, for users who replace a leaked key.
  *
  * Source: Consul's api-docs operator/keyring; serf's keymanager (a key in use is not removed). ACL: keyring:write,
- * and node:read for the snapshot.
+ * and node:read for the state.
  */
 #ifndef CONSUL_SECURITY_ROTATE_GOSSIP_KEY_H
 #define CONSUL_SECURITY_ROTATE_GOSSIP_KEY_H
@@ -35,11 +35,11 @@
 #include "util/err.h"
 
 /*
- * Rotates the gossip key. snapshot must be recent. ERR_REFUSED: a server is missing, gossip is not encrypted, or deploy
+ * Rotates the gossip key. state must be recent. ERR_REFUSED: a server is missing, gossip is not encrypted, or deploy
  * did not create the Secret. ERR_FORBIDDEN names the missing RBAC or ACL permission. Errors of progress are passed on.
  */
-int keyring_rotate(struct kube_client *client, const struct snapshot *snapshot, const struct access *access,
-                   const struct progress *progress, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int rotate_gossip_key(struct kube_client *client, const struct cluster_state *state, const struct access *access,
+		      const struct progress *progress, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

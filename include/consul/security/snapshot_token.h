@@ -19,13 +19,13 @@
  * Creates the token of secret/NAME-snapshot in Consul, unless Consul knows it. Without that Secret there is no schedule, and
  * nothing to do. Needs a management token in access. leader: any server that answers. Blocks.
  */
-int snapshot_token_add(struct kube_client *client, const struct snapshot *snapshot, const struct server *leader,
-                       const struct access *access, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
+		       const struct access *access, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Deletes it in Consul, if Consul knows it. */
-int snapshot_token_remove(struct kube_client *client, const struct snapshot *snapshot, const struct server *leader,
-                          const struct access *access, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int snapshot_token_remove(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
+			  const struct access *access, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

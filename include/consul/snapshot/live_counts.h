@@ -11,17 +11,17 @@
 
 #include "consul/snapshot/save.h"
 
-struct census {
-	bool known[BACKUP_KINDS]; /* false: Consul has no such list, or did not send it in time */
-	uint64_t counts[BACKUP_KINDS];
+struct live_counts {
+	bool known[SNAPSHOT_KINDS]; /* false: Consul has no such list, or did not send it in time */
+	uint64_t counts[SNAPSHOT_KINDS];
 };
 
 /*
- * Blocks for a few seconds at most. Fails if there is no tunnel to the server, and with ERR_FORBIDDEN if Consul does not let the
- * token read its ACLs: a restore needs both. *ret_token_unknown: Consul does not know the token at all.
+ * Blocks for a few seconds at most. Fails if there is no tunnel to the server, and with ERR_FORBIDDEN if Consul does not
+ * let the token read its ACLs: a restore needs both. *ret_token_unknown: Consul does not know the token at all.
  */
-int census_take(struct kube_client *client, const struct server *server, const struct access *access,
-                int64_t deadline_ms, struct census *ret_census, bool *ret_token_unknown, struct err *err)
-    __attribute__((warn_unused_result));
+int live_counts_read(struct kube_client *client, const struct server *server, const struct access *access,
+		     int64_t deadline_ms, struct live_counts *ret_counts, bool *ret_token_unknown, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -46,19 +46,19 @@ int restore_free_names(struct kube_client *client, const struct server *leader, 
  * most. access has a token that the restored data knows then; the user's own is dropped if it is unknown. Clusters whose ACLs
  * deploy did not set up keep what the snapshot has. progress gets a line for each change.
  */
-int restore_mend(struct kube_client *client, const struct snapshot *snapshot, const struct server *leader,
-                 struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
+		   struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The repair of the ACLs alone, for a cluster that an interrupted restore has left without our tokens. */
-int restore_mend_acls(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
-                      const struct progress *progress, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int restore_repair_acls(struct kube_client *client, const struct cluster_state *state, struct access *access,
+			const struct progress *progress, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* ---------------------------------------------------------------------------------------------- pure */
 
 /* Adds the names of such nodes in the answer to /v1/catalog/nodes. */
-int restore_find_taken(const char *nodes, size_t length, const struct view *view, struct strv *ret_names,
-                       struct err *err) __attribute__((warn_unused_result));
+int restore_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
+		       struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -21,34 +21,34 @@
 #include "util/err.h"
 
 /* What people have in Consul. A service counts once for each instance. */
-enum backup_kind {
-	BACKUP_KEYS,
-	BACKUP_SERVICES,
-	BACKUP_NODES,
-	BACKUP_CHECKS,
-	BACKUP_SESSIONS,
-	BACKUP_TOKENS,
-	BACKUP_POLICIES,
-	BACKUP_ROLES,
-	BACKUP_CONFIG,
-	BACKUP_INTENTIONS,
-	BACKUP_QUERIES,
-	BACKUP_KINDS
+enum snapshot_kind {
+	SNAPSHOT_KEYS,
+	SNAPSHOT_SERVICES,
+	SNAPSHOT_NODES,
+	SNAPSHOT_CHECKS,
+	SNAPSHOT_SESSIONS,
+	SNAPSHOT_TOKENS,
+	SNAPSHOT_POLICIES,
+	SNAPSHOT_ROLES,
+	SNAPSHOT_CONFIG,
+	SNAPSHOT_INTENTIONS,
+	SNAPSHOT_QUERIES,
+	SNAPSHOT_KINDS
 };
 
 /* "keys", "ACL tokens"; in JSON "keys", "aclTokens". */
-const char *backup_kind_name(enum backup_kind kind);
-const char *backup_kind_key(enum backup_kind kind);
+const char *snapshot_kind_name(enum snapshot_kind kind);
+const char *snapshot_kind_key(enum snapshot_kind kind);
 
 /* What the archive says about itself. */
-struct backup_info {
+struct snapshot_info {
 	uint64_t index;     /* of its last log entry */
 	uint64_t term;
 	uint64_t bytes;     /* of the file */
 	int64_t version;    /* of the archive's format; 0: not known */
 	int64_t saved_at;   /* seconds since 1970, by the server's clock; 0: not known */
 	bool counted;       /* all of its data could be read */
-	uint64_t counts[BACKUP_KINDS];
+	uint64_t counts[SNAPSHOT_KINDS];
 };
 
 /*
@@ -62,12 +62,12 @@ struct backup_info {
  * Blocks until deadline_ms at most. ERR_INVALID: the archive is incomplete, and why. ERR_FORBIDDEN: with ACLs it needs a
  * management token. ERR_CONFIG: path cannot be written, or exists. ret_info is untouched then.
  */
-int backup_save(struct kube_client *client, const struct server *server, const struct access *access, const char *path,
-                int64_t deadline_ms, struct backup_info *ret_info, struct err *err) __attribute__((warn_unused_result));
+int snapshot_save(struct kube_client *client, const struct server *server, const struct access *access, const char *path,
+		  int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
 
 /* Where a snapshot goes. All is borrowed. */
-struct backup_target {
-	const char *path;   /* a file, as of backup_save; NULL: sink */
+struct snapshot_target {
+	const char *path;   /* a file, as of snapshot_save; NULL: sink */
 	bool replaces_file; /* a regular file that exists is replaced at the end, if all went well */
 	kube_sink *sink;    /* gets the bytes as they arrive: they are checked at the end only. NULL: they are only counted */
 	void *sink_context;
@@ -76,16 +76,15 @@ struct backup_target {
 	int64_t idle_ms; /* each piece moves the deadline that far ahead; 0: nothing does */
 };
 
-/* backup_save to any target. Once a sink has got something, no second way is tried. */
-int backup_fetch(struct kube_client *client, const struct server *server, const struct access *access,
-                 const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info, struct err *err)
-    __attribute__((warn_unused_result));
+/* snapshot_save to any target. Once a sink has got something, no second way is tried. */
+int snapshot_download(struct kube_client *client, const struct server *server, const struct access *access,
+		      const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
+		      struct err *err) __attribute__((warn_unused_result));
 
 /* Copies a snapshot that is a file in a container, and checks it. file is its path there. Needs cat in the image. */
-int backup_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
-                const char *file,
-                const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info, struct err *err)
-    __attribute__((warn_unused_result));
+int snapshot_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
+		  const char *file, const struct snapshot_target *target, int64_t deadline_ms,
+		  struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------------------------------- pure */
 
@@ -94,20 +93,20 @@ int backup_copy(struct kube_client *client, const struct kube_pod *pod, const st
  * after http_config.write_timeout: 30 s by default in 1.22.4, 15 minutes from 1.22.5 on (agent/config/builder.go). The
  * consul command calls that an EOF, and has no bytes to show then.
  */
-void backup_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err);
+void snapshot_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err);
 
 /*
  * Checks an archive while it arrives, in pieces of any size, in about 100 KiB of memory (meta.json: up to 1 MiB). It is
  * complete if gzip and tar have their ends and nothing follows, the three files are there, and each has its sum in
- * SHA256SUMS. After a failure (ERR_INVALID, to be read after "… is incomplete: ") only backup_check_free may follow.
+ * SHA256SUMS. After a failure (ERR_INVALID, to be read after "… is incomplete: ") only snapshot_check_free may follow.
  */
-struct backup_check;
-struct backup_check *backup_check_new(void);
-int backup_check_feed(struct backup_check *check, const void *data, size_t length, struct err *err)
-    __attribute__((warn_unused_result));
+struct snapshot_check;
+struct snapshot_check *snapshot_check_new(void);
+int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
+	__attribute__((warn_unused_result));
 /* After the last piece. */
-int backup_check_finish(struct backup_check *check, struct backup_info *ret_info, struct err *err)
-    __attribute__((warn_unused_result));
-void backup_check_free(struct backup_check *check);
+int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *ret_info, struct err *err)
+	__attribute__((warn_unused_result));
+void snapshot_check_free(struct snapshot_check *check);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * consul/startcheck/startcheck.h - finds what would keep the next pod of a server from running (consul/model/start_blocker.h): a Secret,
- * ConfigMap or ServiceAccount that is gone, the namespace's admission rules, its ResourceQuotas, and the nodes.
+ * consul/startcheck/startcheck.h - finds what would keep the next pod of a server from running
+ * (consul/model/start_blocker.h): a Secret, ConfigMap or ServiceAccount that is gone, the namespace's admission rules, its
+ * ResourceQuotas, and the nodes.
  *
- * Changes nothing: the pod that it creates is a dry run. What the user may not read is noted as not checked, and is no obstacle.
+ * Changes nothing: the pod that it creates is a dry run. What the user may not read is noted as not checked, and is no blocker.
  * It does not see an image that cannot be pulled, and nodes that other pods have filled.
  *
  * RBAC, all optional: get on those objects and on persistentvolumes; create and list on pods; list on resourcequotas and nodes.
@@ -20,16 +21,16 @@
 #include "util/str.h"
 
 /* What a deploy is about to apply. Borrowed. */
-struct foresee_plan {
+struct startcheck_plan {
 	const cJSON *template;      /* the pod template */
 	const struct strv *objects; /* that it creates or completes: "secret/consul-tls" */
 };
 
 /*
- * Replaces snapshot->obstacles. plan: NULL for the template that the StatefulSet has. Blocks for four round trips, until
- * deadline_ms at most; fails if the API server does not answer, and the obstacles are then those that were found.
+ * Replaces state->blockers. plan: NULL for the template that the StatefulSet has. Blocks for four round trips, until
+ * deadline_ms at most; fails if the API server does not answer, and the blockers are then those that were found.
  */
-int foresee(struct kube_client *client, const struct foresee_plan *plan, int64_t deadline_ms, struct snapshot *snapshot,
-            struct err *err) __attribute__((warn_unused_result));
+int startcheck(struct kube_client *client, const struct startcheck_plan *plan, int64_t deadline_ms,
+	       struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
 #endif

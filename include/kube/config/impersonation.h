@@ -18,7 +18,7 @@ struct impersonation {
 	char *user;
 	char *uid;
 	struct strv groups;
-	struct strv extra_keys;   /* as many as extra_values; a key with several values comes several times */
+	struct strv user_config_keys;   /* as many as extra_values; a key with several values comes several times */
 	struct strv extra_values;
 };
 

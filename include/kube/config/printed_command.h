@@ -1,6 +1,6 @@
 /*
- * kube/config/printed_command.h - commands for the user to paste. They lead to the cluster, namespace and StatefulSet of the run that
- * prints them. Pure.
+ * kube/config/printed_command.h - commands for the user to paste. They lead to the cluster, namespace and StatefulSet of
+ * the run that prints them. Pure.
  *
  * Every text with such a command is built here, from a printf format with a mark in each command:
  *
@@ -10,7 +10,7 @@
  *     "kubectl apply -f - {admin}"            the same without --as: for an administrator, who grants what that user lacks
  *     "helm status m {helm}"                  -n prod --kube-context paris
  *
- * Only the format has marks: the arguments stay as they are, and the caller quotes them (shell_word). tests/printed runs every
+ * Only the format has marks: the arguments stay as they are, and the caller quotes them (shell_quote). tests/printed runs every
  * such command, and fails if one reaches another cluster.
  */
 #ifndef KUBE_CONFIG_PRINTED_COMMAND_H
@@ -21,10 +21,10 @@
 #include "util/err.h"
 
 /* The StatefulSet that needs no --name. */
-#define WHERE_DEFAULT_SET "consul"
+#define PRINTED_DEFAULT_SET "consul"
 
 /* What the user typed to reach the cluster, without secrets. Options are quoted for a shell, each after a space. */
-struct reach {
+struct connection_flags {
 	const char *program;        /* in the place of "kubectl consul"; NULL: that */
 	const char *options;        /* kubectl's: " --context paris"; NULL: none */
 	const char *as_options;     /* those that impersonate: " --as alice"; NULL: none */
@@ -34,30 +34,31 @@ struct reach {
 };
 
 /* Borrowed. */
-struct where {
-	const struct reach *reach;  /* NULL: no options */
-	const char *namespace_name; /* NULL: "default" */
-	const char *set_name;       /* NULL: WHERE_DEFAULT_SET */
+struct command_target {
+	const struct connection_flags *connection; /* NULL: no options */
+	const char *namespace_name;                /* NULL: "default" */
+	const char *set_name;                      /* NULL: PRINTED_DEFAULT_SET */
 };
 
 /* A new string. */
-char *where_text(struct where where, const char *format, ...)
-    __attribute__((format(printf, 2, 3), warn_unused_result));
-char *where_vtext(struct where where, const char *format, va_list arguments)
-    __attribute__((format(printf, 2, 0), warn_unused_result));
+char *printed_text(struct command_target target, const char *format, ...)
+	__attribute__((format(printf, 2, 3), warn_unused_result));
+char *printed_vtext(struct command_target target, const char *format, va_list arguments)
+	__attribute__((format(printf, 2, 0), warn_unused_result));
 
 /* "kubectl consul WORDS {set}". words are quoted already: "scale 5 --force". A new string. */
-char *where_command(struct where where, const char *words) __attribute__((warn_unused_result));
+char *printed_command(struct command_target target, const char *words) __attribute__((warn_unused_result));
 
 /* err_hint with marks. Returns -1. */
-int where_hint(struct err *err, struct where where, const char *format, ...) __attribute__((format(printf, 3, 4)));
+int printed_hint(struct err *err, struct command_target target, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
 
-/* err_add_hint with where_command. Returns -1. */
-int where_hint_command(struct err *err, struct where where, const char *label, const char *words);
+/* err_add_hint with printed_command. Returns -1. */
+int printed_hint_command(struct err *err, struct command_target target, const char *label, const char *words);
 
 #ifdef __clang_analyzer__ /* as in util/err.h */
-#define where_hint(err_, ...)         err_failed(err_, __VA_ARGS__)
-#define where_hint_command(err_, ...) err_failed(err_, __VA_ARGS__)
+#define printed_hint(err_, ...)         err_failed(err_, __VA_ARGS__)
+#define printed_hint_command(err_, ...) err_failed(err_, __VA_ARGS__)
 #endif
 
 #endif

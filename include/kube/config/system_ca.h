@@ -17,13 +17,13 @@ struct kube_authorities_inputs {
 };
 
 /* Most bytes that are read. */
-#define KUBE_AUTHORITIES_MAX ((size_t)4 * 1024 * 1024)
+#define KUBE_SYSTEM_CA_MAX ((size_t)4 * 1024 * 1024)
 
 /*
  * The certificates, PEM, one after the other; a new string; NULL: none. They are those of the first file that has any;
  * if there is none, or env_dir is set, those of the first directory that has any (env_dir: of all). Skips what cannot
  * be read.
  */
-char *kube_authorities_read(const struct kube_authorities_inputs *inputs) __attribute__((warn_unused_result, nonnull));
+char *kube_system_ca_read(const struct kube_authorities_inputs *inputs) __attribute__((warn_unused_result, nonnull));
 
 #endif

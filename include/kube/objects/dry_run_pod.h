@@ -1,8 +1,9 @@
 /*
- * kube/objects/dry_run_pod.h - lets the API server test a pod, as a dry run: Pod Security, quotas, policies and webhooks see it.
+ * kube/objects/dry_run_pod.h - lets the API server test a pod, as a dry run: Pod Security, quotas, policies and webhooks
+ * see it.
  *
- * Admission may let an administrator create a pod that it refuses to the controller. So the request is made as the controller, if
- * the user may impersonate it. RBAC: create on pods, or impersonate on the ServiceAccounts of kube-system.
+ * Admission may let an administrator create a pod that it refuses to the controller. So the request is made as the
+ * controller, if the user may impersonate it. RBAC: create on pods, or impersonate on the ServiceAccounts of kube-system.
  */
 #ifndef KUBE_OBJECTS_DRY_RUN_POD_H
 #define KUBE_OBJECTS_DRY_RUN_POD_H
@@ -13,15 +14,16 @@
 #include "kube/rest/client.h"
 
 /* Whether the user may act as Kubernetes' controllers; false if that is not known. Blocks; fails only when interrupted. */
-int kube_trial_may_impersonate(struct kube_client *client, int64_t deadline_ms, bool *ret_may, struct err *err)
-    __attribute__((warn_unused_result));
+int kube_dry_run_pod_may_impersonate(struct kube_client *client, int64_t deadline_ms, bool *ret_may, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
- * pod is JSON. owner_kind: "StatefulSet", to ask as its controller; NULL: as the user. The answer is in ret_call, which the caller
- * releases. Blocks; fails only when interrupted.
+ * pod is JSON. owner_kind: "StatefulSet", to ask as its controller; NULL: as the user. The answer is in ret_call, which the
+ * caller releases. Blocks; fails only when interrupted.
  */
-int kube_trial_send(struct kube_client *client, const char *namespace_name, const char *owner_kind, const char *pod,
-                    int64_t deadline_ms, struct kube_call *ret_call, struct err *err) __attribute__((warn_unused_result));
+int kube_dry_run_pod_send(struct kube_client *client, const char *namespace_name, const char *owner_kind, const char *pod,
+			  int64_t deadline_ms, struct kube_call *ret_call, struct err *err)
+	__attribute__((warn_unused_result));
 
 enum kube_admission {
 	KUBE_ADMITTED,

@@ -29,7 +29,7 @@ bool kube_nodes_exclude(const cJSON *node, const cJSON *other, const cJSON *temp
 bool kube_nodes_may_grow(const cJSON *nodes);
 
 /* How many pods of one template the nodes can run. The strings are static, or borrowed from the template. */
-struct kube_room {
+struct kube_capacity {
 	int64_t nodes;     /* that can be used */
 	bool apart;        /* a required podAntiAffinity separates the pods */
 	int64_t pods;      /* by the strictest rule; INT64_MAX: no rule limits them */
@@ -39,6 +39,6 @@ struct kube_room {
 };
 
 /* held: names of nodes that count whatever their state, since a pod runs there already; may be NULL. */
-struct kube_room kube_room_for(const cJSON *nodes, const cJSON *template, const struct strv *held);
+struct kube_capacity kube_capacity_for(const cJSON *nodes, const cJSON *template, const struct strv *held);
 
 #endif

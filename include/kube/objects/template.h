@@ -1,7 +1,8 @@
 /*
  * kube/objects/template.h - the pod that a controller makes of a pod template, and what that pod needs. Pure.
  *
- * Source: Kubernetes' pkg/controller/statefulset (stateful_set_utils.go); kubelet's volume plugins and makeEnvironmentVariables.
+ * Source: Kubernetes' pkg/controller/statefulset (stateful_set_utils.go); kubelet's volume plugins and
+ * makeEnvironmentVariables.
  */
 #ifndef KUBE_TEMPLATE_H
 #define KUBE_TEMPLATE_H

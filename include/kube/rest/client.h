@@ -28,11 +28,11 @@ struct kube_client;
 
 /* Borrowed for the client's life. */
 struct kube_client_options {
-	const char *command;         /* "kubectl consul health", for the header Kubectl-Command (audit logs); NULL: none */
-	int64_t request_timeout_ms;  /* --request-timeout; 0: only the call's deadline */
-	bool disable_compression;    /* else answers may be compressed by gzip */
-	int verbosity;               /* -v: 6 and above logs method, URL, status and milliseconds to stderr */
-	struct reach reach;          /* for commands in hints */
+	const char *command;                /* "kubectl consul health", for the header Kubectl-Command (audit logs); NULL: none */
+	int64_t request_timeout_ms;         /* --request-timeout; 0: only the call's deadline */
+	bool disable_compression;           /* else answers may be compressed by gzip */
+	int verbosity;                      /* -v: 6 and above logs method, URL, status and milliseconds to stderr */
+	struct connection_flags connection; /* for commands in hints */
 };
 
 /* config and loop must outlive the client. Fails if libcurl cannot be loaded, or the certificates are invalid. */
@@ -119,7 +119,8 @@ int kube_client_sleep(struct kube_client *client, int64_t milliseconds, int64_t 
 const struct strv *kube_client_warnings(const struct kube_client *client);
 
 /* For commands that lead to this API server again. The names are borrowed, and may be NULL. */
-struct where kube_client_where(const struct kube_client *client, const char *namespace_name, const char *set_name);
+struct command_target kube_client_target(const struct kube_client *client, const char *namespace_name,
+					 const char *set_name);
 
 /* The loop it runs on. Borrowed. */
 struct loop *kube_client_loop(struct kube_client *client);

@@ -21,16 +21,16 @@ const char *kube_status_text(long http_status);
  * proxy, plain text, empty), a general one. Text from body is printable and bounded. reach, for the hint, may be NULL.
  * Returns -1.
  */
-int kube_status_error(const struct reach *reach, long http_status, const char *body, size_t length, struct err *err)
-    __attribute__((nonnull(5)));
+int kube_status_error(const struct connection_flags *connection, long http_status, const char *body, size_t length,
+		      struct err *err) __attribute__((nonnull(5)));
 
 /*
  * The same for a refused upgrade to path ("/api/v1/namespaces/NS/pods/POD/exec?…"). From Kubernetes 1.35 on the upgrade
  * needs the verb create, too, and the refusal names neither verb nor resource: err adds them. An answer that must come
  * from a proxy is ERR_UNREACHABLE (ERR_UNAVAILABLE for a 5xx), and the message says so.
  */
-int kube_status_upgrade_error(const struct reach *reach, long http_status, const char *body, size_t length,
-                              const char *path, struct err *err) __attribute__((nonnull(5, 6)));
+int kube_status_upgrade_error(const struct connection_flags *connection, long http_status, const char *body, size_t length,
+			      const char *path, struct err *err) __attribute__((nonnull(5, 6)));
 
 /* Whether a proxy before the API server refused an upgrade, dropped its headers, or closed the connection. */
 bool kube_status_is_of_proxy(const struct err *err) __attribute__((nonnull(1)));

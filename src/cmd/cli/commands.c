@@ -1,4 +1,4 @@
-/* The table of commands, also for help, completion and the man page. See include/cmd/cmd.h. */
+/* The table of commands, also for help, completion and the man page. */
 #include "cmd/cmd.h"
 
 /* In the order of the overview. */

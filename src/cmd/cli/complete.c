@@ -1,4 +1,4 @@
-/* What is wanted at the cursor, and what can be told of it without looking anything up. See include/cmd/cli/complete.h. */
+/* What is wanted at the cursor, and what can be told of it without looking anything up. */
 #include "cmd/cli/complete.h"
 
 #include "cmd/cli/manual.h"

@@ -1,4 +1,4 @@
-/* Candidates from the kubeconfig and the API server. See include/cmd/cli/complete.h. */
+/* Candidates from the kubeconfig and the API server. */
 #include "cmd/cli/complete.h"
 
 #include <fcntl.h>
@@ -25,7 +25,7 @@
 struct lookup {
 	struct cmd_context *context;
 	struct completion *completion;
-	struct handle *handle;
+	struct consul_cluster *cluster;
 	int64_t deadline_ms;
 };
 
@@ -59,7 +59,7 @@ static const cJSON *get_items(struct lookup *lookup, const char *path, struct ku
 	const cJSON *items = NULL;
 
 	*call = (struct kube_call){ .method = KUBE_GET, .path = path };
-	if (kube_client_perform(lookup->handle->client, call, 1, lookup->deadline_ms, &err) < 0 ||
+	if (kube_client_perform(lookup->cluster->client, call, 1, lookup->deadline_ms, &err) < 0 ||
 	    err_is_set(&call->err) || kube_list_items(call->json, &items, &err) < 0)
 		return NULL;
 	return items;
@@ -107,7 +107,7 @@ static void add_sets(struct lookup *lookup)
 	const cJSON *items, *item;
 
 	buf_adds(&path, "/apis/apps/v1/namespaces/");
-	buf_add_url(&path, lookup->handle->namespace_name);
+	buf_add_url(&path, lookup->cluster->namespace_name);
 	buf_adds(&path, "/statefulsets?limit=500");
 	items = get_items(lookup, buf_text(&path), &call);
 	cJSON_ArrayForEach (item, items)
@@ -117,11 +117,11 @@ static void add_sets(struct lookup *lookup)
 
 /* ------------------------------------------------------------------------------------------ servers */
 
-static void add_servers(const struct snapshot *snapshot, struct completion *completion)
+static void add_servers(const struct cluster_state *state, struct completion *completion)
 {
 	struct assessment assessment = ASSESSMENT_INIT;
 
-	assess(snapshot, &assessment);
+	assess(state, &assessment);
 	for (size_t i = 0; i < assessment.server_count; i++) {
 		const struct server_status *status = &assessment.servers[i];
 
@@ -135,33 +135,33 @@ static void add_servers(const struct snapshot *snapshot, struct completion *comp
 }
 
 /* What `reap --prune` would do something about, and what. */
-static void add_remains(struct snapshot *snapshot, struct completion *completion)
+static void add_remains(struct cluster_state *state, struct completion *completion)
 {
 	const struct goal goal = { .kind = GOAL_REAP, .prune = true };
 	struct steps steps = STEPS_INIT;
-	struct plan last = PLAN_INIT;
+	struct decision last = DECISION_INIT;
 
-	plan_forward(snapshot, &goal, &steps, &last);
+	plan_forward(state, &goal, &steps, &last);
 	for (size_t i = 0; i < steps.count; i++)
 		if (steps.items[i].subject)
 			complete_add(completion, steps.items[i].subject, steps.items[i].text);
-	if (steps.count == 0 && last.kind == PLAN_DONE)
+	if (steps.count == 0 && last.kind == DECISION_DONE)
 		complete_hint(completion, "There is nothing to reap.");
 	steps_release(&steps);
-	plan_release(&last);
+	decision_release(&last);
 }
 
 static void add_observed(struct lookup *lookup)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct snapshot snapshot = SNAPSHOT_INIT;
-	int status = handle_observe(lookup->handle, 0, lookup->deadline_ms - clock_monotonic_ms(), &snapshot, &err);
+	struct cluster_state state = CLUSTER_STATE_INIT;
+	int status = cluster_observe(lookup->cluster, 0, lookup->deadline_ms - clock_monotonic_ms(), &state, &err);
 
 	if (status == 0 && lookup->completion->kind == COMPLETE_SERVER)
-		add_servers(&snapshot, lookup->completion);
+		add_servers(&state, lookup->completion);
 	else if (status == 0)
-		add_remains(&snapshot, lookup->completion);
-	snapshot_release(&snapshot);
+		add_remains(&state, lookup->completion);
+	cluster_state_release(&state);
 }
 
 /* Without standard input: nothing can ask the user. */
@@ -170,7 +170,7 @@ static void add_from_cluster(struct lookup *lookup)
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	lookup->context->connection = connect_new();
-	if (connect_open(lookup->context, &lookup->handle, &err) == 0) {
+	if (connect_open(lookup->context, &lookup->cluster, &err) == 0) {
 		if (lookup->completion->kind == COMPLETE_NAMESPACE)
 			add_names(lookup, NAMESPACES_PATH, NULL);
 		else if (lookup->completion->kind == COMPLETE_STORAGE_CLASS)

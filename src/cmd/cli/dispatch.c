@@ -1,4 +1,4 @@
-/* Finds the command, parses its options, runs it. See include/cmd/cmd.h. */
+/* Finds the command, parses its options, runs it. */
 #include "cmd/cmd.h"
 
 #include "cmd/common/connect.h"

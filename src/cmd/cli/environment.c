@@ -1,4 +1,3 @@
-/* See include/cmd/cli/environment.h. */
 #include "cmd/cli/environment.h"
 
 #include <stdlib.h>

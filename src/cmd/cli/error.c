@@ -1,4 +1,4 @@
-/* Errors and other lines for the user. See include/cmd/cmd.h. */
+/* Errors and other lines for the user. */
 #include "cmd/cmd.h"
 
 #include <stdarg.h>
@@ -29,7 +29,7 @@ void cmd_add_line(struct buf *out, const struct term *term, const char *text, co
 	add_line(out, term, 0, text, indent);
 }
 
-void cmd_tell(const struct cmd_context *context, const char *format, ...)
+void cmd_notify(const struct cmd_context *context, const char *format, ...)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_free_ char *text = NULL;

@@ -1,4 +1,3 @@
-/* See include/cmd/cli/global_options.h. */
 #include "cmd/cli/global_options.h"
 
 #include "cmd/cmd.h"
@@ -8,7 +7,7 @@
 #define SERVICE_ACCOUNT_DIR "/var/run/secrets/kubernetes.io/serviceaccount"
 #define VERBOSITY_MAX       10
 
-/* In the order of enum ask_way. */
+/* In the order of enum agent_via. */
 static const char *const via_choices[] = { "auto", "tunnel", "exec", NULL };
 
 #define GLOBAL(member_, kind_, name_, ...) OPTION(struct global_options, member_, kind_, name_, __VA_ARGS__)

@@ -1,4 +1,3 @@
-/* See include/cmd/cli/interrupt.h. */
 #include "cmd/cli/interrupt.h"
 
 #include <errno.h>

@@ -1,4 +1,3 @@
-/* See include/cmd/cli/manual.h. */
 #include "cmd/cli/manual.h"
 
 #include <string.h>

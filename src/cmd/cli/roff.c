@@ -1,4 +1,3 @@
-/* See include/cmd/cli/roff.h. */
 #include "cmd/cli/roff.h"
 
 #include <string.h>

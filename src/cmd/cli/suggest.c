@@ -1,4 +1,4 @@
-/* "Did you mean this?" See include/cmd/cmd.h. */
+/* "Did you mean this?" */
 #include "cmd/cmd.h"
 
 #include "util/format.h"
@@ -13,7 +13,7 @@ static size_t likeness(const char *word, const char *candidate)
 {
 	if (*word && str_starts_with(candidate, word))
 		return 1;
-	return words_distance(word, candidate);
+	return format_edit_distance(word, candidate);
 }
 
 void cmd_suggest(const char *word, const char *const *candidates, struct strv *list)

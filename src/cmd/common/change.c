@@ -1,4 +1,3 @@
-/* See include/cmd/common/change.h. */
 #include "cmd/common/change.h"
 
 #include <stdlib.h>
@@ -45,41 +44,41 @@ int change_read_older_than(const char *text, int64_t now_s, int64_t *ret_before_
 }
 
 /* The observed cluster, and the plan for it. */
-struct outlook {
-	struct snapshot snapshot;     /* the current state; after make_plan: the state after the plan */
+struct preview {
+	struct cluster_state state;   /* the current state; after make_plan: the state after the plan */
 	struct assessment assessment; /* of the current state: valid until make_plan */
 	struct strv notes;
 	struct strv owner_notes;
 	struct steps steps;
-	struct plan last;
+	struct decision last;
 };
 
-#define OUTLOOK_INIT                                                                                                   \
+#define PREVIEW_INIT                                                                                                   \
 	{                                                                                                              \
-		.snapshot = SNAPSHOT_INIT, .assessment = ASSESSMENT_INIT, .steps = STEPS_INIT, .last = PLAN_INIT       \
+		.state = CLUSTER_STATE_INIT, .assessment = ASSESSMENT_INIT, .steps = STEPS_INIT, .last = DECISION_INIT \
 	}
 
-static void outlook_release(struct outlook *outlook)
+static void preview_release(struct preview *preview)
 {
-	plan_release(&outlook->last);
-	steps_release(&outlook->steps);
-	strv_release(&outlook->notes);
-	strv_release(&outlook->owner_notes);
-	assessment_release(&outlook->assessment);
-	snapshot_release(&outlook->snapshot);
-	*outlook = (struct outlook)OUTLOOK_INIT;
+	decision_release(&preview->last);
+	steps_release(&preview->steps);
+	strv_release(&preview->notes);
+	strv_release(&preview->owner_notes);
+	assessment_release(&preview->assessment);
+	cluster_state_release(&preview->state);
+	*preview = (struct preview)PREVIEW_INIT;
 }
 
 int change_begin(struct change_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
 
-	run->handle = run->change->handle;
-	if (!run->handle && connect_open(context, &run->handle, err) < 0)
+	run->cluster = run->change->cluster;
+	if (!run->cluster && connect_open(context, &run->cluster, err) < 0)
 		return -1;
-	world_kube(run->handle, &run->world);
-	run->title = xasprintf("%s in namespace %s", run->change->label, run->handle->namespace_name);
-	live_begin(&run->live, run->handle, context->messages, &context->messages_term);
+	ops_kube(run->cluster, &run->ops);
+	run->title = xasprintf("%s in namespace %s", run->change->label, run->cluster->namespace_name);
+	live_begin(&run->live, run->cluster, context->messages, &context->messages_term);
 	return 0;
 }
 
@@ -87,15 +86,15 @@ void change_end(struct change_run *run)
 {
 	if (!run->title)
 		return;
-	live_end(&run->live, run->handle);
-	run->handle->deadline_ms = 0;
+	live_end(&run->live, run->cluster);
+	run->cluster->deadline_ms = 0;
 	free(run->title);
 }
 
 void change_begin_clock(struct change_run *run)
 {
 	run->started_ms = clock_monotonic_ms();
-	run->deadline_ms = run->handle->deadline_ms = run->started_ms + run->change->timeout_ms;
+	run->deadline_ms = run->cluster->deadline_ms = run->started_ms + run->change->timeout_ms;
 }
 
 bool change_has_timeout(const struct change_run *run)
@@ -106,74 +105,74 @@ bool change_has_timeout(const struct change_run *run)
 void change_renew_clock(struct change_run *run, int64_t more_ms)
 {
 	if (!change_has_timeout(run))
-		run->deadline_ms = run->handle->deadline_ms = clock_monotonic_ms() + run->change->timeout_ms + more_ms;
+		run->deadline_ms = run->cluster->deadline_ms = clock_monotonic_ms() + run->change->timeout_ms + more_ms;
 }
 
 int change_take_lease(struct change_run *run, struct err *err)
 {
-	run->has_locked = !run->handle->lease;
-	return connect_lock(run->context, run->handle, run->change->label, &run->live, run->deadline_ms, err);
+	run->has_locked = !run->cluster->lease;
+	return connect_lock(run->context, run->cluster, run->change->label, &run->live, run->deadline_ms, err);
 }
 
 void change_give_lease_back(struct change_run *run)
 {
 	if (run->has_locked)
-		handle_unlock(run->handle);
+		cluster_unlock(run->cluster);
 }
 
 int change_hint_health(const struct change_run *run, struct err *err)
 {
 	if (err->kind != ERR_TIMEOUT)
 		return -1;
-	return where_hint(err, handle_where(run->handle), "to see what is wrong: kubectl consul health {set}");
+	return printed_hint(err, cluster_target(run->cluster), "to see what is wrong: kubectl consul health {set}");
 }
 
-static bool has_work(const struct outlook *outlook)
+static bool has_work(const struct preview *preview)
 {
-	return outlook->steps.count > 0 || outlook->steps.waits_for || outlook->last.kind == PLAN_WAIT;
+	return preview->steps.count > 0 || preview->steps.waits_for || preview->last.kind == DECISION_WAIT;
 }
 
-static void make_plan(const struct change_run *run, struct outlook *outlook)
+static void make_plan(const struct change_run *run, struct preview *preview)
 {
 	/* The partition is not lifted yet; a dry run of deploy has not applied the new template. */
 	if (run->change->goal.held_revision)
-		replace_string(&outlook->snapshot.set.update_strategy, xstrdup("OnDelete"));
+		replace_string(&preview->state.set.update_strategy, xstrdup("OnDelete"));
 	else if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before &&
 	         !run->change->goal.old_claims)
-		plan_predict_template(&outlook->snapshot);
-	plan_notes(&outlook->snapshot, &run->change->goal, &outlook->notes);
-	plan_forward(&outlook->snapshot, &run->change->goal, &outlook->steps, &outlook->last);
+		plan_predict_template(&preview->state);
+	plan_notes(&preview->state, &run->change->goal, &preview->notes);
+	plan_forward(&preview->state, &run->change->goal, &preview->steps, &preview->last);
 }
 
 /* ------------------------------------------------------------------------------------------- showing */
 
-static void print(const struct change_run *run, FILE *file, const struct term *term, const struct outlook *outlook,
+static void print(const struct change_run *run, FILE *file, const struct term *term, const struct preview *preview,
                   const char *head)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_free_ char *fit = term_text(term, head);
 
-	if (has_work(outlook))
+	if (has_work(preview))
 		buf_adds(&out, fit);
-	else if (outlook->last.kind == PLAN_DONE)
-		change_screen_goal(&outlook->snapshot, &run->change->goal, true, term, &out);
-	change_screen_plan(&outlook->steps, &outlook->last, &outlook->notes, term, &out);
+	else if (preview->last.kind == DECISION_DONE)
+		change_screen_goal(&preview->state, &run->change->goal, true, term, &out);
+	change_screen_plan(&preview->steps, &preview->last, &preview->notes, term, &out);
 	fputs(buf_text(&out), file);
-	if (has_work(outlook))
-		owned_print(&outlook->owner_notes, file, term);
+	if (has_work(preview))
+		owner_print(&preview->owner_notes, file, term);
 	fflush(file);
 }
 
 /* The user must see the plan before the question, even if standard output is redirected. */
-static void print_plan(const struct change_run *run, const struct outlook *outlook, const char *head)
+static void print_plan(const struct change_run *run, const struct preview *preview, const char *head)
 {
 	const struct cmd_context *context = run->context;
-	bool asks = !run->change->yes && !run->change->dry_run && has_work(outlook) && confirm_is_possible(context);
+	bool asks = !run->change->yes && !run->change->dry_run && has_work(preview) && confirm_is_possible(context);
 
 	if (asks && !context->output_term.is_tty)
-		print(run, context->messages, &context->messages_term, outlook, head);
+		print(run, context->messages, &context->messages_term, preview, head);
 	else
-		print(run, context->output, &context->output_term, outlook, head);
+		print(run, context->output, &context->output_term, preview, head);
 }
 
 /* Whether there is a block that is redrawn. */
@@ -184,20 +183,20 @@ static bool is_live(const struct change_run *run)
 
 /* ---------------------------------------------------------------------------------------- telling */
 
-void change_telling_release(struct change_telling *telling)
+void change_output_release(struct change_output *output)
 {
-	free(telling->step);
-	free(telling->waiting);
+	free(output->step);
+	free(output->waiting);
 }
 
 /* Draws the block on a terminal; does nothing elsewhere. */
-static void redraw(struct change_telling *telling)
+static void redraw(struct change_output *output)
 {
-	struct change_run *run = telling->run;
+	struct change_run *run = output->run;
 	struct change_now now = {
 		.title = run->title,
-		.step = telling->step,
-		.waiting = telling->waiting,
+		.step = output->step,
+		.waiting = output->waiting,
 		.passed_ms = clock_monotonic_ms() - run->started_ms,
 		.allowed_ms = run->change->timeout_ms,
 	};
@@ -210,77 +209,77 @@ static void redraw(struct change_telling *telling)
 	live_show(&run->live, buf_text(&block), "");
 }
 
-void change_tell(void *context, const struct act_event *event)
+void change_notify(void *context, const struct reconcile_event *event)
 {
-	struct change_telling *telling = context;
-	struct change_run *run = telling->run;
+	struct change_output *output = context;
+	struct change_run *run = output->run;
 	_cleanup_free_ char *line = change_screen_event(event);
 	bool live = is_live(run);
 
 	switch (event->kind) {
-	case ACT_STEP:
-		replace_string(&telling->step, xstrdup(line));
-		replace_string(&telling->waiting, NULL);
+	case RECONCILE_STEP:
+		replace_string(&output->step, xstrdup(line));
+		replace_string(&output->waiting, NULL);
 		break;
-	case ACT_DONE:
-		replace_string(&telling->step, NULL);
-		replace_string(&telling->waiting, NULL);
+	case RECONCILE_DONE:
+		replace_string(&output->step, NULL);
+		replace_string(&output->waiting, NULL);
 		if (live)
 			replace_string(&line, change_screen_done(event));
 		break;
-	case ACT_WAITING:
-		replace_string(&telling->waiting, xstrdup(line));
+	case RECONCILE_WAITING:
+		replace_string(&output->waiting, xstrdup(line));
 		break;
-	case ACT_NOTE:
+	case RECONCILE_NOTE:
 		break;
 	}
-	if (live ? event->kind == ACT_DONE || event->kind == ACT_NOTE : !event->again)
+	if (live ? event->kind == RECONCILE_DONE || event->kind == RECONCILE_NOTE : !event->again)
 		live_log(&run->live, line);
-	redraw(telling);
+	redraw(output);
 }
 
-void change_tell_looking(struct change_telling *telling)
+void change_notify_observing(struct change_output *output)
 {
-	replace_string(&telling->waiting, xstrdup("checking all servers"));
-	redraw(telling);
+	replace_string(&output->waiting, xstrdup("checking all servers"));
+	redraw(output);
 }
 
-static struct act_options options_of(struct change_telling *telling)
+static struct reconcile_options options_of(struct change_output *output)
 {
-	return (struct act_options){
-		.goal = &telling->run->change->goal,
-		.deadline_ms = telling->run->deadline_ms,
-		.tell = change_tell,
-		.tell_context = telling,
+	return (struct reconcile_options){
+		.goal = &output->run->change->goal,
+		.deadline_ms = output->run->deadline_ms,
+		.notify = change_notify,
+		.notify_context = output,
 	};
 }
 
 /* ------------------------------------------------------------------------------------------- the end */
 
 /* The verdict, and with_findings what it comes from where it is not HEALTHY. */
-static void print_verdict(const struct cmd_context *context, const struct snapshot *snapshot, FILE *file,
+static void print_verdict(const struct cmd_context *context, const struct cluster_state *state, FILE *file,
                           const struct term *term, bool with_findings)
 {
 	struct health_screen_options options = { .program = context->program->name };
 	struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	assess(snapshot, &assessment);
-	health_screen_verdict(snapshot, &assessment, term, &out);
+	assess(state, &assessment);
+	health_screen_verdict(state, &assessment, term, &out);
 	if (with_findings && assessment.verdict != VERDICT_HEALTHY)
 		health_screen_findings(&assessment, &options, term, &out);
 	fputs(buf_text(&out), file);
 	assessment_release(&assessment);
 }
 
-void change_print_outcome(const struct cmd_context *context, const struct snapshot *snapshot)
+void change_print_outcome(const struct cmd_context *context, const struct cluster_state *state)
 {
-	print_verdict(context, snapshot, context->output, &context->output_term, true);
+	print_verdict(context, state, context->output, &context->output_term, true);
 }
 
-static void tell_left(const struct change_run *run, const struct act_result *result, const struct err *err)
+static void notify_left(const struct change_run *run, const struct reconcile_result *result, const struct err *err)
 {
-	static const struct act_result nothing = ACT_RESULT_INIT;
+	static const struct reconcile_result nothing = RECONCILE_RESULT_INIT;
 	const struct cmd_context *context = run->context;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
@@ -291,93 +290,93 @@ static void tell_left(const struct change_run *run, const struct act_result *res
 		print_verdict(context, &result->last, context->messages, &context->messages_term, false);
 }
 
-static int look_first(struct change_run *run, struct snapshot *ret_snapshot, struct err *err)
+static int observe_first(struct change_run *run, struct cluster_state *ret_state, struct err *err)
 {
-	struct change_telling telling = { .run = run };
-	struct act_options options = options_of(&telling);
+	struct change_output output = { .run = run };
+	struct reconcile_options options = options_of(&output);
 	int status;
 
-	change_tell_looking(&telling);
-	status = act_look(&run->world, &options, ret_snapshot, err);
+	change_notify_observing(&output);
+	status = reconcile_preview(&run->ops, &options, ret_state, err);
 	if (status == 0)
 		term_live_clear(&run->live);
-	change_telling_release(&telling);
+	change_output_release(&output);
 	return status;
 }
 
 /* A server was added that does not start: the way back to the servers that the run began with. */
-static void hint_to_scale_back(const struct change_run *run, const struct act_result *result, struct err *err)
+static void hint_to_scale_back(const struct change_run *run, const struct reconcile_result *result, struct err *err)
 {
-	int64_t size = snapshot_size_with(&result->last, run->replicas);
+	int64_t size = cluster_state_size_with(&result->last, run->replicas);
 	_cleanup_free_ char *words = NULL;
 
 	if (run->replicas == 0 || !result->seen || result->last.set.replicas <= run->replicas ||
 	    run->change->goal.kind != GOAL_SCALE || err->kind == ERR_CONFLICT)
 		return;
 	words = xasprintf("scale %lld%s", (long long)run->replicas, size < 3 || size % 2 == 0 ? " --force" : "");
-	where_hint_command(err, handle_where(run->handle), "to go back", words);
+	printed_hint_command(err, cluster_target(run->cluster), "to go back", words);
 }
 
-int change_act(struct change_run *run, struct err *err)
+int change_reconcile(struct change_run *run, struct err *err)
 {
-	struct change_telling telling = { .run = run };
-	struct act_result result = ACT_RESULT_INIT;
-	struct act_options options;
+	struct change_output output = { .run = run };
+	struct reconcile_result result = RECONCILE_RESULT_INIT;
+	struct reconcile_options options;
 	int status;
 
 	change_renew_clock(run, 0);
-	options = options_of(&telling);
+	options = options_of(&output);
 	options.watches = true;
 	if (change_has_timeout(run)) {
 		options.step_ms = run->change->timeout_ms;
 	} else {
 		options.idle_ms = run->change->timeout_ms;
-		run->handle->deadline_ms = 0; /* act has its own, which moves */
+		run->cluster->deadline_ms = 0; /* reconcile has its own, which moves */
 	}
-	status = act(&run->world, &options, &result, err);
+	status = reconcile(&run->ops, &options, &result, err);
 	change_renew_clock(run, 0);
 	if (status < 0) {
-		tell_left(run, &result, err);
+		notify_left(run, &result, err);
 		hint_to_scale_back(run, &result, err);
 	} else {
 		term_live_clear(&run->live);
 	}
-	act_result_release(&result);
-	change_telling_release(&telling);
+	reconcile_result_release(&result);
+	change_output_release(&output);
 	return status;
 }
 
 static int report(struct change_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	/* The result is reported even if the time is up. */
-	run->handle->deadline_ms = 0;
-	if (run->world.observe(run->world.context, &snapshot, err) < 0)
+	run->cluster->deadline_ms = 0;
+	if (run->ops.observe(run->ops.context, &state, err) < 0)
 		return err_wrap(err, "%s is done, but the last check failed", run->change->label);
-	change_screen_goal(&snapshot, &run->change->goal, false, &context->output_term, &out);
+	change_screen_goal(&state, &run->change->goal, false, &context->output_term, &out);
 	if (run->change->goal.kind == GOAL_SCALE)
-		change_screen_claims(&snapshot, &context->output_term, &out);
+		change_screen_claims(&state, &context->output_term, &out);
 	fputs(buf_text(&out), context->output);
 	if (!run->change->brief)
-		change_print_outcome(context, &snapshot);
+		change_print_outcome(context, &state);
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------ before it */
 
-static int save_backup(struct change_run *run, struct err *err)
+static int save_snapshot(struct change_run *run, struct err *err)
 {
-	if (save_from_leader(run->context, run->handle, run->change->backup_path, run->deadline_ms, err) < 0)
+	if (save_from_leader(run->context, run->cluster, run->change->snapshot_path, run->deadline_ms, err) < 0)
 		return -1;
 	change_renew_clock(run, 0);
 	run->saved = true;
 	return 0;
 }
 
-static bool was_agreed(const struct outlook *agreed, const struct step *step)
+static bool was_agreed(const struct preview *agreed, const struct step *step)
 {
 	if (step->kind == STEP_TRANSFER_LEADER) /* the leader may change at any time */
 		return true;
@@ -388,14 +387,14 @@ static bool was_agreed(const struct outlook *agreed, const struct step *step)
 }
 
 /* The user agreed to the steps of that plan, and to no others. */
-static int check_agreed(struct change_run *run, const struct outlook *agreed, struct err *err)
+static int check_agreed(struct change_run *run, const struct preview *agreed, struct err *err)
 {
-	_cleanup_(outlook_release) struct outlook now = OUTLOOK_INIT;
+	_cleanup_(preview_release) struct preview now = PREVIEW_INIT;
 
-	if (run->world.observe(run->world.context, &now.snapshot, err) < 0)
+	if (run->ops.observe(run->ops.context, &now.state, err) < 0)
 		return -1;
 	make_plan(run, &now);
-	for (size_t i = 0; agreed->last.kind != PLAN_WAIT && i < now.steps.count; i++) {
+	for (size_t i = 0; agreed->last.kind != DECISION_WAIT && i < now.steps.count; i++) {
 		if (was_agreed(agreed, &now.steps.items[i]))
 			continue;
 		err_set(err, ERR_CONFLICT, "the cluster has changed since the plan was shown; the next step is now: %s",
@@ -412,7 +411,7 @@ static int note_other(const struct change_run *run, struct strv *notes, struct e
 {
 	_cleanup_free_ char *who = NULL;
 
-	if (handle_holder(run->handle, &who, err) < 0)
+	if (cluster_lease_holder(run->cluster, &who, err) < 0)
 		return -1;
 	if (who)
 		strv_addf(notes, "this cluster is being changed right now by %s", who);
@@ -423,9 +422,9 @@ static int note_other(const struct change_run *run, struct strv *notes, struct e
 
 static int hint_to_go_on(const struct change_run *run, struct err *err)
 {
-	_cleanup_free_ char *command = where_command(handle_where(run->handle), run->change->again);
+	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), run->change->again);
 	_cleanup_free_ char *path =
-	    run->change->backup_path && !run->saved ? shell_word(run->change->backup_path) : NULL;
+	    run->change->snapshot_path && !run->saved ? shell_quote(run->change->snapshot_path) : NULL;
 	_cleanup_free_ char *whole =
 	    xasprintf("%s%s%s%s%s", command, path ? " --snapshot " : "", path ? path : "",
 	              option_was_given(run->context->words, "skip-preflight") ? " --skip-preflight" : "",
@@ -437,23 +436,23 @@ static int hint_to_go_on(const struct change_run *run, struct err *err)
 /* ------------------------------------------------------------------------------------------- the run */
 
 /* What must be ready before the first change. */
-static int prepare(struct change_run *run, const struct outlook *agreed, struct err *err)
+static int prepare(struct change_run *run, const struct preview *agreed, struct err *err)
 {
 	const char *revision = run->change->goal.held_revision;
 
-	if (run->change->backup_path && save_backup(run, err) < 0)
+	if (run->change->snapshot_path && save_snapshot(run, err) < 0)
 		return -1;
 	if (change_take_lease(run, err) < 0)
 		return -1;
 	if (!run->change->yes && check_agreed(run, agreed, err) < 0)
 		return -1;
-	return revision ? lent_fields_take_strategy(run->handle, revision, err) : 0;
+	return revision ? partition_override(run->cluster, revision, err) : 0;
 }
 
 /* Gives back what was taken from the owner, even if the time is up. status is the run's, and a failure stays one. */
-static int finish(struct change_run *run, const struct outlook *agreed, int status, struct strv *notes, struct err *err)
+static int finish(struct change_run *run, const struct preview *agreed, int status, struct strv *notes, struct err *err)
 {
-	const struct owner *owner = &agreed->snapshot.owner;
+	const struct owner *owner = &agreed->state.owner;
 	const struct goal *goal = &run->change->goal;
 	_cleanup_err_ struct err second = ERR_INIT;
 
@@ -465,12 +464,12 @@ static int finish(struct change_run *run, const struct outlook *agreed, int stat
 			strv_add(notes, agreed->owner_notes.items[i]);
 		return status;
 	}
-	run->handle->deadline_ms = 0;
-	return owned_finish(run->handle, goal, notes, status < 0 ? &second : err) < 0 ? -1 : status;
+	run->cluster->deadline_ms = 0;
+	return owner_finish(run->cluster, goal, notes, status < 0 ? &second : err) < 0 ? -1 : status;
 }
 
 /* Everything after the question. */
-static int carry_out(struct change_run *run, const struct outlook *agreed, struct err *err)
+static int carry_out(struct change_run *run, const struct preview *agreed, struct err *err)
 {
 	const struct cmd_context *context = run->context;
 	_cleanup_strv_ struct strv notes = STRV_INIT;
@@ -479,58 +478,58 @@ static int carry_out(struct change_run *run, const struct outlook *agreed, struc
 	change_begin_clock(run);
 	status = prepare(run, agreed, err);
 	if (status < 0)
-		tell_left(run, NULL, err);
+		notify_left(run, NULL, err);
 	else
-		status = change_act(run, err);
+		status = change_reconcile(run, err);
 	status = finish(run, agreed, status, &notes, err);
 	change_give_lease_back(run);
 	status = status < 0 ? hint_to_go_on(run, err) : report(run, err);
 	if (status < 0)
-		owned_print(&notes, context->messages, &context->messages_term);
+		owner_print(&notes, context->messages, &context->messages_term);
 	else
-		owned_print(&notes, context->output, &context->output_term);
+		owner_print(&notes, context->output, &context->output_term);
 	return status;
 }
 
 /* The servers need no change, but an earlier run may have left the owner's fields taken. */
-static int finish_only(struct change_run *run, const struct outlook *outlook, struct err *err)
+static int finish_only(struct change_run *run, const struct preview *preview, struct err *err)
 {
 	_cleanup_strv_ struct strv notes = STRV_INIT;
-	int status = finish(run, outlook, 0, &notes, err);
+	int status = finish(run, preview, 0, &notes, err);
 
-	owned_print(&notes, run->context->output, &run->context->output_term);
+	owner_print(&notes, run->context->output, &run->context->output_term);
 	return status;
 }
 
-static int decide(struct change_run *run, const struct outlook *outlook, const char *head, struct err *err)
+static int decide(struct change_run *run, const struct preview *preview, const char *head, struct err *err)
 {
 	const struct change *change = run->change;
 
-	if (outlook->last.kind == PLAN_REFUSE && outlook->steps.count == 0)
-		return plan_refusal(&outlook->last, err);
-	print_plan(run, outlook, head);
-	if (outlook->last.kind == PLAN_REFUSE)
-		return plan_refusal(&outlook->last, err);
+	if (preview->last.kind == PLAN_REFUSE && preview->steps.count == 0)
+		return decision_refusal(&preview->last, err);
+	print_plan(run, preview, head);
+	if (preview->last.kind == PLAN_REFUSE)
+		return decision_refusal(&preview->last, err);
 	if (change->dry_run)
 		fputs("dry run: nothing was changed\n", run->context->output);
 	if (change->dry_run)
 		return 0;
-	if (!has_work(outlook))
-		return finish_only(run, outlook, err);
+	if (!has_work(preview))
+		return finish_only(run, preview, err);
 	if (!change->yes && confirm(run->context, clock_monotonic_ms() + change->timeout_ms, err) < 0)
 		return -1;
-	return carry_out(run, outlook, err);
+	return carry_out(run, preview, err);
 }
 
 /* reap also takes names that only Consul knows. */
-static int check_names(const struct goal *goal, const struct snapshot *snapshot, struct err *err)
+static int check_names(const struct goal *goal, const struct cluster_state *state, struct err *err)
 {
 	for (size_t i = 0; goal->kind == GOAL_ROLLOUT && goal->servers && i < goal->servers->count; i++) {
-		const struct server *server = snapshot_server_by_name(snapshot, goal->servers->items[i]);
+		const struct server *server = cluster_state_server_by_name(state, goal->servers->items[i]);
 
 		if (!server)
-			return pick_fail_unknown(snapshot, goal->servers->items[i], err);
-		if (goal->old_claims && !server->other && !snapshot_wants_ordinal(snapshot, server->ordinal))
+			return choose_fail_unknown(state, goal->servers->items[i], err);
+		if (goal->old_claims && !server->other && !cluster_state_wants_ordinal(state, server->ordinal))
 			return err_set(err, ERR_USAGE, "%s is not among the replicas of the StatefulSet", server->name);
 		if (server->other)
 			return err_set(err, ERR_USAGE, "%s belongs to StatefulSet %s: choose that with --name",
@@ -539,36 +538,36 @@ static int check_names(const struct goal *goal, const struct snapshot *snapshot,
 	return 0;
 }
 
-static int look_and_decide(struct change_run *run, struct err *err)
+static int observe_and_decide(struct change_run *run, struct err *err)
 {
-	_cleanup_(outlook_release) struct outlook outlook = OUTLOOK_INIT;
+	_cleanup_(preview_release) struct preview preview = PREVIEW_INIT;
 	_cleanup_buf_ struct buf head = BUF_TEXT;
 
 	change_begin_clock(run);
-	if (look_first(run, &outlook.snapshot, err) < 0)
+	if (observe_first(run, &preview.state, err) < 0)
 		return change_hint_health(run, err);
-	run->replicas = outlook.snapshot.set.replicas;
-	assess(&outlook.snapshot, &outlook.assessment);
-	if (!run->change->handle)
-		connect_tell_found(run->context, &outlook.snapshot);
-	if (check_names(&run->change->goal, &outlook.snapshot, err) < 0 ||
-	    owned_notes(run->handle, &outlook.snapshot, &run->change->goal, &outlook.owner_notes, err) < 0)
+	run->replicas = preview.state.set.replicas;
+	assess(&preview.state, &preview.assessment);
+	if (!run->change->cluster)
+		connect_notify_found(run->context, &preview.state);
+	if (check_names(&run->change->goal, &preview.state, err) < 0 ||
+	    owner_notes(run->cluster, &preview.state, &run->change->goal, &preview.owner_notes, err) < 0)
 		return -1;
-	change_screen_head(&outlook.snapshot, &outlook.assessment, &run->context->output_term, &head);
-	make_plan(run, &outlook);
-	if (has_work(&outlook) && (!run->change->yes || run->change->dry_run) &&
-	    note_other(run, &outlook.notes, err) < 0)
+	change_screen_head(&preview.state, &preview.assessment, &run->context->output_term, &head);
+	make_plan(run, &preview);
+	if (has_work(&preview) && (!run->change->yes || run->change->dry_run) &&
+	    note_other(run, &preview.notes, err) < 0)
 		return -1;
-	return decide(run, &outlook, buf_text(&head), err);
+	return decide(run, &preview, buf_text(&head), err);
 }
 
 /* Users who may scale need not have the right to write it: uninstall and the next deploy do that, too. */
-static void record_size(const struct handle *handle)
+static void record_size(const struct consul_cluster *cluster)
 {
 	_cleanup_err_ struct err ignored = ERR_INIT;
 
-	if (record_save(handle->client, handle->namespace_name, handle->name, handle_in_ms(handle, HANDLE_OBSERVE_MS),
-	                &ignored) < 0)
+	if (record_save(cluster->client, cluster->namespace_name, cluster->name,
+	                cluster_deadline(cluster, CLUSTER_OBSERVE_MS), &ignored) < 0)
 		err_release(&ignored);
 }
 
@@ -576,9 +575,9 @@ int change_run(const struct cmd_context *context, const struct change *change, s
 {
 	_cleanup_(change_end) struct change_run run = CHANGE_RUN_INIT(context, change);
 
-	if (change_begin(&run, err) < 0 || look_and_decide(&run, err) < 0)
+	if (change_begin(&run, err) < 0 || observe_and_decide(&run, err) < 0)
 		return -1;
 	if (change->goal.kind == GOAL_SCALE && !change->dry_run)
-		record_size(run.handle);
+		record_size(run.cluster);
 	return 0;
 }

@@ -1,4 +1,3 @@
-/* See include/cmd/common/choose_server.h. */
 #include "cmd/common/choose_server.h"
 
 #include "consul/agent/permission_error.h"
@@ -11,12 +10,12 @@ static bool is_running(const struct server *server)
 	return server->container && server->container->running;
 }
 
-static const struct server *find_answering(const struct snapshot *snapshot)
+static const struct server *find_answering(const struct cluster_state *state)
 {
 	const struct server *found = NULL;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (!is_running(server) || !server->view.self_known)
 			continue;
@@ -27,71 +26,71 @@ static const struct server *find_answering(const struct snapshot *snapshot)
 	return found;
 }
 
-static const struct server *find_refusing(const struct snapshot *snapshot)
+static const struct server *find_refusing(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (is_running(&snapshot->servers[i]) && refusal_first(&snapshot->servers[i].view))
-			return &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++)
+		if (is_running(&state->servers[i]) && permission_error_first(&state->servers[i].view))
+			return &state->servers[i];
 	return NULL;
 }
 
-int pick_fail_unknown(const struct snapshot *snapshot, const char *pod, struct err *err)
+int choose_fail_unknown(const struct cluster_state *state, const char *pod, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		strv_add(&names, snapshot->servers[i].name);
+	for (size_t i = 0; i < state->server_count; i++)
+		strv_add(&names, state->servers[i].name);
 	list = list_names(&names);
-	err_set(err, ERR_NOT_FOUND, "no server is named \"%s\" in namespace %s", pod, snapshot->namespace_name);
+	err_set(err, ERR_NOT_FOUND, "no server is named \"%s\" in namespace %s", pod, state->namespace_name);
 	return names.count > 0 ? err_hint(err, "the servers are %s", list) : -1;
 }
 
-static int fail_silent(const struct snapshot *snapshot, struct err *err)
+static int fail_silent(const struct cluster_state *state, struct err *err)
 {
 	_cleanup_free_ char *why = NULL;
 	const struct err *cause = NULL;
 
-	for (size_t i = 0; i < snapshot->server_count && !cause; i++)
-		cause = view_first_err(&snapshot->servers[i].view);
-	why = cause ? refusal_words(cause) : NULL;
-	err_set(err, ERR_UNAVAILABLE, "no Consul server of %s in namespace %s answers%s%s", snapshot->set.name,
-	        snapshot->namespace_name, why ? ": " : "", why ? why : "");
-	return where_hint_command(err, snapshot_where(snapshot), "to see why", "health");
+	for (size_t i = 0; i < state->server_count && !cause; i++)
+		cause = agent_view_first_err(&state->servers[i].view);
+	why = cause ? permission_error_message(cause) : NULL;
+	err_set(err, ERR_UNAVAILABLE, "no Consul server of %s in namespace %s answers%s%s", state->set.name,
+	        state->namespace_name, why ? ": " : "", why ? why : "");
+	return printed_hint_command(err, cluster_state_target(state), "to see why", "health");
 }
 
-static int pick(const struct cmd_context *context, const char *pod, bool may_refuse, struct snapshot *ret_snapshot,
+static int pick(const struct cmd_context *context, const char *pod, bool may_refuse, struct cluster_state *ret_state,
                 const struct server **ret_server, struct err *err)
 {
-	int64_t patience_ms = global_timeout_ms(context->global, HANDLE_OBSERVE_MS);
-	struct handle *handle = NULL;
+	int64_t timeout_ms = global_timeout_ms(context->global, CLUSTER_OBSERVE_MS);
+	struct consul_cluster *cluster = NULL;
 	const struct server *server;
 
-	if (connect_open(context, &handle, err) < 0 ||
-	    handle_observe(handle, OBSERVE_ANY_WORKLOAD, patience_ms, ret_snapshot, err) < 0)
+	if (connect_open(context, &cluster, err) < 0 ||
+	    cluster_observe(cluster, OBSERVE_ANY_WORKLOAD, timeout_ms, ret_state, err) < 0)
 		return -1;
-	server = pod ? snapshot_server_by_name(ret_snapshot, pod) : find_answering(ret_snapshot);
+	server = pod ? cluster_state_server_by_name(ret_state, pod) : find_answering(ret_state);
 	if (!server && !pod && may_refuse)
-		server = find_refusing(ret_snapshot);
+		server = find_refusing(ret_state);
 	if (!server && pod)
-		return pick_fail_unknown(ret_snapshot, pod, err);
+		return choose_fail_unknown(ret_state, pod, err);
 	if (!server)
-		return fail_silent(ret_snapshot, err);
+		return fail_silent(ret_state, err);
 	if (!is_running(server))
 		return err_set(err, ERR_UNAVAILABLE, "the Consul container of pod %s does not run", server->name);
-	connect_tell_found(context, ret_snapshot);
+	connect_notify_found(context, ret_state);
 	*ret_server = server;
 	return 0;
 }
 
-int pick_server(const struct cmd_context *context, const char *pod, struct snapshot *ret_snapshot,
-                const struct server **ret_server, struct err *err)
+int choose_server(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
+                  const struct server **ret_server, struct err *err)
 {
-	return pick(context, pod, false, ret_snapshot, ret_server, err);
+	return pick(context, pod, false, ret_state, ret_server, err);
 }
 
-int pick_server_for_user(const struct cmd_context *context, const char *pod, struct snapshot *ret_snapshot,
-                         const struct server **ret_server, struct err *err)
+int choose_server_for_user(const struct cmd_context *context, const char *pod, struct cluster_state *ret_state,
+                           const struct server **ret_server, struct err *err)
 {
-	return pick(context, pod, true, ret_snapshot, ret_server, err);
+	return pick(context, pod, true, ret_state, ret_server, err);
 }

@@ -1,4 +1,3 @@
-/* See include/cmd/common/confirm.h. */
 #include "cmd/common/confirm.h"
 
 #include <errno.h>

@@ -1,4 +1,3 @@
-/* See include/cmd/common/connect.h. */
 #include "cmd/common/connect.h"
 
 #include <unistd.h>
@@ -15,7 +14,7 @@
 /* A larger file does not hold a token. */
 #define TOKEN_FILE_MAX ((size_t)64 * 1024)
 
-/* What the handles of a run share. */
+/* What the clusters of a run share. */
 struct connection {
 	struct kube_config config;
 	struct kube_client_options client_options;
@@ -23,9 +22,9 @@ struct connection {
 	char *token;                                                /* the user's; secret */
 	struct loop *loop;
 	struct kube_client *client; /* NULL: not open */
-	struct handle **handles;
+	struct consul_cluster **handles;
 	size_t handle_count;
-	bool has_told; /* connect_tell_found */
+	bool has_told; /* connect_notify_found */
 };
 
 /* ------------------------------------------------------------------------------------------ the token */
@@ -65,7 +64,7 @@ static int take_token(const struct cmd_context *context, struct connection *conn
 
 static void add_option(struct buf *out, const char *name, const char *value)
 {
-	_cleanup_free_ char *word = value ? shell_word(value) : NULL;
+	_cleanup_free_ char *word = value ? shell_quote(value) : NULL;
 
 	if (word)
 		buf_addf(out, " --%s %s", name, word);
@@ -137,11 +136,11 @@ static char *plugin_options(const struct global_options *global)
 	struct buf out = BUF_TEXT;
 
 	add_option(&out, "token-file", global->token_file);
-	add_option(&out, "via", global->via == ASK_NONE ? NULL : ask_way_name(global->via));
+	add_option(&out, "via", global->via == VIA_NONE ? NULL : agent_via_name(global->via));
 	return buf_detach(&out);
 }
 
-/* -------------------------------------------------------------------------------------------- handles */
+/* ------------------------------------------------------------------------------------------- clusters */
 
 static int open_client(const struct cmd_context *context, struct connection *connection, struct err *err)
 {
@@ -161,9 +160,9 @@ static int open_client(const struct cmd_context *context, struct connection *con
 		.request_timeout_ms = global->request_timeout_ms,
 		.disable_compression = global->disable_compression,
 		.verbosity = (int)global->verbosity,
-		.reach = { context->program->name, connection->options, connection->as_options,
-		           connection->plugin_options, connection->helm_options,
-		           global->cluster || global->user || global->client_certificate },
+		.connection = { context->program->name, connection->options, connection->as_options,
+		                connection->plugin_options, connection->helm_options,
+		                global->cluster || global->user || global->client_certificate },
 	};
 	connection->loop = loop_new();
 	loop_set_interrupt(connection->loop, context->interrupt_fd);
@@ -171,19 +170,20 @@ static int open_client(const struct cmd_context *context, struct connection *con
 	                       err);
 }
 
-static struct handle *add_handle(const struct cmd_context *context, const char *set_name)
+static struct consul_cluster *add_handle(const struct cmd_context *context, const char *set_name)
 {
 	struct connection *connection = context->connection;
 	const struct access like = { .via = context->global->via, .given = connection->token };
-	struct handle *handle = xcalloc(1, sizeof(*handle));
+	struct consul_cluster *cluster = xcalloc(1, sizeof(*cluster));
 
-	*handle = handle_make(connection->client, connection->config.namespace_name, set_name, &like);
-	handle->idle_ms = context->global->timeout_ms > 0 ? 0 : HANDLE_IDLE_MS;
-	connection->handles = xreallocarray(connection->handles, connection->handle_count + 1, sizeof(struct handle *));
-	return connection->handles[connection->handle_count++] = handle;
+	*cluster = cluster_make(connection->client, connection->config.namespace_name, set_name, &like);
+	cluster->idle_ms = context->global->timeout_ms > 0 ? 0 : CLUSTER_IDLE_MS;
+	connection->handles =
+	    xreallocarray(connection->handles, connection->handle_count + 1, sizeof(struct consul_cluster *));
+	return connection->handles[connection->handle_count++] = cluster;
 }
 
-int connect_open(const struct cmd_context *context, struct handle **ret_handle, struct err *err)
+int connect_open(const struct cmd_context *context, struct consul_cluster **ret_cluster, struct err *err)
 {
 	struct connection *connection = context->connection;
 
@@ -192,11 +192,11 @@ int connect_open(const struct cmd_context *context, struct handle **ret_handle, 
 			return -1;
 		add_handle(context, option_was_given(context->words, "name") ? context->global->name : NULL);
 	}
-	*ret_handle = connection->handles[0];
+	*ret_cluster = connection->handles[0];
 	return 0;
 }
 
-struct handle *connect_set(const struct cmd_context *context, const char *set_name)
+struct consul_cluster *connect_set(const struct cmd_context *context, const char *set_name)
 {
 	const struct connection *connection = context->connection;
 
@@ -206,32 +206,32 @@ struct handle *connect_set(const struct cmd_context *context, const char *set_na
 	return add_handle(context, set_name);
 }
 
-static void tell_workload(const struct cmd_context *context, const struct snapshot *snapshot)
+static void notify_workload(const struct cmd_context *context, const struct cluster_state *state)
 {
-	const struct kube_statefulset *set = &snapshot->set;
+	const struct kube_statefulset *set = &state->set;
 	_cleanup_free_ char *name = str_visible(set->name, 0);
 
 	if (option_was_given(context->words, "name"))
 		return;
-	if (snapshot->other_count > 0 || set->workload != KUBE_STATEFULSET)
-		cmd_tell(context, "Using %s \"%s\"%s.", kube_workload_kind(set->workload), name,
-		         snapshot->other_count > 0 ? " and the others with servers of the same cluster" : "");
+	if (state->other_count > 0 || set->workload != KUBE_STATEFULSET)
+		cmd_notify(context, "Using %s \"%s\"%s.", kube_workload_kind(set->workload), name,
+		           state->other_count > 0 ? " and the others with servers of the same cluster" : "");
 	else if (!str_equal(name, OBSERVE_DEFAULT_NAME))
-		cmd_tell(context,
-		         "Using StatefulSet \"%s\", the only one in namespace \"%s\" that runs Consul servers.", name,
-		         snapshot->namespace_name);
+		cmd_notify(context,
+		           "Using StatefulSet \"%s\", the only one in namespace \"%s\" that runs Consul servers.", name,
+		           state->namespace_name);
 }
 
-void connect_tell_found(const struct cmd_context *context, const struct snapshot *snapshot)
+void connect_notify_found(const struct cmd_context *context, const struct cluster_state *state)
 {
 	struct connection *connection = context->connection;
 
 	if (connection->has_told)
 		return;
 	connection->has_told = true;
-	tell_workload(context, snapshot);
-	if (snapshot->token.source == TOKEN_FOUND && snapshot->owner.token_secret)
-		cmd_tell(context, "Using the ACL token in secret/%s.", snapshot->owner.token_secret);
+	notify_workload(context, state);
+	if (state->token.source == TOKEN_FOUND && state->owner.token_secret)
+		cmd_notify(context, "Using the ACL token in secret/%s.", state->owner.token_secret);
 }
 
 struct connection *connect_new(void)
@@ -244,11 +244,11 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 	const struct strv *warnings = connection->client ? kube_client_warnings(connection->client) : NULL;
 
 	for (size_t i = 0; i < connection->handle_count; i++) {
-		handle_release(connection->handles[i]);
+		cluster_release(connection->handles[i]);
 		free(connection->handles[i]);
 	}
 	for (size_t i = 0; warnings && i < warnings->count; i++)
-		cmd_tell(context, "Warning: %s", warnings->items[i]);
+		cmd_notify(context, "Warning: %s", warnings->items[i]);
 	kube_client_free(connection->client);
 	loop_free(connection->loop);
 	kube_config_release(&connection->config);
@@ -290,19 +290,19 @@ static void show_holder(void *context, const char *who, int64_t quiet_ms, int64_
 	live_show(live, block, line);
 }
 
-int connect_lock(const struct cmd_context *context, struct handle *handle, const char *label, struct term_live *live,
-                 int64_t deadline_ms, struct err *err)
+int connect_lock(const struct cmd_context *context, struct consul_cluster *cluster, const char *label,
+                 struct term_live *live, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ char *who = holder(context, label);
 	struct term_live own = { 0 }, *shown = live ? live : &own;
 	int status;
 
 	if (!live)
-		live_begin(&own, handle, context->messages, &context->messages_term);
-	status = handle_lock(handle, who, deadline_ms, show_holder, shown, err);
+		live_begin(&own, cluster, context->messages, &context->messages_term);
+	status = cluster_lock(cluster, who, deadline_ms, show_holder, shown, err);
 	if (status == 0)
 		term_live_clear(shown);
 	if (!live)
-		live_end(&own, handle);
+		live_end(&own, cluster);
 	return status;
 }

@@ -1,4 +1,3 @@
-/* See include/cmd/common/key_files.h. */
 #include "cmd/common/key_files.h"
 
 #include "util/encoding.h"
@@ -6,9 +5,9 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-int input_read_text(const char *option, const char *path, bool secret, char **ret_text, struct err *err)
+int key_files_read_text(const char *option, const char *path, bool secret, char **ret_text, struct err *err)
 {
-	struct buf text = { .max = INPUT_MAX, .secret = secret };
+	struct buf text = { .max = KEY_FILE_MAX, .secret = secret };
 	_cleanup_err_ struct err binary = ERR_INIT;
 
 	if (file_read(path, &text, err) < 0) {
@@ -22,7 +21,7 @@ int input_read_text(const char *option, const char *path, bool secret, char **re
 	return 0;
 }
 
-int input_read_authority(const struct authority_files *files, int64_t now_s, struct key_pair *ret, struct err *err)
+int key_files_read_authority(const struct authority_files *files, int64_t now_s, struct key_pair *ret, struct err *err)
 {
 	_cleanup_free_ char *certificate = NULL, *certificate_name = NULL, *key_name = NULL;
 	char *key = NULL;
@@ -34,9 +33,9 @@ int input_read_authority(const struct authority_files *files, int64_t now_s, str
 		return err_set(err, ERR_USAGE, "--tls-ca-cert and --tls-ca-key must be used together");
 	certificate_name = xasprintf("--tls-ca-cert %s", files->certificate);
 	key_name = xasprintf("--tls-ca-key %s", files->key);
-	status = input_read_text("tls-ca-cert", files->certificate, false, &certificate, err);
+	status = key_files_read_text("tls-ca-cert", files->certificate, false, &certificate, err);
 	if (status == 0)
-		status = input_read_text("tls-ca-key", files->key, true, &key, err);
+		status = key_files_read_text("tls-ca-key", files->key, true, &key, err);
 	if (status == 0)
 		status = certificate_read_authority(certificate, certificate_name, key, key_name, now_s, ret, err);
 	free_secret(key);

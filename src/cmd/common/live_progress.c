@@ -1,4 +1,3 @@
-/* See include/cmd/common/live_progress.h. */
 #include "cmd/common/live_progress.h"
 
 #include <errno.h>
@@ -50,11 +49,11 @@ static void on_resize(void *context, int fd, int events)
 	term_live_redraw(context);
 }
 
-void live_begin(struct term_live *live, const struct handle *handle, FILE *file, const struct term *term)
+void live_begin(struct term_live *live, const struct consul_cluster *cluster, FILE *file, const struct term *term)
 {
 	term_live_init(live, fileno(file), term);
 	if (term->is_tty && !term->dumb && listen_for_resizes())
-		loop_watch(kube_client_loop(handle->client), resize_pipe[0], LOOP_READ, on_resize, live);
+		loop_watch(kube_client_loop(cluster->client), resize_pipe[0], LOOP_READ, on_resize, live);
 }
 
 void live_show(struct term_live *live, const char *block, const char *summary)
@@ -71,14 +70,14 @@ void live_log(struct term_live *live, const char *line)
 	term_live_log(live, now, line);
 }
 
-void live_tell(void *live, const char *line)
+void live_notify(void *live, const char *line)
 {
 	live_log(live, line);
 }
 
-void live_end(struct term_live *live, const struct handle *handle)
+void live_end(struct term_live *live, const struct consul_cluster *cluster)
 {
 	if (resize_pipe[0] >= 0)
-		loop_unwatch(kube_client_loop(handle->client), resize_pipe[0]);
+		loop_unwatch(kube_client_loop(cluster->client), resize_pipe[0]);
 	term_live_release(live);
 }

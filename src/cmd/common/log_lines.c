@@ -1,4 +1,3 @@
-/* See include/cmd/common/log_lines.h. */
 #include "cmd/common/log_lines.h"
 
 #include <stdlib.h>

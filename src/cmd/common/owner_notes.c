@@ -1,4 +1,3 @@
-/* See include/cmd/common/owner_notes.h. */
 #include "cmd/common/owner_notes.h"
 
 #include "cmd/common/confirm.h"
@@ -18,19 +17,19 @@
 
 /* ------------------------------------------------------------------------------------------ a change */
 
-int owned_notes(const struct handle *handle, struct snapshot *snapshot, const struct goal *goal, struct strv *lines,
-                struct err *err)
+int owner_notes(const struct consul_cluster *cluster, struct cluster_state *state, const struct goal *goal,
+                struct strv *lines, struct err *err)
 {
 	if (goal->held_revision)
-		owner_way_restart(snapshot, lines);
-	else if (goal->created_before && snapshot_has_held_update(snapshot) && !snapshot->owner.is_rolling)
+		owner_advice_restart(state, lines);
+	else if (goal->created_before && cluster_state_has_held_update(state) && !state->owner.is_rolling)
 		strv_add(lines, "a partition holds an update back, and the servers keep their old template; restart "
 		                "without POD and --older-than rolls it out");
-	if (goal->kind != GOAL_SCALE || snapshot->owner.kind == OWNER_NONE)
+	if (goal->kind != GOAL_SCALE || state->owner.kind == OWNER_NONE)
 		return 0;
-	if (helm_release_read(handle->client, snapshot, handle_in_ms(handle, READ_MS), err) < 0)
+	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, READ_MS), err) < 0)
 		return -1;
-	owner_way_scale(snapshot, goal->replicas, lines);
+	owner_advice_scale(state, goal->replicas, lines);
 	return 0;
 }
 
@@ -39,56 +38,56 @@ int owned_notes(const struct handle *handle, struct snapshot *snapshot, const st
  * one. So the partition returns when all servers have the update; or none works with it, and the user has to correct it
  * at its source.
  */
-static bool may_hold_again(const struct snapshot *snapshot)
+static bool may_hold_again(const struct cluster_state *state)
 {
 	bool has_old = false, has_new = false;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
-		if (server->other || !snapshot_wants(snapshot, server))
+		if (server->other || !cluster_state_wants(state, server))
 			continue;
 		if (!server->has_pod || server->pod.deleting)
 			return false;
-		has_old |= snapshot_has_old_pod(snapshot, server);
-		has_new |=
-		    !snapshot_has_old_pod(snapshot, server) && (server->pod.ready || view_answered(&server->view));
+		has_old |= cluster_state_has_old_pod(state, server);
+		has_new |= !cluster_state_has_old_pod(state, server) &&
+		           (server->pod.ready || agent_view_answered(&server->view));
 	}
 	return !has_old || !has_new;
 }
 
-static int give_back(const struct handle *handle, const struct snapshot *snapshot, bool with_strategy,
+static int give_back(const struct consul_cluster *cluster, const struct cluster_state *state, bool with_strategy,
                      struct strv *lines, struct err *err)
 {
-	if (lent_fields_give_back(handle, &snapshot->owner, with_strategy, err) == 0)
+	if (partition_restore(cluster, &state->owner, with_strategy, err) == 0)
 		return 0;
 	if (with_strategy || err->kind == ERR_INTERRUPTED)
-		return err_wrap(err, "cannot put back the partition of statefulset.apps/%s", snapshot->set.name);
-	if (snapshot->owner.applies)
-		strv_addf(lines, "cannot give the field replicas back to %s: %s", snapshot->owner.title, err->message);
+		return err_wrap(err, "cannot put back the partition of statefulset.apps/%s", state->set.name);
+	if (state->owner.applies)
+		strv_addf(lines, "cannot give the field replicas back to %s: %s", state->owner.title, err->message);
 	err_release(err);
 	return 0;
 }
 
-int owned_finish(struct handle *handle, const struct goal *goal, struct strv *lines, struct err *err)
+int owner_finish(struct consul_cluster *cluster, const struct goal *goal, struct strv *lines, struct err *err)
 {
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	bool with_strategy;
 
-	if (handle_observe(handle, OBSERVE_RELEASE, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+	if (cluster_observe(cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
-	with_strategy = goal->kind == GOAL_ROLLOUT && snapshot.owner.is_rolling &&
-	                (!str_equal(snapshot.set.update_strategy, "OnDelete") || may_hold_again(&snapshot));
-	if ((with_strategy || snapshot.owner.scaled_by) && give_back(handle, &snapshot, with_strategy, lines, err) < 0)
+	with_strategy = goal->kind == GOAL_ROLLOUT && state.owner.is_rolling &&
+	                (!str_equal(state.set.update_strategy, "OnDelete") || may_hold_again(&state));
+	if ((with_strategy || state.owner.scaled_by) && give_back(cluster, &state, with_strategy, lines, err) < 0)
 		return -1;
-	if (goal->kind == GOAL_SCALE && snapshot.owner.kind != OWNER_NONE)
-		owner_way_scale(&snapshot, snapshot.set.replicas, lines);
+	if (goal->kind == GOAL_SCALE && state.owner.kind != OWNER_NONE)
+		owner_advice_scale(&state, state.set.replicas, lines);
 	else if (with_strategy)
-		owner_way_after_restart(&snapshot, lines);
+		owner_advice_after_restart(&state, lines);
 	return 0;
 }
 
-void owned_print(const struct strv *lines, FILE *file, const struct term *term)
+void owner_print(const struct strv *lines, FILE *file, const struct term *term)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
@@ -103,12 +102,12 @@ void owned_print(const struct strv *lines, FILE *file, const struct term *term)
 
 /* ------------------------------------------------------------------------------------ other commands */
 
-bool owned_by_other(const struct snapshot *snapshot)
+bool owner_is_other(const struct cluster_state *state)
 {
-	return snapshot->owner.kind != OWNER_NONE && !encryption_is_ours(&snapshot->set);
+	return state->owner.kind != OWNER_NONE && !statefulset_is_ours(&state->set);
 }
 
-void owned_warn(const struct cmd_context *context, const struct owner *owner)
+void owner_warn(const struct cmd_context *context, const struct owner *owner)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 
@@ -116,22 +115,22 @@ void owned_warn(const struct cmd_context *context, const struct owner *owner)
 		return;
 	strv_addf(&lines, "%s owns the StatefulSet, and will set this change back: make it in its source, too",
 	          owner->title);
-	owner_way_pause(owner, &lines);
-	owned_print(&lines, context->messages, &context->messages_term);
+	owner_advice_pause(owner, &lines);
+	owner_print(&lines, context->messages, &context->messages_term);
 }
 
-int owned_refuse(const struct snapshot *snapshot, const char *what, const struct strv *way, struct err *err)
+int owner_refuse(const struct cluster_state *state, const char *what, const struct strv *way, struct err *err)
 {
 	_cleanup_free_ char *hint = strv_join(way, "\n", "\n");
 
-	err_set(err, ERR_REFUSED, "%s owns statefulset.apps/%s: %s has to go through it", snapshot->owner.title,
-	        snapshot->set.name, what);
+	err_set(err, ERR_REFUSED, "%s owns statefulset.apps/%s: %s has to go through it", state->owner.title,
+	        state->set.name, what);
 	err_hint(err, "%s", hint);
 	return err_label(err, "refused");
 }
 
 /* False: the object runs no servers, or has no owner. */
-static bool tell_beside(const struct cmd_context *context, const struct handle *handle, const cJSON *object)
+static bool notify_beside(const struct cmd_context *context, const struct consul_cluster *cluster, const cJSON *object)
 {
 	_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 	_cleanup_(owner_release) struct owner owner = { 0 };
@@ -142,31 +141,31 @@ static bool tell_beside(const struct cmd_context *context, const struct handle *
 	if (owner.kind == OWNER_NONE || kube_statefulset_decode(object, &set, &invalid) < 0 ||
 	    !discover_runs_servers(&set, NULL))
 		return false;
-	health = where_command(kube_client_where(handle->client, handle->namespace_name, set.name), "health");
-	cmd_tell(context,
-	         "Warning: %s runs Consul servers in this namespace (statefulset.apps/%s). deploy does not "
-	         "change them: it creates a second, empty cluster.",
-	         owner.title, set.name);
-	cmd_tell(context, "The servers of %s need no deploy: %s", owner.title, health);
-	cmd_tell(context, "For a second cluster, give it a name with --name.");
+	health = printed_command(kube_client_target(cluster->client, cluster->namespace_name, set.name), "health");
+	cmd_notify(context,
+	           "Warning: %s runs Consul servers in this namespace (statefulset.apps/%s). deploy does not "
+	           "change them: it creates a second, empty cluster.",
+	           owner.title, set.name);
+	cmd_notify(context, "The servers of %s need no deploy: %s", owner.title, health);
+	cmd_notify(context, "For a second cluster, give it a name with --name.");
 	return true;
 }
 
-int owned_before_deploy(const struct cmd_context *context, bool may_ask, struct owner *ret_owner, struct err *err)
+int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct owner *ret_owner, struct err *err)
 {
 	_cleanup_json_ cJSON *list = NULL;
 	_cleanup_free_ char *path = NULL;
-	struct handle *handle = NULL;
+	struct consul_cluster *cluster = NULL;
 	const cJSON *item;
 	bool has_told = false;
 
-	if (connect_open(context, &handle, err) < 0)
+	if (connect_open(context, &cluster, err) < 0)
 		return -1;
-	path = kube_path("/apis/apps/v1", handle->namespace_name, "statefulsets", NULL);
-	if (kube_get_optional(handle->client, path, handle_in_ms(handle, READ_MS), &list, err) < 0)
+	path = kube_path("/apis/apps/v1", cluster->namespace_name, "statefulsets", NULL);
+	if (kube_get_optional(cluster->client, path, cluster_deadline(cluster, READ_MS), &list, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, json_get(list, "items")) {
-		if (!str_equal(json_string_at(item, "metadata.name"), handle_name(handle)))
+		if (!str_equal(json_string_at(item, "metadata.name"), cluster_name(cluster)))
 			continue;
 		if (manifest_is_ours(item))
 			owner_read(item, ret_owner);
@@ -175,7 +174,7 @@ int owned_before_deploy(const struct cmd_context *context, bool may_ask, struct 
 	if (option_was_given(context->words, "name"))
 		return 0;
 	cJSON_ArrayForEach (item, json_get(list, "items"))
-		has_told |= tell_beside(context, handle, item);
+		has_told |= notify_beside(context, cluster, item);
 	if (!has_told || !may_ask || !confirm_is_possible(context))
 		return 0;
 	return confirm(context, clock_monotonic_ms() + global_timeout_ms(context->global, ANSWER_MS), err);

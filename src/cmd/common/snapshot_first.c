@@ -1,4 +1,3 @@
-/* See include/cmd/common/snapshot_first.h. */
 #include "cmd/common/snapshot_first.h"
 
 #include <unistd.h>
@@ -8,8 +7,8 @@
 #include "util/clock.h"
 
 /* How long to wait for an election. */
-#define LEADER_PATIENCE_MS ((int64_t)15 * 1000)
-#define INTERVAL_MS        ((int64_t)1000)
+#define LEADER_GRACE_MS ((int64_t)15 * 1000)
+#define INTERVAL_MS     ((int64_t)1000)
 
 int save_check_path(const char *path, struct err *err)
 {
@@ -19,14 +18,14 @@ int save_check_path(const char *path, struct err *err)
 	return err_hint(err, "choose another file; to continue an interrupted run, omit --snapshot");
 }
 
-int save_snapshot_of(const struct server *server, struct handle *handle, const char *path, int64_t deadline_ms,
+int save_snapshot_of(const struct server *server, struct consul_cluster *cluster, const char *path, int64_t deadline_ms,
                      FILE *told, struct err *err)
 {
-	const struct backup_target target = { .path = path, .idle_ms = handle->idle_ms };
-	struct backup_info info = { 0 };
+	const struct snapshot_target target = { .path = path, .idle_ms = cluster->idle_ms };
+	struct snapshot_info info = { 0 };
 
-	if (backup_fetch(handle->client, server, &handle->access, &target, clock_later(deadline_ms, handle->idle_ms),
-	                 &info, err) < 0)
+	if (snapshot_download(cluster->client, server, &cluster->access, &target,
+	                      clock_later(deadline_ms, cluster->idle_ms), &info, err) < 0)
 		return err_wrap(err, "cannot save a snapshot");
 	fprintf(told, "snapshot saved: %s (index %llu, %llu bytes)\n", path, (unsigned long long)info.index,
 	        (unsigned long long)info.bytes);
@@ -34,24 +33,24 @@ int save_snapshot_of(const struct server *server, struct handle *handle, const c
 	return 0;
 }
 
-int save_from_leader(const struct cmd_context *context, struct handle *handle, const char *path, int64_t deadline_ms,
-                     struct err *err)
+int save_from_leader(const struct cmd_context *context, struct consul_cluster *cluster, const char *path,
+                     int64_t deadline_ms, struct err *err)
 {
-	int64_t patience_ms = clock_monotonic_ms() + LEADER_PATIENCE_MS;
+	int64_t grace_ms = clock_monotonic_ms() + LEADER_GRACE_MS;
 
 	for (;;) {
-		_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 		_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
-		bool is_last = clock_monotonic_ms() >= patience_ms;
+		bool is_last = clock_monotonic_ms() >= grace_ms;
 
-		if (handle_observe(handle, 0, HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+		if (cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 			return err_wrap(err, "cannot save a snapshot");
-		assess(&snapshot, &assessment);
+		assess(&state, &assessment);
 		if (assessment.leader)
-			return save_snapshot_of(assessment.leader, handle, path, deadline_ms, context->output, err);
+			return save_snapshot_of(assessment.leader, cluster, path, deadline_ms, context->output, err);
 		if (is_last)
 			return err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: there is no leader");
-		if (handle_sleep(handle, INTERVAL_MS, err) < 0)
+		if (cluster_sleep(cluster, INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }

@@ -1,4 +1,4 @@
-/* How clients reach the cluster: --print-client, and the last lines of a deploy. See run.h. */
+/* How clients reach the cluster: --print-client, and the last lines of a deploy. */
 #include <stdlib.h>
 
 #include "consul/deploy/clients.h"
@@ -33,71 +33,71 @@ static void print_note(FILE *output, enum clients_kind kind, const char *name)
 	}
 }
 
-static void tell(void *context, const char *line)
+static void notify(void *context, const char *line)
 {
 	const struct cmd_context *command = context;
 
-	cmd_tell(command, "%s", line);
+	cmd_notify(command, "%s", line);
 }
 
-int deploy_print_client(struct deploying *deploying, struct err *err)
+int deploy_print_client(struct deploy_run *run, struct err *err)
 {
-	const struct cmd_context *context = deploying->context;
-	const struct progress progress = { .tell = tell, .context = (void *)(uintptr_t)context };
-	const char *name = deploying->request.name;
-	enum clients_kind kind = (enum clients_kind)deploying->options->print_client;
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	const struct cmd_context *context = run->context;
+	const struct progress progress = { .notify = notify, .context = (void *)(uintptr_t)context };
+	const char *name = run->request.name;
+	enum clients_kind kind = (enum clients_kind)run->options->print_client;
+	struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_free_ char *text = NULL;
-	int status = deploy_observe(deploying, name, &snapshot, err);
+	int status = deploy_observe(run, name, &state, err);
 
 	if (status == 0)
-		status = clients_text(deploying->handle->client, &deploying->request, kind, &snapshot,
-		                      &deploying->handle->access, &progress, deploy_deadline_ms(deploying), &text, err);
+		status = clients_text(run->cluster->client, &run->request, kind, &state, &run->cluster->access,
+		                      &progress, deploy_deadline_ms(run), &text, err);
 	if (status == 0) {
 		print_note(context->output, kind, name);
 		fputs(text, context->output);
 	}
-	snapshot_release(&snapshot);
+	cluster_state_release(&state);
 	return status;
 }
 
-static void add_access(const struct deploying *deploying, const struct deploy_plan *plan, const char *name)
+static void add_access(const struct deploy_run *run, const struct deploy_plan *plan, const char *name)
 {
-	const struct cmd_context *context = deploying->context;
+	const struct cmd_context *context = run->context;
 	bool allows = plan->acls_after == MANIFEST_ACLS_ALLOW;
-	_cleanup_free_ char *command = where_command(handle_where(deploy_handle(deploying, name)),
-	                                             allows ? "deploy --acl-default-policy deny" : "deploy --acls");
+	_cleanup_free_ char *command = printed_command(cluster_target(deploy_cluster(run, name)),
+	                                               allows ? "deploy --acl-default-policy deny" : "deploy --acls");
 
 	if (allows)
-		cmd_tell(context,
-		         "Warning: requests without an ACL token may still read and write everything; when all "
-		         "clients have tokens: %s",
-		         command);
+		cmd_notify(context,
+		           "Warning: requests without an ACL token may still read and write everything; when all "
+		           "clients have tokens: %s",
+		           command);
 	else if (plan->acls_after == MANIFEST_ACLS_OFF)
-		cmd_tell(context,
-		         "Warning: every program that reaches the servers may read and write everything, because "
-		         "ACLs are off; to turn them on: %s",
-		         command);
+		cmd_notify(context,
+		           "Warning: every program that reaches the servers may read and write everything, because "
+		           "ACLs are off; to turn them on: %s",
+		           command);
 }
 
-void deploy_warn_access(const struct deploying *deploying, const struct deploy_plan *plan)
+void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan)
 {
-	if (deploying->options->files.count == 0 && plan->sets.count > 0)
-		add_access(deploying, plan, plan->sets.items[0]);
+	if (run->options->files.count == 0 && plan->sets.count > 0)
+		add_access(run, plan, plan->sets.items[0]);
 }
 
-void deploy_tell_clients(const struct deploying *deploying, const struct deploy_plan *plan)
+void deploy_print_addresses(const struct deploy_run *run, const struct deploy_plan *plan)
 {
-	const struct cmd_context *context = deploying->context;
-	const char *namespace_name = deploying->handle->namespace_name, *name;
+	const struct cmd_context *context = run->context;
+	const char *namespace_name = run->cluster->namespace_name, *name;
 	bool tls = plan->tls == MANIFEST_TLS_ON;
 	_cleanup_free_ char *ui = NULL, *clients = NULL;
 
-	if (deploying->options->files.count > 0 || plan->sets.count == 0)
+	if (run->options->files.count > 0 || plan->sets.count == 0)
 		return;
 	name = plan->sets.items[0];
-	ui = where_command(handle_where(deploy_handle(deploying, name)), "ui");
-	clients = where_command(handle_where(deploy_handle(deploying, name)), "deploy --print-client agent");
+	ui = printed_command(cluster_target(deploy_cluster(run, name)), "ui");
+	clients = printed_command(cluster_target(deploy_cluster(run, name)), "deploy --print-client agent");
 	fprintf(context->output, "\n%-8s %s://%s-client.%s.svc:%d  (DNS: port %d)\n", "address", tls ? "https" : "http",
 	        name, namespace_name, tls ? PORT_HTTPS : PORT_HTTP, PORT_DNS);
 	if (plan->tls != MANIFEST_TLS_OFF)

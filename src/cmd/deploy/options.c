@@ -1,4 +1,3 @@
-/* See include/cmd/deploy.h. */
 #include "cmd/deploy.h"
 
 #include <assert.h>
@@ -94,7 +93,7 @@ const struct option deploy_option_table[] = {
 	          "the servers make progress. Running servers are only replaced with --wait." },
 	{ .name = "snapshot",
 	  .kind = OPTION_STRING,
-	  DEPLOY_AT(backup_path),
+	  DEPLOY_AT(snapshot_path),
 	  .value_name = "FILE",
 	  .complete = COMPLETE_FILE,
 	  .help = "Save a snapshot of Consul's data to this new file before an existing cluster is changed. It "
@@ -283,13 +282,13 @@ static bool is_on(const struct cmd_context *context, const char *name)
 }
 
 /* --tls=false is --no-tls. */
-static enum deploy_wish tls_wish(const struct cmd_context *context)
+static enum tristate tls_wanted(const struct cmd_context *context)
 {
 	const struct deploy_options *options = context->options;
 
 	if (options->tls)
 		return DEPLOY_YES;
-	return options->no_tls || option_was_given(context->words, "tls") ? DEPLOY_NO : DEPLOY_AS_IS;
+	return options->no_tls || option_was_given(context->words, "tls") ? DEPLOY_NO : TRISTATE_UNSET;
 }
 
 static int check_pairs(const struct cmd_context *context, struct err *err)
@@ -298,7 +297,7 @@ static int check_pairs(const struct cmd_context *context, struct err *err)
 		if (is_on(context, exclusive[i].one) && is_on(context, exclusive[i].other))
 			return err_set(err, ERR_USAGE, "--%s and --%s cannot be combined", exclusive[i].one,
 			               exclusive[i].other);
-	if (is_on(context, "tls-ca-cert") && tls_wish(context) == DEPLOY_NO)
+	if (is_on(context, "tls-ca-cert") && tls_wanted(context) == DEPLOY_NO)
 		return err_set(err, ERR_USAGE, "--tls-ca-cert and --tls=false cannot be combined");
 	if (option_was_given(context->words, "acl-default-policy") && option_was_given(context->words, "acls") &&
 	    !is_on(context, "acls"))
@@ -334,7 +333,7 @@ static int check_alone(const struct cmd_context *context, struct err *err)
 	}
 	if (options->key_in_use_path && !options->rotate_certs && !options->rotate_authority)
 		return err_set(err, ERR_USAGE, "--tls-ca-key-in-use needs --rotate-certs or --rotate-ca");
-	if (rotates && options->backup_path)
+	if (rotates && options->snapshot_path)
 		return err_set(err, ERR_USAGE, "--%s does not change Consul's data: it cannot be used with --snapshot",
 		               one);
 	if (rotates && (options->preflight || options->diff || options->dry_run != CMD_DRY_RUN_NONE ||
@@ -366,7 +365,7 @@ static int check(const struct cmd_context *context, struct err *err)
 		return err_set(err, ERR_USAGE, "--via-versions needs --image or -f");
 	if (options->via_versions && !options->wait && option_was_given(context->words, "wait"))
 		return err_set(err, ERR_USAGE, "--via-versions waits for each version: omit --wait=false");
-	if (options->backup_path && save_check_path(options->backup_path, err) < 0)
+	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
 	return check_alone(context, err);
 }
@@ -383,12 +382,12 @@ static enum deploy_acls wanted_acls(const struct cmd_context *context)
 	return options->acls ? DEPLOY_ACLS_ON : DEPLOY_ACLS_OFF;
 }
 
-static enum deploy_wish wanted_mesh(const struct cmd_context *context)
+static enum tristate wanted_mesh(const struct cmd_context *context)
 {
 	const struct deploy_options *options = context->options;
 
 	if (!option_was_given(context->words, "mesh"))
-		return DEPLOY_AS_IS;
+		return TRISTATE_UNSET;
 	return options->mesh ? DEPLOY_YES : DEPLOY_NO;
 }
 
@@ -417,7 +416,7 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 	/* The default of a row that the table of `upgrade` does not have. */
 	ret_options->wait |= !option_was_given(context->words, "wait");
 	ret_options->mode = mode_of(context);
-	ret_options->wants_tls = tls_wish(context);
+	ret_options->wants_tls = tls_wanted(context);
 	ret_options->wants_mesh = wanted_mesh(context);
 	ret_options->wants_acls = wanted_acls(context);
 	return check(context, err);
@@ -442,14 +441,14 @@ static int read_settings(const char *value, struct buf *text, struct err *err)
 
 static int read_extra(const char *value, cJSON **ret_extra, struct err *err)
 {
-	_cleanup_buf_ struct buf text = { .max = INPUT_MAX };
+	_cleanup_buf_ struct buf text = { .max = KEY_FILE_MAX };
 	_cleanup_free_ char *shown = is_settings(value) ? NULL : str_visible(value, 0);
 
 	if (read_settings(value, &text, err) < 0)
 		return err_wrap(err, "--set-config");
 	if (strspn(buf_text(&text), " \t\n") == text.len)
 		err_set(err, ERR_CONFIG, "it is empty; to remove the settings: --set-config '{}'");
-	else if (extra_from_text(buf_text(&text), ret_extra, err) == 0)
+	else if (user_config_from_text(buf_text(&text), ret_extra, err) == 0)
 		return 0;
 	return err_wrap(err, shown ? "--set-config %s" : "--set-config", shown);
 }
@@ -461,7 +460,7 @@ static int read_license(const char *path, char **ret_license, struct err *err)
 	char *text = NULL;
 	size_t begin, end;
 
-	if (input_read_text("license-file", path, true, &text, err) < 0)
+	if (key_files_read_text("license-file", path, true, &text, err) < 0)
 		return -1;
 	assert(text);
 	begin = strspn(text, space);
@@ -474,7 +473,7 @@ static int read_license(const char *path, char **ret_license, struct err *err)
 
 int deploy_inputs_read(const struct deploy_options *options, int64_t now_s, struct deploy_inputs *ret, struct err *err)
 {
-	if (input_read_authority(&options->authority, now_s, &ret->authority, err) < 0)
+	if (key_files_read_authority(&options->authority, now_s, &ret->authority, err) < 0)
 		return -1;
 	if (options->license_path && read_license(options->license_path, &ret->license, err) < 0)
 		return -1;
@@ -499,15 +498,15 @@ void deploy_inputs_release(struct deploy_inputs *inputs)
 	*inputs = (struct deploy_inputs)DEPLOY_INPUTS_INIT;
 }
 
-void deploy_options_request(struct deploying *deploying, int64_t now_s)
+void deploy_options_request(struct deploy_run *run, int64_t now_s)
 {
-	const struct deploy_options *options = deploying->options;
-	const struct deploy_inputs *inputs = &deploying->inputs;
+	const struct deploy_options *options = run->options;
+	const struct deploy_inputs *inputs = &run->inputs;
 
-	deploying->request = (struct deploy_request){
-		.reach = handle_where(deploying->handle).reach,
-		.namespace_name = deploying->handle->namespace_name,
-		.name = deploying->handle->name,
+	run->request = (struct deploy_request){
+		.connection = cluster_target(run->cluster).connection,
+		.namespace_name = run->cluster->namespace_name,
+		.name = run->cluster->name,
 		.image = options->image,
 		.datacenter = options->datacenter,
 		.storage_size = options->storage_size,
@@ -524,7 +523,7 @@ void deploy_options_request(struct deploying *deploying, int64_t now_s)
 		.license_secret = options->license_secret,
 		.authority = inputs->authority.certificate ? &inputs->authority : NULL,
 		.cluster_domain = options->cluster_domain,
-		.needs_servers = options->via_versions || options->backup_path,
+		.needs_servers = options->via_versions || options->snapshot_path,
 		.now_s = now_s,
 	};
 }

@@ -1,4 +1,4 @@
-/* Servers that run are replaced, or get more or fewer: see run.h. */
+/* Servers that run are replaced, or get more or fewer. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -13,29 +13,29 @@
 #include "util/str.h"
 
 /* How long to wait for a leader. */
-#define LOOK_PATIENCE_MS ((int64_t)10 * 1000)
+#define LOOK_GRACE_MS    ((int64_t)10 * 1000)
 #define LOOK_INTERVAL_MS ((int64_t)1000)
 /* The controller takes up a change within a moment. */
 #define OBSERVED_TIMEOUT_MS  ((int64_t)10 * 1000)
 #define OBSERVED_INTERVAL_MS ((int64_t)200)
 
 /* Whether the engine can replace these servers one by one. */
-enum look_outcome {
+enum observation_outcome {
 	LOOK_LEADER,    /* they have a leader, or had one: their logs are not empty */
 	LOOK_NEVER_RAN, /* no server runs, or the servers have no data yet */
 	LOOK_SILENT,    /* servers run, but do not answer */
 };
 
-static enum look_outcome judge_look(const struct snapshot *snapshot, struct err *reason)
+static enum observation_outcome judge_look(const struct cluster_state *state, struct err *reason)
 {
 	struct assessment assessment = ASSESSMENT_INIT;
 	bool has_leader, silent = false, committed = false;
 
-	assess(snapshot, &assessment);
+	assess(state, &assessment);
 	has_leader = assessment.leader_name != NULL;
 	assessment_release(&assessment);
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		/* After a restart, nothing is committed before there is a leader: check the log. */
 		committed |= server->view.self_known &&
@@ -51,10 +51,9 @@ static enum look_outcome judge_look(const struct snapshot *snapshot, struct err 
 	return silent ? LOOK_SILENT : LOOK_NEVER_RAN;
 }
 
-static int refuse_silence(const struct deploying *deploying, const char *set_name, const struct err *reason,
-                          struct err *err)
+static int refuse_silence(const struct deploy_run *run, const char *set_name, const struct err *reason, struct err *err)
 {
-	_cleanup_free_ char *health = where_command(handle_where(deploy_handle(deploying, set_name)), "health");
+	_cleanup_free_ char *health = printed_command(cluster_target(deploy_cluster(run, set_name)), "health");
 
 	err_set(
 	    err, ERR_REFUSED,
@@ -64,176 +63,176 @@ static int refuse_silence(const struct deploying *deploying, const char *set_nam
 }
 
 /* Neither Kubernetes nor the engine may delete the last copy of the data. */
-static int check_data(struct snapshot *snapshot, bool rolls, struct err *err)
+static int check_data(struct cluster_state *state, bool rolls, struct err *err)
 {
 	struct goal goal = { .kind = GOAL_ROLLOUT };
-	struct plan plan = PLAN_INIT;
+	struct decision decision = DECISION_INIT;
 	int status = 0;
 
-	for (size_t i = 0; !rolls && status == 0 && i < snapshot->server_count; i++)
-		status = data_guard_pod(snapshot, &snapshot->servers[i], err);
+	for (size_t i = 0; !rolls && status == 0 && i < state->server_count; i++)
+		status = data_guard_pod(state, &state->servers[i], err);
 	if (!rolls)
 		return status;
-	plan_predict_template(snapshot);
-	plan_next(snapshot, &goal, &plan);
-	if (plan.kind == PLAN_REFUSE && plan.rule == RULE_DATA)
-		status = plan_refusal(&plan, err);
-	plan_release(&plan);
+	plan_predict_template(state);
+	plan_next(state, &goal, &decision);
+	if (decision.kind == PLAN_REFUSE && decision.rule == RULE_DATA)
+		status = decision_refusal(&decision, err);
+	decision_release(&decision);
 	return status;
 }
 
-int deploy_can_roll(struct deploying *deploying, const char *set_name, bool *ret_can, struct err *err)
+int deploy_can_roll(struct deploy_run *run, const char *set_name, bool *ret_can, struct err *err)
 {
-	int64_t patience_ms = clock_monotonic_ms() + LOOK_PATIENCE_MS;
+	int64_t grace_ms = clock_monotonic_ms() + LOOK_GRACE_MS;
 
 	for (;;) {
-		struct snapshot snapshot = SNAPSHOT_INIT;
+		struct cluster_state state = CLUSTER_STATE_INIT;
 		_cleanup_err_ struct err reason = ERR_INIT;
-		enum look_outcome outcome = LOOK_SILENT;
-		int status = deploy_observe(deploying, set_name, &snapshot, err);
+		enum observation_outcome outcome = LOOK_SILENT;
+		int status = deploy_observe(run, set_name, &state, err);
 
 		if (status == 0)
-			outcome = judge_look(&snapshot, &reason);
+			outcome = judge_look(&state, &reason);
 		if (status == 0 &&
-		    (outcome == LOOK_LEADER || (outcome == LOOK_NEVER_RAN && clock_monotonic_ms() >= patience_ms)))
-			status = check_data(&snapshot, outcome == LOOK_LEADER, err);
-		snapshot_release(&snapshot);
+		    (outcome == LOOK_LEADER || (outcome == LOOK_NEVER_RAN && clock_monotonic_ms() >= grace_ms)))
+			status = check_data(&state, outcome == LOOK_LEADER, err);
+		cluster_state_release(&state);
 		*ret_can = outcome == LOOK_LEADER;
 		if (status < 0 || outcome == LOOK_LEADER)
 			return status;
 		/* One bad moment must not leave running servers to Kubernetes. */
-		if (clock_monotonic_ms() >= patience_ms)
-			return outcome == LOOK_SILENT ? refuse_silence(deploying, set_name, &reason, err) : 0;
-		if (handle_sleep(deploying->handle, LOOK_INTERVAL_MS, err) < 0)
+		if (clock_monotonic_ms() >= grace_ms)
+			return outcome == LOOK_SILENT ? refuse_silence(run, set_name, &reason, err) : 0;
+		if (cluster_sleep(run->cluster, LOOK_INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }
 
 /* ---------------------------------------------------------------------------------------- the engine */
 
-int deploy_change(struct deploying *deploying, const struct goal *goal, const char *again, struct err *err)
+int deploy_change(struct deploy_run *run, const struct goal *goal, const char *again, struct err *err)
 {
-	bool dry_run = deploying->options->dry_run != CMD_DRY_RUN_NONE;
+	bool dry_run = run->options->dry_run != CMD_DRY_RUN_NONE;
 	struct change change = {
 		.goal = *goal,
-		.label = deploying->context->command->name,
+		.label = run->context->command->name,
 		.again = again,
 		.yes = true,
 		.continues = true,
 		.brief = true,
 		.dry_run = dry_run,
-		.timeout_ms = global_timeout_ms(deploying->context->global, DEPLOY_ROLL_TIMEOUT_MS),
-		.handle = deploying->handle,
+		.timeout_ms = global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS),
+		.cluster = run->cluster,
 	};
 
 	/* A dry run has not applied the new template: deploy_preflight has checked that. */
-	change.goal.unchecked = dry_run || deploying->options->skip_preflight;
-	return change_run(deploying->context, &change, err);
+	change.goal.unchecked = dry_run || run->options->skip_preflight;
+	return change_run(run->context, &change, err);
 }
 
-static int hint_to_go_back(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+static int hint_to_go_back(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
 	/* Ctrl-C and a lost connection are not the fault of the new template. */
-	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_UNREACHABLE || deploying->options->rollback ||
-	    !deploy_can_go_back(deploying, plan))
+	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_UNREACHABLE || run->options->rollback ||
+	    !deploy_can_go_back(run, plan))
 		return -1;
-	return where_hint_command(err, handle_where(deploying->handle), "to go back", "upgrade --rollback");
+	return printed_hint_command(err, cluster_target(run->cluster), "to go back", "upgrade --rollback");
 }
 
 /* Waits until the controller has seen the template: only then the status shows which pods are old. */
-static int wait_until_observed(struct deploying *deploying, const struct apply_object *set, struct err *err)
+static int wait_until_observed(struct deploy_run *run, const struct apply_object *set, struct err *err)
 {
 	int64_t deadline_ms = clock_monotonic_ms() + OBSERVED_TIMEOUT_MS;
 
 	for (;;) {
 		_cleanup_json_ cJSON *live = NULL;
 
-		if (kube_client_get(deploying->handle->client, set->path, deadline_ms, &live, err) < 0)
+		if (kube_client_get(run->cluster->client, set->path, deadline_ms, &live, err) < 0)
 			return -1;
 		/* After that time the engine waits for it. */
 		if (json_int_at(live, "status.observedGeneration", 0) >= json_int_at(live, "metadata.generation", 0) ||
 		    clock_monotonic_ms() + OBSERVED_INTERVAL_MS >= deadline_ms)
 			return 0;
-		if (handle_sleep(deploying->handle, OBSERVED_INTERVAL_MS, err) < 0)
+		if (cluster_sleep(run->cluster, OBSERVED_INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }
 
 /* Lets Kubernetes replace pods by itself again. */
-static int give_back(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+static int give_back(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
 	struct apply_object *set = deploy_plan_set(plan);
-	struct apply_options options = deploy_apply_options(deploying, plan, APPLY_FOR_REAL);
+	struct apply_options options = deploy_apply_options(run, plan, APPLY_FOR_REAL);
 
 	manifest_set_rolling(set->json, true);
-	if (handle_check_lock(deploying->handle, err) < 0)
+	if (cluster_check_lease(run->cluster, err) < 0)
 		return -1;
-	return apply_send(deploying->handle->client, set, &options, err) < 0 ? -1 : deploy_record(deploying, plan, err);
+	return apply_send(run->cluster->client, set, &options, err) < 0 ? -1 : deploy_record(run, plan, err);
 }
 
 /* Only the options that are needed: the cluster has the others. */
-char *deploy_words_to_go_on(const struct deploying *deploying)
+char *deploy_resume_arguments(const struct deploy_run *run)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	bool names_image = options->is_upgrade || options->rollback || options->via_versions;
-	_cleanup_free_ char *words = names_image ? deploy_image_words(options, options->image) : xstrdup("deploy");
+	_cleanup_free_ char *words = names_image ? deploy_image_arguments(options, options->image) : xstrdup("deploy");
 	_cleanup_free_ char *size = options->replicas ? xasprintf(" --replicas %" PRId64, options->replicas) : NULL;
 	_cleanup_strv_ struct strv volumes = STRV_INIT;
 	_cleanup_free_ char *volume_words = NULL;
 
-	if (options->storage_size && !deploying->volumes_done) {
+	if (options->storage_size && !run->volumes_done) {
 		strv_add(&volumes, "--storage-size");
 		strv_add(&volumes, options->storage_size);
 	}
-	if (options->storage_class && !deploying->volumes_done) {
+	if (options->storage_class && !run->volumes_done) {
 		strv_add(&volumes, "--storage-class");
 		strv_add(&volumes, options->storage_class);
 	}
-	volume_words = shell_words(&volumes);
+	volume_words = shell_quote_all(&volumes);
 	return xasprintf("%s%s%s%s", words, options->via_versions ? " --via-versions" : "", size ? size : "",
 	                 volume_words);
 }
 
-int deploy_hint_to_go_on(const struct deploying *deploying, struct err *err)
+int deploy_hint_to_go_on(const struct deploy_run *run, struct err *err)
 {
-	_cleanup_free_ char *words = deploy_words_to_go_on(deploying);
+	_cleanup_free_ char *words = deploy_resume_arguments(run);
 
-	return where_hint_command(err, handle_where(deploying->handle), "to go on from here", words);
+	return printed_hint_command(err, cluster_target(run->cluster), "to go on from here", words);
 }
 
 /* The StatefulSet is applied last: let the API server test it before the first object. */
-static int check_set(struct deploying *deploying, const struct deploy_plan *plan, struct apply_object *set,
+static int check_set(struct deploy_run *run, const struct deploy_plan *plan, struct apply_object *set,
                      int64_t deadline_ms, struct err *err)
 {
-	struct apply_options options = deploy_apply_options(deploying, plan, APPLY_ON_SERVER);
-	struct kube_client *client = deploying->handle->client;
+	struct apply_options options = deploy_apply_options(run, plan, APPLY_ON_SERVER);
+	struct kube_client *client = run->cluster->client;
 
-	if (handle_check_lock(deploying->handle, err) < 0 || apply_take_strategy(client, set, deadline_ms, err) < 0)
+	if (cluster_check_lease(run->cluster, err) < 0 || apply_take_strategy(client, set, deadline_ms, err) < 0)
 		return -1;
 	return apply_send(client, set, &options, err);
 }
 
-int deploy_roll(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+int deploy_roll(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
 	struct goal goal = { .kind = GOAL_ROLLOUT };
 	struct apply_object *set = deploy_plan_set(plan);
-	_cleanup_free_ char *again = deploy_words_to_go_on(deploying);
-	int64_t deadline_ms = deploy_deadline_ms(deploying);
+	_cleanup_free_ char *again = deploy_resume_arguments(run);
+	int64_t deadline_ms = deploy_deadline_ms(run);
 
 	manifest_set_rolling(set->json, false);
-	if (deploy_mark_migration(deploying, set, err) < 0 || check_set(deploying, plan, set, deadline_ms, err) < 0 ||
-	    deploy_apply(deploying, plan, false, err) < 0)
+	if (deploy_mark_migration(run, set, err) < 0 || check_set(run, plan, set, deadline_ms, err) < 0 ||
+	    deploy_apply(run, plan, false, err) < 0)
 		return -1;
-	if (plan->going_back_to && (deploy_restore_template(deploying->handle->client, set, deadline_ms, err) < 0 ||
-	                            deploy_record(deploying, plan, err) < 0))
+	if (plan->going_back_to && (deploy_restore_template(run->cluster->client, set, deadline_ms, err) < 0 ||
+	                            deploy_record(run, plan, err) < 0))
 		return -1;
-	if (wait_until_observed(deploying, set, err) < 0 || deploy_switch_migration(deploying, set, false, err) < 0)
+	if (wait_until_observed(run, set, err) < 0 || deploy_switch_migration(run, set, false, err) < 0)
 		return -1;
-	if (deploy_change(deploying, &goal, again, err) < 0)
-		return hint_to_go_back(deploying, plan, err);
-	if (deploy_switch_migration(deploying, set, true, err) < 0)
+	if (deploy_change(run, &goal, again, err) < 0)
+		return hint_to_go_back(run, plan, err);
+	if (deploy_switch_migration(run, set, true, err) < 0)
 		return -1;
-	if (give_back(deploying, plan, err) < 0)
+	if (give_back(run, plan, err) < 0)
 		return err->hint
 		           ? -1
 		           : err_hint(err,
@@ -241,21 +240,21 @@ int deploy_roll(struct deploying *deploying, struct deploy_plan *plan, struct er
 	return 0;
 }
 
-int deploy_show_steps(struct deploying *deploying, struct err *err)
+int deploy_show_steps(struct deploy_run *run, struct err *err)
 {
 	struct goal goal = { .kind = GOAL_ROLLOUT };
 
-	return deploy_change(deploying, &goal, "deploy", err);
+	return deploy_change(run, &goal, "deploy", err);
 }
 
-int deploy_scale(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+int deploy_scale(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
 	const struct apply_object *set = deploy_plan_set(plan);
-	int64_t wanted = deploying->options->replicas;
+	int64_t wanted = run->options->replicas;
 	struct goal goal = { .kind = GOAL_SCALE, .replicas = wanted };
 	_cleanup_free_ char *again = xasprintf("scale %" PRId64, wanted);
 
 	if (!plan->exists || wanted == 0 || json_int_at(set->live, "spec.replicas", 1) == wanted)
 		return 0;
-	return deploy_change(deploying, &goal, again, err);
+	return deploy_change(run, &goal, again, err);
 }

@@ -1,4 +1,4 @@
-/* The order of a run: plan, check, ask, lock, plan again, apply, wait; in as many rounds as it takes. See run.h.
+/* The order of a run: plan, check, ask, lock, plan again, apply, wait; in as many rounds as it takes.
  */
 #include <inttypes.h>
 
@@ -24,65 +24,64 @@ static void copy_objects(const struct apply_list *from, struct apply_list *to)
 		apply_list_add(to, cJSON_Duplicate(from->items[i].json, true))->source = xstrdup(from->items[i].source);
 }
 
-static int make_plan(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+static int make_plan(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
-	struct kube_client *client = deploying->handle->client;
-	const char *namespace_name = deploying->handle->namespace_name;
-	int64_t deadline_ms = deploy_deadline_ms(deploying);
+	const struct deploy_options *options = run->options;
+	struct kube_client *client = run->cluster->client;
+	const char *namespace_name = run->cluster->namespace_name;
+	int64_t deadline_ms = deploy_deadline_ms(run);
 
 	if (options->files.count > 0) {
-		copy_objects(&deploying->inputs.objects, &plan->objects);
+		copy_objects(&run->inputs.objects, &plan->objects);
 		return deploy_plan_files(client, namespace_name, deadline_ms, plan, err);
 	}
-	if (deploy_check(&deploying->request, err) < 0)
+	if (deploy_check(&run->request, err) < 0)
 		return -1;
 	if (options->rollback)
-		return deploy_plan_rollback(client, &deploying->request, deadline_ms, plan, err);
-	return deploy_plan(client, &deploying->request, deadline_ms, plan, err);
+		return deploy_plan_rollback(client, &run->request, deadline_ms, plan, err);
+	return deploy_plan(client, &run->request, deadline_ms, plan, err);
 }
 
-static void tell_former(const struct deploying *deploying, const struct deploy_plan *plan)
+static void notify_former(const struct deploy_run *run, const struct deploy_plan *plan)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 
-	cmd_tell(deploying->context, "Cluster \"%s\" has left its %s. It keeps its settings: %s.",
-	         deploying->request.name, plan->former.adopts ? "pods" : "data", plan->former.summary);
+	cmd_notify(run->context, "Cluster \"%s\" has left its %s. It keeps its settings: %s.", run->request.name,
+	           plan->former.adopts ? "pods" : "data", plan->former.summary);
 	if (plan->unfinished && (options->mode != DEPLOY_APPLY || options->dry_run != CMD_DRY_RUN_NONE))
-		cmd_tell(
-		    deploying->context,
+		cmd_notify(
+		    run->context,
 		    "Warning: this shows only the first step, which creates statefulset.apps/%s again; changes of the "
 		    "servers follow after it",
-		    deploying->request.name);
+		    run->request.name);
 }
 
-static void warn(struct deploying *deploying, const struct deploy_plan *plan)
+static void warn(struct deploy_run *run, const struct deploy_plan *plan)
 {
-	if (!deploying->warned && plan->former.summary)
-		tell_former(deploying, plan);
-	for (size_t i = 0; !deploying->warned && i < plan->warnings.count; i++)
-		cmd_tell(deploying->context, "Warning: %s", plan->warnings.items[i]);
-	if (!deploying->warned)
-		deploy_tell_losses(deploying, plan);
-	deploying->warned = true;
+	if (!run->warned && plan->former.summary)
+		notify_former(run, plan);
+	for (size_t i = 0; !run->warned && i < plan->warnings.count; i++)
+		cmd_notify(run->context, "Warning: %s", plan->warnings.items[i]);
+	if (!run->warned)
+		deploy_print_losses(run, plan);
+	run->warned = true;
 }
 
-static int wait_for_plan(struct deploying *deploying, const struct deploy_plan *plan, int *ret_exit_code,
-                         struct err *err)
+static int wait_for_plan(struct deploy_run *run, const struct deploy_plan *plan, int *ret_exit_code, struct err *err)
 {
-	const struct cmd_context *context = deploying->context;
+	const struct cmd_context *context = run->context;
 	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS);
 
 	for (size_t i = 0; i < plan->sets.count; i++) {
 		struct deploy_wait_options options = {
 			.deadline_ms = deadline_ms,
 			.acls = plan->sets_up_acls,
-			.reset_acls = deploying->options->reset_acls,
+			.reset_acls = run->options->reset_acls,
 			.exists = plan->exists,
 		};
 		int exit_code = 0;
 
-		if (deploy_wait(context, deploy_handle(deploying, plan->sets.items[i]), &options, &exit_code, err) < 0)
+		if (deploy_wait(context, deploy_cluster(run, plan->sets.items[i]), &options, &exit_code, err) < 0)
 			return -1;
 		if (*ret_exit_code == 0 || exit_code == CMD_EXIT_CRITICAL)
 			*ret_exit_code = exit_code;
@@ -90,92 +89,91 @@ static int wait_for_plan(struct deploying *deploying, const struct deploy_plan *
 	return 0;
 }
 
-static void tell_next(const struct deploying *deploying, const struct deploy_plan *plan)
+static void notify_next(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	for (size_t i = 0; i < plan->sets.count; i++) {
 		_cleanup_free_ char *command =
-		    where_command(handle_where(deploy_handle(deploying, plan->sets.items[i])), "health --wait");
+		    printed_command(cluster_target(deploy_cluster(run, plan->sets.items[i])), "health --wait");
 
-		cmd_tell(deploying->context, "To wait for the servers: %s", command);
+		cmd_notify(run->context, "To wait for the servers: %s", command);
 	}
 }
 
 /* Options that only show something. *ret_over: there is nothing else to do. */
-static int show(struct deploying *deploying, struct deploy_plan *plan, bool restarts, bool *ret_over, struct err *err)
+static int show(struct deploy_run *run, struct deploy_plan *plan, bool restarts, bool *ret_over, struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	size_t at_least;
 
 	*ret_over = true;
 	if (options->mode == DEPLOY_PRINT) {
-		if (options->dry_run == CMD_DRY_RUN_SERVER && deploy_apply(deploying, plan, true, err) < 0)
+		if (options->dry_run == CMD_DRY_RUN_SERVER && deploy_apply(run, plan, true, err) < 0)
 			return -1;
-		deploy_print(deploying, plan);
+		deploy_print(run, plan);
 		return 0;
 	}
 	if (options->mode == DEPLOY_DIFF) {
-		deploy_tell_way(deploying);
-		return deploy_show_difference(deploying, plan, err);
+		deploy_print_upgrade_path(run);
+		return deploy_show_difference(run, plan, err);
 	}
 	/* A refused image alone has its own, shorter message. */
-	at_least = deploying->upgrade.refusal && options->mode != DEPLOY_PREFLIGHT ? MORE_THAN_ONE : ONE;
-	if (deploy_validate(deploying, plan, false, err) < 0)
+	at_least = run->upgrade.refusal && options->mode != DEPLOY_PREFLIGHT ? MORE_THAN_ONE : ONE;
+	if (deploy_validate(run, plan, false, err) < 0)
 		return -1;
-	if (!options->skip_preflight && deploy_preflight(deploying, plan, restarts, at_least, err) < 0)
+	if (!options->skip_preflight && deploy_preflight(run, plan, restarts, at_least, err) < 0)
 		return -1;
-	if (deploy_refuse_image(deploying, err) < 0)
+	if (deploy_refuse_image(run, err) < 0)
 		return -1;
 	*ret_over = options->mode == DEPLOY_PREFLIGHT || options->dry_run != CMD_DRY_RUN_NONE;
-	if (options->dry_run == CMD_DRY_RUN_NONE && deploy_validate(deploying, plan, true, err) < 0)
+	if (options->dry_run == CMD_DRY_RUN_NONE && deploy_validate(run, plan, true, err) < 0)
 		return -1;
 	if (options->mode == DEPLOY_PREFLIGHT)
-		deploy_tell_no_problem(deploying);
+		deploy_print_no_problem(run);
 	if (options->mode == DEPLOY_PREFLIGHT || options->dry_run == CMD_DRY_RUN_NONE)
 		return 0;
-	deploy_tell_way(deploying);
-	if (deploy_apply(deploying, plan, false, err) < 0)
+	deploy_print_upgrade_path(run);
+	if (deploy_apply(run, plan, false, err) < 0)
 		return -1;
-	if (restarts && deploy_show_steps(deploying, err) < 0)
+	if (restarts && deploy_show_steps(run, err) < 0)
 		return -1;
-	return deploy_scale(deploying, plan, err);
+	return deploy_scale(run, plan, err);
 }
 
 /* Updates the license in the Secret. */
-static int renew_license(struct deploying *deploying, struct err *err)
+static int renew_license(struct deploy_run *run, struct err *err)
 {
 	bool changed = false;
 
-	if (!deploying->request.license)
+	if (!run->request.license)
 		return 0;
-	if (deploy_update_license(deploying->handle->client, &deploying->request, deploy_deadline_ms(deploying),
-	                          &changed, err) < 0)
+	if (deploy_update_license(run->cluster->client, &run->request, deploy_deadline_ms(run), &changed, err) < 0)
 		return -1;
 	if (changed)
-		cmd_tell(deploying->context,
-		         "secret/%s-license has the new license; servers read it at their next start, or a few minutes "
-		         "from now with `consul reload`",
-		         deploying->request.name);
+		cmd_notify(
+		    run->context,
+		    "secret/%s-license has the new license; servers read it at their next start, or a few minutes "
+		    "from now with `consul reload`",
+		    run->request.name);
 	return 0;
 }
 
 /* Applies the plan; the engine replaces running servers, if it can. */
-static int carry_out(struct deploying *deploying, struct deploy_plan *plan, bool restarts, bool *ret_rolled,
-                     struct err *err)
+static int carry_out(struct deploy_run *run, struct deploy_plan *plan, bool restarts, bool *ret_rolled, struct err *err)
 {
 	*ret_rolled = false;
-	if (renew_license(deploying, err) < 0)
+	if (renew_license(run, err) < 0)
 		return -1;
-	if (restarts && deploy_can_roll(deploying, plan->sets.items[0], ret_rolled, err) < 0)
+	if (restarts && deploy_can_roll(run, plan->sets.items[0], ret_rolled, err) < 0)
 		return -1;
-	if (deploy_set_up_acls(deploying, plan, err) < 0)
+	if (deploy_set_up_acls(run, plan, err) < 0)
 		return -1;
-	return *ret_rolled ? deploy_roll(deploying, plan, err) : deploy_apply(deploying, plan, false, err);
+	return *ret_rolled ? deploy_roll(run, plan, err) : deploy_apply(run, plan, false, err);
 }
 
 /* Refuses --wait=false where deploy must wait. */
-static int check_wait(const struct deploying *deploying, const struct deploy_plan *plan, bool restarts, struct err *err)
+static int check_wait(const struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	const char *what = NULL;
 
 	if (options->wait)
@@ -202,16 +200,16 @@ static int64_t present_size(const struct deploy_plan *plan)
 }
 
 /* The same rule as for scale, before the first change. */
-static int check_size(const struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+static int check_size(const struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
-	int64_t wanted = deploying->options->replicas;
+	int64_t wanted = run->options->replicas;
 	_cleanup_free_ char *words = NULL, *command = NULL;
 
 	if ((!plan->exists && !plan->former.summary) || !wanted || present_size(plan) == wanted ||
 	    (wanted >= 3 && wanted % 2 == 1))
 		return 0;
 	words = xasprintf("scale %" PRId64 " --force", wanted);
-	command = where_command(handle_where(deploy_handle(deploying, plan->sets.items[0])), words);
+	command = printed_command(cluster_target(deploy_cluster(run, plan->sets.items[0])), words);
 	err_set(err, ERR_REFUSED,
 	        "statefulset.apps/%s cannot be scaled to %" PRId64 ": use an odd number of servers, 3 or more",
 	        plan->sets.items[0], wanted);
@@ -219,20 +217,20 @@ static int check_size(const struct deploying *deploying, const struct deploy_pla
 }
 
 /* As `scale` does, before the first change. */
-static int confirm_removal(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+static int confirm_removal(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
-	const struct cmd_context *context = deploying->context;
-	int64_t wanted = deploying->options->replicas;
+	const struct cmd_context *context = run->context;
+	int64_t wanted = run->options->replicas;
 	int64_t live = present_size(plan);
 
-	if (!wanted || wanted >= live || deploying->options->yes || deploying->removal_agreed)
+	if (!wanted || wanted >= live || run->options->yes || run->removal_agreed)
 		return 0;
-	cmd_tell(context,
-	         "%" PRId64 " of the %" PRId64 " servers of statefulset.apps/%s will be removed. Their data is kept.",
-	         live - wanted, live, plan->sets.items[0]);
+	cmd_notify(context,
+	           "%" PRId64 " of the %" PRId64 " servers of statefulset.apps/%s will be removed. Their data is kept.",
+	           live - wanted, live, plan->sets.items[0]);
 	if (confirm(context, clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS), err) < 0)
 		return -1;
-	deploying->removal_agreed = true;
+	run->removal_agreed = true;
 	return 0;
 }
 
@@ -240,9 +238,9 @@ static int confirm_removal(struct deploying *deploying, const struct deploy_plan
  * There is no plan, because an object may not be read or belongs to another tool: reports all other problems as well.
  * Always -1.
  */
-static int tell_all_that_is_wrong(struct deploying *deploying, struct err *failure, struct err *err)
+static int print_all_problems(struct deploy_run *run, struct err *failure, struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	struct deploy_plan plan = DEPLOY_PLAN_INIT;
 	struct err problems = ERR_INIT;
 	size_t at_least = failure->kind == ERR_FORBIDDEN ? ONE : MORE_THAN_ONE;
@@ -250,9 +248,8 @@ static int tell_all_that_is_wrong(struct deploying *deploying, struct err *failu
 	    failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND || failure->kind == ERR_REFUSED;
 
 	if (may_be_more && options->files.count == 0 && !options->rollback && !options->skip_preflight &&
-	    deploy_plan_blindly(deploying->handle->client, &deploying->request, deploy_deadline_ms(deploying), &plan,
-	                        &problems) == 0 &&
-	    deploy_preflight(deploying, &plan, false, at_least, &problems) < 0 && problems.kind == ERR_REFUSED &&
+	    deploy_plan_as_new(run->cluster->client, &run->request, deploy_deadline_ms(run), &plan, &problems) == 0 &&
+	    deploy_preflight(run, &plan, false, at_least, &problems) < 0 && problems.kind == ERR_REFUSED &&
 	    failure->kind != ERR_REFUSED) {
 		err_release(failure);
 		err_move(failure, &problems);
@@ -268,42 +265,42 @@ static int refuse_next_round(struct err *err)
 }
 
 /* After the objects are applied and the servers replaced. */
-static int finish(struct deploying *deploying, struct deploy_plan *plan, bool rolled, bool *ret_again,
-                  int *ret_exit_code, struct err *err)
+static int finish(struct deploy_run *run, struct deploy_plan *plan, bool rolled, bool *ret_again, int *ret_exit_code,
+                  struct err *err)
 {
 	if (plan->former.adopts) {
-		deploying->warned = false; /* the next plan is the first with the user's options */
+		run->warned = false; /* the next plan is the first with the user's options */
 		*ret_again = true;
 		return 0;
 	}
-	if (!deploying->options->wait) {
-		tell_next(deploying, plan);
-		deploy_warn_access(deploying, plan);
+	if (!run->options->wait) {
+		notify_next(run, plan);
+		deploy_warn_access(run, plan);
 		return 0;
 	}
 	/* The next round starts when all servers have finished this one, and only with a quorum. */
 	if (plan->unfinished) {
-		if (!rolled && wait_for_plan(deploying, plan, ret_exit_code, err) < 0)
+		if (!rolled && wait_for_plan(run, plan, ret_exit_code, err) < 0)
 			return -1;
 		*ret_again = *ret_exit_code != CMD_EXIT_CRITICAL;
 		return *ret_again ? 0 : refuse_next_round(err);
 	}
-	if (deploy_scale(deploying, plan, err) < 0)
+	if (deploy_scale(run, plan, err) < 0)
 		return -1;
 	/* With files the change goes on: Kubernetes replaces the servers. */
-	if (deploying->options->files.count == 0)
-		handle_unlock(deploying->handle);
-	if (wait_for_plan(deploying, plan, ret_exit_code, err) < 0)
+	if (run->options->files.count == 0)
+		cluster_unlock(run->cluster);
+	if (wait_for_plan(run, plan, ret_exit_code, err) < 0)
 		return -1;
-	deploy_tell_clients(deploying, plan);
-	deploy_warn_access(deploying, plan);
+	deploy_print_addresses(run, plan);
+	deploy_warn_access(run, plan);
 	return 0;
 }
 
 /* Whether servers would be replaced. The API server tests the objects, unless nothing may be sent. */
-static int try_plan(struct deploying *deploying, struct deploy_plan *plan, bool *ret_restarts, struct err *err)
+static int try_plan(struct deploy_run *run, struct deploy_plan *plan, bool *ret_restarts, struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 
 	if (options->files.count > 0 || options->mode == DEPLOY_PRINT)
 		return 0;
@@ -311,52 +308,51 @@ static int try_plan(struct deploying *deploying, struct deploy_plan *plan, bool 
 		*ret_restarts = deploy_would_restart(plan);
 		return 0;
 	}
-	return deploy_try(deploying->handle->client, plan, deploy_forces(deploying, plan),
-	                  deploy_deadline_ms(deploying), ret_restarts, err);
+	return deploy_try(run->cluster->client, plan, deploy_forces(run, plan), deploy_deadline_ms(run), ret_restarts,
+	                  err);
 }
 
 /* Servers that will be replaced then find their tokens under the names of their version. */
-static int name_recovery(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+static int name_recovery(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
-	return acl_add_agent_file(deploying->handle->client, deploying->handle->namespace_name, plan->sets.items[0],
-	                          deploy_deadline_ms(deploying), err);
+	return acl_add_agent_file(run->cluster->client, run->cluster->namespace_name, plan->sets.items[0],
+	                          deploy_deadline_ms(run), err);
 }
 
 /* Users who may apply files need not have the right to use Leases. */
-static int lock_for_files(const struct deploying *deploying, struct handle *handle, struct err *err)
+static int lock_for_files(const struct deploy_run *run, struct consul_cluster *cluster, struct err *err)
 {
-	if (connect_lock(deploying->context, handle, "deploy -f", NULL, handle_in_ms(handle, deploy_step_ms(deploying)),
+	if (connect_lock(run->context, cluster, "deploy -f", NULL, cluster_deadline(cluster, deploy_step_ms(run)),
 	                 err) == 0)
 		return 0;
 	if (err->kind != ERR_FORBIDDEN)
 		return -1;
-	cmd_tell(deploying->context, "Warning: other runs may change statefulset.apps/%s at the same time: %s",
-	         handle->name, err->message);
+	cmd_notify(run->context, "Warning: other runs may change statefulset.apps/%s at the same time: %s",
+	           cluster->name, err->message);
 	err_release(err);
-	handle_unlock(handle);
+	cluster_unlock(cluster);
 	return 0;
 }
 
 /* Takes the Lease of each cluster that exists. *ret_again: the plan may be out of date now. */
-static int lock(struct deploying *deploying, const struct deploy_plan *plan, bool *ret_again, struct err *err)
+static int lock(struct deploy_run *run, const struct deploy_plan *plan, bool *ret_again, struct err *err)
 {
-	const struct cmd_context *context = deploying->context;
+	const struct cmd_context *context = run->context;
 
-	if (deploying->options->files.count == 0) {
-		*ret_again = deploying->has_locked = plan->exists;
+	if (run->options->files.count == 0) {
+		*ret_again = run->has_locked = plan->exists;
 		if (!plan->exists)
 			return 0;
-		return connect_lock(context, deploying->handle, context->command->name, NULL,
-		                    handle_in_ms(deploying->handle, deploy_step_ms(deploying)), err);
+		return connect_lock(context, run->cluster, context->command->name, NULL,
+		                    cluster_deadline(run->cluster, deploy_step_ms(run)), err);
 	}
-	deploying->has_locked = true;
+	run->has_locked = true;
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		const struct apply_object *object = &plan->objects.items[i];
 
 		if (!deploy_is_cluster(plan, object))
 			continue;
-		if (lock_for_files(deploying, deploy_handle(deploying, json_string_at(object->json, "metadata.name")),
-		                   err) < 0)
+		if (lock_for_files(run, deploy_cluster(run, json_string_at(object->json, "metadata.name")), err) < 0)
 			return -1;
 		*ret_again = true;
 	}
@@ -364,113 +360,113 @@ static int lock(struct deploying *deploying, const struct deploy_plan *plan, boo
 }
 
 /* One plan; *ret_again: the same request has to be planned once more. */
-static int deploy_once(struct deploying *deploying, struct deploy_plan *plan, bool *ret_again, int *ret_exit_code,
+static int deploy_once(struct deploy_run *run, struct deploy_plan *plan, bool *ret_again, int *ret_exit_code,
                        struct err *err)
 {
 	bool restarts = false, over = false, rolled = false;
 	_cleanup_(deploy_volumes_release) struct deploy_volumes volumes = DEPLOY_VOLUMES_INIT;
 	struct err failure = ERR_INIT;
 
-	if (make_plan(deploying, plan, &failure) < 0)
-		return tell_all_that_is_wrong(deploying, &failure, err);
-	if (deploying->options->is_upgrade && !plan->exists)
+	if (make_plan(run, plan, &failure) < 0)
+		return print_all_problems(run, &failure, err);
+	if (run->options->is_upgrade && !plan->exists)
 		return err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s was deleted during this run",
-		               deploying->request.name);
-	if (deploy_judge_image(deploying, plan, err) < 0 || deploy_begin_acls(deploying, plan, err) < 0)
+		               run->request.name);
+	if (deploy_judge_image(run, plan, err) < 0 || deploy_begin_acls(run, plan, err) < 0)
 		return -1;
-	warn(deploying, plan);
-	if (try_plan(deploying, plan, &restarts, err) < 0 || deploy_plan_volumes(deploying, plan, &volumes, err) < 0)
+	warn(run, plan);
+	if (try_plan(run, plan, &restarts, err) < 0 || deploy_plan_volumes(run, plan, &volumes, err) < 0)
 		return -1;
-	if (show(deploying, plan, restarts, &over, err) < 0)
+	if (show(run, plan, restarts, &over, err) < 0)
 		return -1;
 	if (over)
 		return 0;
-	if (check_wait(deploying, plan, restarts, err) < 0 || check_size(deploying, plan, err) < 0 ||
-	    deploy_agree(deploying, plan, err) < 0 || confirm_removal(deploying, plan, err) < 0 ||
-	    deploy_agree_volumes(deploying, &volumes, err) < 0)
+	if (check_wait(run, plan, restarts, err) < 0 || check_size(run, plan, err) < 0 ||
+	    deploy_agree(run, plan, err) < 0 || confirm_removal(run, plan, err) < 0 ||
+	    deploy_agree_volumes(run, &volumes, err) < 0)
 		return -1;
 	/*
 	 * Plan again with the Lease held: the run that held it may have changed the cluster. Also if no server
 	 * restarts: an old plan would undo an upgrade, or the bootstrap_expect of a scale.
 	 */
-	if (!deploying->has_locked && lock(deploying, plan, ret_again, err) < 0)
+	if (!run->has_locked && lock(run, plan, ret_again, err) < 0)
 		return -1;
 	if (*ret_again)
-		return restarts && plan->acls ? name_recovery(deploying, plan, err) : 0;
-	if (deploy_begin_version(deploying, plan, restarts, err) < 0)
+		return restarts && plan->acls ? name_recovery(run, plan, err) : 0;
+	if (deploy_begin_version(run, plan, restarts, err) < 0)
 		return -1;
 	*ret_again = !volumes_plan_is_empty(&volumes.plan);
 	if (*ret_again)
-		return deploy_change_volumes(deploying, &volumes, err);
-	deploying->has_begun |= plan->unfinished;
-	if (carry_out(deploying, plan, restarts, &rolled, err) < 0)
+		return deploy_change_volumes(run, &volumes, err);
+	run->has_begun |= plan->unfinished;
+	if (carry_out(run, plan, restarts, &rolled, err) < 0)
 		return -1;
-	return finish(deploying, plan, rolled, ret_again, ret_exit_code, err);
+	return finish(run, plan, rolled, ret_again, ret_exit_code, err);
 }
 
-static int deploy(struct deploying *deploying, int *ret_exit_code, struct err *err)
+static int deploy(struct deploy_run *run, int *ret_exit_code, struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	bool again;
 
 	if (options->mode == DEPLOY_SHOW_VALUES)
-		return deploy_show_values(deploying, err);
+		return deploy_show_values(run, err);
 	if (options->mode == DEPLOY_PRINT_CLIENT)
-		return deploy_print_client(deploying, err);
+		return deploy_print_client(run, err);
 	do {
 		struct deploy_plan plan = DEPLOY_PLAN_INIT;
 		int status;
 
 		again = false;
 		*ret_exit_code = CMD_EXIT_FINE; /* the last round counts */
-		status = deploy_once(deploying, &plan, &again, ret_exit_code, err);
+		status = deploy_once(run, &plan, &again, ret_exit_code, err);
 		deploy_plan_release(&plan);
 		if (status < 0)
-			return deploying->has_begun ? deploy_hint_to_go_on(deploying, err) : -1;
+			return run->has_begun ? deploy_hint_to_go_on(run, err) : -1;
 	} while (again);
 	return 0;
 }
 
 /* With -f the preflight names the owner of each object; `upgrade` has named it already. */
-static int deploy_beside_owner(struct deploying *deploying, int *ret_exit_code, struct err *err)
+static int deploy_with_owner_warning(struct deploy_run *run, int *ret_exit_code, struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	_cleanup_(owner_release) struct owner owner = { 0 };
 	bool changes = options->mode == DEPLOY_APPLY && options->dry_run == CMD_DRY_RUN_NONE;
 	bool plans = options->mode == DEPLOY_APPLY || options->mode == DEPLOY_PREFLIGHT || options->mode == DEPLOY_DIFF;
 
 	if (plans && !options->is_upgrade && options->files.count == 0 &&
-	    owned_before_deploy(deploying->context, changes && !options->yes, &owner, err) < 0)
+	    owner_before_deploy(run->context, changes && !options->yes, &owner, err) < 0)
 		return -1;
-	owned_warn(deploying->context, &owner);
-	if (deploy(deploying, ret_exit_code, err) < 0)
+	owner_warn(run->context, &owner);
+	if (deploy(run, ret_exit_code, err) < 0)
 		return -1;
 	if (changes)
-		owned_warn(deploying->context, &owner);
+		owner_warn(run->context, &owner);
 	return 0;
 }
 
 int deploy_run(const struct cmd_context *context, const struct deploy_options *options, const char *set_name,
                int *ret_exit_code, struct err *err)
 {
-	struct deploying deploying = { .context = context, .options = options, .inputs = DEPLOY_INPUTS_INIT };
+	struct deploy_run run = { .context = context, .options = options, .inputs = DEPLOY_INPUTS_INIT };
 	int64_t now_s = clock_wall_s();
-	int status = deploy_inputs_read(options, now_s, &deploying.inputs, err);
+	int status = deploy_inputs_read(options, now_s, &run.inputs, err);
 
 	if (status == 0)
-		status = connect_open(context, &deploying.handle, err);
+		status = connect_open(context, &run.cluster, err);
 	if (status == 0 && options->files.count > 0)
-		status = deploy_files_read(&options->files, options->recursive, deploying.handle->namespace_name,
-		                           &deploying.inputs.objects, err);
+		status = deploy_files_read(&options->files, options->recursive, run.cluster->namespace_name,
+		                           &run.inputs.objects, err);
 	if (status == 0) {
-		deploying.handle = connect_set(context, set_name);
-		deploy_options_request(&deploying, now_s);
-		status = deploy_beside_owner(&deploying, ret_exit_code, err);
+		run.cluster = connect_set(context, set_name);
+		deploy_options_request(&run, now_s);
+		status = deploy_with_owner_warning(&run, ret_exit_code, err);
 	}
-	upgrade_release(&deploying.upgrade);
-	strv_release(&deploying.steps);
-	strv_release(&deploying.agreed);
-	strv_release(&deploying.validated);
-	deploy_inputs_release(&deploying.inputs);
+	upgrade_release(&run.upgrade);
+	strv_release(&run.steps);
+	strv_release(&run.agreed);
+	strv_release(&run.validated);
+	deploy_inputs_release(&run.inputs);
 	return status;
 }

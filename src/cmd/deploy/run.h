@@ -33,10 +33,10 @@ struct deploy_inputs {
 #define DEPLOY_INPUTS_INIT { .authority = KEY_PAIR_INIT }
 
 /* One run. */
-struct deploying {
+struct deploy_run {
 	const struct cmd_context *context;
 	const struct deploy_options *options;
-	struct handle *handle; /* of the StatefulSet of the request; those of files: deploy_handle */
+	struct consul_cluster *cluster; /* of the StatefulSet of the request; those of files: deploy_cluster */
 	struct deploy_inputs inputs;
 	struct deploy_request request;
 	bool has_locked;          /* the Leases are held from the final plan to the end */
@@ -56,17 +56,17 @@ struct deploying {
 	bool told_record;         /* that the record cannot be written */
 };
 
-/* The handle of one of the plan's StatefulSets. */
-static inline struct handle *deploy_handle(const struct deploying *deploying, const char *set_name)
+/* The cluster of one of the plan's StatefulSets. */
+static inline struct consul_cluster *deploy_cluster(const struct deploy_run *run, const char *set_name)
 {
-	return str_equal(set_name, deploying->handle->name) ? deploying->handle : connect_set(deploying->context, set_name);
+	return str_equal(set_name, run->cluster->name) ? run->cluster : connect_set(run->context, set_name);
 }
 
-/* The caller releases ret_snapshot in any case. */
-static inline int deploy_observe(const struct deploying *deploying, const char *set_name, struct snapshot *ret_snapshot,
+/* The caller releases ret_state in any case. */
+static inline int deploy_observe(const struct deploy_run *run, const char *set_name, struct cluster_state *ret_state,
                                  struct err *err)
 {
-	return handle_observe(deploy_handle(deploying, set_name), 0, HANDLE_OBSERVE_MS, ret_snapshot, err);
+	return cluster_observe(deploy_cluster(run, set_name), 0, CLUSTER_OBSERVE_MS, ret_state, err);
 }
 
 /* ------------------------------------------------------------------------------------------ options.c */
@@ -77,44 +77,44 @@ int deploy_inputs_read(const struct deploy_options *options, int64_t now_s, stru
 void deploy_inputs_release(struct deploy_inputs *inputs);
 
 /* The request of the options; borrows from the run. */
-void deploy_options_request(struct deploying *deploying, int64_t now_s);
+void deploy_options_request(struct deploy_run *run, int64_t now_s);
 
 /* ---------------------------------------------------------------------------- apply.c: the objects */
 
 /* Applies all objects of the plan, or tests them for --dry-run, and prints each on context->output, unless quiet. */
-int deploy_apply(struct deploying *deploying, struct deploy_plan *plan, bool quiet, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Writes the record of the plan's clusters (consul/deploy/record_configmap.h), as deploy_apply does. A failure is a warning. */
-int deploy_record(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_record(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The time for one step of requests: --timeout, else a minute, and more for many objects; and when it ends if it begins now. */
-int64_t deploy_step_ms(const struct deploying *deploying);
-int64_t deploy_deadline_ms(const struct deploying *deploying);
+int64_t deploy_step_ms(const struct deploy_run *run);
+int64_t deploy_deadline_ms(const struct deploy_run *run);
 
 /* How the plan's objects are sent. */
-struct apply_options deploy_apply_options(const struct deploying *deploying, const struct deploy_plan *plan,
-                                          enum apply_mode mode);
+struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_plan *plan,
+					  enum apply_mode mode);
 
 /* --------------------------------------------------------------------------- show.c: what a run would do */
 
 /* -o: the objects that would be applied. */
-void deploy_print(const struct deploying *deploying, const struct deploy_plan *plan);
+void deploy_print(const struct deploy_run *run, const struct deploy_plan *plan);
 
 /* --diff: what would change, and which servers would be replaced for it. */
-int deploy_show_difference(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Checks for problems (consul/preflight/preflight.h), and prints them if there are at least at_least: ERR_REFUSED. With
  * --preflight prints the result of all checks.
  */
-int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, size_t at_least,
-                     struct err *err) __attribute__((warn_unused_result));
+int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, size_t at_least,
+		     struct err *err) __attribute__((warn_unused_result));
 
 /* The last line of --preflight, when everything was checked. */
-void deploy_tell_no_problem(const struct deploying *deploying);
+void deploy_print_no_problem(const struct deploy_run *run);
 
 /* --------------------------------------------------------------- values.c: what users have set */
 
@@ -122,17 +122,17 @@ void deploy_tell_no_problem(const struct deploying *deploying);
 int deploy_read_values(const char *path, cJSON **ret_values, struct err *err) __attribute__((warn_unused_result));
 
 /* --show-values: as a file that --values takes. */
-int deploy_show_values(struct deploying *deploying, struct err *err) __attribute__((warn_unused_result));
+int deploy_show_values(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /* Lists the plan's losses (consul/deploy/deploy.h) on context->messages. */
-void deploy_tell_losses(const struct deploying *deploying, const struct deploy_plan *plan);
+void deploy_print_losses(const struct deploy_run *run, const struct deploy_plan *plan);
 
 /* Asks whether they may be lost, unless --yes or an earlier answer covers them. An error as in cmd/common/confirm.h. */
-int deploy_agree(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_agree(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Whether the plan overwrites fields of other field managers. */
-bool deploy_forces(const struct deploying *deploying, const struct deploy_plan *plan);
+bool deploy_forces(const struct deploy_run *run, const struct deploy_plan *plan);
 
 /* ---------------------------------------------------------------------- validate.c: Consul checks first */
 
@@ -140,8 +140,8 @@ bool deploy_forces(const struct deploying *deploying, const struct deploy_plan *
  * Lets Consul check settings and images that the servers do not have yet (consul/deploy/validate.h): in a running server, which
  * changes nothing, or in_pod. ERR_REFUSED with Consul's words. What cannot be checked is a warning.
  */
-int deploy_validate(struct deploying *deploying, const struct deploy_plan *plan, bool in_pod, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_validate(struct deploy_run *run, const struct deploy_plan *plan, bool in_pod, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------- upgrade.c: another version of Consul */
 
@@ -149,29 +149,29 @@ int deploy_validate(struct deploying *deploying, const struct deploy_plan *plan,
  * If the plan has another image for running servers, judges the upgrade into deploying->upgrade (consul/deploy/upgrade.h) and
  * adds warnings to the plan. With --via-versions the plan gets the image of the next step, and is unfinished before the last.
  */
-int deploy_judge_image(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_judge_image(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* ERR_REFUSED if the servers cannot be upgraded to that image, with the next commands as the hint. */
-int deploy_refuse_image(const struct deploying *deploying, struct err *err) __attribute__((warn_unused_result));
+int deploy_refuse_image(const struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /* With --via-versions: prints the versions to come. */
-void deploy_tell_way(const struct deploying *deploying);
+void deploy_print_upgrade_path(const struct deploy_run *run);
 
 /*
  * Before the first change: saves a snapshot if one is wanted, and prints the versions to come. Waits a moment for a leader.
  */
-int deploy_begin_version(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_begin_version(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * After a failure: whether the servers can go back to the former image. False if one of them runs a newer minor version, or if
  * they do not answer.
  */
-bool deploy_can_go_back(struct deploying *deploying, const struct deploy_plan *plan);
+bool deploy_can_go_back(struct deploy_run *run, const struct deploy_plan *plan);
 
-/* "upgrade IMAGE", or what does the same with the user's options and files: words for where_command. New string. */
-char *deploy_image_words(const struct deploy_options *options, const char *image) __attribute__((warn_unused_result));
+/* "upgrade IMAGE", or what does the same with the user's options and files: words for printed_command. New string. */
+char *deploy_image_arguments(const struct deploy_options *options, const char *image) __attribute__((warn_unused_result));
 
 /* -------------------------------------------------------------------------------- rollout.c: servers that run */
 
@@ -180,32 +180,31 @@ char *deploy_image_words(const struct deploy_options *options, const char *image
  * deploy), there is no quorum to keep, and Kubernetes replaces them. Waits a moment for an election. ERR_REFUSED: servers run,
  * but do not answer.
  */
-int deploy_can_roll(struct deploying *deploying, const char *set_name, bool *ret_can, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_can_roll(struct deploy_run *run, const char *set_name, bool *ret_can, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * With the Lease held: applies the plan with the update strategy OnDelete, lets the engine replace the pods (GOAL_ROLLOUT), and
  * restores the strategy. After a failure the next deploy continues from there.
  */
-int deploy_roll(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_roll(struct deploy_run *run, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
 
 /* Runs the engine with this goal, without a question; again: the words of the command that continues it. */
-int deploy_change(struct deploying *deploying, const struct goal *goal, const char *again, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_change(struct deploy_run *run, const struct goal *goal, const char *again, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The words of the command that continues an interrupted run. New string. */
-char *deploy_words_to_go_on(const struct deploying *deploying) __attribute__((warn_unused_result));
+char *deploy_resume_arguments(const struct deploy_run *run) __attribute__((warn_unused_result));
 
 /* Adds the command that continues an interrupted run to the hint, unless the hint has it. Returns -1. */
-int deploy_hint_to_go_on(const struct deploying *deploying, struct err *err);
+int deploy_hint_to_go_on(const struct deploy_run *run, struct err *err);
 
 /* --dry-run: prints the steps of deploy_roll, with the quorum before and after each. */
-int deploy_show_steps(struct deploying *deploying, struct err *err) __attribute__((warn_unused_result));
+int deploy_show_steps(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /* Scales an existing cluster to --replicas, with the engine (GOAL_SCALE). */
-int deploy_scale(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_scale(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------------------------------- volumes.c
  * --storage-size and --storage-class of a cluster that exists, in this order: claims expand; the StatefulSet is deleted without
@@ -214,24 +213,24 @@ int deploy_scale(struct deploying *deploying, const struct deploy_plan *plan, st
  */
 
 struct deploy_volumes {
-	struct snapshot snapshot;
+	struct cluster_state state;
 	struct volume_spec wanted; /* borrowed from the options and the plan */
 	struct volumes_plan plan;
 };
 
-#define DEPLOY_VOLUMES_INIT { .snapshot = SNAPSHOT_INIT }
+#define DEPLOY_VOLUMES_INIT { .state = CLUSTER_STATE_INIT }
 
 /* Finds out what has to change, and prints it once. ERR_REFUSED: it cannot be done. Changes nothing. */
-int deploy_plan_volumes(struct deploying *deploying, const struct deploy_plan *plan, struct deploy_volumes *ret,
-                        struct err *err) __attribute__((warn_unused_result));
+int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, struct deploy_volumes *ret,
+			struct err *err) __attribute__((warn_unused_result));
 
 /* Asks once, unless there is nothing to change. An error as in cmd/common/confirm.h. */
-int deploy_agree_volumes(struct deploying *deploying, const struct deploy_volumes *volumes, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_agree_volumes(struct deploy_run *run, const struct deploy_volumes *volumes, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* With the Lease held. The deploy has to be planned again afterwards. */
-int deploy_change_volumes(struct deploying *deploying, struct deploy_volumes *volumes, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_change_volumes(struct deploy_run *run, struct deploy_volumes *volumes, struct err *err)
+	__attribute__((warn_unused_result));
 
 void deploy_volumes_release(struct deploy_volumes *volumes);
 
@@ -242,12 +241,12 @@ void deploy_volumes_release(struct deploy_volumes *volumes);
  */
 
 /* Adds the annotation to set, before it is applied, if migration is on, or was on before an interrupted run. */
-int deploy_mark_migration(struct deploying *deploying, struct apply_object *set, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_mark_migration(struct deploy_run *run, struct apply_object *set, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Turns migration on or off if set has the annotation. Blocks. */
-int deploy_switch_migration(struct deploying *deploying, const struct apply_object *set, bool on, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_switch_migration(struct deploy_run *run, const struct apply_object *set, bool on, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* ------------------------------------------------------------------------------------------------ acls.c
  * ACLs are turned on in a running cluster in three steps: all servers restart with the default policy allow; tokens are
@@ -255,22 +254,22 @@ int deploy_switch_migration(struct deploying *deploying, const struct apply_obje
  */
 
 /* Before the first step: prints the steps. ERR_REFUSED: the servers' Consul is too old for that. */
-int deploy_begin_acls(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_begin_acls(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Before the last step: creates the servers' tokens if Consul does not know them. Blocks, for a minute at most. */
-int deploy_set_up_acls(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
-    __attribute__((warn_unused_result));
+int deploy_set_up_acls(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------------------------------- clients.c */
 
 /* --print-client: prints what such clients need, and creates their Secret and ACL token. Blocks. */
-int deploy_print_client(struct deploying *deploying, struct err *err) __attribute__((warn_unused_result));
+int deploy_print_client(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /* Prints address, CA, token and the next commands for clients on context->output. */
-void deploy_tell_clients(const struct deploying *deploying, const struct deploy_plan *plan);
+void deploy_print_addresses(const struct deploy_run *run, const struct deploy_plan *plan);
 
 /* Warns if requests need no token. */
-void deploy_warn_access(const struct deploying *deploying, const struct deploy_plan *plan);
+void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan);
 
 #endif

@@ -1,4 +1,4 @@
-/* What a run would do: -o, --diff and the preflight. See run.h. */
+/* What a run would do: -o, --diff and the preflight. */
 #include <stdlib.h>
 
 #include "cmd/screen/diff.h"
@@ -13,22 +13,22 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-void deploy_print(const struct deploying *deploying, const struct deploy_plan *plan)
+void deploy_print(const struct deploy_run *run, const struct deploy_plan *plan)
 {
-	const struct cmd_context *context = deploying->context;
-	bool json = deploying->options->output == DEPLOY_OUTPUT_JSON;
+	const struct cmd_context *context = run->context;
+	bool json = run->options->output == DEPLOY_OUTPUT_JSON;
 	char *text;
 
-	if (deploying->options->output == DEPLOY_OUTPUT_NAME) {
+	if (run->options->output == DEPLOY_OUTPUT_NAME) {
 		for (size_t i = 0; i < plan->objects.count; i++)
 			fprintf(context->output, "%s\n", plan->objects.items[i].resource);
 		return;
 	}
 	text = json ? deploy_plan_json(plan) : deploy_plan_yaml(plan);
 	if (plan->new_secrets)
-		cmd_tell(context, "Warning: the output contains new keys: keep it secret");
+		cmd_notify(context, "Warning: the output contains new keys: keep it secret");
 	if (plan->sets_up_acls && !plan->exists)
-		cmd_tell(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
+		cmd_notify(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
 	fputs(text, context->output);
 	free_secret(text);
 }
@@ -38,44 +38,43 @@ void deploy_print(const struct deploying *deploying, const struct deploy_plan *p
 /*
  * The pods that do not have the current template, or (changes) the future one. next: its revision; NULL: a new one.
  */
-static int list_old(struct deploying *deploying, const char *set_name, bool changes, const char *next,
-                    struct strv *names, struct err *err)
+static int list_old(struct deploy_run *run, const char *set_name, bool changes, const char *next, struct strv *names,
+                    struct err *err)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
-	int status = deploy_observe(deploying, set_name, &snapshot, err);
+	struct cluster_state state = CLUSTER_STATE_INIT;
+	int status = deploy_observe(run, set_name, &state, err);
 
-	for (size_t i = 0; status == 0 && i < snapshot.server_count; i++) {
-		const struct server *server = &snapshot.servers[i];
-		const char *newest = changes ? next : snapshot.set.update_revision;
+	for (size_t i = 0; status == 0 && i < state.server_count; i++) {
+		const struct server *server = &state.servers[i];
+		const char *newest = changes ? next : state.set.update_revision;
 
 		if (server->has_pod && (!newest || !str_equal(server->pod.revision, newest)))
 			strv_take(names, str_visible(server->name, 0));
 	}
-	snapshot_release(&snapshot);
+	cluster_state_release(&state);
 	return status;
 }
 
-static const char *apart_from(const struct deploying *deploying)
+static const char *apart_from(const struct deploy_run *run)
 {
-	return deploying->told_volumes ? "apart from the volumes, " : "";
+	return run->told_volumes ? "apart from the volumes, " : "";
 }
 
-static int tell_restarts(struct deploying *deploying, const struct deploy_plan *plan, const struct apply_object *set,
-                         struct err *err)
+static int notify_restarts(struct deploy_run *run, const struct deploy_plan *plan, const struct apply_object *set,
+                           struct err *err)
 {
 	const char *name = json_string_at(set->json, "metadata.name");
-	FILE *output = deploying->context->output;
+	FILE *output = run->context->output;
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
 	if (!set->live || !strv_contains(&plan->sets, name))
 		return 0;
-	if (list_old(deploying, name, difference_restarts(set->live, set->result), plan->going_back_to, &names, err) <
-	    0)
+	if (list_old(run, name, difference_restarts(set->live, set->result), plan->going_back_to, &names, err) < 0)
 		return -1;
 	list = strv_join(&names, ", ", " and ");
 	if (names.count == 0)
-		fprintf(output, "%sno server is restarted\n", apart_from(deploying));
+		fprintf(output, "%sno server is restarted\n", apart_from(run));
 	else
 		fprintf(output, "to be replaced, one at a time, the leader last: %s\n", list);
 	if (plan->unfinished)
@@ -84,22 +83,22 @@ static int tell_restarts(struct deploying *deploying, const struct deploy_plan *
 	return 0;
 }
 
-static int tell_all_restarts(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+static int notify_all_restarts(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		const struct apply_object *object = &plan->objects.items[i];
 
 		if (str_equal(json_string_at(object->json, "kind"), "StatefulSet") &&
-		    tell_restarts(deploying, plan, object, err) < 0)
+		    notify_restarts(run, plan, object, err) < 0)
 			return -1;
 	}
 	return 0;
 }
 
-int deploy_show_difference(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
-	const struct cmd_context *context = deploying->context;
-	struct apply_options options = deploy_apply_options(deploying, plan, APPLY_ON_SERVER);
+	const struct cmd_context *context = run->context;
+	struct apply_options options = deploy_apply_options(run, plan, APPLY_ON_SERVER);
 	_cleanup_buf_ struct buf text = { .max = BUF_TEXT_MAX };
 	_cleanup_buf_ struct buf screen = { .max = BUF_TEXT_MAX };
 	bool differs = false;
@@ -109,10 +108,10 @@ int deploy_show_difference(struct deploying *deploying, struct deploy_plan *plan
 
 		if (object->create_only && object->live)
 			continue;
-		if (apply_send(deploying->handle->client, object, &options, err) < 0)
+		if (apply_send(run->cluster->client, object, &options, err) < 0)
 			return -1;
 		if (object->create_only && !object->result) {
-			cmd_tell(context, "%s exists and cannot be read: it is not changed", object->resource);
+			cmd_notify(context, "%s exists and cannot be read: it is not changed", object->resource);
 			continue;
 		}
 		differs |= difference_add(object->resource, object->live, object->result, &text);
@@ -120,17 +119,17 @@ int deploy_show_difference(struct deploying *deploying, struct deploy_plan *plan
 	difference_screen_add(buf_text(&text), &context->output_term, &screen);
 	fputs(buf_text(&screen), context->output);
 	if (!differs)
-		fprintf(context->output, "%sno object would change\n", apart_from(deploying));
-	return tell_all_restarts(deploying, plan, err);
+		fprintf(context->output, "%sno object would change\n", apart_from(run));
+	return notify_all_restarts(run, plan, err);
 }
 
 /* -------------------------------------------------------------------------------------- --preflight */
 
 #define NO_PROBLEM "no problems found, and nothing was changed; to deploy, omit --preflight"
 
-void deploy_tell_no_problem(const struct deploying *deploying)
+void deploy_print_no_problem(const struct deploy_run *run)
 {
-	const struct cmd_context *context = deploying->context;
+	const struct cmd_context *context = run->context;
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
 	term_add_wrapped(&line, NO_PROBLEM, term_prose_width(&context->output_term), "");
@@ -144,34 +143,34 @@ static int refuse(size_t problems, struct err *err)
 }
 
 /* Follows the plan as far as it goes. Other refusals than rule 8 may pass, and are left to the run. */
-static int check_goal(const struct deploying *deploying, struct snapshot *snapshot, const struct goal *goal,
+static int check_goal(const struct deploy_run *run, struct cluster_state *state, const struct goal *goal,
                       struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	_cleanup_(steps_release) struct steps steps = STEPS_INIT;
-	_cleanup_(plan_release) struct plan last = PLAN_INIT;
+	_cleanup_(decision_release) struct decision last = DECISION_INIT;
 	_cleanup_strv_ struct strv notes = STRV_INIT;
 
 	/* A real run has them in its plan. */
 	if (options->mode == DEPLOY_PREFLIGHT || options->dry_run != CMD_DRY_RUN_NONE)
-		comeback_notes(snapshot, goal, &notes);
+		start_guard_notes(state, goal, &notes);
 	for (size_t i = 0; i < notes.count; i++)
-		cmd_tell(deploying->context, "Warning: %s", notes.items[i]);
-	plan_forward(snapshot, goal, &steps, &last);
-	return last.kind == PLAN_REFUSE && last.rule == RULE_COMES_BACK ? plan_refusal(&last, err) : 0;
+		cmd_notify(run->context, "Warning: %s", notes.items[i]);
+	plan_forward(state, goal, &steps, &last);
+	return last.kind == PLAN_REFUSE && last.rule == RULE_COMES_BACK ? decision_refusal(&last, err) : 0;
 }
 
 /* Rule 8 for the template that is about to be applied. */
-static int check_comeback(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, struct err *err)
+static int check_comeback(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
 {
 	const struct goal rollout = { .kind = GOAL_ROLLOUT };
-	const struct goal scale = { .kind = GOAL_SCALE, .replicas = deploying->options->replicas };
+	const struct goal scale = { .kind = GOAL_SCALE, .replicas = run->options->replicas };
 	const struct apply_object *set = deploy_plan_set(plan);
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_strv_ struct strv objects = STRV_INIT;
 	/* What the server would store also has the fields of other managers. */
-	struct foresee_plan planned = { .template = json_at(set->result ? set->result : set->json, "spec.template"),
-		                        .objects = &objects };
+	struct startcheck_plan planned = { .template = json_at(set->result ? set->result : set->json, "spec.template"),
+		                           .objects = &objects };
 
 	if (!restarts && scale.replicas <= json_int_at(set->live, "spec.replicas", 1))
 		return 0;
@@ -180,38 +179,37 @@ static int check_comeback(struct deploying *deploying, const struct deploy_plan 
 	/* Its keys are completed before the servers restart. */
 	if (plan->acls)
 		strv_addf(&objects, "secret/%s-acl", plan->sets.items[0]);
-	if (deploy_observe(deploying, plan->sets.items[0], &snapshot, err) < 0 ||
-	    foresee(deploying->handle->client, &planned, clock_monotonic_ms() + HANDLE_OBSERVE_MS, &snapshot, err) < 0)
+	if (deploy_observe(run, plan->sets.items[0], &state, err) < 0 ||
+	    startcheck(run->cluster->client, &planned, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	if (restarts) {
-		plan_predict_template(&snapshot);
-		if (check_goal(deploying, &snapshot, &rollout, err) < 0)
+		plan_predict_template(&state);
+		if (check_goal(run, &state, &rollout, err) < 0)
 			return -1;
 	}
-	return scale.replicas > snapshot.set.replicas ? check_goal(deploying, &snapshot, &scale, err) : 0;
+	return scale.replicas > state.set.replicas ? check_goal(run, &state, &scale, err) : 0;
 }
 
-int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, size_t at_least,
+int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, size_t at_least,
                      struct err *err)
 {
-	const struct cmd_context *context = deploying->context;
-	const struct deploy_options *options = deploying->options;
+	const struct cmd_context *context = run->context;
+	const struct deploy_options *options = run->options;
 	bool all = options->mode == DEPLOY_PREFLIGHT;
-	_cleanup_free_ char *way = upgrade_way(&deploying->upgrade);
-	_cleanup_free_ char *next = deploying->upgrade.refusal ? deploy_next_versions(handle_where(deploying->handle),
-	                                                                              options, &deploying->upgrade)
-	                                                       : NULL;
+	_cleanup_free_ char *way = upgrade_way(&run->upgrade);
+	_cleanup_free_ char *next =
+	    run->upgrade.refusal ? deploy_next_versions(cluster_target(run->cluster), options, &run->upgrade) : NULL;
 	struct preflight found = PREFLIGHT_INIT;
 	struct preflight_request request = {
-		.namespace_name = deploying->handle->namespace_name,
-		.name = plan->sets.count > 0 ? plan->sets.items[0] : deploying->handle->name,
+		.namespace_name = run->cluster->namespace_name,
+		.name = plan->sets.count > 0 ? plan->sets.items[0] : run->cluster->name,
 		.objects = &plan->objects,
 		.acls = plan->acls,
 		.exists = plan->exists,
 		.restarts = restarts,
 		.blind = plan->blind,
 		.scales = plan->exists && options->replicas > 0,
-		.refusal = deploying->upgrade.refusal,
+		.refusal = run->upgrade.refusal,
 		.refusal_paste = next,
 		.way = way,
 		.stopped_s = plan->stopped_s,
@@ -219,7 +217,7 @@ int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan
 	};
 	_cleanup_buf_ struct buf screen = BUF_TEXT;
 	size_t problems;
-	int status = preflight(deploying->handle->client, &request, deploy_deadline_ms(deploying), &found, err);
+	int status = preflight(run->cluster->client, &request, deploy_deadline_ms(run), &found, err);
 
 	if (status == 0) {
 		problems = preflight_problems(&found);
@@ -230,7 +228,7 @@ int deploy_preflight(struct deploying *deploying, const struct deploy_plan *plan
 		status = problems >= at_least ? refuse(problems, err) : 0;
 	}
 	preflight_release(&found);
-	if (status < 0 || !plan->exists || plan->blind || options->files.count > 0 || deploying->upgrade.refusal)
+	if (status < 0 || !plan->exists || plan->blind || options->files.count > 0 || run->upgrade.refusal)
 		return status;
-	return check_comeback(deploying, plan, restarts, err);
+	return check_comeback(run, plan, restarts, err);
 }

@@ -1,4 +1,4 @@
-/* Another version of Consul for servers that run: see run.h. */
+/* Another version of Consul for servers that run. */
 #include <stdlib.h>
 
 #include "cmd/common/snapshot_first.h"
@@ -19,37 +19,37 @@ static const char *image_of(const cJSON *set)
 
 /* ------------------------------------------------------------------------------------------- judging */
 
-static int look_and_judge(struct deploying *deploying, const char *set_name, const char *image,
-                          struct upgrade *ret_upgrade, struct err *err)
+static int observe_and_judge(struct deploy_run *run, const char *set_name, const char *image,
+                             struct upgrade *ret_upgrade, struct err *err)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state state = CLUSTER_STATE_INIT;
 	struct assessment assessment = ASSESSMENT_INIT;
-	int status = deploy_observe(deploying, set_name, &snapshot, err);
+	int status = deploy_observe(run, set_name, &state, err);
 
 	if (status == 0) {
-		assess(&snapshot, &assessment);
+		assess(&state, &assessment);
 		upgrade_judge(&assessment, image, ret_upgrade);
 	}
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&state);
 	return status;
 }
 
 /* If the servers do not answer, this is an error only for --via-versions. */
-static int judge_if_possible(struct deploying *deploying, const char *set_name, const char *image,
+static int judge_if_possible(struct deploy_run *run, const char *set_name, const char *image,
                              struct upgrade *ret_upgrade, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (look_and_judge(deploying, set_name, image, ret_upgrade, &failure) == 0)
+	if (observe_and_judge(run, set_name, image, ret_upgrade, &failure) == 0)
 		return 0;
-	if (failure.kind == ERR_INTERRUPTED || deploying->options->via_versions)
+	if (failure.kind == ERR_INTERRUPTED || run->options->via_versions)
 		return err_move(err, &failure);
 	ret_upgrade->warning = xasprintf("the servers' versions are unknown: %s", failure.message);
 	return 0;
 }
 
-bool deploy_can_go_back(struct deploying *deploying, const struct deploy_plan *plan)
+bool deploy_can_go_back(struct deploy_run *run, const struct deploy_plan *plan)
 {
 	const char *image = image_of(deploy_plan_set(plan)->live);
 	struct upgrade back = UPGRADE_INIT;
@@ -59,8 +59,7 @@ bool deploy_can_go_back(struct deploying *deploying, const struct deploy_plan *p
 	if (!image)
 		return true;
 	/* A continued upgrade finds the new image in the StatefulSet: then the servers are of two minor versions. */
-	can =
-	    look_and_judge(deploying, plan->sets.items[0], image, &back, &failure) == 0 && !back.refusal && !back.mixed;
+	can = observe_and_judge(run, plan->sets.items[0], image, &back, &failure) == 0 && !back.refusal && !back.mixed;
 	upgrade_release(&back);
 	return can;
 }
@@ -79,7 +78,7 @@ static int refuse_same_step(const struct upgrade *upgrade, const char *image, st
 }
 
 /* --via-versions: the set gets the image of the next step. */
-static int take_step(struct deploying *deploying, struct deploy_plan *plan, struct apply_object *set,
+static int take_step(struct deploy_run *run, struct deploy_plan *plan, struct apply_object *set,
                      const struct upgrade *upgrade, struct err *err)
 {
 	const char *step = upgrade->images.count > 0 ? upgrade->images.items[0] : NULL;
@@ -88,9 +87,9 @@ static int take_step(struct deploying *deploying, struct deploy_plan *plan, stru
 	if (!step)
 		return refuse_unknown_steps(upgrade, image_of(set->json), err);
 	key = xasprintf("%s %s", set->resource, step);
-	if (deploying->has_begun && strv_contains(&deploying->steps, key))
+	if (run->has_begun && strv_contains(&run->steps, key))
 		return refuse_same_step(upgrade, step, err);
-	strv_add(&deploying->steps, key);
+	strv_add(&run->steps, key);
 	if (upgrade->images.count > 1) {
 		plan->unfinished = true;
 		manifest_set_image(set->json, step);
@@ -99,20 +98,20 @@ static int take_step(struct deploying *deploying, struct deploy_plan *plan, stru
 }
 
 /* With several clusters the first refusal counts, or else the first upgrade. */
-static void keep(struct deploying *deploying, struct upgrade *upgrade)
+static void check_lease(struct deploy_run *run, struct upgrade *upgrade)
 {
-	if (deploying->upgrade.refusal || (deploying->upgrade.from && !upgrade->refusal)) {
+	if (run->upgrade.refusal || (run->upgrade.from && !upgrade->refusal)) {
 		upgrade_release(upgrade);
 		return;
 	}
-	upgrade_release(&deploying->upgrade);
-	deploying->upgrade = *upgrade;
+	upgrade_release(&run->upgrade);
+	run->upgrade = *upgrade;
 }
 
 /* For --force, and for options that only show the change. */
-static void turn_refusal_into_warning(const struct deploying *deploying, struct upgrade *upgrade, struct strv *warnings)
+static void turn_refusal_into_warning(const struct deploy_run *run, struct upgrade *upgrade, struct strv *warnings)
 {
-	bool force = deploying->options->force;
+	bool force = run->options->force;
 
 	strv_addf(warnings, "%s%s", upgrade->refusal,
 	          force ? " (--force: it is deployed anyway)" : ": deploy refuses this");
@@ -121,50 +120,49 @@ static void turn_refusal_into_warning(const struct deploying *deploying, struct 
 	strv_release(&upgrade->versions);
 }
 
-static int judge_set(struct deploying *deploying, struct deploy_plan *plan, struct apply_object *set,
-                     struct strv *warnings, struct err *err)
+static int judge_set(struct deploy_run *run, struct deploy_plan *plan, struct apply_object *set, struct strv *warnings,
+                     struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	bool only_shows = options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT;
 	struct upgrade upgrade = UPGRADE_INIT;
 
-	if (judge_if_possible(deploying, json_string_at(set->json, "metadata.name"), image_of(set->json), &upgrade,
-	                      err) < 0)
+	if (judge_if_possible(run, json_string_at(set->json, "metadata.name"), image_of(set->json), &upgrade, err) < 0)
 		return -1;
 	if (options->via_versions && (!upgrade.refusal || upgrade.images.count > 1)) {
 		replace_string(&upgrade.refusal, NULL);
-		if (take_step(deploying, plan, set, &upgrade, err) < 0) {
+		if (take_step(run, plan, set, &upgrade, err) < 0) {
 			upgrade_release(&upgrade);
 			return -1;
 		}
 	}
 	if (upgrade.refusal && (options->force || only_shows))
-		turn_refusal_into_warning(deploying, &upgrade, warnings);
+		turn_refusal_into_warning(run, &upgrade, warnings);
 	if (upgrade.warning)
 		strv_add(warnings, upgrade.warning);
-	keep(deploying, &upgrade);
+	check_lease(run, &upgrade);
 	return 0;
 }
 
 /* The built-in objects may depend on the version: they are planned again with the image of the step. */
-static int plan_step(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+static int plan_step(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
 	_cleanup_free_ char *image = xstrdup(image_of(deploy_plan_set(plan)->json));
-	struct deploy_request request = deploying->request;
+	struct deploy_request request = run->request;
 
 	request.image = image;
 	deploy_plan_release(plan);
-	if (deploy_plan(deploying->handle->client, &request, deploy_deadline_ms(deploying), plan, err) < 0)
+	if (deploy_plan(run->cluster->client, &request, deploy_deadline_ms(run), plan, err) < 0)
 		return -1;
 	plan->unfinished = true;
 	return 0;
 }
 
 /* With --via-versions the servers start with their former image, and the next round takes the steps. */
-static void judge_data(struct deploying *deploying, const struct deploy_return *former, struct strv *warnings)
+static void judge_data(struct deploy_run *run, const struct deploy_recreate *former, struct strv *warnings)
 {
-	const struct deploy_options *options = deploying->options;
-	struct upgrade *upgrade = &deploying->upgrade;
+	const struct deploy_options *options = run->options;
+	struct upgrade *upgrade = &run->upgrade;
 
 	if (!former->image || !former->wanted_image || str_equal(former->image, former->wanted_image))
 		return;
@@ -175,29 +173,29 @@ static void judge_data(struct deploying *deploying, const struct deploy_return *
 	}
 	if (upgrade->refusal)
 		replace_string(&upgrade->refusal, xasprintf("the data of cluster \"%s\" is of Consul %s: %s",
-		                                            deploying->request.name, upgrade->from, upgrade->refusal));
+		                                            run->request.name, upgrade->from, upgrade->refusal));
 	if (upgrade->refusal && (options->force || options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT))
-		turn_refusal_into_warning(deploying, upgrade, warnings);
+		turn_refusal_into_warning(run, upgrade, warnings);
 	if (upgrade->warning)
 		strv_add(warnings, upgrade->warning);
 }
 
-int deploy_judge_image(struct deploying *deploying, struct deploy_plan *plan, struct err *err)
+int deploy_judge_image(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
 	_cleanup_strv_ struct strv warnings = STRV_INIT;
 
-	upgrade_release(&deploying->upgrade);
-	judge_data(deploying, &plan->former, &warnings);
+	upgrade_release(&run->upgrade);
+	judge_data(run, &plan->former, &warnings);
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		struct apply_object *object = &plan->objects.items[i];
 		const char *image = deploy_is_cluster(plan, object) ? image_of(object->json) : NULL;
 
 		if (image && !str_equal(image, image_of(object->live)) &&
-		    judge_set(deploying, plan, object, &warnings, err) < 0)
+		    judge_set(run, plan, object, &warnings, err) < 0)
 			return -1;
 	}
-	if (deploying->options->via_versions && deploying->options->files.count == 0 &&
-	    deploying->upgrade.images.count > 1 && plan_step(deploying, plan, err) < 0)
+	if (run->options->via_versions && run->options->files.count == 0 && run->upgrade.images.count > 1 &&
+	    plan_step(run, plan, err) < 0)
 		return -1;
 	for (size_t i = 0; i < warnings.count; i++)
 		strv_add(&plan->warnings, warnings.items[i]);
@@ -206,9 +204,9 @@ int deploy_judge_image(struct deploying *deploying, struct deploy_plan *plan, st
 
 /* ------------------------------------------------------------------------------------------ refusing */
 
-char *deploy_image_words(const struct deploy_options *options, const char *image)
+char *deploy_image_arguments(const struct deploy_options *options, const char *image)
 {
-	_cleanup_free_ char *image_word = image ? shell_word(image) : NULL;
+	_cleanup_free_ char *image_word = image ? shell_quote(image) : NULL;
 	struct buf words = BUF_TEXT;
 
 	if (options->rollback)
@@ -217,79 +215,80 @@ char *deploy_image_words(const struct deploy_options *options, const char *image
 		return xasprintf(options->replicas ? "deploy --image %s" : "upgrade %s", image_word);
 	buf_adds(&words, "deploy");
 	for (size_t i = 0; i < options->files.count; i++) {
-		_cleanup_free_ char *word = shell_word(options->files.items[i]);
+		_cleanup_free_ char *word = shell_quote(options->files.items[i]);
 
 		buf_addf(&words, " -f %s", word);
 	}
 	return buf_detach(&words);
 }
 
-static char *command_for(struct where where, const struct deploy_options *options, const struct upgrade *upgrade,
-                         const char *image, const char *option)
+static char *command_for(struct command_target target, const struct deploy_options *options,
+                         const struct upgrade *upgrade, const char *image, const char *option)
 {
-	_cleanup_free_ char *words = upgrade->of_data ? shell_word(image) : deploy_image_words(options, image);
+	_cleanup_free_ char *words = upgrade->of_data ? shell_quote(image) : deploy_image_arguments(options, image);
 
 	if (upgrade->of_data)
-		return where_text(where, "kubectl consul deploy --image %s%s {set}", words, option);
-	return where_text(where, "kubectl consul %s%s {set}", words, option);
+		return printed_text(target, "kubectl consul deploy --image %s%s {set}", words, option);
+	return printed_text(target, "kubectl consul %s%s {set}", words, option);
 }
 
-char *deploy_next_versions(struct where where, const struct deploy_options *options, const struct upgrade *upgrade)
+char *deploy_next_versions(struct command_target target, const struct deploy_options *options,
+                           const struct upgrade *upgrade)
 {
 	const struct strv *images = &upgrade->images;
 	_cleanup_free_ char *next = NULL, *all = NULL;
 
 	if (images->count == 0) {
-		next = command_for(where, options, upgrade, upgrade->image, " --force");
+		next = command_for(target, options, upgrade, upgrade->image, " --force");
 		if (upgrade->of_data)
 			return xasprintf("%s\nomit --image to keep the version\nto do it anyway: %s", upgrade->advice,
 			                 next);
 		if (upgrade->mixed && options->files.count == 0)
-			all = where_command(where, "deploy");
+			all = printed_command(target, "deploy");
 		return xasprintf("%s%s%s\nto do it anyway: %s", upgrade->advice, all ? "\nto finish the upgrade: " : "",
 		                 all ? all : "", next);
 	}
 	if (options->files.count > 0)
 		next = xasprintf("use the image %s in your files", images->items[0]);
 	else
-		next = command_for(where, options, upgrade, images->items[0], "");
+		next = command_for(target, options, upgrade, images->items[0], "");
 	if (strv_contains(&options->files, "-"))
 		return xasprintf("next step: %s", next);
-	all = command_for(where, options, upgrade, upgrade->image, " --via-versions");
+	all = command_for(target, options, upgrade, upgrade->image, " --via-versions");
 	return xasprintf("next step: %s\nall %zu steps in turn: %s", next, images->count, all);
 }
 
-int deploy_refuse_image(const struct deploying *deploying, struct err *err)
+int deploy_refuse_image(const struct deploy_run *run, struct err *err)
 {
 	_cleanup_free_ char *next = NULL;
 
-	if (!deploying->upgrade.refusal)
+	if (!run->upgrade.refusal)
 		return 0;
-	next = deploy_next_versions(handle_where(deploying->handle), deploying->options, &deploying->upgrade);
-	err_set(err, ERR_REFUSED, "%s", deploying->upgrade.refusal);
+	next = deploy_next_versions(cluster_target(run->cluster), run->options, &run->upgrade);
+	err_set(err, ERR_REFUSED, "%s", run->upgrade.refusal);
 	return err_hint(err, "%s", next);
 }
 
 /* ------------------------------------------------------------------------------------------ beginning */
 
-void deploy_tell_way(const struct deploying *deploying)
+void deploy_print_upgrade_path(const struct deploy_run *run)
 {
-	_cleanup_free_ char *way = deploying->options->via_versions ? upgrade_way(&deploying->upgrade) : NULL;
+	_cleanup_free_ char *way = run->options->via_versions ? upgrade_way(&run->upgrade) : NULL;
 
 	if (way)
-		fprintf(deploying->context->output, "upgrade: %s\n", way);
-	fflush(deploying->context->output);
+		fprintf(run->context->output, "upgrade: %s\n", way);
+	fflush(run->context->output);
 }
 
 /* In the working directory: "consul-consul-1.8.7-20261219T021500Z.snap", for namespace, StatefulSet, version and time.
  */
-static char *default_path(const struct deploying *deploying, const char *set_name)
+static char *default_path(const struct deploy_run *run, const char *set_name)
 {
-	const char *from = deploying->upgrade.from;
+	const char *from = run->upgrade.from;
 	_cleanup_free_ char *time = clock_format_rfc3339(clock_wall_s());
 	struct buf path = BUF_TEXT;
 
-	buf_addf(&path, "%s-%s-%s%s", deploying->handle->namespace_name, set_name, from ? from : "", from ? "-" : "");
+	buf_addf(&path, "%s-%s-%s%s", run->cluster->namespace_name, set_name, from ? from : "", from ? "-" : "");
 	for (const char *at = time; *at; at++)
 		if (*at != ':' && *at != '-')
 			buf_addc(&path, *at);
@@ -297,30 +296,29 @@ static char *default_path(const struct deploying *deploying, const char *set_nam
 	return buf_detach(&path);
 }
 
-static int save(struct deploying *deploying, const char *set_name, struct err *err)
+static int save(struct deploy_run *run, const char *set_name, struct err *err)
 {
-	const char *given = deploying->options->backup_path;
-	_cleanup_free_ char *path = given ? xstrdup(given) : default_path(deploying, set_name);
+	const char *given = run->options->snapshot_path;
+	_cleanup_free_ char *path = given ? xstrdup(given) : default_path(run, set_name);
 
-	if (save_from_leader(deploying->context, deploy_handle(deploying, set_name), path,
-	                     clock_monotonic_ms() + global_timeout_ms(deploying->context->global, SAVE_TIMEOUT_MS),
-	                     err) == 0)
+	if (save_from_leader(run->context, deploy_cluster(run, set_name), path,
+	                     clock_monotonic_ms() + global_timeout_ms(run->context->global, SAVE_TIMEOUT_MS), err) == 0)
 		return 0;
 	return err->kind == ERR_CONFIG && !given ? err_hint(err, "choose another file with --snapshot") : -1;
 }
 
-int deploy_begin_version(struct deploying *deploying, const struct deploy_plan *plan, bool restarts, struct err *err)
+int deploy_begin_version(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
-	bool wanted = options->backup_path || (options->via_versions && (restarts || deploying->upgrade.from));
+	const struct deploy_options *options = run->options;
+	bool wanted = options->snapshot_path || (options->via_versions && (restarts || run->upgrade.from));
 
 	if (plan->former.summary)
 		return 0; /* the next round saves the snapshot */
-	for (size_t i = 0; wanted && !deploying->saved && i < plan->objects.count; i++)
+	for (size_t i = 0; wanted && !run->saved && i < plan->objects.count; i++)
 		if (deploy_is_cluster(plan, &plan->objects.items[i]) &&
-		    save(deploying, json_string_at(plan->objects.items[i].json, "metadata.name"), err) < 0)
+		    save(run, json_string_at(plan->objects.items[i].json, "metadata.name"), err) < 0)
 			return -1;
-	deploying->saved |= wanted;
-	deploy_tell_way(deploying);
+	run->saved |= wanted;
+	deploy_print_upgrade_path(run);
 	return 0;
 }

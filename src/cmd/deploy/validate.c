@@ -1,4 +1,4 @@
-/* Consul checks the settings and the image before the first change: see run.h. */
+/* Consul checks the settings and the image before the first change. */
 #include <stdlib.h>
 
 #include "cmd/common/live_progress.h"
@@ -19,7 +19,7 @@
 
 /* The pod is waited for. */
 struct checking {
-	struct deploying *deploying;
+	struct deploy_run *run;
 	struct term_live live;
 	char *line;
 	int64_t started_ms;
@@ -62,23 +62,23 @@ static int refuse(const struct apply_object *set, const struct validation *valid
 	return err_hint(err, "no server was changed; correct the settings, and run the command again");
 }
 
-static int conclude(struct deploying *deploying, const struct apply_object *set, const struct validation *validation,
+static int conclude(struct deploy_run *run, const struct apply_object *set, const struct validation *validation,
                     struct err *err)
 {
 	if (validation->outcome == VALIDATE_REFUSED || validation->outcome == VALIDATE_NO_IMAGE ||
 	    validation->outcome == VALIDATE_UNFIT)
 		return refuse(set, validation, err);
 	if (validation->outcome == VALIDATE_ACCEPTED)
-		strv_take(&deploying->validated, key_of(set));
+		strv_take(&run->validated, key_of(set));
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------ in a server */
 
-static const struct server *find_server(const struct snapshot *snapshot, const char *image)
+static const struct server *find_server(const struct cluster_state *state, const char *image)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (server->container && server->container->running && !server->pod.deleting &&
 		    str_equal(server->container->image, image))
@@ -87,32 +87,32 @@ static const struct server *find_server(const struct snapshot *snapshot, const c
 	return NULL;
 }
 
-static int ask_server(struct deploying *deploying, const struct apply_object *set, struct err *err)
+static int ask_server(struct deploy_run *run, const struct apply_object *set, struct err *err)
 {
 	struct validation validation = VALIDATION_INIT;
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state state = CLUSTER_STATE_INIT;
 	struct err failure = ERR_INIT;
 	const struct server *server = NULL;
 	int status = 0;
 
-	if (deploy_observe(deploying, json_string_at(set->json, "metadata.name"), &snapshot, &failure) == 0)
-		server = find_server(&snapshot, image_of(set));
+	if (deploy_observe(run, json_string_at(set->json, "metadata.name"), &state, &failure) == 0)
+		server = find_server(&state, image_of(set));
 	if (failure.kind == ERR_INTERRUPTED)
 		status = err_move(err, &failure);
 	if (server)
-		status = validate_in_server(deploying->handle->client, server, set->json,
+		status = validate_in_server(run->cluster->client, server, set->json,
 		                            clock_monotonic_ms() + SERVER_TIMEOUT_MS, &validation, err);
 	if (status == 0)
-		status = conclude(deploying, set, &validation, err);
+		status = conclude(run, set, &validation, err);
 	err_release(&failure);
 	validation_release(&validation);
-	snapshot_release(&snapshot);
+	cluster_state_release(&state);
 	return status;
 }
 
 /* --------------------------------------------------------------------------------------------- in a pod */
 
-static int keep(void *context, struct err *err)
+static int check_lease(void *context, struct err *err)
 {
 	struct checking *checking = context;
 
@@ -122,7 +122,7 @@ static int keep(void *context, struct err *err)
 		live_show(&checking->live, block, checking->line);
 		checking->shown = true;
 	}
-	return handle_check_lock(checking->deploying->handle, err);
+	return cluster_check_lease(checking->run->cluster, err);
 }
 
 /* In the plan, of this kind and name. NULL: none, or name is NULL. */
@@ -174,58 +174,58 @@ static const char *pull_secret_to_come(const struct deploy_plan *plan, const cJS
 	return secret_to_come(plan, json_get(account->json, "imagePullSecrets"));
 }
 
-static int ask_pod(struct deploying *deploying, const struct deploy_plan *plan, const struct apply_object *set,
+static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const struct apply_object *set,
                    struct err *err)
 {
-	const struct cmd_context *context = deploying->context;
-	struct handle *handle = deploying->handle;
-	struct checking checking = { .deploying = deploying, .started_ms = clock_monotonic_ms() };
+	const struct cmd_context *context = run->context;
+	struct consul_cluster *cluster = run->cluster;
+	struct checking checking = { .run = run, .started_ms = clock_monotonic_ms() };
 	struct validate_pod_options options = {
-		.namespace_name = handle->namespace_name,
+		.namespace_name = cluster->namespace_name,
 		.set_name = json_string_at(set->json, "metadata.name"),
 		.set = set->json,
 		.has_account = has_account(plan, set->json),
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, POD_TIMEOUT_MS),
-		.keep = keep,
+		.check_lease = check_lease,
 		.context = &checking,
 	};
 	struct validation validation = VALIDATION_INIT;
 	_cleanup_free_ char *path = NULL;
 	int status;
 
-	if (deploying->options->mode == DEPLOY_PREFLIGHT)
-		cmd_tell(context, "A short-lived pod checks the image %s. It is deleted afterwards.", image_of(set));
+	if (run->options->mode == DEPLOY_PREFLIGHT)
+		cmd_notify(context, "A short-lived pod checks the image %s. It is deleted afterwards.", image_of(set));
 	checking.line = xasprintf("waiting for a pod that checks the image %s", image_of(set));
-	live_begin(&checking.live, handle, context->messages, &context->messages_term);
-	status = validate_in_pod(handle->client, &options, &path, &validation, err);
+	live_begin(&checking.live, cluster, context->messages, &context->messages_term);
+	status = validate_in_pod(cluster->client, &options, &path, &validation, err);
 	/* Also after Ctrl-C. */
-	loop_set_interrupt(kube_client_loop(handle->client), -1);
-	validate_delete_pod(handle->client, path, clock_monotonic_ms() + DELETE_TIMEOUT_MS);
-	loop_set_interrupt(kube_client_loop(handle->client), context->interrupt_fd);
+	loop_set_interrupt(kube_client_loop(cluster->client), -1);
+	validate_delete_pod(cluster->client, path, clock_monotonic_ms() + DELETE_TIMEOUT_MS);
+	loop_set_interrupt(kube_client_loop(cluster->client), context->interrupt_fd);
 	term_live_clear(&checking.live);
-	live_end(&checking.live, handle);
+	live_end(&checking.live, cluster);
 	free(checking.line);
 	if (status == 0)
-		status = conclude(deploying, set, &validation, err);
+		status = conclude(run, set, &validation, err);
 	if (status == 0 && validation.outcome == VALIDATE_UNKNOWN)
-		cmd_tell(context, "Warning: Consul did not check the settings and the image first: %s",
-		         validation.words ? validation.words : "no reason was given");
+		cmd_notify(context, "Warning: Consul did not check the settings and the image first: %s",
+		           validation.words ? validation.words : "no reason was given");
 	validation_release(&validation);
 	return status;
 }
 
 /* ------------------------------------------------------------------------------------------------ both */
 
-static bool is_accepted(const struct deploying *deploying, const struct apply_object *set)
+static bool is_accepted(const struct deploy_run *run, const struct apply_object *set)
 {
 	_cleanup_free_ char *key = key_of(set);
 
-	return strv_contains(&deploying->validated, key);
+	return strv_contains(&run->validated, key);
 }
 
-int deploy_validate(struct deploying *deploying, const struct deploy_plan *plan, bool in_pod, struct err *err)
+int deploy_validate(struct deploy_run *run, const struct deploy_plan *plan, bool in_pod, struct err *err)
 {
-	if (deploying->options->skip_preflight || plan->going_back_to)
+	if (run->options->skip_preflight || plan->going_back_to)
 		return 0;
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		const struct apply_object *set = &plan->objects.items[i];
@@ -233,16 +233,17 @@ int deploy_validate(struct deploying *deploying, const struct deploy_plan *plan,
 
 		if (!str_equal(json_string_at(set->json, "kind"), "StatefulSet") ||
 		    !strv_contains(&plan->sets, json_string_at(set->json, "metadata.name")) ||
-		    !validate_is_needed(set->json, set->live) || is_accepted(deploying, set))
+		    !validate_is_needed(set->json, set->live) || is_accepted(run, set))
 			continue;
 		if (in_pod && (waits_for = pull_secret_to_come(plan, set->json))) {
-			cmd_tell(deploying->context,
-			         "Warning: the image was not checked first: %s, which nodes need to pull it, does not "
-			         "exist yet",
-			         waits_for);
+			cmd_notify(
+			    run->context,
+			    "Warning: the image was not checked first: %s, which nodes need to pull it, does not "
+			    "exist yet",
+			    waits_for);
 			continue;
 		}
-		if (in_pod ? ask_pod(deploying, plan, set, err) < 0 : set->live && ask_server(deploying, set, err) < 0)
+		if (in_pod ? ask_pod(run, plan, set, err) < 0 : set->live && ask_server(run, set, err) < 0)
 			return -1;
 	}
 	return 0;

@@ -1,4 +1,4 @@
-/* The values of a cluster, and what a deploy would take away from users: see run.h. */
+/* The values of a cluster, and what a deploy would take away from users. */
 #include <string.h>
 
 #include "cmd/common/confirm.h"
@@ -49,58 +49,58 @@ static int print_values(const cJSON *set, FILE *output, struct err *err)
 	return 0;
 }
 
-int deploy_show_values(struct deploying *deploying, struct err *err)
+int deploy_show_values(struct deploy_run *run, struct err *err)
 {
-	const char *name = deploying->request.name;
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", deploying->handle->namespace_name, "statefulsets", name);
+	const char *name = run->request.name;
+	_cleanup_free_ char *path = kube_path("/apis/apps/v1", run->cluster->namespace_name, "statefulsets", name);
 	_cleanup_json_ cJSON *set = NULL;
 
-	if (kube_client_get(deploying->handle->client, path, deploy_deadline_ms(deploying), &set, err) < 0)
+	if (kube_client_get(run->cluster->client, path, deploy_deadline_ms(run), &set, err) < 0)
 		return -1;
 	if (!manifest_is_ours(set))
 		return err_set(err, ERR_REFUSED, "statefulset.apps/%s was not created by deploy: it has no values",
 		               name);
-	if (print_values(set, deploying->context->output, err) < 0)
+	if (print_values(set, run->context->output, err) < 0)
 		return err_wrap(err, "statefulset.apps/%s", name);
 	return 0;
 }
 
 /* ----------------------------------------------------------------------------- what would be lost */
 
-void deploy_tell_losses(const struct deploying *deploying, const struct deploy_plan *plan)
+void deploy_print_losses(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	if (plan->losses.count > 0)
-		cmd_tell(deploying->context, "This deploy removes or overwrites what users or other tools have set:");
+		cmd_notify(run->context, "This deploy removes or overwrites what users or other tools have set:");
 	for (size_t i = 0; i < plan->losses.count; i++)
-		cmd_tell(deploying->context, "  %s", plan->losses.items[i]);
+		cmd_notify(run->context, "  %s", plan->losses.items[i]);
 }
 
-static bool was_agreed(const struct deploying *deploying, const struct deploy_plan *plan)
+static bool was_agreed(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	for (size_t i = 0; i < plan->losses.count; i++)
-		if (!strv_contains(&deploying->agreed, plan->losses.items[i]))
+		if (!strv_contains(&run->agreed, plan->losses.items[i]))
 			return false;
 	return true;
 }
 
-int deploy_agree(struct deploying *deploying, const struct deploy_plan *plan, struct err *err)
+int deploy_agree(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
-	int64_t timeout_ms = global_timeout_ms(deploying->context->global, ANSWER_TIMEOUT_MS);
+	int64_t timeout_ms = global_timeout_ms(run->context->global, ANSWER_TIMEOUT_MS);
 
-	if (was_agreed(deploying, plan))
+	if (was_agreed(run, plan))
 		return 0;
 	/* The first plan was shown with its warnings. */
-	if (deploying->agreed.count > 0)
-		deploy_tell_losses(deploying, plan);
-	if (!deploying->options->yes && confirm(deploying->context, clock_monotonic_ms() + timeout_ms, err) < 0)
+	if (run->agreed.count > 0)
+		deploy_print_losses(run, plan);
+	if (!run->options->yes && confirm(run->context, clock_monotonic_ms() + timeout_ms, err) < 0)
 		return -1;
 	for (size_t i = 0; i < plan->losses.count; i++)
-		strv_add_once(&deploying->agreed, plan->losses.items[i]);
+		strv_add_once(&run->agreed, plan->losses.items[i]);
 	return 0;
 }
 
-bool deploy_forces(const struct deploying *deploying, const struct deploy_plan *plan)
+bool deploy_forces(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	/* --rollback restores the template, whatever was changed since. */
-	return deploying->options->force_conflicts || deploying->options->rollback || plan->takes_over;
+	return run->options->force_conflicts || run->options->rollback || plan->takes_over;
 }

@@ -1,4 +1,4 @@
-/* The volumes of a cluster that exists get another size or class: see run.h. */
+/* The volumes of a cluster that exists get another size or class. */
 #include <string.h>
 
 #include "cmd/common/confirm.h"
@@ -17,14 +17,14 @@
 void deploy_volumes_release(struct deploy_volumes *volumes)
 {
 	volumes_plan_release(&volumes->plan);
-	snapshot_release(&volumes->snapshot);
+	cluster_state_release(&volumes->state);
 }
 
 /* The goal borrows uids. */
 static struct goal goal_of(const struct deploy_volumes *volumes, struct strv *uids)
 {
 	for (size_t i = 0; i < volumes->plan.replaced.count; i++) {
-		const char *uid = snapshot_claim_by_name(&volumes->snapshot, volumes->plan.replaced.items[i])->uid;
+		const char *uid = cluster_state_claim_by_name(&volumes->state, volumes->plan.replaced.items[i])->uid;
 
 		strv_add(uids, uid ? uid : "");
 	}
@@ -33,14 +33,14 @@ static struct goal goal_of(const struct deploy_volumes *volumes, struct strv *ui
 
 /* ------------------------------------------------------------------------------------------ planning */
 
-static int find_expandable(const struct deploying *deploying, struct deploy_volumes *volumes, struct err *err)
+static int find_expandable(const struct deploy_run *run, struct deploy_volumes *volumes, struct err *err)
 {
 	const struct strv *claims = &volumes->plan.expanded;
 
 	for (size_t i = 0; i < claims->count;) {
 		bool can;
 
-		if (volumes_expand(deploying->handle, claims->items[i], volumes->wanted.size, true, &can, err) < 0)
+		if (volumes_expand(run->cluster, claims->items[i], volumes->wanted.size, true, &can, err) < 0)
 			return -1;
 		if (can)
 			i++;
@@ -50,15 +50,15 @@ static int find_expandable(const struct deploying *deploying, struct deploy_volu
 	return 0;
 }
 
-static void tell_plan(struct deploying *deploying, const struct deploy_volumes *volumes)
+static void notify_plan(struct deploy_run *run, const struct deploy_volumes *volumes)
 {
-	const struct cmd_context *context = deploying->context;
-	bool is_result = deploying->options->mode != DEPLOY_APPLY || deploying->options->dry_run != CMD_DRY_RUN_NONE;
+	const struct cmd_context *context = run->context;
+	bool is_result = run->options->mode != DEPLOY_APPLY || run->options->dry_run != CMD_DRY_RUN_NONE;
 	const struct term *term = is_result ? &context->output_term : &context->messages_term;
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	volumes_plan_lines(&volumes->plan, volumes->snapshot.set.name, &volumes->wanted, &lines);
+	volumes_plan_lines(&volumes->plan, volumes->state.set.name, &volumes->wanted, &lines);
 	buf_adds(&out, "The volumes change first:\n");
 	for (size_t i = 0; i < lines.count; i++) {
 		_cleanup_free_ char *line = xasprintf("  %zu. %s", i + 1, lines.items[i]);
@@ -66,127 +66,126 @@ static void tell_plan(struct deploying *deploying, const struct deploy_volumes *
 		cmd_add_line(&out, term, line, "     ");
 	}
 	fputs(buf_text(&out), is_result ? context->output : context->messages);
-	deploying->told_volumes = true;
+	run->told_volumes = true;
 }
 
 /* The engine's refusal, before the template has changed. */
-static int check_replacing(struct deploying *deploying, const struct deploy_volumes *volumes, struct err *err)
+static int check_replacing(struct deploy_run *run, const struct deploy_volumes *volumes, struct err *err)
 {
 	_cleanup_strv_ struct strv uids = STRV_INIT;
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_(steps_release) struct steps steps = STEPS_INIT;
-	_cleanup_(plan_release) struct plan last = PLAN_INIT;
+	_cleanup_(decision_release) struct decision last = DECISION_INIT;
 	struct goal goal = goal_of(volumes, &uids);
-	struct act_options options = { .goal = &goal, .deadline_ms = deploy_deadline_ms(deploying) };
-	struct world world;
+	struct reconcile_options options = { .goal = &goal, .deadline_ms = deploy_deadline_ms(run) };
+	struct cluster_ops ops;
 
-	goal.unchecked = deploying->options->skip_preflight;
-	world_kube(deploying->handle, &world);
-	if (act_look(&world, &options, &snapshot, err) < 0)
+	goal.unchecked = run->options->skip_preflight;
+	ops_kube(run->cluster, &ops);
+	if (reconcile_preview(&ops, &options, &state, err) < 0)
 		return -1;
-	plan_forward(&snapshot, &goal, &steps, &last);
-	return last.kind == PLAN_REFUSE ? plan_refusal(&last, err) : 0;
+	plan_forward(&state, &goal, &steps, &last);
+	return last.kind == PLAN_REFUSE ? decision_refusal(&last, err) : 0;
 }
 
-static int refuse_to_print(const struct deploying *deploying, struct err *err)
+static int refuse_to_print(const struct deploy_run *run, struct err *err)
 {
 	err_set(err, ERR_REFUSED, "statefulset.apps/%s has other volumes, and no apply can change its claim template",
-	        deploying->request.name);
+	        run->request.name);
 	return err_hint(err, "omit -o, and deploy changes the volumes in several steps; --dry-run shows them");
 }
 
-int deploy_plan_volumes(struct deploying *deploying, const struct deploy_plan *plan, struct deploy_volumes *ret,
+int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, struct deploy_volumes *ret,
                         struct err *err)
 {
-	const struct deploy_options *options = deploying->options;
+	const struct deploy_options *options = run->options;
 	struct volume_spec template, next;
 
-	if (!plan->exists || deploying->volumes_done || (!options->storage_size && !options->storage_class))
+	if (!plan->exists || run->volumes_done || (!options->storage_size && !options->storage_class))
 		return 0;
 	template =
 	    volume_spec_of(cJSON_GetArrayItem(json_at(deploy_plan_set(plan)->live, "spec.volumeClaimTemplates"), 0));
 	if (!template.size)
-		return err_set(err, ERR_REFUSED, "statefulset.apps/%s has no claim template", deploying->request.name);
+		return err_set(err, ERR_REFUSED, "statefulset.apps/%s has no claim template", run->request.name);
 	ret->wanted = (struct volume_spec){ options->storage_size ? options->storage_size : template.size,
 		                            options->storage_class };
 	next =
 	    (struct volume_spec){ ret->wanted.size, options->storage_class ? options->storage_class : template.class };
 	if (options->mode == DEPLOY_PRINT)
-		return volumes_differ(&template, &ret->wanted) ? refuse_to_print(deploying, err) : 0;
-	if (deploy_observe(deploying, deploying->request.name, &ret->snapshot, err) < 0 ||
-	    volumes_plan(&ret->snapshot, &template, &ret->wanted, &ret->plan, err) < 0 ||
-	    find_expandable(deploying, ret, err) < 0)
+		return volumes_differ(&template, &ret->wanted) ? refuse_to_print(run, err) : 0;
+	if (deploy_observe(run, run->request.name, &ret->state, err) < 0 ||
+	    volumes_plan(&ret->state, &template, &ret->wanted, &ret->plan, err) < 0 ||
+	    find_expandable(run, ret, err) < 0)
 		return -1;
 	/* A script that repeats its deploy is not stopped by a question for that: health names the peer. */
-	ret->plan.has_former_id &= options->yes || confirm_is_possible(deploying->context);
-	if (volumes_plan_is_empty(&ret->plan) || deploying->told_volumes)
+	ret->plan.has_former_id &= options->yes || confirm_is_possible(run->context);
+	if (volumes_plan_is_empty(&ret->plan) || run->told_volumes)
 		return 0;
 	if (!options->skip_preflight &&
-	    volumes_check_new(deploying->handle, &ret->snapshot, &ret->plan.replaced, &next, err) < 0)
+	    startcheck_new_volumes(run->cluster, &ret->state, &ret->plan.replaced, &next, err) < 0)
 		return -1;
-	tell_plan(deploying, ret);
-	return ret->plan.replaced.count > 0 ? check_replacing(deploying, ret, err) : 0;
+	notify_plan(run, ret);
+	return ret->plan.replaced.count > 0 ? check_replacing(run, ret, err) : 0;
 }
 
-int deploy_agree_volumes(struct deploying *deploying, const struct deploy_volumes *volumes, struct err *err)
+int deploy_agree_volumes(struct deploy_run *run, const struct deploy_volumes *volumes, struct err *err)
 {
-	const struct cmd_context *context = deploying->context;
+	const struct cmd_context *context = run->context;
 
-	if (volumes_plan_is_empty(&volumes->plan) || deploying->volumes_agreed)
+	if (volumes_plan_is_empty(&volumes->plan) || run->volumes_agreed)
 		return 0;
-	if (!deploying->options->wait) {
+	if (!run->options->wait) {
 		err_set(err, ERR_REFUSED, "--wait=false cannot be used: the volumes change in several steps");
 		return err_hint(err, "omit --wait=false");
 	}
-	if (!deploying->options->yes &&
+	if (!run->options->yes &&
 	    confirm(context, clock_monotonic_ms() + global_timeout_ms(context->global, DEPLOY_ROLL_TIMEOUT_MS), err) <
 	        0)
 		return -1;
-	deploying->volumes_agreed = true;
+	run->volumes_agreed = true;
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------ changing */
 
-static int expand(struct deploying *deploying, struct deploy_volumes *volumes, struct err *err)
+static int expand(struct deploy_run *run, struct deploy_volumes *volumes, struct err *err)
 {
 	for (size_t i = 0; i < volumes->plan.expanded.count; i++) {
 		const char *claim = volumes->plan.expanded.items[i];
 		bool can;
 
-		if (handle_check_lock(deploying->handle, err) < 0 ||
-		    volumes_expand(deploying->handle, claim, volumes->wanted.size, false, &can, err) < 0)
+		if (cluster_check_lease(run->cluster, err) < 0 ||
+		    volumes_expand(run->cluster, claim, volumes->wanted.size, false, &can, err) < 0)
 			return -1;
-		fprintf(deploying->context->output, "persistentvolumeclaim/%s configured\n", claim);
+		fprintf(run->context->output, "persistentvolumeclaim/%s configured\n", claim);
 		strv_add(&volumes->plan.growing, claim);
 	}
-	fflush(deploying->context->output);
+	fflush(run->context->output);
 	return 0;
 }
 
 /* Without its record the next round would not know what the StatefulSet was. */
-static int delete_set(struct deploying *deploying, const struct kube_statefulset *set, struct err *err)
+static int delete_set(struct deploy_run *run, const struct kube_statefulset *set, struct err *err)
 {
-	struct handle *handle = deploying->handle;
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", handle->namespace_name, "statefulsets", set->name);
-	int64_t deadline_ms =
-	    clock_monotonic_ms() + global_timeout_ms(deploying->context->global, DEPLOY_ROLL_TIMEOUT_MS);
+	struct consul_cluster *cluster = run->cluster;
+	_cleanup_free_ char *path = kube_path("/apis/apps/v1", cluster->namespace_name, "statefulsets", set->name);
+	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
 
-	if (record_save(handle->client, handle->namespace_name, set->name, deadline_ms, err) < 0 ||
-	    handle_check_lock(handle, err) < 0)
+	if (record_save(cluster->client, cluster->namespace_name, set->name, deadline_ms, err) < 0 ||
+	    cluster_check_lease(cluster, err) < 0)
 		return -1;
-	if (kube_delete_alone(handle->client, path, set->uid, deadline_ms, err) < 0)
+	if (kube_delete_alone(cluster->client, path, set->uid, deadline_ms, err) < 0)
 		return err_wrap(err, "cannot delete statefulset.apps/%s to change its claim template", set->name);
-	fprintf(deploying->context->output, "statefulset.apps/%s deleted, without its pods\n", set->name);
-	fflush(deploying->context->output);
+	fprintf(run->context->output, "statefulset.apps/%s deleted, without its pods\n", set->name);
+	fflush(run->context->output);
 	return 0;
 }
 
 /* The first of the claims whose volume is still too small; NULL: there is none. */
-static const struct kube_claim *find_growing(const struct snapshot *snapshot, const struct strv *claims)
+static const struct kube_claim *find_growing(const struct cluster_state *state, const struct strv *claims)
 {
 	for (size_t i = 0; i < claims->count; i++) {
-		const struct kube_claim *claim = snapshot_claim_by_name(snapshot, claims->items[i]);
+		const struct kube_claim *claim = cluster_state_claim_by_name(state, claims->items[i]);
 
 		if (claim && volumes_is_growing(claim))
 			return claim;
@@ -194,80 +193,79 @@ static const struct kube_claim *find_growing(const struct snapshot *snapshot, co
 	return NULL;
 }
 
-static int give_up(const struct snapshot *snapshot, const struct kube_claim *claim, enum err_kind kind, struct err *err)
+static int give_up(const struct cluster_state *state, const struct kube_claim *claim, enum err_kind kind,
+                   struct err *err)
 {
 	err_set(err, kind, "the volume of claim %s still has %s, not %s%s%s", claim->name, claim->capacity,
 	        claim->requested, claim->growth ? ": " : "", claim->growth ? claim->growth : "");
-	return where_hint(err, snapshot_where(snapshot),
-	                  "details: kubectl describe persistentvolumeclaim %s {namespace}\n"
-	                  "if it waits for a new pod: kubectl consul restart {set}",
-	                  claim->name);
+	return printed_hint(err, cluster_state_target(state),
+	                    "details: kubectl describe persistentvolumeclaim %s {namespace}\n"
+	                    "if it waits for a new pod: kubectl consul restart {set}",
+	                    claim->name);
 }
 
-static int wait_for_growth(struct deploying *deploying, const struct strv *claims, struct err *err)
+static int wait_for_growth(struct deploy_run *run, const struct strv *claims, struct err *err)
 {
-	int64_t deadline_ms =
-	    clock_monotonic_ms() + global_timeout_ms(deploying->context->global, DEPLOY_ROLL_TIMEOUT_MS);
+	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
 	_cleanup_free_ char *told = NULL;
 
 	while (claims->count > 0) {
-		_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 		const struct kube_claim *claim;
 
-		if (deploy_observe(deploying, deploying->request.name, &snapshot, err) < 0)
+		if (deploy_observe(run, run->request.name, &state, err) < 0)
 			return -1;
-		claim = find_growing(&snapshot, claims);
-		if (!claim && snapshot.claims_known)
+		claim = find_growing(&state, claims);
+		if (!claim && state.claims_known)
 			break;
 		if (claim && claim->growth && strstr(claim->growth, "Infeasible"))
-			return give_up(&snapshot, claim, ERR_FAILED, err);
+			return give_up(&state, claim, ERR_FAILED, err);
 		if (clock_monotonic_ms() >= deadline_ms)
-			return claim ? give_up(&snapshot, claim, ERR_TIMEOUT, err)
-			             : err_move(err, &snapshot.claims_err);
+			return claim ? give_up(&state, claim, ERR_TIMEOUT, err) : err_move(err, &state.claims_err);
 		if (claim && !str_equal(told, claim->name)) {
-			cmd_tell(deploying->context,
-			         "waiting: the volume of %s has %s of %s; some drivers need a new pod to expand it",
-			         claim->name, claim->capacity, claim->requested);
+			cmd_notify(run->context,
+			           "waiting: the volume of %s has %s of %s; some drivers need a new pod to expand it",
+			           claim->name, claim->capacity, claim->requested);
 			replace_string(&told, xstrdup(claim->name));
 		}
-		if (handle_sleep(deploying->handle, LOOK_INTERVAL_MS, err) < 0)
+		if (cluster_sleep(run->cluster, LOOK_INTERVAL_MS, err) < 0)
 			return -1;
 	}
 	return 0;
 }
 
 /* No further round: if a webhook changes each new claim, it would replace the volumes for ever. */
-static int check_claims(struct deploying *deploying, const struct volume_spec *wanted, struct err *err)
+static int check_claims(struct deploy_run *run, const struct volume_spec *wanted, struct err *err)
 {
 	_cleanup_(deploy_volumes_release) struct deploy_volumes after = DEPLOY_VOLUMES_INIT;
 	const char *claim;
 
-	if (deploy_observe(deploying, deploying->request.name, &after.snapshot, err) < 0 ||
-	    volumes_plan(&after.snapshot, wanted, wanted, &after.plan, err) < 0)
+	if (deploy_observe(run, run->request.name, &after.state, err) < 0 ||
+	    volumes_plan(&after.state, wanted, wanted, &after.plan, err) < 0)
 		return -1;
 	claim = volumes_plan_claim(&after.plan);
 	if (!claim)
 		return 0;
 	err_set(err, ERR_FAILED, "claim %s still has another size or class", claim);
-	return where_hint(err, snapshot_where(&after.snapshot),
-	                  "details: kubectl describe persistentvolumeclaim %s {namespace}", claim);
+	return printed_hint(err, cluster_state_target(&after.state),
+	                    "details: kubectl describe persistentvolumeclaim %s {namespace}", claim);
 }
 
-int deploy_change_volumes(struct deploying *deploying, struct deploy_volumes *volumes, struct err *err)
+int deploy_change_volumes(struct deploy_run *run, struct deploy_volumes *volumes, struct err *err)
 {
 	_cleanup_strv_ struct strv uids = STRV_INIT;
-	_cleanup_free_ char *again = deploy_words_to_go_on(deploying);
+	_cleanup_free_ char *again = deploy_resume_arguments(run);
 	struct goal goal = goal_of(volumes, &uids);
 
-	deploying->has_begun = true;
-	if (expand(deploying, volumes, err) < 0)
+	run->has_begun = true;
+	if (expand(run, volumes, err) < 0)
 		return -1;
 	if (volumes->plan.template_changes)
-		return delete_set(deploying, &volumes->snapshot.set, err);
-	if (wait_for_growth(deploying, &volumes->plan.growing, err) < 0 ||
-	    ((uids.count > 0 || volumes->plan.has_former_id) && deploy_change(deploying, &goal, again, err) < 0) ||
-	    check_claims(deploying, &volumes->wanted, err) < 0)
+		return delete_set(run, &volumes->state.set, err);
+	if (wait_for_growth(run, &volumes->plan.growing, err) < 0 ||
+	    ((uids.count > 0 || volumes->plan.has_former_id) && deploy_change(run, &goal, again, err) < 0) ||
+	    check_claims(run, &volumes->wanted, err) < 0)
 		return -1;
-	deploying->volumes_done = true;
+	run->volumes_done = true;
 	return 0;
 }

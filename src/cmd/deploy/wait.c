@@ -1,4 +1,3 @@
-/* See include/cmd/deploy/wait.h. */
 #include "cmd/deploy/wait.h"
 
 #include <stdlib.h>
@@ -26,9 +25,9 @@
 /* How long to wait for HEALTHY when all servers are voting: a member that left may still show. */
 #define SETTLE_MS 10000
 
-struct waiting {
+struct not_ready {
 	const struct cmd_context *context;
-	struct handle *handle;
+	struct consul_cluster *cluster;
 	const char *name;
 	bool acls;         /* still to be set up */
 	bool acls_changed; /* since the last observation */
@@ -45,177 +44,179 @@ struct waiting {
 	char *summary;       /* of the last observation; NULL: none yet */
 	char *by_hand;       /* the command that deletes the old pods that block the update; NULL: none do */
 	bool may_not_delete; /* Kubernetes refused it */
-	char *lone;          /* the lone servers of the last observation (deploy_lone_key); NULL: none */
+	char *unjoined;      /* the unjoined servers of the last observation (deploy_unjoined_key); NULL: none */
 };
 
-struct look {
-	struct snapshot snapshot;
+struct observation {
+	struct cluster_state state;
 	struct assessment assessment;
 	struct deploy_progress progress;
 };
 
-#define LOOK_INIT                                                                                                      \
+#define OBSERVATION_INIT                                                                                               \
 	{                                                                                                              \
-		.snapshot = SNAPSHOT_INIT, .assessment = ASSESSMENT_INIT, .progress = DEPLOY_PROGRESS_INIT             \
+		.state = CLUSTER_STATE_INIT, .assessment = ASSESSMENT_INIT, .progress = DEPLOY_PROGRESS_INIT           \
 	}
 
-static void look_release(struct look *look)
+static void observation_release(struct observation *observation)
 {
-	deploy_progress_release(&look->progress);
-	assessment_release(&look->assessment);
-	snapshot_release(&look->snapshot);
+	deploy_progress_release(&observation->progress);
+	assessment_release(&observation->assessment);
+	cluster_state_release(&observation->state);
 }
 
-static int look_at(struct waiting *waiting, struct look *ret_look, struct err *err)
+static int look_at(struct not_ready *not_ready, struct observation *ret_observation, struct err *err)
 {
-	int64_t deadline_ms = clock_sooner(waiting->deadline_ms, HANDLE_OBSERVE_MS);
+	int64_t deadline_ms = clock_sooner(not_ready->deadline_ms, CLUSTER_OBSERVE_MS);
 
-	if (handle_observe(waiting->handle, OBSERVE_LOGS | OBSERVE_COMMITS | OBSERVE_SIGNALS,
-	                   deadline_ms - clock_monotonic_ms(), &ret_look->snapshot, err) < 0)
+	if (cluster_observe(not_ready->cluster, OBSERVE_LOGS | OBSERVE_COMMITS | OBSERVE_DIAGNOSTICS,
+	                    deadline_ms - clock_monotonic_ms(), &ret_observation->state, err) < 0)
 		return -1;
-	assess(&ret_look->snapshot, &ret_look->assessment);
-	deploy_progress(&ret_look->snapshot, &ret_look->assessment, &ret_look->progress);
-	return deploy_explain(waiting->handle->client, &ret_look->snapshot, &ret_look->progress, deadline_ms, err);
+	assess(&ret_observation->state, &ret_observation->assessment);
+	deploy_progress(&ret_observation->state, &ret_observation->assessment, &ret_observation->progress);
+	return deploy_explain(not_ready->cluster->client, &ret_observation->state, &ret_observation->progress,
+	                      deadline_ms, err);
 }
 
 /* ------------------------------------------------------------------------------------------ showing */
 
-static void show(struct waiting *waiting, const char *block, const char *summary)
+static void show(struct not_ready *not_ready, const char *block, const char *summary)
 {
-	live_show(&waiting->live, block, summary);
-	replace_string(&waiting->summary, xstrdup(summary));
+	live_show(&not_ready->live, block, summary);
+	replace_string(&not_ready->summary, xstrdup(summary));
 }
 
-static void show_progress(struct waiting *waiting, const struct deploy_progress *progress)
+static void show_progress(struct not_ready *not_ready, const struct deploy_progress *progress)
 {
-	_cleanup_free_ char *passed = clock_format_age((clock_monotonic_ms() - waiting->started_ms) / 1000);
-	_cleanup_free_ char *allowed = clock_format_age((waiting->deadline_ms - waiting->started_ms) / 1000);
+	_cleanup_free_ char *passed = clock_format_age((clock_monotonic_ms() - not_ready->started_ms) / 1000);
+	_cleanup_free_ char *allowed = clock_format_age((not_ready->deadline_ms - not_ready->started_ms) / 1000);
 	_cleanup_buf_ struct buf block = BUF_TEXT;
 
-	buf_addf(&block, "Waiting for statefulset.apps/%s: %lld/%lld servers are ready", waiting->name,
+	buf_addf(&block, "Waiting for statefulset.apps/%s: %lld/%lld servers are ready", not_ready->name,
 	         (long long)progress->voters, (long long)progress->wanted);
 	if (progress->updates)
 		buf_addf(&block, ", %lld/%lld are updated", (long long)progress->updated, (long long)progress->wanted);
-	if (waiting->handle->idle_ms > 0)
+	if (not_ready->cluster->idle_ms > 0)
 		buf_addf(&block, " (%s)\n", passed);
 	else
 		buf_addf(&block, " (%s of %s)\n", passed, allowed);
 	for (size_t i = 0; i < progress->waiting_count; i++)
 		buf_addf(&block, "  %s: %s\n", progress->waiting[i].server, progress->waiting[i].reason);
-	show(waiting, buf_text(&block), progress->summary);
+	show(not_ready, buf_text(&block), progress->summary);
 }
 
-static void show_failure(struct waiting *waiting, const struct err *failure)
+static void show_failure(struct not_ready *not_ready, const struct err *failure)
 {
 	_cleanup_free_ char *text = err_text(failure);
 	_cleanup_free_ char *line = str_visible(text, 0);
 	_cleanup_free_ char *block = xasprintf("%s\n", line);
 
-	show(waiting, block, line);
+	show(not_ready, block, line);
 }
 
-static void print_health(struct waiting *waiting, const struct look *look)
+static void print_health(struct not_ready *not_ready, const struct observation *observation)
 {
-	const struct cmd_context *context = waiting->context;
+	const struct cmd_context *context = not_ready->context;
 	struct health_screen_options options = { .program = context->program->name };
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	term_live_clear(&waiting->live);
-	health_screen(&look->snapshot, &look->assessment, &options, &context->output_term, &out);
+	term_live_clear(&not_ready->live);
+	health_screen(&observation->state, &observation->assessment, &options, &context->output_term, &out);
 	fprintf(context->output, "\n%s", buf_text(&out));
 }
 
 /* ------------------------------------------------------------------------------------------ judging */
 
-static int hint_by_hand(const struct waiting *waiting, struct err *err)
+static int hint_by_hand(const struct not_ready *not_ready, struct err *err)
 {
 	return err_hint(err, "Kubernetes does not replace these pods by itself; to have them recreated: %s",
-	                waiting->by_hand);
+	                not_ready->by_hand);
 }
 
-static int give_up(struct waiting *waiting, const struct deploy_progress *progress, struct err *err)
+static int give_up(struct not_ready *not_ready, const struct deploy_progress *progress, struct err *err)
 {
-	const char *server = waiting->name;
+	const char *server = not_ready->name;
 
 	for (size_t i = 0; i < progress->waiting_count; i++)
 		if (progress->waiting[i].stuck)
 			server = progress->waiting[i].server;
-	err_set(err, ERR_FAILED, "the servers of statefulset.apps/%s do not start: %s", waiting->name,
+	err_set(err, ERR_FAILED, "the servers of statefulset.apps/%s do not start: %s", not_ready->name,
 	        progress->summary);
-	if (waiting->by_hand && !progress->moving)
-		return hint_by_hand(waiting, err);
-	return where_hint(err, handle_where(waiting->handle),
-	                  "fix the cause, then deploy again; for details: kubectl describe %s %s {namespace}",
-	                  server == waiting->name ? "statefulset" : "pod", server);
+	if (not_ready->by_hand && !progress->moving)
+		return hint_by_hand(not_ready, err);
+	return printed_hint(err, cluster_target(not_ready->cluster),
+	                    "fix the cause, then deploy again; for details: kubectl describe %s %s {namespace}",
+	                    server == not_ready->name ? "statefulset" : "pod", server);
 }
 
 /* ------------------------------------------------------------------------------------------ mending */
 
 /* For the user: old pods that will not run again, and those that deploy may not delete. */
-static void note_by_hand(struct waiting *waiting, const struct look *look, const struct deploy_never_ran *never_ran)
+static void note_by_hand(struct not_ready *not_ready, const struct observation *observation,
+                         const struct deploy_stuck_pods *never_ran)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	_cleanup_free_ char *names = NULL;
 
 	for (size_t i = 0; i < never_ran->count; i++)
 		strv_add(&pods, never_ran->servers[i]->name);
-	for (size_t i = 0; i < look->progress.waiting_count; i++) {
-		const struct deploy_waiting *server = &look->progress.waiting[i];
+	for (size_t i = 0; i < observation->progress.waiting_count; i++) {
+		const struct deploy_waiting *server = &observation->progress.waiting[i];
 
 		if (server->old && server->broken && !strv_contains(&pods, server->server))
 			strv_add(&pods, server->server);
 	}
 	names = strv_join(&pods, " ", " ");
-	replace_string(&waiting->by_hand, pods.count == 0 ? NULL
-	                                                  : where_text(handle_where(waiting->handle),
-	                                                               "kubectl delete pod %s {namespace}", names));
+	replace_string(&not_ready->by_hand, pods.count == 0 ? NULL
+	                                                    : printed_text(cluster_target(not_ready->cluster),
+	                                                                   "kubectl delete pod %s {namespace}", names));
 }
 
-static void tell_refusal(struct waiting *waiting, const struct server *server, const struct err *refusal)
+static void notify_refusal(struct not_ready *not_ready, const struct server *server, const struct err *refusal)
 {
 	_cleanup_free_ char *text = err_text(refusal), *shown = str_visible(text, 0);
 	_cleanup_free_ char *line =
 	    xasprintf("pod/%s never ran and blocks the update, but cannot be deleted: %s; to delete it: %s",
-	              server->name, shown, waiting->by_hand);
+	              server->name, shown, not_ready->by_hand);
 
-	live_log(&waiting->live, line);
+	live_log(&not_ready->live, line);
 }
 
 /* One pod at a time: the next observation shows the result. */
-static int delete_first(struct waiting *waiting, const struct look *look, const struct deploy_never_ran *never_ran,
-                        struct err *err)
+static int delete_first(struct not_ready *not_ready, const struct observation *observation,
+                        const struct deploy_stuck_pods *never_ran, struct err *err)
 {
 	const struct server *server = never_ran->servers[0];
 	struct err failure = ERR_INIT;
 	bool deleted = false;
 
-	if (data_guard_pod(&look->snapshot, server, err) < 0)
+	if (data_guard_pod(&observation->state, server, err) < 0)
 		return -1;
-	if (world_kube_delete_pod(waiting->handle->client, &look->snapshot, server,
-	                          clock_monotonic_ms() + ORDER_TIMEOUT_MS, &deleted, &failure) < 0) {
+	if (ops_kube_delete_pod(not_ready->cluster->client, &observation->state, server,
+	                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, &deleted, &failure) < 0) {
 		if (failure.kind != ERR_FORBIDDEN)
 			return err_move(err, &failure);
-		waiting->may_not_delete = true;
-		tell_refusal(waiting, server, &failure);
+		not_ready->may_not_delete = true;
+		notify_refusal(not_ready, server, &failure);
 		err_release(&failure);
 	}
 	if (deleted) {
 		_cleanup_free_ char *line =
 		    xasprintf("pod/%s deleted (it never ran, and is recreated from the new template)", server->name);
 
-		live_log(&waiting->live, line);
+		live_log(&not_ready->live, line);
 	}
 	return 0;
 }
 
-static int join(struct waiting *waiting, const struct deploy_lone *lone, size_t index, struct err *err)
+static int join(struct not_ready *not_ready, const struct deploy_unjoined *unjoined, size_t index, struct err *err)
 {
-	const char *server = lone->servers[index]->name, *target = lone->target->name;
+	const char *server = unjoined->servers[index]->name, *target = unjoined->target->name;
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_free_ char *line = NULL, *shown = NULL;
 
-	if (deploy_join(waiting->handle->client, lone->servers[index], lone->target, &waiting->handle->access,
-	                clock_monotonic_ms() + ORDER_TIMEOUT_MS, &failure) == 0) {
+	if (deploy_join(not_ready->cluster->client, unjoined->servers[index], unjoined->target,
+	                &not_ready->cluster->access, clock_monotonic_ms() + ORDER_TIMEOUT_MS, &failure) == 0) {
 		line = xasprintf("%s joined to %s (they had not found each other)", server, target);
 	} else if (failure.kind == ERR_INTERRUPTED) {
 		return err_move(err, &failure);
@@ -223,83 +224,84 @@ static int join(struct waiting *waiting, const struct deploy_lone *lone, size_t 
 		shown = str_visible(failure.message, 0);
 		line = xasprintf("%s cannot be joined to %s: %s", server, target, shown);
 	}
-	live_log(&waiting->live, line);
+	live_log(&not_ready->live, line);
 	return 0;
 }
 
-/* Joins servers that are lone in two observations in a row; then waits for two more. */
-static int join_lone(struct waiting *waiting, const struct look *look, struct err *err)
+/* Joins servers that are unjoined in two observations in a row; then waits for two more. */
+static int join_unjoined(struct not_ready *not_ready, const struct observation *observation, struct err *err)
 {
-	struct deploy_lone lone = DEPLOY_LONE_INIT;
+	struct deploy_unjoined unjoined = DEPLOY_UNJOINED_INIT;
 	char *key;
 	bool again;
 	int status = 0;
 
-	deploy_lone(&look->snapshot, &lone);
-	key = deploy_lone_key(&lone);
-	again = key && str_equal(key, waiting->lone);
-	for (size_t i = 0; again && status == 0 && i < lone.count; i++)
-		status = join(waiting, &lone, i, err);
+	deploy_unjoined(&observation->state, &unjoined);
+	key = deploy_unjoined_key(&unjoined);
+	again = key && str_equal(key, not_ready->unjoined);
+	for (size_t i = 0; again && status == 0 && i < unjoined.count; i++)
+		status = join(not_ready, &unjoined, i, err);
 	if (again)
 		replace_string(&key, NULL);
-	replace_string(&waiting->lone, key);
-	deploy_lone_release(&lone);
+	replace_string(&not_ready->unjoined, key);
+	deploy_unjoined_release(&unjoined);
 	return status;
 }
 
-static void tell_line(void *context, const char *line)
+static void notify_line(void *context, const char *line)
 {
-	struct waiting *waiting = context;
+	struct not_ready *not_ready = context;
 
-	waiting->acls_changed = true;
-	live_log(&waiting->live, line);
+	not_ready->acls_changed = true;
+	live_log(&not_ready->live, line);
 }
 
-static void tell_acl_failure(struct waiting *waiting, const struct err *failure)
+static void notify_acl_failure(struct not_ready *not_ready, const struct err *failure)
 {
 	_cleanup_free_ char *text = err_text(failure), *shown = str_visible(text, 0);
 	_cleanup_free_ char *line = xasprintf("ACLs are not changed: %s%s%s", shown, failure->hint ? "; " : "",
 	                                      failure->hint ? failure->hint : "");
 
-	live_log(&waiting->live, line);
+	live_log(&not_ready->live, line);
 }
 
 /* When there is a leader: no server is ready before its probe has a token. */
-static int set_up_acls(struct waiting *waiting, const struct look *look, struct err *err)
+static int set_up_acls(struct not_ready *not_ready, const struct observation *observation, struct err *err)
 {
 	struct err failure = ERR_INIT;
 
-	if (!waiting->acls)
+	if (!not_ready->acls)
 		return 0;
-	if (acl_setup(waiting->handle->client, &look->snapshot, &waiting->handle->access, &waiting->reset_acls,
-	              tell_line, waiting, clock_monotonic_ms() + ACL_TIMEOUT_MS, &failure) == 0) {
-		waiting->acls = false;
+	if (acl_setup(not_ready->cluster->client, &observation->state, &not_ready->cluster->access,
+	              &not_ready->reset_acls, notify_line, not_ready, clock_monotonic_ms() + ACL_TIMEOUT_MS,
+	              &failure) == 0) {
+		not_ready->acls = false;
 		return 0;
 	}
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	if (failure.kind != ERR_UNAVAILABLE && failure.kind != ERR_UNREACHABLE && failure.kind != ERR_TIMEOUT) {
 		/* If the servers are ready, they have their tokens: this is only a warning. */
-		if (!waiting->existed || !look->progress.done || waiting->reset_acls)
+		if (!not_ready->existed || !observation->progress.done || not_ready->reset_acls)
 			return err_move(err, &failure);
-		tell_acl_failure(waiting, &failure);
-		waiting->acls = false;
+		notify_acl_failure(not_ready, &failure);
+		not_ready->acls = false;
 	}
 	err_release(&failure);
 	return 0;
 }
 
-static int mend(struct waiting *waiting, const struct look *look, struct err *err)
+static int repeat_missing(struct not_ready *not_ready, const struct observation *observation, struct err *err)
 {
-	struct deploy_never_ran never_ran = DEPLOY_NEVER_RAN_INIT;
+	struct deploy_stuck_pods never_ran = DEPLOY_STUCK_PODS_INIT;
 	int status = 0;
 
-	deploy_never_ran(&look->snapshot, &never_ran);
-	note_by_hand(waiting, look, &never_ran);
-	if (never_ran.count > 0 && !waiting->may_not_delete)
-		status = delete_first(waiting, look, &never_ran, err);
-	deploy_never_ran_release(&never_ran);
-	return status < 0 ? -1 : join_lone(waiting, look, err);
+	deploy_stuck_pods(&observation->state, &never_ran);
+	note_by_hand(not_ready, observation, &never_ran);
+	if (never_ran.count > 0 && !not_ready->may_not_delete)
+		status = delete_first(not_ready, observation, &never_ran, err);
+	deploy_stuck_pods_release(&never_ran);
+	return status < 0 ? -1 : join_unjoined(not_ready, observation, err);
 }
 
 /* ---------------------------------------------------------------------------------- observations */
@@ -317,140 +319,143 @@ static bool lasted(int64_t since_ms, int64_t milliseconds)
 }
 
 /* Only a new best counts: a server that crashes again and again makes no progress. */
-static void note_progress(struct waiting *waiting, const struct look *look)
+static void note_progress(struct not_ready *not_ready, const struct observation *observation)
 {
-	const struct server *leader = look->assessment.leader;
+	const struct server *leader = observation->assessment.leader;
 	uint64_t newest = leader ? leader->view.self.commit_index : 0, lag = 0;
-	int64_t steps = look->progress.voters + look->progress.updated;
+	int64_t steps = observation->progress.voters + observation->progress.updated;
 
-	for (size_t i = 0; i < look->snapshot.server_count; i++) {
-		const struct view *view = &look->snapshot.servers[i].view;
+	for (size_t i = 0; i < observation->state.server_count; i++) {
+		const struct agent_view *view = &observation->state.servers[i].view;
 
 		steps += view->self_known;
 		if (view->self.applied_index + LAG_MAX_ENTRIES < newest)
 			lag += newest - view->self.applied_index;
 	}
-	if (steps > waiting->most_steps) {
-		waiting->most_steps = steps;
-		waiting->least_lag = UINT64_MAX;
-	} else if (newest > 0 && lag < waiting->least_lag) {
-		waiting->least_lag = lag;
+	if (steps > not_ready->most_steps) {
+		not_ready->most_steps = steps;
+		not_ready->least_lag = UINT64_MAX;
+	} else if (newest > 0 && lag < not_ready->least_lag) {
+		not_ready->least_lag = lag;
 	} else {
 		return;
 	}
-	waiting->deadline_ms = clock_later(waiting->deadline_ms, waiting->handle->idle_ms);
+	not_ready->deadline_ms = clock_later(not_ready->deadline_ms, not_ready->cluster->idle_ms);
 }
 
 /* Acts on one observation. *ret_over: the wait is over. */
-static int judge(struct waiting *waiting, const struct look *look, bool *ret_over, int *ret_exit_code, struct err *err)
+static int judge(struct not_ready *not_ready, const struct observation *observation, bool *ret_over, int *ret_exit_code,
+                 struct err *err)
 {
-	const struct deploy_progress *progress = &look->progress;
-	bool is_unknown = look->assessment.verdict == VERDICT_UNKNOWN;
+	const struct deploy_progress *progress = &observation->progress;
+	bool is_unknown = observation->assessment.verdict == VERDICT_UNKNOWN;
 
-	note_progress(waiting, look);
-	waiting->stuck_since_ms = since(waiting->stuck_since_ms, progress->stuck);
+	note_progress(not_ready, observation);
+	not_ready->stuck_since_ms = since(not_ready->stuck_since_ms, progress->stuck);
 	/* Servers that can be asked are not judged by an observation in which none of them answers. */
-	waiting->answered |= look->assessment.leader_name != NULL;
-	waiting->done_since_ms = since(waiting->done_since_ms, progress->done && !(is_unknown && waiting->answered));
-	waiting->acls_changed = false;
-	if (set_up_acls(waiting, look, err) < 0)
+	not_ready->answered |= observation->assessment.leader_name != NULL;
+	not_ready->done_since_ms =
+	    since(not_ready->done_since_ms, progress->done && !(is_unknown && not_ready->answered));
+	not_ready->acls_changed = false;
+	if (set_up_acls(not_ready, observation, err) < 0)
 		return -1;
 	/* What the servers answered before that is out of date. */
-	if (progress->done && !waiting->acls && !waiting->acls_changed &&
-	    (look->assessment.verdict == VERDICT_HEALTHY || lasted(waiting->done_since_ms, SETTLE_MS))) {
-		print_health(waiting, look);
-		*ret_exit_code = health_exit_code(look->assessment.verdict);
+	if (progress->done && !not_ready->acls && !not_ready->acls_changed &&
+	    (observation->assessment.verdict == VERDICT_HEALTHY || lasted(not_ready->done_since_ms, SETTLE_MS))) {
+		print_health(not_ready, observation);
+		*ret_exit_code = health_exit_code(observation->assessment.verdict);
 		*ret_over = true;
 		return 0;
 	}
-	show_progress(waiting, progress);
-	if (mend(waiting, look, err) < 0)
+	show_progress(not_ready, progress);
+	if (repeat_missing(not_ready, observation, err) < 0)
 		return -1;
-	return lasted(waiting->stuck_since_ms, STUCK_MS) ? give_up(waiting, progress, err) : 0;
+	return lasted(not_ready->stuck_since_ms, STUCK_MS) ? give_up(not_ready, progress, err) : 0;
 }
 
 /* A temporary failure is shown, and the observation repeated. */
-static int look_once(struct waiting *waiting, bool *ret_over, int *ret_exit_code, struct err *err)
+static int observe_once(struct not_ready *not_ready, bool *ret_over, int *ret_exit_code, struct err *err)
 {
-	struct look look = LOOK_INIT;
+	struct observation observation = OBSERVATION_INIT;
 	struct err failure = ERR_INIT;
 
-	if (look_at(waiting, &look, &failure) == 0 && judge(waiting, &look, ret_over, ret_exit_code, &failure) < 0) {
-		look_release(&look);
+	if (look_at(not_ready, &observation, &failure) == 0 &&
+	    judge(not_ready, &observation, ret_over, ret_exit_code, &failure) < 0) {
+		observation_release(&observation);
 		return err_move(err, &failure);
 	}
-	look_release(&look);
+	observation_release(&observation);
 	if (failure.kind == ERR_UNAVAILABLE || failure.kind == ERR_UNREACHABLE || failure.kind == ERR_TIMEOUT) {
-		show_failure(waiting, &failure);
+		show_failure(not_ready, &failure);
 		err_release(&failure);
 	}
 	return err_move(err, &failure);
 }
 
-static int time_is_up(struct waiting *waiting, struct err *err)
+static int time_is_up(struct not_ready *not_ready, struct err *err)
 {
-	_cleanup_free_ char *health = where_command(handle_where(waiting->handle), "health");
+	_cleanup_free_ char *health = printed_command(cluster_target(not_ready->cluster), "health");
 
-	err_set(err, ERR_TIMEOUT, "timed out waiting for statefulset.apps/%s%s%s", waiting->name,
-	        waiting->summary ? ": " : "", waiting->summary ? waiting->summary : "");
-	if (waiting->by_hand)
-		return hint_by_hand(waiting, err);
+	err_set(err, ERR_TIMEOUT, "timed out waiting for statefulset.apps/%s%s%s", not_ready->name,
+	        not_ready->summary ? ": " : "", not_ready->summary ? not_ready->summary : "");
+	if (not_ready->by_hand)
+		return hint_by_hand(not_ready, err);
 	return err_hint(err, "what was applied stays, and Kubernetes continues; to see what is wrong: %s", health);
 }
 
-static int wait_for_set(struct waiting *waiting, int *ret_exit_code, struct err *err)
+static int wait_for_set(struct not_ready *not_ready, int *ret_exit_code, struct err *err)
 {
 	bool over = false;
 
 	for (;;) {
-		if (look_once(waiting, &over, ret_exit_code, err) < 0)
+		if (observe_once(not_ready, &over, ret_exit_code, err) < 0)
 			return -1;
 		if (over)
 			return 0;
-		if (clock_monotonic_ms() + INTERVAL_MS >= waiting->deadline_ms)
-			return time_is_up(waiting, err);
-		if (handle_sleep(waiting->handle, INTERVAL_MS, err) < 0)
+		if (clock_monotonic_ms() + INTERVAL_MS >= not_ready->deadline_ms)
+			return time_is_up(not_ready, err);
+		if (cluster_sleep(not_ready->cluster, INTERVAL_MS, err) < 0)
 			return -1;
 	}
 }
 
 /* Without ACLs no server becomes ready, and only deploy sets them up. */
-static void hint_to_go_on(const struct waiting *waiting, struct err *err)
+static void hint_to_go_on(const struct not_ready *not_ready, struct err *err)
 {
-	const struct cmd_context *context = waiting->context;
-	const char *command = waiting->reset_acls ? "deploy --reset-acls" : "deploy";
+	const struct cmd_context *context = not_ready->context;
+	const char *command = not_ready->reset_acls ? "deploy --reset-acls" : "deploy";
 	_cleanup_free_ char *again =
-	    where_command(handle_where(waiting->handle), waiting->acls ? command : "health --wait");
+	    printed_command(cluster_target(not_ready->cluster), not_ready->acls ? command : "health --wait");
 
 	if (context->messages_term.is_tty)
 		fputc('\n', context->messages); /* after the ^C on the terminal */
 	err_hint(err, "what was applied stays, and Kubernetes continues; to go on from here: %s", again);
 }
 
-int deploy_wait(const struct cmd_context *context, struct handle *handle, const struct deploy_wait_options *options,
-                int *ret_exit_code, struct err *err)
+int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluster,
+                const struct deploy_wait_options *options, int *ret_exit_code, struct err *err)
 {
-	struct waiting waiting = {
+	struct not_ready not_ready = {
 		.context = context,
-		.handle = handle,
-		.name = handle->name,
+		.cluster = cluster,
+		.name = cluster->name,
 		.acls = options->acls,
 		.reset_acls = options->reset_acls,
 		.existed = options->exists,
 		.started_ms = clock_monotonic_ms(),
-		.deadline_ms = clock_later(options->deadline_ms, handle->idle_ms),
+		.deadline_ms = clock_later(options->deadline_ms, cluster->idle_ms),
 		.stuck_since_ms = CLOCK_NEVER,
 		.done_since_ms = CLOCK_NEVER,
 	};
 	int status;
 
-	live_begin(&waiting.live, handle, context->messages, &context->messages_term);
-	status = wait_for_set(&waiting, ret_exit_code, err);
+	live_begin(&not_ready.live, cluster, context->messages, &context->messages_term);
+	status = wait_for_set(&not_ready, ret_exit_code, err);
 	if (status < 0 && err->kind == ERR_INTERRUPTED)
-		hint_to_go_on(&waiting, err);
-	live_end(&waiting.live, handle);
-	free(waiting.summary);
-	free(waiting.by_hand);
-	free(waiting.lone);
+		hint_to_go_on(&not_ready, err);
+	live_end(&not_ready.live, cluster);
+	free(not_ready.summary);
+	free(not_ready.by_hand);
+	free(not_ready.unjoined);
 	return status;
 }

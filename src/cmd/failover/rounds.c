@@ -1,4 +1,3 @@
-/* See include/cmd/failover/rounds.h. */
 #include "cmd/common/live_progress.h"
 #include "cmd/failover/rounds.h"
 #include "cmd/screen/failover.h"
@@ -32,7 +31,7 @@ static void show_wait(void *context, const char *text)
 }
 
 /* One line for each event; a terminal also shows in a block what is still missing. */
-static void tell(void *context, const struct drill *drill, unsigned marks)
+static void notify(void *context, const struct drill *drill, unsigned marks)
 {
 	struct failover *failover = context;
 	struct term_live *live = &failover->base.live;
@@ -71,16 +70,16 @@ static int check_agreed(const struct failover *failover, const char *pod, struct
 	return err_hint(err, "try again, or name a server with --pod");
 }
 
-static int prepare(void *context, const struct snapshot *snapshot, const char *pod, struct err *err)
+static int prepare(void *context, const struct cluster_state *state, const char *pod, struct err *err)
 {
 	struct failover *failover = context;
-	struct handle *handle = failover->base.handle;
+	struct consul_cluster *cluster = failover->base.cluster;
 
 	if (check_agreed(failover, pod, err) < 0)
 		return -1;
 	if (!failover->probes ||
-	    probe_start(handle->client, snapshot, &handle->access, pod,
-	                clock_sooner(failover->drill.deadline_ms, PROBE_START_MS), &failover->probe, err) == 0)
+	    kv_probe_start(cluster->client, state, &cluster->access, pod,
+	                   clock_sooner(failover->drill.deadline_ms, PROBE_START_MS), &failover->probe, err) == 0)
 		return 0;
 	return err_wrap(err, "no server was crashed: the probe cannot start");
 }
@@ -88,21 +87,21 @@ static int prepare(void *context, const struct snapshot *snapshot, const char *p
 /* Its keys are removed after Ctrl-C, too. */
 static int stop_probe(struct failover *failover, bool interrupted, struct drill_round *round, struct err *err)
 {
-	struct loop *loop = kube_client_loop(failover->base.handle->client);
+	struct loop *loop = kube_client_loop(failover->base.cluster->client);
 	_cleanup_err_ struct err failure = ERR_INIT;
-	int64_t patience_ms = interrupted ? PROBE_STOP_AT_ONCE_MS : PROBE_STOP_MS;
+	int64_t grace_ms = interrupted ? PROBE_STOP_AT_ONCE_MS : PROBE_STOP_MS;
 
 	if (!failover->probe)
 		return 0;
 	if (interrupted)
 		loop_set_interrupt(loop, -1);
 	round->probed = true;
-	if (probe_stop(failover->probe, clock_monotonic_ms() + patience_ms, &round->probe, &failure) < 0 &&
+	if (kv_probe_stop(failover->probe, clock_monotonic_ms() + grace_ms, &round->probe, &failure) < 0 &&
 	    !interrupted)
 		err_move(err, &failure);
 	if (interrupted)
 		loop_set_interrupt(loop, failover->base.context->interrupt_fd);
-	probe_free(TAKE(failover->probe));
+	kv_probe_free(TAKE(failover->probe));
 	return err_is_set(err) ? -1 : 0;
 }
 
@@ -111,7 +110,7 @@ static int stop_probe(struct failover *failover, bool interrupted, struct drill_
 void failover_begin(struct failover *failover, const char *pod)
 {
 	failover->drill = (struct drill_options){
-		.pod = pod, .tell = tell, .wait = show_wait, .prepare = prepare, .context = failover
+		.pod = pod, .notify = notify, .wait = show_wait, .prepare = prepare, .context = failover
 	};
 	failover_begin_clock(failover);
 }
@@ -123,7 +122,7 @@ static int run_round(struct failover *failover, struct err *err)
 	int status;
 
 	failover_begin_clock(failover);
-	status = drill_run(&failover->base.world, &failover->drill, &round->drill, err);
+	status = drill_run(&failover->base.ops, &failover->drill, &round->drill, err);
 	term_live_clear(&failover->base.live);
 	if (stop_probe(failover, status < 0 && err->kind == ERR_INTERRUPTED, round, &second) < 0 && status == 0)
 		status = err_move(err, &second);

@@ -1,4 +1,3 @@
-/* See include/cmd/health/all_namespaces.h. */
 #include "cmd/health/all_namespaces.h"
 
 #include <stdlib.h>
@@ -19,7 +18,7 @@
 static void one_free(struct health_one *one)
 {
 	assessment_release(&one->assessment);
-	snapshot_release(&one->snapshot);
+	cluster_state_release(&one->state);
 	free(one->failure);
 	free(one);
 }
@@ -54,8 +53,8 @@ static int compare(const void *a, const void *b)
 	int order = badness(verdict_of(right)) - badness(verdict_of(left));
 
 	if (order == 0)
-		order = strcmp(left->snapshot.namespace_name, right->snapshot.namespace_name);
-	return order ? order : strcmp(left->snapshot.set.name, right->snapshot.set.name);
+		order = strcmp(left->state.namespace_name, right->state.namespace_name);
+	return order ? order : strcmp(left->state.set.name, right->state.set.name);
 }
 
 /* -------------------------------------------------------------------------------------------- looking */
@@ -64,11 +63,10 @@ static int compare(const void *a, const void *b)
 static bool is_known(const struct health_all *all, const char *namespace_name, const char *name)
 {
 	for (size_t i = 0; i < all->count; i++) {
-		const struct snapshot *snapshot = &all->items[i]->snapshot;
+		const struct cluster_state *state = &all->items[i]->state;
 
-		for (size_t k = 0; k < snapshot->other_count; k++)
-			if (str_equal(snapshot->namespace_name, namespace_name) &&
-			    str_equal(snapshot->others[k].name, name))
+		for (size_t k = 0; k < state->other_count; k++)
+			if (str_equal(state->namespace_name, namespace_name) && str_equal(state->others[k].name, name))
 				return true;
 	}
 	return false;
@@ -79,66 +77,67 @@ static int add(struct health_all *all, struct health_one *one, const char *name,
 {
 	bool is_left_out = failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND;
 
-	if (is_known(all, one->snapshot.namespace_name, name))
+	if (is_known(all, one->state.namespace_name, name))
 		is_left_out = true;
 	else if (failure->kind == ERR_FORBIDDEN)
-		strv_add_once(&all->unread, one->snapshot.namespace_name);
+		strv_add_once(&all->unread, one->state.namespace_name);
 	if (is_left_out || failure->kind == ERR_INTERRUPTED) {
 		one_free(one);
 		return is_left_out ? 0 : err_move(err, failure);
 	}
 	if (err_is_set(failure)) {
 		one->failure = xstrdup(failure->message);
-		if (!one->snapshot.set.name)
-			one->snapshot.set.name = xstrdup(name);
+		if (!one->state.set.name)
+			one->state.set.name = xstrdup(name);
 	} else {
-		assess(&one->snapshot, &one->assessment);
+		assess(&one->state, &one->assessment);
 	}
 	all->items = xreallocarray(all->items, all->count + 1, sizeof(struct health_one *));
 	all->items[all->count++] = one;
 	return 0;
 }
 
-static int look(const struct handle *like, const struct everywhere *found, struct health_all *all, struct err *err)
+static int observe_once(const struct consul_cluster *like, const struct found_clusters *found, struct health_all *all,
+                        struct err *err)
 {
 	size_t count = found->names.count;
 	_cleanup_free_ struct health_one **ones = xcalloc(count + 1, sizeof(struct health_one *));
-	_cleanup_free_ struct handle *handles = xcalloc(count + 1, sizeof(*handles));
-	_cleanup_free_ struct handle_observation *observations = xcalloc(count + 1, sizeof(*observations));
+	_cleanup_free_ struct consul_cluster *handles = xcalloc(count + 1, sizeof(*handles));
+	_cleanup_free_ struct cluster_observation *observations = xcalloc(count + 1, sizeof(*observations));
 	int status = 0;
 
 	for (size_t i = 0; i < count; i++) {
 		ones[i] = xcalloc(1, sizeof(struct health_one));
-		ones[i]->snapshot = (struct snapshot)SNAPSHOT_INIT;
+		ones[i]->state = (struct cluster_state)CLUSTER_STATE_INIT;
 		handles[i] =
-		    handle_make(like->client, found->namespaces.items[i], found->names.items[i], &like->access);
+		    cluster_make(like->client, found->namespaces.items[i], found->names.items[i], &like->access);
 		handles[i].deadline_ms = like->deadline_ms;
-		observations[i] = (struct handle_observation){ .handle = &handles[i], .snapshot = &ones[i]->snapshot };
+		observations[i] = (struct cluster_observation){ .cluster = &handles[i], .state = &ones[i]->state };
 	}
-	handle_observe_all(observations, count, OBSERVE_FOR_HEALTH, SILENT_MS + (int64_t)count * EACH_MS);
+	cluster_observe_all(observations, count, OBSERVE_FOR_HEALTH, SILENT_MS + (int64_t)count * EACH_MS);
 	for (size_t i = 0; i < count; i++) {
 		if (status == 0)
 			status = add(all, ones[i], handles[i].name, &observations[i].err, err);
 		else
 			one_free(ones[i]);
 		err_release(&observations[i].err);
-		handle_release(&handles[i]);
+		cluster_release(&handles[i]);
 	}
 	return status;
 }
 
-int health_all_look(const struct handle *like, struct health_all *ret_all, struct err *err)
+int health_all_observe(const struct consul_cluster *like, struct health_all *ret_all, struct err *err)
 {
-	struct everywhere found = EVERYWHERE_INIT;
-	int status = everywhere_find(like->client, like->deadline_ms, &found, err);
+	struct found_clusters found = FOUND_CLUSTERS_INIT;
+	int status = discover_all(like->client, like->deadline_ms, &found, err);
 
 	for (size_t i = 0; i < found.unread.count; i++)
 		strv_add(&ret_all->unread, found.unread.items[i]);
 	if (status == 0)
-		status = look(like, &found, ret_all, err);
+		status = observe_once(like, &found, ret_all, err);
 	if (ret_all->count > 1)
 		qsort(ret_all->items, ret_all->count, sizeof(struct health_one *), compare);
-	everywhere_release(&found);
+	found_clusters_release(&found);
 	return status;
 }
 
@@ -178,8 +177,8 @@ void health_all_screen(const struct health_all *all, bool with_header, const str
 		_cleanup_free_ char *codes = codes_of(one);
 
 		table_add_styled(table, health_screen_style(verdict_of(one)), verdict_name(verdict_of(one)));
-		table_add(table, one->snapshot.namespace_name);
-		table_add(table, one->snapshot.set.name);
+		table_add(table, one->state.namespace_name);
+		table_add(table, one->state.set.name);
 		table_add(table, summary);
 		table_add(table, codes);
 	}
@@ -214,7 +213,7 @@ char *health_all_line(const struct health_all *all)
 		_cleanup_free_ char *codes = codes_of(all->items[i]);
 
 		buf_addf(&line, "; %s %s/%s %s", verdict_name(verdict_of(all->items[i])),
-		         all->items[i]->snapshot.namespace_name, all->items[i]->snapshot.set.name, codes);
+		         all->items[i]->state.namespace_name, all->items[i]->state.set.name, codes);
 	}
 	return str_visible(buf_text(&line), 0);
 }
@@ -227,15 +226,14 @@ cJSON *health_all_json(const struct health_all *all)
 		const struct health_one *one = all->items[i];
 
 		if (one->failure)
-			cJSON_AddItemToArray(failures,
-			                     json_object("namespace", json_string(one->snapshot.namespace_name), "name",
-			                                 json_string(one->snapshot.set.name), "message",
-			                                 json_string(one->failure), NULL));
+			cJSON_AddItemToArray(failures, json_object("namespace", json_string(one->state.namespace_name),
+			                                           "name", json_string(one->state.set.name), "message",
+			                                           json_string(one->failure), NULL));
 		else
-			cJSON_AddItemToArray(items, report_json(&one->snapshot, &one->assessment));
+			cJSON_AddItemToArray(items, health_json(&one->state, &one->assessment));
 	}
 	for (size_t i = 0; i < all->unread.count; i++)
 		cJSON_AddItemToArray(unread, json_string(all->unread.items[i]));
-	return json_object("apiVersion", json_string(REPORT_API_VERSION), "kind", json_string("HealthList"), "items",
+	return json_object("apiVersion", json_string(OUTPUT_API_VERSION), "kind", json_string("HealthList"), "items",
 	                   items, "failures", failures, "unreadNamespaces", unread, NULL);
 }

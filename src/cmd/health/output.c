@@ -1,4 +1,3 @@
-/* See include/cmd/health/output.h. */
 #include "cmd/health/output.h"
 
 #include "consul/health/output_json.h"
@@ -91,10 +90,10 @@ static void add_json(const cJSON *json, bool stream, struct buf *out)
 	buf_addf(out, "%s%s", text, stream ? "\n" : "");
 }
 
-static void add_nagios(const struct snapshot *snapshot, const struct assessment *assessment, const struct term *term,
+static void add_nagios(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
                        struct buf *out)
 {
-	_cleanup_free_ char *line = report_nagios(snapshot, assessment);
+	_cleanup_free_ char *line = health_nagios(state, assessment);
 	_cleanup_free_ char *shown = term_text(term, line);
 
 	buf_addf(out, "%s\n", shown);
@@ -146,7 +145,7 @@ int health_output_add_object(const struct health_output *output, const cJSON *js
 	return 0;
 }
 
-int health_output_add(const struct health_output *output, const struct snapshot *snapshot,
+int health_output_add(const struct health_output *output, const struct cluster_state *state,
                       const struct assessment *assessment, bool stream, const struct term *term, struct buf *out,
                       struct err *err)
 {
@@ -154,13 +153,13 @@ int health_output_add(const struct health_output *output, const struct snapshot 
 
 	switch (output->format) {
 	case HEALTH_NAME:
-		add_name(&snapshot->set, out);
+		add_name(&state->set, out);
 		return 0;
 	case HEALTH_NAGIOS:
-		add_nagios(snapshot, assessment, term, out);
+		add_nagios(state, assessment, term, out);
 		return 0;
 	case HEALTH_OPENMETRICS:
-		report_metrics(snapshot, assessment, out);
+		health_metrics(state, assessment, out);
 		return 0;
 	case HEALTH_JSON:
 	case HEALTH_YAML:
@@ -169,6 +168,6 @@ int health_output_add(const struct health_output *output, const struct snapshot 
 	case HEALTH_WIDE:
 		break;
 	}
-	json = report_json(snapshot, assessment);
+	json = health_json(state, assessment);
 	return health_output_add_object(output, json, stream, term, out, err);
 }

@@ -1,4 +1,3 @@
-/* See include/cmd/screen/change.h. */
 #include "cmd/screen/change.h"
 
 #include <inttypes.h>
@@ -30,11 +29,10 @@ void change_screen_line(struct buf *out, const struct term *term, const char *te
 	buf_addc(out, '\n');
 }
 
-void change_screen_head(const struct snapshot *snapshot, const struct assessment *assessment, const struct term *term,
+void change_screen_head(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
                         struct buf *out)
 {
-	_cleanup_free_ char *line =
-	    xasprintf("%s/%s  %s", snapshot->namespace_name, snapshot->set.name, assessment->summary);
+	_cleanup_free_ char *line = xasprintf("%s/%s  %s", state->namespace_name, state->set.name, assessment->summary);
 
 	change_screen_line(out, term, line, "    ");
 }
@@ -152,12 +150,12 @@ static void add_table(const struct steps *steps, const struct term *term, struct
 }
 
 /* The wait or the refusal that ends the plan. */
-static void add_last(const struct steps *steps, const struct plan *last, const struct term *term, struct buf *out)
+static void add_last(const struct steps *steps, const struct decision *last, const struct term *term, struct buf *out)
 {
 	_cleanup_free_ char *line = NULL;
 	const char *when = steps->count > 0 || steps->waits_for ? "then" : "now";
 
-	if (last->kind == PLAN_WAIT)
+	if (last->kind == DECISION_WAIT)
 		line = xasprintf("%s waiting: %s", when, last->text);
 	else if (last->kind == PLAN_REFUSE)
 		line = xasprintf("%s refused: %s", when, last->text);
@@ -165,7 +163,7 @@ static void add_last(const struct steps *steps, const struct plan *last, const s
 		change_screen_line(out, term, line, "    ");
 }
 
-void change_screen_plan(const struct steps *steps, const struct plan *last, const struct strv *notes,
+void change_screen_plan(const struct steps *steps, const struct decision *last, const struct strv *notes,
                         const struct term *term, struct buf *out)
 {
 	if (steps->waits_for) {
@@ -185,10 +183,10 @@ void change_screen_plan(const struct steps *steps, const struct plan *last, cons
 
 /* ------------------------------------------------------------------------------------------- goal */
 
-void change_screen_goal(const struct snapshot *snapshot, const struct goal *goal, bool nothing_to_do,
+void change_screen_goal(const struct cluster_state *state, const struct goal *goal, bool nothing_to_do,
                         const struct term *term, struct buf *out)
 {
-	_cleanup_free_ char *name = xasprintf("%s/%s", snapshot->namespace_name, snapshot->set.name);
+	_cleanup_free_ char *name = xasprintf("%s/%s", state->namespace_name, state->set.name);
 	_cleanup_free_ char *line = NULL;
 	const char *end = nothing_to_do ? ": nothing to do" : "";
 
@@ -213,19 +211,19 @@ void change_screen_goal(const struct snapshot *snapshot, const struct goal *goal
 	change_screen_line(out, term, line, "    ");
 }
 
-void change_screen_claims(const struct snapshot *snapshot, const struct term *term, struct buf *out)
+void change_screen_claims(const struct cluster_state *state, const struct term *term, struct buf *out)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT, words = STRV_INIT;
 	_cleanup_free_ char *list = NULL, *arguments = NULL, *line = NULL, *command = NULL;
 
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		const struct kube_claim *claim = &snapshot->claims[i];
-		int64_t ordinal = snapshot_claim_ordinal(snapshot, claim->name);
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const struct kube_claim *claim = &state->claims[i];
+		int64_t ordinal = cluster_state_claim_ordinal(state, claim->name);
 
-		if (claim->deleting || ordinal < 0 || snapshot_wants_ordinal(snapshot, ordinal))
+		if (claim->deleting || ordinal < 0 || cluster_state_wants_ordinal(state, ordinal))
 			continue;
 		strv_add(&names, claim->name);
-		strv_take(&words, shell_word(claim->name));
+		strv_take(&words, shell_quote(claim->name));
 	}
 	if (names.count == 0)
 		return;
@@ -234,7 +232,7 @@ void change_screen_claims(const struct snapshot *snapshot, const struct term *te
 	line = xasprintf("note: the data of removed servers is kept in %s; to delete %s:", list,
 	                 names.count == 1 ? "it" : "them");
 	change_screen_line(out, term, line, "      ");
-	command = where_text(snapshot_where(snapshot), "      kubectl delete pvc %s {namespace}\n", arguments);
+	command = printed_text(cluster_state_target(state), "      kubectl delete pvc %s {namespace}\n", arguments);
 	buf_adds(out, command);
 }
 
@@ -266,36 +264,36 @@ static char *visible(struct buf *line)
 	return str_visible(buf_text(line), 0);
 }
 
-static const char *step_text(const struct act_event *event)
+static const char *step_text(const struct reconcile_event *event)
 {
 	return event->step ? event->step->text : event->text;
 }
 
-char *change_screen_event(const struct act_event *event)
+char *change_screen_event(const struct reconcile_event *event)
 {
 	_cleanup_free_ char *took = duration(event->took_ms);
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
 	switch (event->kind) {
-	case ACT_STEP:
+	case RECONCILE_STEP:
 		buf_addf(&line, "step %" PRId64 ": %s", event->number, step_text(event));
 		if (event->step)
 			add_arithmetic(&line, event->step);
 		break;
-	case ACT_DONE:
+	case RECONCILE_DONE:
 		buf_addf(&line, "step %" PRId64 " done in %s", event->number, took);
 		break;
-	case ACT_WAITING:
+	case RECONCILE_WAITING:
 		buf_addf(&line, "waiting: %s", event->text);
 		break;
-	case ACT_NOTE:
+	case RECONCILE_NOTE:
 		buf_adds(&line, event->text);
 		break;
 	}
 	return visible(&line);
 }
 
-char *change_screen_done(const struct act_event *event)
+char *change_screen_done(const struct reconcile_event *event)
 {
 	_cleanup_free_ char *took = duration(event->took_ms);
 	_cleanup_buf_ struct buf line = BUF_TEXT;
@@ -332,11 +330,11 @@ void change_screen_now(const struct change_now *now, const struct term *term, st
 /* ------------------------------------------------------------------------------------------- end */
 
 /* All wanted pods run, and there are no others. */
-static bool kubernetes_is_done(const struct snapshot *snapshot)
+static bool kubernetes_is_done(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
-		bool wanted = snapshot_wants(snapshot, server);
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+		bool wanted = cluster_state_wants(state, server);
 		bool runs = server->container && server->container->running && !server->pod.deleting;
 
 		if (wanted ? !runs : server->has_pod)
@@ -346,7 +344,7 @@ static bool kubernetes_is_done(const struct snapshot *snapshot)
 }
 
 /* Who continues the step that was started. */
-static const char *goes_on(const struct act_result *result)
+static const char *goes_on(const struct reconcile_result *result)
 {
 	switch (result->pending->kind) {
 	case STEP_REPLICAS:
@@ -370,13 +368,13 @@ static const char *goes_on(const struct act_result *result)
 }
 
 /* Whether the last step is complete. Replicas and pods show before there is a server. */
-static bool last_is_done(const struct act_result *result)
+static bool last_is_done(const struct reconcile_result *result)
 {
 	return result->pending && result->seen && result->pending->kind != STEP_REPLICAS &&
 	       result->pending->kind != STEP_RESTART && step_shows(&result->last, result->pending);
 }
 
-void change_screen_left(const struct act_result *result, bool continues, const struct term *term, struct buf *out)
+void change_screen_left(const struct reconcile_result *result, bool continues, const struct term *term, struct buf *out)
 {
 	bool done = last_is_done(result), begun = result->pending && !done;
 	int64_t steps = result->steps + done;

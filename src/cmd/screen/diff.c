@@ -1,4 +1,3 @@
-/* See include/cmd/screen/diff.h. */
 #include "cmd/screen/diff.h"
 
 #include <stdbool.h>

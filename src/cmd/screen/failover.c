@@ -1,4 +1,3 @@
-/* See include/cmd/screen/failover.h. */
 #include "cmd/screen/failover.h"
 
 #include <inttypes.h>
@@ -40,7 +39,7 @@ static void add_rounds(struct buf *text, const char *pod, bool named, int64_t ro
 		         rounds);
 }
 
-void failover_screen_plan(const struct snapshot *snapshot, const char *pod, bool named, int64_t rounds,
+void failover_screen_plan(const struct cluster_state *state, const char *pod, bool named, int64_t rounds,
                           const struct term *term, struct buf *out)
 {
 	struct assessment assessment = ASSESSMENT_INIT;
@@ -48,9 +47,9 @@ void failover_screen_plan(const struct snapshot *snapshot, const char *pod, bool
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 	bool leads;
 
-	assess(snapshot, &assessment);
+	assess(state, &assessment);
 	leads = assessment.leader && str_equal(assessment.leader->name, pod);
-	change_screen_head(snapshot, &assessment, term, out);
+	change_screen_head(state, &assessment, term, out);
 	buf_addf(&text,
 	         "%s, %s, will crash: its process is killed, and Kubernetes restarts it. Meanwhile %" PRId64
 	         " of %" PRId64 " voters are left, quorum %" PRId64,
@@ -204,9 +203,9 @@ static void add_resolution(const struct drill_round *rounds, size_t count, const
 	change_screen_line(out, term, line, "    ");
 }
 
-char *failover_screen_probe(const struct probe_result *probe)
+char *failover_screen_probe(const struct kv_probe_result *probe)
 {
-	const struct probe_count *writes = &probe->writes, *reads = &probe->reads;
+	const struct kv_probe_count *writes = &probe->writes, *reads = &probe->reads;
 	_cleanup_free_ char *no_write = seconds(writes->longest_gap_ms), *no_read = seconds(reads->longest_gap_ms);
 	struct buf out = BUF_TEXT;
 

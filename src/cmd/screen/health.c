@@ -1,4 +1,3 @@
-/* See include/cmd/screen/health.h. */
 #include "cmd/screen/health.h"
 
 #include <inttypes.h>
@@ -44,10 +43,10 @@ static void add_line(struct buf *out, const struct term *term, const char *line)
 	buf_addc(out, '\n');
 }
 
-void health_screen_verdict(const struct snapshot *snapshot, const struct assessment *assessment,
+void health_screen_verdict(const struct cluster_state *state, const struct assessment *assessment,
                            const struct term *term, struct buf *out)
 {
-	_cleanup_free_ char *name = xasprintf("%s/%s", snapshot->namespace_name, snapshot->set.name);
+	_cleanup_free_ char *name = xasprintf("%s/%s", state->namespace_name, state->set.name);
 	_cleanup_free_ char *shown_name = shown(term, name);
 	_cleanup_free_ char *summary = shown(term, assessment->summary);
 	_cleanup_buf_ struct buf line = BUF_TEXT;
@@ -104,7 +103,8 @@ static void add_raft_cells(struct table *table, const struct server_status *stat
 	else if (server->view.self_known && server->view.self.role != RAFT_UNKNOWN)
 		table_add(table, raft_role_name(server->view.self.role));
 	else
-		table_add_styled(table, TERM_RED, server->has_pod && !view_answered(&server->view) ? "no answer" : "-");
+		table_add_styled(table, TERM_RED,
+		                 server->has_pod && !agent_view_answered(&server->view) ? "no answer" : "-");
 	if (!status->peer)
 		table_add(table, "-");
 	else if (status->voter)
@@ -117,9 +117,9 @@ static void add_raft_cells(struct table *table, const struct server_status *stat
 		table_add(table, "-");
 }
 
-static void add_pod_cells(struct table *table, const struct snapshot *snapshot, const struct server *server)
+static void add_pod_cells(struct table *table, const struct cluster_state *state, const struct server *server)
 {
-	_cleanup_free_ char *age = clock_format_age(snapshot->taken_at - server->pod.created_at);
+	_cleanup_free_ char *age = clock_format_age(state->taken_at - server->pod.created_at);
 	const struct kube_container *container = server->container;
 
 	if (container)
@@ -129,10 +129,10 @@ static void add_pod_cells(struct table *table, const struct snapshot *snapshot, 
 	table_add(table, server->has_pod && server->pod.created_at ? age : "-");
 	table_add(table, server->pod.node ? server->pod.node : "-");
 	table_add(table, server->pod.ip ? server->pod.ip : "-");
-	table_add(table, view_answered(&server->view) ? ask_way_name(server->view.way) : "-");
+	table_add(table, agent_view_answered(&server->view) ? agent_via_name(server->view.via) : "-");
 }
 
-static void add_server_row(struct table *table, const struct snapshot *snapshot, const struct server_status *status)
+static void add_server_row(struct table *table, const struct cluster_state *state, const struct server_status *status)
 {
 	const struct server *server = status->server;
 	bool pod_is_fine = server->has_pod && !server->pod.deleting && server->pod.ready;
@@ -150,17 +150,17 @@ static void add_server_row(struct table *table, const struct snapshot *snapshot,
 	else
 		table_add(table, "-");
 	table_add(table, status->version ? status->version : "-");
-	add_pod_cells(table, snapshot, server);
+	add_pod_cells(table, state, server);
 }
 
-static void add_server_table(const struct snapshot *snapshot, const struct assessment *assessment,
+static void add_server_table(const struct cluster_state *state, const struct assessment *assessment,
                              const struct health_screen_options *options, const struct term *term, struct buf *out)
 {
 	_cleanup_table_ struct table *table = table_new(server_columns, ARRAY_SIZE(server_columns));
 
 	table_set_wide(table, options->wide);
 	for (size_t i = 0; i < assessment->server_count; i++)
-		add_server_row(table, snapshot, &assessment->servers[i]);
+		add_server_row(table, state, &assessment->servers[i]);
 	if (table_row_count(table) > 0)
 		table_render(table, term, !options->no_headers, out);
 }
@@ -306,12 +306,12 @@ void health_screen_findings(const struct assessment *assessment, const struct he
 	             term, out);
 }
 
-static void add_encryption(const struct snapshot *snapshot, const struct term *term, struct buf *out)
+static void add_encryption(const struct cluster_state *state, const struct term *term, struct buf *out)
 {
 	_cleanup_free_ char *line = NULL, *fit = NULL;
 	struct encryption encryption;
 
-	encryption_of(snapshot, &encryption);
+	encryption_of(state, &encryption);
 	line = encryption_line(&encryption);
 	if (!line)
 		return;
@@ -348,15 +348,15 @@ static void add_fitting_findings(const struct assessment *assessment, const stru
 	buf_adds(text, buf_text(&more));
 }
 
-void health_screen(const struct snapshot *snapshot, const struct assessment *assessment,
+void health_screen(const struct cluster_state *state, const struct assessment *assessment,
                    const struct health_screen_options *options, const struct term *term, struct buf *out)
 {
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
-	health_screen_verdict(snapshot, assessment, term, &text);
+	health_screen_verdict(state, assessment, term, &text);
 	buf_addc(&text, '\n');
-	add_server_table(snapshot, assessment, options, term, &text);
-	add_encryption(snapshot, term, &text);
+	add_server_table(state, assessment, options, term, &text);
+	add_encryption(state, term, &text);
 	if (options->wide)
 		health_screen_findings(assessment, options, term, &text);
 	else
@@ -364,7 +364,7 @@ void health_screen(const struct snapshot *snapshot, const struct assessment *ass
 	if (!fits(term, &text, NULL)) {
 		/* The first line has left the screen. */
 		buf_addc(&text, '\n');
-		health_screen_verdict(snapshot, assessment, term, &text);
+		health_screen_verdict(state, assessment, term, &text);
 	}
 	buf_adds(out, buf_text(&text));
 }
@@ -382,17 +382,17 @@ static const struct table_column member_columns[] = {
 };
 
 /* The server with the list that is shown: the leader, else the first that has one. */
-static const struct server *members_source(const struct snapshot *snapshot, const struct assessment *assessment)
+static const struct server *members_source(const struct cluster_state *state, const struct assessment *assessment)
 {
 	if (assessment->leader && assessment->leader->view.members_known)
 		return assessment->leader;
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].view.members_known)
-			return &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].view.members_known)
+			return &state->servers[i];
 	return NULL;
 }
 
-static void add_member_table(const struct view *view, const struct health_screen_options *options,
+static void add_member_table(const struct agent_view *view, const struct health_screen_options *options,
                              const struct term *term, struct buf *out)
 {
 	_cleanup_table_ struct table *table = table_new(member_columns, ARRAY_SIZE(member_columns));
@@ -424,14 +424,14 @@ static void add_disagreement(struct buf *out, const struct term *term, const cha
 }
 
 /* One line for each member that differs between the server's list and the one that is shown. */
-static void add_differences(const struct server *server, const struct view *list, const struct term *term,
+static void add_differences(const struct server *server, const struct agent_view *list, const struct term *term,
                             struct buf *out)
 {
-	const struct view *view = &server->view;
+	const struct agent_view *view = &server->view;
 
 	for (size_t i = 0; i < list->member_count; i++) {
 		const struct member *member = &list->members[i];
-		const struct member *other = view_member_by_name(view, member->name);
+		const struct member *other = agent_view_member_by_name(view, member->name);
 		_cleanup_free_ char *line = NULL;
 
 		if (other ? other->status == member->status : member->status == MEMBER_LEFT)
@@ -446,7 +446,7 @@ static void add_differences(const struct server *server, const struct view *list
 	for (size_t i = 0; i < view->member_count; i++) {
 		_cleanup_free_ char *line = NULL;
 
-		if (view_member_by_name(list, view->members[i].name) || view->members[i].status == MEMBER_LEFT)
+		if (agent_view_member_by_name(list, view->members[i].name) || view->members[i].status == MEMBER_LEFT)
 			continue;
 		line = xasprintf("%s disagrees: it also has %s (%s)", server->name, view->members[i].name,
 		                 member_status_name(view->members[i].status));
@@ -454,14 +454,14 @@ static void add_differences(const struct server *server, const struct view *list
 	}
 }
 
-static void add_disagreements(const struct snapshot *snapshot, const struct server *source, const struct term *term,
+static void add_disagreements(const struct cluster_state *state, const struct server *source, const struct term *term,
                               struct buf *out)
 {
 	_cleanup_buf_ struct buf lines = BUF_TEXT;
 	size_t answered = 0;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (server->view.members_known) {
 			answered++;
@@ -479,16 +479,16 @@ static void add_disagreements(const struct snapshot *snapshot, const struct serv
 		buf_addf(out, "\nall %zu servers have this list\n", answered);
 }
 
-void health_screen_members(const struct snapshot *snapshot, const struct assessment *assessment,
+void health_screen_members(const struct cluster_state *state, const struct assessment *assessment,
                            const struct health_screen_options *options, const struct term *term, struct buf *out)
 {
-	const struct server *source = members_source(snapshot, assessment);
+	const struct server *source = members_source(state, assessment);
 
-	health_screen_verdict(snapshot, assessment, term, out);
+	health_screen_verdict(state, assessment, term, out);
 	buf_addc(out, '\n');
 	if (source) {
 		add_member_table(&source->view, options, term, out);
-		add_disagreements(snapshot, source, term, out);
+		add_disagreements(state, source, term, out);
 	} else {
 		buf_adds(out, "no server reported its member list\n");
 	}

@@ -1,4 +1,3 @@
-/* See include/cmd/screen/preflight.h. */
 #include "cmd/screen/preflight.h"
 
 #include <string.h>

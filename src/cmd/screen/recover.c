@@ -1,4 +1,3 @@
-/* See include/cmd/screen/recover.h. */
 #include "cmd/screen/recover.h"
 
 #include <inttypes.h>
@@ -39,30 +38,30 @@ static const char *pod_word(const struct recovery_server *row)
 	return server->pod.phase;
 }
 
-static enum term_style fate_style(enum fate fate)
+static enum term_style role_style(enum recovery_role role)
 {
-	switch (fate) {
-	case FATE_REMAINS:
+	switch (role) {
+	case ROLE_REMAINS:
 		return TERM_GREEN;
-	case FATE_EMPTY:
+	case ROLE_EMPTY:
 		return TERM_PLAIN;
-	case FATE_RETURNS:
-	case FATE_STRANGER:
+	case ROLE_RETURNS:
+	case ROLE_STRANGER:
 		return TERM_YELLOW;
-	case FATE_BROKEN:
-	case FATE_GONE:
+	case ROLE_BROKEN:
+	case ROLE_GONE:
 		break;
 	}
 	return TERM_RED;
 }
 
-static void add_data(struct table *table, const struct remains *remains)
+static void add_data(struct table *table, const struct data_dir *dir)
 {
 	_cleanup_free_ char *size = NULL;
 
-	if (remains && remains->known && remains->has_raft)
-		size = remains->raft_bytes > 0 ? size_text(remains->raft_bytes) : xstrdup("yes");
-	table_add(table, size ? size : remains && remains->known ? "none" : "?");
+	if (dir && dir->known && dir->has_raft)
+		size = dir->raft_bytes > 0 ? size_text(dir->raft_bytes) : xstrdup("yes");
+	table_add(table, size ? size : dir && dir->known ? "none" : "?");
 }
 
 static void add_log(struct table *table, const struct recovery *recovery, const struct recovery_server *row)
@@ -89,36 +88,36 @@ static void add_row(struct table *table, const struct recovery *recovery, const 
 
 	table_add(table, row->name);
 	table_add(table, pod_word(row));
-	table_add_styled(table, fate_style(row->fate), fate_name(row->fate));
+	table_add_styled(table, role_style(row->role), role_name(row->role));
 	table_add(table, row->voter ? "yes" : "no");
 	table_add(table, id);
-	if (row->fate == FATE_EMPTY && !row->log_known) {
+	if (row->role == ROLE_EMPTY && !row->log_known) {
 		table_add(table, "-");
 		table_add(table, "-");
 		table_add(table, "-");
 	} else {
 		add_log(table, recovery, row);
 	}
-	add_data(table, row->remains);
+	add_data(table, row->dir);
 }
 
-static void add_head(const struct recovery_look *look, const struct term *term, struct buf *out)
+static void add_head(const struct recovery_observation *observation, const struct term *term, struct buf *out)
 {
 	struct assessment assessment = ASSESSMENT_INIT;
 
-	assess(&look->snapshot, &assessment);
-	change_screen_head(&look->snapshot, &assessment, term, out);
+	assess(&observation->state, &assessment);
+	change_screen_head(&observation->state, &assessment, term, out);
 	assessment_release(&assessment);
 }
 
-void recover_screen_servers(const struct recovery_look *look, const struct term *term, struct buf *out)
+void recover_screen_servers(const struct recovery_observation *observation, const struct term *term, struct buf *out)
 {
-	const struct recovery *recovery = &look->recovery;
+	const struct recovery *recovery = &observation->recovery;
 	_cleanup_table_ struct table *table = table_new(server_columns, ARRAY_SIZE(server_columns));
 
 	if (recovery->count == 0)
 		return;
-	add_head(look, term, out);
+	add_head(observation, term, out);
 	for (size_t i = 0; i < recovery->count; i++)
 		add_row(table, recovery, &recovery->servers[i]);
 	table_render(table, term, true, out);
@@ -157,9 +156,10 @@ static bool leads_alone(const struct recovery *recovery)
 	return next && next->log_known && recovery_is_ahead(recovery->best, next);
 }
 
-static void add_steps(const struct recovery_look *look, const char *directory, const struct term *term, struct buf *out)
+static void add_steps(const struct recovery_observation *observation, const char *directory, const struct term *term,
+                      struct buf *out)
 {
-	const struct recovery *recovery = &look->recovery;
+	const struct recovery *recovery = &observation->recovery;
 	const char *best = recovery->best->name;
 	_cleanup_free_ char *names = names_that_remain(recovery);
 	bool one = recovery->remaining == 1;
@@ -175,7 +175,7 @@ static void add_steps(const struct recovery_look *look, const char *directory, c
 	         xasprintf("wait until %s is the leader", one || leads_alone(recovery) ? best : "one of them"));
 	add_step(out, term, &number,
 	         xasprintf("wait until the others have joined, and all %" PRId64 " servers are voters",
-	                   look->snapshot.set.replicas));
+	                   observation->state.set.replicas));
 }
 
 static void add_tidying(const struct recovery *recovery, const struct term *term, struct buf *out)
@@ -198,17 +198,17 @@ static void add_tidying(const struct recovery *recovery, const struct term *term
 	}
 }
 
-void recover_screen_plan(const struct recovery_look *look, const char *directory, const struct term *term,
+void recover_screen_plan(const struct recovery_observation *observation, const char *directory, const struct term *term,
                          struct buf *out)
 {
-	const struct recovery *recovery = &look->recovery;
+	const struct recovery *recovery = &observation->recovery;
 
 	if (recovery->count > 0)
 		buf_addc(out, '\n');
 	if (recovery->kind == RECOVERY_TIDY)
 		add_tidying(recovery, term, out);
 	else
-		add_steps(look, directory, term, out);
+		add_steps(observation, directory, term, out);
 	for (size_t i = 0; i < recovery->notes.count; i++) {
 		_cleanup_free_ char *line = xasprintf("note: %s", recovery->notes.items[i]);
 

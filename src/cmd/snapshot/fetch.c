@@ -29,78 +29,78 @@ static const struct option fetch_option_table[] = {
 	{ 0 },
 };
 
-struct fetching {
+struct fetch_run {
 	const struct cmd_context *context;
-	struct handle *handle;
+	struct consul_cluster *cluster;
 	struct kube_pod pod; /* that mounts the claim */
 	int64_t deadline_ms;
 };
 
-static int get_cron_job(const struct fetching *fetching, cJSON **ret_json, struct err *err)
+static int get_cron_job(const struct fetch_run *run, cJSON **ret_json, struct err *err)
 {
-	const struct handle *handle = fetching->handle;
-	_cleanup_free_ char *name = xasprintf("%s-snapshot", handle_name(handle));
-	_cleanup_free_ char *path = kube_path("/apis/batch/v1", handle->namespace_name, "cronjobs", name);
+	const struct consul_cluster *cluster = run->cluster;
+	_cleanup_free_ char *name = xasprintf("%s-snapshot", cluster_name(cluster));
+	_cleanup_free_ char *path = kube_path("/apis/batch/v1", cluster->namespace_name, "cronjobs", name);
 
-	return kube_client_get(handle->client, path, fetching->deadline_ms, ret_json, err);
+	return kube_client_get(cluster->client, path, run->deadline_ms, ret_json, err);
 }
 
 /* Without --name. False: no servers have another name than the default. */
-static bool finds_servers(const struct fetching *fetching)
+static bool finds_servers(const struct fetch_run *run)
 {
-	_cleanup_(snapshot_release) struct snapshot snapshot = SNAPSHOT_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_err_ struct err none = ERR_INIT;
 
-	if (fetching->handle->name || handle_observe(fetching->handle, 0, HANDLE_OBSERVE_MS, &snapshot, &none) < 0)
+	if (run->cluster->name || cluster_observe(run->cluster, 0, CLUSTER_OBSERVE_MS, &state, &none) < 0)
 		return false;
-	connect_tell_found(fetching->context, &snapshot);
-	return !str_equal(snapshot.set.name, OBSERVE_DEFAULT_NAME);
+	connect_notify_found(run->context, &state);
+	return !str_equal(state.set.name, OBSERVE_DEFAULT_NAME);
 }
 
 /* The CronJob comes first: it may be all that is left of a cluster. */
-static cJSON *read_cron_job(struct fetching *fetching, struct err *err)
+static cJSON *read_cron_job(struct fetch_run *run, struct err *err)
 {
 	cJSON *live = NULL;
 
-	if (get_cron_job(fetching, &live, err) < 0 && err->kind == ERR_NOT_FOUND && finds_servers(fetching)) {
+	if (get_cron_job(run, &live, err) < 0 && err->kind == ERR_NOT_FOUND && finds_servers(run)) {
 		err_release(err);
-		(void)get_cron_job(fetching, &live, err);
+		(void)get_cron_job(run, &live, err);
 	}
 	if (err->kind != ERR_NOT_FOUND)
 		return live;
 	err_release(err);
-	err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", fetching->handle->namespace_name,
-	        handle_name(fetching->handle));
-	where_hint_command(err, handle_where(fetching->handle),
-	                   "if its claim still exists, make the schedule again, which uses the same claim",
-	                   "snapshot schedule");
+	err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", run->cluster->namespace_name,
+	        cluster_name(run->cluster));
+	printed_hint_command(err, cluster_target(run->cluster),
+	                     "if its claim still exists, make the schedule again, which uses the same claim",
+	                     "snapshot schedule");
 	return NULL;
 }
 
-static int take_pod(struct fetching *fetching, const cJSON *json, struct err *err)
+static int take_pod(struct fetch_run *run, const cJSON *json, struct err *err)
 {
-	kube_pod_release(&fetching->pod);
-	fetching->pod = (struct kube_pod)KUBE_POD_INIT;
-	return kube_pod_decode(json, &fetching->pod, err);
+	kube_pod_release(&run->pod);
+	run->pod = (struct kube_pod)KUBE_POD_INIT;
+	return kube_pod_decode(json, &run->pod, err);
 }
 
-static int create_pod(struct fetching *fetching, const cJSON *cron_job, struct err *err)
+static int create_pod(struct fetch_run *run, const cJSON *cron_job, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/api/v1", fetching->handle->namespace_name, "pods", NULL);
+	_cleanup_free_ char *path = kube_path("/api/v1", run->cluster->namespace_name, "pods", NULL);
 	_cleanup_json_ cJSON *json = schedule_reader(cron_job);
 	_cleanup_free_ char *body = json_text(json);
 	struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
-	int status = kube_client_do(fetching->handle->client, &call, fetching->deadline_ms, err);
+	int status = kube_client_do(run->cluster->client, &call, run->deadline_ms, err);
 
 	if (status == 0)
-		status = take_pod(fetching, call.json, err);
+		status = take_pod(run, call.json, err);
 	kube_call_release(&call);
 	return status < 0 ? err_wrap(err, "cannot create a pod that mounts the claim") : 0;
 }
 
-static char *pod_path(const struct fetching *fetching)
+static char *pod_path(const struct fetch_run *run)
 {
-	return kube_path("/api/v1", fetching->pod.namespace_name, "pods", fetching->pod.name);
+	return kube_path("/api/v1", run->pod.namespace_name, "pods", run->pod.name);
 }
 
 /* NULL: the pod does not have it. */
@@ -116,9 +116,9 @@ static bool is_running(const struct kube_pod *pod)
 	return reader && reader->running;
 }
 
-static int fail_waiting(const struct fetching *fetching, struct err *err)
+static int fail_waiting(const struct fetch_run *run, struct err *err)
 {
-	const struct kube_pod *pod = &fetching->pod;
+	const struct kube_pod *pod = &run->pod;
 	const struct kube_container *reader = reader_of(pod);
 	const char *reason = pod->unscheduled_message           ? pod->unscheduled_message
 	                     : reader && reader->waiting_reason ? reader->waiting_reason
@@ -127,31 +127,31 @@ static int fail_waiting(const struct fetching *fetching, struct err *err)
 	return err_set(err, ERR_TIMEOUT, "pod %s, which mounts the claim, does not run: %s", pod->name, reason);
 }
 
-static int wait_for_pod(struct fetching *fetching, struct err *err)
+static int wait_for_pod(struct fetch_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = pod_path(fetching);
+	_cleanup_free_ char *path = pod_path(run);
 
-	while (!is_running(&fetching->pod)) {
+	while (!is_running(&run->pod)) {
 		_cleanup_json_ cJSON *json = NULL;
 
-		if (clock_monotonic_ms() + INTERVAL_MS >= fetching->deadline_ms)
-			return fail_waiting(fetching, err);
-		if (handle_sleep(fetching->handle, INTERVAL_MS, err) < 0 ||
-		    kube_client_get(fetching->handle->client, path, fetching->deadline_ms, &json, err) < 0 ||
-		    take_pod(fetching, json, err) < 0)
+		if (clock_monotonic_ms() + INTERVAL_MS >= run->deadline_ms)
+			return fail_waiting(run, err);
+		if (cluster_sleep(run->cluster, INTERVAL_MS, err) < 0 ||
+		    kube_client_get(run->cluster->client, path, run->deadline_ms, &json, err) < 0 ||
+		    take_pod(run, json, err) < 0)
 			return -1;
 	}
 	return 0;
 }
 
 /* Names have the time: the last in the alphabet is the newest. */
-static int find_newest(struct fetching *fetching, char **ret_name, struct err *err)
+static int find_newest(struct fetch_run *run, char **ret_name, struct err *err)
 {
 	const char *const argv[] = { "ls", SCHEDULE_DIRECTORY, NULL };
-	struct kube_exec exec = kube_exec_in(&fetching->pod, reader_of(&fetching->pod), argv);
+	struct kube_exec exec = kube_exec_in(&run->pod, reader_of(&run->pod), argv);
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *prefix = xasprintf("%s-", handle_name(fetching->handle));
-	int status = kube_exec_perform(fetching->handle->client, &exec, 1, fetching->deadline_ms, err);
+	_cleanup_free_ char *prefix = xasprintf("%s-", cluster_name(run->cluster));
+	int status = kube_exec_perform(run->cluster->client, &exec, 1, run->deadline_ms, err);
 
 	if (status == 0)
 		status = err_move(err, &exec.err);
@@ -163,75 +163,74 @@ static int find_newest(struct fetching *fetching, char **ret_name, struct err *e
 			replace_string(ret_name, xstrdup(names.items[i]));
 	kube_exec_release(&exec);
 	if (status == 0 && !*ret_name)
-		return err_set(err, ERR_NOT_FOUND, "the claim has no snapshot of %s yet",
-		               handle_name(fetching->handle));
+		return err_set(err, ERR_NOT_FOUND, "the claim has no snapshot of %s yet", cluster_name(run->cluster));
 	return status;
 }
 
-static int copy(struct fetching *fetching, const char *name, const char *path, struct err *err)
+static int copy(struct fetch_run *run, const char *name, const char *path, struct err *err)
 {
-	const struct fetch_options *options = fetching->context->options;
+	const struct fetch_options *options = run->context->options;
 	bool to_output = str_equal(path, "-");
-	const struct backup_target target = {
+	const struct snapshot_target target = {
 		.path = to_output ? NULL : path,
 		.replaces_file = options->overwrite,
-		.sink = to_output ? snapshot_file_pour : NULL,
-		.sink_context = fetching->context->output,
-		.idle_ms = fetching->handle->idle_ms,
+		.sink = to_output ? snapshot_file_write : NULL,
+		.sink_context = run->context->output,
+		.idle_ms = run->cluster->idle_ms,
 	};
 	_cleanup_free_ char *file = xasprintf(SCHEDULE_DIRECTORY "/%s", name);
-	struct backup_info info = { 0 };
+	struct snapshot_info info = { 0 };
 
-	if (backup_copy(fetching->handle->client, &fetching->pod, reader_of(&fetching->pod), file, &target,
-	                fetching->deadline_ms, &info, err) < 0)
+	if (snapshot_copy(run->cluster->client, &run->pod, reader_of(&run->pod), file, &target, run->deadline_ms, &info,
+	                  err) < 0)
 		return err_wrap(err, "cannot copy %s", name);
-	return snapshot_file_tell(fetching->context, path, &info, clock_wall_s(), err);
+	return snapshot_file_print_saved(run->context, path, &info, clock_wall_s(), err);
 }
 
 /* Also after Ctrl-C. If it fails, the pod ends by itself. */
-static void delete_pod(struct fetching *fetching)
+static void delete_pod(struct fetch_run *run)
 {
-	_cleanup_free_ char *path = pod_path(fetching);
+	_cleanup_free_ char *path = pod_path(run);
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	bool deleted;
 
-	loop_set_interrupt(kube_client_loop(fetching->handle->client), -1);
-	if (kube_delete_as_seen(fetching->handle->client, path, fetching->pod.uid, NULL,
-	                        clock_monotonic_ms() + DELETE_MS, &deleted, &ignored) < 0)
-		cmd_tell(fetching->context, "Warning: pod %s was not deleted: %s", fetching->pod.name, ignored.message);
-	loop_set_interrupt(kube_client_loop(fetching->handle->client), fetching->context->interrupt_fd);
+	loop_set_interrupt(kube_client_loop(run->cluster->client), -1);
+	if (kube_delete_as_seen(run->cluster->client, path, run->pod.uid, NULL, clock_monotonic_ms() + DELETE_MS,
+	                        &deleted, &ignored) < 0)
+		cmd_notify(run->context, "Warning: pod %s was not deleted: %s", run->pod.name, ignored.message);
+	loop_set_interrupt(kube_client_loop(run->cluster->client), run->context->interrupt_fd);
 }
 
-static int run(struct fetching *fetching, const char *path, struct err *err)
+static int run_steps(struct fetch_run *run, const char *path, struct err *err)
 {
 	_cleanup_json_ cJSON *cron_job = NULL;
 	_cleanup_free_ char *name = NULL;
 	int status;
 
-	fetching->deadline_ms = clock_monotonic_ms() + global_timeout_ms(fetching->context->global, TIMEOUT_MS);
-	if ((path && snapshot_file_check_output(fetching->context, path, err) < 0) ||
-	    connect_open(fetching->context, &fetching->handle, err) < 0)
+	run->deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS);
+	if ((path && snapshot_file_check_output(run->context, path, err) < 0) ||
+	    connect_open(run->context, &run->cluster, err) < 0)
 		return -1;
-	cron_job = read_cron_job(fetching, err);
-	if (!cron_job || create_pod(fetching, cron_job, err) < 0)
+	cron_job = read_cron_job(run, err);
+	if (!cron_job || create_pod(run, cron_job, err) < 0)
 		return -1;
-	status = wait_for_pod(fetching, err);
+	status = wait_for_pod(run, err);
 	if (status == 0)
-		status = find_newest(fetching, &name, err);
+		status = find_newest(run, &name, err);
 	if (status == 0)
-		status = copy(fetching, name, path ? path : name, err);
-	delete_pod(fetching);
+		status = copy(run, name, path ? path : name, err);
+	delete_pod(run);
 	return status;
 }
 
 static int run_fetch(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct strv *operands = &context->words->operands;
-	struct fetching fetching = { .context = context, .pod = KUBE_POD_INIT };
-	int status = run(&fetching, operands->count > 0 ? operands->items[0] : NULL, err);
+	struct fetch_run run = { .context = context, .pod = KUBE_POD_INIT };
+	int status = run_steps(&run, operands->count > 0 ? operands->items[0] : NULL, err);
 
 	(void)ret_exit_code;
-	kube_pod_release(&fetching.pod);
+	kube_pod_release(&run.pod);
 	return status;
 }
 

@@ -1,4 +1,3 @@
-/* See src/cmd/snapshot/file.h. */
 #include "file.h"
 
 #include <errno.h>
@@ -20,7 +19,7 @@
 struct reading {
 	const struct cmd_context *context;
 	struct snapshot_file *file;
-	struct backup_check *check;
+	struct snapshot_check *check;
 	int fd;
 };
 
@@ -68,11 +67,11 @@ static int read_all(struct reading *reading, struct err *err)
 		if (read_piece(reading, piece, &count, err) < 0 || copy(reading, piece, count, err) < 0)
 			return -1;
 		if (count > 0)
-			status = backup_check_feed(reading->check, piece, count, err);
+			status = snapshot_check_feed(reading->check, piece, count, err);
 	} while (status == 0 && count > 0);
 	mem_wipe(piece, PIECE);
 	if (status == 0)
-		status = backup_check_finish(reading->check, &reading->file->info, err);
+		status = snapshot_check_finish(reading->check, &reading->file->info, err);
 	return status < 0 ? err_wrap(err, "%s is damaged, or not a snapshot of Consul", reading->file->shown) : 0;
 }
 
@@ -99,11 +98,11 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
 	if (reading.fd < 0)
 		return fail(&reading, "read", err);
 	ret_file->fd = reading.fd;
-	reading.check = backup_check_new();
+	reading.check = snapshot_check_new();
 	status = keep ? keep_it(&reading, err) : 0;
 	if (status == 0)
 		status = read_all(&reading, err);
-	backup_check_free(reading.check);
+	snapshot_check_free(reading.check);
 	if (status == 0 && ret_file->copy) {
 		if (fflush(ret_file->copy) != 0)
 			return fail(&reading, "keep a temporary copy of", err);
@@ -125,7 +124,7 @@ void snapshot_file_release(struct snapshot_file *file)
 
 /* ------------------------------------------------------------------------------------ standard output */
 
-int snapshot_file_pour(void *file, const void *data, size_t length, struct err *err)
+int snapshot_file_write(void *file, const void *data, size_t length, struct err *err)
 {
 	if (fwrite(data, 1, length, file) == length)
 		return 0;
@@ -140,8 +139,8 @@ int snapshot_file_check_output(const struct cmd_context *context, const char *pa
 	return err_hint(err, "name a file, or redirect the output");
 }
 
-int snapshot_file_tell(const struct cmd_context *context, const char *path, const struct backup_info *info,
-                       int64_t now_s, struct err *err)
+int snapshot_file_print_saved(const struct cmd_context *context, const char *path, const struct snapshot_info *info,
+                              int64_t now_s, struct err *err)
 {
 	bool to_output = str_equal(path, "-");
 	FILE *told = to_output ? context->messages : context->output;
@@ -157,7 +156,7 @@ int snapshot_file_tell(const struct cmd_context *context, const char *path, cons
 
 /* ---------------------------------------------------------------------------------------------- text */
 
-char *snapshot_file_time(const struct backup_info *info, int64_t now_s)
+char *snapshot_file_time(const struct snapshot_info *info, int64_t now_s)
 {
 	_cleanup_free_ char *time = NULL, *age = NULL;
 
@@ -181,7 +180,7 @@ static void add_number(struct buf *out, const char *label, uint64_t value)
 	add(out, label, text);
 }
 
-void snapshot_file_describe(const struct backup_info *info, int64_t now_s, struct buf *out)
+void snapshot_file_describe(const struct snapshot_info *info, int64_t now_s, struct buf *out)
 {
 	_cleanup_free_ char *time = snapshot_file_time(info, now_s), *size = size_text(info->bytes);
 
@@ -194,7 +193,7 @@ void snapshot_file_describe(const struct backup_info *info, int64_t now_s, struc
 		add(out, "content", "not known: it is whole, but has data that this program cannot read");
 		return;
 	}
-	for (enum backup_kind kind = 0; kind < BACKUP_KINDS; kind++)
-		if (info->counts[kind] > 0 || kind == BACKUP_KEYS)
-			add_number(out, backup_kind_name(kind), info->counts[kind]);
+	for (enum snapshot_kind kind = 0; kind < SNAPSHOT_KINDS; kind++)
+		if (info->counts[kind] > 0 || kind == SNAPSHOT_KEYS)
+			add_number(out, snapshot_kind_name(kind), info->counts[kind]);
 }

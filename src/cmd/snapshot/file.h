@@ -14,7 +14,7 @@
 /* Initialise with SNAPSHOT_FILE_INIT. */
 struct snapshot_file {
 	char *shown; /* its name for messages: "standard input" */
-	struct backup_info info;
+	struct snapshot_info info;
 	int fd;      /* a regular file with all of it, for pread; only if it is kept */
 	FILE *copy;  /* what cannot be read twice: has no name, and only its user may read it */
 };
@@ -30,20 +30,20 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
 void snapshot_file_release(struct snapshot_file *file);
 
 /* A kube_sink that writes to a FILE, as standard output is. */
-int snapshot_file_pour(void *file, const void *data, size_t length, struct err *err) __attribute__((warn_unused_result));
+int snapshot_file_write(void *file, const void *data, size_t length, struct err *err) __attribute__((warn_unused_result));
 
 /* ERR_USAGE: "-", and standard output is a terminal. */
 int snapshot_file_check_output(const struct cmd_context *context, const char *path, struct err *err)
     __attribute__((warn_unused_result));
 
 /* Says on standard output, or beside the snapshot on standard error, where it is (path "-": standard output) and what it has. */
-int snapshot_file_tell(const struct cmd_context *context, const char *path, const struct backup_info *info, int64_t now_s,
-                       struct err *err) __attribute__((warn_unused_result));
+int snapshot_file_print_saved(const struct cmd_context *context, const char *path, const struct snapshot_info *info,
+			      int64_t now_s, struct err *err) __attribute__((warn_unused_result));
 
 /* When it was saved, index, term, size, and what it has. now_s: to tell its age. Pure. */
-void snapshot_file_describe(const struct backup_info *info, int64_t now_s, struct buf *out);
+void snapshot_file_describe(const struct snapshot_info *info, int64_t now_s, struct buf *out);
 
 /* "2026-01-31T10:00:00Z (3m ago)", or "?". Pure, a new string. */
-char *snapshot_file_time(const struct backup_info *info, int64_t now_s) __attribute__((warn_unused_result));
+char *snapshot_file_time(const struct snapshot_info *info, int64_t now_s) __attribute__((warn_unused_result));
 
 #endif

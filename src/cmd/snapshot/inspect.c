@@ -26,15 +26,15 @@ static const struct option inspect_option_table[] = {
 	{ 0 },
 };
 
-static void print_json(const struct cmd_context *context, const struct backup_info *info)
+static void print_json(const struct cmd_context *context, const struct snapshot_info *info)
 {
 	_cleanup_free_ char *time = info->saved_at > 0 ? clock_format_rfc3339(info->saved_at) : NULL;
 	cJSON *content = info->counted ? cJSON_CreateObject() : NULL;
 	_cleanup_json_ cJSON *json = NULL;
 	_cleanup_free_ char *text = NULL;
 
-	for (enum backup_kind kind = 0; content && kind < BACKUP_KINDS; kind++)
-		json_set(content, backup_kind_key(kind), json_int((int64_t)info->counts[kind]));
+	for (enum snapshot_kind kind = 0; content && kind < SNAPSHOT_KINDS; kind++)
+		json_set(content, snapshot_kind_key(kind), json_int((int64_t)info->counts[kind]));
 	json = json_object("apiVersion", json_string("kubectl-consul/v1"), "kind", json_string("Snapshot"), "savedAt",
 	                   json_string(time), "index", json_int((int64_t)info->index), "term",
 	                   json_int((int64_t)info->term), "version", json_int(info->version), "bytes",

@@ -26,14 +26,14 @@
 
 struct restore_options {
 	bool yes;
-	const char *backup_path;
+	const char *snapshot_path;
 	enum change_dry_run dry_run;
 };
 
 static const struct option restore_option_table[] = {
 	{ .name = "snapshot",
 	  .kind = OPTION_STRING,
-	  OPTION_AT(struct restore_options, backup_path),
+	  OPTION_AT(struct restore_options, snapshot_path),
 	  .value_name = "FILE",
 	  .complete = COMPLETE_FILE,
 	  .help = "First save the present data to this file, which must not exist yet." },
@@ -49,48 +49,48 @@ static const struct option restore_option_table[] = {
 	{ 0 },
 };
 
-struct restoring {
+struct restore_run {
 	const struct cmd_context *context;
 	const struct restore_options *options;
-	struct handle *handle;
+	struct consul_cluster *cluster;
 	struct snapshot_file file;
-	struct snapshot snapshot; /* before the restore */
+	struct cluster_state state; /* before the restore */
 	const struct server *leader;
-	struct census present;
+	struct live_counts present;
 	bool lacks_token; /* Consul does not know the token of our Secret */
 	int64_t deadline_ms;
 };
 
 /* ----------------------------------------------------------------------------------------- what there is */
 
-static int check_leader(const struct restoring *restoring, struct err *err)
+static int check_leader(const struct restore_run *run, struct err *err)
 {
-	if (restoring->leader->view.self.role == RAFT_LEADER)
+	if (run->leader->view.self.role == RAFT_LEADER)
 		return 0;
 	err_set(err, ERR_UNAVAILABLE, "no server is the leader, and only the leader can restore a snapshot");
-	return where_hint_command(err, handle_where(restoring->handle), "to see why", "health");
+	return printed_hint_command(err, cluster_target(run->cluster), "to see why", "health");
 }
 
 /*
- * The census needs the same way and nearly the same rights as the restore: what would stop that shows before the plan.
+ * Counting needs the same way and nearly the same rights as the restore: what would stop that shows before the plan.
  * Servers that refuse the token may not tell who leads.
  */
-static int look(struct restoring *restoring, struct err *err)
+static int observe_once(struct restore_run *run, struct err *err)
 {
-	const struct access *access = &restoring->handle->access;
+	const struct access *access = &run->cluster->access;
 	bool token_unknown;
 
-	snapshot_release(&restoring->snapshot);
-	if (pick_server_for_user(restoring->context, NULL, &restoring->snapshot, &restoring->leader, err) < 0 ||
-	    (restoring->leader->view.self_known && check_leader(restoring, err) < 0))
+	cluster_state_release(&run->state);
+	if (choose_server_for_user(run->context, NULL, &run->state, &run->leader, err) < 0 ||
+	    (run->leader->view.self_known && check_leader(run, err) < 0))
 		return -1;
-	if (census_take(restoring->handle->client, restoring->leader, access, restoring->deadline_ms,
-	                &restoring->present, &token_unknown, err) == 0)
-		return check_leader(restoring, err);
-	if (restoring->lacks_token || !token_unknown || access->given || !access->found ||
-	    !access_is_secured(&restoring->snapshot.set))
+	if (live_counts_read(run->cluster->client, run->leader, access, run->deadline_ms, &run->present, &token_unknown,
+	                     err) == 0)
+		return check_leader(run, err);
+	if (run->lacks_token || !token_unknown || access->given || !access->found ||
+	    !access_is_secured(&run->state.set))
 		return -1;
-	restoring->lacks_token = true;
+	run->lacks_token = true;
 	err_release(err);
 	return 0;
 }
@@ -103,15 +103,15 @@ static void add_count(struct table *table, bool known, uint64_t count)
 		table_add(table, "?");
 }
 
-static void print_plan(const struct restoring *restoring)
+static void print_plan(const struct restore_run *run)
 {
 	static const struct table_column columns[] = { { .title = "DATA" },
 		                                       { .title = "CLUSTER" },
 		                                       { .title = "FILE" } };
-	const struct census *present = &restoring->present;
-	const struct backup_info *wanted = &restoring->file.info;
-	uint64_t index = (uint64_t)restoring->leader->view.self.commit_index;
-	_cleanup_free_ char *time = snapshot_file_time(wanted, restoring->snapshot.taken_at);
+	const struct live_counts *present = &run->present;
+	const struct snapshot_info *wanted = &run->file.info;
+	uint64_t index = (uint64_t)run->leader->view.self.commit_index;
+	_cleanup_free_ char *time = snapshot_file_time(wanted, run->state.taken_at);
 	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
@@ -121,143 +121,140 @@ static void print_plan(const struct restoring *restoring)
 	table_add(table, "index");
 	add_count(table, index > 0, index);
 	table_addf(table, "%" PRIu64, wanted->index);
-	for (enum backup_kind kind = 0; kind < BACKUP_KINDS; kind++) {
-		if (present->counts[kind] == 0 && wanted->counts[kind] == 0 && kind != BACKUP_KEYS)
+	for (enum snapshot_kind kind = 0; kind < SNAPSHOT_KINDS; kind++) {
+		if (present->counts[kind] == 0 && wanted->counts[kind] == 0 && kind != SNAPSHOT_KEYS)
 			continue;
-		table_add(table, backup_kind_name(kind));
+		table_add(table, snapshot_kind_name(kind));
 		add_count(table, present->known[kind], present->counts[kind]);
 		add_count(table, wanted->counted, wanted->counts[kind]);
 	}
-	buf_addf(&out, "All data of %s/%s will be replaced by that of %s:\n\n", restoring->snapshot.namespace_name,
-	         restoring->snapshot.set.name, restoring->file.shown);
-	table_render(table, &restoring->context->output_term, true, &out);
-	if (restoring->lacks_token)
+	buf_addf(&out, "All data of %s/%s will be replaced by that of %s:\n\n", run->state.namespace_name,
+	         run->state.set.name, run->file.shown);
+	table_render(table, &run->context->output_term, true, &out);
+	if (run->lacks_token)
 		buf_addf(&out,
 		         "\nConsul does not know the token in secret/%s-acl-bootstrap, as after an\n"
 		         "interrupted restore. The ACL bootstrap is reset first, to create it again.\n",
-		         restoring->snapshot.set.name);
-	if (restoring->options->backup_path)
-		buf_addf(&out, "\nThe present data is saved to %s first.\n", restoring->options->backup_path);
+		         run->state.set.name);
+	if (run->options->snapshot_path)
+		buf_addf(&out, "\nThe present data is saved to %s first.\n", run->options->snapshot_path);
 	else
 		buf_adds(&out, "\nThe present data is lost then. --snapshot FILE saves a copy first.\n");
-	fputs(buf_text(&out), restoring->context->output);
-	fflush(restoring->context->output);
+	fputs(buf_text(&out), run->context->output);
+	fflush(run->context->output);
 }
 
 /* ------------------------------------------------------------------------------------------- what is done */
 
-static void tell_line(void *context, const char *line)
+static void notify_line(void *context, const char *line)
 {
-	const struct restoring *restoring = context;
+	const struct restore_run *run = context;
 
-	cmd_tell(restoring->context, "%s", line);
+	cmd_notify(run->context, "%s", line);
 }
 
 /* The same command does all that is left, since a restore can be repeated. */
-static int hint_to_go_on(const struct restoring *restoring, struct err *err)
+static int hint_to_go_on(const struct restore_run *run, struct err *err)
 {
-	const struct restore_options *options = restoring->options;
-	_cleanup_free_ char *file = shell_word(restoring->context->words->operands.items[0]);
+	const struct restore_options *options = run->options;
+	_cleanup_free_ char *file = shell_quote(run->context->words->operands.items[0]);
 	_cleanup_free_ char *words = xasprintf("snapshot restore %s%s", file, options->yes ? " --yes" : "");
 
-	return where_hint_command(err, handle_where(restoring->handle), "to finish it", words);
+	return printed_hint_command(err, cluster_target(run->cluster), "to finish it", words);
 }
 
 /* After the last byte, Consul and each follower load the data, and show no progress. 0: the user has given a time. */
-static int64_t idle_ms(const struct restoring *restoring)
+static int64_t idle_ms(const struct restore_run *run)
 {
-	return restoring->handle->idle_ms > 0 ? TIMEOUT_MS + ACT_LOAD_MS(restoring->file.info.bytes) : 0;
+	return run->cluster->idle_ms > 0 ? TIMEOUT_MS + RECONCILE_LOAD_MS(run->file.info.bytes) : 0;
 }
 
-static void renew_clock(struct restoring *restoring)
+static void renew_clock(struct restore_run *run)
 {
-	restoring->deadline_ms = clock_later(restoring->deadline_ms, idle_ms(restoring));
+	run->deadline_ms = clock_later(run->deadline_ms, idle_ms(run));
 }
 
-static int send_file(struct restoring *restoring, struct err *err)
+static int send_file(struct restore_run *run, struct err *err)
 {
-	struct handle *handle = restoring->handle;
+	struct consul_cluster *cluster = run->cluster;
 	bool in_doubt;
 
-	cmd_tell(restoring->context, "Restoring %s. Consul checks the data, and gives it to all servers.",
-	         restoring->file.shown);
-	if (restore_send(handle->client, restoring->leader, &handle->access, restoring->file.fd,
-	                 restoring->file.info.bytes, restoring->deadline_ms, idle_ms(restoring), &in_doubt, err) == 0)
+	cmd_notify(run->context, "Restoring %s. Consul checks the data, and gives it to all servers.", run->file.shown);
+	if (restore_send(cluster->client, run->leader, &cluster->access, run->file.fd, run->file.info.bytes,
+	                 run->deadline_ms, idle_ms(run), &in_doubt, err) == 0)
 		return 0;
 	if (!in_doubt)
-		return err_wrap(err, "cannot restore %s", restoring->file.shown);
+		return err_wrap(err, "cannot restore %s", run->file.shown);
 	err_wrap(err, "Consul has not confirmed the restore of %s, but may have replaced all data by it",
-	         restoring->file.shown);
-	return hint_to_go_on(restoring, err);
+	         run->file.shown);
+	return hint_to_go_on(run, err);
 }
 
-static int restore(struct restoring *restoring, struct err *err)
+static int restore(struct restore_run *run, struct err *err)
 {
-	struct handle *handle = restoring->handle;
-	const struct progress progress = { .tell = tell_line, .context = restoring };
-	FILE *output = restoring->context->output;
+	struct consul_cluster *cluster = run->cluster;
+	const struct progress progress = { .notify = notify_line, .context = run };
+	FILE *output = run->context->output;
 
-	if (restoring->lacks_token && (restore_mend_acls(handle->client, &restoring->snapshot, &handle->access,
-	                                                 &progress, restoring->deadline_ms, err) < 0 ||
-	                               look(restoring, err) < 0))
-		return err_wrap(err, "cannot restore %s", restoring->file.shown);
-	if (restoring->options->backup_path &&
-	    save_snapshot_of(restoring->leader, handle, restoring->options->backup_path, restoring->deadline_ms, output,
-	                     err) < 0)
+	if (run->lacks_token && (restore_repair_acls(cluster->client, &run->state, &cluster->access, &progress,
+	                                             run->deadline_ms, err) < 0 ||
+	                         observe_once(run, err) < 0))
+		return err_wrap(err, "cannot restore %s", run->file.shown);
+	if (run->options->snapshot_path &&
+	    save_snapshot_of(run->leader, cluster, run->options->snapshot_path, run->deadline_ms, output, err) < 0)
 		return -1;
-	renew_clock(restoring);
-	if (handle_check_lock(handle, err) < 0 || send_file(restoring, err) < 0)
+	renew_clock(run);
+	if (cluster_check_lease(cluster, err) < 0 || send_file(run, err) < 0)
 		return -1;
-	renew_clock(restoring);
-	fprintf(output, "snapshot restored: %s\n", restoring->file.shown);
+	renew_clock(run);
+	fprintf(output, "snapshot restored: %s\n", run->file.shown);
 	fflush(output);
-	if (restore_mend(handle->client, &restoring->snapshot, restoring->leader, &handle->access, &progress,
-	                 restoring->deadline_ms, err) == 0)
+	if (restore_repair(cluster->client, &run->state, run->leader, &cluster->access, &progress, run->deadline_ms,
+	                   err) == 0)
 		return 0;
 	err_wrap(err, "the data is restored, but does not fit the servers yet");
-	return hint_to_go_on(restoring, err);
+	return hint_to_go_on(run, err);
 }
 
 /* No other run may change the cluster meanwhile. */
-static int restore_with_lease(struct restoring *restoring, struct err *err)
+static int restore_with_lease(struct restore_run *run, struct err *err)
 {
-	int status =
-	    connect_lock(restoring->context, restoring->handle, "snapshot restore", NULL, restoring->deadline_ms, err);
+	int status = connect_lock(run->context, run->cluster, "snapshot restore", NULL, run->deadline_ms, err);
 
 	if (status == 0)
-		status = restore(restoring, err);
-	handle_unlock(restoring->handle);
+		status = restore(run, err);
+	cluster_unlock(run->cluster);
 	return status;
 }
 
 /* Until the cluster is healthy, or has had its time: then the findings say what is wrong. */
-static int show_health(struct restoring *restoring, int *ret_exit_code, struct err *err)
+static int show_health(struct restore_run *run, int *ret_exit_code, struct err *err)
 {
-	int64_t until_ms = clock_sooner(restoring->deadline_ms, HEALTHY_MS);
+	int64_t until_ms = clock_sooner(run->deadline_ms, HEALTHY_MS);
 	enum verdict verdict = VERDICT_UNKNOWN;
 
 	for (;;) {
-		struct snapshot snapshot = SNAPSHOT_INIT;
+		struct cluster_state state = CLUSTER_STATE_INIT;
 		struct assessment assessment = ASSESSMENT_INIT;
 		bool is_last = clock_monotonic_ms() + INTERVAL_MS >= until_ms;
 		int status;
 
-		status = handle_observe(restoring->handle, OBSERVE_ANY_WORKLOAD | OBSERVE_LOGS, HANDLE_OBSERVE_MS,
-		                        &snapshot, err);
+		status =
+		    cluster_observe(run->cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_LOGS, CLUSTER_OBSERVE_MS, &state, err);
 		if (status == 0) {
-			assess(&snapshot, &assessment);
+			assess(&state, &assessment);
 			verdict = assessment.verdict;
 			is_last |= verdict == VERDICT_HEALTHY;
 		}
 		if (status == 0 && is_last)
-			change_print_outcome(restoring->context, &snapshot);
+			change_print_outcome(run->context, &state);
 		assessment_release(&assessment);
-		snapshot_release(&snapshot);
+		cluster_state_release(&state);
 		if (status < 0)
 			return -1;
 		if (is_last)
 			break;
-		if (handle_sleep(restoring->handle, INTERVAL_MS, err) < 0)
+		if (cluster_sleep(run->cluster, INTERVAL_MS, err) < 0)
 			return -1;
 	}
 	*ret_exit_code = health_exit_code(verdict);
@@ -266,42 +263,42 @@ static int show_health(struct restoring *restoring, int *ret_exit_code, struct e
 
 /* ------------------------------------------------------------------------------------------------ running */
 
-static int run(struct restoring *restoring, int *ret_exit_code, struct err *err)
+static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *err)
 {
-	const struct cmd_context *context = restoring->context;
-	const struct restore_options *options = restoring->options;
+	const struct cmd_context *context = run->context;
+	const struct restore_options *options = run->options;
 	int64_t timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS);
 
-	if (options->backup_path && save_check_path(options->backup_path, err) < 0)
+	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
-	if (snapshot_file_read(context, context->words->operands.items[0], true, &restoring->file, err) < 0)
+	if (snapshot_file_read(context, context->words->operands.items[0], true, &run->file, err) < 0)
 		return -1;
-	restoring->deadline_ms = clock_monotonic_ms() + timeout_ms;
-	if (connect_open(context, &restoring->handle, err) < 0 || look(restoring, err) < 0)
+	run->deadline_ms = clock_monotonic_ms() + timeout_ms;
+	if (connect_open(context, &run->cluster, err) < 0 || observe_once(run, err) < 0)
 		return -1;
-	print_plan(restoring);
+	print_plan(run);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE)
 		return 0;
 	if (!options->yes && confirm(context, clock_monotonic_ms() + timeout_ms, err) < 0)
 		return -1;
-	restoring->deadline_ms = clock_monotonic_ms() + timeout_ms;
-	if (restore_with_lease(restoring, err) < 0)
+	run->deadline_ms = clock_monotonic_ms() + timeout_ms;
+	if (restore_with_lease(run, err) < 0)
 		return -1;
-	return show_health(restoring, ret_exit_code, err);
+	return show_health(run, ret_exit_code, err);
 }
 
 static int run_restore(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	struct restoring restoring = {
+	struct restore_run run = {
 		.context = context,
 		.options = context->options,
 		.file = SNAPSHOT_FILE_INIT,
-		.snapshot = SNAPSHOT_INIT,
+		.state = CLUSTER_STATE_INIT,
 	};
-	int status = run(&restoring, ret_exit_code, err);
+	int status = run_steps(&run, ret_exit_code, err);
 
-	snapshot_release(&restoring.snapshot);
-	snapshot_file_release(&restoring.file);
+	cluster_state_release(&run.state);
+	snapshot_file_release(&run.file);
 	return status;
 }
 

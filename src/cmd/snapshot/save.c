@@ -25,8 +25,8 @@ static const struct option save_option_table[] = {
 	{ 0 },
 };
 
-struct saving {
-	struct handle *handle;
+struct save_run {
+	struct consul_cluster *cluster;
 	const struct server *server;
 	struct term_live live;
 	int64_t shown_ms;
@@ -34,81 +34,82 @@ struct saving {
 
 static void show_progress(void *context, uint64_t total)
 {
-	struct saving *saving = context;
+	struct save_run *run = context;
 	_cleanup_free_ char *size = NULL, *block = NULL;
 
-	if (!saving->live.term.is_tty || clock_monotonic_ms() < saving->shown_ms + PROGRESS_MS)
+	if (!run->live.term.is_tty || clock_monotonic_ms() < run->shown_ms + PROGRESS_MS)
 		return;
-	saving->shown_ms = clock_monotonic_ms();
+	run->shown_ms = clock_monotonic_ms();
 	size = size_text(total);
-	block = xasprintf("Saving the data of %s: %s\n", saving->server->name, size);
-	live_show(&saving->live, block, block);
+	block = xasprintf("Saving the data of %s: %s\n", run->server->name, size);
+	live_show(&run->live, block, block);
 }
 
 /* CLUSTER-TIME.snap, in the present directory */
-static char *default_name(const struct snapshot *snapshot)
+static char *default_name(const struct cluster_state *state)
 {
-	_cleanup_free_ char *time = clock_format_rfc3339(snapshot->taken_at);
+	_cleanup_free_ char *time = clock_format_rfc3339(state->taken_at);
 	size_t kept = 0;
 
 	for (size_t i = 0; time[i]; i++)
 		if (time[i] != ':')
 			time[kept++] = time[i];
 	time[kept] = '\0';
-	return xasprintf("%s-%s.snap", snapshot->set.name, time);
+	return xasprintf("%s-%s.snap", state->set.name, time);
 }
 
-static int save(const struct cmd_context *context, struct saving *saving, const struct snapshot *snapshot,
+static int save(const struct cmd_context *context, struct save_run *run, const struct cluster_state *state,
                 const char *path, bool overwrite, struct err *err)
 {
 	bool to_output = str_equal(path, "-");
-	struct backup_target target = {
+	struct snapshot_target target = {
 		.path = to_output ? NULL : path,
 		.replaces_file = overwrite,
-		.sink = to_output ? snapshot_file_pour : NULL,
+		.sink = to_output ? snapshot_file_write : NULL,
 		.sink_context = context->output,
 		.on_bytes = show_progress,
-		.on_bytes_context = saving,
-		.idle_ms = saving->handle->idle_ms,
+		.on_bytes_context = run,
+		.idle_ms = run->cluster->idle_ms,
 	};
-	struct backup_info info = { 0 };
+	struct snapshot_info info = { 0 };
 	int status;
 
-	live_begin(&saving->live, saving->handle, context->messages, &context->messages_term);
-	status = backup_fetch(saving->handle->client, saving->server, &saving->handle->access, &target,
-	                      clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS), &info, err);
-	term_live_clear(&saving->live);
-	live_end(&saving->live, saving->handle);
+	live_begin(&run->live, run->cluster, context->messages, &context->messages_term);
+	status = snapshot_download(run->cluster->client, run->server, &run->cluster->access, &target,
+	                           clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS), &info, err);
+	term_live_clear(&run->live);
+	live_end(&run->live, run->cluster);
 	if (status < 0)
 		return err_wrap(err, "cannot save a snapshot");
-	return snapshot_file_tell(context, path, &info, snapshot->taken_at, err);
+	return snapshot_file_print_saved(context, path, &info, state->taken_at, err);
 }
 
 static int run_save(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct save_options *options = context->options;
 	const struct strv *operands = &context->words->operands;
-	struct snapshot snapshot = SNAPSHOT_INIT;
-	struct saving saving = { 0 };
+	struct cluster_state state = CLUSTER_STATE_INIT;
+	struct save_run run = { 0 };
 	_cleanup_free_ char *path = operands->count > 0 ? xstrdup(operands->items[0]) : NULL;
 	int status;
 
 	(void)ret_exit_code;
 	if (path && snapshot_file_check_output(context, path, err) < 0)
 		return -1;
-	status = connect_open(context, &saving.handle, err);
+	status = connect_open(context, &run.cluster, err);
 	if (status == 0)
-		status = pick_server(context, NULL, &snapshot, &saving.server, err);
-	if (status == 0 && backup_source(&snapshot))
-		saving.server = backup_source(&snapshot);
-	if (status == 0 && saving.server->view.self.role != RAFT_LEADER)
-		cmd_tell(context, "Warning: no server is the leader. The snapshot has what %s knows, which may be old.",
-		         saving.server->name);
+		status = choose_server(context, NULL, &state, &run.server, err);
+	if (status == 0 && snapshot_source(&state))
+		run.server = snapshot_source(&state);
+	if (status == 0 && run.server->view.self.role != RAFT_LEADER)
+		cmd_notify(context,
+		           "Warning: no server is the leader. The snapshot has what %s knows, which may be old.",
+		           run.server->name);
 	if (status == 0 && !path)
-		path = default_name(&snapshot);
+		path = default_name(&state);
 	if (status == 0)
-		status = save(context, &saving, &snapshot, path, options->overwrite, err);
-	snapshot_release(&snapshot);
+		status = save(context, &run, &state, path, options->overwrite, err);
+	cluster_state_release(&state);
 	return status;
 }
 

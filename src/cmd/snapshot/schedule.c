@@ -75,11 +75,11 @@ static const struct option schedule_option_table[] = {
 	{ 0 },
 };
 
-struct scheduling {
+struct schedule_run {
 	const struct cmd_context *context;
 	const struct schedule_options *options;
-	struct handle *handle;
-	struct snapshot snapshot;
+	struct consul_cluster *cluster;
+	struct cluster_state state;
 	const struct server *server;
 	cJSON *live; /* the CronJob; NULL: there is none */
 	cJSON *set;  /* the StatefulSet */
@@ -89,56 +89,56 @@ struct scheduling {
 
 /* ----------------------------------------------------------------------------------------- what there is */
 
-static char *path_of(const struct scheduling *scheduling, const char *group, const char *resource, const char *suffix)
+static char *path_of(const struct schedule_run *run, const char *group, const char *resource, const char *suffix)
 {
-	_cleanup_free_ char *name = xasprintf("%s%s", scheduling->snapshot.set.name, suffix);
+	_cleanup_free_ char *name = xasprintf("%s%s", run->state.set.name, suffix);
 
-	return kube_path(group, scheduling->snapshot.namespace_name, resource, name);
+	return kube_path(group, run->state.namespace_name, resource, name);
 }
 
 /* *ret_json is NULL if there is no such object. */
-static int read_object(struct scheduling *scheduling, const char *path, cJSON **ret_json, struct err *err)
+static int read_object(struct schedule_run *run, const char *path, cJSON **ret_json, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	*ret_json = NULL;
-	if (kube_client_get(scheduling->handle->client, path, scheduling->deadline_ms, ret_json, &failure) == 0 ||
+	if (kube_client_get(run->cluster->client, path, run->deadline_ms, ret_json, &failure) == 0 ||
 	    failure.kind == ERR_NOT_FOUND)
 		return 0;
 	return err_move(err, &failure);
 }
 
-static int read_cron_job(struct scheduling *scheduling, struct err *err)
+static int read_cron_job(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(scheduling, "/apis/batch/v1", "cronjobs", "-snapshot");
+	_cleanup_free_ char *path = path_of(run, "/apis/batch/v1", "cronjobs", "-snapshot");
 
-	return read_object(scheduling, path, &scheduling->live, err);
+	return read_object(run, path, &run->live, err);
 }
 
-static int read_set(struct scheduling *scheduling, struct err *err)
+static int read_set(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(scheduling, "/apis/apps/v1", "statefulsets", "");
+	_cleanup_free_ char *path = path_of(run, "/apis/apps/v1", "statefulsets", "");
 
-	return kube_client_get(scheduling->handle->client, path, scheduling->deadline_ms, &scheduling->set, err);
+	return kube_client_get(run->cluster->client, path, run->deadline_ms, &run->set, err);
 }
 
 /* The jobs use the Service of clients, and the authority in the Secret. */
-static int read_service(struct scheduling *scheduling, struct err *err)
+static int read_service(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(scheduling, "/api/v1", "services", "-client");
+	_cleanup_free_ char *path = path_of(run, "/api/v1", "services", "-client");
 	_cleanup_json_ cJSON *service = NULL;
 	const cJSON *port;
 
-	if (read_object(scheduling, path, &service, err) < 0)
+	if (read_object(run, path, &service, err) < 0)
 		return -1;
-	if (!str_equal(scheduling->snapshot.set.managed_by, MANIFEST_MANAGED_BY) || !manifest_is_ours(service)) {
+	if (!str_equal(run->state.set.managed_by, MANIFEST_MANAGED_BY) || !manifest_is_ours(service)) {
 		err_set(err, ERR_REFUSED, "only clusters that `deploy` made can have a schedule, and %s/%s is none",
-		        scheduling->snapshot.namespace_name, scheduling->snapshot.set.name);
-		return where_hint_command(err, handle_where(scheduling->handle), "let your own scheduler run",
-		                          "snapshot save");
+		        run->state.namespace_name, run->state.set.name);
+		return printed_hint_command(err, cluster_target(run->cluster), "let your own scheduler run",
+		                            "snapshot save");
 	}
 	cJSON_ArrayForEach (port, json_at(service, "spec.ports"))
-		scheduling->https |= str_equal(json_string_at(port, "name"), "https");
+		run->https |= str_equal(json_string_at(port, "name"), "https");
 	return 0;
 }
 
@@ -157,124 +157,122 @@ static void print_age(FILE *output, int64_t now_s, const char *time)
 	fprintf(output, "last saved   %s (%s ago)\n", time, age);
 }
 
-static int show(struct scheduling *scheduling, struct err *err)
+static int show(struct schedule_run *run, struct err *err)
 {
-	const cJSON *live = scheduling->live;
-	const char *cron = json_string_at(live, "spec.schedule"), *set = scheduling->snapshot.set.name;
-	FILE *output = scheduling->context->output;
+	const cJSON *live = run->live;
+	const char *cron = json_string_at(live, "spec.schedule"), *set = run->state.set.name;
+	FILE *output = run->context->output;
 	_cleanup_free_ char *shown = str_visible(cron ? cron : "", 0);
 
 	if (!live) {
-		err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", scheduling->snapshot.namespace_name,
-		        set);
-		return where_hint_command(err, handle_where(scheduling->handle), "to make one", "snapshot schedule");
+		err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", run->state.namespace_name, set);
+		return printed_hint_command(err, cluster_target(run->cluster), "to make one", "snapshot schedule");
 	}
 	fprintf(output, "schedule     %s%s\n", shown, json_bool_at(live, "spec.suspend", false) ? " (suspended)" : "");
 	fprintf(output, "keeps        %" PRId64 " in persistentvolumeclaim/%s-snapshots\n", schedule_keep_of(live),
 	        set);
-	print_age(output, scheduling->snapshot.taken_at, json_string_at(live, "status.lastSuccessfulTime"));
+	print_age(output, run->state.taken_at, json_string_at(live, "status.lastSuccessfulTime"));
 	return 0;
 }
 
 /* ---------------------------------------------------------------------------------------------- --remove */
 
-static int delete_object(struct scheduling *scheduling, const char *group, const char *resource, const char *suffix,
+static int delete_object(struct schedule_run *run, const char *group, const char *resource, const char *suffix,
                          const char *shown, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(scheduling, group, resource, suffix);
+	_cleanup_free_ char *path = path_of(run, group, resource, suffix);
 	_cleanup_json_secret_ cJSON *live = NULL;
 	bool deleted = false;
 
-	if (read_object(scheduling, path, &live, err) < 0)
+	if (read_object(run, path, &live, err) < 0)
 		return -1;
 	if (!live)
 		return 0;
-	if (kube_delete_as_seen(scheduling->handle->client, path, json_string_at(live, "metadata.uid"), NULL,
-	                        scheduling->deadline_ms, &deleted, err) < 0)
-		return err_wrap(err, "cannot delete %s/%s%s", shown, scheduling->snapshot.set.name, suffix);
-	fprintf(scheduling->context->output, "%s/%s%s deleted\n", shown, scheduling->snapshot.set.name, suffix);
+	if (kube_delete_as_seen(run->cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
+	                        run->deadline_ms, &deleted, err) < 0)
+		return err_wrap(err, "cannot delete %s/%s%s", shown, run->state.set.name, suffix);
+	fprintf(run->context->output, "%s/%s%s deleted\n", shown, run->state.set.name, suffix);
 	return 0;
 }
 
 /* The token first: without its Secret it would stay in Consul. */
-static int remove_schedule(struct scheduling *scheduling, struct err *err)
+static int remove_schedule(struct schedule_run *run, struct err *err)
 {
-	struct handle *handle = scheduling->handle;
+	struct consul_cluster *cluster = run->cluster;
 
-	if (!scheduling->live)
-		return show(scheduling, err);
-	if (access_is_secured(&scheduling->snapshot.set) &&
-	    snapshot_token_remove(handle->client, &scheduling->snapshot, scheduling->server, &handle->access,
-	                          scheduling->deadline_ms, err) < 0)
+	if (!run->live)
+		return show(run, err);
+	if (access_is_secured(&run->state.set) && snapshot_token_remove(cluster->client, &run->state, run->server,
+	                                                                &cluster->access, run->deadline_ms, err) < 0)
 		return -1;
-	if (delete_object(scheduling, "/apis/batch/v1", "cronjobs", "-snapshot", "cronjob.batch", err) < 0 ||
-	    delete_object(scheduling, "/api/v1", "secrets", "-snapshot", "secret", err) < 0)
+	if (delete_object(run, "/apis/batch/v1", "cronjobs", "-snapshot", "cronjob.batch", err) < 0 ||
+	    delete_object(run, "/api/v1", "secrets", "-snapshot", "secret", err) < 0)
 		return -1;
-	fprintf(scheduling->context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
-	        scheduling->snapshot.set.name);
+	fprintf(run->context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
+	        run->state.set.name);
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------------ making */
 
 /* What is not given stays as it is. */
-static struct schedule_settings settings_of(const struct scheduling *scheduling)
+static struct schedule_settings settings_of(const struct schedule_run *run)
 {
-	const struct schedule_options *options = scheduling->options;
-	const char *live_cron = json_string_at(scheduling->live, "spec.schedule");
-	int64_t live_keep = schedule_keep_of(scheduling->live);
+	const struct schedule_options *options = run->options;
+	const char *live_cron = json_string_at(run->live, "spec.schedule");
+	int64_t live_check = schedule_keep_of(run->live);
 
 	return (struct schedule_settings){
-		.namespace_name = scheduling->snapshot.namespace_name,
-		.name = scheduling->snapshot.set.name,
-		.set = scheduling->set,
-		.image = scheduling->server->container->image,
+		.namespace_name = run->state.namespace_name,
+		.name = run->state.set.name,
+		.set = run->set,
+		.image = run->server->container->image,
 		.cron = options->cron ? options->cron
 		        : live_cron   ? live_cron
 		                      : SCHEDULE_CRON,
 		.keep = options->keep > 0 ? options->keep
-		        : live_keep > 0   ? live_keep
+		        : live_check > 0  ? live_check
 		                          : SCHEDULE_KEEP,
 		.storage_size = options->storage_size ? options->storage_size : SCHEDULE_STORAGE_SIZE,
 		.storage_class = options->storage_class,
-		.https = scheduling->https,
-		.acls = access_is_secured(&scheduling->snapshot.set),
+		.https = run->https,
+		.acls = access_is_secured(&run->state.set),
 	};
 }
 
 /* A Secret that exists keeps its token; a claim only changes its size if that is asked for. */
-static void add_objects(const struct scheduling *scheduling, cJSON *objects, struct apply_list *list)
+static void add_objects(const struct schedule_run *run, cJSON *objects, struct apply_list *list)
 {
 	while (objects->child) {
 		cJSON *json = cJSON_DetachItemFromArray(objects, 0);
 		bool is_claim = str_equal(json_string_at(json, "kind"), "PersistentVolumeClaim");
 		struct apply_object *object = apply_list_add(list, json);
 
-		object->create_only = str_equal(json_string_at(json, "kind"), "Secret") ||
-		                      (is_claim && !scheduling->options->storage_size);
+		object->create_only =
+		    str_equal(json_string_at(json, "kind"), "Secret") || (is_claim && !run->options->storage_size);
 	}
 }
 
-static int apply(struct scheduling *scheduling, struct apply_list *list, struct err *err)
+static int apply(struct schedule_run *run, struct apply_list *list, struct err *err)
 {
 	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
 		                                 [CMD_DRY_RUN_CLIENT] = APPLY_ON_CLIENT,
 		                                 [CMD_DRY_RUN_SERVER] = APPLY_ON_SERVER };
-	enum cmd_dry_run dry_run = scheduling->options->dry_run;
-	const struct apply_options options = { .mode = modes[dry_run], .deadline_ms = scheduling->deadline_ms };
-	struct kube_client *client = scheduling->handle->client;
+	enum cmd_dry_run dry_run = run->options->dry_run;
+	const struct apply_options options = { .mode = modes[dry_run], .deadline_ms = run->deadline_ms };
+	struct kube_client *client = run->cluster->client;
 
-	if (apply_locate(client, list, scheduling->snapshot.namespace_name, scheduling->deadline_ms, err) < 0 ||
-	    apply_read(client, list, scheduling->deadline_ms, err) < 0)
+	if (apply_locate(client, list, run->state.namespace_name, run->deadline_ms, err) < 0 ||
+	    apply_read(client, list, run->deadline_ms, err) < 0)
 		return -1;
 	if (dry_run != CMD_DRY_RUN_CLIENT &&
-	    (apply_try_new(client, list, scheduling->deadline_ms, err) < 0 ||
-	     preflight_pods(client, scheduling->snapshot.namespace_name, list, scheduling->deadline_ms, err) < 0))
+	    (apply_try_new(client, list, run->deadline_ms, err) < 0 ||
+	     preflight_pods(client, run->state.namespace_name, list, run->deadline_ms, err) < 0))
 		return -1;
 	for (size_t i = 0; i < list->count; i++) {
 		if (apply_send(client, &list->items[i], &options, err) < 0)
 			return -1;
-		fprintf(scheduling->context->output, "%s %s%s\n", list->items[i].resource,
+		fprintf(run->context->output, "%s %s%s\n", list->items[i].resource,
 		        apply_change_name(list->items[i].change), dry_run == CMD_DRY_RUN_NONE ? "" : " (dry run)");
 	}
 	return 0;
@@ -295,33 +293,33 @@ static double claim_bytes(const struct apply_list *list)
 }
 
 /* Takes a snapshot only to count its bytes. If that fails, the jobs still warn. Fails only when interrupted. */
-static int warn_of_size(const struct scheduling *scheduling, int64_t keep, double room, struct err *err)
+static int warn_of_size(const struct schedule_run *run, int64_t keep, double room, struct err *err)
 {
-	struct handle *handle = scheduling->handle;
+	struct consul_cluster *cluster = run->cluster;
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_free_ char *size = NULL, *has = NULL, *needed = NULL;
-	struct backup_info info = { 0 };
+	struct snapshot_info info = { 0 };
 
-	fflush(scheduling->context->output);
-	if (backup_fetch(handle->client, scheduling->server, &handle->access, &(struct backup_target){ 0 },
-	                 clock_sooner(scheduling->deadline_ms, MEASURE_MS), &info, &failure) < 0)
+	fflush(run->context->output);
+	if (snapshot_download(cluster->client, run->server, &cluster->access, &(struct snapshot_target){ 0 },
+	                      clock_sooner(run->deadline_ms, MEASURE_MS), &info, &failure) < 0)
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 	if (room < 0 || (double)info.bytes * (double)(keep + 1) <= room)
 		return 0;
 	size = size_text(info.bytes);
 	has = size_text((uint64_t)room);
 	needed = size_text(info.bytes * (uint64_t)(keep + 1));
-	cmd_tell(scheduling->context,
-	         "Warning: the claim has %s, but %" PRId64 " snapshots of today's %s and the next one need %s. "
-	         "If it is full, the jobs remove the oldest. Give a larger --storage-size or a lower --keep.",
-	         has, keep, size, needed);
+	cmd_notify(run->context,
+	           "Warning: the claim has %s, but %" PRId64 " snapshots of today's %s and the next one need %s. "
+	           "If it is full, the jobs remove the oldest. Give a larger --storage-size or a lower --keep.",
+	           has, keep, size, needed);
 	return 0;
 }
 
-static int make(struct scheduling *scheduling, struct err *err)
+static int make(struct schedule_run *run, struct err *err)
 {
-	struct handle *handle = scheduling->handle;
-	struct schedule_settings settings = settings_of(scheduling);
+	struct consul_cluster *cluster = run->cluster;
+	struct schedule_settings settings = settings_of(run);
 	struct apply_list list = APPLY_LIST_INIT;
 	_cleanup_json_secret_ cJSON *objects = NULL;
 	char *token = NULL;
@@ -330,14 +328,14 @@ static int make(struct scheduling *scheduling, struct err *err)
 	settings.token = token;
 	if (status == 0) {
 		objects = schedule_render(&settings);
-		add_objects(scheduling, objects, &list);
-		status = apply(scheduling, &list, err);
+		add_objects(run, objects, &list);
+		status = apply(run, &list, err);
 	}
-	if (status == 0 && settings.acls && scheduling->options->dry_run == CMD_DRY_RUN_NONE)
-		status = snapshot_token_add(handle->client, &scheduling->snapshot, scheduling->server, &handle->access,
-		                            scheduling->deadline_ms, err);
-	if (status == 0 && scheduling->options->dry_run == CMD_DRY_RUN_NONE)
-		status = warn_of_size(scheduling, settings.keep, claim_bytes(&list), err);
+	if (status == 0 && settings.acls && run->options->dry_run == CMD_DRY_RUN_NONE)
+		status = snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access,
+		                            run->deadline_ms, err);
+	if (status == 0 && run->options->dry_run == CMD_DRY_RUN_NONE)
+		status = warn_of_size(run, settings.keep, claim_bytes(&list), err);
 	apply_list_release(&list);
 	free_secret(token);
 	return status;
@@ -358,33 +356,32 @@ static int check_options(const struct schedule_options *options, struct err *err
 	return 0;
 }
 
-static int run(struct scheduling *scheduling, struct err *err)
+static int run_steps(struct schedule_run *run, struct err *err)
 {
-	const struct schedule_options *options = scheduling->options;
+	const struct schedule_options *options = run->options;
 
 	if (check_options(options, err) < 0)
 		return -1;
-	scheduling->deadline_ms = clock_monotonic_ms() + global_timeout_ms(scheduling->context->global, TIMEOUT_MS);
-	if (connect_open(scheduling->context, &scheduling->handle, err) < 0 ||
-	    pick_server(scheduling->context, NULL, &scheduling->snapshot, &scheduling->server, err) < 0 ||
-	    read_cron_job(scheduling, err) < 0)
+	run->deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS);
+	if (connect_open(run->context, &run->cluster, err) < 0 ||
+	    choose_server(run->context, NULL, &run->state, &run->server, err) < 0 || read_cron_job(run, err) < 0)
 		return -1;
 	if (options->show)
-		return show(scheduling, err);
+		return show(run, err);
 	if (options->remove)
-		return remove_schedule(scheduling, err);
-	return read_service(scheduling, err) < 0 || read_set(scheduling, err) < 0 ? -1 : make(scheduling, err);
+		return remove_schedule(run, err);
+	return read_service(run, err) < 0 || read_set(run, err) < 0 ? -1 : make(run, err);
 }
 
 static int run_schedule(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	struct scheduling scheduling = { .context = context, .options = context->options, .snapshot = SNAPSHOT_INIT };
-	int status = run(&scheduling, err);
+	struct schedule_run run = { .context = context, .options = context->options, .state = CLUSTER_STATE_INIT };
+	int status = run_steps(&run, err);
 
 	(void)ret_exit_code;
-	cJSON_Delete(scheduling.live);
-	cJSON_Delete(scheduling.set);
-	snapshot_release(&scheduling.snapshot);
+	cJSON_Delete(run.live);
+	cJSON_Delete(run.set);
+	cluster_state_release(&run.state);
 	return status;
 }
 

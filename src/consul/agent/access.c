@@ -1,4 +1,3 @@
-/* See include/consul/agent/access.h. */
 #include "consul/agent/access.h"
 
 #include <string.h>
@@ -12,11 +11,11 @@
 /* Consul's own tokens are UUIDs, of 36 characters. */
 #define TOKEN_MAX 512
 /* Maximum size of a Secret's value. */
-#define VALUE_MAX ((size_t)64 * 1024)
+#define PARSE_MAX ((size_t)64 * 1024)
 
-enum ask_way access_via(const struct access *access)
+enum agent_via access_via(const struct access *access)
 {
-	return access ? access->via : ASK_NONE;
+	return access ? access->via : VIA_NONE;
 }
 
 const char *access_token(const struct access *access)
@@ -108,7 +107,7 @@ char *access_secret(const struct kube_statefulset *set, const struct owner *owne
 
 static int decode(const char *value, char **ret_token, struct err *err)
 {
-	_cleanup_buf_ struct buf text = { .max = VALUE_MAX, .secret = true };
+	_cleanup_buf_ struct buf text = { .max = PARSE_MAX, .secret = true };
 
 	if (base64_decode(value, &text, err) < 0)
 		return -1;
@@ -141,18 +140,19 @@ static void take_secret(struct access *access, const char *name, const char *key
 
 static void take_failure(struct access *access, struct err *failure)
 {
-	static const char other_way[] = "or give a token: --token-file FILE, or CONSUL_HTTP_TOKEN";
+	static const char other_via[] = "or give a token: --token-file FILE, or CONSUL_HTTP_TOKEN";
 	struct err *err = &access->err;
 
 	/* Other failures may pass: try again next time. */
 	access->looked = failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND;
 	err_move(err, failure);
 	if (access->looked)
-		replace_string(&err->hint, err->hint ? xasprintf("%s\n%s", err->hint, other_way) : xstrdup(other_way));
+		replace_string(&err->hint, err->hint ? xasprintf("%s\n%s", err->hint, other_via) : xstrdup(other_via));
 }
 
-int access_look(struct access *access, struct kube_client *client, const char *namespace_name,
-                const struct kube_statefulset *set, const struct owner *owner, int64_t deadline_ms, struct err *err)
+int access_find_token(struct access *access, struct kube_client *client, const char *namespace_name,
+                      const struct kube_statefulset *set, const struct owner *owner, int64_t deadline_ms,
+                      struct err *err)
 {
 	_cleanup_free_ char *name = access_secret(set, owner);
 	_cleanup_free_ char *path = kube_path("/api/v1", namespace_name, "secrets", name);

@@ -1,4 +1,4 @@
-/* See include/consul/agent/operation.h and operation_transport.h: autopilot's settings, read and changed; and answers to orders. */
+/* Autopilot's settings, read and changed; and answers to orders. */
 #include <string.h>
 
 #include "consul/agent/operation_transport.h"
@@ -28,7 +28,7 @@ static int read_json(const cJSON *json, struct autopilot_state *ret, struct err 
 	return 0;
 }
 
-int tell_decode_autopilot_json(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
+int autopilot_decode_json(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
 {
 	_cleanup_json_ cJSON *json = NULL;
 
@@ -70,7 +70,7 @@ static int read_line(char *line, struct settings *settings, struct err *err)
 	return 0;
 }
 
-int tell_decode_autopilot_text(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
+int autopilot_decode_text(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
 {
 	_cleanup_free_ char *copy = xstrndup(text, length);
 	struct settings settings = { 0 };
@@ -116,8 +116,8 @@ static int edit(const char *text, size_t length, const char *key, cJSON *value, 
 	return 0;
 }
 
-int tell_edit_min_quorum(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
-                         struct err *err)
+int operation_edit_min_quorum(const char *text, size_t length, const char *argument, char **ret_body,
+                              int64_t *ret_index, struct err *err)
 {
 	int64_t wanted;
 
@@ -126,8 +126,8 @@ int tell_edit_min_quorum(const char *text, size_t length, const char *argument, 
 	return edit(text, length, "MinQuorum", json_int(wanted), ret_body, ret_index, err);
 }
 
-int tell_edit_migration(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
-                        struct err *err)
+int operation_edit_migration(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
+                             struct err *err)
 {
 	return edit(text, length, KEY_MIGRATION, json_bool(str_equal(argument, "1")), ret_body, ret_index, err);
 }
@@ -143,7 +143,7 @@ static int parse_answer(const char *text, size_t length, cJSON **ret_json, struc
 	return -1;
 }
 
-int tell_check_changed(const char *text, size_t length, struct err *err)
+int operation_check_changed(const char *text, size_t length, struct err *err)
 {
 	_cleanup_json_ cJSON *json = NULL;
 
@@ -156,7 +156,7 @@ int tell_check_changed(const char *text, size_t length, struct err *err)
 	return err_set(err, ERR_PROTOCOL, "the answer to a change is neither true nor false");
 }
 
-int tell_check_transferred(const char *text, size_t length, struct err *err)
+int operation_check_transferred(const char *text, size_t length, struct err *err)
 {
 	_cleanup_json_ cJSON *json = NULL;
 

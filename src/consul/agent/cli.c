@@ -1,4 +1,3 @@
-/* See include/consul/agent/cli.h. */
 #include "consul/agent/cli.h"
 
 #include <string.h>
@@ -48,7 +47,7 @@ static void add_command(const struct server *server, const struct cli_call *call
 		else
 			strv_add(words, "none");
 	}
-	ask_cli_environment(&server->agent, server->pod.ip, &environment);
+	agent_cli_environment(&server->agent, server->pod.ip, &environment);
 	if (environment.count > 0)
 		strv_add(words, "env");
 	for (size_t i = 0; i < environment.count; i++)
@@ -80,8 +79,8 @@ int cli_run(struct kube_client *client, const struct server *server, const struc
 	}
 	status = kube_exec_perform(client, &exec, 1, deadline_ms, err);
 	if (status == 0 && err_is_set(&exec.err))
-		status = shell_fail(client, server, by_shell ? "an ACL token or an input" : "the consul command",
-		                    &exec.err, err);
+		status = exec_error_set(client, server, by_shell ? "an ACL token or an input" : "the consul command",
+		                        &exec.err, err);
 	call->exit_code = exec.exit_code;
 	call->error_output = exec.error_output;
 	exec.error_output = (struct buf)BUF_INIT(KUBE_EXEC_OUTPUT_MAX);
@@ -101,7 +100,7 @@ int cli_write_environment(struct kube_client *client, const struct server *serve
 	strv_add(&words, "-c");
 	strv_add(&words, keep_environment);
 	strv_add(&words, "sh");
-	ask_cli_environment(&server->agent, server->pod.ip, &words);
+	agent_cli_environment(&server->agent, server->pod.ip, &words);
 	if (add_input(access_token(access), &nothing, &input, err) < 0)
 		return -1;
 	exec = kube_exec_in(&server->pod, server->container, (const char *const *)words.items);
@@ -110,9 +109,9 @@ int cli_write_environment(struct kube_client *client, const struct server *serve
 	if (kube_exec_perform(client, &exec, 1, deadline_ms, err) < 0)
 		return -1;
 	if (err_is_set(&exec.err))
-		return shell_fail(client, server, "a shell", &exec.err, err);
+		return exec_error_set(client, server, "a shell", &exec.err, err);
 	if (exec.exit_code != 0) {
-		_cleanup_free_ char *said = shell_last_words(buf_text(&exec.error_output), exec.error_output.len);
+		_cleanup_free_ char *said = exec_error_last_line(buf_text(&exec.error_output), exec.error_output.len);
 
 		return err_set(err, ERR_FAILED, "cannot write a file in pod %s: %s", server->name, said);
 	}

@@ -1,4 +1,3 @@
-/* See include/consul/agent/crash.h. */
 #include "consul/agent/crash.h"
 
 #include <stdbool.h>
@@ -83,26 +82,26 @@ static int fail_to_write(const struct crash_order *order, const char *words, str
 	                order->data_dir);
 }
 
-static int take_exit(struct where where, const struct server *server, const struct crash_order *order,
+static int take_exit(struct command_target target, const struct server *server, const struct crash_order *order,
                      const struct kube_exec *exec, struct err *err)
 {
-	_cleanup_free_ char *words = shell_last_words(buf_text(&exec->error_output), exec->error_output.len);
+	_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec->error_output), exec->error_output.len);
 	const char *pod = order->pod;
 
 	switch (exec->exit_code) {
 	case EXIT_NO_PROCESS:
 		err_set(err, ERR_NOT_FOUND, "pod %s: container %s runs no \"consul agent\" process", pod,
 		        server->container->name);
-		return where_hint(err, where, "see what it runs: kubectl logs {namespace} %s -c %s", pod,
-		                  server->container->name);
+		return printed_hint(err, target, "see what it runs: kubectl logs {namespace} %s -c %s", pod,
+		                    server->container->name);
 	case EXIT_NOT_WRITTEN:
 		return fail_to_write(order, words, err);
 	case EXIT_PEERS_WAIT:
 		err_set(err, ERR_FAILED,
 		        "pod %s: %s has a raft/peers.json, which would replace the raft peers at the next start", pod,
 		        order->data_dir);
-		return where_hint(err, where,
-		                  "if there is a leader, this deletes the file: kubectl consul recover {set}");
+		return printed_hint(err, target,
+		                    "if there is a leader, this deletes the file: kubectl consul recover {set}");
 	case EXIT_NOT_PERMITTED:
 		err_set(err, ERR_FORBIDDEN,
 		        "pod %s: exec runs as another user than Consul's process, and may not signal it: %s", pod,
@@ -128,23 +127,23 @@ static bool has_crashed(const struct kube_exec *exec)
 	return !err_is_set(&exec->err) || (kind != ERR_TIMEOUT && kind != ERR_INTERRUPTED);
 }
 
-static void take_outcome(const struct kube_client *client, const struct snapshot *seen, const struct server *server,
-                         struct crash_order *order, struct kube_exec *exec)
+static void take_outcome(const struct kube_client *client, const struct cluster_state *seen,
+                         const struct server *server, struct crash_order *order, struct kube_exec *exec)
 {
 	if (has_crashed(exec))
 		return;
 	if (err_is_set(&exec->err))
-		shell_fail(client, server, "killing its process", &exec->err, &order->err);
+		exec_error_set(client, server, "killing its process", &exec->err, &order->err);
 	else
-		take_exit(snapshot_where(seen), server, order, exec, &order->err);
+		take_exit(cluster_state_target(seen), server, order, exec, &order->err);
 }
 
 /* -------------------------------------------------------------------------------------------- exec */
 
 /* The server of an order; NULL with err if exec is not possible. */
-static const struct server *find_server(const struct snapshot *seen, const char *pod, struct err *err)
+static const struct server *find_server(const struct cluster_state *seen, const char *pod, struct err *err)
 {
-	const struct server *server = snapshot_server_by_name(seen, pod);
+	const struct server *server = cluster_state_server_by_name(seen, pod);
 
 	if (server && server->has_pod && server->container)
 		return server;
@@ -156,16 +155,16 @@ static const struct server *find_server(const struct snapshot *seen, const char 
 }
 
 /* One order being carried out. */
-struct crashing {
+struct crash_run {
 	struct crash_order *order;
 	const struct server *server;
 	const char *argv[7];
 };
 
-int crash(struct kube_client *client, const struct snapshot *seen, struct crash_order *orders, size_t count,
+int crash(struct kube_client *client, const struct cluster_state *seen, struct crash_order *orders, size_t count,
           int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ struct crashing *crashing = xcalloc(count + 1, sizeof(*crashing));
+	_cleanup_free_ struct crash_run *run = xcalloc(count + 1, sizeof(*run));
 	_cleanup_free_ struct kube_exec *execs = xcalloc(count + 1, sizeof(*execs));
 	size_t started = 0;
 	int status;
@@ -176,16 +175,16 @@ int crash(struct kube_client *client, const struct snapshot *seen, struct crash_
 
 		if (!server)
 			continue;
-		crashing[started] = (struct crashing){ order,
-			                               server,
-			                               { "sh", "-c", crash_script, "sh", or_empty(order->data_dir),
-			                                 or_empty(order->peers_json) } };
-		execs[started] = kube_exec_in(&server->pod, server->container, crashing[started].argv);
+		run[started] = (struct crash_run){ order,
+			                           server,
+			                           { "sh", "-c", crash_script, "sh", or_empty(order->data_dir),
+			                             or_empty(order->peers_json) } };
+		execs[started] = kube_exec_in(&server->pod, server->container, run[started].argv);
 		started++;
 	}
 	status = kube_exec_perform(client, execs, started, deadline_ms, err);
 	for (size_t i = 0; i < started; i++) {
-		take_outcome(client, seen, crashing[i].server, crashing[i].order, &execs[i]);
+		take_outcome(client, seen, run[i].server, run[i].order, &execs[i]);
 		kube_exec_release(&execs[i]);
 	}
 	for (size_t i = 0; i < count && status == 0; i++) {
@@ -197,7 +196,7 @@ int crash(struct kube_client *client, const struct snapshot *seen, struct crash_
 	return status;
 }
 
-int crash_remove_peers(struct kube_client *client, const struct snapshot *seen, const struct crash_order *order,
+int crash_remove_peers(struct kube_client *client, const struct cluster_state *seen, const struct crash_order *order,
                        int64_t deadline_ms, struct err *err)
 {
 	const char *const argv[] = { "sh", "-c", remove_script, "sh", order->data_dir, NULL };
@@ -210,9 +209,9 @@ int crash_remove_peers(struct kube_client *client, const struct snapshot *seen, 
 	if (kube_exec_perform(client, &exec, 1, deadline_ms, err) < 0)
 		return -1;
 	if (err_is_set(&exec.err))
-		return shell_fail(client, server, "deleting raft/peers.json", &exec.err, err);
+		return exec_error_set(client, server, "deleting raft/peers.json", &exec.err, err);
 	if (exec.exit_code != 0) {
-		_cleanup_free_ char *words = shell_last_words(buf_text(&exec.error_output), exec.error_output.len);
+		_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec.error_output), exec.error_output.len);
 
 		return err_set(err, ERR_FAILED, "pod %s: cannot delete %s/raft/peers.json: %s", order->pod,
 		               order->data_dir, words);

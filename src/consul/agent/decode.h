@@ -27,15 +27,15 @@
 int64_t decode_number(const char *text);
 
 /* JSON of the HTTP API. */
-int decode_members_json(const char *text, size_t length, struct view *view, struct err *err);      /* /v1/agent/members */
-int decode_raft_json(const char *text, size_t length, struct view *view, struct err *err);         /* /v1/operator/raft/… */
-int decode_self_json(const char *text, size_t length, struct view *view, struct err *err);         /* /v1/agent/self */
-int decode_autopilot_json(const char *text, size_t length, struct view *view, struct err *err);    /* …/autopilot/state */
+int decode_members_json(const char *text, size_t length, struct agent_view *view, struct err *err);   /* /v1/agent/members */
+int decode_raft_json(const char *text, size_t length, struct agent_view *view, struct err *err);      /* /v1/operator/raft/… */
+int decode_self_json(const char *text, size_t length, struct agent_view *view, struct err *err);      /* /v1/agent/self */
+int decode_autopilot_json(const char *text, size_t length, struct agent_view *view, struct err *err); /* …/autopilot/state */
 
 /* Text of the CLI. */
-int decode_members_text(const char *text, size_t length, struct view *view, struct err *err);      /* consul members [-detailed] */
-int decode_raft_text(const char *text, size_t length, struct view *view, struct err *err);         /* … raft list-peers */
-int decode_info_text(const char *text, size_t length, struct view *view, struct err *err);         /* consul info */
+int decode_members_text(const char *text, size_t length, struct agent_view *view, struct err *err); /* consul members [-detailed] */
+int decode_raft_text(const char *text, size_t length, struct agent_view *view, struct err *err);    /* … raft list-peers */
+int decode_info_text(const char *text, size_t length, struct agent_view *view, struct err *err);    /* consul info */
 
 /*
  * Decodes raft's latest_configuration as `info` and `self` print it:
@@ -44,6 +44,6 @@ int decode_info_text(const char *text, size_t length, struct view *view, struct 
  * view->self.leader_address, so decode self first: decode_self_json and decode_info_text do, and ignore an error here.
  * "[]" means that the server has no raft configuration yet: known, without peers.
  */
-int decode_latest_configuration(const char *text, struct view *view, struct err *err);
+int decode_latest_configuration(const char *text, struct agent_view *view, struct err *err);
 
 #endif

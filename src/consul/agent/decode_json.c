@@ -1,4 +1,4 @@
-/* See src/consul/agent/decode.h. The agent's HTTP API: JSON. */
+/* The agent's HTTP API: JSON. */
 #include "decode.h"
 
 #include <stdlib.h>
@@ -60,14 +60,14 @@ static int decode_member(const cJSON *item, struct member *ret, struct err *err)
 		return -1;
 	if (!*json.name)
 		return err_set(err, ERR_INVALID, "Name is empty");
-	ret->name = value_text(json.name);
-	ret->address = value_split_address(json.address, &unused_port);
+	ret->name = parse_text(json.name);
+	ret->address = parse_split_address(json.address, &unused_port);
 	ret->port = json.port;
-	ret->status = value_member_status_number(json.status);
+	ret->status = parse_member_status_number(json.status);
 	ret->is_server = str_equal(json.role, "consul");
-	ret->id = value_or_null(json.id);
-	ret->version = value_version(json.build);
-	ret->datacenter = value_or_null(json.datacenter);
+	ret->id = parse_text_or_null(json.id);
+	ret->version = parse_version(json.build);
+	ret->datacenter = parse_text_or_null(json.datacenter);
 	ret->protocol = decode_number(json.protocol);
 	/* For bootstrap_expect 1 there is a tag `bootstrap` instead of a number. */
 	ret->expect = str_equal(json.bootstrap, "1") ? 1 : decode_number(json.expect);
@@ -91,13 +91,13 @@ static int count_items(const cJSON *list, size_t max, const char *what, size_t *
 	return 0;
 }
 
-int decode_members_json(const char *text, size_t length, struct view *view, struct err *err)
+int decode_members_json(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	_cleanup_json_ cJSON *json = NULL;
 	const cJSON *item;
 	size_t count;
 
-	view_clear_members(view);
+	agent_view_clear_members(view);
 	if (json_parse(text, length, &json, err) < 0 ||
 	    count_items(json, DECODE_MEMBERS_MAX, "members", &count, err) < 0)
 		return -1;
@@ -108,7 +108,7 @@ int decode_members_json(const char *text, size_t length, struct view *view, stru
 		size_t index = view->member_count++;
 
 		if (decode_member(item, &view->members[index], err) < 0) {
-			view_clear_members(view);
+			agent_view_clear_members(view);
 			return err_wrap(err, "member %zu", index + 1);
 		}
 	}
@@ -146,16 +146,16 @@ static int decode_peer(const cJSON *item, struct peer *ret, struct err *err)
 		return -1;
 	if (!*json.address)
 		return err_set(err, ERR_INVALID, "Address is empty");
-	ret->name = value_or_null(json.name);
-	ret->id = value_or_null(json.id);
-	ret->address = value_text(json.address);
+	ret->name = parse_text_or_null(json.name);
+	ret->id = parse_text_or_null(json.id);
+	ret->address = parse_text(json.address);
 	ret->leader = json.leader;
 	ret->voter = json.voter;
 	ret->protocol = decode_number(json_string_at(item, "ProtocolVersion"));
 	return 0;
 }
 
-static int read_peers(const cJSON *json, struct view *view, struct err *err)
+static int read_peers(const cJSON *json, struct agent_view *view, struct err *err)
 {
 	const cJSON *list = json_get(json, "Servers"), *item;
 	size_t count = 0;
@@ -174,16 +174,16 @@ static int read_peers(const cJSON *json, struct view *view, struct err *err)
 	return 0;
 }
 
-int decode_raft_json(const char *text, size_t length, struct view *view, struct err *err)
+int decode_raft_json(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
-	_cleanup_(view_release) struct view read = VIEW_INIT;
+	_cleanup_(agent_view_release) struct agent_view read = AGENT_VIEW_INIT;
 	_cleanup_json_ cJSON *json = NULL;
 
 	if (view->peers_source != PEERS_SELF)
-		view_clear_peers(view);
+		agent_view_clear_peers(view);
 	if (json_parse(text, length, &json, err) < 0 || read_peers(json, &read, err) < 0)
 		return -1;
-	view_move_peers(view, &read, PEERS_RAFT);
+	agent_view_move_peers(view, &read, PEERS_RAFT);
 	return 0;
 }
 
@@ -249,9 +249,9 @@ static void fill_security(const cJSON *json, struct self *self)
 /* The file or else the directory, of the settings of one port. */
 static char *authorities_of(const cJSON *settings)
 {
-	char *file = value_or_null(json_string_at(settings, "CAFile"));
+	char *file = parse_text_or_null(json_string_at(settings, "CAFile"));
 
-	return file ? file : value_or_null(json_string_at(settings, "CAPath"));
+	return file ? file : parse_text_or_null(json_string_at(settings, "CAPath"));
 }
 
 /* Up to Consul 1.11 all ports have the same files. */
@@ -266,7 +266,7 @@ static void fill_files(const cJSON *config, struct self *self)
 
 		if (!is_open[i])
 			continue;
-		self->cert_files[i] = value_or_null(json_string_at(settings, "CertFile"));
+		self->cert_files[i] = parse_text_or_null(json_string_at(settings, "CertFile"));
 		self->ca_files[i] = authorities_of(settings);
 	}
 }
@@ -278,7 +278,7 @@ static void fill_signals(const cJSON *json, struct self *self)
 	fill_files(config, self);
 	self->has_mesh = json_bool_at(config, "ConnectEnabled", false);
 	self->connections_max = json_int_at(config, "HTTPMaxConnsPerClient", 0);
-	self->primary_datacenter = value_or_null(json_string_at(config, "PrimaryDatacenter"));
+	self->primary_datacenter = parse_text_or_null(json_string_at(config, "PrimaryDatacenter"));
 	self->datacenters = decode_number(json_string_at(json, "Stats.consul.known_datacenters"));
 	self->wan_failed = decode_number(json_string_at(json, "Stats.serf_wan.failed"));
 }
@@ -288,13 +288,13 @@ static void fill_self(const cJSON *json, struct self *self)
 	const char *version = json_string_at(json, "Config.Version");
 	const char *data_dir = json_string_at(json, "DebugConfig.DataDir");
 
-	self->name = value_or_null(json_string_at(json, "Config.NodeName"));
-	self->id = value_or_null(json_string_at(json, "Config.NodeID"));
-	self->datacenter = value_or_null(json_string_at(json, "Config.Datacenter"));
-	self->version = value_version(version ? version : json_string_at(json, "Stats.build.version"));
+	self->name = parse_text_or_null(json_string_at(json, "Config.NodeName"));
+	self->id = parse_text_or_null(json_string_at(json, "Config.NodeID"));
+	self->datacenter = parse_text_or_null(json_string_at(json, "Config.Datacenter"));
+	self->version = parse_version(version ? version : json_string_at(json, "Stats.build.version"));
 	self->is_server = json_bool_at(json, "Config.Server", false);
-	self->role = value_raft_role(json_string_at(json, "Stats.raft.state"));
-	self->leader_address = value_or_null(json_string_at(json, "Stats.consul.leader_addr"));
+	self->role = parse_raft_role(json_string_at(json, "Stats.raft.state"));
+	self->leader_address = parse_text_or_null(json_string_at(json, "Stats.consul.leader_addr"));
 	self->term = counter_at(json, "Stats.raft.term");
 	self_take_last(self, counter_at(json, "Stats.raft.last_log_index"),
 	               counter_at(json, "Stats.raft.last_log_term"));
@@ -302,11 +302,11 @@ static void fill_self(const cJSON *json, struct self *self)
 	               counter_at(json, "Stats.raft.last_snapshot_term"));
 	self->commit_index = counter_at(json, "Stats.raft.commit_index");
 	self->applied_index = counter_at(json, "Stats.raft.applied_index");
-	self->last_contact_ms = value_duration_ms(json_string_at(json, "Stats.raft.last_contact"));
+	self->last_contact_ms = parse_duration_ms(json_string_at(json, "Stats.raft.last_contact"));
 	self->gossip_known = json_string_at(json, "Stats.serf_lan.encrypted") != NULL;
 	self->gossip_encrypted = str_equal(json_string_at(json, "Stats.serf_lan.encrypted"), "true");
 	self->leave_on_terminate = leave_on_terminate(json);
-	self->data_dir = value_or_null(data_dir ? data_dir : json_string_at(json, "Config.DataDir"));
+	self->data_dir = parse_text_or_null(data_dir ? data_dir : json_string_at(json, "Config.DataDir"));
 	self->https_port = json_int_at(json, "DebugConfig.HTTPSPort", 0);
 	if (self->https_port < 0 || self->https_port > UINT16_MAX)
 		self->https_port = 0;
@@ -314,7 +314,7 @@ static void fill_self(const cJSON *json, struct self *self)
 	fill_signals(json, self);
 }
 
-int decode_self_json(const char *text, size_t length, struct view *view, struct err *err)
+int decode_self_json(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	_cleanup_json_ cJSON *json = NULL;
 	_cleanup_err_ struct err unreadable = ERR_INIT;
@@ -336,7 +336,7 @@ int decode_self_json(const char *text, size_t length, struct view *view, struct 
 
 /* ------------------------------------------------------------------------------------------ autopilot */
 
-int decode_autopilot_json(const char *text, size_t length, struct view *view, struct err *err)
+int decode_autopilot_json(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	_cleanup_json_ cJSON *json = NULL;
 	struct autopilot_view *autopilot = &view->autopilot;
@@ -352,8 +352,8 @@ int decode_autopilot_json(const char *text, size_t length, struct view *view, st
 	cJSON_ArrayForEach (item, servers) {
 		struct autopilot_server *server = &autopilot->servers[autopilot->server_count++];
 
-		server->id = value_or_null(item->string);
-		server->type = value_or_null(json_string_at(item, "NodeType"));
+		server->id = parse_text_or_null(item->string);
+		server->type = parse_text_or_null(json_string_at(item, "NodeType"));
 		server->healthy = json_bool_at(item, "Healthy", false);
 		if (clock_parse_rfc3339(json_string_at(item, "StableSince"), &server->stable_since) < 0)
 			server->stable_since = 0;

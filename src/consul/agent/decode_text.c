@@ -1,4 +1,4 @@
-/* See src/consul/agent/decode.h. The CLI's output, by way of exec: tables and `consul info`. */
+/* The CLI's output, by way of exec: tables and `consul info`. */
 #include "decode.h"
 
 #include <string.h>
@@ -177,11 +177,11 @@ static void apply_tag(struct member *member, const char *tag)
 	if (str_equal(key, "role"))
 		member->is_server = str_equal(equals + 1, "consul");
 	else if (str_equal(key, "id"))
-		replace_string(&member->id, value_or_null(equals + 1));
+		replace_string(&member->id, parse_text_or_null(equals + 1));
 	else if (str_equal(key, "build"))
-		replace_string(&member->version, value_version(equals + 1));
+		replace_string(&member->version, parse_version(equals + 1));
 	else if (str_equal(key, "dc"))
-		replace_string(&member->datacenter, value_or_null(equals + 1));
+		replace_string(&member->datacenter, parse_text_or_null(equals + 1));
 	else if (str_equal(key, "vsn"))
 		member->protocol = decode_number(equals + 1);
 	else if (str_equal(key, "expect"))
@@ -199,12 +199,12 @@ static int read_member(const struct columns *table, struct member *ret, struct e
 
 	if (str_is_empty(name) || str_is_empty(address))
 		return err_set(err, ERR_INVALID, "a member without %s", str_is_empty(name) ? "a name" : "an address");
-	ret->name = value_text(name);
-	ret->address = value_split_address(address, &ret->port);
-	ret->status = value_member_status(columns_cell(table, "Status"));
+	ret->name = parse_text(name);
+	ret->address = parse_split_address(address, &ret->port);
+	ret->status = parse_member_status(columns_cell(table, "Status"));
 	ret->is_server = str_equal(columns_cell(table, "Type"), "server");
-	ret->version = value_version(columns_cell(table, "Build"));
-	ret->datacenter = value_or_null(columns_cell(table, "DC"));
+	ret->version = parse_version(columns_cell(table, "Build"));
+	ret->datacenter = parse_text_or_null(columns_cell(table, "DC"));
 	ret->protocol = decode_number(columns_cell(table, "Protocol"));
 	if (tags) {
 		_cleanup_strv_ struct strv list = STRV_INIT;
@@ -224,7 +224,7 @@ static void *grow(void *array, size_t count, size_t size)
 	return xreallocarray(array, count ? count * 2 : 1, size);
 }
 
-static int read_members(struct columns *table, struct view *view, struct err *err)
+static int read_members(struct columns *table, struct agent_view *view, struct err *err)
 {
 	int more;
 
@@ -241,18 +241,18 @@ static int read_members(struct columns *table, struct view *view, struct err *er
 	return more;
 }
 
-int decode_members_text(const char *text, size_t length, struct view *view, struct err *err)
+int decode_members_text(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	static const char *const names[] = { "Node", "Address", "Status", NULL };
 	_cleanup_(columns_release) struct columns table = COLUMNS_INIT;
 
-	view_clear_members(view);
+	agent_view_clear_members(view);
 	if (is_blank(text, length))
 		return err_set(err, ERR_FORBIDDEN, DECODE_NO_MEMBERS);
 	if (columns_begin(&table, text, length, names, "members", err) < 0)
 		return -1;
 	if (read_members(&table, view, err) < 0) {
-		view_clear_members(view);
+		agent_view_clear_members(view);
 		return -1;
 	}
 	if (view->member_count == 0)
@@ -271,16 +271,16 @@ static int read_peer(const struct columns *table, struct peer *ret, struct err *
 		return err_set(err, ERR_INVALID, "a raft peer without an address");
 	if (!str_equal(voter, "true") && !str_equal(voter, "false"))
 		return err_set(err, ERR_INVALID, "a raft peer whose Voter is \"%s\"", voter);
-	ret->name = value_or_null(columns_cell(table, "Node"));
-	ret->id = value_or_null(columns_cell(table, "ID"));
-	ret->address = value_text(address);
+	ret->name = parse_text_or_null(columns_cell(table, "Node"));
+	ret->id = parse_text_or_null(columns_cell(table, "ID"));
+	ret->address = parse_text(address);
 	ret->leader = str_equal(columns_cell(table, "State"), "leader");
 	ret->voter = str_equal(voter, "true");
 	ret->protocol = decode_number(columns_cell(table, "RaftProtocol"));
 	return 0;
 }
 
-static int add_peer(struct view *view, struct peer *peer, struct err *err)
+static int add_peer(struct agent_view *view, struct peer *peer, struct err *err)
 {
 	if (view->peer_count == DECODE_PEERS_MAX) {
 		peer_release(peer);
@@ -291,7 +291,7 @@ static int add_peer(struct view *view, struct peer *peer, struct err *err)
 	return 0;
 }
 
-static int read_peers(struct columns *table, struct view *view, struct err *err)
+static int read_peers(struct columns *table, struct agent_view *view, struct err *err)
 {
 	int more;
 
@@ -304,19 +304,19 @@ static int read_peers(struct columns *table, struct view *view, struct err *err)
 	return more;
 }
 
-int decode_raft_text(const char *text, size_t length, struct view *view, struct err *err)
+int decode_raft_text(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	static const char *const names[] = { "Address", "State", "Voter", NULL };
 	_cleanup_(columns_release) struct columns table = COLUMNS_INIT;
-	_cleanup_(view_release) struct view read = VIEW_INIT;
+	_cleanup_(agent_view_release) struct agent_view read = AGENT_VIEW_INIT;
 
 	if (view->peers_source != PEERS_SELF)
-		view_clear_peers(view);
+		agent_view_clear_peers(view);
 	if (columns_begin(&table, text, length, names, "raft peers", err) < 0 || read_peers(&table, &read, err) < 0)
 		return -1;
 	if (read.peer_count == 0)
 		return err_set(err, ERR_INVALID, "the table of raft peers has no row");
-	view_move_peers(view, &read, PEERS_RAFT);
+	agent_view_move_peers(view, &read, PEERS_RAFT);
 	return 0;
 }
 
@@ -348,14 +348,14 @@ static int read_configured_peer(const char **at, const struct self *self, struct
 		free(address);
 		return -1;
 	}
-	ret->id = value_or_null(id);
+	ret->id = parse_text_or_null(id);
 	ret->address = address;
 	ret->voter = str_equal(suffrage, "Voter");
 	ret->leader = str_equal(address, self->leader_address);
 	return 0;
 }
 
-static int read_configuration(const char *at, struct view *view, struct err *err)
+static int read_configuration(const char *at, struct agent_view *view, struct err *err)
 {
 	if (*at++ != '[')
 		return err_set(err, ERR_INVALID, "latest_configuration does not begin with [");
@@ -374,13 +374,13 @@ static int read_configuration(const char *at, struct view *view, struct err *err
 	return 0;
 }
 
-int decode_latest_configuration(const char *text, struct view *view, struct err *err)
+int decode_latest_configuration(const char *text, struct agent_view *view, struct err *err)
 {
 	if (view->peers_known)
 		return 0;
-	view_clear_peers(view);
+	agent_view_clear_peers(view);
 	if (read_configuration(text, view, err) < 0) {
-		view_clear_peers(view);
+		agent_view_clear_peers(view);
 		return -1;
 	}
 	view->peers_known = true;
@@ -392,7 +392,7 @@ int decode_latest_configuration(const char *text, struct view *view, struct err 
 
 /* The state while the lines are read. */
 struct info {
-	struct view *view;
+	struct agent_view *view;
 	char *section;
 	char *configuration;
 	uint64_t log_index, log_term;
@@ -417,7 +417,7 @@ static void apply_raft(struct info *info, const char *key, const char *value)
 	struct self *self = &info->view->self;
 
 	if (str_equal(key, "state"))
-		self->role = value_raft_role(value);
+		self->role = parse_raft_role(value);
 	else if (str_equal(key, "term"))
 		apply_counter(value, &self->term);
 	else if (str_equal(key, "last_log_index"))
@@ -433,7 +433,7 @@ static void apply_raft(struct info *info, const char *key, const char *value)
 	else if (str_equal(key, "applied_index"))
 		apply_counter(value, &self->applied_index);
 	else if (str_equal(key, "last_contact"))
-		self->last_contact_ms = value_duration_ms(value);
+		self->last_contact_ms = parse_duration_ms(value);
 	else if (str_equal(key, "latest_configuration"))
 		replace_string(&info->configuration, xstrdup(value));
 }
@@ -448,13 +448,13 @@ static void apply_info(struct info *info, const char *key, const char *value)
 		self->is_server = str_equal(value, "true");
 		info->has_consul = true;
 	} else if (str_equal(info->section, "consul") && str_equal(key, "leader_addr")) {
-		replace_string(&self->leader_address, value_or_null(value));
+		replace_string(&self->leader_address, parse_text_or_null(value));
 	} else if (str_equal(info->section, "consul") && str_equal(key, "known_datacenters")) {
 		self->datacenters = decode_number(value);
 	} else if (str_equal(info->section, "serf_wan") && str_equal(key, "failed")) {
 		self->wan_failed = decode_number(value);
 	} else if (str_equal(info->section, "build") && str_equal(key, "version")) {
-		replace_string(&self->version, value_version(value));
+		replace_string(&self->version, parse_version(value));
 	} else if (str_equal(info->section, "serf_lan") && str_equal(key, "encrypted")) {
 		self->gossip_known = true;
 		self->gossip_encrypted = str_equal(value, "true");
@@ -494,7 +494,7 @@ static void apply_lines(struct info *info, const char *text, size_t length)
 	}
 }
 
-int decode_info_text(const char *text, size_t length, struct view *view, struct err *err)
+int decode_info_text(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	_cleanup_(info_release) struct info info = { .view = view };
 	_cleanup_err_ struct err unreadable = ERR_INIT;

@@ -1,11 +1,11 @@
-/* See include/consul/agent/query_transport.h: the address of a pod's agent, for tunnels and for the consul command. */
+/* The address of a pod's agent, for tunnels and for the consul command. */
 #include "consul/agent/query_transport.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-struct kube_tunnel_options ask_tunnel_options(const struct kube_pod *pod, struct ask_endpoint endpoint,
-                                              const char *token)
+struct kube_tunnel_options agent_tunnel_options(const struct kube_pod *pod, struct agent_endpoint endpoint,
+                                                const char *token)
 {
 	return (struct kube_tunnel_options){
 		.namespace_name = pod->namespace_name,
@@ -19,7 +19,7 @@ struct kube_tunnel_options ask_tunnel_options(const struct kube_pod *pod, struct
 /* TLS is not verified: both ends are in the pod. */
 static void add_address(const struct agent_settings *agent, const char *pod_ip, struct strv *ret)
 {
-	struct ask_endpoint endpoint = ask_endpoint_of(agent);
+	struct agent_endpoint endpoint = agent_endpoint_of(agent);
 	const char *host = agent->on_pod_address && pod_ip ? pod_ip : "127.0.0.1";
 	bool has_colons = strchr(host, ':') != NULL;
 
@@ -30,11 +30,11 @@ static void add_address(const struct agent_settings *agent, const char *pod_ip, 
 		strv_add(ret, "CONSUL_HTTP_SSL_VERIFY=false");
 }
 
-void ask_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret)
+void agent_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret)
 {
 	if (agent->cli_needs_address)
 		add_address(agent, pod_ip, ret);
-	if (!ask_endpoint_of(agent).https || !agent->wants_certificate || agent->cli_has_certificate ||
+	if (!agent_endpoint_of(agent).https || !agent->wants_certificate || agent->cli_has_certificate ||
 	    !agent->cert_file || !agent->key_file)
 		return;
 	strv_addf(ret, "CONSUL_CLIENT_CERT=%s", agent->cert_file);

@@ -1,4 +1,3 @@
-/* See include/consul/agent/exec_error.h. */
 #include "consul/agent/exec_error.h"
 
 #include <string.h>
@@ -9,14 +8,14 @@
 #define SHOWN_BYTES 200 /* how much of a program's output is shown */
 
 /* The container runtime's message for a missing program. crun writes "executable file `sh` not found". */
-bool shell_is_missing(const struct err *err)
+bool exec_error_is_no_shell(const struct err *err)
 {
 	return err->kind == ERR_FAILED && err->message &&
 	       (strstr(err->message, "executable file not found") ||
 	        strcasestr(err->message, "no such file or directory"));
 }
 
-char *shell_last_words(const char *text, size_t length)
+char *exec_error_last_line(const char *text, size_t length)
 {
 	_cleanup_free_ char *copy = xstrndup(text, length);
 	char *state = NULL, *last = NULL;
@@ -28,15 +27,15 @@ char *shell_last_words(const char *text, size_t length)
 }
 
 /* A debug container sees the process and, below /proc/1/root, its files. */
-static int fail_as_missing(struct where where, const struct server *server, const char *what, struct err *err)
+static int fail_as_missing(struct command_target target, const struct server *server, const char *what, struct err *err)
 {
 	const struct kube_pod *pod = &server->pod;
 
 	err_set(err, ERR_FAILED, "pod %s: the container has no shell, which %s needs", pod->name, what);
-	return where_hint(err, where,
-	                  "do it by hand: kubectl debug {namespace} %s -it --image=busybox --target=%s -- sh (Consul "
-	                  "is process 1 there, its files are below /proc/1/root); or use a shell on its node, %s",
-	                  pod->name, server->container->name, pod->node ? pod->node : "where it runs");
+	return printed_hint(err, target,
+	                    "do it by hand: kubectl debug {namespace} %s -it --image=busybox --target=%s -- sh (Consul "
+	                    "is process 1 there, its files are below /proc/1/root); or use a shell on its node, %s",
+	                    pod->name, server->container->name, pod->node ? pod->node : "where it runs");
 }
 
 /* Messages of the kubelet and the container runtimes. */
@@ -51,20 +50,20 @@ static bool has_no_container(const struct err *err)
 	return false;
 }
 
-int shell_fail(const struct kube_client *client, const struct server *server, const char *what, struct err *cause,
-               struct err *err)
+int exec_error_set(const struct kube_client *client, const struct server *server, const char *what, struct err *cause,
+                   struct err *err)
 {
-	struct where where = kube_client_where(client, server->pod.namespace_name, NULL);
+	struct command_target target = kube_client_target(client, server->pod.namespace_name, NULL);
 
-	if (shell_is_missing(cause)) {
+	if (exec_error_is_no_shell(cause)) {
 		err_release(cause);
-		return fail_as_missing(where, server, what, err);
+		return fail_as_missing(target, server, what, err);
 	}
 	if (has_no_container(cause)) {
 		err_release(cause);
 		err_set(err, ERR_NOT_FOUND, "pod %s: container %s is not running", server->pod.name,
 		        server->container->name);
-		return where_hint(err, where, "see why: kubectl describe pod %s {namespace}", server->pod.name);
+		return printed_hint(err, target, "see why: kubectl describe pod %s {namespace}", server->pod.name);
 	}
 	return err_move(err, cause);
 }

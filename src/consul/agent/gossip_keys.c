@@ -1,4 +1,3 @@
-/* See include/consul/agent/gossip_keys.h. */
 #include "consul/agent/gossip_keys.h"
 
 #include <stdlib.h>

@@ -1,4 +1,3 @@
-/* See include/consul/agent/http.h. */
 #include "consul/agent/http.h"
 
 #include <string.h>
@@ -17,10 +16,10 @@ void agent_call_release(struct agent_call *call)
 }
 
 /* Opens a tunnel for call, and blocks until the answer. */
-static int perform(struct kube_client *client, const struct server *server, struct ask_endpoint endpoint,
+static int perform(struct kube_client *client, const struct server *server, struct agent_endpoint endpoint,
                    const char *token, struct kube_tunnel_call *call, int64_t deadline_ms, struct err *err)
 {
-	const struct kube_tunnel_options options = ask_tunnel_options(&server->pod, endpoint, token);
+	const struct kube_tunnel_options options = agent_tunnel_options(&server->pod, endpoint, token);
 	struct kube_tunnel *tunnel = kube_tunnel_open(client, &options);
 	int status = kube_tunnel_perform(tunnel, call, deadline_ms, err);
 
@@ -35,32 +34,32 @@ int agent_call(struct kube_client *client, const struct server *server, const st
 	struct kube_tunnel_call tunnel_call = KUBE_TUNNEL_CALL_INIT;
 	int status;
 
-	if (tell_check_server(server, err) < 0)
+	if (operation_check_server(server, err) < 0)
 		return -1;
 	buf_release(&call->answer);
 	tunnel_call.method = call->method;
 	tunnel_call.path = call->path;
 	tunnel_call.body = call->body;
 	tunnel_call.body_out.secret = true;
-	status = perform(client, server, ask_endpoint_of(&server->agent), str_is_empty(token) ? NULL : token,
+	status = perform(client, server, agent_endpoint_of(&server->agent), str_is_empty(token) ? NULL : token,
 	                 &tunnel_call, deadline_ms, err);
 	call->http_status = tunnel_call.http_status;
 	call->answer = tunnel_call.body_out;
 	return status;
 }
 
-char *agent_words(const struct agent_call *call)
+char *agent_message(const struct agent_call *call)
 {
 	_cleanup_free_ char *words = str_one_line(buf_text(&call->answer), call->answer.len);
 
-	return str_visible(words, TELL_SHOWN_BYTES);
+	return str_visible(words, OPERATION_SHOWN_BYTES);
 }
 
 int agent_refused(const struct agent_call *call, const struct server *server, const char *what, const char *right,
                   struct err *err)
 {
 	static const char *const denials[] = { "Permission denied", "ACL not found", "denied by ACLs" };
-	_cleanup_free_ char *words = agent_words(call);
+	_cleanup_free_ char *words = agent_message(call);
 	bool is_denied = call->http_status == 403;
 
 	for (size_t i = 0; i < ARRAY_SIZE(denials); i++)
@@ -76,11 +75,11 @@ int agent_certificate(struct kube_client *client, const struct server *server, i
                       struct err *err)
 {
 	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
-	struct ask_endpoint endpoint;
+	struct agent_endpoint endpoint;
 
-	if (tell_check_server(server, err) < 0)
+	if (operation_check_server(server, err) < 0)
 		return -1;
-	endpoint = ask_certificate_endpoint_of(&server->agent);
+	endpoint = agent_certificate_endpoint_of(&server->agent);
 	*ret_pem = NULL;
 	if (!endpoint.https)
 		return 0;

@@ -1,4 +1,4 @@
-/* See include/consul/agent/operation.h: the orders, and whether tunnel or exec is used. */
+/* The orders, and whether tunnel or exec is used. */
 #include "consul/agent/operation.h"
 
 #include <string.h>
@@ -11,8 +11,8 @@
 #define AUTOPILOT_PATH "/v1/operator/autopilot/configuration"
 #define PEER_PATH      "/v1/operator/raft/peer"
 
-static const struct tell_row rows[] = {
-	[TELL_JOIN] = {
+static const struct operation_row rows[] = {
+	[OPERATION_JOIN] = {
 	    .what = "join",
 	    .right = "agent:write",
 	    .method = KUBE_PUT,
@@ -21,14 +21,14 @@ static const struct tell_row rows[] = {
 	    .command = { "consul", "join" },
 	    .flag = "",
 	},
-	[TELL_LEAVE] = {
+	[OPERATION_LEAVE] = {
 	    .what = "leave",
 	    .right = "agent:write",
 	    .method = KUBE_PUT,
 	    .path = "/v1/agent/leave",
 	    .command = { "consul", "leave" },
 	},
-	[TELL_FORCE_LEAVE] = {
+	[OPERATION_FORCE_LEAVE] = {
 	    .what = "force-leave",
 	    .right = "operator:write",
 	    .method = KUBE_PUT,
@@ -37,7 +37,7 @@ static const struct tell_row rows[] = {
 	    .command = { "consul", "force-leave" },
 	    .flag = "",
 	},
-	[TELL_PRUNE] = {
+	[OPERATION_PRUNE] = {
 	    .what = "force-leave and prune",
 	    .right = "operator:write",
 	    .method = KUBE_PUT,
@@ -47,7 +47,7 @@ static const struct tell_row rows[] = {
 	    .command = { "consul", "force-leave", "-prune" },
 	    .flag = "",
 	},
-	[TELL_REMOVE_PEER_ID] = {
+	[OPERATION_REMOVE_PEER_ID] = {
 	    .what = "remove the raft peer with the id",
 	    .right = "operator:write",
 	    .method = KUBE_DELETE,
@@ -56,7 +56,7 @@ static const struct tell_row rows[] = {
 	    .command = { "consul", "operator", "raft", "remove-peer" },
 	    .flag = "-id=",
 	},
-	[TELL_REMOVE_PEER_ADDRESS] = {
+	[OPERATION_REMOVE_PEER_ADDRESS] = {
 	    .what = "remove the raft peer with the address",
 	    .right = "operator:write",
 	    .method = KUBE_DELETE,
@@ -65,7 +65,7 @@ static const struct tell_row rows[] = {
 	    .command = { "consul", "operator", "raft", "remove-peer" },
 	    .flag = "-address=",
 	},
-	[TELL_TRANSFER_LEADER] = {
+	[OPERATION_TRANSFER_LEADER] = {
 	    .what = "transfer leadership to",
 	    .any_server = "another server",
 	    .right = "operator:write",
@@ -74,32 +74,32 @@ static const struct tell_row rows[] = {
 	    .before = "?id=",
 	    .command = { "consul", "operator", "raft", "transfer-leader" },
 	    .flag = "-id=",
-	    .check = tell_check_transferred,
+	    .check = operation_check_transferred,
 	},
-	[TELL_MIN_QUORUM] = {
+	[OPERATION_MIN_QUORUM] = {
 	    .what = "set min_quorum to",
 	    .right = "operator:write",
 	    .method = KUBE_PUT,
 	    .path = AUTOPILOT_PATH,
 	    .command = { "consul", "operator", "autopilot", "set-config" },
 	    .flag = "-min-quorum=",
-	    .edit = tell_edit_min_quorum,
-	    .check = tell_check_changed,
+	    .edit = operation_edit_min_quorum,
+	    .check = operation_check_changed,
 	},
-	[TELL_STOP_MIGRATION] = {
+	[OPERATION_STOP_MIGRATION] = {
 	    .what = "set disable_upgrade_migration to",
 	    .right = "operator:write",
 	    .method = KUBE_PUT,
 	    .path = AUTOPILOT_PATH,
 	    .command = { "consul", "operator", "autopilot", "set-config" },
 	    .flag = "-disable-upgrade-migration=",
-	    .edit = tell_edit_migration,
-	    .check = tell_check_changed,
+	    .edit = operation_edit_migration,
+	    .check = operation_check_changed,
 	},
 };
 
 /* A question, but sent in the same ways. */
-static const struct tell_row get_autopilot = {
+static const struct operation_row get_autopilot = {
 	.what = "read autopilot's settings",
 	.right = "operator:read",
 	.method = KUBE_GET,
@@ -109,7 +109,7 @@ static const struct tell_row get_autopilot = {
 
 /* -------------------------------------------------------------------------------------------- errors */
 
-int tell_not_sent(struct tell_try *attempt, struct err *err)
+int operation_not_sent(struct operation_try *attempt, struct err *err)
 {
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
@@ -119,18 +119,18 @@ int tell_not_sent(struct tell_try *attempt, struct err *err)
 	return -1;
 }
 
-char *tell_order_text(const struct tell_try *attempt)
+char *operation_text(const struct operation_try *attempt)
 {
-	const struct tell_row *row = attempt->row;
-	_cleanup_free_ char *shown = str_visible(attempt->argument, TELL_SHOWN_BYTES);
+	const struct operation_row *row = attempt->row;
+	_cleanup_free_ char *shown = str_visible(attempt->argument, OPERATION_SHOWN_BYTES);
 	const char *argument = *shown || !row->any_server ? shown : row->any_server;
 
 	return xasprintf("%s%s%s", row->what, *argument ? " " : "", argument);
 }
 
-int tell_unknown(const struct tell_try *attempt, struct err *err)
+int operation_unknown(const struct operation_try *attempt, struct err *err)
 {
-	_cleanup_free_ char *order = tell_order_text(attempt);
+	_cleanup_free_ char *order = operation_text(attempt);
 
 	return err_set(err, ERR_NOT_FOUND, "Consul on %s cannot %s: its version does not support that",
 	               attempt->server->name, order);
@@ -163,14 +163,14 @@ static enum err_kind meaning_of(long http_status, const char *words)
 	return http_status == 429 || http_status == 503 ? ERR_UNAVAILABLE : ERR_FAILED;
 }
 
-int tell_refused(struct tell_try *attempt, long http_status, const char *words, struct err *err)
+int operation_refused(struct operation_try *attempt, long http_status, const char *words, struct err *err)
 {
-	_cleanup_free_ char *order = tell_order_text(attempt), *shown = str_visible(words, TELL_SHOWN_BYTES);
+	_cleanup_free_ char *order = operation_text(attempt), *shown = str_visible(words, OPERATION_SHOWN_BYTES);
 	enum err_kind kind = meaning_of(http_status, words);
 	const char *name = attempt->server->name;
 
 	if (http_status == 404 && kind != ERR_NOT_FOUND)
-		return tell_unknown(attempt, err);
+		return operation_unknown(attempt, err);
 	if (kind == ERR_FORBIDDEN) {
 		attempt->untouched = true;
 		return err_set(err, kind, "Consul on %s refuses to %s: %s (it needs %s)", name, order,
@@ -181,12 +181,12 @@ int tell_refused(struct tell_try *attempt, long http_status, const char *words, 
 
 /* ------------------------------------------------------------------------------------ tunnel or exec */
 
-static int try_way(struct tell_try *attempt, enum ask_way way, struct err *err)
+static int try_via(struct operation_try *attempt, enum agent_via via, struct err *err)
 {
 	int status;
 
 	attempt->untouched = false;
-	status = way == ASK_EXEC ? tell_by_exec(attempt, err) : tell_by_tunnel(attempt, err);
+	status = via == VIA_EXEC ? operation_by_exec(attempt, err) : operation_by_tunnel(attempt, err);
 	/* A question changes nothing. Without a leader the other way would fail, too. */
 	if (status < 0 && attempt->row->method == KUBE_GET && err->kind != ERR_INTERRUPTED &&
 	    err->kind != ERR_UNAVAILABLE)
@@ -195,10 +195,10 @@ static int try_way(struct tell_try *attempt, enum ask_way way, struct err *err)
 }
 
 /* Both ways failed without effect: one err with both messages, of the first one's kind. */
-static int both_failed(enum ask_way first_way, struct err *first, struct err *second, struct err *err)
+static int both_failed(enum agent_via first_via, struct err *first, struct err *second, struct err *err)
 {
-	const struct err *tunnel = first_way == ASK_TUNNEL ? first : second;
-	const struct err *exec = first_way == ASK_TUNNEL ? second : first;
+	const struct err *tunnel = first_via == VIA_TUNNEL ? first : second;
+	const struct err *exec = first_via == VIA_TUNNEL ? second : first;
 
 	if (!str_equal(first->message, second->message)) {
 		char *message = xasprintf("by tunnel: %s; by exec: %s", tunnel->message, exec->message);
@@ -209,28 +209,28 @@ static int both_failed(enum ask_way first_way, struct err *first, struct err *se
 	return err_move(err, first);
 }
 
-/* *ret_way is the way that was used last. */
-static int go(struct tell_try *attempt, enum ask_way via, enum ask_way *ret_way, struct err *err)
+/* *ret_via is the way that was used last. */
+static int go(struct operation_try *attempt, enum agent_via wanted, enum agent_via *ret_via, struct err *err)
 {
-	enum ask_way way = via == ASK_NONE ? attempt->server->view.way : via;
+	enum agent_via via = wanted == VIA_NONE ? attempt->server->view.via : wanted;
 	struct err first = ERR_INIT, second = ERR_INIT;
 
-	if (way == ASK_NONE)
-		way = ASK_TUNNEL;
-	*ret_way = way;
-	if (try_way(attempt, way, &first) == 0)
+	if (via == VIA_NONE)
+		via = VIA_TUNNEL;
+	*ret_via = via;
+	if (try_via(attempt, via, &first) == 0)
 		return 0;
-	if (via != ASK_NONE || !attempt->untouched ||
-	    clock_left_ms(attempt->deadline_ms, clock_monotonic_ms()) < TELL_SEND_MS)
+	if (wanted != VIA_NONE || !attempt->untouched ||
+	    clock_left_ms(attempt->deadline_ms, clock_monotonic_ms()) < OPERATION_SEND_MS)
 		return err_move(err, &first);
-	*ret_way = way == ASK_EXEC ? ASK_TUNNEL : ASK_EXEC;
-	if (try_way(attempt, *ret_way, &second) < 0 && attempt->untouched)
-		return both_failed(way, &first, &second, err);
+	*ret_via = via == VIA_EXEC ? VIA_TUNNEL : VIA_EXEC;
+	if (try_via(attempt, *ret_via, &second) < 0 && attempt->untouched)
+		return both_failed(via, &first, &second, err);
 	err_release(&first);
 	return err_move(err, &second);
 }
 
-int tell_check_server(const struct server *server, struct err *err)
+int operation_check_server(const struct server *server, struct err *err)
 {
 	if (!server->has_pod)
 		return err_set(err, ERR_UNREACHABLE, "%s has no pod", server->name);
@@ -252,7 +252,7 @@ static bool is_plain_path(const char *argument)
 }
 
 /* Refuses what neither way can send. */
-static int check_argument(const struct tell_row *row, const char *argument, struct err *err)
+static int check_argument(const struct operation_row *row, const char *argument, struct err *err)
 {
 	int64_t number;
 
@@ -261,7 +261,7 @@ static int check_argument(const struct tell_row *row, const char *argument, stru
 	if (row->flag && !row->any_server && !*argument)
 		return err_set(err, ERR_INVALID, "cannot %s an empty name", row->what);
 	if (str_equal(row->before, "/") && !is_plain_path(argument)) {
-		_cleanup_free_ char *shown = str_visible(argument, TELL_SHOWN_BYTES);
+		_cleanup_free_ char *shown = str_visible(argument, OPERATION_SHOWN_BYTES);
 
 		return err_set(err, ERR_INVALID, "cannot %s \"%s\": that would be another path of Consul's API",
 		               row->what, shown);
@@ -273,10 +273,11 @@ static int check_argument(const struct tell_row *row, const char *argument, stru
  * deploy creates the Secret before Consul knows its token (consul/security/acl.h), and Consul refuses every request
  * with an unknown token. The recovery token suffices to join and leave.
  */
-static int go_by_access(struct tell_try *attempt, const struct access *access, enum ask_way *ret_way, struct err *err)
+static int go_by_access(struct operation_try *attempt, const struct access *access, enum agent_via *ret_via,
+                        struct err *err)
 {
 	const char *const others[] = { access_recovery(access), NULL };
-	int status = go(attempt, access_via(access), ret_way, err);
+	int status = go(attempt, access_via(access), ret_via, err);
 
 	if (status == 0 || !attempt->token || access->given || err->kind != ERR_FORBIDDEN ||
 	    !access_is_unknown_token(err->message))
@@ -284,16 +285,16 @@ static int go_by_access(struct tell_try *attempt, const struct access *access, e
 	for (size_t i = others[0] ? 0 : 1; status < 0 && err->kind == ERR_FORBIDDEN && i < ARRAY_SIZE(others); i++) {
 		err_release(err);
 		attempt->token = others[i];
-		status = go(attempt, access_via(access), ret_way, err);
+		status = go(attempt, access_via(access), ret_via, err);
 	}
 	return status;
 }
 
-int tell(struct kube_client *client, const struct server *server, const struct tell *order, const struct access *access,
-         int64_t deadline_ms, struct err *err)
+int operation_send(struct kube_client *client, const struct server *server, const struct operation *order,
+                   const struct access *access, int64_t deadline_ms, struct err *err)
 {
-	const struct tell_row *row = &rows[order->kind];
-	struct tell_try attempt = {
+	const struct operation_row *row = &rows[order->kind];
+	struct operation_try attempt = {
 		.client = client,
 		.server = server,
 		.token = access_token(access),
@@ -301,20 +302,20 @@ int tell(struct kube_client *client, const struct server *server, const struct t
 		.argument = row->flag ? order->argument : "",
 		.deadline_ms = deadline_ms,
 	};
-	enum ask_way way;
+	enum agent_via via;
 	int status;
 
-	if (tell_check_server(server, err) < 0 || check_argument(row, attempt.argument, err) < 0)
+	if (operation_check_server(server, err) < 0 || check_argument(row, attempt.argument, err) < 0)
 		return -1;
-	status = go_by_access(&attempt, access, &way, err);
+	status = go_by_access(&attempt, access, &via, err);
 	buf_release(&attempt.answer);
 	return status;
 }
 
-int tell_autopilot(struct kube_client *client, const struct server *server, const struct access *access,
+int autopilot_read(struct kube_client *client, const struct server *server, const struct access *access,
                    int64_t deadline_ms, struct autopilot_state *ret_autopilot, struct err *err)
 {
-	struct tell_try attempt = {
+	struct operation_try attempt = {
 		.client = client,
 		.server = server,
 		.token = access_token(access),
@@ -323,13 +324,12 @@ int tell_autopilot(struct kube_client *client, const struct server *server, cons
 		.deadline_ms = deadline_ms,
 	};
 	struct err failure = ERR_INIT;
-	enum ask_way way;
+	enum agent_via via;
 
-	if (tell_check_server(server, &failure) == 0 && go_by_access(&attempt, access, &way, &failure) == 0) {
+	if (operation_check_server(server, &failure) == 0 && go_by_access(&attempt, access, &via, &failure) == 0) {
 		const char *text = buf_text(&attempt.answer);
-		int status = way == ASK_EXEC
-		                 ? tell_decode_autopilot_text(text, attempt.answer.len, ret_autopilot, &failure)
-		                 : tell_decode_autopilot_json(text, attempt.answer.len, ret_autopilot, &failure);
+		int status = via == VIA_EXEC ? autopilot_decode_text(text, attempt.answer.len, ret_autopilot, &failure)
+		                             : autopilot_decode_json(text, attempt.answer.len, ret_autopilot, &failure);
 
 		if (status < 0)
 			err_wrap(&failure, "%s: autopilot's settings", server->name);

@@ -1,5 +1,5 @@
 /*
- * See include/consul/agent/operation_transport.h: gives orders by exec of the consul CLI. A shell is used only to read a token
+ * Gives orders by exec of the consul CLI. A shell is used only to read a token
  * from stdin; arguments are never part of its script.
  */
 #include "consul/agent/operation_transport.h"
@@ -20,14 +20,14 @@ static const char with_token[] = "IFS= read -r CONSUL_HTTP_TOKEN || exit\n"
                                  "exec \"$@\"\n";
 
 /* The CLI would read an argument that begins with - as an option. */
-static int add_argument(struct strv *words, struct tell_try *attempt, struct err *err)
+static int add_argument(struct strv *words, struct operation_try *attempt, struct err *err)
 {
 	const char *flag = attempt->row->flag, *argument = attempt->argument;
 
 	if (!flag || !*argument)
 		return 0;
 	if (str_has_control(argument) || (!*flag && *argument == '-')) {
-		_cleanup_free_ char *shown = str_visible(argument, TELL_SHOWN_BYTES);
+		_cleanup_free_ char *shown = str_visible(argument, OPERATION_SHOWN_BYTES);
 
 		attempt->untouched = true;
 		return err_set(err, ERR_INVALID, "\"%s\" cannot be passed to the consul command", shown);
@@ -39,7 +39,7 @@ static int add_argument(struct strv *words, struct tell_try *attempt, struct err
 /* --------------------------------------------------------------------------------- errors of the CLI */
 
 /* "…: Unexpected response code: 500 (WORDS)": the agent's answer. */
-static bool take_response(struct tell_try *attempt, const char *words, struct err *err)
+static bool take_response(struct operation_try *attempt, const char *words, struct err *err)
 {
 	const char *code = strstr(words, RESPONSE_CODE);
 	_cleanup_free_ char *inner = NULL, *trimmed = NULL;
@@ -54,20 +54,20 @@ static bool take_response(struct tell_try *attempt, const char *words, struct er
 	close = open ? strrchr(open, ')') : NULL;
 	inner = close ? xstrndup(open + 1, (size_t)(close - open - 1)) : xstrdup(code);
 	trimmed = str_one_line(inner, strlen(inner));
-	tell_refused(attempt, status, trimmed, err);
+	operation_refused(attempt, status, trimmed, err);
 	return true;
 }
 
 /* "Put "http://127.0.0.1:8500/…": EOF": the CLI cannot talk to the agent, or the agent has ended. */
-static int take_connection(struct tell_try *attempt, const char *words, struct err *err)
+static int take_connection(struct operation_try *attempt, const char *words, struct err *err)
 {
-	_cleanup_free_ char *shown = str_visible(words, TELL_SHOWN_BYTES);
+	_cleanup_free_ char *shown = str_visible(words, OPERATION_SHOWN_BYTES);
 
 	err_set(err, ERR_UNREACHABLE, "the consul command on %s: %s", attempt->server->name, shown);
-	return strstr(words, "dial ") ? tell_not_sent(attempt, err) : -1;
+	return strstr(words, "dial ") ? operation_not_sent(attempt, err) : -1;
 }
 
-static int take_failure(struct tell_try *attempt, int exit_code, const char *words, struct err *err)
+static int take_failure(struct operation_try *attempt, int exit_code, const char *words, struct err *err)
 {
 	const char *name = attempt->server->name;
 
@@ -75,7 +75,7 @@ static int take_failure(struct tell_try *attempt, int exit_code, const char *wor
 		return err_set(err, ERR_PROTOCOL, "the consul command on %s was killed (exit code %d)", name,
 		               exit_code);
 	if (strstr(words, "flag provided but not defined") || str_starts_with(words, "Usage:"))
-		return tell_unknown(attempt, err);
+		return operation_unknown(attempt, err);
 	if (exit_code == 126 || exit_code == 127) {
 		attempt->untouched = true;
 		return err_set(err, ERR_FAILED, "the container of %s has no consul command", name);
@@ -84,10 +84,10 @@ static int take_failure(struct tell_try *attempt, int exit_code, const char *wor
 		return -1;
 	if (strstr(words, "http://") || strstr(words, "https://") || strstr(words, "dial "))
 		return take_connection(attempt, words, err);
-	return tell_refused(attempt, 0, words, err);
+	return operation_refused(attempt, 0, words, err);
 }
 
-static int take_outcome(struct tell_try *attempt, struct kube_exec *exec, struct err *err)
+static int take_outcome(struct operation_try *attempt, struct kube_exec *exec, struct err *err)
 {
 	const struct buf *text = exec->error_output.len > 0 ? &exec->error_output : &exec->output;
 	_cleanup_free_ char *words = NULL;
@@ -124,7 +124,7 @@ static bool was_not_started(const struct err *cause)
  * The command did not end normally. It did not start if the upgrade was refused (FORBIDDEN, NOT_FOUND) or the runtime
  * could not start it; for a timeout, exec's message says so.
  */
-static int take_exec_error(struct tell_try *attempt, struct err *cause, struct err *err)
+static int take_exec_error(struct operation_try *attempt, struct err *cause, struct err *err)
 {
 	bool not_begun = cause->kind == ERR_FORBIDDEN || cause->kind == ERR_UNAUTHORIZED ||
 	                 cause->kind == ERR_NOT_FOUND || (cause->kind == ERR_FAILED && was_not_started(cause)) ||
@@ -133,7 +133,7 @@ static int take_exec_error(struct tell_try *attempt, struct err *cause, struct e
 	if (cause->kind == ERR_FAILED && !not_begun)
 		cause->kind = ERR_PROTOCOL;
 	err_move(err, cause);
-	return not_begun ? tell_not_sent(attempt, err) : -1;
+	return not_begun ? operation_not_sent(attempt, err) : -1;
 }
 
 /* If the command is missing, sh reports that as its exit code; if sh is missing, exec fails. */
@@ -150,14 +150,14 @@ static void add_environment(const struct server *server, struct strv *words)
 {
 	_cleanup_strv_ struct strv environment = STRV_INIT;
 
-	ask_cli_environment(&server->agent, server->pod.ip, &environment);
+	agent_cli_environment(&server->agent, server->pod.ip, &environment);
 	if (environment.count > 0)
 		strv_add(words, "env");
 	for (size_t i = 0; i < environment.count; i++)
 		strv_add(words, environment.items[i]);
 }
 
-int tell_by_exec(struct tell_try *attempt, struct err *err)
+int operation_by_exec(struct operation_try *attempt, struct err *err)
 {
 	const struct server *server = attempt->server;
 	_cleanup_buf_ struct buf input = { .max = BUF_TEXT_MAX, .secret = true };

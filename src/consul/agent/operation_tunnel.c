@@ -1,4 +1,4 @@
-/* See include/consul/agent/operation_transport.h: gives orders by tunnel, through the agent's HTTP API. */
+/* Gives orders by tunnel, through the agent's HTTP API. */
 #include "consul/agent/operation_transport.h"
 
 #include <inttypes.h>
@@ -18,18 +18,18 @@
 
 /* One tunnel, and the request in it. */
 struct session {
-	struct tell_try *attempt;
+	struct operation_try *attempt;
 	struct kube_tunnel *tunnel;
 	struct kube_tunnel_call call;
 	struct buf path;
 	char *body;
 };
 
-static void session_open(struct session *session, struct tell_try *attempt)
+static void session_open(struct session *session, struct operation_try *attempt)
 {
 	const struct server *server = attempt->server;
 	struct kube_tunnel_options options =
-	    ask_tunnel_options(&server->pod, ask_endpoint_of(&server->agent), attempt->token);
+	    agent_tunnel_options(&server->pod, agent_endpoint_of(&server->agent), attempt->token);
 
 	*session = (struct session){ .attempt = attempt, .call = KUBE_TUNNEL_CALL_INIT, .path = BUF_TEXT };
 	session->tunnel = kube_tunnel_open(attempt->client, &options);
@@ -67,7 +67,7 @@ static char *answer_words(const struct session *session)
 
 static void set_path(struct session *session)
 {
-	const struct tell_row *row = session->attempt->row;
+	const struct operation_row *row = session->attempt->row;
 
 	buf_clear(&session->path);
 	buf_adds(&session->path, row->path);
@@ -80,23 +80,23 @@ static void set_path(struct session *session)
 
 static int knock(struct session *session, struct err *err)
 {
-	struct tell_try *attempt = session->attempt;
+	struct operation_try *attempt = session->attempt;
 	const char *name = attempt->server->name;
 
 	buf_clear(&session->path);
 	buf_adds(&session->path, KNOCK_PATH);
 	if (request(session, KUBE_GET, err) < 0)
-		return tell_not_sent(attempt, err);
+		return operation_not_sent(attempt, err);
 	if (session->call.http_status != 200 || *buf_text(&session->call.body_out) != '"') {
-		_cleanup_free_ char *words = answer_words(session), *shown = str_visible(words, TELL_SHOWN_BYTES);
+		_cleanup_free_ char *words = answer_words(session), *shown = str_visible(words, OPERATION_SHOWN_BYTES);
 
 		err_set(err, ERR_UNREACHABLE, "Consul on %s answers %s with %ld: %s", name, KNOCK_PATH,
 		        session->call.http_status, shown);
-		return tell_not_sent(attempt, err);
+		return operation_not_sent(attempt, err);
 	}
-	if (clock_left_ms(attempt->deadline_ms, clock_monotonic_ms()) < TELL_SEND_MS) {
+	if (clock_left_ms(attempt->deadline_ms, clock_monotonic_ms()) < OPERATION_SEND_MS) {
 		err_set(err, ERR_TIMEOUT, "pod %s: no time was left after reaching Consul", name);
-		return tell_not_sent(attempt, err);
+		return operation_not_sent(attempt, err);
 	}
 	return 0;
 }
@@ -104,15 +104,15 @@ static int knock(struct session *session, struct err *err)
 /* Sets the body to the changed settings, and adds their index to the path. *ret_changes is false if nothing changes. */
 static int edit(struct session *session, bool *ret_changes, struct err *err)
 {
-	struct tell_try *attempt = session->attempt;
+	struct operation_try *attempt = session->attempt;
 	int64_t index;
 
 	if (request(session, KUBE_GET, err) < 0)
-		return tell_not_sent(attempt, err);
+		return operation_not_sent(attempt, err);
 	if (session->call.http_status != 200) {
 		_cleanup_free_ char *words = answer_words(session);
 
-		return tell_refused(attempt, session->call.http_status, words, err);
+		return operation_refused(attempt, session->call.http_status, words, err);
 	}
 	if (attempt->row->edit(buf_text(&session->call.body_out), session->call.body_out.len, attempt->argument,
 	                       &session->body, &index, err) < 0)
@@ -127,8 +127,8 @@ static int edit(struct session *session, bool *ret_changes, struct err *err)
 
 static int give(struct session *session, struct err *err)
 {
-	struct tell_try *attempt = session->attempt;
-	const struct tell_row *row = attempt->row;
+	struct operation_try *attempt = session->attempt;
+	const struct operation_row *row = attempt->row;
 	_cleanup_free_ char *words = NULL;
 	bool changes = true;
 
@@ -143,9 +143,9 @@ static int give(struct session *session, struct err *err)
 		return -1;
 	words = answer_words(session);
 	if (session->call.http_status != 200)
-		return tell_refused(attempt, session->call.http_status, words, err);
+		return operation_refused(attempt, session->call.http_status, words, err);
 	if (row->check && row->check(buf_text(&session->call.body_out), session->call.body_out.len, err) < 0) {
-		_cleanup_free_ char *order = tell_order_text(attempt);
+		_cleanup_free_ char *order = operation_text(attempt);
 
 		return err_wrap(err, "Consul on %s, asked to %s", attempt->server->name, order);
 	}
@@ -154,7 +154,7 @@ static int give(struct session *session, struct err *err)
 	return 0;
 }
 
-int tell_by_tunnel(struct tell_try *attempt, struct err *err)
+int operation_by_tunnel(struct operation_try *attempt, struct err *err)
 {
 	struct session session;
 	int status;

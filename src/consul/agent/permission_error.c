@@ -1,4 +1,3 @@
-/* See include/consul/agent/permission_error.h. */
 #include "consul/agent/permission_error.h"
 
 #include <string.h>
@@ -7,7 +6,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-bool refusal_is_acl(const struct err *err)
+bool permission_error_is_acl(const struct err *err)
 {
 	static const char *const words[] = { "Consul refuses", "Permission denied", "ACL not found",
 		                             "no member is listed" };
@@ -20,12 +19,12 @@ bool refusal_is_acl(const struct err *err)
 	return false;
 }
 
-const struct err *refusal_first(const struct view *view)
+const struct err *permission_error_first(const struct agent_view *view)
 {
 	const struct err *const planes[] = { &view->self_err, &view->members_err, &view->peers_err };
 
 	for (size_t i = 0; i < ARRAY_SIZE(planes); i++)
-		if (refusal_is_acl(planes[i]))
+		if (permission_error_is_acl(planes[i]))
 			return planes[i];
 	return NULL;
 }
@@ -33,15 +32,16 @@ const struct err *refusal_first(const struct view *view)
 /* Kubernetes allows neither way. NULL: something else has failed. */
 static char *forbidden_words(const struct err *err)
 {
-	_cleanup_free_ char *user = refusal_user(err), *forward = refusal_right(err, "pods/portforward"),
-	                    *exec = refusal_right(err, "pods/exec");
+	_cleanup_free_ char *user = permission_error_user(err),
+	                    *forward = permission_error_right(err, "pods/portforward"),
+	                    *exec = permission_error_right(err, "pods/exec");
 
 	if (!user || !strchr(forward, ' ') || !strchr(exec, ' '))
 		return NULL;
 	return xasprintf("user \"%s\" has neither %s nor %s", user, forward, exec);
 }
 
-char *refusal_words(const struct err *err)
+char *permission_error_message(const struct err *err)
 {
 	const char *end = strstr(err->message, "; by exec: ");
 	char *forbidden = forbidden_words(err);
@@ -55,13 +55,13 @@ char *refusal_words(const struct err *err)
 	return xstrndup(start, (size_t)(end - start));
 }
 
-bool refusal_was_got_round(const struct view *view)
+bool permission_error_was_bypassed(const struct agent_view *view)
 {
-	return view->self_known && view->peers_source == PEERS_SELF && refusal_is_acl(&view->peers_err) &&
+	return view->self_known && view->peers_source == PEERS_SELF && permission_error_is_acl(&view->peers_err) &&
 	       access_is_unknown_token(view->peers_err.message);
 }
 
-char *refusal_user(const struct err *err)
+char *permission_error_user(const struct err *err)
 {
 	const char *name = err->message ? strstr(err->message, "User \"") : NULL;
 	size_t length = name ? strcspn(name + 6, "\"") : 0;
@@ -70,7 +70,7 @@ char *refusal_user(const struct err *err)
 }
 
 /* '… cannot get resource "pods/exec" …' */
-char *refusal_right(const struct err *err, const char *resource)
+char *permission_error_right(const struct err *err, const char *resource)
 {
 	static const char cannot[] = " cannot ";
 	_cleanup_free_ char *object = xasprintf(" resource \"%s\"", resource);

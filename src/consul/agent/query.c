@@ -1,4 +1,4 @@
-/* See include/consul/agent/query.h: the questions, and which token each server gets. */
+/* The questions, and which token each server gets. */
 #include "consul/agent/query.h"
 
 #include <string.h>
@@ -14,84 +14,84 @@
 #define REFUSAL     "Consul refuses "
 
 /* raft comes before self: then self need not decode the peers. */
-const struct ask_question ask_questions[ASK_QUESTIONS] = {
-	[ASK_MEMBERS] = {
+const struct query_question query_questions[QUERY_QUESTIONS] = {
+	[QUERY_MEMBERS] = {
 	    .name = "members",
 	    .path = "/v1/agent/members",
 	    .command = { "consul", "members", "-detailed" },
 	    .decode_json = decode_members_json,
 	    .decode_text = decode_members_text,
-	    .err_offset = offsetof(struct view, members_err),
-	    .known_offset = offsetof(struct view, members_known),
+	    .err_offset = offsetof(struct agent_view, members_err),
+	    .known_offset = offsetof(struct agent_view, members_known),
 	},
-	[ASK_RAFT] = {
+	[QUERY_RAFT] = {
 	    .name = "raft",
 	    .path = "/v1/operator/raft/configuration?stale",
 	    .command = { "consul", "operator", "raft", "list-peers", "-stale=true" },
 	    .decode_json = decode_raft_json,
 	    .decode_text = decode_raft_text,
 	    .needs_leader = true,
-	    .err_offset = offsetof(struct view, peers_err),
-	    .known_offset = offsetof(struct view, peers_known),
+	    .err_offset = offsetof(struct agent_view, peers_err),
+	    .known_offset = offsetof(struct agent_view, peers_known),
 	},
-	[ASK_SELF] = {
+	[QUERY_SELF] = {
 	    .name = "self",
 	    .path = "/v1/agent/self",
 	    .command = { "consul", "info" },
 	    .decode_json = decode_self_json,
 	    .decode_text = decode_info_text,
-	    .err_offset = offsetof(struct view, self_err),
-	    .known_offset = offsetof(struct view, self_known),
+	    .err_offset = offsetof(struct agent_view, self_err),
+	    .known_offset = offsetof(struct agent_view, self_known),
 	},
 };
 
-const struct ask_question ask_autopilot = {
+const struct query_question query_autopilot = {
 	.name = "autopilot",
 	.path = "/v1/operator/autopilot/state",
 	.decode_json = decode_autopilot_json,
 	.needs_leader = true,
-	.err_offset = offsetof(struct view, autopilot.err),
-	.known_offset = offsetof(struct view, autopilot.known),
+	.err_offset = offsetof(struct agent_view, autopilot.err),
+	.known_offset = offsetof(struct agent_view, autopilot.known),
 };
 
 /* It needs Consul 1.10. */
 enum { AUTOPILOT_MINOR = 10 };
 
-bool ask_has_autopilot(const struct view *view)
+bool query_has_autopilot(const struct agent_view *view)
 {
 	return view->self_known && view->self.role == RAFT_LEADER && view->self.version &&
-	       value_version_minor(view->self.version) >= AUTOPILOT_MINOR;
+	       parse_version_minor(view->self.version) >= AUTOPILOT_MINOR;
 }
 
-struct err *ask_question_err(const struct ask_question *question, struct view *view)
+struct err *query_question_err(const struct query_question *question, struct agent_view *view)
 {
 	return (struct err *)(void *)((char *)view + question->err_offset);
 }
 
-bool ask_question_is_known(const struct ask_question *question, const struct view *view)
+bool query_question_is_known(const struct query_question *question, const struct agent_view *view)
 {
 	return *(const bool *)((const char *)view + question->known_offset);
 }
 
-void ask_mark_unanswered(struct view *view, const struct err *reason)
+void query_mark_unanswered(struct agent_view *view, const struct err *reason)
 {
-	for (size_t i = 0; i < ASK_QUESTIONS; i++) {
-		struct err *err = ask_question_err(&ask_questions[i], view);
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
+		struct err *err = query_question_err(&query_questions[i], view);
 
-		if (!ask_question_is_known(&ask_questions[i], view) && !err_is_set(err))
+		if (!query_question_is_known(&query_questions[i], view) && !err_is_set(err))
 			err_copy(err, reason);
 	}
 }
 
-bool ask_knows_no_leader(const struct view *view)
+bool query_knows_no_leader(const struct agent_view *view)
 {
 	return view->self_known && !view->self.leader_address && view->peers_known;
 }
 
-void ask_take_http(const struct ask_question *question, long http_status, const char *body, size_t length,
-                   struct view *view)
+void query_take_http(const struct query_question *question, long http_status, const char *body, size_t length,
+                     struct agent_view *view)
 {
-	struct err *err = ask_question_err(question, view);
+	struct err *err = query_question_err(question, view);
 	_cleanup_free_ char *text = NULL, *shown = NULL;
 
 	if (http_status == 200) {
@@ -108,14 +108,14 @@ void ask_take_http(const struct ask_question *question, long http_status, const 
 		err_set(err, ERR_UNAVAILABLE, "Consul answers %s with %ld: %s", question->path, http_status, shown);
 }
 
-bool ask_is_refused(const struct view *view)
+bool query_is_refused(const struct agent_view *view)
 {
 	return view->self_err.kind == ERR_FORBIDDEN && str_starts_with(view->self_err.message, REFUSAL);
 }
 
 /* --------------------------------------------------------------- a token that a server does not know (yet) */
 
-bool ask_token_is_unknown(const struct view *view)
+bool query_token_is_unknown(const struct agent_view *view)
 {
 	return view->self_err.kind == ERR_FORBIDDEN && access_is_unknown_token(view->self_err.message);
 }
@@ -124,12 +124,12 @@ bool ask_token_is_unknown(const struct view *view)
  * The second answer replaces the first if it tells more. The recovery token may not read the raft configuration, so the
  * peers come from self; peers_err then says why the recovery token was used.
  */
-static void take_second(struct view *view, struct view *second)
+static void take_second(struct agent_view *view, struct agent_view *second)
 {
-	struct view worse;
+	struct agent_view worse;
 
-	if (!view_answered(second)) {
-		view_release(second);
+	if (!agent_view_answered(second)) {
+		agent_view_release(second);
 		return;
 	}
 	if (second->peers_source == PEERS_SELF) {
@@ -138,28 +138,28 @@ static void take_second(struct view *view, struct view *second)
 	}
 	worse = *view;
 	*view = *second;
-	view_release(&worse);
+	agent_view_release(&worse);
 }
 
 /* Asks the servers that do not know the token again, with another token; NULL: none. */
-static int ask_again(struct kube_client *client, const struct ask_group *group, const char *token, struct err *err)
+static int ask_again(struct kube_client *client, const struct query_group *group, const char *token, struct err *err)
 {
-	struct ask_target *targets = group->targets;
+	struct query_target *targets = group->targets;
 	const struct access access = { .via = access_via(group->access), .given = token };
-	struct ask_group again = { .access = &access, .deadline_ms = group->again_ms };
-	struct view *views = xcalloc(group->count, sizeof(*views));
+	struct query_group again = { .access = &access, .deadline_ms = group->again_ms };
+	struct agent_view *views = xcalloc(group->count, sizeof(*views));
 	int status;
 
 	again.targets = xcalloc(group->count, sizeof(*again.targets));
 	for (size_t i = 0; i < group->count; i++) {
-		if (view_answered(targets[i].view) || !ask_token_is_unknown(targets[i].view))
+		if (agent_view_answered(targets[i].view) || !query_token_is_unknown(targets[i].view))
 			continue;
 		again.targets[again.count] = targets[i];
-		views[again.count] = (struct view)VIEW_INIT;
+		views[again.count] = (struct agent_view)AGENT_VIEW_INIT;
 		again.targets[again.count].view = &views[again.count];
 		again.count++;
 	}
-	status = again.count > 0 ? ask_rounds(client, &again, 1, err) : 0;
+	status = again.count > 0 ? query_all(client, &again, 1, err) : 0;
 	for (size_t i = 0, done = 0; i < group->count && done < again.count; i++)
 		if (targets[i].pod == again.targets[done].pod)
 			take_second(targets[i].view, &views[done++]);
@@ -173,7 +173,7 @@ static int ask_again(struct kube_client *client, const struct ask_group *group, 
  * with an unknown token, even if ACLs allow requests without one. A server without a leader since its start knows only
  * its recovery token, which allows all questions but the raft configuration.
  */
-static int ask_doubtful(struct kube_client *client, const struct ask_group *group, struct err *err)
+static int ask_doubtful(struct kube_client *client, const struct query_group *group, struct err *err)
 {
 	const char *recovery = access_recovery(group->access);
 
@@ -184,23 +184,23 @@ static int ask_doubtful(struct kube_client *client, const struct ask_group *grou
 	return ask_again(client, group, NULL, err);
 }
 
-int ask_groups(struct kube_client *client, const struct ask_group *groups, size_t count, struct err *err)
+int query_groups(struct kube_client *client, const struct query_group *groups, size_t count, struct err *err)
 {
-	int status = ask_rounds(client, groups, count, err);
+	int status = query_all(client, groups, count, err);
 
 	for (size_t i = 0; i < count && status == 0; i++)
 		status = ask_doubtful(client, &groups[i], err);
 	return status;
 }
 
-int ask_views(struct kube_client *client, struct ask_target *targets, size_t count, const struct access *access,
-              int64_t deadline_ms, struct err *err)
+int query_servers(struct kube_client *client, struct query_target *targets, size_t count, const struct access *access,
+                  int64_t deadline_ms, struct err *err)
 {
-	const struct ask_group group = { .targets = targets,
-		                         .count = count,
-		                         .access = access,
-		                         .deadline_ms = deadline_ms,
-		                         .again_ms = deadline_ms };
+	const struct query_group group = { .targets = targets,
+		                           .count = count,
+		                           .access = access,
+		                           .deadline_ms = deadline_ms,
+		                           .again_ms = deadline_ms };
 
-	return ask_groups(client, &group, 1, err);
+	return query_groups(client, &group, 1, err);
 }

@@ -1,4 +1,3 @@
-/* See query_all.h. */
 #include "query_all.h"
 
 #include <assert.h>
@@ -42,13 +41,13 @@ enum {
 
 enum asking_state { IS_WAITING, IS_ASKED, IS_DONE };
 
-struct asking {
+struct query_run {
 	struct round *round;
-	struct ask_target *target;
-	struct ask_tunnel *tunnel;
-	struct ask_exec *exec;
-	struct view tunnel_view; /* the tunnel's result, while exec is tried */
-	struct view old_view;    /* the first answer, while it is asked again */
+	struct query_target *target;
+	struct query_tunnel *tunnel;
+	struct query_exec *exec;
+	struct agent_view tunnel_view; /* the tunnel's result, while exec is tried */
+	struct agent_view old_view;    /* the first answer, while it is asked again */
 	bool is_again;
 	enum asking_state state;
 	int started; /* tick */
@@ -58,13 +57,13 @@ struct asking {
 struct round {
 	struct rounds *all;
 	struct kube_client *client;
-	enum ask_way via;
+	enum agent_via via;
 	bool has_token; /* it is known, or that there is none */
 	const char *token;
 	int64_t deadline_ms;
-	struct asking *askings;
+	struct query_run *askings;
 	size_t count;
-	struct ask_cache cache;
+	struct query_cache cache;
 	int ticks;
 	int last_done; /* tick */
 	int slowest;   /* ticks that the slowest answer took */
@@ -78,72 +77,72 @@ struct rounds {
 };
 
 /* A server that does not answer again in time keeps its first answer: it may be slow. */
-static void take_old_back(struct asking *asking)
+static void take_old_back(struct query_run *run)
 {
-	struct view *view = asking->target->view;
-	const struct err *err = view_first_err(view);
+	struct agent_view *view = run->target->view;
+	const struct err *err = agent_view_first_err(view);
 
-	if (asking->is_again && err && err->kind == ERR_TIMEOUT) {
-		view_release(view);
-		*view = asking->old_view;
-		asking->old_view = (struct view)VIEW_INIT;
+	if (run->is_again && err && err->kind == ERR_TIMEOUT) {
+		agent_view_release(view);
+		*view = run->old_view;
+		run->old_view = (struct agent_view)AGENT_VIEW_INIT;
 	}
-	view_release(&asking->old_view);
+	agent_view_release(&run->old_view);
 }
 
 static void start_waiting(struct rounds *all);
 
-static void finish(struct asking *asking)
+static void finish(struct query_run *run)
 {
-	struct round *round = asking->round;
-	int took = round->ticks - asking->started;
+	struct round *round = run->round;
+	int took = round->ticks - run->started;
 
-	assert(asking->state == IS_ASKED);
-	take_old_back(asking);
-	asking->state = IS_DONE;
+	assert(run->state == IS_ASKED);
+	take_old_back(run);
+	run->state = IS_DONE;
 	round->all->left--;
 	round->last_done = round->ticks;
-	if (view_answered(asking->target->view) && took > round->slowest)
+	if (agent_view_answered(run->target->view) && took > round->slowest)
 		round->slowest = took;
-	ask_cache_share(&round->cache, asking->target->view);
+	query_cache_share(&round->cache, run->target->view);
 	start_waiting(round->all);
 }
 
 /* Drops the answers of a client agent that runs in the pod, or that the container's environment points to. */
-static void drop_client(const struct ask_target *target)
+static void drop_client(const struct query_target *target)
 {
-	struct view *view = target->view;
-	enum ask_way way = view->way;
+	struct agent_view *view = target->view;
+	enum agent_via via = view->via;
 	_cleanup_err_ struct err reason = ERR_INIT;
 
 	if (!view->self_known || view->self.is_server || target->agent->kind == AGENT_CLIENT)
 		return;
 	err_set(&reason, ERR_UNREACHABLE, "a client agent%s%s answered in pod %s, not the server",
 	        view->self.name ? " named " : "", view->self.name ? view->self.name : "", target->pod->name);
-	view_release(view);
-	view->way = way;
+	agent_view_release(view);
+	view->via = via;
 	view->is_other_agent = true;
-	ask_mark_unanswered(view, &reason);
+	query_mark_unanswered(view, &reason);
 }
 
 /*
  * After a timeout there is no time for exec, and the pod would hang again. Consul refuses our token either way; without
  * one, the container may have its own.
  */
-static bool exec_may_do_better(const struct view *view, const char *token)
+static bool exec_may_do_better(const struct agent_view *view, const char *token)
 {
-	if (view_answered(view) || (token && ask_is_refused(view)))
+	if (agent_view_answered(view) || (token && query_is_refused(view)))
 		return false;
 	return view->self_err.kind != ERR_TIMEOUT && view->self_err.kind != ERR_NOT_FOUND &&
 	       view->self_err.kind != ERR_INTERRUPTED;
 }
 
 /* Both ways failed: one err with both messages, of the tunnel's kind. */
-static void join_errors(struct view *view, struct view *tunnel_view)
+static void join_errors(struct agent_view *view, struct agent_view *tunnel_view)
 {
-	for (size_t i = 0; i < ASK_QUESTIONS; i++) {
-		struct err *err = ask_question_err(&ask_questions[i], view);
-		struct err *tunnel_err = ask_question_err(&ask_questions[i], tunnel_view);
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
+		struct err *err = query_question_err(&query_questions[i], view);
+		struct err *tunnel_err = query_question_err(&query_questions[i], tunnel_view);
 
 		if (!err_is_set(err) || !err_is_set(tunnel_err) || str_equal(err->message, tunnel_err->message))
 			continue;
@@ -157,49 +156,48 @@ static void join_errors(struct view *view, struct view *tunnel_view)
 
 static void on_exec_done(void *context)
 {
-	struct asking *asking = context;
+	struct query_run *run = context;
 
-	drop_client(asking->target);
-	if (!view_answered(asking->target->view))
-		join_errors(asking->target->view, &asking->tunnel_view);
-	finish(asking);
+	drop_client(run->target);
+	if (!agent_view_answered(run->target->view))
+		join_errors(run->target->view, &run->tunnel_view);
+	finish(run);
 }
 
-static void start_exec(struct asking *asking)
+static void start_exec(struct query_run *run)
 {
-	asking->target->view->way = ASK_EXEC;
-	asking->exec = ask_exec_start(asking->round->client, asking->target, asking->round->token,
-	                              asking->round->deadline_ms, on_exec_done, asking);
+	run->target->view->via = VIA_EXEC;
+	run->exec = query_exec_start(run->round->client, run->target, run->round->token, run->round->deadline_ms,
+	                             on_exec_done, run);
 }
 
 static void on_tunnel_done(void *context)
 {
-	struct asking *asking = context;
-	struct view *view = asking->target->view;
+	struct query_run *run = context;
+	struct agent_view *view = run->target->view;
 
-	drop_client(asking->target);
-	if (asking->round->via == ASK_NONE && exec_may_do_better(view, asking->round->token)) {
-		asking->tunnel_view = *view;
-		*view = (struct view)VIEW_INIT;
-		start_exec(asking);
+	drop_client(run->target);
+	if (run->round->via == VIA_NONE && exec_may_do_better(view, run->round->token)) {
+		run->tunnel_view = *view;
+		*view = (struct agent_view)AGENT_VIEW_INIT;
+		start_exec(run);
 		return;
 	}
-	finish(asking);
+	finish(run);
 }
 
-static void start(struct asking *asking)
+static void start(struct query_run *run)
 {
-	asking->state = IS_ASKED;
-	asking->started = asking->round->ticks;
-	if (asking->round->via == ASK_EXEC) {
-		start_exec(asking);
+	run->state = IS_ASKED;
+	run->started = run->round->ticks;
+	if (run->round->via == VIA_EXEC) {
+		start_exec(run);
 		return;
 	}
-	asking->target->view->way = ASK_TUNNEL;
-	asking->tunnel =
-	    ask_tunnel_start(asking->round->client, asking->target, asking->round->deadline_ms, on_tunnel_done, asking);
-	if (asking->round->has_token)
-		ask_tunnel_go(asking->tunnel, asking->round->token);
+	run->target->view->via = VIA_TUNNEL;
+	run->tunnel = query_tunnel_start(run->round->client, run->target, run->round->deadline_ms, on_tunnel_done, run);
+	if (run->round->has_token)
+		query_tunnel_go(run->tunnel, run->round->token);
 }
 
 static size_t count_busy(const struct round *round)
@@ -219,7 +217,7 @@ static void start_waiting(struct rounds *all)
 		busy += count_busy(&all->items[i]);
 	for (struct round *round = all->items; round < all->items + all->count; round++)
 		for (size_t i = 0; i < round->count && busy < AT_ONCE; i++) {
-			if (round->askings[i].state != IS_WAITING || (round->via == ASK_EXEC && !round->has_token))
+			if (round->askings[i].state != IS_WAITING || (round->via == VIA_EXEC && !round->has_token))
 				continue;
 			start(&round->askings[i]);
 			busy++;
@@ -235,9 +233,9 @@ static bool is_over(const struct round *round, int since, int ticks)
 	return round->ticks - since >= (slow > ticks ? slow : ticks);
 }
 
-static bool is_on_lost_node(const struct asking *asking)
+static bool is_on_lost_node(const struct query_run *run)
 {
-	return asking->target->pod->node_lost;
+	return run->target->pod->node_lost;
 }
 
 static bool waits_for_sound_node(const struct round *round)
@@ -253,23 +251,23 @@ static size_t count_answers(const struct round *round)
 	size_t count = 0;
 
 	for (size_t i = 0; i < round->count; i++)
-		count += round->askings[i].state == IS_DONE && view_answered(round->askings[i].target->view);
+		count += round->askings[i].state == IS_DONE && agent_view_answered(round->askings[i].target->view);
 	return count;
 }
 
 /* All servers that have answered say so, and they are the majority. */
-static bool is_failed_for_most(const struct asking *asking)
+static bool is_failed_for_most(const struct query_run *run)
 {
-	const struct round *round = asking->round;
+	const struct round *round = run->round;
 	size_t saying = 0;
 
 	for (size_t i = 0; i < round->count; i++) {
-		const struct asking *other = &round->askings[i];
+		const struct query_run *other = &round->askings[i];
 		const struct member *member;
 
 		if (other->state != IS_DONE || !other->target->view->members_known)
 			continue;
-		member = view_member_by_address(other->target->view, asking->target->pod->ip);
+		member = agent_view_member_by_address(other->target->view, run->target->pod->ip);
 		if (!member || (member->status != MEMBER_FAILED && member->status != MEMBER_LEFT))
 			return false;
 		saying++;
@@ -278,49 +276,49 @@ static bool is_failed_for_most(const struct asking *asking)
 }
 
 /* Why waiting for the server ends; NULL: it goes on. */
-static const char *why_given_up(const struct asking *asking)
+static const char *why_given_up(const struct query_run *run)
 {
-	const struct round *round = asking->round;
+	const struct round *round = run->round;
 
-	if (is_on_lost_node(asking) && !waits_for_sound_node(round) &&
-	    is_over(round, asking->started, count_answers(round) > 0 ? LOST_TICKS : ALL_LOST_TICKS))
+	if (is_on_lost_node(run) && !waits_for_sound_node(round) &&
+	    is_over(round, run->started, count_answers(round) > 0 ? LOST_TICKS : ALL_LOST_TICKS))
 		return "Kubernetes reports its node as NotReady";
-	if (is_over(round, asking->started, FAILED_TICKS) && is_failed_for_most(asking))
+	if (is_over(round, run->started, FAILED_TICKS) && is_failed_for_most(run))
 		return "the other servers report it as failed";
 	return NULL;
 }
 
-static void stop(struct asking *asking)
+static void stop(struct query_run *run)
 {
-	ask_tunnel_free(TAKE(asking->tunnel));
-	ask_exec_free(TAKE(asking->exec));
-	view_release(&asking->tunnel_view);
+	query_tunnel_free(TAKE(run->tunnel));
+	query_exec_free(TAKE(run->exec));
+	agent_view_release(&run->tunnel_view);
 }
 
 /* Drops its answers: they are older than its failure. */
-static void give_up(struct asking *asking, const char *why)
+static void give_up(struct query_run *run, const char *why)
 {
-	struct view *view = asking->target->view;
-	enum ask_way way = view->way;
+	struct agent_view *view = run->target->view;
+	enum agent_via via = view->via;
 	_cleanup_err_ struct err reason = ERR_INIT;
 
 	err_set(&reason, ERR_TIMEOUT, "%s", why);
-	stop(asking);
-	view_release(view);
-	view->way = way;
-	ask_mark_unanswered(view, &reason);
-	asking->is_again = false;
-	finish(asking);
+	stop(run);
+	agent_view_release(view);
+	view->via = via;
+	query_mark_unanswered(view, &reason);
+	run->is_again = false;
+	finish(run);
 }
 
-static void start_again(struct asking *asking)
+static void start_again(struct query_run *run)
 {
-	stop(asking);
-	asking->old_view = *asking->target->view;
-	*asking->target->view = (struct view)VIEW_INIT;
-	asking->is_again = true;
-	asking->state = IS_WAITING;
-	asking->round->all->left++;
+	stop(run);
+	run->old_view = *run->target->view;
+	*run->target->view = (struct agent_view)AGENT_VIEW_INIT;
+	run->is_again = true;
+	run->state = IS_WAITING;
+	run->round->all->left++;
 }
 
 /* The last answer came long ago, and a server is still missing. */
@@ -338,15 +336,15 @@ static void tick(struct round *round)
 {
 	round->ticks++;
 	for (size_t i = 0; i < round->count; i++) {
-		struct asking *asking = &round->askings[i];
-		const char *why = asking->state == IS_ASKED ? why_given_up(asking) : NULL;
+		struct query_run *run = &round->askings[i];
+		const char *why = run->state == IS_ASKED ? why_given_up(run) : NULL;
 
 		if (why)
-			give_up(asking, why);
+			give_up(run, why);
 	}
 	if (are_answers_old(round))
 		for (size_t i = 0; i < round->count; i++)
-			if (round->askings[i].state == IS_DONE && view_answered(round->askings[i].target->view))
+			if (round->askings[i].state == IS_DONE && agent_view_answered(round->askings[i].target->view))
 				start_again(&round->askings[i]);
 }
 
@@ -363,7 +361,7 @@ static void on_tick(void *context)
 /* ------------------------------------------------------------------------------------------- all together */
 
 static void begin_round(struct rounds *all, struct round *round, struct kube_client *client,
-                        const struct ask_group *group)
+                        const struct query_group *group)
 {
 	*round = (struct round){
 		.all = all,
@@ -382,7 +380,7 @@ static void begin_round(struct rounds *all, struct round *round, struct kube_cli
 	all->left += group->count;
 }
 
-static int give_token(struct round *round, const struct ask_group *group, struct err *err)
+static int give_token(struct round *round, const struct query_group *group, struct err *err)
 {
 	if (group->find_token && group->find_token(group->context, err) < 0)
 		return -1;
@@ -390,7 +388,7 @@ static int give_token(struct round *round, const struct ask_group *group, struct
 	round->has_token = true;
 	for (size_t i = 0; i < round->count; i++)
 		if (round->askings[i].tunnel)
-			ask_tunnel_go(round->askings[i].tunnel, round->token);
+			query_tunnel_go(round->askings[i].tunnel, round->token);
 	start_waiting(round->all);
 	return 0;
 }
@@ -399,18 +397,18 @@ static int give_token(struct round *round, const struct ask_group *group, struct
 static void end_round(struct round *round, const struct err *interrupted)
 {
 	for (size_t i = 0; i < round->count; i++) {
-		struct asking *asking = &round->askings[i];
+		struct query_run *run = &round->askings[i];
 
-		stop(asking);
-		view_release(&asking->old_view);
-		if (interrupted && asking->state != IS_DONE)
-			ask_mark_unanswered(asking->target->view, interrupted);
+		stop(run);
+		agent_view_release(&run->old_view);
+		if (interrupted && run->state != IS_DONE)
+			query_mark_unanswered(run->target->view, interrupted);
 	}
-	ask_cache_release(&round->cache);
+	query_cache_release(&round->cache);
 	free(round->askings);
 }
 
-int ask_rounds(struct kube_client *client, const struct ask_group *groups, size_t count, struct err *err)
+int query_all(struct kube_client *client, const struct query_group *groups, size_t count, struct err *err)
 {
 	struct loop *loop = kube_client_loop(client);
 	struct rounds all = { .items = xcalloc(count, sizeof(*all.items)), .count = count };

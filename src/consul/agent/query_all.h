@@ -6,8 +6,8 @@
 
 #include "consul/agent/query.h"
 
-/* As ask_groups, but each server is asked with one token only: the one that its group has after find_token. */
-int ask_rounds(struct kube_client *client, const struct ask_group *groups, size_t count, struct err *err)
-    __attribute__((warn_unused_result));
+/* As query_groups, but each server is asked with one token only: the one that its group has after find_token. */
+int query_all(struct kube_client *client, const struct query_group *groups, size_t count, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -12,20 +12,20 @@
 #include "util/json_items.h"
 
 /* Empty when zeroed. */
-struct ask_cache {
-	struct view lists;          /* only members and peers */
+struct query_cache {
+	struct agent_view lists;    /* only members and peers */
 	struct json_items *members; /* the answer that lists.members came from; NULL: not known */
 	char *peers;                /* the same for lists.peers */
 	size_t peers_length;
 };
 
-void ask_cache_release(struct ask_cache *cache);
+void query_cache_release(struct query_cache *cache);
 
-/* As ask_take_http, with the same result in view, except that members are sorted. */
-void ask_cache_take_http(struct ask_cache *cache, const struct ask_question *question, long http_status, const struct buf *body,
-			 struct view *view);
+/* As query_take_http, with the same result in view, except that members are sorted. */
+void query_cache_take_http(struct query_cache *cache, const struct query_question *question, long http_status,
+			   const struct buf *body, struct agent_view *view);
 
 /* For a view that was decoded in another way: its lists share their memory with equal ones. */
-void ask_cache_share(struct ask_cache *cache, struct view *view);
+void query_cache_share(struct query_cache *cache, struct agent_view *view);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * See include/consul/agent/query_transport.h: asks by exec: all questions in one shell script, or one exec for each where
+ * Asks by exec: all questions in one shell script, or one exec for each where
  * the image has no shell.
  */
 #include "consul/agent/query_transport.h"
@@ -51,29 +51,29 @@ static const char script_leader[] = "case $o in *'\"leader_addr\":\"\"'*|*'leade
                                     "held() { printf 'No cluster leader\\n%s %s text 1\\n' \"$b\" \"$1\"; }\n";
 
 struct question_exec {
-	struct ask_exec *way;
-	const struct ask_question *question;
+	struct query_exec *query;
+	const struct query_question *question;
 	struct strv argv;
 	struct kube_exec exec;
 	bool started;
 };
 
-struct ask_exec {
+struct query_exec {
 	struct kube_client *client;
-	const struct ask_target *target;
+	const struct query_target *target;
 	int64_t deadline_ms;
 	char *boundary;
 	struct buf input;        /* the token as a line; empty: none */
 	struct strv environment; /* variables that the container lacks */
 	struct strv argv;
-	struct kube_exec exec;                         /* of the script */
-	struct question_exec questions[ASK_QUESTIONS]; /* without a shell: one exec each */
+	struct kube_exec exec;                           /* of the script */
+	struct question_exec questions[QUERY_QUESTIONS]; /* without a shell: one exec each */
 	size_t left;
-	ask_way_done *done;
+	query_done *done;
 	void *context;
 };
 
-static void add_question(struct buf *script, const struct ask_question *question)
+static void add_question(struct buf *script, const struct query_question *question)
 {
 	buf_addf(script, "ask %s '%s'", question->name, question->path);
 	for (const char *const *word = question->command; *word; word++)
@@ -81,20 +81,20 @@ static void add_question(struct buf *script, const struct ask_question *question
 	buf_addc(script, '\n');
 }
 
-char *ask_exec_script(void)
+char *query_exec_script(void)
 {
 	struct buf script = BUF_TEXT;
 
 	buf_adds(&script, script_head);
-	for (size_t i = 0; i < ASK_QUESTIONS; i++)
-		if (!ask_questions[i].needs_leader)
-			add_question(&script, &ask_questions[i]);
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++)
+		if (!query_questions[i].needs_leader)
+			add_question(&script, &query_questions[i]);
 	buf_adds(&script, script_leader);
-	for (size_t i = 0; i < ASK_QUESTIONS; i++) {
-		if (!ask_questions[i].needs_leader)
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
+		if (!query_questions[i].needs_leader)
 			continue;
-		buf_addf(&script, "[ -n \"$l\" ] && held %s || ", ask_questions[i].name);
-		add_question(&script, &ask_questions[i]);
+		buf_addf(&script, "[ -n \"$l\" ] && held %s || ", query_questions[i].name);
+		add_question(&script, &query_questions[i]);
 	}
 	return buf_detach(&script);
 }
@@ -105,10 +105,10 @@ static bool says_denied(const char *text)
 }
 
 /* The outcome of one CLI command. */
-static void take_text(const struct ask_question *question, const char *text, size_t length, int64_t status,
-                      struct view *view)
+static void take_text(const struct query_question *question, const char *text, size_t length, int64_t status,
+                      struct agent_view *view)
 {
-	struct err *err = ask_question_err(question, view);
+	struct err *err = query_question_err(question, view);
 	_cleanup_free_ char *words = NULL;
 
 	if (status == 0) {
@@ -116,7 +116,7 @@ static void take_text(const struct ask_question *question, const char *text, siz
 			err_wrap(err, "consul %s", question->command[1]);
 		return;
 	}
-	words = shell_last_words(text, length);
+	words = exec_error_last_line(text, length);
 	if (status == 127)
 		err_set(err, ERR_FAILED, "the container has no consul command: %s", words);
 	else
@@ -124,31 +124,31 @@ static void take_text(const struct ask_question *question, const char *text, siz
 		        "consul %s exits with %" PRId64 ": %s", question->command[1], status, words);
 }
 
-static const struct ask_question *question_named(const char *name)
+static const struct query_question *question_named(const char *name)
 {
-	for (size_t i = 0; i < ASK_QUESTIONS; i++)
-		if (str_equal(ask_questions[i].name, name))
-			return &ask_questions[i];
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++)
+		if (str_equal(query_questions[i].name, name))
+			return &query_questions[i];
 	return NULL;
 }
 
 /* line is what follows the boundary: " NAME json|text STATUS". */
-static void take_answer(const char *line, const char *text, size_t length, struct view *view)
+static void take_answer(const char *line, const char *text, size_t length, struct agent_view *view)
 {
 	char name[16], form[8];
-	const struct ask_question *question;
+	const struct query_question *question;
 	int status;
 
 	if (sscanf(line, " %15s %7s %d", name, form, &status) != 3 || !(question = question_named(name)) ||
-	    err_is_set(ask_question_err(question, view)))
+	    err_is_set(query_question_err(question, view)))
 		return;
 	if (str_equal(form, "json"))
-		ask_take_http(question, 200, text, length, view);
+		query_take_http(question, 200, text, length, view);
 	else
 		take_text(question, text, length, status, view);
 }
 
-static void take_answers(const char *output, size_t length, const char *boundary, struct view *view)
+static void take_answers(const char *output, size_t length, const char *boundary, struct agent_view *view)
 {
 	const char *end = output + length, *start = output;
 	size_t boundary_length = strlen(boundary);
@@ -166,79 +166,79 @@ static void take_answers(const char *output, size_t length, const char *boundary
 	}
 }
 
-void ask_exec_take(const char *output, size_t length, const char *boundary, struct view *view)
+void query_exec_take(const char *output, size_t length, const char *boundary, struct agent_view *view)
 {
 	take_answers(output, length, boundary, view);
-	for (size_t i = 0; i < ASK_QUESTIONS; i++) {
-		struct err *err = ask_question_err(&ask_questions[i], view);
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
+		struct err *err = query_question_err(&query_questions[i], view);
 
-		if (!ask_question_is_known(&ask_questions[i], view) && !err_is_set(err))
+		if (!query_question_is_known(&query_questions[i], view) && !err_is_set(err))
 			err_set(err, ERR_PROTOCOL, "the answer to \"consul %s\" is incomplete",
-			        ask_questions[i].command[1]);
+			        query_questions[i].command[1]);
 	}
 }
 
 static void on_question_done(void *context, struct kube_exec *exec)
 {
 	struct question_exec *asked = context;
-	struct ask_exec *way = asked->way;
-	struct view *view = way->target->view;
+	struct query_exec *query = asked->query;
+	struct agent_view *view = query->target->view;
 
 	if (err_is_set(&exec->err)) {
-		err_move(ask_question_err(asked->question, view), &exec->err);
+		err_move(query_question_err(asked->question, view), &exec->err);
 	} else {
 		const struct buf *text =
 		    exec->exit_code && exec->error_output.len ? &exec->error_output : &exec->output;
 
 		take_text(asked->question, buf_text(text), text->len, exec->exit_code, view);
 	}
-	if (--way->left == 0)
-		way->done(way->context);
+	if (--query->left == 0)
+		query->done(query->context);
 }
 
-static void start_one(struct ask_exec *way, struct kube_exec *exec, const char *const *argv, kube_exec_done *done,
+static void start_one(struct query_exec *query, struct kube_exec *exec, const char *const *argv, kube_exec_done *done,
                       void *context)
 {
-	*exec = kube_exec_in(way->target->pod, way->target->container, argv);
-	if (way->input.len > 0) {
-		exec->input = way->input.data;
-		exec->input_length = way->input.len;
+	*exec = kube_exec_in(query->target->pod, query->target->container, argv);
+	if (query->input.len > 0) {
+		exec->input = query->input.data;
+		exec->input_length = query->input.len;
 	}
-	kube_exec_start(way->client, exec, way->deadline_ms, done, context);
+	kube_exec_start(query->client, exec, query->deadline_ms, done, context);
 }
 
 /* Without a shell, `env` sets the variables. */
-static void add_command(const struct ask_exec *way, const struct ask_question *question, struct strv *argv)
+static void add_command(const struct query_exec *query, const struct query_question *question, struct strv *argv)
 {
-	if (way->environment.count > 0)
+	if (query->environment.count > 0)
 		strv_add(argv, "env");
-	for (size_t i = 0; i < way->environment.count; i++)
-		strv_add(argv, way->environment.items[i]);
+	for (size_t i = 0; i < query->environment.count; i++)
+		strv_add(argv, query->environment.items[i]);
 	for (const char *const *word = question->command; *word; word++)
 		strv_add(argv, *word);
 }
 
-static void start_without_shell(struct ask_exec *way)
+static void start_without_shell(struct query_exec *query)
 {
-	way->left = ASK_QUESTIONS;
-	for (size_t i = 0; i < ASK_QUESTIONS; i++) {
-		struct question_exec *asked = &way->questions[i];
+	query->left = QUERY_QUESTIONS;
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
+		struct question_exec *asked = &query->questions[i];
 
-		*asked = (struct question_exec){ .way = way, .question = &ask_questions[i], .started = true };
-		add_command(way, &ask_questions[i], &asked->argv);
-		start_one(way, &asked->exec, (const char *const *)asked->argv.items, on_question_done, asked);
+		*asked = (struct question_exec){ .query = query, .question = &query_questions[i], .started = true };
+		add_command(query, &query_questions[i], &asked->argv);
+		start_one(query, &asked->exec, (const char *const *)asked->argv.items, on_question_done, asked);
 	}
 }
 
 static void on_script_done(void *context, struct kube_exec *exec)
 {
-	struct ask_exec *way = context;
+	struct query_exec *query = context;
 
-	if (shell_is_missing(&exec->err) && way->input.len == 0) {
-		start_without_shell(way);
+	if (exec_error_is_no_shell(&exec->err) && query->input.len == 0) {
+		start_without_shell(query);
 		return;
 	}
-	if (shell_is_missing(&exec->err)) {
+	if (exec_error_is_no_shell(&exec->err)) {
 		err_release(&exec->err);
 		err_set(&exec->err, ERR_FAILED,
 		        "pod %s: the container has no shell, which exec needs to read the ACL token; use --via tunnel",
@@ -246,61 +246,61 @@ static void on_script_done(void *context, struct kube_exec *exec)
 	}
 	if (err_is_set(&exec->err)) {
 		/* Answers from before the failure are kept. */
-		take_answers(buf_text(&exec->output), exec->output.len, way->boundary, way->target->view);
-		ask_mark_unanswered(way->target->view, &exec->err);
+		take_answers(buf_text(&exec->output), exec->output.len, query->boundary, query->target->view);
+		query_mark_unanswered(query->target->view, &exec->err);
 	} else {
-		ask_exec_take(buf_text(&exec->output), exec->output.len, way->boundary, way->target->view);
+		query_exec_take(buf_text(&exec->output), exec->output.len, query->boundary, query->target->view);
 	}
-	way->done(way->context);
+	query->done(query->context);
 }
 
-struct ask_exec *ask_exec_start(struct kube_client *client, const struct ask_target *target, const char *token,
-                                int64_t deadline_ms, ask_way_done *done, void *context)
+struct query_exec *query_exec_start(struct kube_client *client, const struct query_target *target, const char *token,
+                                    int64_t deadline_ms, query_done *done, void *context)
 {
-	struct ask_exec *way = xcalloc(1, sizeof(*way));
+	struct query_exec *query = xcalloc(1, sizeof(*query));
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	way->client = client;
-	way->target = target;
-	way->deadline_ms = deadline_ms;
-	way->done = done;
-	way->context = context;
-	if (random_uuid(&way->boundary, &err) < 0)
+	query->client = client;
+	query->target = target;
+	query->deadline_ms = deadline_ms;
+	query->done = done;
+	query->context = context;
+	if (random_uuid(&query->boundary, &err) < 0)
 		abort();
-	ask_cli_environment(target->agent, target->pod->ip, &way->environment);
-	strv_add(&way->argv, "sh");
-	strv_add(&way->argv, "-c");
-	strv_take(&way->argv, ask_exec_script());
-	strv_add(&way->argv, way->boundary);
-	way->input = (struct buf){ .max = BUF_TEXT_MAX, .secret = true };
+	agent_cli_environment(target->agent, target->pod->ip, &query->environment);
+	strv_add(&query->argv, "sh");
+	strv_add(&query->argv, "-c");
+	strv_take(&query->argv, query_exec_script());
+	strv_add(&query->argv, query->boundary);
+	query->input = (struct buf){ .max = BUF_TEXT_MAX, .secret = true };
 	if (token)
-		strv_add(&way->argv, "token");
-	for (size_t i = 0; i < way->environment.count; i++)
-		strv_add(&way->argv, way->environment.items[i]);
+		strv_add(&query->argv, "token");
+	for (size_t i = 0; i < query->environment.count; i++)
+		strv_add(&query->argv, query->environment.items[i]);
 	if (token) {
-		buf_adds(&way->input, token);
-		buf_addc(&way->input, '\n');
+		buf_adds(&query->input, token);
+		buf_addc(&query->input, '\n');
 	}
-	start_one(way, &way->exec, (const char *const *)way->argv.items, on_script_done, way);
-	return way;
+	start_one(query, &query->exec, (const char *const *)query->argv.items, on_script_done, query);
+	return query;
 }
 
-void ask_exec_free(struct ask_exec *way)
+void query_exec_free(struct query_exec *query)
 {
-	if (!way)
+	if (!query)
 		return;
-	kube_exec_cancel(&way->exec);
-	kube_exec_release(&way->exec);
-	for (size_t i = 0; i < ASK_QUESTIONS; i++) {
-		if (!way->questions[i].started)
+	kube_exec_cancel(&query->exec);
+	kube_exec_release(&query->exec);
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
+		if (!query->questions[i].started)
 			continue;
-		kube_exec_cancel(&way->questions[i].exec);
-		kube_exec_release(&way->questions[i].exec);
-		strv_release(&way->questions[i].argv);
+		kube_exec_cancel(&query->questions[i].exec);
+		kube_exec_release(&query->questions[i].exec);
+		strv_release(&query->questions[i].argv);
 	}
-	strv_release(&way->environment);
-	strv_release(&way->argv);
-	buf_release(&way->input);
-	free(way->boundary);
-	free(way);
+	strv_release(&query->environment);
+	strv_release(&query->argv);
+	buf_release(&query->input);
+	free(query->boundary);
+	free(query);
 }

@@ -1,5 +1,5 @@
 /*
- * See include/consul/agent/query_transport.h: asks by tunnel, through the agent's HTTP API.
+ * Asks by tunnel, through the agent's HTTP API.
  *
  * Clients use the HTTPS port, whose certificate expires. If the questions use plain HTTP, a handshake beside them shows
  * it. That saves a round trip, so it is also the shortcut for HTTPS servers with a plain port on their loopback
@@ -20,25 +20,25 @@
 #define HELD_MS ((int64_t)2000)
 
 struct question_call {
-	struct ask_tunnel *way;
-	const struct ask_question *question; /* NULL: not asked */
+	struct query_tunnel *query;
+	const struct query_question *question; /* NULL: not asked */
 	struct kube_tunnel_call call;
 	bool answered; /* or given up */
 };
 
-struct ask_tunnel {
+struct query_tunnel {
 	struct kube_client *client;
-	const struct ask_target *target;
+	const struct query_target *target;
 	const char *token;
 	int64_t deadline_ms;
-	ask_way_done *done;
+	query_done *done;
 	void *context;
 
-	struct ask_endpoint endpoint;
+	struct agent_endpoint endpoint;
 	bool is_shortcut;
 	bool has_spoken; /* the endpoint has answered with HTTP */
 	struct kube_tunnel *tunnel;
-	struct question_call calls[ASK_QUESTIONS];
+	struct question_call calls[QUERY_QUESTIONS];
 	struct question_call autopilot; /* counts if the server is the leader */
 	struct kube_tunnel_call handshake;
 	bool is_shaking;
@@ -53,109 +53,111 @@ static void on_handshake(void *context, struct kube_tunnel_call *call);
 
 /* ---------------------------------------------------------------------------------------------- asking */
 
-static void ask(struct ask_tunnel *way, const struct ask_question *question, struct question_call *asked)
+static void ask(struct query_tunnel *query, const struct query_question *question, struct question_call *asked)
 {
-	*asked = (struct question_call){ .way = way, .question = question, .call = KUBE_TUNNEL_CALL_INIT };
+	*asked = (struct question_call){ .query = query, .question = question, .call = KUBE_TUNNEL_CALL_INIT };
 	asked->call.method = KUBE_GET;
 	asked->call.path = question->path;
-	asked->call.wants_certificate = way->endpoint.https;
-	kube_tunnel_start(way->tunnel, &asked->call, way->deadline_ms, on_answer, asked);
+	asked->call.wants_certificate = query->endpoint.https;
+	kube_tunnel_start(query->tunnel, &asked->call, query->deadline_ms, on_answer, asked);
 }
 
-static void ask_those(struct ask_tunnel *way, bool needing_a_leader)
+static void ask_those(struct query_tunnel *query, bool needing_a_leader)
 {
-	for (size_t i = 0; i < ASK_QUESTIONS; i++)
-		if (ask_questions[i].needs_leader == needing_a_leader)
-			ask(way, &ask_questions[i], &way->calls[i]);
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++)
+		if (query_questions[i].needs_leader == needing_a_leader)
+			ask(query, &query_questions[i], &query->calls[i]);
 }
 
-static void shake_hands(struct ask_tunnel *way, struct kube_tunnel *tunnel, int64_t port, struct kube_tunnel_call *call)
+static void shake_hands(struct query_tunnel *query, struct kube_tunnel *tunnel, int64_t port,
+                        struct kube_tunnel_call *call)
 {
 	*call = (struct kube_tunnel_call){ .path = "/", .handshake_port = (uint16_t)port };
-	way->is_shaking = true;
-	kube_tunnel_start(tunnel, call, way->deadline_ms, on_handshake, way);
+	query->is_shaking = true;
+	kube_tunnel_start(tunnel, call, query->deadline_ms, on_handshake, query);
 }
 
 /* Questions that need a leader come last: a server may hold them, and with them all that follow on the connection. */
-static void open_tunnel(struct ask_tunnel *way, struct ask_endpoint endpoint)
+static void open_tunnel(struct query_tunnel *query, struct agent_endpoint endpoint)
 {
-	const struct ask_target *target = way->target;
-	struct kube_tunnel_options options = ask_tunnel_options(target->pod, endpoint, way->token);
+	const struct query_target *target = query->target;
+	struct kube_tunnel_options options = agent_tunnel_options(target->pod, endpoint, query->token);
 
 	options.all_at_once = target->in_one_trip;
-	way->endpoint = endpoint;
-	way->tunnel = kube_tunnel_open(way->client, &options);
-	ask_those(way, false);
-	ask_those(way, true);
+	query->endpoint = endpoint;
+	query->tunnel = kube_tunnel_open(query->client, &options);
+	ask_those(query, false);
+	ask_those(query, true);
 	if (target->in_one_trip)
-		ask(way, &ask_autopilot, &way->autopilot);
+		ask(query, &query_autopilot, &query->autopilot);
 	if (!endpoint.https && target->agent->https_port > 0)
-		shake_hands(way, way->tunnel, target->agent->https_port, &way->handshake);
+		shake_hands(query, query->tunnel, target->agent->https_port, &query->handshake);
 }
 
-static void close_tunnel(struct ask_tunnel *way)
+static void close_tunnel(struct query_tunnel *query)
 {
-	kube_tunnel_free(TAKE(way->tunnel));
-	kube_tunnel_free(TAKE(way->beside));
-	for (size_t i = 0; i < ASK_QUESTIONS; i++)
-		kube_tunnel_call_release(&way->calls[i].call);
-	kube_tunnel_call_release(&way->autopilot.call);
-	kube_tunnel_call_release(&way->handshake);
-	kube_tunnel_call_release(&way->beside_handshake);
-	loop_timer_set(way->held, CLOCK_NEVER);
-	way->autopilot.question = NULL;
-	way->is_shaking = way->is_held = false;
+	kube_tunnel_free(TAKE(query->tunnel));
+	kube_tunnel_free(TAKE(query->beside));
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++)
+		kube_tunnel_call_release(&query->calls[i].call);
+	kube_tunnel_call_release(&query->autopilot.call);
+	kube_tunnel_call_release(&query->handshake);
+	kube_tunnel_call_release(&query->beside_handshake);
+	loop_timer_set(query->held, CLOCK_NEVER);
+	query->autopilot.question = NULL;
+	query->is_shaking = query->is_held = false;
 }
 
 /* What depends on the server's own state. */
-static void ask_more(struct ask_tunnel *way)
+static void ask_more(struct query_tunnel *query)
 {
-	const struct view *view = way->target->view;
+	const struct agent_view *view = query->target->view;
 	const int64_t port = view->self.https_port;
 
-	if (!way->autopilot.question && ask_has_autopilot(view))
-		ask(way, &ask_autopilot, &way->autopilot);
-	if (!way->endpoint.https && !way->beside && view->self_known && port > 0 &&
-	    port != way->handshake.handshake_port) {
-		const struct kube_tunnel_options options = ask_tunnel_options(way->target->pod, way->endpoint, NULL);
+	if (!query->autopilot.question && query_has_autopilot(view))
+		ask(query, &query_autopilot, &query->autopilot);
+	if (!query->endpoint.https && !query->beside && view->self_known && port > 0 &&
+	    port != query->handshake.handshake_port) {
+		const struct kube_tunnel_options options =
+		    agent_tunnel_options(query->target->pod, query->endpoint, NULL);
 
-		way->beside = kube_tunnel_open(way->client, &options);
-		shake_hands(way, way->beside, port, &way->beside_handshake);
+		query->beside = kube_tunnel_open(query->client, &options);
+		shake_hands(query, query->beside, port, &query->beside_handshake);
 	}
 }
 
 /* ---------------------------------------------------------------------------------------------- ending */
 
 /* One of the two ports does not work. Only asking on the port of the clients shows what that means for them. */
-static bool has_shortcut_failed(const struct ask_tunnel *way)
+static bool has_shortcut_failed(const struct query_tunnel *query)
 {
-	return way->is_shortcut && way->has_spoken != way->target->view->certificate.known &&
-	       clock_monotonic_ms() < way->deadline_ms;
+	return query->is_shortcut && query->has_spoken != query->target->view->certificate.known &&
+	       clock_monotonic_ms() < query->deadline_ms;
 }
 
-static void finish(struct ask_tunnel *way)
+static void finish(struct query_tunnel *query)
 {
-	struct view *view = way->target->view;
+	struct agent_view *view = query->target->view;
 
-	close_tunnel(way); /* now, not when the last server has answered */
-	if (has_shortcut_failed(way)) {
-		view_release(view);
-		view->way = ASK_TUNNEL;
-		way->is_shortcut = false;
-		open_tunnel(way, ask_endpoint_of(way->target->agent));
+	close_tunnel(query); /* now, not when the last server has answered */
+	if (has_shortcut_failed(query)) {
+		agent_view_release(view);
+		view->via = VIA_TUNNEL;
+		query->is_shortcut = false;
+		open_tunnel(query, agent_endpoint_of(query->target->agent));
 		return;
 	}
-	if (!ask_has_autopilot(view))
+	if (!query_has_autopilot(view))
 		autopilot_view_release(&view->autopilot);
-	way->done(way->context);
+	query->done(query->context);
 }
 
 /* The other answers have to suffice. */
-static void give_up_the_rest(struct ask_tunnel *way, const char *why)
+static void give_up_the_rest(struct query_tunnel *query, const char *why)
 {
-	for (struct question_call *asked = way->calls; asked < way->calls + ASK_QUESTIONS; asked++) {
+	for (struct question_call *asked = query->calls; asked < query->calls + QUERY_QUESTIONS; asked++) {
 		if (!asked->answered)
-			err_set(ask_question_err(asked->question, way->target->view), ERR_UNAVAILABLE,
+			err_set(query_question_err(asked->question, query->target->view), ERR_UNAVAILABLE,
 			        "Consul does not answer %s %s", asked->question->path, why);
 		asked->answered = true;
 	}
@@ -163,45 +165,46 @@ static void give_up_the_rest(struct ask_tunnel *way, const char *why)
 
 static void on_held(void *context)
 {
-	struct ask_tunnel *way = context;
+	struct query_tunnel *query = context;
 
-	give_up_the_rest(way, "within 2 s");
-	finish(way);
+	give_up_the_rest(query, "within 2 s");
+	finish(query);
 }
 
-static bool is_answered(const struct ask_tunnel *way, bool needing_a_leader)
+static bool is_answered(const struct query_tunnel *query, bool needing_a_leader)
 {
-	for (size_t i = 0; i < ASK_QUESTIONS; i++)
-		if (ask_questions[i].needs_leader == needing_a_leader && !way->calls[i].answered)
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++)
+		if (query_questions[i].needs_leader == needing_a_leader && !query->calls[i].answered)
 			return false;
 	return true;
 }
 
 /* After each answer: asks more, goes on waiting, or ends. */
-static void proceed(struct ask_tunnel *way)
+static void proceed(struct query_tunnel *query)
 {
-	const struct view *view = way->target->view;
+	const struct agent_view *view = query->target->view;
 	bool suffices = (view->self_known && view->peers_known) || view->self_err.kind == ERR_FORBIDDEN;
 
-	ask_more(way);
-	if (!is_answered(way, false))
+	ask_more(query);
+	if (!is_answered(query, false))
 		return;
-	if (ask_knows_no_leader(view))
-		give_up_the_rest(way, "without a leader");
-	else if (ask_token_is_unknown(view))
-		give_up_the_rest(way, "for an unknown token");
-	if (is_answered(way, true) && !way->is_shaking && (!ask_has_autopilot(view) || way->autopilot.answered)) {
-		finish(way);
-	} else if (!way->is_held && (suffices || is_answered(way, true))) {
-		way->is_held = true;
-		loop_timer_set(way->held, clock_monotonic_ms() + HELD_MS);
+	if (query_knows_no_leader(view))
+		give_up_the_rest(query, "without a leader");
+	else if (query_token_is_unknown(view))
+		give_up_the_rest(query, "for an unknown token");
+	if (is_answered(query, true) && !query->is_shaking &&
+	    (!query_has_autopilot(view) || query->autopilot.answered)) {
+		finish(query);
+	} else if (!query->is_held && (suffices || is_answered(query, true))) {
+		query->is_held = true;
+		loop_timer_set(query->held, clock_monotonic_ms() + HELD_MS);
 	}
 }
 
 /* --------------------------------------------------------------------------------------------- answers */
 
 /* The same for all connections to one server; unknown if it cannot be read. */
-static void take_certificate(struct view *view, const char *pem)
+static void take_certificate(struct agent_view *view, const char *pem)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 
@@ -212,68 +215,68 @@ static void take_certificate(struct view *view, const char *pem)
 /* A missing certificate is not an error of the server. */
 static void on_handshake(void *context, struct kube_tunnel_call *call)
 {
-	struct ask_tunnel *way = context;
-	struct view *view = way->target->view;
+	struct query_tunnel *query = context;
+	struct agent_view *view = query->target->view;
 
-	if (way->beside && call == &way->handshake)
+	if (query->beside && call == &query->handshake)
 		return; /* the server has named another port */
 	take_certificate(view, call->certificate);
 	view->certificate_beside = view->certificate.known;
-	way->is_shaking = false;
-	proceed(way);
+	query->is_shaking = false;
+	proceed(query);
 }
 
 /* A plane stays known if the question for another one fails. */
 static void on_answer(void *context, struct kube_tunnel_call *call)
 {
 	struct question_call *asked = context;
-	struct ask_tunnel *way = asked->way;
-	struct view *view = way->target->view;
+	struct query_tunnel *query = asked->query;
+	struct agent_view *view = query->target->view;
 
 	if (asked->answered)
 		return;
 	asked->answered = true;
-	way->has_spoken |= call->http_status != 0;
+	query->has_spoken |= call->http_status != 0;
 	if (err_is_set(&call->err))
-		err_move(ask_question_err(asked->question, view), &call->err);
+		err_move(query_question_err(asked->question, view), &call->err);
 	else
-		ask_cache_take_http(way->target->cache, asked->question, call->http_status, &call->body_out, view);
+		query_cache_take_http(query->target->cache, asked->question, call->http_status, &call->body_out, view);
 	take_certificate(view, call->certificate);
 	kube_tunnel_call_release(call);
-	proceed(way);
+	proceed(query);
 }
 
 /* -------------------------------------------------------------------------------------------- exported */
 
-struct ask_tunnel *ask_tunnel_start(struct kube_client *client, const struct ask_target *target, int64_t deadline_ms,
-                                    ask_way_done *done, void *context)
+struct query_tunnel *query_tunnel_start(struct kube_client *client, const struct query_target *target,
+                                        int64_t deadline_ms, query_done *done, void *context)
 {
-	const struct ask_endpoint endpoint = ask_endpoint_of(target->agent), plain = { .port = target->plain_port };
-	struct ask_tunnel *way = xcalloc(1, sizeof(*way));
+	const struct agent_endpoint endpoint = agent_endpoint_of(target->agent), plain = { .port = target->plain_port };
+	struct query_tunnel *query = xcalloc(1, sizeof(*query));
 
-	way->client = client;
-	way->target = target;
-	way->deadline_ms = deadline_ms;
-	way->done = done;
-	way->context = context;
-	way->held = loop_timer_new(kube_client_loop(client), on_held, way);
-	way->is_shortcut = endpoint.https && target->plain_port > 0;
-	open_tunnel(way, way->is_shortcut ? plain : endpoint);
-	kube_tunnel_hold(way->tunnel);
-	return way;
+	query->client = client;
+	query->target = target;
+	query->deadline_ms = deadline_ms;
+	query->done = done;
+	query->context = context;
+	query->held = loop_timer_new(kube_client_loop(client), on_held, query);
+	query->is_shortcut = endpoint.https && target->plain_port > 0;
+	open_tunnel(query, query->is_shortcut ? plain : endpoint);
+	kube_tunnel_hold(query->tunnel);
+	return query;
 }
 
-void ask_tunnel_go(struct ask_tunnel *way, const char *token)
+void query_tunnel_go(struct query_tunnel *query, const char *token)
 {
-	way->token = token;
-	kube_tunnel_go(way->tunnel, token);
+	query->token = token;
+	kube_tunnel_go(query->tunnel, token);
 }
 
-void ask_tunnel_free(struct ask_tunnel *way)
+void query_tunnel_free(struct query_tunnel *query)
 {
-	if (!way)
+	if (!query)
 		return;
-	close_tunnel(way);
-	loop_timer_free(way->held);
-	free(way);
+	close_tunnel(query);
+	loop_timer_free(query->held);
+	free(query);
 }

@@ -1,4 +1,3 @@
-/* See include/consul/deploy/clients.h. */
 #include "consul/deploy/clients.h"
 
 #include "consul/manifest/clients.h"
@@ -16,7 +15,7 @@ static struct manifest_settings live_settings(const struct deploy_request *reque
                                               const struct deploy_existing *existing)
 {
 	struct manifest_settings settings = deploy_resolve(request, existing);
-	_cleanup_json_ cJSON *extra = extra_keys(existing->extra);
+	_cleanup_json_ cJSON *extra = user_config_keys(existing->extra);
 
 	settings.names = manifest_names_of_image(settings.image);
 	settings.tls = manifest_tls_of(existing->config);
@@ -44,8 +43,8 @@ static int refuse_without_mesh(const struct deploy_request *request, struct err 
 {
 	err_set(err, ERR_REFUSED, "the service mesh of statefulset.apps/%s is off: its servers have no gRPC port",
 	        request->name);
-	return where_hint(err, deploy_where(request),
-	                  "turn it on (all servers restart, one at a time): kubectl consul deploy --mesh {set}");
+	return printed_hint(err, deploy_target(request),
+	                    "turn it on (all servers restart, one at a time): kubectl consul deploy --mesh {set}");
 }
 
 static int refuse_without_key(const struct deploy_request *request, struct err *err)
@@ -95,19 +94,19 @@ static char *text_of(const struct manifest_settings *settings, const cJSON *set,
 }
 
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
-                 const struct snapshot *snapshot, struct access *access, const struct progress *progress,
+                 const struct cluster_state *state, struct access *access, const struct progress *progress,
                  int64_t deadline_ms, char **ret_text, struct err *err)
 {
 	struct deploy_existing existing = DEPLOY_EXISTING_INIT;
 	struct manifest_settings settings = { 0 };
-	struct client_keys_request keys = { .now_s = request->now_s };
+	struct client_credentials_request keys = { .now_s = request->now_s };
 	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
 
 	if (status == 0)
 		status = check_cluster(request, &existing, err);
 	if (status == 0) {
 		settings = live_settings(request, &existing);
-		keys.kind = kind == CLIENTS_AGENT ? CLIENT_KEYS_AGENT : CLIENT_KEYS_DATAPLANE;
+		keys.kind = kind == CLIENTS_AGENT ? CLIENT_CREDENTIALS_AGENT : CLIENT_CREDENTIALS_DATAPLANE;
 		keys.datacenter = settings.datacenter;
 		keys.acls = settings.acls != MANIFEST_ACLS_OFF;
 		keys.bundle = existing.bundle;
@@ -118,7 +117,7 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 	}
 	/* The chart creates its tokens itself. */
 	if (status == 0 && kind != CLIENTS_HELM)
-		status = client_keys_make(client, snapshot, access, &keys, progress, deadline_ms, err);
+		status = client_credentials_make(client, state, access, &keys, progress, deadline_ms, err);
 	if (status == 0)
 		*ret_text = text_of(&settings, existing.set, kind);
 	deploy_existing_release(&existing);

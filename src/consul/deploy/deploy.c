@@ -1,4 +1,4 @@
-/* See include/consul/deploy/deploy.h: from a request and what exists to a plan. */
+/* From a request and what exists to a plan. */
 #include "consul/deploy/deploy.h"
 
 #include <inttypes.h>
@@ -48,12 +48,12 @@ int deploy_check(const struct deploy_request *request, struct err *err)
 		.replicas = request->replicas ? request->replicas : MANIFEST_REPLICAS,
 	};
 
-	return request->extra && extra_check(request->extra, err) < 0 ? -1 : manifest_check(&settings, err);
+	return request->extra && user_config_check(request->extra, err) < 0 ? -1 : manifest_check(&settings, err);
 }
 
 /* ------------------------------------------------------------------------------------ TLS and ACLs */
 
-/* DEPLOY_AS_IS means the value of the last deploy, even if that was interrupted. */
+/* TRISTATE_UNSET means the value of the last deploy, even if that was interrupted. */
 static enum manifest_tls wanted_tls(const struct deploy_request *request, const struct deploy_existing *existing,
                                     enum manifest_tls live)
 {
@@ -66,7 +66,7 @@ static enum manifest_tls wanted_tls(const struct deploy_request *request, const 
 		return MANIFEST_TLS_ON;
 	case DEPLOY_NO:
 		return MANIFEST_TLS_OFF;
-	case DEPLOY_AS_IS:
+	case TRISTATE_UNSET:
 		break;
 	}
 	if (!existing->set)
@@ -94,7 +94,7 @@ static void set_tls(const struct deploy_request *request, const struct deploy_ex
 		settings->tls = is_unsettled(existing) ? live : manifest_next_tls(live, wanted);
 	plan->tls = settings->tls;
 	plan->unfinished = settings->tls != wanted;
-	if (exists && wanted == MANIFEST_TLS_OFF && live == wanted && request->tls == DEPLOY_AS_IS)
+	if (exists && wanted == MANIFEST_TLS_OFF && live == wanted && request->tls == TRISTATE_UNSET)
 		strv_add(
 		    &plan->warnings,
 		    "RPC and the HTTP API of this cluster are not encrypted; --tls turns TLS on, one server at a time");
@@ -147,7 +147,7 @@ static void set_mesh(const struct deploy_request *request, const struct deploy_e
                      struct manifest_settings *settings, struct deploy_plan *plan)
 {
 	settings->mesh = plan->mesh =
-	    request->mesh == DEPLOY_AS_IS ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES;
+	    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES;
 }
 
 /* ------------------------------------------------------------------------------------------ planning */
@@ -333,7 +333,7 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 	set_acls(request, existing, &settings, plan);
 	set_mesh(request, existing, &settings, plan);
 	warn_strategy(existing->set, plan);
-	status = existing->set ? extra_check_backend(existing->extra, settings.extra, err)
+	status = existing->set ? user_config_check_backend(existing->extra, settings.extra, err)
 	                       : manifest_check_volume(&settings, err);
 	if (status == 0)
 		status = deploy_make_secrets(request, existing, &settings, &secrets, err);
@@ -343,7 +343,7 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 		plan->new_secrets = secrets.any;
 		plan->exists = existing->state == DEPLOY_LIVE;
 		plan->stopped_s = existing->stopped_s;
-		plan->rejoin_age_max_s = extra_rejoin_age_max_s(settings.extra);
+		plan->rejoin_age_max_s = user_config_rejoin_age_max_s(settings.extra);
 		deploy_set_names(request, existing, &settings);
 		if (!existing->set)
 			manifest_warn_replicas(settings.replicas, &plan->warnings);
@@ -351,7 +351,7 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 		status = deploy_locate(client, &settings, deadline_ms, plan, err);
 	}
 	if (status == 0)
-		deploy_keep(request, existing, &settings, plan);
+		deploy_merge(request, existing, &settings, plan);
 	deploy_values_release(&values);
 	deploy_secrets_release(&secrets);
 	return status;
@@ -395,14 +395,14 @@ static int plan_former(struct kube_client *client, const struct deploy_request *
                        const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
                        struct err *err)
 {
-	const struct deploy_request as_it_was = { .reach = request->reach,
+	const struct deploy_request as_it_was = { .connection = request->connection,
 		                                  .namespace_name = request->namespace_name,
 		                                  .name = request->name,
 		                                  .authority = request->authority,
 		                                  .now_s = request->now_s };
 	bool adopts = existing->state == DEPLOY_ORPHANED, waits = adopts || request->needs_servers;
 
-	plan->former = (struct deploy_return){
+	plan->former = (struct deploy_recreate){
 		.summary = summary_of(request, existing),
 		.image = xstrdup_null(json_string_at(manifest_consul_container(existing->set), "image")),
 		.wanted_image = xstrdup_null(request->image),
@@ -451,8 +451,8 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 	return status;
 }
 
-int deploy_plan_blindly(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
-                        struct deploy_plan *ret_plan, struct err *err)
+int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                       struct deploy_plan *ret_plan, struct err *err)
 {
 	/* As if nothing existed; the new Secrets are not sent. */
 	struct deploy_existing existing = {
@@ -507,7 +507,7 @@ bool deploy_would_restart(const struct deploy_plan *plan)
 
 	if (!set || !set->live)
 		return false;
-	return keep_replaces_pods(set->json, set->live) || keeps_old_pods(set->live);
+	return merge_replaces_pods(set->json, set->live) || keeps_old_pods(set->live);
 }
 
 int deploy_try(struct kube_client *client, struct deploy_plan *plan, bool force_conflicts, int64_t deadline_ms,
@@ -535,7 +535,8 @@ int deploy_try(struct kube_client *client, struct deploy_plan *plan, bool force_
 
 /* -------------------------------------------------------------------------------------- files' plan */
 
-static int plan_file_set(struct apply_object *object, struct where where, struct deploy_plan *plan, struct err *err)
+static int plan_file_set(struct apply_object *object, struct command_target target, struct deploy_plan *plan,
+                         struct err *err)
 {
 	cJSON *spec = cJSON_GetObjectItemCaseSensitive(object->json, "spec");
 	const char *name = json_string_at(object->json, "metadata.name");
@@ -554,8 +555,8 @@ static int plan_file_set(struct apply_object *object, struct where where, struct
 	if (!json_get(spec, "replicas"))
 		json_set(spec, "replicas", json_int(live));
 	else if (wanted != live)
-		return deploy_refuse_scaling((struct where){ where.reach, where.namespace_name, name }, wanted, live,
-		                             err);
+		return deploy_refuse_scaling((struct command_target){ target.connection, target.namespace_name, name },
+		                             wanted, live, err);
 	return 0;
 }
 
@@ -576,7 +577,7 @@ int deploy_plan_files(struct kube_client *client, const char *namespace_name, in
 		struct apply_object *object = &plan->objects.items[i];
 
 		if (is_kind(object, "StatefulSet") &&
-		    plan_file_set(object, kube_client_where(client, namespace_name, NULL), plan, err) < 0)
+		    plan_file_set(object, kube_client_target(client, namespace_name, NULL), plan, err) < 0)
 			return err_wrap(err, "%s", object->source);
 	}
 	return 0;

@@ -1,4 +1,4 @@
-/* What exists of a cluster before it is deployed: see src/consul/deploy/existing.h. */
+/* What exists of a cluster before it is deployed. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -89,7 +89,8 @@ static int no_namespace(const struct deploy_request *request, struct err *err)
 {
 	err_set(err, ERR_NOT_FOUND, "namespaces \"%s\" not found", request->namespace_name);
 	err_label(err, "Error from server (NotFound)");
-	return where_hint(err, deploy_where(request), "kubectl create namespace %s {context}", request->namespace_name);
+	return printed_hint(err, deploy_target(request), "kubectl create namespace %s {context}",
+	                    request->namespace_name);
 }
 
 static int take_config(struct kube_call *call, cJSON **ret_config, struct err *err)
@@ -124,9 +125,9 @@ int deploy_take_set(const struct deploy_request *request, struct deploy_existing
 	if (values_stored(annotations, &existing->values, err) == 0)
 		return 0;
 	err_wrap(err, "statefulset.apps/%s", request->name);
-	return where_hint(err, deploy_where(request),
-	                  "to delete the values: kubectl annotate statefulset %s %s- {namespace}", request->name,
-	                  MANIFEST_ANNOTATION_VALUES);
+	return printed_hint(err, deploy_target(request),
+	                    "to delete the values: kubectl annotate statefulset %s %s- {namespace}", request->name,
+	                    MANIFEST_ANNOTATION_VALUES);
 }
 
 /* ----------------------------------------------------------------------------------------- Secrets */

@@ -74,15 +74,17 @@ int deploy_take_set(const struct deploy_request *request, struct deploy_existing
     __attribute__((warn_unused_result));
 
 /*
- * If there is no StatefulSet, but data or pods of one: sets existing->set to the former one, with the volumes of the request. It is
- * that of the record, with the template of the newest ControllerRevision that is left, or else with what a pod says.
+ * If there is no StatefulSet, but data or pods of one: sets existing->set to the former one, with the volumes of the
+ * request. It is that of the record, with the template of the newest ControllerRevision that is left, or else with what a
+ * pod says.
  */
 int deploy_read_former(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                        struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * DEPLOY_NEW, with data that an earlier release has left: adds to request what Secrets and claims say (borrowed from existing), and
- * to the plan's losses what may be forgotten. ERR_REFUSED names the options without which the data would be in danger.
+ * DEPLOY_NEW, with data that an earlier release has left: adds to request what Secrets and claims say (borrowed from
+ * existing), and to the plan's losses what may be forgotten. ERR_REFUSED names the options without which the data would be
+ * in danger.
  */
 int deploy_complete_request(const struct deploy_existing *existing, struct deploy_request *request,
                             struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
@@ -123,8 +125,8 @@ void deploy_set_names(const struct deploy_request *request, const struct deploy_
                       struct manifest_settings *settings);
 
 /* Puts what users and other tools have set into the plan's objects, which were read (consul/manifest/merge.h). */
-void deploy_keep(const struct deploy_request *request, const struct deploy_existing *existing,
-                 const struct manifest_settings *settings, struct deploy_plan *plan);
+void deploy_merge(const struct deploy_request *request, const struct deploy_existing *existing,
+		  const struct manifest_settings *settings, struct deploy_plan *plan);
 
 /* Adds the rendered objects to the plan's; of a StatefulSet that exists what may not change stays. */
 void deploy_add_objects(const struct manifest_settings *settings, const struct deploy_existing *existing,
@@ -153,7 +155,7 @@ int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *e
 int deploy_refuse_other_cluster(const char *resource, const char *cluster, struct err *err);
 
 /* The StatefulSet of a file has another number of servers than it has now. Returns -1. */
-int deploy_refuse_scaling(struct where where, int64_t wanted, int64_t live, struct err *err);
+int deploy_refuse_scaling(struct command_target target, int64_t wanted, int64_t live, struct err *err);
 
 /* Consul Enterprise without a licence would not start. 0: it has one, or needs none. */
 int deploy_check_license(const struct deploy_existing *existing, const struct manifest_settings *settings,

@@ -1,4 +1,4 @@
-/* Objects from files, for `deploy -f`: see include/consul/deploy/deploy.h. */
+/* Objects from files, for `deploy -f`. */
 #include <stdlib.h>
 
 #include "consul/deploy/deploy.h"

@@ -1,4 +1,4 @@
-/* What a deploy refuses to change: see src/consul/deploy/existing.h. */
+/* What a deploy refuses to change. */
 #include <inttypes.h>
 
 #include "consul/manifest/user_config.h"
@@ -10,18 +10,18 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-struct where deploy_where(const struct deploy_request *request)
+struct command_target deploy_target(const struct deploy_request *request)
 {
-	return (struct where){ request->reach, request->namespace_name, request->name };
+	return (struct command_target){ request->connection, request->namespace_name, request->name };
 }
 
-int deploy_refuse_scaling(struct where where, int64_t wanted, int64_t live, struct err *err)
+int deploy_refuse_scaling(struct command_target target, int64_t wanted, int64_t live, struct err *err)
 {
 	err_set(err, ERR_REFUSED,
 	        "statefulset.apps/%s has %" PRId64 " replicas, not %" PRId64
 	        "; applying files does not change the number of servers",
-	        where.set_name, live, wanted);
-	return where_hint(err, where, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
+	        target.set_name, live, wanted);
+	return printed_hint(err, target, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
 }
 
 static int refuse_fixed(const struct deploy_request *request, const char *option, const char *live, const char *why,
@@ -67,10 +67,10 @@ static int refuse_new_key(const struct deploy_request *request, struct err *err)
 	    err, ERR_REFUSED,
 	    "statefulset.apps/%s exists, but its secret/%s-gossip does not; with a new key, new servers could not join",
 	    name, name);
-	return where_hint(err, deploy_where(request),
-	                  "the key in use is the first one in: kubectl exec {namespace} %s-0 -c consul -- cat "
-	                  "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
-	                  name, MANIFEST_GOSSIP_FILE);
+	return printed_hint(err, deploy_target(request),
+	                    "the key in use is the first one in: kubectl exec {namespace} %s-0 -c consul -- cat "
+	                    "/consul/data/serf/local.keyring; create the Secret again with %s = {\"encrypt\": \"KEY\"}",
+	                    name, MANIFEST_GOSSIP_FILE);
 }
 
 /* The servers' certificates are lost: they do not trust a new authority. */
@@ -91,8 +91,8 @@ static int refuse_new_authority(const struct deploy_request *request, struct err
 static int refuse_open(const struct deploy_request *request, struct err *err)
 {
 	err_set(err, ERR_REFUSED, "cluster \"%s\" has ACLs, and deploy does not turn them off", request->name);
-	return where_hint_command(err, deploy_where(request), "to allow requests without a token",
-	                          "deploy --acl-default-policy allow");
+	return printed_hint_command(err, deploy_target(request), "to allow requests without a token",
+	                            "deploy --acl-default-policy allow");
 }
 
 static int refuse_datacenter(const struct deploy_request *request, const struct deploy_existing *existing,
@@ -105,9 +105,9 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 	err_set(err, ERR_REFUSED,
 	        "the data of cluster \"%s\" is of datacenter \"%s\"; a Consul datacenter cannot be renamed",
 	        request->name, shown);
-	return where_hint(err, deploy_where(request),
-	                  "omit --datacenter to keep it\n"
-	                  "if you do not need the data: kubectl consul uninstall --delete-data --delete-keys {set}");
+	return printed_hint(err, deploy_target(request),
+	                    "omit --datacenter to keep it\n"
+	                    "if you do not need the data: kubectl consul uninstall --delete-data --delete-keys {set}");
 }
 
 static int refuse_reset(const struct deploy_request *request, struct err *err)
@@ -139,8 +139,8 @@ static int check_secrets(const struct deploy_request *request, const struct depl
 
 static int hint_to_rotate(const struct deploy_request *request, struct err *err)
 {
-	return where_hint_command(err, deploy_where(request), "to change the CA without a restart",
-	                          "rotate ca --tls-ca-cert FILE --tls-ca-key FILE");
+	return printed_hint_command(err, deploy_target(request), "to change the CA without a restart",
+	                            "rotate ca --tls-ca-cert FILE --tls-ca-key FILE");
 }
 
 /* NAME-ca does not exist or may not be read: check the servers' certificate instead. */
@@ -186,21 +186,21 @@ static int check_domain(const struct deploy_request *request, const struct deplo
 	if (!request->cluster_domain || !existing->certified_domain ||
 	    certificate_same_domain(request->cluster_domain, existing->certified_domain))
 		return 0;
-	word = shell_word(request->cluster_domain);
+	word = shell_quote(request->cluster_domain);
 	err_set(err, ERR_REFUSED,
 	        "the certificate in secret/%s-tls has the names of the cluster domain %s, not those of %s",
 	        request->name, existing->certified_domain, request->cluster_domain);
 	if (existing->state != DEPLOY_LIVE || manifest_tls_of(existing->config) == MANIFEST_TLS_OFF)
 		err_hint(err, "first deploy the servers with TLS, and without --cluster-domain");
 	words = xasprintf("rotate certs --cluster-domain %s", word);
-	return where_hint_command(err, deploy_where(request), "to change the names without a restart", words);
+	return printed_hint_command(err, deploy_target(request), "to change the names without a restart", words);
 }
 
 /* Without TLS nothing would be signed, and the CA would be forgotten. */
 static int check_signs(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
 	const char *goal = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS);
-	bool stays_off = existing->set && request->tls == DEPLOY_AS_IS &&
+	bool stays_off = existing->set && request->tls == TRISTATE_UNSET &&
 	                 manifest_tls_named(goal, manifest_tls_of(existing->config)) == MANIFEST_TLS_OFF;
 
 	if (!request->authority || !(stays_off || request->tls == DEPLOY_NO))
@@ -230,10 +230,11 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 		return 0;
 	err->kind = ERR_REFUSED;
 	err_wrap(err, "secret/%s-tls exists already, but the servers cannot use it", request->name);
-	return where_hint(err, deploy_where(request),
-	                  "if you do not need these Secrets, delete them, and deploy creates new ones: kubectl delete "
-	                  "secret %s-tls %s-ca {namespace}",
-	                  request->name, request->name);
+	return printed_hint(
+	    err, deploy_target(request),
+	    "if you do not need these Secrets, delete them, and deploy creates new ones: kubectl delete "
+	    "secret %s-tls %s-ca {namespace}",
+	    request->name, request->name);
 }
 
 /* ----------------------------------------------------------------------------------------- licence */
@@ -241,7 +242,7 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 /* The license may also come from `kubectl set env`, or from the user's own image. */
 static bool has_license(const struct deploy_existing *existing, const struct manifest_settings *settings)
 {
-	_cleanup_json_ cJSON *path = extra_at(settings->extra, "license_path");
+	_cleanup_json_ cJSON *path = user_config_at(settings->extra, "license_path");
 	const cJSON *variable;
 
 	if (settings->license_secret || path)

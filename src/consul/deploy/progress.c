@@ -1,4 +1,4 @@
-/* The progress of the servers of a deploy: see include/consul/deploy/deploy.h. */
+/* The progress of the servers of a deploy. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -9,16 +9,16 @@
 #include "util/mem.h"
 
 /* If the servers do not answer, a ready pod that deploy created is a voter: its probe checks that. */
-static bool votes(const struct snapshot *snapshot, const struct assessment *assessment,
+static bool votes(const struct cluster_state *state, const struct assessment *assessment,
                   const struct server_status *status)
 {
 	if (assessment->quorum.known)
 		return status->voter || status->reserve;
-	return str_equal(snapshot->set.managed_by, MANIFEST_MANAGED_BY) && status->server->pod.ready;
+	return str_equal(state->set.managed_by, MANIFEST_MANAGED_BY) && status->server->pod.ready;
 }
 
 /* Gives why away. */
-static void take_reason(struct deploy_waiting *waiting, struct waiting *why)
+static void take_reason(struct deploy_waiting *waiting, struct not_ready *why)
 {
 	waiting->reason = TAKE(why->reason);
 	waiting->broken = why->broken;
@@ -28,12 +28,12 @@ static void take_reason(struct deploy_waiting *waiting, struct waiting *why)
 static void add_waiting(const struct server_status *status, bool voter, bool old, struct deploy_progress *progress)
 {
 	struct deploy_waiting *waiting;
-	struct waiting why = WAITING_INIT;
+	struct not_ready why = NOT_READY_INIT;
 
 	progress->waiting = xreallocarray(progress->waiting, progress->waiting_count + 1, sizeof(*progress->waiting));
 	waiting = &progress->waiting[progress->waiting_count++];
 	*waiting = (struct deploy_waiting){ .server = xstrdup(status->server->name), .old = old };
-	waiting_explain(status->server, status->peer, voter, &why);
+	not_ready_explain(status->server, status->peer, voter, &why);
 	take_reason(waiting, &why);
 }
 
@@ -91,19 +91,19 @@ static char *make_summary(const struct deploy_progress *progress)
 	return buf_detach(&out);
 }
 
-void deploy_progress(const struct snapshot *snapshot, const struct assessment *assessment,
+void deploy_progress(const struct cluster_state *state, const struct assessment *assessment,
                      struct deploy_progress *ret_progress)
 {
 	bool has_leader = assessment->leader_name || !assessment->quorum.known, replacing = false;
 
-	ret_progress->wanted = snapshot->set.replicas;
+	ret_progress->wanted = state->set.replicas;
 	for (size_t i = 0; i < assessment->server_count; i++) {
 		const struct server_status *status = &assessment->servers[i];
 		const struct kube_pod *pod = &status->server->pod;
-		bool voter = status->server->has_pod && !pod->deleting && votes(snapshot, assessment, status);
-		bool newest = status->server->has_pod && kube_statefulset_is_newest(&snapshot->set, pod);
+		bool voter = status->server->has_pod && !pod->deleting && votes(state, assessment, status);
+		bool newest = status->server->has_pod && kube_statefulset_is_newest(&state->set, pod);
 
-		if (!snapshot_wants_ordinal(snapshot, status->server->ordinal))
+		if (!cluster_state_wants_ordinal(state, status->server->ordinal))
 			continue;
 		ret_progress->updates |= status->server->has_pod && !newest;
 		replacing |= newest || !status->server->has_pod || pod->deleting;
@@ -117,8 +117,7 @@ void deploy_progress(const struct snapshot *snapshot, const struct assessment *a
 	ret_progress->moving = ret_progress->updates && replacing;
 	judge_stuck(ret_progress);
 	ret_progress->done = ret_progress->voters == ret_progress->wanted &&
-	                     ret_progress->updated == ret_progress->wanted && has_leader &&
-	                     is_rolled_out(&snapshot->set);
+	                     ret_progress->updated == ret_progress->wanted && has_leader && is_rolled_out(&state->set);
 	ret_progress->summary = make_summary(ret_progress);
 }
 
@@ -143,22 +142,22 @@ static bool is_worth_a_look(const struct deploy_progress *progress)
 	return false;
 }
 
-int deploy_explain(struct kube_client *client, const struct snapshot *snapshot, struct deploy_progress *progress,
+int deploy_explain(struct kube_client *client, const struct cluster_state *state, struct deploy_progress *progress,
                    int64_t deadline_ms, struct err *err)
 {
 	cJSON *events = NULL;
 
 	if (!is_worth_a_look(progress))
 		return 0;
-	if (waiting_read_events(client, snapshot, deadline_ms, &events, err) < 0)
+	if (not_ready_read_events(client, state, deadline_ms, &events, err) < 0)
 		return -1;
 	for (size_t i = 0; i < progress->waiting_count; i++) {
 		struct deploy_waiting *waiting = &progress->waiting[i];
-		const struct server *server = snapshot_server_by_name(snapshot, waiting->server);
-		struct waiting why = { waiting->reason, waiting->broken, waiting->look_at_events };
+		const struct server *server = cluster_state_server_by_name(state, waiting->server);
+		struct not_ready why = { waiting->reason, waiting->broken, waiting->look_at_events };
 
 		if (server)
-			waiting_add_event(events, snapshot, server, &why);
+			not_ready_add_event(events, state, server, &why);
 		take_reason(waiting, &why);
 	}
 	cJSON_Delete(events);

@@ -1,4 +1,3 @@
-/* See include/consul/deploy/record_configmap.h. */
 #include "consul/deploy/record_configmap.h"
 
 #include "consul/model/labels.h"

@@ -1,4 +1,4 @@
-/* A cluster whose StatefulSet is gone, from what is left of it: see src/consul/deploy/existing.h. */
+/* A cluster whose StatefulSet is gone, from what is left of it. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -291,11 +291,11 @@ static int refuse_unknown(const struct deploy_request *request, bool is_seen, co
 	        is_seen ? "is" : "may be", request->name,
 	        is_seen ? "" : " (its Secrets exist, and you may not list claims)", request->name, what,
 	        unknown->count == 1 ? "is" : "are");
-	return where_hint(err, deploy_where(request),
-	                  "give the options that it had, at least: %s\n"
-	                  "also --mesh, --set-config and --values, if it had them\n"
-	                  "if you do not need the data: kubectl consul uninstall --delete-data {set}",
-	                  words);
+	return printed_hint(err, deploy_target(request),
+	                    "give the options that it had, at least: %s\n"
+	                    "also --mesh, --set-config and --values, if it had them\n"
+	                    "if you do not need the data: kubectl consul uninstall --delete-data {set}",
+	                    words);
 }
 
 /* What the data depends on, or what protects it. */
@@ -326,11 +326,11 @@ static void add_unknown(const struct deploy_request *request, const struct deplo
 {
 	if (request->acls == DEPLOY_ACLS_AS_IS && existing->acl.there)
 		strv_add(losses, "the ACL default policy allow, if the cluster had it (give --acl-default-policy)");
-	if (request->tls == DEPLOY_AS_IS && !existing->tls.known)
+	if (request->tls == TRISTATE_UNSET && !existing->tls.known)
 		strv_add(losses, "plain HTTP, if the cluster had no TLS (give --tls or --no-tls)");
 	if (!existing->data.known && !request->replicas)
 		strv_add(losses, "the number of servers, if it was not the default (give --replicas)");
-	if (request->mesh == DEPLOY_AS_IS)
+	if (request->mesh == TRISTATE_UNSET)
 		strv_add(losses, "the service mesh, if the cluster had it (give --mesh or --mesh=false)");
 	if (!request->extra && !json_get(request->values, "config"))
 		strv_add(losses, "Consul settings, if the cluster had any (give --set-config FILE or '{}')");
@@ -356,7 +356,7 @@ int deploy_complete_request(const struct deploy_existing *existing, struct deplo
 	}
 	if (!has_some)
 		return 0;
-	if (request->tls == DEPLOY_AS_IS && existing->tls.known && !existing->tls.there && existing->gossip.there)
+	if (request->tls == TRISTATE_UNSET && existing->tls.known && !existing->tls.there && existing->gossip.there)
 		request->tls = DEPLOY_NO;
 	request->datacenter = request->datacenter ? request->datacenter : existing->certified_datacenter;
 	request->replicas = request->replicas ? request->replicas : data->servers;

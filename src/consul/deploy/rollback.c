@@ -1,4 +1,4 @@
-/* Going back to the template before the newest one: see include/consul/deploy/deploy.h. */
+/* Going back to the template before the newest one. */
 
 #include <stdlib.h>
 
@@ -27,9 +27,9 @@ static int check_modes(const struct deploy_request *request, const struct deploy
 		        "the earlier pod template has TLS %s, and the servers have it %s: they could not talk to each "
 		        "other",
 		        manifest_tls_name(settings->tls), manifest_tls_name(live));
-		return where_hint(err, deploy_where(request),
-		                  "change TLS step by step first: kubectl consul deploy %s {set}",
-		                  settings->tls == MANIFEST_TLS_OFF ? "--no-tls" : "--tls");
+		return printed_hint(err, deploy_target(request),
+		                    "change TLS step by step first: kubectl consul deploy %s {set}",
+		                    settings->tls == MANIFEST_TLS_OFF ? "--no-tls" : "--tls");
 	}
 	if (settings->tls != MANIFEST_TLS_OFF && existing->tls.known && !existing->tls.there)
 		return err_set(err, ERR_REFUSED, "the earlier pod template needs secret/%s-tls, which does not exist",
@@ -66,13 +66,14 @@ static int plan_back(struct kube_client *client, const struct deploy_request *re
 	plan->acls = settings.acls != MANIFEST_ACLS_OFF;
 	settings.mesh = plan->mesh = manifest_mesh_of(settings.server_config);
 	settings.going_back_to = plan->going_back_to;
-	if (check_modes(request, existing, &settings, err) < 0 || extra_check_backend(existing->extra, extra, err) < 0)
+	if (check_modes(request, existing, &settings, err) < 0 ||
+	    user_config_check_backend(existing->extra, extra, err) < 0)
 		return -1;
 	plan->exists = true;
 	deploy_add_objects(&settings, existing, &plan->objects);
 	if (deploy_locate(client, &settings, deadline_ms, plan, err) < 0)
 		return -1;
-	deploy_keep(request, existing, &settings, plan);
+	deploy_merge(request, existing, &settings, plan);
 	strv_release(&plan->losses); /* the user asks for exactly the earlier template */
 	spec = cJSON_GetObjectItemCaseSensitive(deploy_plan_set(plan)->json, "spec");
 	json_set(spec, "template", cJSON_Duplicate(earlier->template, true));

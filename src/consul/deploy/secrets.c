@@ -1,4 +1,4 @@
-/* Keys, certificates and tokens that are made once: see src/consul/deploy/existing.h. */
+/* Keys, certificates and tokens that are made once. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,8 +29,8 @@ static int must_be_readable(const struct deploy_request *request, const struct d
 		return 0;
 	err_set(err, ERR_FORBIDDEN, "no permission to read secret/%s%s, so deploy cannot keep what it contains",
 	        request->name, suffix);
-	return where_hint(
-	    err, deploy_where(request),
+	return printed_hint(
+	    err, deploy_target(request),
 	    "a Role must allow \"get\" on \"secrets\"; check: kubectl auth can-i get secrets {namespace}");
 }
 

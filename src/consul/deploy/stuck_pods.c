@@ -1,4 +1,4 @@
-/* Old pods that never ran and block a rolling update: see include/consul/deploy/deploy.h.
+/* Old pods that never ran and block a rolling update.
  */
 #include <stdlib.h>
 
@@ -8,9 +8,9 @@
 
 static bool cannot_start(const char *reason)
 {
-	enum waiting_kind kind = waiting_kind_of(reason);
+	enum not_ready_kind kind = not_ready_kind_of(reason);
 
-	return kind == WAITING_PULL || kind == WAITING_IMAGE || kind == WAITING_CONFIG;
+	return kind == NOT_READY_PULL || kind == NOT_READY_IMAGE || kind == NOT_READY_CONFIG;
 }
 
 /* In this pod. The raft peers show whether an earlier pod ran. */
@@ -39,28 +39,28 @@ static bool is_live(const struct member *member)
 	return member && (member->status == MEMBER_ALIVE || member->status == MEMBER_LEAVING);
 }
 
-static bool is_live_member(const struct view *view, const struct server *server)
+static bool is_live_member(const struct agent_view *view, const struct server *server)
 {
-	return is_live(view_member_by_name(view, server->name)) ||
-	       (server->pod.ip && is_live(view_member_by_address(view, server->pod.ip)));
+	return is_live(agent_view_member_by_name(view, server->name)) ||
+	       (server->pod.ip && is_live(agent_view_member_by_address(view, server->pod.ip)));
 }
 
-static bool is_known_to_anybody(const struct snapshot *snapshot, const struct server *server)
+static bool is_known_to_anybody(const struct cluster_state *state, const struct server *server)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 
-		if (snapshot_is_peer(view, server) || is_live_member(view, server))
+		if (cluster_state_is_peer(view, server) || is_live_member(view, server))
 			return true;
 	}
 	return false;
 }
 
 /* A running server with unknown peers may have any server as a peer. */
-static bool all_that_run_have_told(const struct snapshot *snapshot)
+static bool all_that_run_have_told(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (server->has_pod && (!server->container || server->container->running) && !server->view.peers_known)
 			return false;
@@ -71,40 +71,41 @@ static bool all_that_run_have_told(const struct snapshot *snapshot)
 /* ------------------------------------------------------------------------------------------ the decision */
 
 /* Pods that never ran need not wait for each other. */
-static bool a_server_is_stopping(const struct snapshot *snapshot)
+static bool a_server_is_stopping(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
-		if (snapshot_wants_ordinal(snapshot, server->ordinal) && server->pod.deleting && !pod_never_ran(server))
+		if (cluster_state_wants_ordinal(state, server->ordinal) && server->pod.deleting &&
+		    !pod_never_ran(server))
 			return true;
 	}
 	return false;
 }
 
-static bool is_in_the_way(const struct snapshot *snapshot, const struct server *server)
+static bool is_in_the_way(const struct cluster_state *state, const struct server *server)
 {
-	const struct kube_statefulset *set = &snapshot->set;
+	const struct kube_statefulset *set = &state->set;
 
-	return server->has_pod && snapshot_wants_ordinal(snapshot, server->ordinal) && !server->pod.deleting &&
+	return server->has_pod && cluster_state_wants_ordinal(state, server->ordinal) && !server->pod.deleting &&
 	       set->uid && server->pod.uid && str_equal(server->pod.owner_uid, set->uid) &&
 	       !kube_statefulset_is_newest(set, &server->pod) && pod_never_ran(server) &&
-	       !is_known_to_anybody(snapshot, server);
+	       !is_known_to_anybody(state, server);
 }
 
-void deploy_never_ran(const struct snapshot *snapshot, struct deploy_never_ran *ret_pods)
+void deploy_stuck_pods(const struct cluster_state *state, struct deploy_stuck_pods *ret_pods)
 {
-	if (snapshot->set.observed_generation < snapshot->set.generation || a_server_is_stopping(snapshot) ||
-	    !all_that_run_have_told(snapshot))
+	if (state->set.observed_generation < state->set.generation || a_server_is_stopping(state) ||
+	    !all_that_run_have_told(state))
 		return;
-	ret_pods->servers = xcalloc(snapshot->server_count + 1, sizeof(const struct server *));
-	for (size_t i = snapshot->server_count; i-- > 0;)
-		if (is_in_the_way(snapshot, &snapshot->servers[i]))
-			ret_pods->servers[ret_pods->count++] = &snapshot->servers[i];
+	ret_pods->servers = xcalloc(state->server_count + 1, sizeof(const struct server *));
+	for (size_t i = state->server_count; i-- > 0;)
+		if (is_in_the_way(state, &state->servers[i]))
+			ret_pods->servers[ret_pods->count++] = &state->servers[i];
 }
 
-void deploy_never_ran_release(struct deploy_never_ran *pods)
+void deploy_stuck_pods_release(struct deploy_stuck_pods *pods)
 {
 	free(pods->servers);
-	*pods = (struct deploy_never_ran)DEPLOY_NEVER_RAN_INIT;
+	*pods = (struct deploy_stuck_pods)DEPLOY_STUCK_PODS_INIT;
 }

@@ -1,4 +1,3 @@
-/* See include/consul/deploy/upgrade.h. */
 #include "consul/deploy/upgrade.h"
 
 #include <stdlib.h>
@@ -68,7 +67,7 @@ static void add_version(const struct upgrade_version *version, struct running *r
 }
 
 /* If a live server does not answer, its version is in the other servers' member lists. */
-static void look_at_servers(const struct assessment *assessment, const char *new_image, struct running *running)
+static void read_versions(const struct assessment *assessment, const char *new_image, struct running *running)
 {
 	for (size_t i = 0; i < assessment->server_count; i++) {
 		const struct server_status *status = &assessment->servers[i];
@@ -173,7 +172,7 @@ void upgrade_judge(const struct assessment *assessment, const char *image, struc
 {
 	struct running running = { 0 };
 
-	look_at_servers(assessment, image, &running);
+	read_versions(assessment, image, &running);
 	ret_upgrade->image = xstrdup(image);
 	if (running.count > 0) {
 		ret_upgrade->from = upgrade_version_text(&running.oldest);

@@ -1,4 +1,3 @@
-/* See include/consul/deploy/upgrade_path.h. */
 #include "consul/deploy/upgrade_path.h"
 
 #include <assert.h>

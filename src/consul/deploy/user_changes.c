@@ -1,6 +1,5 @@
 /*
- * What users have set for a cluster, and what another deploy makes of it: see src/consul/deploy/existing.h and
- * include/consul/manifest/merge.h.
+ * What users have set for a cluster, and what another deploy makes of it.
  */
 #include "existing.h"
 
@@ -27,7 +26,7 @@ void deploy_take_values(const struct deploy_request *request, const struct deplo
 	_cleanup_strv_ struct strv removed = STRV_INIT;
 
 	/* No server restarts for another way to write the same settings. */
-	if (existing->set && extra_is_same(request->extra, existing->extra))
+	if (existing->set && user_config_is_same(request->extra, existing->extra))
 		settings->extra = existing->extra;
 	if (request->values) {
 		values_list_removed(before, request->values, &removed);
@@ -137,21 +136,21 @@ static void release_versions(struct versions *versions)
 static void merge(const struct versions *versions, const struct deploy_request *request, const char *resource,
                   cJSON **wanted, const cJSON *live, struct deploy_plan *plan)
 {
-	struct keep keep = {
+	struct merge merge = {
 		.before = find(versions->before, *wanted),
 		.plain = find(versions->plain, *wanted),
 		.overwrites = request->overwrites,
 		.losses = &plan->losses,
 	};
-	cJSON *merged = keep_merge(&keep, resource, *wanted, live);
+	cJSON *merged = merge_user_fields(&merge, resource, *wanted, live);
 
 	cJSON_Delete(*wanted);
 	*wanted = merged;
-	plan->takes_over |= keep.takes_over;
+	plan->takes_over |= merge.takes_over;
 }
 
-void deploy_keep(const struct deploy_request *request, const struct deploy_existing *existing,
-                 const struct manifest_settings *settings, struct deploy_plan *plan)
+void deploy_merge(const struct deploy_request *request, const struct deploy_existing *existing,
+                  const struct manifest_settings *settings, struct deploy_plan *plan)
 {
 	struct versions versions;
 
@@ -183,7 +182,7 @@ static bool stays(const struct deploy_request *request, const struct deploy_exis
 		make_versions(request, existing, settings, &versions);
 		merge(&versions, request, "", &set, existing->set, &ignored);
 	}
-	same = !keep_replaces_pods(set, existing->set);
+	same = !merge_replaces_pods(set, existing->set);
 	release_versions(&versions);
 	cJSON_Delete(set);
 	deploy_plan_release(&ignored);

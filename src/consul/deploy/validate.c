@@ -1,4 +1,4 @@
-/* See include/consul/deploy/validate.h: asking a server, or a pod. What is asked and answered is in validate_pod.c. */
+/* Asking a server, or a pod. What is asked and answered is in validate_pod.c. */
 #include "consul/deploy/validate.h"
 
 #include <string.h>
@@ -15,7 +15,7 @@
 #define LOOK_INTERVAL_MS 200
 #define LOOK_TIMEOUT_MS  ((int64_t)10 * 1000)
 /* How long the pod may wait for a node, and a new namespace for its ServiceAccount. */
-#define PATIENCE_MS ((int64_t)10 * 1000)
+#define GRACE_MS ((int64_t)10 * 1000)
 
 /* --------------------------------------------------------------------------------------- in a server */
 
@@ -50,7 +50,7 @@ int validate_in_server(struct kube_client *client, const struct server *server, 
 		ret_validation->outcome = VALIDATE_ACCEPTED;
 	} else if (strstr(buf_text(&exec.error_output), "Config validation failed: ")) {
 		ret_validation->outcome = VALIDATE_REFUSED;
-		ret_validation->words = validate_words(buf_text(&exec.error_output));
+		ret_validation->words = validate_message(buf_text(&exec.error_output));
 	}
 	return 0;
 }
@@ -82,7 +82,7 @@ static int delete_old(struct kube_client *client, const char *collection, const 
 static int create(struct kube_client *client, const char *collection, const char *body, struct err *ret_refusal,
                   struct err *err)
 {
-	int64_t patience_ms = clock_monotonic_ms() + PATIENCE_MS;
+	int64_t grace_ms = clock_monotonic_ms() + GRACE_MS;
 
 	for (;;) {
 		struct kube_call call = { .method = KUBE_POST, .path = collection, .body = body };
@@ -95,7 +95,7 @@ static int create(struct kube_client *client, const char *collection, const char
 		if (status < 0)
 			return -1;
 		if (!err_is_set(ret_refusal) || !strstr(ret_refusal->message, "error looking up service account") ||
-		    clock_monotonic_ms() >= patience_ms)
+		    clock_monotonic_ms() >= grace_ms)
 			return 0;
 		if (loop_sleep(kube_client_loop(client), LOOK_INTERVAL_MS, err) < 0)
 			return -1;
@@ -103,7 +103,8 @@ static int create(struct kube_client *client, const char *collection, const char
 }
 
 /* Reads the pod once. A request that fails may succeed the next time. */
-static int look(struct kube_client *client, const char *path, struct validation *ret_validation, struct err *err)
+static int observe_once(struct kube_client *client, const char *path, struct validation *ret_validation,
+                        struct err *err)
 {
 	struct kube_call call = { .method = KUBE_GET, .path = path };
 	int status = kube_client_perform(client, &call, 1, clock_monotonic_ms() + LOOK_TIMEOUT_MS, err);
@@ -122,13 +123,14 @@ static int look(struct kube_client *client, const char *path, struct validation 
 static int wait_for_pod(struct kube_client *client, const struct validate_pod_options *options, const char *path,
                         struct validation *ret_validation, struct err *err)
 {
-	int64_t patience_ms = clock_monotonic_ms() + PATIENCE_MS;
+	int64_t grace_ms = clock_monotonic_ms() + GRACE_MS;
 
 	for (;;) {
-		if (options->keep(options->context, err) < 0 || look(client, path, ret_validation, err) < 0)
+		if (options->check_lease(options->context, err) < 0 ||
+		    observe_once(client, path, ret_validation, err) < 0)
 			return -1;
 		if (ret_validation->outcome == VALIDATE_RUNNING && ret_validation->words &&
-		    clock_monotonic_ms() >= patience_ms)
+		    clock_monotonic_ms() >= grace_ms)
 			ret_validation->outcome = VALIDATE_UNKNOWN;
 		if (ret_validation->outcome != VALIDATE_RUNNING)
 			return 0;
@@ -162,7 +164,7 @@ int validate_in_pod(struct kube_client *client, const struct validate_pod_option
 		ret_validation->outcome = VALIDATE_UNKNOWN;
 		ret_validation->words = str_visible(refusal.message, 0);
 		/* After a lost answer the pod may exist. */
-		if (!err_leaves_open(&refusal))
+		if (!err_is_transient(&refusal))
 			replace_string(ret_path, NULL);
 		err_release(&refusal);
 		return 0;

@@ -1,4 +1,4 @@
-/* The pod in which Consul checks a configuration: see include/consul/deploy/validate.h. */
+/* The pod in which Consul checks a configuration. */
 #include <string.h>
 
 #include "consul/deploy/validate.h"
@@ -47,8 +47,8 @@ int validate_files(const cJSON *set, struct validate_files *ret)
 	json_set(server, "server", json_bool(true));
 	json_set(server, "bind_addr", json_string("127.0.0.1"));
 	*ret = (struct validate_files){ .server = json_text(server),
-		                        .extra = extra_text(extra),
-		                        .extra_name = extra_file(extra) };
+		                        .extra = user_config_text(extra),
+		                        .extra_name = user_config_file(extra) };
 	return 0;
 }
 
@@ -87,12 +87,12 @@ static bool is_shell(const char *program)
 /* The shell that a server starts, or that Kubernetes starts in it. NULL: none. Borrowed. */
 static const char *shell_of(const cJSON *container)
 {
-	static const char *const places[] = { "readinessProbe.exec.command",      "livenessProbe.exec.command",
-		                              "startupProbe.exec.command",        "lifecycle.preStop.exec.command",
-		                              "lifecycle.postStart.exec.command", "command" };
+	static const char *const infos[] = { "readinessProbe.exec.command",      "livenessProbe.exec.command",
+		                             "startupProbe.exec.command",        "lifecycle.preStop.exec.command",
+		                             "lifecycle.postStart.exec.command", "command" };
 
-	for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
-		const cJSON *words = json_at(container, places[i]);
+	for (size_t i = 0; i < ARRAY_SIZE(infos); i++) {
+		const cJSON *words = json_at(container, infos[i]);
 		const char *program = words ? cJSON_GetStringValue(words->child) : NULL;
 
 		if (is_shell(program))
@@ -257,7 +257,7 @@ cJSON *validate_pod(const struct validate_pod_options *options, const char *name
 
 /* "failed to parse FILE: 1 error occurred:" and lines that begin with "*": the errors, without the file of the check.
  */
-char *validate_words(const char *text)
+char *validate_message(const char *text)
 {
 	const char *begin = strstr(text, FAILED);
 	_cleanup_strv_ struct strv lines = STRV_INIT, errors = STRV_INIT;
@@ -325,14 +325,14 @@ static void read_end(const cJSON *pod, const cJSON *terminated, struct validatio
 	if (exit_code == 0)
 		set(ret_validation, VALIDATE_ACCEPTED, NULL);
 	else if (message && strstr(message, FAILED))
-		set(ret_validation, VALIDATE_REFUSED, validate_words(message));
+		set(ret_validation, VALIDATE_REFUSED, validate_message(message));
 	else if (did_not_start && missing_shell(pod, message))
 		set_unfit(ret_validation, missing_shell(pod, message));
 	else if (exit_code == EXIT_LACKS && *line)
 		set_unfit(ret_validation, line);
 	else if (did_not_start || exit_code == EXIT_NOT_FOUND || exit_code == EXIT_NOT_RUN)
 		set(ret_validation, only_starts(pod) ? VALIDATE_UNKNOWN : VALIDATE_NO_IMAGE,
-		    *line ? str_visible(waiting_cause(line), WORDS_SHOWN) : xstrdup("it cannot run consul"));
+		    *line ? str_visible(not_ready_cause(line), WORDS_SHOWN) : xstrdup("it cannot run consul"));
 	else
 		set(ret_validation, VALIDATE_UNKNOWN,
 		    *line ? str_visible(line, WORDS_SHOWN)
@@ -343,13 +343,13 @@ static void read_waiting(const cJSON *waiting, struct validation *ret_validation
 {
 	const char *reason = json_string_at(waiting, "reason"), *told = json_string_at(waiting, "message");
 	const char *message = told ? told : reason;
-	enum waiting_kind kind = waiting_kind_of(reason);
-	_cleanup_free_ char *cause = str_visible(waiting_cause(message ? message : ""), WORDS_SHOWN);
+	enum not_ready_kind kind = not_ready_kind_of(reason);
+	_cleanup_free_ char *cause = str_visible(not_ready_cause(message ? message : ""), WORDS_SHOWN);
 
-	if (kind == WAITING_STARTING || kind == WAITING_OTHER)
+	if (kind == NOT_READY_STARTING || kind == NOT_READY_OTHER)
 		return;
 	set(ret_validation, VALIDATE_NO_IMAGE,
-	    xasprintf("%s%s", kind == WAITING_PULL ? "a node cannot pull it: " : "", cause));
+	    xasprintf("%s%s", kind == NOT_READY_PULL ? "a node cannot pull it: " : "", cause));
 }
 
 void validate_read_pod(const cJSON *pod, struct validation *ret_validation)

@@ -1,4 +1,3 @@
-/* See include/consul/discovery/all_namespaces.h. */
 #include "consul/discovery/all_namespaces.h"
 
 #include <stdlib.h>
@@ -16,7 +15,7 @@ static const struct {
 	{ KUBE_DAEMONSET, "/apis/apps/v1/daemonsets" },
 };
 
-void everywhere_release(struct everywhere *everywhere)
+void found_clusters_release(struct found_clusters *everywhere)
 {
 	strv_release(&everywhere->namespaces);
 	strv_release(&everywhere->names);
@@ -24,7 +23,7 @@ void everywhere_release(struct everywhere *everywhere)
 }
 
 /* An object that cannot be decoded is no cluster that could be checked. */
-static void take_list(const cJSON *list, enum kube_workload workload, struct everywhere *ret)
+static void take_list(const cJSON *list, enum kube_workload workload, struct found_clusters *ret)
 {
 	const cJSON *item;
 
@@ -67,7 +66,7 @@ static int list_namespaces(struct kube_client *client, int64_t deadline_ms, stru
 	return 0;
 }
 
-static int search_each(struct kube_client *client, int64_t deadline_ms, struct everywhere *ret, struct err *err)
+static int search_each(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT, paths = STRV_INIT;
 	struct kube_call *calls;
@@ -96,7 +95,8 @@ static int search_each(struct kube_client *client, int64_t deadline_ms, struct e
 
 /* ------------------------------------------------------------------------------------------- at once */
 
-int everywhere_find(struct kube_client *client, int64_t deadline_ms, struct everywhere *ret_everywhere, struct err *err)
+int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret_everywhere,
+                 struct err *err)
 {
 	struct kube_call calls[ARRAY_SIZE(lists)];
 	bool is_forbidden;

@@ -1,4 +1,3 @@
-/* See include/consul/discovery/configmaps.h. */
 #include "consul/discovery/configmaps.h"
 
 #include "util/mem.h"

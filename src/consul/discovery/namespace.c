@@ -1,4 +1,3 @@
-/* See include/consul/discovery/namespace.h. */
 #include "consul/discovery/namespace.h"
 
 #include <stdlib.h>
@@ -9,19 +8,19 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-struct locating {
+struct search {
 	struct kube_client *client;
-	const struct locate_input *input;
+	const struct discover_input *input;
 	const cJSON *sets; /* a StatefulSetList */
 };
 
-static struct where where_of(const struct locating *locating)
+static struct command_target target_of(const struct search *search)
 {
-	return kube_client_where(locating->client, locating->input->namespace_name, locating->input->wanted);
+	return kube_client_target(search->client, search->input->namespace_name, search->input->wanted);
 }
 
 /* If there is no StatefulSet at all, the namespace may not exist. Only users who may read namespaces get this error. */
-static int check_namespace(struct where where, const cJSON *list, struct kube_call *call, struct err *err)
+static int check_namespace(struct command_target target, const cJSON *list, struct kube_call *call, struct err *err)
 {
 	const cJSON *items = json_get(list, "items");
 
@@ -30,43 +29,43 @@ static int check_namespace(struct where where, const cJSON *list, struct kube_ca
 	    !str_starts_with(call->err.message, "namespaces "))
 		return 0;
 	err_move(err, &call->err);
-	return where_hint(err, where, "kubectl get namespaces {context} lists the namespaces; -n chooses one");
+	return printed_hint(err, target, "kubectl get namespaces {context} lists the namespaces; -n chooses one");
 }
 
-static int read_maps(const struct locating *locating, const struct strv *names, struct err *err)
+static int read_maps(const struct search *search, const struct strv *names, struct err *err)
 {
-	return config_maps_read(locating->client, locating->input->namespace_name, names,
-	                        locating->input->deadline_ms, locating->input->maps, err);
+	return config_maps_read(search->client, search->input->namespace_name, names, search->input->deadline_ms,
+	                        search->input->maps, err);
 }
 
-static int find_set(const struct locating *locating, struct workload *ret, struct err *err)
+static int find_set(const struct search *search, struct workload *ret, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	if (discover_missing(locating->sets, &names, err) < 0 || read_maps(locating, &names, err) < 0)
+	if (discover_missing(search->sets, &names, err) < 0 || read_maps(search, &names, err) < 0)
 		return -1;
-	return discover_other(locating->sets, locating->input->maps->list, where_of(locating), locating->input->is_explicit,
+	return discover_other(search->sets, search->input->maps->list, target_of(search), search->input->is_explicit,
 	                      &ret->name, err);
 }
 
 /* Another workload, or several StatefulSets. ret stays empty if there is none. */
-static int find_workload(const struct locating *locating, struct workload *ret, struct err *err)
+static int find_workload(const struct search *search, struct workload *ret, struct err *err)
 {
-	struct workload_input input = { .reach = where_of(locating).reach,
-		                        .namespace_name = locating->input->namespace_name,
-		                        .sets = locating->sets,
-		                        .pods = locating->input->pods,
-		                        .wanted = locating->input->wanted,
-		                        .is_explicit = locating->input->is_explicit };
+	struct workload_input input = { .connection = target_of(search).connection,
+		                        .namespace_name = search->input->namespace_name,
+		                        .sets = search->sets,
+		                        .pods = search->input->pods,
+		                        .wanted = search->input->wanted,
+		                        .is_explicit = search->input->is_explicit };
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	workload_missing(&input, &names);
-	if (read_maps(locating, &names, err) < 0)
+	if (read_maps(search, &names, err) < 0)
 		return -1;
-	input.config_maps = locating->input->maps->list;
+	input.config_maps = search->input->maps->list;
 	if (workload_find(&input, ret, err) < 0)
 		return -1;
-	if (!ret->name || locating->input->any_workload)
+	if (!ret->name || search->input->any_workload)
 		return 0;
 	if (ret->kind != KUBE_STATEFULSET)
 		workload_refuse(&input, ret, err);
@@ -74,13 +73,13 @@ static int find_workload(const struct locating *locating, struct workload *ret, 
 	return err_is_set(err) ? -1 : 0;
 }
 
-static int find(const struct locating *locating, struct workload *ret, struct err *err)
+static int find(const struct search *search, struct workload *ret, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (find_set(locating, ret, &failure) == 0)
+	if (find_set(search, ret, &failure) == 0)
 		return 0;
-	if (failure.kind == ERR_NOT_FOUND && locating->input->pods && find_workload(locating, ret, err) < 0)
+	if (failure.kind == ERR_NOT_FOUND && search->input->pods && find_workload(search, ret, err) < 0)
 		return -1;
 	if (!ret->name)
 		return err_move(err, &failure);
@@ -88,11 +87,11 @@ static int find(const struct locating *locating, struct workload *ret, struct er
 	return 0;
 }
 
-int locate_servers(struct kube_client *client, const struct locate_input *input, struct workload *ret, struct err *err)
+int discover_in_namespace(struct kube_client *client, const struct discover_input *input, struct workload *ret,
+                          struct err *err)
 {
-	struct locating locating = { .client = client, .input = input };
-	_cleanup_free_ char *sets_path =
-	    kube_path("/apis/apps/v1", input->namespace_name, "statefulsets", NULL);
+	struct search search = { .client = client, .input = input };
+	_cleanup_free_ char *sets_path = kube_path("/apis/apps/v1", input->namespace_name, "statefulsets", NULL);
 	_cleanup_buf_ struct buf namespace_path = BUF_TEXT;
 	struct kube_call calls[2] = { { .method = KUBE_GET }, { .method = KUBE_GET } };
 	int status;
@@ -105,10 +104,10 @@ int locate_servers(struct kube_client *client, const struct locate_input *input,
 	if (status == 0 && err_is_set(&calls[0].err))
 		status = err_move(err, &calls[0].err);
 	if (status == 0)
-		status = check_namespace(where_of(&locating), calls[0].json, &calls[1], err);
-	locating.sets = calls[0].json;
+		status = check_namespace(target_of(&search), calls[0].json, &calls[1], err);
+	search.sets = calls[0].json;
 	if (status == 0)
-		status = find(&locating, ret, err);
+		status = find(&search, ret, err);
 	for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
 		kube_call_release(&calls[i]);
 	return status;

@@ -1,4 +1,3 @@
-/* See include/consul/discovery/sibling_workloads.h. */
 #include "consul/discovery/sibling_workloads.h"
 
 #include <stdlib.h>
@@ -13,55 +12,55 @@
 
 /* ---------------------------------------------------------------------------------- missing servers */
 
-static bool has_pod_at(const struct snapshot *snapshot, const char *address)
+static bool has_pod_at(const struct cluster_state *state, const char *address)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (value_address_is(address, snapshot->servers[i].pod.ip))
+	for (size_t i = 0; i < state->server_count; i++)
+		if (parse_address_is(address, state->servers[i].pod.ip))
 			return true;
 	return false;
 }
 
 /* Servers that have left are not missing. */
-static bool is_missing(const struct snapshot *snapshot, const struct member *member)
+static bool is_missing(const struct cluster_state *state, const struct member *member)
 {
-	return member->is_server && member->status != MEMBER_LEFT && !snapshot_set_of_name(snapshot, member->name) &&
-	       !has_pod_at(snapshot, member->address);
+	return member->is_server && member->status != MEMBER_LEFT && !cluster_state_set_of_name(state, member->name) &&
+	       !has_pod_at(state, member->address);
 }
 
-static bool misses_member(const struct snapshot *snapshot, const struct view *view)
+static bool misses_member(const struct cluster_state *state, const struct agent_view *view)
 {
 	for (size_t i = 0; i < view->member_count; i++)
-		if (is_missing(snapshot, &view->members[i]))
+		if (is_missing(state, &view->members[i]))
 			return true;
 	return false;
 }
 
-static bool misses_peer(const struct snapshot *snapshot, const struct view *view)
+static bool misses_peer(const struct cluster_state *state, const struct agent_view *view)
 {
 	for (size_t i = 0; i < view->peer_count; i++) {
 		const struct peer *peer = &view->peers[i];
 
-		if (!(peer->name && snapshot_set_of_name(snapshot, peer->name)) && !has_pod_at(snapshot, peer->address))
+		if (!(peer->name && cluster_state_set_of_name(state, peer->name)) && !has_pod_at(state, peer->address))
 			return true;
 	}
 	return false;
 }
 
-bool others_may_exist(const struct snapshot *snapshot)
+bool siblings_may_exist(const struct cluster_state *state)
 {
-	const struct view *before = NULL;
+	const struct agent_view *before = NULL;
 	bool answered = false;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 
-		if (!view_answered(view))
+		if (!agent_view_answered(view))
 			continue;
 		answered = true;
-		/* Servers with equal lists share one (view_share). */
-		if ((!before || before->members != view->members) && misses_member(snapshot, view))
+		/* Servers with equal lists share one (agent_view_share). */
+		if ((!before || before->members != view->members) && misses_member(state, view))
 			return true;
-		if ((!before || before->peers != view->peers) && misses_peer(snapshot, view))
+		if ((!before || before->peers != view->peers) && misses_peer(state, view))
 			return true;
 		before = view;
 	}
@@ -71,13 +70,13 @@ bool others_may_exist(const struct snapshot *snapshot)
 /* ------------------------------------------------------------------------------------- StatefulSets */
 
 /* Whether a server in any member list passes the test. */
-static bool any_member(const struct snapshot *snapshot, bool (*is_it)(const struct member *member, const char *text),
+static bool any_member(const struct cluster_state *state, bool (*is_it)(const struct member *member, const char *text),
                        const char *text)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 
-		if (i > 0 && view->members == snapshot->servers[i - 1].view.members)
+		if (i > 0 && view->members == state->servers[i - 1].view.members)
 			continue;
 		for (size_t k = 0; k < view->member_count; k++)
 			if (view->members[k].is_server && view->members[k].status != MEMBER_LEFT &&
@@ -98,27 +97,27 @@ static bool lives_at(const struct member *member, const char *ip)
 	return member->status == MEMBER_ALIVE && str_equal(member->address, ip);
 }
 
-static bool has_member_pod(const struct snapshot *snapshot, const cJSON *pods, const char *set_name)
+static bool has_member_pod(const struct cluster_state *state, const cJSON *pods, const char *set_name)
 {
 	const cJSON *pod;
 
 	cJSON_ArrayForEach (pod, json_get(pods, "items")) {
 		const char *name = json_string_at(pod, "metadata.name"), *ip = json_string_at(pod, "status.podIP");
 
-		if (name && ip && kube_ordinal(set_name, name) >= 0 && any_member(snapshot, lives_at, ip))
+		if (name && ip && kube_ordinal(set_name, name) >= 0 && any_member(state, lives_at, ip))
 			return true;
 	}
 	return false;
 }
 
-static bool is_of_cluster(const struct snapshot *snapshot, const cJSON *pods, const struct kube_statefulset *set)
+static bool is_of_cluster(const struct cluster_state *state, const cJSON *pods, const struct kube_statefulset *set)
 {
-	const char *service = snapshot->set.service_name;
+	const char *service = state->set.service_name;
 
-	if (str_equal(set->name, snapshot->set.name))
+	if (str_equal(set->name, state->set.name))
 		return false;
 	return (!str_is_empty(service) && str_equal(set->service_name, service) && discover_runs_servers(set, NULL)) ||
-	       any_member(snapshot, is_of_set, set->name) || has_member_pod(snapshot, pods, set->name);
+	       any_member(state, is_of_set, set->name) || has_member_pod(state, pods, set->name);
 }
 
 static int compare_sets(const void *a, const void *b)
@@ -127,13 +126,13 @@ static int compare_sets(const void *a, const void *b)
 	                           ((const struct kube_statefulset *)b)->name);
 }
 
-int others_find(const cJSON *sets, const cJSON *pods, struct snapshot *snapshot, struct err *err)
+int siblings_find(const cJSON *sets, const cJSON *pods, struct cluster_state *state, struct err *err)
 {
 	const cJSON *items, *item;
 
 	if (kube_list_items(sets, &items, err) < 0)
 		return -1;
-	snapshot->others = xcalloc((size_t)cJSON_GetArraySize(items) + 1, sizeof(*snapshot->others));
+	state->others = xcalloc((size_t)cJSON_GetArraySize(items) + 1, sizeof(*state->others));
 	cJSON_ArrayForEach (item, items) {
 		struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
@@ -141,41 +140,41 @@ int others_find(const cJSON *sets, const cJSON *pods, struct snapshot *snapshot,
 			kube_statefulset_release(&set);
 			return -1;
 		}
-		if (is_of_cluster(snapshot, pods, &set))
-			snapshot->others[snapshot->other_count++] = set;
+		if (is_of_cluster(state, pods, &set))
+			state->others[state->other_count++] = set;
 		else
 			kube_statefulset_release(&set);
 	}
-	qsort(snapshot->others, snapshot->other_count, sizeof(*snapshot->others), compare_sets);
+	qsort(state->others, state->other_count, sizeof(*state->others), compare_sets);
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------- Deployments and DaemonSets */
 
-static struct kube_statefulset *find_other(struct snapshot *snapshot, const struct kube_pod *pod)
+static struct kube_statefulset *find_other(struct cluster_state *state, const struct kube_pod *pod)
 {
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		if (kube_workload_owns(&snapshot->others[i], pod))
-			return &snapshot->others[i];
+	for (size_t i = 0; i < state->other_count; i++)
+		if (kube_workload_owns(&state->others[i], pod))
+			return &state->others[i];
 	return NULL;
 }
 
 /* Pods with hostNetwork share the address of their node: a client agent may have the address of a server. */
-static bool is_live_server(const struct snapshot *snapshot, const struct kube_pod *pod)
+static bool is_live_server(const struct cluster_state *state, const struct kube_pod *pod)
 {
 	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
 
-	if (!pod->ip || !any_member(snapshot, lives_at, pod->ip))
+	if (!pod->ip || !any_member(state, lives_at, pod->ip))
 		return false;
 	agent_settings_of_pod(pod, NULL, &agent);
 	return agent.kind == AGENT_SERVER || agent.kind == AGENT_UNKNOWN;
 }
 
-static void add_by_pod(const cJSON *json, const struct kube_pod *pod, struct snapshot *snapshot)
+static void add_by_pod(const cJSON *json, const struct kube_pod *pod, struct cluster_state *state)
 {
 	struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
-	if (kube_workload_owns(&snapshot->set, pod) || find_other(snapshot, pod) || !is_live_server(snapshot, pod))
+	if (kube_workload_owns(&state->set, pod) || find_other(state, pod) || !is_live_server(state, pod))
 		return;
 	set.name = kube_pod_workload(json, &set.workload);
 	if (!set.name || set.workload == KUBE_STATEFULSET) {
@@ -184,12 +183,12 @@ static void add_by_pod(const cJSON *json, const struct kube_pod *pod, struct sna
 	}
 	set.replicas = 0;
 	set.pod_management = xstrdup("Parallel");
-	snapshot->others = xreallocarray(snapshot->others, snapshot->other_count + 1, sizeof(*snapshot->others));
-	snapshot->others[snapshot->other_count++] = set;
+	state->others = xreallocarray(state->others, state->other_count + 1, sizeof(*state->others));
+	state->others[state->other_count++] = set;
 }
 
-static int for_each_pod(const cJSON *pods, struct snapshot *snapshot,
-                        void (*take)(const cJSON *json, const struct kube_pod *pod, struct snapshot *snapshot),
+static int for_each_pod(const cJSON *pods, struct cluster_state *state,
+                        void (*take)(const cJSON *json, const struct kube_pod *pod, struct cluster_state *state),
                         struct err *err)
 {
 	const cJSON *items, *item;
@@ -201,7 +200,7 @@ static int for_each_pod(const cJSON *pods, struct snapshot *snapshot,
 		int status = kube_pod_decode(item, &pod, err);
 
 		if (status == 0)
-			take(item, &pod, snapshot);
+			take(item, &pod, state);
 		kube_pod_release(&pod);
 		if (status < 0)
 			return -1;
@@ -209,70 +208,69 @@ static int for_each_pod(const cJSON *pods, struct snapshot *snapshot,
 	return 0;
 }
 
-static void count_pod(const cJSON *json, const struct kube_pod *pod, struct snapshot *snapshot)
+static void count_pod(const cJSON *json, const struct kube_pod *pod, struct cluster_state *state)
 {
-	struct kube_statefulset *other = find_other(snapshot, pod);
+	struct kube_statefulset *other = find_other(state, pod);
 
 	(void)json;
 	if (other && other->workload != KUBE_STATEFULSET)
 		other->replicas++;
 }
 
-int others_find_by_pods(const cJSON *pods, struct snapshot *snapshot, struct err *err)
+int siblings_find_by_pods(const cJSON *pods, struct cluster_state *state, struct err *err)
 {
-	return for_each_pod(pods, snapshot, add_by_pod, err) < 0 ? -1 : for_each_pod(pods, snapshot, count_pod, err);
+	return for_each_pod(pods, state, add_by_pod, err) < 0 ? -1 : for_each_pod(pods, state, count_pod, err);
 }
 
 /* ------------------------------------------------------------------------------------------- other clusters */
 
 /* Both have raft peers, and none in common. */
-static bool is_stranger(const struct snapshot *snapshot, const struct kube_statefulset *set)
+static bool is_stranger(const struct cluster_state *state, const struct kube_statefulset *set)
 {
 	bool compared = false;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *own = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *own = &state->servers[i].view;
 
-		for (size_t k = 0; !snapshot->servers[i].other && own->peer_count > 0 && k < snapshot->server_count;
-		     k++) {
-			const struct view *view = &snapshot->servers[k].view;
+		for (size_t k = 0; !state->servers[i].other && own->peer_count > 0 && k < state->server_count; k++) {
+			const struct agent_view *view = &state->servers[k].view;
 
-			if (snapshot->servers[k].other != set || view->peer_count == 0)
+			if (state->servers[k].other != set || view->peer_count == 0)
 				continue;
-			if (view_shares_peer(own, view))
+			if (agent_view_shares_peer(own, view))
 				return false;
 			compared = true;
 		}
 	}
-	return compared && !any_member(snapshot, is_of_set, set->name);
+	return compared && !any_member(state, is_of_set, set->name);
 }
 
 /* Removes one of others, with its servers. */
-static void drop(struct snapshot *snapshot, size_t index)
+static void drop(struct cluster_state *state, size_t index)
 {
-	struct kube_statefulset *set = &snapshot->others[index];
+	struct kube_statefulset *set = &state->others[index];
 	size_t kept = 0;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
 
 		if (server->other == set) {
-			snapshot_server_release(server);
+			cluster_state_server_release(server);
 			continue;
 		}
 		if (server->other && server->other > set)
 			server->other--; /* the ones after it move up */
-		snapshot->servers[kept++] = *server;
+		state->servers[kept++] = *server;
 	}
-	snapshot->server_count = kept;
+	state->server_count = kept;
 	kube_statefulset_release(set);
-	snapshot->other_count--;
-	memmove(set, set + 1, (snapshot->other_count - index) * sizeof(*set));
+	state->other_count--;
+	memmove(set, set + 1, (state->other_count - index) * sizeof(*set));
 }
 
-void others_drop_strangers(struct snapshot *snapshot)
+void siblings_drop_strangers(struct cluster_state *state)
 {
-	for (size_t i = snapshot->other_count; i-- > 0;)
-		if (is_stranger(snapshot, &snapshot->others[i]))
-			drop(snapshot, i);
+	for (size_t i = state->other_count; i-- > 0;)
+		if (is_stranger(state, &state->others[i]))
+			drop(state, i);
 }

@@ -1,4 +1,3 @@
-/* See include/consul/discovery/statefulset.h. */
 #include "consul/discovery/statefulset.h"
 
 #include <string.h>
@@ -97,30 +96,31 @@ int discover_missing(const cJSON *list, struct strv *ret_names, struct err *err)
 	return 0;
 }
 
-static int none_found(const struct candidates *found, struct where where, bool is_explicit, struct err *err)
+static int none_found(const struct candidates *found, struct command_target target, bool is_explicit, struct err *err)
 {
 	_cleanup_free_ char *names = strv_join(&found->all, ", ", " and ");
 	_cleanup_free_ char *clients = strv_join(&found->clients, ", ", " and ");
 
 	err_set(err, ERR_NOT_FOUND, "no Consul servers in namespace \"%s\": there is no StatefulSet \"%s\"",
-	        where.namespace_name, where.set_name);
+	        target.namespace_name, target.set_name);
 	if (is_explicit && found->all.count > 0)
 		return err_hint(err, "the StatefulSets there are %s; choose one with --name", names);
 	if (found->clients.count > 0)
-		return where_hint(err, where,
-		                  "%s run%s Consul client agents, not servers; for another namespace use -n "
-		                  "NAMESPACE; kubectl get statefulsets -A {context} shows all",
-		                  clients, found->clients.count == 1 ? "s" : "");
+		return printed_hint(err, target,
+		                    "%s run%s Consul client agents, not servers; for another namespace use -n "
+		                    "NAMESPACE; kubectl get statefulsets -A {context} shows all",
+		                    clients, found->clients.count == 1 ? "s" : "");
 	if (found->all.count > 0)
 		return err_hint(err, "if one of the other StatefulSets (%s) runs Consul servers, name it with --name",
 		                names);
-	return where_hint(err, where,
-	                  "for another namespace use -n NAMESPACE; kubectl get statefulsets -A {context} shows all\nto "
-	                  "create a cluster here: kubectl consul deploy {set}");
+	return printed_hint(
+	    err, target,
+	    "for another namespace use -n NAMESPACE; kubectl get statefulsets -A {context} shows all\nto "
+	    "create a cluster here: kubectl consul deploy {set}");
 }
 
-int discover_other(const cJSON *list, const cJSON *config_maps, struct where where, bool is_explicit, char **ret_name,
-                   struct err *err)
+int discover_other(const cJSON *list, const cJSON *config_maps, struct command_target target, bool is_explicit,
+                   char **ret_name, struct err *err)
 {
 	_cleanup_(candidates_release) struct candidates found = { 0 };
 	_cleanup_free_ char *text = NULL;
@@ -130,13 +130,13 @@ int discover_other(const cJSON *list, const cJSON *config_maps, struct where whe
 		return err_wrap(err, "looking for Consul servers");
 	names = found.servers.count > 0 ? &found.servers : &found.agents;
 	if (names->count == 0 || is_explicit)
-		return none_found(&found, where, is_explicit, err);
+		return none_found(&found, target, is_explicit, err);
 	if (names->count == 1) {
 		*ret_name = xstrdup(names->items[0]);
 		return 0;
 	}
 	text = strv_join(names, ", ", " and ");
 	err_set(err, ERR_NOT_FOUND, "several StatefulSets in namespace \"%s\" run Consul servers: %s",
-	        where.namespace_name, text);
+	        target.namespace_name, text);
 	return err_hint(err, "name one of them with --name");
 }

@@ -1,4 +1,3 @@
-/* See include/consul/discovery/workload.h. */
 #include "consul/discovery/workload.h"
 
 #include <stdlib.h>
@@ -178,10 +177,10 @@ static int choose_found(const struct workload_input *input, const struct found *
 	        "pod \"%s\" in namespace \"%s\" runs a Consul server, but belongs to no StatefulSet, Deployment or "
 	        "DaemonSet",
 	        found->unsupported, input->namespace_name);
-	return where_hint(err, (struct where){ input->reach, input->namespace_name, NULL },
-	                  "only these three are supported; ask the server itself: kubectl exec %s "
-	                  "{namespace} -- consul operator raft list-peers",
-	                  found->unsupported);
+	return printed_hint(err, (struct command_target){ input->connection, input->namespace_name, NULL },
+	                    "only these three are supported; ask the server itself: kubectl exec %s "
+	                    "{namespace} -- consul operator raft list-peers",
+	                    found->unsupported);
 }
 
 int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)

@@ -1,4 +1,4 @@
-/* See include/consul/failover/drill.h: which server may be crashed, and what a snapshot shows after it. The loop is in
+/* Which server may be crashed, and what a state shows after it. The loop is in
  * drill_run.c. */
 #include "consul/failover/drill.h"
 
@@ -30,7 +30,7 @@ const char *drill_mark_name(enum drill_mark_kind kind)
 void drill_release(struct drill *drill)
 {
 	free(drill->victim);
-	free(drill->victim_uid);
+	free(drill->pod_uid);
 	for (size_t i = 0; i < DRILL_MARKS; i++)
 		free(drill->marks[i].who);
 	*drill = (struct drill)DRILL_INIT;
@@ -41,20 +41,20 @@ void drill_release(struct drill *drill)
 /* The address that the server advertises, which may differ from that of its pod. */
 static const char *address_of(const struct server_status *status)
 {
-	const struct view *view = &status->server->view;
+	const struct agent_view *view = &status->server->view;
 	const char *name = view->self.name ? view->self.name : status->member_entry ? status->member_entry->name : NULL;
-	const struct member *own = name ? view_member_by_name(view, name) : NULL;
+	const struct member *own = name ? agent_view_member_by_name(view, name) : NULL;
 
 	return own ? own->address : status->server->pod.ip;
 }
 
-static bool is_alive_for_all(const struct snapshot *snapshot, const struct server_status *status)
+static bool is_alive_for_all(const struct cluster_state *state, const struct server_status *status)
 {
 	const char *address = address_of(status);
 
-	for (size_t i = 0; address && i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
-		const struct member *member = view_member_by_address(view, address);
+	for (size_t i = 0; address && i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
+		const struct member *member = agent_view_member_by_address(view, address);
 
 		if (!view->members_known || !member || !member->is_server || member->status != MEMBER_ALIVE)
 			return false;
@@ -62,13 +62,13 @@ static bool is_alive_for_all(const struct snapshot *snapshot, const struct serve
 	return address != NULL;
 }
 
-static bool is_voter_for_all(const struct snapshot *snapshot, const struct server_status *status)
+static bool is_voter_for_all(const struct cluster_state *state, const struct server_status *status)
 {
 	const char *address = address_of(status);
 
-	for (size_t i = 0; address && i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
-		const struct peer *peer = view_peer_by_ip(view, address);
+	for (size_t i = 0; address && i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
+		const struct peer *peer = agent_view_peer_by_ip(view, address);
 
 		if (!view->peers_known || !peer || !peer->voter)
 			return false;
@@ -78,179 +78,180 @@ static bool is_voter_for_all(const struct snapshot *snapshot, const struct serve
 
 /* -------------------------------------------------------------------------------------- which server may be crashed */
 
-static bool refuse_victim(struct planning *planning, const char *pod)
+static bool refuse_target(struct planner *planner, const char *pod)
 {
-	const struct assessment *assessment = &planning->assessment;
+	const struct assessment *assessment = &planner->assessment;
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
-	FOR_EACH_PLACE (place, &planning->diagnosis)
-		strv_add(&names, place->server->name);
+	FOR_EACH_SERVER (info, &planner->diagnosis)
+		strv_add(&names, info->server->name);
 	list = list_names(&names);
 	if (pod)
-		plan_refuse(planning, RULE_NONE, false, NULL, "no server is named %s", pod);
+		plan_refuse(planner, RULE_NONE, false, NULL, "no server is named %s", pod);
 	else
-		plan_refuse(planning, RULE_NONE, false, NULL, "the leader, %s, is not a pod of this StatefulSet",
+		plan_refuse(planner, RULE_NONE, false, NULL, "the leader, %s, is not a pod of this StatefulSet",
 		            assessment->leader_name ? assessment->leader_name : "?");
-	planning->plan->hint = xasprintf("choose one with --pod: %s", list);
+	planner->decision->hint = xasprintf("choose one with --pod: %s", list);
 	return true;
 }
 
 /* Rule 1: the others must be a quorum. */
-static bool refuse_loss(struct planning *planning, const struct place *victim)
+static bool refuse_loss(struct planner *planner, const struct server_info *target)
 {
-	const struct quorum *quorum = &planning->assessment.quorum;
-	const struct server *leader = planning->assessment.leader;
-	bool voter = victim->peer && victim->peer->voter && victim->live, leads;
+	const struct quorum *quorum = &planner->assessment.quorum;
+	const struct server *leader = planner->assessment.leader;
+	bool voter = target->peer && target->peer->voter && target->live, leads;
 	struct quorum after = *quorum;
 
 	plan_arithmetic(&after, 0, voter ? -1 : 0);
 	if (after.live_voters >= after.quorum)
 		return false;
-	leads = leader && leader == victim->server;
+	leads = leader && leader == target->server;
 	if (quorum->voters == 1)
-		plan_refuse(planning, RULE_QUORUM, false, victim, "%s is the only voter", victim->server->name);
+		plan_refuse(planner, RULE_QUORUM, false, target, "%s is the only voter", target->server->name);
 	else
-		plan_refuse(planning, RULE_QUORUM, quorum->live_voters < quorum->voters, victim,
+		plan_refuse(planner, RULE_QUORUM, quorum->live_voters < quorum->voters, target,
 		            "%s is %s, and its crash would leave %" PRId64 " of %" PRId64
 		            " voters, fewer than the quorum of %" PRId64,
-		            victim->server->name, leads ? "the leader" : "a voter", after.live_voters, after.voters,
+		            target->server->name, leads ? "the leader" : "a voter", after.live_voters, after.voters,
 		            after.quorum);
 	if (quorum->live_voters < quorum->voters)
-		plan_hint_health(planning, "all servers must be healthy first");
+		plan_hint_health(planner, "all servers must be healthy first");
 	else
-		plan_hint(planning,
+		plan_hint(planner,
 		          "a cluster needs 3 or more servers to tolerate a failure: kubectl consul scale %d {set}",
 		          quorum->voters < 3 ? 3 : 5);
 	return true;
 }
 
 /* Rule 7. */
-static bool refuse_to_erase(struct planning *planning, const struct place *victim)
+static bool refuse_to_erase(struct planner *planner, const struct server_info *target)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	if (data_guard_crash(planning->snapshot, victim->server, &err) == 0)
+	if (data_guard_crash(planner->state, target->server, &err) == 0)
 		return false;
-	plan_refuse(planning, RULE_DATA, false, victim, "%s", err.message);
-	planning->plan->hint = TAKE(err.hint);
+	plan_refuse(planner, RULE_DATA, false, target, "%s", err.message);
+	planner->decision->hint = TAKE(err.hint);
 	return true;
 }
 
 /* A server that others do not list as alive: its return would not show. */
-static bool refuse_disagreement(struct planning *planning)
+static bool refuse_disagreement(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct server_status *status = &planning->assessment.servers[place - diagnosis->places];
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct server_status *status = &planner->assessment.servers[info - diagnosis->infos];
 
-		if (is_alive_for_all(planning->snapshot, status))
+		if (is_alive_for_all(planner->state, status))
 			continue;
-		plan_refuse(planning, RULE_AGREEMENT, true, place, "not all servers list %s as alive",
-		            place->server->name);
-		plan_hint_health(planning, "the servers must agree first");
+		plan_refuse(planner, RULE_AGREEMENT, true, info, "not all servers list %s as alive",
+		            info->server->name);
+		plan_hint_health(planner, "the servers must agree first");
 		return true;
 	}
 	return false;
 }
 
-static bool forbids(struct planning *planning, const char *pod, const char **ret_pod)
+static bool forbids(struct planner *planner, const char *pod, const char **ret_pod)
 {
 	const struct server *leader;
-	const struct place *victim;
+	const struct server_info *target;
 
-	if (plan_distrusts(planning))
+	if (plan_check_agreement(planner))
 		return true;
-	leader = planning->assessment.leader;
-	victim = plan_place(&planning->diagnosis, pod ? pod : leader ? leader->name : NULL);
-	if (!victim)
-		return refuse_victim(planning, pod);
-	if (refuse_to_erase(planning, victim) || refuse_loss(planning, victim) || plan_is_moving(planning) ||
-	    plan_cannot_spare(planning, victim) || plan_is_unsettled(planning, NULL) || refuse_disagreement(planning))
+	leader = planner->assessment.leader;
+	target = plan_server(&planner->diagnosis, pod ? pod : leader ? leader->name : NULL);
+	if (!target)
+		return refuse_target(planner, pod);
+	if (refuse_to_erase(planner, target) || refuse_loss(planner, target) || plan_check_in_progress(planner) ||
+	    plan_check_writes(planner, target) || plan_is_unsettled(planner, NULL) || refuse_disagreement(planner))
 		return true;
-	*ret_pod = victim->server->name;
+	*ret_pod = target->server->name;
 	return false;
 }
 
 /* The plan would wait for another change: that is no time for a crash. */
-static void refuse_to_wait(struct planning *planning)
+static void refuse_to_wait(struct planner *planner)
 {
-	planning->plan->kind = PLAN_REFUSE;
-	planning->plan->rule = RULE_ONE_CHANGE;
-	planning->plan->may_pass = true;
-	plan_hint_health(planning, "all servers must be healthy first");
+	planner->decision->kind = PLAN_REFUSE;
+	planner->decision->rule = RULE_ONE_CHANGE;
+	planner->decision->is_transient = true;
+	plan_hint_health(planner, "all servers must be healthy first");
 }
 
-void drill_check(const struct snapshot *snapshot, const char *pod, const char **ret_pod, struct plan *ret_plan)
+void drill_check(const struct cluster_state *state, const char *pod, const char **ret_pod,
+                 struct decision *ret_decision)
 {
 	/* With this goal no server gets an order, and stopping pods are waited for. */
 	static const struct goal goal = { .kind = GOAL_REAP, .cannot_join = true };
-	struct planning planning = { .snapshot = snapshot, .goal = &goal, .plan = ret_plan };
+	struct planner planner = { .state = state, .goal = &goal, .decision = ret_decision };
 
 	*ret_pod = NULL;
-	*ret_plan = (struct plan)PLAN_INIT;
-	diagnosis_begin(&planning.diagnosis, snapshot, &planning.assessment);
-	if (!forbids(&planning, pod, ret_pod))
-		ret_plan->kind = PLAN_DONE;
-	else if (ret_plan->kind == PLAN_WAIT)
-		refuse_to_wait(&planning);
-	assert(ret_plan->kind == PLAN_DONE || ret_plan->kind == PLAN_REFUSE);
-	diagnosis_release(&planning.diagnosis);
-	assessment_release(&planning.assessment);
+	*ret_decision = (struct decision)DECISION_INIT;
+	diagnosis_begin(&planner.diagnosis, state, &planner.assessment);
+	if (!forbids(&planner, pod, ret_pod))
+		ret_decision->kind = DECISION_DONE;
+	else if (ret_decision->kind == DECISION_WAIT)
+		refuse_to_wait(&planner);
+	assert(ret_decision->kind == DECISION_DONE || ret_decision->kind == PLAN_REFUSE);
+	diagnosis_release(&planner.diagnosis);
+	assessment_release(&planner.assessment);
 }
 
-void drill_begin(const struct snapshot *snapshot, const char *pod, struct drill *ret_drill)
+void drill_begin(const struct cluster_state *state, const char *pod, struct drill *ret_drill)
 {
-	const struct server *victim = snapshot_server_by_name(snapshot, pod);
+	const struct server *target = cluster_state_server_by_name(state, pod);
 	struct assessment assessment = ASSESSMENT_INIT;
 
-	assert(victim);
-	assess(snapshot, &assessment);
+	assert(target);
+	assess(state, &assessment);
 	*ret_drill = (struct drill){
 		.victim = xstrdup(pod),
-		.victim_uid = xstrdup_null(victim->pod.uid),
-		.led = victim == assessment.leader,
-		.restarts = victim->container ? victim->container->restarts : 0,
+		.pod_uid = xstrdup_null(target->pod.uid),
+		.led = target == assessment.leader,
+		.restarts = target->container ? target->container->restarts : 0,
 		.before = assessment.verdict,
 	};
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].view.self.term > ret_drill->term)
-			ret_drill->term = snapshot->servers[i].view.self.term;
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].view.self.term > ret_drill->term)
+			ret_drill->term = state->servers[i].view.self.term;
 	for (size_t i = 0; i < DRILL_MARKS; i++)
 		ret_drill->marks[i].expected = ret_drill->led || (i != DRILL_LEADER_LOST && i != DRILL_NEW_LEADER);
 	assessment_release(&assessment);
 }
 
-/* --------------------------------------------------------------------------------------- what a snapshot shows */
+/* --------------------------------------------------------------------------------------- what a state shows */
 
-/* What one snapshot shows, whether it was seen before or not. */
-struct sight {
+/* What one observation shows, whether it was seen before or not. */
+struct start_facts {
 	struct drill *drill;
-	const struct snapshot *snapshot;
-	const struct server *victim; /* NULL: there is no such server any more */
+	const struct cluster_state *state;
+	const struct server *target; /* NULL: there is no such server any more */
 	const struct server_status *status;
 	struct assessment assessment;
 	bool shows[DRILL_MARKS];
-	bool unseen[DRILL_MARKS]; /* it must have happened before this snapshot */
+	bool unseen[DRILL_MARKS]; /* it must have happened before this state */
 };
 
-static bool has_happened(const struct sight *sight, enum drill_mark_kind kind)
+static bool has_happened(const struct start_facts *facts, enum drill_mark_kind kind)
 {
-	return sight->drill->marks[kind].happened || sight->shows[kind];
+	return facts->drill->marks[kind].happened || facts->shows[kind];
 }
 
 /* Kubernetes reports another container than before the crash, or another pod. */
-static bool is_another(const struct sight *sight)
+static bool is_another(const struct start_facts *facts)
 {
-	const struct server *victim = sight->victim;
-	const struct drill *drill = sight->drill;
+	const struct server *target = facts->target;
+	const struct drill *drill = facts->drill;
 
-	if (!victim || !victim->has_pod)
+	if (!target || !target->has_pod)
 		return false;
-	if (!str_equal(victim->pod.uid, drill->victim_uid))
+	if (!str_equal(target->pod.uid, drill->pod_uid))
 		return true;
-	return victim->container && victim->container->restarts > drill->restarts;
+	return target->container && target->container->restarts > drill->restarts;
 }
 
 static bool is_running(const struct server *server)
@@ -260,32 +261,32 @@ static bool is_running(const struct server *server)
 }
 
 /* The server itself shows it earlier than Kubernetes. */
-static void see_victim(struct sight *sight)
+static void see_target(struct start_facts *facts)
 {
-	bool stopped = !is_running(sight->victim), another = is_another(sight);
-	bool silent = !sight->victim || !view_answered(&sight->victim->view);
-	bool down = stopped || (silent && !sight->drill->in_doubt);
+	bool stopped = !is_running(facts->target), another = is_another(facts);
+	bool silent = !facts->target || !agent_view_answered(&facts->target->view);
+	bool down = stopped || (silent && !facts->drill->in_doubt);
 
-	sight->shows[DRILL_DOWN] = down || another;
-	sight->unseen[DRILL_DOWN] = !down;
-	sight->shows[DRILL_RESTARTED] =
-	    another ? is_running(sight->victim) : sight->drill->marks[DRILL_DOWN].happened && !down;
+	facts->shows[DRILL_DOWN] = down || another;
+	facts->unseen[DRILL_DOWN] = !down;
+	facts->shows[DRILL_RESTARTED] =
+	    another ? is_running(facts->target) : facts->drill->marks[DRILL_DOWN].happened && !down;
 }
 
 /*
  * The new leader must be there: right after the end of a leader the others still follow its old address. One that is no
  * pod of this cluster cannot be asked, but must be a member.
  */
-static bool leads_now(const struct sight *sight)
+static bool leads_now(const struct start_facts *facts)
 {
-	const struct assessment *assessment = &sight->assessment;
+	const struct assessment *assessment = &facts->assessment;
 	const struct server *leader = assessment->leader;
 
 	if (!assessment->leader_name)
 		return false;
 	if (!leader)
-		return !snapshot_set_of_name(sight->snapshot, assessment->leader_name) && assessment->members_of &&
-		       view_member_by_name(&assessment->members_of->view, assessment->leader_name);
+		return !cluster_state_set_of_name(facts->state, assessment->leader_name) && assessment->members_of &&
+		       agent_view_member_by_name(&assessment->members_of->view, assessment->leader_name);
 	return !leader->view.self_known || leader->view.self.role == RAFT_LEADER;
 }
 
@@ -293,33 +294,33 @@ static bool leads_now(const struct sight *sight)
  * A server that follows a leader in the term from before the crash follows the old leader. As long as one of the others
  * does not answer, they have not all found the new one.
  */
-static void see_leader(struct sight *sight)
+static void see_leader(struct start_facts *facts)
 {
-	const struct snapshot *snapshot = sight->snapshot;
+	const struct cluster_state *state = facts->state;
 	const char *named = NULL;
 	bool lost = true, agree = true;
 	size_t told = 0;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct self *self = &snapshot->servers[i].view.self;
-		bool follows = self->leader_address && self->term > sight->drill->term;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct self *self = &state->servers[i].view.self;
+		bool follows = self->leader_address && self->term > facts->drill->term;
 
-		if (&snapshot->servers[i] == sight->victim)
+		if (&state->servers[i] == facts->target)
 			continue;
-		told += snapshot->servers[i].view.self_known;
+		told += state->servers[i].view.self_known;
 		lost &= !self->leader_address || follows;
 		agree &= follows && (!named || str_equal(named, self->leader_address));
 		named = self->leader_address;
 	}
-	sight->shows[DRILL_NEW_LEADER] = told > 0 && agree && leads_now(sight);
-	sight->shows[DRILL_LEADER_LOST] = told > 0 && lost;
-	sight->unseen[DRILL_LEADER_LOST] = sight->shows[DRILL_NEW_LEADER];
+	facts->shows[DRILL_NEW_LEADER] = told > 0 && agree && leads_now(facts);
+	facts->shows[DRILL_LEADER_LOST] = told > 0 && lost;
+	facts->unseen[DRILL_LEADER_LOST] = facts->shows[DRILL_NEW_LEADER];
 }
 
-static bool all_answer(const struct snapshot *snapshot)
+static bool all_answer(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (!view_answered(&snapshot->servers[i].view))
+	for (size_t i = 0; i < state->server_count; i++)
+		if (!agent_view_answered(&state->servers[i].view))
 			return false;
 	return true;
 }
@@ -329,58 +330,58 @@ static bool keeps_up(const struct server_status *status)
 	return status->server->view.self.leader_address && status->lag_known && status->lag <= LAG_MAX_ENTRIES;
 }
 
-static void see_return(struct sight *sight)
+static void see_return(struct start_facts *facts)
 {
-	const struct drill *drill = sight->drill;
-	const struct assessment *assessment = &sight->assessment;
-	bool led_by_another = !drill->led || has_happened(sight, DRILL_NEW_LEADER);
+	const struct drill *drill = facts->drill;
+	const struct assessment *assessment = &facts->assessment;
+	bool led_by_another = !drill->led || has_happened(facts, DRILL_NEW_LEADER);
 
-	sight->shows[DRILL_ALIVE] = has_happened(sight, DRILL_RESTARTED) && all_answer(sight->snapshot) &&
-	                            is_alive_for_all(sight->snapshot, sight->status);
-	sight->shows[DRILL_VOTER] = sight->shows[DRILL_ALIVE] && led_by_another && assessment->leader_name &&
-	                            is_voter_for_all(sight->snapshot, sight->status) && keeps_up(sight->status);
-	sight->shows[DRILL_VERDICT] = sight->shows[DRILL_VOTER] && assessment->verdict <= drill->before &&
-	                              sight->victim->pod.ready && (is_another(sight) || !sight->victim->container);
+	facts->shows[DRILL_ALIVE] = has_happened(facts, DRILL_RESTARTED) && all_answer(facts->state) &&
+	                            is_alive_for_all(facts->state, facts->status);
+	facts->shows[DRILL_VOTER] = facts->shows[DRILL_ALIVE] && led_by_another && assessment->leader_name &&
+	                            is_voter_for_all(facts->state, facts->status) && keeps_up(facts->status);
+	facts->shows[DRILL_VERDICT] = facts->shows[DRILL_VOTER] && assessment->verdict <= drill->before &&
+	                              facts->target->pod.ready && (is_another(facts) || !facts->target->container);
 }
 
-static const char *who_is(const struct sight *sight, enum drill_mark_kind kind)
+static const char *who_is(const struct start_facts *facts, enum drill_mark_kind kind)
 {
 	if (kind == DRILL_NEW_LEADER)
-		return sight->assessment.leader_name;
-	return kind == DRILL_VERDICT ? verdict_name(sight->assessment.verdict) : NULL;
+		return facts->assessment.leader_name;
+	return kind == DRILL_VERDICT ? verdict_name(facts->assessment.verdict) : NULL;
 }
 
-unsigned drill_take(struct drill *drill, const struct snapshot *snapshot, int64_t since_ms)
+unsigned drill_take(struct drill *drill, const struct cluster_state *state, int64_t since_ms)
 {
-	struct sight sight = { .drill = drill, .snapshot = snapshot, .assessment = ASSESSMENT_INIT };
+	struct start_facts facts = { .drill = drill, .state = state, .assessment = ASSESSMENT_INIT };
 	bool was_in_doubt = drill->in_doubt;
 	unsigned marks = 0;
 
-	assess(snapshot, &sight.assessment);
-	sight.victim = snapshot_server_by_name(snapshot, drill->victim);
-	if (sight.victim)
-		sight.status = &sight.assessment.servers[sight.victim - snapshot->servers];
-	see_victim(&sight);
-	see_leader(&sight);
-	if (sight.victim)
-		see_return(&sight);
-	drill->in_doubt &= !sight.shows[DRILL_DOWN];
+	assess(state, &facts.assessment);
+	facts.target = cluster_state_server_by_name(state, drill->victim);
+	if (facts.target)
+		facts.status = &facts.assessment.servers[facts.target - state->servers];
+	see_target(&facts);
+	see_leader(&facts);
+	if (facts.target)
+		see_return(&facts);
+	drill->in_doubt &= !facts.shows[DRILL_DOWN];
 	for (size_t i = 0; i < DRILL_MARKS; i++) {
 		struct drill_mark *mark = &drill->marks[i];
 
-		if (!mark->expected || mark->happened || !sight.shows[i] || drill->in_doubt)
+		if (!mark->expected || mark->happened || !facts.shows[i] || drill->in_doubt)
 			continue;
 		*mark = (struct drill_mark){
-			.expected = true, .happened = true, .unseen = sight.unseen[i] || was_in_doubt, .at_ms = since_ms
+			.expected = true, .happened = true, .unseen = facts.unseen[i] || was_in_doubt, .at_ms = since_ms
 		};
-		mark->who = xstrdup_null(who_is(&sight, (enum drill_mark_kind)i));
+		mark->who = xstrdup_null(who_is(&facts, (enum drill_mark_kind)i));
 		marks |= 1U << i;
 	}
 	drill->observations++;
 	if (since_ms - drill->since_ms > drill->longest_interval_ms)
 		drill->longest_interval_ms = since_ms - drill->since_ms;
 	drill->since_ms = since_ms;
-	assessment_release(&sight.assessment);
+	assessment_release(&facts.assessment);
 	return marks;
 }
 

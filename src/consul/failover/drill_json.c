@@ -1,4 +1,3 @@
-/* See include/consul/failover/drill_json.h. */
 #include "consul/failover/drill_json.h"
 
 #include "consul/health/output_json.h"
@@ -7,7 +6,7 @@
 void drill_round_release(struct drill_round *round)
 {
 	drill_release(&round->drill);
-	probe_result_release(&round->probe);
+	kv_probe_result_release(&round->probe);
 	*round = (struct drill_round)DRILL_ROUND_INIT;
 }
 
@@ -41,7 +40,7 @@ static cJSON *marks_json(const struct drill *drill)
 	return marks;
 }
 
-static cJSON *count_json(const struct probe_count *count)
+static cJSON *count_json(const struct kv_probe_count *count)
 {
 	return json_object("tried", json_int(count->tried),
 			   "served", json_int(count->served),
@@ -51,7 +50,7 @@ static cJSON *count_json(const struct probe_count *count)
 			   NULL);
 }
 
-static cJSON *probe_json(const struct probe_result *probe)
+static cJSON *probe_json(const struct kv_probe_result *probe)
 {
 	return json_object("writes", count_json(&probe->writes),
 			   "reads", count_json(&probe->reads),
@@ -78,17 +77,17 @@ static cJSON *round_json(const struct drill_round *round)
 			   NULL);
 }
 
-cJSON *drill_report_json(const struct snapshot *snapshot, const struct assessment *assessment,
+cJSON *drill_json(const struct cluster_state *state, const struct assessment *assessment,
 			 const struct drill_round *rounds, size_t count)
 {
 	cJSON *list = cJSON_CreateArray();
 
 	for (size_t i = 0; i < count; i++)
 		cJSON_AddItemToArray(list, round_json(&rounds[i]));
-	return json_object("apiVersion", json_string(REPORT_API_VERSION),
+	return json_object("apiVersion", json_string(OUTPUT_API_VERSION),
 			   "kind", json_string("Failover"),
-			   "metadata", json_object("namespace", json_string(snapshot->namespace_name),
-						   "name", json_string(snapshot->set.name),
+			   "metadata", json_object("namespace", json_string(state->namespace_name),
+						   "name", json_string(state->set.name),
 						   NULL),
 			   "verdict", assessment ? json_string(verdict_name(assessment->verdict)) : NULL,
 			   "summary", assessment ? json_string(assessment->summary) : NULL,

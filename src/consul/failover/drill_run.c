@@ -6,16 +6,16 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* No server is crashed because of an older snapshot. */
+/* No server is crashed because of an older observation. */
 #define STALE_MS ((int64_t)3 * 1000)
 
-struct drilling {
-	const struct world *world;
+struct drill_run {
+	const struct cluster_ops *ops;
 	const struct drill_options *options;
-	struct turns turns;
-	struct snapshot snapshot; /* the last one */
-	int64_t begun_ms;         /* the present loop */
-	const char *pod;          /* the server that may be crashed; NULL: none. Borrowed from snapshot */
+	struct poller poller;
+	struct cluster_state state; /* the last one */
+	int64_t begun_ms;           /* the present loop */
+	const char *pod;            /* the server that may be crashed; NULL: none. Borrowed from state */
 	struct drill *drill;
 	int64_t crashed_ms;
 	struct err doubt; /* why it is not known whether the server has crashed; empty: it has */
@@ -23,161 +23,158 @@ struct drilling {
 
 static int observe_cluster(void *context, struct err *err)
 {
-	struct drilling *drilling = context;
+	struct drill_run *run = context;
 
-	return turns_observe(&drilling->turns, &drilling->snapshot, err);
+	return poller_observe(&run->poller, &run->state, err);
 }
 
 static void on_wait(void *context, const char *text, bool again)
 {
-	const struct drilling *drilling = context;
+	const struct drill_run *run = context;
 
 	(void)again;
-	if (drilling->options->wait)
-		drilling->options->wait(drilling->options->context, text);
+	if (run->options->wait)
+		run->options->wait(run->options->context, text);
 }
 
-static int run_turns(struct drilling *drilling, int (*act_on)(void *context, bool *ret_over, struct err *err),
-                     int64_t interval_ms, struct err *err)
+static int run_poller(struct drill_run *run, int (*act_on)(void *context, bool *ret_over, struct err *err),
+                      int64_t interval_ms, struct err *err)
 {
 	int status;
 
-	drilling->turns = (struct turns){
-		.world = drilling->world,
+	run->poller = (struct poller){
+		.ops = run->ops,
 		.observe = observe_cluster,
 		.act = act_on,
 		.wait = on_wait,
-		.context = drilling,
-		.deadline_ms = drilling->options->deadline_ms,
+		.context = run,
+		.deadline_ms = run->options->deadline_ms,
 		.interval_ms = interval_ms,
-		.patience_ms = ACT_PATIENCE_MS,
+		.grace_ms = RECONCILE_GRACE_MS,
 	};
-	drilling->begun_ms = turns_now(&drilling->turns);
-	status = turns_run(&drilling->turns, err);
-	turns_release(&drilling->turns);
+	run->begun_ms = poller_now(&run->poller);
+	status = poller_run(&run->poller, err);
+	poller_release(&run->poller);
 	return status;
 }
 
 /* ----------------------------------------------------------------------------------------- before the crash */
 
-/* A turns.act: over when a server may be crashed. */
+/* A poller.act: over when a server may be crashed. */
 static int choose(void *context, bool *ret_over, struct err *err)
 {
-	struct drilling *drilling = context;
-	int64_t now_ms = turns_now(&drilling->turns);
-	struct plan plan = PLAN_INIT;
+	struct drill_run *run = context;
+	int64_t now_ms = poller_now(&run->poller);
+	struct decision decision = DECISION_INIT;
 	int status = 0;
 
-	drill_check(&drilling->snapshot, drilling->options->pod, &drilling->pod, &plan);
-	*ret_over = drilling->pod != NULL;
-	if (plan.kind == PLAN_REFUSE && plan.may_pass && now_ms - drilling->begun_ms < ACT_PATIENCE_MS &&
-	    now_ms < drilling->options->deadline_ms)
-		turns_wait(&drilling->turns, plan.text);
-	else if (plan.kind == PLAN_REFUSE)
-		status = plan_refusal(&plan, err);
-	plan_release(&plan);
+	drill_check(&run->state, run->options->pod, &run->pod, &decision);
+	*ret_over = run->pod != NULL;
+	if (decision.kind == PLAN_REFUSE && decision.is_transient && now_ms - run->begun_ms < RECONCILE_GRACE_MS &&
+	    now_ms < run->options->deadline_ms)
+		poller_wait(&run->poller, decision.text);
+	else if (decision.kind == PLAN_REFUSE)
+		status = decision_refusal(&decision, err);
+	decision_release(&decision);
 	return status;
 }
 
 /* Rule 8 for the server that was chosen. */
-static int check_comeback(struct drilling *drilling, struct err *err)
+static int check_comeback(struct drill_run *run, struct err *err)
 {
-	const struct world *world = drilling->world;
+	const struct cluster_ops *ops = run->ops;
 
-	if (world->foresee && world->foresee(world->context, &drilling->snapshot, err) < 0)
+	if (ops->check_start && ops->check_start(ops->context, &run->state, err) < 0)
 		return -1;
-	return comeback_guard_crash(&drilling->snapshot, snapshot_server_by_name(&drilling->snapshot, drilling->pod),
-	                            err);
+	return start_guard_guard_crash(&run->state, cluster_state_server_by_name(&run->state, run->pod), err);
 }
 
-int drill_look(const struct world *world, const struct drill_options *options, struct snapshot *ret_snapshot,
-               const char **ret_pod, struct err *err)
+int drill_observe(const struct cluster_ops *ops, const struct drill_options *options, struct cluster_state *ret_state,
+                  const char **ret_pod, struct err *err)
 {
-	struct drilling drilling = { .world = world, .options = options, .snapshot = SNAPSHOT_INIT };
-	int status = run_turns(&drilling, choose, ACT_INTERVAL_MS, err);
+	struct drill_run run = { .ops = ops, .options = options, .state = CLUSTER_STATE_INIT };
+	int status = run_poller(&run, choose, RECONCILE_INTERVAL_MS, err);
 
 	if (status == 0)
-		status = check_comeback(&drilling, err);
-	*ret_snapshot = drilling.snapshot;
-	*ret_pod = status == 0 ? drilling.pod : NULL;
+		status = check_comeback(&run, err);
+	*ret_state = run.state;
+	*ret_pod = status == 0 ? run.pod : NULL;
 	return status;
 }
 
-/* The probe and the Lease may have taken long: the server is crashed only if a fresh snapshot allows it. */
-static int choose_again(struct drilling *drilling, struct err *err)
+/* The probe and the Lease may have taken long: the server is crashed only if a fresh observation allows it. */
+static int choose_again(struct drill_run *run, struct err *err)
 {
-	_cleanup_free_ char *chosen = xstrdup(drilling->pod);
+	_cleanup_free_ char *chosen = xstrdup(run->pod);
 
-	if (run_turns(drilling, choose, ACT_INTERVAL_MS, err) < 0)
+	if (run_poller(run, choose, RECONCILE_INTERVAL_MS, err) < 0)
 		return -1;
-	if (str_equal(drilling->pod, chosen))
+	if (str_equal(run->pod, chosen))
 		return 0;
-	err_set(err, ERR_CONFLICT, "no server was crashed: the leader was %s, and now is %s", chosen, drilling->pod);
+	err_set(err, ERR_CONFLICT, "no server was crashed: the leader was %s, and now is %s", chosen, run->pod);
 	return err_hint(err, "try again, or name a server with --pod");
 }
 
 /* ------------------------------------------------------------------------------------------------ the crash */
 
-static int crash_it(struct drilling *drilling, struct err *err)
+static int crash_it(struct drill_run *run, struct err *err)
 {
-	const struct server *server = snapshot_server_by_name(&drilling->snapshot, drilling->pod);
-	_cleanup_free_ char *data_dir = remains_data_dir(server);
-	struct crash_order order = { .pod = drilling->pod, .data_dir = data_dir };
-	struct err *doubt = &drilling->doubt;
-	int64_t sent_ms = turns_now(&drilling->turns);
+	const struct server *server = cluster_state_server_by_name(&run->state, run->pod);
+	_cleanup_free_ char *data_dir = data_volume_path(server);
+	struct crash_order order = { .pod = run->pod, .data_dir = data_dir };
+	struct err *doubt = &run->doubt;
+	int64_t sent_ms = poller_now(&run->poller);
 	int status;
 
-	drill_begin(&drilling->snapshot, drilling->pod, drilling->drill);
-	status = act_crash(drilling->world, &drilling->snapshot, &order, 1, doubt);
-	drilling->crashed_ms = sent_ms + (turns_now(&drilling->turns) - sent_ms) / 2;
+	drill_begin(&run->state, run->pod, run->drill);
+	status = reconcile_crash(run->ops, &run->state, &order, 1, doubt);
+	run->crashed_ms = sent_ms + (poller_now(&run->poller) - sent_ms) / 2;
 	err_release(&order.err);
-	drilling->drill->in_doubt = status < 0 && err_leaves_open(doubt);
-	if (status == 0 || drilling->drill->in_doubt)
+	run->drill->in_doubt = status < 0 && err_is_transient(doubt);
+	if (status == 0 || run->drill->in_doubt)
 		return 0;
 	if (doubt->kind != ERR_INTERRUPTED)
-		drill_release(drilling->drill);
+		drill_release(run->drill);
 	return err_move(err, doubt);
 }
 
 /* ------------------------------------------------------------------------------------------------ after it */
 
-static void tell(const struct drilling *drilling, unsigned marks)
+static void notify(const struct drill_run *run, unsigned marks)
 {
-	if (drilling->options->tell)
-		drilling->options->tell(drilling->options->context, drilling->drill, marks);
+	if (run->options->notify)
+		run->options->notify(run->options->context, run->drill, marks);
 }
 
 /* A crash that shows nowhere by then did not happen. */
-static int64_t deadline_of(const struct drilling *drilling)
+static int64_t deadline_of(const struct drill_run *run)
 {
-	int64_t doubt_ms = drilling->crashed_ms + DRILL_DOUBT_MS;
+	int64_t doubt_ms = run->crashed_ms + DRILL_DOUBT_MS;
 
-	return drilling->drill->in_doubt && doubt_ms < drilling->options->deadline_ms ? doubt_ms
-	                                                                              : drilling->options->deadline_ms;
+	return run->drill->in_doubt && doubt_ms < run->options->deadline_ms ? doubt_ms : run->options->deadline_ms;
 }
 
-/* A turns.act: over when all has happened. */
+/* A poller.act: over when all has happened. */
 static int follow(void *context, bool *ret_over, struct err *err)
 {
-	struct drilling *drilling = context;
+	struct drill_run *run = context;
 
 	(void)err;
-	tell(drilling,
-	     drill_take(drilling->drill, &drilling->snapshot, turns_now(&drilling->turns) - drilling->crashed_ms));
-	drilling->turns.deadline_ms = deadline_of(drilling);
-	*ret_over = drill_is_over(drilling->drill);
+	notify(run, drill_take(run->drill, &run->state, poller_now(&run->poller) - run->crashed_ms));
+	run->poller.deadline_ms = deadline_of(run);
+	*ret_over = drill_is_over(run->drill);
 	return 0;
 }
 
-static int explain_timeout(struct drilling *drilling, struct err *err)
+static int explain_timeout(struct drill_run *run, struct err *err)
 {
-	const struct drill *drill = drilling->drill;
+	const struct drill *drill = run->drill;
 	_cleanup_strv_ struct strv missing = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
 	err_release(err);
 	if (drill->in_doubt) {
-		err_move(err, &drilling->doubt);
+		err_move(err, &run->doubt);
 		return err_wrap(err, "%s does not seem to have crashed", drill->victim);
 	}
 	drill_list_missing(drill, &missing);
@@ -185,31 +182,32 @@ static int explain_timeout(struct drilling *drilling, struct err *err)
 	return err_set(err, ERR_TIMEOUT, "timed out after the crash of %s; not seen yet: %s", drill->victim, list);
 }
 
-int drill_run(const struct world *world, const struct drill_options *options, struct drill *ret_drill, struct err *err)
+int drill_run(const struct cluster_ops *ops, const struct drill_options *options, struct drill *ret_drill,
+              struct err *err)
 {
-	struct drilling drilling = {
-		.world = world, .options = options, .snapshot = SNAPSHOT_INIT, .drill = ret_drill, .doubt = ERR_INIT
+	struct drill_run run = {
+		.ops = ops, .options = options, .state = CLUSTER_STATE_INIT, .drill = ret_drill, .doubt = ERR_INIT
 	};
-	int status = run_turns(&drilling, choose, ACT_INTERVAL_MS, err);
-	int64_t seen_ms = turns_now(&drilling.turns);
+	int status = run_poller(&run, choose, RECONCILE_INTERVAL_MS, err);
+	int64_t seen_ms = poller_now(&run.poller);
 
 	if (status == 0)
-		status = check_comeback(&drilling, err);
+		status = check_comeback(&run, err);
 	if (status == 0 && options->prepare)
-		status = options->prepare(options->context, &drilling.snapshot, drilling.pod, err);
+		status = options->prepare(options->context, &run.state, run.pod, err);
 	if (status == 0)
-		status = world->keep(world->context, err);
-	if (status == 0 && turns_now(&drilling.turns) - seen_ms > STALE_MS)
-		status = choose_again(&drilling, err);
+		status = ops->check_lease(ops->context, err);
+	if (status == 0 && poller_now(&run.poller) - seen_ms > STALE_MS)
+		status = choose_again(&run, err);
 	if (status == 0)
-		status = crash_it(&drilling, err);
+		status = crash_it(&run, err);
 	if (status == 0) {
-		tell(&drilling, 0);
-		status = run_turns(&drilling, follow, DRILL_INTERVAL_MS, err);
-		if (status < 0 && turns_now(&drilling.turns) >= drilling.turns.deadline_ms && err->kind == ERR_TIMEOUT)
-			status = explain_timeout(&drilling, err);
+		notify(&run, 0);
+		status = run_poller(&run, follow, DRILL_INTERVAL_MS, err);
+		if (status < 0 && poller_now(&run.poller) >= run.poller.deadline_ms && err->kind == ERR_TIMEOUT)
+			status = explain_timeout(&run, err);
 	}
-	snapshot_release(&drilling.snapshot);
-	err_release(&drilling.doubt);
+	cluster_state_release(&run.state);
+	err_release(&run.doubt);
 	return status;
 }

@@ -1,4 +1,3 @@
-/* See include/consul/failover/kv_probe.h. */
 #include "consul/failover/kv_probe.h"
 
 #include <inttypes.h>
@@ -26,12 +25,12 @@ enum purpose { PROBE_WRITE, PROBE_READ, PROBE_ORDER };
 
 struct target {
 	char *namespace_name, *pod;
-	struct ask_endpoint endpoint;
+	struct agent_endpoint endpoint;
 };
 
 /* One tunnel, and the one request that may be under way in it. */
 struct lane {
-	struct probe *probe;
+	struct kv_probe *probe;
 	struct target *target;
 	struct kube_tunnel *tunnel;
 	struct kube_tunnel_call call;
@@ -46,10 +45,10 @@ struct lane {
 struct stream {
 	struct lane *lanes;
 	size_t turn;
-	struct probe_count count;
+	struct kv_probe_count count;
 };
 
-struct probe {
+struct kv_probe {
 	const struct kube_client *client;
 	struct loop *loop;
 	struct loop_timer *timer; /* NULL: no further requests begin */
@@ -67,13 +66,13 @@ struct probe {
 
 /* ------------------------------------------------------------------------------------------ counts */
 
-static void note_gap(struct probe_count *count, int64_t now_ms)
+static void note_gap(struct kv_probe_count *count, int64_t now_ms)
 {
 	if (count->last_served_ms >= 0 && now_ms - count->last_served_ms > count->longest_gap_ms)
 		count->longest_gap_ms = now_ms - count->last_served_ms;
 }
 
-void probe_count_served(struct probe_count *count, int64_t now_ms)
+void kv_probe_count_served(struct kv_probe_count *count, int64_t now_ms)
 {
 	count->tried++;
 	count->served++;
@@ -81,7 +80,7 @@ void probe_count_served(struct probe_count *count, int64_t now_ms)
 	count->last_served_ms = now_ms;
 }
 
-void probe_count_failed(struct probe_count *count, struct err *err)
+void kv_probe_count_failed(struct kv_probe_count *count, struct err *err)
 {
 	count->tried++;
 	count->failed++;
@@ -91,24 +90,24 @@ void probe_count_failed(struct probe_count *count, struct err *err)
 		err_move(&count->first_err, err);
 }
 
-void probe_count_end(struct probe_count *count, int64_t now_ms)
+void kv_probe_count_end(struct kv_probe_count *count, int64_t now_ms)
 {
 	note_gap(count, now_ms);
 }
 
-void probe_count_release(struct probe_count *count)
+void kv_probe_count_release(struct kv_probe_count *count)
 {
 	err_release(&count->first_err);
-	*count = (struct probe_count)PROBE_COUNT_INIT;
+	*count = (struct kv_probe_count)KV_PROBE_COUNT_INIT;
 }
 
-void probe_result_release(struct probe_result *result)
+void kv_probe_result_release(struct kv_probe_result *result)
 {
-	probe_count_release(&result->writes);
-	probe_count_release(&result->reads);
+	kv_probe_count_release(&result->writes);
+	kv_probe_count_release(&result->reads);
 	err_release(&result->check_err);
 	free(result->left);
-	*result = (struct probe_result)PROBE_RESULT_INIT;
+	*result = (struct kv_probe_result)KV_PROBE_RESULT_INIT;
 }
 
 /* ---------------------------------------------------------------------------------------- outcomes */
@@ -117,7 +116,7 @@ static int refused(const struct lane *lane, struct err *err)
 {
 	const struct kube_tunnel_call *call = &lane->call;
 	_cleanup_free_ char *words = str_one_line(buf_text(&call->body_out), call->body_out.len);
-	_cleanup_free_ char *shown = str_visible(words, TELL_SHOWN_BYTES);
+	_cleanup_free_ char *shown = str_visible(words, OPERATION_SHOWN_BYTES);
 	enum err_kind kind = call->http_status == 403 ? ERR_FORBIDDEN : ERR_UNAVAILABLE;
 
 	err_set(err, kind, "Consul on %s answered %s %.*s with %ld: %s", lane->target->pod,
@@ -137,9 +136,9 @@ static int explain(const struct lane *lane, struct err *err)
 {
 	if (err->kind != ERR_FORBIDDEN)
 		return -1;
-	return where_hint(err, kube_client_where(lane->probe->client, lane->target->namespace_name, NULL),
-	                  "the probe needs a Role that allows \"create\" and \"get\" on \"pods/portforward\"; check: "
-	                  "kubectl auth can-i create pods --subresource=portforward {namespace}");
+	return printed_hint(err, kube_client_target(lane->probe->client, lane->target->namespace_name, NULL),
+	                    "the probe needs a Role that allows \"create\" and \"get\" on \"pods/portforward\"; check: "
+	                    "kubectl auth can-i create pods --subresource=portforward {namespace}");
 }
 
 /* Consul answers "true" to a write that it has carried out. */
@@ -158,19 +157,19 @@ static int take_outcome(struct lane *lane, struct err *err)
 	return 0;
 }
 
-static void note_acknowledged(struct probe *probe, uint64_t number)
+static void note_acknowledged(struct kv_probe *probe, uint64_t number)
 {
 	if (!probe->first_acknowledged)
 		probe->first_acknowledged = number;
 	probe->acknowledged[number] = true;
 }
 
-static bool has_served(const struct probe *probe)
+static bool has_served(const struct kv_probe *probe)
 {
 	return probe->writes.count.served > 0 && probe->reads.count.served > 0;
 }
 
-static void note_start_err(struct probe *probe, const struct err *err)
+static void note_start_err(struct kv_probe *probe, const struct err *err)
 {
 	if (has_served(probe) || probe->start_err.kind == ERR_FORBIDDEN)
 		return;
@@ -181,7 +180,7 @@ static void note_start_err(struct probe *probe, const struct err *err)
 static void on_done(void *context, struct kube_tunnel_call *call)
 {
 	struct lane *lane = context;
-	struct probe *probe = lane->probe;
+	struct kv_probe *probe = lane->probe;
 	struct stream *stream = lane->purpose == PROBE_WRITE ? &probe->writes : &probe->reads;
 	struct err err = ERR_INIT;
 
@@ -191,9 +190,9 @@ static void on_done(void *context, struct kube_tunnel_call *call)
 		return;
 	if (take_outcome(lane, &err) < 0) {
 		note_start_err(probe, &err);
-		probe_count_failed(&stream->count, &err);
+		kv_probe_count_failed(&stream->count, &err);
 	} else {
-		probe_count_served(&stream->count, clock_monotonic_ms());
+		kv_probe_count_served(&stream->count, clock_monotonic_ms());
 		if (lane->purpose == PROBE_WRITE)
 			note_acknowledged(probe, lane->number);
 	}
@@ -203,7 +202,7 @@ static void on_done(void *context, struct kube_tunnel_call *call)
 /* ---------------------------------------------------------------------------------------- requests */
 
 /* The next free lane; NULL: none is. */
-static struct lane *next_lane(const struct probe *probe, struct stream *stream)
+static struct lane *next_lane(const struct kv_probe *probe, struct stream *stream)
 {
 	int64_t now = clock_monotonic_ms();
 
@@ -233,12 +232,12 @@ static void send_request(struct lane *lane, enum purpose purpose, enum kube_meth
 	kube_tunnel_start(lane->tunnel, &lane->call, deadline_ms, on_done, lane);
 }
 
-static char *key_path(const struct probe *probe, uint64_t number)
+static char *key_path(const struct kv_probe *probe, uint64_t number)
 {
 	return xasprintf(KV_PATH "%s%" PRIu64, probe->prefix, number);
 }
 
-static void begin_write(struct probe *probe, int64_t now)
+static void begin_write(struct kv_probe *probe, int64_t now)
 {
 	struct lane *lane = next_lane(probe, &probe->writes);
 
@@ -254,25 +253,25 @@ static void begin_write(struct probe *probe, int64_t now)
 		probe->acknowledged_capacity = capacity;
 	}
 	send_request(lane, PROBE_WRITE, KUBE_PUT, key_path(probe, lane->number), xasprintf("%" PRIu64, lane->number),
-	             now + PROBE_TIMEOUT_MS);
+	             now + KV_PROBE_TIMEOUT_MS);
 }
 
-static void begin_read(struct probe *probe, int64_t now)
+static void begin_read(struct kv_probe *probe, int64_t now)
 {
 	struct lane *lane = probe->first_acknowledged ? next_lane(probe, &probe->reads) : NULL;
 
 	if (lane)
 		send_request(lane, PROBE_READ, KUBE_GET, key_path(probe, probe->first_acknowledged), NULL,
-		             now + PROBE_TIMEOUT_MS);
+		             now + KV_PROBE_TIMEOUT_MS);
 }
 
 /* Keeps the interval, but does not catch up after a busy machine was late. */
 static void on_timer(void *context)
 {
-	struct probe *probe = context;
+	struct kv_probe *probe = context;
 	int64_t now = clock_monotonic_ms();
 
-	probe->next_ms += PROBE_INTERVAL_MS;
+	probe->next_ms += KV_PROBE_INTERVAL_MS;
 	if (probe->next_ms < now)
 		probe->next_ms = now;
 	loop_timer_set(probe->timer, probe->next_ms);
@@ -282,9 +281,9 @@ static void on_timer(void *context)
 
 /* ------------------------------------------------------------------------------------- start, free */
 
-static void stream_init(struct probe *probe, struct stream *stream, struct kube_client *client, const char *token)
+static void stream_init(struct kv_probe *probe, struct stream *stream, struct kube_client *client, const char *token)
 {
-	stream->count = (struct probe_count)PROBE_COUNT_INIT;
+	stream->count = (struct kv_probe_count)KV_PROBE_COUNT_INIT;
 	stream->lanes = xcalloc(probe->lane_count, sizeof(*stream->lanes));
 	for (size_t i = 0; i < probe->lane_count; i++) {
 		struct target *target = &probe->targets[i % probe->target_count];
@@ -301,7 +300,7 @@ static void stream_init(struct probe *probe, struct stream *stream, struct kube_
 	}
 }
 
-static void stream_release(const struct probe *probe, struct stream *stream)
+static void stream_release(const struct kv_probe *probe, struct stream *stream)
 {
 	for (size_t i = 0; stream->lanes && i < probe->lane_count; i++) {
 		struct lane *lane = &stream->lanes[i];
@@ -312,10 +311,10 @@ static void stream_release(const struct probe *probe, struct stream *stream)
 		free(lane->body);
 	}
 	free(stream->lanes);
-	probe_count_release(&stream->count);
+	kv_probe_count_release(&stream->count);
 }
 
-void probe_free(struct probe *probe)
+void kv_probe_free(struct kv_probe *probe)
 {
 	if (!probe)
 		return;
@@ -333,21 +332,21 @@ void probe_free(struct probe *probe)
 	free(probe);
 }
 
-static void take_targets(struct probe *probe, const struct snapshot *snapshot, const char *victim)
+static void take_targets(struct kv_probe *probe, const struct cluster_state *state, const char *victim)
 {
-	probe->targets = xcalloc(snapshot->server_count, sizeof(*probe->targets));
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	probe->targets = xcalloc(state->server_count, sizeof(*probe->targets));
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 		struct target *target = &probe->targets[probe->target_count];
 
 		if (!server->has_pod || !server->container || (victim && str_equal(server->name, victim)))
 			continue;
 		target->namespace_name = xstrdup(server->pod.namespace_name);
 		target->pod = xstrdup(server->pod.name);
-		target->endpoint = ask_endpoint_of(&server->agent);
+		target->endpoint = agent_endpoint_of(&server->agent);
 		probe->target_count++;
 	}
-	probe->lane_count = probe->target_count * PROBE_LANES;
+	probe->lane_count = probe->target_count * KV_PROBE_LANES;
 }
 
 static char *new_prefix(void)
@@ -356,18 +355,18 @@ static char *new_prefix(void)
 
 	if (RAND_bytes((unsigned char *)&number, sizeof(number)) != 1)
 		number = (uint64_t)clock_monotonic_ms();
-	return xasprintf(PROBE_PREFIX "%016" PRIx64 "/", number);
+	return xasprintf(KV_PROBE_PREFIX "%016" PRIx64 "/", number);
 }
 
 /* One write and one read were served, or a missing permission prevents it. */
 static bool is_decided(void *context)
 {
-	const struct probe *probe = context;
+	const struct kv_probe *probe = context;
 
 	return has_served(probe) || probe->start_err.kind == ERR_FORBIDDEN;
 }
 
-static int wait_until_served(struct probe *probe, int64_t deadline_ms, struct err *err)
+static int wait_until_served(struct kv_probe *probe, int64_t deadline_ms, struct err *err)
 {
 	int status = loop_run(probe->loop, is_decided, probe, deadline_ms, err);
 
@@ -381,19 +380,19 @@ static int wait_until_served(struct probe *probe, int64_t deadline_ms, struct er
 	return err_set(err, ERR_TIMEOUT, "Consul did not answer the first write and read in time");
 }
 
-int probe_start(struct kube_client *client, const struct snapshot *snapshot, const struct access *access,
-                const char *victim, int64_t deadline_ms, struct probe **ret_probe, struct err *err)
+int kv_probe_start(struct kube_client *client, const struct cluster_state *state, const struct access *access,
+                   const char *victim, int64_t deadline_ms, struct kv_probe **ret_probe, struct err *err)
 {
-	struct probe *probe = xcalloc(1, sizeof(*probe));
+	struct kv_probe *probe = xcalloc(1, sizeof(*probe));
 
 	probe->client = client;
 	probe->loop = kube_client_loop(client);
 	probe->prefix = new_prefix();
-	take_targets(probe, snapshot, victim);
+	take_targets(probe, state, victim);
 	if (probe->target_count == 0) {
 		err_set(err, ERR_UNREACHABLE, "no server%s%s can be reached", victim ? " other than " : "",
 		        victim ? victim : "");
-		probe_free(probe);
+		kv_probe_free(probe);
 		return -1;
 	}
 	stream_init(probe, &probe->writes, client, access_token(access));
@@ -402,7 +401,7 @@ int probe_start(struct kube_client *client, const struct snapshot *snapshot, con
 	probe->next_ms = clock_monotonic_ms();
 	loop_timer_set(probe->timer, probe->next_ms);
 	if (wait_until_served(probe, deadline_ms, err) < 0) {
-		probe_free(probe);
+		kv_probe_free(probe);
 		return -1;
 	}
 	*ret_probe = probe;
@@ -413,7 +412,7 @@ int probe_start(struct kube_client *client, const struct snapshot *snapshot, con
 
 static bool is_quiet(void *context)
 {
-	return ((const struct probe *)context)->busy_count == 0;
+	return ((const struct kv_probe *)context)->busy_count == 0;
 }
 
 static int64_t earlier(int64_t a, int64_t b)
@@ -425,7 +424,7 @@ static int64_t earlier(int64_t a, int64_t b)
  * Tries one server after the other until one carries it out, or until deadline_ms. *ret_lane has its answer; 404, no
  * such key, is an answer, too.
  */
-static int order(struct probe *probe, enum kube_method method, const char *query, int64_t deadline_ms,
+static int order(struct kv_probe *probe, enum kube_method method, const char *query, int64_t deadline_ms,
                  struct lane **ret_lane, struct err *err)
 {
 	_cleanup_err_ struct err last = ERR_INIT;
@@ -453,7 +452,7 @@ static int order(struct probe *probe, enum kube_method method, const char *query
 }
 
 /* text: the present keys, a JSON array. *ret_lost: how many acknowledged writes are missing. */
-static int count_lost(const struct probe *probe, const char *text, size_t length, int64_t *ret_lost, struct err *err)
+static int count_lost(const struct kv_probe *probe, const char *text, size_t length, int64_t *ret_lost, struct err *err)
 {
 	_cleanup_json_ cJSON *keys = NULL;
 	size_t prefix_length = strlen(probe->prefix);
@@ -472,7 +471,7 @@ static int count_lost(const struct probe *probe, const char *text, size_t length
 }
 
 /* Both put errors into result, and fail only when interrupted. */
-static int check(struct probe *probe, int64_t deadline_ms, struct probe_result *result, struct err *err)
+static int check(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *result, struct err *err)
 {
 	struct err *why = &result->check_err;
 	struct lane *lane;
@@ -487,7 +486,7 @@ static int check(struct probe *probe, int64_t deadline_ms, struct probe_result *
 	return 0;
 }
 
-static int clean_up(struct probe *probe, int64_t deadline_ms, struct probe_result *result, struct err *err)
+static int clean_up(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *result, struct err *err)
 {
 	_cleanup_err_ struct err why = ERR_INIT;
 	struct lane *lane;
@@ -498,20 +497,20 @@ static int clean_up(struct probe *probe, int64_t deadline_ms, struct probe_resul
 	return 0;
 }
 
-static void take_count(struct probe_count *to, struct probe_count *from)
+static void take_count(struct kv_probe_count *to, struct kv_probe_count *from)
 {
 	*to = *from;
-	*from = (struct probe_count)PROBE_COUNT_INIT;
+	*from = (struct kv_probe_count)KV_PROBE_COUNT_INIT;
 }
 
-int probe_stop(struct probe *probe, int64_t deadline_ms, struct probe_result *ret_result, struct err *err)
+int kv_probe_stop(struct kv_probe *probe, int64_t deadline_ms, struct kv_probe_result *ret_result, struct err *err)
 {
 	int64_t now = clock_monotonic_ms();
 	int status;
 
 	loop_timer_free(TAKE(probe->timer));
-	probe_count_end(&probe->writes.count, now);
-	probe_count_end(&probe->reads.count, now);
+	kv_probe_count_end(&probe->writes.count, now);
+	kv_probe_count_end(&probe->reads.count, now);
 	replace_string(&ret_result->left, xstrdup(probe->prefix));
 	status = loop_run(probe->loop, is_quiet, probe, deadline_ms, err);
 	if (status < 0 && err->kind == ERR_TIMEOUT) {

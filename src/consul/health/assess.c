@@ -1,4 +1,4 @@
-/* See include/consul/health/assess.h. How it is done: include/consul/health/diagnosis.h. */
+/* How it is done: include/consul/health/diagnosis.h. */
 #include "consul/health/assess.h"
 
 #include <inttypes.h>
@@ -19,36 +19,37 @@ const char *verdict_name(enum verdict verdict)
 
 static int compare_places(const void *a, const void *b)
 {
-	return strcmp((*(const struct place *const *)a)->member->name, (*(const struct place *const *)b)->member->name);
+	return strcmp((*(const struct server_info *const *)a)->member->name,
+	              (*(const struct server_info *const *)b)->member->name);
 }
 
-static int compare_to_name(const void *name, const void *place)
+static int compare_to_name(const void *name, const void *info)
 {
-	return strcmp(name, (*(const struct place *const *)place)->member->name);
+	return strcmp(name, (*(const struct server_info *const *)info)->member->name);
 }
 
 /* In how many member lists each server is alive. */
 static void count_alive(const struct diagnosis *diagnosis)
 {
 	struct assessment *assessment = diagnosis->assessment;
-	const struct place **by_name = xcalloc(assessment->server_count + 1, sizeof(*by_name));
+	const struct server_info **by_name = xcalloc(assessment->server_count + 1, sizeof(*by_name));
 	size_t named = 0;
 	int64_t asked = 0;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->member)
-			by_name[named++] = place;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->member)
+			by_name[named++] = info;
 	qsort(by_name, named, sizeof(*by_name), compare_places);
-	FOR_EACH_PLACE (viewer, diagnosis) {
-		const struct view *view = &viewer->server->view;
+	FOR_EACH_SERVER (viewer, diagnosis) {
+		const struct agent_view *view = &viewer->server->view;
 
 		asked += view->members_known;
 		for (size_t i = 0; i < view->member_count; i++) {
-			const struct place *const *found =
+			const struct server_info *const *found =
 			    bsearch(view->members[i].name, by_name, named, sizeof(*by_name), compare_to_name);
 
 			if (found && view->members[i].is_server && view->members[i].status == MEMBER_ALIVE)
-				assessment->servers[*found - diagnosis->places].seen_alive_by++;
+				assessment->servers[*found - diagnosis->infos].seen_alive_by++;
 		}
 	}
 	for (size_t i = 0; i < assessment->server_count; i++)
@@ -72,13 +73,13 @@ static void add_tolerance(const struct assessment *assessment, struct strv *part
 static void add_voters(const struct diagnosis *diagnosis, struct strv *parts)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
-	int64_t replicas = snapshot_size(diagnosis->snapshot);
+	int64_t replicas = cluster_state_size(diagnosis->state);
 	size_t answering = 0;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		replicas -= place->wanted && place->reserve;
-	FOR_EACH_PLACE (place, diagnosis)
-		answering += place->answered || place->server->view.status.known;
+	FOR_EACH_SERVER (info, diagnosis)
+		replicas -= info->wanted && info->reserve;
+	FOR_EACH_SERVER (info, diagnosis)
+		answering += info->answered || info->server->view.status.known;
 	if (quorum->known)
 		strv_addf(parts, "%" PRId64 "/%" PRId64 " voters", quorum->live_voters,
 		          quorum->voters > replicas ? quorum->voters : replicas);
@@ -92,17 +93,17 @@ static char *make_summary(const struct diagnosis *diagnosis)
 	const struct quorum *quorum = &assessment->quorum;
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 
-	if (diagnosis->snapshot->set.replicas == 0 && diagnosis->snapshot->server_count == 0)
+	if (diagnosis->state->set.replicas == 0 && diagnosis->state->server_count == 0)
 		return xstrdup("scaled to 0 servers");
 	if (diagnosis->answered == 0 && !diagnosis_has_only_status(diagnosis))
-		return xasprintf("none of %" PRId64 " servers answers", snapshot_size(diagnosis->snapshot));
+		return xasprintf("none of %" PRId64 " servers answers", cluster_state_size(diagnosis->state));
 	add_voters(diagnosis, &parts);
 	if (diagnosis->leaders_disagree)
 		strv_add(&parts, "leaders disagree");
 	else if (assessment->leader_name)
 		strv_addf(&parts, "leader %s", assessment->leader_name);
 	else
-		strv_add(&parts, refusal_hides_leader(diagnosis) && !diagnosis_has_only_status(diagnosis)
+		strv_add(&parts, acl_denial_hides_leader(diagnosis) && !diagnosis_has_only_status(diagnosis)
 		                     ? "leader unknown"
 		                     : "no leader");
 	if (quorum->known && quorum->live_voters < quorum->quorum)
@@ -154,17 +155,17 @@ static void run_check(struct diagnosis *diagnosis, const struct diagnosis_check 
 		check->cluster(diagnosis);
 		return;
 	}
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && !place->explained)
-			place->explained = check->server(diagnosis, place);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->explained)
+			info->explained = check->server(diagnosis, info);
 }
 
 static void run_checks(struct diagnosis *diagnosis)
 {
 	const struct diagnosis_check *const tables[] = {
-		pod_checks,    workload_checks,   data_checks, ask_checks,   apart_checks, member_checks,
-		leader_checks, room_checks,       work_checks, trust_checks, raft_checks,  setup_checks,
-		update_checks, encryption_checks, next_checks, owner_checks,
+		pod_checks,    workload_checks,   data_checks,         agent_api_checks,   join_checks, member_checks,
+		leader_checks, capacity_checks,   commit_checks,       certificate_checks, raft_checks, setup_checks,
+		update_checks, encryption_checks, restart_risk_checks, owner_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
@@ -172,20 +173,20 @@ static void run_checks(struct diagnosis *diagnosis)
 			run_check(diagnosis, check);
 }
 
-void assess(const struct snapshot *snapshot, struct assessment *ret_assessment)
+void assess(const struct cluster_state *state, struct assessment *ret_assessment)
 {
 	struct diagnosis diagnosis;
 
 	*ret_assessment = (struct assessment)ASSESSMENT_INIT;
-	diagnosis_begin(&diagnosis, snapshot, ret_assessment);
-	diagnosis_heed_leader(&diagnosis);
+	diagnosis_begin(&diagnosis, state, ret_assessment);
+	diagnosis_infer_from_leader(&diagnosis);
 	count_alive(&diagnosis);
 	run_checks(&diagnosis);
-	diagnosis_heed_status(&diagnosis);
+	diagnosis_infer_from_status(&diagnosis);
 	ret_assessment->verdict = judge(&diagnosis);
 	ret_assessment->summary = make_summary(&diagnosis);
 	for (size_t i = 0; i < ret_assessment->server_count; i++)
-		ret_assessment->servers[i].worst = diagnosis.places[i].worst;
+		ret_assessment->servers[i].worst = diagnosis.infos[i].worst;
 	if (ret_assessment->findings.count > 1)
 		qsort(ret_assessment->findings.items, ret_assessment->findings.count, sizeof(struct finding),
 		      compare_findings);

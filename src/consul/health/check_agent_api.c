@@ -1,4 +1,4 @@
-/* Findings 2xx: how asking the servers went, each failure with its own fix. See include/consul/health/diagnosis.h. */
+/* Findings 2xx: how asking the servers went, each failure with its own fix. */
 #include "consul/agent/exec_error.h"
 #include "consul/agent/permission_error.h"
 #include "consul/health/acl_denial.h"
@@ -52,7 +52,7 @@ static enum failure failure_of(const struct err *err)
 		return FAILURE_PROXY;
 	if (err->kind == ERR_FORBIDDEN && strstr(message, "pods/portforward"))
 		return FAILURE_FORWARD_DENIED;
-	if (refusal_is_acl(err)) /* by tunnel; exec was tried after that, and its error matters less */
+	if (permission_error_is_acl(err)) /* by tunnel; exec was tried after that, and its error matters less */
 		return FAILURE_ACL;
 	if (err->kind == ERR_FORBIDDEN)
 		return FAILURE_EXEC_DENIED;
@@ -62,13 +62,13 @@ static enum failure failure_of(const struct err *err)
 }
 
 /* Of a server that runs but answered nothing at all; else FAILURE_NONE. */
-static enum failure total_failure(const struct place *place)
+static enum failure total_failure(const struct server_info *info)
 {
-	const struct err *err = view_first_err(&place->server->view);
+	const struct err *err = agent_view_first_err(&info->server->view);
 
-	if (place->explained || !place->running || place->answered)
+	if (info->explained || !info->running || info->answered)
 		return FAILURE_NONE;
-	if (place->server->view.is_other_agent)
+	if (info->server->view.is_other_agent)
 		return FAILURE_OTHER_AGENT;
 	return err ? failure_of(err) : FAILURE_SILENT;
 }
@@ -85,35 +85,35 @@ static struct finding *add_together(struct diagnosis *diagnosis, enum failure fa
 	struct finding *finding;
 
 	*ret_err = NULL;
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (total_failure(place) != failure)
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (total_failure(info) != failure)
 			continue;
-		*ret_err = *ret_err ? *ret_err : view_first_err(&place->server->view);
-		group_add(&group, place);
+		*ret_err = *ret_err ? *ret_err : agent_view_first_err(&info->server->view);
+		group_add(&group, info);
 	}
 	if (!*ret_err)
 		return NULL;
-	words = refusal_words(*ret_err);
+	words = permission_error_message(*ret_err);
 	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s%s%s", what, group_names(&group),
 	                        with_error ? ": " : "", with_error ? words : "");
 	group_mark(&group, finding, true);
 	return finding;
 }
 
-static void check_crowded(struct diagnosis *diagnosis)
+static void check_connection_limit(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
 	_cleanup_free_ char *number = NULL;
 	struct finding *finding;
 	int64_t limit = 0;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (!place->server->view.is_crowded)
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->server->view.at_connection_limit)
 			continue;
-		group_add(&group, place);
-		place->explained |= !place->answered;
-		if (place->server->view.self.connections_max > limit)
-			limit = place->server->view.self.connections_max;
+		group_add(&group, info);
+		info->explained |= !info->answered;
+		if (info->server->view.self.connections_max > limit)
+			limit = info->server->view.self.connections_max;
 	}
 	if (group.count == 0)
 		return;
@@ -127,7 +127,7 @@ static void check_crowded(struct diagnosis *diagnosis)
 	remedy_connections(diagnosis, limit, finding);
 }
 
-/* Kubernetes itself answers: without it there is no snapshot. */
+/* Kubernetes itself answers: without it there is no state. */
 static void check_proxy(struct diagnosis *diagnosis)
 {
 	const struct err *err;
@@ -149,7 +149,7 @@ static void check_proxy(struct diagnosis *diagnosis)
 /* The user that Kubernetes refuses, as its error names them: user "jane". New string. */
 static char *refused_user(const struct err *err)
 {
-	_cleanup_free_ char *name = refusal_user(err);
+	_cleanup_free_ char *name = permission_error_user(err);
 
 	return name ? xasprintf("user \"%s\"", name) : xstrdup("your Kubernetes user");
 }
@@ -164,8 +164,8 @@ static void check_exec_denied(struct diagnosis *diagnosis)
 	if (!finding)
 		return;
 	user = refused_user(err);
-	right = refusal_right(err, "pods/exec");
-	finding_set_cause(finding, "%s lacks %s in namespace %s", user, right, diagnosis->snapshot->namespace_name);
+	right = permission_error_right(err, "pods/exec");
+	finding_set_cause(finding, "%s lacks %s in namespace %s", user, right, diagnosis->state->namespace_name);
 	remedy_explain(finding);
 }
 
@@ -182,30 +182,30 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 		return;
 	user = refused_user(err);
 	by_exec = strstr(err->message, "; by exec: ");
-	forward = refusal_right(err, "pods/portforward");
-	exec = refusal_right(err, "pods/exec");
+	forward = permission_error_right(err, "pods/portforward");
+	exec = permission_error_right(err, "pods/exec");
 	if (strstr(err->message, "pods/exec"))
 		finding_set_cause(finding, "%s has neither %s nor %s in namespace %s", user, forward, exec,
-		                  diagnosis->snapshot->namespace_name);
+		                  diagnosis->state->namespace_name);
 	else
 		finding_set_cause(finding, "%s lacks %s in namespace %s%s", user, forward,
-		                  diagnosis->snapshot->namespace_name, by_exec ? by_exec : "");
+		                  diagnosis->state->namespace_name, by_exec ? by_exec : "");
 	remedy_explain(finding);
 }
 
 /* How the first server whose ACLs refused something was asked. */
-static enum ask_way refused_way(const struct diagnosis *diagnosis)
+static enum agent_via refused_via(const struct diagnosis *diagnosis)
 {
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (refusal_first(&place->server->view))
-			return place->server->view.way;
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (permission_error_first(&info->server->view))
+			return info->server->view.via;
 	}
-	return ASK_NONE;
+	return VIA_NONE;
 }
 
 static void check_acl_denied(struct diagnosis *diagnosis)
 {
-	enum ask_way way = refused_way(diagnosis);
+	enum agent_via via = refused_via(diagnosis);
 	_cleanup_free_ char *cause = NULL;
 	const struct err *err;
 	struct finding *finding =
@@ -213,9 +213,9 @@ static void check_acl_denied(struct diagnosis *diagnosis)
 
 	if (!finding)
 		return;
-	cause = refusal_cause(diagnosis);
+	cause = acl_denial_cause(diagnosis);
 	finding_set_cause(finding, "%s", cause);
-	remedy_acl(diagnosis, way, finding);
+	remedy_acl(diagnosis, via, finding);
 }
 
 /* By exec, the consul command uses the server's own certificate (consul/agent/query_transport.h). */
@@ -266,9 +266,9 @@ static bool has_just_ended(const struct err *err)
 }
 
 /* Its node may be lost. Then logs and exec do not work either, because they need the kubelet. */
-static bool is_out_of_reach(const struct place *place, const struct err *err)
+static bool is_out_of_reach(const struct server_info *info, const struct err *err)
 {
-	return err && place->server->pod.node &&
+	return err && info->server->pod.node &&
 	       (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"));
 }
 
@@ -299,37 +299,37 @@ static const char *silent_cause(const struct err *err)
 		return "its process has just ended; Kubernetes starts it again";
 	if (strcasestr(err->message, "refused"))
 		return "the agent is still starting, or listens on another port or address than expected";
-	if (shell_is_missing(err) || strcasestr(err->message, "no consul command"))
+	if (exec_error_is_no_shell(err) || strcasestr(err->message, "no consul command"))
 		return "the image has no consul command, or no shell, in the usual places";
 	if (strcasestr(err->message, "containers"))
 		return "it is not known which container runs Consul";
 	return "see the error";
 }
 
-static bool check_agent_silent(struct diagnosis *diagnosis, struct place *place)
+static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct err *err = view_first_err(&place->server->view);
+	const struct err *err = agent_view_first_err(&info->server->view);
 	_cleanup_free_ char *silence = silence_of(err);
 	struct finding *finding;
 
-	if (total_failure(place) != FAILURE_SILENT)
+	if (total_failure(info) != FAILURE_SILENT)
 		return false;
-	finding = diagnosis_add(diagnosis, "agent-silent", place, "%s %s%s", place_name(place),
+	finding = diagnosis_add(diagnosis, "agent-silent", info, "%s %s%s", server_name(info),
 	                        has_just_ended(err) ? "" : "runs but ", silence);
 	finding_set_cause(finding, "%s", silent_cause(err));
 	if (has_just_ended(err))
 		remedy_health("--watch", finding);
-	else if (is_out_of_reach(place, err))
-		remedy_describe_node(place, finding);
+	else if (is_out_of_reach(info, err))
+		remedy_describe_node(info, finding);
 	else
-		remedy_logs(place, false, finding);
+		remedy_logs(info, false, finding);
 	return true;
 }
 
 /* ---------------------------------------------------------------------------- answers that are incomplete */
 
 /* The err of a plane that is not known; NULL when it is known, or when there is no err. */
-static const struct err *missing_plane(const struct view *view, size_t plane, const char **ret_name)
+static const struct err *missing_plane(const struct agent_view *view, size_t plane, const char **ret_name)
 {
 	const struct {
 		const char *name;
@@ -351,13 +351,13 @@ enum { PLANES = 3, RAFT_PLANE = 2 };
  * A server without a leader does not know the token, nor does one that has had a leader for a moment only. If it
  * reported everything in another way, nothing is missing.
  */
-static bool is_limited(const struct diagnosis *diagnosis, const struct view *view)
+static bool is_limited(const struct diagnosis *diagnosis, const struct agent_view *view)
 {
 	const struct server *leader = diagnosis->assessment->leader;
 
-	if (refusal_was_got_round(view))
-		return leader && refusal_was_got_round(&leader->view);
-	return refusal_first(view) != NULL;
+	if (permission_error_was_bypassed(view))
+		return leader && permission_error_was_bypassed(&leader->view);
+	return permission_error_first(view) != NULL;
 }
 
 static void check_acl_limited(struct diagnosis *diagnosis)
@@ -366,28 +366,28 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 	_cleanup_free_ char *cause = NULL;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->answered && is_limited(diagnosis, &place->server->view))
-			group_add(&group, place);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->answered && is_limited(diagnosis, &info->server->view))
+			group_add(&group, info);
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, "acl-limited", NULL, "Consul's ACLs refuse some questions to %s: %s",
-	                        group_names(&group), refusal_first(&group.places[0]->server->view)->message);
+	                        group_names(&group), permission_error_first(&group.infos[0]->server->view)->message);
 	group_mark(&group, finding, false);
-	cause = refusal_cause(diagnosis);
+	cause = acl_denial_cause(diagnosis);
 	finding_set_cause(finding, "%s", cause);
-	remedy_acl(diagnosis, refused_way(diagnosis), finding);
+	remedy_acl(diagnosis, refused_via(diagnosis), finding);
 }
 
 /*
  * Missing raft peers are reported here only if other servers have them. If no server has them, that is raft-unknown;
  * without a leader there are none to be had.
  */
-static bool check_incomplete(struct diagnosis *diagnosis, struct place *place)
+static bool check_incomplete(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct view *view = &place->server->view;
+	const struct agent_view *view = &info->server->view;
 
-	for (size_t plane = 0; place->answered && plane < PLANES; plane++) {
+	for (size_t plane = 0; info->answered && plane < PLANES; plane++) {
 		const char *name;
 		const struct err *err = missing_plane(view, plane, &name);
 		struct finding *finding;
@@ -395,9 +395,9 @@ static bool check_incomplete(struct diagnosis *diagnosis, struct place *place)
 		if (!err || failure_of(err) == FAILURE_ACL ||
 		    (plane == RAFT_PLANE && (!diagnosis->peers_of || !diagnosis->leader_address)))
 			continue;
-		finding = diagnosis_add(diagnosis, "answer-incomplete", place, "%s did not report %s: %s",
-		                        place_name(place), name, err->message);
-		remedy_health(view->way == ASK_EXEC ? "--via tunnel" : "--via exec", finding);
+		finding = diagnosis_add(diagnosis, "answer-incomplete", info, "%s did not report %s: %s",
+		                        server_name(info), name, err->message);
+		remedy_health(view->via == VIA_EXEC ? "--via tunnel" : "--via exec", finding);
 	}
 	return false;
 }
@@ -408,15 +408,15 @@ static void check_raft_from_self(struct diagnosis *diagnosis)
 	const struct err *err = NULL;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 
 		if (!view->peers_known || view->peers_source != PEERS_SELF ||
 		    failure_of(&view->peers_err) == FAILURE_ACL)
 			continue;
 		if (!err && err_is_set(&view->peers_err))
 			err = &view->peers_err;
-		group_add(&group, place);
+		group_add(&group, info);
 	}
 	if (group.count == 0 || !diagnosis->leader_address)
 		return;
@@ -447,36 +447,36 @@ static void add_unread(struct strv *list, const char *what, const struct err *er
 
 static void add_unread_signals(const struct diagnosis *diagnosis, struct strv *list)
 {
-	const struct signals *signals = &diagnosis->snapshot->signals;
+	const struct diagnostics *diagnostics = &diagnosis->state->diagnostics;
 	const struct err *log = NULL, *room = NULL;
 
 	/* Servers that do not answer have a finding. */
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct server_signals *own = &place->server->signals;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct server_diagnostics *own = &info->server->diagnostics;
 
-		if (place->answered && err_is_set(&own->log.err))
+		if (info->answered && err_is_set(&own->log.err))
 			log = &own->log.err;
-		if (place->answered && err_is_set(&own->room_err))
-			room = &own->room_err;
+		if (info->answered && err_is_set(&own->usage_err))
+			room = &own->usage_err;
 	}
-	if (signals->stall.is_undecided)
+	if (diagnostics->stall.is_undecided)
 		strv_add(list, "whether writes commit (the leader did not answer again)");
 	add_unread(list, "elections and errors in the logs", log, "you may not get pods/log");
 	add_unread(list, "room on volumes and in memory", room, "you may not exec into the pods");
-	add_unread(list, "certificate authorities", &signals->trust.err, NULL);
-	add_unread(list, "the authority of the service mesh", &signals->trust.mesh_err, NULL);
-	add_unread(list, "other datacenters", &signals->federation.err, NULL);
-	add_unread(list, "ACL replication", &signals->federation.replication_err, NULL);
+	add_unread(list, "certificate authorities", &diagnostics->certs.err, NULL);
+	add_unread(list, "the authority of the service mesh", &diagnostics->certs.mesh_err, NULL);
+	add_unread(list, "other datacenters", &diagnostics->federation.err, NULL);
+	add_unread(list, "ACL replication", &diagnostics->federation.replication_err, NULL);
 }
 
 static void check_not_checked(struct diagnosis *diagnosis)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
-	add_unchecked(&names, "PodDisruptionBudgets", snapshot->budget.known, &snapshot->budget.err);
-	add_unchecked(&names, "PersistentVolumeClaims", snapshot->claims_known, &snapshot->claims_err);
+	add_unchecked(&names, "PodDisruptionBudgets", state->budget.known, &state->budget.err);
+	add_unchecked(&names, "PersistentVolumeClaims", state->claims_known, &state->claims_err);
 	add_unread_signals(diagnosis, &names);
 	if (names.count == 0)
 		return;
@@ -484,12 +484,12 @@ static void check_not_checked(struct diagnosis *diagnosis)
 	remedy_explain(diagnosis_add(diagnosis, "not-checked", NULL, "not checked: %s", list));
 }
 
-const struct diagnosis_check ask_checks[] = {
-	{ .cluster = check_crowded },     { .cluster = check_proxy },
-	{ .cluster = check_exec_denied }, { .cluster = check_portforward_denied },
-	{ .cluster = check_acl_denied },  { .cluster = check_client_certificate },
-	{ .cluster = check_other_agent }, { .cluster = check_tls_mismatch },
-	{ .server = check_agent_silent }, { .cluster = check_acl_limited },
-	{ .server = check_incomplete },   { .cluster = check_raft_from_self },
-	{ .cluster = check_not_checked }, { 0 },
+const struct diagnosis_check agent_api_checks[] = {
+	{ .cluster = check_connection_limit }, { .cluster = check_proxy },
+	{ .cluster = check_exec_denied },      { .cluster = check_portforward_denied },
+	{ .cluster = check_acl_denied },       { .cluster = check_client_certificate },
+	{ .cluster = check_other_agent },      { .cluster = check_tls_mismatch },
+	{ .server = check_agent_silent },      { .cluster = check_acl_limited },
+	{ .server = check_incomplete },        { .cluster = check_raft_from_self },
+	{ .cluster = check_not_checked },      { 0 },
 };

@@ -1,4 +1,4 @@
-/* Findings 130 to 134: room on the data volumes and in memory, and raft's store. See include/consul/health/diagnosis.h.
+/* Findings 130 to 134: room on the data volumes and in memory, and raft's store.
  */
 #include "consul/health/diagnosis.h"
 
@@ -10,9 +10,9 @@
 #include "util/mem.h"
 
 /* "22.4 MiB of 24.0 MiB" */
-static char *room_text(const struct room *room)
+static char *usage_text(const struct usage *usage)
 {
-	_cleanup_free_ char *used = size_text(room->used), *size = size_text(room->size);
+	_cleanup_free_ char *used = size_text(usage->used), *size = size_text(usage->size);
 
 	return xasprintf("%s of %s", used, size);
 }
@@ -30,7 +30,7 @@ static void check_full(struct diagnosis *diagnosis)
 	                        group.count == 1 ? "" : "s", group_names(&group), group.count == 1 ? "is" : "are");
 	group_mark(&group, finding, false);
 	for (size_t i = 0; i < group.count && !words; i++)
-		words = group.places[i]->server->signals.log.of[COMPLAINT_FULL].words;
+		words = group.infos[i]->server->diagnostics.log.of[LOG_ERROR_FULL].words;
 	if (words)
 		finding_set_cause(finding, "Consul says: %s", words);
 	else
@@ -38,32 +38,32 @@ static void check_full(struct diagnosis *diagnosis)
 	remedy_volumes(diagnosis, &group, finding);
 }
 
-static const struct room *volume_of(const struct diagnosis *diagnosis, const struct place *place)
+static const struct usage *volume_of(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	return symptom_is_full(diagnosis->snapshot, place->server) ? NULL : &place->server->signals.volume;
+	return symptom_is_full(diagnosis->state, info->server) ? NULL : &info->server->diagnostics.volume;
 }
 
-static const struct room *memory_of(const struct diagnosis *diagnosis, const struct place *place)
+static const struct usage *memory_of(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	(void)diagnosis;
-	return &place->server->signals.memory;
+	return &info->server->diagnostics.memory;
 }
 
-/* The servers that use ROOM_WARN_PERCENT or more. Returns the fullest room; NULL: there is no such server. */
-static const struct room *find_tight(struct diagnosis *diagnosis,
-                                     const struct room *(*room_of)(const struct diagnosis *, const struct place *),
-                                     struct group *group)
+/* The servers that use USAGE_WARN_PERCENT or more. Returns the fullest room; NULL: there is no such server. */
+static const struct usage *
+find_tight(struct diagnosis *diagnosis,
+           const struct usage *(*room_of)(const struct diagnosis *, const struct server_info *), struct group *group)
 {
-	const struct room *fullest = NULL;
+	const struct usage *fullest = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct room *room = room_of(diagnosis, place);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct usage *usage = room_of(diagnosis, info);
 
-		if (!room || room->size == 0 || room_percent(room) < ROOM_WARN_PERCENT)
+		if (!usage || usage->size == 0 || usage_percent(usage) < USAGE_WARN_PERCENT)
 			continue;
-		group_add(group, place);
-		if (!fullest || room_percent(room) > room_percent(fullest))
-			fullest = room;
+		group_add(group, info);
+		if (!fullest || usage_percent(usage) > usage_percent(fullest))
+			fullest = usage;
 	}
 	return fullest;
 }
@@ -71,8 +71,8 @@ static const struct room *find_tight(struct diagnosis *diagnosis,
 static void check_filling(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
-	const struct room *fullest = find_tight(diagnosis, volume_of, &group);
-	_cleanup_free_ char *text = fullest ? room_text(fullest) : NULL;
+	const struct usage *fullest = find_tight(diagnosis, volume_of, &group);
+	_cleanup_free_ char *text = fullest ? usage_text(fullest) : NULL;
 	struct finding *finding;
 
 	if (!fullest)
@@ -80,7 +80,7 @@ static void check_filling(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, "volume-filling", group_single(&group),
 	                  "the data volume%s of %s %s %" PRId64 " %% full: %s", group.count == 1 ? "" : "s",
-	                  group_names(&group), group.count == 1 ? "is" : "are up to", room_percent(fullest), text);
+	                  group_names(&group), group.count == 1 ? "is" : "are up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
 	finding_set_cause(finding, "raft's log and snapshots grow with the data; on full volumes no write commits");
 	remedy_volumes(diagnosis, &group, finding);
@@ -89,31 +89,31 @@ static void check_filling(struct diagnosis *diagnosis)
 static void check_memory(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
-	const struct room *fullest = find_tight(diagnosis, memory_of, &group);
-	_cleanup_free_ char *text = fullest ? room_text(fullest) : NULL;
+	const struct usage *fullest = find_tight(diagnosis, memory_of, &group);
+	_cleanup_free_ char *text = fullest ? usage_text(fullest) : NULL;
 	struct finding *finding;
 
 	if (!fullest)
 		return;
 	finding = diagnosis_add(diagnosis, "memory-near-limit", group_single(&group),
 	                        "%s %s %" PRId64 " %% of the memory limit: %s", group_names(&group),
-	                        group.count == 1 ? "uses" : "use up to", room_percent(fullest), text);
+	                        group.count == 1 ? "uses" : "use up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
 	finding_set_cause(finding, "Consul keeps all data in memory; at the limit the kernel kills the server");
-	remedy_memory(diagnosis, group.places[0], finding);
+	remedy_memory(diagnosis, group.infos[0], finding);
 }
 
 static void check_storage(struct diagnosis *diagnosis)
 {
-	symptom_report(diagnosis, COMPLAINT_STORAGE, "storage-errors", "raft cannot use the data volume of");
+	symptom_report(diagnosis, LOG_ERROR_STORAGE, "storage-errors", "raft cannot use the data volume of");
 }
 
 static void check_files(struct diagnosis *diagnosis)
 {
-	symptom_report(diagnosis, COMPLAINT_FILES, "out-of-files", "too many files are open on");
+	symptom_report(diagnosis, LOG_ERROR_FILES, "out-of-files", "too many files are open on");
 }
 
-const struct diagnosis_check room_checks[] = {
+const struct diagnosis_check capacity_checks[] = {
 	{ .cluster = check_full },    { .cluster = check_filling }, { .cluster = check_memory },
 	{ .cluster = check_storage }, { .cluster = check_files },   { 0 },
 };

@@ -1,4 +1,4 @@
-/* Whether a cluster with a leader does its work: commits, stability, other datacenters, clients. See diagnosis.h. */
+/* Whether a cluster with a leader does its work: commits, stability, other datacenters, clients. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -19,10 +19,10 @@
 
 /* -------------------------------------------------------------------------------------------- commits */
 
-static bool has_failing_storage(const struct snapshot *snapshot, const struct server *server)
+static bool has_failing_storage(const struct cluster_state *state, const struct server *server)
 {
-	(void)snapshot;
-	return server->signals.log.of[COMPLAINT_STORAGE].count > 0;
+	(void)state;
+	return server->diagnostics.log.of[LOG_ERROR_STORAGE].count > 0;
 }
 
 static void explain_stall(const struct diagnosis *diagnosis, struct finding *finding)
@@ -38,7 +38,7 @@ static void explain_stall(const struct diagnosis *diagnosis, struct finding *fin
 		remedy_volumes(diagnosis, &full, finding);
 	} else if (failing.count > 0) {
 		finding_set_cause(finding, "%s: %s", group_names(&failing),
-		                  failing.places[0]->server->signals.log.of[COMPLAINT_STORAGE].cause);
+		                  failing.infos[0]->server->diagnostics.log.of[LOG_ERROR_STORAGE].cause);
 	} else {
 		finding_set_cause(finding,
 		                  "too few voters store the leader's entries: their disks are full, broken or stuck");
@@ -57,14 +57,14 @@ static void check_stalled(struct diagnosis *diagnosis)
 	                                       "writes do not commit: %" PRIu64
 	                                       " log entr%s on %s, and none was committed in %" PRId64 " s",
 	                                       waiting, waiting == 1 ? "y waits" : "ies wait", leader->name,
-	                                       diagnosis->snapshot->signals.stall.watched_ms / 1000));
+	                                       diagnosis->state->diagnostics.stall.watched_ms / 1000));
 }
 
 /* ------------------------------------------------------------------------------------------ stability */
 
 static void check_elections(struct diagnosis *diagnosis)
 {
-	const struct complained *elections = symptom_elections(diagnosis->snapshot);
+	const struct log_error_count *elections = symptom_elections(diagnosis->state);
 	_cleanup_free_ char *span = NULL, *last = NULL;
 	_cleanup_group_ struct group full = GROUP_INIT;
 	struct finding *finding;
@@ -72,7 +72,7 @@ static void check_elections(struct diagnosis *diagnosis)
 
 	if (!elections || elections->count < ELECTIONS_MIN)
 		return;
-	now_s = diagnosis->snapshot->taken_at > elections->last_at ? diagnosis->snapshot->taken_at : elections->last_at;
+	now_s = diagnosis->state->taken_at > elections->last_at ? diagnosis->state->taken_at : elections->last_at;
 	calm_s = now_s - elections->last_at;
 	if (calm_s > CALM_MIN_S && calm_s > elections->last_at - elections->first_at)
 		return;
@@ -90,29 +90,29 @@ static void check_elections(struct diagnosis *diagnosis)
 
 static void check_gossip(struct diagnosis *diagnosis)
 {
-	symptom_report(diagnosis, COMPLAINT_GOSSIP, "gossip-errors", "gossip does not get through on");
+	symptom_report(diagnosis, LOG_ERROR_GOSSIP, "gossip-errors", "gossip does not get through on");
 }
 
 static void check_tls(struct diagnosis *diagnosis)
 {
-	symptom_report(diagnosis, COMPLAINT_TLS, "tls-errors", "TLS connections fail on");
+	symptom_report(diagnosis, LOG_ERROR_TLS, "tls-errors", "TLS connections fail on");
 }
 
 /* ---------------------------------------------------------------------------------------------- others */
 
 static void check_datacenters(struct diagnosis *diagnosis)
 {
-	const struct strv *lost = &diagnosis->snapshot->signals.federation.lost;
+	const struct strv *lost = &diagnosis->state->diagnostics.federation.lost;
 	_cleanup_free_ char *list = list_names(lost);
 	const char *primary = NULL;
 	struct finding *finding;
 
 	if (lost->count == 0)
 		return;
-	FOR_EACH_PLACE (place, diagnosis)
-		if (!primary && place->server->view.self.primary_datacenter &&
-		    strv_contains(lost, place->server->view.self.primary_datacenter))
-			primary = place->server->view.self.primary_datacenter;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (!primary && info->server->view.self.primary_datacenter &&
+		    strv_contains(lost, info->server->view.self.primary_datacenter))
+			primary = info->server->view.self.primary_datacenter;
 	finding = diagnosis_add(diagnosis, "datacenter-lost", NULL, "datacenter%s %s %s lost: no server there is alive",
 	                        lost->count == 1 ? "" : "s", list, lost->count == 1 ? "is" : "are");
 	finding_set_cause(finding, "the servers there are down, or port 8302 does not reach them%s%s%s",
@@ -124,7 +124,7 @@ static void check_datacenters(struct diagnosis *diagnosis)
 /* Without the primary datacenter it fails as a consequence. */
 static void check_replication(struct diagnosis *diagnosis)
 {
-	const struct federation *federation = &diagnosis->snapshot->signals.federation;
+	const struct federation *federation = &diagnosis->state->diagnostics.federation;
 	const struct server *leader = diagnosis->assessment->leader;
 	_cleanup_free_ char *age = NULL;
 	struct finding *finding;
@@ -132,7 +132,7 @@ static void check_replication(struct diagnosis *diagnosis)
 	if (!federation->replication_fails || !leader ||
 	    strv_contains(&federation->lost, leader->view.self.primary_datacenter))
 		return;
-	age = clock_format_age(diagnosis->snapshot->taken_at - federation->replicated_at);
+	age = clock_format_age(diagnosis->state->taken_at - federation->replicated_at);
 	finding = diagnosis_add(diagnosis, "acl-replication", NULL, "ACL replication from %s fails%s%s%s",
 	                        leader->view.self.primary_datacenter,
 	                        federation->replicated_at > 0 ? "; its last success was " : ", and has never succeeded",
@@ -161,11 +161,11 @@ static void check_clients(struct diagnosis *diagnosis)
 	finding_set_cause(finding,
 	                  "a node was lost or removed, and its agent did not leave; remove only agents that will "
 	                  "not return");
-	command = remedy_forget_clients(diagnosis->snapshot, &names);
+	command = remedy_forget_clients(diagnosis->state, &names);
 	finding_set_command(finding, "%s", command);
 }
 
-const struct diagnosis_check work_checks[] = {
+const struct diagnosis_check commit_checks[] = {
 	{ .cluster = check_stalled },     { .cluster = check_elections },
 	{ .cluster = check_gossip },      { .cluster = check_tls },
 	{ .cluster = check_datacenters }, { .cluster = check_replication },

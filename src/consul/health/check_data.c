@@ -1,4 +1,4 @@
-/* Findings 114 to 117: whether the servers' data survives a restart. See include/consul/health/diagnosis.h. */
+/* Findings 114 to 117: whether the servers' data survives a restart. */
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
 #include "consul/model/data_volume.h"
@@ -6,35 +6,35 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-typedef bool is_kind(const struct data_home *home);
+typedef bool is_kind(const struct data_volume *home);
 
-static bool is_on_no_volume(const struct data_home *home)
+static bool is_on_no_volume(const struct data_volume *home)
 {
-	return home->kind == DATA_HOME_CONTAINER;
+	return home->kind == DATA_VOLUME_CONTAINER;
 }
 
-static bool is_of_the_pod(const struct data_home *home)
+static bool is_of_the_pod(const struct data_volume *home)
 {
-	return home->kind == DATA_HOME_POD;
+	return home->kind == DATA_VOLUME_POD;
 }
 
-static bool is_unknown(const struct data_home *home)
+static bool is_unknown(const struct data_volume *home)
 {
-	return home->kind == DATA_HOME_UNKNOWN;
+	return home->kind == DATA_VOLUME_UNKNOWN;
 }
 
-static bool is_being_deleted(const struct data_home *home)
+static bool is_being_deleted(const struct data_volume *home)
 {
-	return home->kind == DATA_HOME_VOLUME && home->claim_deleting;
+	return home->kind == DATA_VOLUME_VOLUME && home->claim_deleting;
 }
 
 static void add_servers(struct diagnosis *diagnosis, is_kind *is, struct group *group)
 {
-	FOR_EACH_PLACE (place, diagnosis) {
-		struct data_home home = data_home_of(diagnosis->snapshot, place->server);
+	FOR_EACH_SERVER (info, diagnosis) {
+		struct data_volume home = data_volume_of(diagnosis->state, info->server);
 
-		if (place->wanted && place->server->has_pod && place->server->container && is(&home))
-			group_add(group, place);
+		if (info->wanted && info->server->has_pod && info->server->container && is(&home))
+			group_add(group, info);
 	}
 }
 
@@ -47,11 +47,11 @@ static void check_no_volume(struct diagnosis *diagnosis)
 	add_servers(diagnosis, is_on_no_volume, &group);
 	if (group.count == 0)
 		return;
-	data_dir = remains_data_dir(group.places[0]->server);
+	data_dir = data_volume_path(group.infos[0]->server);
 	finding =
 	    diagnosis_add(diagnosis, "data-on-no-volume", NULL,
 	                  "the data of %s is on no volume: it is erased when the container ends", group_names(&group));
-	if (group.places[0]->server->agent.in_memory)
+	if (group.infos[0]->server->agent.in_memory)
 		finding_set_cause(finding, "Consul runs with -dev, and keeps its data in memory");
 	else
 		finding_set_cause(finding, "no volume is mounted at the data directory, %s", data_dir);
@@ -69,7 +69,7 @@ static void check_pod_volume(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, "data-in-pod", NULL,
 	                        "the data of %s is erased when the pod is deleted or evicted", group_names(&group));
 	finding_set_cause(finding, "volume %s belongs to the pod, like an emptyDir",
-	                  data_home_of(diagnosis->snapshot, group.places[0]->server).volume);
+	                  data_volume_of(diagnosis->state, group.infos[0]->server).volume);
 	remedy_save(diagnosis, finding);
 }
 
@@ -82,7 +82,7 @@ static void check_unknown(struct diagnosis *diagnosis)
 	add_servers(diagnosis, is_unknown, &group);
 	if (group.count == 0)
 		return;
-	data_dir = remains_data_dir(group.places[0]->server);
+	data_dir = data_volume_path(group.infos[0]->server);
 	finding = diagnosis_add(diagnosis, "data-volume-unknown", NULL, "the volume with the data of %s is not known",
 	                        group_names(&group));
 	finding_set_cause(finding, "the server does not report its data directory, and no volume is mounted at %s",
@@ -101,7 +101,7 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	for (size_t i = 0; i < group.count; i++)
-		strv_add(&names, data_home_of(diagnosis->snapshot, group.places[i]->server).claim);
+		strv_add(&names, data_volume_of(diagnosis->state, group.infos[i]->server).claim);
 	claims = list_names(&names);
 	finding =
 	    diagnosis_add(diagnosis, "claim-being-deleted", NULL,

@@ -1,4 +1,4 @@
-/* Findings 5xx: certificates and encryption. See include/consul/health/diagnosis.h. */
+/* Findings 5xx: certificates and encryption. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -13,16 +13,16 @@
 
 #define DATE_LENGTH 10 /* of an RFC 3339 time */
 
-static const struct certificate *certificate_of(const struct place *place)
+static const struct certificate *certificate_of(const struct server_info *info)
 {
-	const struct certificate *certificate = &place->server->view.certificate;
+	const struct certificate *certificate = &info->server->view.certificate;
 
 	return certificate->known ? certificate : NULL;
 }
 
 static int64_t days_left(const struct diagnosis *diagnosis, const struct certificate *certificate)
 {
-	return certificate_days_left(certificate, diagnosis->snapshot->taken_at);
+	return certificate_days_left(certificate, diagnosis->state->taken_at);
 }
 
 static char *format_date(int64_t wall_s)
@@ -36,11 +36,11 @@ static char *format_date(int64_t wall_s)
 
 static bool authority_ends(const struct diagnosis *diagnosis)
 {
-	const struct trust *trust = &diagnosis->snapshot->signals.trust;
+	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
 
-	for (size_t i = 0; i < trust->count; i++)
-		if (!trust->items[i].is_leaf && (trust->items[i].uses & 1u << TRUST_RPC) &&
-		    days_left(diagnosis, &trust->items[i].certificate) < CERTIFICATE_WARN_DAYS)
+	for (size_t i = 0; i < certs->count; i++)
+		if (!certs->items[i].is_leaf && (certs->items[i].uses & 1u << CERT_USE_RPC) &&
+		    days_left(diagnosis, &certs->items[i].certificate) < CERTIFICATE_WARN_DAYS)
 			return true;
 	return false;
 }
@@ -48,7 +48,7 @@ static bool authority_ends(const struct diagnosis *diagnosis)
 /* deploy creates new certificates if it created the old ones. None lasts longer than its authority. */
 static void advise_rotation(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	if (encryption_has_our_certificates(&diagnosis->snapshot->set))
+	if (encryption_has_our_certificates(&diagnosis->state->set))
 		remedy_plugin(diagnosis, authority_ends(diagnosis) ? "rotate ca" : "rotate certs", finding);
 	else
 		remedy_explain(finding);
@@ -62,13 +62,13 @@ static const struct certificate *find_ending(struct diagnosis *diagnosis, int64_
 {
 	const struct certificate *first = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct certificate *certificate = certificate_of(place);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct certificate *certificate = certificate_of(info);
 		int64_t days = certificate ? days_left(diagnosis, certificate) : below;
 
 		if (days < from || days >= below)
 			continue;
-		group_add(group, place);
+		group_add(group, info);
 		if (!first || certificate->not_after < first->not_after)
 			first = certificate;
 	}
@@ -98,8 +98,8 @@ static const struct certificate *newest_certificate(struct diagnosis *diagnosis,
 	const struct certificate *newest = NULL;
 
 	*ret_several = false;
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct certificate *certificate = certificate_of(place);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct certificate *certificate = certificate_of(info);
 
 		if (!certificate)
 			continue;
@@ -116,7 +116,7 @@ static bool is_rotating(struct diagnosis *diagnosis)
 	bool several;
 	const struct certificate *newest = newest_certificate(diagnosis, &several);
 
-	return several && encryption_has_our_certificates(&diagnosis->snapshot->set) &&
+	return several && encryption_has_our_certificates(&diagnosis->state->set) &&
 	       days_left(diagnosis, newest) >= CERTIFICATE_WARN_DAYS;
 }
 
@@ -146,14 +146,14 @@ static void check_certificates_differ(struct diagnosis *diagnosis)
 	struct finding *finding;
 	bool several;
 
-	if (!encryption_has_our_certificates(&diagnosis->snapshot->set))
+	if (!encryption_has_our_certificates(&diagnosis->state->set))
 		return;
 	newest = newest_certificate(diagnosis, &several);
 	if (!several)
 		return;
-	FOR_EACH_PLACE (place, diagnosis)
-		if (certificate_of(place) && !str_equal(certificate_of(place)->fingerprint, newest->fingerprint))
-			group_add(&group, place);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (certificate_of(info) && !str_equal(certificate_of(info)->fingerprint, newest->fingerprint))
+			group_add(&group, info);
 	finding = diagnosis_add(diagnosis, "certificates-differ", NULL, "%s %s not use the newest certificate yet",
 	                        group_names(&group), group.count == 1 ? "does" : "do");
 	finding_set_cause(finding, "a rotation of certificates is in progress, or was interrupted");
@@ -179,18 +179,18 @@ static void check_certificate_name(struct diagnosis *diagnosis)
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct self *self = &place->server->view.self;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct self *self = &info->server->view.self;
 
-		if (certificate_of(place) && place->server->view.self_known && self->verifies_hostname == 1 &&
-		    self->datacenter && !names_server(certificate_of(place), self->datacenter))
-			group_add(&group, place);
+		if (certificate_of(info) && info->server->view.self_known && self->verifies_hostname == 1 &&
+		    self->datacenter && !names_server(certificate_of(info), self->datacenter))
+			group_add(&group, info);
 	}
 	if (group.count == 0)
 		return;
 	finding =
 	    diagnosis_add(diagnosis, "certificate-name", NULL, "the certificate of %s does not name server.%s.consul",
-	                  group_names(&group), group.places[0]->server->view.self.datacenter);
+	                  group_names(&group), group.infos[0]->server->view.self.datacenter);
 	finding_set_cause(finding, "verify_server_hostname is on: the other servers refuse this certificate");
 	advise_rotation(diagnosis, finding);
 }
@@ -203,7 +203,7 @@ static void add_unencrypted(struct diagnosis *diagnosis, const struct encryption
 	    diagnosis, "rpc-unencrypted", NULL, "%s",
 	    encryption->https == ENCRYPTED_NONE ? "RPC and the HTTP API are not encrypted" : "RPC is not encrypted");
 
-	if (encryption_is_ours(&diagnosis->snapshot->set)) {
+	if (statefulset_is_ours(&diagnosis->state->set)) {
 		finding_set_cause(finding, "the cluster was deployed without TLS");
 		remedy_plugin(diagnosis, "deploy --tls", finding);
 	} else {
@@ -215,15 +215,15 @@ static void add_unencrypted(struct diagnosis *diagnosis, const struct encryption
 
 static void add_unverified(struct diagnosis *diagnosis)
 {
-	const struct kube_statefulset *set = &diagnosis->snapshot->set;
+	const struct kube_statefulset *set = &diagnosis->state->set;
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		enum encrypted rpc = encryption_rpc(place->server);
+	FOR_EACH_SERVER (info, diagnosis) {
+		enum encrypted rpc = encryption_rpc(info->server);
 
 		if (rpc == ENCRYPTED_NONE || rpc == ENCRYPTED_PARTLY)
-			group_add(&group, place);
+			group_add(&group, info);
 	}
 	finding = diagnosis_add(diagnosis, "rpc-unverified", NULL, "unencrypted or unverified RPC is possible on %s",
 	                        group_names(&group));
@@ -238,11 +238,11 @@ static void add_unverified(struct diagnosis *diagnosis)
 
 static void check_rpc(struct diagnosis *diagnosis)
 {
-	bool has_certificates = encryption_has_our_certificates(&diagnosis->snapshot->set);
-	bool is_rolling = str_equal(diagnosis->snapshot->set.update_strategy, "OnDelete");
+	bool has_certificates = encryption_has_our_certificates(&diagnosis->state->set);
+	bool is_rolling = str_equal(diagnosis->state->set.update_strategy, "OnDelete");
 	struct encryption encryption;
 
-	encryption_of(diagnosis->snapshot, &encryption);
+	encryption_of(diagnosis->state, &encryption);
 	if (has_certificates && is_rolling)
 		return; /* rollout-unfinished reports it, with the same command */
 	if (encryption.rpc == ENCRYPTED_NONE && !has_certificates)

@@ -1,4 +1,4 @@
-/* Findings 401 to 403: quorum and leader. See include/consul/health/diagnosis.h. */
+/* Findings 401 to 403: quorum and leader. */
 #include "consul/health/acl_denial.h"
 #include "consul/health/remedy.h"
 #include "consul/health/symptoms.h"
@@ -35,40 +35,40 @@ enum volume { VOLUME_UNKNOWN, VOLUME_NONE, VOLUME_OLD, VOLUME_NEW };
 /* NEW: created after the voter was lost, so it does not have the voter's data. */
 static enum volume volume_of(const struct diagnosis *diagnosis, const char *pod, int64_t heard_at)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
-	const struct kube_statefulset *set = snapshot_set_of_name(snapshot, pod);
+	const struct cluster_state *state = diagnosis->state;
+	const struct kube_statefulset *set = cluster_state_set_of_name(state, pod);
 
-	if (!snapshot->claims_known || !set)
+	if (!state->claims_known || !set)
 		return VOLUME_UNKNOWN;
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		const struct kube_claim *claim = &snapshot->claims[i];
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const struct kube_claim *claim = &state->claims[i];
 
-		if (!str_equal(snapshot_claim_pod(snapshot, claim->name), pod))
+		if (!str_equal(cluster_state_claim_pod(state, claim->name), pod))
 			continue;
 		return claim_age_is_newer(claim->created_at, heard_at) ? VOLUME_NEW : VOLUME_OLD;
 	}
 	return set->claim_templates.count > 0 ? VOLUME_NONE : VOLUME_UNKNOWN;
 }
 
-static void sort_place(const struct diagnosis *diagnosis, const struct place *place, struct loss *loss)
+static void sort_place(const struct diagnosis *diagnosis, const struct server_info *info, struct loss *loss)
 {
-	enum volume volume = volume_of(diagnosis, place_name(place), loss->heard_at);
+	enum volume volume = volume_of(diagnosis, server_name(info), loss->heard_at);
 
-	strv_add(&loss->dead, place_name(place));
-	if (place_is_empty(place))
+	strv_add(&loss->dead, server_name(info));
+	if (server_is_empty(info))
 		return;
-	if (!place->wanted && !place->running && volume == VOLUME_OLD)
-		strv_add(&loss->scaled, place_name(place));
-	else if (!place->answered && volume == VOLUME_NEW)
-		strv_add(&loss->renewed, place_name(place));
-	else if (place->running || volume != VOLUME_NONE)
-		strv_add(&loss->back, place_name(place));
+	if (!info->wanted && !info->running && volume == VOLUME_OLD)
+		strv_add(&loss->scaled, server_name(info));
+	else if (!info->answered && volume == VOLUME_NEW)
+		strv_add(&loss->renewed, server_name(info));
+	else if (info->running || volume != VOLUME_NONE)
+		strv_add(&loss->back, server_name(info));
 }
 
 /* The name of the pod that a peer without a pod had, from its member; NULL: not known. */
 static const char *name_of_peer(const struct diagnosis *diagnosis, const struct peer *peer)
 {
-	const struct view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
 
 	for (size_t i = 0; view && i < view->member_count; i++)
 		if (view->members[i].is_server && diagnosis_peer_of_member(diagnosis, &view->members[i]) == peer)
@@ -79,13 +79,13 @@ static const char *name_of_peer(const struct diagnosis *diagnosis, const struct 
 /* Claims of servers that were scaled away: each may belong to a voter without a name. */
 static void match_claims(const struct diagnosis *diagnosis, size_t nameless, struct loss *loss)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 
-	for (size_t i = 0; i < snapshot->claim_count && nameless > 0; i++) {
-		const char *name = snapshot_claim_pod(snapshot, snapshot->claims[i].name);
+	for (size_t i = 0; i < state->claim_count && nameless > 0; i++) {
+		const char *name = cluster_state_claim_pod(state, state->claims[i].name);
 
-		if (!name || snapshot_wants_name(snapshot, name) || snapshot->claims[i].deleting ||
-		    snapshot_server_by_name(snapshot, name) || strv_contains(&loss->scaled, name))
+		if (!name || cluster_state_wants_name(state, name) || state->claims[i].deleting ||
+		    cluster_state_server_by_name(state, name) || strv_contains(&loss->scaled, name))
 			continue;
 		strv_add(&loss->scaled, name);
 		nameless--;
@@ -94,8 +94,8 @@ static void match_claims(const struct diagnosis *diagnosis, size_t nameless, str
 
 static void sort_peers(const struct diagnosis *diagnosis, struct loss *loss)
 {
-	const struct view *view = &diagnosis->peers_of->view;
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct agent_view *view = &diagnosis->peers_of->view;
+	const struct cluster_state *state = diagnosis->state;
 	size_t nameless = 0;
 
 	for (size_t i = 0; i < view->peer_count; i++) {
@@ -106,7 +106,7 @@ static void sort_peers(const struct diagnosis *diagnosis, struct loss *loss)
 			continue;
 		strv_add(&loss->dead, name ? name : peer->address);
 		nameless += !name;
-		if (name && !snapshot_wants_name(snapshot, name) &&
+		if (name && !cluster_state_wants_name(state, name) &&
 		    volume_of(diagnosis, name, loss->heard_at) == VOLUME_OLD)
 			strv_add(&loss->scaled, name);
 	}
@@ -115,12 +115,12 @@ static void sort_peers(const struct diagnosis *diagnosis, struct loss *loss)
 
 static void find_loss(const struct diagnosis *diagnosis, struct loss *ret_loss)
 {
-	*ret_loss = (struct loss){ .heard_at = claim_age_heard_at(diagnosis->snapshot) };
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (place->wanted && place_is_empty(place))
-			strv_add(&ret_loss->empty, place_name(place));
-		if (place->peer && place->peer->voter && !place->live)
-			sort_place(diagnosis, place, ret_loss);
+	*ret_loss = (struct loss){ .heard_at = claim_age_heard_at(diagnosis->state) };
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (info->wanted && server_is_empty(info))
+			strv_add(&ret_loss->empty, server_name(info));
+		if (info->peer && info->peer->voter && !info->live)
+			sort_place(diagnosis, info, ret_loss);
 	}
 	sort_peers(diagnosis, ret_loss);
 }
@@ -128,13 +128,13 @@ static void find_loss(const struct diagnosis *diagnosis, struct loss *ret_loss)
 /* All voters that count as dead run and answer: raft has their old addresses. */
 static bool only_moved(const struct diagnosis *diagnosis)
 {
-	const struct view *view = &diagnosis->peers_of->view;
+	const struct agent_view *view = &diagnosis->peers_of->view;
 
 	for (size_t i = 0; i < view->peer_count; i++)
 		if (view->peers[i].voter && !diagnosis->peer_taken[i])
 			return false;
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->peer && place->peer->voter && !place->live && (!place->answered || place_is_empty(place)))
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->peer && info->peer->voter && !info->live && (!info->answered || server_is_empty(info)))
 			return false;
 	return true;
 }
@@ -160,11 +160,11 @@ static bool is_crash_loop(const struct diagnosis *diagnosis, const struct loss *
 {
 	int64_t starting = (int64_t)loss->back.count;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct kube_container *container = place->server->container;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_container *container = info->server->container;
 
-		if (container && waiting_kind_of(container->waiting_reason) == WAITING_CRASHED &&
-		    strv_contains(&loss->back, place_name(place)))
+		if (container && not_ready_kind_of(container->waiting_reason) == NOT_READY_CRASHED &&
+		    strv_contains(&loss->back, server_name(info)))
 			starting--;
 	}
 	return diagnosis->assessment->quorum.live_voters + starting < diagnosis->assessment->quorum.quorum;
@@ -172,30 +172,30 @@ static bool is_crash_loop(const struct diagnosis *diagnosis, const struct loss *
 
 /* A server that needs a newer image for its data, if the cluster has a quorum once all such servers have it; else NULL.
  */
-static const struct place *find_too_old(const struct diagnosis *diagnosis)
+static const struct server_info *find_too_old(const struct diagnosis *diagnosis)
 {
 	int64_t voters = diagnosis->assessment->quorum.live_voters;
-	const struct place *found = NULL;
+	const struct server_info *found = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (!place->wanted || place->live || !newer_is(place->server->trouble))
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->wanted || info->live || !data_too_new(info->server->startup_error))
 			continue;
-		found = found ? found : place;
+		found = found ? found : info;
 		voters++;
 	}
 	return voters >= diagnosis->assessment->quorum.quorum ? found : NULL;
 }
 
 /* The same for servers that need more memory. */
-static const struct place *find_killed(const struct diagnosis *diagnosis)
+static const struct server_info *find_killed(const struct diagnosis *diagnosis)
 {
 	int64_t voters = diagnosis->assessment->quorum.live_voters;
-	const struct place *found = NULL;
+	const struct server_info *found = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (!place->wanted || place->live || !place_is_out_of_memory(place))
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->wanted || info->live || !server_is_out_of_memory(info))
 			continue;
-		found = found ? found : place;
+		found = found ? found : info;
 		voters++;
 	}
 	return voters >= diagnosis->assessment->quorum.quorum ? found : NULL;
@@ -205,7 +205,7 @@ static const struct place *find_killed(const struct diagnosis *diagnosis)
 static void explain_loss(const struct diagnosis *diagnosis, const struct loss *loss, struct finding *finding)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
-	const struct place *too_old = find_too_old(diagnosis), *killed = find_killed(diagnosis);
+	const struct server_info *too_old = find_too_old(diagnosis), *killed = find_killed(diagnosis);
 	int64_t with_back = quorum->live_voters + (int64_t)loss->back.count;
 	_cleanup_free_ char *back = list_names(&loss->back), *scaled = list_names(&loss->scaled), *command = NULL;
 
@@ -239,7 +239,7 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	} else if (with_back + (int64_t)loss->scaled.count >= quorum->quorum) {
 		finding_set_cause(
 		    finding, "scaled away without leaving the cluster: %s; their claims still have the data", scaled);
-		command = remedy_scale_back(diagnosis->snapshot, &loss->scaled);
+		command = remedy_scale_back(diagnosis->state, &loss->scaled);
 		finding_set_command(finding, "%s", command);
 	} else {
 		explain_gone(diagnosis, loss, finding);
@@ -268,15 +268,15 @@ static char *bootstrap_cause(const struct diagnosis *diagnosis)
 {
 	int64_t expect = 0, other = 0;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (place->answered && (!place->server->view.peers_known || place->server->view.peer_count > 0))
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (info->answered && (!info->server->view.peers_known || info->server->view.peer_count > 0))
 			return NULL;
-		if (!place->member || place->member->expect == 0)
+		if (!info->member || info->member->expect == 0)
 			continue;
 		if (expect == 0)
-			expect = place->member->expect;
-		else if (place->member->expect != expect)
-			other = place->member->expect;
+			expect = info->member->expect;
+		else if (info->member->expect != expect)
+			other = info->member->expect;
 	}
 	if (other > 0)
 		return xasprintf("never bootstrapped: bootstrap_expect differs among the servers (%" PRId64
@@ -297,7 +297,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	if (diagnosis->answered == 0 || diagnosis->leader_address || diagnosis->leaders_disagree ||
-	    !diagnosis_has_quorum(diagnosis) || refusal_hides_leader(diagnosis))
+	    !diagnosis_has_quorum(diagnosis) || acl_denial_hides_leader(diagnosis))
 		return;
 	if (diagnosis->assessment->quorum.known)
 		finding =
@@ -313,7 +313,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 		remedy_volumes(diagnosis, &full, finding);
 		return;
 	}
-	cause = symptom_expired(diagnosis->snapshot);
+	cause = symptom_expired(diagnosis->state);
 	if (cause) {
 		finding_set_cause(finding, "%s has expired: the servers cannot connect to each other", cause);
 		finding_set_command(finding, "kubectl consul explain authority-expired");
@@ -327,7 +327,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 }
 
 /* The address of the leader that a server follows; NULL: it reports none. */
-static const char *followed_address(const struct view *view)
+static const char *followed_address(const struct agent_view *view)
 {
 	if (view->self_known)
 		return view->self.leader_address;
@@ -341,23 +341,23 @@ static void check_leaders_disagree(struct diagnosis *diagnosis)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
-	const struct place *stranger;
+	const struct server_info *stranger;
 	struct finding *finding;
 
 	if (!diagnosis->leaders_disagree)
 		return;
-	FOR_EACH_PLACE (place, diagnosis) {
-		const char *address = followed_address(&place->server->view);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const char *address = followed_address(&info->server->view);
 
 		if (address)
-			strv_addf(&names, "%s follows %s", place_name(place), address);
+			strv_addf(&names, "%s follows %s", server_name(info), address);
 	}
 	list = list_names(&names);
 	finding = diagnosis_add(diagnosis, "leaders-disagree", NULL, "%s", list);
 	stranger = diagnosis_find_stranger(diagnosis);
 	if (stranger)
 		finding_set_cause(finding, "two clusters: the raft peers of %s and %s have nothing in common",
-		                  place_name(stranger), diagnosis->peers_of->name);
+		                  server_name(stranger), diagnosis->peers_of->name);
 	else
 		finding_set_cause(finding, "the leadership is changing now, or the network is cut in two");
 	if (stranger)

@@ -1,4 +1,4 @@
-/* Findings 3xx: which servers see each other in gossip. Clients do not count. See include/consul/health/diagnosis.h. */
+/* Findings 3xx: which servers see each other in gossip. Clients do not count. */
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
@@ -9,16 +9,16 @@
 #include "util/mem.h"
 
 /* The member list has the address of an earlier pod. */
-static void set_former_cause(struct finding *finding, const struct place *place)
+static void set_former_cause(struct finding *finding, const struct server_info *info)
 {
 	finding_set_cause(finding, "%s is its old address; it has not joined with its new one, %s, yet",
-	                  place->member->address, place->server->pod.ip);
+	                  info->member->address, info->server->pod.ip);
 }
 
 static bool is_pods_address(const struct diagnosis *diagnosis, const char *address)
 {
-	FOR_EACH_PLACE (place, diagnosis)
-		if (str_equal(place->server->pod.ip, address))
+	FOR_EACH_SERVER (info, diagnosis)
+		if (str_equal(info->server->pod.ip, address))
 			return true;
 	return false;
 }
@@ -27,16 +27,16 @@ static bool is_pods_address(const struct diagnosis *diagnosis, const char *addre
  * It sees no other server, does not know where the others are, and started some time ago. Consul's retry_join stops
  * after its first success. That may have been the server's own address, or a server that ended right after.
  */
-static bool is_stuck(const struct diagnosis *diagnosis, const struct place *place)
+static bool is_stuck(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	const struct view *view = &place->server->view;
+	const struct agent_view *view = &info->server->view;
 
-	if (!view->members_known || !place_has_settled(diagnosis, place))
+	if (!view->members_known || !server_has_settled(diagnosis, info))
 		return false;
 	for (size_t i = 0; i < view->member_count; i++) {
 		const struct member *member = &view->members[i];
 
-		if (member->is_server && !str_equal(member->address, place->server->pod.ip) &&
+		if (member->is_server && !str_equal(member->address, info->server->pod.ip) &&
 		    (member->status == MEMBER_ALIVE || is_pods_address(diagnosis, member->address)))
 			return false;
 	}
@@ -44,32 +44,32 @@ static bool is_stuck(const struct diagnosis *diagnosis, const struct place *plac
 }
 
 /* False: that is not the cause. */
-static bool explain_stuck(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+static bool explain_stuck(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
 	const char *address = diagnosis->members_of->pod.ip;
 
-	if (!address || diagnosis->members_of == place->server || !is_stuck(diagnosis, place))
+	if (!address || diagnosis->members_of == info->server || !is_stuck(diagnosis, info))
 		return false;
 	finding_set_cause(finding, "it sees only itself, and does not try again: retry_join stops after its first "
 	                           "success, even at its own address");
-	remedy_join(diagnosis, place, address, finding);
+	remedy_join(diagnosis, info, address, finding);
 	return true;
 }
 
-static bool check_failed(struct diagnosis *diagnosis, struct place *place)
+static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 {
-	bool is_former = place_has_former_entry(place);
+	bool is_former = server_has_former_entry(info);
 	struct finding *finding;
 
-	if (!place->answered || !place->member ||
-	    (place->member->status != MEMBER_FAILED && place->member->status != MEMBER_UNKNOWN))
+	if (!info->answered || !info->member ||
+	    (info->member->status != MEMBER_FAILED && info->member->status != MEMBER_UNKNOWN))
 		return false;
-	finding = diagnosis_add(diagnosis, "member-failed", place, "%s answers, but %s has it as %s", place_name(place),
-	                        diagnosis->members_of->name, member_status_name(place->member->status));
-	if (is_former && explain_stuck(diagnosis, place, finding))
+	finding = diagnosis_add(diagnosis, "member-failed", info, "%s answers, but %s has it as %s", server_name(info),
+	                        diagnosis->members_of->name, member_status_name(info->member->status));
+	if (is_former && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_former)
-		set_former_cause(finding, place);
+		set_former_cause(finding, info);
 	else
 		finding_set_cause(finding,
 		                  "it has just restarted; or the network blocks gossip (port 8301, TCP and UDP) "
@@ -79,13 +79,13 @@ static bool check_failed(struct diagnosis *diagnosis, struct place *place)
 }
 
 /* True: it did not leave, other servers only have it so. scale makes it join once more. */
-static bool explain_goodbye(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+static bool explain_left(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
-	const struct server *believer = place_goodbye_at(diagnosis, place);
+	const struct server *believer = server_seen_left_by(diagnosis, info);
 
 	if (!believer)
 		return false;
-	if (!place_has_settled(diagnosis, place)) {
+	if (!server_has_settled(diagnosis, info)) {
 		finding_set_cause(finding,
 		                  "it started or was cut off a moment ago, and %s does not know yet that it is "
 		                  "back",
@@ -97,14 +97,14 @@ static bool explain_goodbye(const struct diagnosis *diagnosis, const struct plac
 	                  "it did not leave; %s may have that from the server before it. That can last "
 	                  "for minutes; scale makes it join at once",
 	                  believer->name);
-	remedy_scale(diagnosis, diagnosis->snapshot->set.replicas, finding);
+	remedy_scale(diagnosis, diagnosis->state->set.replicas, finding);
 	return true;
 }
 
 /* True: it was cut off, and autopilot made it leave in the meantime. */
-static bool explain_return(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+static bool explain_return(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
-	if (!place_has_lost(place, diagnosis->members_of))
+	if (!server_has_lost(info, diagnosis->members_of))
 		return false;
 	finding_set_cause(finding,
 	                  "it was cut off from %s, or still is; when the network works, it joins again by "
@@ -114,52 +114,52 @@ static bool explain_return(const struct diagnosis *diagnosis, const struct place
 	return true;
 }
 
-static bool check_left(struct diagnosis *diagnosis, struct place *place)
+static bool check_left(struct diagnosis *diagnosis, struct server_info *info)
 {
 	struct finding *finding;
 
-	if (!place->answered || !place->member ||
-	    (place->member->status != MEMBER_LEFT && place->member->status != MEMBER_LEAVING))
+	if (!info->answered || !info->member ||
+	    (info->member->status != MEMBER_LEFT && info->member->status != MEMBER_LEAVING))
 		return false;
-	finding = diagnosis_add(diagnosis, "member-left", place, "%s runs, but has left the cluster (%s)",
-	                        place_name(place), member_status_name(place->member->status));
-	if (explain_stuck(diagnosis, place, finding) || explain_return(diagnosis, place, finding) ||
-	    explain_goodbye(diagnosis, place, finding))
+	finding = diagnosis_add(diagnosis, "member-left", info, "%s runs, but has left the cluster (%s)",
+	                        server_name(info), member_status_name(info->member->status));
+	if (explain_stuck(diagnosis, info, finding) || explain_return(diagnosis, info, finding) ||
+	    explain_left(diagnosis, info, finding))
 		return true;
-	if (place_has_former_entry(place))
-		set_former_cause(finding, place);
+	if (server_has_former_entry(info))
+		set_former_cause(finding, info);
 	else
 		finding_set_cause(finding, "it left (`consul leave`, or a stop with leave_on_terminate), and has not "
 		                           "joined again");
-	remedy_logs(place, false, finding);
+	remedy_logs(info, false, finding);
 	return true;
 }
 
-static bool check_missing(struct diagnosis *diagnosis, struct place *place)
+static bool check_missing(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct self *self = &place->server->view.self;
-	bool is_leader = place->server->view.self_known && self->role == RAFT_LEADER;
+	const struct self *self = &info->server->view.self;
+	bool is_leader = info->server->view.self_known && self->role == RAFT_LEADER;
 	struct finding *finding;
 
-	if (!place->answered || place->member || !diagnosis->members_of)
+	if (!info->answered || info->member || !diagnosis->members_of)
 		return false;
-	finding = diagnosis_add(diagnosis, "member-missing", place, "%s runs, but is not a member of the cluster of %s",
-	                        place_name(place), diagnosis->members_of->name);
-	if (!is_leader && explain_stuck(diagnosis, place, finding))
+	finding = diagnosis_add(diagnosis, "member-missing", info, "%s runs, but is not a member of the cluster of %s",
+	                        server_name(info), diagnosis->members_of->name);
+	if (!is_leader && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_leader)
 		finding_set_cause(finding, "it leads a separate cluster: it started without data, with `bootstrap` or "
 		                           "bootstrap_expect 1");
-	else if (diagnosis_is_stranger(diagnosis, place))
+	else if (diagnosis_is_stranger(diagnosis, info))
 		finding_set_cause(finding, "two clusters: its raft peers and those of %s have nothing in common",
 		                  diagnosis->peers_of->name);
 	else
 		finding_set_cause(finding, "retry_join does not reach the other servers, or the gossip key, the "
 		                           "datacenter or the TLS settings differ");
-	if (diagnosis_is_stranger(diagnosis, place))
+	if (diagnosis_is_stranger(diagnosis, info))
 		finding_set_command(finding, "kubectl consul explain CON403");
 	else
-		remedy_logs(place, false, finding);
+		remedy_logs(info, false, finding);
 	return true;
 }
 
@@ -177,7 +177,7 @@ static bool is_other(const struct diagnosis *diagnosis, size_t i, unsigned int s
 /* "NAME (ADDRESS)" of each of them. */
 static void list_others(const struct diagnosis *diagnosis, unsigned int statuses, struct strv *ret_names)
 {
-	const struct view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
 
 	for (size_t i = 0; view && i < view->member_count; i++)
 		if (is_other(diagnosis, i, statuses))
@@ -187,7 +187,7 @@ static void list_others(const struct diagnosis *diagnosis, unsigned int statuses
 /* Names of the failed ones, as reap takes them. Returns how many are still voters. */
 static size_t list_failed_nodes(const struct diagnosis *diagnosis, struct strv *ret_nodes)
 {
-	const struct view *members = &diagnosis->members_of->view;
+	const struct agent_view *members = &diagnosis->members_of->view;
 	size_t voting = 0;
 
 	for (size_t i = 0; i < members->member_count; i++) {
@@ -244,11 +244,11 @@ static void check_leftover_left(struct diagnosis *diagnosis)
 /* All of them have names that pods of this StatefulSet have. */
 static bool are_of_this_set(const struct diagnosis *diagnosis, unsigned int statuses)
 {
-	const struct view *view = &diagnosis->members_of->view;
+	const struct agent_view *view = &diagnosis->members_of->view;
 
 	for (size_t i = 0; i < view->member_count; i++)
 		if (is_other(diagnosis, i, statuses) &&
-		    kube_ordinal(diagnosis->snapshot->set.name, view->members[i].name) < 0)
+		    kube_ordinal(diagnosis->state->set.name, view->members[i].name) < 0)
 			return false;
 	return true;
 }
@@ -288,7 +288,7 @@ static int compare_members(const void *a, const void *b)
 }
 
 /* The servers of a view by name; the array is owned by the caller. */
-static const struct member **sorted_servers(const struct view *view, size_t *ret_count)
+static const struct member **sorted_servers(const struct agent_view *view, size_t *ret_count)
 {
 	const struct member **list = xcalloc(view->member_count + 1, sizeof(*list));
 	size_t count = 0;
@@ -312,15 +312,15 @@ static bool is_worth_telling(const struct diagnosis *diagnosis, const struct mem
 	const struct member *member = here ? here : there;
 
 	assert(member);
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->member && str_equal(place->member->name, member->name))
-			return !place->explained;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->member && str_equal(info->member->name, member->name))
+			return !info->explained;
 	return (here && here->status == MEMBER_ALIVE) || (there && there->status == MEMBER_ALIVE);
 }
 
 struct comparison {
 	struct diagnosis *diagnosis;
-	const struct place *viewer;
+	const struct server_info *viewer;
 	struct strv differences; /* those to report */
 };
 
@@ -336,10 +336,10 @@ static void compare_one(struct comparison *comparison, const struct member *here
 		return;
 	name = here ? here->name : there ? there->name : "";
 	if (here && there && here->status == there->status)
-		strv_addf(&comparison->differences, "%s sees %s at %s, %s at %s", place_name(comparison->viewer), name,
+		strv_addf(&comparison->differences, "%s sees %s at %s, %s at %s", server_name(comparison->viewer), name,
 		          here->address, diagnosis->members_of->name, there->address);
 	else
-		strv_addf(&comparison->differences, "%s sees %s %s%s, %s %s%s", place_name(comparison->viewer), name,
+		strv_addf(&comparison->differences, "%s sees %s %s%s, %s %s%s", server_name(comparison->viewer), name,
 		          here ? "as " : "", seen_as(here), diagnosis->members_of->name, there ? "as " : "",
 		          seen_as(there));
 }
@@ -370,12 +370,12 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 	if (!diagnosis->members_of)
 		return;
 	reference = sorted_servers(&diagnosis->members_of->view, &reference_count);
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 
 		if (!view->members_known || view->members == diagnosis->members_of->view.members)
 			continue;
-		comparison.viewer = place;
+		comparison.viewer = info;
 		compare_view(&comparison, reference, reference_count);
 	}
 	free(reference);
@@ -388,8 +388,8 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 		                  "a change a few seconds ago; or the network blocks gossip (port 8301, TCP and "
 		                  "UDP) between some pods");
 		remedy_health("--members", finding);
-		FOR_EACH_PLACE (place, diagnosis)
-			if (place->wanted && explain_goodbye(diagnosis, place, finding))
+		FOR_EACH_SERVER (info, diagnosis)
+			if (info->wanted && explain_left(diagnosis, info, finding))
 				break;
 	}
 	strv_release(&comparison.differences);

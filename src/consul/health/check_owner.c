@@ -1,4 +1,4 @@
-/* Findings 542 to 545: the cluster, and the tool that owns it. See include/consul/health/diagnosis.h. */
+/* Findings 542 to 545: the cluster, and the tool that owns it. */
 #include <inttypes.h>
 
 #include "consul/health/diagnosis.h"
@@ -8,10 +8,10 @@
 
 static void add_other_number(struct diagnosis *diagnosis)
 {
-	const struct owner *owner = &diagnosis->snapshot->owner;
-	int64_t replicas = diagnosis->snapshot->set.replicas;
-	_cleanup_free_ char *threat = owner_way_threat(owner, replicas),
-	                    *values = owner_way_size_values(replicas, replicas);
+	const struct owner *owner = &diagnosis->state->owner;
+	int64_t replicas = diagnosis->state->set.replicas;
+	_cleanup_free_ char *warning = owner_revert_warning(owner, replicas),
+	                    *values = owner_advice_size_values(replicas, replicas);
 	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
 	struct finding *finding;
 
@@ -23,14 +23,14 @@ static void add_other_number(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, "owner-replicas", NULL,
 		                        "%s has set replicas: %" PRId64 ", and the number of %s cannot be read",
 		                        owner->scaled_by, replicas, owner->title);
-	finding_set_cause(finding, "%s%s", owner->replicas_known ? "" : "if they differ, ", threat);
+	finding_set_cause(finding, "%s%s", owner->replicas_known ? "" : "if they differ, ", warning);
 	remedy_owner(diagnosis, values, field, finding);
 }
 
 static void check_replicas(struct diagnosis *diagnosis)
 {
-	const struct owner *owner = &diagnosis->snapshot->owner;
-	int64_t replicas = diagnosis->snapshot->set.replicas;
+	const struct owner *owner = &diagnosis->state->owner;
+	int64_t replicas = diagnosis->state->set.replicas;
 	struct finding *finding;
 
 	if (owner->replicas_known ? owner->replicas != replicas : owner->scaled_by != NULL) {
@@ -50,13 +50,13 @@ static void check_replicas(struct diagnosis *diagnosis)
 /* Consul takes the setting from its configuration only once: an owner that changes the size leaves it as it was. */
 static void check_min_quorum(struct diagnosis *diagnosis)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
-	int64_t size = snapshot_size(snapshot), min_quorum = snapshot->autopilot.min_quorum;
+	const struct cluster_state *state = diagnosis->state;
+	int64_t size = cluster_state_size(state), min_quorum = state->autopilot.min_quorum;
 	struct finding *finding;
 
 	/* HashiCorp's chart wants the quorum; other sources may want up to all servers. */
-	if (snapshot->owner.kind == OWNER_NONE || !snapshot->autopilot.known || min_quorum == 0 ||
-	    (snapshot->owner.is_chart ? min_quorum == size / 2 + 1 : min_quorum <= size))
+	if (state->owner.kind == OWNER_NONE || !state->autopilot.known || min_quorum == 0 ||
+	    (state->owner.is_chart ? min_quorum == size / 2 + 1 : min_quorum <= size))
 		return;
 	finding =
 	    diagnosis_add(diagnosis, "min-quorum", NULL,
@@ -65,7 +65,7 @@ static void check_min_quorum(struct diagnosis *diagnosis)
 	finding_set_cause(finding, "%s; scale corrects it, and restarts no server",
 	                  min_quorum > size / 2 + 1 ? "autopilot may keep dead servers as voters"
 	                                            : "autopilot may remove too many voters");
-	remedy_scale(diagnosis, snapshot->set.replicas, finding);
+	remedy_scale(diagnosis, state->set.replicas, finding);
 }
 
 static void check_unfinished(struct diagnosis *diagnosis)
@@ -73,11 +73,11 @@ static void check_unfinished(struct diagnosis *diagnosis)
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	if (!diagnosis->snapshot->owner.is_rolling)
+	if (!diagnosis->state->owner.is_rolling)
 		return;
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && !place->server->other && snapshot_has_old_pod(diagnosis->snapshot, place->server))
-			group_add(&group, place);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
+			group_add(&group, info);
 	finding = diagnosis_add(
 	    diagnosis, "restart-unfinished", NULL, "a restart is in progress, or was interrupted%s%s",
 	    group.count > 0 ? ": the update has not reached " : "", group.count > 0 ? group_names(&group) : "");

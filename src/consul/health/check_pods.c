@@ -1,4 +1,4 @@
-/* Findings 1xx: what Kubernetes says of the servers' pods. See include/consul/health/diagnosis.h. */
+/* Findings 1xx: what Kubernetes says of the servers' pods. */
 #include "consul/agent/crash.h"
 #include "consul/health/remedy.h"
 #include "consul/model/data_too_new.h"
@@ -11,11 +11,11 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-static enum waiting_kind waiting_of(const struct place *place)
+static enum not_ready_kind waiting_of(const struct server_info *info)
 {
-	const struct kube_container *container = place->server->container;
+	const struct kube_container *container = info->server->container;
 
-	return waiting_kind_of(container ? container->waiting_reason : NULL);
+	return not_ready_kind_of(container ? container->waiting_reason : NULL);
 }
 
 /* ": TEXT" of a message from Kubernetes, or nothing. */
@@ -26,20 +26,20 @@ static char *after_colon(const char *text)
 
 /*
  * One finding for all pods with the same trouble: "pod NAME WHAT" or "pods NAMES WHAT", where what_of gives a pod's
- * WHAT (a new string; NULL: it does not have this trouble). Starts at *place, which then is the first of these
+ * WHAT (a new string; NULL: it does not have this trouble). Starts at *info, which then is the first of these
  * pods. NULL: no pod is left.
  */
 static struct finding *add_alike(struct diagnosis *diagnosis, const char *kind,
-                                 char *(*what_of)(const struct place *place), struct place **place)
+                                 char *(*what_of)(const struct server_info *info), struct server_info **info)
 {
-	struct place *end = diagnosis->places + diagnosis->snapshot->server_count;
+	struct server_info *end = diagnosis->infos + diagnosis->state->server_count;
 
-	for (; *place < end; ++*place) {
-		_cleanup_free_ char *what = (*place)->explained ? NULL : what_of(*place);
+	for (; *info < end; ++*info) {
+		_cleanup_free_ char *what = (*info)->explained ? NULL : what_of(*info);
 		_cleanup_group_ struct group group = GROUP_INIT;
 		struct finding *finding;
 
-		for (struct place *other = *place; what && other < end; other++) {
+		for (struct server_info *other = *info; what && other < end; other++) {
 			_cleanup_free_ char *same = other->explained ? NULL : what_of(other);
 
 			if (str_equal(same, what))
@@ -59,13 +59,13 @@ static struct finding *add_alike(struct diagnosis *diagnosis, const char *kind,
 
 static void check_missing(struct diagnosis *diagnosis)
 {
-	const struct kube_statefulset *set = &diagnosis->snapshot->set;
+	const struct kube_statefulset *set = &diagnosis->state->set;
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && !place->server->has_pod && !place_waits_for(diagnosis, place))
-			group_add(&group, place);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->has_pod && !server_waits_for(diagnosis, info))
+			group_add(&group, info);
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, "pod-missing", group_single(&group), "pod%s %s do%s not exist",
@@ -84,24 +84,24 @@ static void check_missing(struct diagnosis *diagnosis)
 static void check_waiting(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
-	struct place *first = NULL;
+	struct server_info *first = NULL;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (!place->wanted || place->server->has_pod || place->explained)
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->wanted || info->server->has_pod || info->explained)
 			continue;
-		first = first ? first : place_waits_for(diagnosis, place);
-		group_add(&group, place);
+		first = first ? first : server_waits_for(diagnosis, info);
+		group_add(&group, info);
 	}
 	if (!first)
 		return;
 	finding = diagnosis_add(diagnosis, "pods-waiting", NULL, "no pod for %s until %s is ready", group_names(&group),
-	                        place_name(first));
+	                        server_name(first));
 	group_mark(&group, finding, true);
-	if (first->running && !diagnosis->leader_address && place_has_settled(diagnosis, first)) {
+	if (first->running && !diagnosis->leader_address && server_has_settled(diagnosis, first)) {
 		finding_set_cause(finding,
 		                  "podManagementPolicy OrderedReady: a deadlock, if %s is ready only with a leader",
-		                  place_name(first));
+		                  server_name(first));
 		remedy_parallel(diagnosis, finding);
 		return;
 	}
@@ -115,57 +115,57 @@ static void check_waiting(struct diagnosis *diagnosis)
 /* --------------------------------------------------------------------------------- nodes that are lost */
 
 /* If the server answers, its node has just returned, or only its kubelet has a problem. */
-static char *on_lost_node(const struct place *place)
+static char *on_lost_node(const struct server_info *info)
 {
-	const struct kube_pod *pod = &place->server->pod;
+	const struct kube_pod *pod = &info->server->pod;
 
-	return pod->node_lost && !place->answered ? xasprintf("cannot be reached: node %s is NotReady", pod->node)
-	                                          : NULL;
+	return pod->node_lost && !info->answered ? xasprintf("cannot be reached: node %s is NotReady", pod->node)
+	                                         : NULL;
 }
 
 static void check_node_lost(struct diagnosis *diagnosis)
 {
-	struct place *place = diagnosis->places;
+	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
-	while ((finding = add_alike(diagnosis, "node-lost", on_lost_node, &place))) {
+	while ((finding = add_alike(diagnosis, "node-lost", on_lost_node, &info))) {
 		finding_set_cause(finding, "the node is off, or has no connection to the control plane; Kubernetes "
 		                           "replaces the pod only when the node is back, or deleted");
-		remedy_describe_node(place, finding);
+		remedy_describe_node(info, finding);
 	}
 }
 
 /* ------------------------------------------------------------------------------------ pods that do not run */
 
-static bool check_terminating(struct diagnosis *diagnosis, struct place *place)
+static bool check_terminating(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct kube_pod *pod = &place->server->pod;
+	const struct kube_pod *pod = &info->server->pod;
 	struct finding *finding;
 
-	if (!place->server->has_pod || !pod->deleting)
+	if (!info->server->has_pod || !pod->deleting)
 		return false;
-	finding = diagnosis_add(diagnosis, "pod-terminating", place, "pod %s is being deleted", place_name(place));
+	finding = diagnosis_add(diagnosis, "pod-terminating", info, "pod %s is being deleted", server_name(info));
 	finding_set_cause(finding,
 	                  "a rollout, a drain of node %s, or kubectl delete; the pod has up to %" PRId64 " s to stop",
-	                  pod->node ? pod->node : "(none)", diagnosis->snapshot->set.grace_seconds);
-	finding_set_command(finding, "kubectl get pod %s {namespace} -o wide --watch", place->word);
+	                  pod->node ? pod->node : "(none)", diagnosis->state->set.grace_seconds);
+	finding_set_command(finding, "kubectl get pod %s {namespace} -o wide --watch", info->word);
 	return true;
 }
 
-static bool check_ended(struct diagnosis *diagnosis, struct place *place)
+static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct kube_pod *pod = &place->server->pod;
+	const struct kube_pod *pod = &info->server->pod;
 	_cleanup_free_ char *reason = after_colon(pod->status_reason);
 	struct finding *finding;
 
-	if (!place->server->has_pod || (!str_equal(pod->phase, "Failed") && !str_equal(pod->phase, "Succeeded")))
+	if (!info->server->has_pod || (!str_equal(pod->phase, "Failed") && !str_equal(pod->phase, "Succeeded")))
 		return false;
-	finding = diagnosis_add(diagnosis, "pod-ended", place, "pod %s has ended (%s)%s", place_name(place), pod->phase,
+	finding = diagnosis_add(diagnosis, "pod-ended", info, "pod %s has ended (%s)%s", server_name(info), pod->phase,
 	                        reason);
 	finding_set_cause(finding, str_equal(pod->status_reason, "Evicted")
 	                               ? "its node ran out of memory or disk, and evicted it"
 	                               : "its node rejected it or shut down; Kubernetes should replace it");
-	remedy_describe_pod(place, finding);
+	remedy_describe_pod(info, finding);
 	return true;
 }
 
@@ -185,15 +185,15 @@ static const char *unscheduled_cause(const char *message)
 }
 
 /* The claim of the pod whose volume is on the node with the worst state; NULL: none is known. */
-static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnosis, const struct place *place)
+static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 	const struct kube_claim *found = NULL;
 
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		const struct kube_claim *claim = &snapshot->claims[i];
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const struct kube_claim *claim = &state->claims[i];
 
-		if (strv_contains(&place->server->pod.claims, claim->name) &&
+		if (strv_contains(&info->server->pod.claims, claim->name) &&
 		    (!found || claim->node_state > found->node_state))
 			found = claim;
 	}
@@ -201,32 +201,33 @@ static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnos
 }
 
 /* The scheduler counts nodes without the volume separately: one that it calls unschedulable has the volume. */
-static bool is_cordoned(const struct kube_claim *claim, const struct place *place)
+static bool is_cordoned(const struct kube_claim *claim, const struct server_info *info)
 {
 	if (claim->node_state == KUBE_NODE_UNKNOWN)
-		return claim->node && strstr(place->server->pod.unscheduled_message, "unschedulable");
+		return claim->node && strstr(info->server->pod.unscheduled_message, "unschedulable");
 	return claim->node_state == KUBE_NODE_CORDONED;
 }
 
 /* For a local volume, the scheduler of Kubernetes 1.30 tries only its node, and does not mention the volume. */
-static bool is_tied_by_volume(const struct diagnosis *diagnosis, const struct place *place)
+static bool is_tied_by_volume(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	const struct kube_claim *claim = claim_in_the_way(diagnosis, place);
+	const struct kube_claim *claim = claim_in_the_way(diagnosis, info);
 
-	return kube_pod_is_tied_by_volume(&place->server->pod) ||
+	return kube_pod_is_tied_by_volume(&info->server->pod) ||
 	       (claim && (claim->node_state == KUBE_NODE_CORDONED || claim->node_state == KUBE_NODE_GONE));
 }
 
-static void explain_volume_node(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+static void explain_volume_node(const struct diagnosis *diagnosis, const struct server_info *info,
+                                struct finding *finding)
 {
-	const struct kube_claim *claim = claim_in_the_way(diagnosis, place);
+	const struct kube_claim *claim = claim_in_the_way(diagnosis, info);
 
 	if (claim && claim->node_state == KUBE_NODE_GONE) {
 		finding_set_cause(finding, "its volume is on a node that is no longer in the cluster");
-		if (!remedy_replace(diagnosis, place, finding))
+		if (!remedy_replace(diagnosis, info, finding))
 			finding_set_command(finding, "kubectl consul explain node-lost");
-	} else if (claim && is_cordoned(claim, place)) {
-		_cleanup_free_ char *node = shell_word(claim->node);
+	} else if (claim && is_cordoned(claim, info)) {
+		_cleanup_free_ char *node = shell_quote(claim->node);
 
 		finding_set_cause(finding, "its volume is on node %s, which is cordoned (kubectl drain does that)",
 		                  claim->node);
@@ -239,9 +240,9 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 	}
 }
 
-static char *unscheduled(const struct place *place)
+static char *unscheduled(const struct server_info *info)
 {
-	const struct kube_pod *pod = &place->server->pod;
+	const struct kube_pod *pod = &info->server->pod;
 
 	return pod->unscheduled_message && !pod->node ? xasprintf("cannot be scheduled: %s", pod->unscheduled_message)
 	                                              : NULL;
@@ -249,22 +250,22 @@ static char *unscheduled(const struct place *place)
 
 static void check_unschedulable(struct diagnosis *diagnosis)
 {
-	struct place *place = diagnosis->places;
+	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
-	while ((finding = add_alike(diagnosis, "pod-unschedulable", unscheduled, &place))) {
-		finding_set_cause(finding, "%s", unscheduled_cause(place->server->pod.unscheduled_message));
-		remedy_describe_pod(place, finding);
-		if (is_tied_by_volume(diagnosis, place))
-			explain_volume_node(diagnosis, place, finding);
+	while ((finding = add_alike(diagnosis, "pod-unschedulable", unscheduled, &info))) {
+		finding_set_cause(finding, "%s", unscheduled_cause(info->server->pod.unscheduled_message));
+		remedy_describe_pod(info, finding);
+		if (is_tied_by_volume(diagnosis, info))
+			explain_volume_node(diagnosis, info, finding);
 	}
 }
 
-static bool lacks_image(const struct place *place)
+static bool lacks_image(const struct server_info *info)
 {
-	enum waiting_kind kind = waiting_of(place);
+	enum not_ready_kind kind = waiting_of(info);
 
-	return kind == WAITING_PULL || kind == WAITING_IMAGE;
+	return kind == NOT_READY_PULL || kind == NOT_READY_IMAGE;
 }
 
 static const char *image_cause(const char *message)
@@ -278,9 +279,9 @@ static const char *image_cause(const char *message)
 }
 
 /* Without Kubernetes' message, which differs between pods that lack the same image. */
-static char *without_image(const struct place *place)
+static char *without_image(const struct server_info *info)
 {
-	return lacks_image(place) ? xasprintf("cannot pull image %s", place->server->container->image) : NULL;
+	return lacks_image(info) ? xasprintf("cannot pull image %s", info->server->container->image) : NULL;
 }
 
 /* Kubernetes' message on the first pod that lacks this image; one that says more than "Back-off" is preferred. */
@@ -288,10 +289,10 @@ static const char *image_words(const struct diagnosis *diagnosis, const char *im
 {
 	const char *words = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct kube_container *container = place->server->container;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_container *container = info->server->container;
 
-		if (!place->wanted || !lacks_image(place) || !str_equal(container->image, image))
+		if (!info->wanted || !lacks_image(info) || !str_equal(container->image, image))
 			continue;
 		if (!words || str_starts_with(words, "Back-off"))
 			words = container->waiting_message;
@@ -300,7 +301,7 @@ static const char *image_words(const struct diagnosis *diagnosis, const char *im
 }
 
 /* The end of `… failed to resolve "REF": failed to do request: Head "URL": dial tcp: …`, after the last quoted part. */
-static const char *last_words(const char *text)
+static const char *exit_message(const char *text)
 {
 	const char *last = text;
 
@@ -311,18 +312,18 @@ static const char *last_words(const char *text)
 
 static void check_image(struct diagnosis *diagnosis)
 {
-	struct place *place = diagnosis->places;
+	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
-	while ((finding = add_alike(diagnosis, "pod-image", without_image, &place))) {
-		const struct kube_container *container = place->server->container;
+	while ((finding = add_alike(diagnosis, "pod-image", without_image, &info))) {
+		const struct kube_container *container = info->server->container;
 		const char *words = image_words(diagnosis, container->image);
 		bool is_news = words && !str_starts_with(words, "Back-off");
 
 		replace_string(&finding->message, xasprintf("%s: %s", finding->message,
-		                                            is_news ? last_words(words) : container->waiting_reason));
+		                                            is_news ? exit_message(words) : container->waiting_reason));
 		finding_set_cause(finding, "%s", image_cause(words));
-		remedy_describe_pod(place, finding);
+		remedy_describe_pod(info, finding);
 	}
 }
 
@@ -337,7 +338,7 @@ static char *last_end(const struct diagnosis *diagnosis, const struct kube_conta
 			strv_add(&parts, container->last_reason);
 		if (container->last_finished_at > 0) {
 			_cleanup_free_ char *age =
-			    clock_format_age(diagnosis->snapshot->taken_at - container->last_finished_at);
+			    clock_format_age(diagnosis->state->taken_at - container->last_finished_at);
 
 			strv_addf(&parts, "%s ago", age);
 		}
@@ -362,78 +363,79 @@ static const char *end_cause(const struct kube_container *container)
 }
 
 /* Why its container ended, and what to do. previous: the reason is in the log of the container before this one. */
-static void explain_end(const struct diagnosis *diagnosis, const struct place *place, bool previous,
+static void explain_end(const struct diagnosis *diagnosis, const struct server_info *info, bool previous,
                         struct finding *finding)
 {
-	const struct server *server = place->server;
-	const struct log_sign *sign = server->last_words ? log_sign_of(server->last_words) : NULL;
+	const struct server *server = info->server;
+	const struct log_pattern *pattern = server->exit_message ? log_pattern_of(server->exit_message) : NULL;
 
-	if (place_is_out_of_memory(place)) {
+	if (server_is_out_of_memory(info)) {
 		const char *limit = server->container->memory_limit;
 
 		finding_set_cause(finding, "its memory limit is too low%s%s", limit ? ": " : "", limit ? limit : "");
-		remedy_memory(diagnosis, place, finding);
+		remedy_memory(diagnosis, info, finding);
 		return;
 	}
-	finding_set_cause(finding, "%s", sign && sign->cause ? sign->cause : end_cause(server->container));
-	remedy_logs(place, previous, finding);
+	finding_set_cause(finding, "%s", pattern && pattern->cause ? pattern->cause : end_cause(server->container));
+	remedy_logs(info, previous, finding);
 }
 
-static void add_too_old(struct diagnosis *diagnosis, struct place *place)
+static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct server *server = place->server;
-	_cleanup_free_ char *text = newer_text(server, server->trouble);
+	const struct server *server = info->server;
+	_cleanup_free_ char *text = data_too_new_text(server, server->startup_error);
 	struct finding *finding =
-	    diagnosis_add(diagnosis, "version-too-old", place, "%s does not start: %s", place_name(place), text);
+	    diagnosis_add(diagnosis, "version-too-old", info, "%s does not start: %s", server_name(info), text);
 
 	finding_set_cause(finding, "keep the data, and go back to the image that wrote it; Consul says: %s",
-	                  server->last_words);
-	remedy_newer_image(diagnosis, place, finding);
-	place->explained = true;
+	                  server->exit_message);
+	remedy_newer_image(diagnosis, info, finding);
+	info->explained = true;
 }
 
 /* True: the server's data keeps it from starting, and the finding says so. */
-static bool add_unusable(struct diagnosis *diagnosis, struct place *place)
+static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
 {
 	static const char *const kinds[] = {
-		[REMAINS_CORRUPT] = "data-damaged",
-		[REMAINS_TOO_OLD] = "away-too-long",
-		[REMAINS_BAD_PEERS] = "peers-file",
-		[REMAINS_OTHER] = NULL,
+		[STARTUP_CORRUPT] = "data-damaged",
+		[STARTUP_TOO_OLD] = "away-too-long",
+		[STARTUP_BAD_PEERS] = "peers-file",
+		[STARTUP_OTHER] = NULL,
 	};
-	const struct server *server = place->server;
+	const struct server *server = info->server;
 	struct finding *finding;
 
-	if (newer_is(server->trouble)) {
-		add_too_old(diagnosis, place);
+	if (data_too_new(server->startup_error)) {
+		add_too_old(diagnosis, info);
 		return true;
 	}
-	if (!trouble_text(server->trouble) || place->answered)
+	if (!startup_error_text(server->startup_error) || info->answered)
 		return false;
-	finding = diagnosis_add(diagnosis, kinds[server->trouble], place, "%s does not start: %s", place_name(place),
-	                        trouble_text(server->trouble));
-	finding_set_cause(finding, "Consul says: %s", server->last_words);
-	if (server->trouble != REMAINS_CORRUPT || !remedy_replace(diagnosis, place, finding))
+	finding = diagnosis_add(diagnosis, kinds[server->startup_error], info, "%s does not start: %s",
+	                        server_name(info), startup_error_text(server->startup_error));
+	finding_set_cause(finding, "Consul says: %s", server->exit_message);
+	if (server->startup_error != STARTUP_CORRUPT || !remedy_replace(diagnosis, info, finding))
 		remedy_plugin(diagnosis, "recover", finding);
-	place->explained = true;
+	info->explained = true;
 	return true;
 }
 
-static bool check_crashing(struct diagnosis *diagnosis, struct place *place)
+static bool check_crashing(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct kube_container *container = place->server->container;
+	const struct kube_container *container = info->server->container;
 	_cleanup_free_ char *end = NULL;
 	struct finding *finding;
 
-	if (!container || container->running || (waiting_of(place) != WAITING_CRASHED && !container->terminated_reason))
+	if (!container || container->running ||
+	    (waiting_of(info) != NOT_READY_CRASHED && !container->terminated_reason))
 		return false;
-	if (add_unusable(diagnosis, place))
+	if (add_unusable(diagnosis, info))
 		return true;
 	end = last_end(diagnosis, container);
 	finding = diagnosis_add(
-	    diagnosis, "pod-crashing", place, "container %s of pod %s is not running after %" PRId64 " restart%s: %s",
-	    container->name, place_name(place), container->restarts, container->restarts == 1 ? "" : "s", end);
-	explain_end(diagnosis, place, container->was_terminated, finding);
+	    diagnosis, "pod-crashing", info, "container %s of pod %s is not running after %" PRId64 " restart%s: %s",
+	    container->name, server_name(info), container->restarts, container->restarts == 1 ? "" : "s", end);
+	explain_end(diagnosis, info, container->was_terminated, finding);
 	return true;
 }
 
@@ -441,51 +443,51 @@ static bool check_crashing(struct diagnosis *diagnosis, struct place *place)
  * The container that Consul's has to wait for, an init container or a sidecar, if Kubernetes says more of it than that
  * it starts; else Consul's, or NULL.
  */
-static const struct kube_container *late_container(const struct place *place)
+static const struct kube_container *late_container(const struct server_info *info)
 {
-	const struct kube_container *blocker = kube_pod_blocker(&place->server->pod);
+	const struct kube_container *blocker = kube_pod_blocker(&info->server->pod);
 
 	if (blocker && blocker->waiting_reason && !str_equal(blocker->waiting_reason, "PodInitializing"))
 		return blocker;
-	return place->server->container;
+	return info->server->container;
 }
 
 /* Every other reason why a pod does not run: ContainerCreating, CreateContainerConfigError, no node yet. */
-static const char *not_starting_reason(const struct place *place)
+static const char *not_starting_reason(const struct server_info *info)
 {
-	const struct kube_container *container = late_container(place);
+	const struct kube_container *container = late_container(info);
 
 	return container && container->waiting_reason ? container->waiting_reason : "it has not started yet";
 }
 
-static char *not_starting(const struct place *place)
+static char *not_starting(const struct server_info *info)
 {
-	const struct kube_container *container = late_container(place);
+	const struct kube_container *container = late_container(info);
 	_cleanup_free_ char *message = after_colon(container ? container->waiting_message : NULL);
-	bool is_other = container && container != place->server->container;
+	bool is_other = container && container != info->server->container;
 
-	if (place->running || !place->server->has_pod)
+	if (info->running || !info->server->has_pod)
 		return NULL;
 	return xasprintf("cannot run yet: %s%s%s%s", is_other ? container->name : "", is_other ? ": " : "",
-	                 not_starting_reason(place), message);
+	                 not_starting_reason(info), message);
 }
 
 static void check_not_starting(struct diagnosis *diagnosis)
 {
-	struct place *place = diagnosis->places;
+	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
-	while ((finding = add_alike(diagnosis, "pod-not-starting", not_starting, &place))) {
-		if (strstr(not_starting_reason(place), "Config"))
+	while ((finding = add_alike(diagnosis, "pod-not-starting", not_starting, &info))) {
+		if (strstr(not_starting_reason(info), "Config"))
 			finding_set_cause(finding,
 			                  "a Secret, ConfigMap or key that the container needs does not exist");
-		else if (late_container(place) != place->server->container)
+		else if (late_container(info) != info->server->container)
 			finding_set_cause(finding, "Consul starts when the init container or sidecar %s has started",
-			                  late_container(place)->name);
+			                  late_container(info)->name);
 		else
 			finding_set_cause(finding, "just created; or Kubernetes cannot attach a volume, or the network "
 			                           "plugin gives no address");
-		remedy_describe_pod(place, finding);
+		remedy_describe_pod(info, finding);
 	}
 }
 
@@ -499,38 +501,38 @@ static bool was_ended_on_purpose(const struct kube_container *container)
 
 static void check_restarted(struct diagnosis *diagnosis)
 {
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct kube_container *container = place->server->container;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_container *container = info->server->container;
 		_cleanup_free_ char *end = NULL;
 		struct finding *finding;
 		int64_t since;
 
-		if (!place->wanted || !container || !container->running || container->restarts == 0)
+		if (!info->wanted || !container || !container->running || container->restarts == 0)
 			continue;
-		since = diagnosis->snapshot->taken_at - container->started_at;
+		since = diagnosis->state->taken_at - container->started_at;
 		if (container->started_at == 0 || since > RECENT_RESTART_S || was_ended_on_purpose(container))
 			continue;
-		if (add_unusable(diagnosis, place))
+		if (add_unusable(diagnosis, info))
 			continue;
 		end = last_end(diagnosis, container);
 		finding =
-		    diagnosis_add(diagnosis, "pod-restarted", place, "%s restarted recently (%" PRId64 " in all): %s",
-		                  place_name(place), container->restarts, end);
-		explain_end(diagnosis, place, true, finding);
+		    diagnosis_add(diagnosis, "pod-restarted", info, "%s restarted recently (%" PRId64 " in all): %s",
+		                  server_name(info), container->restarts, end);
+		explain_end(diagnosis, info, true, finding);
 	}
 }
 
 static void check_going(struct diagnosis *diagnosis)
 {
-	FOR_EACH_PLACE (place, diagnosis) {
-		int64_t replicas = snapshot_set_of(diagnosis->snapshot, place->server)->replicas;
+	FOR_EACH_SERVER (info, diagnosis) {
+		int64_t replicas = cluster_state_set_of(diagnosis->state, info->server)->replicas;
 
-		if (place->wanted || !place->server->has_pod)
+		if (info->wanted || !info->server->has_pod)
 			continue;
-		diagnosis_add(diagnosis, "pod-going", place, "pod %s %s: the StatefulSet wants %" PRId64 " server%s",
-		              place_name(place), place->server->pod.deleting ? "is being removed" : "will be removed",
+		diagnosis_add(diagnosis, "pod-going", info, "pod %s %s: the StatefulSet wants %" PRId64 " server%s",
+		              server_name(info), info->server->pod.deleting ? "is being removed" : "will be removed",
 		              replicas, replicas == 1 ? "" : "s");
-		place->explained = true;
+		info->explained = true;
 	}
 }
 

@@ -1,4 +1,4 @@
-/* Findings 404 and later: raft peers and voters. See include/consul/health/diagnosis.h. */
+/* Findings 404 and later: raft peers and voters. */
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
@@ -20,7 +20,7 @@ static int compare_peers(const void *a, const void *b)
 }
 
 /* The peers of a view by address; the array is owned by the caller. */
-static const struct peer **sorted_peers(const struct view *view)
+static const struct peer **sorted_peers(const struct agent_view *view)
 {
 	const struct peer **list = xcalloc(view->peer_count + 1, sizeof(*list));
 
@@ -40,18 +40,18 @@ static void compare_pair(const struct peer *here, const struct peer *there, cons
 		strv_addf(ret_differences, "only for %s %s votes", here->voter ? who : other, here->address);
 }
 
-/* Between the peers of place and those that count (sorted). */
-static void list_differences(const struct diagnosis *diagnosis, const struct place *place,
+/* Between the peers of info and those that count (sorted). */
+static void list_differences(const struct diagnosis *diagnosis, const struct server_info *info,
                              const struct peer *const *counting, struct strv *ret_differences)
 {
-	size_t count = place->server->view.peer_count, counting_count = diagnosis->peers_of->view.peer_count;
-	const struct peer **list = sorted_peers(&place->server->view);
+	size_t count = info->server->view.peer_count, counting_count = diagnosis->peers_of->view.peer_count;
+	const struct peer **list = sorted_peers(&info->server->view);
 	size_t i = 0, k = 0;
 
 	while (i < count || k < counting_count) {
 		int order = i == count ? 1 : k == counting_count ? -1 : strcmp(list[i]->address, counting[k]->address);
 
-		compare_pair(order <= 0 ? list[i] : NULL, order >= 0 ? counting[k] : NULL, place_name(place),
+		compare_pair(order <= 0 ? list[i] : NULL, order >= 0 ? counting[k] : NULL, server_name(info),
 		             diagnosis->peers_of->name, ret_differences);
 		i += order <= 0;
 		k += order >= 0;
@@ -59,18 +59,18 @@ static void list_differences(const struct diagnosis *diagnosis, const struct pla
 	free(list);
 }
 
-static void add_peers_disagree(struct diagnosis *diagnosis, struct place *place, const struct strv *differences)
+static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *info, const struct strv *differences)
 {
 	_cleanup_free_ char *list = list_names(differences);
 	struct finding *finding =
-	    diagnosis_add(diagnosis, "peers-disagree", place, "the raft peers of %s and %s differ: %s",
-	                  place_name(place), diagnosis->peers_of->name, list);
+	    diagnosis_add(diagnosis, "peers-disagree", info, "the raft peers of %s and %s differ: %s",
+	                  server_name(info), diagnosis->peers_of->name, list);
 
 	finding_set_cause(finding, "%s",
-	                  place->server->view.peer_count == 0 ? "it lost its data directory"
-	                                                      : "it lags, or the leader does not reach its port 8300");
-	remedy_logs(place, false, finding);
-	place->explained = true;
+	                  info->server->view.peer_count == 0 ? "it lost its data directory"
+	                                                     : "it lags, or the leader does not reach its port 8300");
+	remedy_logs(info, false, finding);
+	info->explained = true;
 }
 
 static void check_peers_disagree(struct diagnosis *diagnosis)
@@ -80,16 +80,16 @@ static void check_peers_disagree(struct diagnosis *diagnosis)
 	if (!diagnosis->peers_of || (diagnosis->leaders_disagree && diagnosis_find_stranger(diagnosis)))
 		return;
 	counting = sorted_peers(&diagnosis->peers_of->view);
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 		_cleanup_strv_ struct strv differences = STRV_INIT;
 
-		if (!view->peers_known || place->explained || view->peers == diagnosis->peers_of->view.peers ||
-		    (view->peer_count == 0 && (!place->peer || !diagnosis_has_quorum(diagnosis))))
+		if (!view->peers_known || info->explained || view->peers == diagnosis->peers_of->view.peers ||
+		    (view->peer_count == 0 && (!info->peer || !diagnosis_has_quorum(diagnosis))))
 			continue;
-		list_differences(diagnosis, place, counting, &differences);
+		list_differences(diagnosis, info, counting, &differences);
 		if (differences.count > 0)
-			add_peers_disagree(diagnosis, place, &differences);
+			add_peers_disagree(diagnosis, info, &differences);
 	}
 	free(counting);
 }
@@ -100,25 +100,26 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	if (diagnosis->answered == 0 || diagnosis->peers_of ||
-	    !(diagnosis->leader_address || refusal_hides_leader(diagnosis)))
+	    !(diagnosis->leader_address || acl_denial_hides_leader(diagnosis)))
 		return;
-	FOR_EACH_PLACE (place, diagnosis)
-		if (!err && place->answered && err_is_set(&place->server->view.peers_err))
-			err = &place->server->view.peers_err;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (!err && info->answered && err_is_set(&info->server->view.peers_err))
+			err = &info->server->view.peers_err;
 	finding = diagnosis_add(diagnosis, "raft-unknown", NULL, "%s%s%s",
 	                        diagnosis_has_only_status(diagnosis)
 	                            ? "the servers tell only their leader and their peers, which all count as voters"
 	                            : "no server reports the voters",
 	                        err ? ": " : "", err ? err->message : "");
-	finding_set_cause(finding, err && refusal_is_acl(err) ? "no token, or one that lacks operator = \"read\""
-	                                                      : "this Consul may be too old to report them");
+	finding_set_cause(finding, err && permission_error_is_acl(err)
+	                               ? "no token, or one that lacks operator = \"read\""
+	                               : "this Consul may be too old to report them");
 	remedy_explain(finding);
 }
 
 /* Another finding is about the member of this peer: a failed one without a pod, or one outside these pods. */
 static bool is_told_by_member(const struct diagnosis *diagnosis, const struct peer *peer)
 {
-	const struct view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+	const struct agent_view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
 
 	for (size_t i = 0; members && i < members->member_count; i++)
 		if (members->members[i].is_server && !diagnosis->member_taken[i] &&
@@ -129,12 +130,12 @@ static bool is_told_by_member(const struct diagnosis *diagnosis, const struct pe
 }
 
 /* The server that this old entry belonged to. */
-static const struct place *former_place(const struct diagnosis *diagnosis, const struct peer *peer)
+static const struct server_info *former_place(const struct diagnosis *diagnosis, const struct peer *peer)
 {
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->peer && ((peer->id && str_equal(peer->id, place->peer->id)) ||
-		                    (peer->name && str_equal(peer->name, place->server->name))))
-			return place;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->peer && ((peer->id && str_equal(peer->id, info->peer->id)) ||
+		                   (peer->name && str_equal(peer->name, info->server->name))))
+			return info;
 	return NULL;
 }
 
@@ -152,14 +153,14 @@ static void reap_peer(const struct diagnosis *diagnosis, const struct peer *peer
 
 static void check_dead_peers(struct diagnosis *diagnosis)
 {
-	const struct view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
+	const struct agent_view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
 
 	/* Without a quorum they cannot be removed, and quorum-lost has named the voters. */
 	if (!diagnosis_has_quorum(diagnosis))
 		return;
 	for (size_t i = 0; view && i < view->peer_count; i++) {
 		const struct peer *peer = &view->peers[i];
-		const struct place *former;
+		const struct server_info *former;
 		struct finding *finding;
 
 		if (diagnosis->peer_taken[i] || is_told_by_member(diagnosis, peer))
@@ -170,7 +171,7 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 		                        peer->name ? ")" : "", peer->voter ? ", and counts as a dead voter" : "");
 		if (former)
 			finding_set_cause(finding, "the old address of %s; the leader removes it within a minute",
-			                  place_name(former));
+			                  server_name(former));
 		else
 			finding_set_cause(finding, "a server was removed without leaving the cluster");
 		if (!diagnosis->leader_address)
@@ -184,25 +185,25 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 
 /* -------------------------------------------------------------------------------------- one server */
 
-static int64_t running_for(const struct diagnosis *diagnosis, const struct place *place)
+static int64_t running_for(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	const struct kube_container *container = place->server->container;
+	const struct kube_container *container = info->server->container;
 
 	if (!container || container->started_at == 0)
 		return INT64_MAX;
-	return diagnosis->snapshot->taken_at - container->started_at;
+	return diagnosis->state->taken_at - container->started_at;
 }
 
-static bool check_not_in_raft(struct diagnosis *diagnosis, struct place *place)
+static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *info)
 {
 	struct finding *finding;
 
-	if (!place->answered || place->peer || !diagnosis->peers_of || !diagnosis_works(diagnosis))
+	if (!info->answered || info->peer || !diagnosis->peers_of || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, "not-in-raft", place, "%s is alive, but not a raft peer", place_name(place));
-	if (place->server->view.self_known && !place->server->view.self.is_server)
+	finding = diagnosis_add(diagnosis, "not-in-raft", info, "%s is alive, but not a raft peer", server_name(info));
+	if (info->server->view.self_known && !info->server->view.self.is_server)
 		finding_set_cause(finding, "its agent runs as a client, without -server");
-	else if (running_for(diagnosis, place) < STABILIZATION_S)
+	else if (running_for(diagnosis, info) < STABILIZATION_S)
 		finding_set_cause(finding, "it started a moment ago; the leader adds it within a minute");
 	else
 		finding_set_cause(finding, "the leader does not add it (datacenter, raft protocol or node id): see the "
@@ -211,15 +212,14 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct place *place)
 	return true;
 }
 
-static bool check_not_voter(struct diagnosis *diagnosis, struct place *place)
+static bool check_not_voter(struct diagnosis *diagnosis, struct server_info *info)
 {
-	int64_t running_s = running_for(diagnosis, place);
+	int64_t running_s = running_for(diagnosis, info);
 	struct finding *finding;
 
-	if (!place->answered || !place->peer || place->peer->voter || place->reserve || !diagnosis_works(diagnosis))
+	if (!info->answered || !info->peer || info->peer->voter || info->reserve || !diagnosis_works(diagnosis))
 		return false;
-	finding =
-	    diagnosis_add(diagnosis, "not-voter", place, "%s is a raft peer but does not vote", place_name(place));
+	finding = diagnosis_add(diagnosis, "not-voter", info, "%s is a raft peer but does not vote", server_name(info));
 	if (running_s < STABILIZATION_S) {
 		finding_set_cause(finding,
 		                  "it started %" PRId64 " s ago, and votes after 10 s of stability "
@@ -228,71 +228,71 @@ static bool check_not_voter(struct diagnosis *diagnosis, struct place *place)
 		remedy_health("--wait", finding);
 	} else {
 		finding_set_cause(finding, "autopilot does not find it stable: it lags, or often loses the leader");
-		remedy_logs(place, false, finding);
+		remedy_logs(info, false, finding);
 	}
 	return true;
 }
 
-static bool check_no_leader_known(struct diagnosis *diagnosis, struct place *place)
+static bool check_no_leader_known(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct view *view = &place->server->view;
+	const struct agent_view *view = &info->server->view;
 	struct finding *finding;
 
 	if (!view->self_known || view->self.leader_address || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, "no-leader-known", place, "%s knows no leader (%s)", place_name(place),
+	finding = diagnosis_add(diagnosis, "no-leader-known", info, "%s knows no leader (%s)", server_name(info),
 	                        raft_role_name(view->self.role));
 	finding_set_cause(finding, "%sit and %s do not reach each other's port 8300 (network)",
-	                  running_for(diagnosis, place) < STABILIZATION_S ? "it started a moment ago, or " : "",
+	                  running_for(diagnosis, info) < STABILIZATION_S ? "it started a moment ago, or " : "",
 	                  diagnosis->assessment->leader_name);
-	remedy_logs(place, false, finding);
+	remedy_logs(info, false, finding);
 	return true;
 }
 
-static bool check_old_address(struct diagnosis *diagnosis, struct place *place)
+static bool check_old_address(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const char *ip = place->server->pod.ip;
+	const char *ip = info->server->pod.ip;
 	struct finding *finding;
 
-	if (!place->answered || !place->peer || place->live || !diagnosis_works(diagnosis))
+	if (!info->answered || !info->peer || info->live || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, "dead-peer", place, "raft has %s at %s, but its pod has %s",
-	                        place_name(place), place->peer->address, ip ? ip : "no address");
+	finding = diagnosis_add(diagnosis, "dead-peer", info, "raft has %s at %s, but its pod has %s",
+	                        server_name(info), info->peer->address, ip ? ip : "no address");
 	finding_set_cause(finding, "its pod was recreated; the leader replaces the address within a minute");
 	remedy_health("--watch", finding);
 	return true;
 }
 
-static bool check_lag(struct diagnosis *diagnosis, struct place *place)
+static bool check_lag(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct server_status *status = &diagnosis->assessment->servers[place - diagnosis->places];
-	const struct self *self = &place->server->view.self;
+	const struct server_status *status = &diagnosis->assessment->servers[info - diagnosis->infos];
+	const struct self *self = &info->server->view.self;
 	bool is_behind = status->lag_known && status->lag > LAG_MAX_ENTRIES;
-	bool is_late = place->server->view.self_known && self->last_contact_ms > LAST_CONTACT_MAX_MS && !status->leader;
+	bool is_late = info->server->view.self_known && self->last_contact_ms > LAST_CONTACT_MAX_MS && !status->leader;
 	struct finding *finding;
 
 	if (!diagnosis_works(diagnosis) || (!is_behind && !is_late))
 		return false;
 	if (is_behind)
-		finding = diagnosis_add(diagnosis, "lag", place, "%s is %" PRIu64 " log entries behind %s",
-		                        place_name(place), status->lag, diagnosis->assessment->leader_name);
+		finding = diagnosis_add(diagnosis, "lag", info, "%s is %" PRIu64 " log entries behind %s",
+		                        server_name(info), status->lag, diagnosis->assessment->leader_name);
 	else
-		finding = diagnosis_add(diagnosis, "lag", place, "%s has not heard from the leader for %" PRId64 " s",
-		                        place_name(place), self->last_contact_ms / 1000);
+		finding = diagnosis_add(diagnosis, "lag", info, "%s has not heard from the leader for %" PRId64 " s",
+		                        server_name(info), self->last_contact_ms / 1000);
 	finding_set_cause(finding, "after a start it catches up; otherwise its disk, CPU or network is too slow");
 	remedy_health("--watch", finding);
 	return false;
 }
 
 /* Servers that are behind, or do not hear the leader, have a finding already. */
-static bool check_unhealthy(struct diagnosis *diagnosis, struct place *place)
+static bool check_unhealthy(struct diagnosis *diagnosis, struct server_info *info)
 {
 	struct finding *finding;
 
-	if (!place->unhealthy || place->worst >= SEVERITY_WARNING)
+	if (!info->unhealthy || info->worst >= SEVERITY_WARNING)
 		return false;
 	finding = diagnosis_add(
-	    diagnosis, "voter-unhealthy", place, "autopilot finds %s unhealthy at this moment%s", place_name(place),
+	    diagnosis, "voter-unhealthy", info, "autopilot finds %s unhealthy at this moment%s", server_name(info),
 	    diagnosis->assessment->quorum.tolerance == 0 ? ", and without it the cluster tolerates no failure" : "");
 	finding_set_cause(finding, "it hears from the leader too late (last_contact_threshold), or its log is behind");
 	remedy_health("--watch", finding);
@@ -304,14 +304,14 @@ static bool check_unhealthy(struct diagnosis *diagnosis, struct place *place)
 static void check_redundancy(struct diagnosis *diagnosis)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
-	const struct view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
+	const struct agent_view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 	struct finding *finding;
 
 	/* Live voters that autopilot finds unhealthy have a finding already. */
 	if (!quorum->known || !diagnosis_works(diagnosis) || quorum->live_voters > quorum->quorum ||
-	    snapshot_size(diagnosis->snapshot) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED))
+	    cluster_state_size(diagnosis->state) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED))
 		return;
 	finding =
 	    diagnosis_add(diagnosis, "redundancy-lost", NULL,
@@ -337,14 +337,13 @@ static void check_even_voters(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, "even-voters", NULL,
 	                        "%" PRId64 " voters tolerate no more failures than %" PRId64 " would", quorum->voters,
 	                        quorum->voters - 1);
-	if (diagnosis->snapshot->other_count > 0)
+	if (diagnosis->state->other_count > 0)
 		finding_set_cause(finding, "the cluster's StatefulSets have %" PRId64 " replicas together",
-		                  snapshot_size(diagnosis->snapshot));
+		                  cluster_state_size(diagnosis->state));
 	else
 		finding_set_cause(finding, "the %s has %" PRId64 " replicas",
-		                  kube_workload_kind(diagnosis->snapshot->set.workload),
-		                  diagnosis->snapshot->set.replicas);
-	if (diagnosis->snapshot->set.replicas == quorum->voters)
+		                  kube_workload_kind(diagnosis->state->set.workload), diagnosis->state->set.replicas);
+	if (diagnosis->state->set.replicas == quorum->voters)
 		remedy_scale(diagnosis, quorum->voters + 1, finding);
 }
 

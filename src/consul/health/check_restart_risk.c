@@ -1,4 +1,4 @@
-/* Findings 53x: what works now, but needs attention before the next restart. See include/consul/health/diagnosis.h. */
+/* Findings 53x: what works now, but needs attention before the next restart. */
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
 #include "consul/model/encryption.h"
@@ -14,19 +14,19 @@ static bool is_made_by_deploy(const struct kube_statefulset *set, const char *ob
 
 static void check_objects(struct diagnosis *diagnosis)
 {
-	const struct obstacles *obstacles = &diagnosis->snapshot->obstacles;
+	const struct start_blockers *blockers = &diagnosis->state->blockers;
 
-	for (size_t i = 0; i < obstacles->count; i++) {
-		const struct obstacle *obstacle = &obstacles->items[i];
+	for (size_t i = 0; i < blockers->count; i++) {
+		const struct start_blocker *blocker = &blockers->items[i];
 		struct finding *finding;
 
-		if (!obstacle->object)
+		if (!blocker->object)
 			continue;
 		finding = diagnosis_add(diagnosis, "object-missing", NULL, "%s: no server can start in a new pod",
-		                        obstacle->text);
+		                        blocker->text);
 		finding_set_cause(finding, "the pod template needs the object; pods that run keep what they have read");
-		if (encryption_is_ours(&diagnosis->snapshot->set) &&
-		    is_made_by_deploy(&diagnosis->snapshot->set, obstacle->object))
+		if (statefulset_is_ours(&diagnosis->state->set) &&
+		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
 			remedy_plugin(diagnosis, "deploy", finding);
 		else
 			remedy_explain(finding);
@@ -45,13 +45,15 @@ static void add_rotation(struct diagnosis *diagnosis, const char *what, const ch
 static void check_rotations(struct diagnosis *diagnosis)
 {
 	/* `rotate certs` also finishes a change of the CA, and never begins another one. */
-	if (diagnosis->snapshot->rotates_certs)
+	if (diagnosis->state->rotates_certs)
 		add_rotation(diagnosis, "the certificates",
 		             "until it ends, the old certificate or CA may still be in use", "rotate certs");
-	if (diagnosis->snapshot->rotates_gossip_key)
+	if (diagnosis->state->rotates_gossip_key)
 		add_rotation(diagnosis, "the gossip key",
 		             "until it ends, the agents may have two keys, and accept the old one",
 		             "rotate gossip-key");
 }
 
-const struct diagnosis_check next_checks[] = { { .cluster = check_objects }, { .cluster = check_rotations }, { 0 } };
+const struct diagnosis_check restart_risk_checks[] = { { .cluster = check_objects },
+	                                               { .cluster = check_rotations },
+	                                               { 0 } };

@@ -1,4 +1,4 @@
-/* Findings 5xx: the set-up of the cluster; and readiness, which comes last. See include/consul/health/diagnosis.h. */
+/* Findings 5xx: the set-up of the cluster; and readiness, which comes last. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -32,31 +32,31 @@ static char *unready_containers(const struct kube_pod *pod, const struct kube_co
 	return names.count > 0 ? list_names(&names) : NULL;
 }
 
-static bool check_not_ready(struct diagnosis *diagnosis, struct place *place)
+static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const struct server *server = place->server;
+	const struct server *server = info->server;
 	_cleanup_free_ char *others = NULL;
 	struct finding *finding;
 
-	if (!place->running || server->pod.ready || server->view.is_crowded ||
+	if (!info->running || server->pod.ready || server->view.at_connection_limit ||
 	    diagnosis_has(diagnosis, SEVERITY_CRITICAL))
 		return false;
 	others = unready_containers(&server->pod, server->container);
-	finding = diagnosis_add(diagnosis, "pod-not-ready", place, "pod %s is not ready, although Consul in it answers",
-	                        place_name(place));
+	finding = diagnosis_add(diagnosis, "pod-not-ready", info, "pod %s is not ready, although Consul in it answers",
+	                        server_name(info));
 	if (server->pod.node_lost) {
 		finding_set_cause(finding,
 		                  "Kubernetes reports its node %s as NotReady: the node has just returned, or its "
 		                  "kubelet has stopped",
 		                  server->pod.node);
-		remedy_describe_node(place, finding);
+		remedy_describe_node(info, finding);
 		return true;
 	}
 	if (server->container && server->container->ready && others)
 		finding_set_cause(finding, "another of its containers is not ready: %s", others);
 	else
 		finding_set_cause(finding, "its readiness probe fails, or has not succeeded yet: see the pod's events");
-	remedy_describe_pod(place, finding);
+	remedy_describe_pod(info, finding);
 	return true;
 }
 
@@ -64,20 +64,20 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct place *place)
 
 static void check_few_replicas(struct diagnosis *diagnosis)
 {
-	int64_t replicas = snapshot_size(diagnosis->snapshot);
+	int64_t replicas = cluster_state_size(diagnosis->state);
 	struct finding *finding;
 
 	if (replicas >= 3)
 		return;
 	if (replicas < 1)
 		finding = diagnosis_add(diagnosis, "few-replicas", NULL, "the %s is scaled to %" PRId64 " servers",
-		                        kube_workload_kind(diagnosis->snapshot->set.workload), replicas);
+		                        kube_workload_kind(diagnosis->state->set.workload), replicas);
 	else if (replicas == 1)
 		finding = diagnosis_add(diagnosis, "few-replicas", NULL, "a single server: any restart is an outage");
 	else
 		finding = diagnosis_add(diagnosis, "few-replicas", NULL,
 		                        "two servers need each other: any failure is an outage");
-	if (diagnosis->snapshot->other_count == 0)
+	if (diagnosis->state->other_count == 0)
 		remedy_scale(diagnosis, 3, finding);
 }
 
@@ -105,28 +105,28 @@ static void check_version_skew(struct diagnosis *diagnosis)
 	}
 	list = strv_join(&groups, "; ", "; ");
 	finding = diagnosis_add(diagnosis, "version-skew", NULL, "%s", list);
-	finding_set_cause(finding, str_equal(diagnosis->snapshot->set.update_strategy, "OnDelete")
+	finding_set_cause(finding, str_equal(diagnosis->state->set.update_strategy, "OnDelete")
 	                               ? "updateStrategy OnDelete: pods keep their version until they are deleted"
 	                               : "an upgrade is in progress, or was interrupted");
-	if (snapshot_has_held_update(diagnosis->snapshot))
+	if (cluster_state_has_held_update(diagnosis->state))
 		remedy_plugin(diagnosis, "restart", finding);
 	else
 		finding_set_command(finding, "kubectl rollout status %s %s {namespace}",
-		                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
+		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
 }
 
 /* While deploy replaces the pods one by one, the strategy is OnDelete, so that Kubernetes replaces none by itself. */
 static void check_rollout(struct diagnosis *diagnosis)
 {
-	const struct kube_statefulset *set = &diagnosis->snapshot->set;
+	const struct kube_statefulset *set = &diagnosis->state->set;
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
 	if (!str_equal(set->update_strategy, "OnDelete") || !str_equal(set->managed_by, MANIFEST_MANAGED_BY))
 		return;
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && !place->server->other && snapshot_has_old_pod(diagnosis->snapshot, place->server))
-			group_add(&group, place);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
+			group_add(&group, info);
 	if (group.count > 0)
 		finding = diagnosis_add(diagnosis, "rollout-unfinished", NULL, "%s still %s the older revision",
 		                        group_names(&group), group.count == 1 ? "has" : "have");
@@ -145,13 +145,13 @@ static const char *fullest_node(struct diagnosis *diagnosis, size_t *ret_most)
 	const char *fullest = NULL;
 
 	*ret_most = 0;
-	FOR_EACH_PLACE (place, diagnosis) {
-		const char *node = place->server->pod.node;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const char *node = info->server->pod.node;
 		size_t count = 0;
 
-		if (!place->wanted || !node)
+		if (!info->wanted || !node)
 			continue;
-		FOR_EACH_PLACE (other, diagnosis)
+		FOR_EACH_SERVER (other, diagnosis)
 			count += other->wanted && str_equal(other->server->pod.node, node);
 		if (count > *ret_most) {
 			*ret_most = count;
@@ -163,7 +163,7 @@ static const char *fullest_node(struct diagnosis *diagnosis, size_t *ret_most)
 
 static void check_node_spread(struct diagnosis *diagnosis)
 {
-	int64_t replicas = snapshot_size(diagnosis->snapshot);
+	int64_t replicas = cluster_state_size(diagnosis->state);
 	size_t most;
 	const char *node = fullest_node(diagnosis, &most);
 	struct finding *finding;
@@ -214,19 +214,19 @@ static cJSON *labels_of(const char *selector)
 /* Not by `kubectl create poddisruptionbudget`: kubectl 1.20 uses policy/v1beta1, which Kubernetes 1.25 removed. */
 static void create_budget(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 	/* clang-format off */
 	cJSON *budget = json_object(
-		"apiVersion", json_string(snapshot->budget.old_policy ? "policy/v1beta1" : "policy/v1"),
+		"apiVersion", json_string(state->budget.old_policy ? "policy/v1beta1" : "policy/v1"),
 		"kind", json_string("PodDisruptionBudget"),
-		"metadata", json_object("name", json_string(snapshot->set.name), NULL),
+		"metadata", json_object("name", json_string(state->set.name), NULL),
 		"spec", json_object(
 			"maxUnavailable", json_int(1),
-			"selector", json_object("matchLabels", labels_of(snapshot->set.selector), NULL),
+			"selector", json_object("matchLabels", labels_of(state->set.selector), NULL),
 			NULL),
 		NULL);
 	/* clang-format on */
-	_cleanup_free_ char *text = cJSON_PrintUnformatted(budget), *word = shell_word(text);
+	_cleanup_free_ char *text = cJSON_PrintUnformatted(budget), *word = shell_quote(text);
 
 	cJSON_Delete(budget);
 	finding_set_command(finding, "echo %s | kubectl create {namespace} -f -", word);
@@ -234,23 +234,23 @@ static void create_budget(const struct diagnosis *diagnosis, struct finding *fin
 
 static void check_budget_missing(struct diagnosis *diagnosis)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 	struct finding *finding;
 
-	if (!snapshot->budget.known || snapshot->budget.exists || snapshot_size(snapshot) < 3)
+	if (!state->budget.known || state->budget.exists || cluster_state_size(state) < 3)
 		return;
 	finding = diagnosis_add(diagnosis, "budget-missing", NULL, "no PodDisruptionBudget protects the servers' pods");
 	finding_set_cause(finding, "drains and node upgrades may stop several servers at once");
-	if (snapshot->owner.is_chart &&
+	if (state->owner.is_chart &&
 	    remedy_owner(diagnosis, "server.disruptionBudget.enabled=true", "a budget", finding))
 		return;
-	if (!str_is_empty(snapshot->set.selector) && snapshot->set.selector_exact && snapshot->other_count == 0)
+	if (!str_is_empty(state->set.selector) && state->set.selector_exact && state->other_count == 0)
 		create_budget(diagnosis, finding);
 }
 
 static void set_budget_command(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	_cleanup_free_ char *name = shell_word(diagnosis->snapshot->budget.budget.name);
+	_cleanup_free_ char *name = shell_quote(diagnosis->state->budget.budget.name);
 
 	if (remedy_owner(diagnosis, "server.disruptionBudget.maxUnavailable=1", "the budget's maxUnavailable: 1",
 	                 finding))
@@ -263,15 +263,15 @@ static void set_budget_command(const struct diagnosis *diagnosis, struct finding
 
 static void check_budget_size(struct diagnosis *diagnosis)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
-	const struct kube_budget *budget = &snapshot->budget.budget;
-	int64_t replicas = snapshot->set.replicas, allows;
+	const struct cluster_state *state = diagnosis->state;
+	const struct kube_budget *budget = &state->budget.budget;
+	int64_t replicas = state->set.replicas, allows;
 	const char *field, *value;
 	struct finding *finding;
 
-	if (!snapshot->budget.known || !snapshot->budget.exists || replicas < 3)
+	if (!state->budget.known || !state->budget.exists || replicas < 3)
 		return;
-	allows = budget_allows(budget, replicas + snapshot->budget.others);
+	allows = budget_allows(budget, replicas + state->budget.others);
 	allows = allows < replicas ? allows : replicas;
 	field = budget->max_unavailable ? "maxUnavailable" : "minAvailable";
 	value = budget->max_unavailable ? budget->max_unavailable : budget->min_available;
@@ -294,24 +294,24 @@ static void check_budget_size(struct diagnosis *diagnosis)
 
 static void check_budgets_overlap(struct diagnosis *diagnosis)
 {
-	const struct budget_state *state = &diagnosis->snapshot->budget;
+	const struct pdb_state *state = &diagnosis->state->budget;
 	_cleanup_strv_ struct strv budgets = STRV_INIT;
 	_cleanup_free_ char *pods = NULL, *list = NULL, *rival = NULL;
 	struct finding *finding;
 
-	if (state->crowded.count == 0 || state->rivals.count == 0)
+	if (state->at_limit.count == 0 || state->rivals.count == 0)
 		return;
 	strv_add(&budgets, state->budget.name);
 	for (size_t i = 0; i < state->rivals.count; i++)
 		strv_add(&budgets, state->rivals.items[i]);
-	pods = list_names(&state->crowded);
+	pods = list_names(&state->at_limit);
 	list = list_names(&budgets);
-	rival = shell_word(state->rivals.items[0]);
+	rival = shell_quote(state->rivals.items[0]);
 	finding = diagnosis_add(diagnosis, "budgets-overlap", NULL, "%zu PodDisruptionBudgets select %s: %s",
 	                        budgets.count, pods, list);
 	finding_set_cause(
 	    finding, "Kubernetes evicts no pod that two budgets select: every drain of %s fails%s%s%s",
-	    state->crowded.count == 1 ? "its node" : "their nodes", state->rival_has_others ? "; budget " : "",
+	    state->at_limit.count == 1 ? "its node" : "their nodes", state->rival_has_others ? "; budget " : "",
 	    state->rival_has_others ? state->rivals.items[0] : "",
 	    state->rival_has_others ? " also selects other pods: exclude the servers in its selector" : "");
 	finding_set_command(finding, "kubectl %s poddisruptionbudget %s {namespace}",
@@ -325,11 +325,11 @@ static void check_gossip(struct diagnosis *diagnosis)
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 
 		if (view->self_known && view->self.gossip_known && !view->self.gossip_encrypted)
-			group_add(&group, place);
+			group_add(&group, info);
 	}
 	if (group.count == 0)
 		return;
@@ -345,8 +345,8 @@ static void check_acls(struct diagnosis *diagnosis)
 	struct finding *finding;
 	bool off = false, allow = false;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 
 		off |= view->self_known && view->self.acls_enabled == 0;
 		allow |= view->self_known && view->self.acls_enabled == 1 && view->self.acls_allow == 1;
@@ -359,7 +359,7 @@ static void check_acls(struct diagnosis *diagnosis)
 	        : diagnosis_add(diagnosis, "acls-allow", NULL,
 	                        "every program that reaches the servers may read and write everything: the default "
 	                        "policy of ACLs is allow");
-	if (encryption_is_ours(&diagnosis->snapshot->set))
+	if (statefulset_is_ours(&diagnosis->state->set))
 		finding_set_command(finding, "kubectl consul deploy %s {set}",
 		                    off ? "--acls" : "--acl-default-policy deny");
 	else
@@ -385,10 +385,10 @@ static void check_leave_on_terminate(struct diagnosis *diagnosis)
 		_cleanup_group_ struct group group = GROUP_INIT;
 		struct finding *finding;
 
-		FOR_EACH_PLACE (place, diagnosis)
-			if (place->server->view.self_known && place->server->view.self.leave_on_terminate == 0 &&
-			    stop_hook_of(place->server) == rows[i].hook)
-				group_add(&group, place);
+		FOR_EACH_SERVER (info, diagnosis)
+			if (info->server->view.self_known && info->server->view.self.leave_on_terminate == 0 &&
+			    stop_hook_of(info->server) == rows[i].hook)
+				group_add(&group, info);
 		if (group.count == 0)
 			continue;
 		finding = diagnosis_add(diagnosis, rows[i].kind, NULL, "%s %s", rows[i].message, group_names(&group));
@@ -399,21 +399,21 @@ static void check_leave_on_terminate(struct diagnosis *diagnosis)
 
 /* -------------------------------------------------------------------------------------------- claims */
 
-static bool is_mounted(const struct snapshot *snapshot, const char *claim_name)
+static bool is_mounted(const struct cluster_state *state, const char *claim_name)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (strv_contains(&snapshot->servers[i].pod.claims, claim_name))
+	for (size_t i = 0; i < state->server_count; i++)
+		if (strv_contains(&state->servers[i].pod.claims, claim_name))
 			return true;
 	return false;
 }
 
-static bool is_leftover(const struct snapshot *snapshot, const struct kube_claim *claim)
+static bool is_leftover(const struct cluster_state *state, const struct kube_claim *claim)
 {
-	int64_t ordinal = snapshot_claim_ordinal(snapshot, claim->name), first = snapshot->set.ordinal_start;
+	int64_t ordinal = cluster_state_claim_ordinal(state, claim->name), first = state->set.ordinal_start;
 
 	/* A StatefulSet that is scaled to 0 has a finding that includes its claims. */
-	return ordinal >= 0 && snapshot->set.replicas > 0 && !claim->deleting &&
-	       (ordinal < first || ordinal - first >= snapshot->set.replicas) && !is_mounted(snapshot, claim->name);
+	return ordinal >= 0 && state->set.replicas > 0 && !claim->deleting &&
+	       (ordinal < first || ordinal - first >= state->set.replicas) && !is_mounted(state, claim->name);
 }
 
 /* False only when every server is known to be older than 1.15. */
@@ -428,7 +428,7 @@ static bool may_refuse_rejoin(const struct diagnosis *diagnosis)
 		if (!version)
 			continue;
 		any_known = true;
-		minor = value_version_minor(version);
+		minor = parse_version_minor(version);
 		if (minor < 0 || minor >= REJOIN_AGE_SINCE_MINOR)
 			return true;
 	}
@@ -449,7 +449,7 @@ static void add_claims(struct diagnosis *diagnosis, const char *kind, const stru
 	                        names->count == 1 ? "" : "the oldest was ", age);
 	finding_set_cause(finding, "a scale-down keeps them; a scale-up uses them again, with their data");
 	if (names->count == 1 && strchr(words, '\'') == NULL) {
-		_cleanup_free_ char *word = shell_word(words);
+		_cleanup_free_ char *word = shell_quote(words);
 
 		finding_set_command(finding, "kubectl get persistentvolumeclaim %s {namespace}", word);
 	} else {
@@ -459,19 +459,19 @@ static void add_claims(struct diagnosis *diagnosis, const char *kind, const stru
 
 static void check_claims(struct diagnosis *diagnosis)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 	_cleanup_strv_ struct strv young = STRV_INIT, old = STRV_INIT;
 	_cleanup_free_ char *young_age = NULL, *old_age = NULL;
 	int64_t oldest_young = 0, oldest_old = 0;
 	bool may_refuse = may_refuse_rejoin(diagnosis);
 
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		const struct kube_claim *claim = &snapshot->claims[i];
-		int64_t age = snapshot->taken_at - claim->created_at;
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const struct kube_claim *claim = &state->claims[i];
+		int64_t age = state->taken_at - claim->created_at;
 		bool is_old = may_refuse && claim->created_at > 0 && age > REJOIN_AGE_MAX_S;
 		int64_t *oldest = is_old ? &oldest_old : &oldest_young;
 
-		if (!is_leftover(snapshot, claim))
+		if (!is_leftover(state, claim))
 			continue;
 		strv_add(is_old ? &old : &young, claim->name);
 		if (age > *oldest)
@@ -488,20 +488,20 @@ static void check_claims(struct diagnosis *diagnosis)
 /* The second-last time when it was due, without one that may still run. 0: the schedule is not known. */
 static int64_t due_twice_since(const struct diagnosis *diagnosis)
 {
-	const char *text = diagnosis->snapshot->schedule.cron;
+	const char *text = diagnosis->state->schedule.cron;
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct cron cron;
 
 	if (!text || cron_parse(text, &cron, &err) < 0)
 		return 0;
-	return cron_previous(&cron, cron_previous(&cron, diagnosis->snapshot->taken_at - SNAPSHOT_JOB_S));
+	return cron_previous(&cron, cron_previous(&cron, diagnosis->state->taken_at - SNAPSHOT_JOB_S));
 }
 
 static void check_schedule(struct diagnosis *diagnosis)
 {
-	const struct schedule_state *schedule = &diagnosis->snapshot->schedule;
+	const struct schedule_state *schedule = &diagnosis->state->schedule;
 	int64_t since = schedule->saved_at > 0 ? schedule->saved_at : schedule->created_at;
-	_cleanup_free_ char *age = clock_format_age(diagnosis->snapshot->taken_at - since);
+	_cleanup_free_ char *age = clock_format_age(diagnosis->state->taken_at - since);
 	bool is_overdue = since < due_twice_since(diagnosis);
 	struct finding *finding;
 

@@ -1,4 +1,4 @@
-/* Findings 52x: what the StatefulSet's updateStrategy means for the quorum. See include/consul/health/diagnosis.h. */
+/* Findings 52x: what the StatefulSet's updateStrategy means for the quorum. */
 #include <inttypes.h>
 
 #include "consul/health/diagnosis.h"
@@ -14,7 +14,7 @@ static void set_strategy_command(const struct diagnosis *diagnosis, const char *
 
 	if (remedy_owner(diagnosis, values, field, finding))
 		return;
-	if (str_equal(diagnosis->snapshot->set.managed_by, MANIFEST_MANAGED_BY))
+	if (str_equal(diagnosis->state->set.managed_by, MANIFEST_MANAGED_BY))
 		remedy_plugin(diagnosis, "deploy", finding);
 	else
 		finding_set_command(
@@ -25,8 +25,8 @@ static void set_strategy_command(const struct diagnosis *diagnosis, const char *
 
 static void check_at_once(struct diagnosis *diagnosis)
 {
-	const struct kube_statefulset *set = &diagnosis->snapshot->set;
-	int64_t at_once = kube_statefulset_at_once(set), size = snapshot_size(diagnosis->snapshot);
+	const struct kube_statefulset *set = &diagnosis->state->set;
+	int64_t at_once = kube_statefulset_at_once(set), size = cluster_state_size(diagnosis->state);
 	int64_t spare = (size - 1) / 2;
 	bool recreates = str_equal(set->update_strategy, "Recreate");
 	struct finding *finding;
@@ -47,13 +47,13 @@ static void check_at_once(struct diagnosis *diagnosis)
 
 static void check_held_back(struct diagnosis *diagnosis)
 {
-	const struct kube_statefulset *set = &diagnosis->snapshot->set;
+	const struct kube_statefulset *set = &diagnosis->state->set;
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (snapshot_is_held(diagnosis->snapshot, place->server))
-			group_add(&group, place);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (cluster_state_is_held(diagnosis->state, info->server))
+			group_add(&group, info);
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, "updates-held-back", NULL, "updates of the StatefulSet do not reach %s",
@@ -63,7 +63,7 @@ static void check_held_back(struct diagnosis *diagnosis)
 	    set->partition);
 	/* Without the partition Kubernetes would stop the next server as soon as the last one is ready, before it
 	 * votes. */
-	if (snapshot_has_held_update(diagnosis->snapshot))
+	if (cluster_state_has_held_update(diagnosis->state))
 		remedy_plugin(diagnosis, "restart", finding);
 	else
 		set_strategy_command(diagnosis, "{\"rollingUpdate\":{\"partition\":0}}", "server.updatePartition=0",

@@ -1,5 +1,5 @@
 /*
- * Joins the three planes, see include/consul/health/diagnosis.h: whose view counts, which member and peer a server is,
+ * Joins the three planes: whose view counts, which member and peer a server is,
  * which server leads, which are alive.
  */
 #include "consul/health/diagnosis.h"
@@ -20,22 +20,22 @@ static bool is_running(const struct server *server)
 	       (server->container ? server->container->running : str_equal(server->pod.phase, "Running"));
 }
 
-static void begin_places(struct diagnosis *diagnosis)
+static void begin_servers(struct diagnosis *diagnosis)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 
-	diagnosis->places = xcalloc(snapshot->server_count, sizeof(*diagnosis->places));
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	diagnosis->infos = xcalloc(state->server_count, sizeof(*diagnosis->infos));
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
-		diagnosis->places[i] = (struct place){
+		diagnosis->infos[i] = (struct server_info){
 			.server = server,
-			.word = shell_word(server->name),
-			.wanted = snapshot_wants(snapshot, server),
+			.word = shell_quote(server->name),
+			.wanted = cluster_state_wants(state, server),
 			.running = is_running(server),
-			.answered = view_answered(&server->view),
+			.answered = agent_view_answered(&server->view),
 		};
-		diagnosis->answered += diagnosis->places[i].answered;
+		diagnosis->answered += diagnosis->infos[i].answered;
 	}
 }
 
@@ -48,7 +48,7 @@ struct opinions {
 };
 
 /* False: the server does not report a leader. *ret_address is NULL if it knows none. */
-static bool opinion_of(const struct view *view, const char **ret_address)
+static bool opinion_of(const struct agent_view *view, const char **ret_address)
 {
 	*ret_address = NULL;
 	if (view->self_known && view->self.is_server) {
@@ -63,7 +63,7 @@ static bool opinion_of(const struct view *view, const char **ret_address)
 	return true;
 }
 
-static void add_opinion(struct diagnosis *diagnosis, const struct view *view, struct opinions *opinions)
+static void add_opinion(struct diagnosis *diagnosis, const struct agent_view *view, struct opinions *opinions)
 {
 	const char *address;
 
@@ -81,31 +81,31 @@ static void add_opinion(struct diagnosis *diagnosis, const struct view *view, st
 
 /* The pod with the leader's address; if servers advertise another address, the one that reports itself as leader with
  * it. */
-static struct place *place_of_leader(const struct diagnosis *diagnosis, const char *address)
+static struct server_info *server_of_leader(const struct diagnosis *diagnosis, const char *address)
 {
-	FOR_EACH_PLACE (place, diagnosis)
-		if (value_address_is(address, place->server->pod.ip))
-			return place;
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct self *self = &place->server->view.self;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (parse_address_is(address, info->server->pod.ip))
+			return info;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct self *self = &info->server->view.self;
 
 		if (self->role == RAFT_LEADER && str_equal(self->leader_address, address))
-			return place;
+			return info;
 	}
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->peer && str_equal(place->peer->address, address))
-			return place;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->peer && str_equal(info->peer->address, address))
+			return info;
 	return NULL;
 }
 
 /* The leader reports itself as leader; if it does not answer, or is not one of these pods, it had recent contact. */
 static bool leader_is_confirmed(const struct diagnosis *diagnosis, const struct opinions *opinions)
 {
-	const struct place *place = place_of_leader(diagnosis, opinions->address);
+	const struct server_info *info = server_of_leader(diagnosis, opinions->address);
 
-	if (place && place->server->view.self_known)
-		return place->server->view.self.role == RAFT_LEADER;
-	if (place && !place->running)
+	if (info && info->server->view.self_known)
+		return info->server->view.self.role == RAFT_LEADER;
+	if (info && !info->running)
 		return false;
 	return !opinions->self_told || (opinions->contact_ms >= 0 && opinions->contact_ms <= LAST_CONTACT_MAX_MS);
 }
@@ -114,34 +114,35 @@ static struct opinions collect_opinions(struct diagnosis *diagnosis)
 {
 	struct opinions opinions = { .contact_ms = -1 };
 
-	FOR_EACH_PLACE (place, diagnosis)
-		add_opinion(diagnosis, &place->server->view, &opinions);
+	FOR_EACH_SERVER (info, diagnosis)
+		add_opinion(diagnosis, &info->server->view, &opinions);
 	return opinions;
 }
 
 /* ---------------------------------------------------------------------------------- whose view counts */
 
 /* The term only breaks ties: a server that is cut off raises its term with each failed election. */
-static bool has_longer_log(const struct view *a, const struct view *b)
+static bool has_longer_log(const struct agent_view *a, const struct agent_view *b)
 {
 	if (a->self.last_log_index != b->self.last_log_index)
 		return a->self.last_log_index > b->self.last_log_index;
 	return a->self.term > b->self.term;
 }
 
-static const struct server *choose_view(const struct diagnosis *diagnosis, bool (*is_fit)(const struct view *view))
+static const struct server *choose_view(const struct diagnosis *diagnosis,
+                                        bool (*is_fit)(const struct agent_view *view))
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 	const struct server *best = NULL;
 
 	if (diagnosis->leader_address) {
-		const struct place *leader = place_of_leader(diagnosis, diagnosis->leader_address);
+		const struct server_info *leader = server_of_leader(diagnosis, diagnosis->leader_address);
 
 		if (leader && is_fit(&leader->server->view))
 			return leader->server;
 	}
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (is_fit(&server->view) && (!best || has_longer_log(&server->view, &best->view)))
 			best = server;
@@ -149,12 +150,12 @@ static const struct server *choose_view(const struct diagnosis *diagnosis, bool 
 	return best;
 }
 
-static bool has_members(const struct view *view)
+static bool has_members(const struct agent_view *view)
 {
 	return view->members_known && view->member_count > 0;
 }
 
-static bool has_peers(const struct view *view)
+static bool has_peers(const struct agent_view *view)
 {
 	return view->peers_known && view->peer_count > 0;
 }
@@ -177,22 +178,22 @@ static bool member_matches(const struct diagnosis *diagnosis, const struct membe
 		return str_equal(member->name, server->view.self.name) || str_equal(member->name, server->name);
 	default:
 		return server->pod.ip && str_equal(member->address, server->pod.ip) &&
-		       !snapshot_set_of_name(diagnosis->snapshot, member->name);
+		       !cluster_state_set_of_name(diagnosis->state, member->name);
 	}
 }
 
 static void join_members(struct diagnosis *diagnosis)
 {
-	const struct view *view = &diagnosis->members_of->view;
+	const struct agent_view *view = &diagnosis->members_of->view;
 
 	diagnosis->member_taken = xcalloc(view->member_count, sizeof(bool));
 	for (int pass = 0; pass < 4; pass++) {
-		FOR_EACH_PLACE (place, diagnosis) {
-			for (size_t k = 0; !place->member && k < view->member_count; k++) {
+		FOR_EACH_SERVER (info, diagnosis) {
+			for (size_t k = 0; !info->member && k < view->member_count; k++) {
 				if (diagnosis->member_taken[k] || !view->members[k].is_server ||
-				    !member_matches(diagnosis, &view->members[k], place->server, pass))
+				    !member_matches(diagnosis, &view->members[k], info->server, pass))
 					continue;
-				place->member = &view->members[k];
+				info->member = &view->members[k];
 				diagnosis->member_taken[k] = true;
 			}
 		}
@@ -209,33 +210,33 @@ static bool is_of_other(const struct peer *peer, const struct self *self)
 	       !str_equal(peer->id, self->id);
 }
 
-static bool peer_matches(const struct peer *peer, const struct place *place, int pass)
+static bool peer_matches(const struct peer *peer, const struct server_info *info, int pass)
 {
-	const struct self *self = &place->server->view.self;
+	const struct self *self = &info->server->view.self;
 
 	switch (pass) {
 	case 0:
-		return value_address_is(peer->address, place->server->pod.ip) && !is_of_other(peer, self);
+		return parse_address_is(peer->address, info->server->pod.ip) && !is_of_other(peer, self);
 	case 1:
 		return peer->id &&
-		       (str_equal(peer->id, self->id) || (place->member && str_equal(peer->id, place->member->id)));
+		       (str_equal(peer->id, self->id) || (info->member && str_equal(peer->id, info->member->id)));
 	default:
-		return peer->name && (str_equal(peer->name, self->name) || str_equal(peer->name, place->server->name) ||
-		                      (place->member && str_equal(peer->name, place->member->name)));
+		return peer->name && (str_equal(peer->name, self->name) || str_equal(peer->name, info->server->name) ||
+		                      (info->member && str_equal(peer->name, info->member->name)));
 	}
 }
 
 static void join_peers(struct diagnosis *diagnosis)
 {
-	const struct view *view = &diagnosis->peers_of->view;
+	const struct agent_view *view = &diagnosis->peers_of->view;
 
 	diagnosis->peer_taken = xcalloc(view->peer_count, sizeof(bool));
 	for (int pass = 0; pass < 3; pass++) {
-		FOR_EACH_PLACE (place, diagnosis) {
-			for (size_t k = 0; !place->peer && k < view->peer_count; k++) {
-				if (diagnosis->peer_taken[k] || !peer_matches(&view->peers[k], place, pass))
+		FOR_EACH_SERVER (info, diagnosis) {
+			for (size_t k = 0; !info->peer && k < view->peer_count; k++) {
+				if (diagnosis->peer_taken[k] || !peer_matches(&view->peers[k], info, pass))
 					continue;
-				place->peer = &view->peers[k];
+				info->peer = &view->peers[k];
 				diagnosis->peer_taken[k] = true;
 			}
 		}
@@ -245,12 +246,12 @@ static void join_peers(struct diagnosis *diagnosis)
 /* Only the address of the peer is known, and no member has it. */
 static bool is_anonymous(const struct diagnosis *diagnosis, const struct peer *peer)
 {
-	const struct view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+	const struct agent_view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
 
 	if (peer->name)
 		return false;
 	for (size_t i = 0; members && i < members->member_count; i++)
-		if (value_address_is(peer->address, members->members[i].address) ||
+		if (parse_address_is(peer->address, members->members[i].address) ||
 		    (peer->id && str_equal(peer->id, members->members[i].id)))
 			return false;
 	return true;
@@ -258,7 +259,7 @@ static bool is_anonymous(const struct diagnosis *diagnosis, const struct peer *p
 
 static size_t count_anonymous_peers(const struct diagnosis *diagnosis)
 {
-	const struct view *view = &diagnosis->peers_of->view;
+	const struct agent_view *view = &diagnosis->peers_of->view;
 	size_t count = 0;
 
 	for (size_t i = 0; i < view->peer_count; i++)
@@ -272,42 +273,42 @@ static size_t count_anonymous_peers(const struct diagnosis *diagnosis)
  */
 static void join_anonymous_peers(struct diagnosis *diagnosis)
 {
-	const struct view *view = &diagnosis->peers_of->view;
+	const struct agent_view *view = &diagnosis->peers_of->view;
 	bool is_guess = count_anonymous_peers(diagnosis) > 1;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (!place->wanted || place->answered || place->running || place->member)
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!info->wanted || info->answered || info->running || info->member)
 			continue;
-		for (size_t k = 0; !place->peer && k < view->peer_count; k++) {
+		for (size_t k = 0; !info->peer && k < view->peer_count; k++) {
 			if (diagnosis->peer_taken[k] || !is_anonymous(diagnosis, &view->peers[k]))
 				continue;
-			place->peer = &view->peers[k];
-			place->peer_is_guessed = is_guess;
+			info->peer = &view->peers[k];
+			info->peer_is_guessed = is_guess;
 			diagnosis->peer_taken[k] = true;
 		}
 	}
 }
 
 /* A peer with an old address is alive only if the server still has contact with the leader. */
-static bool is_live(const struct place *place)
+static bool is_live(const struct server_info *info)
 {
-	const struct self *self = &place->server->view.self;
+	const struct self *self = &info->server->view.self;
 
-	if (!place->running || !place->answered || self->role == RAFT_SHUTDOWN)
+	if (!info->running || !info->answered || self->role == RAFT_SHUTDOWN)
 		return false;
-	if (place->peer && is_of_other(place->peer, self))
+	if (info->peer && is_of_other(info->peer, self))
 		return false;
-	if (!place->peer || value_address_is(place->peer->address, place->server->pod.ip))
+	if (!info->peer || parse_address_is(info->peer->address, info->server->pod.ip))
 		return true;
 	return self->role == RAFT_LEADER ||
-	       (place->server->view.self_known && self->leader_address && self->last_contact_ms >= 0 &&
+	       (info->server->view.self_known && self->leader_address && self->last_contact_ms >= 0 &&
 	        self->last_contact_ms <= LAST_CONTACT_MAX_MS);
 }
 
 static void count_quorum(struct diagnosis *diagnosis)
 {
 	struct quorum *quorum = &diagnosis->assessment->quorum;
-	const struct view *view;
+	const struct agent_view *view;
 
 	if (!diagnosis->peers_of)
 		return;
@@ -315,8 +316,8 @@ static void count_quorum(struct diagnosis *diagnosis)
 	*quorum = (struct quorum){ .known = true };
 	for (size_t i = 0; i < view->peer_count; i++)
 		quorum->voters += view->peers[i].voter;
-	FOR_EACH_PLACE (place, diagnosis)
-		quorum->live_voters += place->peer && place->peer->voter && place->live;
+	FOR_EACH_SERVER (info, diagnosis)
+		quorum->live_voters += info->peer && info->peer->voter && info->live;
 	quorum->quorum = quorum->voters / 2 + 1;
 	if (quorum->live_voters > quorum->quorum)
 		quorum->tolerance = quorum->live_voters - quorum->quorum;
@@ -324,13 +325,13 @@ static void count_quorum(struct diagnosis *diagnosis)
 
 /* --------------------------------------------------------------------------- autopilot */
 
-static const struct autopilot_server *autopilot_of(const struct diagnosis *diagnosis, const struct place *place)
+static const struct autopilot_server *autopilot_of(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const struct server *leader = diagnosis->assessment->leader;
 	const struct autopilot_view *autopilot = leader ? &leader->view.autopilot : NULL;
 
-	for (size_t i = 0; autopilot && place->peer && i < autopilot->server_count; i++)
-		if (autopilot->servers[i].id && str_equal(autopilot->servers[i].id, place->peer->id))
+	for (size_t i = 0; autopilot && info->peer && i < autopilot->server_count; i++)
+		if (autopilot->servers[i].id && str_equal(autopilot->servers[i].id, info->peer->id))
 			return &autopilot->servers[i];
 	return NULL;
 }
@@ -338,16 +339,15 @@ static const struct autopilot_server *autopilot_of(const struct diagnosis *diagn
 /* Gossip shows read replicas; only autopilot knows the standby servers of redundancy zones. */
 static void find_reserves(struct diagnosis *diagnosis)
 {
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct autopilot_server *judged = autopilot_of(diagnosis, place);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct autopilot_server *judged = autopilot_of(diagnosis, info);
 
-		if (!place->peer || place->peer->voter)
+		if (!info->peer || info->peer->voter)
 			continue;
-		if ((place->member && place->member->read_replica) ||
-		    (judged && str_equal(judged->type, "read-replica")))
-			place->reserve = "a read replica";
+		if ((info->member && info->member->read_replica) || (judged && str_equal(judged->type, "read-replica")))
+			info->reserve = "a read replica";
 		else if (judged && str_equal(judged->type, "zone-standby"))
-			place->reserve = "the standby of its redundancy zone";
+			info->reserve = "the standby of its redundancy zone";
 	}
 }
 
@@ -355,18 +355,18 @@ static void find_reserves(struct diagnosis *diagnosis)
  * A voter that autopilot finds unhealthy does not count for the tolerance. For how long it has been so is unknown: in
  * raft-autopilot 0.1.6 (state.go) StableSince is the time at which this leader first saw the server.
  */
-static void heed_autopilot(struct diagnosis *diagnosis)
+static void infer_from_autopilot(struct diagnosis *diagnosis)
 {
 	struct quorum *quorum = &diagnosis->assessment->quorum;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct autopilot_server *judged = autopilot_of(diagnosis, place);
-		int64_t since_s = judged ? diagnosis->snapshot->taken_at - judged->stable_since : 0;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct autopilot_server *judged = autopilot_of(diagnosis, info);
+		int64_t since_s = judged ? diagnosis->state->taken_at - judged->stable_since : 0;
 
-		if (!judged || judged->healthy || judged->stable_since <= 0 || since_s < UNHEALTHY_S || !place->live ||
-		    !place->peer->voter)
+		if (!judged || judged->healthy || judged->stable_since <= 0 || since_s < UNHEALTHY_S || !info->live ||
+		    !info->peer->voter)
 			continue;
-		place->unhealthy = true;
+		info->unhealthy = true;
 		quorum->tolerance -= quorum->tolerance > 0;
 	}
 }
@@ -379,10 +379,10 @@ static bool is_outvoted(const struct diagnosis *diagnosis)
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
 	int64_t without = 0;
 
-	FOR_EACH_PLACE (place, diagnosis) {
+	FOR_EACH_SERVER (info, diagnosis) {
 		const char *address;
 
-		if (place->peer && place->peer->voter && opinion_of(&place->server->view, &address) && !address)
+		if (info->peer && info->peer->voter && opinion_of(&info->server->view, &address) && !address)
 			without++;
 	}
 	return quorum->known && quorum->voters - without < quorum->quorum;
@@ -392,10 +392,9 @@ static bool is_outvoted(const struct diagnosis *diagnosis)
  * The leader does not answer, gossip reports it as failed, and its followers have missed several heartbeats: it was
  * lost with its node. Followers name it until their election begins.
  */
-static bool is_lost(const struct place *place, int64_t contact_ms)
+static bool is_lost(const struct server_info *info, int64_t contact_ms)
 {
-	return !place->answered && contact_ms > HEARTBEATS_MS && place->member &&
-	       place->member->status == MEMBER_FAILED;
+	return !info->answered && contact_ms > HEARTBEATS_MS && info->member && info->member->status == MEMBER_FAILED;
 }
 
 /* The leader's pod is gone or stopped, or the leader removed itself from raft when it left: its followers do not know
@@ -403,13 +402,13 @@ static bool is_lost(const struct place *place, int64_t contact_ms)
 static bool is_gone(const struct diagnosis *diagnosis, int64_t contact_ms)
 {
 	const struct server *peers_of = diagnosis->peers_of;
-	const struct place *place;
+	const struct server_info *info;
 
 	if (!diagnosis->leader_address)
 		return false;
-	place = place_of_leader(diagnosis, diagnosis->leader_address);
-	if (place)
-		return !place->running || is_lost(place, contact_ms);
+	info = server_of_leader(diagnosis, diagnosis->leader_address);
+	if (info)
+		return !info->running || is_lost(info, contact_ms);
 	for (size_t i = 0; peers_of && i < peers_of->view.peer_count; i++)
 		if (str_equal(peers_of->view.peers[i].address, diagnosis->leader_address))
 			return false;
@@ -419,26 +418,26 @@ static bool is_gone(const struct diagnosis *diagnosis, int64_t contact_ms)
 /* There is a leader, but these servers have no contact with it: they do not count for the quorum. */
 static void discount_lonely(struct diagnosis *diagnosis)
 {
-	FOR_EACH_PLACE (place, diagnosis) {
+	FOR_EACH_SERVER (info, diagnosis) {
 		const char *address;
 
-		if (opinion_of(&place->server->view, &address) && !address)
-			place->live = false;
+		if (opinion_of(&info->server->view, &address) && !address)
+			info->live = false;
 	}
 }
 
 static void name_leader(struct diagnosis *diagnosis)
 {
 	struct assessment *assessment = diagnosis->assessment;
-	const struct place *place;
+	const struct server_info *info;
 	const struct peer *peer = NULL;
 
 	if (!diagnosis->leader_address)
 		return;
-	place = place_of_leader(diagnosis, diagnosis->leader_address);
-	if (place) {
-		assessment->leader = place->server;
-		assessment->leader_name = xstrdup(place->server->name);
+	info = server_of_leader(diagnosis, diagnosis->leader_address);
+	if (info) {
+		assessment->leader = info->server;
+		assessment->leader_name = xstrdup(info->server->name);
 		return;
 	}
 	for (size_t i = 0; diagnosis->peers_of && i < diagnosis->peers_of->view.peer_count; i++)
@@ -450,7 +449,7 @@ static void name_leader(struct diagnosis *diagnosis)
 static void fill_lag(const struct diagnosis *diagnosis, struct server_status *status)
 {
 	const struct server *leader = diagnosis->assessment->leader;
-	const struct view *view = &status->server->view;
+	const struct agent_view *view = &status->server->view;
 
 	if (!leader || !leader->view.self_known || !view->self_known)
 		return;
@@ -462,41 +461,41 @@ static void fill_lag(const struct diagnosis *diagnosis, struct server_status *st
 static void fill_statuses(struct diagnosis *diagnosis)
 {
 	struct assessment *assessment = diagnosis->assessment;
-	size_t count = diagnosis->snapshot->server_count;
+	size_t count = diagnosis->state->server_count;
 
 	assessment->members_of = diagnosis->members_of;
 	assessment->peers_of = diagnosis->peers_of;
 	assessment->server_count = count;
 	assessment->servers = xcalloc(count, sizeof(*assessment->servers));
 	for (size_t i = 0; i < count; i++) {
-		const struct place *place = &diagnosis->places[i];
+		const struct server_info *info = &diagnosis->infos[i];
 		struct server_status *status = &assessment->servers[i];
-		const char *version = place->server->view.self.version;
+		const char *version = info->server->view.self.version;
 
 		*status = (struct server_status){
-			.server = place->server,
-			.member = place->member ? place->member->status : MEMBER_UNKNOWN,
-			.peer = place->peer != NULL,
-			.voter = place->peer && place->peer->voter,
-			.reserve = place->reserve,
-			.leader = place->server == assessment->leader,
-			.version = version         ? version
-			           : place->member ? place->member->version
-			                           : NULL,
-			.member_entry = place->member,
-			.peer_entry = place->peer,
+			.server = info->server,
+			.member = info->member ? info->member->status : MEMBER_UNKNOWN,
+			.peer = info->peer != NULL,
+			.voter = info->peer && info->peer->voter,
+			.reserve = info->reserve,
+			.leader = info->server == assessment->leader,
+			.version = version        ? version
+			           : info->member ? info->member->version
+			                          : NULL,
+			.member_entry = info->member,
+			.peer_entry = info->peer,
 		};
 		fill_lag(diagnosis, status);
 	}
 }
 
-void diagnosis_begin(struct diagnosis *diagnosis, const struct snapshot *snapshot, struct assessment *assessment)
+void diagnosis_begin(struct diagnosis *diagnosis, const struct cluster_state *state, struct assessment *assessment)
 {
 	struct opinions opinions;
 
-	*diagnosis = (struct diagnosis){ .snapshot = snapshot, .assessment = assessment };
-	diagnosis->set_word = shell_word(snapshot->set.name ? snapshot->set.name : WHERE_DEFAULT_SET);
-	begin_places(diagnosis);
+	*diagnosis = (struct diagnosis){ .state = state, .assessment = assessment };
+	diagnosis->set_word = shell_quote(state->set.name ? state->set.name : PRINTED_DEFAULT_SET);
+	begin_servers(diagnosis);
 	opinions = collect_opinions(diagnosis);
 	if (opinions.address && !diagnosis->leaders_disagree && leader_is_confirmed(diagnosis, &opinions))
 		diagnosis->leader_address = opinions.address;
@@ -508,8 +507,8 @@ void diagnosis_begin(struct diagnosis *diagnosis, const struct snapshot *snapsho
 		join_peers(diagnosis);
 		join_anonymous_peers(diagnosis);
 	}
-	FOR_EACH_PLACE (place, diagnosis)
-		place->live = is_live(place);
+	FOR_EACH_SERVER (info, diagnosis)
+		info->live = is_live(info);
 	count_quorum(diagnosis);
 	if (is_outvoted(diagnosis) || is_gone(diagnosis, opinions.contact_ms))
 		diagnosis->leader_address = NULL;
@@ -519,15 +518,15 @@ void diagnosis_begin(struct diagnosis *diagnosis, const struct snapshot *snapsho
 	}
 	name_leader(diagnosis);
 	find_reserves(diagnosis);
-	heed_autopilot(diagnosis);
+	infer_from_autopilot(diagnosis);
 	fill_statuses(diagnosis);
 }
 
 void diagnosis_release(struct diagnosis *diagnosis)
 {
-	FOR_EACH_PLACE (place, diagnosis)
-		free(place->word);
-	free(diagnosis->places);
+	FOR_EACH_SERVER (info, diagnosis)
+		free(info->word);
+	free(diagnosis->infos);
 	free(diagnosis->member_taken);
 	free(diagnosis->peer_taken);
 	free(diagnosis->set_word);

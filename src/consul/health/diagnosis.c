@@ -1,4 +1,4 @@
-/* See include/consul/health/diagnosis.h. The join of the planes is in correlate.c. */
+/* The join of the planes is in correlate.c. */
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
@@ -9,8 +9,8 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct place *place, const char *format,
-                              ...)
+struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct server_info *info,
+                              const char *format, ...)
 {
 	struct findings *findings = &diagnosis->assessment->findings;
 	struct finding *finding;
@@ -18,14 +18,15 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, str
 
 	findings->items = xreallocarray(findings->items, findings->count + 1, sizeof(*findings->items));
 	finding = &findings->items[findings->count++];
-	*finding = (struct finding){ .kind = finding_kind_find(kind), .where = snapshot_where(diagnosis->snapshot) };
+	*finding =
+	    (struct finding){ .kind = finding_kind_find(kind), .target = cluster_state_target(diagnosis->state) };
 	assert(finding->kind);
-	finding->server = place ? xstrdup(place_name(place)) : NULL;
+	finding->server = info ? xstrdup(server_name(info)) : NULL;
 	va_start(arguments, format);
 	finding->message = xvasprintf(format, arguments);
 	va_end(arguments);
-	if (place)
-		diagnosis_mark(place, finding);
+	if (info)
+		diagnosis_mark(info, finding);
 	return finding;
 }
 
@@ -43,14 +44,14 @@ void finding_set_command(struct finding *finding, const char *format, ...)
 	va_list arguments;
 
 	va_start(arguments, format);
-	replace_string(&finding->command, where_vtext(finding->where, format, arguments));
+	replace_string(&finding->command, printed_vtext(finding->target, format, arguments));
 	va_end(arguments);
 }
 
-void diagnosis_mark(struct place *place, const struct finding *finding)
+void diagnosis_mark(struct server_info *info, const struct finding *finding)
 {
-	if (finding->kind->severity > place->worst)
-		place->worst = finding->kind->severity;
+	if (finding->kind->severity > info->worst)
+		info->worst = finding->kind->severity;
 }
 
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity)
@@ -63,10 +64,10 @@ bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity)
 	return false;
 }
 
-void group_add(struct group *group, struct place *place)
+void group_add(struct group *group, struct server_info *info)
 {
-	group->places = xreallocarray(group->places, group->count + 1, sizeof(*group->places));
-	group->places[group->count++] = place;
+	group->infos = xreallocarray(group->infos, group->count + 1, sizeof(*group->infos));
+	group->infos[group->count++] = info;
 }
 
 const char *group_names(struct group *group)
@@ -74,38 +75,38 @@ const char *group_names(struct group *group)
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	for (size_t i = 0; i < group->count; i++)
-		strv_add(&names, place_name(group->places[i]));
+		strv_add(&names, server_name(group->infos[i]));
 	replace_string(&group->names, list_names(&names));
 	return group->names;
 }
 
-struct place *group_single(const struct group *group)
+struct server_info *group_single(const struct group *group)
 {
-	return group->count == 1 ? group->places[0] : NULL;
+	return group->count == 1 ? group->infos[0] : NULL;
 }
 
 void group_mark(const struct group *group, const struct finding *finding, bool explain)
 {
 	for (size_t i = 0; i < group->count; i++) {
-		diagnosis_mark(group->places[i], finding);
-		group->places[i]->explained |= explain;
+		diagnosis_mark(group->infos[i], finding);
+		group->infos[i]->explained |= explain;
 	}
 }
 
 void group_release(struct group *group)
 {
-	free(group->places);
+	free(group->infos);
 	free(group->names);
 }
 
-const char *place_name(const struct place *place)
+const char *server_name(const struct server_info *info)
 {
-	return place->server->name;
+	return info->server->name;
 }
 
-bool place_is_empty(const struct place *place)
+bool server_is_empty(const struct server_info *info)
 {
-	const struct view *view = &place->server->view;
+	const struct agent_view *view = &info->server->view;
 
 	if (view->peers_known)
 		return view->peer_count == 0;
@@ -114,59 +115,59 @@ bool place_is_empty(const struct place *place)
 	return view->self_known && view->self.is_server && view->self.last_log_index == 0;
 }
 
-bool place_is_out_of_memory(const struct place *place)
+bool server_is_out_of_memory(const struct server_info *info)
 {
-	const struct kube_container *container = place->server->container;
+	const struct kube_container *container = info->server->container;
 
 	return container &&
 	       (str_equal(container->last_reason, "OOMKilled") || str_equal(container->terminated_reason, "OOMKilled"));
 }
 
-bool place_has_former_entry(const struct place *place)
+bool server_has_former_entry(const struct server_info *info)
 {
-	return place->member && place->server->pod.ip && !str_equal(place->member->address, place->server->pod.ip);
+	return info->member && info->server->pod.ip && !str_equal(info->member->address, info->server->pod.ip);
 }
 
-bool place_has_lost(const struct place *place, const struct server *other)
+bool server_has_lost(const struct server_info *info, const struct server *other)
 {
 	const char *address = other->pod.ip;
-	const struct member *member = address ? view_member_by_address(&place->server->view, address) : NULL;
+	const struct member *member = address ? agent_view_member_by_address(&info->server->view, address) : NULL;
 
 	return member && member->status == MEMBER_FAILED;
 }
 
-const struct server *place_goodbye_at(const struct diagnosis *diagnosis, const struct place *place)
+const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	const char *address = place->server->pod.ip;
-	const struct member *own = address ? view_member_by_address(&place->server->view, address) : NULL;
+	const char *address = info->server->pod.ip;
+	const struct member *own = address ? agent_view_member_by_address(&info->server->view, address) : NULL;
 
-	if (!place->running || place->server->pod.deleting || !own || own->status != MEMBER_ALIVE)
+	if (!info->running || info->server->pod.deleting || !own || own->status != MEMBER_ALIVE)
 		return NULL;
-	FOR_EACH_PLACE (other, diagnosis) {
-		const struct member *member = view_member_by_address(&other->server->view, address);
+	FOR_EACH_SERVER (other, diagnosis) {
+		const struct member *member = agent_view_member_by_address(&other->server->view, address);
 
-		if (member && str_equal(member->name, own->name) && !place_has_lost(place, other->server) &&
+		if (member && str_equal(member->name, own->name) && !server_has_lost(info, other->server) &&
 		    (member->status == MEMBER_LEAVING || member->status == MEMBER_LEFT))
 			return other->server;
 	}
 	return NULL;
 }
 
-bool place_has_settled(const struct diagnosis *diagnosis, const struct place *place)
+bool server_has_settled(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	int64_t started_at = place->server->container ? place->server->container->started_at : 0;
+	int64_t started_at = info->server->container ? info->server->container->started_at : 0;
 
-	return started_at > 0 && diagnosis->snapshot->taken_at - started_at >= JOIN_S;
+	return started_at > 0 && diagnosis->state->taken_at - started_at >= JOIN_S;
 }
 
-struct place *place_waits_for(const struct diagnosis *diagnosis, const struct place *place)
+struct server_info *server_waits_for(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	const struct kube_statefulset *other = place->server->other;
+	const struct kube_statefulset *other = info->server->other;
 
-	if (str_equal(snapshot_set_of(diagnosis->snapshot, place->server)->pod_management, "Parallel"))
+	if (str_equal(cluster_state_set_of(diagnosis->state, info->server)->pod_management, "Parallel"))
 		return NULL;
-	FOR_EACH_PLACE (before, diagnosis) {
-		if (before == place)
+	FOR_EACH_SERVER (before, diagnosis) {
+		if (before == info)
 			break;
 		if (before->wanted && before->server->other == other && (other || before->server->ordinal >= 0) &&
 		    (!before->server->has_pod || !before->server->pod.ready))
@@ -186,7 +187,7 @@ bool diagnosis_is_stalled(const struct diagnosis *diagnosis)
 {
 	const struct server *leader = diagnosis->assessment->leader;
 
-	return diagnosis->snapshot->signals.stall.watched_ms > 0 && leader && leader->view.self.role == RAFT_LEADER;
+	return diagnosis->state->diagnostics.stall.watched_ms > 0 && leader && leader->view.self.role == RAFT_LEADER;
 }
 
 bool diagnosis_works(const struct diagnosis *diagnosis)
@@ -203,18 +204,18 @@ static bool follows_leader(const struct diagnosis *diagnosis, const struct self 
 	       self->last_log_index < diagnosis->peers_of->view.self.last_log_index;
 }
 
-bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct place *place)
+bool diagnosis_is_stranger(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	return diagnosis->peers_of && !follows_leader(diagnosis, &place->server->view.self) &&
-	       place->server->view.peer_count > 0 &&
-	       !view_shares_peer(&place->server->view, &diagnosis->peers_of->view);
+	return diagnosis->peers_of && !follows_leader(diagnosis, &info->server->view.self) &&
+	       info->server->view.peer_count > 0 &&
+	       !agent_view_shares_peer(&info->server->view, &diagnosis->peers_of->view);
 }
 
-const struct place *diagnosis_find_stranger(const struct diagnosis *diagnosis)
+const struct server_info *diagnosis_find_stranger(const struct diagnosis *diagnosis)
 {
-	FOR_EACH_PLACE (place, diagnosis)
-		if (diagnosis_is_stranger(diagnosis, place))
-			return place;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (diagnosis_is_stranger(diagnosis, info))
+			return info;
 	return NULL;
 }
 
@@ -227,13 +228,13 @@ static bool are_others(const struct peer *peer, const struct member *member)
 
 const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, const struct member *member)
 {
-	const struct view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
+	const struct agent_view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
 
 	for (size_t i = 0; view && i < view->peer_count; i++)
 		if (member->id && str_equal(view->peers[i].id, member->id))
 			return &view->peers[i];
 	for (size_t i = 0; view && i < view->peer_count; i++)
-		if (!diagnosis->peer_taken[i] && value_address_is(view->peers[i].address, member->address) &&
+		if (!diagnosis->peer_taken[i] && parse_address_is(view->peers[i].address, member->address) &&
 		    !are_others(&view->peers[i], member))
 			return &view->peers[i];
 	return NULL;

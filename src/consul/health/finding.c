@@ -1,4 +1,4 @@
-/* See include/consul/health/finding.h. The table itself is in finding_kinds.c. */
+/* The table itself is in finding_kinds.c. */
 #include "consul/health/finding.h"
 
 #include <stdlib.h>

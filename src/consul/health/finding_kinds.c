@@ -1,4 +1,4 @@
-/* The kinds of findings: see include/consul/health/finding.h. */
+/* The kinds of findings. */
 #include "consul/health/finding.h"
 
 const struct finding_kind finding_kinds[] = {

@@ -1,4 +1,3 @@
-/* See include/consul/health/glossary.h. */
 #include "consul/health/glossary.h"
 
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /*
- * What the servers tell of others that could not be asked: see include/consul/health/diagnosis.h. Good for a verdict,
+ * What the servers tell of others that could not be asked. Good for a verdict,
  * but not for the planner, for which a server that does not answer is dead.
  */
 #include "consul/health/diagnosis.h"
@@ -26,8 +26,8 @@ static bool leads_now(const struct diagnosis *diagnosis)
 {
 	if (!diagnosis->leader_address || diagnosis_is_stalled(diagnosis))
 		return false;
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 
 		if (view->self_known && view->self.leader_address && view->self.last_contact_ms >= 0 &&
 		    view->self.last_contact_ms <= FRESH_CONTACT_MS)
@@ -38,7 +38,7 @@ static bool leads_now(const struct diagnosis *diagnosis)
 
 static const struct member *member_of(const struct diagnosis *diagnosis, const struct peer *peer)
 {
-	const struct view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
 
 	for (size_t i = 0; view && i < view->member_count; i++)
 		if (view->members[i].is_server && diagnosis_peer_of_member(diagnosis, &view->members[i]) == peer)
@@ -58,7 +58,7 @@ static bool is_vouched_for(const struct diagnosis *diagnosis, const struct peer 
 	return member && member->status == MEMBER_ALIVE;
 }
 
-void diagnosis_heed_leader(struct diagnosis *diagnosis)
+void diagnosis_infer_from_leader(struct diagnosis *diagnosis)
 {
 	struct quorum *quorum = &diagnosis->assessment->quorum;
 	int64_t elsewhere = 0, doubtful = 0;
@@ -73,14 +73,14 @@ void diagnosis_heed_leader(struct diagnosis *diagnosis)
 		if (!member || !is_vouched_for(diagnosis, peer, member))
 			continue;
 		/* Gossip and autopilot notice late that a pod was scaled away. */
-		if (snapshot_set_of_name(diagnosis->snapshot, member->name))
+		if (cluster_state_set_of_name(diagnosis->state, member->name))
 			doubtful++;
 		else
 			elsewhere++;
 	}
-	FOR_EACH_PLACE (place, diagnosis)
-		doubtful += place->running && !place->answered && place->peer && place->peer->voter &&
-		            is_vouched_for(diagnosis, place->peer, place->member);
+	FOR_EACH_SERVER (info, diagnosis)
+		doubtful += info->running && !info->answered && info->peer && info->peer->voter &&
+		            is_vouched_for(diagnosis, info->peer, info->member);
 	set_live_voters(quorum, quorum->live_voters + elsewhere);
 	if (quorum->live_voters < quorum->quorum && quorum->live_voters + doubtful >= quorum->quorum)
 		set_live_voters(quorum, quorum->quorum);
@@ -92,10 +92,10 @@ bool diagnosis_has_only_status(const struct diagnosis *diagnosis)
 {
 	bool has_status = false;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (place->server->view.self_known || place->server->view.peers_known)
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (info->server->view.self_known || info->server->view.peers_known)
 			return false;
-		has_status |= place->server->view.status.known;
+		has_status |= info->server->view.status.known;
 	}
 	return has_status;
 }
@@ -105,8 +105,8 @@ static const struct status_view *find_led(struct diagnosis *diagnosis)
 {
 	const struct status_view *led = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct status_view *status = &place->server->view.status;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct status_view *status = &info->server->view.status;
 
 		if (!status->leader_address)
 			continue;
@@ -119,7 +119,7 @@ static const struct status_view *find_led(struct diagnosis *diagnosis)
 static bool has_peer(const struct status_view *status, const char *ip)
 {
 	for (size_t i = 0; i < status->peers.count; i++)
-		if (value_address_is(status->peers.items[i], ip))
+		if (parse_address_is(status->peers.items[i], ip))
 			return true;
 	return false;
 }
@@ -135,7 +135,7 @@ static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
 		const struct server *server = status->server;
 
 		status->peer = status->voter = has_peer(led, server->pod.ip);
-		status->leader = value_address_is(led->leader_address, server->pod.ip);
+		status->leader = parse_address_is(led->leader_address, server->pod.ip);
 		live_voters += status->voter && server->view.status.leader_address;
 		if (status->leader)
 			assessment->leader = server;
@@ -156,13 +156,13 @@ static bool add_quorum_lost(struct diagnosis *diagnosis)
 	size_t peers = 0, others = 0;
 	struct finding *finding;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (place_is_empty(place))
-			group_add(&empty, place);
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (server_is_empty(info))
+			group_add(&empty, info);
 		else
 			others++;
-		if (place->server->view.status.peers.count > peers)
-			peers = place->server->view.status.peers.count;
+		if (info->server->view.status.peers.count > peers)
+			peers = info->server->view.status.peers.count;
 	}
 	if (empty.count == 0 || peers == 0 || others > peers / 2)
 		return false;
@@ -174,7 +174,7 @@ static bool add_quorum_lost(struct diagnosis *diagnosis)
 	return true;
 }
 
-void diagnosis_heed_status(struct diagnosis *diagnosis)
+void diagnosis_infer_from_status(struct diagnosis *diagnosis)
 {
 	const struct status_view *led;
 	struct finding *finding;

@@ -1,4 +1,3 @@
-/* See include/consul/health/output_json.h. */
 #include "consul/health/output_json.h"
 
 #include "consul/health/symptoms.h"
@@ -86,7 +85,7 @@ static cJSON *kubernetes_json(const struct server *server)
 
 static cJSON *gossip_json(const struct server_status *status)
 {
-	const struct view *view = &status->server->view;
+	const struct agent_view *view = &status->server->view;
 
 	return json_object("known", json_bool(view->members_known),
 			   "error", error_json(&view->members_err),
@@ -98,7 +97,7 @@ static cJSON *gossip_json(const struct server_status *status)
 
 static cJSON *raft_json(const struct server_status *status)
 {
-	const struct view *view = &status->server->view;
+	const struct agent_view *view = &status->server->view;
 
 	return json_object("known", json_bool(view->peers_known),
 			   "source", view->peers_known ? json_string(peers_source_name(view->peers_source)) : NULL,
@@ -111,7 +110,7 @@ static cJSON *raft_json(const struct server_status *status)
 
 static cJSON *self_json(const struct server_status *status)
 {
-	const struct view *view = &status->server->view;
+	const struct agent_view *view = &status->server->view;
 	const struct self *self = &view->self;
 
 	if (!view->self_known)
@@ -135,37 +134,37 @@ static cJSON *self_json(const struct server_status *status)
 			   NULL);
 }
 
-static cJSON *certificate_json(const struct snapshot *snapshot, const struct certificate *certificate)
+static cJSON *certificate_json(const struct cluster_state *state, const struct certificate *certificate)
 {
 	if (!certificate->known)
 		return NULL;
 	return json_object("subject", json_string(certificate->subject),
 			   "fingerprint", json_string(certificate->fingerprint),
 			   "notAfter", time_json(certificate->not_after),
-			   "daysLeft", json_int(certificate_days_left(certificate, snapshot->taken_at)),
+			   "daysLeft", json_int(certificate_days_left(certificate, state->taken_at)),
 			   NULL);
 }
 
-static cJSON *room_json(const struct room *room)
+static cJSON *usage_json(const struct usage *usage)
 {
-	if (room->size == 0)
+	if (usage->size == 0)
 		return NULL;
-	return json_object("usedBytes", counter_json(room->used),
-			   "sizeBytes", counter_json(room->size),
-			   "percent", json_int(room_percent(room)),
+	return json_object("usedBytes", counter_json(usage->used),
+			   "sizeBytes", counter_json(usage->size),
+			   "percent", json_int(usage_percent(usage)),
 			   NULL);
 }
 
-static cJSON *complaints_json(const struct recent_log *log)
+static cJSON *log_errors_json(const struct recent_log *log)
 {
 	cJSON *counts = log->known ? cJSON_CreateObject() : NULL;
 
-	for (enum complaint kind = COMPLAINT_FULL; counts && kind < COMPLAINT_ELECTION; kind++)
-		json_set(counts, complaint_name(kind), json_int(log->of[kind].count));
+	for (enum log_error_kind kind = LOG_ERROR_FULL; counts && kind < LOG_ERROR_ELECTION; kind++)
+		json_set(counts, log_error_name(kind), json_int(log->of[kind].count));
 	return counts;
 }
 
-static cJSON *servers_json(const struct snapshot *snapshot, const struct assessment *assessment)
+static cJSON *servers_json(const struct cluster_state *state, const struct assessment *assessment)
 {
 	cJSON *list = cJSON_CreateArray();
 
@@ -174,19 +173,19 @@ static cJSON *servers_json(const struct snapshot *snapshot, const struct assessm
 
 		cJSON_AddItemToArray(list, json_object("name", json_string(status->server->name),
 						       "ordinal", unless_negative(status->server->ordinal),
-						       "workload", json_string(snapshot_set_of(snapshot, status->server)->name),
+						       "workload", json_string(cluster_state_set_of(state, status->server)->name),
 						       "version", json_string(status->version),
 						       "worst", json_string(severity_name(status->worst)),
-						       "via", json_string(ask_way_name(status->server->view.way)),
+						       "via", json_string(agent_via_name(status->server->view.via)),
 						       "kubernetes", kubernetes_json(status->server),
 						       "gossip", gossip_json(status),
 						       "raft", raft_json(status),
 						       "self", self_json(status),
-						       "certificate", certificate_json(snapshot, &status->server->view.certificate),
-						       "refusesConnections", status->server->view.is_crowded ? json_bool(true) : NULL,
-						       "volume", room_json(&status->server->signals.volume),
-						       "memory", room_json(&status->server->signals.memory),
-						       "complaints", complaints_json(&status->server->signals.log),
+						       "certificate", certificate_json(state, &status->server->view.certificate),
+						       "refusesConnections", status->server->view.at_connection_limit ? json_bool(true) : NULL,
+						       "volume", usage_json(&status->server->diagnostics.volume),
+						       "memory", usage_json(&status->server->diagnostics.memory),
+						       "complaints", log_errors_json(&status->server->diagnostics.log),
 						       NULL));
 	}
 	return list;
@@ -205,7 +204,7 @@ static cJSON *pod_of(const struct assessment *assessment, const void *entry)
 
 static cJSON *members_json(const struct assessment *assessment)
 {
-	const struct view *view = assessment->members_of ? &assessment->members_of->view : NULL;
+	const struct agent_view *view = assessment->members_of ? &assessment->members_of->view : NULL;
 	cJSON *list = cJSON_CreateArray();
 
 	for (size_t i = 0; view && i < view->member_count; i++) {
@@ -227,7 +226,7 @@ static cJSON *members_json(const struct assessment *assessment)
 
 static cJSON *peers_json(const struct assessment *assessment)
 {
-	const struct view *view = assessment->peers_of ? &assessment->peers_of->view : NULL;
+	const struct agent_view *view = assessment->peers_of ? &assessment->peers_of->view : NULL;
 	cJSON *list = cJSON_CreateArray();
 
 	for (size_t i = 0; view && i < view->peer_count; i++) {
@@ -252,11 +251,11 @@ static cJSON *encrypted_json(enum encrypted encrypted)
 	return encrypted != ENCRYPTED_UNKNOWN ? json_string(encrypted_name(encrypted)) : NULL;
 }
 
-static cJSON *encryption_json(const struct snapshot *snapshot)
+static cJSON *encryption_json(const struct cluster_state *state)
 {
 	struct encryption encryption;
 
-	encryption_of(snapshot, &encryption);
+	encryption_of(state, &encryption);
 	return json_object("gossip", encrypted_json(encryption.gossip),
 			   "rpc", encrypted_json(encryption.rpc),
 			   "https", encrypted_json(encryption.https),
@@ -265,31 +264,31 @@ static cJSON *encryption_json(const struct snapshot *snapshot)
 			   NULL);
 }
 
-static cJSON *trust_json(const struct snapshot *snapshot)
+static cJSON *certificates_json(const struct cluster_state *state)
 {
-	const struct trust *trust = &snapshot->signals.trust;
-	cJSON *list = trust->count > 0 ? cJSON_CreateArray() : NULL;
+	const struct certificates *certs = &state->diagnostics.certs;
+	cJSON *list = certs->count > 0 ? cJSON_CreateArray() : NULL;
 
-	for (size_t i = 0; i < trust->count; i++) {
-		const struct trusted *trusted = &trust->items[i];
-		cJSON *item = certificate_json(snapshot, &trusted->certificate), *uses = cJSON_CreateArray();
+	for (size_t i = 0; i < certs->count; i++) {
+		const struct cert_in_use *cert = &certs->items[i];
+		cJSON *item = certificate_json(state, &cert->certificate), *uses = cJSON_CreateArray();
 
-		for (enum trust_use use = TRUST_RPC; use <= TRUST_MESH; use++)
-			if (trusted->uses & 1u << use)
-				cJSON_AddItemToArray(uses, json_string(trust_use_name(use)));
-		json_set(item, "authority", json_bool(!trusted->is_leaf));
+		for (enum cert_use use = CERT_USE_RPC; use <= CERT_USE_MESH; use++)
+			if (cert->uses & 1u << use)
+				cJSON_AddItemToArray(uses, json_string(cert_use_name(use)));
+		json_set(item, "authority", json_bool(!cert->is_leaf));
 		json_set(item, "uses", uses);
-		json_set(item, "place", json_string(trusted->place));
+		json_set(item, "place", json_string(cert->place));
 		cJSON_AddItemToArray(list, item);
 	}
 	return list;
 }
 
-/* ------------------------------------------------------------------------------------------ signals */
+/* -------------------------------------------------------------------------------------- diagnostics */
 
-static cJSON *elections_json(const struct snapshot *snapshot)
+static cJSON *elections_json(const struct cluster_state *state)
 {
-	const struct complained *elections = symptom_elections(snapshot);
+	const struct log_error_count *elections = symptom_elections(state);
 
 	return elections ? json_int(elections->count) : NULL;
 }
@@ -364,42 +363,42 @@ static cJSON *workload_json(const struct kube_statefulset *set)
 }
 
 /* The one that is meant comes first. */
-static cJSON *workloads_json(const struct snapshot *snapshot)
+static cJSON *workloads_json(const struct cluster_state *state)
 {
-	cJSON *list = json_array(workload_json(&snapshot->set));
+	cJSON *list = json_array(workload_json(&state->set));
 
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		cJSON_AddItemToArray(list, workload_json(&snapshot->others[i]));
+	for (size_t i = 0; i < state->other_count; i++)
+		cJSON_AddItemToArray(list, workload_json(&state->others[i]));
 	return list;
 }
 
-cJSON *report_json(const struct snapshot *snapshot, const struct assessment *assessment)
+cJSON *health_json(const struct cluster_state *state, const struct assessment *assessment)
 {
 	const struct server *members_of = assessment->members_of, *peers_of = assessment->peers_of;
-	cJSON *metadata = json_object("namespace", json_string(snapshot->namespace_name),
-				      "name", json_string(snapshot->set.name),
-				      "takenAt", time_json(snapshot->taken_at),
+	cJSON *metadata = json_object("namespace", json_string(state->namespace_name),
+				      "name", json_string(state->set.name),
+				      "takenAt", time_json(state->taken_at),
 				      NULL);
 
-	return json_object("apiVersion", json_string(REPORT_API_VERSION),
+	return json_object("apiVersion", json_string(OUTPUT_API_VERSION),
 			   "kind", json_string("Health"),
 			   "metadata", metadata,
 			   "verdict", json_string(verdict_name(assessment->verdict)),
 			   "summary", json_string(assessment->summary),
-			   "replicas", json_int(snapshot->set.replicas),
-			   "workloads", workloads_json(snapshot),
+			   "replicas", json_int(state->set.replicas),
+			   "workloads", workloads_json(state),
 			   "quorum", quorum_json(&assessment->quorum),
 			   "leader", assessment->leader_name ? json_string(assessment->leader_name) : cJSON_CreateNull(),
 			   "viewsAgree", json_bool(assessment->views_agree),
-			   "writesCommit", flag_json(symptom_writes_commit(snapshot, assessment)),
-			   "recentElections", elections_json(snapshot),
+			   "writesCommit", flag_json(symptom_writes_commit(state, assessment)),
+			   "recentElections", elections_json(state),
 			   "failedClients", failed_clients_json(assessment),
-			   "lostDatacenters", lost_json(&snapshot->signals.federation.lost),
-			   "aclReplication", replication_json(&snapshot->signals.federation),
-			   "encryption", encryption_json(snapshot),
-			   "certificates", trust_json(snapshot),
-			   "snapshots", schedule_json(&snapshot->schedule),
-			   "servers", servers_json(snapshot, assessment),
+			   "lostDatacenters", lost_json(&state->diagnostics.federation.lost),
+			   "aclReplication", replication_json(&state->diagnostics.federation),
+			   "encryption", encryption_json(state),
+			   "certificates", certificates_json(state),
+			   "snapshots", schedule_json(&state->schedule),
+			   "servers", servers_json(state, assessment),
 			   "members", members_json(assessment),
 			   "membersFrom", members_of ? json_string(members_of->name) : NULL,
 			   "peers", peers_json(assessment),

@@ -1,4 +1,3 @@
-/* See include/consul/health/output_metrics.h. */
 #include "consul/health/output_metrics.h"
 
 #include <math.h>
@@ -9,7 +8,7 @@
 #include "util/str.h"
 
 struct metrics {
-	const struct snapshot *snapshot;
+	const struct cluster_state *state;
 	const struct assessment *assessment;
 	struct buf labels; /* namespace="…",statefulset="…" */
 	struct buf *out;
@@ -45,7 +44,7 @@ enum server_value {
 	LAST_CONTACT,
 	RESTARTS,
 	CERTIFICATE_END,
-	IS_CROWDED,
+	AT_CONNECTION_LIMIT,
 	VOLUME_USED,
 	VOLUME_SIZE,
 	MEMORY_USED,
@@ -80,15 +79,15 @@ static int64_t count_failed_clients(const struct assessment *assessment)
 
 static double value_of_cluster(const struct metrics *metrics, enum cluster_value value)
 {
-	const struct snapshot *snapshot = metrics->snapshot;
+	const struct cluster_state *state = metrics->state;
 	const struct assessment *assessment = metrics->assessment;
 	const struct quorum *quorum = &assessment->quorum;
-	const struct federation *federation = &snapshot->signals.federation;
-	const struct complained *elections = symptom_elections(snapshot);
-	int64_t commits = symptom_writes_commit(snapshot, assessment);
+	const struct federation *federation = &state->diagnostics.federation;
+	const struct log_error_count *elections = symptom_elections(state);
+	int64_t commits = symptom_writes_commit(state, assessment);
 	const double values[CLUSTER_VALUES] = {
-		[TAKEN_AT] = when(snapshot->taken_at > 0, snapshot->taken_at),
-		[REPLICAS] = (double)snapshot->set.replicas,
+		[TAKEN_AT] = when(state->taken_at > 0, state->taken_at),
+		[REPLICAS] = (double)state->set.replicas,
 		[HAS_LEADER] = assessment->leader_name != NULL,
 		[VIEWS_AGREE] = assessment->views_agree,
 		[VOTERS] = when(quorum->known, quorum->voters),
@@ -110,11 +109,11 @@ static double value_of_server(const struct metrics *metrics, const struct server
                               enum server_value value)
 {
 	const struct server *server = status->server;
-	const struct view *view = &server->view;
+	const struct agent_view *view = &server->view;
 	const struct self *self = &view->self;
-	const struct room *volume = &server->signals.volume, *memory = &server->signals.memory;
+	const struct usage *volume = &server->diagnostics.volume, *memory = &server->diagnostics.memory;
 	const double values[SERVER_VALUES] = {
-		[IS_UP] = view_answered(view),
+		[IS_UP] = agent_view_answered(view),
 		[IS_READY] = server->has_pod && server->pod.ready,
 		[IS_ALIVE] = when(status->asked > 0, status->member == MEMBER_ALIVE),
 		[SEEN_ALIVE_BY] = when(status->asked > 0, status->seen_alive_by),
@@ -126,7 +125,8 @@ static double value_of_server(const struct metrics *metrics, const struct server
 		[LAST_CONTACT] = when(view->self_known && self->last_contact_ms >= 0, self->last_contact_ms) / 1000,
 		[RESTARTS] = server->container ? (double)server->container->restarts : NAN,
 		[CERTIFICATE_END] = when(view->certificate.known, view->certificate.not_after),
-		[IS_CROWDED] = when(view_answered(view) || view->is_crowded, view->is_crowded),
+		[AT_CONNECTION_LIMIT] =
+		    when(agent_view_answered(view) || view->at_connection_limit, view->at_connection_limit),
 		[VOLUME_USED] = when(volume->size > 0, (int64_t)volume->used),
 		[VOLUME_SIZE] = when(volume->size > 0, (int64_t)volume->size),
 		[MEMORY_USED] = when(memory->size > 0, (int64_t)memory->used),
@@ -234,7 +234,7 @@ static void encryption_samples(const struct metrics *metrics, const struct famil
 		const enum encrypted *state;
 	} planes[] = { { "gossip", &encryption.gossip }, { "rpc", &encryption.rpc }, { "https", &encryption.https } };
 
-	encryption_of(metrics->snapshot, &encryption);
+	encryption_of(metrics->state, &encryption);
 	for (size_t i = 0; i < ARRAY_SIZE(planes); i++) {
 		enum encrypted state = *planes[i].state;
 		_cleanup_buf_ struct buf labels = BUF_TEXT;
@@ -269,18 +269,18 @@ static void server_samples(const struct metrics *metrics, const struct family *f
 	}
 }
 
-static void complaint_samples(const struct metrics *metrics, const struct family *family)
+static void log_error_samples(const struct metrics *metrics, const struct family *family)
 {
-	for (size_t i = 0; i < metrics->snapshot->server_count; i++) {
-		const struct server *server = &metrics->snapshot->servers[i];
+	for (size_t i = 0; i < metrics->state->server_count; i++) {
+		const struct server *server = &metrics->state->servers[i];
 
-		for (enum complaint kind = COMPLAINT_FULL; server->signals.log.known && kind < COMPLAINT_ELECTION;
-		     kind++) {
+		for (enum log_error_kind kind = LOG_ERROR_FULL;
+		     server->diagnostics.log.known && kind < LOG_ERROR_ELECTION; kind++) {
 			_cleanup_buf_ struct buf labels = BUF_TEXT;
 
 			add_label(&labels, "server", server->name);
-			add_label(&labels, "kind", complaint_name(kind));
-			add_sample(metrics, family->name, "", &labels, (double)server->signals.log.of[kind].count);
+			add_label(&labels, "kind", log_error_name(kind));
+			add_sample(metrics, family->name, "", &labels, (double)server->diagnostics.log.of[kind].count);
 		}
 	}
 }
@@ -288,17 +288,17 @@ static void complaint_samples(const struct metrics *metrics, const struct family
 /* One for each use: of the authority that ends first. */
 static void authority_samples(const struct metrics *metrics, const struct family *family)
 {
-	const struct trust *trust = &metrics->snapshot->signals.trust;
+	const struct certificates *certs = &metrics->state->diagnostics.certs;
 
-	for (enum trust_use use = TRUST_RPC; use <= TRUST_MESH; use++) {
+	for (enum cert_use use = CERT_USE_RPC; use <= CERT_USE_MESH; use++) {
 		_cleanup_buf_ struct buf labels = BUF_TEXT;
 		int64_t end = INT64_MAX;
 
-		for (size_t i = 0; i < trust->count; i++)
-			if (!trust->items[i].is_leaf && (trust->items[i].uses & 1u << use) &&
-			    trust->items[i].certificate.not_after < end)
-				end = trust->items[i].certificate.not_after;
-		add_label(&labels, "use", trust_use_name(use));
+		for (size_t i = 0; i < certs->count; i++)
+			if (!certs->items[i].is_leaf && (certs->items[i].uses & 1u << use) &&
+			    certs->items[i].certificate.not_after < end)
+				end = certs->items[i].certificate.not_after;
+		add_label(&labels, "use", cert_use_name(use));
 		add_sample(metrics, family->name, "", &labels, when(end < INT64_MAX, end));
 	}
 }
@@ -355,23 +355,23 @@ static const struct family families[] = {
 	{ "consul_server_certificate_expiry_timestamp_seconds", "gauge", "seconds",
 	  "When the certificate expires that the server's HTTPS port presented.", .server_value = CERTIFICATE_END },
 	{ "consul_server_refuses_connections", "gauge", NULL,
-	  "Whether the pod's loopback address has used up http_max_conns_per_client.", .server_value = IS_CROWDED },
+	  "Whether the pod's loopback address has used up http_max_conns_per_client.", .server_value = AT_CONNECTION_LIMIT },
 	{ "consul_server_volume_used_bytes", "gauge", "bytes", "What is used of the data volume.", .server_value = VOLUME_USED },
 	{ "consul_server_volume_size_bytes", "gauge", "bytes", "The size of the data volume.", .server_value = VOLUME_SIZE },
 	{ "consul_server_memory_used_bytes", "gauge", "bytes", "The container's memory, without the cache of files.",
 	  .server_value = MEMORY_USED },
 	{ "consul_server_memory_limit_bytes", "gauge", "bytes", "The container's memory limit.", .server_value = MEMORY_LIMIT },
 	{ "consul_server_recent_complaints", "gauge", NULL, "Lines of this kind in the server's log of the last five minutes.",
-	  .samples = complaint_samples },
+	  .samples = log_error_samples },
 };
 /* clang-format on */
 
-void report_metrics(const struct snapshot *snapshot, const struct assessment *assessment, struct buf *out)
+void health_metrics(const struct cluster_state *state, const struct assessment *assessment, struct buf *out)
 {
-	struct metrics metrics = { .snapshot = snapshot, .assessment = assessment, .labels = BUF_TEXT, .out = out };
+	struct metrics metrics = { .state = state, .assessment = assessment, .labels = BUF_TEXT, .out = out };
 
-	add_label(&metrics.labels, "namespace", snapshot->namespace_name);
-	add_label(&metrics.labels, kube_workload_word(snapshot->set.workload), snapshot->set.name);
+	add_label(&metrics.labels, "namespace", state->namespace_name);
+	add_label(&metrics.labels, kube_workload_word(state->set.workload), state->set.name);
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
 		add_family(&metrics, &families[i]);
 	buf_adds(out, "# EOF\n");

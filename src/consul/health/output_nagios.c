@@ -1,4 +1,3 @@
-/* See include/consul/health/output_nagios.h. */
 #include "consul/health/output_nagios.h"
 
 #include <inttypes.h>
@@ -61,16 +60,16 @@ static void add_raft(struct buf *out, const struct assessment *assessment)
 	buf_addf(out, " leader=%d;;1:;0;1", assessment->leader_name != NULL);
 }
 
-static void add_servers(struct buf *out, const struct snapshot *snapshot, const struct assessment *assessment)
+static void add_servers(struct buf *out, const struct cluster_state *state, const struct assessment *assessment)
 {
-	int64_t replicas = snapshot->set.replicas, answered = 0;
+	int64_t replicas = state->set.replicas, answered = 0;
 	bool lag_known = false;
 	uint64_t lag = 0;
 
 	for (size_t i = 0; i < assessment->server_count; i++) {
 		const struct server_status *status = &assessment->servers[i];
 
-		answered += view_answered(&status->server->view);
+		answered += agent_view_answered(&status->server->view);
 		lag_known |= status->lag_known;
 		if (status->lag_known && status->lag > lag)
 			lag = status->lag;
@@ -89,36 +88,36 @@ static void add_findings(struct buf *out, const struct findings *findings)
 	buf_addf(out, " findings=%zu;;;0", count);
 }
 
-static void add_certificate(struct buf *out, const struct snapshot *snapshot)
+static void add_certificate(struct buf *out, const struct cluster_state *state)
 {
 	struct encryption encryption;
 
-	encryption_of(snapshot, &encryption);
+	encryption_of(state, &encryption);
 	if (encryption.has_certificates)
 		buf_addf(out, " certificate_days=%" PRId64 ";%d:;%d:", encryption.days_left, CERTIFICATE_WARN_DAYS,
 		         CERTIFICATE_CRITICAL_DAYS);
 }
 
-char *report_nagios(const struct snapshot *snapshot, const struct assessment *assessment)
+char *health_nagios(const struct cluster_state *state, const struct assessment *assessment)
 {
 	struct buf out = BUF_TEXT;
 
 	begin(&out, nagios_status_of(assessment->verdict));
-	add_text(&out, snapshot->namespace_name);
+	add_text(&out, state->namespace_name);
 	buf_addc(&out, '/');
-	add_text(&out, snapshot->set.name);
+	add_text(&out, state->set.name);
 	buf_adds(&out, ": ");
 	add_text(&out, assessment->summary);
 	add_reason(&out, assessment);
 	buf_adds(&out, " |");
-	add_servers(&out, snapshot, assessment);
+	add_servers(&out, state, assessment);
 	add_raft(&out, assessment);
 	add_findings(&out, &assessment->findings);
-	add_certificate(&out, snapshot);
+	add_certificate(&out, state);
 	return buf_detach(&out);
 }
 
-char *report_nagios_unknown(const char *message)
+char *health_nagios_unknown(const char *message)
 {
 	struct buf out = BUF_TEXT;
 

@@ -1,4 +1,3 @@
-/* See include/consul/health/remedy.h. */
 #include "consul/health/remedy.h"
 
 #include <inttypes.h>
@@ -15,24 +14,24 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-void remedy_logs(const struct place *place, bool previous, struct finding *finding)
+void remedy_logs(const struct server_info *info, bool previous, struct finding *finding)
 {
-	const struct kube_container *container = place->server->container;
-	_cleanup_free_ char *name = container ? shell_word(container->name) : NULL;
+	const struct kube_container *container = info->server->container;
+	_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
 
-	finding_set_command(finding, "kubectl logs %s {namespace}%s%s%s", place->word, name ? " -c " : "",
+	finding_set_command(finding, "kubectl logs %s {namespace}%s%s%s", info->word, name ? " -c " : "",
 	                    name ? name : "", previous ? " --previous" : "");
 }
 
-void remedy_describe_pod(const struct place *place, struct finding *finding)
+void remedy_describe_pod(const struct server_info *info, struct finding *finding)
 {
-	finding_set_command(finding, "kubectl describe pod %s {namespace}", place->word);
+	finding_set_command(finding, "kubectl describe pod %s {namespace}", info->word);
 }
 
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	_cleanup_free_ char *command =
-	    backup_source(diagnosis->snapshot) ? backup_command(diagnosis->snapshot, "save") : NULL;
+	    snapshot_source(diagnosis->state) ? snapshot_save_command(diagnosis->state, "save") : NULL;
 
 	if (command)
 		finding_set_command(finding, "%s", command);
@@ -40,16 +39,16 @@ void remedy_save(const struct diagnosis *diagnosis, struct finding *finding)
 		remedy_explain(finding);
 }
 
-void remedy_newer_image(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+void remedy_newer_image(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
-	_cleanup_free_ char *command = newer_command(diagnosis->snapshot, place->server);
+	_cleanup_free_ char *command = data_too_new_command(diagnosis->state, info->server);
 
 	finding_set_command(finding, "%s", command);
 }
 
-void remedy_describe_node(const struct place *place, struct finding *finding)
+void remedy_describe_node(const struct server_info *info, struct finding *finding)
 {
-	_cleanup_free_ char *word = shell_word(place->server->pod.node);
+	_cleanup_free_ char *word = shell_quote(info->server->pod.node);
 
 	finding_set_command(finding, "kubectl describe node %s {context}", word);
 }
@@ -57,7 +56,7 @@ void remedy_describe_node(const struct place *place, struct finding *finding)
 void remedy_describe_set(const struct diagnosis *diagnosis, struct finding *finding)
 {
 	finding_set_command(finding, "kubectl describe %s %s {namespace}",
-	                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
+	                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
 }
 
 void remedy_list_pods(struct finding *finding)
@@ -67,7 +66,7 @@ void remedy_list_pods(struct finding *finding)
 
 void remedy_find_address(const char *address, struct finding *finding)
 {
-	_cleanup_free_ char *word = shell_word(address);
+	_cleanup_free_ char *word = shell_quote(address);
 
 	finding_set_command(finding, "kubectl get pods -A -o wide --field-selector=status.podIP=%s {context}", word);
 }
@@ -90,7 +89,7 @@ void remedy_explain(struct finding *finding)
 /* Other commands refuse if no StatefulSet runs the servers: then the finding points to its explanation. */
 static bool explains_instead(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	if (diagnosis->snapshot->set.workload == KUBE_STATEFULSET)
+	if (diagnosis->state->set.workload == KUBE_STATEFULSET)
 		return false;
 	remedy_explain(finding);
 	return true;
@@ -102,16 +101,16 @@ static bool force_leave(const struct diagnosis *diagnosis, const struct strv *wo
 	_cleanup_strv_ struct strv commands = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct kube_container *container = place->server->container;
-		_cleanup_free_ char *name = container ? shell_word(container->name) : NULL;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_container *container = info->server->container;
+		_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
 
-		if (!place->live || !name)
+		if (!info->live || !name)
 			continue;
 		for (size_t i = 0; i < words->count; i++)
-			strv_take(&commands, where_text(snapshot_where(diagnosis->snapshot),
-			                                "kubectl exec %s {namespace} -c %s -- consul force-leave %s",
-			                                place->word, name, words->items[i]));
+			strv_take(&commands, printed_text(cluster_state_target(diagnosis->state),
+			                                  "kubectl exec %s {namespace} -c %s -- consul force-leave %s",
+			                                  info->word, name, words->items[i]));
 		text = strv_join(&commands, " && ", " && ");
 		finding_set_command(finding, "%s", text);
 		return true;
@@ -122,9 +121,9 @@ static bool force_leave(const struct diagnosis *diagnosis, const struct strv *wo
 /* A server of this StatefulSet that was scaled away: reap finds it without its name. */
 static bool is_of_this_set(const struct diagnosis *diagnosis, const char *name)
 {
-	int64_t ordinal = kube_ordinal(diagnosis->snapshot->set.name, name);
+	int64_t ordinal = kube_ordinal(diagnosis->state->set.name, name);
 
-	return ordinal >= 0 && !snapshot_wants_ordinal(diagnosis->snapshot, ordinal);
+	return ordinal >= 0 && !cluster_state_wants_ordinal(diagnosis->state, ordinal);
 }
 
 void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, struct finding *finding)
@@ -134,12 +133,12 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 	bool all_ours = true;
 
 	for (size_t i = 0; i < names->count; i++) {
-		_cleanup_free_ char *word = shell_word(names->items[i]);
+		_cleanup_free_ char *word = shell_quote(names->items[i]);
 
 		strv_add(&words, word);
 		all_ours &= is_of_this_set(diagnosis, names->items[i]);
 	}
-	if (diagnosis->snapshot->set.workload != KUBE_STATEFULSET && force_leave(diagnosis, &words, finding))
+	if (diagnosis->state->set.workload != KUBE_STATEFULSET && force_leave(diagnosis, &words, finding))
 		return;
 	list = strv_join(&words, " ", " ");
 	if (!explains_instead(diagnosis, finding))
@@ -149,17 +148,17 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 	_cleanup_free_ char *command = NULL, *words = NULL, *cause = NULL;
 
-	if (snapshot->owner.kind == OWNER_NONE)
+	if (state->owner.kind == OWNER_NONE)
 		return false;
-	command = owner_way_command(snapshot, values);
+	command = owner_advice_command(state, values);
 	if (command) {
 		finding_set_command(finding, "%s", command);
 		return true;
 	}
-	words = owner_way_words(snapshot, values, field);
+	words = owner_advice_message(state, values, field);
 	cause = TAKE(finding->cause);
 	finding_set_cause(finding, "%s%s%s", cause ? cause : "", cause ? "; " : "", words);
 	finding_set_command(finding, "kubectl consul explain helm");
@@ -168,8 +167,8 @@ bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const c
 
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding)
 {
-	int64_t running = diagnosis->snapshot->set.replicas;
-	_cleanup_free_ char *values = owner_way_size_values(replicas, running);
+	int64_t running = diagnosis->state->set.replicas;
+	_cleanup_free_ char *values = owner_advice_size_values(replicas, running);
 	_cleanup_free_ char *field = xasprintf("replicas and bootstrap_expect to %" PRId64, replicas);
 
 	if (running <= 1 && replicas > running && remedy_owner(diagnosis, values, field, finding))
@@ -192,29 +191,29 @@ static int64_t replicas_for(const struct kube_statefulset *set, const struct str
 	return replicas > set->replicas ? replicas : 0;
 }
 
-static void add_scale_back(const struct snapshot *snapshot, const struct kube_statefulset *set, const struct strv *pods,
-                           struct strv *commands)
+static void add_scale_back(const struct cluster_state *state, const struct kube_statefulset *set,
+                           const struct strv *pods, struct strv *commands)
 {
 	int64_t replicas = replicas_for(set, pods);
-	_cleanup_free_ char *name = shell_word(set->name), *values = owner_way_size_values(replicas, replicas);
-	bool is_undone = set == &snapshot->set && snapshot->owner.replicas_known && snapshot->owner.replicas < replicas;
-	char *lasting = is_undone ? owner_way_command(snapshot, values) : NULL;
+	_cleanup_free_ char *name = shell_quote(set->name), *values = owner_advice_size_values(replicas, replicas);
+	bool is_undone = set == &state->set && state->owner.replicas_known && state->owner.replicas < replicas;
+	char *lasting = is_undone ? owner_advice_command(state, values) : NULL;
 
 	if (lasting)
 		strv_take(commands, lasting);
 	else if (replicas > 0)
-		strv_take(commands, where_text(snapshot_where(snapshot),
-		                               "kubectl scale statefulset/%s --replicas=%" PRId64 " {namespace}", name,
-		                               replicas));
+		strv_take(commands, printed_text(cluster_state_target(state),
+		                                 "kubectl scale statefulset/%s --replicas=%" PRId64 " {namespace}",
+		                                 name, replicas));
 }
 
-char *remedy_scale_back(const struct snapshot *snapshot, const struct strv *pods)
+char *remedy_scale_back(const struct cluster_state *state, const struct strv *pods)
 {
 	_cleanup_strv_ struct strv commands = STRV_INIT;
 
-	add_scale_back(snapshot, &snapshot->set, pods, &commands);
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		add_scale_back(snapshot, &snapshot->others[i], pods, &commands);
+	add_scale_back(state, &state->set, pods, &commands);
+	for (size_t i = 0; i < state->other_count; i++)
+		add_scale_back(state, &state->others[i], pods, &commands);
 	return strv_join(&commands, " && ", " && ");
 }
 
@@ -223,29 +222,29 @@ char *remedy_environment(const struct server *server)
 	_cleanup_strv_ struct strv variables = STRV_INIT;
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
-	ask_cli_environment(&server->agent, server->pod.ip, &variables);
+	agent_cli_environment(&server->agent, server->pod.ip, &variables);
 	if (variables.count > 0)
 		buf_adds(&text, "env ");
 	for (size_t i = 0; i < variables.count; i++) {
-		_cleanup_free_ char *word = shell_word(variables.items[i]);
+		_cleanup_free_ char *word = shell_quote(variables.items[i]);
 
 		buf_addf(&text, "%s ", word);
 	}
 	return buf_detach(&text);
 }
 
-void remedy_join(const struct diagnosis *diagnosis, const struct place *place, const char *address,
+void remedy_join(const struct diagnosis *diagnosis, const struct server_info *info, const char *address,
                  struct finding *finding)
 {
-	const struct kube_container *container = place->server->container;
-	_cleanup_free_ char *name = container ? shell_word(container->name) : NULL;
-	_cleanup_free_ char *environment = remedy_environment(place->server);
-	bool has_acls = place->server->view.self.acls_enabled == 1 || diagnosis->snapshot->token.source != TOKEN_NONE;
+	const struct kube_container *container = info->server->container;
+	_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
+	_cleanup_free_ char *environment = remedy_environment(info->server);
+	bool has_acls = info->server->view.self.acls_enabled == 1 || diagnosis->state->token.source != TOKEN_NONE;
 
 	if (has_acls || !name)
-		finding_set_command(finding, "kubectl delete pod %s {namespace}", place->word);
+		finding_set_command(finding, "kubectl delete pod %s {namespace}", info->word);
 	else
-		finding_set_command(finding, "kubectl exec %s {namespace} -c %s -- %sconsul join %s", place->word, name,
+		finding_set_command(finding, "kubectl exec %s {namespace} -c %s -- %sconsul join %s", info->word, name,
 		                    environment, address);
 }
 
@@ -261,7 +260,7 @@ void remedy_parallel(const struct diagnosis *diagnosis, struct finding *finding)
 
 void remedy_publish(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	_cleanup_free_ char *service = shell_word(diagnosis->snapshot->set.service_name);
+	_cleanup_free_ char *service = shell_quote(diagnosis->state->set.service_name);
 
 	if (remedy_owner(diagnosis, NULL, "publishNotReadyAddresses: true", finding))
 		return;
@@ -281,45 +280,45 @@ static bool configures_node_id(const struct kube_container *container)
 	return false;
 }
 
-void remedy_node_id(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+void remedy_node_id(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
-	const struct kube_container *container = place->server->container;
-	_cleanup_free_ char *name = container ? shell_word(container->name) : NULL;
-	_cleanup_free_ char *data_dir = remains_data_dir(place->server), *directory = shell_word(data_dir);
+	const struct kube_container *container = info->server->container;
+	_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
+	_cleanup_free_ char *data_dir = data_volume_path(info->server), *directory = shell_quote(data_dir);
 	bool is_configured = !container || configures_node_id(container);
 
 	if (is_configured && remedy_owner(diagnosis, NULL, "another -node-id for each server", finding))
 		return;
 	if (is_configured)
 		finding_set_command(finding, "kubectl edit %s %s {namespace}",
-		                    kube_workload_word(diagnosis->snapshot->set.workload), diagnosis->set_word);
+		                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
 	else
 		finding_set_command(
 		    finding, "kubectl exec %s {namespace} -c %s -- rm %s/node-id && kubectl delete pod %s {namespace}",
-		    place->word, name, directory, place->word);
+		    info->word, name, directory, info->word);
 }
 
-void remedy_keyring(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
 	const struct server *from = diagnosis->members_of;
 	_cleanup_free_ char *source = NULL, *source_container = NULL, *container = NULL, *pack = NULL,
 	                    *directory = NULL;
-	_cleanup_free_ char *from_dir = remains_data_dir(from), *to_dir = remains_data_dir(place->server);
+	_cleanup_free_ char *from_dir = data_volume_path(from), *to_dir = data_volume_path(info->server);
 
-	if (diagnosis->snapshot->set.claim_templates.count == 0 || !from->container || !place->server->container) {
+	if (diagnosis->state->set.claim_templates.count == 0 || !from->container || !info->server->container) {
 		remedy_explain(finding); /* the copied keys would be deleted with the pod */
 		return;
 	}
-	source = shell_word(from->name);
-	source_container = shell_word(from->container->name);
-	container = shell_word(place->server->container->name);
-	directory = shell_word(to_dir);
+	source = shell_quote(from->name);
+	source_container = shell_quote(from->container->name);
+	container = shell_quote(info->server->container->name);
+	directory = shell_quote(to_dir);
 	replace_string(&from_dir, xasprintf("cd %s/serf && tar cf - *.keyring", from_dir));
-	pack = shell_word(from_dir);
+	pack = shell_quote(from_dir);
 	finding_set_command(finding,
 	                    "kubectl exec %s {namespace} -c %s -- sh -c %s | kubectl exec -i %s {namespace} -c %s -- "
 	                    "tar xf - -C %s/serf && kubectl delete pod %s {namespace}",
-	                    source, source_container, pack, place->word, container, directory, place->word);
+	                    source, source_container, pack, info->word, container, directory, info->word);
 }
 
 void remedy_config(struct finding *finding)
@@ -336,11 +335,11 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
 /* For an administrator: gives the user the right to read the Secret with the token. False: the user is not known. */
 static bool grant_secret(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	_cleanup_free_ char *user = refusal_user(&diagnosis->snapshot->token.err);
-	_cleanup_free_ char *user_word = user ? shell_word(user) : NULL;
-	_cleanup_free_ char *secret = access_secret(&diagnosis->snapshot->set, &diagnosis->snapshot->owner);
-	_cleanup_free_ char *secret_word = shell_word(secret);
-	_cleanup_free_ char *space = shell_word(diagnosis->snapshot->namespace_name);
+	_cleanup_free_ char *user = permission_error_user(&diagnosis->state->token.err);
+	_cleanup_free_ char *user_word = user ? shell_quote(user) : NULL;
+	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
+	_cleanup_free_ char *secret_word = shell_quote(secret);
+	_cleanup_free_ char *space = shell_quote(diagnosis->state->namespace_name);
 	const char *set = diagnosis->set_word;
 
 	if (!user)
@@ -353,18 +352,18 @@ static bool grant_secret(const struct diagnosis *diagnosis, struct finding *find
 	return true;
 }
 
-void remedy_acl(const struct diagnosis *diagnosis, enum ask_way refused, struct finding *finding)
+void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding)
 {
-	const struct token_state *token = &diagnosis->snapshot->token;
+	const struct token_state *token = &diagnosis->state->token;
 
 	if (token->err.kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
 		return;
-	if (refusal_lacks_leader(diagnosis))
+	if (acl_denial_lacks_leader(diagnosis))
 		remedy_health("--watch", finding);
-	else if (!diagnosis->snapshot->owner.is_chart &&
+	else if (!diagnosis->state->owner.is_chart &&
 	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
 		remedy_plugin(diagnosis, "deploy", finding);
-	else if (refused == ASK_TUNNEL && token->source == TOKEN_NONE && !err_is_set(&token->err))
+	else if (refused == VIA_TUNNEL && token->source == TOKEN_NONE && !err_is_set(&token->err))
 		remedy_health("--via exec", finding);
 	else
 		finding_set_command(finding, "kubectl consul explain acl-denied");

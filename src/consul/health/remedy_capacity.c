@@ -1,4 +1,4 @@
-/* See include/consul/health/remedy.h: commands that give servers more room, or free some. */
+/* Commands that give servers more room, or free some. */
 #include "consul/health/remedy.h"
 
 #include <inttypes.h>
@@ -28,17 +28,17 @@ static char *doubled(const char *quantity)
 }
 
 /* Twice the largest claim, for all servers: they store the same. */
-static char *deploy_size(const struct snapshot *snapshot)
+static char *deploy_size(const struct cluster_state *state)
 {
 	const char *largest = NULL;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct kube_claim *claim = data_home_claim(snapshot, &snapshot->servers[i]);
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct kube_claim *claim = data_volume_claim(state, &state->servers[i]);
 
 		if (claim && kube_quantity(claim->requested) > kube_quantity(largest))
 			largest = claim->requested;
 	}
-	return snapshot->other_count == 0 && encryption_is_ours(&snapshot->set) ? doubled(largest) : NULL;
+	return state->other_count == 0 && statefulset_is_ours(&state->set) ? doubled(largest) : NULL;
 }
 
 /* One command for each size that the claims have. */
@@ -48,7 +48,7 @@ static void patch_claims(const struct diagnosis *diagnosis, const struct group *
 	_cleanup_free_ char *text = NULL;
 
 	for (size_t i = 0; i < group->count; i++) {
-		const struct kube_claim *claim = data_home_claim(diagnosis->snapshot, group->places[i]->server);
+		const struct kube_claim *claim = data_volume_claim(diagnosis->state, group->infos[i]->server);
 		_cleanup_free_ char *size = claim ? doubled(claim->requested) : NULL;
 
 		if (!size) {
@@ -62,16 +62,16 @@ static void patch_claims(const struct diagnosis *diagnosis, const struct group *
 		_cleanup_free_ char *size = doubled(sizes.items[k]), *words = NULL;
 
 		for (size_t i = 0; i < group->count; i++) {
-			const struct kube_claim *claim = data_home_claim(diagnosis->snapshot, group->places[i]->server);
+			const struct kube_claim *claim = data_volume_claim(diagnosis->state, group->infos[i]->server);
 
 			if (claim && str_equal(claim->requested, sizes.items[k]))
 				strv_add(&names, claim->name);
 		}
-		words = shell_words(&names);
-		strv_take(&commands, where_text(finding->where,
-		                                "kubectl patch pvc%s {namespace} -p "
-		                                "'{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'",
-		                                words, size));
+		words = shell_quote_all(&names);
+		strv_take(&commands, printed_text(finding->target,
+		                                  "kubectl patch pvc%s {namespace} -p "
+		                                  "'{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'",
+		                                  words, size));
 	}
 	text = strv_join(&commands, " && ", " && ");
 	finding_set_command(finding, "%s", text);
@@ -79,7 +79,7 @@ static void patch_claims(const struct diagnosis *diagnosis, const struct group *
 
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
 {
-	_cleanup_free_ char *size = deploy_size(diagnosis->snapshot);
+	_cleanup_free_ char *size = deploy_size(diagnosis->state);
 
 	if (size)
 		finding_set_command(finding, "kubectl consul deploy --storage-size %s {set}", size);
@@ -87,17 +87,17 @@ void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group
 		patch_claims(diagnosis, group, finding);
 }
 
-bool remedy_replace(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 
-	if (!diagnosis_works(diagnosis) || snapshot_size(snapshot) < 3 || place->server->ordinal < 0 ||
-	    !data_home_claim(snapshot, place->server))
+	if (!diagnosis_works(diagnosis) || cluster_state_size(state) < 3 || info->server->ordinal < 0 ||
+	    !data_volume_claim(state, info->server))
 		return false;
-	FOR_EACH_PLACE (other, diagnosis)
-		if (other != place && other->wanted && !other->live)
+	FOR_EACH_SERVER (other, diagnosis)
+		if (other != info && other->wanted && !other->live)
 			return false;
-	finding_set_command(finding, "kubectl consul replace %s {set}", place->word);
+	finding_set_command(finding, "kubectl consul replace %s {set}", info->word);
 	return true;
 }
 
@@ -108,57 +108,57 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	_cleanup_free_ char *words = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct data_home home = data_home_of(diagnosis->snapshot, place->server);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct data_volume home = data_volume_of(diagnosis->state, info->server);
 
-		if (snapshot_set_of(diagnosis->snapshot, place->server) == set && place_is_out_of_memory(place) &&
-		    !place->server->pod.ready && !(diagnosis_works(diagnosis) && place->live) &&
-		    data_home_outlives_pod(&home))
-			strv_add(&pods, place_name(place));
+		if (cluster_state_set_of(diagnosis->state, info->server) == set && server_is_out_of_memory(info) &&
+		    !info->server->pod.ready && !(diagnosis_works(diagnosis) && info->live) &&
+		    data_volume_outlives_pod(&home))
+			strv_add(&pods, server_name(info));
 	}
-	words = shell_words(&pods);
+	words = shell_quote_all(&pods);
 	return pods.count > 0
-	           ? where_text(snapshot_where(diagnosis->snapshot), " && kubectl delete pod%s {namespace}", words)
+	           ? printed_text(cluster_state_target(diagnosis->state), " && kubectl delete pod%s {namespace}", words)
 	           : xstrdup("");
 }
 
 /* While the cluster works, a partition leaves the update to `restart`. False: there is no owner. */
 static bool remedy_owners_memory(const struct diagnosis *diagnosis, const char *limit, struct finding *finding)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
+	const struct cluster_state *state = diagnosis->state;
 	bool works = diagnosis_works(diagnosis);
 	_cleanup_free_ char *values = xasprintf("server.resources.limits.memory=%s,server.updatePartition=%" PRId64,
-	                                        limit, works ? snapshot->set.replicas : 0);
+	                                        limit, works ? state->set.replicas : 0);
 	_cleanup_free_ char *command = NULL, *then = NULL;
 
-	if (snapshot->owner.kind == OWNER_NONE)
+	if (state->owner.kind == OWNER_NONE)
 		return false;
-	command = owner_way_command(snapshot, values);
+	command = owner_advice_command(state, values);
 	if (!command)
 		return remedy_owner(diagnosis, values, "a higher memory limit", finding);
-	then = works ? where_text(snapshot_where(snapshot), " && kubectl consul restart {set}")
-	             : delete_killed(diagnosis, &snapshot->set);
+	then = works ? printed_text(cluster_state_target(state), " && kubectl consul restart {set}")
+	             : delete_killed(diagnosis, &state->set);
 	finding_set_command(finding, "%s%s", command, then);
 	return true;
 }
 
-void remedy_memory(const struct diagnosis *diagnosis, const struct place *place, struct finding *finding)
+void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
-	const struct kube_statefulset *set = snapshot_set_of(diagnosis->snapshot, place->server);
-	const struct kube_container *container = place->server->container;
-	const struct data_home home = data_home_of(diagnosis->snapshot, place->server);
+	const struct kube_statefulset *set = cluster_state_set_of(diagnosis->state, info->server);
+	const struct kube_container *container = info->server->container;
+	const struct data_volume home = data_volume_of(diagnosis->state, info->server);
 	_cleanup_free_ char *limit = container ? doubled(container->memory_limit) : NULL;
 	_cleanup_free_ char *name = NULL, *set_word = NULL, *then = NULL;
 
-	if (limit && set == &diagnosis->snapshot->set && remedy_owners_memory(diagnosis, limit, finding))
+	if (limit && set == &diagnosis->state->set && remedy_owners_memory(diagnosis, limit, finding))
 		return;
 	/* The update replaces every pod. */
-	if (!limit || set->workload != KUBE_STATEFULSET || !data_home_outlives_pod(&home)) {
+	if (!limit || set->workload != KUBE_STATEFULSET || !data_volume_outlives_pod(&home)) {
 		finding_set_command(finding, "kubectl consul explain memory-near-limit");
 		return;
 	}
-	name = shell_word(container->name);
-	set_word = shell_word(set->name);
+	name = shell_quote(container->name);
+	set_word = shell_quote(set->name);
 	then = delete_killed(diagnosis, set);
 	finding_set_command(finding, "kubectl set resources statefulset/%s {namespace} -c %s --limits=memory=%s%s",
 	                    set_word, name, limit, then);
@@ -166,7 +166,7 @@ void remedy_memory(const struct diagnosis *diagnosis, const struct place *place,
 
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding)
 {
-	if (limit > 0 && limit < INT32_MAX && encryption_is_ours(&diagnosis->snapshot->set))
+	if (limit > 0 && limit < INT32_MAX && statefulset_is_ours(&diagnosis->state->set))
 		finding_set_command(finding,
 		                    "kubectl consul deploy --set-config 'limits { http_max_conns_per_client = %" PRId64
 		                    " }' {set}",
@@ -175,18 +175,18 @@ void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct
 		remedy_explain(finding);
 }
 
-char *remedy_forget_clients(const struct snapshot *snapshot, const struct strv *names)
+char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names)
 {
-	const struct where where = snapshot_where(snapshot);
-	_cleanup_free_ char *words = shell_words(names);
+	const struct command_target target = cluster_state_target(state);
+	_cleanup_free_ char *words = shell_quote_all(names);
 
 	if (names->count == 1)
-		return where_text(where, "kubectl consul exec {set} -- force-leave -prune --%s", words);
+		return printed_text(target, "kubectl consul exec {set} -- force-leave -prune --%s", words);
 	if (names->count <= CLIENTS_NAMED_MAX)
-		return where_text(
-		    where, "for n in%s; do kubectl consul exec {set} -- force-leave -prune -- \"$n\"; done", words);
-	return where_text(where,
-	                  "kubectl consul health {set} -o jsonpath='{range .members[?(@.status==\"failed\")]}{.server} "
-	                  "{.name}{\"\\n\"}{end}' "
-	                  "| sed -n 's/^false //p' | xargs -r -n 1 kubectl consul exec {set} -- force-leave -prune --");
+		return printed_text(
+		    target, "for n in%s; do kubectl consul exec {set} -- force-leave -prune -- \"$n\"; done", words);
+	return printed_text(
+	    target, "kubectl consul health {set} -o jsonpath='{range .members[?(@.status==\"failed\")]}{.server} "
+	            "{.name}{\"\\n\"}{end}' "
+	            "| sed -n 's/^false //p' | xargs -r -n 1 kubectl consul exec {set} -- force-leave -prune --");
 }

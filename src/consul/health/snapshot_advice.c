@@ -1,4 +1,3 @@
-/* See include/consul/health/snapshot_advice.h. */
 #include "consul/health/snapshot_advice.h"
 
 #include "util/format.h"
@@ -20,12 +19,12 @@ static bool has_more(const struct self *a, const struct self *b)
 	return a->last_log_index > b->last_log_index;
 }
 
-const struct server *backup_source(const struct snapshot *snapshot)
+const struct server *snapshot_source(const struct cluster_state *state)
 {
 	const struct server *best = NULL;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (has_data(server) && (!best || has_more(&server->view.self, &best->view.self)))
 			best = server;
@@ -33,9 +32,9 @@ const struct server *backup_source(const struct snapshot *snapshot)
 	return best;
 }
 
-char *backup_command(const struct snapshot *snapshot, const char *verb)
+char *snapshot_save_command(const struct cluster_state *state, const char *verb)
 {
-	_cleanup_free_ char *set = shell_word(snapshot->set.name);
+	_cleanup_free_ char *set = shell_quote(state->set.name);
 
-	return where_text(snapshot_where(snapshot), "kubectl consul snapshot %s {set} %s.snap", verb, set);
+	return printed_text(cluster_state_target(state), "kubectl consul snapshot %s {set} %s.snap", verb, set);
 }

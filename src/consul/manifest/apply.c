@@ -1,4 +1,4 @@
-/* See include/consul/manifest/apply.h: sending, and telling what changed. Where objects belong is in apply_discovery.c. */
+/* Sending, and telling what changed. Where objects belong is in apply_discovery.c. */
 #include "consul/manifest/apply.h"
 
 #include <stdlib.h>

@@ -139,11 +139,11 @@ enum { WAL_MINOR = 21, WAL_SEGMENT_MIB = 64 };
 
 int manifest_check_volume(const struct manifest_settings *settings, struct err *err)
 {
-	_cleanup_json_ cJSON *backend = extra_at(settings->extra, "raft_logstore.backend");
-	_cleanup_json_ cJSON *segment = extra_at(settings->extra, "raft_logstore.wal.segment_size_mb");
+	_cleanup_json_ cJSON *backend = user_config_at(settings->extra, "raft_logstore.backend");
+	_cleanup_json_ cJSON *segment = user_config_at(settings->extra, "raft_logstore.wal.segment_size_mb");
 	_cleanup_free_ char *tag = image_reference_tag(settings->image), *what = NULL;
 	bool has_wal = backend ? str_equal(cJSON_GetStringValue(backend), "wal")
-	                       : tag && value_version_minor(tag + (*tag == 'v')) >= WAL_MINOR;
+	                       : tag && parse_version_minor(tag + (*tag == 'v')) >= WAL_MINOR;
 	double mebibytes = cJSON_IsNumber(segment) ? segment->valuedouble : WAL_SEGMENT_MIB;
 
 	if (!has_wal || kube_quantity(settings->storage_size) > 2 * mebibytes * 0x1p20)

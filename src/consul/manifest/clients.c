@@ -1,4 +1,3 @@
-/* See include/consul/manifest/clients.h. */
 #include "consul/manifest/clients.h"
 
 #include "consul/model/labels.h"

@@ -1,4 +1,3 @@
-/* See include/consul/manifest/cronjob.h. */
 #include "consul/manifest/cronjob.h"
 
 #include "consul/manifest/manifest.h"

@@ -1,4 +1,3 @@
-/* See include/consul/manifest/diff.h. */
 #include "consul/manifest/diff.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See include/consul/manifest/image_reference.h. */
 #include "consul/manifest/image_reference.h"
 
 #include <regex.h>

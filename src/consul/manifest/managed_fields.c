@@ -1,5 +1,5 @@
 /*
- * Makes us the only field manager of a StatefulSet's updateStrategy: see include/consul/manifest/apply.h.
+ * Makes us the only field manager of a StatefulSet's updateStrategy.
  *
  * An apply removes the fields that its manager had and does not send any more. So the fields of the others are written
  * down as ours, as client-go's csaupgrade does it; nothing else of the object changes, and the next apply removes them.

@@ -1,4 +1,3 @@
-/* See include/consul/manifest/manifest.h. */
 #include "consul/manifest/manifest.h"
 
 #include "consul/manifest/values.h"

@@ -1,4 +1,3 @@
-/* See include/consul/manifest/merge.h. */
 #include "consul/manifest/merge.h"
 
 #include <string.h>
@@ -227,7 +226,7 @@ static bool is_as_made(const struct field *field)
 
 /* ---------------------------------------------------------------------------------------- merging */
 
-static cJSON *merge(struct keep *keep, const struct field *field);
+static cJSON *merge_field(struct merge *merge, const struct field *field);
 
 static cJSON *copy(const cJSON *value)
 {
@@ -248,7 +247,7 @@ static void add_path(const struct field *field, struct buf *path)
 }
 
 /* The live value was set by a user or another tool, and the request overwrites or removes it. */
-static void lose(struct keep *keep, const struct field *field)
+static void lose(struct merge *merge, const struct field *field)
 {
 	_cleanup_buf_ struct buf path = BUF_TEXT;
 	_cleanup_free_ char *value = json_text(field->live), *shown = str_visible(value, SHOWN_BYTES), *place = NULL;
@@ -260,13 +259,13 @@ static void lose(struct keep *keep, const struct field *field)
 		return; /* a default of Kubernetes */
 	add_path(field, &path);
 	place = str_visible(buf_text(&path), 0);
-	strv_addf(keep->losses, "%s: %s %s", object->name, place, shown);
+	strv_addf(merge->losses, "%s: %s %s", object->name, place, shown);
 }
 
-static bool is_requested(const struct keep *keep, const struct field *field)
+static bool is_requested(const struct merge *merge, const struct field *field)
 {
-	return keep->overwrites || !is_equal(field->before, field->wanted) ||
-	       (keep->plain && !is_equal(field->plain, field->wanted));
+	return merge->overwrites || !is_equal(field->before, field->wanted) ||
+	       (merge->plain && !is_equal(field->plain, field->wanted));
 }
 
 /* Deploy answers for these itself: what they have is never another's. */
@@ -279,7 +278,7 @@ static bool is_own(const struct field *field)
 }
 
 /* Consul's configuration is JSON in an annotation of the template: its settings are fields like all others. */
-static cJSON *merge_text(struct keep *keep, const struct field *field)
+static cJSON *merge_text(struct merge *merge, const struct field *field)
 {
 	static const cJSON everything = { 0 };
 	_cleanup_json_ cJSON *before = NULL, *wanted = NULL, *live = NULL, *merged = NULL;
@@ -298,40 +297,40 @@ static cJSON *merge_text(struct keep *keep, const struct field *field)
 	inner.plain = wanted; /* values have their own way to these settings: values_config */
 	inner.live = live;
 	inner.ours = &everything;
-	merged = merge(keep, &inner);
+	merged = merge_field(merge, &inner);
 	if (is_equal(merged, live))
 		return copy(field->live);
 	text = json_text(merged);
 	return json_string(text);
 }
 
-static cJSON *merge_value(struct keep *keep, const struct field *field)
+static cJSON *merge_value(struct merge *merge, const struct field *field)
 {
 	cJSON *text;
 
 	if (!field->wanted) {
 		if (field->ours && !field->others && !is_as_made(field))
-			lose(keep, field);
+			lose(merge, field);
 		return NULL;
 	}
 	/* For server-side apply "0.5" and "500m" are a conflict, and so are default values in a list. */
 	if (is_met(field))
 		return copy(field->others ? field->live : field->wanted);
-	if (keep->overwrites)
+	if (merge->overwrites)
 		return copy(field->wanted);
-	if (!is_requested(keep, field))
+	if (!is_requested(merge, field))
 		return copy(field->live);
-	text = merge_text(keep, field);
+	text = merge_text(merge, field);
 	if (text)
 		return text;
-	keep->takes_over |= field->others || field->created;
+	merge->takes_over |= field->others || field->created;
 	/* A value that others have set, too, is a conflict even if it is what deploy has made. */
 	if (field->others || !is_as_made(field))
-		lose(keep, field);
+		lose(merge, field);
 	return copy(field->wanted);
 }
 
-static cJSON *merge_map(struct keep *keep, const struct field *field)
+static cJSON *merge_map(struct merge *merge, const struct field *field)
 {
 	const cJSON *const versions[] = { field->wanted, field->live };
 	cJSON *merged = cJSON_CreateObject();
@@ -344,7 +343,7 @@ static cJSON *merge_map(struct keep *keep, const struct field *field)
 
 			if (i > 0 && below.wanted)
 				continue;
-			value = is_own(&below) ? copy(below.wanted) : merge(keep, &below);
+			value = is_own(&below) ? copy(below.wanted) : merge_field(merge, &below);
 			if (value)
 				cJSON_AddItemToObject(merged, item->string, value);
 		}
@@ -355,7 +354,7 @@ static cJSON *merge_map(struct keep *keep, const struct field *field)
 }
 
 /* In the live order: another one is another pod template. */
-static cJSON *merge_list(struct keep *keep, const struct field *field, const struct list *list)
+static cJSON *merge_list(struct merge *merge, const struct field *field, const struct list *list)
 {
 	const cJSON *const versions[] = { field->live, field->wanted };
 	cJSON *merged = cJSON_CreateArray();
@@ -364,7 +363,7 @@ static cJSON *merge_list(struct keep *keep, const struct field *field, const str
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
 		cJSON_ArrayForEach (item, versions[i]) {
 			struct field below = field_of_item(field, item, list);
-			cJSON *value = i > 0 && below.live ? NULL : merge(keep, &below);
+			cJSON *value = i > 0 && below.live ? NULL : merge_field(merge, &below);
 
 			if (value)
 				cJSON_AddItemToArray(merged, value);
@@ -376,7 +375,7 @@ static cJSON *merge_list(struct keep *keep, const struct field *field, const str
 }
 
 /* What to send of a field. New; NULL: nothing. */
-static cJSON *merge(struct keep *keep, const struct field *field)
+static cJSON *merge_field(struct merge *merge, const struct field *field)
 {
 	const struct list *list = list_of(field);
 
@@ -384,37 +383,37 @@ static cJSON *merge(struct keep *keep, const struct field *field)
 		return field->live && field->ours ? owned_part(field->live, field->ours) : NULL;
 	if (!field->live) {
 		/* It was removed. Ports of a Service are added again: a later version may need more of them. */
-		bool stays_away = field->wanted && (field->in_template || !field->key) && !is_requested(keep, field);
+		bool stays_away = field->wanted && (field->in_template || !field->key) && !is_requested(merge, field);
 
 		return stays_away ? NULL : copy(field->wanted);
 	}
 	/* An item without its other half would be invalid. */
 	if (field->key && !field->wanted) {
 		if (field->ours && !field->others && !is_as_made(field))
-			lose(keep, field);
+			lose(merge, field);
 		return NULL;
 	}
 	if (is_map(field))
-		return merge_map(keep, field);
-	return list ? merge_list(keep, field, list) : merge_value(keep, field);
+		return merge_map(merge, field);
+	return list ? merge_list(merge, field, list) : merge_value(merge, field);
 }
 
-cJSON *keep_merge(struct keep *keep, const char *resource, const cJSON *wanted, const cJSON *live)
+cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON *wanted, const cJSON *live)
 {
 	struct owners owners = { 0 };
 	cJSON *merged;
 
 	if (read_owners(live, &owners)) {
 		struct field object = { .name = resource,
-			                .before = keep->before,
+			                .before = merge->before,
 			                .wanted = wanted,
-			                .plain = keep->plain,
+			                .plain = merge->plain,
 			                .live = live,
 			                .ours = owners.ours,
 			                .others = owners.others,
 			                .created = owners.created };
 
-		merged = merge(keep, &object);
+		merged = merge_field(merge, &object);
 	} else {
 		merged = cJSON_Duplicate(wanted, true);
 	}
@@ -472,7 +471,7 @@ static bool changes(const struct field *field)
 	return field->wanted ? !is_met(field) : !field->others && !field->created;
 }
 
-bool keep_replaces_pods(const cJSON *set, const cJSON *live)
+bool merge_replaces_pods(const cJSON *set, const cJSON *live)
 {
 	struct owners owners = { 0 };
 	bool is_known = read_owners(live, &owners), replaces;

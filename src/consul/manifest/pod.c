@@ -1,4 +1,3 @@
-/* See pod.h. */
 #include "pod.h"
 
 #include "consul/model/user.h"

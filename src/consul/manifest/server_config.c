@@ -135,7 +135,7 @@ int manifest_configuration(const cJSON *pod_template, cJSON **ret_server, cJSON 
 
 	if (cJSON_IsString(server) && json_parse(server->valuestring, strlen(server->valuestring), ret_server, err) < 0)
 		return err_wrap(err, "annotation " MANIFEST_ANNOTATION_SERVER " of the pod template");
-	if (cJSON_IsString(extra) && extra_from_text(extra->valuestring, ret_extra, err) < 0)
+	if (cJSON_IsString(extra) && user_config_from_text(extra->valuestring, ret_extra, err) < 0)
 		return err_wrap(err, "annotation " MANIFEST_ANNOTATION_SETTINGS " of the pod template");
 	return 0;
 }
@@ -145,7 +145,7 @@ int manifest_configuration(const cJSON *pod_template, cJSON **ret_server, cJSON 
 enum manifest_names manifest_names_of_image(const char *image)
 {
 	_cleanup_free_ char *tag = image_reference_tag(image);
-	int64_t minor = tag ? value_version_minor(tag + (*tag == 'v')) : -1;
+	int64_t minor = tag ? parse_version_minor(tag + (*tag == 'v')) : -1;
 
 	if (minor >= 14)
 		return MANIFEST_NAMES_1_14;
@@ -160,7 +160,7 @@ enum { LICENSE_MINOR = 10 };
 bool manifest_needs_license(const char *image)
 {
 	_cleanup_free_ char *tag = image_reference_tag(image);
-	int64_t minor = tag ? value_version_minor(tag + (*tag == 'v')) : -1;
+	int64_t minor = tag ? parse_version_minor(tag + (*tag == 'v')) : -1;
 
 	return (strstr(image, "consul-enterprise") || (tag && strstr(tag, "-ent"))) &&
 	       (minor < 0 || minor >= LICENSE_MINOR);

@@ -181,7 +181,7 @@ static cJSON *own_configuration(const struct manifest_settings *settings)
 	return json_object(
 		"downwardAPI", json_object(
 			"items", json_array(from_annotation(MANIFEST_ANNOTATION_SERVER, MANIFEST_SERVER_FILE),
-					    from_annotation(MANIFEST_ANNOTATION_SETTINGS, extra_file(settings->extra))),
+					    from_annotation(MANIFEST_ANNOTATION_SETTINGS, user_config_file(settings->extra))),
 			NULL),
 		NULL);
 }
@@ -291,7 +291,7 @@ static cJSON *configuration_annotations(const struct manifest_settings *settings
 {
 	_cleanup_json_ cJSON *server = manifest_server_config(settings);
 	_cleanup_free_ char *server_text = json_text(server);
-	_cleanup_free_ char *settings_text = extra_text(settings->extra);
+	_cleanup_free_ char *settings_text = user_config_text(settings->extra);
 
 	return json_object(MANIFEST_ANNOTATION_SERVER, json_string(server_text),
 			   MANIFEST_ANNOTATION_SETTINGS, json_string(settings_text),

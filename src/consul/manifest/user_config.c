@@ -1,4 +1,3 @@
-/* See include/consul/manifest/user_config.h. */
 #include "consul/manifest/user_config.h"
 
 #include <string.h>
@@ -24,7 +23,7 @@ static bool is_yaml(const char *text)
 	       cJSON_IsObject(json) && json->child && !strpbrk(json->child->string, " ={");
 }
 
-int extra_from_text(const char *text, cJSON **ret_extra, struct err *err)
+int user_config_from_text(const char *text, cJSON **ret_extra, struct err *err)
 {
 	_cleanup_json_ cJSON *keys = NULL;
 	_cleanup_free_ char *bare = NULL;
@@ -40,19 +39,19 @@ int extra_from_text(const char *text, cJSON **ret_extra, struct err *err)
 	return err_hint(err, "to keep YAML, put the settings below the key \"config:\" of a file for --values");
 }
 
-char *extra_text(const cJSON *extra)
+char *user_config_text(const cJSON *extra)
 {
 	if (cJSON_IsString(extra))
 		return xstrdup(extra->valuestring);
 	return extra ? json_text(extra) : xstrdup("{}");
 }
 
-const char *extra_file(const cJSON *extra)
+const char *user_config_file(const cJSON *extra)
 {
 	return cJSON_IsString(extra) ? MANIFEST_SETTINGS_HCL_FILE : MANIFEST_SETTINGS_FILE;
 }
 
-cJSON *extra_keys(const cJSON *extra)
+cJSON *user_config_keys(const cJSON *extra)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 	cJSON *keys = NULL;
@@ -62,9 +61,9 @@ cJSON *extra_keys(const cJSON *extra)
 	return hcl_parse(extra->valuestring, strlen(extra->valuestring), &keys, &unreadable) == 0 ? keys : NULL;
 }
 
-bool extra_is_same(const cJSON *a, const cJSON *b)
+bool user_config_is_same(const cJSON *a, const cJSON *b)
 {
-	_cleanup_json_ cJSON *left = extra_keys(a), *right = extra_keys(b);
+	_cleanup_json_ cJSON *left = user_config_keys(a), *right = user_config_keys(b);
 
 	return cJSON_Compare(left, right, true);
 }
@@ -80,16 +79,16 @@ static const cJSON *find(const cJSON *keys, const char *path)
 	return keys;
 }
 
-cJSON *extra_at(const cJSON *extra, const char *path)
+cJSON *user_config_at(const cJSON *extra, const char *path)
 {
-	_cleanup_json_ cJSON *keys = extra_keys(extra);
+	_cleanup_json_ cJSON *keys = user_config_keys(extra);
 
 	return cJSON_Duplicate(find(keys, path), true);
 }
 
-int64_t extra_rejoin_age_max_s(const cJSON *extra)
+int64_t user_config_rejoin_age_max_s(const cJSON *extra)
 {
-	_cleanup_json_ cJSON *setting = extra_at(extra, "server_rejoin_age_max");
+	_cleanup_json_ cJSON *setting = user_config_at(extra, "server_rejoin_age_max");
 	_cleanup_err_ struct err err = ERR_INIT;
 	int64_t ms;
 
@@ -267,9 +266,9 @@ static int refuse_extra(const struct refusals *refusals, struct err *err)
 	return -1;
 }
 
-int extra_check(const cJSON *extra, struct err *err)
+int user_config_check(const cJSON *extra, struct err *err)
 {
-	_cleanup_json_ cJSON *keys = extra_keys(extra);
+	_cleanup_json_ cJSON *keys = user_config_keys(extra);
 	struct refusals refusals = { 0 };
 	int status = 0;
 
@@ -290,7 +289,7 @@ int extra_check(const cJSON *extra, struct err *err)
 /* As a message names it; a new string. */
 static char *backend_of(const cJSON *extra)
 {
-	_cleanup_json_ cJSON *backend = extra_at(extra, BACKEND);
+	_cleanup_json_ cJSON *backend = user_config_at(extra, BACKEND);
 
 	if (!cJSON_IsString(backend) || !*backend->valuestring)
 		return xstrdup("Consul's default");
@@ -301,7 +300,7 @@ static char *backend_of(const cJSON *extra)
  * Source: setupRaft in Consul's agent/consul/server.go; its documentation, "Revert storage backend to BoltDB from WAL".
  * What the default is depends on the version that first wrote each server's data, so it differs from both names.
  */
-int extra_check_backend(const cJSON *before, const cJSON *extra, struct err *err)
+int user_config_check_backend(const cJSON *before, const cJSON *extra, struct err *err)
 {
 	_cleanup_free_ char *from = backend_of(before), *to = backend_of(extra);
 

@@ -1,4 +1,4 @@
-/* Reading and checking a values file: see include/consul/manifest/values.h. */
+/* Reading and checking a values file. */
 #include "consul/manifest/values.h"
 
 #include <stdlib.h>
@@ -70,7 +70,7 @@ static void say_unknown(const struct values_field *fields, const char *path, con
 	}
 	for (const struct values_field *field = fields; field->name; field++)
 		strv_add(&names, field->name);
-	nearest = words_nearest(key, &names);
+	nearest = format_nearest(key, &names);
 	strv_addf(problems, "unknown key \"%s\"%s%s%s", path, nearest ? ": did you mean \"" : "",
 	          nearest ? nearest : "", nearest ? "\"?" : "");
 }
@@ -129,7 +129,7 @@ static cJSON *check_settings(cJSON *value, const char *path, struct strv *proble
 			strv_addf(problems, "\"%s\" must be an object, or a text in HCL", path);
 		return value;
 	}
-	if (extra_from_text(value->valuestring, &extra, &err) < 0) {
+	if (user_config_from_text(value->valuestring, &extra, &err) < 0) {
 		strv_addf(problems, "%s: %s", path, err.message);
 		return value;
 	}
@@ -342,7 +342,7 @@ static void check_config(const cJSON *values, struct strv *problems)
 	_cleanup_err_ struct err err = ERR_INIT;
 	const cJSON *config = json_get(values, "config");
 
-	if (config && extra_check(config, &err) < 0)
+	if (config && user_config_check(config, &err) < 0)
 		strv_addf(problems, "config: %s",
 		          err.message + (str_starts_with(err.message, option) ? strlen(option) : 0));
 }

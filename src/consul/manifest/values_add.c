@@ -1,4 +1,4 @@
-/* What values do to the objects, and how they replace each other: see include/consul/manifest/values.h. */
+/* What values do to the objects, and how they replace each other. */
 #include "consul/manifest/values.h"
 
 #include "consul/manifest/user_config.h"
@@ -157,14 +157,14 @@ static void add_deep(cJSON *target, const cJSON *more)
 cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live)
 {
 	const cJSON *given = json_get(values, "config");
-	_cleanup_json_ cJSON *config = extra_keys(live), *then = extra_keys(json_get(before, "config"));
-	_cleanup_json_ cJSON *now = extra_keys(given);
+	_cleanup_json_ cJSON *config = user_config_keys(live), *then = user_config_keys(json_get(before, "config"));
+	_cleanup_json_ cJSON *now = user_config_keys(given);
 
 	take_back(config, then, now);
 	add_deep(config, now);
 	if (!config || !config->child)
 		return NULL;
-	if (extra_is_same(config, live))
+	if (user_config_is_same(config, live))
 		return cJSON_Duplicate(live, true);
 	return cJSON_IsString(given) && cJSON_Compare(config, now, true) ? cJSON_Duplicate(given, true) : TAKE(config);
 }
@@ -222,7 +222,7 @@ static cJSON *with_keys(const cJSON *values)
 	cJSON *copy = cJSON_Duplicate(values, true);
 
 	if (json_get(values, "config"))
-		json_set(copy, "config", extra_keys(json_get(values, "config")));
+		json_set(copy, "config", user_config_keys(json_get(values, "config")));
 	return copy;
 }
 

@@ -1,5 +1,5 @@
 /*
- * All keys of a values file: see values_fields.h. Source: Kubernetes API reference, core/v1 (1.20 to 1.34).
+ * All keys of a values file. Source: Kubernetes API reference, core/v1 (1.20 to 1.34).
  */
 #include "values_fields.h"
 

@@ -1,4 +1,4 @@
-/* The JSON schema of a values file, from the table that checks it: see include/consul/manifest/values.h. */
+/* The JSON schema of a values file, from the table that checks it. */
 #include "consul/manifest/values.h"
 
 #include "util/json.h"

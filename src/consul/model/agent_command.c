@@ -1,4 +1,3 @@
-/* See include/consul/model/agent_command.h. */
 #include "consul/model/agent_command.h"
 
 #include "consul/model/agent_files.h"
@@ -8,7 +7,7 @@
 #include "util/mem.h"
 
 /* Most bytes of one variable's value: variables that refer to others could grow without limit. */
-#define VALUE_MAX ((size_t)64 * 1024)
+#define PARSE_MAX ((size_t)64 * 1024)
 
 /* The images have their configuration there, and also write settings from the environment. */
 #define OFFICIAL_CONFIG_DIR "/consul/config"
@@ -64,7 +63,7 @@ const char *agent_command_variable(const struct agent_command *command, const ch
 /* Kubernetes replaces $(NAME) by its value, and $$ by $; a name that it does not know stays. */
 static char *expand(const struct agent_command *command, const char *text)
 {
-	_cleanup_buf_ struct buf out = BUF_INIT(VALUE_MAX);
+	_cleanup_buf_ struct buf out = BUF_INIT(PARSE_MAX);
 	int status = 0;
 
 	while (*text && status == 0) {
@@ -291,9 +290,9 @@ static void read_words(char *const *words, int depth, struct agent_command *comm
 /* Loops and conditions are not evaluated: if there are several agents, any of them may start. */
 static void read_script(const char *text, int depth, struct agent_command *command)
 {
-	_cleanup_script_ struct script script = SCRIPT_INIT;
+	_cleanup_shell_script_ struct shell_script script = SHELL_SCRIPT_INIT;
 
-	script_read(text, variable_of_script, command, &script);
+	shell_script_read(text, variable_of_script, command, &script);
 	for (size_t i = 0; i < script.count; i++)
 		read_words(script.commands[i].items, depth + 1, command);
 }

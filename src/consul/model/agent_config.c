@@ -1,4 +1,3 @@
-/* See src/consul/model/agent_config.h. */
 #include "agent_config.h"
 
 #include <stdlib.h>

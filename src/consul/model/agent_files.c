@@ -1,4 +1,3 @@
-/* See include/consul/model/agent_files.h. */
 #include "consul/model/agent_files.h"
 
 #include <stdlib.h>
@@ -117,7 +116,7 @@ const cJSON *agent_files_config_map(const cJSON *config_maps, const char *name)
 	return NULL;
 }
 
-static void look_at_mount(struct finding_files *finding, const struct kube_mount *mount)
+static void read_mount(struct finding_files *finding, const struct kube_mount *mount)
 {
 	const struct agent_volumes *where = finding->where;
 	const struct kube_volume *volume = kube_volume_find(where->volumes, where->volume_count, mount->volume);
@@ -146,6 +145,6 @@ void agent_files_find(const struct agent_volumes *where, const char *path, struc
 		_cleanup_free_ char *mounted = clean_path(mount->path);
 
 		if (mount == top || is_read(mounted, clean))
-			look_at_mount(&finding, mount);
+			read_mount(&finding, mount);
 	}
 }

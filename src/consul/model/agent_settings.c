@@ -1,4 +1,3 @@
-/* See include/consul/model/agent_settings.h. */
 #include "consul/model/agent_settings.h"
 
 #include <stdlib.h>
@@ -285,17 +284,17 @@ void agent_settings_of_pod(const struct kube_pod *pod, const cJSON *config_maps,
 	agent_settings_read(&source, ret);
 }
 
-struct ask_endpoint ask_endpoint_of(const struct agent_settings *agent)
+struct agent_endpoint agent_endpoint_of(const struct agent_settings *agent)
 {
 	bool https = agent->https_port > 0 && (agent->http_port == 0 || agent->prefers_https);
 	int64_t port = https ? agent->https_port : agent->http_port;
 
-	return (struct ask_endpoint){ .port = (uint16_t)(port > 0 ? port : PORT_HTTP), .https = https };
+	return (struct agent_endpoint){ .port = (uint16_t)(port > 0 ? port : PORT_HTTP), .https = https };
 }
 
-struct ask_endpoint ask_certificate_endpoint_of(const struct agent_settings *agent)
+struct agent_endpoint agent_certificate_endpoint_of(const struct agent_settings *agent)
 {
 	if (agent->https_port > 0)
-		return (struct ask_endpoint){ .port = (uint16_t)agent->https_port, .https = true };
-	return ask_endpoint_of(agent);
+		return (struct agent_endpoint){ .port = (uint16_t)agent->https_port, .https = true };
+	return agent_endpoint_of(agent);
 }

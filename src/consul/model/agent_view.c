@@ -1,4 +1,3 @@
-/* See include/consul/model/agent_view.h. */
 #include "consul/model/agent_view.h"
 
 #include <stdlib.h>
@@ -66,7 +65,7 @@ static bool leave_shared(size_t **shared)
 	return false;
 }
 
-void view_clear_members(struct view *view)
+void agent_view_clear_members(struct agent_view *view)
 {
 	if (!leave_shared(&view->members_shared)) {
 		for (size_t i = 0; i < view->member_count; i++)
@@ -78,7 +77,7 @@ void view_clear_members(struct view *view)
 	view->members_known = false;
 }
 
-void view_clear_peers(struct view *view)
+void agent_view_clear_peers(struct agent_view *view)
 {
 	if (!leave_shared(&view->peers_shared)) {
 		for (size_t i = 0; i < view->peer_count; i++)
@@ -91,9 +90,9 @@ void view_clear_peers(struct view *view)
 	view->peers_source = PEERS_NONE;
 }
 
-void view_move_peers(struct view *view, struct view *from, enum peers_source source)
+void agent_view_move_peers(struct agent_view *view, struct agent_view *from, enum peers_source source)
 {
-	view_clear_peers(view);
+	agent_view_clear_peers(view);
 	view->peers = TAKE(from->peers);
 	view->peers_shared = TAKE(from->peers_shared);
 	view->peer_count = from->peer_count;
@@ -111,7 +110,7 @@ static int compare_members(const void *a, const void *b)
 }
 
 /* A shared list is sorted already. */
-static void sort_members(struct view *view)
+static void sort_members(struct agent_view *view)
 {
 	for (size_t i = 1; !view->members_shared && i < view->member_count; i++) {
 		if (compare_members(&view->members[i - 1], &view->members[i]) > 0) {
@@ -129,7 +128,7 @@ static bool same_member(const struct member *a, const struct member *b)
 	       a->protocol == b->protocol && a->expect == b->expect && a->read_replica == b->read_replica;
 }
 
-static bool same_members(const struct view *a, const struct view *b)
+static bool same_members(const struct agent_view *a, const struct agent_view *b)
 {
 	if (a->member_count != b->member_count)
 		return false;
@@ -139,7 +138,7 @@ static bool same_members(const struct view *a, const struct view *b)
 	return true;
 }
 
-static bool same_peers(const struct view *a, const struct view *b)
+static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 {
 	if (a->peer_count != b->peer_count || a->peers_source != b->peers_source)
 		return false;
@@ -165,19 +164,19 @@ static size_t *join_shared(size_t **shared)
 	return *shared;
 }
 
-void view_use_members(struct view *view, struct view *of)
+void agent_view_use_members(struct agent_view *view, struct agent_view *of)
 {
 	sort_members(of);
-	view_clear_members(view);
+	agent_view_clear_members(view);
 	view->members = of->members;
 	view->member_count = of->member_count;
 	view->members_shared = join_shared(&of->members_shared);
 	view->members_known = true;
 }
 
-void view_use_peers(struct view *view, struct view *of)
+void agent_view_use_peers(struct agent_view *view, struct agent_view *of)
 {
-	view_clear_peers(view);
+	agent_view_clear_peers(view);
 	view->peers = of->peers;
 	view->peer_count = of->peer_count;
 	view->peers_source = of->peers_source;
@@ -185,16 +184,16 @@ void view_use_peers(struct view *view, struct view *of)
 	view->peers_known = true;
 }
 
-void view_share(struct view *view, struct view *with)
+void agent_view_share(struct agent_view *view, struct agent_view *with)
 {
 	if (view == with)
 		return;
 	sort_members(view);
 	sort_members(with);
 	if (view->members_known && with->members_known && view->members != with->members && same_members(view, with))
-		view_use_members(view, with);
+		agent_view_use_members(view, with);
 	if (view->peers_known && with->peers_known && view->peers != with->peers && same_peers(view, with))
-		view_use_peers(view, with);
+		agent_view_use_peers(view, with);
 }
 
 void self_take_last(struct self *self, uint64_t index, uint64_t term)
@@ -205,10 +204,10 @@ void self_take_last(struct self *self, uint64_t index, uint64_t term)
 	self->last_log_term = term;
 }
 
-void view_release(struct view *view)
+void agent_view_release(struct agent_view *view)
 {
-	view_clear_members(view);
-	view_clear_peers(view);
+	agent_view_clear_members(view);
+	agent_view_clear_peers(view);
 	self_release(&view->self);
 	err_release(&view->members_err);
 	err_release(&view->peers_err);
@@ -217,15 +216,15 @@ void view_release(struct view *view)
 	free(view->status.leader_address);
 	strv_release(&view->status.peers);
 	certificate_release(&view->certificate);
-	*view = (struct view)VIEW_INIT;
+	*view = (struct agent_view)AGENT_VIEW_INIT;
 }
 
-bool view_answered(const struct view *view)
+bool agent_view_answered(const struct agent_view *view)
 {
 	return view->self_known || view->members_known || view->peers_known;
 }
 
-const struct err *view_first_err(const struct view *view)
+const struct err *agent_view_first_err(const struct agent_view *view)
 {
 	if (err_is_set(&view->self_err))
 		return &view->self_err;
@@ -248,11 +247,11 @@ const char *raft_role_name(enum raft_role role)
 	return names[role];
 }
 
-const char *ask_way_name(enum ask_way way)
+const char *agent_via_name(enum agent_via via)
 {
 	static const char *const names[] = { "none", "tunnel", "exec" };
 
-	return names[way];
+	return names[via];
 }
 
 const char *peers_source_name(enum peers_source source)
@@ -262,7 +261,7 @@ const char *peers_source_name(enum peers_source source)
 	return names[source];
 }
 
-const struct member *view_member_by_address(const struct view *view, const char *ip)
+const struct member *agent_view_member_by_address(const struct agent_view *view, const char *ip)
 {
 	for (size_t i = 0; ip && i < view->member_count; i++)
 		if (str_equal(view->members[i].address, ip))
@@ -270,7 +269,7 @@ const struct member *view_member_by_address(const struct view *view, const char 
 	return NULL;
 }
 
-const struct member *view_member_by_name(const struct view *view, const char *name)
+const struct member *agent_view_member_by_name(const struct agent_view *view, const char *name)
 {
 	for (size_t i = 0; name && i < view->member_count; i++)
 		if (str_equal(view->members[i].name, name))
@@ -278,15 +277,15 @@ const struct member *view_member_by_name(const struct view *view, const char *na
 	return NULL;
 }
 
-const struct peer *view_peer_by_ip(const struct view *view, const char *ip)
+const struct peer *agent_view_peer_by_ip(const struct agent_view *view, const char *ip)
 {
 	for (size_t i = 0; i < view->peer_count; i++)
-		if (value_address_is(view->peers[i].address, ip))
+		if (parse_address_is(view->peers[i].address, ip))
 			return &view->peers[i];
 	return NULL;
 }
 
-bool view_shares_peer(const struct view *a, const struct view *b)
+bool agent_view_shares_peer(const struct agent_view *a, const struct agent_view *b)
 {
 	for (size_t i = 0; i < a->peer_count; i++)
 		for (size_t k = 0; k < b->peer_count; k++)

@@ -1,4 +1,3 @@
-/* See include/consul/model/certificate.h. */
 #include "consul/model/certificate.h"
 
 #include <arpa/inet.h>
@@ -31,7 +30,7 @@ static char *name_text(const X509_NAME *name)
 	X509_NAME_print_ex(bio, name, 0, XN_FLAG_RFC2253 & ~(unsigned long)ASN1_STRFLGS_ESC_MSB);
 	length = BIO_get_mem_data(bio, &text);
 	copy = length > 0 ? xstrndup(text, (size_t)length) : xstrdup("");
-	return str_visible(copy, VALUE_MAX);
+	return str_visible(copy, PARSE_MAX);
 }
 
 static char *hex(const unsigned char *digest, unsigned int length)
@@ -78,7 +77,7 @@ static void add_dns_name(struct strv *names, const ASN1_STRING *value)
 	_cleanup_free_ char *copy = NULL;
 
 	/* A NUL in a name is an attack: ignore the name. */
-	if (length == 0 || length > VALUE_MAX || memchr(bytes, '\0', length))
+	if (length == 0 || length > PARSE_MAX || memchr(bytes, '\0', length))
 		return;
 	copy = xstrndup(bytes, length);
 	strv_take(names, str_visible(copy, 0));
@@ -242,21 +241,21 @@ int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certi
                       struct err *err)
 {
 	_cleanup_x509s_ STACK_OF(X509) *own = NULL, *bundle = NULL;
-	X509 *links[CERTIFICATE_CHAIN_MAX], *trusted = NULL;
+	X509 *links[CERTIFICATE_CHAIN_MAX], *cert = NULL;
 	size_t count = 0;
 
 	if (leaf_pem && certificate_load(leaf_pem, &own, err) < 0)
 		return err_wrap(err, "certificate");
 	if (bundle_pem && certificate_load(bundle_pem, &bundle, err) < 0)
 		return err_wrap(err, "certificate authority");
-	for (X509 *link = own ? sk_X509_value(own, 0) : NULL; link && !trusted && count < ARRAY_SIZE(links) - 1;
+	for (X509 *link = own ? sk_X509_value(own, 0) : NULL; link && !cert && count < ARRAY_SIZE(links) - 1;
 	     link = find_lasting(own, link)) {
 		links[count++] = link;
-		trusted = find_lasting(bundle, link);
+		cert = find_lasting(bundle, link);
 	}
 	*ret_chain = (struct certificate_chain){ .own_count = count };
 	if (bundle)
-		links[count++] = trusted ? trusted : find_lasting(bundle, NULL);
+		links[count++] = cert ? cert : find_lasting(bundle, NULL);
 	for (; ret_chain->count < count; ret_chain->count++) {
 		if (describe(links[ret_chain->count], &ret_chain->items[ret_chain->count], err) == 0)
 			continue;
@@ -282,7 +281,7 @@ static void add_once(STACK_OF(X509) * to, STACK_OF(X509) * from)
 	}
 }
 
-int certificate_bundle(const char *first, const char *second, char **ret_bundle, struct err *err)
+int certificate_bundle(const char *first, const char *second, char **ret_archive, struct err *err)
 {
 	_cleanup_x509s_ STACK_OF(X509) *one = NULL, *two = NULL, *all = sk_X509_new_null();
 	_cleanup_buf_ struct buf text = BUF_TEXT;
@@ -297,6 +296,6 @@ int certificate_bundle(const char *first, const char *second, char **ret_bundle,
 	for (int i = 0; i < sk_X509_num(all); i++)
 		certificate_add_pem(&text, sk_X509_value(all, i));
 	ERR_clear_error();
-	*ret_bundle = buf_detach(&text);
+	*ret_archive = buf_detach(&text);
 	return 0;
 }

@@ -1,4 +1,3 @@
-/* See include/consul/model/certificate_pem.h. */
 #include "consul/model/certificate_pem.h"
 
 #include <string.h>

@@ -1,4 +1,3 @@
-/* See include/consul/model/cluster_state.h. */
 #include "consul/model/cluster_state.h"
 
 #include <stdlib.h>
@@ -7,16 +6,16 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-struct where snapshot_where(const struct snapshot *snapshot)
+struct command_target cluster_state_target(const struct cluster_state *state)
 {
-	return (struct where){ snapshot->reach, snapshot->namespace_name, snapshot->set.name };
+	return (struct command_target){ state->connection, state->namespace_name, state->set.name };
 }
 
-const struct server *snapshot_server_by_name(const struct snapshot *snapshot, const char *pod_name)
+const struct server *cluster_state_server_by_name(const struct cluster_state *state, const char *pod_name)
 {
-	for (size_t i = 0; pod_name && i < snapshot->server_count; i++)
-		if (str_equal(snapshot->servers[i].name, pod_name))
-			return &snapshot->servers[i];
+	for (size_t i = 0; pod_name && i < state->server_count; i++)
+		if (str_equal(state->servers[i].name, pod_name))
+			return &state->servers[i];
 	return NULL;
 }
 
@@ -26,31 +25,31 @@ static int64_t ordinal_in(const struct kube_statefulset *set, const char *pod_na
 	return set->name && set->workload == KUBE_STATEFULSET ? kube_ordinal(set->name, pod_name) : -1;
 }
 
-const struct kube_statefulset *snapshot_set_of(const struct snapshot *snapshot, const struct server *server)
+const struct kube_statefulset *cluster_state_set_of(const struct cluster_state *state, const struct server *server)
 {
-	return server->other ? server->other : &snapshot->set;
+	return server->other ? server->other : &state->set;
 }
 
-const struct kube_statefulset *snapshot_set_of_name(const struct snapshot *snapshot, const char *pod_name)
+const struct kube_statefulset *cluster_state_set_of_name(const struct cluster_state *state, const char *pod_name)
 {
-	if (ordinal_in(&snapshot->set, pod_name) >= 0)
-		return &snapshot->set;
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		if (ordinal_in(&snapshot->others[i], pod_name) >= 0)
-			return &snapshot->others[i];
+	if (ordinal_in(&state->set, pod_name) >= 0)
+		return &state->set;
+	for (size_t i = 0; i < state->other_count; i++)
+		if (ordinal_in(&state->others[i], pod_name) >= 0)
+			return &state->others[i];
 	return NULL;
 }
 
-int64_t snapshot_size_with(const struct snapshot *snapshot, int64_t replicas)
+int64_t cluster_state_size_with(const struct cluster_state *state, int64_t replicas)
 {
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		replicas += snapshot->others[i].replicas;
+	for (size_t i = 0; i < state->other_count; i++)
+		replicas += state->others[i].replicas;
 	return replicas;
 }
 
-int64_t snapshot_size(const struct snapshot *snapshot)
+int64_t cluster_state_size(const struct cluster_state *state)
 {
-	return snapshot_size_with(snapshot, snapshot->set.replicas);
+	return cluster_state_size_with(state, state->set.replicas);
 }
 
 /* The SET-N in a claim's name TEMPLATE-SET-N; NULL: it does not belong to this StatefulSet. */
@@ -68,19 +67,19 @@ static const char *claim_pod(const struct kube_statefulset *set, const char *cla
 	return NULL;
 }
 
-int64_t snapshot_claim_ordinal(const struct snapshot *snapshot, const char *claim_name)
+int64_t cluster_state_claim_ordinal(const struct cluster_state *state, const char *claim_name)
 {
-	const char *pod = claim_pod(&snapshot->set, claim_name);
+	const char *pod = claim_pod(&state->set, claim_name);
 
-	return pod ? kube_ordinal(snapshot->set.name, pod) : -1;
+	return pod ? kube_ordinal(state->set.name, pod) : -1;
 }
 
-const char *snapshot_claim_pod(const struct snapshot *snapshot, const char *claim_name)
+const char *cluster_state_claim_pod(const struct cluster_state *state, const char *claim_name)
 {
-	const char *pod = claim_pod(&snapshot->set, claim_name);
+	const char *pod = claim_pod(&state->set, claim_name);
 
-	for (size_t i = 0; !pod && i < snapshot->other_count; i++)
-		pod = claim_pod(&snapshot->others[i], claim_name);
+	for (size_t i = 0; !pod && i < state->other_count; i++)
+		pod = claim_pod(&state->others[i], claim_name);
 	return pod;
 }
 
@@ -89,53 +88,53 @@ static bool has_replica(const struct kube_statefulset *set, int64_t ordinal, int
 	return ordinal >= set->ordinal_start && ordinal - set->ordinal_start < replicas;
 }
 
-void snapshot_asleep(const struct snapshot *snapshot, struct strv *ret_pods)
+void cluster_state_asleep(const struct cluster_state *state, struct strv *ret_pods)
 {
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		const char *pod = snapshot_claim_pod(snapshot, snapshot->claims[i].name);
-		const struct kube_statefulset *set = pod ? snapshot_set_of_name(snapshot, pod) : NULL;
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const char *pod = cluster_state_claim_pod(state, state->claims[i].name);
+		const struct kube_statefulset *set = pod ? cluster_state_set_of_name(state, pod) : NULL;
 
-		if (set && set->replicas == 0 && !snapshot->claims[i].deleting)
+		if (set && set->replicas == 0 && !state->claims[i].deleting)
 			strv_add_once(ret_pods, pod);
 	}
 }
 
-bool snapshot_wants_name(const struct snapshot *snapshot, const char *pod_name)
+bool cluster_state_wants_name(const struct cluster_state *state, const char *pod_name)
 {
-	const struct kube_statefulset *set = snapshot_set_of_name(snapshot, pod_name);
+	const struct kube_statefulset *set = cluster_state_set_of_name(state, pod_name);
 
 	return set && has_replica(set, kube_ordinal(set->name, pod_name), set->replicas);
 }
 
-bool snapshot_wants(const struct snapshot *snapshot, const struct server *server)
+bool cluster_state_wants(const struct cluster_state *state, const struct server *server)
 {
-	const struct kube_statefulset *set = snapshot_set_of(snapshot, server);
+	const struct kube_statefulset *set = cluster_state_set_of(state, server);
 	int64_t ordinal = server->other ? ordinal_in(set, server->name) : server->ordinal;
 
 	return ordinal < 0 || has_replica(set, ordinal, set->replicas);
 }
 
-bool snapshot_would_want(const struct snapshot *snapshot, int64_t ordinal, int64_t replicas)
+bool cluster_state_would_want(const struct cluster_state *state, int64_t ordinal, int64_t replicas)
 {
-	return has_replica(&snapshot->set, ordinal, replicas);
+	return has_replica(&state->set, ordinal, replicas);
 }
 
-bool snapshot_wants_ordinal(const struct snapshot *snapshot, int64_t ordinal)
+bool cluster_state_wants_ordinal(const struct cluster_state *state, int64_t ordinal)
 {
-	return snapshot_would_want(snapshot, ordinal, snapshot->set.replicas);
+	return cluster_state_would_want(state, ordinal, state->set.replicas);
 }
 
-const struct kube_claim *snapshot_claim_by_name(const struct snapshot *snapshot, const char *name)
+const struct kube_claim *cluster_state_claim_by_name(const struct cluster_state *state, const char *name)
 {
-	for (size_t i = 0; name && i < snapshot->claim_count; i++)
-		if (str_equal(snapshot->claims[i].name, name))
-			return &snapshot->claims[i];
+	for (size_t i = 0; name && i < state->claim_count; i++)
+		if (str_equal(state->claims[i].name, name))
+			return &state->claims[i];
 	return NULL;
 }
 
-bool snapshot_is_peer(const struct view *view, const struct server *server)
+bool cluster_state_is_peer(const struct agent_view *view, const struct server *server)
 {
-	if (server->pod.ip && view_peer_by_ip(view, server->pod.ip))
+	if (server->pod.ip && agent_view_peer_by_ip(view, server->pod.ip))
 		return true;
 	for (size_t i = 0; i < view->peer_count; i++)
 		if (str_equal(view->peers[i].name, server->name))
@@ -143,47 +142,47 @@ bool snapshot_is_peer(const struct view *view, const struct server *server)
 	return false;
 }
 
-void snapshot_server_release(struct server *server)
+void cluster_state_server_release(struct server *server)
 {
 	free(server->name);
-	free(server->last_words);
+	free(server->exit_message);
 	kube_pod_release(&server->pod);
 	agent_settings_release(&server->agent);
-	view_release(&server->view);
-	server_signals_release(&server->signals);
+	agent_view_release(&server->view);
+	server_diagnostics_release(&server->diagnostics);
 }
 
-bool snapshot_has_old_pod(const struct snapshot *snapshot, const struct server *server)
+bool cluster_state_has_old_pod(const struct cluster_state *state, const struct server *server)
 {
-	const char *newest = snapshot_set_of(snapshot, server)->update_revision;
+	const char *newest = cluster_state_set_of(state, server)->update_revision;
 
 	return server->has_pod && newest && server->pod.revision && !str_equal(server->pod.revision, newest);
 }
 
-bool snapshot_is_held(const struct snapshot *snapshot, const struct server *server)
+bool cluster_state_is_held(const struct cluster_state *state, const struct server *server)
 {
-	const struct kube_statefulset *set = &snapshot->set;
+	const struct kube_statefulset *set = &state->set;
 
 	return server->ordinal >= 0 && server->ordinal - set->ordinal_start < set->partition &&
-	       snapshot_wants(snapshot, server) && str_equal(set->update_strategy, "RollingUpdate");
+	       cluster_state_wants(state, server) && str_equal(set->update_strategy, "RollingUpdate");
 }
 
-bool snapshot_has_held_update(const struct snapshot *snapshot)
+bool cluster_state_has_held_update(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot_is_held(snapshot, &snapshot->servers[i]) &&
-		    snapshot_has_old_pod(snapshot, &snapshot->servers[i]))
+	for (size_t i = 0; i < state->server_count; i++)
+		if (cluster_state_is_held(state, &state->servers[i]) &&
+		    cluster_state_has_old_pod(state, &state->servers[i]))
 			return true;
-	return snapshot->owner.is_rolling && str_equal(snapshot->set.update_strategy, "OnDelete");
+	return state->owner.is_rolling && str_equal(state->set.update_strategy, "OnDelete");
 }
 
-bool snapshot_is_rolling(const struct snapshot *snapshot)
+bool cluster_state_is_rolling(const struct cluster_state *state)
 {
-	if (str_equal(snapshot->set.update_strategy, "OnDelete"))
+	if (str_equal(state->set.update_strategy, "OnDelete"))
 		return false;
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (!snapshot->servers[i].other && snapshot_has_old_pod(snapshot, &snapshot->servers[i]) &&
-		    !snapshot_is_held(snapshot, &snapshot->servers[i]))
+	for (size_t i = 0; i < state->server_count; i++)
+		if (!state->servers[i].other && cluster_state_has_old_pod(state, &state->servers[i]) &&
+		    !cluster_state_is_held(state, &state->servers[i]))
 			return true;
 	return false;
 }
@@ -197,32 +196,32 @@ void expect_release(struct expect_state *state)
 	*state = (struct expect_state){ 0 };
 }
 
-void snapshot_release(struct snapshot *snapshot)
+void cluster_state_release(struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		snapshot_server_release(&snapshot->servers[i]);
-	for (size_t i = 0; i < snapshot->claim_count; i++)
-		kube_claim_release(&snapshot->claims[i]);
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		kube_statefulset_release(&snapshot->others[i]);
-	free(snapshot->others);
-	free(snapshot->servers);
-	free(snapshot->claims);
-	free(snapshot->namespace_name);
-	kube_statefulset_release(&snapshot->set);
-	agent_settings_release(&snapshot->agent);
-	kube_budget_release(&snapshot->budget.budget);
-	strv_release(&snapshot->budget.crowded);
-	strv_release(&snapshot->budget.rivals);
-	err_release(&snapshot->budget.err);
-	err_release(&snapshot->claims_err);
-	err_release(&snapshot->autopilot.err);
-	free(snapshot->schedule.cron);
-	obstacles_release(&snapshot->obstacles);
-	expect_release(&snapshot->expect);
-	err_release(&snapshot->expect.err);
-	owner_release(&snapshot->owner);
-	err_release(&snapshot->token.err);
-	signals_release(&snapshot->signals);
-	*snapshot = (struct snapshot)SNAPSHOT_INIT;
+	for (size_t i = 0; i < state->server_count; i++)
+		cluster_state_server_release(&state->servers[i]);
+	for (size_t i = 0; i < state->claim_count; i++)
+		kube_claim_release(&state->claims[i]);
+	for (size_t i = 0; i < state->other_count; i++)
+		kube_statefulset_release(&state->others[i]);
+	free(state->others);
+	free(state->servers);
+	free(state->claims);
+	free(state->namespace_name);
+	kube_statefulset_release(&state->set);
+	agent_settings_release(&state->agent);
+	kube_budget_release(&state->budget.budget);
+	strv_release(&state->budget.at_limit);
+	strv_release(&state->budget.rivals);
+	err_release(&state->budget.err);
+	err_release(&state->claims_err);
+	err_release(&state->autopilot.err);
+	free(state->schedule.cron);
+	start_blockers_release(&state->blockers);
+	expect_release(&state->expect);
+	err_release(&state->expect.err);
+	owner_release(&state->owner);
+	err_release(&state->token.err);
+	diagnostics_release(&state->diagnostics);
+	*state = (struct cluster_state)CLUSTER_STATE_INIT;
 }

@@ -1,4 +1,3 @@
-/* See include/consul/model/data_too_new.h. */
 #include "consul/model/data_too_new.h"
 
 #include "consul/model/encryption.h"
@@ -8,32 +7,32 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-bool newer_is(enum remains_trouble trouble)
+bool data_too_new(enum startup_error startup_error)
 {
-	return trouble == REMAINS_NEWER || trouble == REMAINS_ENTERPRISE;
+	return startup_error == STARTUP_NEWER || startup_error == STARTUP_ENTERPRISE;
 }
 
-char *newer_text(const struct server *server, enum remains_trouble trouble)
+char *data_too_new_text(const struct server *server, enum startup_error startup_error)
 {
 	const char *image = server->container ? server->container->image : NULL;
 	_cleanup_free_ char *named = image ? xasprintf(" (%s)", image) : xstrdup("");
 
-	if (trouble == REMAINS_ENTERPRISE)
+	if (startup_error == STARTUP_ENTERPRISE)
 		return xasprintf("this Consul%s cannot read its data, which is whole: Consul Enterprise wrote it",
 		                 named);
 	return xasprintf("this Consul%s is too old for its data, which is whole: a newer version wrote it", named);
 }
 
 /* The newest image of the other servers, if it is not the image of this one. NULL: there is none. */
-static const char *newest_image(const struct snapshot *snapshot, const struct server *server)
+static const char *newest_image(const struct cluster_state *state, const struct server *server)
 {
 	const char *newest = NULL;
 	int64_t newest_minor = -1;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *other = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *other = &state->servers[i];
 		const char *version = other->view.self_known ? other->view.self.version : NULL;
-		int64_t minor = version ? value_version_minor(version) : -1;
+		int64_t minor = version ? parse_version_minor(version) : -1;
 
 		if (!other->container || !other->container->image || minor <= newest_minor ||
 		    str_equal(other->container->image, server->container->image))
@@ -44,20 +43,20 @@ static const char *newest_image(const struct snapshot *snapshot, const struct se
 	return newest;
 }
 
-char *newer_command(const struct snapshot *snapshot, const struct server *server)
+char *data_too_new_command(const struct cluster_state *state, const struct server *server)
 {
-	const char *image = newest_image(snapshot, server);
-	_cleanup_free_ char *set = shell_word(snapshot->set.name);
-	_cleanup_free_ char *word = image ? shell_word(image) : NULL;
-	_cleanup_free_ char *container = shell_word(server->container->name);
-	const char *kind = kube_workload_word(snapshot->set.workload);
+	const char *image = newest_image(state, server);
+	_cleanup_free_ char *set = shell_quote(state->set.name);
+	_cleanup_free_ char *word = image ? shell_quote(image) : NULL;
+	_cleanup_free_ char *container = shell_quote(server->container->name);
+	const char *kind = kube_workload_word(state->set.workload);
 
-	if (encryption_is_ours(&snapshot->set))
-		return where_text(snapshot_where(snapshot), "kubectl consul upgrade --rollback {set}");
-	if (snapshot->owner.kind != OWNER_NONE)
-		return owner_way_back(snapshot, image);
+	if (statefulset_is_ours(&state->set))
+		return printed_text(cluster_state_target(state), "kubectl consul upgrade --rollback {set}");
+	if (state->owner.kind != OWNER_NONE)
+		return owner_advice_back(state, image);
 	if (word)
-		return where_text(snapshot_where(snapshot), "kubectl set image %s/%s %s=%s {namespace}", kind, set,
-		                  container, word);
-	return where_text(snapshot_where(snapshot), "kubectl rollout undo %s/%s {namespace}", kind, set);
+		return printed_text(cluster_state_target(state), "kubectl set image %s/%s %s=%s {namespace}", kind, set,
+		                    container, word);
+	return printed_text(cluster_state_target(state), "kubectl rollout undo %s/%s {namespace}", kind, set);
 }

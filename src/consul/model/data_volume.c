@@ -1,4 +1,3 @@
-/* See include/consul/model/data_volume.h. */
 #include "consul/model/data_volume.h"
 
 #include "util/format.h"
@@ -7,7 +6,7 @@
 
 #define CUSTOMARY_DATA_DIR "/consul/data"
 
-char *remains_data_dir(const struct server *server)
+char *data_volume_path(const struct server *server)
 {
 	if (server->view.self_known && server->view.self.data_dir)
 		return xstrdup(server->view.self.data_dir);
@@ -37,24 +36,24 @@ static bool has_writable_volume(const struct server *server)
  * No volume is mounted at the data directory. That is certain only if the agent or its complete configuration has the
  * data directory, or if no other volume could have the data.
  */
-static enum data_home_kind judge_unmounted(const struct server *server)
+static enum data_volume_kind judge_unmounted(const struct server *server)
 {
 	if ((server->view.self_known && server->view.self.data_dir) ||
 	    (server->agent.data_dir && server->agent.missing.count == 0))
-		return DATA_HOME_CONTAINER;
-	return has_writable_volume(server) ? DATA_HOME_UNKNOWN : DATA_HOME_CONTAINER;
+		return DATA_VOLUME_CONTAINER;
+	return has_writable_volume(server) ? DATA_VOLUME_UNKNOWN : DATA_VOLUME_CONTAINER;
 }
 
-static bool is_being_deleted(const struct snapshot *snapshot, const char *name)
+static bool is_being_deleted(const struct cluster_state *state, const char *name)
 {
-	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, name);
+	const struct kube_claim *claim = cluster_state_claim_by_name(state, name);
 
 	return claim && claim->deleting;
 }
 
-struct data_home data_home_of(const struct snapshot *snapshot, const struct server *server)
+struct data_volume data_volume_of(const struct cluster_state *state, const struct server *server)
 {
-	struct data_home home = { .kind = DATA_HOME_UNKNOWN };
+	struct data_volume home = { .kind = DATA_VOLUME_UNKNOWN };
 	_cleanup_free_ char *data_dir = NULL, *raft = NULL;
 	const struct kube_mount *mount;
 	const struct kube_volume *volume;
@@ -62,10 +61,10 @@ struct data_home data_home_of(const struct snapshot *snapshot, const struct serv
 	if (!server->has_pod || !server->container)
 		return home;
 	if (server->agent.in_memory) {
-		home.kind = DATA_HOME_CONTAINER;
+		home.kind = DATA_VOLUME_CONTAINER;
 		return home;
 	}
-	data_dir = remains_data_dir(server);
+	data_dir = data_volume_path(server);
 	if (data_dir[0] != '/')
 		return home;
 	raft = xasprintf("%s/raft", data_dir);
@@ -78,45 +77,45 @@ struct data_home data_home_of(const struct snapshot *snapshot, const struct serv
 	/* Consul cannot write to a read-only volume, so its data must be elsewhere. */
 	if (!volume || volume->life == KUBE_VOLUME_READ_ONLY)
 		return home;
-	home.kind = volume->life == KUBE_VOLUME_OF_POD ? DATA_HOME_POD : DATA_HOME_VOLUME;
+	home.kind = volume->life == KUBE_VOLUME_OF_POD ? DATA_VOLUME_POD : DATA_VOLUME_VOLUME;
 	home.volume = volume->name;
 	home.claim = volume->claim;
-	home.claim_deleting = is_being_deleted(snapshot, volume->claim);
+	home.claim_deleting = is_being_deleted(state, volume->claim);
 	return home;
 }
 
-const struct kube_claim *data_home_claim(const struct snapshot *snapshot, const struct server *server)
+const struct kube_claim *data_volume_claim(const struct cluster_state *state, const struct server *server)
 {
 	if (server->has_pod)
-		return snapshot_claim_by_name(snapshot, data_home_of(snapshot, server).claim);
+		return cluster_state_claim_by_name(state, data_volume_of(state, server).claim);
 	/* A claim template has the name of its volume. */
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct data_home home = data_home_of(snapshot, &snapshot->servers[i]);
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct data_volume home = data_volume_of(state, &state->servers[i]);
 		_cleanup_free_ char *name = home.claim ? xasprintf("%s-%s", home.volume, server->name) : NULL;
 
-		if (name && snapshot->servers[i].other == server->other)
-			return snapshot_claim_by_name(snapshot, name);
+		if (name && state->servers[i].other == server->other)
+			return cluster_state_claim_by_name(state, name);
 	}
 	return NULL;
 }
 
-bool data_home_outlives_container(const struct data_home *home)
+bool data_volume_outlives_container(const struct data_volume *home)
 {
-	return home->kind >= DATA_HOME_POD;
+	return home->kind >= DATA_VOLUME_POD;
 }
 
-bool data_home_outlives_pod(const struct data_home *home)
+bool data_volume_outlives_pod(const struct data_volume *home)
 {
-	return home->kind == DATA_HOME_VOLUME && !home->claim_deleting;
+	return home->kind == DATA_VOLUME_VOLUME && !home->claim_deleting;
 }
 
-char *data_home_warning(const struct snapshot *snapshot)
+char *data_volume_warning(const struct cluster_state *state)
 {
 	_cleanup_strv_ struct strv claims = STRV_INIT;
 	_cleanup_free_ char *names = NULL;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct data_home home = data_home_of(snapshot, &snapshot->servers[i]);
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct data_volume home = data_volume_of(state, &state->servers[i]);
 
 		if (home.claim_deleting)
 			strv_add(&claims, home.claim);

@@ -1,4 +1,3 @@
-/* See include/consul/model/diagnostics.h. */
 #include "consul/model/diagnostics.h"
 
 #include <stdlib.h>
@@ -6,25 +5,24 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-const char *complaint_name(enum complaint complaint)
+const char *log_error_name(enum log_error_kind log_error)
 {
-	static const char *const names[COMPLAINTS] = {
-		"none", "full", "storage", "files", "tls", "gossip", "election"
-	};
+	static const char *const names[LOG_ERROR_KINDS] = { "none", "full",   "storage", "files",
+		                                            "tls",  "gossip", "election" };
 
-	return names[complaint];
+	return names[log_error];
 }
 
-const char *trust_use_name(enum trust_use use)
+const char *cert_use_name(enum cert_use use)
 {
 	static const char *const names[] = { "rpc", "https", "grpc", "mesh" };
 
 	return names[use];
 }
 
-int64_t room_percent(const struct room *room)
+int64_t usage_percent(const struct usage *usage)
 {
-	double percent = 100 * (double)room->used / (double)room->size;
+	double percent = 100 * (double)usage->used / (double)usage->size;
 
 	if (percent >= 100)
 		return 100;
@@ -32,77 +30,77 @@ int64_t room_percent(const struct room *room)
 }
 
 /* Takes the certificate. */
-static void add_once(struct trust *trust, const struct trusted *added, struct certificate *certificate,
+static void add_once(struct certificates *certs, const struct cert_in_use *added, struct certificate *certificate,
                      const char *place)
 {
-	struct trusted *item;
+	struct cert_in_use *item;
 
-	for (item = trust->items; item && item < trust->items + trust->count; item++) {
+	for (item = certs->items; item && item < certs->items + certs->count; item++) {
 		if (!str_equal(item->certificate.fingerprint, certificate->fingerprint))
 			continue;
 		item->uses |= added->uses;
 		certificate_release(certificate);
 		return;
 	}
-	trust->items = xreallocarray(trust->items, trust->count + 1, sizeof(*trust->items));
-	item = &trust->items[trust->count++];
+	certs->items = xreallocarray(certs->items, certs->count + 1, sizeof(*certs->items));
+	item = &certs->items[certs->count++];
 	*item = *added;
 	item->certificate = *certificate;
 	item->place = xstrdup(place);
 }
 
-void trust_add(struct trust *trust, unsigned int uses, const char *leaf_pem, const char *leaf_place,
-               const char *authorities_pem, const char *authorities_place)
+void certificates_add(struct certificates *certs, unsigned int uses, const char *leaf_pem, const char *leaf_place,
+                      const char *authorities_pem, const char *authorities_place)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 	struct certificate_chain chain;
 
 	if (certificate_chain(leaf_pem, authorities_pem, &chain, &unreadable) < 0) {
-		if (!err_is_set(&trust->err))
-			err_move(&trust->err, &unreadable);
+		if (!err_is_set(&certs->err))
+			err_move(&certs->err, &unreadable);
 		return;
 	}
 	for (size_t i = 0; i < chain.count; i++) {
-		const struct trusted added = { .is_leaf = leaf_pem && i == 0, .uses = uses };
+		const struct cert_in_use added = { .is_leaf = leaf_pem && i == 0, .uses = uses };
 
-		add_once(trust, &added, &chain.items[i], i < chain.own_count ? leaf_place : authorities_place);
+		add_once(certs, &added, &chain.items[i], i < chain.own_count ? leaf_place : authorities_place);
 	}
 }
 
-char *trusted_name(const struct trusted *trusted)
+char *cert_in_use_name(const struct cert_in_use *cert)
 {
 	static const char *const names[] = { "RPC", "HTTPS", "gRPC", "the service mesh" };
 	_cleanup_strv_ struct strv uses = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-		if (trusted->uses & 1u << i)
+		if (cert->uses & 1u << i)
 			strv_add(&uses, names[i]);
 	list = list_names(&uses);
-	return xasprintf("%s %s", trusted->is_leaf ? "the servers' certificate for" : "the authority of", list);
+	return xasprintf("%s %s", cert->is_leaf ? "the servers' certificate for" : "the authority of", list);
 }
 
-void server_signals_release(struct server_signals *signals)
+void server_diagnostics_release(struct server_diagnostics *diagnostics)
 {
-	for (size_t i = 0; i < COMPLAINTS; i++)
-		free(signals->log.of[i].words);
-	err_release(&signals->log.err);
-	err_release(&signals->room_err);
-	*signals = (struct server_signals){ 0 };
+	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)
+		free(diagnostics->log.of[i].words);
+	err_release(&diagnostics->log.err);
+	err_release(&diagnostics->usage_err);
+	*diagnostics = (struct server_diagnostics){ 0 };
 }
 
-void signals_release(struct signals *signals)
+void diagnostics_release(struct diagnostics *diagnostics)
 {
-	for (size_t i = 0; i < signals->trust.count; i++) {
-		certificate_release(&signals->trust.items[i].certificate);
-		free(signals->trust.items[i].place);
+	for (size_t i = 0; i < diagnostics->certs.count; i++) {
+		certificate_release(&diagnostics->certs.items[i].certificate);
+		free(diagnostics->certs.items[i].place);
 	}
-	free(signals->trust.items);
-	err_release(&signals->trust.err);
-	err_release(&signals->trust.mesh_err);
-	strv_release(&signals->federation.lost);
-	err_release(&signals->federation.err);
-	free(signals->federation.replication_words);
-	err_release(&signals->federation.replication_err);
-	*signals = (struct signals){ 0 };
+	free(diagnostics->certs.items);
+	err_release(&diagnostics->certs.err);
+	err_release(&diagnostics->certs.mesh_err);
+	strv_release(&diagnostics->federation.lost);
+	err_release(&diagnostics->federation.err);
+	free(diagnostics->federation.replication_words);
+	err_release(&diagnostics->federation.replication_err);
+	*diagnostics = (struct diagnostics){ 0 };
 }

@@ -1,4 +1,3 @@
-/* See include/consul/model/encryption.h. */
 #include "consul/model/encryption.h"
 
 #include <inttypes.h>
@@ -16,7 +15,7 @@ const char *encrypted_name(enum encrypted encrypted)
 
 static enum encrypted gossip_of(const struct server *server)
 {
-	const struct view *view = &server->view;
+	const struct agent_view *view = &server->view;
 
 	if (!view->self_known || !view->self.gossip_known)
 		return ENCRYPTED_UNKNOWN;
@@ -39,9 +38,9 @@ static enum encrypted https_of(const struct server *server)
 {
 	if (server->view.certificate.known && !server->view.certificate_beside)
 		return ENCRYPTED_FULLY;
-	if (!server->container || !view_answered(&server->view))
+	if (!server->container || !agent_view_answered(&server->view))
 		return ENCRYPTED_UNKNOWN;
-	return ask_endpoint_of(&server->agent).https ? ENCRYPTED_FULLY : ENCRYPTED_NONE;
+	return agent_endpoint_of(&server->agent).https ? ENCRYPTED_FULLY : ENCRYPTED_NONE;
 }
 
 static void add(enum encrypted *all, enum encrypted one)
@@ -52,43 +51,43 @@ static void add(enum encrypted *all, enum encrypted one)
 		*all = ENCRYPTED_PARTLY;
 }
 
-static void add_end(const struct snapshot *snapshot, const struct certificate *certificate, const char *whose,
+static void add_end(const struct cluster_state *state, const struct certificate *certificate, const char *whose,
                     int64_t *nearest, struct encryption *encryption)
 {
 	if (!certificate->known || certificate->not_after >= *nearest)
 		return;
 	*nearest = certificate->not_after;
 	encryption->has_certificates = true;
-	encryption->days_left = certificate_days_left(certificate, snapshot->taken_at);
+	encryption->days_left = certificate_days_left(certificate, state->taken_at);
 	encryption->whose = whose;
 }
 
-static const char *holder_of(const struct trusted *trusted)
+static const char *holder_of(const struct cert_in_use *cert)
 {
-	if (trusted->is_leaf)
+	if (cert->is_leaf)
 		return "servers";
-	return trusted->uses == 1u << TRUST_MESH ? "mesh authority" : "authority";
+	return cert->uses == 1u << CERT_USE_MESH ? "mesh authority" : "authority";
 }
 
-void encryption_of(const struct snapshot *snapshot, struct encryption *ret)
+void encryption_of(const struct cluster_state *state, struct encryption *ret)
 {
-	const struct trust *trust = &snapshot->signals.trust;
+	const struct certificates *certs = &state->diagnostics.certs;
 	int64_t nearest = INT64_MAX;
 
 	*ret = (struct encryption){ 0 };
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		add(&ret->gossip, gossip_of(server));
 		add(&ret->rpc, encryption_rpc(server));
 		add(&ret->https, https_of(server));
-		add_end(snapshot, &server->view.certificate, "servers", &nearest, ret);
+		add_end(state, &server->view.certificate, "servers", &nearest, ret);
 	}
-	for (size_t i = 0; i < trust->count; i++)
-		add_end(snapshot, &trust->items[i].certificate, holder_of(&trust->items[i]), &nearest, ret);
+	for (size_t i = 0; i < certs->count; i++)
+		add_end(state, &certs->items[i].certificate, holder_of(&certs->items[i]), &nearest, ret);
 }
 
-bool encryption_is_ours(const struct kube_statefulset *set)
+bool statefulset_is_ours(const struct kube_statefulset *set)
 {
 	return str_equal(set->managed_by, MANIFEST_MANAGED_BY);
 }
@@ -97,7 +96,7 @@ bool encryption_has_our_certificates(const struct kube_statefulset *set)
 {
 	_cleanup_free_ char *name = xasprintf("%s-tls", set->name);
 
-	return encryption_is_ours(set) && strv_contains(&set->secrets, name);
+	return statefulset_is_ours(set) && strv_contains(&set->secrets, name);
 }
 
 /* ---------------------------------------------------------------------------------------- in words */

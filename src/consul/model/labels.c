@@ -1,4 +1,3 @@
-/* See include/consul/model/labels.h. */
 #include "consul/model/labels.h"
 
 #include "util/json.h"

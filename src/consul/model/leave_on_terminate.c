@@ -1,4 +1,3 @@
-/* See include/consul/model/leave_on_terminate.h. */
 #include "consul/model/leave_on_terminate.h"
 
 #include <string.h>

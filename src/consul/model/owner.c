@@ -1,4 +1,3 @@
-/* See include/consul/model/owner.h. */
 #include "consul/model/owner.h"
 
 #include <string.h>

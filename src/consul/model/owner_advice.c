@@ -1,4 +1,3 @@
-/* See include/consul/model/owner_advice.h. */
 #include "consul/model/owner_advice.h"
 
 #include <inttypes.h>
@@ -22,56 +21,56 @@ static const struct {
 
 /* ------------------------------------------------------------------------------------------ one value */
 
-static bool takes_helm(const struct snapshot *snapshot)
+static bool takes_helm(const struct cluster_state *state)
 {
-	return snapshot->owner.kind == OWNER_HELM && !(snapshot->reach && snapshot->reach->is_beyond_helm);
+	return state->owner.kind == OWNER_HELM && !(state->connection && state->connection->is_beyond_helm);
 }
 
 /* Without --version Helm would change to the newest chart, and with it to another Consul. values may be NULL. */
-static char *helm_upgrade(const struct snapshot *snapshot, const char *values)
+static char *helm_upgrade(const struct cluster_state *state, const char *values)
 {
-	const struct owner *owner = &snapshot->owner;
-	_cleanup_free_ char *release = NULL, *version = NULL, *word = values ? shell_word(values) : NULL;
+	const struct owner *owner = &state->owner;
+	_cleanup_free_ char *release = NULL, *version = NULL, *word = values ? shell_quote(values) : NULL;
 
-	if (!takes_helm(snapshot) || !owner->is_chart || !owner->chart_version)
+	if (!takes_helm(state) || !owner->is_chart || !owner->chart_version)
 		return NULL;
-	release = shell_word(owner->release);
-	version = shell_word(owner->chart_version);
-	return where_text(snapshot_where(snapshot),
-	                  "helm upgrade %s hashicorp/consul {helm} --version %s --reuse-values%s%s", release, version,
-	                  word ? " --set " : "", word ? word : "");
+	release = shell_quote(owner->release);
+	version = shell_quote(owner->chart_version);
+	return printed_text(cluster_state_target(state),
+	                    "helm upgrade %s hashicorp/consul {helm} --version %s --reuse-values%s%s", release, version,
+	                    word ? " --set " : "", word ? word : "");
 }
 
-char *owner_way_command(const struct snapshot *snapshot, const char *values)
+char *owner_advice_command(const struct cluster_state *state, const char *values)
 {
-	return values ? helm_upgrade(snapshot, values) : NULL;
+	return values ? helm_upgrade(state, values) : NULL;
 }
 
-char *owner_way_words(const struct snapshot *snapshot, const char *values, const char *field)
+char *owner_advice_message(const struct cluster_state *state, const char *values, const char *field)
 {
-	const struct owner *owner = &snapshot->owner;
+	const struct owner *owner = &state->owner;
 
 	if (owner->is_chart && values)
 		return xasprintf("set %s in the values of %s", values, owner->title);
 	return xasprintf("set %s in the source of %s", field, owner->title);
 }
 
-char *owner_way(const struct snapshot *snapshot, const char *values, const char *field)
+char *owner_advice(const struct cluster_state *state, const char *values, const char *field)
 {
-	char *command = owner_way_command(snapshot, values);
+	char *command = owner_advice_command(state, values);
 
-	return command ? command : owner_way_words(snapshot, values, field);
+	return command ? command : owner_advice_message(state, values, field);
 }
 
-static void add_way(struct strv *lines, const char *label, const struct snapshot *snapshot, const char *values,
+static void add_way(struct strv *lines, const char *label, const struct cluster_state *state, const char *values,
                     const char *field)
 {
-	_cleanup_free_ char *way = owner_way(snapshot, values, field);
+	_cleanup_free_ char *way = owner_advice(state, values, field);
 
 	strv_addf(lines, "%s %s", label, way);
 }
 
-void owner_way_pause(const struct owner *owner, struct strv *lines)
+void owner_advice_pause(const struct owner *owner, struct strv *lines)
 {
 	if (habits[owner->kind].pause)
 		strv_addf(lines, "to pause %s, set %s in it", owner->title, habits[owner->kind].pause);
@@ -80,12 +79,12 @@ void owner_way_pause(const struct owner *owner, struct strv *lines)
 /* --------------------------------------------------------------------------------------------- size */
 
 /* The number is a part of the pods' checksum: without a partition Kubernetes would restart all servers. */
-char *owner_way_size_values(int64_t replicas, int64_t running)
+char *owner_advice_size_values(int64_t replicas, int64_t running)
 {
 	return xasprintf("server.replicas=%" PRId64 ",server.updatePartition=%" PRId64, replicas, running);
 }
 
-char *owner_way_threat(const struct owner *owner, int64_t replicas)
+char *owner_revert_warning(const struct owner *owner, int64_t replicas)
 {
 	int64_t more = replicas - owner->replicas;
 	struct buf text = BUF_TEXT;
@@ -102,48 +101,48 @@ char *owner_way_threat(const struct owner *owner, int64_t replicas)
 	return buf_detach(&text);
 }
 
-void owner_way_scale(const struct snapshot *snapshot, int64_t replicas, struct strv *lines)
+void owner_advice_scale(const struct cluster_state *state, int64_t replicas, struct strv *lines)
 {
-	const struct owner *owner = &snapshot->owner;
-	_cleanup_free_ char *threat = owner_way_threat(owner, replicas),
-	                    *values = owner_way_size_values(replicas, replicas);
+	const struct owner *owner = &state->owner;
+	_cleanup_free_ char *warning = owner_revert_warning(owner, replicas),
+	                    *values = owner_advice_size_values(replicas, replicas);
 	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
 
 	if (owner->replicas_known && owner->replicas == replicas)
 		return;
 	if (owner->replicas_known)
 		strv_addf(lines, "%s owns the StatefulSet, and has replicas: %" PRId64 "; %s", owner->title,
-		          owner->replicas, threat);
+		          owner->replicas, warning);
 	else
-		strv_addf(lines, "%s owns the StatefulSet; %s", owner->title, threat);
-	owner_way_pause(owner, lines);
-	add_way(lines, "to make the new number last, after this command:", snapshot, values, field);
+		strv_addf(lines, "%s owns the StatefulSet; %s", owner->title, warning);
+	owner_advice_pause(owner, lines);
+	add_way(lines, "to make the new number last, after this command:", state, values, field);
 	if (owner->is_chart)
 		strv_take(lines,
-		          where_text(snapshot_where(snapshot),
-		                     "that changes the pod template; to roll it out: kubectl consul restart {set}"));
+		          printed_text(cluster_state_target(state),
+		                       "that changes the pod template; to roll it out: kubectl consul restart {set}"));
 }
 
 /* ------------------------------------------------------------------------------------------ updates */
 
-void owner_way_restart(const struct snapshot *snapshot, struct strv *lines)
+void owner_advice_restart(const struct cluster_state *state, struct strv *lines)
 {
-	const struct owner *owner = &snapshot->owner;
+	const struct owner *owner = &state->owner;
 
 	strv_add(lines, "a partition holds an update back: the updateStrategy is OnDelete during this run, and is put "
 	                "back at its end");
 	if (owner->kind == OWNER_NONE)
 		return;
 	strv_addf(lines, "%s owns the StatefulSet; %s must wait until then", owner->title, habits[owner->kind].undoing);
-	owner_way_pause(owner, lines);
+	owner_advice_pause(owner, lines);
 }
 
-void owner_way_after_restart(const struct snapshot *snapshot, struct strv *lines)
+void owner_advice_after_restart(const struct cluster_state *state, struct strv *lines)
 {
-	const struct owner *owner = &snapshot->owner;
+	const struct owner *owner = &state->owner;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		if (snapshot->servers[i].other || !snapshot_has_old_pod(snapshot, &snapshot->servers[i]))
+	for (size_t i = 0; i < state->server_count; i++) {
+		if (state->servers[i].other || !cluster_state_has_old_pod(state, &state->servers[i]))
 			continue;
 		strv_add(lines,
 		         "the partition is back, and holds the update as before: correct the update, and keep the "
@@ -152,72 +151,73 @@ void owner_way_after_restart(const struct snapshot *snapshot, struct strv *lines
 	}
 	if (owner->kind != OWNER_NONE &&
 	    (!owner->spec || json_int_at(owner->spec, "updateStrategy.rollingUpdate.partition", 0) > 0))
-		add_way(lines, "to finish the update:", snapshot, NO_PARTITION, "partition: 0");
+		add_way(lines, "to finish the update:", state, NO_PARTITION, "partition: 0");
 }
 
-void owner_way_upgrade(const struct snapshot *snapshot, const char *image, bool force, struct strv *lines)
+void owner_advice_upgrade(const struct cluster_state *state, const char *image, bool force, struct strv *lines)
 {
-	int64_t replicas = snapshot->set.replicas;
+	int64_t replicas = state->set.replicas;
 	_cleanup_free_ char *values = xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, replicas);
 	_cleanup_free_ char *field = xasprintf("the image %s and partition: %" PRId64, image, replicas);
 
-	add_way(lines, "1.", snapshot, values, field);
-	strv_take(lines,
-	          where_text(snapshot_where(snapshot), "2. kubectl consul restart%s {set}", force ? " --force" : ""));
-	add_way(lines, "3.", snapshot, NO_PARTITION, "partition: 0");
-	owner_way_pause(&snapshot->owner, lines);
+	add_way(lines, "1.", state, values, field);
+	strv_take(lines, printed_text(cluster_state_target(state), "2. kubectl consul restart%s {set}",
+	                              force ? " --force" : ""));
+	add_way(lines, "3.", state, NO_PARTITION, "partition: 0");
+	owner_advice_pause(&state->owner, lines);
 }
 
-char *owner_way_back(const struct snapshot *snapshot, const char *image)
+char *owner_advice_back(const struct cluster_state *state, const char *image)
 {
 	_cleanup_free_ char *values =
-	    image ? xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, snapshot->set.replicas) : NULL;
-	_cleanup_free_ char *release = takes_helm(snapshot) ? shell_word(snapshot->owner.release) : NULL;
-	char *command = owner_way_command(snapshot, values);
+	    image ? xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, state->set.replicas) : NULL;
+	_cleanup_free_ char *release = takes_helm(state) ? shell_quote(state->owner.release) : NULL;
+	char *command = owner_advice_command(state, values);
 
 	if (command)
 		return command;
 	if (release)
-		return where_text(snapshot_where(snapshot), "helm rollback %s {helm}", release);
-	return where_text(snapshot_where(snapshot), "kubectl consul explain helm");
+		return printed_text(cluster_state_target(state), "helm rollback %s {helm}", release);
+	return printed_text(cluster_state_target(state), "kubectl consul explain helm");
 }
 
 /* ------------------------------------------------------------------------------------------ secrets */
 
-static void rotate_gossip_key(const struct snapshot *snapshot, struct strv *lines)
+static void rotate_gossip_key(const struct cluster_state *state, struct strv *lines)
 {
-	struct where where = snapshot_where(snapshot);
+	struct command_target target = cluster_state_target(state);
 
-	strv_take(lines, where_text(where, "1. make a key: kubectl consul exec {set} -- keygen"));
-	strv_take(lines,
-	          where_text(where, "2. give it to all agents: kubectl consul exec {set} -- keyring -install NEW-KEY"));
-	strv_take(lines, where_text(where, "3. use it: kubectl consul exec {set} -- keyring -use NEW-KEY"));
+	strv_take(lines, printed_text(target, "1. make a key: kubectl consul exec {set} -- keygen"));
+	strv_take(
+	    lines,
+	    printed_text(target, "2. give it to all agents: kubectl consul exec {set} -- keyring -install NEW-KEY"));
+	strv_take(lines, printed_text(target, "3. use it: kubectl consul exec {set} -- keyring -use NEW-KEY"));
 	strv_addf(lines, "4. for new pods, put it into the Secret of %s",
-	          snapshot->owner.is_chart ? "the value global.gossipEncryption" : snapshot->owner.title);
+	          state->owner.is_chart ? "the value global.gossipEncryption" : state->owner.title);
 	strv_take(lines,
-	          where_text(where, "5. remove the old one: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
+	          printed_text(target, "5. remove the old one: kubectl consul exec {set} -- keyring -remove OLD-KEY"));
 }
 
-void owner_way_rotate(const struct snapshot *snapshot, enum owner_secret secret, struct strv *lines)
+void owner_advice_rotate(const struct cluster_state *state, enum owner_secret secret, struct strv *lines)
 {
-	_cleanup_free_ char *upgrade = helm_upgrade(snapshot, NULL);
+	_cleanup_free_ char *upgrade = helm_upgrade(state, NULL);
 
 	if (secret == OWNER_GOSSIP_KEY) {
-		rotate_gossip_key(snapshot, lines);
+		rotate_gossip_key(state, lines);
 		return;
 	}
-	if (secret == OWNER_AUTHORITY && snapshot->owner.is_chart) {
+	if (secret == OWNER_AUTHORITY && state->owner.is_chart) {
 		strv_add(lines,
 		         "the values global.tls.caCert and global.tls.caKey name the Secrets with the CA; all agents "
 		         "must trust both CAs before the first server gets a certificate of the new one");
 		return;
 	}
-	if (snapshot->owner.is_chart)
+	if (state->owner.is_chart)
 		strv_addf(lines,
 		          "1. unless the value server.serverCert names your own Secret, each upgrade of the release "
 		          "makes a new certificate%s%s",
 		          upgrade ? ": " : "", upgrade ? upgrade : "");
 	else
-		strv_addf(lines, "1. replace the certificates in the source of %s", snapshot->owner.title);
-	strv_take(lines, where_text(snapshot_where(snapshot), "2. kubectl consul restart {set}"));
+		strv_addf(lines, "1. replace the certificates in the source of %s", state->owner.title);
+	strv_take(lines, printed_text(cluster_state_target(state), "2. kubectl consul restart {set}"));
 }

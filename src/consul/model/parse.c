@@ -1,4 +1,3 @@
-/* See include/consul/model/parse.h. */
 #include "consul/model/parse.h"
 
 #include <string.h>
@@ -47,7 +46,7 @@ static bool read_unit(const char **text, double *ret_ns)
 	return false;
 }
 
-int64_t value_duration_ms(const char *text)
+int64_t parse_duration_ms(const char *text)
 {
 	double total_ns = 0, number, unit_ns;
 
@@ -82,17 +81,17 @@ static size_t host_length(const char **host, const char **port)
 	return (size_t)(colon - address);
 }
 
-char *value_split_address(const char *address, int64_t *ret_port)
+char *parse_split_address(const char *address, int64_t *ret_port)
 {
 	const char *port;
 	size_t length = host_length(&address, &port);
 
 	if (str_to_int64(port, ret_port) < 0 || *ret_port < 0 || *ret_port > 65535)
 		*ret_port = 0;
-	return xstrndup(address, length < VALUE_MAX ? length : VALUE_MAX);
+	return xstrndup(address, length < PARSE_MAX ? length : PARSE_MAX);
 }
 
-bool value_address_is(const char *address, const char *host)
+bool parse_address_is(const char *address, const char *host)
 {
 	const char *port;
 	size_t length;
@@ -103,7 +102,7 @@ bool value_address_is(const char *address, const char *host)
 	return strlen(host) == length && memcmp(address, host, length) == 0;
 }
 
-char *value_version(const char *text)
+char *parse_version(const char *text)
 {
 	size_t length;
 
@@ -112,10 +111,10 @@ char *value_version(const char *text)
 	if (str_is_empty(text) || *text == ':')
 		return NULL;
 	length = strcspn(text, ":");
-	return xstrndup(text, length < VALUE_MAX ? length : VALUE_MAX);
+	return xstrndup(text, length < PARSE_MAX ? length : PARSE_MAX);
 }
 
-int64_t value_version_minor(const char *version)
+int64_t parse_version_minor(const char *version)
 {
 	_cleanup_free_ char *major_text = xstrndup(version, strcspn(version, "."));
 	const char *rest = version + strlen(major_text);
@@ -129,7 +128,7 @@ int64_t value_version_minor(const char *version)
 	return minor;
 }
 
-enum member_status value_member_status(const char *text)
+enum member_status parse_member_status(const char *text)
 {
 	for (int status = MEMBER_ALIVE; status <= MEMBER_FAILED; status++)
 		if (str_equal(text, member_status_name((enum member_status)status)))
@@ -137,12 +136,12 @@ enum member_status value_member_status(const char *text)
 	return MEMBER_UNKNOWN;
 }
 
-enum member_status value_member_status_number(int64_t number)
+enum member_status parse_member_status_number(int64_t number)
 {
 	return number >= 1 && number <= 4 ? (enum member_status)number : MEMBER_UNKNOWN;
 }
 
-enum raft_role value_raft_role(const char *text)
+enum raft_role parse_raft_role(const char *text)
 {
 	for (int role = RAFT_LEADER; role <= RAFT_SHUTDOWN; role++)
 		if (str_equal_nocase(text, raft_role_name((enum raft_role)role)))
@@ -150,14 +149,14 @@ enum raft_role value_raft_role(const char *text)
 	return RAFT_UNKNOWN;
 }
 
-char *value_text(const char *text)
+char *parse_text(const char *text)
 {
-	return xstrndup(text, VALUE_MAX);
+	return xstrndup(text, PARSE_MAX);
 }
 
-char *value_or_null(const char *text)
+char *parse_text_or_null(const char *text)
 {
 	if (str_is_empty(text) || str_equal(text, "(unknown)"))
 		return NULL;
-	return value_text(text);
+	return parse_text(text);
 }

@@ -1,4 +1,4 @@
-/* See include/consul/model/shell_parse.h. Source: POSIX.1-2017, Shell Command Language. */
+/* Source: POSIX.1-2017, Shell Command Language. */
 #include "consul/model/shell_parse.h"
 
 #include <ctype.h>
@@ -9,9 +9,9 @@
 
 struct reader {
 	const char *at;
-	script_variable_fn *variable;
+	shell_script_variable_fn *variable;
 	void *context;
-	struct script *script;
+	struct shell_script *script;
 	struct strv variables; /* set by the script: "NAME=VALUE" */
 	struct strv marks;     /* the words that end the here-documents after this line */
 	struct strv words;     /* of the current command */
@@ -22,12 +22,12 @@ struct reader {
 	bool is_mark;   /* the word ends a here-document */
 };
 
-void script_release(struct script *script)
+void shell_script_release(struct shell_script *script)
 {
 	for (size_t i = 0; i < script->count; i++)
 		strv_release(&script->commands[i]);
 	free(script->commands);
-	*script = (struct script)SCRIPT_INIT;
+	*script = (struct shell_script)SHELL_SCRIPT_INIT;
 }
 
 static size_t name_length(const char *text)
@@ -94,7 +94,7 @@ static void end_word(struct reader *reader)
 
 static void end_command(struct reader *reader)
 {
-	struct script *script = reader->script;
+	struct shell_script *script = reader->script;
 
 	end_word(reader);
 	if (reader->words.count == 0)
@@ -168,7 +168,7 @@ static void read_expansion(struct reader *reader, bool is_quoted)
 
 	if (str_is_empty(value) && otherwise && !strchr(otherwise, '$'))
 		value = otherwise;
-	if (value && strlen(value) <= SCRIPT_EXPANDED_MAX - reader->expanded) {
+	if (value && strlen(value) <= SHELL_SCRIPT_EXPANDED_MAX - reader->expanded) {
 		reader->expanded += strlen(value);
 		add_value(reader, value, is_quoted);
 	} else {
@@ -307,7 +307,7 @@ static void read_next(struct reader *reader)
 	}
 }
 
-void script_read(const char *text, script_variable_fn *variable, void *context, struct script *ret)
+void shell_script_read(const char *text, shell_script_variable_fn *variable, void *context, struct shell_script *ret)
 {
 	struct reader reader = {
 		.at = text, .variable = variable, .context = context, .script = ret, .word = BUF_TEXT

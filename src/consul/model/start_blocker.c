@@ -1,4 +1,3 @@
-/* See include/consul/model/start_blocker.h. */
 #include "consul/model/start_blocker.h"
 
 #include <stdarg.h>
@@ -6,7 +5,8 @@
 
 #include "util/mem.h"
 
-struct obstacle *obstacles_add(struct obstacles *obstacles, enum obstacle_kind kind, const char *format, ...)
+struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind,
+                                         const char *format, ...)
 {
 	_cleanup_free_ char *text = NULL;
 	va_list arguments;
@@ -14,21 +14,21 @@ struct obstacle *obstacles_add(struct obstacles *obstacles, enum obstacle_kind k
 	va_start(arguments, format);
 	text = xvasprintf(format, arguments);
 	va_end(arguments);
-	obstacles->items = xreallocarray(obstacles->items, obstacles->count + 1, sizeof(*obstacles->items));
-	obstacles->items[obstacles->count] = (struct obstacle){ .kind = kind, .text = str_visible(text, 0) };
-	return &obstacles->items[obstacles->count++];
+	blockers->items = xreallocarray(blockers->items, blockers->count + 1, sizeof(*blockers->items));
+	blockers->items[blockers->count] = (struct start_blocker){ .kind = kind, .text = str_visible(text, 0) };
+	return &blockers->items[blockers->count++];
 }
 
-void obstacles_release(struct obstacles *obstacles)
+void start_blockers_release(struct start_blockers *blockers)
 {
-	for (size_t i = 0; i < obstacles->count; i++) {
-		free(obstacles->items[i].server);
-		free(obstacles->items[i].object);
-		free(obstacles->items[i].text);
-		free(obstacles->items[i].hint);
+	for (size_t i = 0; i < blockers->count; i++) {
+		free(blockers->items[i].server);
+		free(blockers->items[i].object);
+		free(blockers->items[i].text);
+		free(blockers->items[i].hint);
 	}
-	free(obstacles->items);
-	strv_release(&obstacles->not_allowed);
-	strv_release(&obstacles->failed);
-	*obstacles = (struct obstacles){ 0 };
+	free(blockers->items);
+	strv_release(&blockers->not_allowed);
+	strv_release(&blockers->failed);
+	*blockers = (struct start_blockers){ 0 };
 }

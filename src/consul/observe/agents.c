@@ -1,4 +1,3 @@
-/* See src/consul/observe/agents.h. */
 #include "agents.h"
 
 #include "consul/discovery/statefulset.h"
@@ -12,13 +11,13 @@ static void add_missing(const struct agent_settings *agent, struct strv *names)
 }
 
 /* Adds the ConfigMaps that may have more configuration to names. */
-static void read_all(struct snapshot *snapshot, const cJSON *config_maps, struct strv *names)
+static void read_all(struct cluster_state *state, const cJSON *config_maps, struct strv *names)
 {
-	agent_settings_release(&snapshot->agent);
-	agent_settings_of_set(&snapshot->set, config_maps, &snapshot->agent);
-	add_missing(&snapshot->agent, names);
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
+	agent_settings_release(&state->agent);
+	agent_settings_of_set(&state->set, config_maps, &state->agent);
+	add_missing(&state->agent, names);
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
 
 		if (!server->has_pod)
 			continue;
@@ -29,17 +28,17 @@ static void read_all(struct snapshot *snapshot, const cJSON *config_maps, struct
 	}
 }
 
-int agents_read(struct kube_client *client, struct snapshot *snapshot, struct config_maps *maps, int64_t deadline_ms,
+int agents_read(struct kube_client *client, struct cluster_state *state, struct config_maps *maps, int64_t deadline_ms,
                 struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT, rest = STRV_INIT;
 
-	read_all(snapshot, maps->list, &names);
-	if (names.count == 0 || str_equal(snapshot->set.managed_by, MANIFEST_MANAGED_BY))
+	read_all(state, maps->list, &names);
+	if (names.count == 0 || str_equal(state->set.managed_by, MANIFEST_MANAGED_BY))
 		return 0;
-	if (config_maps_read(client, snapshot->namespace_name, &names, deadline_ms, maps, err) < 0)
+	if (config_maps_read(client, state->namespace_name, &names, deadline_ms, maps, err) < 0)
 		return -1;
-	read_all(snapshot, maps->list, &rest);
+	read_all(state, maps->list, &rest);
 	return 0;
 }
 
@@ -57,26 +56,26 @@ static enum answer answer_of(const struct server *server)
 }
 
 /* The agents' answers count; if no agent answered, their configuration does. */
-static bool are_clients(const struct snapshot *snapshot)
+static bool are_clients(const struct cluster_state *state)
 {
 	size_t clients = 0;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		enum answer answer = answer_of(&snapshot->servers[i]);
+	for (size_t i = 0; i < state->server_count; i++) {
+		enum answer answer = answer_of(&state->servers[i]);
 
 		if (answer == ANSWER_SERVER)
 			return false;
 		clients += answer == ANSWER_CLIENT;
 	}
-	return clients > 0 || (snapshot->agent.kind == AGENT_CLIENT && !discover_is_labelled(&snapshot->set));
+	return clients > 0 || (state->agent.kind == AGENT_CLIENT && !discover_is_labelled(&state->set));
 }
 
-int agents_check(const struct snapshot *snapshot, struct err *err)
+int agents_check(const struct cluster_state *state, struct err *err)
 {
-	if (!are_clients(snapshot))
+	if (!are_clients(state))
 		return 0;
-	err_set(err, ERR_NOT_FOUND, "StatefulSet \"%s\" runs Consul client agents, not servers", snapshot->set.name);
-	return where_hint(err, snapshot_where(snapshot),
-	                  "choose the StatefulSet of the servers with -n NAMESPACE and --name NAME; kubectl get "
-	                  "statefulsets -A {context} shows all");
+	err_set(err, ERR_NOT_FOUND, "StatefulSet \"%s\" runs Consul client agents, not servers", state->set.name);
+	return printed_hint(err, cluster_state_target(state),
+	                    "choose the StatefulSet of the servers with -n NAMESPACE and --name NAME; kubectl get "
+	                    "statefulsets -A {context} shows all");
 }

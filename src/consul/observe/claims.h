@@ -9,9 +9,9 @@
 #define CLAIMS_AT_ONCE "5000"
 
 /*
- * Fills the claims of snapshot, which has its servers, or sets claims_err. call has listed the claims of the namespace, and
+ * Fills the claims of state, which has its servers, or sets claims_err. call has listed the claims of the namespace, and
  * loses its err; pods is the list of the namespace's pods.
  */
-void claims_read(struct kube_call *call, const cJSON *pods, struct snapshot *snapshot);
+void claims_read(struct kube_call *call, const cJSON *pods, struct cluster_state *state);
 
 #endif

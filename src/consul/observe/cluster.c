@@ -1,4 +1,3 @@
-/* See include/consul/observe/cluster.h. */
 #include "consul/observe/cluster.h"
 
 #include "cluster_diagnostics.h"
@@ -14,10 +13,10 @@
 #define BRIEF_MS ((int64_t)3 * 1000)
 #define RENEW_MS ((int64_t)10 * 1000)
 
-struct handle handle_make(struct kube_client *client, const char *namespace_name, const char *name,
-                          const struct access *like)
+struct consul_cluster cluster_make(struct kube_client *client, const char *namespace_name, const char *name,
+                                   const struct access *like)
 {
-	return (struct handle){
+	return (struct consul_cluster){
 		.client = client,
 		.namespace_name = namespace_name,
 		.name = xstrdup_null(name),
@@ -25,161 +24,161 @@ struct handle handle_make(struct kube_client *client, const char *namespace_name
 	};
 }
 
-void handle_release(struct handle *handle)
+void cluster_release(struct consul_cluster *cluster)
 {
-	handle_unlock(handle);
-	access_release(&handle->access);
-	free(handle->name);
-	*handle = (struct handle){ 0 };
+	cluster_unlock(cluster);
+	access_release(&cluster->access);
+	free(cluster->name);
+	*cluster = (struct consul_cluster){ 0 };
 }
 
-const char *handle_name(const struct handle *handle)
+const char *cluster_name(const struct consul_cluster *cluster)
 {
-	return handle->name ? handle->name : OBSERVE_DEFAULT_NAME;
+	return cluster->name ? cluster->name : OBSERVE_DEFAULT_NAME;
 }
 
-struct where handle_where(const struct handle *handle)
+struct command_target cluster_target(const struct consul_cluster *cluster)
 {
-	return kube_client_where(handle->client, handle->namespace_name, handle->name);
+	return kube_client_target(cluster->client, cluster->namespace_name, cluster->name);
 }
 
-int64_t handle_in_ms(const struct handle *handle, int64_t milliseconds)
+int64_t cluster_deadline(const struct consul_cluster *cluster, int64_t milliseconds)
 {
-	return clock_sooner(handle->deadline_ms > 0 ? handle->deadline_ms : CLOCK_NEVER, milliseconds);
+	return clock_sooner(cluster->deadline_ms > 0 ? cluster->deadline_ms : CLOCK_NEVER, milliseconds);
 }
 
-int handle_sleep(const struct handle *handle, int64_t milliseconds, struct err *err)
+int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, struct err *err)
 {
-	return kube_client_sleep(handle->client, milliseconds, handle_in_ms(handle, KUBE_LOGIN_MS), err);
+	return kube_client_sleep(cluster->client, milliseconds, cluster_deadline(cluster, KUBE_LOGIN_MS), err);
 }
 
 /* ------------------------------------------------------------------------------------------- observing */
 
 /* Findings need the owner's number, or the chart's version for a command. Most releases are spared the request. */
-static bool needs_release(const struct snapshot *snapshot)
+static bool needs_release(const struct cluster_state *state)
 {
-	return !snapshot->owner.has_replicas || snapshot->set.replicas < 3 || snapshot->set.partition > 0 ||
-	       snapshot->set.ready_replicas < snapshot->set.replicas;
+	return !state->owner.has_replicas || state->set.replicas < 3 || state->set.partition > 0 ||
+	       state->set.ready_replicas < state->set.replicas;
 }
 
-static int ask_owner(struct handle *handle, unsigned wants, struct snapshot *snapshot, struct err *err)
+static int ask_owner(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state, struct err *err)
 {
-	bool for_findings = (wants & OBSERVE_OWNER) && snapshot->owner.kind != OWNER_NONE;
+	bool for_findings = (wants & OBSERVE_OWNER) && state->owner.kind != OWNER_NONE;
 
-	if (((wants & OBSERVE_RELEASE) || (for_findings && needs_release(snapshot))) &&
-	    helm_release_read(handle->client, snapshot, handle_in_ms(handle, BRIEF_MS), err) < 0)
+	if (((wants & OBSERVE_RELEASE) || (for_findings && needs_release(state))) &&
+	    helm_release_read(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
 		return -1;
 	/* min_quorum fits a StatefulSet that has never changed. */
-	for (size_t i = 0; for_findings && snapshot->set.generation > 1 && i < snapshot->server_count; i++)
-		if (snapshot->servers[i].view.self.role == RAFT_LEADER)
-			return tell_autopilot(handle->client, &snapshot->servers[i], &handle->access,
-			                      handle_in_ms(handle, BRIEF_MS), &snapshot->autopilot, err);
+	for (size_t i = 0; for_findings && state->set.generation > 1 && i < state->server_count; i++)
+		if (state->servers[i].view.self.role == RAFT_LEADER)
+			return autopilot_read(cluster->client, &state->servers[i], &cluster->access,
+			                      cluster_deadline(cluster, BRIEF_MS), &state->autopilot, err);
 	return 0;
 }
 
-static int find_causes(struct handle *handle, unsigned wants, struct snapshot *snapshot, struct err *err)
+static int find_causes(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state, struct err *err)
 {
-	if (ask_owner(handle, wants, snapshot, err) < 0)
+	if (ask_owner(cluster, wants, state, err) < 0)
 		return -1;
 	if ((wants & OBSERVE_LOGS) &&
-	    remains_read_ends(handle->client, snapshot, handle_in_ms(handle, BRIEF_MS), err) < 0)
+	    data_dir_read_exits(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
 		return -1;
-	if (!(wants & OBSERVE_APART))
+	if (!(wants & OBSERVE_JOIN_FAILURE))
 		return 0;
-	return apart_look(handle->client, &handle->access, snapshot, handle_in_ms(handle, BRIEF_MS), err);
+	return join_failure_find(cluster->client, &cluster->access, state, cluster_deadline(cluster, BRIEF_MS), err);
 }
 
-void handle_observe_all(struct handle_observation *observations, size_t count, unsigned wants, int64_t patience_ms)
+void cluster_observe_all(struct cluster_observation *observations, size_t count, unsigned wants, int64_t timeout_ms)
 {
 	_cleanup_free_ struct observed *clusters = xcalloc(count + 1, sizeof(*clusters));
 	int64_t begun_ms = clock_monotonic_ms();
 
 	for (size_t i = 0; i < count; i++) {
-		struct handle *handle = observations[i].handle;
+		struct consul_cluster *cluster = observations[i].cluster;
 
-		clusters[i].snapshot = observations[i].snapshot;
-		clusters[i].options = (struct observe_options){ .namespace_name = handle->namespace_name,
-			                                        .name = handle->name,
+		clusters[i].state = observations[i].state;
+		clusters[i].options = (struct observe_options){ .namespace_name = cluster->namespace_name,
+			                                        .name = cluster->name,
 			                                        .wants = wants,
-			                                        .access = &handle->access,
-			                                        .deadline_ms = handle_in_ms(handle, patience_ms) };
+			                                        .access = &cluster->access,
+			                                        .deadline_ms = cluster_deadline(cluster, timeout_ms) };
 	}
 	if (count > 0)
-		observe_all(observations[0].handle->client, clusters, count);
+		observe_all(observations[0].cluster->client, clusters, count);
 	for (size_t i = 0; i < count; i++) {
-		struct handle *handle = observations[i].handle;
+		struct consul_cluster *cluster = observations[i].cluster;
 
 		if (err_move(&observations[i].err, &clusters[i].err) == 0 &&
-		    handle_read_signals(handle, wants, begun_ms, patience_ms, observations[i].snapshot,
-		                        &observations[i].err) == 0 &&
-		    find_causes(handle, wants, observations[i].snapshot, &observations[i].err) == 0 && !handle->name)
-			handle->name = xstrdup(observations[i].snapshot->set.name);
+		    cluster_read_diagnostics(cluster, wants, begun_ms, timeout_ms, observations[i].state,
+		                             &observations[i].err) == 0 &&
+		    find_causes(cluster, wants, observations[i].state, &observations[i].err) == 0 && !cluster->name)
+			cluster->name = xstrdup(observations[i].state->set.name);
 	}
 }
 
-int handle_observe(struct handle *handle, unsigned wants, int64_t patience_ms, struct snapshot *ret_snapshot,
-                   struct err *err)
+int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t timeout_ms, struct cluster_state *ret_state,
+                    struct err *err)
 {
-	struct handle_observation observation = { .handle = handle, .snapshot = ret_snapshot };
+	struct cluster_observation observation = { .cluster = cluster, .state = ret_state };
 
-	handle_observe_all(&observation, 1, wants, patience_ms);
+	cluster_observe_all(&observation, 1, wants, timeout_ms);
 	return err_move(err, &observation.err);
 }
 
 /* --------------------------------------------------------------------------------------------- locking */
 
-char *handle_lease_name(const struct handle *handle)
+char *cluster_lease_name(const struct consul_cluster *cluster)
 {
-	return xasprintf("%s-kubectl-consul", handle_name(handle));
+	return xasprintf("%s-kubectl-consul", cluster_name(cluster));
 }
 
-static struct kube_lease *lease_new(const struct handle *handle, const char *holder)
+static struct kube_lease *lease_new(const struct consul_cluster *cluster, const char *holder)
 {
-	_cleanup_free_ char *name = handle_lease_name(handle);
-	const struct kube_lease_options options = { .namespace_name = handle->namespace_name,
+	_cleanup_free_ char *name = cluster_lease_name(cluster);
+	const struct kube_lease_options options = { .namespace_name = cluster->namespace_name,
 		                                    .name = name,
 		                                    .holder = holder };
 
-	return kube_lease_new(handle->client, &options);
+	return kube_lease_new(cluster->client, &options);
 }
 
-int handle_lock(struct handle *handle, const char *holder, int64_t deadline_ms, kube_lease_waiting *waiting,
-                void *context, struct err *err)
+int cluster_lock(struct consul_cluster *cluster, const char *holder, int64_t deadline_ms, kube_lease_waiting *waiting,
+                 void *context, struct err *err)
 {
 	/* The credentials may have expired while the user read the plan. */
-	if (handle_sleep(handle, 0, err) < 0)
+	if (cluster_sleep(cluster, 0, err) < 0)
 		return -1;
-	if (handle->lease)
-		return handle_check_lock(handle, err);
-	handle->lease = lease_new(handle, holder);
-	return kube_lease_take(handle->lease, deadline_ms, waiting, context, err);
+	if (cluster->lease)
+		return cluster_check_lease(cluster, err);
+	cluster->lease = lease_new(cluster, holder);
+	return kube_lease_take(cluster->lease, deadline_ms, waiting, context, err);
 }
 
-int handle_check_lock(const struct handle *handle, struct err *err)
+int cluster_check_lease(const struct consul_cluster *cluster, struct err *err)
 {
-	return handle->lease ? kube_lease_keep(handle->lease, handle_in_ms(handle, RENEW_MS), err) : 0;
+	return cluster->lease ? kube_lease_keep(cluster->lease, cluster_deadline(cluster, RENEW_MS), err) : 0;
 }
 
-void handle_unlock(struct handle *handle)
+void cluster_unlock(struct consul_cluster *cluster)
 {
 	struct loop *loop;
 	int interrupt_fd;
 
-	if (!handle->lease)
+	if (!cluster->lease)
 		return;
-	loop = kube_client_loop(handle->client);
+	loop = kube_client_loop(cluster->client);
 	interrupt_fd = loop_set_interrupt(loop, -1);
-	kube_lease_release(handle->lease, clock_monotonic_ms() + BRIEF_MS);
-	kube_lease_free(TAKE(handle->lease));
+	kube_lease_release(cluster->lease, clock_monotonic_ms() + BRIEF_MS);
+	kube_lease_free(TAKE(cluster->lease));
 	loop_set_interrupt(loop, interrupt_fd);
 }
 
-int handle_holder(const struct handle *handle, char **ret_holder, struct err *err)
+int cluster_lease_holder(const struct consul_cluster *cluster, char **ret_holder, struct err *err)
 {
-	struct kube_lease *lease = lease_new(handle, "");
+	struct kube_lease *lease = lease_new(cluster, "");
 	_cleanup_err_ struct err problem = ERR_INIT;
 
-	if (kube_lease_peek(lease, handle_in_ms(handle, BRIEF_MS), ret_holder, &problem) < 0)
+	if (kube_lease_peek(lease, cluster_deadline(cluster, BRIEF_MS), ret_holder, &problem) < 0)
 		*ret_holder = NULL;
 	kube_lease_free(lease);
 	return problem.kind == ERR_INTERRUPTED ? err_move(err, &problem) : 0;

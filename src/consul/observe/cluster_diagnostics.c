@@ -1,4 +1,3 @@
-/* See cluster_diagnostics.h. */
 #include "cluster_diagnostics.h"
 
 #include "consul/observe/diagnostics.h"
@@ -8,70 +7,72 @@
 /* For what may decide the verdict. An exec takes seconds on a busy node. */
 #define SIGNAL_MS ((int64_t)12 * 1000)
 /* The consul command starts three times, in a container that has too much to do. */
-#define CROWDED_MS ((int64_t)40 * 1000)
+#define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)
 /* Two times that differ by less are the same deadline. */
 #define SLACK_MS ((int64_t)50)
 
-static int read_signals(struct handle *handle, unsigned wants, struct snapshot *snapshot, struct err *err)
+static int read_signals(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state, struct err *err)
 {
 	static const struct {
 		unsigned wants; /* 0: always */
-		int64_t patience_ms;
-		int (*read)(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
+		int64_t grace_ms;
+		int (*read)(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		            int64_t deadline_ms, struct err *err);
 	} readers[] = {
-		{ 0, CROWDED_MS, signals_ask_crowded },
-		{ OBSERVE_STATUS, SIGNAL_MS, signals_ask_status },
-		{ OBSERVE_COMMITS, SIGNAL_MS, signals_watch_commits },
-		{ OBSERVE_SIGNALS, SIGNAL_MS, signals_ask_federation },
+		{ 0, CONNECTION_LIMIT_MS, diagnostics_ask_connection_limit },
+		{ OBSERVE_STATUS, SIGNAL_MS, diagnostics_ask_status },
+		{ OBSERVE_COMMITS, SIGNAL_MS, diagnostics_watch_commits },
+		{ OBSERVE_DIAGNOSTICS, SIGNAL_MS, diagnostics_ask_federation },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(readers); i++)
 		if ((wants & readers[i].wants) == readers[i].wants &&
-		    readers[i].read(handle->client, &handle->access, snapshot,
-		                    handle_in_ms(handle, readers[i].patience_ms), err) < 0)
+		    readers[i].read(cluster->client, &cluster->access, state,
+		                    cluster_deadline(cluster, readers[i].grace_ms), err) < 0)
 			return -1;
 	return 0;
 }
 
-/* The handle's deadline has ended the questions sooner than a server may take: its silence then says nothing. */
-static bool was_cut_short(const struct handle *handle, int64_t begun_ms, int64_t patience_ms,
-                          const struct snapshot *snapshot)
+/* The cluster's deadline has ended the questions sooner than a server may take: its silence then says nothing. */
+static bool was_cut_short(const struct consul_cluster *cluster, int64_t begun_ms, int64_t grace_ms,
+                          const struct cluster_state *state)
 {
-	int64_t had_ms = handle->deadline_ms - begun_ms + SLACK_MS;
+	int64_t had_ms = cluster->deadline_ms - begun_ms + SLACK_MS;
 	size_t answered = 0, late = 0;
 
-	if (handle->deadline_ms <= 0 || clock_monotonic_ms() + SLACK_MS < handle->deadline_ms)
+	if (cluster->deadline_ms <= 0 || clock_monotonic_ms() + SLACK_MS < cluster->deadline_ms)
 		return false;
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
-		answered += view_answered(&server->view);
-		late += signals_can_read(server) && server->view.self_err.kind == ERR_TIMEOUT;
+		answered += agent_view_answered(&server->view);
+		late += diagnostics_can_read(server) && server->view.self_err.kind == ERR_TIMEOUT;
 	}
 	if (late == 0)
-		return snapshot->signals.stall.is_undecided;
-	return had_ms < patience_ms || (answered == 0 && had_ms < HANDLE_OBSERVE_MS);
+		return state->diagnostics.stall.is_undecided;
+	return had_ms < grace_ms || (answered == 0 && had_ms < CLUSTER_OBSERVE_MS);
 }
 
-int handle_read_signals(struct handle *handle, unsigned wants, int64_t begun_ms, int64_t patience_ms,
-                        struct snapshot *snapshot, struct err *err)
+int cluster_read_diagnostics(struct consul_cluster *cluster, unsigned wants, int64_t begun_ms, int64_t grace_ms,
+                             struct cluster_state *state, struct err *err)
 {
-	if (read_signals(handle, wants, snapshot, err) < 0)
+	if (read_signals(cluster, wants, state, err) < 0)
 		return -1;
-	if (was_cut_short(handle, begun_ms, patience_ms, snapshot)) {
+	if (was_cut_short(cluster, begun_ms, grace_ms, state)) {
 		err_set(err, ERR_TIMEOUT, "timed out before the servers had answered: their state is not known");
 		return err_hint(err, "give a longer --timeout");
 	}
-	return wants & OBSERVE_DEEP ? handle_deepen(handle, snapshot, err) : 0;
+	return wants & OBSERVE_DEEP ? cluster_observe_usage(cluster, state, err) : 0;
 }
 
-int handle_deepen(struct handle *handle, struct snapshot *snapshot, struct err *err)
+int cluster_observe_usage(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
-	if (snapshot->signals.is_deep)
+	if (state->diagnostics.is_deep)
 		return 0;
-	snapshot->signals.is_deep = true;
-	if (signals_look_inside(handle->client, &handle->access, snapshot, handle_in_ms(handle, SIGNAL_MS), err) < 0)
+	state->diagnostics.is_deep = true;
+	if (diagnostics_read_usage(cluster->client, &cluster->access, state, cluster_deadline(cluster, SIGNAL_MS),
+	                           err) < 0)
 		return -1;
-	return signals_ask_mesh(handle->client, &handle->access, snapshot, handle_in_ms(handle, SIGNAL_MS), err);
+	return diagnostics_ask_mesh(cluster->client, &cluster->access, state, cluster_deadline(cluster, SIGNAL_MS),
+	                            err);
 }

@@ -1,4 +1,4 @@
-/* See include/consul/observe/diagnostics.h: what only a process in the container can tell. */
+/* What only a process in the container can tell. */
 #include "consul/observe/diagnostics.h"
 
 #include <stdlib.h>
@@ -39,7 +39,7 @@ static bool number_of(const struct strv *lines, const char *key, uint64_t *ret_n
 	return false;
 }
 
-void signals_take_room(const char *text, struct server_signals *signals)
+void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnostics)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	uint64_t used, available, limit, shared;
@@ -47,13 +47,13 @@ void signals_take_room(const char *text, struct server_signals *signals)
 	strv_split(&lines, text, '\n');
 	if (number_of(&lines, "used", &used) && number_of(&lines, "available", &available) &&
 	    used + available < NO_LIMIT / 1024)
-		signals->volume = (struct room){ .used = used * 1024, .size = (used + available) * 1024 };
+		diagnostics->volume = (struct usage){ .used = used * 1024, .size = (used + available) * 1024 };
 	if (!number_of(&lines, "limit", &limit) ||
 	    !(number_of(&lines, "anon", &used) || number_of(&lines, "total_rss", &used)))
 		return;
 	if (number_of(&lines, "total_shmem", &shared) || number_of(&lines, "shmem", &shared))
 		used += shared;
-	signals->memory = (struct room){ .used = used, .size = limit };
+	diagnostics->memory = (struct usage){ .used = used, .size = limit };
 }
 
 /* One server. */
@@ -70,7 +70,7 @@ static void prepare(struct inside *inside, bool with_files)
 	strv_add(&inside->argv, "-c");
 	strv_add(&inside->argv, script);
 	strv_add(&inside->argv, "sh");
-	strv_take(&inside->argv, remains_data_dir(inside->server));
+	strv_take(&inside->argv, data_volume_path(inside->server));
 	inside->pair_count = with_files ? tls_files_of(inside->server, inside->pairs) : 0;
 	for (size_t i = 0; i < inside->pair_count; i++) {
 		strv_add(&inside->argv, inside->pairs[i].leaf ? inside->pairs[i].leaf : "");
@@ -87,79 +87,79 @@ static void split_output(const char *text, struct strv *ret_parts)
 
 /* False: a file could not be read. */
 static bool take_pair(const struct server *server, const struct tls_pair *pair, const char *leaf_text,
-                      const char *authorities_text, struct trust *trust)
+                      const char *authorities_text, struct certificates *certs)
 {
 	_cleanup_free_ char *leaf = pair->leaf ? xasprintf("%s in %s", pair->leaf, server->name) : NULL;
 	_cleanup_free_ char *authorities =
 	    pair->authorities ? xasprintf("%s in %s", pair->authorities, server->name) : NULL;
 
-	trust_add(trust, pair->uses, leaf && *leaf_text ? leaf_text : NULL, leaf,
-	          authorities && *authorities_text ? authorities_text : NULL, authorities);
+	certificates_add(certs, pair->uses, leaf && *leaf_text ? leaf_text : NULL, leaf,
+	                 authorities && *authorities_text ? authorities_text : NULL, authorities);
 	return (!leaf || *leaf_text) && (!authorities || *authorities_text);
 }
 
 /* True: it gave all files. */
-static bool take(const struct inside *inside, struct kube_exec *exec, struct trust *trust)
+static bool take(const struct inside *inside, struct kube_exec *exec, struct certificates *certs)
 {
-	struct server_signals *signals = &inside->server->signals;
+	struct server_diagnostics *diagnostics = &inside->server->diagnostics;
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 	bool has_all;
 
-	if (shell_is_missing(&exec->err))
-		err_set(&signals->room_err, ERR_FAILED, "the container has no shell");
+	if (exec_error_is_no_shell(&exec->err))
+		err_set(&diagnostics->usage_err, ERR_FAILED, "the container has no shell");
 	else
-		err_move(&signals->room_err, &exec->err);
-	if (err_is_set(&signals->room_err))
+		err_move(&diagnostics->usage_err, &exec->err);
+	if (err_is_set(&diagnostics->usage_err))
 		return false;
 	split_output(buf_text(&exec->output), &parts);
-	signals_take_room(parts.items[0], signals);
-	if (signals->volume.size == 0)
-		err_set(&signals->room_err, ERR_FAILED, "df does not tell the size of the data directory");
+	diagnostics_take_usage(parts.items[0], diagnostics);
+	if (diagnostics->volume.size == 0)
+		err_set(&diagnostics->usage_err, ERR_FAILED, "df does not tell the size of the data directory");
 	has_all = inside->pair_count > 0 && parts.count == 1 + 2 * inside->pair_count;
 	for (size_t i = 0; parts.count == 1 + 2 * inside->pair_count && i < inside->pair_count; i++)
 		has_all &=
-		    take_pair(inside->server, &inside->pairs[i], parts.items[1 + 2 * i], parts.items[2 + 2 * i], trust);
+		    take_pair(inside->server, &inside->pairs[i], parts.items[1 + 2 * i], parts.items[2 + 2 * i], certs);
 	return has_all;
 }
 
-int signals_look_inside(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
-                        int64_t deadline_ms, struct err *err)
+int diagnostics_read_usage(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                           int64_t deadline_ms, struct err *err)
 {
-	struct inside insides[SIGNALS_SERVERS_MAX] = { 0 };
-	struct kube_exec execs[SIGNALS_SERVERS_MAX];
-	struct trust *trust = &snapshot->signals.trust;
+	struct inside insides[DIAGNOSTICS_SERVERS_MAX] = { 0 };
+	struct kube_exec execs[DIAGNOSTICS_SERVERS_MAX];
+	struct certificates *certs = &state->diagnostics.certs;
 	_cleanup_err_ struct err missing = ERR_INIT;
 	bool has_files = false;
 	size_t count = 0;
 	int status;
 
-	err_move(&missing, &trust->err);
-	for (size_t i = 0; i < snapshot->server_count && i < SIGNALS_SERVERS_MAX; i++) {
-		struct server *server = &snapshot->servers[i];
+	err_move(&missing, &certs->err);
+	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++) {
+		struct server *server = &state->servers[i];
 
-		if (!signals_can_read(server) || server->view.self_err.kind == ERR_TIMEOUT)
+		if (!diagnostics_can_read(server) || server->view.self_err.kind == ERR_TIMEOUT)
 			continue;
 		if (server->view.self_err.kind == ERR_UNAUTHORIZED) {
-			err_copy(&server->signals.room_err, &server->view.self_err);
+			err_copy(&server->diagnostics.usage_err, &server->view.self_err);
 			continue;
 		}
-		if (access->via == ASK_TUNNEL) {
-			err_set(&server->signals.room_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
+		if (access->via == VIA_TUNNEL) {
+			err_set(&server->diagnostics.usage_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
 			continue;
 		}
 		insides[count].server = server;
-		prepare(&insides[count], err_is_set(&missing) || trust->count == 0 || server->other);
+		prepare(&insides[count], err_is_set(&missing) || certs->count == 0 || server->other);
 		execs[count] =
 		    kube_exec_in(&server->pod, server->container, (const char *const *)insides[count].argv.items);
 		count++;
 	}
 	status = count > 0 ? kube_exec_perform(client, execs, count, deadline_ms, err) : 0;
 	for (size_t i = 0; i < count; i++) {
-		has_files |= status == 0 && take(&insides[i], &execs[i], trust);
+		has_files |= status == 0 && take(&insides[i], &execs[i], certs);
 		kube_exec_release(&execs[i]);
 		strv_release(&insides[i].argv);
 	}
-	if (!has_files && !err_is_set(&trust->err))
-		err_move(&trust->err, &missing);
+	if (!has_files && !err_is_set(&certs->err))
+		err_move(&certs->err, &missing);
 	return status;
 }

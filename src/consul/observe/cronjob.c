@@ -1,4 +1,3 @@
-/* See cronjob.h. */
 #include "cronjob.h"
 
 #include "util/clock.h"
@@ -13,7 +12,7 @@ static int64_t time_at(const cJSON *json, const char *path)
 	return text && clock_parse_rfc3339(text, &time) == 0 ? time : 0;
 }
 
-void schedule_read(const cJSON *list, const char *set_name, struct schedule_state *ret_schedule)
+void cronjob_read(const cJSON *list, const char *set_name, struct schedule_state *ret_schedule)
 {
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", set_name);
 	const cJSON *item;

@@ -9,6 +9,6 @@
 #include "consul/model/cluster_state.h"
 
 /* Finds that of this cluster in a CronJobList (NULL: there is none). */
-void schedule_read(const cJSON *list, const char *set_name, struct schedule_state *ret_schedule);
+void cronjob_read(const cJSON *list, const char *set_name, struct schedule_state *ret_schedule);
 
 #endif

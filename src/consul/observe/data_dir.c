@@ -1,4 +1,3 @@
-/* See include/consul/observe/data_dir.h. */
 #include "consul/observe/data_dir.h"
 
 #include <ctype.h>
@@ -12,7 +11,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#define NODE_ID_LENGTH     36
+#define NODE_ID_LENGTH 36
 /* After a panic, the reason comes before the traces of all goroutines. */
 #define LOG_LINES 400
 
@@ -37,13 +36,13 @@ static const char look_script[] =
     "p=no; [ ! -e raft/peers.json ] || p=yes\n"
     "printf 'node-id %s\\nraft %s\\nkib %s\\nwritable %s\\npeers %s\\nend\\n' \"$i\" $r \"${k:-0}\" $w $p\n";
 
-void remains_release(struct remains *remains)
+void data_dir_release(struct data_dir *dir)
 {
-	err_release(&remains->err);
-	free(remains->data_dir);
-	free(remains->node_id);
-	free(remains->last_words);
-	*remains = (struct remains)REMAINS_INIT;
+	err_release(&dir->err);
+	free(dir->path);
+	free(dir->node_id);
+	free(dir->exit_message);
+	*dir = (struct data_dir)DATA_DIR_INIT;
 }
 
 /* --------------------------------------------------------------------------------- the data directory */
@@ -97,7 +96,7 @@ static char *node_id_of(const char *text)
 	return id;
 }
 
-int remains_decode(const char *text, size_t length, struct remains *ret_remains, struct err *err)
+int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, struct err *err)
 {
 	_cleanup_free_ char *id = NULL, *kib = NULL, *rest = NULL;
 	const char *end = text + length;
@@ -110,24 +109,24 @@ int remains_decode(const char *text, size_t length, struct remains *ret_remains,
 		return -1;
 	if (str_to_uint64(kib, &number) < 0 || number > UINT64_MAX / 1024 || *rest || text != end)
 		return err_set(err, ERR_PROTOCOL, "the script in the data directory printed more than it should");
-	replace_string(&ret_remains->node_id, node_id_of(id));
-	ret_remains->has_raft = has_raft;
-	ret_remains->raft_bytes = number * 1024;
-	ret_remains->writable = writable;
-	ret_remains->peers_waiting = peers_waiting;
-	ret_remains->known = true;
+	replace_string(&ret_dirs->node_id, node_id_of(id));
+	ret_dirs->has_raft = has_raft;
+	ret_dirs->raft_bytes = number * 1024;
+	ret_dirs->writable = writable;
+	ret_dirs->peers_waiting = peers_waiting;
+	ret_dirs->known = true;
 	return 0;
 }
 
 /* ----------------------------------------------------------------------------------------- asking the servers */
 
-struct inspecting;
+struct inspect_run;
 
 /* One server. */
 struct inspection {
-	struct inspecting *all;
+	struct inspect_run *all;
 	const struct server *server;
-	struct remains *remains;
+	struct data_dir *dir;
 	const char *argv[6];
 	struct kube_exec exec;
 	char *path; /* of the log that is being read */
@@ -136,7 +135,7 @@ struct inspection {
 	bool is_second;
 };
 
-struct inspecting {
+struct inspect_run {
 	struct kube_client *client;
 	int64_t deadline_ms;
 	size_t left; /* execs and calls that are not done */
@@ -157,9 +156,9 @@ static const char *state_of(const struct kube_container *container)
 
 static int take_exit(const struct inspection *inspection, struct err *err)
 {
-	const char *pod = inspection->server->name, *data_dir = inspection->remains->data_dir;
+	const char *pod = inspection->server->name, *data_dir = inspection->dir->path;
 	_cleanup_free_ char *words =
-	    shell_last_words(buf_text(&inspection->exec.error_output), inspection->exec.error_output.len);
+	    exec_error_last_line(buf_text(&inspection->exec.error_output), inspection->exec.error_output.len);
 
 	switch (inspection->exec.exit_code) {
 	case EXIT_NO_DIRECTORY:
@@ -176,21 +175,22 @@ static int take_exit(const struct inspection *inspection, struct err *err)
 static void on_exec_done(void *context, struct kube_exec *exec)
 {
 	struct inspection *inspection = context;
-	struct err *err = &inspection->remains->err;
+	struct err *err = &inspection->dir->err;
 
 	inspection->all->left--;
 	if (err_is_set(&exec->err))
-		shell_fail(inspection->all->client, inspection->server, "reading its data directory", &exec->err, err);
+		exec_error_set(inspection->all->client, inspection->server, "reading its data directory", &exec->err,
+		               err);
 	else if (exec->exit_code != 0)
 		take_exit(inspection, err);
-	else if (remains_decode(buf_text(&exec->output), exec->output.len, inspection->remains, err) < 0)
+	else if (data_dir_decode(buf_text(&exec->output), exec->output.len, inspection->dir, err) < 0)
 		err_wrap(err, "pod %s", inspection->server->name);
 }
 
 static void start_exec(struct inspection *inspection)
 {
 	const struct server *server = inspection->server;
-	const char *const argv[] = { "sh", "-c", look_script, "sh", inspection->remains->data_dir, NULL };
+	const char *const argv[] = { "sh", "-c", look_script, "sh", inspection->dir->path, NULL };
 
 	memcpy(inspection->argv, argv, sizeof(argv));
 	inspection->exec.namespace_name = server->pod.namespace_name;
@@ -218,16 +218,16 @@ static char *log_path(const struct inspection *inspection)
 
 static void start_log(struct inspection *inspection);
 
-/* If the server runs but does not answer, only known troubles count: REMAINS_TOO_OLD is in the log for a minute. */
+/* If the server runs but does not answer, only known troubles count: STARTUP_TOO_OLD is in the log for a minute. */
 static void take_log(struct inspection *inspection, const char *text)
 {
-	struct remains *remains = inspection->remains;
+	struct data_dir *dir = inspection->dir;
 
-	remains_read_log(text, strlen(text), remains);
-	if (!runs(inspection->server) || remains->trouble != REMAINS_OTHER)
+	startup_log_read(text, strlen(text), dir);
+	if (!runs(inspection->server) || dir->startup_error != STARTUP_OTHER)
 		return;
-	remains->trouble = REMAINS_FINE;
-	replace_string(&remains->last_words, NULL);
+	dir->startup_error = STARTUP_FINE;
+	replace_string(&dir->exit_message, NULL);
 }
 
 static void on_log_done(void *context, struct kube_call *call)
@@ -247,9 +247,9 @@ static void on_log_done(void *context, struct kube_call *call)
 		return;
 	}
 	/* No error so far: only the log was wanted. */
-	if (runs(server) || !err_is_set(&inspection->remains->err))
+	if (runs(server) || !err_is_set(&inspection->dir->err))
 		return;
-	err_hint(&inspection->remains->err, "its log cannot be read either: %s%s", call->err.message,
+	err_hint(&inspection->dir->err, "its log cannot be read either: %s%s", call->err.message,
 	         call->err.kind == ERR_FORBIDDEN ? " (a Role must allow \"get\" on \"pods/log\")" : "");
 }
 
@@ -269,25 +269,25 @@ static void start_log(struct inspection *inspection)
 static void start(struct inspection *inspection)
 {
 	const struct server *server = inspection->server;
-	struct remains *remains = inspection->remains;
+	struct data_dir *dir = inspection->dir;
 
-	remains->data_dir = remains_data_dir(server);
+	dir->path = data_volume_path(server);
 	if (!server->has_pod) {
-		err_set(&remains->err, ERR_NOT_FOUND, "there is no pod %s", server->name);
+		err_set(&dir->err, ERR_NOT_FOUND, "there is no pod %s", server->name);
 		return;
 	}
 	if (!server->container) {
-		err_set(&remains->err, ERR_NOT_FOUND, "pod %s: it is not known which of its containers runs Consul",
+		err_set(&dir->err, ERR_NOT_FOUND, "pod %s: it is not known which of its containers runs Consul",
 		        server->name);
 		return;
 	}
 	if (runs(server)) {
 		start_exec(inspection);
-		if (!view_answered(&server->view))
+		if (!agent_view_answered(&server->view))
 			start_log(inspection);
 		return;
 	}
-	err_set(&remains->err, ERR_UNAVAILABLE, "pod %s: its container %s does not run (%s): its data cannot be read",
+	err_set(&dir->err, ERR_UNAVAILABLE, "pod %s: its container %s does not run (%s): its data cannot be read",
 	        server->name, server->container->name, state_of(server->container));
 	inspection->previous = !server->container->terminated_reason;
 	if (server->container->was_terminated || server->container->terminated_reason)
@@ -312,16 +312,15 @@ static void start_end(struct inspection *inspection)
 	start_log(inspection);
 }
 
-static int inspect(struct kube_client *client, const struct snapshot *snapshot, bool ended_only,
-                   struct remains *ret_remains, int64_t deadline_ms, struct err *err)
+static int inspect(struct kube_client *client, const struct cluster_state *state, bool ended_only,
+                   struct data_dir *ret_dirs, int64_t deadline_ms, struct err *err)
 {
-	struct inspecting all = { .client = client, .deadline_ms = deadline_ms };
-	_cleanup_free_ struct inspection *inspections = xcalloc(snapshot->server_count + 1, sizeof(*inspections));
+	struct inspect_run all = { .client = client, .deadline_ms = deadline_ms };
+	_cleanup_free_ struct inspection *inspections = xcalloc(state->server_count + 1, sizeof(*inspections));
 	int status;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		inspections[i] =
-		    (struct inspection){ .all = &all, .server = &snapshot->servers[i], .remains = &ret_remains[i] };
+	for (size_t i = 0; i < state->server_count; i++) {
+		inspections[i] = (struct inspection){ .all = &all, .server = &state->servers[i], .dir = &ret_dirs[i] };
 		inspections[i].exec = (struct kube_exec)KUBE_EXEC_INIT;
 		if (ended_only)
 			start_end(&inspections[i]);
@@ -330,7 +329,7 @@ static int inspect(struct kube_client *client, const struct snapshot *snapshot, 
 	}
 	/* Each ends at its own deadline, so the loop needs none. */
 	status = loop_run_all(kube_client_loop(client), &all.left, err);
-	for (size_t i = 0; i < snapshot->server_count; i++) {
+	for (size_t i = 0; i < state->server_count; i++) {
 		kube_client_cancel(client, &inspections[i].log);
 		kube_call_release(&inspections[i].log);
 		kube_exec_release(&inspections[i].exec);
@@ -339,23 +338,23 @@ static int inspect(struct kube_client *client, const struct snapshot *snapshot, 
 	return status;
 }
 
-int remains_look(struct kube_client *client, const struct snapshot *snapshot, struct remains *ret_remains,
-                 int64_t deadline_ms, struct err *err)
+int data_dir_read(struct kube_client *client, const struct cluster_state *state, struct data_dir *ret_dirs,
+                  int64_t deadline_ms, struct err *err)
 {
-	return inspect(client, snapshot, false, ret_remains, deadline_ms, err);
+	return inspect(client, state, false, ret_dirs, deadline_ms, err);
 }
 
-int remains_read_ends(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+int data_dir_read_exits(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ struct remains *remains = xcalloc(snapshot->server_count + 1, sizeof(*remains));
-	int status = inspect(client, snapshot, true, remains, deadline_ms, err);
+	_cleanup_free_ struct data_dir *dirs = xcalloc(state->server_count + 1, sizeof(*dirs));
+	int status = inspect(client, state, true, dirs, deadline_ms, err);
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
 
-		server->trouble = remains[i].trouble;
-		replace_string(&server->last_words, TAKE(remains[i].last_words));
-		remains_release(&remains[i]);
+		server->startup_error = dirs[i].startup_error;
+		replace_string(&server->exit_message, TAKE(dirs[i].exit_message));
+		data_dir_release(&dirs[i]);
 	}
 	return status;
 }

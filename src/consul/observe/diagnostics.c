@@ -1,4 +1,4 @@
-/* See include/consul/observe/diagnostics.h: further questions to the agents. */
+/* Further questions to the agents. */
 #include "consul/observe/diagnostics.h"
 
 #include <stdlib.h>
@@ -15,18 +15,18 @@
 #define WATCH_EVERY_MS ((int64_t)250)
 #define WORDS_BYTES    300
 
-bool signals_can_read(const struct server *server)
+bool diagnostics_can_read(const struct server *server)
 {
 	return server->container && server->container->running && !server->pod.node_lost;
 }
 
-const struct server *signals_leader(const struct snapshot *snapshot)
+const struct server *diagnostics_leader(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 
 		if (view->self_known && view->self.role == RAFT_LEADER)
-			return &snapshot->servers[i];
+			return &state->servers[i];
 	}
 	return NULL;
 }
@@ -34,7 +34,7 @@ const struct server *signals_leader(const struct snapshot *snapshot)
 /* ------------------------------------------------------------------------------------------ questions */
 
 /* Up to two GETs through one tunnel. */
-struct asking {
+struct query_run {
 	const struct server *server;
 	const char *paths[2]; /* NULL: not asked */
 	bool is_plain;        /* on the HTTP port, also if the server was asked by HTTPS */
@@ -42,10 +42,10 @@ struct asking {
 	struct kube_tunnel_call calls[2];
 };
 
-static void asking_release(struct asking *asking)
+static void asking_release(struct query_run *run)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(asking->calls); i++)
-		kube_tunnel_call_release(&asking->calls[i]);
+	for (size_t i = 0; i < ARRAY_SIZE(run->calls); i++)
+		kube_tunnel_call_release(&run->calls[i]);
 }
 
 static void on_answer(void *context, struct kube_tunnel_call *call)
@@ -61,28 +61,28 @@ static void on_answer(void *context, struct kube_tunnel_call *call)
 	err_set(&call->err, ERR_FAILED, "Consul answers %s with %ld: %s", call->path, call->http_status, words);
 }
 
-static void start(struct kube_client *client, struct asking *asking, const char *token, int64_t deadline_ms,
+static void start(struct kube_client *client, struct query_run *run, const char *token, int64_t deadline_ms,
                   size_t *left)
 {
-	const struct agent_settings *agent = &asking->server->agent;
-	const struct ask_endpoint plain = { .port = (uint16_t)(agent->http_port > 0 ? agent->http_port : PORT_HTTP) };
+	const struct agent_settings *agent = &run->server->agent;
+	const struct agent_endpoint plain = { .port = (uint16_t)(agent->http_port > 0 ? agent->http_port : PORT_HTTP) };
 	const struct kube_tunnel_options options =
-	    ask_tunnel_options(&asking->server->pod, asking->is_plain ? plain : ask_endpoint_of(agent), token);
+	    agent_tunnel_options(&run->server->pod, run->is_plain ? plain : agent_endpoint_of(agent), token);
 
-	asking->tunnel = kube_tunnel_open(client, &options);
-	for (size_t i = 0; i < ARRAY_SIZE(asking->calls); i++) {
-		if (!asking->paths[i])
+	run->tunnel = kube_tunnel_open(client, &options);
+	for (size_t i = 0; i < ARRAY_SIZE(run->calls); i++) {
+		if (!run->paths[i])
 			continue;
-		asking->calls[i] = (struct kube_tunnel_call)KUBE_TUNNEL_CALL_INIT;
-		asking->calls[i].method = KUBE_GET;
-		asking->calls[i].path = asking->paths[i];
+		run->calls[i] = (struct kube_tunnel_call)KUBE_TUNNEL_CALL_INIT;
+		run->calls[i].method = KUBE_GET;
+		run->calls[i].path = run->paths[i];
 		++*left;
-		kube_tunnel_start(asking->tunnel, &asking->calls[i], deadline_ms, on_answer, left);
+		kube_tunnel_start(run->tunnel, &run->calls[i], deadline_ms, on_answer, left);
 	}
 }
 
 /* Each call then has an answer of status 200, or an err. */
-static int ask_all(struct kube_client *client, struct asking *askings, size_t count, const char *token,
+static int ask_all(struct kube_client *client, struct query_run *askings, size_t count, const char *token,
                    int64_t deadline_ms, struct err *err)
 {
 	size_t left = 0;
@@ -97,128 +97,131 @@ static int ask_all(struct kube_client *client, struct asking *askings, size_t co
 }
 
 /* The same for one server that has answered. The CLI has no such questions. */
-static int ask_one(struct kube_client *client, const struct access *access, struct asking *asking, int64_t deadline_ms,
+static int ask_one(struct kube_client *client, const struct access *access, struct query_run *run, int64_t deadline_ms,
                    struct err *err)
 {
-	if (asking->server->view.way == ASK_TUNNEL)
-		return ask_all(client, asking, 1, access_token(access), deadline_ms, err);
-	for (size_t i = 0; i < ARRAY_SIZE(asking->calls); i++)
-		err_set(&asking->calls[i].err, ERR_UNAVAILABLE, "it needs a tunnel, and %s was asked by exec",
-		        asking->server->name);
+	if (run->server->view.via == VIA_TUNNEL)
+		return ask_all(client, run, 1, access_token(access), deadline_ms, err);
+	for (size_t i = 0; i < ARRAY_SIZE(run->calls); i++)
+		err_set(&run->calls[i].err, ERR_UNAVAILABLE, "it needs a tunnel, and %s was asked by exec",
+		        run->server->name);
 	return 0;
 }
 
 /* The leader, else any server that tells its state; NULL: none does. */
-static const struct server *find_speaker(const struct snapshot *snapshot)
+static const struct server *find_speaker(const struct cluster_state *state)
 {
-	const struct server *speaker = signals_leader(snapshot);
+	const struct server *speaker = diagnostics_leader(state);
 
-	for (size_t i = 0; !speaker && i < snapshot->server_count; i++)
-		if (snapshot->servers[i].view.self_known)
-			speaker = &snapshot->servers[i];
+	for (size_t i = 0; !speaker && i < state->server_count; i++)
+		if (state->servers[i].view.self_known)
+			speaker = &state->servers[i];
 	return speaker;
 }
 
 /* -------------------------------------------------------------------------------- too many connections */
 
-static bool says_crowded(const struct err *err)
+static bool says_connection_limit(const struct err *err)
 {
 	return err->message && (strstr(err->message, "too many concurrent connections") ||
 	                        strstr(err->message, "with 429") || strstr(err->message, "response code: 429"));
 }
 
 /* On the HTTPS port Consul closes such a connection without a word. */
-static bool may_be_crowded(const struct err *err)
+static bool may_be_at_limit(const struct err *err)
 {
-	return says_crowded(err) || (err->kind == ERR_UNREACHABLE && err->message &&
-	                             (strstr(err->message, "SSL") || strstr(err->message, "connection reset")) &&
-	                             !strstr(err->message, "certificate") && !strstr(err->message, "wrong version"));
+	return says_connection_limit(err) ||
+	       (err->kind == ERR_UNREACHABLE && err->message &&
+	        (strstr(err->message, "SSL") || strstr(err->message, "connection reset")) &&
+	        !strstr(err->message, "certificate") && !strstr(err->message, "wrong version"));
 }
 
-static bool any_plane(const struct view *view, bool (*has)(const struct err *err))
+static bool any_plane(const struct agent_view *view, bool (*has)(const struct err *err))
 {
 	return has(&view->self_err) || has(&view->members_err) || has(&view->peers_err);
 }
 
-/* Sets is_crowded. Where the answers leave a doubt, the HTTP port tells: both ports count the same connections. */
-static int find_crowded(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
-                        int64_t deadline_ms, struct err *err)
+/* Sets at_connection_limit. Where the answers leave a doubt, the HTTP port tells: both ports count the same
+ * connections. */
+static int find_connection_limit(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                                 int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ struct asking *askings = xcalloc(snapshot->server_count + 1, sizeof(*askings));
+	_cleanup_free_ struct query_run *askings = xcalloc(state->server_count + 1, sizeof(*askings));
 	size_t count = 0;
 	int status;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
 
-		server->view.is_crowded = any_plane(&server->view, says_crowded);
-		if (!server->view.is_crowded && access->via != ASK_EXEC && any_plane(&server->view, may_be_crowded))
+		server->view.at_connection_limit = any_plane(&server->view, says_connection_limit);
+		if (!server->view.at_connection_limit && access->via != VIA_EXEC &&
+		    any_plane(&server->view, may_be_at_limit))
 			askings[count++] =
-			    (struct asking){ .server = server, .paths = { "/v1/status/leader" }, .is_plain = true };
+			    (struct query_run){ .server = server, .paths = { "/v1/status/leader" }, .is_plain = true };
 	}
 	status = count > 0 ? ask_all(client, askings, count, NULL, deadline_ms, err) : 0;
 	for (size_t i = 0; i < count; i++) {
-		snapshot->servers[askings[i].server - snapshot->servers].view.is_crowded =
-		    says_crowded(&askings[i].calls[0].err);
+		state->servers[askings[i].server - state->servers].view.at_connection_limit =
+		    says_connection_limit(&askings[i].calls[0].err);
 		asking_release(&askings[i]);
 	}
 	return status;
 }
 
 /* One server, as it is asked through its own address. */
-struct detour {
+struct exec_retry {
 	struct server *server;
 	struct agent_settings agent; /* borrows from the server's */
-	struct view view;
+	struct agent_view view;
 };
 
-static void take_detour(struct detour *detour)
+static void retry_by_exec(struct exec_retry *retry)
 {
-	struct view *view = &detour->server->view;
-	bool is_crowded = view->is_crowded;
+	struct agent_view *view = &retry->server->view;
+	bool at_connection_limit = view->at_connection_limit;
 
-	if (detour->view.self_known) {
+	if (retry->view.self_known) {
 		/* Where Consul only closed the connection, it was for the limit if another address is served. */
-		is_crowded = is_crowded || !view->self_known;
-		view_release(view);
-		*view = detour->view;
+		at_connection_limit = at_connection_limit || !view->self_known;
+		agent_view_release(view);
+		*view = retry->view;
 	} else {
-		view_release(&detour->view);
+		agent_view_release(&retry->view);
 	}
-	view->is_crowded = is_crowded;
+	view->at_connection_limit = at_connection_limit;
 }
 
-int signals_ask_crowded(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
-                        int64_t deadline_ms, struct err *err)
+int diagnostics_ask_connection_limit(struct kube_client *client, const struct access *access,
+                                     struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ struct detour *detours = xcalloc(snapshot->server_count + 1, sizeof(*detours));
-	_cleanup_free_ struct ask_target *targets = xcalloc(snapshot->server_count + 1, sizeof(*targets));
+	_cleanup_free_ struct exec_retry *retries = xcalloc(state->server_count + 1, sizeof(*retries));
+	_cleanup_free_ struct query_target *targets = xcalloc(state->server_count + 1, sizeof(*targets));
 	struct access by_exec = *access; /* borrows */
 	size_t count = 0;
 	int status = 0;
 
-	if (find_crowded(client, access, snapshot, deadline_ms, err) < 0)
+	if (find_connection_limit(client, access, state, deadline_ms, err) < 0)
 		return -1;
-	by_exec.via = ASK_EXEC;
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
-		struct detour *detour = &detours[count];
+	by_exec.via = VIA_EXEC;
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
+		struct exec_retry *retry = &retries[count];
 
-		if (!any_plane(&server->view, may_be_crowded) || access->via == ASK_TUNNEL || !server->pod.ip)
+		if (!any_plane(&server->view, may_be_at_limit) || access->via == VIA_TUNNEL || !server->pod.ip)
 			continue;
-		*detour = (struct detour){ .server = server, .agent = server->agent, .view = VIEW_INIT };
-		detour->agent.on_pod_address = detour->agent.cli_needs_address = true;
-		detour->agent.prefers_https =
+		*retry = (struct exec_retry){ .server = server, .agent = server->agent, .view = AGENT_VIEW_INIT };
+		retry->agent.on_pod_address = retry->agent.cli_needs_address = true;
+		retry->agent.prefers_https =
 		    true; /* beside HTTPS, plain HTTP often listens on the loopback address only */
-		targets[count++] = (struct ask_target){ .pod = &server->pod,
-			                                .container = server->container,
-			                                .agent = &detour->agent,
-			                                .view = &detour->view };
+		targets[count++] = (struct query_target){ .pod = &server->pod,
+			                                  .container = server->container,
+			                                  .agent = &retry->agent,
+			                                  .view = &retry->view };
 	}
 	if (count > 0)
-		status = ask_views(client, targets, count, &by_exec, deadline_ms, err);
+		status = query_servers(client, targets, count, &by_exec, deadline_ms, err);
 	for (size_t i = 0; i < count; i++)
-		take_detour(&detours[i]);
+		retry_by_exec(&retries[i]);
 	return status;
 }
 
@@ -234,38 +237,38 @@ static cJSON *json_of(const struct kube_tunnel_call *call)
 	return json;
 }
 
-static void take_status(const struct asking *asking, struct status_view *status)
+static void take_status(const struct query_run *run, struct status_view *status)
 {
-	_cleanup_json_ cJSON *leader = json_of(&asking->calls[0]), *peers = json_of(&asking->calls[1]);
+	_cleanup_json_ cJSON *leader = json_of(&run->calls[0]), *peers = json_of(&run->calls[1]);
 	const cJSON *peer;
 
 	if (!cJSON_IsString(leader) || !(cJSON_IsArray(peers) || cJSON_IsNull(peers)))
 		return;
 	status->known = true;
-	status->leader_address = value_or_null(leader->valuestring);
+	status->leader_address = parse_text_or_null(leader->valuestring);
 	cJSON_ArrayForEach (peer, peers)
 		if (cJSON_IsString(peer))
-			strv_take(&status->peers, value_text(peer->valuestring));
+			strv_take(&status->peers, parse_text(peer->valuestring));
 }
 
-int signals_ask_status(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
-                       int64_t deadline_ms, struct err *err)
+int diagnostics_ask_status(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                           int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ struct asking *askings = xcalloc(snapshot->server_count + 1, sizeof(*askings));
+	_cleanup_free_ struct query_run *askings = xcalloc(state->server_count + 1, sizeof(*askings));
 	size_t count = 0;
 	int status;
 
-	for (size_t i = 0; access->via != ASK_EXEC && i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; access->via != VIA_EXEC && i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
-		if (!server->view.self_known && !server->view.status.known && refusal_first(&server->view))
-			askings[count++] =
-			    (struct asking){ .server = server, .paths = { "/v1/status/leader", "/v1/status/peers" } };
+		if (!server->view.self_known && !server->view.status.known && permission_error_first(&server->view))
+			askings[count++] = (struct query_run){ .server = server,
+				                               .paths = { "/v1/status/leader", "/v1/status/peers" } };
 	}
 	status = count > 0 ? ask_all(client, askings, count, NULL, deadline_ms, err) : 0;
 	for (size_t i = 0; i < count; i++) {
 		if (status == 0)
-			take_status(&askings[i], &snapshot->servers[askings[i].server - snapshot->servers].view.status);
+			take_status(&askings[i], &state->servers[askings[i].server - state->servers].view.status);
 		asking_release(&askings[i]);
 	}
 	return status;
@@ -273,9 +276,9 @@ int signals_ask_status(struct kube_client *client, const struct access *access, 
 
 /* -------------------------------------------------------------------------------------------- commits */
 
-bool signals_may_stall(const struct snapshot *snapshot)
+bool diagnostics_may_stall(const struct cluster_state *state)
 {
-	const struct server *leader = signals_leader(snapshot);
+	const struct server *leader = diagnostics_leader(state);
 	uint64_t committed = leader ? leader->view.self.commit_index : 0;
 	size_t voters = 0, ahead = 0;
 
@@ -283,9 +286,9 @@ bool signals_may_stall(const struct snapshot *snapshot)
 		return false;
 	for (size_t i = 0; i < leader->view.peer_count; i++)
 		voters += leader->view.peers[i].voter;
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
-		const struct peer *peer = view_peer_by_ip(&leader->view, server->pod.ip);
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+		const struct peer *peer = agent_view_peer_by_ip(&leader->view, server->pod.ip);
 		const struct self *self = &server->view.self;
 
 		if (!peer || !peer->voter || self->last_log_term != leader->view.self.term)
@@ -299,15 +302,15 @@ bool signals_may_stall(const struct snapshot *snapshot)
 }
 
 /* *ret_stands: the server still leads in the same term, with the same commit index. */
-static int look_again(struct kube_client *client, const struct access *access, const struct server *leader,
-                      int64_t deadline_ms, bool *ret_stands, struct stall *stall, struct err *err)
+static int ask_again(struct kube_client *client, const struct access *access, const struct server *leader,
+                     int64_t deadline_ms, bool *ret_stands, struct stall *stall, struct err *err)
 {
-	_cleanup_(view_release) struct view view = VIEW_INIT;
-	struct ask_target target = {
+	_cleanup_(agent_view_release) struct agent_view view = AGENT_VIEW_INIT;
+	struct query_target target = {
 		.pod = &leader->pod, .container = leader->container, .agent = &leader->agent, .view = &view
 	};
 
-	if (ask_views(client, &target, 1, access, deadline_ms, err) < 0)
+	if (query_servers(client, &target, 1, access, deadline_ms, err) < 0)
 		return -1;
 	stall->is_undecided = !view.self_known;
 	*ret_stands = view.self_known && view.self.role == RAFT_LEADER && view.self.term == leader->view.self.term &&
@@ -315,20 +318,20 @@ static int look_again(struct kube_client *client, const struct access *access, c
 	return 0;
 }
 
-int signals_watch_commits(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
-                          int64_t deadline_ms, struct err *err)
+int diagnostics_watch_commits(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                              int64_t deadline_ms, struct err *err)
 {
 	int64_t begun_ms = clock_monotonic_ms();
-	bool stands = signals_may_stall(snapshot);
+	bool stands = diagnostics_may_stall(state);
 
 	while (stands) {
 		int64_t watched_ms = clock_monotonic_ms() - begun_ms;
 
-		if (look_again(client, access, signals_leader(snapshot), deadline_ms, &stands, &snapshot->signals.stall,
-		               err) < 0)
+		if (ask_again(client, access, diagnostics_leader(state), deadline_ms, &stands,
+		              &state->diagnostics.stall, err) < 0)
 			return -1;
-		if (stands && watched_ms >= SIGNALS_STALL_MS) {
-			snapshot->signals.stall.watched_ms = watched_ms;
+		if (stands && watched_ms >= DIAGNOSTICS_STALL_MS) {
+			state->diagnostics.stall.watched_ms = watched_ms;
 			return 0;
 		}
 		if (stands && loop_sleep(kube_client_loop(client), WATCH_EVERY_MS, err) < 0)
@@ -339,7 +342,7 @@ int signals_watch_commits(struct kube_client *client, const struct access *acces
 
 /* ----------------------------------------------------------------------------------------- federation */
 
-static bool has_live_server(const struct view *wan, const char *datacenter)
+static bool has_live_server(const struct agent_view *wan, const char *datacenter)
 {
 	for (size_t i = 0; i < wan->member_count; i++)
 		if (wan->members[i].status == MEMBER_ALIVE && str_equal(wan->members[i].datacenter, datacenter))
@@ -352,11 +355,11 @@ static bool is_secondary(const struct self *self)
 	return self->primary_datacenter && self->datacenter && !str_equal(self->primary_datacenter, self->datacenter);
 }
 
-void signals_take_wan(const struct self *self, const char *text, size_t length, struct federation *federation)
+void diagnostics_take_wan(const struct self *self, const char *text, size_t length, struct federation *federation)
 {
-	_cleanup_(view_release) struct view wan = VIEW_INIT;
+	_cleanup_(agent_view_release) struct agent_view wan = AGENT_VIEW_INIT;
 
-	if (ask_questions[ASK_MEMBERS].decode_json(text, length, &wan, &federation->err) < 0)
+	if (query_questions[QUERY_MEMBERS].decode_json(text, length, &wan, &federation->err) < 0)
 		return;
 	for (size_t i = 0; i < wan.member_count; i++) {
 		const char *datacenter = wan.members[i].datacenter;
@@ -379,7 +382,7 @@ static int64_t time_at(const cJSON *json, const char *path)
 	return clock_parse_rfc3339(json_string_at(json, path), &at) == 0 && at > 0 ? at : 0;
 }
 
-void signals_take_replication(const char *text, size_t length, struct federation *federation)
+void diagnostics_take_replication(const char *text, size_t length, struct federation *federation)
 {
 	_cleanup_json_ cJSON *json = NULL;
 	const char *words;
@@ -393,26 +396,26 @@ void signals_take_replication(const char *text, size_t length, struct federation
 	federation->replication_words = str_is_empty(words) ? NULL : str_visible(words, WORDS_BYTES);
 }
 
-int signals_ask_federation(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
-                           int64_t deadline_ms, struct err *err)
+int diagnostics_ask_federation(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                               int64_t deadline_ms, struct err *err)
 {
-	_cleanup_(asking_release) struct asking asking = { .server = find_speaker(snapshot) };
-	const struct self *self = asking.server ? &asking.server->view.self : NULL;
-	struct federation *federation = &snapshot->signals.federation;
-	struct kube_tunnel_call *wan = &asking.calls[0], *replication = &asking.calls[1];
+	_cleanup_(asking_release) struct query_run run = { .server = find_speaker(state) };
+	const struct self *self = run.server ? &run.server->view.self : NULL;
+	struct federation *federation = &state->diagnostics.federation;
+	struct kube_tunnel_call *wan = &run.calls[0], *replication = &run.calls[1];
 
 	if (!self || (!is_secondary(self) && !(self->wan_failed > 0 && self->datacenters > 1)))
 		return 0;
-	asking.paths[0] = "/v1/agent/members?wan=1";
+	run.paths[0] = "/v1/agent/members?wan=1";
 	/* Only the leader replicates. Without ACLs the question makes Consul log an error. */
 	if (is_secondary(self) && self->acls_enabled == 1 && self->role == RAFT_LEADER)
-		asking.paths[1] = "/v1/acl/replication";
-	if (ask_one(client, access, &asking, deadline_ms, err) < 0)
+		run.paths[1] = "/v1/acl/replication";
+	if (ask_one(client, access, &run, deadline_ms, err) < 0)
 		return -1;
 	if (err_move(&federation->err, &wan->err) == 0)
-		signals_take_wan(self, buf_text(&wan->body_out), wan->body_out.len, federation);
-	if (asking.paths[1] && err_move(&federation->replication_err, &replication->err) == 0)
-		signals_take_replication(buf_text(&replication->body_out), replication->body_out.len, federation);
+		diagnostics_take_wan(self, buf_text(&wan->body_out), wan->body_out.len, federation);
+	if (run.paths[1] && err_move(&federation->replication_err, &replication->err) == 0)
+		diagnostics_take_replication(buf_text(&replication->body_out), replication->body_out.len, federation);
 	return 0;
 }
 
@@ -428,12 +431,12 @@ static bool is_overdue(const char *pem, int64_t now_s)
 	       certificate.not_after - now_s < (certificate.not_after - certificate.not_before) / 4;
 }
 
-void signals_take_mesh(const char *text, size_t length, int64_t now_s, struct trust *trust)
+void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struct certificates *certs)
 {
 	_cleanup_json_ cJSON *json = NULL;
 	const cJSON *roots, *root;
 
-	if (json_parse(text, length, &json, &trust->mesh_err) < 0)
+	if (json_parse(text, length, &json, &certs->mesh_err) < 0)
 		return;
 	roots = json_get(json, "Roots");
 	cJSON_ArrayForEach (root, roots) {
@@ -443,26 +446,26 @@ void signals_take_mesh(const char *text, size_t length, int64_t now_s, struct tr
 
 		if (!json_bool_at(root, "Active", false))
 			continue;
-		trust_add(trust, 1u << TRUST_MESH, NULL, NULL, json_string_at(root, "RootCert"),
-		          "Consul's active root");
+		certificates_add(certs, 1u << CERT_USE_MESH, NULL, NULL, json_string_at(root, "RootCert"),
+		                 "Consul's active root");
 		if (is_overdue(signer, now_s))
-			trust_add(trust, 1u << TRUST_MESH, NULL, NULL, signer, "Consul's intermediate");
+			certificates_add(certs, 1u << CERT_USE_MESH, NULL, NULL, signer, "Consul's intermediate");
 	}
 }
 
-int signals_ask_mesh(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
-                     int64_t deadline_ms, struct err *err)
+int diagnostics_ask_mesh(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                         int64_t deadline_ms, struct err *err)
 {
-	_cleanup_(asking_release) struct asking asking = { .server = signals_leader(snapshot),
+	_cleanup_(asking_release) struct query_run run = { .server = diagnostics_leader(state),
 		                                           .paths = { "/v1/connect/ca/roots" } };
-	struct kube_tunnel_call *roots = &asking.calls[0];
-	struct trust *trust = &snapshot->signals.trust;
+	struct kube_tunnel_call *roots = &run.calls[0];
+	struct certificates *certs = &state->diagnostics.certs;
 
-	if (!asking.server || !asking.server->view.self.has_mesh)
+	if (!run.server || !run.server->view.self.has_mesh)
 		return 0;
-	if (ask_one(client, access, &asking, deadline_ms, err) < 0)
+	if (ask_one(client, access, &run, deadline_ms, err) < 0)
 		return -1;
-	if (err_move(&trust->mesh_err, &roots->err) == 0)
-		signals_take_mesh(buf_text(&roots->body_out), roots->body_out.len, snapshot->taken_at, trust);
+	if (err_move(&certs->mesh_err, &roots->err) == 0)
+		diagnostics_take_mesh(buf_text(&roots->body_out), roots->body_out.len, state->taken_at, certs);
 	return 0;
 }

@@ -1,4 +1,3 @@
-/* See include/consul/observe/helm_release.h. */
 #include "consul/observe/helm_release.h"
 
 #include <string.h>
@@ -108,9 +107,9 @@ static const cJSON *newest_of(const cJSON *list)
 	return newest;
 }
 
-int helm_release_read(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+int helm_release_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
-	struct owner *owner = &snapshot->owner;
+	struct owner *owner = &state->owner;
 	_cleanup_buf_ struct buf query = BUF_TEXT;
 	_cleanup_json_secret_ cJSON *list = NULL;
 	_cleanup_err_ struct err unusable = ERR_INIT;
@@ -123,7 +122,7 @@ int helm_release_read(struct kube_client *client, struct snapshot *snapshot, int
 	path = kube_path("/api/v1", owner->release_namespace, buf_text(&query), NULL);
 	if (kube_get_optional(client, path, deadline_ms, &list, err) < 0)
 		return -1;
-	if (helm_release_decode(newest_of(list), snapshot->set.name, owner, &unusable) < 0)
+	if (helm_release_decode(newest_of(list), state->set.name, owner, &unusable) < 0)
 		err_release(&unusable);
 	return 0;
 }

@@ -1,4 +1,3 @@
-/* See include/consul/observe/join_failure.h. */
 #include "consul/observe/join_failure.h"
 
 #include <string.h>
@@ -23,18 +22,18 @@ static bool knows_leader(const struct server *server)
 /* ---------------------------------------------------------------------------------------- the Service */
 
 /* A server runs but is not ready, and none knows a leader. */
-static bool may_miss_names(const struct snapshot *snapshot)
+static bool may_miss_names(const struct cluster_state *state)
 {
 	bool is_unready = false;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (knows_leader(server))
 			return false;
 		is_unready |= server->container && server->container->running && !server->pod.ready;
 	}
-	return is_unready && !str_is_empty(snapshot->set.service_name);
+	return is_unready && !str_is_empty(state->set.service_name);
 }
 
 static bool hides_unready(const cJSON *service)
@@ -47,15 +46,14 @@ static bool hides_unready(const cJSON *service)
 	                  "true");
 }
 
-static int look_at_service(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+static int check_service(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ char *path =
-	    kube_path("/api/v1", snapshot->namespace_name, "services", snapshot->set.service_name);
+	_cleanup_free_ char *path = kube_path("/api/v1", state->namespace_name, "services", state->set.service_name);
 	_cleanup_json_ cJSON *service = NULL;
 
 	if (kube_get_optional(client, path, deadline_ms, &service, err) < 0)
 		return -1;
-	snapshot->hides_unready = hides_unready(service);
+	state->hides_unready = hides_unready(service);
 	return 0;
 }
 
@@ -63,18 +61,18 @@ static int look_at_service(struct kube_client *client, struct snapshot *snapshot
 
 static bool sees(const struct server *viewer, const struct server *other)
 {
-	const struct member *member = other->pod.ip ? view_member_by_address(&viewer->view, other->pod.ip) : NULL;
+	const struct member *member = other->pod.ip ? agent_view_member_by_address(&viewer->view, other->pod.ip) : NULL;
 
 	return member && member->status == MEMBER_ALIVE;
 }
 
 /* The server that the others should have joined: one that knows a leader, else the first that reports its members. */
-static const struct server *find_cluster(const struct snapshot *snapshot)
+static const struct server *find_cluster(const struct cluster_state *state)
 {
 	const struct server *found = NULL;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (!server->view.members_known)
 			continue;
@@ -111,15 +109,15 @@ static bool share_no_key(const struct keyring *a, const struct keyring *b)
 	return a->entry_count > 0 && b->entry_count > 0;
 }
 
-static int look_at_keys(struct kube_client *client, const struct access *access, struct snapshot *snapshot,
-                        int64_t deadline_ms, struct err *err)
+static int check_keys(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                      int64_t deadline_ms, struct err *err)
 {
-	const struct server *cluster = find_cluster(snapshot);
+	const struct server *cluster = find_cluster(state);
 	struct keyring ring = KEYRING_INIT;
 	int status = 0;
 
-	for (size_t i = 0; cluster && i < snapshot->server_count && status == 0; i++) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; cluster && i < state->server_count && status == 0; i++) {
+		struct server *server = &state->servers[i];
 		struct keyring own = KEYRING_INIT;
 
 		if (server == cluster || !server->view.members_known || sees(cluster, server) || sees(server, cluster))
@@ -135,10 +133,10 @@ static int look_at_keys(struct kube_client *client, const struct access *access,
 	return status;
 }
 
-int apart_look(struct kube_client *client, const struct access *access, struct snapshot *snapshot, int64_t deadline_ms,
-               struct err *err)
+int join_failure_find(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                      int64_t deadline_ms, struct err *err)
 {
-	if (may_miss_names(snapshot) && look_at_service(client, snapshot, deadline_ms, err) < 0)
+	if (may_miss_names(state) && check_service(client, state, deadline_ms, err) < 0)
 		return -1;
-	return look_at_keys(client, access, snapshot, deadline_ms, err);
+	return check_keys(client, access, state, deadline_ms, err);
 }

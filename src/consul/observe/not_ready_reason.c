@@ -1,4 +1,3 @@
-/* See include/consul/observe/not_ready_reason.h. */
 #include "consul/observe/not_ready_reason.h"
 
 #include <stdlib.h>
@@ -16,34 +15,34 @@
 /* Older events have another cause. */
 #define EVENT_AGE_MAX_S 600
 
-enum waiting_kind waiting_kind_of(const char *reason)
+enum not_ready_kind not_ready_kind_of(const char *reason)
 {
 	static const struct {
 		const char *reason;
-		enum waiting_kind kind;
+		enum not_ready_kind kind;
 	} kinds[] = {
-		{ "ContainerCreating", WAITING_STARTING },
-		{ "PodInitializing", WAITING_STARTING },
-		{ "ErrImagePull", WAITING_PULL },
-		{ "ImagePullBackOff", WAITING_PULL },
-		{ "RegistryUnavailable", WAITING_PULL },
-		{ "InvalidImageName", WAITING_IMAGE },
-		{ "ErrImageNeverPull", WAITING_IMAGE },
-		{ "ImageInspectError", WAITING_IMAGE },
-		{ "CreateContainerConfigError", WAITING_CONFIG },
-		{ "CreateContainerError", WAITING_CONFIG },
-		{ "RunContainerError", WAITING_RUN },
-		{ "CrashLoopBackOff", WAITING_CRASHED },
+		{ "ContainerCreating", NOT_READY_STARTING },
+		{ "PodInitializing", NOT_READY_STARTING },
+		{ "ErrImagePull", NOT_READY_PULL },
+		{ "ImagePullBackOff", NOT_READY_PULL },
+		{ "RegistryUnavailable", NOT_READY_PULL },
+		{ "InvalidImageName", NOT_READY_IMAGE },
+		{ "ErrImageNeverPull", NOT_READY_IMAGE },
+		{ "ImageInspectError", NOT_READY_IMAGE },
+		{ "CreateContainerConfigError", NOT_READY_CONFIG },
+		{ "CreateContainerError", NOT_READY_CONFIG },
+		{ "RunContainerError", NOT_READY_RUN },
+		{ "CrashLoopBackOff", NOT_READY_CRASHED },
 	};
 
 	for (size_t i = 0; reason && i < ARRAY_SIZE(kinds); i++)
 		if (str_equal(reason, kinds[i].reason))
 			return kinds[i].kind;
-	return reason ? WAITING_OTHER : WAITING_STARTING;
+	return reason ? NOT_READY_OTHER : NOT_READY_STARTING;
 }
 
 /* Long messages have the cause at the end: after the last colon but one. */
-const char *waiting_cause(const char *message)
+const char *not_ready_cause(const char *message)
 {
 	const char *last = message, *before = message;
 
@@ -69,85 +68,85 @@ static char *with_message(const char *reason, const char *message)
 	return one_line(text);
 }
 
-/* ----------------------------------------------------------------------------------- from the snapshot */
+/* ----------------------------------------------------------------------------------- from the state */
 
 /* While the node tries to pull an image, the reason changes, and has a message only sometimes: the events have the
  * cause. */
-static void explain_container(const struct kube_container *container, struct waiting *waiting)
+static void explain_container(const struct kube_container *container, struct not_ready *not_ready)
 {
 	const char *reason = container->waiting_reason;
-	enum waiting_kind kind = waiting_kind_of(reason);
+	enum not_ready_kind kind = not_ready_kind_of(reason);
 
 	if (!reason && container->terminated_reason) {
-		waiting->reason = with_message("its container ended", container->terminated_reason);
-	} else if (!reason || kind == WAITING_STARTING) {
-		waiting->reason = xstrdup("starting");
-		waiting->look_at_events = true;
-	} else if (kind == WAITING_PULL) {
-		waiting->reason = with_message("cannot pull image", container->image);
-		waiting->look_at_events = true;
-		waiting->broken = true;
+		not_ready->reason = with_message("its container ended", container->terminated_reason);
+	} else if (!reason || kind == NOT_READY_STARTING) {
+		not_ready->reason = xstrdup("starting");
+		not_ready->look_at_events = true;
+	} else if (kind == NOT_READY_PULL) {
+		not_ready->reason = with_message("cannot pull image", container->image);
+		not_ready->look_at_events = true;
+		not_ready->broken = true;
 	} else {
-		waiting->reason = with_message(reason, container->waiting_message);
-		waiting->broken = kind != WAITING_OTHER;
+		not_ready->reason = with_message(reason, container->waiting_message);
+		not_ready->broken = kind != NOT_READY_OTHER;
 	}
 }
 
 /* Consul's container waits for an init container or a sidecar that does not start. False: it does not. */
-static bool explain_blocker(const struct kube_pod *pod, struct waiting *waiting)
+static bool explain_blocker(const struct kube_pod *pod, struct not_ready *not_ready)
 {
 	const struct kube_container *blocker = kube_pod_blocker(pod);
 
 	if (!blocker || !blocker->waiting_reason || str_equal(blocker->waiting_reason, "PodInitializing"))
 		return false;
-	explain_container(blocker, waiting);
-	replace_string(&waiting->reason, xasprintf("%s: %s", blocker->name, waiting->reason));
+	explain_container(blocker, not_ready);
+	replace_string(&not_ready->reason, xasprintf("%s: %s", blocker->name, not_ready->reason));
 	return true;
 }
 
-static void explain_pod(const struct kube_pod *pod, const struct kube_container *container, struct waiting *waiting)
+static void explain_pod(const struct kube_pod *pod, const struct kube_container *container, struct not_ready *not_ready)
 {
 	if (pod->deleting) {
-		waiting->reason =
+		not_ready->reason =
 		    xstrdup(container && !container->running ? "stopped, waiting for Kubernetes to remove the pod"
 		                                             : "stopping");
 	} else if (pod->unscheduled_message) {
-		waiting->reason = with_message("not scheduled", pod->unscheduled_message);
-		waiting->look_at_events = true;
+		not_ready->reason = with_message("not scheduled", pod->unscheduled_message);
+		not_ready->look_at_events = true;
 	} else if (pod->status_reason) {
-		waiting->reason = with_message("its pod has ended", pod->status_reason);
-	} else if (explain_blocker(pod, waiting)) {
+		not_ready->reason = with_message("its pod has ended", pod->status_reason);
+	} else if (explain_blocker(pod, not_ready)) {
 		return;
 	} else if (container) {
-		explain_container(container, waiting);
+		explain_container(container, not_ready);
 	} else {
-		waiting->reason = xstrdup("starting");
-		waiting->look_at_events = true;
+		not_ready->reason = xstrdup("starting");
+		not_ready->look_at_events = true;
 	}
 }
 
-static const char *consul_reason(const struct view *view, bool peer, bool voter)
+static const char *consul_reason(const struct agent_view *view, bool peer, bool voter)
 {
 	if (voter)
 		return "a voter, not ready yet";
 	if (peer)
 		return "joined, not a voter yet";
-	if (!view_answered(view))
+	if (!agent_view_answered(view))
 		return "running, does not answer yet";
 	return "running, not in raft yet";
 }
 
 /* Consul's own reason, if its log was read (consul/observe/data_dir.h): Kubernetes only says that the container ended.
  */
-static void add_last_words(const struct server *server, struct waiting *waiting)
+static void add_exit_message(const struct server *server, struct not_ready *not_ready)
 {
 	const struct kube_container *container = server->container;
 	const char *state = container ? container->waiting_reason : NULL;
 
-	if (!server->last_words || !container || (state && waiting_kind_of(state) != WAITING_CRASHED))
+	if (!server->exit_message || !container || (state && not_ready_kind_of(state) != NOT_READY_CRASHED))
 		return;
-	replace_string(&waiting->reason,
-	               xasprintf("%s: %s", state ? state : "its container ended", server->last_words));
+	replace_string(&not_ready->reason,
+	               xasprintf("%s: %s", state ? state : "its container ended", server->exit_message));
 }
 
 static bool is_running(const struct server *server)
@@ -155,7 +154,7 @@ static bool is_running(const struct server *server)
 	return server->has_pod && server->container && server->container->running && !server->pod.deleting;
 }
 
-void waiting_explain(const struct server *server, bool peer, bool voter, struct waiting *ret_waiting)
+void not_ready_explain(const struct server *server, bool peer, bool voter, struct not_ready *ret_waiting)
 {
 	if (!server->has_pod) {
 		ret_waiting->reason = xstrdup("its pod does not exist yet");
@@ -165,14 +164,14 @@ void waiting_explain(const struct server *server, bool peer, bool voter, struct 
 		ret_waiting->look_at_events = !server->pod.ready;
 	} else {
 		explain_pod(&server->pod, server->container, ret_waiting);
-		add_last_words(server, ret_waiting);
+		add_exit_message(server, ret_waiting);
 	}
 }
 
-void waiting_release(struct waiting *waiting)
+void not_ready_release(struct not_ready *not_ready)
 {
-	free(waiting->reason);
-	*waiting = (struct waiting)WAITING_INIT;
+	free(not_ready->reason);
+	*not_ready = (struct not_ready)NOT_READY_INIT;
 }
 
 /* --------------------------------------------------------------------------------------- from events */
@@ -197,13 +196,13 @@ static bool is_recent(const cJSON *event, int64_t now_s)
 /* Events that repeat what the pod's status says, which is newer. */
 static const char *const told_by_status[] = { "Unhealthy", "Failed", "BackOff", "FailedScheduling", NULL };
 
-static bool tells_of_pull(const char *reason, const char *message)
+static bool is_about_pull(const char *reason, const char *message)
 {
 	(void)reason;
 	return str_starts_with(message, "Failed to pull image");
 }
 
-static bool tells_more(const char *reason, const char *message)
+static bool says_more(const char *reason, const char *message)
 {
 	(void)message;
 	return !str_is_one_of(reason, told_by_status);
@@ -215,7 +214,7 @@ static bool tells_more(const char *reason, const char *message)
 /* A probe whose program is not in the image, such as a shell: the pod never becomes ready. Other files can be missing
  * for a moment, such as those of a cgroup.
  */
-static bool tells_of_probe(const char *reason, const char *message)
+static bool is_about_probe(const char *reason, const char *message)
 {
 	return str_equal(reason, "Unhealthy") && strstr(message, EXEC_FAILED) &&
 	       (strstr(message, "executable file") || strstr(message, ": stat "));
@@ -250,47 +249,47 @@ static char *probe_cause(const char *message)
 	return with_message("its probe cannot run", cause);
 }
 
-void waiting_add_event(const cJSON *events, const struct snapshot *snapshot, const struct server *server,
-                       struct waiting *waiting)
+void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,
+                         struct not_ready *not_ready)
 {
 	bool running = is_running(server);
-	const cJSON *event =
-	    newest_event(json_get(events, "items"), server->has_pod ? server->pod.uid : snapshot->set.uid,
-	                 running           ? tells_of_probe
-	                 : waiting->broken ? tells_of_pull
-	                                   : tells_more,
-	                 snapshot->taken_at);
+	const cJSON *event = newest_event(json_get(events, "items"), server->has_pod ? server->pod.uid : state->set.uid,
+	                                  running             ? is_about_probe
+	                                  : not_ready->broken ? is_about_pull
+	                                                      : says_more,
+	                                  state->taken_at);
 	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 	_cleanup_free_ char *shown = NULL;
 
-	if (!waiting->look_at_events || !reason || !message)
+	if (!not_ready->look_at_events || !reason || !message)
 		return;
 	if (running)
 		shown = probe_cause(message);
 	else
-		shown = waiting->broken ? one_line(waiting_cause(message)) : with_message(reason, message);
-	replace_string(&waiting->reason, xasprintf("%s: %s", waiting->reason, shown));
-	waiting->broken |= running || (!server->has_pod && str_equal(reason, "FailedCreate"));
+		shown = not_ready->broken ? one_line(not_ready_cause(message)) : with_message(reason, message);
+	replace_string(&not_ready->reason, xasprintf("%s: %s", not_ready->reason, shown));
+	not_ready->broken |= running || (!server->has_pod && str_equal(reason, "FailedCreate"));
 }
 
-int waiting_read_events(struct kube_client *client, const struct snapshot *snapshot, int64_t deadline_ms,
-                        cJSON **ret_events, struct err *err)
+int not_ready_read_events(struct kube_client *client, const struct cluster_state *state, int64_t deadline_ms,
+                          cJSON **ret_events, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/api/v1", snapshot->namespace_name,
-	                                      "events?fieldSelector=type%3DWarning&limit=" EVENTS_READ, NULL);
+	_cleanup_free_ char *path =
+	    kube_path("/api/v1", state->namespace_name, "events?fieldSelector=type%3DWarning&limit=" EVENTS_READ, NULL);
 
 	return kube_get_optional(client, path, deadline_ms, ret_events, err);
 }
 
-int waiting_explain_by_events(struct kube_client *client, const struct snapshot *snapshot, const struct server *server,
-                              int64_t deadline_ms, struct waiting *waiting, struct err *err)
+int not_ready_explain_by_events(struct kube_client *client, const struct cluster_state *state,
+                                const struct server *server, int64_t deadline_ms, struct not_ready *not_ready,
+                                struct err *err)
 {
 	_cleanup_json_ cJSON *events = NULL;
 
-	if (!waiting->look_at_events)
+	if (!not_ready->look_at_events)
 		return 0;
-	if (waiting_read_events(client, snapshot, deadline_ms, &events, err) < 0)
+	if (not_ready_read_events(client, state, deadline_ms, &events, err) < 0)
 		return -1;
-	waiting_add_event(events, snapshot, server, waiting);
+	not_ready_add_event(events, state, server, not_ready);
 	return 0;
 }

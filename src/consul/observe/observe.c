@@ -1,6 +1,4 @@
 /*
- * See include/consul/observe/observe.h.
- *
  * The questions to the servers start as soon as the StatefulSet and its pods are known; claims and budgets arrive
  * meanwhile.
  */
@@ -47,7 +45,7 @@
 
 enum { CALL_SET, CALL_PODS, CALL_CLAIMS, CALL_BUDGETS, CALL_BUDGETS_BETA, CALL_CONFIG, CALL_SCHEDULES, CALLS };
 
-struct observing {
+struct observe_run {
 	struct kube_client *client;
 	const struct observe_options *options;
 	const char *name;
@@ -56,124 +54,121 @@ struct observing {
 	struct kube_call calls[CALLS];
 	bool done[CALLS];
 	struct config_maps maps;
-	struct needs_reading needs;
-	struct workload other; /* of find_set */
-	struct beside *beside; /* with OBSERVE_SIGNALS */
-	struct snapshot *snapshot;
+	struct pod_references needs;
+	struct workload other;          /* of find_set */
+	struct logs_and_certs *reading; /* with OBSERVE_DIAGNOSTICS */
+	struct cluster_state *state;
 	struct err *err; /* set: the cluster cannot be observed */
 };
 
 static void on_call_done(void *context, struct kube_call *call);
 
-static void start_call(struct observing *observing, int which, char *path)
+static void start_call(struct observe_run *run, int which, char *path)
 {
-	observing->done[which] = false;
-	observing->paths[which] = path;
-	observing->calls[which] = (struct kube_call){ .method = KUBE_GET, .path = path };
-	kube_client_start(observing->client, &observing->calls[which], observing->options->deadline_ms, on_call_done,
-	                  observing);
+	run->done[which] = false;
+	run->paths[which] = path;
+	run->calls[which] = (struct kube_call){ .method = KUBE_GET, .path = path };
+	kube_client_start(run->client, &run->calls[which], run->options->deadline_ms, on_call_done, run);
 }
 
-static void start_budgets(struct observing *observing, int which, const char *api)
+static void start_budgets(struct observe_run *run, int which, const char *api)
 {
-	start_call(observing, which, kube_path(api, observing->options->namespace_name, "poddisruptionbudgets", NULL));
+	start_call(run, which, kube_path(api, run->options->namespace_name, "poddisruptionbudgets", NULL));
 }
 
 static void on_call_done(void *context, struct kube_call *call)
 {
-	struct observing *observing = context;
+	struct observe_run *run = context;
 
-	observing->done[call - observing->calls] = true;
-	if (call == &observing->calls[CALL_BUDGETS] && call->err.kind == ERR_NOT_FOUND) /* before Kubernetes 1.21 */
-		start_budgets(observing, CALL_BUDGETS_BETA, "/apis/policy/v1beta1");
+	run->done[call - run->calls] = true;
+	if (call == &run->calls[CALL_BUDGETS] && call->err.kind == ERR_NOT_FOUND) /* before Kubernetes 1.21 */
+		start_budgets(run, CALL_BUDGETS_BETA, "/apis/policy/v1beta1");
 }
 
-static void release_call(struct observing *observing, int which)
+static void release_call(struct observe_run *run, int which)
 {
-	kube_client_cancel(observing->client, &observing->calls[which]);
-	kube_call_release(&observing->calls[which]);
-	replace_string(&observing->paths[which], NULL);
+	kube_client_cancel(run->client, &run->calls[which]);
+	kube_call_release(&run->calls[which]);
+	replace_string(&run->paths[which], NULL);
 }
 
 static bool set_and_pods_done(void *context)
 {
-	const struct observing *observing = context;
+	const struct observe_run *run = context;
 
-	return observing->done[CALL_SET] && observing->done[CALL_PODS];
+	return run->done[CALL_SET] && run->done[CALL_PODS];
 }
 
 static bool all_done(void *context)
 {
-	const struct observing *observing = context;
+	const struct observe_run *run = context;
 
 	for (int i = 0; i < CALLS; i++)
-		if (!observing->done[i])
+		if (!run->done[i])
 			return false;
 	return true;
 }
 
-static int wait_for(struct observing *observing, bool (*is_done)(void *context), struct err *err)
+static int wait_for(struct observe_run *run, bool (*is_done)(void *context), struct err *err)
 {
 	/* Each call ends at the deadline by itself, with an error that names it. */
-	return loop_run(kube_client_loop(observing->client), is_done, observing, CLOCK_NEVER, err);
+	return loop_run(kube_client_loop(run->client), is_done, run, CLOCK_NEVER, err);
 }
 
-static void start_set(struct observing *observing)
+static void start_set(struct observe_run *run)
 {
-	_cleanup_free_ char *resource = xasprintf("%ss", kube_workload_word(observing->workload));
+	_cleanup_free_ char *resource = xasprintf("%ss", kube_workload_word(run->workload));
 
-	start_call(observing, CALL_SET,
-	           kube_path("/apis/apps/v1", observing->options->namespace_name, resource, observing->name));
+	start_call(run, CALL_SET, kube_path("/apis/apps/v1", run->options->namespace_name, resource, run->name));
 }
 
 /* The ConfigMap of a cluster that deploy made. Whether this is one is known only with the StatefulSet. */
-static void start_config(struct observing *observing)
+static void start_config(struct observe_run *run)
 {
-	_cleanup_free_ char *name = xasprintf("%s-server", observing->name);
+	_cleanup_free_ char *name = xasprintf("%s-server", run->name);
 
-	start_call(observing, CALL_CONFIG,
-	           kube_path("/api/v1", observing->options->namespace_name, "configmaps", name));
+	start_call(run, CALL_CONFIG, kube_path("/api/v1", run->options->namespace_name, "configmaps", name));
 }
 
-static void start_all(struct observing *observing)
+static void start_all(struct observe_run *run)
 {
-	const char *namespace_name = observing->options->namespace_name;
+	const char *namespace_name = run->options->namespace_name;
 	_cleanup_free_ char *pods = xasprintf("pods?limit=%d", PODS_AT_ONCE);
 
-	start_set(observing);
-	start_call(observing, CALL_PODS, kube_path("/api/v1", namespace_name, pods, NULL));
-	start_call(observing, CALL_CLAIMS,
+	start_set(run);
+	start_call(run, CALL_PODS, kube_path("/api/v1", namespace_name, pods, NULL));
+	start_call(run, CALL_CLAIMS,
 	           kube_path("/api/v1", namespace_name, "persistentvolumeclaims?limit=" CLAIMS_AT_ONCE, NULL));
-	start_budgets(observing, CALL_BUDGETS, "/apis/policy/v1");
-	observing->done[CALL_BUDGETS_BETA] = true;
-	if (observing->options->wants & OBSERVE_AUTOPILOT)
-		start_config(observing);
+	start_budgets(run, CALL_BUDGETS, "/apis/policy/v1");
+	run->done[CALL_BUDGETS_BETA] = true;
+	if (run->options->wants & OBSERVE_AUTOPILOT)
+		start_config(run);
 	else
-		observing->done[CALL_CONFIG] = true;
-	if (observing->options->wants & OBSERVE_SCHEDULE)
-		start_call(observing, CALL_SCHEDULES, kube_path("/apis/batch/v1", namespace_name, SCHEDULES, NULL));
+		run->done[CALL_CONFIG] = true;
+	if (run->options->wants & OBSERVE_SCHEDULE)
+		start_call(run, CALL_SCHEDULES, kube_path("/apis/batch/v1", namespace_name, SCHEDULES, NULL));
 	else
-		observing->done[CALL_SCHEDULES] = true;
+		run->done[CALL_SCHEDULES] = true;
 }
 
-/* ----------------------------------------------------------------------------------- from JSON to snapshot */
+/* ----------------------------------------------------------------------------------- from JSON to state */
 
-static int take_set(struct observing *observing, struct snapshot *snapshot, struct err *err)
+static int take_set(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	struct kube_call *call = &observing->calls[CALL_SET];
+	struct kube_call *call = &run->calls[CALL_SET];
 
 	if (err_is_set(&call->err))
 		return err_move(err, &call->err);
-	owner_read(call->json, &snapshot->owner);
-	snapshot->rotates_certs =
+	owner_read(call->json, &state->owner);
+	state->rotates_certs =
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_CERTS) != NULL;
-	snapshot->rotates_gossip_key =
+	state->rotates_gossip_key =
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
-	observing->needs.client = observing->client;
-	if (observing->options->wants & OBSERVE_NEEDS)
-		needs_read_start(&observing->needs, snapshot->namespace_name, json_at(call->json, "spec.template"),
-		                 observing->options->deadline_ms);
-	return kube_workload_decode(call->json, observing->workload, &snapshot->set, err);
+	run->needs.client = run->client;
+	if (run->options->wants & OBSERVE_NEEDS)
+		pod_references_start(&run->needs, state->namespace_name, json_at(call->json, "spec.template"),
+		                     run->options->deadline_ms);
+	return kube_workload_decode(call->json, run->workload, &state->set, err);
 }
 
 /* A pod of a Deployment or DaemonSet that has ended does not count: another pod has replaced it. */
@@ -184,22 +179,23 @@ static bool belongs_to(const struct kube_pod *pod, const struct kube_statefulset
 	return kube_workload_owns(set, pod) && (set->workload == KUBE_STATEFULSET || !has_ended);
 }
 
-static struct server *add_server(struct snapshot *snapshot)
+static struct server *add_server(struct cluster_state *state)
 {
 	struct server *server;
 
-	snapshot->servers = xreallocarray(snapshot->servers, snapshot->server_count + 1, sizeof(*snapshot->servers));
-	server = &snapshot->servers[snapshot->server_count++];
-	*server =
-	    (struct server){ .ordinal = -1, .pod = KUBE_POD_INIT, .agent = AGENT_SETTINGS_INIT, .view = VIEW_INIT };
+	state->servers = xreallocarray(state->servers, state->server_count + 1, sizeof(*state->servers));
+	server = &state->servers[state->server_count++];
+	*server = (struct server){
+		.ordinal = -1, .pod = KUBE_POD_INIT, .agent = AGENT_SETTINGS_INIT, .view = AGENT_VIEW_INIT
+	};
 	return server;
 }
 
-/* The pods of snapshot->set (other NULL), or of another StatefulSet of the cluster. */
-static int take_pods(const cJSON *list, struct snapshot *snapshot, const struct kube_statefulset *other,
+/* The pods of state->set (other NULL), or of another StatefulSet of the cluster. */
+static int take_pods(const cJSON *list, struct cluster_state *state, const struct kube_statefulset *other,
                      struct err *err)
 {
-	const struct kube_statefulset *set = other ? other : &snapshot->set;
+	const struct kube_statefulset *set = other ? other : &state->set;
 	const cJSON *items;
 	cJSON *item;
 
@@ -217,7 +213,7 @@ static int take_pods(const cJSON *list, struct snapshot *snapshot, const struct 
 			kube_pod_release(&pod);
 			continue;
 		}
-		server = add_server(snapshot);
+		server = add_server(state);
 		server->name = xstrdup(pod.name);
 		server->other = other;
 		server->ordinal = other || set->workload != KUBE_STATEFULSET ? -1 : kube_ordinal(set->name, pod.name);
@@ -230,9 +226,9 @@ static int take_pods(const cJSON *list, struct snapshot *snapshot, const struct 
 	return 0;
 }
 
-static int add_missing(struct snapshot *snapshot, const struct kube_statefulset *other, struct err *err)
+static int add_missing(struct cluster_state *state, const struct kube_statefulset *other, struct err *err)
 {
-	const struct kube_statefulset *set = other ? other : &snapshot->set;
+	const struct kube_statefulset *set = other ? other : &state->set;
 
 	if (set->replicas > OBSERVE_SERVERS_MAX)
 		return err_set(err, ERR_TOO_LARGE,
@@ -243,8 +239,8 @@ static int add_missing(struct snapshot *snapshot, const struct kube_statefulset 
 	for (int64_t ordinal = set->ordinal_start; ordinal < set->ordinal_start + set->replicas; ordinal++) {
 		_cleanup_free_ char *name = xasprintf("%s-%" PRId64, set->name, ordinal);
 
-		if (!snapshot_server_by_name(snapshot, name)) {
-			struct server *server = add_server(snapshot);
+		if (!cluster_state_server_by_name(state, name)) {
+			struct server *server = add_server(state);
 
 			server->name = TAKE(name);
 			server->other = other;
@@ -265,303 +261,301 @@ static int compare_servers(const void *a, const void *b)
 	return str_compare_natural(left->name, right->name);
 }
 
-static void sort_servers(struct snapshot *snapshot, size_t first)
+static void sort_servers(struct cluster_state *state, size_t first)
 {
-	struct server *servers = snapshot->servers + first;
-	size_t count = snapshot->server_count - first;
+	struct server *servers = state->servers + first;
+	size_t count = state->server_count - first;
 
 	if (count > 0)
 		qsort(servers, count, sizeof(*servers), compare_servers);
 }
 
-static void take_budget(struct observing *observing, struct snapshot *snapshot)
+static void take_budget(struct observe_run *run, struct cluster_state *state)
 {
-	bool old_policy = observing->calls[CALL_BUDGETS].err.kind == ERR_NOT_FOUND;
-	struct kube_call *call = &observing->calls[old_policy ? CALL_BUDGETS_BETA : CALL_BUDGETS];
-	const struct budget_input input = {
+	bool old_policy = run->calls[CALL_BUDGETS].err.kind == ERR_NOT_FOUND;
+	struct kube_call *call = &run->calls[old_policy ? CALL_BUDGETS_BETA : CALL_BUDGETS];
+	const struct pdb_input input = {
 		.budgets = call->json,
 		.old_policy = old_policy,
-		.pods = observing->calls[CALL_PODS].json,
-		.template_labels = json_at(observing->calls[CALL_SET].json, "spec.template.metadata.labels"),
+		.pods = run->calls[CALL_PODS].json,
+		.template_labels = json_at(run->calls[CALL_SET].json, "spec.template.metadata.labels"),
 	};
 
-	snapshot->budget.old_policy = old_policy;
+	state->budget.old_policy = old_policy;
 	if (err_is_set(&call->err))
-		err_move(&snapshot->budget.err, &call->err);
+		err_move(&state->budget.err, &call->err);
 	else
-		budget_find(&input, snapshot);
+		pdb_find(&input, state);
 }
 
 /* ------------------------------------------------------------------------------------------ asking the servers */
 
 /* The server that reports itself as leader, whether the others agree or not. */
-static const struct server *find_leader(const struct snapshot *snapshot)
+static const struct server *find_leader(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 
 		if (view->self_known && view->self.role == RAFT_LEADER)
-			return &snapshot->servers[i];
+			return &state->servers[i];
 	}
 	return NULL;
 }
 
-static int ask_autopilot(struct observing *observing, struct snapshot *snapshot, struct err *err)
+static int query_autopilot(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	const struct server *leader = find_leader(snapshot);
+	const struct server *leader = find_leader(state);
 
 	if (leader)
-		return tell_autopilot(observing->client, leader, observing->options->access,
-		                      observing->options->deadline_ms, &snapshot->autopilot, err);
-	err_set(&snapshot->autopilot.err, ERR_UNAVAILABLE,
+		return autopilot_read(run->client, leader, run->options->access, run->options->deadline_ms,
+		                      &state->autopilot, err);
+	err_set(&state->autopilot.err, ERR_UNAVAILABLE,
 	        "no server reports itself as leader, and only the leader has autopilot's settings");
 	return 0;
 }
 
 /* The pods that the set's selector selects. */
-static char *pods_path(const struct observing *observing, const struct kube_statefulset *set)
+static char *pods_path(const struct observe_run *run, const struct kube_statefulset *set)
 {
 	_cleanup_buf_ struct buf query = BUF_TEXT;
 
 	buf_adds(&query, "pods?labelSelector=");
 	buf_add_url(&query, set->selector ? set->selector : "");
-	return kube_path("/api/v1", observing->options->namespace_name, buf_text(&query), NULL);
+	return kube_path("/api/v1", run->options->namespace_name, buf_text(&query), NULL);
 }
 
 /* The namespace has more pods than one list: lists only those of the set. */
-static int list_pods_again(struct observing *observing, const struct kube_statefulset *set, struct err *err)
+static int list_pods_again(struct observe_run *run, const struct kube_statefulset *set, struct err *err)
 {
-	release_call(observing, CALL_PODS);
-	start_call(observing, CALL_PODS, pods_path(observing, set));
-	return wait_for(observing, set_and_pods_done, err);
+	release_call(run, CALL_PODS);
+	start_call(run, CALL_PODS, pods_path(run, set));
+	return wait_for(run, set_and_pods_done, err);
 }
 
 /* ret_other: the workload that runs the servers, if no StatefulSet has the wanted name; else empty. */
-static int find_set(struct observing *observing, struct workload *ret_other, struct err *err)
+static int find_set(struct observe_run *run, struct workload *ret_other, struct err *err)
 {
-	const struct observe_options *options = observing->options;
-	struct locate_input input = { .namespace_name = options->namespace_name,
-		                      .wanted = observing->name,
-		                      .is_explicit = options->name != NULL,
-		                      .any_workload = (options->wants & OBSERVE_ANY_WORKLOAD) != 0,
-		                      .deadline_ms = options->deadline_ms,
-		                      .maps = &observing->maps };
+	const struct observe_options *options = run->options;
+	struct discover_input input = { .namespace_name = options->namespace_name,
+		                        .wanted = run->name,
+		                        .is_explicit = options->name != NULL,
+		                        .any_workload = (options->wants & OBSERVE_ANY_WORKLOAD) != 0,
+		                        .deadline_ms = options->deadline_ms,
+		                        .maps = &run->maps };
 
-	if (wait_for(observing, set_and_pods_done, err) < 0)
+	if (wait_for(run, set_and_pods_done, err) < 0)
 		return -1;
-	if (observing->calls[CALL_SET].err.kind != ERR_NOT_FOUND)
+	if (run->calls[CALL_SET].err.kind != ERR_NOT_FOUND)
 		return 0;
-	input.pods = observing->calls[CALL_PODS].json;
-	if (locate_servers(observing->client, &input, ret_other, err) < 0)
+	input.pods = run->calls[CALL_PODS].json;
+	if (discover_in_namespace(run->client, &input, ret_other, err) < 0)
 		return -1;
-	observing->name = ret_other->name;
-	observing->workload = ret_other->kind;
-	release_call(observing, CALL_SET);
-	start_set(observing);
-	if (observing->options->wants & OBSERVE_AUTOPILOT) {
-		release_call(observing, CALL_CONFIG);
-		start_config(observing);
+	run->name = ret_other->name;
+	run->workload = ret_other->kind;
+	release_call(run, CALL_SET);
+	start_set(run);
+	if (run->options->wants & OBSERVE_AUTOPILOT) {
+		release_call(run, CALL_CONFIG);
+		start_config(run);
 	}
-	return wait_for(observing, set_and_pods_done, err);
+	return wait_for(run, set_and_pods_done, err);
 }
 
-static int read_agents(struct observing *observing, struct snapshot *snapshot, struct err *err)
+static int read_agents(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	return agents_read(observing->client, snapshot, &observing->maps, observing->options->deadline_ms, err);
+	return agents_read(run->client, state, &run->maps, run->options->deadline_ms, err);
 }
 
-static int observe_pods(struct observing *observing, struct snapshot *snapshot, struct err *err)
+static int observe_pods(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	struct kube_call *call = &observing->calls[CALL_PODS];
+	struct kube_call *call = &run->calls[CALL_PODS];
 
 	/* Kubernetes' timestamps are by the API server's clock; this machine's may be hours wrong. */
-	snapshot->taken_at = observing->calls[CALL_SET].answered_at;
-	if (snapshot->taken_at <= 0)
-		snapshot->taken_at = clock_wall_s();
-	if (take_set(observing, snapshot, err) < 0)
+	state->taken_at = run->calls[CALL_SET].answered_at;
+	if (state->taken_at <= 0)
+		state->taken_at = clock_wall_s();
+	if (take_set(run, state, err) < 0)
 		return -1;
-	snapshot->mounts_unknown =
+	state->mounts_unknown =
 	    !err_is_set(&call->err) && !str_is_empty(json_string_at(call->json, "metadata.continue"));
-	if (snapshot->mounts_unknown && list_pods_again(observing, &snapshot->set, err) < 0)
+	if (state->mounts_unknown && list_pods_again(run, &state->set, err) < 0)
 		return -1;
 	if (err_is_set(&call->err))
 		return err_move(err, &call->err);
-	if (take_pods(call->json, snapshot, NULL, err) < 0 || add_missing(snapshot, NULL, err) < 0)
+	if (take_pods(call->json, state, NULL, err) < 0 || add_missing(state, NULL, err) < 0)
 		return -1;
-	sort_servers(snapshot, 0);
-	return read_agents(observing, snapshot, err);
+	sort_servers(state, 0);
+	return read_agents(run, state, err);
 }
 
 /* ---------------------------------------------------------------------------- a cluster in several sets */
 
-static int list_pods_of(struct observing *observing, const struct kube_statefulset *set, struct kube_call *ret_call,
+static int list_pods_of(struct observe_run *run, const struct kube_statefulset *set, struct kube_call *ret_call,
                         struct err *err)
 {
-	_cleanup_free_ char *path = pods_path(observing, set);
+	_cleanup_free_ char *path = pods_path(run, set);
 	int status;
 
 	*ret_call = (struct kube_call){ .method = KUBE_GET, .path = path };
-	status = kube_client_perform(observing->client, ret_call, 1, observing->options->deadline_ms, err);
+	status = kube_client_perform(run->client, ret_call, 1, run->options->deadline_ms, err);
 	ret_call->path = NULL;
 	return status == 0 ? err_move(err, &ret_call->err) : -1;
 }
 
-static int add_servers_of(struct observing *observing, const struct kube_statefulset *other, struct snapshot *snapshot,
+static int add_servers_of(struct observe_run *run, const struct kube_statefulset *other, struct cluster_state *state,
                           struct err *err)
 {
 	struct kube_call call = { 0 };
-	size_t first = snapshot->server_count;
+	size_t first = state->server_count;
 	int status = 0;
 
-	if (snapshot->mounts_unknown)
-		status = list_pods_of(observing, other, &call, err);
+	if (state->mounts_unknown)
+		status = list_pods_of(run, other, &call, err);
 	if (status == 0)
-		status = take_pods(call.json ? call.json : observing->calls[CALL_PODS].json, snapshot, other, err);
+		status = take_pods(call.json ? call.json : run->calls[CALL_PODS].json, state, other, err);
 	kube_call_release(&call);
 	if (status == 0)
-		status = add_missing(snapshot, other, err);
-	sort_servers(snapshot, first);
+		status = add_missing(state, other, err);
+	sort_servers(state, first);
 	return status;
 }
 
-static int add_other_servers(struct observing *observing, struct snapshot *snapshot, struct err *err)
+static int add_other_servers(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	size_t first = snapshot->server_count;
+	size_t first = state->server_count;
 
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		if (add_servers_of(observing, &snapshot->others[i], snapshot, err) < 0)
+	for (size_t i = 0; i < state->other_count; i++)
+		if (add_servers_of(run, &state->others[i], state, err) < 0)
 			return -1;
-	if (read_agents(observing, snapshot, err) < 0)
+	if (read_agents(run, state, err) < 0)
 		return -1;
-	return targets_ask(observing->client, snapshot, first, observing->options->access,
-	                   observing->options->deadline_ms, err);
+	return targets_ask(run->client, state, first, run->options->access, run->options->deadline_ms, err);
 }
 
-/* Without the right to list StatefulSets, the snapshot has only the servers of one. */
-static int observe_others(struct observing *observing, struct snapshot *snapshot, struct err *err)
+/* Without the right to list StatefulSets, the state has only the servers of one. */
+static int observe_others(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	_cleanup_free_ char *path =
-	    kube_path("/apis/apps/v1", observing->options->namespace_name, "statefulsets", NULL);
-	const cJSON *pods = observing->calls[CALL_PODS].json;
+	_cleanup_free_ char *path = kube_path("/apis/apps/v1", run->options->namespace_name, "statefulsets", NULL);
+	const cJSON *pods = run->calls[CALL_PODS].json;
 	_cleanup_json_ cJSON *sets = NULL;
 
-	if (!others_may_exist(snapshot))
+	if (!siblings_may_exist(state))
 		return 0;
-	if (kube_get_optional(observing->client, path, observing->options->deadline_ms, &sets, err) < 0 ||
-	    (sets && others_find(sets, pods, snapshot, err) < 0) || others_find_by_pods(pods, snapshot, err) < 0 ||
-	    (snapshot->other_count > 0 && add_other_servers(observing, snapshot, err) < 0))
+	if (kube_get_optional(run->client, path, run->options->deadline_ms, &sets, err) < 0 ||
+	    (sets && siblings_find(sets, pods, state, err) < 0) || siblings_find_by_pods(pods, state, err) < 0 ||
+	    (state->other_count > 0 && add_other_servers(run, state, err) < 0))
 		return -1;
-	others_drop_strangers(snapshot);
+	siblings_drop_strangers(state);
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------- all together */
 
-static void begin(struct observing *observing, struct kube_client *client, struct observed *cluster)
+static void begin(struct observe_run *run, struct kube_client *client, struct observed *cluster)
 {
 	const struct observe_options *options = &cluster->options;
 
-	*observing = (struct observing){ .client = client,
-		                         .options = options,
-		                         .name = options->name ? options->name : OBSERVE_DEFAULT_NAME,
-		                         .other = WORKLOAD_INIT,
-		                         .snapshot = cluster->snapshot,
-		                         .err = &cluster->err };
-	cluster->snapshot->namespace_name = xstrdup(options->namespace_name);
-	cluster->snapshot->reach = kube_client_where(client, NULL, NULL).reach;
-	start_all(observing);
+	*run = (struct observe_run){ .client = client,
+		                     .options = options,
+		                     .name = options->name ? options->name : OBSERVE_DEFAULT_NAME,
+		                     .other = WORKLOAD_INIT,
+		                     .state = cluster->state,
+		                     .err = &cluster->err };
+	cluster->state->namespace_name = xstrdup(options->namespace_name);
+	cluster->state->connection = kube_client_target(client, NULL, NULL).connection;
+	start_all(run);
 }
 
 /* Everything that the tunnels to the servers need. */
-static int prepare(struct observing *observing, struct snapshot *snapshot, struct err *err)
+static int prepare(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	const struct observe_options *options = observing->options;
+	const struct observe_options *options = run->options;
 
-	if (find_set(observing, &observing->other, err) < 0 || observe_pods(observing, snapshot, err) < 0)
+	if (find_set(run, &run->other, err) < 0 || observe_pods(run, state, err) < 0)
 		return -1;
-	if (options->wants & OBSERVE_SIGNALS)
-		observing->beside =
-		    beside_start(observing->client, snapshot, observing->calls[CALL_SET].json, options->deadline_ms);
+	if (options->wants & OBSERVE_DIAGNOSTICS)
+		run->reading =
+		    logs_and_certs_start(run->client, state, run->calls[CALL_SET].json, options->deadline_ms);
 	return 0;
 }
 
 static int find_token(void *context, struct err *err)
 {
-	const struct observing *observing = context;
-	const struct observe_options *options = observing->options;
+	const struct observe_run *run = context;
+	const struct observe_options *options = run->options;
 
-	return targets_find_token(observing->client, observing->snapshot, options->access, options->deadline_ms, err);
+	return targets_find_token(run->client, run->state, options->access, options->deadline_ms, err);
 }
 
 /* Of all clusters. A silent server of one must not use up the time that the others need after this. */
-static int ask_all(struct kube_client *client, struct observing *all, size_t count, struct err *err)
+static int ask_all(struct kube_client *client, struct observe_run *all, size_t count, struct err *err)
 {
-	struct ask_group *groups = xcalloc(count, sizeof(*groups));
+	struct query_group *groups = xcalloc(count, sizeof(*groups));
 	int status;
 
 	for (size_t i = 0; i < count; i++) {
 		if (err_is_set(all[i].err))
 			continue;
-		groups[i].targets = targets_of(all[i].snapshot, 0, &groups[i].count);
+		groups[i].targets = targets_of(all[i].state, 0, &groups[i].count);
 		groups[i].access = all[i].options->access;
 		groups[i].deadline_ms = all[i].options->deadline_ms - (count > 1 ? REST_MS : 0);
 		groups[i].again_ms = all[i].options->deadline_ms;
 		groups[i].find_token = find_token;
 		groups[i].context = &all[i];
 	}
-	status = ask_groups(client, groups, count, err);
+	status = query_groups(client, groups, count, err);
 	for (size_t i = 0; i < count; i++)
 		free(groups[i].targets);
 	free(groups);
 	return status;
 }
 
-static int complete(struct observing *observing, struct snapshot *snapshot, struct err *err)
+static int complete(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	const struct observe_options *options = observing->options;
+	const struct observe_options *options = run->options;
 
-	if (agents_check(snapshot, err) < 0 || observe_others(observing, snapshot, err) < 0)
+	if (agents_check(state, err) < 0 || observe_others(run, state, err) < 0)
 		return -1;
-	if (snapshot->other_count + 1 < observing->other.sets)
-		return err_move(err, &observing->other.otherwise);
-	if (((options->wants & OBSERVE_AUTOPILOT) && ask_autopilot(observing, snapshot, err) < 0) ||
-	    wait_for(observing, all_done, err) < 0 || beside_finish(observing->beside, snapshot, err) < 0 ||
-	    needs_read_finish(&observing->needs, snapshot, err) < 0)
+	if (state->other_count + 1 < run->other.sets)
+		return err_move(err, &run->other.otherwise);
+	if (((options->wants & OBSERVE_AUTOPILOT) && query_autopilot(run, state, err) < 0) ||
+	    wait_for(run, all_done, err) < 0 || logs_and_certs_finish(run->reading, state, err) < 0 ||
+	    pod_references_finish(&run->needs, state, err) < 0)
 		return -1;
-	claims_read(&observing->calls[CALL_CLAIMS], observing->calls[CALL_PODS].json, snapshot);
-	take_budget(observing, snapshot);
-	schedule_read(observing->calls[CALL_SCHEDULES].json, snapshot->set.name, &snapshot->schedule);
+	claims_read(&run->calls[CALL_CLAIMS], run->calls[CALL_PODS].json, state);
+	take_budget(run, state);
+	cronjob_read(run->calls[CALL_SCHEDULES].json, state->set.name, &state->schedule);
 	if (options->wants & OBSERVE_AUTOPILOT)
-		expect_read(snapshot, &observing->calls[CALL_CONFIG], find_leader(snapshot), &snapshot->expect);
-	return volume_node_find(observing->client, snapshot, options->deadline_ms, err);
+		expect_read(state, &run->calls[CALL_CONFIG], find_leader(state), &state->expect);
+	return pv_node_find(run->client, state, options->deadline_ms, err);
 }
 
-static void end(struct observing *observing)
+static void end(struct observe_run *run)
 {
-	beside_free(observing->beside);
-	config_maps_release(&observing->maps);
-	needs_read_release(&observing->needs);
-	workload_release(&observing->other);
+	logs_and_certs_free(run->reading);
+	config_maps_release(&run->maps);
+	pod_references_release(&run->needs);
+	workload_release(&run->other);
 	for (int i = 0; i < CALLS; i++)
-		release_call(observing, i);
+		release_call(run, i);
 }
 
 void observe_all(struct kube_client *client, struct observed *clusters, size_t count)
 {
-	struct observing *all = xcalloc(count, sizeof(*all));
+	struct observe_run *all = xcalloc(count, sizeof(*all));
 	_cleanup_err_ struct err interrupted = ERR_INIT;
 
 	for (size_t i = 0; i < count; i++)
 		begin(&all[i], client, &clusters[i]);
 	kube_tunnel_warm(client, WARM_CONNECTIONS, FAR_CONNECTIONS);
 	for (size_t i = 0; i < count; i++)
-		(void)prepare(&all[i], all[i].snapshot, all[i].err);
+		(void)prepare(&all[i], all[i].state, all[i].err);
 	(void)ask_all(client, all, count, &interrupted);
 	for (size_t i = 0; i < count; i++) {
 		if (!err_is_set(all[i].err) && err_is_set(&interrupted))
 			err_copy(all[i].err, &interrupted);
 		if (!err_is_set(all[i].err))
-			(void)complete(&all[i], all[i].snapshot, all[i].err);
+			(void)complete(&all[i], all[i].state, all[i].err);
 	}
 	kube_websocket_cool(client);
 	for (size_t i = 0; i < count; i++)
@@ -569,10 +563,10 @@ void observe_all(struct kube_client *client, struct observed *clusters, size_t c
 	free(all);
 }
 
-int observe(struct kube_client *client, const struct observe_options *options, struct snapshot *ret_snapshot,
+int observe(struct kube_client *client, const struct observe_options *options, struct cluster_state *ret_state,
             struct err *err)
 {
-	struct observed one = { .options = *options, .snapshot = ret_snapshot };
+	struct observed one = { .options = *options, .state = ret_state };
 
 	observe_all(client, &one, 1);
 	return err_move(err, &one.err);

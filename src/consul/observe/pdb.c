@@ -1,4 +1,3 @@
-/* See src/consul/observe/pdb.h. */
 #include "pdb.h"
 
 #include <stdlib.h>
@@ -27,7 +26,7 @@ static void candidates_release(struct candidates *candidates)
 	free(candidates->items);
 }
 
-static int decode(const struct budget_input *input, struct candidates *candidates, struct err *err)
+static int decode(const struct pdb_input *input, struct candidates *candidates, struct err *err)
 {
 	const cJSON *items, *item;
 
@@ -50,10 +49,10 @@ static int decode(const struct budget_input *input, struct candidates *candidate
 
 /* Counts one pod; name NULL: the pod template. */
 static void count_pod(struct candidates *candidates, const char *name, bool is_server, const cJSON *labels,
-                      struct budget_state *state)
+                      struct pdb_state *pdb)
 {
 	struct candidate *first = NULL;
-	bool is_crowded = false;
+	bool at_connection_limit = false;
 
 	for (size_t i = 0; i < candidates->count; i++) {
 		struct candidate *candidate = &candidates->items[i];
@@ -63,29 +62,29 @@ static void count_pod(struct candidates *candidates, const char *name, bool is_s
 		candidate->servers += is_server;
 		candidate->others += !is_server;
 		if (is_server && first)
-			is_crowded = first->crowds = candidate->crowds = true;
+			at_connection_limit = first->crowds = candidate->crowds = true;
 		first = first ? first : candidate;
 	}
-	if (is_crowded && name)
-		strv_add(&state->crowded, name);
+	if (at_connection_limit && name)
+		strv_add(&pdb->at_limit, name);
 }
 
-static void count_pods(const struct budget_input *input, const struct snapshot *snapshot, struct candidates *candidates,
-                       struct budget_state *state)
+static void count_pods(const struct pdb_input *input, const struct cluster_state *state, struct candidates *candidates,
+                       struct pdb_state *pdb)
 {
 	const cJSON *pod;
 	bool any_server = false;
 
 	cJSON_ArrayForEach (pod, json_get(input->pods, "items")) {
 		const char *name = json_string_at(pod, "metadata.name");
-		const struct server *server = name ? snapshot_server_by_name(snapshot, name) : NULL;
+		const struct server *server = name ? cluster_state_server_by_name(state, name) : NULL;
 		bool is_server = server && server->has_pod;
 
 		any_server |= is_server;
-		count_pod(candidates, name, is_server, json_at(pod, "metadata.labels"), state);
+		count_pod(candidates, name, is_server, json_at(pod, "metadata.labels"), pdb);
 	}
 	if (!any_server)
-		count_pod(candidates, NULL, true, input->template_labels, state);
+		count_pod(candidates, NULL, true, input->template_labels, pdb);
 }
 
 /* The servers' budget is the one that selects most of them, and then the fewest other pods. */
@@ -98,7 +97,7 @@ static bool is_better(const struct candidate *a, const struct candidate *b, cons
 	return str_equal(a->budget.name, set_name) && !str_equal(b->budget.name, set_name);
 }
 
-static void choose(struct candidates *candidates, const char *set_name, struct budget_state *state)
+static void choose(struct candidates *candidates, const char *set_name, struct pdb_state *pdb)
 {
 	struct candidate *best = NULL;
 
@@ -112,26 +111,26 @@ static void choose(struct candidates *candidates, const char *set_name, struct b
 
 		if (!rival->crowds || rival == best)
 			continue;
-		if (state->rivals.count == 0)
-			state->rival_has_others = rival->others > 0;
-		strv_add(&state->rivals, rival->budget.name);
+		if (pdb->rivals.count == 0)
+			pdb->rival_has_others = rival->others > 0;
+		strv_add(&pdb->rivals, rival->budget.name);
 	}
-	state->exists = true;
-	state->others = (int64_t)best->others;
-	state->budget = best->budget;
+	pdb->exists = true;
+	pdb->others = (int64_t)best->others;
+	pdb->budget = best->budget;
 	best->budget = (struct kube_budget)KUBE_BUDGET_INIT;
 }
 
-void budget_find(const struct budget_input *input, struct snapshot *snapshot)
+void pdb_find(const struct pdb_input *input, struct cluster_state *state)
 {
-	struct budget_state *state = &snapshot->budget;
+	struct pdb_state *pdb = &state->budget;
 	struct candidates candidates = { 0 };
 
-	state->known = decode(input, &candidates, &state->err) == 0;
-	if (state->known) {
-		count_pods(input, snapshot, &candidates, state);
-		choose(&candidates, snapshot->set.name, state);
-		strv_sort(&state->crowded);
+	pdb->known = decode(input, &candidates, &pdb->err) == 0;
+	if (pdb->known) {
+		count_pods(input, state, &candidates, pdb);
+		choose(&candidates, state->set.name, pdb);
+		strv_sort(&pdb->at_limit);
 	}
 	candidates_release(&candidates);
 }

@@ -14,14 +14,14 @@
 #include "util/err.h"
 
 /* What was read: Lists as the API server sent them. */
-struct budget_input {
+struct pdb_input {
 	const cJSON *budgets;
 	bool old_policy;       /* they have policy/v1beta1 */
 	const cJSON *pods;     /* of the namespace, or only of the StatefulSet */
 	const cJSON *template_labels; /* used if no server has a pod */
 };
 
-/* Fills snapshot->budget, after its servers. snapshot->budget.err says why it cannot. */
-void budget_find(const struct budget_input *input, struct snapshot *snapshot);
+/* Fills state->budget, after its servers. state->budget.err says why it cannot. */
+void pdb_find(const struct pdb_input *input, struct cluster_state *state);
 
 #endif

@@ -1,4 +1,3 @@
-/* See src/consul/observe/pod_references.h. */
 #include "consul/observe/pod_references.h"
 
 #include <stdlib.h>
@@ -14,7 +13,7 @@ static char *object_of(const struct kube_need *need)
 
 static void on_done(void *context, struct kube_call *call)
 {
-	struct needs_reading *reading = context;
+	struct pod_references *reading = context;
 
 	(void)call;
 	reading->running--;
@@ -22,11 +21,11 @@ static void on_done(void *context, struct kube_call *call)
 
 static bool all_done(void *context)
 {
-	return ((const struct needs_reading *)context)->running == 0;
+	return ((const struct pod_references *)context)->running == 0;
 }
 
-void needs_read_start(struct needs_reading *reading, const char *namespace_name, const cJSON *template,
-                      int64_t deadline_ms)
+void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,
+                          int64_t deadline_ms)
 {
 	kube_needs_of(json_get(template, "spec"), &reading->needs);
 	reading->calls = xcalloc(reading->needs.count + 1, sizeof(*reading->calls));
@@ -47,37 +46,37 @@ void needs_read_start(struct needs_reading *reading, const char *namespace_name,
 	}
 }
 
-void needs_note_unchecked(struct obstacles *obstacles, const char *right, const struct err *why)
+void pod_references_note_unchecked(struct start_blockers *blockers, const char *right, const struct err *why)
 {
 	if (why->kind == ERR_FORBIDDEN)
-		strv_add_once(&obstacles->not_allowed, right);
+		strv_add_once(&blockers->not_allowed, right);
 	else
-		strv_addf(&obstacles->failed, "cannot %s: %s", right, why->message);
+		strv_addf(&blockers->failed, "cannot %s: %s", right, why->message);
 }
 
-static void add_missing(const struct kube_need *need, struct snapshot *snapshot)
+static void add_missing(const struct kube_need *need, struct cluster_state *state)
 {
 	char *object = object_of(need);
-	struct obstacle *obstacle = obstacles_add(
-	    &snapshot->obstacles, need->for_variables ? OBSTACLE_CONTAINER : OBSTACLE_POD, "%s does not exist", object);
+	struct start_blocker *blocker = start_blockers_add(
+	    &state->blockers, need->for_variables ? BLOCKER_CONTAINER : BLOCKER_POD, "%s does not exist", object);
 
-	obstacle->object = object;
-	obstacle->hint = xstrdup("create it again first; for the ways: kubectl consul explain object-missing");
+	blocker->object = object;
+	blocker->hint = xstrdup("create it again first; for the ways: kubectl consul explain object-missing");
 }
 
-static void check_keys(const struct kube_need *need, const cJSON *json, struct snapshot *snapshot)
+static void check_keys(const struct kube_need *need, const cJSON *json, struct cluster_state *state)
 {
 	for (size_t i = 0; i < need->keys.count; i++) {
 		const char *key = need->keys.items[i];
 
 		if (!json_get(json_get(json, "data"), key) && !json_get(json_get(json, "binaryData"), key))
-			obstacles_add(&snapshot->obstacles, OBSTACLE_POD, "%s/%s has no key \"%s\"", need->kind,
-			              need->name, key)
+			start_blockers_add(&state->blockers, BLOCKER_POD, "%s/%s has no key \"%s\"", need->kind,
+			                   need->name, key)
 			    ->hint = xstrdup("add the key again first");
 	}
 }
 
-int needs_read_finish(struct needs_reading *reading, struct snapshot *snapshot, struct err *err)
+int pod_references_finish(struct pod_references *reading, struct cluster_state *state, struct err *err)
 {
 	/* Each call ends at its deadline by itself. */
 	if (reading->running > 0 &&
@@ -89,16 +88,16 @@ int needs_read_finish(struct needs_reading *reading, struct snapshot *snapshot, 
 		_cleanup_free_ char *right = xasprintf("get %ss", need->kind);
 
 		if (call->err.kind == ERR_NOT_FOUND)
-			add_missing(need, snapshot);
+			add_missing(need, state);
 		else if (err_is_set(&call->err))
-			needs_note_unchecked(&snapshot->obstacles, right, &call->err);
+			pod_references_note_unchecked(&state->blockers, right, &call->err);
 		else if (call->path && !call->wants_own_metadata)
-			check_keys(need, call->json, snapshot);
+			check_keys(need, call->json, state);
 	}
 	return 0;
 }
 
-void needs_read_release(struct needs_reading *reading)
+void pod_references_release(struct pod_references *reading)
 {
 	for (size_t i = 0; i < reading->needs.count; i++) {
 		kube_client_cancel(reading->client, &reading->calls[i]);
@@ -107,5 +106,5 @@ void needs_read_release(struct needs_reading *reading)
 	free(reading->calls);
 	strv_release(&reading->paths);
 	kube_needs_release(&reading->needs);
-	*reading = (struct needs_reading){ 0 };
+	*reading = (struct pod_references){ 0 };
 }

@@ -1,4 +1,3 @@
-/* See src/consul/observe/pv_node.h. */
 #include "pv_node.h"
 
 #include "util/buf.h"
@@ -26,7 +25,7 @@ static bool add_expression(struct buf *selector, const cJSON *expression)
 	return true;
 }
 
-char *volume_node_selector(const cJSON *volume)
+char *pv_node_selector(const cJSON *volume)
 {
 	const cJSON *terms = json_at(volume, "spec.nodeAffinity.required.nodeSelectorTerms"), *expression;
 	struct buf selector = BUF_TEXT;
@@ -68,7 +67,7 @@ static int find_node(struct kube_client *client, struct kube_claim *claim, int64
 	buf_add_url(&volume_path, claim->volume);
 	if (kube_get_optional(client, buf_text(&volume_path), deadline_ms, &volume, err) < 0)
 		return -1;
-	selector = volume_node_selector(volume);
+	selector = pv_node_selector(volume);
 	if (!selector)
 		return 0;
 	buf_adds(&nodes_path, "/api/v1/nodes?limit=" NODES_AT_ONCE "&labelSelector=");
@@ -80,14 +79,14 @@ static int find_node(struct kube_client *client, struct kube_claim *claim, int64
 	return 0;
 }
 
-int volume_node_find(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+int pv_node_find(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct kube_pod *pod = &snapshot->servers[i].pod;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct kube_pod *pod = &state->servers[i].pod;
 		bool is_unscheduled = pod->unscheduled_message && !pod->node;
 
-		for (size_t k = 0; is_unscheduled && k < snapshot->claim_count; k++) {
-			struct kube_claim *claim = &snapshot->claims[k];
+		for (size_t k = 0; is_unscheduled && k < state->claim_count; k++) {
+			struct kube_claim *claim = &state->claims[k];
 
 			if (claim->volume && strv_contains(&pod->claims, claim->name) &&
 			    find_node(client, claim, deadline_ms, err) < 0)

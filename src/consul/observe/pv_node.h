@@ -13,10 +13,10 @@
 #include "kube/rest/client.h"
 
 /* The label selector of a PersistentVolume's nodes. New string; NULL: any node, or the volume has a more complex rule. */
-char *volume_node_selector(const cJSON *volume);
+char *pv_node_selector(const cJSON *volume);
 
 /* Fills node and node_state of the claims of all such pods. Blocks for two round trips for each. Fails only when interrupted. */
-int volume_node_find(struct kube_client *client, struct snapshot *snapshot, int64_t deadline_ms, struct err *err)
+int pv_node_find(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -1,4 +1,3 @@
-/* See query_targets.h. */
 #include "query_targets.h"
 
 #include <stdlib.h>
@@ -28,53 +27,52 @@ static int cannot_ask(const struct server *server, struct err *err)
 }
 
 /* With TLS, the servers of deploy keep their plain port on the loopback address. */
-static uint16_t plain_port_of(const struct snapshot *snapshot, const struct server *server)
+static uint16_t plain_port_of(const struct cluster_state *state, const struct server *server)
 {
-	return str_equal(snapshot_set_of(snapshot, server)->managed_by, MANIFEST_MANAGED_BY) ? PORT_HTTP : 0;
+	return str_equal(cluster_state_set_of(state, server)->managed_by, MANIFEST_MANAGED_BY) ? PORT_HTTP : 0;
 }
 
-struct ask_target *targets_of(struct snapshot *snapshot, size_t first, size_t *ret_count)
+struct query_target *targets_of(struct cluster_state *state, size_t first, size_t *ret_count)
 {
-	struct ask_target *targets = xcalloc(snapshot->server_count, sizeof(*targets));
+	struct query_target *targets = xcalloc(state->server_count, sizeof(*targets));
 
 	*ret_count = 0;
-	for (size_t i = first; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = first; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
 
 		if (cannot_ask(server, &server->view.members_err) < 0) {
 			err_copy(&server->view.peers_err, &server->view.members_err);
 			err_copy(&server->view.self_err, &server->view.members_err);
 			continue;
 		}
-		targets[(*ret_count)++] = (struct ask_target){ .pod = &server->pod,
-			                                       .container = server->container,
-			                                       .agent = &server->agent,
-			                                       .plain_port = plain_port_of(snapshot, server),
-			                                       .view = &server->view };
+		targets[(*ret_count)++] = (struct query_target){ .pod = &server->pod,
+			                                         .container = server->container,
+			                                         .agent = &server->agent,
+			                                         .plain_port = plain_port_of(state, server),
+			                                         .view = &server->view };
 	}
 	return targets;
 }
 
-int targets_ask(struct kube_client *client, struct snapshot *snapshot, size_t first, const struct access *access,
+int targets_ask(struct kube_client *client, struct cluster_state *state, size_t first, const struct access *access,
                 int64_t deadline_ms, struct err *err)
 {
 	size_t count;
-	struct ask_target *targets = targets_of(snapshot, first, &count);
-	int status = ask_views(client, targets, count, access, deadline_ms, err);
+	struct query_target *targets = targets_of(state, first, &count);
+	int status = query_servers(client, targets, count, access, deadline_ms, err);
 
 	free(targets);
 	return status;
 }
 
-int targets_find_token(struct kube_client *client, struct snapshot *snapshot, struct access *access,
+int targets_find_token(struct kube_client *client, struct cluster_state *state, struct access *access,
                        int64_t deadline_ms, struct err *err)
 {
-	struct token_state *token = &snapshot->token;
+	struct token_state *token = &state->token;
 
 	if (!access)
 		return 0;
-	if (access_look(access, client, snapshot->namespace_name, &snapshot->set, &snapshot->owner, deadline_ms, err) <
-	    0)
+	if (access_find_token(access, client, state->namespace_name, &state->set, &state->owner, deadline_ms, err) < 0)
 		return -1;
 	if (access->given)
 		token->source = TOKEN_GIVEN;

@@ -1,5 +1,5 @@
 /*
- * query_targets.h - which servers of a snapshot can be asked (consul/agent/query.h), and with which token.
+ * query_targets.h - which servers of a state can be asked (consul/agent/query.h), and with which token.
  */
 #ifndef CONSUL_OBSERVE_QUERY_TARGETS_H
 #define CONSUL_OBSERVE_QUERY_TARGETS_H
@@ -8,18 +8,18 @@
 #include "consul/model/cluster_state.h"
 
 /*
- * The servers from index first on that can be asked; the views of the others get the reason. The array is the caller's; it borrows
- * from the snapshot.
+ * The servers from index first on that can be asked; the views of the others get the reason. The array is the caller's; it
+ * borrows from the state.
  */
-struct ask_target *targets_of(struct snapshot *snapshot, size_t first, size_t *ret_count)
-    __attribute__((warn_unused_result));
+struct query_target *targets_of(struct cluster_state *state, size_t first, size_t *ret_count)
+	__attribute__((warn_unused_result));
 
 /* Asks them. Fails only when interrupted. */
-int targets_ask(struct kube_client *client, struct snapshot *snapshot, size_t first, const struct access *access,
-                int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int targets_ask(struct kube_client *client, struct cluster_state *state, size_t first, const struct access *access,
+		int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* Reads the token of the cluster (access_look), and records the result in the snapshot. access NULL: none. */
-int targets_find_token(struct kube_client *client, struct snapshot *snapshot, struct access *access,
-                       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+/* Reads the token of the cluster (access_find_token), and records the result in the state. access NULL: none. */
+int targets_find_token(struct kube_client *client, struct cluster_state *state, struct access *access, int64_t deadline_ms,
+		       struct err *err) __attribute__((warn_unused_result));
 
 #endif

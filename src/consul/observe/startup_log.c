@@ -1,5 +1,5 @@
 /*
- * See include/consul/observe/data_dir.h: finds out why Consul ended, from the last lines of its log.
+ * Finds out why Consul ended, from the last lines of its log.
  *
  * Tested with 1.8.7 (Consul ends with code 1 within a second, unless stated otherwise):
  *
@@ -67,7 +67,7 @@
 #define WORDS_BYTES 300 /* how much of a line is shown */
 
 /* Errors before Consul runs. After that, it reports many errors that do not end it. */
-static const char *const complaints[] = {
+static const char *const log_errors[] = {
 	"[ERROR]",   "[ERR]",      "\"@level\":\"error\"", "==> CRITICAL", "==> Error",
 	"==> error", "==> failed", "==> data_dir",         NULL,
 };
@@ -85,7 +85,7 @@ static const char *const panics[] = { "panic: ", "fatal error: ", "unexpected fa
 static const char *const stores[] = { "boltdb/bolt.", "/bbolt.", "raft-boltdb", "raft-wal", NULL };
 
 struct reading {
-	struct remains *remains;
+	struct data_dir *dir;
 	bool has_run;
 	bool in_panic;     /* traces follow up to the end */
 	size_t goroutines; /* how many traces began; the first one has the cause */
@@ -127,36 +127,36 @@ static char *words_of(const char *line)
 	return str_visible(copy + strspn(copy, " \t"), WORDS_BYTES);
 }
 
-static void take_words(struct remains *remains, enum remains_trouble trouble, const char *line)
+static void take_message(struct data_dir *dir, enum startup_error startup_error, const char *line)
 {
-	remains->trouble = trouble;
-	replace_string(&remains->last_words, words_of(line));
+	dir->startup_error = startup_error;
+	replace_string(&dir->exit_message, words_of(line));
 }
 
-static bool take_sign(struct remains *remains, const char *line)
+static bool take_pattern(struct data_dir *dir, const char *line)
 {
-	const struct log_sign *sign = log_sign_of(line);
+	const struct log_pattern *pattern = log_pattern_of(line);
 
-	if (!sign || sign->trouble == REMAINS_FINE)
+	if (!pattern || pattern->startup_error == STARTUP_FINE)
 		return false;
 	/* If a newer Consul wrote the data, no snapshot can be loaded: the earlier message has the cause. */
-	if (sign->trouble != REMAINS_CORRUPT || !newer_is(remains->trouble))
-		take_words(remains, sign->trouble, line);
+	if (pattern->startup_error != STARTUP_CORRUPT || !data_too_new(dir->startup_error))
+		take_message(dir, pattern->startup_error, line);
 	return true;
 }
 
 static void read_trace(struct reading *reading, const char *line)
 {
 	reading->goroutines += str_starts_with(line, "goroutine ");
-	if (reading->goroutines == 1 && reading->remains->trouble == REMAINS_OTHER && has_any(line, stores))
-		reading->remains->trouble = REMAINS_CORRUPT;
+	if (reading->goroutines == 1 && reading->dir->startup_error == STARTUP_OTHER && has_any(line, stores))
+		reading->dir->startup_error = STARTUP_CORRUPT;
 }
 
 /*
  * A log entry with a type that this version does not know. The type is the entry's first byte: from 64 on it is
  * Enterprise's; the highest bit is a flag. The message is cut before the entry, which may have secrets.
  */
-static bool take_unknown_entry(struct remains *remains, const char *line)
+static bool take_unknown_entry(struct data_dir *dir, const char *line)
 {
 	const char *entry = str_starts_with(line, UNKNOWN_ENTRY) ? line + strlen(UNKNOWN_ENTRY) : NULL;
 	_cleanup_free_ char *words = NULL;
@@ -164,14 +164,14 @@ static bool take_unknown_entry(struct remains *remains, const char *line)
 	if (!entry)
 		return false;
 	words = xstrndup(line, strlen(UNKNOWN_ENTRY) - strlen(ENTRY_BYTES));
-	take_words(remains, (strtoul(entry, NULL, 16) & 0x7f) < 64 ? REMAINS_NEWER : REMAINS_ENTERPRISE, words);
+	take_message(dir, (strtoul(entry, NULL, 16) & 0x7f) < 64 ? STARTUP_NEWER : STARTUP_ENTERPRISE, words);
 	return true;
 }
 
 static void begin_panic(struct reading *reading, const char *line)
 {
-	if (!take_unknown_entry(reading->remains, line) && !take_sign(reading->remains, line))
-		take_words(reading->remains, REMAINS_OTHER, line);
+	if (!take_unknown_entry(reading->dir, line) && !take_pattern(reading->dir, line))
+		take_message(reading->dir, STARTUP_OTHER, line);
 	reading->in_panic = true;
 }
 
@@ -179,29 +179,29 @@ static void begin_panic(struct reading *reading, const char *line)
 static void begin_running(struct reading *reading)
 {
 	reading->has_run = true;
-	reading->remains->trouble = REMAINS_FINE;
-	replace_string(&reading->remains->last_words, NULL);
+	reading->dir->startup_error = STARTUP_FINE;
+	replace_string(&reading->dir->exit_message, NULL);
 }
 
 /* Consul lists the errors in its configuration below "1 error occurred:". */
-static bool takes_error_of_list(struct remains *remains, const char *line)
+static bool takes_error_of_list(struct data_dir *dir, const char *line)
 {
 	_cleanup_free_ char *error = NULL;
 
 	line += strspn(line, " \t");
-	if (!remains->last_words || !str_starts_with(line, "* ") || strlen(remains->last_words) > 2 * WORDS_BYTES ||
-	    !(str_ends_with(remains->last_words, " occurred:") || strstr(remains->last_words, " occurred: *")))
+	if (!dir->exit_message || !str_starts_with(line, "* ") || strlen(dir->exit_message) > 2 * WORDS_BYTES ||
+	    !(str_ends_with(dir->exit_message, " occurred:") || strstr(dir->exit_message, " occurred: *")))
 		return false;
 	error = words_of(line);
-	replace_string(&remains->last_words, xasprintf("%s %s", remains->last_words, error));
+	replace_string(&dir->exit_message, xasprintf("%s %s", dir->exit_message, error));
 	return true;
 }
 
 static void read_line(struct reading *reading, const char *line)
 {
-	struct remains *remains = reading->remains;
+	struct data_dir *dir = reading->dir;
 
-	if (takes_error_of_list(remains, line))
+	if (takes_error_of_list(dir, line))
 		return;
 	if (reading->in_panic) {
 		read_trace(reading, line);
@@ -212,19 +212,19 @@ static void read_line(struct reading *reading, const char *line)
 		reading->goroutines = 2; /* the first goroutine is not the cause */
 	} else if (strstr(line, "Consul agent running!")) {
 		begin_running(reading);
-	} else if (!take_sign(remains, line) && !reading->has_run && has_any(line, complaints) &&
-	           (remains->trouble == REMAINS_FINE || remains->trouble == REMAINS_OTHER)) {
-		take_words(remains, REMAINS_OTHER, line);
+	} else if (!take_pattern(dir, line) && !reading->has_run && has_any(line, log_errors) &&
+	           (dir->startup_error == STARTUP_FINE || dir->startup_error == STARTUP_OTHER)) {
+		take_message(dir, STARTUP_OTHER, line);
 	}
 }
 
-void remains_read_log(const char *text, size_t length, struct remains *ret_remains)
+void startup_log_read(const char *text, size_t length, struct data_dir *ret_dirs)
 {
-	struct reading reading = { .remains = ret_remains };
+	struct reading reading = { .dir = ret_dirs };
 	const char *end = text + length;
 
-	ret_remains->trouble = REMAINS_FINE;
-	replace_string(&ret_remains->last_words, NULL);
+	ret_dirs->startup_error = STARTUP_FINE;
+	replace_string(&ret_dirs->exit_message, NULL);
 	while (text < end) {
 		const char *line_end = memchr(text, '\n', (size_t)(end - text));
 		size_t line_length = (size_t)((line_end ? line_end : end) - text);

@@ -1,4 +1,3 @@
-/* See tls_files.h. */
 #include "tls_files.h"
 
 #include <string.h>
@@ -27,8 +26,9 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 
 	/* Only the HTTP API tells the data directory, and with it the rest of the configuration. */
 	if (!self->data_dir)
-		return add_pair(ret_pairs, 0,
-		                (struct tls_pair){ server->agent.cert_file, server->agent.ca_file, 1u << TRUST_RPC });
+		return add_pair(
+		    ret_pairs, 0,
+		    (struct tls_pair){ server->agent.cert_file, server->agent.ca_file, 1u << CERT_USE_RPC });
 	for (unsigned int port = 0; port < TLS_PORTS; port++)
 		count = add_pair(ret_pairs, count,
 		                 (struct tls_pair){ self->cert_files[port], self->ca_files[port], 1u << port });
@@ -36,11 +36,11 @@ size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[stati
 }
 
 /* A handshake shows no intermediates here, and shows the certificate of RPC only if HTTPS uses the same files. */
-void tls_files_find_disowned(struct snapshot *snapshot, const struct tls_pair *pair, const char *leaf_pem,
-                             const char *authorities_pem)
+void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair *pair, const char *leaf_pem,
+                              const char *authorities_pem)
 {
 	static const char begin[] = "-----BEGIN CERTIFICATE";
-	const unsigned int both = 1u << TRUST_RPC | 1u << TRUST_HTTPS;
+	const unsigned int both = 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS;
 	const char *first = strstr(leaf_pem, begin);
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 	_cleanup_free_ char *fingerprint = NULL;
@@ -48,16 +48,16 @@ void tls_files_find_disowned(struct snapshot *snapshot, const struct tls_pair *p
 	if ((pair->uses & both) != both || !first || strstr(first + 1, begin) ||
 	    certificate_fingerprint(leaf_pem, &fingerprint, &unreadable) < 0)
 		return;
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
 		const struct certificate *loaded = &server->view.certificate;
 		_cleanup_err_ struct err refusal = ERR_INIT;
 
 		if (server->other || !loaded->pem || str_equal(loaded->fingerprint, fingerprint) ||
-		    loaded->not_after < snapshot->taken_at || server->view.self.verifies_outgoing != 1)
+		    loaded->not_after < state->taken_at || server->view.self.verifies_outgoing != 1)
 			continue;
-		server->signals.is_disowned =
-		    certificate_verify(loaded->pem, authorities_pem, snapshot->taken_at, &refusal) < 0;
+		server->diagnostics.cert_untrusted =
+		    certificate_verify(loaded->pem, authorities_pem, state->taken_at, &refusal) < 0;
 	}
 }
 

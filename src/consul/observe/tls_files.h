@@ -8,15 +8,15 @@
 struct tls_pair {
 	const char *leaf;
 	const char *authorities; /* a file or a directory */
-	unsigned int uses;       /* as in struct trusted */
+	unsigned int uses;       /* as in struct cert_in_use */
 };
 
 /* As the server reports them, else as its configuration has them; each pair once. Returns how many there are. */
 size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[static TLS_PORTS]);
 
-/* Sets is_disowned of the servers of the snapshot's own set, by the present content of the pair's files. */
-void tls_files_find_disowned(struct snapshot *snapshot, const struct tls_pair *pair, const char *leaf_pem,
-                             const char *authorities_pem);
+/* Sets cert_untrusted of the servers of the state's own set, by the present content of the pair's files. */
+void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair *pair, const char *leaf_pem,
+			      const char *authorities_pem);
 
 /* A key of a Secret or ConfigMap. Borrowed. */
 struct tls_source {

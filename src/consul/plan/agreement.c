@@ -1,4 +1,4 @@
-/* Whether the servers agree, and whether another change is in progress: see include/consul/plan/planner.h. */
+/* Whether the servers agree, and whether another change is in progress. */
 #include <inttypes.h>
 
 #include "consul/agent/permission_error.h"
@@ -12,7 +12,7 @@
 
 /* ------------------------------------------------------------------------------------- agreement */
 
-static const struct peer *peer_at(const struct view *view, const char *address)
+static const struct peer *peer_at(const struct agent_view *view, const char *address)
 {
 	for (size_t i = 0; i < view->peer_count; i++)
 		if (str_equal(view->peers[i].address, address))
@@ -27,7 +27,7 @@ static bool has_id(const struct peer *peer)
 }
 
 /* The same peers with the same votes. A server that lost its data may have its old address, and a new id. */
-static bool same_peers(const struct view *a, const struct view *b)
+static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 {
 	if (a->peers == b->peers)
 		return true;
@@ -44,37 +44,37 @@ static bool same_peers(const struct view *a, const struct view *b)
 }
 
 /* A voter with another peer set than the leader's. The plan waits for joining servers elsewhere. */
-static const struct place *find_dissenter(const struct planning *planning)
+static const struct server_info *find_dissenter(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 
-		if (place->live && place->peer && place->peer->voter && view->peers_known &&
+		if (info->live && info->peer && info->peer->voter && view->peers_known &&
 		    !same_peers(view, &diagnosis->peers_of->view))
-			return place;
+			return info;
 	}
 	return NULL;
 }
 
 /* The server started a separate cluster, or was part of another one: its data is not this cluster's. */
-static bool refuse_stranger(struct planning *planning, const struct place *stranger)
+static bool refuse_stranger(struct planner *planner, const struct server_info *stranger)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
-	const struct kube_statefulset *set = &planning->snapshot->set;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
+	const struct kube_statefulset *set = &planner->state->set;
 	int64_t below = stranger->server->ordinal - set->ordinal_start;
 
-	plan_refuse(planning, RULE_AGREEMENT, false, stranger,
+	plan_refuse(planner, RULE_AGREEMENT, false, stranger,
 	            "%s belongs to another cluster: it has no raft peer in common with %s", stranger->server->name,
 	            diagnosis->peers_of->name);
 	if (stranger->server->ordinal >= 0 && below == set->replicas - 1)
-		plan_hint(planning,
+		plan_hint(planner,
 		          "if you do not need its data, delete its claim after this command: kubectl scale statefulset "
 		          "%s {namespace} --replicas=%" PRId64,
 		          diagnosis->set_word, below);
 	else
-		plan_hint_health(planning, "find out why");
+		plan_hint_health(planner, "find out why");
 	return true;
 }
 
@@ -82,43 +82,45 @@ static bool refuse_stranger(struct planning *planning, const struct place *stran
 struct silence {
 	int64_t count;
 	const struct err *err;
-	bool may_pass;
+	bool is_transient;
 };
 
-static struct silence find_silence(const struct planning *planning)
+static struct silence find_silence(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 	struct silence silence = { 0 };
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct err *err = view_first_err(&place->server->view);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct err *err = agent_view_first_err(&info->server->view);
 
-		if (place->answered || !place->running)
+		if (info->answered || !info->running)
 			continue;
 		silence.count++;
 		if (!silence.err)
 			silence.err = err;
-		silence.may_pass |= !err || err->kind != ERR_FORBIDDEN;
+		silence.is_transient |= !err || err->kind != ERR_FORBIDDEN;
 	}
-	silence.may_pass |= silence.count == 0;
+	silence.is_transient |= silence.count == 0;
 	return silence;
 }
 
-static bool refuse_silence(struct planning *planning, const struct silence *silence, const char *what)
+static bool refuse_silence(struct planner *planner, const struct silence *silence, const char *what)
 {
-	_cleanup_free_ char *why = silence->err && silence->err->message ? refusal_words(silence->err) : NULL;
+	_cleanup_free_ char *why =
+	    silence->err && silence->err->message ? permission_error_message(silence->err) : NULL;
 
-	plan_refuse(planning, RULE_UNKNOWN, silence->may_pass, NULL, "%s%s%s", what, why ? ": " : "", why ? why : "");
-	plan_hint_health(planning, "the servers must answer first");
+	plan_refuse(planner, RULE_UNKNOWN, silence->is_transient, NULL, "%s%s%s", what, why ? ": " : "",
+	            why ? why : "");
+	plan_hint_health(planner, "the servers must answer first");
 	return true;
 }
 
 /* Fewer voters than the quorum are known to be alive. */
-static bool refuse_lost_quorum(struct planning *planning)
+static bool refuse_lost_quorum(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
-	const struct quorum *quorum = &planning->assessment.quorum;
-	struct silence silence = find_silence(planning);
+	const struct diagnosis *diagnosis = &planner->diagnosis;
+	const struct quorum *quorum = &planner->assessment.quorum;
+	struct silence silence = find_silence(planner);
 	_cleanup_free_ char *text =
 	    xasprintf("%" PRId64 " of %" PRId64 " voters are known to be alive, quorum %" PRId64, quorum->live_voters,
 	              quorum->voters, quorum->quorum);
@@ -127,18 +129,18 @@ static bool refuse_lost_quorum(struct planning *planning)
 	for (size_t i = 0; i < diagnosis->peers_of->view.peer_count; i++)
 		others += diagnosis->peers_of->view.peers[i].voter && !diagnosis->peer_taken[i];
 	if (others > 0)
-		replace_string(
-		    &text, xasprintf("%s; %" PRId64 " voter%s no pod of %s and count%s as dead", text, others,
-		                     others == 1 ? " has" : "s have",
-		                     planning->snapshot->other_count > 0 ? "these StatefulSets" : "this StatefulSet",
-		                     others == 1 ? "s" : ""));
+		replace_string(&text,
+		               xasprintf("%s; %" PRId64 " voter%s no pod of %s and count%s as dead", text, others,
+		                         others == 1 ? " has" : "s have",
+		                         planner->state->other_count > 0 ? "these StatefulSets" : "this StatefulSet",
+		                         others == 1 ? "s" : ""));
 	if (silence.count > 0) {
 		replace_string(&text, xasprintf("%s; %" PRId64 " running server%s did not answer", text, silence.count,
 		                                silence.count == 1 ? "" : "s"));
-		return refuse_silence(planning, &silence, text);
+		return refuse_silence(planner, &silence, text);
 	}
-	plan_refuse(planning, RULE_QUORUM, true, NULL, "%s", text);
-	plan_hint_health(planning, "a quorum of the voters must be alive first");
+	plan_refuse(planner, RULE_QUORUM, true, NULL, "%s", text);
+	plan_hint_health(planner, "a quorum of the voters must be alive first");
 	return true;
 }
 
@@ -148,8 +150,8 @@ static bool has_leader_gone_silent(const struct diagnosis *diagnosis)
 	enum { SILENT_MS = 1000 };
 	bool is_missed = false;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 
 		if (!view->self_known || !view->self.leader_address)
 			continue;
@@ -160,226 +162,225 @@ static bool has_leader_gone_silent(const struct diagnosis *diagnosis)
 	return is_missed;
 }
 
-static bool has_no_leader(struct planning *planning)
+static bool has_no_leader(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
-	const struct quorum *quorum = &planning->assessment.quorum;
-	const struct place *stranger = diagnosis_find_stranger(diagnosis);
+	const struct diagnosis *diagnosis = &planner->diagnosis;
+	const struct quorum *quorum = &planner->assessment.quorum;
+	const struct server_info *stranger = diagnosis_find_stranger(diagnosis);
 
 	if (stranger)
-		return refuse_stranger(planning, stranger);
+		return refuse_stranger(planner, stranger);
 	if (quorum->known && quorum->live_voters < quorum->quorum)
-		return refuse_lost_quorum(planning);
+		return refuse_lost_quorum(planner);
 	if (!diagnosis->leaders_disagree && diagnosis->leader_address && !has_leader_gone_silent(diagnosis))
 		return false;
-	plan_refuse(planning, RULE_AGREEMENT, true, NULL,
+	plan_refuse(planner, RULE_AGREEMENT, true, NULL,
 	            diagnosis->leaders_disagree ? "the servers do not name the same leader"
 	                                        : "there is no leader that all servers agree on");
-	plan_hint_health(planning, "the servers must agree first");
+	plan_hint_health(planner, "the servers must agree first");
 	return true;
 }
 
 /* Servers learn tokens from a leader, and deploy sets up that of its Secret: only a missing or weak token stays. */
-static bool lacks_token(struct planning *planning)
+static bool lacks_token(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 	_cleanup_free_ char *cause = NULL;
 	bool is_refused = false;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (place->server->view.self_known)
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (info->server->view.self_known)
 			return false;
-		is_refused |= refusal_is_acl(&place->server->view.self_err);
+		is_refused |= permission_error_is_acl(&info->server->view.self_err);
 	}
 	if (!is_refused)
 		return false;
-	cause = refusal_cause(diagnosis);
-	plan_refuse(planning, RULE_NONE,
-	            planning->snapshot->token.source == TOKEN_FOUND || refusal_is_unknown_token(diagnosis), NULL,
+	cause = acl_denial_cause(diagnosis);
+	plan_refuse(planner, RULE_NONE,
+	            planner->state->token.source == TOKEN_FOUND || acl_denial_is_unknown_token(diagnosis), NULL,
 	            "Consul's ACLs hide the state of the servers: %s", cause);
-	plan_hint(planning, "details: kubectl consul health {set}");
+	plan_hint(planner, "details: kubectl consul health {set}");
 	return true;
 }
 
-static bool knows_too_little(struct planning *planning)
+static bool knows_too_little(struct planner *planner)
 {
-	struct silence silence = find_silence(planning);
+	struct silence silence = find_silence(planner);
 
-	if (lacks_token(planning))
+	if (lacks_token(planner))
 		return true;
-	if (planning->diagnosis.answered == 0)
-		return refuse_silence(planning, &silence, "no server answers");
-	if (has_no_leader(planning))
+	if (planner->diagnosis.answered == 0)
+		return refuse_silence(planner, &silence, "no server answers");
+	if (has_no_leader(planner))
 		return true;
-	if (!planning->assessment.quorum.known)
-		return refuse_silence(planning, &silence, "no server reports the voters");
-	return !planning->diagnosis.members_of && refuse_silence(planning, &silence, "no server reports its members");
+	if (!planner->assessment.quorum.known)
+		return refuse_silence(planner, &silence, "no server reports the voters");
+	return !planner->diagnosis.members_of && refuse_silence(planner, &silence, "no server reports its members");
 }
 
-bool plan_distrusts(struct planning *planning)
+bool plan_check_agreement(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
-	const struct place *dissenter;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
+	const struct server_info *dissenter;
 
-	if (planning->snapshot->set.replicas == 0 && planning->snapshot->server_count == 0) {
-		plan_refuse(planning, RULE_AGREEMENT, false, NULL, "the StatefulSet is scaled to 0: no server runs");
-		plan_hint(planning,
+	if (planner->state->set.replicas == 0 && planner->state->server_count == 0) {
+		plan_refuse(planner, RULE_AGREEMENT, false, NULL, "the StatefulSet is scaled to 0: no server runs");
+		plan_hint(planner,
 		          "start all servers again: kubectl scale statefulset %s {namespace} --replicas=N, with the N "
 		          "it had before",
 		          diagnosis->set_word);
 		return true;
 	}
-	if (knows_too_little(planning))
+	if (knows_too_little(planner))
 		return true;
-	dissenter = find_dissenter(planning);
+	dissenter = find_dissenter(planner);
 	if (!dissenter)
 		return false;
-	plan_refuse(planning, RULE_AGREEMENT, true, dissenter, "%s and %s do not have the same raft peers",
+	plan_refuse(planner, RULE_AGREEMENT, true, dissenter, "%s and %s do not have the same raft peers",
 	            dissenter->server->name, diagnosis->peers_of->name);
-	plan_hint_health(planning, "the servers must agree first");
+	plan_hint_health(planner, "the servers must agree first");
 	return true;
 }
 
 /* -------------------------------------------------------------------------------------- movement */
 
 /* Kubernetes has not noticed the last change of one of the cluster's StatefulSets yet. */
-static bool is_change_pending(const struct snapshot *snapshot)
+static bool is_change_pending(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		if (snapshot->others[i].observed_generation < snapshot->others[i].generation)
+	for (size_t i = 0; i < state->other_count; i++)
+		if (state->others[i].observed_generation < state->others[i].generation)
 			return true;
-	return snapshot->set.observed_generation < snapshot->set.generation;
+	return state->set.observed_generation < state->set.generation;
 }
 
 /* Kubernetes may be unable to make the change (a quota, an admission controller): the missing pod tells why. */
-static bool has_not_begun(struct planning *planning)
+static bool has_not_begun(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	if (!is_change_pending(planning->snapshot))
+	if (!is_change_pending(planner->state))
 		return false;
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && !place->server->has_pod && !(place->peer && place->peer->voter))
-			return plan_wait_for(planning, place);
-	return plan_wait(planning, NULL, "waiting for Kubernetes to notice the last change");
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->has_pod && !(info->peer && info->peer->voter))
+			return plan_wait_for(planner, info);
+	return plan_wait(planner, NULL, "waiting for Kubernetes to notice the last change");
 }
 
 /* With OrderedReady Kubernetes stops a pod only while all below it are ready. */
-static bool wait_to_be_stopped(struct planning *planning, const struct place *place)
+static bool wait_to_be_stopped(struct planner *planner, const struct server_info *info)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (below, diagnosis)
-		if (below->server->other == place->server->other && below->wanted && !below->server->pod.ready &&
-		    !str_equal(snapshot_set_of(planning->snapshot, place->server)->pod_management, "Parallel"))
-			return plan_wait(planning, below, "%s: Kubernetes will stop it when %s is ready (OrderedReady)",
-			                 place->server->name, below->server->name);
-	return plan_wait(planning, place, "%s: waiting for Kubernetes to stop it", place->server->name);
+	FOR_EACH_SERVER (below, diagnosis)
+		if (below->server->other == info->server->other && below->wanted && !below->server->pod.ready &&
+		    !str_equal(cluster_state_set_of(planner->state, info->server)->pod_management, "Parallel"))
+			return plan_wait(planner, below, "%s: Kubernetes will stop it when %s is ready (OrderedReady)",
+			                 info->server->name, below->server->name);
+	return plan_wait(planner, info, "%s: waiting for Kubernetes to stop it", info->server->name);
 }
 
 /*
  * Rollout: with OrderedReady Kubernetes stops no pod while a lower one is not ready. One of these has an old template
  * and is no live voter: it may never become ready, so the plan replaces it first.
  */
-static bool is_held_up_by_old(const struct planning *planning)
+static bool is_held_up_by_old(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	if (planning->goal->kind != GOAL_ROLLOUT || str_equal(planning->snapshot->set.pod_management, "Parallel"))
+	if (planner->goal->kind != GOAL_ROLLOUT || str_equal(planner->state->set.pod_management, "Parallel"))
 		return false;
-	FOR_EACH_PLACE (below, diagnosis)
+	FOR_EACH_SERVER (below, diagnosis)
 		if (below->wanted && !below->server->other && !below->server->pod.ready &&
-		    goal_replaces(planning->goal, planning->snapshot, below->server) &&
+		    goal_replaces(planner->goal, planner->state, below->server) &&
 		    !(below->live && below->peer && below->peer->voter))
 			return true;
 	return false;
 }
 
-bool plan_is_moving(struct planning *planning)
+bool plan_check_in_progress(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (!place->wanted && place->server->pod.deleting && plan_saves_quorum(planning, place))
+	FOR_EACH_SERVER (info, diagnosis)
+		if (!info->wanted && info->server->pod.deleting && plan_saves_quorum(planner, info))
 			return true;
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (place->wanted || !place->server->has_pod)
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (info->wanted || !info->server->has_pod)
 			continue;
-		if (place->server->pod.deleting)
-			return plan_wait_for(planning, place);
-		if (!is_held_up_by_old(planning))
-			return wait_to_be_stopped(planning, place);
+		if (info->server->pod.deleting)
+			return plan_wait_for(planner, info);
+		if (!is_held_up_by_old(planner))
+			return wait_to_be_stopped(planner, info);
 	}
-	return has_not_begun(planning);
+	return has_not_begun(planner);
 }
 
 /* ----------------------------------------------------------------------------------------- servers */
 
 /* An interrupted deploy: the pods that it has not replaced yet would come back with another template. */
-static bool refuse_unfinished(struct planning *planning, const struct place *place)
+static bool refuse_unfinished(struct planner *planner, const struct server_info *info)
 {
-	plan_refuse(planning, RULE_ONE_CHANGE, false, place, "a deploy was interrupted: it has not replaced %s yet",
-	            place->server->name);
-	plan_hint(planning, "continue it first: kubectl consul deploy {set}");
+	plan_refuse(planner, RULE_ONE_CHANGE, false, info, "a deploy was interrupted: it has not replaced %s yet",
+	            info->server->name);
+	plan_hint(planner, "continue it first: kubectl consul deploy {set}");
 	return true;
 }
 
 /* Kubernetes replaces the pods with an old template: that is another change. */
-static bool is_rolling(struct planning *planning)
+static bool is_rolling(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct kube_statefulset *set = snapshot_set_of(planning->snapshot, place->server);
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct kube_statefulset *set = cluster_state_set_of(planner->state, info->server);
 		_cleanup_free_ char *set_word = NULL;
 
-		if (planning->goal->kind == GOAL_ROLLOUT && !place->server->other)
+		if (planner->goal->kind == GOAL_ROLLOUT && !info->server->other)
 			continue;
-		if (place->wanted && snapshot_has_old_pod(planning->snapshot, place->server) &&
+		if (info->wanted && cluster_state_has_old_pod(planner->state, info->server) &&
 		    str_equal(set->update_strategy, "OnDelete") && str_equal(set->managed_by, MANIFEST_MANAGED_BY))
-			return refuse_unfinished(planning, place);
-		if (!place->wanted || !place->server->has_pod || kube_statefulset_is_newest(set, &place->server->pod))
+			return refuse_unfinished(planner, info);
+		if (!info->wanted || !info->server->has_pod || kube_statefulset_is_newest(set, &info->server->pod))
 			continue;
-		plan_refuse(planning, RULE_ONE_CHANGE, false, place,
-		            "a rolling update is in progress: Kubernetes has not replaced %s yet", place->server->name);
-		set_word = shell_word(set->name);
-		plan_hint(planning, "wait for its end: kubectl rollout status statefulset/%s {namespace}", set_word);
+		plan_refuse(planner, RULE_ONE_CHANGE, false, info,
+		            "a rolling update is in progress: Kubernetes has not replaced %s yet", info->server->name);
+		set_word = shell_quote(set->name);
+		plan_hint(planner, "wait for its end: kubectl rollout status statefulset/%s {namespace}", set_word);
 		return true;
 	}
 	return false;
 }
 
 /* A voter is dead: the next failure could cost the quorum. */
-static bool refuse_dead(struct planning *planning, const struct place *place)
+static bool refuse_dead(struct planner *planner, const struct server_info *info)
 {
-	struct waiting waiting = WAITING_INIT;
-	const struct err *err = view_first_err(&place->server->view);
+	struct not_ready not_ready = NOT_READY_INIT;
+	const struct err *err = agent_view_first_err(&info->server->view);
 
-	if (place->running && !place->answered) {
-		plan_refuse(planning, RULE_UNKNOWN, true, place, "%s is a voter but does not answer%s%s",
-		            place->server->name, err ? ": " : "", err ? err->message : "");
-	} else if (place->running && !place->server->pod.deleting) {
-		plan_refuse(planning, RULE_QUORUM, true, place, "%s is a voter but hears no leader",
-		            place->server->name);
+	if (info->running && !info->answered) {
+		plan_refuse(planner, RULE_UNKNOWN, true, info, "%s is a voter but does not answer%s%s",
+		            info->server->name, err ? ": " : "", err ? err->message : "");
+	} else if (info->running && !info->server->pod.deleting) {
+		plan_refuse(planner, RULE_QUORUM, true, info, "%s is a voter but hears no leader", info->server->name);
 	} else {
-		waiting_explain(place->server, true, true, &waiting);
-		plan_refuse(planning, RULE_QUORUM, true, place, "%s is a voter but is not alive: %s",
-		            place->server->name, waiting.reason);
-		waiting_release(&waiting);
+		not_ready_explain(info->server, true, true, &not_ready);
+		plan_refuse(planner, RULE_QUORUM, true, info, "%s is a voter but is not alive: %s", info->server->name,
+		            not_ready.reason);
+		not_ready_release(&not_ready);
 	}
-	plan_hint_health(planning, "all remaining servers must be healthy first");
+	plan_hint_health(planner, "all remaining servers must be healthy first");
 	return true;
 }
 
 /* The server answers, but not all questions. */
-static bool is_half_known(struct planning *planning, const struct place *place)
+static bool is_half_known(struct planner *planner, const struct server_info *info)
 {
-	const struct view *view = &place->server->view;
-	const struct err *err = view_first_err(view);
+	const struct agent_view *view = &info->server->view;
+	const struct err *err = agent_view_first_err(view);
 
 	if (view->members_known && view->peers_known && view->self_known)
 		return false;
-	plan_refuse(planning, RULE_UNKNOWN, true, place, "%s answers only in part%s%s", place->server->name,
+	plan_refuse(planner, RULE_UNKNOWN, true, info, "%s answers only in part%s%s", info->server->name,
 	            err ? ": " : "", err ? err->message : "");
 	return true;
 }
@@ -390,111 +391,110 @@ static bool is_half_known(struct planning *planning, const struct place *place)
  * while there are fewer than three peers, and cannot while it is the only voter.) The address that counts is the one
  * that the server itself advertises.
  */
-static bool has_former_address(const struct planning *planning, const struct place *place)
+static bool has_former_address(const struct planner *planner, const struct server_info *info)
 {
-	const struct member *own = view_member_by_name(&place->server->view, place->member->name);
+	const struct member *own = agent_view_member_by_name(&info->server->view, info->member->name);
 
-	if (!place->peer)
+	if (!info->peer)
 		return false;
-	if (place->server == planning->assessment.leader &&
-	    (planning->diagnosis.peers_of->view.peer_count < 3 || planning->assessment.quorum.voters < 2))
+	if (info->server == planner->assessment.leader &&
+	    (planner->diagnosis.peers_of->view.peer_count < 3 || planner->assessment.quorum.voters < 2))
 		return false;
-	return !own || !value_address_is(place->peer->address, own->address) ||
-	       !value_address_is(place->peer->address, place->member->address);
+	return !own || !parse_address_is(info->peer->address, own->address) ||
+	       !parse_address_is(info->peer->address, info->member->address);
 }
 
 /* A live server that still lists the member as failed: the leader may have noticed earlier that it is back. */
-static const struct server *find_doubter(const struct planning *planning, const struct member *member)
+static const struct server *find_doubter(const struct planner *planner, const struct member *member)
 {
-	FOR_EACH_PLACE (place, &planning->diagnosis) {
-		const struct member *seen = place->wanted && place->live && place->server->view.members_known
-		                                ? view_member_by_name(&place->server->view, member->name)
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
+		const struct member *seen = info->wanted && info->live && info->server->view.members_known
+		                                ? agent_view_member_by_name(&info->server->view, member->name)
 		                                : NULL;
 
 		if (seen && seen->status == MEMBER_FAILED)
-			return place->server;
+			return info->server;
 	}
 	return NULL;
 }
 
 /* A live voter, or a server that has no vote on purpose: whether all servers see it as stable. */
-static bool is_unstable(struct planning *planning, const struct place *place)
+static bool is_unstable(struct planner *planner, const struct server_info *info)
 {
-	const char *role = place->reserve ? place->reserve : "a raft voter";
-	const struct server_status *status = &planning->assessment.servers[place - planning->diagnosis.places];
-	const char *name = place->server->name;
+	const char *role = info->reserve ? info->reserve : "a raft voter";
+	const struct server_status *status = &planner->assessment.servers[info - planner->diagnosis.infos];
+	const char *name = info->server->name;
 	const struct server *doubter;
 	const struct member *own;
 
-	if (!place->member || place->member->status != MEMBER_ALIVE)
-		return plan_wait(planning, place, "%s: %s, but gossip reports it as %s", name, role,
+	if (!info->member || info->member->status != MEMBER_ALIVE)
+		return plan_wait(planner, info, "%s: %s, but gossip reports it as %s", name, role,
 		                 member_status_name(status->member));
 	/* A server that leaves knows it first. */
-	own = view_member_by_name(&place->server->view, place->member->name);
+	own = agent_view_member_by_name(&info->server->view, info->member->name);
 	if (own && own->status != MEMBER_ALIVE)
-		return plan_wait(planning, place, "%s: %s, but it reports itself as %s", name, role,
+		return plan_wait(planner, info, "%s: %s, but it reports itself as %s", name, role,
 		                 member_status_name(own->status));
-	doubter = find_doubter(planning, place->member);
+	doubter = find_doubter(planner, info->member);
 	if (doubter)
-		return plan_wait(planning, place, "%s: %s, but %s sees it as failed", name, role, doubter->name);
-	if (has_former_address(planning, place))
-		return plan_wait(planning, place, "%s: raft still has its former address, %s", name,
-		                 place->peer->address);
-	if (!place->server->view.self.leader_address)
-		return plan_wait(planning, place, "%s: %s, but it knows no leader", name, role);
+		return plan_wait(planner, info, "%s: %s, but %s sees it as failed", name, role, doubter->name);
+	if (has_former_address(planner, info))
+		return plan_wait(planner, info, "%s: raft still has its former address, %s", name, info->peer->address);
+	if (!info->server->view.self.leader_address)
+		return plan_wait(planner, info, "%s: %s, but it knows no leader", name, role);
 	if (status->lag_known && status->lag > LAG_MAX_ENTRIES)
-		return plan_wait(planning, place, "%s: %s, %" PRIu64 " log entries behind", name, role, status->lag);
+		return plan_wait(planner, info, "%s: %s, %" PRIu64 " log entries behind", name, role, status->lag);
 	/* The probe is refused as well, and only a restart with a higher limit ends that. */
-	if (!place->server->pod.ready && !place->server->view.is_crowded)
-		return plan_wait_for(planning, place);
+	if (!info->server->pod.ready && !info->server->view.at_connection_limit)
+		return plan_wait_for(planner, info);
 	return false;
 }
 
 /* A server believes that this one has left: it joins again, so that all servers know that it is there. */
-static bool joins_again(struct planning *planning, const struct place *place)
+static bool joins_again(struct planner *planner, const struct server_info *info)
 {
-	const struct server *believer = place_goodbye_at(&planning->diagnosis, place);
-	const struct server *to = planning->assessment.leader;
+	const struct server *believer = server_seen_left_by(&planner->diagnosis, info);
+	const struct server *to = planner->assessment.leader;
 	struct step *step;
 
-	if (to == place->server)
+	if (to == info->server)
 		to = believer;
-	if (!believer || planning->goal->cannot_join || !to || !to->pod.ip)
+	if (!believer || planner->goal->cannot_join || !to || !to->pod.ip)
 		return false;
-	if (!place_has_settled(&planning->diagnosis, place))
-		return plan_wait(planning, place, "%s: %s lists it as left", place->server->name, believer->name);
-	step = plan_step(planning, STEP_JOIN, place->server->name, "%s joins again: %s lists it as left",
-	                 place->server->name, believer->name);
-	step->through = xstrdup(place->server->name);
+	if (!server_has_settled(&planner->diagnosis, info))
+		return plan_wait(planner, info, "%s: %s lists it as left", info->server->name, believer->name);
+	step = plan_step(planner, STEP_JOIN, info->server->name, "%s joins again: %s lists it as left",
+	                 info->server->name, believer->name);
+	step->through = xstrdup(info->server->name);
 	step->object = xstrdup(to->pod.ip);
 	return true;
 }
 
-bool plan_is_server_unsettled(struct planning *planning, const struct place *place)
+bool plan_is_server_unsettled(struct planner *planner, const struct server_info *info)
 {
-	bool voter = place->peer && place->peer->voter;
+	bool voter = info->peer && info->peer->voter;
 
-	if (voter && (!place->live || place->server->pod.deleting))
-		return refuse_dead(planning, place);
-	if (joins_again(planning, place))
+	if (voter && (!info->live || info->server->pod.deleting))
+		return refuse_dead(planner, info);
+	if (joins_again(planner, info))
 		return true;
-	if (!voter && place->answered && place->live && is_half_known(planning, place))
+	if (!voter && info->answered && info->live && is_half_known(planner, info))
 		return true;
-	if (!voter && !(place->reserve && place->live))
-		return plan_wait_for(planning, place);
-	return is_half_known(planning, place) || is_unstable(planning, place);
+	if (!voter && !(info->reserve && info->live))
+		return plan_wait_for(planner, info);
+	return is_half_known(planner, info) || is_unstable(planner, info);
 }
 
-bool plan_is_unsettled(struct planning *planning, const struct place *except)
+bool plan_is_unsettled(struct planner *planner, const struct server_info *except)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place != except && place->wanted && place->peer && place->peer->voter &&
-		    plan_is_server_unsettled(planning, place))
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info != except && info->wanted && info->peer && info->peer->voter &&
+		    plan_is_server_unsettled(planner, info))
 			return true;
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place != except && place->wanted && plan_is_server_unsettled(planning, place))
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info != except && info->wanted && plan_is_server_unsettled(planner, info))
 			return true;
-	return is_rolling(planning);
+	return is_rolling(planner);
 }

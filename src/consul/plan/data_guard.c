@@ -1,4 +1,3 @@
-/* See include/consul/plan/data_guard.h. */
 #include "consul/plan/data_guard.h"
 
 #include "consul/health/snapshot_advice.h"
@@ -16,12 +15,12 @@ static bool has_never_run(const struct kube_container *container)
 }
 
 /* The server says so itself; one that does not answer may have data. */
-static bool says_it_is_empty(const struct view *view)
+static bool says_it_is_empty(const struct agent_view *view)
 {
 	return view->self_known && view->self.last_log_index == 0 && view->peers_known && view->peer_count == 0;
 }
 
-static bool has_nothing(const struct server *server, const struct data_home *home)
+static bool has_nothing(const struct server *server, const struct data_volume *home)
 {
 	const struct kube_container *container = server->container;
 
@@ -29,31 +28,31 @@ static bool has_nothing(const struct server *server, const struct data_home *hom
 		return true;
 	if (!container)
 		return false;
-	if (home->kind == DATA_HOME_CONTAINER)
+	if (home->kind == DATA_VOLUME_CONTAINER)
 		return !container->running;
-	return home->kind == DATA_HOME_POD && has_never_run(container);
+	return home->kind == DATA_VOLUME_POD && has_never_run(container);
 }
 
 /* -------------------------------------------------------------------------------------------- refusing */
 
-static void say_why(const struct server *server, const struct data_home *home, struct err *err)
+static void say_why(const struct server *server, const struct data_volume *home, struct err *err)
 {
-	_cleanup_free_ char *data_dir = remains_data_dir(server);
+	_cleanup_free_ char *data_dir = data_volume_path(server);
 	const char *name = server->name;
 
 	if (server->agent.in_memory)
 		err_set(err, ERR_REFUSED, "%s would lose its data: Consul runs with -dev and keeps all data in memory",
 		        name);
-	else if (home->kind == DATA_HOME_UNKNOWN)
+	else if (home->kind == DATA_VOLUME_UNKNOWN)
 		err_set(err, ERR_REFUSED,
 		        "%s may lose its data: no volume seems to be mounted at its data directory, %s", name,
 		        data_dir);
-	else if (home->kind == DATA_HOME_CONTAINER)
+	else if (home->kind == DATA_VOLUME_CONTAINER)
 		err_set(err, ERR_REFUSED,
 		        "%s would lose its data: its data directory, %s, is not on a volume and is erased when the "
 		        "container stops",
 		        name, data_dir);
-	else if (home->kind == DATA_HOME_POD)
+	else if (home->kind == DATA_VOLUME_POD)
 		err_set(err, ERR_REFUSED, "%s would lose its data: volume %s is erased when the pod is deleted", name,
 		        home->volume);
 	else
@@ -62,13 +61,14 @@ static void say_why(const struct server *server, const struct data_home *home, s
 		        home->claim);
 }
 
-static int refuse(const struct snapshot *snapshot, const struct server *server, const struct data_home *home,
+static int refuse(const struct cluster_state *state, const struct server *server, const struct data_volume *home,
                   struct err *err)
 {
-	_cleanup_free_ char *save = backup_command(snapshot, "save"), *restore = backup_command(snapshot, "restore");
+	_cleanup_free_ char *save = snapshot_save_command(state, "save"),
+	                    *restore = snapshot_save_command(state, "restore");
 
 	say_why(server, home, err);
-	if (!backup_source(snapshot) && !(server->container && server->container->running))
+	if (!snapshot_source(state) && !(server->container && server->container->running))
 		return err_hint(err, "no running server can give a snapshot; do not delete any pod until one can");
 	return err_hint(err,
 	                "save the data first: %s\n"
@@ -76,13 +76,13 @@ static int refuse(const struct snapshot *snapshot, const struct server *server, 
 	                save, restore);
 }
 
-int data_guard_crash(const struct snapshot *snapshot, const struct server *server, struct err *err)
+int data_guard_crash(const struct cluster_state *state, const struct server *server, struct err *err)
 {
-	struct data_home home = data_home_of(snapshot, server);
+	struct data_volume home = data_volume_of(state, server);
 
-	if (data_home_outlives_container(&home) || has_nothing(server, &home))
+	if (data_volume_outlives_container(&home) || has_nothing(server, &home))
 		return 0;
-	return refuse(snapshot, server, &home, err);
+	return refuse(state, server, &home, err);
 }
 
 /* A request that failed may succeed the next time; a missing permission stays missing. */
@@ -91,29 +91,29 @@ static bool may_be_told_later(const struct err *reason)
 	return err_is_set(reason) && reason->kind != ERR_FORBIDDEN;
 }
 
-static bool is_claim_unseen(const struct snapshot *snapshot, const struct data_home *home)
+static bool is_claim_unseen(const struct cluster_state *state, const struct data_volume *home)
 {
-	return home->claim && !snapshot->claims_known;
+	return home->claim && !state->claims_known;
 }
 
-int data_guard_pod(const struct snapshot *snapshot, const struct server *server, struct err *err)
+int data_guard_pod(const struct cluster_state *state, const struct server *server, struct err *err)
 {
-	struct data_home home = data_home_of(snapshot, server);
+	struct data_volume home = data_volume_of(state, server);
 
 	if (has_nothing(server, &home))
 		return 0;
-	if (is_claim_unseen(snapshot, &home))
-		return err_set(err, may_be_told_later(&snapshot->claims_err) ? ERR_UNAVAILABLE : ERR_REFUSED,
+	if (is_claim_unseen(state, &home))
+		return err_set(err, may_be_told_later(&state->claims_err) ? ERR_UNAVAILABLE : ERR_REFUSED,
 		               "cannot tell whether claim %s, which has the data of %s, is being deleted: claims "
 		               "cannot be listed: %s",
 		               home.claim, server->name,
-		               snapshot->claims_err.message ? snapshot->claims_err.message : "unknown reason");
-	return data_home_outlives_pod(&home) ? 0 : refuse(snapshot, server, &home, err);
+		               state->claims_err.message ? state->claims_err.message : "unknown reason");
+	return data_volume_outlives_pod(&home) ? 0 : refuse(state, server, &home, err);
 }
 
 /* --------------------------------------------------------------------------------------------- steps */
 
-static bool share_an_id(const struct view *a, const struct view *b)
+static bool share_an_id(const struct agent_view *a, const struct agent_view *b)
 {
 	for (size_t i = 0; i < a->peer_count; i++)
 		for (size_t k = 0; k < b->peer_count; k++)
@@ -123,91 +123,92 @@ static bool share_an_id(const struct view *a, const struct view *b)
 }
 
 /* The server started after the other one: its data can only be a copy of the other's. */
-static bool is_younger(const struct snapshot *snapshot, const struct server *server, const struct server *other)
+static bool is_younger(const struct cluster_state *state, const struct server *server, const struct server *other)
 {
-	struct data_home home = data_home_of(snapshot, server);
+	struct data_volume home = data_volume_of(state, server);
 
-	if (home.kind == DATA_HOME_CONTAINER && server->container && other->container)
+	if (home.kind == DATA_VOLUME_CONTAINER && server->container && other->container)
 		return other->container->started_at < server->container->started_at;
-	return home.kind != DATA_HOME_VOLUME && other->pod.created_at < server->pod.created_at;
+	return home.kind != DATA_VOLUME_VOLUME && other->pod.created_at < server->pod.created_at;
 }
 
 /* A server that has left has given its place in raft back to the others. */
-static bool knows_it_left(const struct view *view, const struct server *server)
+static bool knows_it_left(const struct agent_view *view, const struct server *server)
 {
-	const struct member *member = view_member_by_address(view, server->pod.ip);
+	const struct member *member = agent_view_member_by_address(view, server->pod.ip);
 
 	return member && member->status == MEMBER_LEFT;
 }
 
 /* Both servers belong to one cluster: servers that lost their data may have started a new one. */
-static bool is_of_one_cluster(const struct snapshot *snapshot, const struct server *server, const struct server *other)
+static bool is_of_one_cluster(const struct cluster_state *state, const struct server *server,
+                              const struct server *other)
 {
 	if (server->view.peers_known && server->view.peer_count > 0)
 		return share_an_id(&server->view, &other->view);
-	return snapshot_is_peer(&other->view, server) || knows_it_left(&other->view, server) ||
-	       is_younger(snapshot, server, other);
+	return cluster_state_is_peer(&other->view, server) || knows_it_left(&other->view, server) ||
+	       is_younger(state, server, other);
 }
 
-static bool others_have_it(const struct snapshot *snapshot, const struct step *step, const struct server *server)
+static bool others_have_it(const struct cluster_state *state, const struct step *step, const struct server *server)
 {
 	const struct quorum *after = &step->after;
 
 	if (!after->known || after->live_voters <= 0 || after->live_voters < after->quorum)
 		return false;
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *other = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *other = &state->servers[i];
 
 		if (other != server && other->view.peers_known && other->view.peer_count > 0 &&
-		    is_of_one_cluster(snapshot, server, other))
+		    is_of_one_cluster(state, server, other))
 			return true;
 	}
 	return false;
 }
 
 /* The servers whose replicas the step takes away. */
-static int check_replicas(const struct snapshot *snapshot, const struct step *step, struct err *err)
+static int check_replicas(const struct cluster_state *state, const struct step *step, struct err *err)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
-		if (snapshot_wants_ordinal(snapshot, server->ordinal) &&
-		    !snapshot_would_want(snapshot, server->ordinal, step->number) &&
-		    !others_have_it(snapshot, step, server) && data_guard_pod(snapshot, server, err) < 0)
+		if (cluster_state_wants_ordinal(state, server->ordinal) &&
+		    !cluster_state_would_want(state, server->ordinal, step->number) &&
+		    !others_have_it(state, step, server) && data_guard_pod(state, server, err) < 0)
 			return -1;
 	}
 	return 0;
 }
 
 /* A server that leaves keeps its pod, unless the pod is replaced next. */
-static bool outlives_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
-                          const struct server *server, const struct data_home *home)
+static bool outlives_step(const struct cluster_state *state, const struct goal *goal, const struct step *step,
+                          const struct server *server, const struct data_volume *home)
 {
-	if (step->kind == STEP_LEAVE && !goal_replaces(goal, snapshot, server))
-		return data_home_outlives_container(home);
+	if (step->kind == STEP_LEAVE && !goal_replaces(goal, state, server))
+		return data_volume_outlives_container(home);
 	if (goal->old_claims)
 		return false;
-	return data_home_outlives_pod(home) &&
-	       !(is_claim_unseen(snapshot, home) && may_be_told_later(&snapshot->claims_err));
+	return data_volume_outlives_pod(home) &&
+	       !(is_claim_unseen(state, home) && may_be_told_later(&state->claims_err));
 }
 
 /* Other servers have its data, so that it may restart without: but not if it would then bootstrap alone. */
-static int check_return(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
+static int check_return(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                         const struct server *server, struct err *err)
 {
-	const struct expect_state *expect = &snapshot->expect;
-	struct data_home home = data_home_of(snapshot, server);
+	const struct expect_state *expect = &state->expect;
+	struct data_volume home = data_volume_of(state, server);
 
-	if (!server->has_pod || outlives_step(snapshot, goal, step, server, &home))
+	if (!server->has_pod || outlives_step(state, goal, step, server, &home))
 		return 0;
 	if (!expect->known && may_be_told_later(&expect->err))
 		return err_set(err, ERR_UNAVAILABLE, "cannot tell whether %s would start a separate cluster: %s",
 		               server->name, expect->err.message);
 	if (!expect->known || expect->expect != 1)
 		return 0;
-	if (is_claim_unseen(snapshot, &home))
+	if (is_claim_unseen(state, &home))
 		return err_set(err, ERR_UNAVAILABLE, "cannot tell whether %s would restart with its data: %s",
-		               server->name, snapshot->claims_err.message);
+		               server->name, state->claims_err.message);
 	err_set(err, ERR_REFUSED,
 	        "%s would restart without data and, with bootstrap_expect 1, start a separate cluster", server->name);
 	return err_hint(err, "first set bootstrap_expect to 3%s%s; servers that have data ignore it",
@@ -215,60 +216,62 @@ static int check_return(const struct snapshot *snapshot, const struct goal *goal
 }
 
 /* One of two servers is to be replaced: it must not return empty. */
-static int check_pair(const struct snapshot *snapshot, const struct goal *goal, const struct server *server,
+static int check_pair(const struct cluster_state *state, const struct goal *goal, const struct server *server,
                       struct err *err)
 {
-	struct data_home home = data_home_of(snapshot, server);
+	struct data_volume home = data_volume_of(state, server);
 
-	if (snapshot_size(snapshot) != 2 || !goal_replaces(goal, snapshot, server) || server->pod.deleting ||
-	    !view_answered(&server->view) || data_home_outlives_pod(&home) || has_nothing(server, &home))
+	if (cluster_state_size(state) != 2 || !goal_replaces(goal, state, server) || server->pod.deleting ||
+	    !agent_view_answered(&server->view) || data_volume_outlives_pod(&home) || has_nothing(server, &home))
 		return 0;
-	return refuse(snapshot, server, &home, err);
+	return refuse(state, server, &home, err);
 }
 
 /* The server that the step restarts, or whose claim it deletes; NULL: none. */
-static const struct server *subject_of(const struct snapshot *snapshot, const struct step *step)
+static const struct server *subject_of(const struct cluster_state *state, const struct step *step)
 {
 	if (step->kind == STEP_DELETE_CLAIM)
-		return snapshot_wants_name(snapshot, step->subject) ? snapshot_server_by_name(snapshot, step->subject)
-		                                                    : NULL;
+		return cluster_state_wants_name(state, step->subject)
+		           ? cluster_state_server_by_name(state, step->subject)
+		           : NULL;
 	if (step->kind != STEP_LEAVE && step->kind != STEP_RESTART)
 		return NULL;
-	return snapshot_server_by_name(snapshot, step->kind == STEP_LEAVE ? step->through : step->object);
+	return cluster_state_server_by_name(state, step->kind == STEP_LEAVE ? step->through : step->object);
 }
 
 /* The first step that leads to the loss of a server's data: all that its end will need must hold already. */
-static int check_erasing(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
+static int check_erasing(const struct cluster_state *state, const struct goal *goal, const struct step *step,
                          const struct server *server, struct err *err)
 {
 	/* Consul has forgotten a server that was away for days; the planner has checked that the others are one
 	 * cluster. */
-	bool is_forgotten = !view_answered(&server->view) && step->after.known && step->after.live_voters >= 2 &&
+	bool is_forgotten = !agent_view_answered(&server->view) && step->after.known && step->after.live_voters >= 2 &&
 	                    step->after.live_voters >= step->after.quorum;
 
-	if (!is_forgotten && !others_have_it(snapshot, step, server))
+	if (!is_forgotten && !others_have_it(state, step, server))
 		return err_set(
 		    err, ERR_UNAVAILABLE,
 		    "%s may have the last copy of the data: the other servers are not a quorum of its cluster",
 		    server->name);
-	return check_return(snapshot, goal, step, server, err);
+	return check_return(state, goal, step, server, err);
 }
 
-int data_guard_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step, struct err *err)
+int data_guard_step(const struct cluster_state *state, const struct goal *goal, const struct step *step,
+                    struct err *err)
 {
-	const struct server *server = subject_of(snapshot, step);
+	const struct server *server = subject_of(state, step);
 
-	if (server && goal->old_claims && goal_replaces(goal, snapshot, server))
-		return check_erasing(snapshot, goal, step, server, err);
-	if (server && check_pair(snapshot, goal, server, err) < 0)
+	if (server && goal->old_claims && goal_replaces(goal, state, server))
+		return check_erasing(state, goal, step, server, err);
+	if (server && check_pair(state, goal, server, err) < 0)
 		return -1;
-	if (server && others_have_it(snapshot, step, server))
-		return check_return(snapshot, goal, step, server, err);
+	if (server && others_have_it(state, step, server))
+		return check_return(state, goal, step, server, err);
 	if (step->kind == STEP_REPLICAS)
-		return check_replicas(snapshot, step, err);
+		return check_replicas(state, step, err);
 	if (server)
-		return step->kind == STEP_LEAVE ? data_guard_crash(snapshot, server, err)
-		                                : data_guard_pod(snapshot, server, err);
+		return step->kind == STEP_LEAVE ? data_guard_crash(state, server, err)
+		                                : data_guard_pod(state, server, err);
 	if (step->kind != STEP_DELETE_CLAIM || (step->after.known && step->after.live_voters >= step->after.quorum))
 		return 0;
 	return err_set(err, ERR_REFUSED, "claim %s may have the last copy of the data: too few other voters are alive",

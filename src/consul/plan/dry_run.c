@@ -21,8 +21,8 @@
  * gets a copy: after a step that has had its effect all servers agree.
  */
 struct future {
-	struct view view; /* members, peers, and of self what a new server has from the others */
-	char *leader;     /* address; NULL: none */
+	struct agent_view view; /* members, peers, and of self what a new server has from the others */
+	char *leader;           /* address; NULL: none */
 };
 
 /* ------------------------------------------------------------------------------------- the planes */
@@ -49,18 +49,18 @@ static struct peer copy_peer(const struct peer *peer)
 	return copy;
 }
 
-static void copy_members(struct view *to, const struct view *from)
+static void copy_members(struct agent_view *to, const struct agent_view *from)
 {
-	view_clear_members(to);
+	agent_view_clear_members(to);
 	to->members = xcalloc(from->member_count, sizeof(*to->members));
 	for (size_t i = 0; i < from->member_count; i++)
 		to->members[to->member_count++] = copy_member(&from->members[i]);
 	to->members_known = true;
 }
 
-static void copy_peers(struct view *to, const struct view *from)
+static void copy_peers(struct agent_view *to, const struct agent_view *from)
 {
-	view_clear_peers(to);
+	agent_view_clear_peers(to);
 	to->peers = xcalloc(from->peer_count, sizeof(*to->peers));
 	for (size_t i = 0; i < from->peer_count; i++)
 		to->peers[to->peer_count++] = copy_peer(&from->peers[i]);
@@ -71,14 +71,14 @@ static void copy_peers(struct view *to, const struct view *from)
 /* From the planes that count now. */
 static void future_begin(const struct diagnosis *diagnosis, struct future *ret_future)
 {
-	*ret_future = (struct future){ .view = VIEW_INIT, .leader = xstrdup_null(diagnosis->leader_address) };
+	*ret_future = (struct future){ .view = AGENT_VIEW_INIT, .leader = xstrdup_null(diagnosis->leader_address) };
 	if (diagnosis->members_of)
 		copy_members(&ret_future->view, &diagnosis->members_of->view);
 	if (diagnosis->peers_of) {
-		const struct view *like = &diagnosis->peers_of->view;
+		const struct agent_view *like = &diagnosis->peers_of->view;
 
 		copy_peers(&ret_future->view, like);
-		ret_future->view.way = like->way;
+		ret_future->view.via = like->via;
 		ret_future->view.self.version = xstrdup_null(like->self.version);
 		ret_future->view.self.term = like->self.term;
 		ret_future->view.self.last_log_index = like->self.last_log_index;
@@ -88,11 +88,11 @@ static void future_begin(const struct diagnosis *diagnosis, struct future *ret_f
 
 static void future_release(struct future *future)
 {
-	view_release(&future->view);
+	agent_view_release(&future->view);
 	free(future->leader);
 }
 
-static void future_drop_member(struct view *view, const char *name)
+static void future_drop_member(struct agent_view *view, const char *name)
 {
 	for (size_t i = 0; i < view->member_count; i++) {
 		if (!str_equal(view->members[i].name, name))
@@ -103,14 +103,14 @@ static void future_drop_member(struct view *view, const char *name)
 	}
 }
 
-static void future_mark_member(struct view *view, const char *name, enum member_status status)
+static void future_mark_member(struct agent_view *view, const char *name, enum member_status status)
 {
 	for (size_t i = 0; i < view->member_count; i++)
 		if (str_equal(view->members[i].name, name))
 			view->members[i].status = status;
 }
 
-static void future_drop_peer(struct view *view, const char *id_or_address)
+static void future_drop_peer(struct agent_view *view, const char *id_or_address)
 {
 	for (size_t i = 0; i < view->peer_count; i++) {
 		if (!str_equal(view->peers[i].id, id_or_address) && !str_equal(view->peers[i].address, id_or_address))
@@ -136,76 +136,76 @@ static void future_elect(struct future *future, const char *id, const char *not_
 }
 
 /* This server learns what will be. */
-static void future_tell(const struct future *future, struct server *server)
+static void future_send(const struct future *future, struct server *server)
 {
-	struct view *view = &server->view;
+	struct agent_view *view = &server->view;
 
 	copy_members(view, &future->view);
 	copy_peers(view, &future->view);
 	replace_string(&view->self.leader_address, xstrdup_null(future->leader));
 	if (view->self_known)
-		view->self.role = value_address_is(future->leader, server->pod.ip) ? RAFT_LEADER : RAFT_FOLLOWER;
+		view->self.role = parse_address_is(future->leader, server->pod.ip) ? RAFT_LEADER : RAFT_FOLLOWER;
 }
 
 /* Every server that answers and is in raft learns it. */
-static void future_apply(const struct future *future, struct snapshot *snapshot)
+static void future_apply(const struct future *future, struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 
-		if (view_answered(view) && !(view->peers_known && view->peer_count == 0))
-			future_tell(future, &snapshot->servers[i]);
+		if (agent_view_answered(view) && !(view->peers_known && view->peer_count == 0))
+			future_send(future, &state->servers[i]);
 	}
 }
 
 /* ------------------------------------------------------------------------------------------ servers */
 
-static void predicted_container(const struct snapshot *snapshot, struct server *server)
+static void predicted_container(const struct cluster_state *state, struct server *server)
 {
 	struct kube_container *container = xcalloc(1, sizeof(*container));
-	const char *name = snapshot->set.container_count > 0 ? snapshot->set.containers[0].name : NULL;
+	const char *name = state->set.container_count > 0 ? state->set.containers[0].name : NULL;
 
 	container->name = xstrdup(name ? name : "consul");
 	container->running = container->ready = true;
-	container->started_at = snapshot->taken_at;
+	container->started_at = state->taken_at;
 	server->pod.containers = container;
 	server->pod.container_count = 1;
 	server->container = container;
 }
 
-static char *predicted_ip(const struct snapshot *snapshot, const struct server *server)
+static char *predicted_ip(const struct cluster_state *state, const struct server *server)
 {
 	if (server->ordinal >= 0)
 		return xasprintf(PREDICTED_NET "%" PRId64, server->ordinal);
-	return xasprintf(PREDICTED_OTHER_NET "%td", server - snapshot->servers);
+	return xasprintf(PREDICTED_OTHER_NET "%td", server - state->servers);
 }
 
-/* Later than goal.created_before, which is at most the second after the snapshot's. */
-static int64_t creation_of_next_pod(const struct snapshot *snapshot)
+/* Later than goal.created_before, which is at most the second after the state's. */
+static int64_t creation_of_next_pod(const struct cluster_state *state)
 {
-	return snapshot->taken_at + 1;
+	return state->taken_at + 1;
 }
 
-static void predicted_pod(const struct snapshot *snapshot, struct server *server)
+static void predicted_pod(const struct cluster_state *state, struct server *server)
 {
 	server->has_pod = true;
 	server->pod.name = xstrdup(server->name);
-	server->pod.namespace_name = xstrdup_null(snapshot->namespace_name);
+	server->pod.namespace_name = xstrdup_null(state->namespace_name);
 	server->pod.uid = xasprintf("predicted-%s", server->name);
 	server->pod.phase = xstrdup("Running");
-	server->pod.ip = predicted_ip(snapshot, server);
-	server->pod.revision = xstrdup_null(snapshot_set_of(snapshot, server)->update_revision);
-	server->pod.created_at = creation_of_next_pod(snapshot);
+	server->pod.ip = predicted_ip(state, server);
+	server->pod.revision = xstrdup_null(cluster_state_set_of(state, server)->update_revision);
+	server->pod.created_at = creation_of_next_pod(state);
 	server->pod.ready = true;
-	predicted_container(snapshot, server);
+	predicted_container(state, server);
 }
 
 static void future_add_self(const struct future *future, struct server *server)
 {
-	const struct view *like = &future->view;
-	struct view *view = &server->view;
+	const struct agent_view *like = &future->view;
+	struct agent_view *view = &server->view;
 
-	view->way = like->way;
+	view->via = like->via;
 	view->self_known = true;
 	view->self.name = xstrdup(server->name);
 	view->self.id = xasprintf("predicted-%s", server->name);
@@ -229,7 +229,7 @@ static char *predicted_id(const struct server *server)
 
 static void future_list_server(const struct server *server, struct future *future)
 {
-	struct view *view = &future->view;
+	struct agent_view *view = &future->view;
 
 	future_drop_member(view, server->name);
 	view->members = xreallocarray(view->members, view->member_count + 1, sizeof(*view->members));
@@ -245,56 +245,55 @@ static void future_list_server(const struct server *server, struct future *futur
 		                                         .voter = true };
 }
 
-static void predicted_no_server(struct snapshot *snapshot, const char *name)
+static void predicted_no_server(struct cluster_state *state, const char *name)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
 
 		if (!str_equal(server->name, name))
 			continue;
-		snapshot_server_release(server);
-		memmove(server, server + 1, (snapshot->server_count - i - 1) * sizeof(*server));
-		snapshot->server_count--;
+		cluster_state_server_release(server);
+		memmove(server, server + 1, (state->server_count - i - 1) * sizeof(*server));
+		state->server_count--;
 		return;
 	}
 }
 
-static void predicted_no_claim(struct snapshot *snapshot, const char *name)
+static void predicted_no_claim(struct cluster_state *state, const char *name)
 {
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		if (!str_equal(snapshot->claims[i].name, name))
+	for (size_t i = 0; i < state->claim_count; i++) {
+		if (!str_equal(state->claims[i].name, name))
 			continue;
-		kube_claim_release(&snapshot->claims[i]);
-		snapshot->claim_count--;
-		memmove(&snapshot->claims[i], &snapshot->claims[i + 1],
-		        (snapshot->claim_count - i) * sizeof(*snapshot->claims));
+		kube_claim_release(&state->claims[i]);
+		state->claim_count--;
+		memmove(&state->claims[i], &state->claims[i + 1], (state->claim_count - i) * sizeof(*state->claims));
 		return;
 	}
 }
 
 /* Kubernetes keeps a claim while a pod uses it. */
-static bool is_in_use(const struct snapshot *snapshot, const struct kube_claim *claim)
+static bool is_in_use(const struct cluster_state *state, const struct kube_claim *claim)
 {
-	const struct server *server = snapshot_server_by_name(snapshot, snapshot_claim_pod(snapshot, claim->name));
+	const struct server *server = cluster_state_server_by_name(state, cluster_state_claim_pod(state, claim->name));
 
 	return server && server->has_pod && !server->pod.deleting;
 }
 
-static void predict_deleted_claim(struct snapshot *snapshot, const char *name)
+static void predict_deleted_claim(struct cluster_state *state, const char *name)
 {
-	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, name);
+	const struct kube_claim *claim = cluster_state_claim_by_name(state, name);
 
-	if (claim && is_in_use(snapshot, claim))
-		snapshot->claims[claim - snapshot->claims].deleting = true;
+	if (claim && is_in_use(state, claim))
+		state->claims[claim - state->claims].deleting = true;
 	else
-		predicted_no_claim(snapshot, name);
+		predicted_no_claim(state, name);
 }
 
 /* ------------------------------------------------------------------------------------------ leaving */
 
-static void leaves_raft(struct future *future, const struct place *place)
+static void leaves_raft(struct future *future, const struct server_info *info)
 {
-	_cleanup_free_ char *address = xstrdup(place->peer->address);
+	_cleanup_free_ char *address = xstrdup(info->peer->address);
 	bool led = str_equal(future->leader, address);
 
 	future_drop_peer(&future->view, address);
@@ -302,12 +301,12 @@ static void leaves_raft(struct future *future, const struct place *place)
 		future_elect(future, NULL, address);
 }
 
-static void future_leave(struct future *future, const struct place *place)
+static void future_leave(struct future *future, const struct server_info *info)
 {
-	if (place && place->member)
-		future_mark_member(&future->view, place->member->name, MEMBER_LEFT);
-	if (place && place->peer)
-		leaves_raft(future, place);
+	if (info && info->member)
+		future_mark_member(&future->view, info->member->name, MEMBER_LEFT);
+	if (info && info->peer)
+		leaves_raft(future, info);
 }
 
 static void future_force_leave(struct future *future, const char *node)
@@ -327,53 +326,53 @@ static void future_force_leave(struct future *future, const char *node)
 
 /* ------------------------------------------------------------------------------------------- steps */
 
-static void add_server(struct snapshot *snapshot, struct future *future)
+static void add_server(struct cluster_state *state, struct future *future)
 {
 	struct server *server;
 
-	snapshot->servers = xreallocarray(snapshot->servers, snapshot->server_count + 1, sizeof(*snapshot->servers));
-	server = &snapshot->servers[snapshot->server_count];
-	*server = (struct server){ .ordinal = snapshot->set.ordinal_start + snapshot->set.replicas - 1,
+	state->servers = xreallocarray(state->servers, state->server_count + 1, sizeof(*state->servers));
+	server = &state->servers[state->server_count];
+	*server = (struct server){ .ordinal = state->set.ordinal_start + state->set.replicas - 1,
 		                   .pod = KUBE_POD_INIT,
 		                   .agent = AGENT_SETTINGS_INIT,
-		                   .view = VIEW_INIT };
-	server->name = xasprintf("%s-%" PRId64, snapshot->set.name, server->ordinal);
-	predicted_pod(snapshot, server);
+		                   .view = AGENT_VIEW_INIT };
+	server->name = xasprintf("%s-%" PRId64, state->set.name, server->ordinal);
+	predicted_pod(state, server);
 	future_list_server(server, future);
 	future_add_self(future, server);
-	snapshot->server_count++;
+	state->server_count++;
 }
 
 /* One server less. step->after tells whether it leaves raft. */
-static void predict_down(struct future *future, const struct step *step, const struct place *place)
+static void predict_down(struct future *future, const struct step *step, const struct server_info *info)
 {
-	if (place && place->peer && (!place->peer->voter || step->after.voters < step->before.voters))
-		future_leave(future, place);
-	else if (place && place->member && place->member->status == MEMBER_ALIVE)
-		future_mark_member(&future->view, place->member->name, place->peer ? MEMBER_FAILED : MEMBER_LEFT);
+	if (info && info->peer && (!info->peer->voter || step->after.voters < step->before.voters))
+		future_leave(future, info);
+	else if (info && info->member && info->member->status == MEMBER_ALIVE)
+		future_mark_member(&future->view, info->member->name, info->peer ? MEMBER_FAILED : MEMBER_LEFT);
 }
 
 /* Its pod is replaced: the others forget the old entry, and get one for the new pod. */
-static void predict_end(struct future *future, const struct place *place)
+static void predict_end(struct future *future, const struct server_info *info)
 {
-	if (place && place->peer)
-		future_leave(future, place);
-	if (place && place->member)
-		future_drop_member(&future->view, place->member->name);
+	if (info && info->peer)
+		future_leave(future, info);
+	if (info && info->member)
+		future_drop_member(&future->view, info->member->name);
 }
 
 static void predict_in_cluster(const struct diagnosis *diagnosis, const struct step *step, struct future *future)
 {
 	switch (step->kind) {
 	case STEP_REPLICAS:
-		if (step->number < diagnosis->snapshot->set.replicas)
-			predict_down(future, step, plan_place(diagnosis, step->subject));
+		if (step->number < diagnosis->state->set.replicas)
+			predict_down(future, step, plan_server(diagnosis, step->subject));
 		break;
 	case STEP_TRANSFER_LEADER:
 		future_elect(future, str_is_empty(step->object) ? NULL : step->object, diagnosis->leader_address);
 		break;
 	case STEP_LEAVE:
-		future_leave(future, plan_place(diagnosis, step->through));
+		future_leave(future, plan_server(diagnosis, step->through));
 		break;
 	case STEP_FORCE_LEAVE:
 		future_force_leave(future, step->object);
@@ -388,7 +387,7 @@ static void predict_in_cluster(const struct diagnosis *diagnosis, const struct s
 		future_mark_member(&future->view, step->subject, MEMBER_ALIVE);
 		break;
 	case STEP_RESTART:
-		predict_end(future, plan_place(diagnosis, step->object));
+		predict_end(future, plan_server(diagnosis, step->object));
 		break;
 	case STEP_MIN_QUORUM:
 	case STEP_DELETE_CLAIM:
@@ -397,29 +396,29 @@ static void predict_in_cluster(const struct diagnosis *diagnosis, const struct s
 	}
 }
 
-static void predict_replicas(struct snapshot *snapshot, const struct step *step, struct future *future)
+static void predict_replicas(struct cluster_state *state, const struct step *step, struct future *future)
 {
-	bool up = step->number > snapshot->set.replicas;
+	bool up = step->number > state->set.replicas;
 
-	snapshot->set.replicas = snapshot->set.status_replicas = snapshot->set.ready_replicas = step->number;
+	state->set.replicas = state->set.status_replicas = state->set.ready_replicas = step->number;
 	if (up)
-		add_server(snapshot, future);
+		add_server(state, future);
 	else
-		predicted_no_server(snapshot, step->subject);
+		predicted_no_server(state, step->subject);
 }
 
-static void predict_successor(struct snapshot *snapshot, const struct step *step, struct future *future)
+static void predict_successor(struct cluster_state *state, const struct step *step, struct future *future)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
 
 		if (!str_equal(server->name, step->object))
 			continue;
 		kube_pod_release(&server->pod);
-		view_release(&server->view);
+		agent_view_release(&server->view);
 		server->pod = (struct kube_pod)KUBE_POD_INIT;
-		server->view = (struct view)VIEW_INIT;
-		predicted_pod(snapshot, server);
+		server->view = (struct agent_view)AGENT_VIEW_INIT;
+		predicted_pod(state, server);
 		future_list_server(server, future);
 		if (!future->leader)
 			future_elect(future, NULL, NULL);
@@ -428,91 +427,91 @@ static void predict_successor(struct snapshot *snapshot, const struct step *step
 }
 
 /* What all servers know after the step. */
-static void look_ahead(const struct snapshot *snapshot, const struct step *step, struct future *ret_future)
+static void predict(const struct cluster_state *state, const struct step *step, struct future *ret_future)
 {
 	struct diagnosis diagnosis;
 	struct assessment assessment = ASSESSMENT_INIT;
 
-	diagnosis_begin(&diagnosis, snapshot, &assessment);
+	diagnosis_begin(&diagnosis, state, &assessment);
 	future_begin(&diagnosis, ret_future);
 	predict_in_cluster(&diagnosis, step, ret_future);
 	diagnosis_release(&diagnosis);
 	assessment_release(&assessment);
 }
 
-void plan_predict(struct snapshot *snapshot, const struct step *step)
+void plan_predict(struct cluster_state *state, const struct step *step)
 {
 	struct future future;
 
 	if (step->kind == STEP_MIN_QUORUM)
-		snapshot->autopilot.min_quorum = step->number;
+		state->autopilot.min_quorum = step->number;
 	if (step->kind == STEP_EXPECT)
-		snapshot->expect.expect = step->number;
+		state->expect.expect = step->number;
 	if (step->kind == STEP_DELETE_CLAIM)
-		predict_deleted_claim(snapshot, step->object);
-	look_ahead(snapshot, step, &future);
+		predict_deleted_claim(state, step->object);
+	predict(state, step, &future);
 	if (step->kind == STEP_REPLICAS)
-		predict_replicas(snapshot, step, &future);
+		predict_replicas(state, step, &future);
 	if (step->kind == STEP_RESTART)
-		predict_successor(snapshot, step, &future);
-	future_apply(&future, snapshot);
+		predict_successor(state, step, &future);
+	future_apply(&future, state);
 	future_release(&future);
 }
 
-void plan_predict_template(struct snapshot *snapshot)
+void plan_predict_template(struct cluster_state *state)
 {
-	replace_string(&snapshot->set.update_strategy, xstrdup("OnDelete"));
-	replace_string(&snapshot->set.update_revision, xstrdup("predicted"));
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].has_pod && !snapshot->servers[i].pod.revision)
-			snapshot->servers[i].pod.revision = xstrdup("");
+	replace_string(&state->set.update_strategy, xstrdup("OnDelete"));
+	replace_string(&state->set.update_revision, xstrdup("predicted"));
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].has_pod && !state->servers[i].pod.revision)
+			state->servers[i].pod.revision = xstrdup("");
 }
 
 /* ----------------------------------------------------------------------------------- what comes by itself */
 
-static bool comes_to_rest(const struct place *place)
+static bool comes_to_rest(const struct server_info *info)
 {
-	struct waiting waiting = WAITING_INIT;
+	struct not_ready not_ready = NOT_READY_INIT;
 	bool broken;
 
-	if (place->server->pod.deleting)
+	if (info->server->pod.deleting)
 		return true; /* it is wanted: Kubernetes recreates the pod */
-	if (place->peer && place->peer->voter)
-		return place->live;
-	waiting_explain(place->server, place->peer != NULL, false, &waiting);
-	broken = waiting.broken;
-	waiting_release(&waiting);
+	if (info->peer && info->peer->voter)
+		return info->live;
+	not_ready_explain(info->server, info->peer != NULL, false, &not_ready);
+	broken = not_ready.broken;
+	not_ready_release(&not_ready);
 	return !broken;
 }
 
 /* It was told to leave, and is still in raft. */
-static bool is_leaving(const struct place *place)
+static bool is_leaving(const struct server_info *info)
 {
-	const struct member *member = place->member;
+	const struct member *member = info->member;
 
-	return place->peer && member && (member->status == MEMBER_LEAVING || member->status == MEMBER_LEFT);
+	return info->peer && member && (member->status == MEMBER_LEAVING || member->status == MEMBER_LEFT);
 }
 
-static void settle_pod(const struct snapshot *snapshot, struct server *server)
+static void settle_pod(const struct cluster_state *state, struct server *server)
 {
 	struct kube_pod *pod = &server->pod;
 
 	if (!server->has_pod) {
-		predicted_pod(snapshot, server);
+		predicted_pod(state, server);
 		return;
 	}
 	if (pod->deleting) {
-		pod->created_at = creation_of_next_pod(snapshot);
+		pod->created_at = creation_of_next_pod(state);
 		replace_string(&pod->uid, xasprintf("predicted-%s", server->name));
-		replace_string(&pod->revision, xstrdup_null(snapshot_set_of(snapshot, server)->update_revision));
+		replace_string(&pod->revision, xstrdup_null(cluster_state_set_of(state, server)->update_revision));
 	}
 	if (!pod->node)
 		pod->node = xstrdup("predicted");
 	if (!pod->ip)
-		pod->ip = predicted_ip(snapshot, server);
+		pod->ip = predicted_ip(state, server);
 	replace_string(&pod->phase, xstrdup("Running"));
 	if (!server->container && pod->container_count == 0)
-		predicted_container(snapshot, server);
+		predicted_container(state, server);
 	for (size_t i = 0; i < pod->container_count; i++)
 		pod->containers[i].running = pod->containers[i].ready = true;
 	pod->deleting = false;
@@ -520,56 +519,56 @@ static void settle_pod(const struct snapshot *snapshot, struct server *server)
 }
 
 /* It becomes a voter, and alive in gossip. */
-static void settle_vote(struct future *future, const struct place *place)
+static void settle_vote(struct future *future, const struct server_info *info)
 {
-	if (!place->peer) {
-		if (place->member)
-			future_drop_member(&future->view, place->member->name);
-		future_list_server(place->server, future);
+	if (!info->peer) {
+		if (info->member)
+			future_drop_member(&future->view, info->member->name);
+		future_list_server(info->server, future);
 		return;
 	}
 	for (size_t i = 0; i < future->view.peer_count; i++) {
 		struct peer *peer = &future->view.peers[i];
 
-		if (!str_equal(peer->address, place->peer->address))
+		if (!str_equal(peer->address, info->peer->address))
 			continue;
-		peer->voter = !place->reserve;
-		if (place->member && !str_equal(peer->address, future->leader) &&
-		    !value_address_is(peer->address, place->member->address))
-			replace_string(&peer->address, xasprintf("%s:8300", place->member->address));
+		peer->voter = !info->reserve;
+		if (info->member && !str_equal(peer->address, future->leader) &&
+		    !parse_address_is(peer->address, info->member->address))
+			replace_string(&peer->address, xasprintf("%s:8300", info->member->address));
 	}
-	if (place->member)
-		future_mark_member(&future->view, place->member->name, MEMBER_ALIVE);
+	if (info->member)
+		future_mark_member(&future->view, info->member->name, MEMBER_ALIVE);
 }
 
 /* A server that does not leave on SIGTERM fails. */
-static void settle_end(struct future *future, const struct place *place)
+static void settle_end(struct future *future, const struct server_info *info)
 {
-	bool voter = place->peer && place->peer->voter;
+	bool voter = info->peer && info->peer->voter;
 
-	if (!voter || is_leaving(place) || (place->live && stop_is_clean(place->server)))
-		future_leave(future, place);
-	else if (place->member)
-		future_mark_member(&future->view, place->member->name, MEMBER_FAILED);
+	if (!voter || is_leaving(info) || (info->live && stop_is_clean(info->server)))
+		future_leave(future, info);
+	else if (info->member)
+		future_mark_member(&future->view, info->member->name, MEMBER_FAILED);
 }
 
 /* Servers that are starting or stopping finish. ret_settled: as many as servers. */
-static void settle_servers(struct snapshot *snapshot, const struct diagnosis *diagnosis, struct future *future,
+static void settle_servers(struct cluster_state *state, const struct diagnosis *diagnosis, struct future *future,
                            bool *ret_settled)
 {
-	const struct kube_statefulset *set = &snapshot->set;
+	const struct kube_statefulset *set = &state->set;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		struct server *server = &snapshot->servers[place - diagnosis->places];
+	FOR_EACH_SERVER (info, diagnosis) {
+		struct server *server = &state->servers[info - diagnosis->infos];
 
-		if (!place->wanted)
-			settle_end(future, place);
-		else if (is_leaving(place) && server->ordinal == set->ordinal_start + set->replicas - 1)
-			future_leave(future, place);
-		else if (comes_to_rest(place)) {
-			settle_pod(snapshot, server);
-			settle_vote(future, place);
-			ret_settled[place - diagnosis->places] = true;
+		if (!info->wanted)
+			settle_end(future, info);
+		else if (is_leaving(info) && server->ordinal == set->ordinal_start + set->replicas - 1)
+			future_leave(future, info);
+		else if (comes_to_rest(info)) {
+			settle_pod(state, server);
+			settle_vote(future, info);
+			ret_settled[info - diagnosis->infos] = true;
 		}
 	}
 	for (size_t i = 0; diagnosis->members_of && i < diagnosis->members_of->view.member_count; i++) {
@@ -590,40 +589,40 @@ static void settle_self(const struct future *future, struct server *server)
 	else if (self->last_log_index < future->view.self.last_log_index)
 		self->last_log_index = future->view.self.last_log_index;
 	self->last_contact_ms = 0;
-	future_tell(future, server);
+	future_send(future, server);
 }
 
-static void drop_deleted_claims(struct snapshot *snapshot)
+static void drop_deleted_claims(struct cluster_state *state)
 {
-	for (size_t i = snapshot->claim_count; i-- > 0;)
-		if (snapshot->claims[i].deleting && !is_in_use(snapshot, &snapshot->claims[i]))
-			predicted_no_claim(snapshot, snapshot->claims[i].name);
+	for (size_t i = state->claim_count; i-- > 0;)
+		if (state->claims[i].deleting && !is_in_use(state, &state->claims[i]))
+			predicted_no_claim(state, state->claims[i].name);
 }
 
-void plan_predict_settled(struct snapshot *snapshot)
+void plan_predict_settled(struct cluster_state *state)
 {
 	struct diagnosis diagnosis;
 	struct assessment assessment = ASSESSMENT_INIT;
 	struct future future;
-	_cleanup_free_ bool *settled = xcalloc(snapshot->server_count, sizeof(*settled));
+	_cleanup_free_ bool *settled = xcalloc(state->server_count, sizeof(*settled));
 
-	drop_deleted_claims(snapshot);
-	diagnosis_begin(&diagnosis, snapshot, &assessment);
+	drop_deleted_claims(state);
+	diagnosis_begin(&diagnosis, state, &assessment);
 	future_begin(&diagnosis, &future);
-	settle_servers(snapshot, &diagnosis, &future, settled);
+	settle_servers(state, &diagnosis, &future, settled);
 	diagnosis_release(&diagnosis);
 	assessment_release(&assessment);
-	for (size_t i = snapshot->server_count; i-- > 0;) {
-		struct server *server = &snapshot->servers[i];
+	for (size_t i = state->server_count; i-- > 0;) {
+		struct server *server = &state->servers[i];
 
 		if (settled[i])
 			settle_self(&future, server);
-		else if (!snapshot_wants(snapshot, server))
-			predicted_no_server(snapshot, server->name);
+		else if (!cluster_state_wants(state, server))
+			predicted_no_server(state, server->name);
 	}
-	snapshot->set.observed_generation = snapshot->set.generation;
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		snapshot->others[i].observed_generation = snapshot->others[i].generation;
-	future_apply(&future, snapshot);
+	state->set.observed_generation = state->set.generation;
+	for (size_t i = 0; i < state->other_count; i++)
+		state->others[i].observed_generation = state->others[i].generation;
+	future_apply(&future, state);
 	future_release(&future);
 }

@@ -1,4 +1,4 @@
-/* See plan_notes in include/consul/plan/plan.h. */
+/* What the user should know of a plan before it begins. */
 #include <inttypes.h>
 
 #include "consul/agent/operation.h"
@@ -11,13 +11,13 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-static void note_old_data(const struct snapshot *snapshot, const struct goal *goal, struct strv *list)
+static void note_old_data(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
-	const struct kube_statefulset *set = &snapshot->set;
+	const struct kube_statefulset *set = &state->set;
 
 	for (int64_t i = set->replicas; i < goal->replicas; i++) {
-		const struct kube_claim *claim = plan_claim(snapshot, set->ordinal_start + i, 0);
-		_cleanup_free_ char *age = claim ? plan_claim_age(snapshot, claim) : NULL;
+		const struct kube_claim *claim = plan_claim(state, set->ordinal_start + i, 0);
+		_cleanup_free_ char *age = claim ? plan_claim_age(state, claim) : NULL;
 
 		if (claim && !claim->deleting && !goal->delete_claims)
 			strv_addf(list,
@@ -28,20 +28,20 @@ static void note_old_data(const struct snapshot *snapshot, const struct goal *go
 }
 
 /* Claims of servers that are or will be scaled away. */
-static void note_claims_left(const struct snapshot *snapshot, const struct goal *goal, struct strv *list)
+static void note_claims_left(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
-	const struct kube_statefulset *set = &snapshot->set;
+	const struct kube_statefulset *set = &state->set;
 	_cleanup_strv_ struct strv kept = STRV_INIT, going = STRV_INIT;
 	_cleanup_free_ char *kept_text = NULL, *going_text = NULL;
 
-	for (size_t i = 0; i < snapshot->claim_count && !goal->delete_claims; i++) {
-		const struct kube_claim *claim = &snapshot->claims[i];
-		int64_t ordinal = snapshot_claim_ordinal(snapshot, claim->name);
+	for (size_t i = 0; i < state->claim_count && !goal->delete_claims; i++) {
+		const struct kube_claim *claim = &state->claims[i];
+		int64_t ordinal = cluster_state_claim_ordinal(state, claim->name);
 
-		if (ordinal < 0 || snapshot_would_want(snapshot, ordinal, goal->replicas) || claim->deleting)
+		if (ordinal < 0 || cluster_state_would_want(state, ordinal, goal->replicas) || claim->deleting)
 			continue;
 		/* Kubernetes deletes only the claims of servers that it scales away now. */
-		strv_add(set->claims_go && snapshot_would_want(snapshot, ordinal, set->replicas) ? &going : &kept,
+		strv_add(set->claims_go && cluster_state_would_want(state, ordinal, set->replicas) ? &going : &kept,
 		         claim->name);
 	}
 	going_text = list_names(&going);
@@ -56,11 +56,11 @@ static void note_claims_left(const struct snapshot *snapshot, const struct goal 
 		          kept_text, kept.count == 1 ? "it" : "them");
 }
 
-static bool goes(const struct snapshot *snapshot, const struct goal *goal, const struct server *server)
+static bool goes(const struct cluster_state *state, const struct goal *goal, const struct server *server)
 {
 	if (goal->kind == GOAL_ROLLOUT)
-		return goal_replaces(goal, snapshot, server);
-	return !snapshot_would_want(snapshot, server->ordinal, goal->replicas);
+		return goal_replaces(goal, state, server);
+	return !cluster_state_would_want(state, server->ordinal, goal->replicas);
 }
 
 /* The leader restarts or stops and cannot transfer leadership: the others notice it by a timeout. */
@@ -69,56 +69,56 @@ static void note_leader(const struct diagnosis *diagnosis, const struct goal *go
 	const struct server *leader = diagnosis->assessment->leader;
 	const char *version = leader ? leader->view.self.version : NULL;
 
-	if (!leader || leader->ordinal < 0 || !goes(diagnosis->snapshot, goal, leader) ||
+	if (!leader || leader->ordinal < 0 || !goes(diagnosis->state, goal, leader) ||
 	    diagnosis->assessment->quorum.voters < 2 ||
-	    (version && value_version_minor(version) >= TELL_TRANSFER_MINOR))
+	    (version && parse_version_minor(version) >= OPERATION_TRANSFER_MINOR))
 		return;
 	strv_addf(list,
 	          "%s is the leader and will %s; Consul%s%s cannot transfer leadership (1.%d and newer can): expect "
 	          "some seconds without a leader",
 	          leader->name, goal->kind == GOAL_ROLLOUT ? "restart" : "stop", version ? " " : "",
-	          version ? version : "", TELL_TRANSFER_MINOR);
+	          version ? version : "", OPERATION_TRANSFER_MINOR);
 }
 
 /* What could not be read, and is therefore not checked. */
-static void note_unknown(const struct snapshot *snapshot, struct strv *list)
+static void note_unknown(const struct cluster_state *state, struct strv *list)
 {
-	if (!snapshot->claims_known)
+	if (!state->claims_known)
 		strv_addf(list, "old data is not detected, since claims cannot be listed: %s",
-		          snapshot->claims_err.message ? snapshot->claims_err.message : "unknown reason");
-	if (err_is_set(&snapshot->expect.err))
+		          state->claims_err.message ? state->claims_err.message : "unknown reason");
+	if (err_is_set(&state->expect.err))
 		strv_addf(
 		    list,
 		    "bootstrap_expect cannot be read; if it is 1, a new server would start a separate cluster: %s",
-		    snapshot->expect.err.message);
-	if (!snapshot->autopilot.known)
+		    state->expect.err.message);
+	if (!state->autopilot.known)
 		strv_addf(list, "min_quorum is changed only if autopilot's settings can be read at the end: %s",
-		          snapshot->autopilot.err.message ? snapshot->autopilot.err.message : "unknown reason");
+		          state->autopilot.err.message ? state->autopilot.err.message : "unknown reason");
 }
 
 /* Dead servers outside this StatefulSet are removed only if the user names them. */
 static void note_failed_strangers(const struct diagnosis *diagnosis, struct strv *list)
 {
-	const struct view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
 
 	for (size_t i = 0; view && i < view->member_count; i++) {
 		const struct member *member = &view->members[i];
 		_cleanup_free_ char *word = NULL;
 
 		if (!member->is_server || diagnosis->member_taken[i] || member->status != MEMBER_FAILED ||
-		    kube_ordinal(diagnosis->snapshot->set.name, member->name) >= 0)
+		    kube_ordinal(diagnosis->state->set.name, member->name) >= 0)
 			continue;
-		word = shell_word(member->name);
-		strv_take(list, where_text(snapshot_where(diagnosis->snapshot),
-		                           "%s (%s) has failed and does not seem to belong to this StatefulSet; to "
-		                           "remove it: kubectl consul reap %s {set}",
-		                           member->name, member->address, word));
+		word = shell_quote(member->name);
+		strv_take(list, printed_text(cluster_state_target(diagnosis->state),
+		                             "%s (%s) has failed and does not seem to belong to this StatefulSet; to "
+		                             "remove it: kubectl consul reap %s {set}",
+		                             member->name, member->address, word));
 	}
 }
 
-static void note_size(const struct snapshot *snapshot, const struct goal *goal, struct strv *list)
+static void note_size(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
-	int64_t size = snapshot_size_with(snapshot, goal->replicas);
+	int64_t size = cluster_state_size_with(state, goal->replicas);
 
 	if (size < 3)
 		strv_addf(list, "a cluster of %" PRId64 " server%s tolerates no failure", size, size == 1 ? "" : "s");
@@ -129,14 +129,14 @@ static void note_size(const struct snapshot *snapshot, const struct goal *goal, 
 /* Members that have left do no harm, and Consul forgets them itself. */
 static void note_left(const struct diagnosis *diagnosis, const struct goal *goal, struct strv *list)
 {
-	const struct view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
 
 	for (size_t i = 0; view && i < view->member_count; i++)
 		if (view->members[i].is_server && !diagnosis->member_taken[i] &&
 		    view->members[i].status == MEMBER_LEFT &&
-		    kube_ordinal(diagnosis->snapshot->set.name, view->members[i].name) >= 0)
+		    kube_ordinal(diagnosis->state->set.name, view->members[i].name) >= 0)
 			strv_add(&names, view->members[i].name);
 	if (names.count == 0 || goal->prune)
 		return;
@@ -147,26 +147,26 @@ static void note_left(const struct diagnosis *diagnosis, const struct goal *goal
 }
 
 /* No other server can take over from the only one. */
-static void note_alone(const struct snapshot *snapshot, const struct goal *goal, struct strv *list)
+static void note_alone(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
-	for (size_t i = 0; i < snapshot->server_count && snapshot_size(snapshot) == 1; i++)
-		if (goes(snapshot, goal, &snapshot->servers[i]))
+	for (size_t i = 0; i < state->server_count && cluster_state_size(state) == 1; i++)
+		if (goes(state, goal, &state->servers[i]))
 			strv_add(list, "there is only one server: writes stop while it restarts");
 }
 
 /* Servers that lose their data when their pod is replaced. */
-static void note_data(const struct snapshot *snapshot, const struct goal *goal, struct strv *list)
+static void note_data(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
-	_cleanup_free_ char *warning = data_home_warning(snapshot), *names = NULL;
+	_cleanup_free_ char *warning = data_volume_warning(state), *names = NULL;
 	_cleanup_strv_ struct strv empty = STRV_INIT;
 
 	if (warning && !goal->old_claims)
 		strv_add(list, warning);
-	for (size_t i = 0; goal->kind == GOAL_ROLLOUT && i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
-		struct data_home home = data_home_of(snapshot, server);
+	for (size_t i = 0; goal->kind == GOAL_ROLLOUT && i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+		struct data_volume home = data_volume_of(state, server);
 
-		if (goes(snapshot, goal, server) && (goal->old_claims || !data_home_outlives_pod(&home)))
+		if (goes(state, goal, server) && (goal->old_claims || !data_volume_outlives_pod(&home)))
 			strv_add(&empty, server->name);
 	}
 	names = list_names(&empty);
@@ -177,10 +177,10 @@ static void note_data(const struct snapshot *snapshot, const struct goal *goal, 
 
 static bool is_known(const struct diagnosis *diagnosis, const char *name)
 {
-	const struct view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
-	const struct view *peers = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
+	const struct agent_view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+	const struct agent_view *peers = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
 
-	if (plan_place(diagnosis, name) || (members && view_member_by_name(members, name)))
+	if (plan_server(diagnosis, name) || (members && agent_view_member_by_name(members, name)))
 		return true;
 	for (size_t i = 0; peers && i < peers->peer_count; i++)
 		if (str_equal(peers->peers[i].id, name) || str_equal(peers->peers[i].address, name))
@@ -203,25 +203,25 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 	symptom_failed_clients(diagnosis->assessment, &names);
 	if (names.count == 0)
 		return;
-	command = remedy_forget_clients(diagnosis->snapshot, &names);
+	command = remedy_forget_clients(diagnosis->state, &names);
 	strv_addf(list,
 	          "%zu client agent%s failed; reap removes only servers; to remove agents that will not return: %s",
 	          names.count, names.count == 1 ? " has" : "s have", command);
 }
 
-void plan_notes(const struct snapshot *snapshot, const struct goal *goal, struct strv *list)
+void plan_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
 	struct diagnosis diagnosis;
 	struct assessment assessment = ASSESSMENT_INIT;
 
-	diagnosis_begin(&diagnosis, snapshot, &assessment);
+	diagnosis_begin(&diagnosis, state, &assessment);
 	switch (goal->kind) {
 	case GOAL_SCALE:
-		note_size(snapshot, goal, list);
+		note_size(state, goal, list);
 		note_leader(&diagnosis, goal, list);
-		note_old_data(snapshot, goal, list);
-		note_claims_left(snapshot, goal, list);
-		note_unknown(snapshot, list);
+		note_old_data(state, goal, list);
+		note_claims_left(state, goal, list);
+		note_unknown(state, list);
 		break;
 	case GOAL_REAP:
 		note_left(&diagnosis, goal, list);
@@ -229,13 +229,13 @@ void plan_notes(const struct snapshot *snapshot, const struct goal *goal, struct
 		note_clients(&diagnosis, list);
 		break;
 	case GOAL_ROLLOUT:
-		note_alone(snapshot, goal, list);
+		note_alone(state, goal, list);
 		note_leader(&diagnosis, goal, list);
 		break;
 	}
-	comeback_notes(snapshot, goal, list);
+	start_guard_notes(state, goal, list);
 	if (goal->kind != GOAL_REAP)
-		note_data(snapshot, goal, list);
+		note_data(state, goal, list);
 	if (!goal->servers || goal->servers->count == 0)
 		note_failed_strangers(&diagnosis, list);
 	diagnosis_release(&diagnosis);

@@ -1,4 +1,4 @@
-/* Replaces the pods of older revisions, or on old volumes, one after the other: see include/consul/plan/planner.h. */
+/* Replaces the pods of older revisions, or on old volumes, one after the other. */
 #include <inttypes.h>
 
 #include "consul/model/data_volume.h"
@@ -14,124 +14,123 @@
 /* ------------------------------------------------------------------------------------------ facts */
 
 /* This run deletes the pods, not Kubernetes. */
-static bool is_ours_to_roll(const struct planning *planning)
+static bool is_ours_to_roll(const struct planner *planner)
 {
-	const struct snapshot *snapshot = planning->snapshot;
+	const struct cluster_state *state = planner->state;
 
-	return str_equal(snapshot->set.update_strategy, "OnDelete") ||
-	       (planning->goal->created_before && !snapshot_is_rolling(snapshot));
+	return str_equal(state->set.update_strategy, "OnDelete") ||
+	       (planner->goal->created_before && !cluster_state_is_rolling(state));
 }
 
-static bool is_old(const struct planning *planning, const struct place *place)
+static bool is_old(const struct planner *planner, const struct server_info *info)
 {
-	return place->wanted && place->server->ordinal >= 0 &&
-	       goal_replaces(planning->goal, planning->snapshot, place->server);
+	return info->wanted && info->server->ordinal >= 0 && goal_replaces(planner->goal, planner->state, info->server);
 }
 
-static bool is_live_voter(const struct place *place)
+static bool is_live_voter(const struct server_info *info)
 {
-	return place->live && place->peer && place->peer->voter;
+	return info->live && info->peer && info->peer->voter;
 }
 
-static bool crashes(const struct planning *planning, const struct place *place)
+static bool crashes(const struct planner *planner, const struct server_info *info)
 {
-	const struct kube_container *container = place->server->container;
+	const struct kube_container *container = info->server->container;
 
-	return container && container->restarts >= CRASHES_MIN && !place->server->pod.ready &&
-	       planning->snapshot->taken_at - container->last_finished_at < CRASHED_AGO_S;
+	return container && container->restarts >= CRASHES_MIN && !info->server->pod.ready &&
+	       planner->state->taken_at - container->last_finished_at < CRASHED_AGO_S;
 }
 
 /* Nothing runs in its pod. A container that has ended only once does not count: Kubernetes restarts it. */
-static bool stays_down(const struct place *place)
+static bool stays_down(const struct server_info *info)
 {
-	const struct kube_container *container = place->server->container;
+	const struct kube_container *container = info->server->container;
 
-	return !place->running && !(str_equal(place->server->pod.phase, "Running") && container &&
-	                            !container->waiting_reason && container->restarts < CRASHES_MIN);
+	return !info->running && !(str_equal(info->server->pod.phase, "Running") && container &&
+	                           !container->waiting_reason && container->restarts < CRASHES_MIN);
 }
 
 /* Nothing runs in its pod, and Kubernetes cannot start it. */
-static bool is_hopeless(const struct place *place)
+static bool is_hopeless(const struct server_info *info)
 {
-	struct waiting waiting = WAITING_INIT;
+	struct not_ready not_ready = NOT_READY_INIT;
 	bool broken;
 
-	waiting_explain(place->server, false, false, &waiting);
-	broken = waiting.broken || place->server->pod.unscheduled_message;
-	waiting_release(&waiting);
-	return broken && stays_down(place) && !place->server->pod.deleting;
+	not_ready_explain(info->server, false, false, &not_ready);
+	broken = not_ready.broken || info->server->pod.unscheduled_message;
+	not_ready_release(&not_ready);
+	return broken && stays_down(info) && !info->server->pod.deleting;
 }
 
 /* With OrderedReady Kubernetes creates no pod while a lower one is down, and that one waits to be replaced. */
-static bool is_held_up(const struct planning *planning, const struct place *place)
+static bool is_held_up(const struct planner *planner, const struct server_info *info)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	if (place->server->has_pod || str_equal(planning->snapshot->set.pod_management, "Parallel"))
+	if (info->server->has_pod || str_equal(planner->state->set.pod_management, "Parallel"))
 		return false;
-	FOR_EACH_PLACE (below, diagnosis)
-		if (below->server->ordinal < place->server->ordinal && is_old(planning, below) && stays_down(below))
+	FOR_EACH_SERVER (below, diagnosis)
+		if (below->server->ordinal < info->server->ordinal && is_old(planner, below) && stays_down(below))
 			return true;
 	return false;
 }
 
 /* ----------------------------------------------------------------------------------------- replacing */
 
-static bool restart(struct planning *planning, const struct victim *victim, const char *how, bool with_its_vote)
+static bool restart(struct planner *planner, const struct stop_target *target, const char *how, bool with_its_vote)
 {
-	const char *name = victim->place->server->name;
+	const char *name = target->info->server->name;
 	const struct kube_claim *claim =
-	    planning->goal->old_claims ? data_home_claim(planning->snapshot, victim->place->server) : NULL;
-	bool counts = victim->voter && victim->place->live;
+	    planner->goal->old_claims ? data_volume_claim(planner->state, target->info->server) : NULL;
+	bool counts = target->voter && target->info->live;
 	struct step *step;
 
 	/* Kubernetes keeps the claim until the pod is gone. */
 	if (claim && !claim->deleting)
-		return plan_deletes_claim(planning, claim, name);
-	step = plan_step(planning, STEP_RESTART, name, "replace %s: it %s", name, how);
+		return plan_deletes_claim(planner, claim, name);
+	step = plan_step(planner, STEP_RESTART, name, "replace %s: it %s", name, how);
 	step->object = xstrdup(name);
-	step->uid = xstrdup_null(victim->place->server->pod.uid);
-	plan_arithmetic(&step->after, with_its_vote && victim->voter ? -1 : 0, counts ? -1 : 0);
+	step->uid = xstrdup_null(target->info->server->pod.uid);
+	plan_arithmetic(&step->after, with_its_vote && target->voter ? -1 : 0, counts ? -1 : 0);
 	return true;
 }
 
 /* No other server can take over from the only one. */
-static bool is_alone(const struct planning *planning)
+static bool is_alone(const struct planner *planner)
 {
-	return planning->assessment.quorum.voters <= 1 && snapshot_size(planning->snapshot) == 1;
+	return planner->assessment.quorum.voters <= 1 && cluster_state_size(planner->state) == 1;
 }
 
-static bool restart_dead(struct planning *planning, const struct place *place)
+static bool restart_dead(struct planner *planner, const struct server_info *info)
 {
-	struct victim victim = plan_judge_victim(planning, place);
+	struct stop_target target = plan_judge_stop(planner, info);
 
-	return restart(planning, &victim, "does not run", false);
+	return restart(planner, &target, "does not run", false);
 }
 
 /* All servers that have been replaced must be healthy; dead servers with old pods are replaced next. */
-static bool are_new_ones_unsettled(struct planning *planning)
+static bool are_new_ones_unsettled(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && !is_old(planning, place) && !is_held_up(planning, place) &&
-		    plan_is_server_unsettled(planning, place))
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !is_old(planner, info) && !is_held_up(planner, info) &&
+		    plan_is_server_unsettled(planner, info))
 			return true;
 	return false;
 }
 
-static bool replaces(struct planning *planning, const struct place *place)
+static bool replaces(struct planner *planner, const struct server_info *info)
 {
-	struct victim victim;
+	struct stop_target target;
 
-	if (!place->running)
-		return are_new_ones_unsettled(planning) || restart_dead(planning, place);
-	if (plan_is_unsettled(planning, place) || plan_has_dead_stranger(planning))
+	if (!info->running)
+		return are_new_ones_unsettled(planner) || restart_dead(planner, info);
+	if (plan_is_unsettled(planner, info) || plan_check_orphan_voter(planner))
 		return true;
-	victim = plan_judge_victim(planning, place);
-	if (is_alone(planning))
-		return restart(planning, &victim, "restarts, and writes stop meanwhile", false);
-	return plan_takes_away(planning, &victim, restart);
+	target = plan_judge_stop(planner, info);
+	if (is_alone(planner))
+		return restart(planner, &target, "restarts, and writes stop meanwhile", false);
+	return plan_stop_server(planner, &target, restart);
 }
 
 /*
@@ -139,93 +138,93 @@ static bool replaces(struct planning *planning, const struct place *place)
  * ordinal first, since with OrderedReady Kubernetes creates no pod while a lower one is not ready. Then the followers
  * from the highest ordinal, and the leader last: so leadership moves only once.
  */
-static const struct place *find_next(const struct planning *planning)
+static const struct server_info *find_next(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
-	const struct place *leader = NULL, *follower = NULL, *idle = NULL;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
+	const struct server_info *leader = NULL, *follower = NULL, *idle = NULL;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		if (!is_old(planning, place))
+	FOR_EACH_SERVER (info, diagnosis) {
+		if (!is_old(planner, info))
 			continue;
-		if (stays_down(place))
-			return place;
-		if (!idle && !is_live_voter(place))
-			idle = place;
-		if (place->server == planning->assessment.leader)
-			leader = place;
+		if (stays_down(info))
+			return info;
+		if (!idle && !is_live_voter(info))
+			idle = info;
+		if (info->server == planner->assessment.leader)
+			leader = info;
 		else
-			follower = place;
+			follower = info;
 	}
 	return idle ? idle : follower ? follower : leader;
 }
 
 /* --------------------------------------------------------------------------------------- in between */
 
-static bool refuse_crashing(struct planning *planning, const struct place *place)
+static bool refuse_crashing(struct planner *planner, const struct server_info *info)
 {
-	const struct kube_container *container = place->server->container;
-	const char *said = place->server->last_words, *why = said ? said : container->last_reason;
+	const struct kube_container *container = info->server->container;
+	const char *said = info->server->exit_message, *why = said ? said : container->last_reason;
 	const char *separator = said ? ": " : ", ";
 
-	plan_refuse(planning, RULE_ONE_CHANGE, true, place,
+	plan_refuse(planner, RULE_ONE_CHANGE, true, info,
 	            "%s is not healthy: its container has ended %" PRId64
 	            " times, the last time with exit code %" PRId64 "%s%s",
-	            place->server->name, container->restarts, container->last_exit_code, why ? separator : "",
+	            info->server->name, container->restarts, container->last_exit_code, why ? separator : "",
 	            why ? why : "");
-	plan_hint_health(planning, "all servers must be healthy before the next one is replaced");
-	planning->plan->broken = true;
+	plan_hint_health(planner, "all servers must be healthy before the next one is replaced");
+	planner->decision->broken = true;
 	return true;
 }
 
 /* A pod that stops, starts, or cannot start. The plan replaces old pods instead of waiting for them. */
-static bool waits_for_pod(struct planning *planning, const struct place *place)
+static bool waits_for_pod(struct planner *planner, const struct server_info *info)
 {
-	if (is_held_up(planning, place))
+	if (is_held_up(planner, info))
 		return false;
-	if (!place->server->has_pod || place->server->pod.deleting)
-		return plan_wait_for(planning, place);
-	if (is_old(planning, place))
+	if (!info->server->has_pod || info->server->pod.deleting)
+		return plan_wait_for(planner, info);
+	if (is_old(planner, info))
 		return false;
-	if (crashes(planning, place))
-		return refuse_crashing(planning, place);
-	return !place->running && plan_wait_for(planning, place);
+	if (crashes(planner, info))
+		return refuse_crashing(planner, info);
+	return !info->running && plan_wait_for(planner, info);
 }
 
-static bool waits_for_pods(struct planning *planning)
+static bool waits_for_pods(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && waits_for_pod(planning, place))
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && waits_for_pod(planner, info))
 			return true;
 	return false;
 }
 
 /* A server votes again although its pod is being deleted, and the quorum needs its vote. */
-static bool saves_quorum(struct planning *planning)
+static bool saves_quorum(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->wanted && place->server->pod.deleting && !is_alone(planning) &&
-		    plan_saves_quorum(planning, place))
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && info->server->pod.deleting && !is_alone(planner) &&
+		    plan_saves_quorum(planner, info))
 			return true;
 	return false;
 }
 
-static const struct place *find_hopeless(const struct planning *planning)
+static const struct server_info *find_hopeless(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
-	const struct kube_statefulset *set = &planning->snapshot->set;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
+	const struct kube_statefulset *set = &planner->state->set;
 
-	if (!is_ours_to_roll(planning) || set->observed_generation < set->generation || set->claim_templates.count == 0)
+	if (!is_ours_to_roll(planner) || set->observed_generation < set->generation || set->claim_templates.count == 0)
 		return NULL;
-	FOR_EACH_PLACE (place, diagnosis) {
+	FOR_EACH_SERVER (info, diagnosis) {
 		/* Kubernetes creates it when the pods below it are ready: they come first. */
-		if (place->wanted && !place->server->has_pod)
+		if (info->wanted && !info->server->has_pod)
 			return NULL;
-		if (is_old(planning, place) && is_hopeless(place))
-			return place;
+		if (is_old(planner, info) && is_hopeless(info))
+			return info;
 	}
 	return NULL;
 }
@@ -235,15 +234,15 @@ static const struct place *find_hopeless(const struct planning *planning)
  * long as one server names a leader, or a quorum is alive, the rollout waits: the server that was replaced last may be
  * healthy, and the next one must not be restarted before that is known.
  */
-static bool may_be_passing(const struct planning *planning)
+static bool may_be_passing(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
-	const struct quorum *quorum = &planning->assessment.quorum;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
+	const struct quorum *quorum = &planner->assessment.quorum;
 
-	FOR_EACH_PLACE (place, diagnosis) {
-		const struct view *view = &place->server->view;
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct agent_view *view = &info->server->view;
 
-		if (place->running && (!view->self_known || view->self.leader_address))
+		if (info->running && (!view->self_known || view->self.leader_address))
 			return true;
 	}
 	return quorum->known && quorum->live_voters >= quorum->quorum;
@@ -254,113 +253,113 @@ static bool may_be_passing(const struct planning *planning)
  * always. A pod in which nothing can run is replaced if its data is on a claim. This is the one exception to rule 5:
  * without it there would be no way back from a template with which no server starts.
  */
-static void revive(struct planning *planning)
+static void recreate_token(struct planner *planner)
 {
-	struct plan distrust = *planning->plan;
-	const struct place *hopeless;
+	struct decision distrust = *planner->decision;
+	const struct server_info *hopeless;
 	bool decided;
 
-	if (!distrust.may_pass || may_be_passing(planning))
+	if (!distrust.is_transient || may_be_passing(planner))
 		return;
-	*planning->plan = (struct plan)PLAN_INIT;
-	decided = waits_for_pods(planning);
-	hopeless = decided ? NULL : find_hopeless(planning);
+	*planner->decision = (struct decision)DECISION_INIT;
+	decided = waits_for_pods(planner);
+	hopeless = decided ? NULL : find_hopeless(planner);
 	if (hopeless)
-		decided = restart_dead(planning, hopeless);
+		decided = restart_dead(planner, hopeless);
 	if (decided)
-		plan_release(&distrust);
+		decision_release(&distrust);
 	else
-		*planning->plan = distrust;
+		*planner->decision = distrust;
 }
 
 /*
  * With OrderedReady Kubernetes replaces no pod while another one is not ready, not even that one after the template was
  * repaired: the user has to delete it.
  */
-static bool wait_for_update(struct planning *planning, const struct place *next)
+static bool wait_for_update(struct planner *planner, const struct server_info *next)
 {
 	const char *name = next->server->name;
 
-	if (str_equal(planning->snapshot->set.pod_management, "Parallel") || !is_hopeless(next))
-		return plan_wait(planning, next, "a rolling update is in progress: Kubernetes has not replaced %s yet",
+	if (str_equal(planner->state->set.pod_management, "Parallel") || !is_hopeless(next))
+		return plan_wait(planner, next, "a rolling update is in progress: Kubernetes has not replaced %s yet",
 		                 name);
-	plan_refuse(planning, RULE_ONE_CHANGE, true, next,
+	plan_refuse(planner, RULE_ONE_CHANGE, true, next,
 	            "a rolling update is stuck: Kubernetes waits until %s is ready (OrderedReady), but it does not run",
 	            name);
-	plan_hint(planning, "recreate the pod with the new template: kubectl delete pod %s {namespace}", name);
-	planning->plan->broken = true;
+	plan_hint(planner, "recreate the pod with the new template: kubectl delete pod %s {namespace}", name);
+	planner->decision->broken = true;
 	return true;
 }
 
-bool plan_rolls(struct planning *planning)
+bool plan_rollout(struct planner *planner)
 {
-	const struct place *next;
+	const struct server_info *next;
 
-	if (plan_distrusts(planning)) {
-		revive(planning);
+	if (plan_check_agreement(planner)) {
+		recreate_token(planner);
 		return true;
 	}
-	if (plan_is_moving(planning) || saves_quorum(planning) || waits_for_pods(planning))
+	if (plan_check_in_progress(planner) || saves_quorum(planner) || waits_for_pods(planner))
 		return true;
-	next = find_next(planning);
+	next = find_next(planner);
 	if (!next)
-		return plan_is_unsettled(planning, NULL);
-	if (!is_ours_to_roll(planning))
-		return wait_for_update(planning, next);
-	return replaces(planning, next);
+		return plan_is_unsettled(planner, NULL);
+	if (!is_ours_to_roll(planner))
+		return wait_for_update(planner, next);
+	return replaces(planner, next);
 }
 
 /* ------------------------------------------------------------------------------------------- volumes */
 
-static bool are_too_few(struct planning *planning)
+static bool are_too_few(struct planner *planner)
 {
-	const struct snapshot *snapshot = planning->snapshot;
-	int64_t size = snapshot_size(snapshot);
+	const struct cluster_state *state = planner->state;
+	int64_t size = cluster_state_size(state);
 
 	if (size >= 3)
 		return false;
-	plan_refuse(planning, RULE_DATA, false, NULL,
+	plan_refuse(planner, RULE_DATA, false, NULL,
 	            "a server gets a new volume only while two others have the data, and %s",
 	            size == 2 ? "there are only 2 servers" : "there is only one server");
-	plan_hint(planning, "add servers first, and remove them afterwards: kubectl consul scale %" PRId64 " {set}",
-	          snapshot->set.replicas + 3 - size);
+	plan_hint(planner, "add servers first, and remove them afterwards: kubectl consul scale %" PRId64 " {set}",
+	          state->set.replicas + 3 - size);
 	return true;
 }
 
 /* Rule 3: Kubernetes ends a pod only through its node. */
-static bool is_out_of_reach(struct planning *planning, const struct place *place)
+static bool is_out_of_reach(struct planner *planner, const struct server_info *info)
 {
 	_cleanup_free_ char *node = NULL;
 
-	if (!place->server->pod.node_lost || place->answered || !place->server->pod.node)
+	if (!info->server->pod.node_lost || info->answered || !info->server->pod.node)
 		return false;
-	node = shell_word(place->server->pod.node);
-	plan_refuse(planning, RULE_COULD_RETURN, false, place, "%s may still run: its node %s is NotReady",
-	            place->server->name, place->server->pod.node);
+	node = shell_quote(info->server->pod.node);
+	plan_refuse(planner, RULE_COULD_RETURN, false, info, "%s may still run: its node %s is NotReady",
+	            info->server->name, info->server->pod.node);
 	plan_hint(
-	    planning,
+	    planner,
 	    "if the node will never return, make sure that it is off, and delete it first: kubectl delete node %s "
 	    "{context}\nKubernetes then takes about a minute to remove the pod",
 	    node);
 	return true;
 }
 
-bool plan_replaces_volumes(struct planning *planning)
+bool plan_replaces_volumes(struct planner *planner)
 {
-	const struct place *next;
+	const struct server_info *next;
 
-	if (plan_lacks_claims(planning) || plan_distrusts(planning))
+	if (plan_lacks_claims(planner) || plan_check_agreement(planner))
 		return true;
-	next = find_next(planning);
-	if (next && (are_too_few(planning) || is_out_of_reach(planning, next)))
+	next = find_next(planner);
+	if (next && (are_too_few(planner) || is_out_of_reach(planner, next)))
 		return true;
-	if (plan_is_moving(planning) || saves_quorum(planning) || waits_for_pods(planning) ||
-	    plan_cleans_peers(planning))
+	if (plan_check_in_progress(planner) || saves_quorum(planner) || waits_for_pods(planner) ||
+	    plan_reap_peers(planner))
 		return true;
 	if (!next)
-		return plan_is_unsettled(planning, NULL);
+		return plan_is_unsettled(planner, NULL);
 	/* A server that does not start holds the update up. */
-	if (snapshot_is_rolling(planning->snapshot) && !stays_down(next))
-		return plan_wait(planning, NULL, "the end of a rolling update");
-	return replaces(planning, next);
+	if (cluster_state_is_rolling(planner->state) && !stays_down(next))
+		return plan_wait(planner, NULL, "the end of a rolling update");
+	return replaces(planner, next);
 }

@@ -1,4 +1,4 @@
-/* One server more or less, and its claims: see include/consul/plan/planner.h. */
+/* One server more or less, and its claims. */
 #include <inttypes.h>
 
 #include "consul/model/owner_advice.h"
@@ -11,83 +11,83 @@
 
 /* ----------------------------------------------------------------------------------------- claims */
 
-bool plan_lacks_claims(struct planning *planning)
+bool plan_lacks_claims(struct planner *planner)
 {
-	const struct snapshot *snapshot = planning->snapshot;
+	const struct cluster_state *state = planner->state;
 
-	return !snapshot->claims_known &&
-	       plan_refuse(planning, RULE_UNKNOWN, true, NULL, "claims cannot be listed: %s",
-	                   snapshot->claims_err.message ? snapshot->claims_err.message : "unknown reason");
+	return !state->claims_known &&
+	       plan_refuse(planner, RULE_UNKNOWN, true, NULL, "claims cannot be listed: %s",
+	                   state->claims_err.message ? state->claims_err.message : "unknown reason");
 }
 
 /* The claim may have the data of a voter that was scaled away a moment ago. */
-static bool may_be_of_a_voter(struct planning *planning, const struct kube_claim *claim)
+static bool may_be_of_a_voter(struct planner *planner, const struct kube_claim *claim)
 {
-	const struct view *view = &planning->diagnosis.peers_of->view;
+	const struct agent_view *view = &planner->diagnosis.peers_of->view;
 
-	for (size_t i = 0; i < view->peer_count && !plan_nodes_are_pods(planning); i++)
-		if (view->peers[i].voter && !planning->diagnosis.peer_taken[i])
-			return plan_refuse(planning, RULE_COULD_RETURN, true, NULL,
+	for (size_t i = 0; i < view->peer_count && !plan_nodes_are_pods(planner); i++)
+		if (view->peers[i].voter && !planner->diagnosis.peer_taken[i])
+			return plan_refuse(planner, RULE_COULD_RETURN, true, NULL,
 			                   "claim %s may have the data of raft voter %s (%s), which has no pod",
 			                   claim->name, view->peers[i].name ? view->peers[i].name : "(unknown)",
 			                   view->peers[i].address);
 	return false;
 }
 
-bool plan_deletes_claim(struct planning *planning, const struct kube_claim *claim, const char *server)
+bool plan_deletes_claim(struct planner *planner, const struct kube_claim *claim, const char *server)
 {
-	_cleanup_free_ char *age = plan_claim_age(planning->snapshot, claim);
+	_cleanup_free_ char *age = plan_claim_age(planner->state, claim);
 	struct step *step;
 
 	if (claim->mounted_by)
-		return plan_refuse(planning, RULE_COULD_RETURN, false, NULL, "pod %s still mounts claim %s",
+		return plan_refuse(planner, RULE_COULD_RETURN, false, NULL, "pod %s still mounts claim %s",
 		                   claim->mounted_by, claim->name);
-	step = plan_step(planning, STEP_DELETE_CLAIM, server, "delete claim %s (%s old)", claim->name, age);
+	step = plan_step(planner, STEP_DELETE_CLAIM, server, "delete claim %s (%s old)", claim->name, age);
 	step->object = xstrdup(claim->name);
 	step->uid = xstrdup_null(claim->uid);
 	return true;
 }
 
 /* The claim of a server that has no pod. */
-static bool delete_claim(struct planning *planning, const struct kube_claim *claim, const char *server)
+static bool delete_claim(struct planner *planner, const struct kube_claim *claim, const char *server)
 {
 	if (claim->mounted_by)
-		return plan_deletes_claim(planning, claim, server);
-	if (planning->snapshot->mounts_unknown) {
+		return plan_deletes_claim(planner, claim, server);
+	if (planner->state->mounts_unknown) {
 		plan_refuse(
-		    planning, RULE_COULD_RETURN, false, NULL,
+		    planner, RULE_COULD_RETURN, false, NULL,
 		    "cannot tell whether a pod mounts claim %s: the namespace has too many pods to list at once",
 		    claim->name);
-		plan_hint(planning,
+		plan_hint(planner,
 		          "kubectl describe persistentvolumeclaim %s {namespace} shows which pods mount it; if none "
 		          "does, delete it with kubectl",
 		          claim->name);
 		return true;
 	}
-	return may_be_of_a_voter(planning, claim) || plan_deletes_claim(planning, claim, server);
+	return may_be_of_a_voter(planner, claim) || plan_deletes_claim(planner, claim, server);
 }
 
 /* Of servers that were scaled away, if the user wants it. */
-static bool deletes_claims(struct planning *planning)
+static bool deletes_claims(struct planner *planner)
 {
-	const struct snapshot *snapshot = planning->snapshot;
+	const struct cluster_state *state = planner->state;
 
-	if (!planning->goal->delete_claims)
+	if (!planner->goal->delete_claims)
 		return false;
-	if (plan_lacks_claims(planning))
+	if (plan_lacks_claims(planner))
 		return true;
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		const struct kube_claim *claim = &snapshot->claims[i];
-		int64_t ordinal = snapshot_claim_ordinal(snapshot, claim->name);
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const struct kube_claim *claim = &state->claims[i];
+		int64_t ordinal = cluster_state_claim_ordinal(state, claim->name);
 		_cleanup_free_ char *server = NULL;
 
-		/* No pod uses it: plan_is_moving waits for pods that the StatefulSet does not want. */
-		if (ordinal < 0 || snapshot_wants_ordinal(snapshot, ordinal))
+		/* No pod uses it: plan_check_in_progress waits for pods that the StatefulSet does not want. */
+		if (ordinal < 0 || cluster_state_wants_ordinal(state, ordinal))
 			continue;
 		if (claim->deleting)
-			return plan_wait(planning, NULL, "claim %s: being deleted", claim->name);
-		server = xasprintf("%s-%" PRId64, snapshot->set.name, ordinal);
-		return delete_claim(planning, claim, server);
+			return plan_wait(planner, NULL, "claim %s: being deleted", claim->name);
+		server = xasprintf("%s-%" PRId64, state->set.name, ordinal);
+		return delete_claim(planner, claim, server);
 	}
 	return false;
 }
@@ -96,17 +96,17 @@ static bool deletes_claims(struct planning *planning)
  * Kubernetes does not record when a claim was used last. But Consul forgets a server that has left or failed after 72
  * hours (reconnect_timeout): one that it remembers has not been away for longer.
  */
-static bool may_be_too_old(const struct planning *planning, const struct kube_claim *claim, const char *server)
+static bool may_be_too_old(const struct planner *planner, const struct kube_claim *claim, const char *server)
 {
-	return claim->created_at > 0 && planning->snapshot->taken_at - claim->created_at > REJOIN_AGE_MAX_S &&
-	       !view_member_by_name(&planning->diagnosis.members_of->view, server);
+	return claim->created_at > 0 && planner->state->taken_at - claim->created_at > REJOIN_AGE_MAX_S &&
+	       !agent_view_member_by_name(&planner->diagnosis.members_of->view, server);
 }
 
 /* A claim that a joining server would mount has data that is too old. */
-static bool refuses_old_data(struct planning *planning)
+static bool refuses_old_data(struct planner *planner)
 {
-	const struct kube_statefulset *set = &planning->snapshot->set;
-	const struct goal *goal = planning->goal;
+	const struct kube_statefulset *set = &planner->state->set;
+	const struct goal *goal = planner->goal;
 
 	if (goal->force || goal->delete_claims)
 		return false;
@@ -114,15 +114,15 @@ static bool refuses_old_data(struct planning *planning)
 		_cleanup_free_ char *server = xasprintf("%s-%" PRId64, set->name, set->ordinal_start + i), *age = NULL;
 		const struct kube_claim *claim;
 
-		for (size_t k = 0; (claim = plan_claim(planning->snapshot, set->ordinal_start + i, k)); k++) {
-			if (claim->deleting || !may_be_too_old(planning, claim, server))
+		for (size_t k = 0; (claim = plan_claim(planner->state, set->ordinal_start + i, k)); k++) {
+			if (claim->deleting || !may_be_too_old(planner, claim, server))
 				continue;
-			age = plan_claim_age(planning->snapshot, claim);
-			plan_refuse(planning, RULE_OLD_DATA, false, NULL,
+			age = plan_claim_age(planner->state, claim);
+			plan_refuse(planner, RULE_OLD_DATA, false, NULL,
 			            "claim %s is %s old and Consul does not know %s any more: a server that was away "
 			            "for more than 168 hours may not start with its old data",
 			            claim->name, age, server);
-			planning->plan->hint =
+			planner->decision->hint =
 			    xstrdup("--delete-claims starts the server without the old data; --force uses the data");
 			return true;
 		}
@@ -131,50 +131,50 @@ static bool refuses_old_data(struct planning *planning)
 }
 
 /* Deletes what an earlier server of this ordinal has left, waits for its end, or refuses data that is too old. */
-static bool prepares_claims(struct planning *planning, int64_t ordinal, const char *server)
+static bool prepares_claims(struct planner *planner, int64_t ordinal, const char *server)
 {
 	const struct kube_claim *claim;
-	bool must_know = planning->goal->delete_claims ||
-	                 (!planning->goal->force && planning->snapshot->claims_err.kind != ERR_FORBIDDEN);
+	bool must_know =
+	    planner->goal->delete_claims || (!planner->goal->force && planner->state->claims_err.kind != ERR_FORBIDDEN);
 
 	/* Without the permission to list claims plan_notes has told the user. */
-	if ((must_know && plan_lacks_claims(planning)) || refuses_old_data(planning))
+	if ((must_know && plan_lacks_claims(planner)) || refuses_old_data(planner))
 		return true;
-	for (size_t i = 0; (claim = plan_claim(planning->snapshot, ordinal, i)); i++) {
+	for (size_t i = 0; (claim = plan_claim(planner->state, ordinal, i)); i++) {
 		if (claim->deleting)
-			return plan_wait(planning, NULL, "claim %s: being deleted", claim->name);
-		if (planning->goal->delete_claims)
-			return delete_claim(planning, claim, server);
+			return plan_wait(planner, NULL, "claim %s: being deleted", claim->name);
+		if (planner->goal->delete_claims)
+			return delete_claim(planner, claim, server);
 	}
 	return false;
 }
 
 /* --------------------------------------------------------------------------------------------- up */
 
-static bool set_replicas(struct planning *planning, int64_t replicas, const char *server, const char *what,
+static bool set_replicas(struct planner *planner, int64_t replicas, const char *server, const char *what,
                          int64_t voters, int64_t live_voters)
 {
-	const struct place *place = plan_place(&planning->diagnosis, server);
-	struct step *step = plan_step(planning, STEP_REPLICAS, server, "replicas %" PRId64 " -> %" PRId64 ": %s %s",
-	                              planning->snapshot->set.replicas, replicas, server, what);
+	const struct server_info *info = plan_server(&planner->diagnosis, server);
+	struct step *step = plan_step(planner, STEP_REPLICAS, server, "replicas %" PRId64 " -> %" PRId64 ": %s %s",
+	                              planner->state->set.replicas, replicas, server, what);
 
 	step->number = replicas;
-	if (place && place->member && !str_equal(place->member->name, server))
-		step->node = xstrdup(place->member->name);
+	if (info && info->member && !str_equal(info->member->name, server))
+		step->node = xstrdup(info->member->name);
 	plan_arithmetic(&step->after, voters, live_voters);
 	return true;
 }
 
-static char *expect_hint(const struct snapshot *snapshot, int64_t replicas)
+static char *expect_hint(const struct cluster_state *state, int64_t replicas)
 {
 	static const char rest[] = "set it to 3; servers that have data ignore it";
-	const char *place = snapshot->expect.place;
+	const char *place = state->expect.place;
 
-	if (snapshot->owner.kind != OWNER_NONE) {
-		_cleanup_free_ char *values = owner_way_size_values(replicas, snapshot->set.replicas);
-		_cleanup_free_ char *way = owner_way(snapshot, values, "bootstrap_expect to 3");
+	if (state->owner.kind != OWNER_NONE) {
+		_cleanup_free_ char *values = owner_advice_size_values(replicas, state->set.replicas);
+		_cleanup_free_ char *way = owner_advice(state, values, "bootstrap_expect to 3");
 
-		return xasprintf("%s owns that setting: %s", snapshot->owner.title, way);
+		return xasprintf("%s owns that setting: %s", state->owner.title, way);
 	}
 	if (!place)
 		return xasprintf("bootstrap_expect is in the configuration or the arguments of the servers: %s", rest);
@@ -182,110 +182,110 @@ static char *expect_hint(const struct snapshot *snapshot, int64_t replicas)
 }
 
 /* With bootstrap_expect 1 the server would lead a separate cluster before it joins this one. */
-static bool settles_expect(struct planning *planning, const char *server)
+static bool settles_expect(struct planner *planner, const char *server)
 {
-	const struct expect_state *expect = &planning->snapshot->expect;
+	const struct expect_state *expect = &planner->state->expect;
 	struct step *step;
 
 	/* Without the permission to read it plan_notes has told the user; other errors may pass. */
 	if (!expect->known && err_is_set(&expect->err) && expect->err.kind != ERR_FORBIDDEN)
-		return plan_refuse(planning, RULE_UNKNOWN, true, NULL,
+		return plan_refuse(planner, RULE_UNKNOWN, true, NULL,
 		                   "cannot tell whether %s would bootstrap alone: %s", server, expect->err.message);
 	if (!expect->known || expect->expect != 1)
 		return false;
 	if (!expect->can_change) {
-		plan_refuse(planning, RULE_ONE_CLUSTER, false, NULL, "%s would start with bootstrap_expect 1", server);
-		planning->plan->hint = expect_hint(planning->snapshot, planning->goal->replicas);
+		plan_refuse(planner, RULE_ONE_CLUSTER, false, NULL, "%s would start with bootstrap_expect 1", server);
+		planner->decision->hint = expect_hint(planner->state, planner->goal->replicas);
 		return true;
 	}
-	step = plan_step(planning, STEP_EXPECT, NULL, "bootstrap_expect 1 -> %d, so that no server bootstraps alone",
+	step = plan_step(planner, STEP_EXPECT, NULL, "bootstrap_expect 1 -> %d, so that no server bootstraps alone",
 	                 EXPECT_OF_JOINING);
 	step->number = EXPECT_OF_JOINING;
 	return true;
 }
 
-static bool scales_up(struct planning *planning)
+static bool scales_up(struct planner *planner)
 {
-	const struct kube_statefulset *set = &planning->snapshot->set;
+	const struct kube_statefulset *set = &planner->state->set;
 	int64_t ordinal = set->ordinal_start + set->replicas;
 	_cleanup_free_ char *server = xasprintf("%s-%" PRId64, set->name, ordinal);
-	struct quorum after = planning->assessment.quorum;
+	struct quorum after = planner->assessment.quorum;
 
 	/* The quorum must survive even if the new voter fails at once. A single server cannot have that. */
 	plan_arithmetic(&after, 1, 0);
 	if (after.live_voters < after.quorum && after.voters > 2) {
-		plan_refuse(planning, RULE_QUORUM, true, NULL,
+		plan_refuse(planner, RULE_QUORUM, true, NULL,
 		            "with %s there would be %" PRId64 " voters: only %" PRId64
 		            " are known to be alive, fewer than the quorum of %" PRId64 "",
 		            server, after.voters, after.live_voters, after.quorum);
-		plan_hint_health(planning, "dead voters must be removed first");
+		plan_hint_health(planner, "dead voters must be removed first");
 		return true;
 	}
-	return settles_expect(planning, server) || prepares_claims(planning, ordinal, server) ||
-	       set_replicas(planning, set->replicas + 1, server, "joins", 1, 1);
+	return settles_expect(planner, server) || prepares_claims(planner, ordinal, server) ||
+	       set_replicas(planner, set->replicas + 1, server, "joins", 1, 1);
 }
 
 /* ------------------------------------------------------------------------------------------- down */
 
-static const struct place *find_victim(const struct planning *planning)
+static const struct server_info *find_target(const struct planner *planner)
 {
-	const struct kube_statefulset *set = &planning->snapshot->set;
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct kube_statefulset *set = &planner->state->set;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place->server->ordinal == set->ordinal_start + set->replicas - 1)
-			return place;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->server->ordinal == set->ordinal_start + set->replicas - 1)
+			return info;
 	return NULL;
 }
 
-static bool scale_away(struct planning *planning, const struct victim *victim, const char *how, bool with_its_vote)
+static bool scale_away(struct planner *planner, const struct stop_target *target, const char *how, bool with_its_vote)
 {
-	bool counts = victim->voter && victim->place->live;
+	bool counts = target->voter && target->info->live;
 
-	return set_replicas(planning, planning->snapshot->set.replicas - 1, victim->place->server->name, how,
-	                    with_its_vote && victim->voter ? -1 : 0, counts ? -1 : 0);
+	return set_replicas(planner, planner->state->set.replicas - 1, target->info->server->name, how,
+	                    with_its_vote && target->voter ? -1 : 0, counts ? -1 : 0);
 }
 
-static bool scales_down(struct planning *planning)
+static bool scales_down(struct planner *planner)
 {
-	const struct place *place = find_victim(planning);
-	struct victim victim;
+	const struct server_info *info = find_target(planner);
+	struct stop_target target;
 
-	if (!place)
-		return plan_wait(planning, NULL, "the server with the highest ordinal is not in the list of pods");
-	if (plan_is_unsettled(planning, place) || plan_has_dead_stranger(planning))
+	if (!info)
+		return plan_wait(planner, NULL, "the server with the highest ordinal is not in the list of pods");
+	if (plan_is_unsettled(planner, info) || plan_check_orphan_voter(planner))
 		return true;
-	victim = plan_judge_victim(planning, place);
-	return plan_takes_away(planning, &victim, scale_away);
+	target = plan_judge_stop(planner, info);
+	return plan_stop_server(planner, &target, scale_away);
 }
 
 /* -------------------------------------------------------------------------------------- at the end */
 
-static bool sets_min_quorum(struct planning *planning)
+static bool sets_min_quorum(struct planner *planner)
 {
-	const struct autopilot_state *autopilot = &planning->snapshot->autopilot;
-	int64_t wanted = snapshot_size_with(planning->snapshot, planning->goal->replicas) / 2 + 1;
+	const struct autopilot_state *autopilot = &planner->state->autopilot;
+	int64_t wanted = cluster_state_size_with(planner->state, planner->goal->replicas) / 2 + 1;
 	struct step *step;
 
 	if (!autopilot->known || !autopilot->has_min_quorum || autopilot->min_quorum == wanted ||
-	    planning->goal->cannot_set_minimum)
+	    planner->goal->cannot_set_minimum)
 		return false;
-	step = plan_step(planning, STEP_MIN_QUORUM, NULL, "autopilot's min_quorum %" PRId64 " -> %" PRId64,
+	step = plan_step(planner, STEP_MIN_QUORUM, NULL, "autopilot's min_quorum %" PRId64 " -> %" PRId64,
 	                 autopilot->min_quorum, wanted);
 	step->number = wanted;
-	step->through = xstrdup_null(plan_through(planning, NULL));
+	step->through = xstrdup_null(plan_through(planner, NULL));
 	return true;
 }
 
-bool plan_scales(struct planning *planning)
+bool plan_scale(struct planner *planner)
 {
-	int64_t replicas = planning->snapshot->set.replicas, wanted = planning->goal->replicas;
+	int64_t replicas = planner->state->set.replicas, wanted = planner->goal->replicas;
 
 	if (replicas > wanted)
-		return scales_down(planning);
-	if (plan_is_unsettled(planning, NULL) || plan_has_dead_stranger(planning))
+		return scales_down(planner);
+	if (plan_is_unsettled(planner, NULL) || plan_check_orphan_voter(planner))
 		return true;
 	if (replicas < wanted)
-		return scales_up(planning);
-	return sets_min_quorum(planning) || deletes_claims(planning);
+		return scales_up(planner);
+	return sets_min_quorum(planner) || deletes_claims(planner);
 }

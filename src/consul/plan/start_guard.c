@@ -1,29 +1,28 @@
-/* See include/consul/plan/start_guard.h. */
 #include "consul/plan/start_guard.h"
 
 #include <inttypes.h>
 
 #include "util/mem.h"
 
-#define FOR_EACH_OBSTACLE(obstacle_, snapshot_)                                                                        \
-	for (const struct obstacle *obstacle_ = (snapshot_)->obstacles.items;                                          \
-	     obstacle_ && obstacle_ < (snapshot_)->obstacles.items + (snapshot_)->obstacles.count; obstacle_++)
+#define FOR_EACH_BLOCKER(blocker_, state_)                                                                             \
+	for (const struct start_blocker *blocker_ = (state_)->blockers.items;                                          \
+	     blocker_ && blocker_ < (state_)->blockers.items + (state_)->blockers.count; blocker_++)
 
-static bool grows(const struct snapshot *snapshot, const struct goal *goal)
+static bool grows(const struct cluster_state *state, const struct goal *goal)
 {
-	return goal->kind == GOAL_SCALE && goal->replicas > snapshot->set.replicas;
+	return goal->kind == GOAL_SCALE && goal->replicas > state->set.replicas;
 }
 
-bool comeback_concerns_goal(const struct snapshot *snapshot, const struct goal *goal)
+bool start_guard_concerns_goal(const struct cluster_state *state, const struct goal *goal)
 {
-	return !goal->unchecked && (goal->kind == GOAL_ROLLOUT || grows(snapshot, goal));
+	return !goal->unchecked && (goal->kind == GOAL_ROLLOUT || grows(state, goal));
 }
 
-bool comeback_concerns_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step)
+bool start_guard_concerns_step(const struct cluster_state *state, const struct goal *goal, const struct step *step)
 {
-	const struct server *server = snapshot_server_by_name(snapshot, step->subject);
+	const struct server *server = cluster_state_server_by_name(state, step->subject);
 
-	if (!comeback_concerns_goal(snapshot, goal))
+	if (!start_guard_concerns_goal(state, goal))
 		return false;
 	if (goal->kind == GOAL_SCALE)
 		return step->kind == STEP_REPLICAS || step->kind == STEP_EXPECT || step->kind == STEP_DELETE_CLAIM;
@@ -33,88 +32,88 @@ bool comeback_concerns_step(const struct snapshot *snapshot, const struct goal *
 }
 
 /* server: the one that is replaced; NULL: servers are added. */
-static bool stands_in_way(const struct obstacle *obstacle, const struct goal *goal, const char *server)
+static bool stands_in_way(const struct start_blocker *blocker, const struct goal *goal, const char *server)
 {
-	if (obstacle->kind == OBSTACLE_GROWTH)
-		return !server && goal->replicas > obstacle->room;
-	if (obstacle->is_of_volume && goal->old_claims)
+	if (blocker->kind == BLOCKER_GROWTH)
+		return !server && goal->replicas > blocker->room;
+	if (blocker->is_of_volume && goal->old_claims)
 		return false;
-	return obstacle->kind != OBSTACLE_SERVER || str_equal(obstacle->server, server);
+	return blocker->kind != BLOCKER_SERVER || str_equal(blocker->server, server);
 }
 
-int comeback_guard_step(const struct snapshot *snapshot, const struct goal *goal, const struct step *step,
-                        struct err *err)
+int start_guard_guard_step(const struct cluster_state *state, const struct goal *goal, const struct step *step,
+                           struct err *err)
 {
 	const char *server = goal->kind == GOAL_ROLLOUT ? step->subject : NULL;
 
-	if (!comeback_concerns_step(snapshot, goal, step))
+	if (!start_guard_concerns_step(state, goal, step))
 		return 0;
-	FOR_EACH_OBSTACLE(obstacle, snapshot)
+	FOR_EACH_BLOCKER(blocker, state)
 	{
-		if (obstacle->may_pass || !stands_in_way(obstacle, goal, server))
+		if (blocker->is_transient || !stands_in_way(blocker, goal, server))
 			continue;
 		if (server)
-			err_set(err, ERR_REFUSED, "%s would not come back: %s", server, obstacle->text);
+			err_set(err, ERR_REFUSED, "%s would not come back: %s", server, blocker->text);
 		else
 			err_set(err, ERR_REFUSED, "not all of %" PRId64 " servers would start: %s", goal->replicas,
-			        obstacle->text);
+			        blocker->text);
 		return err_hint(err, "%s\nif you are sure that the pods will start, add --skip-preflight",
-		                obstacle->hint);
+		                blocker->hint);
 	}
 	return 0;
 }
 
-int comeback_guard_crash(const struct snapshot *snapshot, const struct server *server, struct err *err)
+int start_guard_guard_crash(const struct cluster_state *state, const struct server *server, struct err *err)
 {
-	/* The obstacles are those of the set's newest template. */
-	if (server->other || snapshot_has_old_pod(snapshot, server))
+	/* The blockers are those of the set's newest template. */
+	if (server->other || cluster_state_has_old_pod(state, server))
 		return 0;
-	FOR_EACH_OBSTACLE(obstacle, snapshot)
+	FOR_EACH_BLOCKER(blocker, state)
 	{
-		if (obstacle->kind != OBSTACLE_CONTAINER)
+		if (blocker->kind != BLOCKER_CONTAINER)
 			continue;
 		err_set(err, ERR_REFUSED, "%s would not come back: %s, and its container needs it to start (rule: %s)",
-		        server->name, obstacle->text, rule_name(RULE_COMES_BACK));
-		err_hint(err, "%s", obstacle->hint);
+		        server->name, blocker->text, rule_name(RULE_COMES_BACK));
+		err_hint(err, "%s", blocker->hint);
 		return err_label(err, "refused");
 	}
 	return 0;
 }
 
-static void note_unchecked(const struct obstacles *obstacles, struct strv *list)
+static void note_unchecked(const struct start_blockers *blockers, struct strv *list)
 {
-	_cleanup_free_ char *rights = strv_join(&obstacles->not_allowed, ", ", " and ");
+	_cleanup_free_ char *rights = strv_join(&blockers->not_allowed, ", ", " and ");
 
-	if (obstacles->not_allowed.count > 0)
+	if (blockers->not_allowed.count > 0)
 		strv_addf(list, "not fully checked whether new pods can start: no permission to %s", rights);
-	if (obstacles->failed.count > 0)
-		strv_addf(list, "not fully checked whether new pods can start: %s", obstacles->failed.items[0]);
+	if (blockers->failed.count > 0)
+		strv_addf(list, "not fully checked whether new pods can start: %s", blockers->failed.items[0]);
 }
 
-void comeback_notes(const struct snapshot *snapshot, const struct goal *goal, struct strv *list)
+void start_guard_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
-	if (!comeback_concerns_goal(snapshot, goal))
+	if (!start_guard_concerns_goal(state, goal))
 		return;
-	FOR_EACH_OBSTACLE(obstacle, snapshot)
+	FOR_EACH_BLOCKER(blocker, state)
 	{
-		const struct server *server = snapshot_server_by_name(snapshot, obstacle->server);
-		bool matters = goal->kind == GOAL_ROLLOUT ? server && goal_replaces(goal, snapshot, server)
-		                                          : stands_in_way(obstacle, goal, NULL);
+		const struct server *server = cluster_state_server_by_name(state, blocker->server);
+		bool matters = goal->kind == GOAL_ROLLOUT ? server && goal_replaces(goal, state, server)
+		                                          : stands_in_way(blocker, goal, NULL);
 
-		if (obstacle->may_pass && matters)
-			strv_addf(list, "%s; a pod stays Pending unless an autoscaler adds a node", obstacle->text);
+		if (blocker->is_transient && matters)
+			strv_addf(list, "%s; a pod stays Pending unless an autoscaler adds a node", blocker->text);
 	}
-	note_unchecked(&snapshot->obstacles, list);
+	note_unchecked(&state->blockers, list);
 }
 
-void comeback_crash_notes(const struct snapshot *snapshot, struct strv *list)
+void start_guard_crash_notes(const struct cluster_state *state, struct strv *list)
 {
-	FOR_EACH_OBSTACLE(obstacle, snapshot)
+	FOR_EACH_BLOCKER(blocker, state)
 	{
-		if (obstacle->kind != OBSTACLE_POD)
+		if (blocker->kind != BLOCKER_POD)
 			continue;
 		strv_addf(list, "servers restart in their pods, but no pod that is deleted would come back: %s",
-		          obstacle->text);
+		          blocker->text);
 		return;
 	}
 }

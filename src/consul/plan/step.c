@@ -1,4 +1,4 @@
-/* One step of a plan: see include/consul/plan/plan.h. */
+/* One step of a plan. */
 #include <stdlib.h>
 
 #include "consul/plan/planner.h"
@@ -56,21 +56,21 @@ void steps_release(struct steps *steps)
 
 static const struct member *find_member(const struct diagnosis *diagnosis, const char *name)
 {
-	return diagnosis->members_of ? view_member_by_name(&diagnosis->members_of->view, name) : NULL;
+	return diagnosis->members_of ? agent_view_member_by_name(&diagnosis->members_of->view, name) : NULL;
 }
 
 /* In the list of the server that got the order: the others may know earlier or later. */
-static bool shows_left(const struct diagnosis *diagnosis, const struct place *told, const char *name)
+static bool shows_left(const struct diagnosis *diagnosis, const struct server_info *told, const char *name)
 {
 	const struct server *server = told && told->server->view.members_known ? told->server : diagnosis->members_of;
-	const struct member *member = server ? view_member_by_name(&server->view, name) : NULL;
+	const struct member *member = server ? agent_view_member_by_name(&server->view, name) : NULL;
 
 	return server && (!member || member->status != MEMBER_FAILED);
 }
 
 static bool has_peer(const struct diagnosis *diagnosis, const char *id_or_address, bool as_voter)
 {
-	const struct view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
+	const struct agent_view *view = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
 
 	for (size_t i = 0; view && i < view->peer_count; i++)
 		if (str_equal(view->peers[i].id, id_or_address) || str_equal(view->peers[i].address, id_or_address))
@@ -79,62 +79,62 @@ static bool has_peer(const struct diagnosis *diagnosis, const char *id_or_addres
 }
 
 /* Kubernetes may have made a new one of the same name already. */
-static bool has_claim(const struct snapshot *snapshot, const struct step *step)
+static bool has_claim(const struct cluster_state *state, const struct step *step)
 {
-	const struct kube_claim *claim = snapshot_claim_by_name(snapshot, step->object);
+	const struct kube_claim *claim = cluster_state_claim_by_name(state, step->object);
 
 	return claim && !claim->deleting && (!step->uid || str_equal(claim->uid, step->uid));
 }
 
 /* The new pod exists; the plan then waits until it is healthy. */
-static bool is_recreated(const struct snapshot *snapshot, const struct step *step)
+static bool is_recreated(const struct cluster_state *state, const struct step *step)
 {
-	const struct server *server = snapshot_server_by_name(snapshot, step->object);
+	const struct server *server = cluster_state_server_by_name(state, step->object);
 
 	return server && server->has_pod && !str_equal(server->pod.uid, step->uid);
 }
 
 static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 {
-	const struct snapshot *snapshot = diagnosis->snapshot;
-	const struct place *place = step->through ? plan_place(diagnosis, step->through) : NULL;
+	const struct cluster_state *state = diagnosis->state;
+	const struct server_info *info = step->through ? plan_server(diagnosis, step->through) : NULL;
 	const struct member *member = step->object ? find_member(diagnosis, step->object) : NULL;
 
 	switch (step->kind) {
 	case STEP_REPLICAS:
-		return snapshot->set.replicas == step->number;
+		return state->set.replicas == step->number;
 	case STEP_TRANSFER_LEADER:
-		return !place || place->server != diagnosis->assessment->leader;
+		return !info || info->server != diagnosis->assessment->leader;
 	case STEP_LEAVE: /* the container restarts, and the server may be back without a vote */
 		return diagnosis->peers_of && !has_peer(diagnosis, step->object, true) &&
-		       !(place && place->peer && place->peer->voter);
+		       !(info && info->peer && info->peer->voter);
 	case STEP_REMOVE_PEER:
 		return diagnosis->peers_of && !has_peer(diagnosis, step->object, false);
 	case STEP_FORCE_LEAVE:
-		return shows_left(diagnosis, place, step->object);
+		return shows_left(diagnosis, info, step->object);
 	case STEP_PRUNE:
 		return diagnosis->members_of && !member;
 	case STEP_MIN_QUORUM:
-		return snapshot->autopilot.known && snapshot->autopilot.min_quorum == step->number;
+		return state->autopilot.known && state->autopilot.min_quorum == step->number;
 	case STEP_EXPECT:
-		return snapshot->expect.known && snapshot->expect.expect == step->number;
+		return state->expect.known && state->expect.expect == step->number;
 	case STEP_JOIN:
-		return place && !place_goodbye_at(diagnosis, place);
+		return info && !server_seen_left_by(diagnosis, info);
 	case STEP_RESTART:
-		return is_recreated(snapshot, step);
+		return is_recreated(state, step);
 	case STEP_DELETE_CLAIM:
 		break;
 	}
-	return snapshot->claims_known && !has_claim(snapshot, step);
+	return state->claims_known && !has_claim(state, step);
 }
 
-bool step_shows(const struct snapshot *snapshot, const struct step *step)
+bool step_shows(const struct cluster_state *state, const struct step *step)
 {
 	struct diagnosis diagnosis;
 	struct assessment assessment = ASSESSMENT_INIT;
 	bool result;
 
-	diagnosis_begin(&diagnosis, snapshot, &assessment);
+	diagnosis_begin(&diagnosis, state, &assessment);
 	result = shows(&diagnosis, step);
 	diagnosis_release(&diagnosis);
 	assessment_release(&assessment);

@@ -1,4 +1,4 @@
-/* How a server is stopped, to be removed or to be replaced: see include/consul/plan/planner.h. */
+/* How a server is stopped, to be removed or to be replaced. */
 #include <inttypes.h>
 
 #include "consul/agent/operation.h"
@@ -10,126 +10,127 @@
 /* With a shorter grace period a server is killed before it has left. */
 #define LEAVE_GRACE_S 15
 
-struct victim plan_judge_victim(const struct planning *planning, const struct place *place)
+struct stop_target plan_judge_stop(const struct planner *planner, const struct server_info *info)
 {
-	const struct quorum *quorum = &planning->assessment.quorum;
-	struct victim victim = { .place = place, .voter = place->peer && place->peer->voter };
+	const struct quorum *quorum = &planner->assessment.quorum;
+	struct stop_target target = { .info = info, .voter = info->peer && info->peer->voter };
 	int64_t survivors;
 
-	victim.live = place->live && !place->server->pod.deleting;
-	victim.is_leader = place->server == planning->assessment.leader;
-	survivors = quorum->live_voters - (victim.voter && place->live);
-	victim.may_die_now = survivors >= quorum->quorum;
+	target.live = info->live && !info->server->pod.deleting;
+	target.is_leader = info->server == planner->assessment.leader;
+	survivors = quorum->live_voters - (target.voter && info->live);
+	target.may_die_now = survivors >= quorum->quorum;
 	/* A running peer without a vote may get one at any time. */
-	victim.may_die = victim.may_die_now;
-	if (!victim.voter && place->peer && place->running)
-		victim.may_die = survivors >= (quorum->voters + 1) / 2 + 1;
-	victim.leaves_cleanly = stop_is_clean(place->server) && planning->snapshot->set.grace_seconds >= LEAVE_GRACE_S;
-	return victim;
+	target.may_die = target.may_die_now;
+	if (!target.voter && info->peer && info->running)
+		target.may_die = survivors >= (quorum->voters + 1) / 2 + 1;
+	target.leaves_cleanly = stop_is_clean(info->server) && planner->state->set.grace_seconds >= LEAVE_GRACE_S;
+	return target;
 }
 
 /* The next leader: the live voter with the lowest ordinal. */
-static const char *find_heir(const struct planning *planning, const struct place *except)
+static const char *find_heir(const struct planner *planner, const struct server_info *except)
 {
-	const struct diagnosis *diagnosis = &planning->diagnosis;
+	const struct diagnosis *diagnosis = &planner->diagnosis;
 
-	FOR_EACH_PLACE (place, diagnosis)
-		if (place != except && place->live && place->peer && place->peer->voter &&
-		    !str_is_empty(place->peer->id) && !str_equal(place->peer->id, place->peer->address))
-			return place->peer->id;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info != except && info->live && info->peer && info->peer->voter && !str_is_empty(info->peer->id) &&
+		    !str_equal(info->peer->id, info->peer->address))
+			return info->peer->id;
 	return "";
 }
 
-static bool hands_over(struct planning *planning, const struct victim *victim)
+static bool hands_over(struct planner *planner, const struct stop_target *target)
 {
-	const char *name = victim->place->server->name;
-	const char *version = victim->place->server->view.self.version;
-	int64_t minor = version ? value_version_minor(version) : -1;
+	const char *name = target->info->server->name;
+	const char *version = target->info->server->view.self.version;
+	int64_t minor = version ? parse_version_minor(version) : -1;
 	struct step *step;
 
-	if (!victim->is_leader || !victim->live || planning->goal->cannot_transfer || minor < TELL_TRANSFER_MINOR ||
-	    planning->assessment.quorum.voters < 2)
+	if (!target->is_leader || !target->live || planner->goal->cannot_transfer || minor < OPERATION_TRANSFER_MINOR ||
+	    planner->assessment.quorum.voters < 2)
 		return false;
-	step = plan_step(planning, STEP_TRANSFER_LEADER, name, "%s transfers leadership", name);
-	step->object = xstrdup(find_heir(planning, victim->place));
+	step = plan_step(planner, STEP_TRANSFER_LEADER, name, "%s transfers leadership", name);
+	step->object = xstrdup(find_heir(planner, target->info));
 	step->through = xstrdup(name);
 	return true;
 }
 
-static bool leave(struct planning *planning, const struct victim *victim)
+static bool leave(struct planner *planner, const struct stop_target *target)
 {
-	const char *name = victim->place->server->name;
+	const char *name = target->info->server->name;
 	struct step *step;
 
-	if (victim->place->member &&
-	    (victim->place->member->status == MEMBER_LEAVING || victim->place->member->status == MEMBER_LEFT))
-		return plan_wait(planning, victim->place, "%s: leaving", name);
-	step = plan_step(planning, STEP_LEAVE, name, "%s leaves Consul%s", name,
-	                 victim->is_leader ? " and gives up leadership" : "");
+	if (target->info->member &&
+	    (target->info->member->status == MEMBER_LEAVING || target->info->member->status == MEMBER_LEFT))
+		return plan_wait(planner, target->info, "%s: leaving", name);
+	step = plan_step(planner, STEP_LEAVE, name, "%s leaves Consul%s", name,
+	                 target->is_leader ? " and gives up leadership" : "");
 	step->through = xstrdup(name);
 	step->object =
-	    xstrdup(str_is_empty(victim->place->peer->id) ? victim->place->peer->address : victim->place->peer->id);
-	plan_arithmetic(&step->after, victim->voter ? -1 : 0, victim->voter && victim->place->live ? -1 : 0);
+	    xstrdup(str_is_empty(target->info->peer->id) ? target->info->peer->address : target->info->peer->id);
+	plan_arithmetic(&step->after, target->voter ? -1 : 0, target->voter && target->info->live ? -1 : 0);
 	return true;
 }
 
-bool plan_saves_quorum(struct planning *planning, const struct place *place)
+bool plan_saves_quorum(struct planner *planner, const struct server_info *info)
 {
-	struct victim victim = plan_judge_victim(planning, place);
+	struct stop_target target = plan_judge_stop(planner, info);
 
-	if (planning->goal->kind == GOAL_REAP || !victim.voter || !place->live || victim.may_die ||
-	    victim.leaves_cleanly || str_equal(planning->goal->cannot_leave, place->server->name))
+	if (planner->goal->kind == GOAL_REAP || !target.voter || !info->live || target.may_die ||
+	    target.leaves_cleanly || str_equal(planner->goal->cannot_leave, info->server->name))
 		return false;
-	return leave(planning, &victim);
+	return leave(planner, &target);
 }
 
-static bool refuse_to_kill(struct planning *planning, const struct victim *victim, const char *why, bool may_pass)
+static bool refuse_to_kill(struct planner *planner, const struct stop_target *target, const char *why,
+                           bool is_transient)
 {
-	const struct quorum *quorum = &planning->assessment.quorum;
+	const struct quorum *quorum = &planner->assessment.quorum;
 
 	plan_refuse(
-	    planning, RULE_QUORUM, may_pass, victim->place,
+	    planner, RULE_QUORUM, is_transient, target->info,
 	    "%s %s, and stopping it would leave %" PRId64 " of %" PRId64 " voters, fewer than the quorum of %" PRId64,
-	    victim->place->server->name, why, quorum->live_voters - victim->voter, quorum->voters, quorum->quorum);
-	plan_hint_health(planning, "the server must run and be able to leave");
+	    target->info->server->name, why, quorum->live_voters - target->voter, quorum->voters, quorum->quorum);
+	plan_hint_health(planner, "the server must run and be able to leave");
 	return true;
 }
 
 /* A ready pod is a voter: perhaps in another peer set than that of the servers that answer. */
-static bool refuse_unknown(struct planning *planning, const struct place *place)
+static bool refuse_unknown(struct planner *planner, const struct server_info *info)
 {
-	plan_refuse(planning, RULE_UNKNOWN, true, place,
+	plan_refuse(planner, RULE_UNKNOWN, true, info,
 	            "%s is ready but does not answer, and the other servers do not have it as a raft peer",
-	            place->server->name);
-	plan_hint_health(planning, "the server must answer first");
+	            info->server->name);
+	plan_hint_health(planner, "the server must answer first");
 	return true;
 }
 
-bool plan_takes_away(struct planning *planning, const struct victim *victim, plan_end *end)
+bool plan_stop_server(struct planner *planner, const struct stop_target *target, plan_end *end)
 {
-	const struct place *place = victim->place;
-	bool cannot = str_equal(planning->goal->cannot_leave, place->server->name);
+	const struct server_info *info = target->info;
+	bool cannot = str_equal(planner->goal->cannot_leave, info->server->name);
 	/* A lost answer does not mean that the server is dead: it is told to leave, and is stopped if that fails. */
-	bool silent = place->running && !place->answered && !place->server->pod.deleting;
+	bool silent = info->running && !info->answered && !info->server->pod.deleting;
 
-	if (!place->peer && silent && place->server->pod.ready)
-		return refuse_unknown(planning, place);
-	if (!place->peer)
-		return end(planning, victim, "stops", false);
+	if (!info->peer && silent && info->server->pod.ready)
+		return refuse_unknown(planner, info);
+	if (!info->peer)
+		return end(planner, target, "stops", false);
 	/* If raft has its former address, only the server's own state tells whether it is alive. */
-	if (!place->live && place->running && place->answered && !place->server->view.self_known)
-		return plan_wait(planning, place, "%s did not report its own state", place->server->name);
-	if (!victim->live && !silent)
-		return victim->may_die ? end(planning, victim, "is dead", false)
-		                       : refuse_to_kill(planning, victim, "cannot be told to leave", true);
-	if (hands_over(planning, victim))
+	if (!info->live && info->running && info->answered && !info->server->view.self_known)
+		return plan_wait(planner, info, "%s did not report its own state", info->server->name);
+	if (!target->live && !silent)
+		return target->may_die ? end(planner, target, "is dead", false)
+		                       : refuse_to_kill(planner, target, "cannot be told to leave", true);
+	if (hands_over(planner, target))
 		return true;
-	if (victim->leaves_cleanly && victim->may_die)
-		return end(planning, victim, "leaves and stops", true);
-	if (!victim->voter && victim->may_die)
-		return end(planning, victim, "stops (it does not vote)", false);
+	if (target->leaves_cleanly && target->may_die)
+		return end(planner, target, "leaves and stops", true);
+	if (!target->voter && target->may_die)
+		return end(planner, target, "stops (it does not vote)", false);
 	if (!cannot)
-		return leave(planning, victim);
-	return victim->may_die_now ? end(planning, victim, "stops (it cannot leave)", false)
-	                           : refuse_to_kill(planning, victim, "cannot leave", false);
+		return leave(planner, target);
+	return target->may_die_now ? end(planner, target, "stops (it cannot leave)", false)
+	                           : refuse_to_kill(planner, target, "cannot leave", false);
 }

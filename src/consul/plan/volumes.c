@@ -1,4 +1,3 @@
-/* See include/consul/plan/volumes.h. */
 #include "consul/plan/volumes.h"
 
 #include "consul/model/data_volume.h"
@@ -31,20 +30,20 @@ static int refuse_shrinking(const struct kube_claim *claim, const char *size, st
 }
 
 /* The claims of other claim templates, which users have added, have none of Consul's data. */
-static bool is_for_data(const struct snapshot *snapshot, const struct kube_claim *claim)
+static bool is_for_data(const struct cluster_state *state, const struct kube_claim *claim)
 {
-	const char *pod = snapshot_claim_pod(snapshot, claim->name);
-	const struct server *server = snapshot_server_by_name(snapshot, pod);
-	const struct kube_claim *data = server ? data_home_claim(snapshot, server) : NULL;
+	const char *pod = cluster_state_claim_pod(state, claim->name);
+	const struct server *server = cluster_state_server_by_name(state, pod);
+	const struct kube_claim *data = server ? data_volume_claim(state, server) : NULL;
 
-	return snapshot_claim_ordinal(snapshot, claim->name) >= 0 && (!data || data == claim);
+	return cluster_state_claim_ordinal(state, claim->name) >= 0 && (!data || data == claim);
 }
 
 /*
  * Users who may deploy need not see claims. For all others a right template says nothing: a run may have ended before
  * the claims had changed.
  */
-static int judge_blindly(const struct err *why, bool template_changes, struct err *err)
+static int judge_without_servers(const struct err *why, bool template_changes, struct err *err)
 {
 	const char *reason = why->message ? why->message : "unknown reason";
 
@@ -58,32 +57,32 @@ static int judge_blindly(const struct err *why, bool template_changes, struct er
 	return 0;
 }
 
-static bool has_former_id(const struct snapshot *snapshot)
+static bool has_former_id(const struct cluster_state *state)
 {
 	const struct strv none = STRV_INIT;
 	const struct goal goal = { .kind = GOAL_ROLLOUT, .old_claims = &none };
-	_cleanup_(plan_release) struct plan next = PLAN_INIT;
+	_cleanup_(decision_release) struct decision next = DECISION_INIT;
 
-	plan_next(snapshot, &goal, &next);
-	return next.kind == PLAN_STEP && next.step.kind == STEP_REMOVE_PEER;
+	plan_next(state, &goal, &next);
+	return next.kind == DECISION_STEP && next.step.kind == STEP_REMOVE_PEER;
 }
 
-int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *template, const struct volume_spec *wanted,
-                 struct volumes_plan *ret_plan, struct err *err)
+int volumes_plan(const struct cluster_state *state, const struct volume_spec *template,
+                 const struct volume_spec *wanted, struct volumes_plan *ret_plan, struct err *err)
 {
 	bool template_shrinks = is_less(wanted->size, template->size);
 
 	ret_plan->template_changes = volumes_differ(template, wanted);
-	if (!snapshot->claims_known)
-		return judge_blindly(&snapshot->claims_err, ret_plan->template_changes, err);
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		const struct kube_claim *claim = &snapshot->claims[i];
+	if (!state->claims_known)
+		return judge_without_servers(&state->claims_err, ret_plan->template_changes, err);
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const struct kube_claim *claim = &state->claims[i];
 		bool moves = wanted->class && claim->storage_class && !str_equal(wanted->class, claim->storage_class);
 		bool is_small = is_less(claim->requested, wanted->size);
 
-		if (!is_for_data(snapshot, claim))
+		if (!is_for_data(state, claim))
 			continue;
-		if (!snapshot_wants_ordinal(snapshot, snapshot_claim_ordinal(snapshot, claim->name))) {
+		if (!cluster_state_wants_ordinal(state, cluster_state_claim_ordinal(state, claim->name))) {
 			if (moves || is_small)
 				strv_add(&ret_plan->unused, claim->name);
 		} else if ((moves || template_shrinks) && is_less(wanted->size, claim->requested)) {
@@ -96,7 +95,7 @@ int volumes_plan(const struct snapshot *snapshot, const struct volume_spec *temp
 			strv_add(&ret_plan->growing, claim->name);
 		}
 	}
-	ret_plan->has_former_id = volumes_plan_is_empty(ret_plan) && has_former_id(snapshot);
+	ret_plan->has_former_id = volumes_plan_is_empty(ret_plan) && has_former_id(state);
 	return 0;
 }
 

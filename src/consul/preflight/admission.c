@@ -10,13 +10,13 @@
 /* The pods' ServiceAccount, if it is among the objects and does not exist yet. Borrowed. */
 static const char *new_account(const struct apply_list *objects, const struct apply_object *object)
 {
-	const char *name = json_string_at(scene_template(object), "spec.serviceAccountName");
+	const char *name = json_string_at(preflight_template(object), "spec.serviceAccountName");
 
 	if (!name)
-		name = json_string_at(scene_template(object), "spec.serviceAccount");
+		name = json_string_at(preflight_template(object), "spec.serviceAccount");
 	for (size_t i = 0; i < objects->count; i++)
-		if (scene_is_kind(&objects->items[i], "ServiceAccount") && !objects->items[i].live &&
-		    str_equal(scene_name(&objects->items[i]), name))
+		if (preflight_is_kind(&objects->items[i], "ServiceAccount") && !objects->items[i].live &&
+		    str_equal(preflight_cluster_name(&objects->items[i]), name))
 			return name;
 	return NULL;
 }
@@ -24,7 +24,7 @@ static const char *new_account(const struct apply_list *objects, const struct ap
 static char *pod_text(const struct apply_object *object, bool has_account)
 {
 	_cleanup_json_ cJSON *pod = kube_template_pod(
-	    scene_template(object), object->live ? object->live : object->json, "kubectl-consul-preflight");
+	    preflight_template(object), object->live ? object->live : object->json, "kubectl-consul-preflight");
 	cJSON *spec = cJSON_GetObjectItemCaseSensitive(pod, "spec");
 
 	if (!has_account) {
@@ -38,7 +38,7 @@ void trials_collect(const struct apply_list *objects, struct trials *trials)
 {
 	trials->items = xcalloc(objects->count + 1, sizeof(*trials->items));
 	for (size_t i = 0; i < objects->count; i++)
-		if (cJSON_IsObject(json_get(scene_template(&objects->items[i]), "spec")))
+		if (cJSON_IsObject(json_get(preflight_template(&objects->items[i]), "spec")))
 			trials->items[trials->count++] = (struct trial){
 				.object = &objects->items[i],
 				.body = pod_text(&objects->items[i], !new_account(objects, &objects->items[i])),
@@ -81,13 +81,14 @@ int trials_ask(struct kube_client *client, const char *namespace_name, struct tr
 {
 	bool as_controller = false;
 
-	if (trials->count > 0 && kube_trial_may_impersonate(client, deadline_ms, &as_controller, err) < 0)
+	if (trials->count > 0 && kube_dry_run_pod_may_impersonate(client, deadline_ms, &as_controller, err) < 0)
 		return -1;
 	for (size_t i = 0; i < trials->count; i++) {
 		struct trial *trial = &trials->items[i];
 		const char *kind = as_controller ? json_string_at(trial->object->json, "kind") : NULL;
 
-		if (kube_trial_send(client, namespace_name, kind, trial->body, deadline_ms, &trial->call, err) < 0)
+		if (kube_dry_run_pod_send(client, namespace_name, kind, trial->body, deadline_ms, &trial->call, err) <
+		    0)
 			return -1;
 	}
 	return 0;

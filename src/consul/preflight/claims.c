@@ -1,4 +1,4 @@
-/* Existing data of the servers that will start: see include/consul/preflight/preflight.h. */
+/* Existing data of the servers that will start. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -33,7 +33,7 @@ static void leftovers_release(struct leftovers *leftovers)
 	strv_release(&leftovers->going);
 }
 
-static bool take_claim(const struct scene *scene, const cJSON *claim, struct leftovers *leftovers)
+static bool take_claim(const struct preflight_input *input, const cJSON *claim, struct leftovers *leftovers)
 {
 	const char *name = json_string_at(claim, "metadata.name");
 	const char *made = json_string_at(claim, "metadata.creationTimestamp");
@@ -52,30 +52,30 @@ static bool take_claim(const struct scene *scene, const cJSON *claim, struct lef
 		strv_add(&leftovers->shown, name);
 		return true;
 	}
-	age = clock_format_age(scene->now_s - made_at);
+	age = clock_format_age(input->now_s - made_at);
 	strv_addf(&leftovers->shown, "%s (%s)", name, age);
-	if (scene->now_s - made_at > leftovers->oldest_s)
-		leftovers->oldest_s = scene->now_s - made_at;
+	if (input->now_s - made_at > leftovers->oldest_s)
+		leftovers->oldest_s = input->now_s - made_at;
 	return true;
 }
 
-static void collect_leftovers(const struct scene *scene, const cJSON *claims, struct leftovers *leftovers)
+static void collect_leftovers(const struct preflight_input *input, const cJSON *claims, struct leftovers *leftovers)
 {
 	const struct err *err;
-	const cJSON *pods = scene_list(scene, FACT_PODS, &err), *template;
-	struct ordinals ordinals = scene_ordinals(leftovers->set);
+	const cJSON *pods = preflight_list(input, FACT_PODS, &err), *template;
+	struct ordinals ordinals = preflight_ordinals(leftovers->set);
 
 	for (int64_t i = ordinals.start; i < ordinals.start + ordinals.count; i++) {
-		_cleanup_free_ char *pod = xasprintf("%s-%" PRId64, scene_name(leftovers->set), i);
+		_cleanup_free_ char *pod = xasprintf("%s-%" PRId64, preflight_cluster_name(leftovers->set), i);
 		bool has_some = false;
 
-		if (scene_find(pods, pod))
+		if (preflight_find(pods, pod))
 			continue;
 		cJSON_ArrayForEach (template, json_at(leftovers->set->json, "spec.volumeClaimTemplates")) {
-			_cleanup_free_ char *name = scene_claim_name(leftovers->set, template, i);
-			const cJSON *claim = scene_find(claims, name);
+			_cleanup_free_ char *name = preflight_claim_name(leftovers->set, template, i);
+			const cJSON *claim = preflight_find(claims, name);
 
-			if (claim && take_claim(scene, claim, leftovers))
+			if (claim && take_claim(input, claim, leftovers))
 				has_some = true;
 		}
 		leftovers->servers += has_some;
@@ -95,29 +95,29 @@ static char *shown_leftovers(const struct leftovers *leftovers)
 	return strv_join(&some, ", ", " and ");
 }
 
-static void hint_delete(const struct scene *scene, const struct leftovers *leftovers, const char *otherwise,
+static void hint_delete(const struct preflight_input *input, const struct leftovers *leftovers, const char *otherwise,
                         struct preflight_check *check)
 {
 	_cleanup_free_ char *names = strv_join(&leftovers->names, " ", " ");
 	_cleanup_free_ char *command =
-	    where_text(scene->where, "kubectl delete persistentvolumeclaim {namespace} %s", names);
+	    printed_text(input->target, "kubectl delete persistentvolumeclaim {namespace} %s", names);
 
 	check_hint(check, PREFLIGHT_PROBLEM, "%s; or delete the data if you do not need it:", otherwise);
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
 /* Whether deploy will create this Secret, with new content. */
-static bool makes_new(const struct scene *scene, const struct apply_object *set, const char *suffix)
+static bool makes_new(const struct preflight_input *input, const struct apply_object *set, const char *suffix)
 {
-	_cleanup_free_ char *name = xasprintf("%s%s", scene_name(set), suffix);
-	const struct apply_list *objects = scene->request->objects;
+	_cleanup_free_ char *name = xasprintf("%s%s", preflight_cluster_name(set), suffix);
+	const struct apply_list *objects = input->request->objects;
 
 	for (size_t i = 0; i < objects->count; i++) {
 		const struct apply_object *object = &objects->items[i];
 
-		if (scene_is_kind(object, "Secret") && object->create_only && !object->live &&
+		if (preflight_is_kind(object, "Secret") && object->create_only && !object->live &&
 		    str_equal(json_string_at(object->json, "metadata.name"), name))
-			return rights_may_get(scene, "secrets", name);
+			return rights_may_get(input, "secrets", name);
 	}
 	return false;
 }
@@ -132,24 +132,24 @@ static bool refuses_old_data(const struct apply_object *set)
 	return !dot || strtol(dot + 1, NULL, 10) >= REJOIN_AGE_SINCE_MINOR;
 }
 
-static int64_t rejoin_age_max_s(const struct scene *scene)
+static int64_t rejoin_age_max_s(const struct preflight_input *input)
 {
-	return scene->request->rejoin_age_max_s > 0 ? scene->request->rejoin_age_max_s : REJOIN_AGE_MAX_S;
+	return input->request->rejoin_age_max_s > 0 ? input->request->rejoin_age_max_s : REJOIN_AGE_MAX_S;
 }
 
 /* The age of a claim says only how long its server was away at most. */
-static bool may_be_too_old(const struct scene *scene, const struct leftovers *leftovers)
+static bool may_be_too_old(const struct preflight_input *input, const struct leftovers *leftovers)
 {
-	return leftovers->oldest_s > rejoin_age_max_s(scene) && refuses_old_data(leftovers->set);
+	return leftovers->oldest_s > rejoin_age_max_s(input) && refuses_old_data(leftovers->set);
 }
 
 /* For how long the servers have been away; -1: unknown. Claims that were made after they stopped may have other data.
  */
-static int64_t away_s(const struct scene *scene, const struct leftovers *leftovers)
+static int64_t away_s(const struct preflight_input *input, const struct leftovers *leftovers)
 {
-	int64_t since_stop = scene->now_s - scene->request->stopped_s;
+	int64_t since_stop = input->now_s - input->request->stopped_s;
 
-	if (scene->request->stopped_s == 0 || since_stop > leftovers->oldest_s)
+	if (input->request->stopped_s == 0 || since_stop > leftovers->oldest_s)
 		return -1;
 	return since_stop > 0 ? since_stop : 0;
 }
@@ -166,24 +166,25 @@ static void hint_rejoin_age(struct preflight_check *check, enum preflight_outcom
 /*
  * A new StatefulSet with data of an earlier one: its servers will use the raft peers, the keyring and the ACLs in it.
  */
-static void say_of_new(const struct scene *scene, const struct leftovers *leftovers, struct preflight_check *check)
+static void say_of_new(const struct preflight_input *input, const struct leftovers *leftovers,
+                       struct preflight_check *check)
 {
 	_cleanup_free_ char *shown = shown_leftovers(leftovers);
-	int64_t servers = scene_ordinals(leftovers->set).count, away = away_s(scene, leftovers);
+	int64_t servers = preflight_ordinals(leftovers->set).count, away = away_s(input, leftovers);
 
-	if (makes_new(scene, leftovers->set, "-gossip")) {
+	if (makes_new(input, leftovers->set, "-gossip")) {
 		check_say(
 		    check, PREFLIGHT_PROBLEM,
 		    "data of an earlier cluster is in %s: servers with its gossip key could not join the new ones",
 		    shown);
-		hint_delete(scene, leftovers, "to use the data, first restore the Secrets of that cluster", check);
-	} else if (may_be_too_old(scene, leftovers) && away > rejoin_age_max_s(scene)) {
+		hint_delete(input, leftovers, "to use the data, first restore the Secrets of that cluster", check);
+	} else if (may_be_too_old(input, leftovers) && away > rejoin_age_max_s(input)) {
 		_cleanup_free_ char *age = clock_format_age(away);
 
 		check_say(check, PREFLIGHT_PROBLEM,
 		          "the servers of the data in %s stopped %s ago: Consul does not start after more than %" PRId64
 		          " hours",
-		          shown, age, rejoin_age_max_s(scene) / HOUR_S);
+		          shown, age, rejoin_age_max_s(input) / HOUR_S);
 		hint_rejoin_age(check, PREFLIGHT_PROBLEM, "to use the data", away);
 	} else if (leftovers->servers <= servers / 2) {
 		check_say(check, PREFLIGHT_NOTE,
@@ -191,15 +192,15 @@ static void say_of_new(const struct scene *scene, const struct leftovers *leftov
 		          " servers: those with data and those without would wait for each other",
 		          shown, servers);
 		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
-	} else if (scene->request->acls && makes_new(scene, leftovers->set, "-acl-bootstrap")) {
+	} else if (input->request->acls && makes_new(input, leftovers->set, "-acl-bootstrap")) {
 		check_say(check, PREFLIGHT_NOTE,
 		          "data of an earlier cluster is in %s; if it had ACLs, its tokens are lost", shown);
 		check_hint(check, PREFLIGHT_NOTE, "delete them if you do not need that data");
-	} else if (may_be_too_old(scene, leftovers) && away < 0) {
+	} else if (may_be_too_old(input, leftovers) && away < 0) {
 		check_say(check, PREFLIGHT_NOTE,
 		          "the servers will use the data of an earlier cluster: %s; Consul does not start with it if "
 		          "they were away for more than %" PRId64 " hours",
-		          shown, rejoin_age_max_s(scene) / HOUR_S);
+		          shown, rejoin_age_max_s(input) / HOUR_S);
 		hint_rejoin_age(check, PREFLIGHT_NOTE, "if they were", leftovers->oldest_s);
 	} else {
 		check_say(check, PREFLIGHT_NOTE, "the servers will use the data of an earlier cluster: %s", shown);
@@ -214,38 +215,39 @@ static void say_of_unknown(const struct leftovers *leftovers, struct preflight_c
 
 	check_say(check, PREFLIGHT_UNKNOWN,
 	          "%s exist, but it is unknown whether statefulset.apps/%s does: its servers may need them", shown,
-	          scene_name(leftovers->set));
+	          preflight_cluster_name(leftovers->set));
 	check_hint(check, PREFLIGHT_UNKNOWN, "do not delete them before you know that");
 }
 
 /* An existing StatefulSet: data of its servers without a pod. */
-static void say_of_existing(const struct scene *scene, const struct leftovers *leftovers, struct preflight_check *check)
+static void say_of_existing(const struct preflight_input *input, const struct leftovers *leftovers,
+                            struct preflight_check *check)
 {
 	_cleanup_free_ char *shown = shown_leftovers(leftovers);
 
-	if (may_be_too_old(scene, leftovers)) {
+	if (may_be_too_old(input, leftovers)) {
 		check_say(check, PREFLIGHT_NOTE,
 		          "servers without a pod will use their own data: %s; Consul does not start with it if they "
 		          "were away for more than %" PRId64 " hours",
-		          shown, rejoin_age_max_s(scene) / HOUR_S);
+		          shown, rejoin_age_max_s(input) / HOUR_S);
 		check_hint(check, PREFLIGHT_NOTE, "`kubectl consul health {set}` shows since when a server is gone");
 	} else {
 		check_say(check, PREFLIGHT_FINE, "servers without a pod will use their own data: %s", shown);
 	}
 }
 
-static void look_at_leftovers(const struct scene *scene, const struct apply_object *set, const cJSON *claims,
-                              struct preflight_check *check)
+static void judge_leftovers(const struct preflight_input *input, const struct apply_object *set, const cJSON *claims,
+                            struct preflight_check *check)
 {
 	struct leftovers leftovers = { .set = set };
 
-	collect_leftovers(scene, claims, &leftovers);
+	collect_leftovers(input, claims, &leftovers);
 	if (leftovers.servers > 0 && set->live)
-		say_of_existing(scene, &leftovers, check);
-	else if (leftovers.servers > 0 && scene->request->blind)
+		say_of_existing(input, &leftovers, check);
+	else if (leftovers.servers > 0 && input->request->blind)
 		say_of_unknown(&leftovers, check);
 	else if (leftovers.servers > 0)
-		say_of_new(scene, &leftovers, check);
+		say_of_new(input, &leftovers, check);
 	if (leftovers.going.count > 0) {
 		_cleanup_free_ char *names = strv_join(&leftovers.going, ", ", " and ");
 
@@ -255,21 +257,21 @@ static void look_at_leftovers(const struct scene *scene, const struct apply_obje
 	leftovers_release(&leftovers);
 }
 
-void check_leftover_claims(const struct scene *scene, struct preflight_check *check)
+void check_leftover_claims(const struct preflight_input *input, struct preflight_check *check)
 {
-	const struct apply_list *objects = scene->request->objects;
+	const struct apply_list *objects = input->request->objects;
 	const struct err *err, *pods_err;
-	const cJSON *claims = scene_list(scene, FACT_CLAIMS, &err);
+	const cJSON *claims = preflight_list(input, FACT_CLAIMS, &err);
 
-	scene_list(scene, FACT_PODS, &pods_err);
+	preflight_list(input, FACT_PODS, &pods_err);
 	if (err || pods_err) {
 		check_unknown(check, err ? "claims" : "pods", err ? err : pods_err);
 		return;
 	}
 	for (size_t i = 0; i < objects->count; i++)
-		if (scene_is_kind(&objects->items[i], "StatefulSet"))
-			look_at_leftovers(scene, &objects->items[i], claims, check);
-	if (scene_list_is_cut(scene, FACT_CLAIMS) || scene_list_is_cut(scene, FACT_PODS))
+		if (preflight_is_kind(&objects->items[i], "StatefulSet"))
+			judge_leftovers(input, &objects->items[i], claims, check);
+	if (preflight_list_is_cut(input, FACT_CLAIMS) || preflight_list_is_cut(input, FACT_PODS))
 		check_say(check, PREFLIGHT_UNKNOWN, "the namespace has too many claims or pods to check all");
 	if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "none");

@@ -32,12 +32,12 @@ enum fact {
 /* ------------------------------------------------------------------------------------------- rights */
 
 enum right_weight {
-	RIGHT_NEEDED,
-	RIGHT_WAY,    /* to talk to servers: pods/portforward, or else pods/exec */
-	RIGHT_WISHED, /* something is not seen without it */
+	PERMISSION_NEEDED,
+	PERMISSION_TRANSPORT, /* to talk to servers: pods/portforward, or else pods/exec */
+	PERMISSION_OPTIONAL,  /* something is not seen without it */
 };
 
-enum right_answer { RIGHT_NOT_TOLD, RIGHT_GIVEN, RIGHT_MISSING };
+enum right_answer { PERMISSION_UNKNOWN, PERMISSION_GIVEN, PERMISSION_MISSING };
 
 struct right {
 	char *verb;
@@ -84,9 +84,9 @@ const char *trial_refusal(const struct trial *trial);
 
 /* -------------------------------------------------------------------------------------------- scene */
 
-struct scene {
+struct preflight_input {
 	const struct preflight_request *request;
-	struct where where; /* for commands */
+	struct command_target target; /* for commands */
 	int64_t now_s;
 	struct kube_call facts[FACTS];
 	struct rights rights;
@@ -96,25 +96,25 @@ struct scene {
 };
 
 /* The items of a List that was read; NULL and *ret_err (borrowed) when it was not. */
-const cJSON *scene_list(const struct scene *scene, enum fact fact, const struct err **ret_err);
+const cJSON *preflight_list(const struct preflight_input *input, enum fact fact, const struct err **ret_err);
 
 /* True when the list goes on where it was cut. */
-bool scene_list_is_cut(const struct scene *scene, enum fact fact);
+bool preflight_list_is_cut(const struct preflight_input *input, enum fact fact);
 
 /* The pod template (metadata and spec) in an object that makes pods, or of a pod itself; NULL in any other. Borrowed. */
-const cJSON *scene_template(const struct apply_object *object);
+const cJSON *preflight_template(const struct apply_object *object);
 
 /* The item of a List with this name; NULL: there is none. Borrowed. */
-const cJSON *scene_find(const cJSON *items, const char *name);
+const cJSON *preflight_find(const cJSON *items, const char *name);
 
 /* The name of an object; "" when it has none. */
-const char *scene_name(const struct apply_object *object);
+const char *preflight_cluster_name(const struct apply_object *object);
 
 /* "data-consul-0", of a claim template of a set; a new string. */
-char *scene_claim_name(const struct apply_object *set, const cJSON *template, int64_t ordinal)
-    __attribute__((warn_unused_result));
+char *preflight_claim_name(const struct apply_object *set, const cJSON *template, int64_t ordinal)
+	__attribute__((warn_unused_result));
 
-bool scene_is_kind(const struct apply_object *object, const char *kind);
+bool preflight_is_kind(const struct apply_object *object, const char *kind);
 
 /* The servers that a StatefulSet makes, from which ordinal on: bounded by OBSERVE_SERVERS_MAX. */
 struct ordinals {
@@ -122,7 +122,7 @@ struct ordinals {
 	int64_t count;
 };
 
-struct ordinals scene_ordinals(const struct apply_object *set);
+struct ordinals preflight_ordinals(const struct apply_object *set);
 
 /* ------------------------------------------------------------------------------------------- saying
  * The worst outcome that is said wins; what is said of the same outcome is joined.
@@ -140,9 +140,9 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 
 /* ------------------------------------------------------------------------------------------- checks */
 
-typedef void check_look(const struct scene *scene, struct preflight_check *check);
+typedef void check_facts(const struct preflight_input *input, struct preflight_check *check);
 
-check_look check_namespace, check_rights, check_storage_class, check_leftover_claims, check_owner, check_pod_security,
+check_facts check_namespace, check_rights, check_storage_class, check_leftover_claims, check_owner, check_pod_security,
     check_nodes, check_image;
 
 /* What request and objects take, without answers. */
@@ -153,20 +153,20 @@ void rights_release(struct rights *rights);
 char *right_review(const struct right *right, const char *namespace_name) __attribute__((warn_unused_result));
 
 /* Whether something that exists need be counted: create on pods/… is asked for by newer servers only. */
-bool right_counts(const struct scene *scene, const struct right *right);
+bool right_counts(const struct preflight_input *input, const struct right *right);
 
 /* Whether get on this object was answered with yes; with no. (Neither is true where it was not told.) */
-bool rights_may_get(const struct scene *scene, const char *resource, const char *name);
-bool rights_get_is_missing(const struct scene *scene, const char *resource, const char *name);
+bool rights_may_get(const struct preflight_input *input, const char *resource, const char *name);
+bool rights_get_is_missing(const struct preflight_input *input, const char *resource, const char *name);
 
 /*
  * Roles and bindings as lines for a shell. wished: with the rights that are only wished. of_cluster: a ClusterRole for
  * those that no Role can give, instead. New string; NULL: there are none of them.
  */
-char *role_text(const struct scene *scene, bool wished, bool of_cluster) __attribute__((warn_unused_result));
+char *role_text(const struct preflight_input *input, bool wished, bool of_cluster) __attribute__((warn_unused_result));
 
 /* The user's name, from the API server or from one of its refusals. NULL: unknown. New string. */
-char *role_user(const struct scene *scene) __attribute__((warn_unused_result));
+char *role_user(const struct preflight_input *input) __attribute__((warn_unused_result));
 
 /* In a Role if the name is unknown. */
 #define ROLE_USER_UNKNOWN "USER"

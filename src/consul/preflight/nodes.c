@@ -1,4 +1,4 @@
-/* Whether there are enough nodes for the servers: see include/consul/preflight/preflight.h. */
+/* Whether there are enough nodes for the servers. */
 #include <inttypes.h>
 
 #include "input.h"
@@ -6,11 +6,11 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-static void say_too_few(const struct kube_room *room, int64_t pods, struct preflight_check *check)
+static void say_too_few(const struct kube_capacity *capacity, int64_t pods, struct preflight_check *check)
 {
 	check_say(check, PREFLIGHT_PROBLEM,
-	          "%s: %" PRId64 " servers need one %s each, and only %" PRId64 " can be used", room->rule, pods,
-	          room->place, room->places);
+	          "%s: %" PRId64 " servers need one %s each, and only %" PRId64 " can be used", capacity->rule, pods,
+	          capacity->place, capacity->places);
 	check_hint(check, PREFLIGHT_PROBLEM,
 	           "use fewer servers, add nodes (an autoscaler may do that), or make the rule a preference; cordoned "
 	           "nodes and nodes with taints that the pods do not tolerate cannot be used");
@@ -37,12 +37,12 @@ static void say_shared(int64_t pods, int64_t nodes, struct preflight_check *chec
 	                                     : "if that node fails, several servers are lost: add nodes");
 }
 
-static void look_at_set(const struct scene *scene, const struct apply_object *set, const cJSON *nodes,
-                        struct preflight_check *check)
+static void judge_set(const struct preflight_input *input, const struct apply_object *set, const cJSON *nodes,
+                      struct preflight_check *check)
 {
-	struct kube_room room = kube_room_for(nodes, scene_template(set), NULL);
-	int64_t pods = scene_ordinals(set).count, places = room.nodes;
-	bool is_cut = scene_list_is_cut(scene, FACT_NODES);
+	struct kube_capacity capacity = kube_capacity_for(nodes, preflight_template(set), NULL);
+	int64_t pods = preflight_ordinals(set).count, places = capacity.nodes;
+	bool is_cut = preflight_list_is_cut(input, FACT_NODES);
 
 	if (is_cut && places < pods) {
 		check_say(check, PREFLIGHT_UNKNOWN, "too many nodes to check all");
@@ -50,33 +50,33 @@ static void look_at_set(const struct scene *scene, const struct apply_object *se
 		check_say(check, PREFLIGHT_FINE, "no servers are requested");
 	} else if (places == 0) {
 		check_say(check, PREFLIGHT_PROBLEM, "none of the %d can run a server of %s", cJSON_GetArraySize(nodes),
-		          scene_name(set));
+		          preflight_cluster_name(set));
 		check_hint(check, PREFLIGHT_PROBLEM,
 		           "they are cordoned or too small, have taints that the pods do not tolerate, or do not match "
 		           "nodeSelector "
 		           "and nodeAffinity: see `kubectl describe nodes {context}` (an autoscaler may add nodes)");
-	} else if (room.pods < pods) {
-		say_too_few(&room, pods, check);
-	} else if (room.apart) {
+	} else if (capacity.pods < pods) {
+		say_too_few(&capacity, pods, check);
+	} else if (capacity.apart) {
 		check_say(check, PREFLIGHT_FINE, "%" PRId64 " can run the servers, one on each", places);
 	} else {
 		say_shared(pods, places, check);
 	}
 }
 
-void check_nodes(const struct scene *scene, struct preflight_check *check)
+void check_nodes(const struct preflight_input *input, struct preflight_check *check)
 {
-	const struct apply_list *objects = scene->request->objects;
+	const struct apply_list *objects = input->request->objects;
 	const struct err *err;
-	const cJSON *nodes = scene_list(scene, FACT_NODES, &err);
+	const cJSON *nodes = preflight_list(input, FACT_NODES, &err);
 
 	if (err) {
 		check_unknown(check, "nodes", err);
 		return;
 	}
 	for (size_t i = 0; i < objects->count; i++)
-		if (scene_is_kind(&objects->items[i], "StatefulSet"))
-			look_at_set(scene, &objects->items[i], nodes, check);
+		if (preflight_is_kind(&objects->items[i], "StatefulSet"))
+			judge_set(input, &objects->items[i], nodes, check);
 	if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "no servers are deployed");
 }

@@ -1,4 +1,4 @@
-/* Checks of the objects: owner, pod security, image. See include/consul/preflight/preflight.h. */
+/* Checks of the objects: owner, pod security, image. */
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/values.h"
@@ -69,10 +69,10 @@ static void add_managers(const cJSON *live, struct strv *managers)
 /* Other tools may create the ServiceAccount; Secrets are checked by deploy_read_existing. */
 static bool must_be_ours(const struct apply_object *object)
 {
-	return !object->source && !scene_is_kind(object, "ServiceAccount") && !scene_is_kind(object, "Secret");
+	return !object->source && !preflight_is_kind(object, "ServiceAccount") && !preflight_is_kind(object, "Secret");
 }
 
-static void look_at_owner(const struct apply_object *object, struct preflight_check *check)
+static void judge_owner(const struct apply_object *object, struct preflight_check *check)
 {
 	_cleanup_free_ char *manager = manager_of(object->live);
 	_cleanup_strv_ struct strv managers = STRV_INIT;
@@ -89,7 +89,7 @@ static void look_at_owner(const struct apply_object *object, struct preflight_ch
 		check_say(check, PREFLIGHT_NOTE, "%s is managed by %s", object->resource, manager);
 		check_hint(check, PREFLIGHT_NOTE, "it may undo changes that are made here: make them there, too");
 	}
-	if (scene_template(object))
+	if (preflight_template(object))
 		add_managers(object->live, &managers);
 	if (managers.count == 0)
 		return;
@@ -100,27 +100,27 @@ static void look_at_owner(const struct apply_object *object, struct preflight_ch
 }
 
 /* Whether the user may not read it. For objects that are created only once this does not matter. */
-static bool is_hidden(const struct scene *scene, const struct apply_object *object)
+static bool is_hidden(const struct preflight_input *input, const struct apply_object *object)
 {
 	const char *plural = strrchr(object->collection, '/');
 
 	return !object->live && !object->create_only && plural &&
-	       rights_get_is_missing(scene, plural + 1, scene_name(object));
+	       rights_get_is_missing(input, plural + 1, preflight_cluster_name(object));
 }
 
-void check_owner(const struct scene *scene, struct preflight_check *check)
+void check_owner(const struct preflight_input *input, struct preflight_check *check)
 {
-	const struct apply_list *objects = scene->request->objects;
+	const struct apply_list *objects = input->request->objects;
 	_cleanup_strv_ struct strv hidden = STRV_INIT;
 	_cleanup_free_ char *joined = NULL;
 	size_t live = 0;
 
 	for (size_t i = 0; i < objects->count; i++) {
-		if (is_hidden(scene, &objects->items[i]))
+		if (is_hidden(input, &objects->items[i]))
 			strv_add(&hidden, objects->items[i].resource);
 		live += objects->items[i].live != NULL;
 		if (objects->items[i].live)
-			look_at_owner(&objects->items[i], check);
+			judge_owner(&objects->items[i], check);
 	}
 	if (hidden.count > 0) {
 		joined = strv_join(&hidden, ", ", " and ");
@@ -137,7 +137,7 @@ void check_owner(const struct scene *scene, struct preflight_check *check)
 /* Platforms such as OpenShift admit a pod by its user ids, or by what its ServiceAccount was granted. */
 static void hint_refused(const struct trial *trial, struct preflight_check *check)
 {
-	_cleanup_free_ char *account = trial->new_account ? shell_word(trial->new_account) : NULL, *command = NULL;
+	_cleanup_free_ char *account = trial->new_account ? shell_quote(trial->new_account) : NULL, *command = NULL;
 	const char *reason;
 
 	if (kube_admission_of(&trial->call, &reason) == KUBE_ADMISSION_NO_ROOM) {
@@ -153,7 +153,7 @@ static void hint_refused(const struct trial *trial, struct preflight_check *chec
 		return;
 	check_hint(check, PREFLIGHT_PROBLEM,
 	           "if the ServiceAccount of the pods is exempt from this rule, create it first:");
-	command = where_text(check->where, "kubectl create serviceaccount %s {namespace}", account);
+	command = printed_text(check->target, "kubectl create serviceaccount %s {namespace}", account);
 	check_paste(check, PREFLIGHT_PROBLEM, command);
 }
 
@@ -169,12 +169,12 @@ static bool may_be_unfit(const struct apply_object *object)
 	       json_get(values, "volumes");
 }
 
-void check_pod_security(const struct scene *scene, struct preflight_check *check)
+void check_pod_security(const struct preflight_input *input, struct preflight_check *check)
 {
 	bool all_answered = true;
 
-	for (size_t i = 0; i < scene->trials.count; i++) {
-		const struct trial *trial = &scene->trials.items[i];
+	for (size_t i = 0; i < input->trials.count; i++) {
+		const struct trial *trial = &input->trials.items[i];
 		const struct err *err = &trial->call.err;
 		const char *refusal = trial_refusal(trial);
 
@@ -195,7 +195,7 @@ void check_pod_security(const struct scene *scene, struct preflight_check *check
 
 /* -------------------------------------------------------------------------------------------- image */
 
-static void look_at_image(const char *container, const char *image, struct preflight_check *check)
+static void judge_image(const char *container, const char *image, struct preflight_check *check)
 {
 	struct err problem = ERR_INIT;
 
@@ -215,26 +215,26 @@ static void look_at_image(const char *container, const char *image, struct prefl
 	check_say(check, PREFLIGHT_FINE, "%s", image);
 }
 
-void check_image(const struct scene *scene, struct preflight_check *check)
+void check_image(const struct preflight_input *input, struct preflight_check *check)
 {
 	static const char *const lists[] = { "initContainers", "containers" };
-	const struct apply_list *objects = scene->request->objects;
+	const struct apply_list *objects = input->request->objects;
 	const cJSON *container;
 
 	for (size_t i = 0; i < objects->count; i++)
 		for (size_t k = 0; k < ARRAY_SIZE(lists); k++)
-			cJSON_ArrayForEach (container,
-			                    json_get(json_get(scene_template(&objects->items[i]), "spec"), lists[k])) {
+			cJSON_ArrayForEach (
+			    container, json_get(json_get(preflight_template(&objects->items[i]), "spec"), lists[k])) {
 				const char *name = json_string_at(container, "name");
 
-				look_at_image(name ? name : "", json_string_at(container, "image"), check);
+				judge_image(name ? name : "", json_string_at(container, "image"), check);
 			}
 	if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "no pods are created");
-	if (scene->request->refusal) {
-		check_say(check, PREFLIGHT_PROBLEM, "%s", scene->request->refusal);
-		check_paste(check, PREFLIGHT_PROBLEM, scene->request->refusal_paste);
-	} else if (scene->request->way) {
-		check_say(check, PREFLIGHT_FINE, "%s", scene->request->way);
+	if (input->request->refusal) {
+		check_say(check, PREFLIGHT_PROBLEM, "%s", input->request->refusal);
+		check_paste(check, PREFLIGHT_PROBLEM, input->request->refusal_paste);
+	} else if (input->request->way) {
+		check_say(check, PREFLIGHT_FINE, "%s", input->request->way);
 	}
 }

@@ -1,4 +1,4 @@
-/* See include/consul/preflight/preflight.h: what is asked, all at once, and the checks that look at the answers. */
+/* What is asked, all at once, and the checks that look at the answers. */
 #include "consul/preflight/preflight.h"
 
 #include <inttypes.h>
@@ -15,7 +15,7 @@
 /* In the order in which they are shown. */
 static const struct {
 	const char *name;
-	check_look *look;
+	check_facts *look;
 } checks[] = {
 	{ "namespace", check_namespace },
 	{ "permissions", check_rights },
@@ -71,46 +71,46 @@ static struct kube_call take_call(struct kube_call *call)
 	return taken;
 }
 
-static void take_review(struct scene *scene, struct right *right, struct kube_call *call)
+static void take_review(struct preflight_input *input, struct right *right, struct kube_call *call)
 {
 	const cJSON *allowed = json_at(call->json, "status.allowed");
 
 	if (cJSON_IsBool(allowed))
-		right->answer = cJSON_IsTrue(allowed) ? RIGHT_GIVEN : RIGHT_MISSING;
-	else if (!err_is_set(&scene->review_err) && !err_is_set(&call->err))
-		err_set(&scene->review_err, ERR_PROTOCOL, "the review has no answer");
-	else if (!err_is_set(&scene->review_err))
-		err_move(&scene->review_err, &call->err);
+		right->answer = cJSON_IsTrue(allowed) ? PERMISSION_GIVEN : PERMISSION_MISSING;
+	else if (!err_is_set(&input->review_err) && !err_is_set(&call->err))
+		err_set(&input->review_err, ERR_PROTOCOL, "the review has no answer");
+	else if (!err_is_set(&input->review_err))
+		err_move(&input->review_err, &call->err);
 }
 
 /* The calls: facts, then rights. */
-static size_t call_count(const struct scene *scene)
+static size_t call_count(const struct preflight_input *input)
 {
-	return FACTS + scene->rights.count;
+	return FACTS + input->rights.count;
 }
 
-static int take_answers(struct scene *scene, struct kube_call *calls, struct err *err)
+static int take_answers(struct preflight_input *input, struct kube_call *calls, struct err *err)
 {
 	struct kube_call *reviews = calls + FACTS;
 	bool answered = false;
 
-	for (size_t i = 0; i < call_count(scene); i++)
+	for (size_t i = 0; i < call_count(input); i++)
 		answered |= is_answered(&calls[i]);
 	if (!answered) {
 		err_move(err, &calls[0].err);
 		return err_wrap(err, "preflight");
 	}
-	for (size_t i = 0; i < scene->rights.count; i++)
-		take_review(scene, &scene->rights.items[i], &reviews[i]);
+	for (size_t i = 0; i < input->rights.count; i++)
+		take_review(input, &input->rights.items[i], &reviews[i]);
 	for (size_t i = 0; i < FACTS; i++)
-		scene->facts[i] = take_call(&calls[i]);
+		input->facts[i] = take_call(&calls[i]);
 	return 0;
 }
 
-static int ask(struct kube_client *client, struct scene *scene, int64_t deadline_ms, struct err *err)
+static int ask(struct kube_client *client, struct preflight_input *input, int64_t deadline_ms, struct err *err)
 {
-	const char *namespace_name = scene->request->namespace_name;
-	size_t count = call_count(scene);
+	const char *namespace_name = input->request->namespace_name;
+	size_t count = call_count(input);
 	struct kube_call *calls = xcalloc(count, sizeof(*calls)), *next = calls;
 	char *paths[FACTS];
 	int status;
@@ -121,8 +121,8 @@ static int ask(struct kube_client *client, struct scene *scene, int64_t deadline
 			                      .path = paths[i],
 			                      .body = fact_rows[i].body };
 	}
-	for (size_t i = 0; i < scene->rights.count; i++) {
-		struct right *right = &scene->rights.items[i];
+	for (size_t i = 0; i < input->rights.count; i++) {
+		struct right *right = &input->rights.items[i];
 
 		right->body = right_review(right, namespace_name);
 		*next++ = (struct kube_call){ .method = KUBE_POST,
@@ -131,7 +131,7 @@ static int ask(struct kube_client *client, struct scene *scene, int64_t deadline
 	}
 	status = kube_client_perform(client, calls, count, deadline_ms, err);
 	if (status == 0)
-		status = take_answers(scene, calls, err);
+		status = take_answers(input, calls, err);
 	for (size_t i = 0; i < count; i++)
 		kube_call_release(&calls[i]);
 	for (size_t i = 0; i < FACTS; i++)
@@ -148,39 +148,39 @@ static int64_t minor_version(const cJSON *version)
 	return str_equal(json_string_at(version, "major"), "1") && minor ? (int64_t)strtol(minor, NULL, 10) : 0;
 }
 
-static void scene_release(struct scene *scene)
+static void preflight_input_release(struct preflight_input *input)
 {
 	for (size_t i = 0; i < FACTS; i++)
-		kube_call_release(&scene->facts[i]);
-	rights_release(&scene->rights);
-	trials_release(&scene->trials);
-	err_release(&scene->review_err);
+		kube_call_release(&input->facts[i]);
+	rights_release(&input->rights);
+	trials_release(&input->trials);
+	err_release(&input->review_err);
 }
 
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
               struct preflight *ret, struct err *err)
 {
-	struct scene scene = { .request = request,
-		               .where = kube_client_where(client, request->namespace_name, request->name),
-		               .now_s = clock_wall_s() };
+	struct preflight_input input = { .request = request,
+		                         .target = kube_client_target(client, request->namespace_name, request->name),
+		                         .now_s = clock_wall_s() };
 	int status;
 
-	rights_collect(request, &scene.rights);
-	trials_collect(request->objects, &scene.trials);
-	status = ask(client, &scene, deadline_ms, err);
+	rights_collect(request, &input.rights);
+	trials_collect(request->objects, &input.trials);
+	status = ask(client, &input, deadline_ms, err);
 	if (status == 0)
-		status = trials_ask(client, request->namespace_name, &scene.trials, deadline_ms, err);
-	scene.minor = minor_version(scene.facts[FACT_VERSION].json);
+		status = trials_ask(client, request->namespace_name, &input.trials, deadline_ms, err);
+	input.minor = minor_version(input.facts[FACT_VERSION].json);
 	if (status == 0) {
 		ret->items = xcalloc(ARRAY_SIZE(checks), sizeof(*ret->items));
 		ret->count = ARRAY_SIZE(checks);
 	}
 	for (size_t i = 0; i < ret->count; i++) {
-		ret->items[i].where = scene.where;
+		ret->items[i].target = input.target;
 		ret->items[i].name = checks[i].name;
-		checks[i].look(&scene, &ret->items[i]);
+		checks[i].look(&input, &ret->items[i]);
 	}
-	scene_release(&scene);
+	preflight_input_release(&input);
 	return status;
 }
 
@@ -247,7 +247,7 @@ void check_hint(struct preflight_check *check, enum preflight_outcome outcome, c
 	va_list arguments;
 
 	va_start(arguments, format);
-	hint = where_vtext(check->where, format, arguments);
+	hint = printed_vtext(check->target, format, arguments);
 	va_end(arguments);
 	if (outcome == check->outcome && !(check->hint && strstr(check->hint, hint)))
 		join(&check->hint, "\n", TAKE(hint));
@@ -270,37 +270,37 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 
 /* --------------------------------------------------------------------------------------------- scene */
 
-const cJSON *scene_list(const struct scene *scene, enum fact fact, const struct err **ret_err)
+const cJSON *preflight_list(const struct preflight_input *input, enum fact fact, const struct err **ret_err)
 {
 	static char words[] = "the answer is not a list";
 	static const struct err no_list = { .kind = ERR_PROTOCOL, .message = words };
-	const struct kube_call *call = &scene->facts[fact];
+	const struct kube_call *call = &input->facts[fact];
 	const cJSON *items = json_get(call->json, "items");
 
 	*ret_err = err_is_set(&call->err) ? &call->err : cJSON_IsArray(items) ? NULL : &no_list;
 	return *ret_err ? NULL : items;
 }
 
-bool scene_list_is_cut(const struct scene *scene, enum fact fact)
+bool preflight_list_is_cut(const struct preflight_input *input, enum fact fact)
 {
-	return !str_is_empty(json_string_at(scene->facts[fact].json, "metadata.continue"));
+	return !str_is_empty(json_string_at(input->facts[fact].json, "metadata.continue"));
 }
 
-bool scene_is_kind(const struct apply_object *object, const char *kind)
+bool preflight_is_kind(const struct apply_object *object, const char *kind)
 {
 	return str_equal(json_string_at(object->json, "kind"), kind);
 }
 
-const cJSON *scene_template(const struct apply_object *object)
+const cJSON *preflight_template(const struct apply_object *object)
 {
 	const cJSON *of_cron_job = json_at(object->json, "spec.jobTemplate.spec.template");
 
-	if (scene_is_kind(object, "Pod"))
+	if (preflight_is_kind(object, "Pod"))
 		return object->json;
 	return of_cron_job ? of_cron_job : json_at(object->json, "spec.template");
 }
 
-const cJSON *scene_find(const cJSON *items, const char *name)
+const cJSON *preflight_find(const cJSON *items, const char *name)
 {
 	const cJSON *item;
 
@@ -310,21 +310,21 @@ const cJSON *scene_find(const cJSON *items, const char *name)
 	return NULL;
 }
 
-const char *scene_name(const struct apply_object *set)
+const char *preflight_cluster_name(const struct apply_object *set)
 {
 	const char *name = json_string_at(set->json, "metadata.name");
 
 	return name ? name : "";
 }
 
-char *scene_claim_name(const struct apply_object *set, const cJSON *template, int64_t ordinal)
+char *preflight_claim_name(const struct apply_object *set, const cJSON *template, int64_t ordinal)
 {
 	const char *name = json_string_at(template, "metadata.name");
 
-	return xasprintf("%s-%s-%" PRId64, name ? name : "", scene_name(set), ordinal);
+	return xasprintf("%s-%s-%" PRId64, name ? name : "", preflight_cluster_name(set), ordinal);
 }
 
-struct ordinals scene_ordinals(const struct apply_object *set)
+struct ordinals preflight_ordinals(const struct apply_object *set)
 {
 	int64_t count = json_int_at(set->json, "spec.replicas", json_int_at(set->live, "spec.replicas", 1));
 
@@ -334,16 +334,16 @@ struct ordinals scene_ordinals(const struct apply_object *set)
 
 /* ----------------------------------------------------------------------------------------- namespace */
 
-void check_namespace(const struct scene *scene, struct preflight_check *check)
+void check_namespace(const struct preflight_input *input, struct preflight_check *check)
 {
-	const struct kube_call *call = &scene->facts[FACT_NAMESPACE];
-	const char *name = scene->request->namespace_name;
+	const struct kube_call *call = &input->facts[FACT_NAMESPACE];
+	const char *name = input->request->namespace_name;
 	_cleanup_free_ char *command = NULL;
 
 	if (call->err.kind == ERR_NOT_FOUND) {
 		check_say(check, PREFLIGHT_PROBLEM, "namespace \"%s\" does not exist", name);
 		check_hint(check, PREFLIGHT_PROBLEM, "create it, or choose another with -n:");
-		command = where_text(scene->where, "kubectl create namespace %s {context}", name);
+		command = printed_text(input->target, "kubectl create namespace %s {context}", name);
 		check_paste(check, PREFLIGHT_PROBLEM, command);
 	} else if (err_is_set(&call->err)) {
 		check_unknown(check, "the namespace", &call->err);

@@ -1,4 +1,4 @@
-/* The permissions that a deploy needs: see include/consul/preflight/preflight.h. */
+/* The permissions that a deploy needs. */
 #include <stdlib.h>
 
 #include "input.h"
@@ -14,8 +14,8 @@ enum { ALWAYS = 1, RESTARTS = 2, SCALES = 4, EXISTS = 8 };
 enum { OF_CLUSTER = 1, NAMED = 2, NAMESPACE_ITSELF = 4 };
 
 /*
- * For what a deploy does besides reading and writing its objects: observe.c, query.c and operation.c, not_ready_reason.c,
- * stuck_pods.c, ops_kube.c, lease.c, revisions.c, and the checks here.
+ * For what a deploy does besides reading and writing its objects: observe.c, query.c and operation.c,
+ * not_ready_reason.c, stuck_pods.c, ops_kube.c, lease.c, revisions.c, and the checks here.
  */
 static const struct row {
 	unsigned when;
@@ -26,23 +26,24 @@ static const struct row {
 	enum right_weight weight;
 	const char *loss;
 } rows[] = {
-	{ ALWAYS, "get", "apps", "statefulsets", NAMED, RIGHT_NEEDED, NULL },
-	{ ALWAYS, "list", "", "pods", 0, RIGHT_NEEDED, NULL },
-	{ ALWAYS, "get create", "", "pods/portforward", 0, RIGHT_WAY, NULL },
-	{ ALWAYS, "get create", "", "pods/exec", 0, RIGHT_WAY, NULL },
-	{ RESTARTS, "delete", "", "pods", 0, RIGHT_NEEDED, NULL },
-	{ EXISTS, "get create update", "coordination.k8s.io", "leases", 0, RIGHT_NEEDED, NULL },
-	{ SCALES, "patch", "apps", "statefulsets/scale", NAMED, RIGHT_NEEDED, NULL },
-	{ ALWAYS, "delete", "", "pods", 0, RIGHT_WISHED, "pods whose image cannot be pulled are not replaced" },
-	{ ALWAYS, "get create", "", "pods", 0, RIGHT_WISHED, "Consul does not check settings and images first" },
-	{ RESTARTS, "list", "apps", "controllerrevisions", 0, RIGHT_WISHED, "upgrade --rollback does not work" },
-	{ ALWAYS, "list", "", "events", 0, RIGHT_WISHED, "the reason why a pod does not start is not shown" },
-	{ ALWAYS, "list", "", "persistentvolumeclaims", 0, RIGHT_WISHED, "existing data is not found" },
-	{ ALWAYS, "list", "policy", "poddisruptionbudgets", 0, RIGHT_WISHED, "PodDisruptionBudgets are not checked" },
-	{ ALWAYS, "get", "", "namespaces", NAMESPACE_ITSELF, RIGHT_WISHED, "the namespace is not checked" },
-	{ ALWAYS, "list", "storage.k8s.io", "storageclasses", OF_CLUSTER, RIGHT_WISHED,
+	{ ALWAYS, "get", "apps", "statefulsets", NAMED, PERMISSION_NEEDED, NULL },
+	{ ALWAYS, "list", "", "pods", 0, PERMISSION_NEEDED, NULL },
+	{ ALWAYS, "get create", "", "pods/portforward", 0, PERMISSION_TRANSPORT, NULL },
+	{ ALWAYS, "get create", "", "pods/exec", 0, PERMISSION_TRANSPORT, NULL },
+	{ RESTARTS, "delete", "", "pods", 0, PERMISSION_NEEDED, NULL },
+	{ EXISTS, "get create update", "coordination.k8s.io", "leases", 0, PERMISSION_NEEDED, NULL },
+	{ SCALES, "patch", "apps", "statefulsets/scale", NAMED, PERMISSION_NEEDED, NULL },
+	{ ALWAYS, "delete", "", "pods", 0, PERMISSION_OPTIONAL, "pods whose image cannot be pulled are not replaced" },
+	{ ALWAYS, "get create", "", "pods", 0, PERMISSION_OPTIONAL, "Consul does not check settings and images first" },
+	{ RESTARTS, "list", "apps", "controllerrevisions", 0, PERMISSION_OPTIONAL, "upgrade --rollback does not work" },
+	{ ALWAYS, "list", "", "events", 0, PERMISSION_OPTIONAL, "the reason why a pod does not start is not shown" },
+	{ ALWAYS, "list", "", "persistentvolumeclaims", 0, PERMISSION_OPTIONAL, "existing data is not found" },
+	{ ALWAYS, "list", "policy", "poddisruptionbudgets", 0, PERMISSION_OPTIONAL,
+	  "PodDisruptionBudgets are not checked" },
+	{ ALWAYS, "get", "", "namespaces", NAMESPACE_ITSELF, PERMISSION_OPTIONAL, "the namespace is not checked" },
+	{ ALWAYS, "list", "storage.k8s.io", "storageclasses", OF_CLUSTER, PERMISSION_OPTIONAL,
 	  "StorageClasses are not checked" },
-	{ ALWAYS, "list", "", "nodes", OF_CLUSTER, RIGHT_WISHED, "nodes are not checked" },
+	{ ALWAYS, "list", "", "nodes", OF_CLUSTER, PERMISSION_OPTIONAL, "nodes are not checked" },
 };
 
 /* --------------------------------------------------------------------------------------- collecting */
@@ -119,12 +120,12 @@ static void parse_collection(const char *collection, struct right *right)
 static void add_object(const struct preflight_request *request, const struct apply_object *object,
                        struct rights *rights)
 {
-	struct right right = { .weight = RIGHT_NEEDED }, wish;
+	struct right right = { .weight = PERMISSION_NEEDED }, wish;
 
 	parse_collection(object->collection, &right);
 	right.name = xstrdup_null(json_string_at(object->json, "metadata.name"));
 	wish = right;
-	wish.weight = RIGHT_WISHED;
+	wish.weight = PERMISSION_OPTIONAL;
 	wish.loss = "existing Secrets are not found";
 	if (!object->create_only || request->acls)
 		add_verbs(rights, object->live ? "get patch" : "get patch create", &right, true);
@@ -181,15 +182,17 @@ char *right_review(const struct right *right, const char *namespace_name)
 
 /* ------------------------------------------------------------------------------------------- judging */
 
-bool right_counts(const struct scene *scene, const struct right *right)
+bool right_counts(const struct preflight_input *input, const struct right *right)
 {
-	return right->weight != RIGHT_WAY || !str_equal(right->verb, "create") || scene->minor >= MINOR_UPGRADE_CREATES;
+	return right->weight != PERMISSION_TRANSPORT || !str_equal(right->verb, "create") ||
+	       input->minor >= MINOR_UPGRADE_CREATES;
 }
 
-static bool get_has(const struct scene *scene, const char *resource, const char *name, enum right_answer answer)
+static bool get_has(const struct preflight_input *input, const char *resource, const char *name,
+                    enum right_answer answer)
 {
-	for (size_t i = 0; i < scene->rights.count; i++) {
-		const struct right *right = &scene->rights.items[i];
+	for (size_t i = 0; i < input->rights.count; i++) {
+		const struct right *right = &input->rights.items[i];
 
 		if (right->answer == answer && str_equal(right->verb, "get") && str_equal(right->resource, resource) &&
 		    str_equal(right->name, name))
@@ -198,21 +201,21 @@ static bool get_has(const struct scene *scene, const char *resource, const char 
 	return false;
 }
 
-bool rights_may_get(const struct scene *scene, const char *resource, const char *name)
+bool rights_may_get(const struct preflight_input *input, const char *resource, const char *name)
 {
-	return get_has(scene, resource, name, RIGHT_GIVEN);
+	return get_has(input, resource, name, PERMISSION_GIVEN);
 }
 
-bool rights_get_is_missing(const struct scene *scene, const char *resource, const char *name)
+bool rights_get_is_missing(const struct preflight_input *input, const char *resource, const char *name)
 {
-	return get_has(scene, resource, name, RIGHT_MISSING);
+	return get_has(input, resource, name, PERMISSION_MISSING);
 }
 
 /* "get, create pods/exec": the verbs of one resource together, whatever the names. */
-static void add_shown(const struct scene *scene, bool (*is_meant)(const struct scene *, const struct right *),
-                      struct strv *shown)
+static void add_shown(const struct preflight_input *input,
+                      bool (*is_meant)(const struct preflight_input *, const struct right *), struct strv *shown)
 {
-	const struct rights *rights = &scene->rights;
+	const struct rights *rights = &input->rights;
 	_cleanup_strv_ struct strv done = STRV_INIT;
 
 	for (size_t i = 0; i < rights->count; i++) {
@@ -222,59 +225,59 @@ static void add_shown(const struct scene *scene, bool (*is_meant)(const struct s
 		_cleanup_strv_ struct strv verbs = STRV_INIT;
 		_cleanup_free_ char *joined = NULL;
 
-		if (!is_meant(scene, first) || strv_contains(&done, title))
+		if (!is_meant(input, first) || strv_contains(&done, title))
 			continue;
 		strv_add(&done, title);
 		for (const struct right *right = first; right < rights->items + rights->count; right++)
 			if (str_equal(right->resource, first->resource) && str_equal(right->group, first->group) &&
-			    is_meant(scene, right))
+			    is_meant(input, right))
 				strv_add_once(&verbs, right->verb);
 		joined = strv_join(&verbs, ", ", ", ");
 		strv_addf(shown, "%s %s", joined, title);
 	}
 }
 
-static bool is_missing(const struct scene *scene, const struct right *right)
+static bool is_missing(const struct preflight_input *input, const struct right *right)
 {
-	(void)scene;
-	return right->weight == RIGHT_NEEDED && right->answer == RIGHT_MISSING;
+	(void)input;
+	return right->weight == PERMISSION_NEEDED && right->answer == PERMISSION_MISSING;
 }
 
-static bool is_wished(const struct scene *scene, const struct right *right)
+static bool is_wished(const struct preflight_input *input, const struct right *right)
 {
-	(void)scene;
-	return right->weight == RIGHT_WISHED && right->answer == RIGHT_MISSING;
+	(void)input;
+	return right->weight == PERMISSION_OPTIONAL && right->answer == PERMISSION_MISSING;
 }
 
-static bool is_asked(const struct scene *scene, const struct right *right)
+static bool is_asked(const struct preflight_input *input, const struct right *right)
 {
-	return right->weight != RIGHT_WISHED && right_counts(scene, right);
+	return right->weight != PERMISSION_OPTIONAL && right_counts(input, right);
 }
 
 /* "get, create": the verbs of one way that are missing. New string. */
-static char *missing_verbs(const struct scene *scene, const char *resource)
+static char *missing_verbs(const struct preflight_input *input, const char *resource)
 {
 	_cleanup_strv_ struct strv verbs = STRV_INIT;
 
-	for (size_t i = 0; i < scene->rights.count; i++) {
-		const struct right *right = &scene->rights.items[i];
+	for (size_t i = 0; i < input->rights.count; i++) {
+		const struct right *right = &input->rights.items[i];
 
-		if (right->weight == RIGHT_WAY && str_equal(right->resource, resource) && right_counts(scene, right) &&
-		    right->answer == RIGHT_MISSING)
+		if (right->weight == PERMISSION_TRANSPORT && str_equal(right->resource, resource) &&
+		    right_counts(input, right) && right->answer == PERMISSION_MISSING)
 			strv_add(&verbs, right->verb);
 	}
 	return strv_join(&verbs, ", ", ", ");
 }
 
 /* One of both is enough; ACLs need the HTTP API, that is, the tunnel. */
-static void add_missing_way(const struct scene *scene, struct strv *missing)
+static void add_missing_way(const struct preflight_input *input, struct strv *missing)
 {
-	_cleanup_free_ char *forward = missing_verbs(scene, "pods/portforward");
-	_cleanup_free_ char *exec = missing_verbs(scene, "pods/exec");
+	_cleanup_free_ char *forward = missing_verbs(input, "pods/portforward");
+	_cleanup_free_ char *exec = missing_verbs(input, "pods/exec");
 
-	if (!*forward || (!scene->request->acls && !*exec))
+	if (!*forward || (!input->request->acls && !*exec))
 		return;
-	if (scene->request->acls)
+	if (input->request->acls)
 		strv_addf(missing, "%s pods/portforward", forward);
 	else if (str_equal(forward, exec))
 		strv_addf(missing, "%s pods/portforward (or pods/exec)", forward);
@@ -282,23 +285,23 @@ static void add_missing_way(const struct scene *scene, struct strv *missing)
 		strv_addf(missing, "%s pods/portforward (or %s pods/exec)", forward, exec);
 }
 
-static bool misses_of_cluster(const struct scene *scene, bool of_cluster, enum right_weight weight)
+static bool misses_of_cluster(const struct preflight_input *input, bool of_cluster, enum right_weight weight)
 {
-	for (size_t i = 0; i < scene->rights.count; i++) {
-		const struct right *right = &scene->rights.items[i];
+	for (size_t i = 0; i < input->rights.count; i++) {
+		const struct right *right = &input->rights.items[i];
 
-		if (right->of_cluster == of_cluster && right->weight == weight && right->answer == RIGHT_MISSING)
+		if (right->of_cluster == of_cluster && right->weight == weight && right->answer == PERMISSION_MISSING)
 			return true;
 	}
 	return false;
 }
 
-static void paste_roles(const struct scene *scene, bool wished, bool in_namespace, bool of_cluster,
+static void paste_roles(const struct preflight_input *input, bool wished, bool in_namespace, bool of_cluster,
                         struct preflight_check *check)
 {
-	_cleanup_free_ char *role = in_namespace ? role_text(scene, wished, false) : NULL;
-	_cleanup_free_ char *cluster_role = of_cluster ? role_text(scene, wished, true) : NULL;
-	_cleanup_free_ char *user = role_user(scene);
+	_cleanup_free_ char *role = in_namespace ? role_text(input, wished, false) : NULL;
+	_cleanup_free_ char *cluster_role = of_cluster ? role_text(input, wished, true) : NULL;
+	_cleanup_free_ char *user = role_user(input);
 
 	if (!user)
 		check_hint(check, check->outcome, "(replace " ROLE_USER_UNKNOWN " with your user name)");
@@ -308,63 +311,63 @@ static void paste_roles(const struct scene *scene, bool wished, bool in_namespac
 		check_paste(check, check->outcome, cluster_role);
 }
 
-static void say_wished(const struct scene *scene, struct preflight_check *check)
+static void say_wished(const struct preflight_input *input, struct preflight_check *check)
 {
 	_cleanup_strv_ struct strv shown = STRV_INIT;
 	_cleanup_strv_ struct strv losses = STRV_INIT;
 	_cleanup_free_ char *joined = NULL, *loss = NULL;
 
-	add_shown(scene, is_wished, &shown);
+	add_shown(input, is_wished, &shown);
 	if (shown.count == 0)
 		return;
-	for (size_t i = 0; i < scene->rights.count; i++) {
-		const struct right *right = &scene->rights.items[i];
+	for (size_t i = 0; i < input->rights.count; i++) {
+		const struct right *right = &input->rights.items[i];
 
-		if (is_wished(scene, right) && !strv_contains(&losses, right->loss))
+		if (is_wished(input, right) && !strv_contains(&losses, right->loss))
 			strv_add(&losses, right->loss);
 	}
 	joined = strv_join(&shown, "; ", "; ");
 	loss = strv_join(&losses, "; ", "; ");
 	check_say(check, PREFLIGHT_NOTE, "all required permissions are granted, but these are missing: %s", joined);
 	check_hint(check, PREFLIGHT_NOTE, "without them: %s; an administrator can grant them:", loss);
-	paste_roles(scene, true, misses_of_cluster(scene, false, RIGHT_WISHED),
-	            misses_of_cluster(scene, true, RIGHT_WISHED), check);
+	paste_roles(input, true, misses_of_cluster(input, false, PERMISSION_OPTIONAL),
+	            misses_of_cluster(input, true, PERMISSION_OPTIONAL), check);
 }
 
-static void say_fine(const struct scene *scene, struct preflight_check *check)
+static void say_fine(const struct preflight_input *input, struct preflight_check *check)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < scene->rights.count; i++)
-		count += scene->rights.items[i].answer == RIGHT_GIVEN;
+	for (size_t i = 0; i < input->rights.count; i++)
+		count += input->rights.items[i].answer == PERMISSION_GIVEN;
 	check_say(check, PREFLIGHT_FINE, "all %zu permissions granted", count);
 }
 
 /* Whether a review of a needed right has no answer. */
-static bool has_untold(const struct scene *scene)
+static bool has_untold(const struct preflight_input *input)
 {
-	for (size_t i = 0; i < scene->rights.count; i++)
-		if (is_asked(scene, &scene->rights.items[i]) && scene->rights.items[i].answer == RIGHT_NOT_TOLD)
+	for (size_t i = 0; i < input->rights.count; i++)
+		if (is_asked(input, &input->rights.items[i]) && input->rights.items[i].answer == PERMISSION_UNKNOWN)
 			return true;
 	return false;
 }
 
-void check_rights(const struct scene *scene, struct preflight_check *check)
+void check_rights(const struct preflight_input *input, struct preflight_check *check)
 {
 	_cleanup_strv_ struct strv missing = STRV_INIT;
 	_cleanup_free_ char *joined = NULL;
 
-	add_shown(scene, is_missing, &missing);
-	add_missing_way(scene, &missing);
+	add_shown(input, is_missing, &missing);
+	add_missing_way(input, &missing);
 	if (missing.count > 0) {
 		joined = strv_join(&missing, "; ", "; ");
 		check_say(check, PREFLIGHT_PROBLEM, "missing: %s", joined);
 		check_hint(check, PREFLIGHT_PROBLEM, "an administrator can grant the minimum:");
-		paste_roles(scene, false, true, misses_of_cluster(scene, true, RIGHT_NEEDED), check);
+		paste_roles(input, false, true, misses_of_cluster(input, true, PERMISSION_NEEDED), check);
 		return;
 	}
-	if (has_untold(scene))
-		check_unknown(check, "your permissions", &scene->review_err);
-	say_fine(scene, check);
-	say_wished(scene, check);
+	if (has_untold(input))
+		check_unknown(check, "your permissions", &input->review_err);
+	say_fine(input, check);
+	say_wished(input, check);
 }

@@ -16,9 +16,9 @@ static const char *const verb_order[] = { "get", "list", "create", "patch", "upd
 /* Of both ways to the servers the Role has the tunnel: it starts no process there. */
 static bool is_given(const struct right *right, bool wished, bool of_cluster)
 {
-	if (right->of_cluster != of_cluster || (right->weight == RIGHT_WISHED && !wished))
+	if (right->of_cluster != of_cluster || (right->weight == PERMISSION_OPTIONAL && !wished))
 		return false;
-	return right->weight != RIGHT_WAY || str_equal(right->resource, "pods/portforward");
+	return right->weight != PERMISSION_TRANSPORT || str_equal(right->resource, "pods/portforward");
 }
 
 static cJSON *verbs_of(const struct rights *rights, const struct right *of, bool wished, bool of_cluster)
@@ -64,15 +64,15 @@ static void add_rule(cJSON *rules, const struct right *right, cJSON *verbs)
 	                                        json_array(json_string(right->resource)), "verbs", verbs, NULL));
 }
 
-char *role_user(const struct scene *scene)
+char *role_user(const struct preflight_input *input)
 {
 	static const char before[] = "User \"", after[] = "\" cannot ";
-	const char *told = json_string_at(scene->facts[FACT_USER].json, "status.userInfo.username");
+	const char *told = json_string_at(input->facts[FACT_USER].json, "status.userInfo.username");
 
 	if (told)
 		return xstrdup(told);
 	for (size_t i = 0; i < FACTS; i++) {
-		const char *message = scene->facts[i].err.message;
+		const char *message = input->facts[i].err.message;
 		const char *begin = message ? strstr(message, before) : NULL;
 		const char *end = begin ? strstr(begin, after) : NULL;
 
@@ -106,13 +106,13 @@ static void add_document(struct buf *out, cJSON *json)
 
 /* clang-format off */
 
-static void add_documents(const struct scene *scene, const char *kind, cJSON *rules, struct buf *out)
+static void add_documents(const struct preflight_input *input, const char *kind, cJSON *rules, struct buf *out)
 {
-	const struct preflight_request *request = scene->request;
+	const struct preflight_request *request = input->request;
 	bool of_cluster = str_equal(kind, "ClusterRole");
 	_cleanup_free_ char *name = of_cluster ? xasprintf("%s-%s-deploy", request->namespace_name, request->name)
 					       : xasprintf("%s-deploy", request->name);
-	_cleanup_free_ char *user = role_user(scene);
+	_cleanup_free_ char *user = role_user(input);
 	const char *space = of_cluster ? NULL : request->namespace_name;
 
 	add_document(out, json_object(
@@ -136,9 +136,9 @@ static void add_documents(const struct scene *scene, const char *kind, cJSON *ru
 
 /* clang-format on */
 
-char *role_text(const struct scene *scene, bool wished, bool of_cluster)
+char *role_text(const struct preflight_input *input, bool wished, bool of_cluster)
 {
-	const struct rights *rights = &scene->rights;
+	const struct rights *rights = &input->rights;
 	cJSON *rules = cJSON_CreateArray();
 	_cleanup_strv_ struct strv done = STRV_INIT;
 	_cleanup_free_ char *command = NULL;
@@ -157,9 +157,9 @@ char *role_text(const struct scene *scene, bool wished, bool of_cluster)
 		cJSON_Delete(rules);
 		return NULL;
 	}
-	command = where_text(scene->where, "kubectl apply -f - {admin} <<'EOF'\n");
+	command = printed_text(input->target, "kubectl apply -f - {admin} <<'EOF'\n");
 	buf_adds(&out, command);
-	add_documents(scene, of_cluster ? "ClusterRole" : "Role", rules, &out);
+	add_documents(input, of_cluster ? "ClusterRole" : "Role", rules, &out);
 	buf_adds(&out, "EOF");
 	return buf_detach(&out);
 }

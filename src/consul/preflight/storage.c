@@ -1,4 +1,4 @@
-/* The StorageClass of the new volumes: see include/consul/preflight/preflight.h. */
+/* The StorageClass of the new volumes. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -19,26 +19,26 @@ struct wanted {
 	int64_t count;     /* of its claims that are not bound yet */
 };
 
-static int64_t count_unbound(const struct scene *scene, const struct wanted *wanted)
+static int64_t count_unbound(const struct preflight_input *input, const struct wanted *wanted)
 {
 	const struct err *err;
-	const cJSON *claims = scene_list(scene, FACT_CLAIMS, &err);
-	struct ordinals ordinals = scene_ordinals(wanted->set);
+	const cJSON *claims = preflight_list(input, FACT_CLAIMS, &err);
+	struct ordinals ordinals = preflight_ordinals(wanted->set);
 	int64_t unbound = 0;
 
 	for (int64_t i = ordinals.start; i < ordinals.start + ordinals.count; i++) {
-		_cleanup_free_ char *name = scene_claim_name(wanted->set, wanted->template, i);
+		_cleanup_free_ char *name = preflight_claim_name(wanted->set, wanted->template, i);
 
-		unbound += !str_equal(json_string_at(scene_find(claims, name), "status.phase"), "Bound");
+		unbound += !str_equal(json_string_at(preflight_find(claims, name), "status.phase"), "Bound");
 	}
 	return unbound;
 }
 
 /* Free volumes of this class. -1: they may not be read. */
-static int64_t count_free_volumes(const struct scene *scene, const char *class)
+static int64_t count_free_volumes(const struct preflight_input *input, const char *class)
 {
 	const struct err *err;
-	const cJSON *volumes = scene_list(scene, FACT_VOLUMES, &err);
+	const cJSON *volumes = preflight_list(input, FACT_VOLUMES, &err);
 
 	return err ? -1 : kube_free_volumes(volumes, class);
 }
@@ -58,20 +58,20 @@ static char *class_names(const cJSON *classes, bool defaults_only)
 	return names.count > 0 ? strv_join(&names, ", ", ", ") : xstrdup("none");
 }
 
-static bool has_several_nodes(const struct scene *scene)
+static bool has_several_nodes(const struct preflight_input *input)
 {
 	const struct err *err;
 
-	return cJSON_GetArraySize(scene_list(scene, FACT_NODES, &err)) > 1;
+	return cJSON_GetArraySize(preflight_list(input, FACT_NODES, &err)) > 1;
 }
 
-static void say_class(const struct scene *scene, const struct wanted *wanted, const cJSON *class,
+static void say_class(const struct preflight_input *input, const struct wanted *wanted, const cJSON *class,
                       struct preflight_check *check)
 {
 	const char *name = json_string_at(class, "metadata.name");
 	const char *mode = json_string_at(class, "volumeBindingMode");
 	const char *which = wanted->class ? "" : ", the default class";
-	int64_t unclaimed = count_free_volumes(scene, name ? name : "");
+	int64_t unclaimed = count_free_volumes(input, name ? name : "");
 
 	if (kube_class_is_manual(class) && unclaimed >= 0 && unclaimed < wanted->count) {
 		check_say(check, PREFLIGHT_NOTE,
@@ -79,7 +79,7 @@ static void say_class(const struct scene *scene, const struct wanted *wanted, co
 		          " required ones are free",
 		          wanted->name, name, which, unclaimed, wanted->count);
 		check_hint(check, PREFLIGHT_NOTE, "servers without a volume wait until you create one");
-	} else if (!str_equal(mode, "WaitForFirstConsumer") && has_several_nodes(scene)) {
+	} else if (!str_equal(mode, "WaitForFirstConsumer") && has_several_nodes(input)) {
 		check_say(
 		    check, PREFLIGHT_NOTE,
 		    "%s: \"%s\"%s creates volumes before the servers' nodes are chosen (volumeBindingMode Immediate)",
@@ -129,11 +129,11 @@ static void say_no_class(const struct wanted *wanted, const cJSON *classes, stru
 		           "choose one with --storage-class; `kubectl get storageclass {context}` lists them");
 }
 
-static void look_at_class(const struct scene *scene, const struct wanted *wanted, struct preflight_check *check)
+static void judge_class(const struct preflight_input *input, const struct wanted *wanted, struct preflight_check *check)
 {
 	const struct err *err;
-	const cJSON *classes = scene_list(scene, FACT_CLASSES, &err), *class;
-	int64_t unclaimed = count_free_volumes(scene, wanted->class ? wanted->class : "");
+	const cJSON *classes = preflight_list(input, FACT_CLASSES, &err), *class;
+	int64_t unclaimed = count_free_volumes(input, wanted->class ? wanted->class : "");
 	size_t defaults = 0;
 
 	if (str_equal(wanted->class, "")) {
@@ -144,15 +144,15 @@ static void look_at_class(const struct scene *scene, const struct wanted *wanted
 		check_unknown(check, "StorageClasses", err);
 		return;
 	}
-	class = wanted->class ? scene_find(classes, wanted->class) : kube_default_class(classes, &defaults);
+	class = wanted->class ? preflight_find(classes, wanted->class) : kube_default_class(classes, &defaults);
 	if (!class && wanted->count > 0 && unclaimed >= wanted->count)
 		say_by_hand(wanted, unclaimed, check); /* volumes may have a class that does not exist */
 	else if (!class)
 		say_no_class(wanted, classes, check);
 	else
-		say_class(scene, wanted, class, check);
+		say_class(input, wanted, class, check);
 	if (defaults > 1) {
-		bool newest = scene->minor == 0 || scene->minor >= MINOR_NEWEST_DEFAULT;
+		bool newest = input->minor == 0 || input->minor >= MINOR_NEWEST_DEFAULT;
 		enum preflight_outcome outcome = newest ? PREFLIGHT_NOTE : PREFLIGHT_PROBLEM;
 		_cleanup_free_ char *names = class_names(classes, true);
 
@@ -162,13 +162,13 @@ static void look_at_class(const struct scene *scene, const struct wanted *wanted
 	}
 }
 
-void check_storage_class(const struct scene *scene, struct preflight_check *check)
+void check_storage_class(const struct preflight_input *input, struct preflight_check *check)
 {
-	const struct apply_list *objects = scene->request->objects;
+	const struct apply_list *objects = input->request->objects;
 	const cJSON *template;
 
 	for (size_t i = 0; i < objects->count; i++) {
-		if (!scene_is_kind(&objects->items[i], "StatefulSet"))
+		if (!preflight_is_kind(&objects->items[i], "StatefulSet"))
 			continue;
 		cJSON_ArrayForEach (template, json_at(objects->items[i].json, "spec.volumeClaimTemplates")) {
 			const char *name = json_string_at(template, "metadata.name");
@@ -177,11 +177,11 @@ void check_storage_class(const struct scene *scene, struct preflight_check *chec
 				                 .name = name ? name : "",
 				                 .class = json_string_at(template, "spec.storageClassName") };
 
-			wanted.count = count_unbound(scene, &wanted);
+			wanted.count = count_unbound(input, &wanted);
 			if (wanted.count == 0)
 				check_say(check, PREFLIGHT_FINE, "%s: all servers have their volumes", wanted.name);
 			else
-				look_at_class(scene, &wanted, check);
+				judge_class(input, &wanted, check);
 		}
 	}
 	if (!check->text)

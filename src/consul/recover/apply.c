@@ -1,4 +1,3 @@
-/* See include/consul/recover/apply.h. */
 #include "consul/recover/apply.h"
 
 #include <stdlib.h>
@@ -20,86 +19,85 @@
 #define LEADER_MS ((int64_t)7 * 60 * 1000)
 
 /* One run. */
-struct acting {
-	const struct world *world;
-	const struct recovery_act_options *options;
-	struct turns turns;
-	struct recovery_look now; /* the last observation */
-	bool force;               /* plan it as with --force */
+struct recovery_run {
+	const struct cluster_ops *ops;
+	const struct recovery_apply_options *options;
+	struct poller poller;
+	struct recovery_observation now; /* the last observation */
+	bool force;                      /* plan it as with --force */
 
 	const struct recovery *agreed; /* what the user has agreed to; NULL: nothing yet */
 	int64_t settled_ms;            /* what has not passed by then is final */
 	char *undone;                  /* by an earlier order, in the last observation. Owned */
-	int64_t mend_ms;               /* if that is still undone then, it is done again */
+	int64_t repeat_ms;             /* if that is still undone then, it is done again */
 };
 
-static void tell(const struct acting *acting, const struct act_event *event)
+static void notify(const struct recovery_run *run, const struct reconcile_event *event)
 {
-	if (acting->options->tell)
-		acting->options->tell(acting->options->tell_context, event);
+	if (run->options->notify)
+		run->options->notify(run->options->notify_context, event);
 }
 
-static void tell_done(const struct acting *acting, int64_t begun_ms, const char *text)
+static void notify_done(const struct recovery_run *run, int64_t begun_ms, const char *text)
 {
-	int64_t took_ms = turns_now(&acting->turns) - begun_ms;
+	int64_t took_ms = poller_now(&run->poller) - begun_ms;
 
-	tell(acting, &(struct act_event){ .kind = ACT_DONE, .number = 1, .took_ms = took_ms, .text = text });
+	notify(run, &(struct reconcile_event){ .kind = RECONCILE_DONE, .number = 1, .took_ms = took_ms, .text = text });
 }
 
 /* ------------------------------------------------------------------------------------------- observing */
 
-void recovery_look_release(struct recovery_look *look)
+void recovery_observation_release(struct recovery_observation *observation)
 {
-	recovery_release(&look->recovery);
-	for (size_t i = 0; look->remains && i < look->snapshot.server_count; i++)
-		remains_release(&look->remains[i]);
-	free(look->remains);
-	snapshot_release(&look->snapshot);
-	*look = (struct recovery_look)RECOVERY_LOOK_INIT;
+	recovery_release(&observation->recovery);
+	for (size_t i = 0; observation->dirs && i < observation->state.server_count; i++)
+		data_dir_release(&observation->dirs[i]);
+	free(observation->dirs);
+	cluster_state_release(&observation->state);
+	*observation = (struct recovery_observation)RECOVERY_OBSERVATION_INIT;
 }
 
-/* A turns.observe. */
+/* A poller.observe. */
 static int observe_cluster(void *context, struct err *err)
 {
-	struct acting *acting = context;
-	const struct world *world = acting->world;
-	struct recovery_look *now = &acting->now;
+	struct recovery_run *run = context;
+	const struct cluster_ops *ops = run->ops;
+	struct recovery_observation *now = &run->now;
 
-	recovery_look_release(now);
-	if (turns_observe(&acting->turns, &now->snapshot, err) < 0)
+	recovery_observation_release(now);
+	if (poller_observe(&run->poller, &now->state, err) < 0)
 		return -1;
-	now->remains = xcalloc(now->snapshot.server_count + 1, sizeof(*now->remains));
-	if (world->inspect(world->context, &now->snapshot, now->remains, err) < 0)
+	now->dirs = xcalloc(now->state.server_count + 1, sizeof(*now->dirs));
+	if (ops->inspect(ops->context, &now->state, now->dirs, err) < 0)
 		return -1;
-	recovery_take_status(&now->snapshot, now->remains);
-	recovery_plan(&now->snapshot, now->remains, &(struct recovery_options){ .force = acting->force },
-	              &now->recovery);
+	recovery_take_status(&now->state, now->dirs);
+	recovery_plan(&now->state, now->dirs, &(struct recovery_options){ .force = run->force }, &now->recovery);
 	return 0;
 }
 
-/* A turns.wait. */
+/* A poller.wait. */
 static void on_wait(void *context, const char *text, bool again)
 {
-	tell(context, &(struct act_event){ .kind = ACT_WAITING, .text = text, .again = again });
+	notify(context, &(struct reconcile_event){ .kind = RECONCILE_WAITING, .text = text, .again = again });
 }
 
-static int run_turns(struct acting *acting, int (*act_on)(void *context, bool *ret_over, struct err *err),
-                     int64_t deadline_ms, int64_t patience_ms, struct err *err)
+static int run_poller(struct recovery_run *run, int (*act_on)(void *context, bool *ret_over, struct err *err),
+                      int64_t deadline_ms, int64_t grace_ms, struct err *err)
 {
 	int status;
 
-	acting->turns = (struct turns){
-		.world = acting->world,
+	run->poller = (struct poller){
+		.ops = run->ops,
 		.observe = observe_cluster,
 		.act = act_on,
 		.wait = on_wait,
-		.context = acting,
+		.context = run,
 		.deadline_ms = deadline_ms,
 		.interval_ms = INTERVAL_MS,
-		.patience_ms = patience_ms,
+		.grace_ms = grace_ms,
 	};
-	status = turns_run(&acting->turns, err);
-	turns_release(&acting->turns);
+	status = poller_run(&run->poller, err);
+	poller_release(&run->poller);
 	return status;
 }
 
@@ -118,78 +116,78 @@ static char *undone_by(const struct recovery *recovery)
 }
 
 /* From now on the plan has so much time to change by itself. */
-static int64_t settled_at(const struct acting *acting)
+static int64_t settled_at(const struct recovery_run *run)
 {
-	int64_t settled_ms = acting->world->now_ms(acting->world->context) + RECOVERY_PATIENCE_MS;
-	int64_t last_ms = acting->options->deadline_ms - OBSERVE_MS;
+	int64_t settled_ms = run->ops->now_ms(run->ops->context) + RECOVERY_GRACE_MS;
+	int64_t last_ms = run->options->deadline_ms - OBSERVE_MS;
 
 	return settled_ms < last_ms ? settled_ms : last_ms;
 }
 
 /*
- * A turns.act: over when the plan does not change by itself any more, or the user has agreed to it already. A change of
- * the peers needs a moment to reach all servers: the time starts again when other servers lack it.
+ * A poller.act: over when the plan does not change by itself any more, or the user has agreed to it already. A change
+ * of the peers needs a moment to reach all servers: the time starts again when other servers lack it.
  */
 static int settle(void *context, bool *ret_over, struct err *err)
 {
-	struct acting *acting = context;
-	const struct recovery *recovery = &acting->now.recovery;
+	struct recovery_run *run = context;
+	const struct recovery *recovery = &run->now.recovery;
 	_cleanup_free_ char *undone = undone_by(recovery);
 
 	(void)err;
-	if (*undone && !str_equal(undone, acting->undone))
-		acting->settled_ms = settled_at(acting);
-	replace_string(&acting->undone, TAKE(undone));
-	*ret_over = !recovery->may_pass || turns_now(&acting->turns) >= acting->settled_ms ||
-	            (acting->agreed && recovery_equal(acting->agreed, recovery));
+	if (*undone && !str_equal(undone, run->undone))
+		run->settled_ms = settled_at(run);
+	replace_string(&run->undone, TAKE(undone));
+	*ret_over = !recovery->is_transient || poller_now(&run->poller) >= run->settled_ms ||
+	            (run->agreed && recovery_equal(run->agreed, recovery));
 	if (!*ret_over)
-		turns_wait(&acting->turns, recovery->text              ? recovery->text
-		                           : recovery->notes.count > 0 ? recovery->notes.items[0]
-		                                                       : "the cluster is still changing");
+		poller_wait(&run->poller, recovery->text              ? recovery->text
+		                          : recovery->notes.count > 0 ? recovery->notes.items[0]
+		                                                      : "the cluster is still changing");
 	return 0;
 }
 
-static int observe_settled(struct acting *acting, struct err *err)
+static int observe_settled(struct recovery_run *run, struct err *err)
 {
 	int status;
 
-	acting->force = acting->options->recovery.force;
-	acting->settled_ms = settled_at(acting);
-	status = run_turns(acting, settle, acting->options->deadline_ms, RECOVERY_PATIENCE_MS, err);
-	replace_string(&acting->undone, NULL);
+	run->force = run->options->recovery.force;
+	run->settled_ms = settled_at(run);
+	status = run_poller(run, settle, run->options->deadline_ms, RECOVERY_GRACE_MS, err);
+	replace_string(&run->undone, NULL);
 	return status;
 }
 
 /* Rule 8: the servers that get peers.json are killed, and they have the only data that is left. */
-static int check_comeback(const struct world *world, struct recovery_look *look, struct err *err)
+static int check_comeback(const struct cluster_ops *ops, struct recovery_observation *observation, struct err *err)
 {
-	struct recovery *recovery = &look->recovery;
+	struct recovery *recovery = &observation->recovery;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (!world->foresee || recovery->kind == RECOVERY_REFUSED || !recovery->peers_json)
+	if (!ops->check_start || recovery->kind == RECOVERY_REFUSED || !recovery->peers_json)
 		return 0;
 	/* The cluster is down: only what is known stops its recovery. */
-	if (world->foresee(world->context, &look->snapshot, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
+	if (ops->check_start(ops->context, &observation->state, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	if (err_is_set(&failure))
 		strv_add(&recovery->notes, failure.message);
 	for (size_t i = 0; i < recovery->count; i++)
 		if (recovery_gets_peers(recovery, &recovery->servers[i]) &&
-		    comeback_guard_crash(&look->snapshot, recovery->servers[i].server, err) < 0)
+		    start_guard_guard_crash(&observation->state, recovery->servers[i].server, err) < 0)
 			return -1;
-	comeback_crash_notes(&look->snapshot, &recovery->notes);
+	start_guard_crash_notes(&observation->state, &recovery->notes);
 	return 0;
 }
 
-int recovery_look(const struct world *world, const struct recovery_act_options *options, struct recovery_look *ret_look,
-                  struct err *err)
+int recovery_observe(const struct cluster_ops *ops, const struct recovery_apply_options *options,
+                     struct recovery_observation *ret_observation, struct err *err)
 {
-	struct acting acting = { .world = world, .options = options, .now = RECOVERY_LOOK_INIT };
-	int status = observe_settled(&acting, err);
+	struct recovery_run run = { .ops = ops, .options = options, .now = RECOVERY_OBSERVATION_INIT };
+	int status = observe_settled(&run, err);
 
 	if (status == 0)
-		status = check_comeback(world, &acting.now, err);
-	*ret_look = acting.now;
+		status = check_comeback(ops, &run.now, err);
+	*ret_observation = run.now;
 	return status;
 }
 
@@ -214,14 +212,14 @@ static size_t make_orders(const struct recovery *recovery, bool removing, struct
 
 		if (removing ? recovery_loses_file(recovery, row) : recovery_gets_peers(recovery, row))
 			orders[count++] = (struct crash_order){ .pod = row->server->name,
-				                                .data_dir = row->remains->data_dir,
+				                                .data_dir = row->dir->path,
 				                                .peers_json = removing ? NULL : recovery->peers_json };
 	}
 	return count;
 }
 
 /* Tells the user which servers were not reached. Only the best one is needed. */
-static int check_orders(const struct acting *acting, const struct recovery *recovery, struct crash_order *orders,
+static int check_orders(const struct recovery_run *run, const struct recovery *recovery, struct crash_order *orders,
                         size_t count, struct err *err)
 {
 	int status = 0;
@@ -232,32 +230,34 @@ static int check_orders(const struct acting *acting, const struct recovery *reco
 		if (!err_is_set(&orders[i].err))
 			continue;
 		text = xasprintf("%s: %s", orders[i].pod, orders[i].err.message);
-		tell(acting, &(struct act_event){ .kind = ACT_NOTE, .text = text });
-		if (recovery->best && orders[i].pod == recovery->best->server->name && !err_leaves_open(&orders[i].err))
+		notify(run, &(struct reconcile_event){ .kind = RECONCILE_NOTE, .text = text });
+		if (recovery->best && orders[i].pod == recovery->best->server->name &&
+		    !err_is_transient(&orders[i].err))
 			status = err_move(err, &orders[i].err);
 	}
 	return status;
 }
 
-static int crash_all(const struct acting *acting, const struct recovery_look *seen, bool *ret_begun, struct err *err)
+static int crash_all(const struct recovery_run *run, const struct recovery_observation *seen, bool *ret_begun,
+                     struct err *err)
 {
-	const struct world *world = acting->world;
+	const struct cluster_ops *ops = run->ops;
 	struct crash_order *orders = xcalloc(seen->recovery.count + 1, sizeof(*orders));
 	size_t count = make_orders(&seen->recovery, false, orders);
 	_cleanup_free_ char *names = list_of(orders, count);
 	_cleanup_free_ char *text = xasprintf("write raft/peers.json on %s, and kill %s process%s", names,
 	                                      count == 1 ? "its" : "their", count == 1 ? "" : "es");
 	_cleanup_err_ struct err failure = ERR_INIT;
-	int status = world->keep(world->context, err);
+	int status = ops->check_lease(ops->context, err);
 
 	if (status == 0) {
-		tell(acting, &(struct act_event){ .kind = ACT_STEP, .number = 1, .text = text });
+		notify(run, &(struct reconcile_event){ .kind = RECONCILE_STEP, .number = 1, .text = text });
 		*ret_begun = true;
-		status = act_crash(world, &seen->snapshot, orders, count, &failure);
+		status = reconcile_crash(ops, &seen->state, orders, count, &failure);
 		if (status < 0 && (failure.kind == ERR_INTERRUPTED || failure.kind == ERR_REFUSED))
 			err_move(err, &failure);
 		else
-			status = check_orders(acting, &seen->recovery, orders, count, err);
+			status = check_orders(run, &seen->recovery, orders, count, err);
 	}
 	for (size_t i = 0; i < count; i++)
 		err_release(&orders[i].err);
@@ -265,24 +265,25 @@ static int crash_all(const struct acting *acting, const struct recovery_look *se
 	return status;
 }
 
-static int remove_files(const struct acting *acting, const struct recovery_look *seen, bool *ret_begun, struct err *err)
+static int remove_files(const struct recovery_run *run, const struct recovery_observation *seen, bool *ret_begun,
+                        struct err *err)
 {
-	const struct world *world = acting->world;
+	const struct cluster_ops *ops = run->ops;
 	struct crash_order *orders = xcalloc(seen->recovery.count + 1, sizeof(*orders));
 	size_t count = make_orders(&seen->recovery, true, orders);
 	_cleanup_free_ char *names = list_of(orders, count);
 	_cleanup_free_ char *text = xasprintf("remove the raft/peers.json that waits on %s", names);
-	int64_t begun_ms = turns_now(&acting->turns);
+	int64_t begun_ms = poller_now(&run->poller);
 	int status = 0;
 
 	if (count > 0)
-		tell(acting, &(struct act_event){ .kind = ACT_STEP, .number = 1, .text = text });
+		notify(run, &(struct reconcile_event){ .kind = RECONCILE_STEP, .number = 1, .text = text });
 	for (size_t i = 0; status == 0 && i < count; i++) {
-		status = world->keep(world->context, err);
+		status = ops->check_lease(ops->context, err);
 		if (status < 0)
 			break;
 		*ret_begun = true;
-		status = world->remove_peers(world->context, &seen->snapshot, &orders[i], err);
+		status = ops->remove_peers(ops->context, &seen->state, &orders[i], err);
 		if (status < 0)
 			err_wrap(err, "%s", orders[i].pod);
 	}
@@ -290,30 +291,30 @@ static int remove_files(const struct acting *acting, const struct recovery_look 
 		err_release(&orders[i].err);
 	free(orders);
 	if (status == 0 && count > 0)
-		tell_done(acting, begun_ms, text);
+		notify_done(run, begun_ms, text);
 	return status;
 }
 
 /* An earlier order was lost, or carried out in part: repeats what is still missing. */
-static int mend(const struct acting *acting, const struct recovery_look *seen, struct err *err)
+static int repeat_missing(const struct recovery_run *run, const struct recovery_observation *seen, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 	bool begun;
 
-	if (remove_files(acting, seen, &begun, &failure) < 0 && !err_leaves_open(&failure))
+	if (remove_files(run, seen, &begun, &failure) < 0 && !err_is_transient(&failure))
 		return err_move(err, &failure);
-	return seen->recovery.peers_json ? crash_all(acting, seen, &begun, err) : 0;
+	return seen->recovery.peers_json ? crash_all(run, seen, &begun, err) : 0;
 }
 
 /* ------------------------------------------------------------------------------------------- the leader */
 
 /* What this server still lacks. New string; NULL: nothing. */
-static char *missing_of(const struct recovery_server *row, const struct snapshot *now, const struct remains *remains,
+static char *missing_of(const struct recovery_server *row, const struct cluster_state *now, const struct data_dir *dir,
                         const struct assessment *assessment)
 {
-	const struct server *server = snapshot_server_by_name(now, row->name);
-	const struct view *view = server ? &server->view : NULL;
-	const struct view *peers = assessment->peers_of ? &assessment->peers_of->view : NULL;
+	const struct server *server = cluster_state_server_by_name(now, row->name);
+	const struct agent_view *view = server ? &server->view : NULL;
+	const struct agent_view *peers = assessment->peers_of ? &assessment->peers_of->view : NULL;
 	const char *leader = assessment->leader_name;
 
 	if (!recovery_peer(peers, row->id))
@@ -322,95 +323,95 @@ static char *missing_of(const struct recovery_server *row, const struct snapshot
 		return xasprintf("%s has not reported its raft peers yet", row->name);
 	if (view->peers_known && !(recovery_has_ids(view, peers) && recovery_has_ids(peers, view)))
 		return xasprintf("%s does not have the raft peers of %s yet", row->name, leader);
-	remains += server - now->servers;
-	if (!remains->known)
+	dir += server - now->servers;
+	if (!dir->known)
 		return xasprintf("cannot tell whether a raft/peers.json waits on %s: %s", row->name,
-		                 remains->err.message ? remains->err.message : "unknown reason");
-	return remains->peers_waiting ? xasprintf("a raft/peers.json waits on %s", row->name) : NULL;
+		                 dir->err.message ? dir->err.message : "unknown reason");
+	return dir->peers_waiting ? xasprintf("a raft/peers.json waits on %s", row->name) : NULL;
 }
 
 /* "no leader yet", and why a server that is needed does not run. New string. */
-static char *no_leader(const struct recovery *recovery, const struct snapshot *now, const char *summary)
+static char *no_leader(const struct recovery *recovery, const struct cluster_state *now, const char *summary)
 {
 	for (size_t i = 0; i < recovery->count; i++) {
-		const struct server *server = snapshot_server_by_name(now, recovery->servers[i].name);
-		struct waiting waiting = WAITING_INIT;
+		const struct server *server = cluster_state_server_by_name(now, recovery->servers[i].name);
+		struct not_ready not_ready = NOT_READY_INIT;
 		char *text;
 
 		if (!recovery_gets_peers(recovery, &recovery->servers[i]) || !server ||
 		    (server->container && server->container->running))
 			continue;
-		waiting_explain(server, true, true, &waiting);
-		text = xasprintf("no leader yet; %s: %s", server->name, waiting.reason);
-		waiting_release(&waiting);
+		not_ready_explain(server, true, true, &not_ready);
+		text = xasprintf("no leader yet; %s: %s", server->name, not_ready.reason);
+		not_ready_release(&not_ready);
 		return text;
 	}
 	return xasprintf("no leader yet: %s", summary);
 }
 
 /* What is missing; NULL: nothing. New string. */
-static char *missing(const struct recovery *recovery, const struct recovery_look *now)
+static char *missing(const struct recovery *recovery, const struct recovery_observation *now)
 {
 	struct assessment assessment = ASSESSMENT_INIT;
 	char *text = NULL;
 
-	assess(&now->snapshot, &assessment);
+	assess(&now->state, &assessment);
 	if (!assessment.leader)
-		text = no_leader(recovery, &now->snapshot, assessment.summary);
+		text = no_leader(recovery, &now->state, assessment.summary);
 	for (size_t i = 0; !text && i < recovery->count; i++)
 		if (recovery_gets_peers(recovery, &recovery->servers[i]))
-			text = missing_of(&recovery->servers[i], &now->snapshot, now->remains, &assessment);
+			text = missing_of(&recovery->servers[i], &now->state, now->dirs, &assessment);
 	assessment_release(&assessment);
 	return text;
 }
 
-/* A turns.act: over when nothing is missing. Only what stays undone for a while is done again. */
+/* A poller.act: over when nothing is missing. Only what stays undone for a while is done again. */
 static int wait_for_leader(void *context, bool *ret_over, struct err *err)
 {
-	struct acting *acting = context;
-	int64_t now_ms = turns_now(&acting->turns);
-	_cleanup_free_ char *text = missing(acting->agreed, &acting->now);
-	_cleanup_free_ char *undone = undone_by(&acting->now.recovery);
-	bool lasts = str_equal(undone, acting->undone);
+	struct recovery_run *run = context;
+	int64_t now_ms = poller_now(&run->poller);
+	_cleanup_free_ char *text = missing(run->agreed, &run->now);
+	_cleanup_free_ char *undone = undone_by(&run->now.recovery);
+	bool lasts = str_equal(undone, run->undone);
 
 	*ret_over = !text;
 	if (!text)
 		return 0;
-	if (lasts && *undone && now_ms >= acting->mend_ms && mend(acting, &acting->now, err) < 0)
+	if (lasts && *undone && now_ms >= run->repeat_ms && repeat_missing(run, &run->now, err) < 0)
 		return -1;
-	if (!lasts || now_ms >= acting->mend_ms)
-		acting->mend_ms = now_ms + RECOVERY_PATIENCE_MS;
-	replace_string(&acting->undone, TAKE(undone));
-	turns_wait(&acting->turns, text);
+	if (!lasts || now_ms >= run->repeat_ms)
+		run->repeat_ms = now_ms + RECOVERY_GRACE_MS;
+	replace_string(&run->undone, TAKE(undone));
+	poller_wait(&run->poller, text);
 	return 0;
 }
 
 /* -------------------------------------------------------------------------------------------------- all */
 
-static int recover(struct acting *acting, const struct recovery_look *seen, bool *ret_begun, struct err *err)
+static int recover(struct recovery_run *run, const struct recovery_observation *seen, bool *ret_begun, struct err *err)
 {
 	const struct recovery_server *best = seen->recovery.best;
-	int64_t begun_ms = turns_now(&acting->turns);
-	int64_t until_ms = begun_ms + LEADER_MS + (best && best->remains ? ACT_LOAD_MS(best->remains->raft_bytes) : 0);
+	int64_t begun_ms = poller_now(&run->poller);
+	int64_t until_ms = begun_ms + LEADER_MS + (best && best->dir ? RECONCILE_LOAD_MS(best->dir->raft_bytes) : 0);
 
-	if (acting->options->has_timeout || acting->options->deadline_ms < until_ms)
-		until_ms = acting->options->deadline_ms;
-	acting->agreed = &seen->recovery;
-	acting->force = acting->force || seen->recovery.kind == RECOVERY_GO;
-	if (crash_all(acting, seen, ret_begun, err) < 0 ||
-	    run_turns(acting, wait_for_leader, until_ms, LEADER_MS, err) < 0)
+	if (run->options->has_timeout || run->options->deadline_ms < until_ms)
+		until_ms = run->options->deadline_ms;
+	run->agreed = &seen->recovery;
+	run->force = run->force || seen->recovery.kind == RECOVERY_GO;
+	if (crash_all(run, seen, ret_begun, err) < 0 || run_poller(run, wait_for_leader, until_ms, LEADER_MS, err) < 0)
 		return -1;
-	tell_done(acting, begun_ms, "the cluster has a leader");
+	notify_done(run, begun_ms, "the cluster has a leader");
 	return 0;
 }
 
-static int carry_out(struct acting *acting, const struct recovery_look *seen, bool *ret_begun, struct err *err)
+static int carry_out(struct recovery_run *run, const struct recovery_observation *seen, bool *ret_begun,
+                     struct err *err)
 {
 	const struct recovery *recovery = &seen->recovery;
 
-	if (recovery->kind == RECOVERY_TIDY && remove_files(acting, seen, ret_begun, err) < 0)
+	if (recovery->kind == RECOVERY_TIDY && remove_files(run, seen, ret_begun, err) < 0)
 		return -1;
-	return recovery->peers_json ? recover(acting, seen, ret_begun, err) : 0;
+	return recovery->peers_json ? recover(run, seen, ret_begun, err) : 0;
 }
 
 /* The user has agreed to the plan that was shown, and to no other. */
@@ -423,23 +424,25 @@ static int check_agreed(const struct recovery *agreed, const struct recovery *no
 	return err_hint(err, "check the new plan first: run the same command without --yes");
 }
 
-int recovery_act(const struct world *world, const struct recovery_act_options *options, const struct recovery *agreed,
-                 bool *ret_begun, struct err *err)
+int recovery_apply(const struct cluster_ops *ops, const struct recovery_apply_options *options,
+                   const struct recovery *agreed, bool *ret_begun, struct err *err)
 {
-	struct acting acting = { .world = world, .options = options, .now = RECOVERY_LOOK_INIT, .agreed = agreed };
-	int status = observe_settled(&acting, err);
-	struct recovery_look seen = acting.now;
+	struct recovery_run run = {
+		.ops = ops, .options = options, .now = RECOVERY_OBSERVATION_INIT, .agreed = agreed
+	};
+	int status = observe_settled(&run, err);
+	struct recovery_observation seen = run.now;
 
 	*ret_begun = false;
-	acting.now = (struct recovery_look)RECOVERY_LOOK_INIT;
+	run.now = (struct recovery_observation)RECOVERY_OBSERVATION_INIT;
 	if (status == 0)
 		status = check_agreed(agreed, &seen.recovery, err);
 	if (status == 0)
-		status = check_comeback(world, &seen, err);
+		status = check_comeback(ops, &seen, err);
 	if (status == 0)
-		status = carry_out(&acting, &seen, ret_begun, err);
-	free(acting.undone);
-	recovery_look_release(&acting.now);
-	recovery_look_release(&seen);
+		status = carry_out(&run, &seen, ret_begun, err);
+	free(run.undone);
+	recovery_observation_release(&run.now);
+	recovery_observation_release(&seen);
 	return status;
 }

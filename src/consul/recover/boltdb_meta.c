@@ -1,4 +1,3 @@
-/* See src/consul/recover/boltdb_meta.h. */
 #include "boltdb_meta.h"
 
 #include <string.h>
@@ -13,7 +12,7 @@ enum { META_MAGIC = 16, META_PAGE_SIZE = 24, META_ROOT = 32, META_FREELIST = 48,
 enum { ELEMENT_POSITION = 4, ELEMENT_KEY = 8, ELEMENT_VALUE = 12, ELEMENT_SIZE = 16 };
 
 /* It has the same offsets, and reads the lower half of each number. */
-const char bolt_head_script[] =
+const char boltdb_meta_script[] =
     "f=$1; [ -s \"$f\" ] || exit 0\n"
     "command -v dd >/dev/null && command -v od >/dev/null || exit 69\n"
     "n() { od -An -tu4 -j \"$1\" -N4 \"$f\"; }\n"
@@ -98,10 +97,10 @@ static int fail_format(struct err *err)
 	return err_set(err, ERR_INVALID, "it is not a BoltDB file as raft writes it");
 }
 
-int bolt_head_read(const struct buf *printed, struct bolt_head *ret_head, struct err *err)
+int boltdb_meta_read(const struct buf *printed, struct boltdb_meta *ret_head, struct err *err)
 {
 	const unsigned char *bytes = (const unsigned char *)buf_text(printed), *meta;
-	struct bolt_head head = { 0 };
+	struct boltdb_meta head = { 0 };
 	struct bolt_piece rest;
 	uint64_t freelist;
 	size_t size;
@@ -129,7 +128,7 @@ int bolt_head_read(const struct buf *printed, struct bolt_head *ret_head, struct
 	return 0;
 }
 
-bool bolt_head_has_same_log(const struct bolt_head *before, const struct bolt_head *after)
+bool boltdb_meta_has_same_log(const struct boltdb_meta *before, const struct boltdb_meta *after)
 {
 	struct bucket a, b;
 
@@ -151,7 +150,7 @@ static void put_piece(const struct bolt_piece *piece, uint64_t offset, unsigned 
 		memcpy(bytes + (from - offset), piece->bytes + (from - piece->offset), (size_t)(to - from));
 }
 
-void bolt_head_put(const struct bolt_head *head, uint64_t offset, unsigned char *bytes, size_t length)
+void boltdb_meta_put(const struct boltdb_meta *head, uint64_t offset, unsigned char *bytes, size_t length)
 {
 	put_piece(&head->metas, offset, bytes, length);
 	put_piece(&head->root, offset, bytes, length);

@@ -1,4 +1,4 @@
-/* The raft peers that do not belong to a running server: see src/consul/recover/planner.h. */
+/* The raft peers that do not belong to a running server. */
 #include "consul/model/parse.h"
 #include "planner.h"
 #include "util/mem.h"
@@ -12,14 +12,14 @@ static bool is_member_of(const struct member *member, const struct peer *peer)
 		return false;
 	if (!str_is_empty(member->id))
 		return str_equal(member->id, peer->id);
-	return value_address_is(peer->address, member->address);
+	return parse_address_is(peer->address, member->address);
 }
 
 /* The member that some server still lists; NULL: none does. */
-static const struct member *member_of(const struct snapshot *snapshot, const struct peer *peer)
+static const struct member *member_of(const struct cluster_state *state, const struct peer *peer)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 
 		for (size_t k = 0; k < view->member_count; k++)
 			if (is_member_of(&view->members[k], peer))
@@ -28,9 +28,9 @@ static const struct member *member_of(const struct snapshot *snapshot, const str
 	return NULL;
 }
 
-static struct recovery_server *row_of_id(const struct recovering *recovering, const char *id)
+static struct recovery_server *row_of_id(const struct recovery_planner *planner, const char *id)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 
 	for (size_t i = 0; id && i < recovery->count; i++)
 		if (str_equal(recovery->servers[i].id, id))
@@ -38,9 +38,9 @@ static struct recovery_server *row_of_id(const struct recovering *recovering, co
 	return NULL;
 }
 
-static struct recovery_server *row_of_node(const struct recovering *recovering, const char *node)
+static struct recovery_server *row_of_node(const struct recovery_planner *planner, const char *node)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct server *server = recovery->servers[i].server;
@@ -55,7 +55,7 @@ static struct recovery_server *row_of_node(const struct recovering *recovering, 
 static bool is_open(const struct recovery_server *row)
 {
 	return row->server && !row->id &&
-	       (row->fate == FATE_RETURNS || row->fate == FATE_BROKEN || row->fate == FATE_GONE);
+	       (row->role == ROLE_RETURNS || row->role == ROLE_BROKEN || row->role == ROLE_GONE);
 }
 
 static void take_peer(struct recovery_server *row, const struct peer *peer)
@@ -66,9 +66,9 @@ static void take_peer(struct recovery_server *row, const struct peer *peer)
 	row->voter = peer->voter;
 }
 
-static void add_gone(struct recovering *recovering, const struct peer *peer, const char *name, const char *why)
+static void add_gone(struct recovery_planner *planner, const struct peer *peer, const char *name, const char *why)
 {
-	struct recovery_server *row = recovery_add(recovering, FATE_GONE, name ? name : peer->address);
+	struct recovery_server *row = recovery_add(planner, ROLE_GONE, name ? name : peer->address);
 
 	row->why = xstrdup(why);
 	take_peer(row, peer);
@@ -77,31 +77,31 @@ static void add_gone(struct recovering *recovering, const struct peer *peer, con
 }
 
 /* The server was scaled away, or runs elsewhere. A server that has left may return: one that reboots leaves, too. */
-static void add_placeless(struct recovering *recovering, const struct peer *peer, const char *node,
+static void add_placeless(struct recovery_planner *planner, const struct peer *peer, const char *node,
                           const struct member *member)
 {
 	_cleanup_buf_ struct buf why = BUF_TEXT;
 	struct recovery_server *row;
 	bool returns = true;
 
-	if (snapshot_set_of_name(recovering->snapshot, node)) {
+	if (cluster_state_set_of_name(planner->state, node)) {
 		buf_adds(&why, "was scaled away; ");
-		returns = recovery_may_have_data(recovering, node, NULL, &why);
+		returns = recovery_may_have_data(planner, node, NULL, &why);
 	} else {
 		buf_addf(&why, "no pod has its name%s: cannot tell where its data is",
 		         member && member->status == MEMBER_LEFT ? " and it has left" : "");
 	}
-	row = recovery_add(recovering, returns ? FATE_RETURNS : FATE_GONE, node);
+	row = recovery_add(planner, returns ? ROLE_RETURNS : ROLE_GONE, node);
 	row->why = buf_detach(&why);
 	take_peer(row, peer);
 }
 
 /* ------------------------------------------------------------------------------------- nameless peers */
 
-static bool has_row(const struct recovering *recovering, const char *name)
+static bool has_row(const struct recovery_planner *planner, const char *name)
 {
-	for (size_t i = 0; i < recovering->recovery->count; i++)
-		if (str_equal(recovering->recovery->servers[i].name, name))
+	for (size_t i = 0; i < planner->recovery->count; i++)
+		if (str_equal(planner->recovery->servers[i].name, name))
 			return true;
 	return false;
 }
@@ -111,47 +111,47 @@ static bool has_row(const struct recovering *recovering, const char *name)
  * has its vote. That cannot be seen, but there are two signs: gossip still lists the server, or the remaining
  * voters lack just one vote of an even number.
  */
-static bool may_still_vote(const struct recovering *recovering, const char *name)
+static bool may_still_vote(const struct recovery_planner *planner, const char *name)
 {
-	const struct view *view = recovering->peers;
+	const struct agent_view *view = planner->peers;
 	size_t voters = 0, remaining = 0;
 
 	for (size_t i = 0; i < view->peer_count; i++) {
-		const struct recovery_server *row = row_of_id(recovering, view->peers[i].id);
+		const struct recovery_server *row = row_of_id(planner, view->peers[i].id);
 
 		voters += view->peers[i].voter;
-		remaining += view->peers[i].voter && row && row->fate == FATE_REMAINS;
+		remaining += view->peers[i].voter && row && row->role == ROLE_REMAINS;
 	}
 	return (!view->self_known || view->self.commit_index < view->self.last_log_index) &&
-	       (view_member_by_name(view, name) || 2 * remaining == voters);
+	       (agent_view_member_by_name(view, name) || 2 * remaining == voters);
 }
 
 /* For each claim of a server that was scaled away: a row if it counts as a voter, else a doubt. Returns the rows. */
-static size_t add_leftover_claims(struct recovering *recovering, bool must_be)
+static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
+	const struct cluster_state *state = planner->state;
 	size_t added = 0;
 
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		const char *name = snapshot_claim_pod(snapshot, snapshot->claims[i].name);
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const char *name = cluster_state_claim_pod(state, state->claims[i].name);
 		_cleanup_buf_ struct buf why = BUF_TEXT;
 		struct recovery_server *row;
 
-		if (!name || snapshot_wants_name(snapshot, name) || has_row(recovering, name))
+		if (!name || cluster_state_wants_name(state, name) || has_row(planner, name))
 			continue;
 		buf_adds(&why, "was scaled away, and may be one of the voters; ");
-		if (!recovery_may_have_data(recovering, name, NULL, &why))
+		if (!recovery_may_have_data(planner, name, NULL, &why))
 			continue;
-		if (!must_be && !may_still_vote(recovering, name)) {
+		if (!must_be && !may_still_vote(planner, name)) {
 			strv_addf(
-			    &recovering->doubts,
+			    &planner->doubts,
 			    "%s was scaled away, but its claim %s exists: if it has a voter's data, that data is lost",
-			    name, snapshot->claims[i].name);
-			if (!strv_contains(&recovering->scaled_away, name))
-				strv_add(&recovering->scaled_away, name);
+			    name, state->claims[i].name);
+			if (!strv_contains(&planner->scaled_away, name))
+				strv_add(&planner->scaled_away, name);
 			continue;
 		}
-		row = recovery_add(recovering, FATE_RETURNS, name);
+		row = recovery_add(planner, ROLE_RETURNS, name);
 		row->why = buf_detach(&why);
 		row->peer = row->voter = true;
 		added++;
@@ -160,16 +160,16 @@ static size_t add_leftover_claims(struct recovering *recovering, bool must_be)
 }
 
 /* Servers that were scaled away may have the nameless peers, or must have some (must_be). Returns the added rows. */
-static size_t add_leftovers(struct recovering *recovering, bool must_be)
+static size_t add_leftovers(struct recovery_planner *planner, bool must_be)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
+	const struct cluster_state *state = planner->state;
 	struct recovery_server *row;
 
-	if (snapshot->claims_known && (!must_be || snapshot->set.claim_templates.count > 0))
-		return add_leftover_claims(recovering, must_be);
-	row = recovery_add(recovering, FATE_RETURNS, "a server that was scaled away");
-	row->why = xstrdup(snapshot->claims_known ? "cannot tell where its data is"
-	                                          : "cannot tell whether it has a claim: claims cannot be listed");
+	if (state->claims_known && (!must_be || state->set.claim_templates.count > 0))
+		return add_leftover_claims(planner, must_be);
+	row = recovery_add(planner, ROLE_RETURNS, "a server that was scaled away");
+	row->why = xstrdup(state->claims_known ? "cannot tell where its data is"
+	                                       : "cannot tell whether it has a claim: claims cannot be listed");
 	row->peer = row->voter = true;
 	return 1;
 }
@@ -181,21 +181,21 @@ struct open_places {
 };
 
 /* Any server that may return may have any of these peers. */
-static struct open_places open_places(struct recovering *recovering, bool *is_predecessor_known)
+static struct open_places open_places(struct recovery_planner *planner, bool *is_predecessor_known)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 	struct open_places places = { 0 };
 
 	for (size_t i = 0; i < recovery->count; i++) {
 		struct recovery_server *row = &recovery->servers[i];
 		bool open = is_open(row);
 
-		if (open && row->fate != FATE_GONE) {
+		if (open && row->role != ROLE_GONE) {
 			row->peer = row->voter = true;
 			places.returning++;
 		}
 		places.all +=
-		    open || (row->server && row->fate == FATE_EMPTY && !row->peer && !is_predecessor_known[i]);
+		    open || (row->server && row->role == ROLE_EMPTY && !row->peer && !is_predecessor_known[i]);
 	}
 	return places;
 }
@@ -204,43 +204,43 @@ static struct open_places open_places(struct recovering *recovering, bool *is_pr
  * More peers than servers that may have had them: some were scaled away. If a server or a claim may still have one of
  * the peers, it is not known which peers are gone.
  */
-static void place_nameless(struct recovering *recovering, const struct peer *const *peers, size_t count,
+static void place_nameless(struct recovery_planner *planner, const struct peer *const *peers, size_t count,
                            bool *is_predecessor_known)
 {
-	struct open_places places = open_places(recovering, is_predecessor_known);
-	size_t leftovers = add_leftovers(recovering, count > places.all);
+	struct open_places places = open_places(planner, is_predecessor_known);
+	size_t leftovers = add_leftovers(planner, count > places.all);
 
 	if (places.returning + leftovers > 0)
 		return;
 	for (size_t i = 0; i < count; i++)
-		add_gone(recovering, peers[i], NULL, "no server of this StatefulSet has its data");
+		add_gone(planner, peers[i], NULL, "no server of this StatefulSet has its data");
 }
 
 /* ------------------------------------------------------------------------------------------------ all */
 
 /* Gossip knows the node's name. If another server runs under that name now, this peer was its predecessor. */
-static void place_named(struct recovering *recovering, const struct peer *peer, const char *node,
+static void place_named(struct recovery_planner *planner, const struct peer *peer, const char *node,
                         const struct member *member, bool *is_predecessor_known)
 {
-	struct recovery_server *row = row_of_node(recovering, node);
+	struct recovery_server *row = row_of_node(planner, node);
 	const char *why;
 
 	if (row && is_open(row)) {
 		take_peer(row, peer);
 	} else if (row) {
-		is_predecessor_known[row - recovering->recovery->servers] = true;
-		why = row->fate == FATE_EMPTY ? "its data is gone: a server without data has replaced it"
+		is_predecessor_known[row - planner->recovery->servers] = true;
+		why = row->role == ROLE_EMPTY ? "its data is gone: a server without data has replaced it"
 		                              : "another server has replaced it";
-		add_gone(recovering, peer, node, why);
+		add_gone(planner, peer, node, why);
 	} else {
-		add_placeless(recovering, peer, node, member);
+		add_placeless(planner, peer, node, member);
 	}
 }
 
-void recovery_match_peers(struct recovering *recovering)
+void recovery_match_peers(struct recovery_planner *planner)
 {
-	const struct view *view = recovering->peers;
-	size_t places = recovering->recovery->count, count = 0;
+	const struct agent_view *view = planner->peers;
+	size_t places = planner->recovery->count, count = 0;
 	const struct peer **nameless;
 	bool *is_predecessor_known;
 
@@ -250,20 +250,20 @@ void recovery_match_peers(struct recovering *recovering)
 	is_predecessor_known = xcalloc(places + view->peer_count + 1, sizeof(bool));
 	for (size_t i = 0; i < view->peer_count; i++) {
 		const struct peer *peer = &view->peers[i];
-		const struct member *member = member_of(recovering->snapshot, peer);
+		const struct member *member = member_of(planner->state, peer);
 		const char *node = peer->name ? peer->name : member ? member->name : NULL;
 
-		if (row_of_id(recovering, peer->id))
+		if (row_of_id(planner, peer->id))
 			continue;
 		if (node)
-			place_named(recovering, peer, node, member, is_predecessor_known);
+			place_named(planner, peer, node, member, is_predecessor_known);
 		else
 			nameless[count++] = peer;
 	}
 	if (count > 0)
-		place_nameless(recovering, nameless, count, is_predecessor_known);
+		place_nameless(planner, nameless, count, is_predecessor_known);
 	else
-		add_leftover_claims(recovering, false);
+		add_leftover_claims(planner, false);
 	free(is_predecessor_known);
 	free(nameless);
 }

@@ -1,4 +1,4 @@
-/* Which server has the newest data, and the fate of each server: see src/consul/recover/planner.h. */
+/* Which server has the newest data, and the role of each server. */
 #include <inttypes.h>
 
 #include "consul/model/claim_age.h"
@@ -10,7 +10,7 @@
 #include "util/clock.h"
 #include "util/mem.h"
 
-const struct peer *recovery_peer(const struct view *view, const char *id)
+const struct peer *recovery_peer(const struct agent_view *view, const char *id)
 {
 	for (size_t i = 0; view && !str_is_empty(id) && i < view->peer_count; i++)
 		if (str_equal(view->peers[i].id, id))
@@ -18,7 +18,7 @@ const struct peer *recovery_peer(const struct view *view, const char *id)
 	return NULL;
 }
 
-bool recovery_has_ids(const struct view *view, const struct view *other)
+bool recovery_has_ids(const struct agent_view *view, const struct agent_view *other)
 {
 	for (size_t i = 0; i < other->peer_count; i++)
 		if (!recovery_peer(view, other->peers[i].id))
@@ -26,7 +26,7 @@ bool recovery_has_ids(const struct view *view, const struct view *other)
 	return true;
 }
 
-bool recovery_has_data(const struct view *view)
+bool recovery_has_data(const struct agent_view *view)
 {
 	return (view->peers_known && view->peer_count > 0) || (view->self_known && view->self.last_log_index > 0);
 }
@@ -36,34 +36,34 @@ bool recovery_is_running(const struct server *server)
 	return server->has_pod && server->container && server->container->running && !server->pod.deleting;
 }
 
-static bool tells_of_itself(const struct server *server)
+static bool reports_itself(const struct server *server)
 {
 	return recovery_is_running(server) && (server->view.self_known || server->view.peers_known);
 }
 
-static const struct remains *remains_of(const struct recovering *recovering, const struct server *server)
+static const struct data_dir *data_dir_of(const struct recovery_planner *planner, const struct server *server)
 {
-	return &recovering->remains[server - recovering->snapshot->servers];
+	return &planner->dirs[server - planner->state->servers];
 }
 
-const char *recovery_id(const struct recovering *recovering, const struct server *server)
+const char *recovery_id(const struct recovery_planner *planner, const struct server *server)
 {
-	const struct remains *remains = remains_of(recovering, server);
+	const struct data_dir *dir = data_dir_of(planner, server);
 
 	if (server->view.self_known && server->view.self.id)
 		return server->view.self.id;
-	return remains->known ? remains->node_id : NULL;
+	return dir->known ? dir->node_id : NULL;
 }
 
 /*
  * The process still has the data that is on its disk. If the directory was emptied or exchanged, the server would
  * restart as another one.
  */
-static bool is_on_disk(const struct recovering *recovering, const struct server *server)
+static bool is_on_disk(const struct recovery_planner *planner, const struct server *server)
 {
-	const struct remains *remains = remains_of(recovering, server);
+	const struct data_dir *dir = data_dir_of(planner, server);
 
-	return !remains->known || (remains->has_raft && str_equal(remains->node_id, recovery_id(recovering, server)));
+	return !dir->known || (dir->has_raft && str_equal(dir->node_id, recovery_id(planner, server)));
 }
 
 /* --------------------------------------------------------------------------------------------- the best */
@@ -84,38 +84,38 @@ bool recovery_is_ahead(const struct recovery_server *a, const struct recovery_se
 }
 
 /* From raft 1.3.10 on (Consul 1.14) no server elects one that has no vote. */
-static bool votes(const struct recovering *recovering, const struct server *server)
+static bool votes(const struct recovery_planner *planner, const struct server *server)
 {
-	const struct peer *peer = recovery_peer(&server->view, recovery_id(recovering, server));
+	const struct peer *peer = recovery_peer(&server->view, recovery_id(planner, server));
 
 	return peer && peer->voter;
 }
 
-void recovery_choose_best(struct recovering *recovering)
+void recovery_choose_best(struct recovery_planner *planner)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
+	const struct cluster_state *state = planner->state;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
-		const struct view *view = &server->view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+		const struct agent_view *view = &server->view;
 
-		if (!tells_of_itself(server) || !(view->self_known || view->status.known) || !view->peers_known ||
-		    !recovery_peer(view, recovery_id(recovering, server)) || !is_on_disk(recovering, server))
+		if (!reports_itself(server) || !(view->self_known || view->status.known) || !view->peers_known ||
+		    !recovery_peer(view, recovery_id(planner, server)) || !is_on_disk(planner, server))
 			continue;
-		if (!recovering->best || is_further(&view->self, &recovering->best->view.self) ||
-		    (votes(recovering, server) && !votes(recovering, recovering->best) &&
-		     !is_further(&recovering->best->view.self, &view->self)))
-			recovering->best = server;
+		if (!planner->best || is_further(&view->self, &planner->best->view.self) ||
+		    (votes(planner, server) && !votes(planner, planner->best) &&
+		     !is_further(&planner->best->view.self, &view->self)))
+			planner->best = server;
 	}
-	if (recovering->best)
-		recovering->peers = &recovering->best->view;
-	recovering->heard_at = claim_age_heard_at(snapshot);
+	if (planner->best)
+		planner->peers = &planner->best->view;
+	planner->heard_at = claim_age_heard_at(state);
 }
 
 /* Raft also counts a vote that it grants as contact, but only a leader raises the commit index. */
-bool recovery_may_have_restarted(const struct recovering *recovering)
+bool recovery_may_have_restarted(const struct recovery_planner *planner)
 {
-	const struct view *view = recovering->peers;
+	const struct agent_view *view = planner->peers;
 
 	return view && (!view->self_known || view->self.commit_index == 0 || view->self.last_contact_ms < 0);
 }
@@ -132,10 +132,10 @@ static bool has_its_first_pod(const struct kube_claim *claim, const struct serve
 	       !claim_age_is_newer(server->pod.created_at, claim->created_at);
 }
 
-static bool claim_may_have_data(const struct recovering *recovering, const struct kube_claim *claim,
+static bool claim_may_have_data(const struct recovery_planner *planner, const struct kube_claim *claim,
                                 const struct server *server, struct buf *why)
 {
-	_cleanup_free_ char *age = clock_format_age(claim->created_at - recovering->heard_at);
+	_cleanup_free_ char *age = clock_format_age(claim->created_at - planner->heard_at);
 
 	if (claim->deleting && !(server && server->has_pod))
 		buf_addf(why, "its claim %s is being deleted", claim->name);
@@ -143,7 +143,7 @@ static bool claim_may_have_data(const struct recovering *recovering, const struc
 		buf_addf(why, "its claim %s is Lost: the volume is gone", claim->name);
 	else if (claim->phase && !str_equal(claim->phase, "Bound"))
 		buf_addf(why, "its claim %s is %s: it has no volume yet", claim->name, claim->phase);
-	else if (claim_age_is_newer(claim->created_at, recovering->heard_at) && has_its_first_pod(claim, server))
+	else if (claim_age_is_newer(claim->created_at, planner->heard_at) && has_its_first_pod(claim, server))
 		buf_addf(why, "its claim %s has no data: it was created %s after the last contact with a leader",
 		         claim->name, age);
 	else {
@@ -157,7 +157,7 @@ static bool claim_may_have_data(const struct recovering *recovering, const struc
  * The StatefulSet has no claim templates: the data is in the pod, or on another volume, such as a directory of the
  * node.
  */
-static bool pod_may_have_data(const struct recovering *recovering, const struct server *server, struct buf *why)
+static bool pod_may_have_data(const struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
 	if (!server || !server->has_pod) {
 		buf_adds(why, "cannot tell where its data is: the StatefulSet has no claim templates");
@@ -167,7 +167,7 @@ static bool pod_may_have_data(const struct recovering *recovering, const struct 
 		buf_addf(why, "its claim %s exists", server->pod.claims.items[0]);
 		return true;
 	}
-	if (claim_age_is_newer(server->pod.created_at, recovering->heard_at)) {
+	if (claim_age_is_newer(server->pod.created_at, planner->heard_at)) {
 		buf_adds(why, "it has no claim, and its pod was created after the last contact with a leader");
 		return false;
 	}
@@ -175,25 +175,25 @@ static bool pod_may_have_data(const struct recovering *recovering, const struct 
 	return true;
 }
 
-bool recovery_may_have_data(const struct recovering *recovering, const char *pod, const struct server *server,
+bool recovery_may_have_data(const struct recovery_planner *planner, const char *pod, const struct server *server,
                             struct buf *why)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
-	const struct kube_statefulset *set = snapshot_set_of_name(snapshot, pod);
+	const struct cluster_state *state = planner->state;
+	const struct kube_statefulset *set = cluster_state_set_of_name(state, pod);
 	_cleanup_buf_ struct buf reason = BUF_TEXT;
 
 	if (!set || set->claim_templates.count == 0)
-		return pod_may_have_data(recovering, server, why);
-	if (!snapshot->claims_known) {
+		return pod_may_have_data(planner, server, why);
+	if (!state->claims_known) {
 		buf_addf(why, "cannot tell whether it has a claim: %s",
-		         snapshot->claims_err.message ? snapshot->claims_err.message : "claims cannot be listed");
+		         state->claims_err.message ? state->claims_err.message : "claims cannot be listed");
 		return true;
 	}
-	for (size_t i = 0; i < snapshot->claim_count; i++) {
-		if (!str_equal(snapshot_claim_pod(snapshot, snapshot->claims[i].name), pod))
+	for (size_t i = 0; i < state->claim_count; i++) {
+		if (!str_equal(cluster_state_claim_pod(state, state->claims[i].name), pod))
 			continue;
 		buf_clear(&reason);
-		if (claim_may_have_data(recovering, &snapshot->claims[i], server, &reason)) {
+		if (claim_may_have_data(planner, &state->claims[i], server, &reason)) {
 			buf_adds(why, buf_text(&reason));
 			return true;
 		}
@@ -202,107 +202,109 @@ bool recovery_may_have_data(const struct recovering *recovering, const char *pod
 	return false;
 }
 
-/* ---------------------------------------------------------------------------------------------- places */
+/* --------------------------------------------------------------------------------------------- servers */
 
-struct recovery_server *recovery_add(struct recovering *recovering, enum fate fate, const char *name)
+struct recovery_server *recovery_add(struct recovery_planner *planner, enum recovery_role role, const char *name)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 	struct recovery_server *row;
 
 	recovery->servers = xreallocarray(recovery->servers, recovery->count + 1, sizeof(*recovery->servers));
 	row = &recovery->servers[recovery->count++];
-	*row = (struct recovery_server){ .fate = fate };
+	*row = (struct recovery_server){ .role = role };
 	row->name = xstrdup(name);
 	return row;
 }
 
-static enum fate judge_speaker(struct recovering *recovering, const struct server *server, struct buf *why)
+static enum recovery_role judge_speaker(struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
 	if (!recovery_has_data(&server->view)) {
 		buf_adds(why, "runs without data, and will join by itself");
-		return FATE_EMPTY;
+		return ROLE_EMPTY;
 	}
-	if (!recovery_id(recovering, server)) {
-		recovering->may_pass = true;
+	if (!recovery_id(planner, server)) {
+		planner->is_transient = true;
 		buf_adds(why, "runs with data, but its node id is unknown");
-		return FATE_RETURNS;
+		return ROLE_RETURNS;
 	}
-	if (!is_on_disk(recovering, server)) {
-		buf_adds(why, remains_of(recovering, server)->has_raft
+	if (!is_on_disk(planner, server)) {
+		buf_adds(why, data_dir_of(planner, server)->has_raft
 		                  ? "its file node-id is missing or has another id"
 		                  : "its data directory was emptied: it will restart without data");
-		return FATE_EMPTY;
+		return ROLE_EMPTY;
 	}
-	if (!recovering->peers) {
+	if (!planner->peers) {
 		buf_adds(why, "runs with data, but does not report its cluster");
-		return FATE_RETURNS;
+		return ROLE_RETURNS;
 	}
-	if (recovery_peer(recovering->peers, recovery_id(recovering, server))) {
+	if (recovery_peer(planner->peers, recovery_id(planner, server))) {
 		if (server->view.status.known)
 			buf_adds(why, "runs with data; without a token it does not tell how new that is");
 		else
-			buf_adds(why, server == recovering->best ? "runs with the newest data" : "runs with data");
-		return FATE_REMAINS;
+			buf_adds(why, server == planner->best ? "runs with the newest data" : "runs with data");
+		return ROLE_REMAINS;
 	}
-	buf_addf(why, "has data, but is not a raft peer of %s", recovering->best->name);
-	return FATE_STRANGER;
+	buf_addf(why, "has data, but is not a raft peer of %s", planner->best->name);
+	return ROLE_STRANGER;
 }
 
 static void add_silence(const struct server *server, struct buf *why)
 {
-	const struct err *err = view_first_err(&server->view);
+	const struct err *err = agent_view_first_err(&server->view);
 
 	if (err && err->message)
 		buf_addf(why, ": %s", err->message);
 }
 
-bool recovery_is_broken(const struct recovering *recovering, const struct server *server)
+bool recovery_is_broken(const struct recovery_planner *planner, const struct server *server)
 {
-	enum remains_trouble trouble = remains_of(recovering, server)->trouble;
+	enum startup_error startup_error = data_dir_of(planner, server)->startup_error;
 
-	return server->has_pod && !tells_of_itself(server) && (newer_is(trouble) || trouble_text(trouble));
+	return server->has_pod && !reports_itself(server) &&
+	       (data_too_new(startup_error) || startup_error_text(startup_error));
 }
 
 /* Consul stops during its start, and its log says that it cannot use the data. */
-static bool is_broken(const struct server *server, const struct remains *remains, struct buf *why)
+static bool is_broken(const struct server *server, const struct data_dir *dir, struct buf *why)
 {
-	_cleanup_free_ char *newer = newer_is(remains->trouble) ? newer_text(server, remains->trouble) : NULL;
-	const char *text = newer ? newer : trouble_text(remains->trouble);
+	_cleanup_free_ char *newer =
+	    data_too_new(dir->startup_error) ? data_too_new_text(server, dir->startup_error) : NULL;
+	const char *text = newer ? newer : startup_error_text(dir->startup_error);
 
 	if (!text)
 		return false;
-	buf_addf(why, "%s%s%s%s", newer ? "" : "Consul does not start: ", text, remains->last_words ? ": " : "",
-	         remains->last_words ? remains->last_words : "");
+	buf_addf(why, "%s%s%s%s", newer ? "" : "Consul does not start: ", text, dir->exit_message ? ": " : "",
+	         dir->exit_message ? dir->exit_message : "");
 	return true;
 }
 
 /* The server runs but does not answer: its data directory tells. */
-static enum fate judge_silent(struct recovering *recovering, const struct server *server, struct buf *why)
+static enum recovery_role judge_silent(struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
-	const struct remains *remains = remains_of(recovering, server);
-	enum fate fate;
+	const struct data_dir *dir = data_dir_of(planner, server);
+	enum recovery_role role;
 
-	if (is_broken(server, remains, why))
-		return FATE_BROKEN;
-	if (!remains->known || (remains->has_raft && !recovering->peers)) {
-		recovering->may_pass = true;
-		buf_adds(why, remains->known ? "runs with data, but does not answer" : "runs, but does not answer");
-		fate = FATE_RETURNS;
-	} else if (!remains->has_raft) {
+	if (is_broken(server, dir, why))
+		return ROLE_BROKEN;
+	if (!dir->known || (dir->has_raft && !planner->peers)) {
+		planner->is_transient = true;
+		buf_adds(why, dir->known ? "runs with data, but does not answer" : "runs, but does not answer");
+		role = ROLE_RETURNS;
+	} else if (!dir->has_raft) {
 		buf_adds(why, "runs without data, and will join by itself");
-		return FATE_EMPTY;
-	} else if (recovery_peer(recovering->peers, remains->node_id)) {
+		return ROLE_EMPTY;
+	} else if (recovery_peer(planner->peers, dir->node_id)) {
 		buf_adds(why, "runs with data, but cannot tell how new it is");
-		fate = FATE_REMAINS;
-	} else if (!recovery_may_have_data(recovering, server->name, server, why)) {
-		return FATE_EMPTY;
+		role = ROLE_REMAINS;
+	} else if (!recovery_may_have_data(planner, server->name, server, why)) {
+		return ROLE_EMPTY;
 	} else {
 		buf_clear(why);
-		buf_addf(why, "has data, but is not a raft peer of %s", recovering->best->name);
-		fate = FATE_STRANGER;
+		buf_addf(why, "has data, but is not a raft peer of %s", planner->best->name);
+		role = ROLE_STRANGER;
 	}
 	add_silence(server, why);
-	return fate;
+	return role;
 }
 
 static bool is_about_to_change(const struct server *server)
@@ -312,39 +314,39 @@ static bool is_about_to_change(const struct server *server)
 	if (server->pod.unscheduled_message)
 		return false;
 	return !server->has_pod || server->pod.deleting || !container ||
-	       waiting_kind_of(container->waiting_reason) == WAITING_STARTING;
+	       not_ready_kind_of(container->waiting_reason) == NOT_READY_STARTING;
 }
 
-static enum fate judge_absent(struct recovering *recovering, const struct server *server, struct buf *why)
+static enum recovery_role judge_absent(struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
-	const struct remains *remains = remains_of(recovering, server);
-	const struct log_sign *sign = remains->last_words ? log_sign_of(remains->last_words) : NULL;
-	struct waiting waiting = WAITING_INIT;
-	enum fate fate;
+	const struct data_dir *dir = data_dir_of(planner, server);
+	const struct log_pattern *pattern = dir->exit_message ? log_pattern_of(dir->exit_message) : NULL;
+	struct not_ready not_ready = NOT_READY_INIT;
+	enum recovery_role role;
 
-	if (server->has_pod && is_broken(server, remains, why))
-		return FATE_BROKEN;
+	if (server->has_pod && is_broken(server, dir, why))
+		return ROLE_BROKEN;
 	if (server->has_pod) {
-		waiting_explain(server, false, false, &waiting);
-		buf_addf(why, "%s%s%s; ", waiting.reason, remains->last_words ? ": " : "",
-		         remains->last_words ? remains->last_words : "");
-		waiting_release(&waiting);
-		if (sign && sign->cause)
-			buf_addf(why, "%s; ", sign->cause);
+		not_ready_explain(server, false, false, &not_ready);
+		buf_addf(why, "%s%s%s; ", not_ready.reason, dir->exit_message ? ": " : "",
+		         dir->exit_message ? dir->exit_message : "");
+		not_ready_release(&not_ready);
+		if (pattern && pattern->cause)
+			buf_addf(why, "%s; ", pattern->cause);
 	} else {
 		buf_adds(why, "no pod; ");
 	}
-	fate = recovery_may_have_data(recovering, server->name, server, why) ? FATE_RETURNS : FATE_GONE;
-	recovering->may_pass |= fate == FATE_RETURNS && is_about_to_change(server) &&
-	                        (server->has_pod || snapshot_wants_name(recovering->snapshot, server->name));
-	return fate;
+	role = recovery_may_have_data(planner, server->name, server, why) ? ROLE_RETURNS : ROLE_GONE;
+	planner->is_transient |= role == ROLE_RETURNS && is_about_to_change(server) &&
+	                         (server->has_pod || cluster_state_wants_name(planner->state, server->name));
+	return role;
 }
 
 /* The address that the server advertises, else its pod's. Raft's next leader would replace any other. */
 static const char *ip_of(const struct server *server)
 {
 	const char *node = server->view.self.name ? server->view.self.name : server->name;
-	const struct member *own = view_member_by_name(&server->view, node);
+	const struct member *own = agent_view_member_by_name(&server->view, node);
 
 	return own && own->address ? own->address : server->pod.ip;
 }
@@ -358,38 +360,37 @@ static char *address_of(const struct server *server, const struct peer *peer)
 	if (!ip)
 		return peer ? xstrdup_null(peer->address) : NULL;
 	if (peer && peer->address)
-		free(value_split_address(peer->address, &port));
+		free(parse_split_address(peer->address, &port));
 	return xasprintf(strchr(ip, ':') ? "[%s]:%" PRId64 : "%s:%" PRId64, ip, port > 0 ? port : 8300);
 }
 
-static void judge_place(struct recovering *recovering, const struct server *server)
+static void classify_server(struct recovery_planner *planner, const struct server *server)
 {
 	_cleanup_buf_ struct buf why = BUF_TEXT;
 	struct recovery_server *row;
-	const char *id =
-	    tells_of_itself(server) || recovery_is_running(server) ? recovery_id(recovering, server) : NULL;
-	const struct peer *peer = recovery_peer(recovering->peers, id);
-	enum fate fate = tells_of_itself(server)       ? judge_speaker(recovering, server, &why)
-	                 : recovery_is_running(server) ? judge_silent(recovering, server, &why)
-	                                               : judge_absent(recovering, server, &why);
+	const char *id = reports_itself(server) || recovery_is_running(server) ? recovery_id(planner, server) : NULL;
+	const struct peer *peer = recovery_peer(planner->peers, id);
+	enum recovery_role role = reports_itself(server)        ? judge_speaker(planner, server, &why)
+	                          : recovery_is_running(server) ? judge_silent(planner, server, &why)
+	                                                        : judge_absent(planner, server, &why);
 
-	row = recovery_add(recovering, fate, server->name);
+	row = recovery_add(planner, role, server->name);
 	row->server = server;
-	row->remains = remains_of(recovering, server);
+	row->dir = data_dir_of(planner, server);
 	row->id = xstrdup_null(id);
 	row->why = buf_detach(&why);
 	row->peer = peer != NULL;
 	row->voter = peer && peer->voter;
 	row->address = address_of(server, peer);
-	if (!tells_of_itself(server) || !server->view.self_known)
+	if (!reports_itself(server) || !server->view.self_known)
 		return;
 	row->last_index = server->view.self.last_log_index;
 	row->last_term = server->view.self.last_log_term;
 	row->log_known = row->last_index > 0 && row->last_term > 0;
 }
 
-void recovery_judge_places(struct recovering *recovering)
+void recovery_classify_servers(struct recovery_planner *planner)
 {
-	for (size_t i = 0; i < recovering->snapshot->server_count; i++)
-		judge_place(recovering, &recovering->snapshot->servers[i]);
+	for (size_t i = 0; i < planner->state->server_count; i++)
+		classify_server(planner, &planner->state->servers[i]);
 }

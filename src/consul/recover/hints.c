@@ -1,4 +1,4 @@
-/* Hints and notes: see src/consul/recover/planner.h. */
+/* Hints and notes. */
 #include <inttypes.h>
 
 #include "consul/agent/permission_error.h"
@@ -11,96 +11,95 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-static void add_hint(struct recovering *recovering, char *hint)
+static void add_hint(struct recovery_planner *planner, char *hint)
 {
-	if (strv_contains(&recovering->hints, hint))
+	if (strv_contains(&planner->hints, hint))
 		free(hint);
 	else
-		strv_take(&recovering->hints, hint);
+		strv_take(&planner->hints, hint);
 }
 
-void recovery_hint_led(struct recovering *recovering, int64_t live_voters)
+void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters)
 {
-	int64_t replicas = recovering->snapshot->set.replicas;
+	int64_t replicas = planner->state->set.replicas;
 	bool usual = replicas >= 3 && replicas % 2 == 1;
 	_cleanup_free_ char *scale = xasprintf("scale %" PRId64 "%s", replicas, usual ? "" : " --force");
-	_cleanup_free_ char *command = where_command(snapshot_where(recovering->snapshot), scale);
+	_cleanup_free_ char *command = printed_command(cluster_state_target(planner->state), scale);
 
 	if (live_voters < replicas)
-		recovering->recovery->hint =
+		planner->recovery->hint =
 		    xasprintf("complete the cluster to %" PRId64 " voters: %s", replicas, command);
 }
 
-void recovery_hint_none(struct recovering *recovering)
+void recovery_hint_none(struct recovery_planner *planner)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
-	_cleanup_free_ char *set = shell_word(snapshot->set.name);
+	const struct cluster_state *state = planner->state;
+	_cleanup_free_ char *set = shell_quote(state->set.name);
 	_cleanup_free_ char *command = NULL;
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 
-	snapshot_asleep(snapshot, &pods);
-	command = remedy_scale_back(snapshot, &pods);
+	cluster_state_asleep(state, &pods);
+	command = remedy_scale_back(state, &pods);
 	if (pods.count > 0)
-		recovering->recovery->hint = xasprintf("start the servers that still have claims: %s", command);
+		planner->recovery->hint = xasprintf("start the servers that still have claims: %s", command);
 	else
-		recovering->recovery->hint = where_text(snapshot_where(recovering->snapshot),
-		                                        "start all servers again: kubectl scale statefulset/%s "
-		                                        "{namespace} --replicas=N, with the N it had before",
-		                                        set);
+		planner->recovery->hint = printed_text(cluster_state_target(planner->state),
+		                                       "start all servers again: kubectl scale statefulset/%s "
+		                                       "{namespace} --replicas=N, with the N it had before",
+		                                       set);
 }
 
-void recovery_hint_scale_back(struct recovering *recovering)
+void recovery_hint_scale_back(struct recovery_planner *planner)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	_cleanup_free_ char *command = NULL;
 
-	for (size_t i = 0; recovery_may_have_restarted(recovering) && i < recovering->scaled_away.count; i++)
-		strv_add(&pods, recovering->scaled_away.items[i]);
-	for (size_t i = 0; i < recovering->recovery->count; i++) {
-		const struct recovery_server *row = &recovering->recovery->servers[i];
+	for (size_t i = 0; recovery_may_have_restarted(planner) && i < planner->scaled_away.count; i++)
+		strv_add(&pods, planner->scaled_away.items[i]);
+	for (size_t i = 0; i < planner->recovery->count; i++) {
+		const struct recovery_server *row = &planner->recovery->servers[i];
 
-		if ((row->fate == FATE_RETURNS && (row->peer || row->server)) ||
-		    (row->fate == FATE_REMAINS && !snapshot_wants(recovering->snapshot, row->server)))
+		if ((row->role == ROLE_RETURNS && (row->peer || row->server)) ||
+		    (row->role == ROLE_REMAINS && !cluster_state_wants(planner->state, row->server)))
 			strv_add(&pods, row->name);
 	}
-	command = remedy_scale_back(recovering->snapshot, &pods);
-	add_hint(recovering, xasprintf("start the servers that were scaled away: %s", command));
+	command = remedy_scale_back(planner->state, &pods);
+	add_hint(planner, xasprintf("start the servers that were scaled away: %s", command));
 }
 
 /* The permission that is missing to list claims. */
-static void hint_claims(struct recovering *recovering)
+static void hint_claims(struct recovery_planner *planner)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
+	const struct cluster_state *state = planner->state;
 
-	if (!snapshot->claims_known && snapshot->claims_err.hint)
-		add_hint(recovering, xstrdup(snapshot->claims_err.hint));
+	if (!state->claims_known && state->claims_err.hint)
+		add_hint(planner, xstrdup(state->claims_err.hint));
 }
 
-void recovery_hint_wait(struct recovering *recovering)
+void recovery_hint_wait(struct recovery_planner *planner)
 {
-	_cleanup_free_ char *command = where_command(snapshot_where(recovering->snapshot), "health --wait");
+	_cleanup_free_ char *command = printed_command(cluster_state_target(planner->state), "health --wait");
 
-	add_hint(recovering, xasprintf("wait until the cluster is healthy: %s", command));
+	add_hint(planner, xasprintf("wait until the cluster is healthy: %s", command));
 }
 
-void recovery_hint_broken(struct recovering *recovering, const struct recovery_server *row)
+void recovery_hint_broken(struct recovery_planner *planner, const struct recovery_server *row)
 {
-	_cleanup_free_ char *again = where_command(snapshot_where(recovering->snapshot), "recover");
+	_cleanup_free_ char *again = printed_command(cluster_state_target(planner->state), "recover");
 
-	if (row->remains->trouble != REMAINS_CORRUPT)
-		add_hint(recovering,
-		         xasprintf("the data of %s is intact: repair it with the commands above", row->name));
-	else if (!recovering->best)
+	if (row->dir->startup_error != STARTUP_CORRUPT)
+		add_hint(planner, xasprintf("the data of %s is intact: repair it with the commands above", row->name));
+	else if (!planner->best)
 		add_hint(
-		    recovering,
-		    where_text(snapshot_where(recovering->snapshot),
-		               "the data of %s cannot be repaired: start it without data%s; when the cluster has a "
-		               "leader, restore a snapshot: kubectl consul snapshot restore FILE {set}",
-		               row->name,
-		               recovering->snapshot->set.claim_templates.count == 1 ? " with the commands above" : ""));
+		    planner,
+		    printed_text(cluster_state_target(planner->state),
+		                 "the data of %s cannot be repaired: start it without data%s; when the cluster has a "
+		                 "leader, restore a snapshot: kubectl consul snapshot restore FILE {set}",
+		                 row->name,
+		                 planner->state->set.claim_templates.count == 1 ? " with the commands above" : ""));
 	else
 		add_hint(
-		    recovering,
+		    planner,
 		    xasprintf("the commands above save a copy of the data of %s, and start it without data; then: %s",
 		              row->name, again));
 }
@@ -108,48 +107,48 @@ void recovery_hint_broken(struct recovering *recovering, const struct recovery_s
 /* Kubernetes cannot start it. */
 static bool is_stuck(const struct server *server)
 {
-	enum waiting_kind kind = waiting_kind_of(server->container ? server->container->waiting_reason : NULL);
+	enum not_ready_kind kind = not_ready_kind_of(server->container ? server->container->waiting_reason : NULL);
 
-	return server->pod.unscheduled_message || (kind != WAITING_STARTING && kind != WAITING_CRASHED);
+	return server->pod.unscheduled_message || (kind != NOT_READY_STARTING && kind != NOT_READY_CRASHED);
 }
 
 /* The cluster may not heal by itself: too few servers may return, or the token is refused. */
-static void hint_come_back(struct recovering *recovering, const struct recovery_server *row)
+static void hint_come_back(struct recovery_planner *planner, const struct recovery_server *row)
 {
-	_cleanup_free_ char *health = where_command(snapshot_where(recovering->snapshot), "health");
-	_cleanup_free_ char *watch = where_command(snapshot_where(recovering->snapshot), "health --watch");
-	_cleanup_free_ char *recover = where_command(snapshot_where(recovering->snapshot), "recover");
+	_cleanup_free_ char *health = printed_command(cluster_state_target(planner->state), "health");
+	_cleanup_free_ char *watch = printed_command(cluster_state_target(planner->state), "health --watch");
+	_cleanup_free_ char *recover = printed_command(cluster_state_target(planner->state), "recover");
 
-	if (row->server && recovery_is_running(row->server) && refusal_first(&row->server->view))
-		add_hint(recovering, xasprintf("find out what the ACL token lacks: %s", health));
+	if (row->server && recovery_is_running(row->server) && permission_error_first(&row->server->view))
+		add_hint(planner, xasprintf("find out what the ACL token lacks: %s", health));
 	else
-		add_hint(recovering,
+		add_hint(planner,
 		         xasprintf("watch whether the servers return: %s; then try again: %s", watch, recover));
 }
 
-void recovery_hint_return(struct recovering *recovering, const struct recovery_server *row)
+void recovery_hint_return(struct recovery_planner *planner, const struct recovery_server *row)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
-	_cleanup_free_ char *name = shell_word(row->name);
+	const struct cluster_state *state = planner->state;
+	_cleanup_free_ char *name = shell_quote(row->name);
 
-	hint_claims(recovering);
-	if (snapshot_set_of_name(snapshot, row->name) && !snapshot_wants_name(snapshot, row->name))
-		recovery_hint_scale_back(recovering);
+	hint_claims(planner);
+	if (cluster_state_set_of_name(state, row->name) && !cluster_state_wants_name(state, row->name))
+		recovery_hint_scale_back(planner);
 	else if (row->server && is_stuck(row->server))
-		add_hint(recovering, where_text(snapshot_where(recovering->snapshot),
-		                                "details: kubectl describe pod %s {namespace}", name));
+		add_hint(planner, printed_text(cluster_state_target(planner->state),
+		                               "details: kubectl describe pod %s {namespace}", name));
 	else
-		hint_come_back(recovering, row);
+		hint_come_back(planner, row);
 }
 
 /* ----------------------------------------------------------------------------------------------- notes */
 
-static char *names_of(const struct recovery *recovery, enum fate fate)
+static char *names_of(const struct recovery *recovery, enum recovery_role role)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	for (size_t i = 0; i < recovery->count; i++)
-		if (recovery->servers[i].fate == fate)
+		if (recovery->servers[i].role == role)
 			strv_add(&names, recovery->servers[i].name);
 	return names.count > 0 ? list_names(&names) : NULL;
 }
@@ -158,7 +157,7 @@ static void note_behind(struct recovery *recovery, const struct recovery_server 
 {
 	const struct recovery_server *best = recovery->best;
 
-	if (row->fate != FATE_REMAINS || row == best || !row->log_known || !recovery_is_ahead(best, row))
+	if (row->role != ROLE_REMAINS || row == best || !row->log_known || !recovery_is_ahead(best, row))
 		return;
 	if (row->last_term == best->last_term)
 		strv_addf(&recovery->notes,
@@ -174,10 +173,10 @@ static void note_behind(struct recovery *recovery, const struct recovery_server 
 /*
  * If such a server returned, raft would cut its log, but it would still answer with the dropped data until it restarts.
  */
-static void note_left_out(struct recovering *recovering, const struct recovery_server *row)
+static void note_left_out(struct recovery_planner *planner, const struct recovery_server *row)
 {
-	if (row->fate == FATE_RETURNS || row->fate == FATE_BROKEN)
-		strv_addf(&recovering->recovery->notes,
+	if (row->role == ROLE_RETURNS || row->role == ROLE_BROKEN)
+		strv_addf(&planner->recovery->notes,
 		          "%s must not return with its old data: delete its claim, if it has one, before it starts",
 		          row->name);
 }
@@ -187,7 +186,7 @@ static void note_second_leader(struct recovery *recovery)
 	int64_t voters = 0;
 
 	for (size_t i = 0; i < recovery->count; i++)
-		voters += recovery->servers[i].fate == FATE_RETURNS && recovery->servers[i].voter;
+		voters += recovery->servers[i].role == ROLE_RETURNS && recovery->servers[i].voter;
 	if (voters >= recovery->quorum.quorum)
 		strv_add(&recovery->notes,
 		         "the servers that may return are a quorum: if they start with their old data, "
@@ -206,18 +205,18 @@ static char *whose_data(const struct recovery *recovery)
 	return xasprintf("%s%s", list, names.count > 1 ? ", whichever is elected" : "");
 }
 
-void recovery_note(struct recovering *recovering)
+void recovery_note(struct recovery_planner *planner)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 	const struct quorum *quorum = &recovery->quorum;
-	_cleanup_free_ char *empty = names_of(recovery, FATE_EMPTY), *losses = NULL;
-	_cleanup_free_ char *warning = data_home_warning(recovering->snapshot), *whose = whose_data(recovery);
+	_cleanup_free_ char *empty = names_of(recovery, ROLE_EMPTY), *losses = NULL;
+	_cleanup_free_ char *warning = data_volume_warning(planner->state), *whose = whose_data(recovery);
 	int64_t lost = quorum->voters - quorum->live_voters;
 
-	for (size_t i = 0; i < recovering->objections.count; i++)
-		strv_addf(&recovery->notes, "--force ignores this: %s", recovering->objections.items[i]);
-	for (size_t i = 0; i < recovering->doubts.count; i++)
-		strv_add(&recovery->notes, recovering->doubts.items[i]);
+	for (size_t i = 0; i < planner->objections.count; i++)
+		strv_addf(&recovery->notes, "--force ignores this: %s", planner->objections.items[i]);
+	for (size_t i = 0; i < planner->doubts.count; i++)
+		strv_add(&recovery->notes, planner->doubts.items[i]);
 	if (lost > 0)
 		losses = xasprintf("; data that only the lost voters had (%" PRId64 " of %" PRId64 ") is lost", lost,
 		                   quorum->voters);
@@ -227,7 +226,7 @@ void recovery_note(struct recovering *recovering)
 	for (size_t i = 0; i < recovery->count; i++)
 		note_behind(recovery, &recovery->servers[i]);
 	for (size_t i = 0; i < recovery->count; i++)
-		note_left_out(recovering, &recovery->servers[i]);
+		note_left_out(planner, &recovery->servers[i]);
 	note_second_leader(recovery);
 	if (warning)
 		strv_add(&recovery->notes, warning);

@@ -8,7 +8,7 @@
 #include "planner.h"
 #include "util/mem.h"
 
-static bool tells_only_status(const struct server *server)
+static bool reports_only_status(const struct server *server)
 {
 	return recovery_is_running(server) && server->view.status.known && !server->view.peers_known;
 }
@@ -19,10 +19,10 @@ static bool is_nameless(const struct peer *peer)
 }
 
 /* The peer with this address, as a server with a token reports it; NULL: none does. */
-static const struct peer *reported_peer(const struct snapshot *snapshot, const char *address)
+static const struct peer *reported_peer(const struct cluster_state *state, const char *address)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 
 		for (size_t k = 0; view->self_known && k < view->peer_count; k++)
 			if (str_equal(view->peers[k].address, address) && view->peers[k].id)
@@ -31,14 +31,14 @@ static const struct peer *reported_peer(const struct snapshot *snapshot, const c
 	return NULL;
 }
 
-static void add_peers(const struct snapshot *snapshot, struct view *view)
+static void add_peers(const struct cluster_state *state, struct agent_view *view)
 {
 	const struct strv *addresses = &view->status.peers;
 
-	view_clear_peers(view);
+	agent_view_clear_peers(view);
 	view->peers = xcalloc(addresses->count + 1, sizeof(*view->peers));
 	for (size_t i = 0; i < addresses->count; i++) {
-		const struct peer *reported = reported_peer(snapshot, addresses->items[i]);
+		const struct peer *reported = reported_peer(state, addresses->items[i]);
 
 		view->peers[view->peer_count++] = (struct peer){
 			.id = xstrdup(reported ? reported->id : addresses->items[i]),
@@ -52,10 +52,10 @@ static void add_peers(const struct snapshot *snapshot, struct view *view)
 }
 
 /* In the peers of all servers, so that equal peer sets stay equal. */
-static void name_peer(struct snapshot *snapshot, const char *address, const char *id)
+static void name_peer(struct cluster_state *state, const char *address, const char *id)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct agent_view *view = &state->servers[i].view;
 
 		for (size_t k = 0; view->status.known && !recovery_peer(view, id) && k < view->peer_count; k++)
 			if (is_nameless(&view->peers[k]) && str_equal(view->peers[k].address, address))
@@ -64,22 +64,22 @@ static void name_peer(struct snapshot *snapshot, const char *address, const char
 }
 
 /* A server whose pod was recreated has another address. It is one of its peers: for counting them, any will do. */
-static void find_itself(struct snapshot *snapshot, const struct server *server, const char *id, bool has_moved)
+static void find_itself(struct cluster_state *state, const struct server *server, const char *id, bool has_moved)
 {
-	const struct view *view = &server->view;
+	const struct agent_view *view = &server->view;
 
 	for (size_t k = 0; id && view->status.known && !recovery_peer(view, id) && k < view->peer_count; k++)
 		if (is_nameless(&view->peers[k]) &&
-		    (has_moved || value_address_is(view->peers[k].address, server->pod.ip)))
-			name_peer(snapshot, view->peers[k].address, id);
+		    (has_moved || parse_address_is(view->peers[k].address, server->pod.ip)))
+			name_peer(state, view->peers[k].address, id);
 }
 
 /* The id of the server with data that has this address now; NULL: none has. */
-static const char *id_at(const struct snapshot *snapshot, const struct remains *remains, const char *address)
+static const char *id_at(const struct cluster_state *state, const struct data_dir *dirs, const char *address)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].view.peer_count > 0 && value_address_is(address, snapshot->servers[i].pod.ip))
-			return remains[i].node_id;
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].view.peer_count > 0 && parse_address_is(address, state->servers[i].pod.ip))
+			return dirs[i].node_id;
 	return NULL;
 }
 
@@ -87,24 +87,24 @@ static const char *id_at(const struct snapshot *snapshot, const struct remains *
  * After an interrupted recovery one server has the new addresses of all, and the others have the old ones. One address
  * alone proves nothing: Kubernetes gives it to other pods.
  */
-static void find_recovered(struct snapshot *snapshot, const struct remains *remains, const struct view *view)
+static void find_recovered(struct cluster_state *state, const struct data_dir *dirs, const struct agent_view *view)
 {
 	for (size_t k = 0; k < view->peer_count; k++)
-		if (!id_at(snapshot, remains, view->peers[k].address))
+		if (!id_at(state, dirs, view->peers[k].address))
 			return;
 	for (size_t k = 0; k < view->peer_count; k++)
-		name_peer(snapshot, view->peers[k].address, id_at(snapshot, remains, view->peers[k].address));
+		name_peer(state, view->peers[k].address, id_at(state, dirs, view->peers[k].address));
 }
 
-void recovery_take_status(struct snapshot *snapshot, const struct remains *remains)
+void recovery_take_status(struct cluster_state *state, const struct data_dir *dirs)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (tells_only_status(&snapshot->servers[i]))
-			add_peers(snapshot, &snapshot->servers[i].view);
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		find_itself(snapshot, &snapshot->servers[i], remains[i].node_id, false);
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		find_recovered(snapshot, remains, &snapshot->servers[i].view);
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		find_itself(snapshot, &snapshot->servers[i], remains[i].node_id, true);
+	for (size_t i = 0; i < state->server_count; i++)
+		if (reports_only_status(&state->servers[i]))
+			add_peers(state, &state->servers[i].view);
+	for (size_t i = 0; i < state->server_count; i++)
+		find_itself(state, &state->servers[i], dirs[i].node_id, false);
+	for (size_t i = 0; i < state->server_count; i++)
+		find_recovered(state, dirs, &state->servers[i].view);
+	for (size_t i = 0; i < state->server_count; i++)
+		find_itself(state, &state->servers[i], dirs[i].node_id, true);
 }

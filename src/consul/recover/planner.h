@@ -2,7 +2,7 @@
  * consul/recover/planner.h - what the files behind consul/recover/recovery.h share.
  *
  * In this order: are there two clusters (recovery.c), is there a leader (has_leader.c), which data is best, and what is the
- * fate of each server (classify_servers.c) and of the other raft peers (classify_peers.c); objections and peers.json
+ * role of each server (classify_servers.c) and of the other raft peers (classify_peers.c); objections and peers.json
  * (recovery.c); hints and notes (hints.c); commands for the user (manual_repair.c).
  */
 #ifndef CONSUL_RECOVER_PLANNER_H
@@ -16,65 +16,65 @@
 #include "util/buf.h"
 #include "util/json.h"
 
-struct recovering {
-	const struct snapshot *snapshot;
-	const struct remains *remains;
-	struct recovery *recovery;  /* to be filled */
-	const struct server *best;  /* NULL: no server answers and has data */
-	const struct view *peers;   /* the peer set of best, which counts; NULL: none */
-	int64_t heard_at;           /* of consul/model/claim_age.h */
-	int64_t led_voters;         /* the live voters, if they are a quorum with a leader; else 0 */
-	bool may_pass;              /* a server is starting or stopping, or did not answer */
-	struct strv scaled_away;    /* servers that have a claim and no row: nothing shows that they still vote */
-	struct strv objections;     /* what --force ignores */
-	struct strv doubts;         /* no reasons to refuse, but the user should know them */
+struct recovery_planner {
+	const struct cluster_state *state;
+	const struct data_dir *dirs;
+	struct recovery *recovery;      /* to be filled */
+	const struct server *best;      /* NULL: no server answers and has data */
+	const struct agent_view *peers; /* the peer set of best, which counts; NULL: none */
+	int64_t heard_at;               /* of consul/model/claim_age.h */
+	int64_t led_voters;             /* the live voters, if they are a quorum with a leader; else 0 */
+	bool is_transient;              /* a server is starting or stopping, or did not answer */
+	struct strv scaled_away;        /* servers that have a claim and no row: nothing shows that they still vote */
+	struct strv objections;         /* what --force ignores */
+	struct strv doubts;             /* no reasons to refuse, but the user should know them */
 	struct strv hints;
 };
 
 /* ------------------------------------------------------------------------------------- classify_servers.c */
 
 /* Consul does not start on this server, and its log says that it cannot use the data. */
-bool recovery_is_broken(const struct recovering *recovering, const struct server *server);
+bool recovery_is_broken(const struct recovery_planner *planner, const struct server *server);
 
 /* Finds the server with the newest data, and since when there is no leader. */
-void recovery_choose_best(struct recovering *recovering);
+void recovery_choose_best(struct recovery_planner *planner);
 
 /* The best server has had no leader since its start, or does not tell: it cannot say what was committed. */
-bool recovery_may_have_restarted(const struct recovering *recovering);
+bool recovery_may_have_restarted(const struct recovery_planner *planner);
 
-/* Adds a row for each server of the snapshot. */
-void recovery_judge_places(struct recovering *recovering);
+/* Adds a row for each server of the state. */
+void recovery_classify_servers(struct recovery_planner *planner);
 
 /* Adds an empty row. Pointers to other rows are invalid after it. */
-struct recovery_server *recovery_add(struct recovering *recovering, enum fate fate, const char *name);
+struct recovery_server *recovery_add(struct recovery_planner *planner, enum recovery_role role, const char *name);
 
 /* Whether data of the server in this pod may exist although the server does not say so. Adds the reason to why. */
-bool recovery_may_have_data(const struct recovering *recovering, const char *pod, const struct server *server,
-                            struct buf *why);
+bool recovery_may_have_data(const struct recovery_planner *planner, const char *pod, const struct server *server,
+			    struct buf *why);
 
 /* The raft id of a server: from its agent, else from its data directory; NULL: not known. */
-const char *recovery_id(const struct recovering *recovering, const struct server *server);
+const char *recovery_id(const struct recovery_planner *planner, const struct server *server);
 
 /* The peers of view have all ids of other's. */
-bool recovery_has_ids(const struct view *view, const struct view *other);
+bool recovery_has_ids(const struct agent_view *view, const struct agent_view *other);
 
 /* The agent reports data: a log, or peers. */
-bool recovery_has_data(const struct view *view);
+bool recovery_has_data(const struct agent_view *view);
 
 /* Its container runs, and its pod is not being deleted. */
 bool recovery_is_running(const struct server *server);
 
 /* The peer of this id; NULL: there is none, or no id. */
-const struct peer *recovery_peer(const struct view *view, const char *id);
+const struct peer *recovery_peer(const struct agent_view *view, const char *id);
 
 /* ------------------------------------------------------------------------------------------ recovery.c */
 
 /* The hint is `health`, unless there is one already. Returns true. */
-bool recovery_refuse(struct recovering *recovering, bool may_pass, enum err_kind kind, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));
+bool recovery_refuse(struct recovery_planner *planner, bool is_transient, enum err_kind kind, const char *format, ...)
+	__attribute__((format(printf, 4, 5)));
 
 /* Sorts them, and finds the best. */
-void recovery_finish_rows(struct recovering *recovering);
+void recovery_finish_rows(struct recovery_planner *planner);
 
 /* One entry of peers.json. */
 cJSON *recovery_peer_json(const char *id, const char *address, bool votes);
@@ -82,41 +82,41 @@ cJSON *recovery_peer_json(const char *id, const char *address, bool votes);
 /* -------------------------------------------------------------------------------------- has_leader.c */
 
 /* There is a leader, or may be one: recovery is filled. force: servers may be without a leader for a moment. */
-bool recovery_ends_with_leader(struct recovering *recovering, bool force);
+bool recovery_ends_with_leader(struct recovery_planner *planner, bool force);
 
 /* ------------------------------------------------------------------------------------ split_brain.c */
 
 /* Voters that Kubernetes is about to start would elect a second leader: recovery is filled. --force does not ignore this. */
-bool recovery_refuse_second_leader(struct recovering *recovering);
+bool recovery_refuse_second_leader(struct recovery_planner *planner);
 
 /* ------------------------------------------------------------------------------------ classify_peers.c */
 
 /* Finds the row of each peer of the set that counts, and adds rows for those that have none. */
-void recovery_match_peers(struct recovering *recovering);
+void recovery_match_peers(struct recovery_planner *planner);
 
 /* ------------------------------------------------------------------- hints.c, manual_repair.c */
 
 /* There is a leader: how to complete the cluster, if servers are missing. */
-void recovery_hint_led(struct recovering *recovering, int64_t live_voters);
+void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters);
 
 /* There are no servers at all. */
-void recovery_hint_none(struct recovering *recovering);
+void recovery_hint_none(struct recovery_planner *planner);
 
 /* The user only has to wait. */
-void recovery_hint_wait(struct recovering *recovering);
+void recovery_hint_wait(struct recovery_planner *planner);
 
-void recovery_hint_broken(struct recovering *recovering, const struct recovery_server *row);
+void recovery_hint_broken(struct recovery_planner *planner, const struct recovery_server *row);
 
 /* The command that starts the servers that were scaled away and may have data. */
-void recovery_hint_scale_back(struct recovering *recovering);
+void recovery_hint_scale_back(struct recovery_planner *planner);
 
 /* What to do about a server that may return. */
-void recovery_hint_return(struct recovering *recovering, const struct recovery_server *row);
+void recovery_hint_return(struct recovery_planner *planner, const struct recovery_server *row);
 
 /* What the user must know before the recovery. */
-void recovery_note(struct recovering *recovering);
+void recovery_note(struct recovery_planner *planner);
 
 /* How the user repairs servers on which Consul does not start with its data. */
-void recovery_add_commands(struct recovering *recovering);
+void recovery_add_commands(struct recovery_planner *planner);
 
 #endif

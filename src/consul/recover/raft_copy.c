@@ -1,4 +1,3 @@
-/* See include/consul/recover/raft_copy.h. */
 #include "consul/recover/raft_copy.h"
 
 #include <errno.h>
@@ -39,7 +38,7 @@ static const char *const stores[] = { "raft/raft.db", "raft/wal/wal-meta.db" };
 /* The heads of the stores at one moment each. */
 struct heads {
 	struct buf printed[ARRAY_SIZE(stores)];
-	struct bolt_head of[ARRAY_SIZE(stores)];
+	struct boltdb_meta of[ARRAY_SIZE(stores)];
 };
 
 static void heads_release(struct heads *heads)
@@ -48,31 +47,31 @@ static void heads_release(struct heads *heads)
 		buf_release(&heads->printed[i]);
 }
 
-struct copying {
+struct copy_run {
 	struct kube_client *client;
 	const struct raft_copy *what;
 	int64_t deadline_ms;
-	struct backup_file *file;
+	struct private_file *file;
 	uint64_t bytes;       /* that came */
 	bool has_failed_here; /* the disk, or the archive */
 
 	/* One try. */
 	struct tar tar;
-	const struct heads *heads;    /* from before it */
-	const struct bolt_head *head; /* of the entry that arrives; NULL: it is no store */
-	uint64_t offset;              /* in that entry */
-	unsigned char *piece;         /* what tar is being fed */
+	const struct heads *heads;      /* from before it */
+	const struct boltdb_meta *head; /* of the entry that arrives; NULL: it is no store */
+	uint64_t offset;                /* in that entry */
+	unsigned char *piece;           /* what tar is being fed */
 };
 
-static int fail_exec(const struct copying *copying, struct kube_exec *exec, const char *what, struct err *err)
+static int fail_exec(const struct copy_run *run, struct kube_exec *exec, const char *what, struct err *err)
 {
-	_cleanup_free_ char *words = shell_last_words(buf_text(&exec->error_output), exec->error_output.len);
-	const char *pod = copying->what->server->name, *data_dir = copying->what->data_dir;
+	_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec->error_output), exec->error_output.len);
+	const char *pod = run->what->server->name, *data_dir = run->what->data_dir;
 
-	if (err_is_set(&exec->err) && copying->has_failed_here)
+	if (err_is_set(&exec->err) && run->has_failed_here)
 		return err_move(err, &exec->err);
 	if (err_is_set(&exec->err))
-		return shell_fail(copying->client, copying->what->server, "a copy of its data", &exec->err, err);
+		return exec_error_set(run->client, run->what->server, "a copy of its data", &exec->err, err);
 	if (exec->exit_code == EXIT_NO_DIRECTORY)
 		return err_set(err, ERR_FAILED, "pod %s: directory %s/raft does not exist", pod, data_dir);
 	if (exec->exit_code != EXIT_NO_PROGRAM)
@@ -85,32 +84,32 @@ static int fail_exec(const struct copying *copying, struct kube_exec *exec, cons
 
 /* -------------------------------------------------------------------------------------------- heads */
 
-static int read_head_once(const struct copying *copying, size_t store, struct heads *heads, struct err *err)
+static int read_head_once(const struct copy_run *run, size_t store, struct heads *heads, struct err *err)
 {
-	const struct server *server = copying->what->server;
-	_cleanup_free_ char *path = file_join(copying->what->data_dir, stores[store]);
-	const char *const argv[] = { "sh", "-c", bolt_head_script, "sh", path, NULL };
+	const struct server *server = run->what->server;
+	_cleanup_free_ char *path = file_join(run->what->data_dir, stores[store]);
+	const char *const argv[] = { "sh", "-c", boltdb_meta_script, "sh", path, NULL };
 	_cleanup_(kube_exec_release) struct kube_exec exec = kube_exec_in(&server->pod, server->container, argv);
 
-	if (kube_exec_perform(copying->client, &exec, 1, copying->deadline_ms, err) < 0)
+	if (kube_exec_perform(run->client, &exec, 1, run->deadline_ms, err) < 0)
 		return -1;
 	/* The script has followed a page that was overwritten. */
 	if (exec.err.kind == ERR_TOO_LARGE)
 		return err_set(err, ERR_CONFLICT, "pod %s: %s: it was written to meanwhile", server->name, path);
 	if (err_is_set(&exec.err) || exec.exit_code != 0)
-		return fail_exec(copying, &exec, "a read", err);
+		return fail_exec(run, &exec, "a read", err);
 	buf_release(&heads->printed[store]);
 	heads->printed[store] = exec.output;
 	exec.output = (struct buf)BUF_TEXT;
-	if (bolt_head_read(&heads->printed[store], &heads->of[store], err) < 0)
+	if (boltdb_meta_read(&heads->printed[store], &heads->of[store], err) < 0)
 		return err_wrap(err, "pod %s: %s", server->name, path);
 	return 0;
 }
 
-static int read_heads(const struct copying *copying, struct heads *heads, struct err *err)
+static int read_heads(const struct copy_run *run, struct heads *heads, struct err *err)
 {
 	for (size_t store = 0; store < ARRAY_SIZE(stores); store++)
-		for (int tries = 1; read_head_once(copying, store, heads, err) < 0; tries++) {
+		for (int tries = 1; read_head_once(run, store, heads, err) < 0; tries++) {
 			if (err->kind != ERR_CONFLICT || tries == HEAD_TRIES)
 				return -1;
 			err_release(err);
@@ -122,27 +121,27 @@ static int read_heads(const struct copying *copying, struct heads *heads, struct
 
 static int on_entry(void *context, const char *name, uint64_t size, struct err *err)
 {
-	struct copying *copying = context;
+	struct copy_run *run = context;
 
 	(void)size;
 	(void)err;
-	copying->head = NULL;
-	copying->offset = 0;
+	run->head = NULL;
+	run->offset = 0;
 	for (size_t i = 0; i < ARRAY_SIZE(stores); i++)
 		if (str_equal(name, stores[i]))
-			copying->head = &copying->heads->of[i];
+			run->head = &run->heads->of[i];
 	return 0;
 }
 
 static int on_data(void *context, const void *data, size_t length, struct err *err)
 {
-	struct copying *copying = context;
+	struct copy_run *run = context;
 
 	(void)err;
-	if (copying->head)
-		bolt_head_put(copying->head, copying->offset,
-		              copying->piece + ((const unsigned char *)data - copying->piece), length);
-	copying->offset += length;
+	if (run->head)
+		boltdb_meta_put(run->head, run->offset, run->piece + ((const unsigned char *)data - run->piece),
+		                length);
+	run->offset += length;
 	return 0;
 }
 
@@ -156,82 +155,82 @@ static int on_entry_end(void *context, struct err *err)
 /* A kube_sink. */
 static int take(void *context, const void *data, size_t length, struct err *err)
 {
-	struct copying *copying = context;
+	struct copy_run *run = context;
 	_cleanup_free_ unsigned char *piece = xmalloc(length + 1);
 
-	copying->piece = memcpy(piece, data, length);
-	copying->bytes += length;
-	copying->deadline_ms = clock_later(copying->deadline_ms, copying->what->idle_ms);
-	if (copying->what->on_bytes)
-		copying->what->on_bytes(copying->what->context, copying->bytes);
-	if (tar_feed(&copying->tar, piece, length, err) < 0)
-		err_wrap(err, "the copy of pod %s is incomplete", copying->what->server->name);
-	else if (backup_file_write(copying->file, piece, length, err) == 0)
+	run->piece = memcpy(piece, data, length);
+	run->bytes += length;
+	run->deadline_ms = clock_later(run->deadline_ms, run->what->idle_ms);
+	if (run->what->on_bytes)
+		run->what->on_bytes(run->what->context, run->bytes);
+	if (tar_feed(&run->tar, piece, length, err) < 0)
+		err_wrap(err, "the copy of pod %s is incomplete", run->what->server->name);
+	else if (private_file_write(run->file, piece, length, err) == 0)
 		return 0;
-	copying->has_failed_here = true;
+	run->has_failed_here = true;
 	return -1;
 }
 
 /* GNU tar exits with 1 after a vote, and also if a file was removed. */
-static int run_tar(struct copying *copying, bool *ret_whole, struct err *err)
+static int run_tar(struct copy_run *run, bool *ret_whole, struct err *err)
 {
-	const struct server *server = copying->what->server;
-	const char *const argv[] = { "sh", "-c", script, "sh", copying->what->data_dir, NULL };
+	const struct server *server = run->what->server;
+	const char *const argv[] = { "sh", "-c", script, "sh", run->what->data_dir, NULL };
 	_cleanup_(kube_exec_release) struct kube_exec exec = kube_exec_in(&server->pod, server->container, argv);
 	const char *said;
 
 	exec.sink = take;
-	exec.sink_context = copying;
-	exec.idle_ms = copying->what->idle_ms;
-	if (kube_exec_perform(copying->client, &exec, 1, copying->deadline_ms, err) < 0)
+	exec.sink_context = run;
+	exec.idle_ms = run->what->idle_ms;
+	if (kube_exec_perform(run->client, &exec, 1, run->deadline_ms, err) < 0)
 		return -1;
 	said = buf_text(&exec.error_output);
 	*ret_whole = !strstr(said, "removed before we read it") && !strstr(said, "shrank by");
 	if (err_is_set(&exec.err) ||
 	    (exec.exit_code != 0 && !(exec.exit_code == 1 && (!*ret_whole || strstr(said, "changed as we read it")))))
-		return fail_exec(copying, &exec, "tar", err);
-	if (copying->tar.state != TAR_END)
+		return fail_exec(run, &exec, "tar", err);
+	if (run->tar.state != TAR_END)
 		return err_set(err, ERR_INVALID, "the copy of pod %s is incomplete: its tar has no end", server->name);
 	return 0;
 }
 
-static int copy_once(struct copying *copying, bool *ret_whole, struct err *err)
+static int copy_once(struct copy_run *run, bool *ret_whole, struct err *err)
 {
 	static const struct tar_events events = { on_entry, on_data, on_entry_end };
 	_cleanup_(heads_release) struct heads before = { 0 }, after = { 0 };
 	int status;
 
-	if (backup_file_restart(copying->file, err) < 0 || read_heads(copying, &before, err) < 0)
+	if (private_file_restart(run->file, err) < 0 || read_heads(run, &before, err) < 0)
 		return -1;
-	copying->bytes = 0;
+	run->bytes = 0;
 	/* cppcheck-suppress autoVariables ; only while tar runs */
-	copying->heads = &before;
-	copying->tar = (struct tar)TAR_INIT(&events, copying);
-	copying->tar.has_directories = true;
-	status = run_tar(copying, ret_whole, err);
-	tar_release(&copying->tar);
-	copying->heads = NULL;
-	if (status < 0 || read_heads(copying, &after, err) < 0)
+	run->heads = &before;
+	run->tar = (struct tar)TAR_INIT(&events, run);
+	run->tar.has_directories = true;
+	status = run_tar(run, ret_whole, err);
+	tar_release(&run->tar);
+	run->heads = NULL;
+	if (status < 0 || read_heads(run, &after, err) < 0)
 		return -1;
 	for (size_t i = 0; i < ARRAY_SIZE(stores); i++)
-		*ret_whole &= bolt_head_has_same_log(&before.of[i], &after.of[i]);
+		*ret_whole &= boltdb_meta_has_same_log(&before.of[i], &after.of[i]);
 	return 0;
 }
 
-static int copy(struct copying *copying, struct err *err)
+static int copy(struct copy_run *run, struct err *err)
 {
 	for (int i = 0; i < COPY_TRIES; i++) {
 		bool is_whole = false;
 
-		if (copy_once(copying, &is_whole, err) == 0 && is_whole)
+		if (copy_once(run, &is_whole, err) == 0 && is_whole)
 			return 0;
-		if (err->kind == ERR_TIMEOUT && copying->bytes > 0)
-			err_hint(err, "received %" PRIu64 " bytes: allow more time with --timeout", copying->bytes);
+		if (err->kind == ERR_TIMEOUT && run->bytes > 0)
+			err_hint(err, "received %" PRIu64 " bytes: allow more time with --timeout", run->bytes);
 		if (err_is_set(err))
 			return -1;
 	}
 	err_set(err, ERR_CONFLICT, "pod %s: the log in %s/raft changed during each of %d copies",
-	        copying->what->server->name, copying->what->data_dir, COPY_TRIES);
+	        run->what->server->name, run->what->data_dir, COPY_TRIES);
 	return err_hint(err, "a log grows only if there is a leader: check the plan again, without --yes");
 }
 
@@ -251,8 +250,8 @@ int raft_copy_save(struct kube_client *client, const struct raft_copy *what, int
 	const struct server *server = what->server;
 	const char *directory = what->directory;
 	_cleanup_free_ char *name = xasprintf("%s.tar", server->name), *path = file_join(directory, name);
-	struct backup_file file = BACKUP_FILE_INIT;
-	struct copying copying = { .client = client, .what = what, .deadline_ms = deadline_ms, .file = &file };
+	struct private_file file = PRIVATE_FILE_INIT;
+	struct copy_run run = { .client = client, .what = what, .deadline_ms = deadline_ms, .file = &file };
 	bool has_made;
 	int status;
 
@@ -262,17 +261,17 @@ int raft_copy_save(struct kube_client *client, const struct raft_copy *what, int
 		return err_set(err, ERR_NOT_FOUND, "pod %s: there is no Consul container to copy from", server->name);
 	if (make_directory(directory, &has_made, err) < 0)
 		return -1;
-	status = backup_file_open(&file, path, err);
+	status = private_file_open(&file, path, err);
 	if (status == 0)
-		status = copy(&copying, err);
+		status = copy(&run, err);
 	if (status == 0 && what->check_log)
 		status = what->check_log(what->context, err);
 	if (status == 0)
-		status = backup_file_keep(&file, err);
-	backup_file_release(&file);
+		status = private_file_commit(&file, err);
+	private_file_release(&file);
 	if (status == 0) {
 		*ret_path = TAKE(path);
-		*ret_bytes = copying.bytes;
+		*ret_bytes = run.bytes;
 	} else if (has_made) {
 		rmdir(directory);
 	}

@@ -1,4 +1,4 @@
-/* See include/consul/recover/recovery.h: the decision. classify_servers.c and classify_peers.c judge the servers. */
+/* The decision. classify_servers.c and classify_peers.c judge the servers. */
 #include "consul/recover/recovery.h"
 
 #include <inttypes.h>
@@ -14,40 +14,40 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-const char *fate_name(enum fate fate)
+const char *role_name(enum recovery_role role)
 {
 	static const char *const names[] = {
-		[FATE_REMAINS] = "remains", [FATE_EMPTY] = "empty", [FATE_RETURNS] = "may return",
-		[FATE_BROKEN] = "broken",   [FATE_GONE] = "gone",   [FATE_STRANGER] = "stranger",
+		[ROLE_REMAINS] = "remains", [ROLE_EMPTY] = "empty", [ROLE_RETURNS] = "may return",
+		[ROLE_BROKEN] = "broken",   [ROLE_GONE] = "gone",   [ROLE_STRANGER] = "stranger",
 	};
 
-	return names[fate];
+	return names[role];
 }
 
 /* ------------------------------------------------------------------------------------------ refusing */
 
-bool recovery_refuse(struct recovering *recovering, bool may_pass, enum err_kind kind, const char *format, ...)
+bool recovery_refuse(struct recovery_planner *planner, bool is_transient, enum err_kind kind, const char *format, ...)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 	va_list arguments;
 
 	va_start(arguments, format);
 	recovery->text = xvasprintf(format, arguments);
 	va_end(arguments);
 	recovery->kind = RECOVERY_REFUSED;
-	recovery->may_pass = may_pass;
+	recovery->is_transient = is_transient;
 	recovery->exit_is = kind;
 	if (!recovery->hint)
-		recovery->hint = where_command(snapshot_where(recovering->snapshot), "health");
+		recovery->hint = printed_command(cluster_state_target(planner->state), "health");
 	return true;
 }
 
-__attribute__((format(printf, 2, 3))) static void object(struct recovering *recovering, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void object(struct recovery_planner *planner, const char *format, ...)
 {
 	va_list arguments;
 
 	va_start(arguments, format);
-	strv_take(&recovering->objections, xvasprintf(format, arguments));
+	strv_take(&planner->objections, xvasprintf(format, arguments));
 	va_end(arguments);
 }
 
@@ -57,11 +57,11 @@ static int compare_rows(const void *left, const void *right)
 {
 	const struct recovery_server *a = left, *b = right;
 
-	if (a->fate != b->fate)
-		return a->fate < b->fate ? -1 : 1;
-	if (a->fate == FATE_REMAINS && a->log_known != b->log_known)
+	if (a->role != b->role)
+		return a->role < b->role ? -1 : 1;
+	if (a->role == ROLE_REMAINS && a->log_known != b->log_known)
 		return a->log_known ? -1 : 1;
-	if (a->fate == FATE_REMAINS && (recovery_is_ahead(a, b) || recovery_is_ahead(b, a)))
+	if (a->role == ROLE_REMAINS && (recovery_is_ahead(a, b) || recovery_is_ahead(b, a)))
 		return recovery_is_ahead(a, b) ? -1 : 1;
 	if (a->server && b->server)
 		return a->server < b->server ? -1 : 1;
@@ -70,15 +70,15 @@ static int compare_rows(const void *left, const void *right)
 	return str_compare_natural(a->name, b->name);
 }
 
-void recovery_finish_rows(struct recovering *recovering)
+void recovery_finish_rows(struct recovery_planner *planner)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 	const struct recovery_server *best = NULL;
 
 	if (recovery->count > 0)
 		qsort(recovery->servers, recovery->count, sizeof(*recovery->servers), compare_rows);
 	for (size_t i = 0; i < recovery->count; i++)
-		if (recovering->best && recovery->servers[i].server == recovering->best)
+		if (planner->best && recovery->servers[i].server == planner->best)
 			best = &recovery->servers[i];
 	recovery->best = best;
 	for (size_t i = 0; best && i < recovery->count; i++) {
@@ -92,7 +92,7 @@ void recovery_finish_rows(struct recovering *recovering)
 
 /* ------------------------------------------------------------------------------- leaders and clusters */
 
-static bool share_an_id(const struct view *a, const struct view *b)
+static bool share_an_id(const struct agent_view *a, const struct agent_view *b)
 {
 	for (size_t i = 0; i < a->peer_count; i++)
 		if (recovery_peer(b, a->peers[i].id))
@@ -106,39 +106,39 @@ static bool has_peers(const struct server *server)
 }
 
 /* The server, and those that have raft peers in common with it. */
-static char *side_of(const struct snapshot *snapshot, const struct server *server)
+static char *side_of(const struct cluster_state *state, const struct server *server)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (has_peers(&snapshot->servers[i]) && share_an_id(&snapshot->servers[i].view, &server->view))
-			strv_add(&names, snapshot->servers[i].name);
+	for (size_t i = 0; i < state->server_count; i++)
+		if (has_peers(&state->servers[i]) && share_an_id(&state->servers[i].view, &server->view))
+			strv_add(&names, state->servers[i].name);
 	return list_names(&names);
 }
 
 /* Servers without a common raft peer are two clusters: neither one's data may be dropped for the other's. */
-static bool refuse_two_clusters(struct recovering *recovering)
+static bool refuse_two_clusters(struct recovery_planner *planner)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
+	const struct cluster_state *state = planner->state;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		for (size_t k = i + 1; k < snapshot->server_count; k++) {
-			const struct server *a = &snapshot->servers[i], *b = &snapshot->servers[k];
+	for (size_t i = 0; i < state->server_count; i++) {
+		for (size_t k = i + 1; k < state->server_count; k++) {
+			const struct server *a = &state->servers[i], *b = &state->servers[k];
 			_cleanup_free_ char *one = NULL, *other = NULL;
 
 			if (!has_peers(a) || !has_peers(b) || share_an_id(&a->view, &b->view))
 				continue;
-			one = side_of(snapshot, a);
-			other = side_of(snapshot, b);
-			recovering->recovery->hint = xstrdup("how to choose one: kubectl consul explain CON403");
+			one = side_of(state, a);
+			other = side_of(state, b);
+			planner->recovery->hint = xstrdup("how to choose one: kubectl consul explain CON403");
 			if (!a->view.self_known || !b->view.self_known)
 				return recovery_refuse(
-				    recovering, false, ERR_REFUSED,
+				    planner, false, ERR_REFUSED,
 				    "there may be two clusters: the raft peers of %s and those of %s have "
 				    "no address in common, and without a token their ids are unknown",
 				    one, other);
 			return recovery_refuse(
-			    recovering, false, ERR_REFUSED,
+			    planner, false, ERR_REFUSED,
 			    "there are two clusters: the raft peers of %s and those of %s have nothing in common", one,
 			    other);
 		}
@@ -148,49 +148,47 @@ static bool refuse_two_clusters(struct recovering *recovering)
 
 /* ------------------------------------------------------------------------------- what cannot be done */
 
-static bool refuse_without_data(struct recovering *recovering)
+static bool refuse_without_data(struct recovery_planner *planner)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 	_cleanup_strv_ struct strv places = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 	bool nobody_told = true, all_empty = true;
 
-	if (recovering->best)
+	if (planner->best)
 		return false;
 	if (recovery->count == 0) {
-		recovery_hint_none(recovering);
-		return recovery_refuse(recovering, false, ERR_REFUSED,
-		                       "the StatefulSet is scaled to 0: no server runs");
+		recovery_hint_none(planner);
+		return recovery_refuse(planner, false, ERR_REFUSED, "the StatefulSet is scaled to 0: no server runs");
 	}
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct recovery_server *row = &recovery->servers[i];
 
 		strv_addf(&places, "%s: %s", row->name, row->why);
-		nobody_told = nobody_told && row->fate == FATE_RETURNS && recovery_is_running(row->server);
-		all_empty = all_empty && row->fate == FATE_EMPTY;
-		if (row->fate == FATE_RETURNS)
-			recovery_hint_return(recovering, row);
-		else if (row->fate == FATE_BROKEN)
-			recovery_hint_broken(recovering, row);
+		nobody_told = nobody_told && row->role == ROLE_RETURNS && recovery_is_running(row->server);
+		all_empty = all_empty && row->role == ROLE_EMPTY;
+		if (row->role == ROLE_RETURNS)
+			recovery_hint_return(planner, row);
+		else if (row->role == ROLE_BROKEN)
+			recovery_hint_broken(planner, row);
 	}
 	if (all_empty) {
-		recovery->hint = where_text(
-		    snapshot_where(recovering->snapshot),
+		recovery->hint = printed_text(
+		    cluster_state_target(planner->state),
 		    "when the servers have a leader, restore a snapshot: kubectl consul snapshot restore FILE {set}");
-		return recovery_refuse(recovering, false, ERR_REFUSED,
-		                       "no server has data: there is nothing to recover");
+		return recovery_refuse(planner, false, ERR_REFUSED, "no server has data: there is nothing to recover");
 	}
-	if (recovering->hints.count > 0)
-		recovery->hint = strv_join(&recovering->hints, "\n", "\n");
+	if (planner->hints.count > 0)
+		recovery->hint = strv_join(&planner->hints, "\n", "\n");
 	list = list_names(&places);
-	return recovery_refuse(recovering, recovering->may_pass, nobody_told ? ERR_FAILED : ERR_REFUSED,
+	return recovery_refuse(planner, planner->is_transient, nobody_told ? ERR_FAILED : ERR_REFUSED,
 	                       "no server has data that can be used: %s", list);
 }
 
 /* Raft protocols before 3, the default before Consul 1.0, need another form of peers.json. */
-static bool speaks_old_raft(const struct recovering *recovering)
+static bool speaks_old_raft(const struct recovery_planner *planner)
 {
-	const struct view *view = recovering->peers;
+	const struct agent_view *view = planner->peers;
 
 	for (size_t i = 0; i < view->peer_count; i++)
 		if (view->peers[i].protocol > 0 && view->peers[i].protocol < 3)
@@ -198,30 +196,29 @@ static bool speaks_old_raft(const struct recovering *recovering)
 	return view->self.version && str_starts_with(view->self.version, "0.");
 }
 
-static bool refuse_unwritable(struct recovering *recovering)
+static bool refuse_unwritable(struct recovery_planner *planner)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 
-	if (speaks_old_raft(recovering))
-		return recovery_refuse(recovering, false, ERR_REFUSED,
+	if (speaks_old_raft(planner))
+		return recovery_refuse(planner, false, ERR_REFUSED,
 		                       "%s uses a raft protocol before 3, which needs another form of peers.json",
-		                       recovering->best->name);
+		                       planner->best->name);
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct recovery_server *row = &recovery->servers[i];
 
-		if (row->fate != FATE_REMAINS)
+		if (row->role != ROLE_REMAINS)
 			continue;
-		recovery->hint = xstrdup_null(row->remains->err.hint);
-		if (!row->remains->known)
-			return recovery_refuse(recovering, err_leaves_open(&row->remains->err), ERR_FAILED,
+		recovery->hint = xstrdup_null(row->dir->err.hint);
+		if (!row->dir->known)
+			return recovery_refuse(planner, err_is_transient(&row->dir->err), ERR_FAILED,
 			                       "cannot read the data directory of %s: %s", row->name,
-			                       row->remains->err.message ? row->remains->err.message
-			                                                 : "unknown reason");
-		if (!row->remains->writable) {
+			                       row->dir->err.message ? row->dir->err.message : "unknown reason");
+		if (!row->dir->writable) {
 			replace_string(&recovery->hint,
 			               xstrdup("the container must run as the same user as Consul's process"));
-			return recovery_refuse(recovering, false, ERR_FAILED,
-			                       "cannot write raft/peers.json on %s by exec", row->name);
+			return recovery_refuse(planner, false, ERR_FAILED, "cannot write raft/peers.json on %s by exec",
+			                       row->name);
 		}
 		replace_string(&recovery->hint, NULL);
 	}
@@ -229,40 +226,39 @@ static bool refuse_unwritable(struct recovering *recovering)
 }
 
 /* A server restarts after it got peers.json: its data and the file must outlive that. */
-static bool refuse_to_erase(struct recovering *recovering)
+static bool refuse_to_erase(struct recovery_planner *planner)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct recovery_server *row = &recovery->servers[i];
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		if (!recovery_gets_peers(recovery, row) ||
-		    data_guard_crash(recovering->snapshot, row->server, &err) == 0)
+		if (!recovery_gets_peers(recovery, row) || data_guard_crash(planner->state, row->server, &err) == 0)
 			continue;
 		replace_string(&recovery->hint, TAKE(err.hint));
 		replace_string(&recovery->peers_json, NULL);
 		strv_release(&recovery->notes);
-		return recovery_refuse(recovering, false, ERR_REFUSED, "%s", err.message);
+		return recovery_refuse(planner, false, ERR_REFUSED, "%s", err.message);
 	}
 	return false;
 }
 
 /* ------------------------------------------------------------------------------ objections */
 
-static void count_quorum(struct recovering *recovering)
+static void count_quorum(struct recovery_planner *planner)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 	struct quorum *quorum = &recovery->quorum;
 
 	quorum->known = true;
-	for (size_t i = 0; i < recovering->peers->peer_count; i++)
-		quorum->voters += recovering->peers->peers[i].voter;
+	for (size_t i = 0; i < planner->peers->peer_count; i++)
+		quorum->voters += planner->peers->peers[i].voter;
 	for (size_t i = 0; i < recovery->count; i++) {
-		bool remains = recovery->servers[i].fate == FATE_REMAINS;
+		bool survives = recovery->servers[i].role == ROLE_REMAINS;
 
-		quorum->live_voters += remains && recovery->servers[i].voter;
-		recovery->remaining += remains;
+		quorum->live_voters += survives && recovery->servers[i].voter;
+		recovery->remaining += survives;
 	}
 	quorum->quorum = quorum->voters / 2 + 1;
 }
@@ -276,24 +272,24 @@ static bool may_count(const struct recovery_server *row)
 	return row->peer || row->server;
 }
 
-static void object_to_haste(struct recovering *recovering)
+static void object_to_haste(struct recovery_planner *planner)
 {
-	const struct recovery *recovery = recovering->recovery;
+	const struct recovery *recovery = planner->recovery;
 
 	if (recovery->quorum.live_voters >= recovery->quorum.quorum) {
-		object(recovering,
+		object(planner,
 		       "%" PRId64 " of %" PRId64 " voters are alive: they need some seconds to find each other",
 		       recovery->quorum.live_voters, recovery->quorum.voters);
-		recovery_hint_wait(recovering);
-		recovering->may_pass = true;
+		recovery_hint_wait(planner);
+		planner->is_transient = true;
 	}
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct recovery_server *row = &recovery->servers[i];
 
-		if (row->fate != FATE_RETURNS || !may_count(row))
+		if (row->role != ROLE_RETURNS || !may_count(row))
 			continue;
-		object(recovering, "%s may return with its data (%s)", row->name, row->why);
-		recovery_hint_return(recovering, row);
+		object(planner, "%s may return with its data (%s)", row->name, row->why);
+		recovery_hint_return(planner, row);
 	}
 }
 
@@ -301,24 +297,24 @@ static void object_to_haste(struct recovering *recovering)
  * A server whose removal from raft was never committed may have led after it. A restart erases the signs of that: the
  * commit index, and the members in gossip.
  */
-static void object_to_scaled_away(struct recovering *recovering)
+static void object_to_scaled_away(struct recovery_planner *planner)
 {
-	const struct strv *servers = &recovering->scaled_away;
+	const struct strv *servers = &planner->scaled_away;
 	_cleanup_free_ char *names = NULL;
 
-	if (servers->count == 0 || !recovery_may_have_restarted(recovering))
+	if (servers->count == 0 || !recovery_may_have_restarted(planner))
 		return;
 	names = list_names(servers);
-	object(recovering, "cannot tell whether the %s of %s (scaled away) %s newer data, because %s %s",
+	object(planner, "cannot tell whether the %s of %s (scaled away) %s newer data, because %s %s",
 	       servers->count == 1 ? "claim" : "claims", names, servers->count == 1 ? "has" : "have",
-	       recovering->best->name,
-	       recovering->peers->self_known ? "has restarted since it had a leader"
-	                                     : "does not tell without a token what was committed");
-	recovery_hint_scale_back(recovering);
+	       planner->best->name,
+	       planner->peers->self_known ? "has restarted since it had a leader"
+	                                  : "does not tell without a token what was committed");
+	recovery_hint_scale_back(planner);
 }
 
 /* The same ids with the same votes. */
-static bool same_peers(const struct view *a, const struct view *b)
+static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 {
 	if (a->peer_count != b->peer_count)
 		return false;
@@ -335,15 +331,15 @@ static bool same_peers(const struct view *a, const struct view *b)
  * Its log is behind and lacks the last change of the peer set, and all other peers that it knows answer: no absent
  * server can have continued with the old set.
  */
-static bool is_earlier_set(const struct recovering *recovering, const struct recovery_server *row)
+static bool is_earlier_set(const struct recovery_planner *planner, const struct recovery_server *row)
 {
-	const struct recovery *recovery = recovering->recovery;
-	const struct view *view = &row->server->view;
+	const struct recovery *recovery = planner->recovery;
+	const struct agent_view *view = &row->server->view;
 
 	if (!row->log_known || !recovery->best->log_known || !recovery_is_ahead(recovery->best, row))
 		return false;
 	for (size_t i = 0; i < view->peer_count; i++) {
-		bool answers = recovery_peer(recovering->peers, view->peers[i].id) != NULL;
+		bool answers = recovery_peer(planner->peers, view->peers[i].id) != NULL;
 
 		for (size_t k = 0; !answers && k < recovery->count; k++)
 			answers =
@@ -351,47 +347,46 @@ static bool is_earlier_set(const struct recovering *recovering, const struct rec
 		if (!answers)
 			return false;
 	}
-	return recovery_has_ids(view, recovering->peers) || recovery_has_ids(recovering->peers, view);
+	return recovery_has_ids(view, planner->peers) || recovery_has_ids(planner->peers, view);
 }
 
-static void object_to_peers(struct recovering *recovering, const struct recovery_server *row)
+static void object_to_peers(struct recovery_planner *planner, const struct recovery_server *row)
 {
-	const char *best = recovering->recovery->best->name;
+	const char *best = planner->recovery->best->name;
 
-	if (row->fate != FATE_REMAINS || !row->server->view.peers_known ||
-	    same_peers(&row->server->view, recovering->peers))
+	if (row->role != ROLE_REMAINS || !row->server->view.peers_known ||
+	    same_peers(&row->server->view, planner->peers))
 		return;
-	if (is_earlier_set(recovering, row))
-		strv_addf(&recovering->doubts, "%s lacks the last change of the raft peers of %s", row->name, best);
+	if (is_earlier_set(planner, row))
+		strv_addf(&planner->doubts, "%s lacks the last change of the raft peers of %s", row->name, best);
 	else
-		object(recovering, "%s and %s do not have the same raft peers", row->name, best);
+		object(planner, "%s and %s do not have the same raft peers", row->name, best);
 }
 
-static void object_to_row(struct recovering *recovering, const struct recovery_server *row)
+static void object_to_row(struct recovery_planner *planner, const struct recovery_server *row)
 {
-	const struct recovery *recovery = recovering->recovery;
+	const struct recovery *recovery = planner->recovery;
 	const struct recovery_server *best = recovery->best;
 
-	if (row->fate == FATE_BROKEN) {
-		object(recovering, "Consul does not start on %s, which may have newer data than %s", row->name,
+	if (row->role == ROLE_BROKEN) {
+		object(planner, "Consul does not start on %s, which may have newer data than %s", row->name,
 		       best->name);
-		recovery_hint_broken(recovering, row);
+		recovery_hint_broken(planner, row);
 	}
-	object_to_peers(recovering, row);
+	object_to_peers(planner, row);
 	if (row->log_known && recovery_is_ahead(row, best))
-		object(recovering, "%s has newer data than %s (%s)", row->name, best->name, row->why);
-	if (row->fate == FATE_STRANGER && !row->log_known)
-		object(recovering, "%s may have newer data than %s (%s)", row->name, best->name, row->why);
-	if (row->fate == FATE_REMAINS && row != best && !row->log_known)
-		object(recovering, "cannot tell how new the data of %s is: %s may have older data", row->name,
-		       best->name);
+		object(planner, "%s has newer data than %s (%s)", row->name, best->name, row->why);
+	if (row->role == ROLE_STRANGER && !row->log_known)
+		object(planner, "%s may have newer data than %s (%s)", row->name, best->name, row->why);
+	if (row->role == ROLE_REMAINS && row != best && !row->log_known)
+		object(planner, "cannot tell how new the data of %s is: %s may have older data", row->name, best->name);
 }
 
 /* ---------------------------------------------------------------------------------------- peers.json */
 
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row)
 {
-	return row == recovery->best || (row->fate == FATE_REMAINS && row->voter && !row->log_known);
+	return row == recovery->best || (row->role == ROLE_REMAINS && row->voter && !row->log_known);
 }
 
 /*
@@ -421,7 +416,7 @@ static char *peers_json(const struct recovery *recovery)
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct recovery_server *row = &recovery->servers[i];
 
-		if (row->fate == FATE_REMAINS)
+		if (row->role == ROLE_REMAINS)
 			cJSON_AddItemToArray(peers,
 			                     recovery_peer_json(row->id, row->address, votes_at_once(recovery, row)));
 	}
@@ -435,89 +430,90 @@ static char *peers_json(const struct recovery *recovery)
  * ready, which they are when the cluster has a leader again. Then Kubernetes would stop it, perhaps before another
  * server votes.
  */
-static bool refuse_unwanted(struct recovering *recovering)
+static bool refuse_unwanted(struct recovery_planner *planner)
 {
-	const struct snapshot *snapshot = recovering->snapshot;
-	struct recovery *recovery = recovering->recovery;
+	const struct cluster_state *state = planner->state;
+	struct recovery *recovery = planner->recovery;
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	_cleanup_free_ char *names = NULL, *command = NULL;
 
 	for (size_t i = 0; i < recovery->count; i++)
-		if (recovery->servers[i].fate == FATE_REMAINS && !snapshot_wants(snapshot, recovery->servers[i].server))
+		if (recovery->servers[i].role == ROLE_REMAINS &&
+		    !cluster_state_wants(state, recovery->servers[i].server))
 			strv_add(&pods, recovery->servers[i].name);
 	if (pods.count == 0)
 		return false;
 	names = list_names(&pods);
-	command = remedy_scale_back(snapshot, &pods);
+	command = remedy_scale_back(state, &pods);
 	replace_string(&recovery->hint, xasprintf("scale up first, so that Kubernetes keeps %s: %s", names, command));
-	return recovery_refuse(recovering, true, ERR_REFUSED,
+	return recovery_refuse(planner, true, ERR_REFUSED,
 	                       "Kubernetes will stop %s, whose data is needed: the StatefulSet has too few replicas",
 	                       names);
 }
 
-static void decide(struct recovering *recovering, bool force)
+static void decide(struct recovery_planner *planner, bool force)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 
-	if (recovering->objections.count > 0 && !force) {
-		if (recovering->hints.count == 0)
-			strv_take(&recovering->hints, where_command(snapshot_where(recovering->snapshot), "health"));
-		strv_add(&recovering->hints,
+	if (planner->objections.count > 0 && !force) {
+		if (planner->hints.count == 0)
+			strv_take(&planner->hints, printed_command(cluster_state_target(planner->state), "health"));
+		strv_add(&planner->hints,
 		         "--force recovers the cluster all the same, without the data that only these servers have");
 		recovery->kind = RECOVERY_REFUSED;
 		recovery->forceable = true;
-		recovery->may_pass = recovering->may_pass;
+		recovery->is_transient = planner->is_transient;
 		recovery->exit_is = ERR_REFUSED;
-		recovery->text = strv_join(&recovering->objections, "; ", "; ");
-		recovery->hint = strv_join(&recovering->hints, "\n", "\n");
+		recovery->text = strv_join(&planner->objections, "; ", "; ");
+		recovery->hint = strv_join(&planner->hints, "\n", "\n");
 		return;
 	}
-	if (refuse_unwanted(recovering))
+	if (refuse_unwanted(planner))
 		return;
 	recovery->kind = RECOVERY_GO;
-	recovery->may_pass = recovering->objections.count > 0 && recovering->may_pass;
+	recovery->is_transient = planner->objections.count > 0 && planner->is_transient;
 	recovery->peers_json = peers_json(recovery);
-	recovery_note(recovering);
+	recovery_note(planner);
 }
 
-static void plan(struct recovering *recovering, bool force)
+static void plan(struct recovery_planner *planner, bool force)
 {
-	struct recovery *recovery = recovering->recovery;
+	struct recovery *recovery = planner->recovery;
 
-	if (refuse_two_clusters(recovering))
+	if (refuse_two_clusters(planner))
 		return;
-	if (recovery_ends_with_leader(recovering, force)) {
+	if (recovery_ends_with_leader(planner, force)) {
 		if (recovery->kind == RECOVERY_TIDY)
-			refuse_to_erase(recovering);
+			refuse_to_erase(planner);
 		return;
 	}
-	recovery_choose_best(recovering);
-	recovery_judge_places(recovering);
-	recovery_match_peers(recovering);
-	recovery_finish_rows(recovering);
-	recovery_add_commands(recovering);
-	if (refuse_without_data(recovering))
+	recovery_choose_best(planner);
+	recovery_classify_servers(planner);
+	recovery_match_peers(planner);
+	recovery_finish_rows(planner);
+	recovery_add_commands(planner);
+	if (refuse_without_data(planner))
 		return;
-	count_quorum(recovering);
-	if (refuse_to_erase(recovering) || refuse_unwritable(recovering) || recovery_refuse_second_leader(recovering))
+	count_quorum(planner);
+	if (refuse_to_erase(planner) || refuse_unwritable(planner) || recovery_refuse_second_leader(planner))
 		return;
-	object_to_haste(recovering);
-	object_to_scaled_away(recovering);
+	object_to_haste(planner);
+	object_to_scaled_away(planner);
 	for (size_t i = 0; i < recovery->count; i++)
-		object_to_row(recovering, &recovery->servers[i]);
-	decide(recovering, force);
+		object_to_row(planner, &recovery->servers[i]);
+	decide(planner, force);
 }
 
-void recovery_plan(const struct snapshot *snapshot, const struct remains *remains,
+void recovery_plan(const struct cluster_state *state, const struct data_dir *dirs,
                    const struct recovery_options *options, struct recovery *ret_recovery)
 {
-	struct recovering recovering = { .snapshot = snapshot, .remains = remains, .recovery = ret_recovery };
+	struct recovery_planner planner = { .state = state, .dirs = dirs, .recovery = ret_recovery };
 
-	plan(&recovering, options->force);
-	strv_release(&recovering.scaled_away);
-	strv_release(&recovering.objections);
-	strv_release(&recovering.doubts);
-	strv_release(&recovering.hints);
+	plan(&planner, options->force);
+	strv_release(&planner.scaled_away);
+	strv_release(&planner.objections);
+	strv_release(&planner.doubts);
+	strv_release(&planner.hints);
 }
 
 /* --------------------------------------------------------------------------------------------- the rest */
@@ -532,7 +528,7 @@ int recovery_refusal(const struct recovery *recovery, struct err *err)
 
 static bool is_discarded(const struct recovery_server *row)
 {
-	return row->fate != FATE_REMAINS && row->fate != FATE_EMPTY && row->fate != FATE_GONE;
+	return row->role != ROLE_REMAINS && row->role != ROLE_EMPTY && row->role != ROLE_GONE;
 }
 
 /* b discards all servers that a discards. */
@@ -551,13 +547,13 @@ static bool discards_no_more(const struct recovery *a, const struct recovery *b)
 
 bool recovery_gets_peers(const struct recovery *recovery, const struct recovery_server *row)
 {
-	return recovery->kind == RECOVERY_TIDY ? row->differs : row->fate == FATE_REMAINS;
+	return recovery->kind == RECOVERY_TIDY ? row->differs : row->role == ROLE_REMAINS;
 }
 
 bool recovery_loses_file(const struct recovery *recovery, const struct recovery_server *row)
 {
-	return recovery->kind == RECOVERY_TIDY && !row->differs && row->remains && row->remains->known &&
-	       row->remains->peers_waiting;
+	return recovery->kind == RECOVERY_TIDY && !row->differs && row->dir && row->dir->known &&
+	       row->dir->peers_waiting;
 }
 
 /* The pods that get or lose a file, in order. */

@@ -1,4 +1,4 @@
-/* See include/consul/report/archive.h: the files, and the archive (POSIX ustar, gzip). */
+/* The files, and the archive (POSIX ustar, gzip). */
 #include "consul/report/archive.h"
 
 #include <inttypes.h>
@@ -25,17 +25,17 @@ struct tar_header {
 
 _Static_assert(sizeof(struct tar_header) == BLOCK, "a header is one block");
 
-void bundle_release(struct bundle *bundle)
+void report_release(struct report_archive *archive)
 {
-	for (size_t i = 0; i < bundle->file_count; i++) {
-		free(bundle->files[i].directory);
-		free(bundle->files[i].name);
-		json_free_secret(bundle->files[i].content);
+	for (size_t i = 0; i < archive->file_count; i++) {
+		free(archive->files[i].directory);
+		free(archive->files[i].name);
+		json_free_secret(archive->files[i].content);
 	}
-	free(bundle->files);
-	strv_release(&bundle->missing);
-	hider_release(&bundle->hider);
-	*bundle = (struct bundle){ 0 };
+	free(archive->files);
+	strv_release(&archive->missing);
+	redactor_release(&archive->redactor);
+	*archive = (struct report_archive){ 0 };
 }
 
 /* Its end, which tells pods and kinds of files apart. A new string. */
@@ -50,19 +50,19 @@ static char *safe_name(const char *name)
 	return safe;
 }
 
-void bundle_add(struct bundle *bundle, const char *server, const char *name, cJSON *content)
+void report_add(struct report_archive *archive, const char *server, const char *name, cJSON *content)
 {
 	_cleanup_free_ char *safe_server = server ? safe_name(server) : NULL;
 
-	bundle->files = xreallocarray(bundle->files, bundle->file_count + 1, sizeof(*bundle->files));
-	bundle->files[bundle->file_count++] = (struct bundle_file){
+	archive->files = xreallocarray(archive->files, archive->file_count + 1, sizeof(*archive->files));
+	archive->files[archive->file_count++] = (struct report_file){
 		.directory = server ? xasprintf("/servers/%s", safe_server) : xstrdup(""),
 		.name = safe_name(name),
 		.content = content,
 	};
 }
 
-void bundle_miss(struct bundle *bundle, const struct err *why, const char *format, ...)
+void report_miss(struct report_archive *archive, const struct err *why, const char *format, ...)
 {
 	_cleanup_free_ char *what = NULL, *line = NULL;
 	va_list arguments;
@@ -71,12 +71,12 @@ void bundle_miss(struct bundle *bundle, const struct err *why, const char *forma
 	what = xvasprintf(format, arguments);
 	va_end(arguments);
 	line = xasprintf("%s: %s", what, why->message);
-	strv_take(&bundle->missing, str_visible(line, 0));
+	strv_take(&archive->missing, str_visible(line, 0));
 }
 
 /* ----------------------------------------------------------------------------------------- the archive */
 
-struct archive {
+struct writer {
 	z_stream gzip;
 	kube_sink *sink;
 	void *context;
@@ -84,23 +84,23 @@ struct archive {
 	int64_t time_s;
 };
 
-static int pour(struct archive *archive, const void *bytes, size_t count, int flush, struct err *err)
+static int pour(struct writer *writer, const void *bytes, size_t count, int flush, struct err *err)
 {
 	unsigned char out[64 * 1024];
 
-	archive->gzip.next_in = bytes;
-	archive->gzip.avail_in = (uInt)count;
+	writer->gzip.next_in = bytes;
+	writer->gzip.avail_in = (uInt)count;
 	do {
-		archive->gzip.next_out = out;
-		archive->gzip.avail_out = sizeof(out);
-		(void)deflate(&archive->gzip, flush); /* fails only for a stream that is not set up */
-		if (archive->sink(archive->context, out, sizeof(out) - archive->gzip.avail_out, err) < 0)
+		writer->gzip.next_out = out;
+		writer->gzip.avail_out = sizeof(out);
+		(void)deflate(&writer->gzip, flush); /* fails only for a stream that is not set up */
+		if (writer->sink(writer->context, out, sizeof(out) - writer->gzip.avail_out, err) < 0)
 			return -1;
-	} while (archive->gzip.avail_out == 0);
+	} while (writer->gzip.avail_out == 0);
 	return 0;
 }
 
-static struct tar_header header_of(const struct archive *archive, const struct bundle_file *file, size_t size)
+static struct tar_header header_of(const struct writer *writer, const struct report_file *file, size_t size)
 {
 	struct tar_header header = { .mode = "0000644",
 		                     .user = "0000000",
@@ -111,9 +111,9 @@ static struct tar_header header_of(const struct archive *archive, const struct b
 	unsigned sum = 0;
 
 	snprintf(header.name, sizeof(header.name), "%s", file->name);
-	snprintf(header.prefix, sizeof(header.prefix), "%s%s", archive->top, file->directory);
+	snprintf(header.prefix, sizeof(header.prefix), "%s%s", writer->top, file->directory);
 	snprintf(header.size, sizeof(header.size), "%011" PRIo32, (uint32_t)size);
-	snprintf(header.time, sizeof(header.time), "%011" PRIo32, (uint32_t)archive->time_s);
+	snprintf(header.time, sizeof(header.time), "%011" PRIo32, (uint32_t)writer->time_s);
 	memset(header.checksum, ' ', sizeof(header.checksum));
 	for (size_t i = 0; i < sizeof(header); i++)
 		sum += ((const unsigned char *)&header)[i];
@@ -123,53 +123,53 @@ static struct tar_header header_of(const struct archive *archive, const struct b
 
 static const char zeros[2 * BLOCK];
 
-static char *text_of(const struct bundle_file *file)
+static char *text_of(const struct report_file *file)
 {
 	if (cJSON_IsString(file->content))
 		return xstrdup(file->content->valuestring);
 	return str_ends_with(file->name, ".yaml") ? yaml_text(file->content) : json_text_pretty(file->content);
 }
 
-static int add_file(struct archive *archive, const struct bundle_file *file, struct err *err)
+static int add_file(struct writer *writer, const struct report_file *file, struct err *err)
 {
 	_cleanup_free_ char *text = text_of(file);
 	const size_t size = strlen(text);
-	const struct tar_header header = header_of(archive, file, size);
+	const struct tar_header header = header_of(writer, file, size);
 
-	if (pour(archive, &header, sizeof(header), Z_NO_FLUSH, err) < 0 ||
-	    pour(archive, text, size, Z_NO_FLUSH, err) < 0)
+	if (pour(writer, &header, sizeof(header), Z_NO_FLUSH, err) < 0 || pour(writer, text, size, Z_NO_FLUSH, err) < 0)
 		return -1;
-	return pour(archive, zeros, (BLOCK - size % BLOCK) % BLOCK, Z_NO_FLUSH, err);
+	return pour(writer, zeros, (BLOCK - size % BLOCK) % BLOCK, Z_NO_FLUSH, err);
 }
 
-static void add_missing(struct bundle *bundle)
+static void add_missing(struct report_archive *archive)
 {
 	_cleanup_free_ char *lines = NULL;
 
-	if (bundle->missing.count == 0)
+	if (archive->missing.count == 0)
 		return;
-	for (size_t i = 0; i < bundle->missing.count; i++)
-		replace_string(&bundle->missing.items[i], hide_in_text(&bundle->hider, bundle->missing.items[i]));
-	lines = strv_join(&bundle->missing, "\n", "\n");
-	bundle_add(bundle, NULL, "missing.txt", json_stringf("%s\n", lines));
+	for (size_t i = 0; i < archive->missing.count; i++)
+		replace_string(&archive->missing.items[i],
+		               redact_in_text(&archive->redactor, archive->missing.items[i]));
+	lines = strv_join(&archive->missing, "\n", "\n");
+	report_add(archive, NULL, "missing.txt", json_stringf("%s\n", lines));
 }
 
-int bundle_write(struct bundle *bundle, const char *top, int64_t time_s, kube_sink *sink, void *context,
+int report_write(struct report_archive *archive, const char *top, int64_t time_s, kube_sink *sink, void *context,
                  struct err *err)
 {
-	struct archive archive = { .sink = sink, .context = context, .top = top, .time_s = time_s };
+	struct writer writer = { .sink = sink, .context = context, .top = top, .time_s = time_s };
 	int status = 0;
 
-	for (size_t i = 0; i < bundle->file_count; i++)
-		hide_in_strings(&bundle->hider, bundle->files[i].content);
-	add_missing(bundle);
-	if (deflateInit2(&archive.gzip, Z_DEFAULT_COMPRESSION, Z_DEFLATED, GZIP_WINDOW, GZIP_MEMORY,
+	for (size_t i = 0; i < archive->file_count; i++)
+		redact_in_strings(&archive->redactor, archive->files[i].content);
+	add_missing(archive);
+	if (deflateInit2(&writer.gzip, Z_DEFAULT_COMPRESSION, Z_DEFLATED, GZIP_WINDOW, GZIP_MEMORY,
 	                 Z_DEFAULT_STRATEGY) != Z_OK)
 		abort(); /* no memory */
-	for (size_t i = 0; i < bundle->file_count && status == 0; i++)
-		status = add_file(&archive, &bundle->files[i], err);
+	for (size_t i = 0; i < archive->file_count && status == 0; i++)
+		status = add_file(&writer, &archive->files[i], err);
 	if (status == 0)
-		status = pour(&archive, zeros, sizeof(zeros), Z_FINISH, err);
-	deflateEnd(&archive.gzip);
+		status = pour(&writer, zeros, sizeof(zeros), Z_FINISH, err);
+	deflateEnd(&writer.gzip);
 	return status;
 }

@@ -1,4 +1,4 @@
-/* See include/consul/report/archive.h: Kubernetes' objects. Those of other programs in the namespace are left out. */
+/* Kubernetes' objects. Those of other programs in the namespace are left out. */
 #include "consul/report/archive.h"
 
 #include <inttypes.h>
@@ -6,12 +6,12 @@
 #include "util/buf.h"
 #include "util/json.h"
 
-#define PATIENCE_MS ((int64_t)30 * 1000)
+#define GRACE_MS ((int64_t)30 * 1000)
 
 /* The kinds, in the order of reading: each may be named by those before it. */
 enum step { STEP_OWN, STEP_NAMED, STEP_EVENTS };
 
-struct collecting;
+struct collect_run;
 
 struct kind {
 	const char *group;
@@ -20,53 +20,53 @@ struct kind {
 	enum step step;
 	bool is_global;
 	/* Either the names of its objects, which must exist, or which objects of the list belong to the cluster. */
-	void (*find_names)(const struct collecting *collecting, struct strv *names);
-	bool (*belongs)(const struct collecting *collecting, const cJSON *object);
+	void (*find_names)(const struct collect_run *run, struct strv *names);
+	bool (*belongs)(const struct collect_run *run, const cJSON *object);
 };
 
 enum { KIND_SETS, KIND_DEPLOYMENTS, KIND_DAEMONSETS, KIND_PODS, KIND_CLAIMS, KIND_SECRETS, KIND_EVENTS, KINDS = 14 };
 
-struct collecting {
-	struct bundle *bundle;
-	const struct handle *handle;
-	const struct snapshot *snapshot;
+struct collect_run {
+	struct report_archive *archive;
+	const struct consul_cluster *cluster;
+	const struct cluster_state *state;
 	const char *name;      /* of the workload */
 	cJSON *objects[KINDS]; /* an array for each kind */
 };
 
 /* --------------------------------------------------------------------------------------- which objects */
 
-static void add_workloads(const struct collecting *collecting, enum kube_workload workload, struct strv *names)
+static void add_workloads(const struct collect_run *run, enum kube_workload workload, struct strv *names)
 {
-	const struct snapshot *snapshot = collecting->snapshot;
+	const struct cluster_state *state = run->state;
 
-	if (snapshot->set.workload == workload)
-		strv_add(names, collecting->name);
-	for (size_t i = 0; i < snapshot->other_count; i++)
-		if (snapshot->others[i].workload == workload)
-			strv_add(names, snapshot->others[i].name);
+	if (state->set.workload == workload)
+		strv_add(names, run->name);
+	for (size_t i = 0; i < state->other_count; i++)
+		if (state->others[i].workload == workload)
+			strv_add(names, state->others[i].name);
 }
 
-static void find_sets(const struct collecting *collecting, struct strv *names)
+static void find_sets(const struct collect_run *run, struct strv *names)
 {
-	add_workloads(collecting, KUBE_STATEFULSET, names);
+	add_workloads(run, KUBE_STATEFULSET, names);
 }
 
-static void find_deployments(const struct collecting *collecting, struct strv *names)
+static void find_deployments(const struct collect_run *run, struct strv *names)
 {
-	add_workloads(collecting, KUBE_DEPLOYMENT, names);
+	add_workloads(run, KUBE_DEPLOYMENT, names);
 }
 
-static void find_daemonsets(const struct collecting *collecting, struct strv *names)
+static void find_daemonsets(const struct collect_run *run, struct strv *names)
 {
-	add_workloads(collecting, KUBE_DAEMONSET, names);
+	add_workloads(run, KUBE_DAEMONSET, names);
 }
 
-static void find_pods(const struct collecting *collecting, struct strv *names)
+static void find_pods(const struct collect_run *run, struct strv *names)
 {
-	for (size_t i = 0; i < collecting->snapshot->server_count; i++)
-		if (collecting->snapshot->servers[i].has_pod)
-			strv_add(names, collecting->snapshot->servers[i].name);
+	for (size_t i = 0; i < run->state->server_count; i++)
+		if (run->state->servers[i].has_pod)
+			strv_add(names, run->state->servers[i].name);
 }
 
 /* Adds the strings at the paths, from any depth of json. */
@@ -79,46 +79,46 @@ static void find_strings(const cJSON *json, const char *const *paths, struct str
 		find_strings(item, paths, names);
 }
 
-static void find_references(const struct collecting *collecting, const char *const *paths, struct strv *names)
+static void find_references(const struct collect_run *run, const char *const *paths, struct strv *names)
 {
 	for (int kind = KIND_SETS; kind <= KIND_CLAIMS; kind++)
-		find_strings(collecting->objects[kind], paths, names);
+		find_strings(run->objects[kind], paths, names);
 }
 
-static void find_config_maps(const struct collecting *collecting, struct strv *names)
+static void find_config_maps(const struct collect_run *run, struct strv *names)
 {
 	static const char *const paths[] = { "configMap.name", "configMapKeyRef.name", "configMapRef.name", NULL };
 
-	find_references(collecting, paths, names);
+	find_references(run, paths, names);
 }
 
-static void find_secrets(const struct collecting *collecting, struct strv *names)
+static void find_secrets(const struct collect_run *run, struct strv *names)
 {
 	static const char *const paths[] = { "secret.secretName", "secret.name", "secretKeyRef.name", "secretRef.name",
 		                             NULL };
 
-	find_references(collecting, paths, names);
+	find_references(run, paths, names);
 }
 
-static void find_nodes(const struct collecting *collecting, struct strv *names)
+static void find_nodes(const struct collect_run *run, struct strv *names)
 {
-	find_references(collecting, (const char *const[]){ "spec.nodeName", NULL }, names);
+	find_references(run, (const char *const[]){ "spec.nodeName", NULL }, names);
 }
 
-static void find_volumes(const struct collecting *collecting, struct strv *names)
+static void find_volumes(const struct collect_run *run, struct strv *names)
 {
-	find_references(collecting, (const char *const[]){ "spec.volumeName", NULL }, names);
+	find_references(run, (const char *const[]){ "spec.volumeName", NULL }, names);
 }
 
-static bool is_claim(const struct collecting *collecting, const cJSON *object)
+static bool is_claim(const struct collect_run *run, const cJSON *object)
 {
-	const struct snapshot *snapshot = collecting->snapshot;
+	const struct cluster_state *state = run->state;
 	const char *name = json_string_at(object, "metadata.name");
 
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (strv_contains(&snapshot->servers[i].pod.claims, name))
+	for (size_t i = 0; i < state->server_count; i++)
+		if (strv_contains(&state->servers[i].pod.claims, name))
 			return true;
-	return snapshot->set.name && snapshot_claim_pod(snapshot, name);
+	return state->set.name && cluster_state_claim_pod(state, name);
 }
 
 static bool has_labels(const cJSON *labels, const cJSON *wanted)
@@ -131,12 +131,12 @@ static bool has_labels(const cJSON *labels, const cJSON *wanted)
 	return true;
 }
 
-static bool selects_servers(const struct collecting *collecting, const cJSON *selector)
+static bool selects_servers(const struct collect_run *run, const cJSON *selector)
 {
 	const cJSON *object;
 
 	for (int kind = KIND_SETS; kind <= KIND_PODS; kind++)
-		cJSON_ArrayForEach (object, collecting->objects[kind])
+		cJSON_ArrayForEach (object, run->objects[kind])
 			if (has_labels(json_at(object,
 			                       kind == KIND_PODS ? "metadata.labels" : "spec.template.metadata.labels"),
 			               selector))
@@ -145,38 +145,38 @@ static bool selects_servers(const struct collecting *collecting, const cJSON *se
 }
 
 /* The Service that the StatefulSet names counts also if its selector is wrong. */
-static bool is_service(const struct collecting *collecting, const cJSON *object)
+static bool is_service(const struct collect_run *run, const cJSON *object)
 {
 	const cJSON *selector = json_at(object, "spec.selector");
 
-	return str_equal(json_string_at(object, "metadata.name"), collecting->snapshot->set.service_name) ||
-	       (selector && selector->child && selects_servers(collecting, selector));
+	return str_equal(json_string_at(object, "metadata.name"), run->state->set.service_name) ||
+	       (selector && selector->child && selects_servers(run, selector));
 }
 
-static bool is_budget(const struct collecting *collecting, const cJSON *object)
+static bool is_budget(const struct collect_run *run, const cJSON *object)
 {
-	return selects_servers(collecting, json_at(object, "spec.selector.matchLabels"));
+	return selects_servers(run, json_at(object, "spec.selector.matchLabels"));
 }
 
-static bool is_network_policy(const struct collecting *collecting, const cJSON *object)
+static bool is_network_policy(const struct collect_run *run, const cJSON *object)
 {
-	return selects_servers(collecting, json_at(object, "spec.podSelector.matchLabels"));
+	return selects_servers(run, json_at(object, "spec.podSelector.matchLabels"));
 }
 
-static bool is_schedule(const struct collecting *collecting, const cJSON *object)
+static bool is_schedule(const struct collect_run *run, const cJSON *object)
 {
-	_cleanup_free_ char *name = xasprintf("%s-snapshot", collecting->name);
+	_cleanup_free_ char *name = xasprintf("%s-snapshot", run->name);
 
 	return str_equal(json_string_at(object, "metadata.name"), name);
 }
 
 /* Also of pods that are gone. */
-static bool is_event(const struct collecting *collecting, const cJSON *object)
+static bool is_event(const struct collect_run *run, const cJSON *object)
 {
 	const char *name = json_string_at(object, "involvedObject.name");
-	_cleanup_free_ char *prefix = xasprintf("%s-", collecting->name);
+	_cleanup_free_ char *prefix = xasprintf("%s-", run->name);
 
-	return name && (strv_contains(&collecting->bundle->hider.names, name) || str_starts_with(name, prefix));
+	return name && (strv_contains(&run->archive->redactor.names, name) || str_starts_with(name, prefix));
 }
 
 /* clang-format off */
@@ -209,10 +209,10 @@ struct requests {
 	size_t *kinds;
 };
 
-static void add_request(const struct collecting *collecting, struct requests *requests, size_t index, const char *name)
+static void add_request(const struct collect_run *run, struct requests *requests, size_t index, const char *name)
 {
 	const struct kind *kind = &kinds[index];
-	bool is_old = collecting->snapshot->budget.old_policy && kind->belongs == is_budget;
+	bool is_old = run->state->budget.old_policy && kind->belongs == is_budget;
 	struct buf path = BUF_TEXT;
 
 	requests->kinds = xreallocarray(requests->kinds, requests->paths.count + 1, sizeof(*requests->kinds));
@@ -220,7 +220,7 @@ static void add_request(const struct collecting *collecting, struct requests *re
 	strv_addf(&requests->titles, "%s%s%s", kind->resource, name ? "/" : "", name ? name : "");
 	if (!kind->is_global) {
 		strv_take(&requests->paths, kube_path(is_old ? "/apis/policy/v1beta1" : kind->group,
-		                                      collecting->handle->namespace_name, kind->resource, name));
+		                                      run->cluster->namespace_name, kind->resource, name));
 		return;
 	}
 	buf_addf(&path, "%s/%s/", kind->group, kind->resource);
@@ -228,21 +228,21 @@ static void add_request(const struct collecting *collecting, struct requests *re
 	strv_take(&requests->paths, buf_detach(&path));
 }
 
-static void add_requests(const struct collecting *collecting, struct requests *requests, size_t index)
+static void add_requests(const struct collect_run *run, struct requests *requests, size_t index)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	if (!kinds[index].find_names) {
-		add_request(collecting, requests, index, NULL);
+		add_request(run, requests, index, NULL);
 		return;
 	}
-	kinds[index].find_names(collecting, &names);
+	kinds[index].find_names(run, &names);
 	for (size_t i = 0; i < names.count; i++)
-		add_request(collecting, requests, index, names.items[i]);
+		add_request(run, requests, index, names.items[i]);
 }
 
 /* The items of a list have no kind. */
-static void keep(struct collecting *collecting, size_t index, const cJSON *object)
+static void keep(struct collect_run *run, size_t index, const cJSON *object)
 {
 	const char *group = kinds[index].group;
 	cJSON *copy = json_object("apiVersion", json_string(strchr(group + 1, '/') + 1), "kind",
@@ -254,44 +254,44 @@ static void keep(struct collecting *collecting, size_t index, const cJSON *objec
 	/* Of a node: the programs of other users. */
 	cJSON_DeleteItemFromObjectCaseSensitive(cJSON_GetObjectItemCaseSensitive(copy, "status"), "images");
 	if (index != KIND_EVENTS)
-		hider_add_name(&collecting->bundle->hider, json_string_at(copy, "metadata.name"));
-	cJSON_AddItemToArray(collecting->objects[index], copy);
+		redactor_add_name(&run->archive->redactor, json_string_at(copy, "metadata.name"));
+	cJSON_AddItemToArray(run->objects[index], copy);
 }
 
-static void take(struct collecting *collecting, size_t index, const char *title, const struct kube_call *call)
+static void take(struct collect_run *run, size_t index, const char *title, const struct kube_call *call)
 {
 	const cJSON *item;
 
 	if (err_is_set(&call->err))
-		bundle_miss(collecting->bundle, &call->err, "%s%s", title,
+		report_miss(run->archive, &call->err, "%s%s", title,
 		            index == KIND_SECRETS ? ", to hide its values in logs" : "");
 	else if (index == KIND_SECRETS)
-		hider_read_secret(&collecting->bundle->hider, call->json);
+		redactor_read_secret(&run->archive->redactor, call->json);
 	else if (kinds[index].find_names && call->json)
-		keep(collecting, index, call->json);
+		keep(run, index, call->json);
 	else
 		cJSON_ArrayForEach (item, json_get(call->json, "items"))
-			if (json_string_at(item, "metadata.name") && kinds[index].belongs(collecting, item))
-				keep(collecting, index, item);
+			if (json_string_at(item, "metadata.name") && kinds[index].belongs(run, item))
+				keep(run, index, item);
 }
 
-static int read_step(struct collecting *collecting, enum step step, struct err *err)
+static int read_step(struct collect_run *run, enum step step, struct err *err)
 {
-	const struct handle *handle = collecting->handle;
+	const struct consul_cluster *cluster = run->cluster;
 	struct requests requests = { 0 };
 	_cleanup_free_ struct kube_call *calls = NULL;
 	int status;
 
 	for (size_t i = 0; i < KINDS; i++)
 		if (kinds[i].step == step)
-			add_requests(collecting, &requests, i);
+			add_requests(run, &requests, i);
 	calls = xcalloc(requests.paths.count, sizeof(*calls));
 	for (size_t i = 0; i < requests.paths.count; i++)
 		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = requests.paths.items[i] };
 	status =
-	    kube_client_perform(handle->client, calls, requests.paths.count, handle_in_ms(handle, PATIENCE_MS), err);
+	    kube_client_perform(cluster->client, calls, requests.paths.count, cluster_deadline(cluster, GRACE_MS), err);
 	for (size_t i = 0; i < requests.paths.count; i++) {
-		take(collecting, requests.kinds[i], requests.titles.items[i], &calls[i]);
+		take(run, requests.kinds[i], requests.titles.items[i], &calls[i]);
 		kube_call_release(&calls[i]);
 	}
 	strv_release(&requests.paths);
@@ -320,7 +320,7 @@ static char *without_script(const char *message)
 }
 
 /* One line each, the oldest first. */
-static void add_events(struct bundle *bundle, const cJSON *events)
+static void add_events(struct report_archive *archive, const cJSON *events)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
@@ -341,41 +341,41 @@ static void add_events(struct bundle *bundle, const cJSON *events)
 		return;
 	strv_sort(&lines);
 	text = strv_join(&lines, "\n", "\n");
-	bundle_add(bundle, NULL, "events.txt", json_stringf("%s\n", text));
+	report_add(archive, NULL, "events.txt", json_stringf("%s\n", text));
 }
 
-static void add_files(struct collecting *collecting)
+static void add_files(struct collect_run *run)
 {
-	add_events(collecting->bundle, collecting->objects[KIND_EVENTS]);
+	add_events(run->archive, run->objects[KIND_EVENTS]);
 	for (size_t i = 0; i < KINDS; i++) {
 		_cleanup_free_ char *name = xasprintf("%s.yaml", kinds[i].resource);
 
-		if (i == KIND_EVENTS || !collecting->objects[i]->child)
+		if (i == KIND_EVENTS || !run->objects[i]->child)
 			continue;
-		hide_in_object(&collecting->bundle->hider, collecting->objects[i]);
-		bundle_add(collecting->bundle, NULL, name,
+		redact_in_object(&run->archive->redactor, run->objects[i]);
+		report_add(run->archive, NULL, name,
 		           json_object("apiVersion", json_string("v1"), "kind", json_string("List"), "items",
-		                       TAKE(collecting->objects[i]), NULL));
+		                       TAKE(run->objects[i]), NULL));
 	}
 }
 
-int bundle_collect_objects(struct bundle *bundle, const struct handle *handle, const struct snapshot *snapshot,
-                           struct err *err)
+int report_collect_objects(struct report_archive *archive, const struct consul_cluster *cluster,
+                           const struct cluster_state *state, struct err *err)
 {
-	struct collecting collecting = { .bundle = bundle,
-		                         .handle = handle,
-		                         .snapshot = snapshot,
-		                         .name = snapshot->set.name ? snapshot->set.name : handle_name(handle) };
+	struct collect_run run = { .archive = archive,
+		                   .cluster = cluster,
+		                   .state = state,
+		                   .name = state->set.name ? state->set.name : cluster_name(cluster) };
 	int status = 0;
 
-	hider_add_name(&bundle->hider, handle->namespace_name);
+	redactor_add_name(&archive->redactor, cluster->namespace_name);
 	for (size_t i = 0; i < KINDS; i++)
-		collecting.objects[i] = cJSON_CreateArray();
+		run.objects[i] = cJSON_CreateArray();
 	for (enum step step = STEP_OWN; step <= STEP_EVENTS && status == 0; step++)
-		status = read_step(&collecting, step, err);
+		status = read_step(&run, step, err);
 	if (status == 0)
-		add_files(&collecting);
+		add_files(&run);
 	for (size_t i = 0; i < KINDS; i++)
-		json_free_secret(collecting.objects[i]);
+		json_free_secret(run.objects[i]);
 	return status;
 }

@@ -1,4 +1,4 @@
-/* See include/consul/report/redact.h: step one. */
+/* Step one. */
 #include "consul/report/redact.h"
 
 #include <string.h>
@@ -38,7 +38,7 @@ static bool is_unusual(const char *word)
 }
 
 /* Of a text that is hidden as a whole: a log may have a part of it. */
-static void remember_words(struct hider *hider, const char *text)
+static void remember_words(struct redactor *redactor, const char *text)
 {
 	for (size_t count = 0; *text && count < WORDS_MAX;) {
 		size_t length = strspn(text, WORD);
@@ -47,19 +47,19 @@ static void remember_words(struct hider *hider, const char *text)
 		const char *value = equals && equals[strspn(equals, "=")] ? equals + 1 : word;
 
 		if (strlen(value) >= WORD_MIN && is_unusual(value) && strpbrk(value, DIGITS "+=")) {
-			hider_add_secret(hider, value);
+			redactor_add_secret(redactor, value);
 			count++;
 		}
 		text += length ? length : 1;
 	}
 }
 
-static void remember(struct hider *hider, const char *name, const char *value)
+static void remember(struct redactor *redactor, const char *name, const char *value)
 {
 	if (name_has_secret(name) ? !value_is_plain(value) || strspn(value, DIGITS) >= VALUE_MIN
 	                          : strlen(value) >= VALUE_MIN && is_unusual(value))
-		hider_add_secret(hider, value);
-	remember_words(hider, value);
+		redactor_add_secret(redactor, value);
+	remember_words(redactor, value);
 }
 
 /* -------------------------------------------------------------------------------------------- settings */
@@ -71,10 +71,10 @@ static void set_string(cJSON *item, char *text)
 	item->type = cJSON_String;
 }
 
-static void hide_settings(struct hider *hider, cJSON *item, const char *name, int nesting);
+static void redact_settings(struct redactor *redactor, cJSON *item, const char *name, int nesting);
 
 /* A value that is a configuration itself keeps its harmless parts. A new string. */
-static char *shown_value(struct hider *hider, const char *name, const char *value, int nesting)
+static char *shown_value(struct redactor *redactor, const char *name, const char *value, int nesting)
 {
 	_cleanup_json_secret_ cJSON *config = NULL;
 	_cleanup_err_ struct err not_config = ERR_INIT;
@@ -82,26 +82,26 @@ static char *shown_value(struct hider *hider, const char *name, const char *valu
 	if (value_is_harmless(name, value))
 		return xstrdup(value);
 	if (nesting < NESTING_MAX && hcl_parse(value, strlen(value), &config, &not_config) == 0) {
-		hide_settings(hider, config, "", nesting + 1);
+		redact_settings(redactor, config, "", nesting + 1);
 		if (!name_has_secret(name) && (config->child || *value == '{'))
 			return json_text(config);
 	}
-	remember(hider, name, value);
+	remember(redactor, name, value);
 	return xstrdup(HIDDEN);
 }
 
 /* name: of item, or of the list that has it. */
-static void hide_settings(struct hider *hider, cJSON *item, const char *name, int nesting)
+static void redact_settings(struct redactor *redactor, cJSON *item, const char *name, int nesting)
 {
 	if (cJSON_IsString(item))
-		set_string(item, shown_value(hider, name, item->valuestring, nesting));
+		set_string(item, shown_value(redactor, name, item->valuestring, nesting));
 	else if ((cJSON_IsNumber(item) || cJSON_IsRaw(item)) && name_ends_in_secret(name, strlen(name)))
 		set_string(item, xstrdup(HIDDEN));
 	for (cJSON *child = item->child; child; child = child->next)
-		hide_settings(hider, child, child->string ? child->string : name, nesting);
+		redact_settings(redactor, child, child->string ? child->string : name, nesting);
 }
 
-void hider_read_secret(struct hider *hider, const cJSON *secret)
+void redactor_read_secret(struct redactor *redactor, const cJSON *secret)
 {
 	const cJSON *item;
 
@@ -113,9 +113,9 @@ void hider_read_secret(struct hider *hider, const cJSON *secret)
 		if (!cJSON_IsString(item) || base64_decode(item->valuestring, &bytes, &invalid) < 0)
 			continue;
 		value = str_trim(buf_text(&bytes), bytes.len);
-		hider_add_secret(hider, item->valuestring);
-		hider_add_secret(hider, value);
-		free_secret(shown_value(hider, "secret", value, 0));
+		redactor_add_secret(redactor, item->valuestring);
+		redactor_add_secret(redactor, value);
+		free_secret(shown_value(redactor, "secret", value, 0));
 	}
 }
 
@@ -139,7 +139,7 @@ static char *unquoted(const char *text)
 }
 
 /* before: the word before it, whose value it may be. A new string. */
-static char *shown_word(struct hider *hider, const char *before, const char *word)
+static char *shown_word(struct redactor *redactor, const char *before, const char *word)
 {
 	const size_t name_length = strcspn(word, "=");
 	const char *option = is_option(before, strlen(before)) ? before : "";
@@ -150,28 +150,28 @@ static char *shown_word(struct hider *hider, const char *before, const char *wor
 		return xstrdup(word);
 	if (is_secret || !word[name_length] || strspn(word, WORD) < name_length) {
 		value = unquoted(word);
-		return shown_value(hider, option, value, 0);
+		return shown_value(redactor, option, value, 0);
 	}
 	value = unquoted(word + name_length + 1);
-	shown = shown_value(hider, name, value, 0);
+	shown = shown_value(redactor, name, value, 0);
 	if (is_option(word, name_length))
 		return xasprintf("%s=%s", name, shown);
-	remember_words(hider, word);
+	remember_words(redactor, word);
 	return xstrdup(HIDDEN);
 }
 
 /* A word of a script, before the agent's options. A new string. */
-static char *shown_script_word(struct hider *hider, const char *before, const char *word)
+static char *shown_script_word(struct redactor *redactor, const char *before, const char *word)
 {
 	if (str_is_one_of(word, command_words) || name_ends_in_secret(before, strlen(before)) ||
 	    (strchr(word, '=') && (name_ends_in_secret(word, strcspn(word, "=")) || !strpbrk(word, "/$"))))
-		return shown_word(hider, before, word);
-	remember_words(hider, word);
+		return shown_word(redactor, before, word);
+	remember_words(redactor, word);
 	return xstrdup(HIDDEN);
 }
 
 /* Of a script only the start of Consul stays. A new string. */
-static char *shown_script(struct hider *hider, const char *script)
+static char *shown_script(struct redactor *redactor, const char *script)
 {
 	_cleanup_secret_ char *before = xstrdup("");
 	_cleanup_strv_ struct strv words = STRV_INIT;
@@ -179,7 +179,7 @@ static char *shown_script(struct hider *hider, const char *script)
 
 	for (script += strspn(script, SPACES); *script; script += strspn(script, SPACES)) {
 		char *word = xstrndup(script, strcspn(script, SPACES));
-		_cleanup_free_ char *shown = (has_agent ? shown_word : shown_script_word)(hider, before, word);
+		_cleanup_free_ char *shown = (has_agent ? shown_word : shown_script_word)(redactor, before, word);
 		const bool repeats = words.count > 0 && str_equal(shown, words.items[words.count - 1]);
 
 		script += strlen(word);
@@ -192,7 +192,7 @@ static char *shown_script(struct hider *hider, const char *script)
 	return strv_join(&words, " ", " ");
 }
 
-static void hide_command(struct hider *hider, cJSON *list)
+static void redact_command(struct redactor *redactor, cJSON *list)
 {
 	_cleanup_secret_ char *before = xstrdup("");
 
@@ -201,9 +201,9 @@ static void hide_command(struct hider *hider, cJSON *list)
 		const bool is_value = name_ends_in_secret(before, strlen(before)) || str_equal(before, "-hcl");
 
 		if (strpbrk(word, SPACES) && !is_value && !is_option(word, strcspn(word, "=")))
-			set_string(item, shown_script(hider, word));
+			set_string(item, shown_script(redactor, word));
 		else if (cJSON_IsString(item))
-			set_string(item, shown_word(hider, before, word));
+			set_string(item, shown_word(redactor, before, word));
 		free_secret(before);
 		before = word;
 	}
@@ -212,26 +212,26 @@ static void hide_command(struct hider *hider, cJSON *list)
 /* --------------------------------------------------------------------------------- objects and answers */
 
 /* Variables and HTTP headers. */
-static void hide_named_values(struct hider *hider, cJSON *list)
+static void redact_named_values(struct redactor *redactor, cJSON *list)
 {
 	for (cJSON *item = list->child; item; item = item->next) {
 		cJSON *value = cJSON_GetObjectItemCaseSensitive(item, "value");
 		const char *name = json_string_at(item, "name");
 
 		if (value)
-			hide_settings(hider, value, name ? name : "", 0);
+			redact_settings(redactor, value, name ? name : "", 0);
 	}
 }
 
-static void hide_secret_labels(struct hider *hider, cJSON *labels)
+static void redact_secret_labels(struct redactor *redactor, cJSON *labels)
 {
 	for (cJSON *item = labels->child; item; item = item->next)
 		if (item->string && name_ends_in_secret(item->string, strlen(item->string)))
-			hide_settings(hider, item, item->string, 0);
+			redact_settings(redactor, item, item->string, 0);
 }
 
 /* It has the whole object once more, as it was then. */
-static void drop_last_applied(struct hider *hider, cJSON *annotations)
+static void drop_last_applied(struct redactor *redactor, cJSON *annotations)
 {
 	static const char key[] = "kubectl.kubernetes.io/last-applied-configuration";
 	cJSON *item = cJSON_GetObjectItemCaseSensitive(annotations, key);
@@ -240,40 +240,40 @@ static void drop_last_applied(struct hider *hider, cJSON *annotations)
 	if (!object)
 		return;
 	json_set(cJSON_GetObjectItemCaseSensitive(object, "metadata"), "annotations", NULL);
-	hide_in_object(hider, object);
+	redact_in_object(redactor, object);
 	set_string(item, xstrdup(HIDDEN));
 }
 
-void hide_in_object(struct hider *hider, cJSON *object)
+void redact_in_object(struct redactor *redactor, cJSON *object)
 {
 	cJSON_DeleteItemFromObjectCaseSensitive(object, "managedFields");
 	for (cJSON *item = object->child; item; item = item->next) {
 		const char *key = item->string ? item->string : "";
 
 		if (str_equal(key, "annotations"))
-			drop_last_applied(hider, item);
+			drop_last_applied(redactor, item);
 		if (str_is_one_of(key, free_keys))
-			hide_settings(hider, item, "", 0);
+			redact_settings(redactor, item, "", 0);
 		else if (str_equal(key, "env") || str_equal(key, "httpHeaders"))
-			hide_named_values(hider, item);
+			redact_named_values(redactor, item);
 		else if (str_equal(key, "command") || str_equal(key, "args"))
-			hide_command(hider, item);
+			redact_command(redactor, item);
 		else if (str_equal(key, "labels"))
-			hide_secret_labels(hider, item);
+			redact_secret_labels(redactor, item);
 		else if (str_equal(key, "uid") && cJSON_IsString(item))
-			hider_add_id(hider, item->valuestring);
+			redactor_add_id(redactor, item->valuestring);
 		else
-			hide_in_object(hider, item);
+			redact_in_object(redactor, item);
 	}
 }
 
 /* Consul hides its own tokens in DebugConfig, but not what users put into checks, watches, headers and metadata. */
-void hide_in_answer(struct hider *hider, cJSON *answer)
+void redact_in_answer(struct redactor *redactor, cJSON *answer)
 {
 	for (cJSON *item = answer->child; item; item = item->next) {
 		if (str_equal(item->string, "DebugConfig") || str_equal(item->string, "Meta"))
-			hide_settings(hider, item, "", 0);
+			redact_settings(redactor, item, "", 0);
 		else
-			hide_in_answer(hider, item);
+			redact_in_answer(redactor, item);
 	}
 }

@@ -1,4 +1,4 @@
-/* See include/consul/report/redact.h: what the hider remembers, and step two. Each rule marks bytes of the text. */
+/* What the redactor remembers, and step two. Each rule marks bytes of the text. */
 #include "consul/report/redact.h"
 
 #include <string.h>
@@ -20,30 +20,30 @@ enum {
 	UNKNOWN_MAX = 1000, /* further UUIDs get no number */
 };
 
-void hider_release(struct hider *hider)
+void redactor_release(struct redactor *redactor)
 {
-	strv_release_secret(&hider->secrets);
-	strv_release_secret(&hider->unknown);
-	strv_release(&hider->names);
-	strv_release(&hider->ids);
+	strv_release_secret(&redactor->secrets);
+	strv_release_secret(&redactor->unknown);
+	strv_release(&redactor->names);
+	strv_release(&redactor->ids);
 }
 
-void hider_add_secret(struct hider *hider, const char *secret)
+void redactor_add_secret(struct redactor *redactor, const char *secret)
 {
 	if (secret && strlen(secret) >= SECRET_MIN)
-		strv_add_once(&hider->secrets, secret);
+		strv_add_once(&redactor->secrets, secret);
 }
 
-void hider_add_name(struct hider *hider, const char *name)
+void redactor_add_name(struct redactor *redactor, const char *name)
 {
 	if (name)
-		strv_add_once(&hider->names, name);
+		strv_add_once(&redactor->names, name);
 }
 
-void hider_add_id(struct hider *hider, const char *id)
+void redactor_add_id(struct redactor *redactor, const char *id)
 {
 	if (id)
-		strv_add_once(&hider->ids, id);
+		strv_add_once(&redactor->ids, id);
 }
 
 /* ----------------------------------------------------------------------------------------------- rules */
@@ -58,21 +58,21 @@ static void mark(const struct marking *marking, const char *at, size_t length)
 	memset(marking->marks + (at - marking->text), 1, length);
 }
 
-static bool is_public(const struct hider *hider, const char *text)
+static bool is_public(const struct redactor *redactor, const char *text)
 {
-	for (size_t i = 0; i < hider->names.count; i++)
-		if (strstr(hider->names.items[i], text))
+	for (size_t i = 0; i < redactor->names.count; i++)
+		if (strstr(redactor->names.items[i], text))
 			return true;
-	return strv_contains(&hider->ids, text);
+	return strv_contains(&redactor->ids, text);
 }
 
 /* Also its beginning, where a message was cut. */
-static void mark_secret(const struct hider *hider, const struct marking *marking, const char *secret)
+static void mark_secret(const struct redactor *redactor, const struct marking *marking, const char *secret)
 {
 	_cleanup_secret_ char *beginning = xstrndup(secret, strnlen(secret, BEGINNING_MIN));
 	const char *at = strstr(marking->text, beginning);
 
-	if (at && is_public(hider, secret))
+	if (at && is_public(redactor, secret))
 		return;
 	for (; at; at = strstr(at + 1, beginning)) {
 		size_t same = 0;
@@ -191,43 +191,43 @@ static bool is_uuid(const char *at)
 }
 
 /* Equal IDs get equal numbers, so that a reader can follow a server that is gone. */
-static void add_uuid(struct hider *hider, const char *at, struct buf *out)
+static void add_uuid(struct redactor *redactor, const char *at, struct buf *out)
 {
 	_cleanup_secret_ char *id = xstrndup(at, UUID_LENGTH);
 	size_t place = 0;
 
-	if (strv_contains(&hider->ids, id) || str_starts_with(id, WELL_KNOWN_ID)) {
+	if (strv_contains(&redactor->ids, id) || str_starts_with(id, WELL_KNOWN_ID)) {
 		buf_adds(out, id);
 		return;
 	}
-	while (place < hider->unknown.count && !str_equal(hider->unknown.items[place], id))
+	while (place < redactor->unknown.count && !str_equal(redactor->unknown.items[place], id))
 		place++;
 	if (place == UNKNOWN_MAX) {
 		buf_adds(out, HIDDEN);
 		return;
 	}
-	strv_add_once(&hider->unknown, id);
+	strv_add_once(&redactor->unknown, id);
 	buf_addf(out, "<id-%zu>", place + 1);
 }
 
 /* ---------------------------------------------------------------------------------------- all together */
 
-char *hide_in_text(struct hider *hider, const char *text)
+char *redact_in_text(struct redactor *redactor, const char *text)
 {
 	const size_t length = strlen(text);
 	_cleanup_free_ char *marks = xcalloc(length + 1, 1);
 	const struct marking marking = { text, marks };
 	struct buf out = BUF_INIT(3 * length + sizeof(HIDDEN));
 
-	for (size_t i = 0; i < hider->secrets.count; i++)
-		mark_secret(hider, &marking, hider->secrets.items[i]);
+	for (size_t i = 0; i < redactor->secrets.count; i++)
+		mark_secret(redactor, &marking, redactor->secrets.items[i]);
 	mark_private_keys(&marking);
 	mark_url_users(&marking);
 	mark_random_words(&marking);
 	mark_named_values(&marking);
 	for (size_t i = 0; i < length; i++) {
 		if (!marks[i] && is_uuid(text + i) && !memchr(marks + i, 1, UUID_LENGTH)) {
-			add_uuid(hider, text + i, &out);
+			add_uuid(redactor, text + i, &out);
 			i += UUID_LENGTH - 1;
 		} else if (!marks[i]) {
 			buf_addc(&out, text[i]);
@@ -238,21 +238,21 @@ char *hide_in_text(struct hider *hider, const char *text)
 	return buf_detach(&out);
 }
 
-static void hide_in_string(struct hider *hider, char **string)
+static void redact_in_string(struct redactor *redactor, char **string)
 {
 	char *text = *string;
 
 	if (!text)
 		return;
-	*string = hide_in_text(hider, text);
+	*string = redact_in_text(redactor, text);
 	free_secret(text);
 }
 
-void hide_in_strings(struct hider *hider, cJSON *json)
+void redact_in_strings(struct redactor *redactor, cJSON *json)
 {
-	hide_in_string(hider, &json->string);
+	redact_in_string(redactor, &json->string);
 	if (cJSON_IsString(json))
-		hide_in_string(hider, &json->valuestring);
+		redact_in_string(redactor, &json->valuestring);
 	for (cJSON *item = json->child; item; item = item->next)
-		hide_in_strings(hider, item);
+		redact_in_strings(redactor, item);
 }

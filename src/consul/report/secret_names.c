@@ -1,4 +1,3 @@
-/* See secret_names.h. */
 #include "secret_names.h"
 
 #include <arpa/inet.h>

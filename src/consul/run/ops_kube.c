@@ -1,4 +1,3 @@
-/* See include/consul/run/ops_kube.h. */
 #include "consul/run/ops_kube.h"
 
 #include <inttypes.h>
@@ -27,65 +26,67 @@
  */
 #define CONFIG_SPREADS_MS ((int64_t)3000)
 
-static int world_observe(void *context, struct snapshot *ret_snapshot, struct err *err)
+static int ops_observe(void *context, struct cluster_state *ret_state, struct err *err)
 {
-	struct handle *handle = context;
+	struct consul_cluster *cluster = context;
 
 	/* Later, every turn of a run would start processes in servers that have enough to do. */
-	return handle_observe(
-	    handle, OBSERVE_FOR_CHANGE | OBSERVE_STATUS | (handle->is_changing ? 0 : OBSERVE_SIGNALS | OBSERVE_DEEP),
-	    OBSERVE_MS, ret_snapshot, err);
+	return cluster_observe(cluster,
+	                       OBSERVE_FOR_CHANGE | OBSERVE_STATUS |
+	                           (cluster->is_changing ? 0 : OBSERVE_DIAGNOSTICS | OBSERVE_DEEP),
+	                       OBSERVE_MS, ret_state, err);
 }
 
-static int world_foresee(void *context, struct snapshot *seen, struct err *err)
+static int ops_check_start(void *context, struct cluster_state *seen, struct err *err)
 {
-	const struct handle *handle = context;
+	const struct consul_cluster *cluster = context;
 
-	return foresee(handle->client, NULL, handle_in_ms(handle, 2 * OBSERVE_MS), seen, err);
+	return startcheck(cluster->client, NULL, cluster_deadline(cluster, 2 * OBSERVE_MS), seen, err);
 }
 
-static const struct handle *begin_change(void *context)
+static const struct consul_cluster *begin_change(void *context)
 {
-	struct handle *handle = context;
+	struct consul_cluster *cluster = context;
 
-	handle->is_changing = true;
-	return handle;
+	cluster->is_changing = true;
+	return cluster;
 }
 
-static int world_keep(void *context, struct err *err)
+static int ops_check_lease(void *context, struct err *err)
 {
-	return handle_check_lock(context, err);
+	return cluster_check_lease(context, err);
 }
 
 /* ---------------------------------------------------------------------------------------- Kubernetes */
 
-static int explain_scale(const struct snapshot *seen, int64_t replicas, struct err *err)
+static int explain_scale(const struct cluster_state *seen, int64_t replicas, struct err *err)
 {
 	if (err->kind == ERR_FORBIDDEN)
-		where_hint(err, snapshot_where(seen),
-		           "a Role must allow \"patch\" on \"statefulsets/scale\" of API group \"apps\"; check: "
-		           "kubectl auth can-i patch statefulsets.apps --subresource=scale {namespace}");
+		printed_hint(err, cluster_state_target(seen),
+		             "a Role must allow \"patch\" on \"statefulsets/scale\" of API group \"apps\"; check: "
+		             "kubectl auth can-i patch statefulsets.apps --subresource=scale {namespace}");
 	if (err->kind == ERR_NOT_FOUND)
-		where_hint(err, snapshot_where(seen),
-		           "the StatefulSet was there a moment ago; check: kubectl get statefulset %s {namespace}; to "
-		           "scale it needs \"patch\" on \"statefulsets/scale\"",
-		           seen->set.name);
+		printed_hint(
+		    err, cluster_state_target(seen),
+		    "the StatefulSet was there a moment ago; check: kubectl get statefulset %s {namespace}; to "
+		    "scale it needs \"patch\" on \"statefulsets/scale\"",
+		    seen->set.name);
 	return err_wrap(err, "cannot scale statefulset.apps/%s to %" PRId64, seen->set.name, replicas);
 }
 
 /* PATH followed by rest. Blocks. */
-static int patch(const struct handle *handle, const char *path, const char *rest, const char *type, const char *body,
-                 struct err *err)
+static int patch(const struct consul_cluster *cluster, const char *path, const char *rest, const char *type,
+                 const char *body, struct err *err)
 {
 	_cleanup_free_ char *whole = xasprintf("%s%s", path, rest);
 	_cleanup_(kube_call_release) struct kube_call call = {
 		.method = KUBE_PATCH, .path = whole, .content_type = type, .body = body
 	};
 
-	return kube_client_do(handle->client, &call, handle_in_ms(handle, CHANGE_MS), err);
+	return kube_client_do(cluster->client, &call, cluster_deadline(cluster, CHANGE_MS), err);
 }
 
-static int world_set_replicas(void *context, const struct snapshot *seen, int64_t replicas, struct err *err)
+static int ops_set_replicas(void *context, const struct cluster_state *seen, int64_t replicas, struct err *err)
 {
 	const struct kube_statefulset *set = &seen->set;
 	_cleanup_free_ char *path = kube_path("/apis/apps/v1", seen->namespace_name, "statefulsets", set->name);
@@ -102,42 +103,43 @@ static int world_set_replicas(void *context, const struct snapshot *seen, int64_
 	return 0;
 }
 
-static int explain_expect(const struct snapshot *seen, int64_t expect, struct err *err)
+static int explain_expect(const struct cluster_state *seen, int64_t expect, struct err *err)
 {
 	if (err->kind == ERR_FORBIDDEN)
-		where_hint(err, snapshot_where(seen),
-		           "a Role must allow \"get\" and \"patch\" on \"configmaps\"; check: kubectl auth can-i patch "
-		           "configmaps {namespace}");
+		printed_hint(
+		    err, cluster_state_target(seen),
+		    "a Role must allow \"get\" and \"patch\" on \"configmaps\"; check: kubectl auth can-i patch "
+		    "configmaps {namespace}");
 	if (err->kind == ERR_CONFLICT && strstr(err->message, "Apply failed with ")) {
 		/* The owner of the field would set it back. */
 		err->kind = ERR_REFUSED;
-		where_hint(err, snapshot_where(seen),
-		           "another user or program owns this field: set bootstrap_expect to %" PRId64
-		           " at its source, or else: kubectl edit configmap %s-server {namespace}",
-		           expect, seen->set.name);
+		printed_hint(err, cluster_state_target(seen),
+		             "another user or program owns this field: set bootstrap_expect to %" PRId64
+		             " at its source, or else: kubectl edit configmap %s-server {namespace}",
+		             expect, seen->set.name);
 	}
 	return err_wrap(err, "cannot change bootstrap_expect in configmap/%s-server", seen->set.name);
 }
 
 /* Applied with deploy's field manager, so that a later deploy owns the field. */
-static int world_set_expect(void *context, const struct snapshot *seen, int64_t expect, struct err *err)
+static int ops_set_expect(void *context, const struct cluster_state *seen, int64_t expect, struct err *err)
 {
-	const struct handle *handle = context;
+	const struct consul_cluster *cluster = context;
 	_cleanup_free_ char *name = xasprintf("%s-server", seen->set.name);
 	_cleanup_free_ char *path = kube_path("/api/v1", seen->namespace_name, "configmaps", name), *body = NULL;
 
 	if (!seen->expect.can_change)
 		return err_set(err, ERR_FAILED, "cannot change bootstrap_expect: configmap/%s does not have it", name);
 	body = expect_apply(seen, expect);
-	if (patch(handle, path, "?fieldManager=" MANIFEST_MANAGED_BY, "application/apply-patch+yaml", body, err) < 0)
+	if (patch(cluster, path, "?fieldManager=" MANIFEST_MANAGED_BY, "application/apply-patch+yaml", body, err) < 0)
 		return explain_expect(seen, expect, err);
-	return handle_sleep(handle, CONFIG_SPREADS_MS, err);
+	return cluster_sleep(cluster, CONFIG_SPREADS_MS, err);
 }
 
-static int world_delete_claim(void *context, const struct snapshot *seen, const char *name, struct err *err)
+static int ops_delete_claim(void *context, const struct cluster_state *seen, const char *name, struct err *err)
 {
-	const struct handle *handle = begin_change(context);
-	const struct kube_claim *claim = snapshot_claim_by_name(seen, name);
+	const struct consul_cluster *cluster = begin_change(context);
+	const struct kube_claim *claim = cluster_state_claim_by_name(seen, name);
 	_cleanup_free_ char *path = kube_path("/api/v1", seen->namespace_name, "persistentvolumeclaims", name);
 	bool deleted;
 
@@ -145,89 +147,89 @@ static int world_delete_claim(void *context, const struct snapshot *seen, const 
 		return err_set(err, ERR_FAILED,
 		               "cannot delete persistentvolumeclaim/%s: its uid and resourceVersion are not known",
 		               name);
-	if (kube_delete_as_seen(handle->client, path, claim->uid, claim->resource_version,
-	                        handle_in_ms(handle, CHANGE_MS), &deleted, err) == 0)
+	if (kube_delete_as_seen(cluster->client, path, claim->uid, claim->resource_version,
+	                        cluster_deadline(cluster, CHANGE_MS), &deleted, err) == 0)
 		return 0;
 	if (err->kind == ERR_FORBIDDEN)
-		where_hint(
-		    err, snapshot_where(seen),
+		printed_hint(
+		    err, cluster_state_target(seen),
 		    "a Role must allow \"delete\" on \"persistentvolumeclaims\"; check: kubectl auth can-i delete "
 		    "persistentvolumeclaims {namespace}");
 	return err_wrap(err, "cannot delete persistentvolumeclaim/%s", name);
 }
 
-static int explain_delete_pod(const struct snapshot *seen, const char *name, struct err *err)
+static int explain_delete_pod(const struct cluster_state *seen, const char *name, struct err *err)
 {
 	if (err->kind == ERR_FORBIDDEN)
-		where_hint(
-		    err, snapshot_where(seen),
+		printed_hint(
+		    err, cluster_state_target(seen),
 		    "a Role must allow \"delete\" on \"pods\"; check: kubectl auth can-i delete pods {namespace}");
 	return err_wrap(err, "cannot delete pod/%s", name);
 }
 
-int world_kube_delete_pod(struct kube_client *client, const struct snapshot *snapshot, const struct server *server,
-                          int64_t deadline_ms, bool *ret_deleted, struct err *err)
+int ops_kube_delete_pod(struct kube_client *client, const struct cluster_state *state, const struct server *server,
+                        int64_t deadline_ms, bool *ret_deleted, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/api/v1", snapshot->namespace_name, "pods", server->name);
+	_cleanup_free_ char *path = kube_path("/api/v1", state->namespace_name, "pods", server->name);
 
 	/* Only if it is unchanged: a container that has just started is not stopped. */
 	return kube_delete_as_seen(client, path, server->pod.uid, server->pod.resource_version, deadline_ms,
 	                           ret_deleted, err);
 }
 
-static int world_delete_pod(void *context, const struct snapshot *seen, const char *name, struct err *err)
+static int ops_delete_pod(void *context, const struct cluster_state *seen, const char *name, struct err *err)
 {
-	const struct handle *handle = begin_change(context);
-	const struct server *server = snapshot_server_by_name(seen, name);
+	const struct consul_cluster *cluster = begin_change(context);
+	const struct server *server = cluster_state_server_by_name(seen, name);
 	bool deleted;
 
 	if (!server || !server->pod.uid || !server->pod.resource_version)
 		return err_set(err, ERR_FAILED, "cannot delete pod/%s: its uid and resourceVersion are not known",
 		               name);
-	if (world_kube_delete_pod(handle->client, seen, server, handle_in_ms(handle, CHANGE_MS), &deleted, err) < 0)
+	if (ops_kube_delete_pod(cluster->client, seen, server, cluster_deadline(cluster, CHANGE_MS), &deleted, err) < 0)
 		return explain_delete_pod(seen, name, err);
 	return 0;
 }
 
-static int world_explain(void *context, const struct snapshot *seen, struct plan *plan, struct err *err)
+static int ops_explain(void *context, const struct cluster_state *seen, struct decision *decision, struct err *err)
 {
-	const struct handle *handle = context;
-	const struct server *server = plan->subject ? snapshot_server_by_name(seen, plan->subject) : NULL;
-	struct waiting waiting = WAITING_INIT;
+	const struct consul_cluster *cluster = context;
+	const struct server *server = decision->subject ? cluster_state_server_by_name(seen, decision->subject) : NULL;
+	struct not_ready not_ready = NOT_READY_INIT;
 	int status;
 
-	if (!server || !plan->text)
+	if (!server || !decision->text)
 		return 0;
-	waiting.reason = TAKE(plan->text);
-	waiting.broken = plan->broken;
-	waiting.look_at_events = plan->look_at_events;
-	status =
-	    waiting_explain_by_events(handle->client, seen, server, handle_in_ms(handle, CHANGE_MS), &waiting, err);
-	plan->text = TAKE(waiting.reason);
-	plan->broken = waiting.broken;
-	waiting_release(&waiting);
+	not_ready.reason = TAKE(decision->text);
+	not_ready.broken = decision->broken;
+	not_ready.look_at_events = decision->look_at_events;
+	status = not_ready_explain_by_events(cluster->client, seen, server, cluster_deadline(cluster, CHANGE_MS),
+	                                     &not_ready, err);
+	decision->text = TAKE(not_ready.reason);
+	decision->broken = not_ready.broken;
+	not_ready_release(&not_ready);
 	return status;
 }
 
 /* -------------------------------------------------------------------------------------------- Consul */
 
-static enum tell_kind order_of(const struct step *step)
+static enum operation_kind order_of(const struct step *step)
 {
 	switch (step->kind) {
 	case STEP_TRANSFER_LEADER:
-		return TELL_TRANSFER_LEADER;
+		return OPERATION_TRANSFER_LEADER;
 	case STEP_LEAVE:
-		return TELL_LEAVE;
+		return OPERATION_LEAVE;
 	case STEP_FORCE_LEAVE:
-		return TELL_FORCE_LEAVE;
+		return OPERATION_FORCE_LEAVE;
 	case STEP_PRUNE:
-		return TELL_PRUNE;
+		return OPERATION_PRUNE;
 	case STEP_REMOVE_PEER:
-		return step->by_address ? TELL_REMOVE_PEER_ADDRESS : TELL_REMOVE_PEER_ID;
+		return step->by_address ? OPERATION_REMOVE_PEER_ADDRESS : OPERATION_REMOVE_PEER_ID;
 	case STEP_MIN_QUORUM:
-		return TELL_MIN_QUORUM;
+		return OPERATION_MIN_QUORUM;
 	case STEP_JOIN:
-		return TELL_JOIN;
+		return OPERATION_JOIN;
 	case STEP_REPLICAS:
 	case STEP_DELETE_CLAIM:
 	case STEP_EXPECT:
@@ -237,13 +239,13 @@ static enum tell_kind order_of(const struct step *step)
 	abort(); /* a programming mistake: these are not for agents */
 }
 
-static int world_tell(void *context, const struct snapshot *seen, const struct step *step, struct err *err)
+static int ops_send(void *context, const struct cluster_state *seen, const struct step *step, struct err *err)
 {
-	const struct handle *handle = begin_change(context);
-	const struct server *server = step->through ? snapshot_server_by_name(seen, step->through) : NULL;
+	const struct consul_cluster *cluster = begin_change(context);
+	const struct server *server = step->through ? cluster_state_server_by_name(seen, step->through) : NULL;
 	_cleanup_free_ char *number = xasprintf("%" PRId64, step->number);
 	bool leaves = step->kind == STEP_LEAVE;
-	struct tell order = { .kind = order_of(step) };
+	struct operation order = { .kind = order_of(step) };
 	struct err problem = ERR_INIT;
 
 	if (!server || !server->has_pod)
@@ -253,8 +255,8 @@ static int world_tell(void *context, const struct snapshot *seen, const struct s
 		order.argument = number;
 	else
 		order.argument = step->object && !leaves ? step->object : "";
-	if (tell(handle->client, server, &order, &handle->access, handle_in_ms(handle, leaves ? LEAVE_MS : CHANGE_MS),
-	         &problem) == 0)
+	if (operation_send(cluster->client, server, &order, &cluster->access,
+	                   cluster_deadline(cluster, leaves ? LEAVE_MS : CHANGE_MS), &problem) == 0)
 		return 0;
 	if (!leaves || problem.kind != ERR_TIMEOUT)
 		return err_move(err, &problem);
@@ -264,59 +266,59 @@ static int world_tell(void *context, const struct snapshot *seen, const struct s
 
 /* ----------------------------------------------------------------------------------- its containers */
 
-static int world_crash(void *context, const struct snapshot *seen, struct crash_order *orders, size_t count,
-                       struct err *err)
+static int ops_crash(void *context, const struct cluster_state *seen, struct crash_order *orders, size_t count,
+                     struct err *err)
 {
-	const struct handle *handle = begin_change(context);
+	const struct consul_cluster *cluster = begin_change(context);
 
-	return crash(handle->client, seen, orders, count, handle_in_ms(handle, CHANGE_MS), err);
+	return crash(cluster->client, seen, orders, count, cluster_deadline(cluster, CHANGE_MS), err);
 }
 
-static int world_remove_peers(void *context, const struct snapshot *seen, const struct crash_order *order,
-                              struct err *err)
+static int ops_remove_peers(void *context, const struct cluster_state *seen, const struct crash_order *order,
+                            struct err *err)
 {
-	const struct handle *handle = context;
+	const struct consul_cluster *cluster = context;
 
-	return crash_remove_peers(handle->client, seen, order, handle_in_ms(handle, CHANGE_MS), err);
+	return crash_remove_peers(cluster->client, seen, order, cluster_deadline(cluster, CHANGE_MS), err);
 }
 
-static int world_inspect(void *context, const struct snapshot *seen, struct remains *ret_remains, struct err *err)
+static int ops_inspect(void *context, const struct cluster_state *seen, struct data_dir *ret_dirs, struct err *err)
 {
-	const struct handle *handle = context;
+	const struct consul_cluster *cluster = context;
 
-	return remains_look(handle->client, seen, ret_remains, handle_in_ms(handle, OBSERVE_MS), err);
+	return data_dir_read(cluster->client, seen, ret_dirs, cluster_deadline(cluster, OBSERVE_MS), err);
 }
 
 /* --------------------------------------------------------------------------------------------- time */
 
-static int64_t world_now_ms(void *context)
+static int64_t ops_now_ms(void *context)
 {
 	(void)context;
 	return clock_monotonic_ms();
 }
 
-static int world_sleep(void *context, int64_t milliseconds, struct err *err)
+static int ops_sleep(void *context, int64_t milliseconds, struct err *err)
 {
-	return handle_sleep(context, milliseconds, err);
+	return cluster_sleep(context, milliseconds, err);
 }
 
-void world_kube(struct handle *handle, struct world *ret_world)
+void ops_kube(struct consul_cluster *cluster, struct cluster_ops *ret_ops)
 {
-	*ret_world = (struct world){
-		.context = handle,
-		.observe = world_observe,
-		.foresee = world_foresee,
-		.keep = world_keep,
-		.set_replicas = world_set_replicas,
-		.tell = world_tell,
-		.set_expect = world_set_expect,
-		.delete_claim = world_delete_claim,
-		.delete_pod = world_delete_pod,
-		.crash = world_crash,
-		.remove_peers = world_remove_peers,
-		.inspect = world_inspect,
-		.explain = world_explain,
-		.now_ms = world_now_ms,
-		.sleep = world_sleep,
+	*ret_ops = (struct cluster_ops){
+		.context = cluster,
+		.observe = ops_observe,
+		.check_start = ops_check_start,
+		.check_lease = ops_check_lease,
+		.set_replicas = ops_set_replicas,
+		.send = ops_send,
+		.set_expect = ops_set_expect,
+		.delete_claim = ops_delete_claim,
+		.delete_pod = ops_delete_pod,
+		.crash = ops_crash,
+		.remove_peers = ops_remove_peers,
+		.inspect = ops_inspect,
+		.explain = ops_explain,
+		.now_ms = ops_now_ms,
+		.sleep = ops_sleep,
 	};
 }

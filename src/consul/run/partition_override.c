@@ -1,4 +1,3 @@
-/* See include/consul/run/partition_override.h. */
 #include "consul/run/partition_override.h"
 
 #include <string.h>
@@ -102,7 +101,7 @@ static cJSON *patch_of(const cJSON *set, cJSON *note, cJSON *entries, cJSON *str
 	/* clang-format on */
 }
 
-cJSON *lent_fields_taking(const cJSON *set)
+cJSON *partition_override_patch(const cJSON *set)
 {
 	_cleanup_free_ char *note = NULL;
 	const cJSON *entry;
@@ -148,7 +147,7 @@ static cJSON *strategy_to_restore(const cJSON *note, const struct owner *known)
 }
 
 /* A patch makes this program the manager of what it changes: so first the strategy, then its managers. */
-cJSON *lent_fields_giving(const cJSON *set, const struct owner *known, bool with_strategy)
+cJSON *partition_restore_patch(const cJSON *set, const struct owner *known, bool with_strategy)
 {
 	_cleanup_(owner_release) struct owner owner = { 0 };
 	_cleanup_json_ cJSON *note = with_strategy ? read_note(set) : NULL;
@@ -170,79 +169,81 @@ cJSON *lent_fields_giving(const cJSON *set, const struct owner *known, bool with
 
 /* ------------------------------------------------------------------------------------------ requests */
 
-static char *path_of(const struct handle *handle)
+static char *path_of(const struct consul_cluster *cluster)
 {
-	return kube_path("/apis/apps/v1", handle->namespace_name, "statefulsets", handle_name(handle));
+	return kube_path("/apis/apps/v1", cluster->namespace_name, "statefulsets", cluster_name(cluster));
 }
 
-static int get_set(const struct handle *handle, cJSON **ret_set, struct err *err)
+static int get_set(const struct consul_cluster *cluster, cJSON **ret_set, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(handle);
+	_cleanup_free_ char *path = path_of(cluster);
 
-	return kube_client_get(handle->client, path, handle_in_ms(handle, REQUEST_MS), ret_set, err);
+	return kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_MS), ret_set, err);
 }
 
 /* Takes patch. A conflict is no failure: the caller reads the object again. */
-static int send_patch(const struct handle *handle, cJSON *patch, struct err *err)
+static int send_patch(const struct consul_cluster *cluster, cJSON *patch, struct err *err)
 {
-	_cleanup_free_ char *object = path_of(handle), *body = json_text_take(patch);
+	_cleanup_free_ char *object = path_of(cluster), *body = json_text_take(patch);
 	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY, object);
 	_cleanup_(kube_call_release) struct kube_call call = {
 		.method = KUBE_PATCH, .path = path, .content_type = "application/merge-patch+json", .body = body
 	};
 
-	if (handle_check_lock(handle, err) < 0)
+	if (cluster_check_lease(cluster, err) < 0)
 		return -1;
-	if (kube_client_do(handle->client, &call, handle_in_ms(handle, REQUEST_MS), err) == 0)
+	if (kube_client_do(cluster->client, &call, cluster_deadline(cluster, REQUEST_MS), err) == 0)
 		return 0;
 	if (err->kind == ERR_FORBIDDEN)
-		where_hint(err, handle_where(handle),
-		           "a Role must allow \"patch\" on \"statefulsets\" of API group \"apps\"; check: kubectl auth "
-		           "can-i patch statefulsets.apps {namespace}");
+		printed_hint(
+		    err, cluster_target(cluster),
+		    "a Role must allow \"patch\" on \"statefulsets\" of API group \"apps\"; check: kubectl auth "
+		    "can-i patch statefulsets.apps {namespace}");
 	if (err->kind != ERR_CONFLICT)
 		return -1;
 	err_release(err);
 	return 0;
 }
 
-static int fail_restless(const struct handle *handle, struct err *err)
+static int fail_restless(const struct consul_cluster *cluster, struct err *err)
 {
 	return err_set(err, ERR_CONFLICT, "another user or program keeps changing statefulset.apps/%s",
-	               handle_name(handle));
+	               cluster_name(cluster));
 }
 
-int lent_fields_take_strategy(const struct handle *handle, const char *revision, struct err *err)
+int partition_override(const struct consul_cluster *cluster, const char *revision, struct err *err)
 {
 	for (int i = 0; i < PATCHES_MAX; i++) {
 		_cleanup_json_ cJSON *set = NULL;
 		cJSON *patch;
 
-		if (get_set(handle, &set, err) < 0)
+		if (get_set(cluster, &set, err) < 0)
 			return -1;
 		if (!str_equal(json_string_at(set, "status.updateRevision"), revision))
 			return err_set(err, ERR_CONFLICT, "the pod template has changed since the plan was shown");
-		patch = lent_fields_taking(set);
+		patch = partition_override_patch(set);
 		if (!patch)
 			return 0;
-		if (send_patch(handle, patch, err) < 0)
-			return err_wrap(err, "cannot lift the partition of statefulset.apps/%s", handle_name(handle));
+		if (send_patch(cluster, patch, err) < 0)
+			return err_wrap(err, "cannot lift the partition of statefulset.apps/%s", cluster_name(cluster));
 	}
-	return fail_restless(handle, err);
+	return fail_restless(cluster, err);
 }
 
-int lent_fields_give_back(const struct handle *handle, const struct owner *known, bool with_strategy, struct err *err)
+int partition_restore(const struct consul_cluster *cluster, const struct owner *known, bool with_strategy,
+                      struct err *err)
 {
 	for (int i = 0; i < PATCHES_MAX; i++) {
 		_cleanup_json_ cJSON *set = NULL;
 		cJSON *patch;
 
-		if (get_set(handle, &set, err) < 0)
+		if (get_set(cluster, &set, err) < 0)
 			return -1;
-		patch = lent_fields_giving(set, known, with_strategy);
+		patch = partition_restore_patch(set, known, with_strategy);
 		if (!patch)
 			return 0;
-		if (send_patch(handle, patch, err) < 0)
+		if (send_patch(cluster, patch, err) < 0)
 			return -1;
 	}
-	return fail_restless(handle, err);
+	return fail_restless(cluster, err);
 }

@@ -1,4 +1,3 @@
-/* See include/consul/run/poller.h. */
 #include "consul/run/poller.h"
 
 #include <stdlib.h>
@@ -6,81 +5,81 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-int turns_observe(const struct turns *turns, struct snapshot *snapshot, struct err *err)
+int poller_observe(const struct poller *poller, struct cluster_state *state, struct err *err)
 {
-	struct snapshot seen = SNAPSHOT_INIT;
-	int status = turns->world->observe(turns->world->context, &seen, err);
+	struct cluster_state seen = CLUSTER_STATE_INIT;
+	int status = poller->ops->observe(poller->ops->context, &seen, err);
 
-	snapshot_release(status == 0 ? snapshot : &seen);
+	cluster_state_release(status == 0 ? state : &seen);
 	if (status == 0)
-		*snapshot = seen;
+		*state = seen;
 	return status;
 }
 
-int64_t turns_now(const struct turns *turns)
+int64_t poller_now(const struct poller *poller)
 {
-	return turns->world->now_ms(turns->world->context);
+	return poller->ops->now_ms(poller->ops->context);
 }
 
-void turns_wait(struct turns *turns, const char *text)
+void poller_wait(struct poller *poller, const char *text)
 {
-	if (turns->wait)
-		turns->wait(turns->context, text, str_equal(text, turns->waiting_for));
-	replace_string(&turns->waiting_for, xstrdup(text));
+	if (poller->wait)
+		poller->wait(poller->context, text, str_equal(text, poller->waiting_for));
+	replace_string(&poller->waiting_for, xstrdup(text));
 }
 
 /* An observation that fails for now is repeated for a while. */
-static int tolerate(struct turns *turns, struct err *failure, struct err *err)
+static int tolerate(struct poller *poller, struct err *failure, struct err *err)
 {
 	_cleanup_free_ char *text = NULL;
 
-	if (!turns->blind)
-		turns->blind_since_ms = turns_now(turns);
-	turns->blind = true;
-	if (!err_leaves_open(failure) || turns_now(turns) - turns->blind_since_ms >= turns->patience_ms)
+	if (!poller->blind)
+		poller->blind_since_ms = poller_now(poller);
+	poller->blind = true;
+	if (!err_is_transient(failure) || poller_now(poller) - poller->blind_since_ms >= poller->grace_ms)
 		return err_move(err, failure);
 	/* The deadline has cut it short: what the loop waited for before says more. */
-	if (turns->waiting_for && turns_now(turns) >= turns->deadline_ms)
+	if (poller->waiting_for && poller_now(poller) >= poller->deadline_ms)
 		return 0;
 	text = xasprintf("cannot observe the cluster: %s", failure->message);
-	turns_wait(turns, text);
+	poller_wait(poller, text);
 	return 0;
 }
 
-static int take_turn(struct turns *turns, bool *ret_over, struct err *err)
+static int take_turn(struct poller *poller, bool *ret_over, struct err *err)
 {
-	const struct world *world = turns->world;
+	const struct cluster_ops *ops = poller->ops;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (turns_now(turns) >= turns->deadline_ms)
-		return err_set(err, ERR_TIMEOUT, "timed out%s%s", turns->waiting_for ? "; last seen: " : "",
-		               turns->waiting_for ? turns->waiting_for : "");
-	if (world->keep(world->context, err) < 0)
+	if (poller_now(poller) >= poller->deadline_ms)
+		return err_set(err, ERR_TIMEOUT, "timed out%s%s", poller->waiting_for ? "; last seen: " : "",
+		               poller->waiting_for ? poller->waiting_for : "");
+	if (ops->check_lease(ops->context, err) < 0)
 		return -1;
-	if (turns->observe(turns->context, &failure) < 0)
-		return tolerate(turns, &failure, err);
-	turns->blind = false;
-	return turns->act(turns->context, ret_over, err);
+	if (poller->observe(poller->context, &failure) < 0)
+		return tolerate(poller, &failure, err);
+	poller->blind = false;
+	return poller->act(poller->context, ret_over, err);
 }
 
-int turns_run(struct turns *turns, struct err *err)
+int poller_run(struct poller *poller, struct err *err)
 {
-	const struct world *world = turns->world;
+	const struct cluster_ops *ops = poller->ops;
 	bool over = false;
 
 	for (;;) {
-		turns->at_once = false;
-		if (take_turn(turns, &over, err) < 0)
+		poller->at_once = false;
+		if (take_turn(poller, &over, err) < 0)
 			return -1;
 		if (over)
 			return 0;
-		if (world->sleep(world->context, turns->at_once ? 0 : turns->interval_ms, err) < 0)
+		if (ops->sleep(ops->context, poller->at_once ? 0 : poller->interval_ms, err) < 0)
 			return -1;
 	}
 }
 
-void turns_release(struct turns *turns)
+void poller_release(struct poller *poller)
 {
-	free(turns->waiting_for);
-	turns->waiting_for = NULL;
+	free(poller->waiting_for);
+	poller->waiting_for = NULL;
 }

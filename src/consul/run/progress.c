@@ -1,4 +1,3 @@
-/* See include/consul/run/progress.h. */
 #include "consul/run/progress.h"
 
 #include <stdarg.h>
@@ -6,20 +5,20 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-void progress_tell(const struct progress *progress, const char *format, ...)
+void progress_notify(const struct progress *progress, const char *format, ...)
 {
 	_cleanup_free_ char *line = NULL;
 	va_list arguments;
 
-	if (!progress->tell)
+	if (!progress->notify)
 		return;
 	va_start(arguments, format);
 	line = xvasprintf(format, arguments);
 	va_end(arguments);
-	progress->tell(progress->context, line);
+	progress->notify(progress->context, line);
 }
 
-int progress_keep(const struct progress *progress, struct err *err)
+int progress_check_lease(const struct progress *progress, struct err *err)
 {
-	return progress->keep ? progress->keep(progress->context, err) : 0;
+	return progress->check_lease ? progress->check_lease(progress->context, err) : 0;
 }

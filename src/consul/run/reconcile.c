@@ -1,4 +1,4 @@
-/* See include/consul/run/reconcile.h: what each turn decides. reconcile_step.c does the steps. */
+/* What each turn decides. reconcile_step.c does the steps. */
 #include "consul/run/reconcile.h"
 
 #include <stdlib.h>
@@ -19,22 +19,22 @@
 #define EXPLAIN_AFTER_MS ((int64_t)3 * 1000)
 #define EXPLAIN_EVERY_MS ((int64_t)5 * 1000)
 
-void act_event(const struct run *run, enum act_event_kind kind, const char *text)
+void reconcile_event(const struct run *run, enum reconcile_event_kind kind, const char *text)
 {
-	struct act_event event = { .kind = kind, .text = text, .number = run->result->steps + 1 };
+	struct reconcile_event event = { .kind = kind, .text = text, .number = run->result->steps + 1 };
 
-	if (!run->options->tell)
+	if (!run->options->notify)
 		return;
-	if (kind == ACT_STEP || kind == ACT_DONE) {
+	if (kind == RECONCILE_STEP || kind == RECONCILE_DONE) {
 		event.step = run->result->pending;
-		event.took_ms = act_now(run) - run->begun_ms;
+		event.took_ms = reconcile_now(run) - run->begun_ms;
 	}
-	run->options->tell(run->options->tell_context, &event);
+	run->options->notify(run->options->notify_context, &event);
 }
 
-int64_t act_now(const struct run *run)
+int64_t reconcile_now(const struct run *run)
 {
-	return turns_now(&run->turns);
+	return poller_now(&run->poller);
 }
 
 /* The time limit of one step. */
@@ -44,7 +44,7 @@ static int64_t step_limit_ms(const struct run *run)
 
 	if (run->options->step_ms > 0)
 		return run->options->step_ms;
-	return (stop_ms > ACT_STEP_MS ? stop_ms : ACT_STEP_MS) + ACT_LOAD_MS(run->watch.most_bytes);
+	return (stop_ms > RECONCILE_STEP_MS ? stop_ms : RECONCILE_STEP_MS) + RECONCILE_LOAD_MS(run->watch.most_bytes);
 }
 
 static int64_t broken_limit_ms(const struct run *run)
@@ -52,120 +52,121 @@ static int64_t broken_limit_ms(const struct run *run)
 	return run->goal.kind == GOAL_ROLLOUT ? BROKEN_ROLLOUT_MS : BROKEN_MS;
 }
 
-/* A turns.observe. */
+/* A poller.observe. */
 static int observe_cluster(void *context, struct err *err)
 {
 	struct run *run = context;
 
-	run->observed_ms = act_now(run);
-	if (turns_observe(&run->turns, &run->result->last, err) < 0)
+	run->observed_ms = reconcile_now(run);
+	if (poller_observe(&run->poller, &run->result->last, err) < 0)
 		return -1;
 	run->result->seen = true;
-	run->turns.patience_ms = step_limit_ms(run);
+	run->poller.grace_ms = step_limit_ms(run);
 	return 0;
 }
 
-/* A turns.wait. */
+/* A poller.wait. */
 static void on_wait(void *context, const char *text, bool again)
 {
 	const struct run *run = context;
-	struct act_event event = {
-		.kind = ACT_WAITING, .text = text, .number = run->result->steps + 1, .again = again
+	struct reconcile_event event = {
+		.kind = RECONCILE_WAITING, .text = text, .number = run->result->steps + 1, .again = again
 	};
 
-	if (run->options->tell)
-		run->options->tell(run->options->tell_context, &event);
+	if (run->options->notify)
+		run->options->notify(run->options->notify_context, &event);
 }
 
 /* --------------------------------------------------------------------------------------- waiting */
 
 /* The run waits for another server than before: its time begins. */
-static void note_subject(struct run *run, const struct plan *plan)
+static void note_subject(struct run *run, const struct decision *decision)
 {
-	if (run->subject && str_equal(run->subject, plan->subject ? plan->subject : ""))
+	if (run->subject && str_equal(run->subject, decision->subject ? decision->subject : ""))
 		return;
-	replace_string(&run->subject, xstrdup(plan->subject ? plan->subject : ""));
-	run->since_ms = act_now(run);
+	replace_string(&run->subject, xstrdup(decision->subject ? decision->subject : ""));
+	run->since_ms = reconcile_now(run);
 	run->broken_since_ms = run->explained_ms = CLOCK_NEVER;
-	run->watch = (struct act_watch){ .least_lag = UINT64_MAX, .measured_ms = run->since_ms };
+	run->watch = (struct reconcile_watch){ .least_lag = UINT64_MAX, .measured_ms = run->since_ms };
 }
 
-static int explain(struct run *run, struct plan *plan, struct err *err)
+static int explain(struct run *run, struct decision *decision, struct err *err)
 {
-	int64_t now_ms = act_now(run);
+	int64_t now_ms = reconcile_now(run);
 
-	if (!run->world->explain || !plan->look_at_events || !plan->subject ||
+	if (!run->ops->explain || !decision->look_at_events || !decision->subject ||
 	    now_ms - run->since_ms < EXPLAIN_AFTER_MS)
 		return 0;
 	if (run->explained_ms != CLOCK_NEVER && now_ms - run->explained_ms < EXPLAIN_EVERY_MS) {
-		if (str_starts_with(run->explained, plan->text))
-			replace_string(&plan->text, xstrdup(run->explained));
-		plan->broken |= run->explained_broken;
+		if (str_starts_with(run->explained, decision->text))
+			replace_string(&decision->text, xstrdup(run->explained));
+		decision->broken |= run->explained_broken;
 		return 0;
 	}
 	run->explained_ms = now_ms;
-	if (run->world->explain(run->world->context, &run->result->last, plan, err) < 0)
+	if (run->ops->explain(run->ops->context, &run->result->last, decision, err) < 0)
 		return -1;
-	replace_string(&run->explained, xstrdup(plan->text));
-	run->explained_broken = plan->broken;
+	replace_string(&run->explained, xstrdup(decision->text));
+	run->explained_broken = decision->broken;
 	return 0;
 }
 
 /* A pod that does not exist has no events; its StatefulSet has. */
 static int hint_describe(const struct run *run, const char *name, struct err *err)
 {
-	const struct snapshot *snapshot = &run->result->last;
-	const struct server *server = snapshot_server_by_name(snapshot, name);
+	const struct cluster_state *state = &run->result->last;
+	const struct server *server = cluster_state_server_by_name(state, name);
 	bool has_pod = server && server->has_pod;
 
-	return where_hint(err, snapshot_where(snapshot), "details: kubectl describe %s %s {namespace}",
-	                  has_pod ? "pod" : "statefulset", has_pod ? name : snapshot->set.name);
+	return printed_hint(err, cluster_state_target(state), "details: kubectl describe %s %s {namespace}",
+	                    has_pod ? "pod" : "statefulset", has_pod ? name : state->set.name);
 }
 
-static int give_up(struct run *run, const struct plan *plan, enum err_kind kind, struct err *err)
+static int give_up(struct run *run, const struct decision *decision, enum err_kind kind, struct err *err)
 {
-	_cleanup_free_ char *waited = clock_format_age((act_now(run) - run->since_ms) / 1000);
+	_cleanup_free_ char *waited = clock_format_age((reconcile_now(run) - run->since_ms) / 1000);
 
-	err_set(err, kind, "gave up after %s%s %s", waited, plan->kind == PLAN_WAIT ? ", waiting for" : ":",
-	        plan->text);
-	return plan->subject ? hint_describe(run, plan->subject, err) : -1;
+	err_set(err, kind, "gave up after %s%s %s", waited, decision->kind == DECISION_WAIT ? ", waiting for" : ":",
+	        decision->text);
+	return decision->subject ? hint_describe(run, decision->subject, err) : -1;
 }
 
 /* Gives up if that takes too long. */
-static int wait_for(struct run *run, struct plan *plan, struct err *err)
+static int wait_for(struct run *run, struct decision *decision, struct err *err)
 {
-	note_subject(run, plan);
-	if (explain(run, plan, err) < 0 || act_watch(run, plan, err) < 0)
+	note_subject(run, decision);
+	if (explain(run, decision, err) < 0 || reconcile_watch(run, decision, err) < 0)
 		return -1;
-	turns_wait(&run->turns, plan->text);
-	if (!plan->broken)
+	poller_wait(&run->poller, decision->text);
+	if (!decision->broken)
 		run->broken_since_ms = CLOCK_NEVER;
 	else if (run->broken_since_ms == CLOCK_NEVER)
-		run->broken_since_ms = act_now(run);
-	if (run->broken_since_ms != CLOCK_NEVER && act_now(run) - run->broken_since_ms >= broken_limit_ms(run))
-		return give_up(run, plan, ERR_FAILED, err);
-	if (act_now(run) - run->since_ms >= step_limit_ms(run))
-		return give_up(run, plan, ERR_TIMEOUT, err);
+		run->broken_since_ms = reconcile_now(run);
+	if (run->broken_since_ms != CLOCK_NEVER && reconcile_now(run) - run->broken_since_ms >= broken_limit_ms(run))
+		return give_up(run, decision, ERR_FAILED, err);
+	if (reconcile_now(run) - run->since_ms >= step_limit_ms(run))
+		return give_up(run, decision, ERR_TIMEOUT, err);
 	return 0;
 }
 
 /* Elections and restarts pass; after a step they are its effect, and get the time of a step. */
-static int wait_to_pass(struct run *run, struct plan *plan, struct err *err)
+static int wait_to_pass(struct run *run, struct decision *decision, struct err *err)
 {
 	bool begun = run->result->pending || run->result->steps > 0;
-	int64_t patience_ms = !begun ? ACT_PATIENCE_MS : plan->broken ? broken_limit_ms(run) : step_limit_ms(run);
+	int64_t grace_ms = !begun ? RECONCILE_GRACE_MS : decision->broken ? broken_limit_ms(run) : step_limit_ms(run);
 
-	if (plan->subject)
-		note_subject(run, plan);
+	if (decision->subject)
+		note_subject(run, decision);
 	if (run->refused_since_ms == CLOCK_NEVER)
-		run->refused_since_ms = act_now(run);
-	if (plan->may_pass && (explain(run, plan, err) < 0 || (begun && act_watch(run, plan, err) < 0)))
+		run->refused_since_ms = reconcile_now(run);
+	if (decision->is_transient &&
+	    (explain(run, decision, err) < 0 || (begun && reconcile_watch(run, decision, err) < 0)))
 		return -1;
-	if (plan->may_pass && act_now(run) - run->refused_since_ms < patience_ms) {
-		turns_wait(&run->turns, plan->text);
+	if (decision->is_transient && reconcile_now(run) - run->refused_since_ms < grace_ms) {
+		poller_wait(&run->poller, decision->text);
 		return 0;
 	}
-	return begun && plan->broken ? give_up(run, plan, ERR_FAILED, err) : plan_refusal(plan, err);
+	return begun && decision->broken ? give_up(run, decision, ERR_FAILED, err) : decision_refusal(decision, err);
 }
 
 /* --------------------------------------------------------------------------------------- deciding */
@@ -187,7 +188,7 @@ static int hint_owner(const struct owner *owner, struct err *err)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 
-	owner_way_pause(owner, &lines);
+	owner_advice_pause(owner, &lines);
 	return err_hint(err, "%s",
 	                lines.count > 0 ? lines.items[0] : "run `helm upgrade` only before or after this command");
 }
@@ -195,15 +196,14 @@ static int hint_owner(const struct owner *owner, struct err *err)
 /* With its partition back, a pod that is deleted returns with the old template. Another template was never checked. */
 static int check_held(const struct run *run, struct err *err)
 {
-	const struct snapshot *snapshot = &run->result->last;
-	const struct owner *owner = &snapshot->owner;
-	bool is_lifted = str_equal(snapshot->set.update_strategy, "OnDelete");
+	const struct cluster_state *state = &run->result->last;
+	const struct owner *owner = &state->owner;
+	bool is_lifted = str_equal(state->set.update_strategy, "OnDelete");
 
-	if (!run->goal.held_revision ||
-	    (is_lifted && str_equal(snapshot->set.update_revision, run->goal.held_revision)))
+	if (!run->goal.held_revision || (is_lifted && str_equal(state->set.update_revision, run->goal.held_revision)))
 		return 0;
 	err_set(err, ERR_CONFLICT, "the %s of statefulset \"%s\" was %s during this run, %s%s",
-	        is_lifted ? "pod template" : "updateStrategy", snapshot->set.name, is_lifted ? "changed" : "set back",
+	        is_lifted ? "pod template" : "updateStrategy", state->set.name, is_lifted ? "changed" : "set back",
 	        owner->title ? "probably by its owner, " : "by another user or program",
 	        owner->title ? owner->title : "");
 	return owner->title ? hint_owner(owner, err) : -1;
@@ -230,94 +230,96 @@ static int check_replicas(struct run *run, struct err *err)
 }
 
 /* What would keep a pod from starting is read again before each step that needs one: a run may take hours. */
-static int make_plan(struct run *run, struct plan *plan, struct err *err)
+static int make_plan(struct run *run, struct decision *decision, struct err *err)
 {
-	struct snapshot *seen = &run->result->last;
+	struct cluster_state *seen = &run->result->last;
 	const struct step *pending = run->result->pending;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	plan_next(seen, &run->goal, plan);
-	if (!run->world->foresee || plan->kind != PLAN_STEP || !comeback_concerns_step(seen, &run->goal, &plan->step) ||
-	    (pending && step_equal(pending, &plan->step)))
+	plan_next(seen, &run->goal, decision);
+	if (!run->ops->check_start || decision->kind != DECISION_STEP ||
+	    !start_guard_concerns_step(seen, &run->goal, &decision->step) ||
+	    (pending && step_equal(pending, &decision->step)))
 		return 0;
-	plan_release(plan);
-	if (run->world->foresee(run->world->context, seen, &failure) < 0) {
-		if (!err_leaves_open(&failure))
+	decision_release(decision);
+	if (run->ops->check_start(run->ops->context, seen, &failure) < 0) {
+		if (!err_is_transient(&failure))
 			return err_move(err, &failure);
-		*plan = (struct plan){ .kind = PLAN_WAIT, .text = xstrdup(failure.message) };
+		*decision = (struct decision){ .kind = DECISION_WAIT, .text = xstrdup(failure.message) };
 		return 0;
 	}
-	if (seen->obstacles.failed.count > 0) {
+	if (seen->blockers.failed.count > 0) {
 		_cleanup_free_ char *text =
-		    xasprintf("not fully checked whether the next pod can start: %s", seen->obstacles.failed.items[0]);
+		    xasprintf("not fully checked whether the next pod can start: %s", seen->blockers.failed.items[0]);
 
-		act_event(run, ACT_NOTE, text);
+		reconcile_event(run, RECONCILE_NOTE, text);
 	}
-	plan_next(seen, &run->goal, plan);
+	plan_next(seen, &run->goal, decision);
 	/* The step before it is over, although no other one begins. */
-	if (plan->kind == PLAN_REFUSE)
-		act_finish_step(run);
+	if (decision->kind == PLAN_REFUSE)
+		reconcile_finish_step(run);
 	return 0;
 }
 
-/* A turns.act: the next step, a wait, or the end. */
+/* A poller.act: the next step, a wait, or the end. */
 static int pursue_goal(void *context, bool *ret_over, struct err *err)
 {
 	struct run *run = context;
-	struct plan plan = PLAN_INIT;
+	struct decision decision = DECISION_INIT;
 	int status = 0;
 
 	if (check_identity(run, err) < 0 || check_held(run, err) < 0 ||
 	    (run->goal.kind == GOAL_SCALE && check_replicas(run, err) < 0))
 		return -1;
-	act_note_gone(run);
-	if (make_plan(run, &plan, err) < 0)
+	reconcile_note_gone(run);
+	if (make_plan(run, &decision, err) < 0)
 		return -1;
-	if (plan.kind != PLAN_REFUSE)
+	if (decision.kind != PLAN_REFUSE)
 		run->refused_since_ms = CLOCK_NEVER;
-	switch (plan.kind) {
-	case PLAN_DONE:
-		act_finish_step(run);
+	switch (decision.kind) {
+	case DECISION_DONE:
+		reconcile_finish_step(run);
 		*ret_over = true;
 		break;
-	case PLAN_STEP:
-		status = act_step(run, &plan.step, step_limit_ms(run), err);
+	case DECISION_STEP:
+		status = reconcile_step(run, &decision.step, step_limit_ms(run), err);
 		break;
-	case PLAN_WAIT:
-		act_finish_if_shown(run);
-		status = wait_for(run, &plan, err);
+	case DECISION_WAIT:
+		reconcile_finish_if_shown(run);
+		status = wait_for(run, &decision, err);
 		break;
 	case PLAN_REFUSE:
-		status = wait_to_pass(run, &plan, err);
+		status = wait_to_pass(run, &decision, err);
 		break;
 	}
-	plan_release(&plan);
+	decision_release(&decision);
 	return status;
 }
 
-/* A turns.act: over when the goal can be planned, or when what forbids it does not pass. */
+/* A poller.act: over when the goal can be planned, or when what forbids it does not pass. */
 static int find_fit_snapshot(void *context, bool *ret_over, struct err *err)
 {
 	struct run *run = context;
-	struct plan plan = PLAN_INIT;
+	struct decision decision = DECISION_INIT;
 
 	(void)err;
-	plan_next(&run->result->last, &run->goal, &plan);
-	*ret_over = plan.kind != PLAN_REFUSE || !plan.may_pass || act_now(run) - run->since_ms >= ACT_PATIENCE_MS;
+	plan_next(&run->result->last, &run->goal, &decision);
+	*ret_over = decision.kind != PLAN_REFUSE || !decision.is_transient ||
+	            reconcile_now(run) - run->since_ms >= RECONCILE_GRACE_MS;
 	if (!*ret_over)
-		turns_wait(&run->turns, plan.text);
-	plan_release(&plan);
+		poller_wait(&run->poller, decision.text);
+	decision_release(&decision);
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------- running */
 
-static int run_turns(const struct world *world, const struct act_options *options,
-                     int (*act_on)(void *context, bool *ret_over, struct err *err), struct act_result *result,
-                     struct err *err)
+static int run_poller(const struct cluster_ops *ops, const struct reconcile_options *options,
+                      int (*act_on)(void *context, bool *ret_over, struct err *err), struct reconcile_result *result,
+                      struct err *err)
 {
 	struct run run = {
-		.world = world,
+		.ops = ops,
 		.options = options,
 		.result = result,
 		.goal = *options->goal,
@@ -329,20 +331,20 @@ static int run_turns(const struct world *world, const struct act_options *option
 	};
 	int status;
 
-	run.turns = (struct turns){
-		.world = world,
+	run.poller = (struct poller){
+		.ops = ops,
 		.observe = observe_cluster,
 		.act = act_on,
 		.wait = on_wait,
 		.context = &run,
 		.deadline_ms = options->deadline_ms,
-		.interval_ms = ACT_INTERVAL_MS,
-		.patience_ms = ACT_PATIENCE_MS,
+		.interval_ms = RECONCILE_INTERVAL_MS,
+		.grace_ms = RECONCILE_GRACE_MS,
 	};
 	run.goal.gone = &run.gone;
-	run.since_ms = act_now(&run);
-	status = turns_run(&run.turns, err);
-	result->waiting_for = TAKE(run.turns.waiting_for);
+	run.since_ms = reconcile_now(&run);
+	status = poller_run(&run.poller, err);
+	result->waiting_for = TAKE(run.poller.waiting_for);
 	free(run.subject);
 	free(run.explained);
 	free(run.cannot_leave);
@@ -352,31 +354,32 @@ static int run_turns(const struct world *world, const struct act_options *option
 	return status;
 }
 
-int act(const struct world *world, const struct act_options *options, struct act_result *ret_result, struct err *err)
+int reconcile(const struct cluster_ops *ops, const struct reconcile_options *options,
+              struct reconcile_result *ret_result, struct err *err)
 {
-	return run_turns(world, options, pursue_goal, ret_result, err);
+	return run_poller(ops, options, pursue_goal, ret_result, err);
 }
 
-int act_look(const struct world *world, const struct act_options *options, struct snapshot *ret_snapshot,
-             struct err *err)
+int reconcile_preview(const struct cluster_ops *ops, const struct reconcile_options *options,
+                      struct cluster_state *ret_state, struct err *err)
 {
-	struct act_result result = ACT_RESULT_INIT;
-	int status = run_turns(world, options, find_fit_snapshot, &result, err);
+	struct reconcile_result result = RECONCILE_RESULT_INIT;
+	int status = run_poller(ops, options, find_fit_snapshot, &result, err);
 
-	*ret_snapshot = result.last;
-	result.last = (struct snapshot)SNAPSHOT_INIT;
-	act_result_release(&result);
-	if (status < 0 || !world->foresee || !comeback_concerns_goal(ret_snapshot, options->goal))
+	*ret_state = result.last;
+	result.last = (struct cluster_state)CLUSTER_STATE_INIT;
+	reconcile_result_release(&result);
+	if (status < 0 || !ops->check_start || !start_guard_concerns_goal(ret_state, options->goal))
 		return status;
-	return world->foresee(world->context, ret_snapshot, err);
+	return ops->check_start(ops->context, ret_state, err);
 }
 
-void act_result_release(struct act_result *result)
+void reconcile_result_release(struct reconcile_result *result)
 {
 	if (result->pending)
 		step_release(result->pending);
 	free(result->pending);
 	free(result->waiting_for);
-	snapshot_release(&result->last);
-	*result = (struct act_result)ACT_RESULT_INIT;
+	cluster_state_release(&result->last);
+	*result = (struct reconcile_result)RECONCILE_RESULT_INIT;
 }

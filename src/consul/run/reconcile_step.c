@@ -1,4 +1,4 @@
-/* One step: carries it out, and judges the outcome. See src/consul/run/reconcile_run.h. */
+/* One step: carries it out, and judges the outcome. */
 #include <stdlib.h>
 
 #include "consul/plan/data_guard.h"
@@ -7,8 +7,8 @@
 #include "util/mem.h"
 
 /*
- * No change is based on an older snapshot. (A server that left, and whose container restarts, may vote again 12 s after
- * it was out of raft.)
+ * No change is based on an older observation. (A server that left, and whose container restarts, may vote again 12 s
+ * after it was out of raft.)
  */
 #define STALE_MS ((int64_t)10 * 1000)
 
@@ -66,10 +66,10 @@ static void note_once(struct run *run, const char *text)
 	if (strv_contains(&run->noted, text))
 		return;
 	strv_add(&run->noted, text);
-	act_event(run, ACT_NOTE, text);
+	reconcile_event(run, RECONCILE_NOTE, text);
 }
 
-/* The step failed. 0: the run continues from the next snapshot. */
+/* The step failed. 0: the run continues from the next observation. */
 static int judge_failure(struct run *run, struct err *failure, struct err *err)
 {
 	struct step *step = run->result->pending;
@@ -80,13 +80,13 @@ static int judge_failure(struct run *run, struct err *failure, struct err *err)
 	if (is_gone_anyway(step, failure))
 		return 0;
 	text = xasprintf("%s: %s", step->text, failure->message);
-	/* After a conflict nothing was changed: the next snapshot decides whether the step is still needed. */
-	if (failure->kind == ERR_CONFLICT || err_leaves_open(failure)) {
+	/* After a conflict nothing was changed: the next observation decides whether the step is still needed. */
+	if (failure->kind == ERR_CONFLICT || err_is_transient(failure)) {
 		note_once(run, text);
 		return 0;
 	}
 	if (go_without(run, step)) {
-		act_event(run, ACT_NOTE, text);
+		reconcile_event(run, RECONCILE_NOTE, text);
 		drop_pending(run);
 		return 0;
 	}
@@ -100,35 +100,35 @@ static int judge_failure(struct run *run, struct err *failure, struct err *err)
 
 static int do_it(struct run *run, struct err *err)
 {
-	const struct world *world = run->world;
-	const struct snapshot *seen = &run->result->last;
+	const struct cluster_ops *ops = run->ops;
+	const struct cluster_state *seen = &run->result->last;
 	const struct step *step = run->result->pending;
 
 	if (data_guard_step(seen, &run->goal, step, err) < 0)
 		return -1;
 	if (step->kind == STEP_REPLICAS) {
 		run->ordered_replicas = step->number;
-		return world->set_replicas(world->context, seen, step->number, err);
+		return ops->set_replicas(ops->context, seen, step->number, err);
 	}
 	if (step->kind == STEP_DELETE_CLAIM)
-		return world->delete_claim(world->context, seen, step->object, err);
+		return ops->delete_claim(ops->context, seen, step->object, err);
 	if (step->kind == STEP_EXPECT)
-		return world->set_expect(world->context, seen, step->number, err);
+		return ops->set_expect(ops->context, seen, step->number, err);
 	if (step->kind == STEP_RESTART)
-		return world->delete_pod(world->context, seen, step->object, err);
-	return world->tell(world->context, seen, step, err);
+		return ops->delete_pod(ops->context, seen, step->object, err);
+	return ops->send(ops->context, seen, step, err);
 }
 
-int act_crash(const struct world *world, const struct snapshot *seen, struct crash_order *orders, size_t count,
-              struct err *err)
+int reconcile_crash(const struct cluster_ops *ops, const struct cluster_state *seen, struct crash_order *orders,
+                    size_t count, struct err *err)
 {
 	for (size_t i = 0; i < count; i++) {
-		const struct server *server = snapshot_server_by_name(seen, orders[i].pod);
+		const struct server *server = cluster_state_server_by_name(seen, orders[i].pod);
 
 		if (server && data_guard_crash(seen, server, err) < 0)
 			return -1;
 	}
-	return world->crash(world->context, seen, orders, count, err);
+	return ops->crash(ops->context, seen, orders, count, err);
 }
 
 static int do_pending(struct run *run, struct err *err)
@@ -136,16 +136,16 @@ static int do_pending(struct run *run, struct err *err)
 	_cleanup_err_ struct err failure = ERR_INIT;
 	bool done;
 
-	if (run->world->keep(run->world->context, err) < 0)
+	if (run->ops->check_lease(run->ops->context, err) < 0)
 		return -1;
-	/* The API server was slow: the snapshot may be out of date. */
-	if (act_now(run) - run->observed_ms > STALE_MS) {
+	/* The API server was slow: the state may be out of date. */
+	if (reconcile_now(run) - run->observed_ms > STALE_MS) {
 		run->told_ms = INT64_MIN / 2;
-		run->turns.at_once = true;
+		run->poller.at_once = true;
 		return 0;
 	}
 	done = do_it(run, &failure) == 0;
-	run->told_ms = act_now(run);
+	run->told_ms = reconcile_now(run);
 	run->conflicted = failure.kind == ERR_CONFLICT;
 	if (done && run->result->pending->kind == STEP_REPLICAS) {
 		/* From now on any other number was set by another user or program. */
@@ -153,11 +153,11 @@ static int do_pending(struct run *run, struct err *err)
 		run->ordered_replicas = -1;
 	}
 	/* Kubernetes needs a moment to notice a new number. */
-	run->turns.at_once = done && run->result->pending->kind != STEP_REPLICAS;
+	run->poller.at_once = done && run->result->pending->kind != STEP_REPLICAS;
 	return done ? 0 : judge_failure(run, &failure, err);
 }
 
-void act_note_gone(struct run *run)
+void reconcile_note_gone(struct run *run)
 {
 	const struct step *pending = run->result->pending;
 
@@ -166,7 +166,7 @@ void act_note_gone(struct run *run)
 		strv_add(&run->gone, pending->node);
 }
 
-void act_finish_step(struct run *run)
+void reconcile_finish_step(struct run *run)
 {
 	if (!run->result->pending)
 		return;
@@ -174,19 +174,19 @@ void act_finish_step(struct run *run)
 		_cleanup_free_ char *text =
 		    xasprintf("%s: no effect seen, but another step is needed now", run->result->pending->text);
 
-		act_event(run, ACT_NOTE, text);
+		reconcile_event(run, RECONCILE_NOTE, text);
 		drop_pending(run);
 		return;
 	}
-	act_event(run, ACT_DONE, run->result->pending->text);
+	reconcile_event(run, RECONCILE_DONE, run->result->pending->text);
 	run->result->steps++;
 	/* Other steps could repeat for ever. */
 	if (run->result->pending->kind == STEP_REPLICAS || run->result->pending->kind == STEP_RESTART)
-		act_note_progress(run);
+		reconcile_note_progress(run);
 	drop_pending(run);
 }
 
-void act_finish_if_shown(struct run *run)
+void reconcile_finish_if_shown(struct run *run)
 {
 	const struct step *pending = run->result->pending;
 	/* The other steps end only when their server or their claim has come or gone, which the plan waits for. */
@@ -195,23 +195,23 @@ void act_finish_if_shown(struct run *run)
 	                         pending->kind == STEP_JOIN);
 
 	if (alone && step_shows(&run->result->last, pending))
-		act_finish_step(run);
+		reconcile_finish_step(run);
 }
 
 static void begin_step(struct run *run, struct step *step)
 {
 	struct step *pending = xmalloc(sizeof(*pending));
 
-	act_finish_step(run);
+	reconcile_finish_step(run);
 	*pending = *step;
 	*step = (struct step)STEP_INIT;
 	run->result->pending = pending;
 	run->conflicted = false;
 	strv_release(&run->noted);
-	run->begun_ms = run->since_ms = act_now(run);
+	run->begun_ms = run->since_ms = reconcile_now(run);
 	replace_string(&run->subject, NULL);
-	replace_string(&run->turns.waiting_for, NULL);
-	act_event(run, ACT_STEP, pending->text);
+	replace_string(&run->poller.waiting_for, NULL);
+	reconcile_event(run, RECONCILE_STEP, pending->text);
 }
 
 /* The step was ordered, and the plan still wants it. */
@@ -219,12 +219,12 @@ static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 {
 	const struct step *pending = run->result->pending;
 	struct pace pace = pace_of(pending->kind);
-	int64_t now_ms = act_now(run);
+	int64_t now_ms = reconcile_now(run);
 	_cleanup_free_ char *text = NULL;
 
 	if (pace.without_ms > 0 && now_ms - run->begun_ms >= pace.without_ms) {
 		text = xasprintf("%s: no effect, continuing without it", pending->text);
-		act_event(run, ACT_NOTE, text);
+		reconcile_event(run, RECONCILE_NOTE, text);
 		go_without(run, pending);
 		drop_pending(run);
 		return 0;
@@ -241,7 +241,7 @@ static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
 	if (run->conflicted || now_ms - run->told_ms >= pace.again_ms)
 		return do_pending(run, err);
 	text = xasprintf("no effect yet: %s", pending->text);
-	turns_wait(&run->turns, text);
+	poller_wait(&run->poller, text);
 	return 0;
 }
 
@@ -255,17 +255,17 @@ static bool must_show_first(const struct run *run, const struct step *step)
 
 	return pending && pending->kind == STEP_LEAVE && (step->kind == STEP_LEAVE || step->kind == STEP_RESTART) &&
 	       !str_equal(pending->subject, step->subject) && !step_shows(&run->result->last, pending) &&
-	       act_now(run) - run->told_ms < pace_of(STEP_LEAVE).again_ms;
+	       reconcile_now(run) - run->told_ms < pace_of(STEP_LEAVE).again_ms;
 }
 
-int act_step(struct run *run, struct step *step, int64_t limit_ms, struct err *err)
+int reconcile_step(struct run *run, struct step *step, int64_t limit_ms, struct err *err)
 {
 	if (run->result->pending && step_equal(run->result->pending, step))
 		return wait_for_effect(run, limit_ms, err);
 	if (must_show_first(run, step)) {
 		_cleanup_free_ char *text = xasprintf("no effect yet: %s", run->result->pending->text);
 
-		turns_wait(&run->turns, text);
+		poller_wait(&run->poller, text);
 		return 0;
 	}
 	begin_step(run, step);

@@ -1,4 +1,4 @@
-/* See include/consul/security/acl.h: carries the steps out. acl_next.c decides which one is next. */
+/* Carries the steps out. acl_next.c decides which one is next. */
 #include "acl_setup.h"
 
 #include <inttypes.h>
@@ -35,11 +35,11 @@ static int read_token(const cJSON *secret, const char *key, decode_token_fn *dec
 
 static int read_server_tokens(struct acl_setup *setup, struct err *err)
 {
-	_cleanup_free_ char *name = xasprintf("%s-acl", setup->snapshot->set.name);
+	_cleanup_free_ char *name = xasprintf("%s-acl", setup->state->set.name);
 
-	if (secret_read(setup->client, setup->snapshot->namespace_name, name, setup->deadline_ms, &setup->servers,
-	                err) < 0) {
-		_cleanup_free_ char *command = where_command(snapshot_where(setup->snapshot), "deploy");
+	if (secret_read(setup->client, setup->state->namespace_name, name, setup->deadline_ms, &setup->servers, err) <
+	    0) {
+		_cleanup_free_ char *command = printed_command(cluster_state_target(setup->state), "deploy");
 
 		return err->kind == ERR_NOT_FOUND ? err_hint(err, "create it again: %s", command) : -1;
 	}
@@ -52,15 +52,15 @@ static int read_server_tokens(struct acl_setup *setup, struct err *err)
 int acl_read_secret(struct acl_setup *setup, struct err *err)
 {
 	json_free_secret(TAKE(setup->secret));
-	return secret_read(setup->client, setup->snapshot->namespace_name, setup->name, setup->deadline_ms,
-	                   &setup->secret, err);
+	return secret_read(setup->client, setup->state->namespace_name, setup->name, setup->deadline_ms, &setup->secret,
+	                   err);
 }
 
 /* A missing Secret is an error only if a step needs the token. */
 static int read_management(struct acl_setup *setup, struct err *err)
 {
 	if (setup->access->given) {
-		setup->state.given = true;
+		setup->acls.given = true;
 		setup->management = xstrdup(setup->access->given);
 		return 0;
 	}
@@ -68,14 +68,14 @@ static int read_management(struct acl_setup *setup, struct err *err)
 		if (err->kind != ERR_NOT_FOUND && err->kind != ERR_FORBIDDEN)
 			return -1;
 		err_move(&setup->missing, err);
-		setup->state.missing = true;
+		setup->acls.missing = true;
 		return 0;
 	}
 	if (secret_text(setup->secret, KEY_TOKEN, &setup->management, err) < 0)
 		return -1;
 	if (!setup->management) {
-		setup->state.management = ACL_NO;
-		setup->state.revives = false;
+		setup->acls.management = ACL_NO;
+		setup->acls.revives = false;
 		return 0;
 	}
 	return access_check_token(setup->management, err) < 0 ? err_wrap(err, "secret/%s", setup->name) : 0;
@@ -84,13 +84,13 @@ static int read_management(struct acl_setup *setup, struct err *err)
 /* ----------------------------------------------------------------------------------------- the leader */
 
 /* address: "10.244.0.7:8300" as JSON. */
-static const struct server *server_at(const struct snapshot *snapshot, const char *address)
+static const struct server *server_at(const struct cluster_state *state, const char *address)
 {
 	_cleanup_free_ char *plain = xstrndup(address + (*address == '"'), strcspn(address + (*address == '"'), "\""));
 
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].has_pod && value_address_is(plain, snapshot->servers[i].pod.ip))
-			return &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].has_pod && parse_address_is(plain, state->servers[i].pod.ip))
+			return &state->servers[i];
 	return NULL;
 }
 
@@ -102,22 +102,22 @@ static int ask_leader(struct acl_setup *setup, const struct server *server, stru
 
 	if (agent_call(setup->client, server, setup->access, &call, setup->deadline_ms, err) < 0)
 		return -1;
-	setup->leader = call.http_status == 200 ? server_at(setup->snapshot, buf_text(&call.answer)) : NULL;
+	setup->leader = call.http_status == 200 ? server_at(setup->state, buf_text(&call.answer)) : NULL;
 	return 0;
 }
 
 /* All requests go to the leader, because bootstrapping is reset by a file there. */
 static int find_leader(struct acl_setup *setup, struct err *err)
 {
-	const struct snapshot *snapshot = setup->snapshot;
+	const struct cluster_state *state = setup->state;
 	_cleanup_err_ struct err cause = ERR_INIT;
 
 	setup->leader = NULL;
-	for (size_t i = 0; i < snapshot->server_count && !setup->leader; i++) {
-		if (!snapshot->servers[i].has_pod || !snapshot->servers[i].container)
+	for (size_t i = 0; i < state->server_count && !setup->leader; i++) {
+		if (!state->servers[i].has_pod || !state->servers[i].container)
 			continue;
 		err_release(&cause);
-		if (ask_leader(setup, &snapshot->servers[i], &cause) < 0 &&
+		if (ask_leader(setup, &state->servers[i], &cause) < 0 &&
 		    (cause.kind == ERR_INTERRUPTED || cause.kind == ERR_FORBIDDEN || cause.kind == ERR_TIMEOUT))
 			return err_move(err, &cause);
 	}
@@ -127,17 +127,17 @@ static int find_leader(struct acl_setup *setup, struct err *err)
 	               err_is_set(&cause) ? cause.message : "the servers have no leader yet");
 }
 
-static int refused(const struct acl_setup *setup, const struct agent_call *call, enum acl_word word, const char *what,
-                   struct err *err)
+static int refused(const struct acl_setup *setup, const struct agent_call *call, enum acl_response word,
+                   const char *what, struct err *err)
 {
 	const char *name = setup->leader->name;
-	_cleanup_free_ char *words = agent_words(call);
+	_cleanup_free_ char *words = agent_message(call);
 
-	if (word == ACL_WORD_OFF)
+	if (word == ACL_RESPONSE_OFF)
 		return err_set(err, ERR_UNAVAILABLE, "ACLs are not enabled on %s yet", name);
-	if (word == ACL_WORD_NOT_YET)
+	if (word == ACL_RESPONSE_NOT_YET)
 		return err_set(err, ERR_UNAVAILABLE, "Consul on %s cannot %s yet: %s", name, what, words);
-	if (word == ACL_WORD_TOO_OLD)
+	if (word == ACL_RESPONSE_TOO_OLD)
 		return err_set(err, ERR_FAILED, "Consul on %s cannot %s: that needs Consul 1.4 or newer", name, what);
 	return agent_refused(call, setup->leader, what, "acl:write", err);
 }
@@ -146,16 +146,17 @@ static int refused(const struct acl_setup *setup, const struct agent_call *call,
  * Sends call to the leader, with the management token unless call has one. Fails unless the answer is a success or
  * *word, which becomes the answer. what is for errors: "list ACL policies".
  */
-static int ask(struct acl_setup *setup, struct agent_call *call, const char *what, enum acl_word *word, struct err *err)
+static int ask(struct acl_setup *setup, struct agent_call *call, const char *what, enum acl_response *word,
+               struct err *err)
 {
-	enum acl_word allowed = *word;
+	enum acl_response allowed = *word;
 
 	if (!call->token)
 		call->token = setup->management;
 	if (agent_call(setup->client, setup->leader, setup->access, call, setup->deadline_ms, err) < 0)
 		return -1;
 	*word = acl_read(call->http_status, buf_text(&call->answer), &setup->reset_index);
-	return *word == ACL_WORD_FINE || *word == allowed ? 0 : refused(setup, call, *word, what, err);
+	return *word == ACL_RESPONSE_FINE || *word == allowed ? 0 : refused(setup, call, *word, what, err);
 }
 
 /* Whether Consul knows token; NULL: the management token. */
@@ -164,11 +165,11 @@ static int ask_known(struct acl_setup *setup, const char *token, const char *wha
 {
 	_cleanup_agent_call_ struct agent_call call =
 	    AGENT_CALL(.method = KUBE_GET, .path = "/v1/acl/token/self", .token = token);
-	enum acl_word word = ACL_WORD_UNKNOWN_TOKEN;
+	enum acl_response word = ACL_RESPONSE_UNKNOWN_TOKEN;
 
 	if (ask(setup, &call, what, &word, err) < 0)
 		return -1;
-	*ret_known = word == ACL_WORD_FINE ? ACL_YES : ACL_NO;
+	*ret_known = word == ACL_RESPONSE_FINE ? ACL_YES : ACL_NO;
 	return 0;
 }
 
@@ -176,7 +177,7 @@ static int ask_known(struct acl_setup *setup, const char *token, const char *wha
 static int put(struct acl_setup *setup, const char *path, const char *body, const char *what, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = path, .body = body);
-	enum acl_word word = ACL_WORD_TAKEN;
+	enum acl_response word = ACL_RESPONSE_TAKEN;
 
 	return ask(setup, &call, what, &word, err);
 }
@@ -185,12 +186,12 @@ static int put(struct acl_setup *setup, const char *path, const char *body, cons
 
 static int ask_management(struct acl_setup *setup, struct err *err)
 {
-	return ask_known(setup, NULL, "read the management token", &setup->state.management, err);
+	return ask_known(setup, NULL, "read the management token", &setup->acls.management, err);
 }
 
-static void tell_bootstrapped(const struct acl_setup *setup)
+static void notify_bootstrapped(const struct acl_setup *setup)
 {
-	progress_tell(&setup->progress, "ACLs bootstrapped; the management token is in secret/%s", setup->name);
+	progress_notify(&setup->progress, "ACLs bootstrapped; the management token is in secret/%s", setup->name);
 }
 
 static int take_bootstrap(struct acl_setup *setup, const struct agent_call *call, struct err *err)
@@ -199,12 +200,12 @@ static int take_bootstrap(struct acl_setup *setup, const struct agent_call *call
 
 	if (acl_decode_bootstrap(buf_text(&call->answer), call->answer.len, &token, &setup->chosen_path, err) < 0)
 		return err_wrap(err, "Consul on %s", setup->leader->name);
-	setup->state.unkept = !str_equal(token, setup->management);
-	setup->state.management = ACL_YES;
+	setup->acls.unkept = !str_equal(token, setup->management);
+	setup->acls.management = ACL_YES;
 	setup->former = setup->management;
 	setup->management = token;
-	if (!setup->state.unkept)
-		tell_bootstrapped(setup);
+	if (!setup->acls.unkept)
+		notify_bootstrapped(setup);
 	return 0;
 }
 
@@ -224,7 +225,7 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 	const struct secret_change same = { KEY_TOKEN, setup->management ? setup->management : "" };
 	_cleanup_agent_call_ struct agent_call call =
 	    AGENT_CALL(.method = KUBE_PUT, .path = "/v1/acl/bootstrap", .token = "");
-	enum acl_word word = ACL_WORD_BOOTSTRAPPED;
+	enum acl_response word = ACL_RESPONSE_BOOTSTRAPPED;
 	_cleanup_secret_ char *body = NULL;
 
 	/* If the Secret cannot be written, the token would be lost. */
@@ -237,8 +238,8 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 		*setup->reset |= is_lost(&call);
 		return -1;
 	}
-	setup->state.bootstrapped = word == ACL_WORD_BOOTSTRAPPED;
-	return word == ACL_WORD_FINE ? take_bootstrap(setup, &call, err) : 0;
+	setup->acls.bootstrapped = word == ACL_RESPONSE_BOOTSTRAPPED;
+	return word == ACL_RESPONSE_FINE ? take_bootstrap(setup, &call, err) : 0;
 }
 
 static int write_reset_file(const struct acl_setup *setup, struct err *err)
@@ -265,45 +266,45 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 		return -1;
 	if (write_reset_file(setup, err) < 0)
 		return err_wrap(err, "cannot reset the bootstrapping of ACLs in pod %s", setup->leader->name);
-	progress_tell(&setup->progress, "ACL bootstrapping reset on the leader %s: the management token was lost",
-	              setup->leader->name);
-	setup->state.bootstrapped = false;
+	progress_notify(&setup->progress, "ACL bootstrapping reset on the leader %s: the management token was lost",
+	                setup->leader->name);
+	setup->acls.bootstrapped = false;
 	return 0;
 }
 
 /* If Consul does not take the Secret's token, such as one that is no UUID, its own is kept instead. */
-static int revive(struct acl_setup *setup, struct err *err)
+static int recreate_token(struct acl_setup *setup, struct err *err)
 {
 	_cleanup_secret_ char *body = acl_management_body(setup->former);
 	_cleanup_agent_call_ struct agent_call add =
 	    AGENT_CALL(.method = KUBE_PUT, .path = "/v1/acl/token", .body = body);
 	_cleanup_agent_call_ struct agent_call drop = AGENT_CALL(.method = KUBE_DELETE, .path = setup->chosen_path);
 	_cleanup_err_ struct err failure = ERR_INIT;
-	enum acl_word word = ACL_WORD_FINE;
+	enum acl_response word = ACL_RESPONSE_FINE;
 
 	if (ask(setup, &add, "create the management token", &word, &failure) < 0) {
 		if (!strstr(buf_text(&add.answer), "Invalid Token"))
 			return err_move(err, &failure);
-		progress_tell(&setup->progress, "secret/%s gets another token: %s", setup->name, failure.message);
-		setup->state.revives = false;
+		progress_notify(&setup->progress, "secret/%s gets another token: %s", setup->name, failure.message);
+		setup->acls.revives = false;
 		return 0;
 	}
 	free_secret(setup->management);
 	setup->management = TAKE(setup->former);
-	setup->state.unkept = false;
-	tell_bootstrapped(setup);
+	setup->acls.unkept = false;
+	notify_bootstrapped(setup);
 	if (ask(setup, &drop, "delete an ACL token", &word, &failure) == 0)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
-	progress_tell(&setup->progress, "the unused token of that bootstrap may be left: %s", failure.message);
+	progress_notify(&setup->progress, "the unused token of that bootstrap may be left: %s", failure.message);
 	return 0;
 }
 
-static int keep(struct acl_setup *setup, struct err *err)
+static int store(struct acl_setup *setup, struct err *err)
 {
 	const struct secret_change change = { KEY_TOKEN, setup->management };
-	_cleanup_free_ char *command = where_command(snapshot_where(setup->snapshot), "deploy --reset-acls");
+	_cleanup_free_ char *command = printed_command(cluster_state_target(setup->state), "deploy --reset-acls");
 	int status;
 
 	for (int tries = 1;; tries++) {
@@ -318,8 +319,8 @@ static int keep(struct acl_setup *setup, struct err *err)
 	if (status < 0)
 		return err_hint(err, "Consul's new management token could not be saved; create another one: %s",
 		                command);
-	setup->state.unkept = false;
-	tell_bootstrapped(setup);
+	setup->acls.unkept = false;
+	notify_bootstrapped(setup);
 	return 0;
 }
 
@@ -328,12 +329,12 @@ static int keep(struct acl_setup *setup, struct err *err)
 static int ask_policies(struct acl_setup *setup, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = "/v1/acl/policies");
-	enum acl_word word = ACL_WORD_FINE;
+	enum acl_response word = ACL_RESPONSE_FINE;
 
 	if (ask(setup, &call, "list ACL policies", &word, err) < 0 ||
-	    acl_decode_policies(buf_text(&call.answer), call.answer.len, setup->state.policy, err) < 0)
+	    acl_decode_policies(buf_text(&call.answer), call.answer.len, setup->acls.policy, err) < 0)
 		return -1;
-	setup->state.policies_asked = true;
+	setup->acls.policies_asked = true;
 	return 0;
 }
 
@@ -343,8 +344,8 @@ static int add_policy(struct acl_setup *setup, struct err *err)
 
 	if (put(setup, "/v1/acl/policy", body, "create an ACL policy", err) < 0)
 		return -1;
-	setup->state.policy[setup->which] = true;
-	progress_tell(&setup->progress, "ACL policy %s created", acl_policy_name(setup->which));
+	setup->acls.policy[setup->which] = true;
+	progress_notify(&setup->progress, "ACL policy %s created", acl_policy_name(setup->which));
 	return 0;
 }
 
@@ -364,7 +365,7 @@ static int update_policy(struct acl_setup *setup, int which, struct err *err)
 		return 0;
 	if (put(setup, path, body, "update an ACL policy", err) < 0)
 		return -1;
-	progress_tell(&setup->progress, "ACL policy %s updated", acl_policy_name(which));
+	progress_notify(&setup->progress, "ACL policy %s updated", acl_policy_name(which));
 	return 0;
 }
 
@@ -378,15 +379,15 @@ static int update_policies(struct acl_setup *setup, struct err *err)
 			continue;
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
-		progress_tell(&setup->progress, "ACL policy %s may have old rules: %s", acl_policy_name(which),
-		              failure.message);
+		progress_notify(&setup->progress, "ACL policy %s may have old rules: %s", acl_policy_name(which),
+		                failure.message);
 	}
 	return 0;
 }
 
 static int ask_token(struct acl_setup *setup, struct err *err)
 {
-	return ask_known(setup, setup->tokens[setup->which], "read an ACL token", &setup->state.token[setup->which],
+	return ask_known(setup, setup->tokens[setup->which], "read an ACL token", &setup->acls.token[setup->which],
 	                 err);
 }
 
@@ -396,8 +397,8 @@ static int add_token(struct acl_setup *setup, struct err *err)
 
 	if (put(setup, "/v1/acl/token", body, "create an ACL token", err) < 0)
 		return -1;
-	setup->state.token[setup->which] = ACL_YES;
-	progress_tell(&setup->progress, "ACL token created, with policy %s", acl_policy_name(setup->which));
+	setup->acls.token[setup->which] = ACL_YES;
+	progress_notify(&setup->progress, "ACL token created, with policy %s", acl_policy_name(setup->which));
 	return 0;
 }
 
@@ -405,7 +406,7 @@ static int add_token(struct acl_setup *setup, struct err *err)
 
 static int lost(struct acl_setup *setup, struct err *err)
 {
-	_cleanup_free_ char *command = where_command(snapshot_where(setup->snapshot), "deploy --reset-acls");
+	_cleanup_free_ char *command = printed_command(cluster_state_target(setup->state), "deploy --reset-acls");
 
 	err_set(err, ERR_REFUSED, "ACLs are bootstrapped already, and Consul does not know the token in secret/%s",
 	        setup->name);
@@ -418,7 +419,7 @@ static int lost(struct acl_setup *setup, struct err *err)
 
 static int missing(struct acl_setup *setup, struct err *err)
 {
-	_cleanup_free_ char *command = where_command(snapshot_where(setup->snapshot), "deploy --reset-acls");
+	_cleanup_free_ char *command = printed_command(cluster_state_target(setup->state), "deploy --reset-acls");
 	bool is_gone = setup->missing.kind == ERR_NOT_FOUND;
 
 	err_move(err, &setup->missing);
@@ -439,8 +440,8 @@ static int (*const steps[])(struct acl_setup *setup, struct err *err) = {
 	[ACL_STEP_ASK_MANAGEMENT] = ask_management,
 	[ACL_STEP_BOOTSTRAP] = bootstrap,
 	[ACL_STEP_RESET] = reset_bootstrap,
-	[ACL_STEP_REVIVE] = revive,
-	[ACL_STEP_KEEP] = keep,
+	[ACL_STEP_RECREATE_TOKEN] = recreate_token,
+	[ACL_STEP_STORE] = store,
 	[ACL_STEP_ASK_POLICIES] = ask_policies,
 	[ACL_STEP_ADD_POLICY] = add_policy,
 	[ACL_STEP_ASK_TOKEN] = ask_token,
@@ -463,16 +464,16 @@ static void setup_release(struct acl_setup *setup)
 	free(setup->name);
 }
 
-static struct acl_setup setup_of(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+static struct acl_setup setup_of(struct kube_client *client, const struct cluster_state *state, struct access *access,
                                  const struct progress *progress, int64_t deadline_ms)
 {
 	return (struct acl_setup){
 		.client = client,
-		.snapshot = snapshot,
+		.state = state,
 		.access = access,
 		.progress = *progress,
 		.deadline_ms = deadline_ms,
-		.name = xasprintf("%s-acl-bootstrap", snapshot->set.name),
+		.name = xasprintf("%s-acl-bootstrap", state->set.name),
 	};
 }
 
@@ -481,37 +482,37 @@ static int run_steps(struct acl_setup *setup, bool *reset, struct err *err)
 	struct acl_step step;
 
 	setup->reset = reset;
-	setup->state.may_reset = *reset;
+	setup->acls.may_reset = *reset;
 	if (read_server_tokens(setup, err) < 0 || read_management(setup, err) < 0 || find_leader(setup, err) < 0)
 		return -1;
-	while ((step = acl_next(&setup->state)).kind != ACL_STEP_DONE) {
+	while ((step = acl_next(&setup->acls)).kind != ACL_STEP_DONE) {
 		setup->which = step.which;
 		if (steps[step.kind](setup, err) < 0)
 			return -1;
 	}
-	if (acl_keep_recovery(setup, err) < 0 || update_policies(setup, err) < 0)
+	if (acl_store_recovery(setup, err) < 0 || update_policies(setup, err) < 0)
 		return -1;
 	if (!setup->access->given && setup->management)
 		access_take(setup->access, TAKE(setup->management));
 	return 0;
 }
 
-int acl_setup(struct kube_client *client, const struct snapshot *snapshot, struct access *access, bool *reset,
-              acl_tell *tell, void *tell_context, int64_t deadline_ms, struct err *err)
+int acl_setup(struct kube_client *client, const struct cluster_state *state, struct access *access, bool *reset,
+              acl_notify *notify, void *notify_context, int64_t deadline_ms, struct err *err)
 {
-	const struct progress progress = { .tell = tell, .context = tell_context };
-	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, snapshot, access, &progress, deadline_ms);
+	const struct progress progress = { .notify = notify, .context = notify_context };
+	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, state, access, &progress, deadline_ms);
 
 	return run_steps(&setup, reset, err);
 }
 
-int acl_restore(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
+int acl_restore(struct kube_client *client, const struct cluster_state *state, struct access *access,
                 const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	bool reset = true;
-	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, snapshot, access, progress, deadline_ms);
+	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, state, access, progress, deadline_ms);
 
-	setup.state.revives = true;
+	setup.acls.revives = true;
 	return run_steps(&setup, &reset, err);
 }
 
@@ -523,7 +524,7 @@ static int create_client(struct acl_setup *setup, const char *token, struct err 
 	char *body;
 	int status;
 
-	if (setup->state.missing) {
+	if (setup->acls.missing) {
 		err_move(err, &setup->missing);
 		err_wrap(err, "creating an ACL token for clients needs a management token");
 		return err_hint(err, "give yours with --token-file");
@@ -535,14 +536,14 @@ static int create_client(struct acl_setup *setup, const char *token, struct err 
 	status = put(setup, "/v1/acl/token", body, "create an ACL token", err);
 	free_secret(body);
 	if (status == 0)
-		progress_tell(&setup->progress, "ACL token created, with policy %s", acl_policy_name(setup->which));
+		progress_notify(&setup->progress, "ACL token created, with policy %s", acl_policy_name(setup->which));
 	return status;
 }
 
-int acl_add_client(struct kube_client *client, const struct snapshot *snapshot, struct access *access, int which,
+int acl_add_client(struct kube_client *client, const struct cluster_state *state, struct access *access, int which,
                    const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
-	struct acl_setup setup = setup_of(client, snapshot, access, progress, deadline_ms);
+	struct acl_setup setup = setup_of(client, state, access, progress, deadline_ms);
 	enum acl_known known = ACL_NOT_ASKED;
 	int status = read_management(&setup, err);
 

@@ -1,4 +1,4 @@
-/* See acl_setup.h: what Secrets and Consul's answers say, and which step is next. */
+/* What Secrets and Consul's answers say, and which step is next. */
 #include "acl_setup.h"
 
 #include <stdlib.h>
@@ -77,32 +77,32 @@ static bool passes(long http_status, const char *text)
 	return http_status == 429 || http_status == 503;
 }
 
-static enum acl_word read_refusal(long http_status, const char *text)
+static enum acl_response read_refusal(long http_status, const char *text)
 {
 	if (strstr(text, "ACL support disabled"))
-		return ACL_WORD_OFF;
+		return ACL_RESPONSE_OFF;
 	if (passes(http_status, text))
-		return ACL_WORD_NOT_YET;
+		return ACL_RESPONSE_NOT_YET;
 	if (strstr(text, "already in use") || strstr(text, "already exists"))
-		return ACL_WORD_TAKEN;
+		return ACL_RESPONSE_TAKEN;
 	if (strstr(text, "ACL not found"))
-		return ACL_WORD_UNKNOWN_TOKEN;
+		return ACL_RESPONSE_UNKNOWN_TOKEN;
 	if (http_status == 403)
-		return ACL_WORD_DENIED;
-	return http_status == 404 ? ACL_WORD_TOO_OLD : ACL_WORD_OTHER;
+		return ACL_RESPONSE_DENIED;
+	return http_status == 404 ? ACL_RESPONSE_TOO_OLD : ACL_RESPONSE_OTHER;
 }
 
 /* Reads the message, since status 500 can mean anything. The messages are those of 1.8.7 to 1.22. */
-enum acl_word acl_read(long http_status, const char *text, int64_t *ret_reset_index)
+enum acl_response acl_read(long http_status, const char *text, int64_t *ret_reset_index)
 {
 	int64_t index;
 
 	if (http_status == 200)
-		return ACL_WORD_FINE;
+		return ACL_RESPONSE_FINE;
 	index = reset_index_in(text);
 	if (index >= 0) {
 		*ret_reset_index = index;
-		return ACL_WORD_BOOTSTRAPPED;
+		return ACL_RESPONSE_BOOTSTRAPPED;
 	}
 	return read_refusal(http_status, text);
 }
@@ -268,7 +268,7 @@ struct acl_step acl_next(const struct acl_state *state)
 	if (state->management != ACL_YES)
 		return next_management(state);
 	if (state->unkept)
-		return step(state->revives ? ACL_STEP_REVIVE : ACL_STEP_KEEP, 0);
+		return step(state->revives ? ACL_STEP_RECREATE_TOKEN : ACL_STEP_STORE, 0);
 	if (!state->policies_asked)
 		return step(ACL_STEP_ASK_POLICIES, 0);
 	for (int i = 0; i < ACL_TOKENS; i++)

@@ -1,4 +1,4 @@
-/* See acl_setup.h: the token that servers know without a leader. */
+/* The token that servers know without a leader. */
 #include "acl_setup.h"
 
 #include <string.h>
@@ -110,7 +110,7 @@ static int change_served(struct acl_setup *setup, const char *agent, const char 
  * Uses the token that servers start with, else the saved one, else a new one. It is saved before servers get it, so
  * that after an interruption the next run uses the same.
  */
-static int keep(struct acl_setup *setup, const char *agent, char **kept, struct err *err)
+static int store(struct acl_setup *setup, const char *agent, char **kept, struct err *err)
 {
 	_cleanup_secret_ char *served = acl_decode_recovery(agent);
 	bool is_new = !served;
@@ -124,35 +124,35 @@ static int keep(struct acl_setup *setup, const char *agent, char **kept, struct 
 	if (is_new && change_served(setup, agent, served, err) < 0)
 		return -1;
 	if (is_new)
-		progress_tell(&setup->progress,
-		              "recovery token created, in secret/%s; each server knows it after its next start",
-		              setup->name);
+		progress_notify(&setup->progress,
+		                "recovery token created, in secret/%s; each server knows it after its next start",
+		                setup->name);
 	free_secret(*kept);
 	*kept = TAKE(served);
 	return 0;
 }
 
-static int read_and_keep(struct acl_setup *setup, struct err *err)
+static int read_and_store(struct acl_setup *setup, struct err *err)
 {
 	_cleanup_secret_ char *agent = NULL, *kept = NULL;
 
 	if (secret_text(setup->servers, MANIFEST_AGENT_FILE, &agent, err) < 0 ||
-	    secret_text(setup->secret, MANIFEST_KEY_RECOVERY, &kept, err) < 0 || keep(setup, agent, &kept, err) < 0)
+	    secret_text(setup->secret, MANIFEST_KEY_RECOVERY, &kept, err) < 0 || store(setup, agent, &kept, err) < 0)
 		return -1;
 	access_take_recovery(setup->access, TAKE(kept));
 	return 0;
 }
 
-int acl_keep_recovery(struct acl_setup *setup, struct err *err)
+int acl_store_recovery(struct acl_setup *setup, struct err *err)
 {
 	_cleanup_err_ struct err cause = ERR_INIT;
 
 	if (!setup->secret && acl_read_secret(setup, &cause) < 0)
 		return cause.kind == ERR_INTERRUPTED ? err_move(err, &cause) : 0;
-	if (read_and_keep(setup, &cause) == 0)
+	if (read_and_store(setup, &cause) == 0)
 		return 0;
 	if (cause.kind == ERR_INTERRUPTED)
 		return err_move(err, &cause);
-	progress_tell(&setup->progress, "the servers have no recovery token: %s", cause.message);
+	progress_notify(&setup->progress, "the servers have no recovery token: %s", cause.message);
 	return 0;
 }

@@ -21,20 +21,20 @@
 
 /* ------------------------------------------------------------------------------- Consul's answers */
 
-enum acl_word {
-	ACL_WORD_FINE,
-	ACL_WORD_UNKNOWN_TOKEN, /* 403 "ACL not found" */
-	ACL_WORD_DENIED,        /* 403 "Permission denied" */
-	ACL_WORD_OFF,           /* 401 "ACL support disabled": this server runs without ACLs */
-	ACL_WORD_NOT_YET,       /* no leader, or some servers still run without ACLs ("legacy mode") */
-	ACL_WORD_TAKEN,         /* the token or policy exists already */
-	ACL_WORD_BOOTSTRAPPED,  /* already; a reset needs the index in the answer */
-	ACL_WORD_TOO_OLD,       /* 404: no such API, a Consul before 1.4 */
-	ACL_WORD_OTHER,
+enum acl_response {
+	ACL_RESPONSE_FINE,
+	ACL_RESPONSE_UNKNOWN_TOKEN, /* 403 "ACL not found" */
+	ACL_RESPONSE_DENIED,        /* 403 "Permission denied" */
+	ACL_RESPONSE_OFF,           /* 401 "ACL support disabled": this server runs without ACLs */
+	ACL_RESPONSE_NOT_YET,       /* no leader, or some servers still run without ACLs ("legacy mode") */
+	ACL_RESPONSE_TAKEN,         /* the token or policy exists already */
+	ACL_RESPONSE_BOOTSTRAPPED,  /* already; a reset needs the index in the answer */
+	ACL_RESPONSE_TOO_OLD,       /* 404: no such API, a Consul before 1.4 */
+	ACL_RESPONSE_OTHER,
 };
 
 /* Sets *ret_reset_index for BOOTSTRAPPED only. */
-enum acl_word acl_read(long http_status, const char *text, int64_t *ret_reset_index);
+enum acl_response acl_read(long http_status, const char *text, int64_t *ret_reset_index);
 
 /* The management token in the answer to bootstrapping, freed by free_secret, and its path in the API: new strings. */
 int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, char **ret_path, struct err *err)
@@ -99,8 +99,8 @@ enum acl_step_kind {
 	ACL_STEP_ASK_MANAGEMENT,
 	ACL_STEP_BOOTSTRAP,
 	ACL_STEP_RESET,
-	ACL_STEP_REVIVE, /* create the Secret's token with the one that Consul chose, and delete that */
-	ACL_STEP_KEEP, /* write the management token to its Secret, before any other step can fail */
+	ACL_STEP_RECREATE_TOKEN, /* create the Secret's token with the one that Consul chose, and delete that */
+	ACL_STEP_STORE, /* write the management token to its Secret, before any other step can fail */
 	ACL_STEP_ASK_POLICIES,
 	ACL_STEP_ADD_POLICY,
 	ACL_STEP_ASK_TOKEN,
@@ -123,7 +123,7 @@ struct acl_step acl_next(const struct acl_state *state);
 
 struct acl_setup {
 	struct kube_client *client;
-	const struct snapshot *snapshot;
+	const struct cluster_state *state;
 	struct access *access;
 	struct progress progress;
 	int64_t deadline_ms;
@@ -140,7 +140,7 @@ struct acl_setup {
 	int64_t reset_index;
 	int resets;
 	bool *reset; /* of acl_setup; NULL: it is not bootstrapped */
-	struct acl_state state;
+	struct acl_state acls;
 	int which; /* of the current step */
 };
 
@@ -148,9 +148,9 @@ struct acl_setup {
  * Creates this token of clients (ACL_CLIENT, ACL_DATAPLANE) with its policy, unless Consul knows it, and updates the
  * policies. Errors as for acl_setup.
  */
-int acl_add_client(struct kube_client *client, const struct snapshot *snapshot, struct access *access, int which,
-                   const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)
-    __attribute__((warn_unused_result));
+int acl_add_client(struct kube_client *client, const struct cluster_state *state, struct access *access, int which,
+		   const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Reads the Secret NAME-acl-bootstrap, also again. */
 int acl_read_secret(struct acl_setup *setup, struct err *err) __attribute__((warn_unused_result));
@@ -159,6 +159,6 @@ int acl_read_secret(struct acl_setup *setup, struct err *err) __attribute__((war
  * Writes the same recovery token to both Secrets, and gives it to access; creates one if the cluster has none. Does nothing
  * if the Secret NAME-acl-bootstrap does not exist. Other failures are only reported to progress. Fails when interrupted.
  */
-int acl_keep_recovery(struct acl_setup *setup, struct err *err) __attribute__((warn_unused_result));
+int acl_store_recovery(struct acl_setup *setup, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,4 +1,3 @@
-/* See include/consul/security/ca.h. */
 #include "consul/security/ca.h"
 
 #include <assert.h>

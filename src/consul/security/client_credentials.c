@@ -1,4 +1,3 @@
-/* See include/consul/security/client_credentials.h. */
 #include "consul/security/client_credentials.h"
 
 #include <stdlib.h>
@@ -19,15 +18,15 @@ static const struct {
 	const char *token_key;
 	int policy;
 } kinds[] = {
-	[CLIENT_KEYS_AGENT] = { "-agent", MANIFEST_AGENT_FILE, ACL_CLIENT },
-	[CLIENT_KEYS_DATAPLANE] = { "-dataplane", MANIFEST_KEY_TOKEN, ACL_DATAPLANE },
+	[CLIENT_CREDENTIALS_AGENT] = { "-agent", MANIFEST_AGENT_FILE, ACL_CLIENT },
+	[CLIENT_CREDENTIALS_DATAPLANE] = { "-dataplane", MANIFEST_KEY_TOKEN, ACL_DATAPLANE },
 };
 
 /* One run. */
 struct making {
 	struct kube_client *client;
-	const struct snapshot *snapshot;
-	const struct client_keys_request *request;
+	const struct cluster_state *state;
+	const struct client_credentials_request *request;
 	const struct progress *progress;
 	int64_t deadline_ms;
 	char *name;
@@ -39,12 +38,12 @@ struct making {
 
 static int create_secret(struct making *making, struct err *err)
 {
-	const struct snapshot *snapshot = making->snapshot;
+	const struct cluster_state *state = making->state;
 	_cleanup_json_ cJSON *secret = json_object(
 	    "apiVersion", json_string("v1"), "kind", json_string("Secret"), "metadata",
-	    manifest_metadata_of(snapshot->namespace_name, snapshot->set.name, kinds[making->request->kind].suffix),
-	    "type", json_string("Opaque"), NULL);
-	_cleanup_free_ char *collection = kube_path("/api/v1", snapshot->namespace_name, "secrets", NULL);
+	    manifest_metadata_of(state->namespace_name, state->set.name, kinds[making->request->kind].suffix), "type",
+	    json_string("Opaque"), NULL);
+	_cleanup_free_ char *collection = kube_path("/api/v1", state->namespace_name, "secrets", NULL);
 	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY, collection);
 	_cleanup_free_ char *body = json_text(secret);
 	struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
@@ -55,13 +54,13 @@ static int create_secret(struct making *making, struct err *err)
 	kube_call_release(&call);
 	if (status < 0)
 		return err_wrap(err, "secret/%s", making->name);
-	progress_tell(making->progress, "secret/%s created", making->name);
+	progress_notify(making->progress, "secret/%s created", making->name);
 	return 0;
 }
 
 static int read_secret(struct making *making, struct err *err)
 {
-	if (secret_read(making->client, making->snapshot->namespace_name, making->name, making->deadline_ms,
+	if (secret_read(making->client, making->state->namespace_name, making->name, making->deadline_ms,
 	                &making->secret, err) == 0)
 		return 0;
 	if (err->kind != ERR_NOT_FOUND)
@@ -78,20 +77,20 @@ static int change(struct making *making, const struct secret_change *changes, si
 /* ------------------------------------------------------------------------------------------- the token */
 
 /* The token in the text of its key; NULL: there is none that can be used. */
-static char *token_in(enum client_keys_kind kind, const char *text)
+static char *token_in(enum client_credentials_kind kind, const char *text)
 {
 	_cleanup_err_ struct err unusable = ERR_INIT;
 	char *token = NULL;
 
 	if (!text)
 		return NULL;
-	if (kind == CLIENT_KEYS_AGENT)
+	if (kind == CLIENT_CREDENTIALS_AGENT)
 		return acl_decode_agent(text, &token, &unusable) == 0 ? token : NULL;
 	return access_check_token(text, &unusable) == 0 ? xstrdup(text) : NULL;
 }
 
 /* The Secret first: a token that Consul knows and that was not saved would be lost. */
-static int keep_token(struct making *making, struct err *err)
+static int store_token(struct making *making, struct err *err)
 {
 	const char *key = kinds[making->request->kind].token_key;
 	struct secret_change kept = { key, NULL };
@@ -105,7 +104,7 @@ static int keep_token(struct making *making, struct err *err)
 		return status;
 	if (random_uuid(&making->token, err) < 0)
 		return -1;
-	text = making->request->kind == CLIENT_KEYS_AGENT
+	text = making->request->kind == CLIENT_CREDENTIALS_AGENT
 	           ? xasprintf("{\"acl\":{\"tokens\":{\"agent\":\"%s\"}}}", making->token)
 	           : xstrdup(making->token);
 	kept.text = text;
@@ -116,7 +115,7 @@ static int keep_token(struct making *making, struct err *err)
 
 /* -------------------------------------------------------------------------------------- the certificate */
 
-static bool is_good(const struct client_keys_request *request, const char *pem)
+static bool is_good(const struct client_credentials_request *request, const char *pem)
 {
 	struct certificate certificate = CERTIFICATE_INIT;
 	_cleanup_err_ struct err reason = ERR_INIT;
@@ -128,7 +127,7 @@ static bool is_good(const struct client_keys_request *request, const char *pem)
 	return good;
 }
 
-static int issue(const struct client_keys_request *request, struct key_pair *ret_pair, struct err *err)
+static int issue(const struct client_credentials_request *request, struct key_pair *ret_pair, struct err *err)
 {
 	_cleanup_free_ char *name = xasprintf("client.%s.consul", request->datacenter);
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
@@ -143,7 +142,7 @@ static int issue(const struct client_keys_request *request, struct key_pair *ret
 	return certificate_issue(request->authority, &wanted, request->now_s, ret_pair, err);
 }
 
-static int keep_certificate(struct making *making, struct err *err)
+static int store_certificate(struct making *making, struct err *err)
 {
 	struct key_pair pair = KEY_PAIR_INIT;
 	char *present = NULL;
@@ -162,34 +161,34 @@ static int keep_certificate(struct making *making, struct err *err)
 	}
 	key_pair_release(&pair);
 	if (status == 0)
-		progress_tell(making->progress, "secret/%s has a new certificate", making->name);
+		progress_notify(making->progress, "secret/%s has a new certificate", making->name);
 	return status;
 }
 
 /* ------------------------------------------------------------------------------------------------ all */
 
-int client_keys_make(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
-                     const struct client_keys_request *request, const struct progress *progress, int64_t deadline_ms,
-                     struct err *err)
+int client_credentials_make(struct kube_client *client, const struct cluster_state *state, struct access *access,
+                            const struct client_credentials_request *request, const struct progress *progress,
+                            int64_t deadline_ms, struct err *err)
 {
 	struct making making = {
 		.client = client,
-		.snapshot = snapshot,
+		.state = state,
 		.request = request,
 		.progress = progress,
 		.deadline_ms = deadline_ms,
-		.name = xasprintf("%s%s", snapshot->set.name, kinds[request->kind].suffix),
+		.name = xasprintf("%s%s", state->set.name, kinds[request->kind].suffix),
 	};
 	int status = 0;
 
 	if (request->acls || request->authority)
 		status = read_secret(&making, err);
 	if (status == 0 && request->authority)
-		status = keep_certificate(&making, err);
+		status = store_certificate(&making, err);
 	if (status == 0 && request->acls)
-		status = keep_token(&making, err);
+		status = store_token(&making, err);
 	if (status == 0 && request->acls)
-		status = acl_add_client(client, snapshot, access, kinds[request->kind].policy, making.token, progress,
+		status = acl_add_client(client, state, access, kinds[request->kind].policy, making.token, progress,
 		                        deadline_ms, err);
 	json_free_secret(making.secret);
 	free_secret(making.token);

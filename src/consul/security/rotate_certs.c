@@ -1,4 +1,4 @@
-/* See include/consul/security/rotate_certs.h: carries the steps out. rotate_certs_next.c decides which one is next. */
+/* Carries the steps out. rotate_certs_next.c decides which one is next. */
 #include "rotate_certs_next.h"
 
 #include "consul/model/certificate.h"
@@ -10,7 +10,7 @@
 #define AGAIN_MS ((int64_t)3000)
 
 struct run {
-	const struct renew_world *world;
+	const struct renew_ops *ops;
 	struct renew_order *order;
 	const struct progress *progress;
 	int64_t deadline_ms;
@@ -30,23 +30,23 @@ static bool presents(const struct run *run, size_t server, const char *fingerpri
 {
 	_cleanup_free_ char *pem = NULL, *presented = NULL;
 
-	if (run->world->present(run->world->context, server, &pem, err) < 0)
+	if (run->ops->present(run->ops->context, server, &pem, err) < 0)
 		return false;
 	if (!pem) {
 		err_set(err, ERR_REFUSED, "%s has no HTTPS port: TLS is off",
-		        run->world->server_name(run->world->context, server));
+		        run->ops->server_name(run->ops->context, server));
 		return false;
 	}
 	return certificate_fingerprint(pem, &presented, err) == 0 && str_equal(presented, fingerprint);
 }
 
-static int look(const struct run *run, const char *fingerprint, bool *ret_settled, struct err *err)
+static int observe_once(const struct run *run, const char *fingerprint, bool *ret_settled, struct err *err)
 {
 	*ret_settled = true;
-	for (size_t i = 0; i < run->world->count && *ret_settled; i++) {
+	for (size_t i = 0; i < run->ops->count && *ret_settled; i++) {
 		_cleanup_err_ struct err failure = ERR_INIT;
 
-		if (progress_keep(run->progress, err) < 0)
+		if (progress_check_lease(run->progress, err) < 0)
 			return -1;
 		*ret_settled = presents(run, i, fingerprint, &failure);
 		if (is_final(&failure))
@@ -58,7 +58,7 @@ static int look(const struct run *run, const char *fingerprint, bool *ret_settle
 /* cause: why the last request failed; may be empty. */
 static int late(const struct run *run, size_t server, const struct err *cause, struct err *err)
 {
-	const char *name = run->world->server_name(run->world->context, server);
+	const char *name = run->ops->server_name(run->ops->context, server);
 
 	if (err_is_set(cause))
 		err_set(err, ERR_TIMEOUT, "%s does not present the certificate of secret/%s-tls: %s", name,
@@ -73,28 +73,28 @@ static int late(const struct run *run, size_t server, const struct err *cause, s
 /* Tells the server to reload until it presents the certificate. */
 static int settle_one(const struct run *run, size_t server, const char *fingerprint, struct err *err)
 {
-	const struct renew_world *world = run->world;
+	const struct renew_ops *ops = run->ops;
 
 	for (;;) {
 		_cleanup_err_ struct err failure = ERR_INIT;
 		int64_t left_ms;
 
-		if (progress_keep(run->progress, err) < 0)
+		if (progress_check_lease(run->progress, err) < 0)
 			return -1;
 		if (presents(run, server, fingerprint, &failure))
 			return 0;
 		/* Each request may take long. */
-		if (progress_keep(run->progress, err) < 0)
+		if (progress_check_lease(run->progress, err) < 0)
 			return -1;
-		if (!err_is_set(&failure) && world->reload(world->context, server, &failure) == 0 &&
+		if (!err_is_set(&failure) && ops->reload(ops->context, server, &failure) == 0 &&
 		    presents(run, server, fingerprint, &failure))
 			return 0;
 		if (is_final(&failure))
 			return err_move(err, &failure);
-		left_ms = run->deadline_ms - world->now_ms(world->context);
+		left_ms = run->deadline_ms - ops->now_ms(ops->context);
 		if (left_ms <= 0)
 			return late(run, server, &failure, err);
-		if (world->sleep(world->context, left_ms < AGAIN_MS ? left_ms : AGAIN_MS, err) < 0)
+		if (ops->sleep(ops->context, left_ms < AGAIN_MS ? left_ms : AGAIN_MS, err) < 0)
 			return -1;
 	}
 }
@@ -102,22 +102,22 @@ static int settle_one(const struct run *run, size_t server, const char *fingerpr
 /* One server after the other: if one does not present the certificate, the others stay as they are. */
 static int settle(const struct run *run, const char *fingerprint, struct err *err)
 {
-	const struct renew_world *world = run->world;
+	const struct renew_ops *ops = run->ops;
 
-	for (size_t i = 0; i < world->count; i++)
-		if (progress_keep(run->progress, err) < 0 || world->hurry(world->context, i, fingerprint, err) < 0)
+	for (size_t i = 0; i < ops->count; i++)
+		if (progress_check_lease(run->progress, err) < 0 || ops->hurry(ops->context, i, fingerprint, err) < 0)
 			return -1;
-	for (size_t i = 0; i < world->count; i++) {
+	for (size_t i = 0; i < ops->count; i++) {
 		if (settle_one(run, i, fingerprint, err) < 0)
 			return -1;
-		progress_tell(run->progress, "%s presents the new certificate", world->server_name(world->context, i));
+		progress_notify(run->progress, "%s presents the new certificate", ops->server_name(ops->context, i));
 	}
 	return 0;
 }
 
 /* --------------------------------------------------------------------------------------------- steps */
 
-static void tell_step(const struct run *run, enum renew_kind kind)
+static void notify_step(const struct run *run, enum renew_kind kind)
 {
 	static const struct {
 		const char *secret, *has;
@@ -132,26 +132,26 @@ static void tell_step(const struct run *run, enum renew_kind kind)
 	};
 
 	if (rows[kind].has)
-		progress_tell(run->progress, "secret/%s-%s %s", run->order->name, rows[kind].secret, rows[kind].has);
+		progress_notify(run->progress, "secret/%s-%s %s", run->order->name, rows[kind].secret, rows[kind].has);
 }
 
 /* Reads the Secrets and what the servers present, and sets the time. */
 static int observe(const struct run *run, struct renew_state *state, char **ret_fingerprint, struct err *err)
 {
-	run->order->now_s = run->world->now_s(run->world->context);
-	if (run->world->read(run->world->context, state, err) < 0)
+	run->order->now_s = run->ops->now_s(run->ops->context);
+	if (run->ops->read(run->ops->context, state, err) < 0)
 		return -1;
 	if (certificate_fingerprint(state->certificate, ret_fingerprint, err) < 0)
 		return err_wrap(err, "secret/%s-tls: tls.crt", run->order->name);
 	run->order->begun |= state->next.certificate != NULL;
-	return look(run, *ret_fingerprint, &run->order->settled, err);
+	return observe_once(run, *ret_fingerprint, &run->order->settled, err);
 }
 
 static int write_one(const struct run *run, const struct renew_step *step, struct err *err)
 {
-	if (progress_keep(run->progress, err) < 0)
+	if (progress_check_lease(run->progress, err) < 0)
 		return -1;
-	return run->world->write(run->world->context, step, err);
+	return run->ops->write(run->ops->context, step, err);
 }
 
 static int do_one(const struct run *run, const struct renew_state *state, const char *fingerprint, bool *ret_done,
@@ -166,15 +166,15 @@ static int do_one(const struct run *run, const struct renew_state *state, const 
 		return -1;
 	if (step.kind != RENEW_SETTLE && step.kind != RENEW_DONE && write_one(run, &step, err) < 0)
 		return -1;
-	tell_step(run, step.kind);
+	notify_step(run, step.kind);
 	run->order->begun = true;
 	return 0;
 }
 
-int renew_run(const struct renew_world *world, struct renew_order *order, const struct progress *progress,
+int renew_run(const struct renew_ops *ops, struct renew_order *order, const struct progress *progress,
               int64_t deadline_ms, struct err *err)
 {
-	struct run run = { world, order, progress, deadline_ms };
+	struct run run = { ops, order, progress, deadline_ms };
 	bool done = false;
 
 	order->begun = false;

@@ -1,4 +1,4 @@
-/* See rotate_certs_next.h. It continues from every state in which a run may have been interrupted. */
+/* It continues from every state in which a run may have been interrupted. */
 #include "rotate_certs_next.h"
 
 #include "consul/model/certificate.h"
@@ -191,10 +191,11 @@ static int hint_to_give_up(const struct renew_order *order, struct err *err)
 {
 	_cleanup_free_ char *usual = TAKE(err->hint);
 
-	return where_hint(err, (struct where){ order->reach, order->namespace_name, order->name },
-	                  "%s\nif it is lost, give the change up (it has signed no certificate yet): kubectl patch "
-	                  "secret %s-ca {namespace} --type=json -p '[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'",
-	                  usual, order->name);
+	return printed_hint(
+	    err, (struct command_target){ order->connection, order->namespace_name, order->name },
+	    "%s\nif it is lost, give the change up (it has signed no certificate yet): kubectl patch "
+	    "secret %s-ca {namespace} --type=json -p '[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'",
+	    usual, order->name);
 }
 
 /*
@@ -281,8 +282,9 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 	if (facts->has_expired) {
 		err_set(err, ERR_REFUSED, "the authority in use (%s) has expired, and can sign no certificate",
 		        facts->authority.subject);
-		return where_hint_command(err, (struct where){ order->reach, order->namespace_name, order->name },
-		                          "to change to a new one", "rotate ca");
+		return printed_hint_command(
+		    err, (struct command_target){ order->connection, order->namespace_name, order->name },
+		    "to change to a new one", "rotate ca");
 	}
 	/* Turn 1 needs it, too: check this before anything is written. */
 	if (find_key(&state->authority, &facts->authority, facts, request, "the authority in use", &signer, err) < 0)

@@ -2,8 +2,8 @@
  * rotate_certs_next.h - what src/consul/renew*.c share.
  *
  *     rotate_certs_next.c   the next step, from the Secrets and what the servers present; issues the certificates. No socket.
- *     rotate_certs.c        the loop that carries the steps out, in a world
- *     rotate_certs_kube.c   the world: Kubernetes and Consul
+ *     rotate_certs.c        the loop that carries the steps out, through renew_ops
+ *     rotate_certs_kube.c   renew_ops: Kubernetes and Consul
  */
 #ifndef CONSUL_SECURITY_ROTATE_CERTS_NEXT_H
 #define CONSUL_SECURITY_ROTATE_CERTS_NEXT_H
@@ -55,7 +55,7 @@ struct renew_order {
 	const struct renew_request *request;
 	const char *name;
 	const char *namespace_name;
-	const struct reach *reach; /* for hints; NULL: none */
+	const struct connection_flags *connection; /* for hints; NULL: none */
 	int64_t now_s;
 	bool settled; /* every server presents the certificate of NAME-tls */
 	bool begun;   /* the requested change has begun, in this run or an earlier one: do not begin another */
@@ -68,7 +68,7 @@ int renew_next(const struct renew_state *state, const struct renew_order *order,
 /* --------------------------------------------------------------------------------------------- doing */
 
 /* What the loop needs of the outside. Each function has its own time limit. */
-struct renew_world {
+struct renew_ops {
 	void *context;
 	size_t count; /* of servers */
 	const char *(*server_name)(void *context, size_t server);
@@ -93,7 +93,7 @@ struct renew_world {
 };
 
 /* Sets order's now_s, settled and begun itself. */
-int renew_run(const struct renew_world *world, struct renew_order *order, const struct progress *progress,
-              int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+int renew_run(const struct renew_ops *ops, struct renew_order *order, const struct progress *progress, int64_t deadline_ms,
+	      struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -1,4 +1,4 @@
-/* See include/consul/security/rotate_gossip_key.h: carries the steps out. rotate_gossip_key_next.c decides which one is next. */
+/* Carries the steps out. rotate_gossip_key_next.c decides which one is next. */
 #include "consul/security/rotate_gossip_key.h"
 
 #include <inttypes.h>
@@ -29,7 +29,7 @@ enum { SAME_MAX = 5 };
 
 struct rotation {
 	struct kube_client *client;
-	const struct snapshot *snapshot;
+	const struct cluster_state *state;
 	const struct access *access;
 	const struct progress *progress;
 	int64_t deadline_ms;
@@ -74,7 +74,7 @@ static int take_secret(struct rotation *rotation, struct err *err)
 
 static int read_secret(struct rotation *rotation, struct err *err)
 {
-	if (secret_read(rotation->client, rotation->snapshot->namespace_name, rotation->name,
+	if (secret_read(rotation->client, rotation->state->namespace_name, rotation->name,
 	                clock_sooner(rotation->deadline_ms, REQUEST_MS), &rotation->secret, err) < 0) {
 		if (err->kind != ERR_NOT_FOUND)
 			return -1;
@@ -90,7 +90,7 @@ static int read_secret(struct rotation *rotation, struct err *err)
 
 static int change_secret(struct rotation *rotation, const struct secret_change *changes, size_t count, struct err *err)
 {
-	if (progress_keep(rotation->progress, err) < 0)
+	if (progress_check_lease(rotation->progress, err) < 0)
 		return -1;
 	if (secret_change(rotation->client, &rotation->secret, changes, count, false,
 	                  clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0) {
@@ -111,7 +111,7 @@ static int request(struct rotation *rotation, enum kube_method method, const cha
 {
 	_cleanup_secret_ char *body = key ? keyring_body(key) : NULL;
 
-	if (progress_keep(rotation->progress, err) < 0)
+	if (progress_check_lease(rotation->progress, err) < 0)
 		return -1;
 	call->method = method;
 	call->path = RING_PATH;
@@ -122,7 +122,7 @@ static int request(struct rotation *rotation, enum kube_method method, const cha
 	return call->http_status == 200 ? 0 : agent_refused(call, rotation->server, what, "keyring:write", err);
 }
 
-static int look(struct rotation *rotation, struct err *err)
+static int observe_once(struct rotation *rotation, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 	struct keyring ring = KEYRING_INIT;
@@ -141,12 +141,12 @@ static int check_complete(const struct rotation *rotation, struct err *err)
 {
 	for (size_t i = 0; i < rotation->ring.pool_count; i++) {
 		const struct keyring_pool *pool = &rotation->ring.pools[i];
-		int64_t wanted = pool->is_wan ? rotation->snapshot->set.replicas : rotation->alive;
+		int64_t wanted = pool->is_wan ? rotation->state->set.replicas : rotation->alive;
 		_cleanup_free_ char *health = NULL;
 
 		if (pool->nodes >= wanted)
 			continue;
-		health = where_command(snapshot_where(rotation->snapshot), "health");
+		health = printed_command(cluster_state_target(rotation->state), "health");
 		err_set(err, ERR_REFUSED,
 		        "only %" PRId64 " of %" PRId64
 		        " agents in the %s gossip answer %s: no further steps until all do",
@@ -168,7 +168,7 @@ static int prepare(struct rotation *rotation, struct err *err)
 	change.text = key;
 	if (change_secret(rotation, &change, 1, err) < 0)
 		return -1;
-	progress_tell(rotation->progress, "new gossip key written to secret/%s", rotation->name);
+	progress_notify(rotation->progress, "new gossip key written to secret/%s", rotation->name);
 	return 0;
 }
 
@@ -188,19 +188,19 @@ static int order(struct rotation *rotation, const struct keyring_step *step, str
 	if (request(rotation, orders[step->kind].method, step->key, orders[step->kind].what, &call, err) < 0)
 		return -1;
 	rotation->used |= step->kind == KEYRING_STEP_USE;
-	progress_tell(rotation->progress, "%s all %" PRId64 " agents", orders[step->kind].done, rotation->alive);
+	progress_notify(rotation->progress, "%s all %" PRId64 " agents", orders[step->kind].done, rotation->alive);
 	return 0;
 }
 
-static int keep(struct rotation *rotation, const char *key, struct err *err)
+static int store(struct rotation *rotation, const char *key, struct err *err)
 {
 	_cleanup_secret_ char *file = keyring_gossip_file(key);
 	const struct secret_change changes[] = { { MANIFEST_GOSSIP_FILE, file }, { KEY_NEXT, NULL } };
 
 	if (change_secret(rotation, changes, ARRAY_SIZE(changes), err) < 0)
 		return -1;
-	progress_tell(rotation->progress, "secret/%s has the new key for servers that start without data",
-	              rotation->name);
+	progress_notify(rotation->progress, "secret/%s has the new key for servers that start without data",
+	                rotation->name);
 	return 0;
 }
 
@@ -221,9 +221,9 @@ static int do_step(struct rotation *rotation, const struct keyring_step *step, s
 	case KEYRING_STEP_USE:
 	case KEYRING_STEP_REMOVE:
 		return order(rotation, step, err);
-	case KEYRING_STEP_KEEP:
-		return keep(rotation, step->key, err);
-	case KEYRING_STEP_STRANGE:
+	case KEYRING_STEP_STORE:
+		return store(rotation, step->key, err);
+	case KEYRING_STEP_CONFLICT:
 		return strange(rotation, err);
 	case KEYRING_STEP_DONE:
 		break;
@@ -253,7 +253,7 @@ static int rotate(struct rotation *rotation, struct err *err)
 	struct keyring_step step;
 
 	for (int same = 0;;) {
-		if (look(rotation, err) < 0)
+		if (observe_once(rotation, err) < 0)
 			return -1;
 		if (rotation->next)
 			rotation->begun = true;
@@ -273,46 +273,45 @@ static int rotate(struct rotation *rotation, struct err *err)
 	}
 }
 
-static void tell_leftovers(const struct rotation *rotation)
+static void notify_leftovers(const struct rotation *rotation)
 {
-	const struct snapshot *snapshot = rotation->snapshot;
+	const struct cluster_state *state = rotation->state;
 	_cleanup_strv_ struct strv claims = STRV_INIT;
 	_cleanup_free_ char *names = NULL, *words = NULL, *command = NULL;
 
-	keyring_leftovers(snapshot, &claims);
+	keyring_leftovers(state, &claims);
 	if (claims.count == 0)
 		return;
 	names = strv_join(&claims, ", ", " and ");
-	words = xasprintf("scale %" PRId64 " --delete-claims", snapshot->set.replicas);
-	command = where_command(snapshot_where(snapshot), words);
-	progress_tell(rotation->progress,
-	              "the data in %s has the old key: a server that starts with it cannot join; `%s` deletes it",
-	              names, command);
+	words = xasprintf("scale %" PRId64 " --delete-claims", state->set.replicas);
+	command = printed_command(cluster_state_target(state), words);
+	progress_notify(rotation->progress,
+	                "the data in %s has the old key: a server that starts with it cannot join; `%s` deletes it",
+	                names, command);
 }
 
-static const struct server *first_that_answers(const struct snapshot *snapshot)
+static const struct server *first_that_answers(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (snapshot->servers[i].has_pod && snapshot->servers[i].container &&
-		    snapshot->servers[i].view.members_known)
-			return &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].has_pod && state->servers[i].container && state->servers[i].view.members_known)
+			return &state->servers[i];
 	return NULL;
 }
 
-int keyring_rotate(struct kube_client *client, const struct snapshot *snapshot, const struct access *access,
-                   const struct progress *progress, int64_t deadline_ms, struct err *err)
+int rotate_gossip_key(struct kube_client *client, const struct cluster_state *state, const struct access *access,
+                      const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_(rotation_release) struct rotation rotation = {
 		.client = client,
-		.snapshot = snapshot,
+		.state = state,
 		.access = access,
 		.progress = progress,
 		.deadline_ms = deadline_ms,
-		.server = first_that_answers(snapshot),
-		.alive = keyring_alive(snapshot),
-		.name = xasprintf("%s-gossip", snapshot->set.name),
+		.server = first_that_answers(state),
+		.alive = keyring_alive(state),
+		.name = xasprintf("%s-gossip", state->set.name),
 	};
-	int status = keyring_check(snapshot, err);
+	int status = keyring_check(state, err);
 
 	if (status == 0 && !rotation.server)
 		status = err_set(err, ERR_REFUSED, "no server answers");
@@ -321,8 +320,8 @@ int keyring_rotate(struct kube_client *client, const struct snapshot *snapshot, 
 	if (read_secret(&rotation, err) < 0 || rotate(&rotation, err) < 0)
 		return -1;
 	if (rotation.resumed)
-		progress_tell(progress,
-		              "this finished an earlier change, and made no new key: run it again for another key");
-	tell_leftovers(&rotation);
+		progress_notify(progress,
+		                "this finished an earlier change, and made no new key: run it again for another key");
+	notify_leftovers(&rotation);
 	return 0;
 }

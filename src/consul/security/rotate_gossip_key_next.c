@@ -1,4 +1,4 @@
-/* See rotate_gossip_key_next.h: the next step, and which servers are missing. */
+/* The next step, and which servers are missing. */
 #include "rotate_gossip_key_next.h"
 
 #include <stdlib.h>
@@ -85,7 +85,7 @@ static struct keyring_step next_of_rotation(const struct keyring *ring, const ch
 		return step(KEYRING_STEP_INSTALL, next);
 	if (!used_by_all(ring, next, used))
 		return step(KEYRING_STEP_USE, next);
-	return step(KEYRING_STEP_KEEP, next);
+	return step(KEYRING_STEP_STORE, next);
 }
 
 /* All agents have one key, and the Secret has another: `consul keyring` replaced it. */
@@ -110,7 +110,7 @@ struct keyring_step keyring_next(const struct keyring *ring, const char *current
 		return step(KEYRING_STEP_PREPARE, NULL);
 	/* Another user changed the keyring but not the Secret: the key in use might be removed. */
 	if (!held_by_all(ring, current) || !used_by_all(ring, current, true))
-		return step(KEYRING_STEP_STRANGE, NULL);
+		return step(KEYRING_STEP_CONFLICT, NULL);
 	if (other)
 		return step(KEYRING_STEP_REMOVE, other);
 	return step(begun ? KEYRING_STEP_DONE : KEYRING_STEP_PREPARE, NULL);
@@ -118,10 +118,10 @@ struct keyring_step keyring_next(const struct keyring *ring, const char *current
 
 /* -------------------------------------------------------------------------------- missing servers */
 
-static int check_encrypted(const struct snapshot *snapshot, struct err *err)
+static int check_encrypted(const struct cluster_state *state, struct err *err)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
 		if (server->view.self_known && server->view.self.gossip_known && !server->view.self.gossip_encrypted)
 			return err_set(err, ERR_REFUSED, "%s does not encrypt gossip: there is no key to change",
@@ -147,7 +147,8 @@ static int check_members(const struct server *viewer, struct err *err)
 
 static bool sees_alive(const struct server *viewer, const struct server *server)
 {
-	const struct member *member = server->pod.ip ? view_member_by_address(&viewer->view, server->pod.ip) : NULL;
+	const struct member *member =
+	    server->pod.ip ? agent_view_member_by_address(&viewer->view, server->pod.ip) : NULL;
 
 	return member && member->status == MEMBER_ALIVE;
 }
@@ -163,7 +164,7 @@ static int check_silent(const struct server *server, struct err *err)
 	               "%s does not list its members: %s", server->name, cause->message);
 }
 
-static int check_server(const struct snapshot *snapshot, const struct server *server, struct err *err)
+static int check_server(const struct cluster_state *state, const struct server *server, struct err *err)
 {
 	if (!server->has_pod)
 		return err_set(err, ERR_REFUSED, "%s has no pod", server->name);
@@ -173,25 +174,25 @@ static int check_server(const struct snapshot *snapshot, const struct server *se
 		return check_silent(server, err);
 	if (check_members(server, err) < 0)
 		return -1;
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *other = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *other = &state->servers[i];
 
-		if (snapshot_wants_ordinal(snapshot, other->ordinal) && !sees_alive(server, other))
+		if (cluster_state_wants_ordinal(state, other->ordinal) && !sees_alive(server, other))
 			return err_set(err, ERR_REFUSED, "%s does not see %s alive", server->name, other->name);
 	}
 	return 0;
 }
 
-int keyring_check(const struct snapshot *snapshot, struct err *err)
+int keyring_check(const struct cluster_state *state, struct err *err)
 {
-	if (check_encrypted(snapshot, err) < 0)
+	if (check_encrypted(state, err) < 0)
 		return -1;
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct server *server = &snapshot->servers[i];
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
 
-		if ((server->has_pod || snapshot_wants_ordinal(snapshot, server->ordinal)) &&
-		    check_server(snapshot, server, err) < 0) {
-			_cleanup_free_ char *health = where_command(snapshot_where(snapshot), "health");
+		if ((server->has_pod || cluster_state_wants_ordinal(state, server->ordinal)) &&
+		    check_server(state, server, err) < 0) {
+			_cleanup_free_ char *health = printed_command(cluster_state_target(state), "health");
 
 			return err_hint(
 			    err, "all servers must be alive while the key changes; `%s` shows what is wrong", health);
@@ -200,12 +201,12 @@ int keyring_check(const struct snapshot *snapshot, struct err *err)
 	return 0;
 }
 
-int64_t keyring_alive(const struct snapshot *snapshot)
+int64_t keyring_alive(const struct cluster_state *state)
 {
 	int64_t most = 0;
 
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
 		int64_t alive = 0;
 
 		for (size_t m = 0; m < view->member_count; m++)
@@ -216,13 +217,13 @@ int64_t keyring_alive(const struct snapshot *snapshot)
 	return most;
 }
 
-void keyring_leftovers(const struct snapshot *snapshot, struct strv *ret_claims)
+void keyring_leftovers(const struct cluster_state *state, struct strv *ret_claims)
 {
-	for (size_t i = 0; snapshot->claims_known && i < snapshot->claim_count; i++) {
-		const char *name = snapshot->claims[i].name;
-		int64_t ordinal = snapshot_claim_ordinal(snapshot, name);
+	for (size_t i = 0; state->claims_known && i < state->claim_count; i++) {
+		const char *name = state->claims[i].name;
+		int64_t ordinal = cluster_state_claim_ordinal(state, name);
 
-		if (ordinal >= 0 && !snapshot_wants_ordinal(snapshot, ordinal))
+		if (ordinal >= 0 && !cluster_state_wants_ordinal(state, ordinal))
 			strv_add(ret_claims, name);
 	}
 }

@@ -27,13 +27,13 @@ int keyring_decode_gossip(const char *text, char **ret_key, struct err *err) __a
 /* ------------------------------------------------------------------------------------ what is next */
 
 enum keyring_step_kind {
-	KEYRING_STEP_PREPARE, /* write a new key to the Secret, as "next" */
-	KEYRING_STEP_INSTALL, /* on all agents */
-	KEYRING_STEP_USE,     /* on all agents */
-	KEYRING_STEP_KEEP,    /* write it to gossip.json, and remove "next" */
-	KEYRING_STEP_REMOVE,  /* an old key */
+	KEYRING_STEP_PREPARE,  /* write a new key to the Secret, as "next" */
+	KEYRING_STEP_INSTALL,  /* on all agents */
+	KEYRING_STEP_USE,      /* on all agents */
+	KEYRING_STEP_STORE,    /* write it to gossip.json, and remove "next" */
+	KEYRING_STEP_REMOVE,   /* an old key */
 	KEYRING_STEP_DONE,
-	KEYRING_STEP_STRANGE, /* not all agents use the Secret's key: another user changes it */
+	KEYRING_STEP_CONFLICT, /* not all agents use the Secret's key: another user changes it */
 };
 
 struct keyring_step {
@@ -51,12 +51,12 @@ struct keyring_step keyring_next(const struct keyring *ring, const char *current
 /* -------------------------------------------------------------------------------- missing servers */
 
 /* ERR_REFUSED: gossip is not encrypted, or a server does not see another one alive. */
-int keyring_check(const struct snapshot *snapshot, struct err *err) __attribute__((warn_unused_result));
+int keyring_check(const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
 /* The number of agents alive in the LAN gossip, clients included. */
-int64_t keyring_alive(const struct snapshot *snapshot);
+int64_t keyring_alive(const struct cluster_state *state);
 
 /* Claims left from scaling down: their data has the old key. */
-void keyring_leftovers(const struct snapshot *snapshot, struct strv *ret_claims);
+void keyring_leftovers(const struct cluster_state *state, struct strv *ret_claims);
 
 #endif

@@ -1,4 +1,3 @@
-/* See include/consul/security/secret.h. */
 #include "consul/security/secret.h"
 
 #include <stdlib.h>
@@ -11,7 +10,7 @@
 #include "util/str.h"
 
 /* The maximum size of a Secret in Kubernetes. */
-#define VALUE_MAX ((size_t)1024 * 1024)
+#define PARSE_MAX ((size_t)1024 * 1024)
 
 /* --------------------------------------------------------------------------------------- requests */
 
@@ -77,7 +76,7 @@ int secret_change(struct kube_client *client, cJSON **secret, const struct secre
 
 int secret_text(const cJSON *secret, const char *key, char **ret_text, struct err *err)
 {
-	_cleanup_buf_ struct buf text = { .max = VALUE_MAX, .secret = true };
+	_cleanup_buf_ struct buf text = { .max = PARSE_MAX, .secret = true };
 	const cJSON *value = json_get(json_get(secret, "data"), key);
 	_cleanup_err_ struct err cause = ERR_INIT;
 

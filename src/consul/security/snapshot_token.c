@@ -1,4 +1,3 @@
-/* See include/consul/security/snapshot_token.h. */
 #include "consul/security/snapshot_token.h"
 
 #include "acl_setup.h"
@@ -14,7 +13,7 @@
 #define RULES       "acl = \"write\""
 #define SELF_PATH   "/v1/acl/token/self"
 
-struct asking {
+struct query_run {
 	struct kube_client *client;
 	const struct server *server;
 	const struct access *access;
@@ -22,14 +21,14 @@ struct asking {
 };
 
 /* NULL: there is no such Secret. Freed by free_secret. */
-static int read_token(struct kube_client *client, const struct snapshot *snapshot, int64_t deadline_ms,
+static int read_token(struct kube_client *client, const struct cluster_state *state, int64_t deadline_ms,
                       char **ret_token, struct err *err)
 {
-	_cleanup_free_ char *name = xasprintf("%s-snapshot", snapshot->set.name);
+	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
 	_cleanup_json_secret_ cJSON *secret = NULL;
 
 	*ret_token = NULL;
-	if (secret_read(client, snapshot->namespace_name, name, deadline_ms, &secret, err) < 0) {
+	if (secret_read(client, state->namespace_name, name, deadline_ms, &secret, err) < 0) {
 		if (err->kind != ERR_NOT_FOUND)
 			return -1;
 		err_release(err);
@@ -39,100 +38,100 @@ static int read_token(struct kube_client *client, const struct snapshot *snapsho
 }
 
 /* Fails unless the answer is a success or allowed. */
-static int ask(const struct asking *asking, struct agent_call *call, enum acl_word allowed, const char *what,
-               enum acl_word *ret_word, struct err *err)
+static int ask(const struct query_run *run, struct agent_call *call, enum acl_response allowed, const char *what,
+               enum acl_response *ret_word, struct err *err)
 {
 	int64_t index;
 
-	if (agent_call(asking->client, asking->server, asking->access, call, asking->deadline_ms, err) < 0)
+	if (agent_call(run->client, run->server, run->access, call, run->deadline_ms, err) < 0)
 		return -1;
 	*ret_word = acl_read(call->http_status, buf_text(&call->answer), &index);
-	return *ret_word == ACL_WORD_FINE || *ret_word == allowed
+	return *ret_word == ACL_RESPONSE_FINE || *ret_word == allowed
 	           ? 0
-	           : agent_refused(call, asking->server, what, RULES, err);
+	           : agent_refused(call, run->server, what, RULES, err);
 }
 
 /* *ret_accessor: its public id; NULL: Consul does not know the token. */
-static int find(const struct asking *asking, const char *token, char **ret_accessor, struct err *err)
+static int find(const struct query_run *run, const char *token, char **ret_accessor, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 	_cleanup_json_secret_ cJSON *json = NULL;
 	_cleanup_err_ struct err cause = ERR_INIT;
-	enum acl_word word;
+	enum acl_response word;
 
 	*ret_accessor = NULL;
 	call.method = KUBE_GET;
 	call.path = SELF_PATH;
 	call.token = token;
-	if (ask(asking, &call, ACL_WORD_UNKNOWN_TOKEN, "read the token of the schedule", &word, err) < 0)
+	if (ask(run, &call, ACL_RESPONSE_UNKNOWN_TOKEN, "read the token of the schedule", &word, err) < 0)
 		return -1;
-	if (word == ACL_WORD_FINE && json_parse(buf_text(&call.answer), call.answer.len, &json, &cause) == 0)
+	if (word == ACL_RESPONSE_FINE && json_parse(buf_text(&call.answer), call.answer.len, &json, &cause) == 0)
 		*ret_accessor = xstrdup_null(json_string_at(json, "AccessorID"));
 	return 0;
 }
 
-static int put(const struct asking *asking, const char *path, cJSON *json, const char *what, struct err *err)
+static int put(const struct query_run *run, const char *path, cJSON *json, const char *what, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 	char *body = json_text(json);
-	enum acl_word word;
+	enum acl_response word;
 	int status;
 
 	call.method = KUBE_PUT;
 	call.path = path;
 	call.body = body;
-	status = ask(asking, &call, ACL_WORD_TAKEN, what, &word, err);
+	status = ask(run, &call, ACL_RESPONSE_TAKEN, what, &word, err);
 	free_secret(body);
 	json_free_secret(json);
 	return status;
 }
 
-static int create(const struct asking *asking, const char *token, struct err *err)
+static int create(const struct query_run *run, const char *token, struct err *err)
 {
-	if (put(asking, "/v1/acl/policy",
+	if (put(run, "/v1/acl/policy",
 	        json_object("Name", json_string(POLICY), "Description", json_string(DESCRIPTION), "Rules",
 	                    json_string(RULES), NULL),
 	        "create an ACL policy", err) < 0)
 		return -1;
-	return put(asking, "/v1/acl/token",
+	return put(run, "/v1/acl/token",
 	           json_object("SecretID", json_string(token), "Description", json_string(DESCRIPTION), "Policies",
 	                       json_array(json_object("Name", json_string(POLICY), NULL)), NULL),
 	           "create an ACL token", err);
 }
 
-int snapshot_token_add(struct kube_client *client, const struct snapshot *snapshot, const struct server *leader,
+int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
                        const struct access *access, int64_t deadline_ms, struct err *err)
 {
-	const struct asking asking = { client, leader, access, deadline_ms };
+	const struct query_run run = { client, leader, access, deadline_ms };
 	_cleanup_free_ char *accessor = NULL;
 	char *token = NULL;
-	int status = read_token(client, snapshot, deadline_ms, &token, err);
+	int status = read_token(client, state, deadline_ms, &token, err);
 
 	if (status == 0 && token)
-		status = find(&asking, token, &accessor, err);
+		status = find(&run, token, &accessor, err);
 	if (status == 0 && token && !accessor)
-		status = create(&asking, token, err);
+		status = create(&run, token, err);
 	free_secret(token);
 	return status;
 }
 
-int snapshot_token_remove(struct kube_client *client, const struct snapshot *snapshot, const struct server *leader,
+int snapshot_token_remove(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
                           const struct access *access, int64_t deadline_ms, struct err *err)
 {
-	const struct asking asking = { client, leader, access, deadline_ms };
+	const struct query_run run = { client, leader, access, deadline_ms };
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 	_cleanup_free_ char *accessor = NULL, *path = NULL;
-	enum acl_word word;
+	enum acl_response word;
 	char *token = NULL;
-	int status = read_token(client, snapshot, deadline_ms, &token, err);
+	int status = read_token(client, state, deadline_ms, &token, err);
 
 	if (status == 0 && token)
-		status = find(&asking, token, &accessor, err);
+		status = find(&run, token, &accessor, err);
 	free_secret(token);
 	if (status < 0 || !accessor)
 		return status;
 	path = xasprintf("/v1/acl/token/%s", accessor);
 	call.method = KUBE_DELETE;
 	call.path = path;
-	return ask(&asking, &call, ACL_WORD_UNKNOWN_TOKEN, "delete the token of the schedule", &word, err);
+	return ask(&run, &call, ACL_RESPONSE_UNKNOWN_TOKEN, "delete the token of the schedule", &word, err);
 }

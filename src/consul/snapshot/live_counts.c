@@ -1,4 +1,3 @@
-/* See include/consul/snapshot/live_counts.h. */
 #include "consul/snapshot/live_counts.h"
 
 #include "consul/agent/http.h"
@@ -9,22 +8,22 @@
 #include "util/mem.h"
 
 /* The numbers only help the user to decide. */
-#define PATIENCE_MS ((int64_t)10 * 1000)
+#define GRACE_MS ((int64_t)10 * 1000)
 
 /* The tokens come first, since their answer also tells of the rights; the longest lists come last. */
 static const struct {
-	enum backup_kind kind;
+	enum snapshot_kind kind;
 	const char *path;
 } lists[] = {
-	{ BACKUP_TOKENS, "/v1/acl/tokens" },
-	{ BACKUP_POLICIES, "/v1/acl/policies" },
-	{ BACKUP_ROLES, "/v1/acl/roles" },
-	{ BACKUP_QUERIES, "/v1/query" },
-	{ BACKUP_SESSIONS, "/v1/session/list" },
-	{ BACKUP_NODES, "/v1/catalog/nodes" },
-	{ BACKUP_SERVICES, "/v1/internal/ui/services" }, /* one item for each name, with its InstanceCount */
-	{ BACKUP_KEYS, "/v1/kv/?keys" },
-	{ BACKUP_CHECKS, "/v1/health/state/any" },
+	{ SNAPSHOT_TOKENS, "/v1/acl/tokens" },
+	{ SNAPSHOT_POLICIES, "/v1/acl/policies" },
+	{ SNAPSHOT_ROLES, "/v1/acl/roles" },
+	{ SNAPSHOT_QUERIES, "/v1/query" },
+	{ SNAPSHOT_SESSIONS, "/v1/session/list" },
+	{ SNAPSHOT_NODES, "/v1/catalog/nodes" },
+	{ SNAPSHOT_SERVICES, "/v1/internal/ui/services" }, /* one item for each name, with its InstanceCount */
+	{ SNAPSHOT_KEYS, "/v1/kv/?keys" },
+	{ SNAPSHOT_CHECKS, "/v1/health/state/any" },
 };
 
 /* The items of a JSON array of strings or objects, which arrives in pieces. */
@@ -74,16 +73,16 @@ static bool count_instances(const struct buf *body, uint64_t *ret_count)
 	return true;
 }
 
-static void take_count(enum backup_kind kind, const struct kube_tunnel_call *call, const struct counter *counter,
-                       struct census *census)
+static void take_count(enum snapshot_kind kind, const struct kube_tunnel_call *call, const struct counter *counter,
+                       struct live_counts *counts)
 {
 	/* Consul answers so without keys, and without ACLs. */
-	bool has_none = kind == BACKUP_KEYS ? call->http_status == 404 : call->http_status == 401;
+	bool has_none = kind == SNAPSHOT_KEYS ? call->http_status == 404 : call->http_status == 401;
 
-	census->counts[kind] = call->http_status == 200 ? counter->items : 0;
-	census->known[kind] = has_none || call->http_status == 200;
-	if (kind == BACKUP_SERVICES && call->http_status == 200)
-		census->known[kind] = count_instances(&call->body_out, &census->counts[kind]);
+	counts->counts[kind] = call->http_status == 200 ? counter->items : 0;
+	counts->known[kind] = has_none || call->http_status == 200;
+	if (kind == SNAPSHOT_SERVICES && call->http_status == 200)
+		counts->known[kind] = count_instances(&call->body_out, &counts->counts[kind]);
 }
 
 static int check_way(const struct server *server, struct kube_tunnel_call *tokens, bool *ret_token_unknown,
@@ -107,26 +106,26 @@ static void count_down(void *context, struct kube_tunnel_call *call)
 	(*left)--;
 }
 
-int census_take(struct kube_client *client, const struct server *server, const struct access *access,
-                int64_t deadline_ms, struct census *ret_census, bool *ret_token_unknown, struct err *err)
+int live_counts_read(struct kube_client *client, const struct server *server, const struct access *access,
+                     int64_t deadline_ms, struct live_counts *ret_counts, bool *ret_token_unknown, struct err *err)
 {
 	const struct kube_tunnel_options options =
-	    ask_tunnel_options(&server->pod, ask_endpoint_of(&server->agent), access_token(access));
+	    agent_tunnel_options(&server->pod, agent_endpoint_of(&server->agent), access_token(access));
 	struct kube_tunnel *tunnel = kube_tunnel_open(client, &options);
 	struct kube_tunnel_call calls[ARRAY_SIZE(lists)];
 	struct counter counters[ARRAY_SIZE(lists)] = { 0 };
 	size_t left = ARRAY_SIZE(lists);
 	int status;
 
-	*ret_census = (struct census){ 0 };
+	*ret_counts = (struct live_counts){ 0 };
 	*ret_token_unknown = false;
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		calls[i] = (struct kube_tunnel_call)KUBE_TUNNEL_CALL_INIT;
 		calls[i].method = KUBE_GET;
 		calls[i].path = lists[i].path;
-		calls[i].sink = lists[i].kind == BACKUP_SERVICES ? NULL : count_items;
+		calls[i].sink = lists[i].kind == SNAPSHOT_SERVICES ? NULL : count_items;
 		calls[i].sink_context = &counters[i];
-		kube_tunnel_start(tunnel, &calls[i], clock_sooner(deadline_ms, PATIENCE_MS), count_down, &left);
+		kube_tunnel_start(tunnel, &calls[i], clock_sooner(deadline_ms, GRACE_MS), count_down, &left);
 	}
 	status = loop_run_all(kube_client_loop(client), &left, err);
 	kube_tunnel_free(tunnel);
@@ -135,7 +134,7 @@ int census_take(struct kube_client *client, const struct server *server, const s
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		/* Consul shortens the lists for a token that may not read everything. */
 		if (status == 0)
-			take_count(lists[i].kind, &calls[i], &counters[i], ret_census);
+			take_count(lists[i].kind, &calls[i], &counters[i], ret_counts);
 		kube_tunnel_call_release(&calls[i]);
 	}
 	return status;

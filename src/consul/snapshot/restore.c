@@ -1,4 +1,3 @@
-/* See include/consul/snapshot/restore.h. */
 #include "consul/snapshot/restore.h"
 
 #include "consul/agent/http.h"
@@ -30,9 +29,9 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 	int status;
 
 	*ret_in_doubt = false;
-	if (tell_check_server(leader, err) < 0)
+	if (operation_check_server(leader, err) < 0)
 		return -1;
-	options = ask_tunnel_options(&leader->pod, ask_endpoint_of(&leader->agent), access_token(access));
+	options = agent_tunnel_options(&leader->pod, agent_endpoint_of(&leader->agent), access_token(access));
 	call.method = KUBE_PUT;
 	call.path = SNAPSHOT_PATH;
 	call.file = fd;
@@ -46,7 +45,7 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 	/* Consul checks token and archive first. A later error, such as a lost leadership, may come after the restore.
 	 */
 	*ret_in_doubt = status < 0
-	                    ? err->kind == ERR_INTERRUPTED || err_leaves_open(err)
+	                    ? err->kind == ERR_INTERRUPTED || err_is_transient(err)
 	                    : call.http_status >= 500 && !strstr(buf_text(&call.body_out), "failed to read snapshot");
 	if (status == 0 && call.http_status != 200)
 		status = agent_refused(&answer, leader, "restore the snapshot", MANAGEMENT, err);
@@ -56,16 +55,16 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 
 /* ------------------------------------------------------------------------------------------ the catalog */
 
-static bool is_taken(const cJSON *node, const struct view *view)
+static bool is_taken(const cJSON *node, const struct agent_view *view)
 {
 	const char *name = json_string_at(node, "Node"), *id = json_string_at(node, "ID");
-	const struct member *member = name ? view_member_by_name(view, name) : NULL;
+	const struct member *member = name ? agent_view_member_by_name(view, name) : NULL;
 
 	return member && member->status == MEMBER_ALIVE && !str_is_empty(member->id) && !str_is_empty(id) &&
 	       !str_equal_nocase(member->id, id);
 }
 
-int restore_find_taken(const char *nodes, size_t length, const struct view *view, struct strv *ret_names,
+int restore_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
                        struct err *err)
 {
 	_cleanup_json_ cJSON *list = NULL;
@@ -119,7 +118,7 @@ int restore_free_names(struct kube_client *client, const struct server *leader, 
 
 /* -------------------------------------------------------------------------------------------- repairs */
 
-static bool may_pass(const struct err *err)
+static bool is_transient(const struct err *err)
 {
 	return err->kind == ERR_UNAVAILABLE || err->kind == ERR_UNREACHABLE;
 }
@@ -133,39 +132,39 @@ static bool drop_given(struct access *access, const struct err *err)
 	return true;
 }
 
-int restore_mend_acls(struct kube_client *client, const struct snapshot *snapshot, struct access *access,
-                      const struct progress *progress, int64_t deadline_ms, struct err *err)
+int restore_repair_acls(struct kube_client *client, const struct cluster_state *state, struct access *access,
+                        const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	for (;;) {
 		_cleanup_err_ struct err failure = ERR_INIT;
 
-		if (acl_restore(client, snapshot, access, progress, deadline_ms, &failure) == 0)
+		if (acl_restore(client, state, access, progress, deadline_ms, &failure) == 0)
 			return 0;
 		if (drop_given(access, &failure))
 			continue;
-		if (!may_pass(&failure) || clock_monotonic_ms() + AGAIN_MS >= deadline_ms)
+		if (!is_transient(&failure) || clock_monotonic_ms() + AGAIN_MS >= deadline_ms)
 			return err_move(err, &failure);
 		if (loop_sleep(kube_client_loop(client), AGAIN_MS, err) < 0)
 			return -1;
 	}
 }
 
-int restore_mend(struct kube_client *client, const struct snapshot *snapshot, const struct server *leader,
-                 struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
+int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
+                   struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
-	if (access_is_secured(&snapshot->set) &&
-	    (restore_mend_acls(client, snapshot, access, progress, deadline_ms, err) < 0 ||
-	     snapshot_token_add(client, snapshot, leader, access, deadline_ms, err) < 0))
+	if (access_is_secured(&state->set) &&
+	    (restore_repair_acls(client, state, access, progress, deadline_ms, err) < 0 ||
+	     snapshot_token_add(client, state, leader, access, deadline_ms, err) < 0))
 		return -1;
 	if (restore_free_names(client, leader, access, deadline_ms, &names, err) < 0)
 		return -1;
 	if (names.count == 0)
 		return 0;
 	list = list_names(&names);
-	progress_tell(progress, "the catalog had other nodes named %s: removed, so that the present ones can register",
-	              list);
+	progress_notify(progress,
+	                "the catalog had other nodes named %s: removed, so that the present ones can register", list);
 	return 0;
 }

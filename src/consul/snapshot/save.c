@@ -1,4 +1,4 @@
-/* See include/consul/snapshot/save.h: a snapshot by tunnel or by exec, into a file. */
+/* A snapshot by tunnel or by exec, into a file. */
 #include "consul/snapshot/save.h"
 
 #include <inttypes.h>
@@ -14,7 +14,7 @@
 #include "util/str.h"
 
 /* How long a snapshot that raft cannot take yet is asked for again, and how often. */
-#define PATIENCE_MS ((int64_t)60 * 1000)
+#define GRACE_MS    ((int64_t)60 * 1000)
 #define AGAIN_MS    ((int64_t)500)
 #define PATH        "/v1/snapshot"
 #define PATH_STALE  PATH "?stale" /* what this server has, with or without a leader */
@@ -43,14 +43,14 @@ static const char script[] = "if [ \"$1\" = token ]; then\n"
                              "rm -rf \"$d\"\n"
                              "cat <&3\n";
 
-struct saving {
+struct save_run {
 	struct kube_client *client;
 	const struct server *server;
 	const struct access *access;
 	int64_t deadline_ms;
-	const struct backup_target *target;
-	struct backup_file *file; /* of target->path */
-	struct backup_check *check;
+	const struct snapshot_target *target;
+	struct private_file *file; /* of target->path */
+	struct snapshot_check *check;
 	uint64_t bytes;       /* that came */
 	int64_t began_ms;     /* the present way */
 	bool has_failed_here; /* the disk, or the archive: the other way would not help */
@@ -60,34 +60,34 @@ struct saving {
 /* A kube_sink. */
 static int take(void *context, const void *data, size_t length, struct err *err)
 {
-	struct saving *saving = context;
-	const struct backup_target *target = saving->target;
+	struct save_run *run = context;
+	const struct snapshot_target *target = run->target;
 	int status = 0;
 
 	if (target->path)
-		status = backup_file_write(saving->file, data, length, err);
+		status = private_file_write(run->file, data, length, err);
 	else if (target->sink)
 		status = target->sink(target->sink_context, data, length, err);
-	saving->has_poured |= target->sink != NULL;
-	saving->bytes += length;
+	run->has_poured |= target->sink != NULL;
+	run->bytes += length;
 	if (target->on_bytes)
-		target->on_bytes(target->on_bytes_context, saving->bytes);
+		target->on_bytes(target->on_bytes_context, run->bytes);
 	if (status == 0) {
-		status = backup_check_feed(saving->check, data, length, err);
+		status = snapshot_check_feed(run->check, data, length, err);
 		if (status < 0)
-			err_wrap(err, "the snapshot of pod %s is incomplete", saving->server->name);
+			err_wrap(err, "the snapshot of pod %s is incomplete", run->server->name);
 	}
-	saving->has_failed_here = saving->has_failed_here || status < 0;
+	run->has_failed_here = run->has_failed_here || status < 0;
 	return status;
 }
 
-static int begin(struct saving *saving, struct err *err)
+static int begin(struct save_run *run, struct err *err)
 {
-	backup_check_free(saving->check);
-	saving->check = backup_check_new();
-	saving->bytes = 0;
-	saving->began_ms = clock_monotonic_ms();
-	return saving->target->path ? backup_file_restart(saving->file, err) : 0;
+	snapshot_check_free(run->check);
+	run->check = snapshot_check_new();
+	run->bytes = 0;
+	run->began_ms = clock_monotonic_ms();
+	return run->target->path ? private_file_restart(run->file, err) : 0;
 }
 
 static int fail_as_denied(const struct server *server, const char *words, struct err *err)
@@ -120,21 +120,21 @@ static int take_status(const struct server *server, const struct kube_tunnel_cal
 }
 
 /* *ret_status is 0 when Consul did not answer. */
-static int save_by_tunnel(struct saving *saving, long *ret_status, struct err *err)
+static int save_by_tunnel(struct save_run *run, long *ret_status, struct err *err)
 {
-	const struct server *server = saving->server;
+	const struct server *server = run->server;
 	const struct kube_tunnel_options options =
-	    ask_tunnel_options(&server->pod, ask_endpoint_of(&server->agent), access_token(saving->access));
+	    agent_tunnel_options(&server->pod, agent_endpoint_of(&server->agent), access_token(run->access));
 	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
-	struct kube_tunnel *tunnel = kube_tunnel_open(saving->client, &options);
+	struct kube_tunnel *tunnel = kube_tunnel_open(run->client, &options);
 	int status;
 
 	call.method = KUBE_GET;
 	call.path = needs_stale_read(server) ? PATH_STALE : PATH;
 	call.sink = take;
-	call.sink_context = saving;
-	call.idle_ms = saving->target->idle_ms;
-	status = kube_tunnel_perform(tunnel, &call, saving->deadline_ms, err);
+	call.sink_context = run;
+	call.idle_ms = run->target->idle_ms;
+	status = kube_tunnel_perform(tunnel, &call, run->deadline_ms, err);
 	kube_tunnel_free(tunnel);
 	*ret_status = call.http_status;
 	return status < 0 ? -1 : take_status(server, &call, err);
@@ -150,7 +150,7 @@ static bool says_denied(const char *text)
 static int take_exit(const struct server *server, const struct kube_exec *exec, struct err *err)
 {
 	const char *text = buf_text(&exec->error_output);
-	_cleanup_free_ char *words = shell_last_words(buf_text(&exec->error_output), exec->error_output.len);
+	_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec->error_output), exec->error_output.len);
 
 	if (exec->exit_code == 0)
 		return 0;
@@ -175,12 +175,12 @@ static int take_exit(const struct server *server, const struct kube_exec *exec, 
 	               exec->exit_code, words);
 }
 
-static int fail_exec(const struct saving *saving, struct kube_exec *exec, struct err *err)
+static int fail_exec(const struct save_run *run, struct kube_exec *exec, struct err *err)
 {
-	if (saving->has_failed_here || !shell_is_missing(&exec->err))
+	if (run->has_failed_here || !exec_error_is_no_shell(&exec->err))
 		return err_move(err, &exec->err);
 	err_set(err, ERR_FAILED, "pod %s: a snapshot by exec needs a shell, which the container does not have",
-	        saving->server->name);
+	        run->server->name);
 	return err_hint(err, "use a tunnel: --via tunnel; it needs permission to create pods/portforward");
 }
 
@@ -195,13 +195,13 @@ static void make_words(const struct server *server, bool has_token, struct strv 
 		strv_add(words, "token");
 	if (needs_stale_read(server))
 		strv_add(words, "stale");
-	ask_cli_environment(&server->agent, server->pod.ip, words);
+	agent_cli_environment(&server->agent, server->pod.ip, words);
 }
 
-static int save_by_exec(struct saving *saving, struct err *err)
+static int save_by_exec(struct save_run *run, struct err *err)
 {
-	const struct server *server = saving->server;
-	const char *token = access_token(saving->access);
+	const struct server *server = run->server;
+	const char *token = access_token(run->access);
 	_cleanup_buf_ struct buf input = { .max = BUF_TEXT_MAX, .secret = true };
 	_cleanup_strv_ struct strv words = STRV_INIT;
 	_cleanup_(kube_exec_release) struct kube_exec exec = KUBE_EXEC_INIT;
@@ -215,11 +215,11 @@ static int save_by_exec(struct saving *saving, struct err *err)
 	exec.input = input.data;
 	exec.input_length = input.len;
 	exec.sink = take;
-	exec.sink_context = saving;
-	exec.idle_ms = saving->target->idle_ms;
-	if (kube_exec_perform(saving->client, &exec, 1, saving->deadline_ms, err) < 0)
+	exec.sink_context = run;
+	exec.idle_ms = run->target->idle_ms;
+	if (kube_exec_perform(run->client, &exec, 1, run->deadline_ms, err) < 0)
 		return -1;
-	return err_is_set(&exec.err) ? fail_exec(saving, &exec, err) : take_exit(server, &exec, err);
+	return err_is_set(&exec.err) ? fail_exec(run, &exec, err) : take_exit(server, &exec, err);
 }
 
 /* ------------------------------------------------------------------------------------------- both */
@@ -228,12 +228,12 @@ static int save_by_exec(struct saving *saving, struct err *err)
  * As for other questions: exec follows if there is no tunnel or the answer is not Consul's; also if Consul wants a
  * token that was not given, since the container may have one. Not if the time is up, and not if Consul itself refuses.
  */
-static bool exec_may_do_better(const struct saving *saving, const struct err *err, long http_status)
+static bool exec_may_do_better(const struct save_run *run, const struct err *err, long http_status)
 {
-	if (saving->has_failed_here || saving->has_poured || err->kind == ERR_TIMEOUT || err->kind == ERR_NOT_FOUND ||
+	if (run->has_failed_here || run->has_poured || err->kind == ERR_TIMEOUT || err->kind == ERR_NOT_FOUND ||
 	    err->kind == ERR_INTERRUPTED)
 		return false;
-	return http_status < (access_token(saving->access) ? 400 : 404);
+	return http_status < (access_token(run->access) ? 400 : 404);
 }
 
 /* Both ways failed: one err with both messages, and the tunnel's kind. */
@@ -249,27 +249,26 @@ static int join_errors(struct err *err, struct err *tunnel_err)
 }
 
 /* A server that answered by exec before had no tunnel. */
-static int fetch(struct saving *saving, struct err *err)
+static int fetch(struct save_run *run, struct err *err)
 {
-	enum ask_way via = access_via(saving->access);
+	enum agent_via via = access_via(run->access);
 	_cleanup_err_ struct err tunnel_err = ERR_INIT;
 	long http_status = 0;
 
-	if (begin(saving, err) < 0)
+	if (begin(run, err) < 0)
 		return -1;
-	if (via == ASK_EXEC || (via == ASK_NONE && saving->server->view.way == ASK_EXEC))
-		return save_by_exec(saving, err);
-	if (save_by_tunnel(saving, &http_status, &tunnel_err) == 0)
+	if (via == VIA_EXEC || (via == VIA_NONE && run->server->view.via == VIA_EXEC))
+		return save_by_exec(run, err);
+	if (save_by_tunnel(run, &http_status, &tunnel_err) == 0)
 		return 0;
-	if (via != ASK_NONE || !exec_may_do_better(saving, &tunnel_err, http_status))
+	if (via != VIA_NONE || !exec_may_do_better(run, &tunnel_err, http_status))
 		return err_move(err, &tunnel_err);
-	if (begin(saving, err) < 0)
+	if (begin(run, err) < 0)
 		return -1;
-	if (save_by_exec(saving, err) == 0)
+	if (save_by_exec(run, err) == 0)
 		return 0;
 	/* One refusal by Consul is enough. */
-	if (saving->has_failed_here || err->kind == ERR_INTERRUPTED ||
-	    (http_status == 403 && err->kind == ERR_FORBIDDEN))
+	if (run->has_failed_here || err->kind == ERR_INTERRUPTED || (http_status == 403 && err->kind == ERR_FORBIDDEN))
 		return -1;
 	return join_errors(err, &tunnel_err);
 }
@@ -288,7 +287,7 @@ static const char *write_timeout(int64_t elapsed_ms)
 	return NULL;
 }
 
-void backup_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err)
+void snapshot_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err)
 {
 	const char *limit = write_timeout(elapsed_ms);
 	bool was_cut =
@@ -303,29 +302,29 @@ void backup_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err)
 		         limit);
 }
 
-static int finish(struct saving *saving, struct backup_info *ret_info, struct err *err)
+static int finish(struct save_run *run, struct snapshot_info *ret_info, struct err *err)
 {
-	struct backup_info info;
+	struct snapshot_info info;
 
-	if (backup_check_finish(saving->check, &info, err) < 0)
-		return err_wrap(err, "the snapshot of pod %s is incomplete", saving->server->name);
-	if (saving->target->path && backup_file_keep(saving->file, err) < 0)
+	if (snapshot_check_finish(run->check, &info, err) < 0)
+		return err_wrap(err, "the snapshot of pod %s is incomplete", run->server->name);
+	if (run->target->path && private_file_commit(run->file, err) < 0)
 		return -1;
 	*ret_info = info;
 	return 0;
 }
 
 static int save_once(struct kube_client *client, const struct server *server, const struct access *access,
-                     const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info,
+                     const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
                      struct err *err)
 {
-	struct backup_file file = BACKUP_FILE_INIT;
-	struct saving saving = { .client = client,
-		                 .server = server,
-		                 .access = access,
-		                 .deadline_ms = deadline_ms,
-		                 .target = target,
-		                 .file = &file };
+	struct private_file file = PRIVATE_FILE_INIT;
+	struct save_run run = { .client = client,
+		                .server = server,
+		                .access = access,
+		                .deadline_ms = deadline_ms,
+		                .target = target,
+		                .file = &file };
 	int64_t ended_ms;
 	int status;
 
@@ -333,16 +332,16 @@ static int save_once(struct kube_client *client, const struct server *server, co
 		return err_set(err, ERR_NOT_FOUND, "pod %s: there is no Consul container to take a snapshot from",
 		               server->name);
 	file.replaces = target->replaces_file;
-	status = target->path ? backup_file_open(&file, target->path, err) : 0;
+	status = target->path ? private_file_open(&file, target->path, err) : 0;
 	if (status == 0)
-		status = fetch(&saving, err);
+		status = fetch(&run, err);
 	ended_ms = clock_monotonic_ms();
 	if (status == 0)
-		status = finish(&saving, ret_info, err);
+		status = finish(&run, ret_info, err);
 	if (status < 0)
-		backup_explain_end(saving.bytes, ended_ms - saving.began_ms, err);
-	backup_check_free(saving.check);
-	backup_file_release(&file);
+		snapshot_explain_end(run.bytes, ended_ms - run.began_ms, err);
+	snapshot_check_free(run.check);
+	private_file_release(&file);
 	return status;
 }
 
@@ -355,10 +354,11 @@ static bool is_too_early(const struct err *err)
 	return err->message && strstr(err->message, "cannot take snapshot now");
 }
 
-int backup_fetch(struct kube_client *client, const struct server *server, const struct access *access,
-                 const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info, struct err *err)
+int snapshot_download(struct kube_client *client, const struct server *server, const struct access *access,
+                      const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
+                      struct err *err)
 {
-	int64_t until_ms = clock_monotonic_ms() + PATIENCE_MS;
+	int64_t until_ms = clock_monotonic_ms() + GRACE_MS;
 
 	if (deadline_ms < until_ms)
 		until_ms = deadline_ms;
@@ -374,55 +374,55 @@ int backup_fetch(struct kube_client *client, const struct server *server, const 
 	}
 }
 
-int backup_save(struct kube_client *client, const struct server *server, const struct access *access, const char *path,
-                int64_t deadline_ms, struct backup_info *ret_info, struct err *err)
+int snapshot_save(struct kube_client *client, const struct server *server, const struct access *access,
+                  const char *path, int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err)
 {
-	const struct backup_target target = { .path = path };
+	const struct snapshot_target target = { .path = path };
 
-	return backup_fetch(client, server, access, &target, deadline_ms, ret_info, err);
+	return snapshot_download(client, server, access, &target, deadline_ms, ret_info, err);
 }
 
 /* ------------------------------------------------------------------------------- a file in a container */
 
-static int run_cat(struct saving *saving, const char *path, struct err *err)
+static int run_cat(struct save_run *run, const char *path, struct err *err)
 {
 	const char *const argv[] = { "cat", path, NULL };
 	_cleanup_(kube_exec_release) struct kube_exec exec =
-	    kube_exec_in(&saving->server->pod, saving->server->container, argv);
+	    kube_exec_in(&run->server->pod, run->server->container, argv);
 
 	exec.sink = take;
-	exec.sink_context = saving;
-	exec.idle_ms = saving->target->idle_ms;
-	if (kube_exec_perform(saving->client, &exec, 1, saving->deadline_ms, err) < 0 || err_move(err, &exec.err) < 0)
+	exec.sink_context = run;
+	exec.idle_ms = run->target->idle_ms;
+	if (kube_exec_perform(run->client, &exec, 1, run->deadline_ms, err) < 0 || err_move(err, &exec.err) < 0)
 		return -1;
 	if (exec.exit_code != 0) {
-		_cleanup_free_ char *words = shell_last_words(buf_text(&exec.error_output), exec.error_output.len);
+		_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec.error_output), exec.error_output.len);
 
-		return err_set(err, ERR_FAILED, "pod %s: %s", saving->server->name, words);
+		return err_set(err, ERR_FAILED, "pod %s: %s", run->server->name, words);
 	}
 	return 0;
 }
 
-int backup_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
-                const char *path, const struct backup_target *target, int64_t deadline_ms, struct backup_info *ret_info,
-                struct err *err)
+int snapshot_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
+                  const char *path, const struct snapshot_target *target, int64_t deadline_ms,
+                  struct snapshot_info *ret_info, struct err *err)
 {
 	const struct server place = { .name = pod->name, .pod = *pod, .container = container };
-	struct backup_file file = BACKUP_FILE_INIT;
-	struct saving saving = {
+	struct private_file file = PRIVATE_FILE_INIT;
+	struct save_run run = {
 		.client = client, .server = &place, .deadline_ms = deadline_ms, .target = target, .file = &file
 	};
 	int status;
 
 	file.replaces = target->replaces_file;
-	status = target->path ? backup_file_open(&file, target->path, err) : 0;
+	status = target->path ? private_file_open(&file, target->path, err) : 0;
 	if (status == 0)
-		status = begin(&saving, err);
+		status = begin(&run, err);
 	if (status == 0)
-		status = run_cat(&saving, path, err);
+		status = run_cat(&run, path, err);
 	if (status == 0)
-		status = finish(&saving, ret_info, err);
-	backup_check_free(saving.check);
-	backup_file_release(&file);
+		status = finish(&run, ret_info, err);
+	snapshot_check_free(run.check);
+	private_file_release(&file);
 	return status;
 }

@@ -1,4 +1,3 @@
-/* See state_bin.h. */
 #include "state_bin.h"
 
 #include <string.h>
@@ -36,38 +35,40 @@ static const struct format {
 enum { TYPE_REGISTER = 0 };
 static const struct {
 	unsigned char type;
-	enum backup_kind kind;
+	enum snapshot_kind kind;
 } types[] = {
-	{ 2, BACKUP_KEYS },      { 3, BACKUP_SESSIONS },    { 4, BACKUP_TOKENS },
-	{ 7, BACKUP_QUERIES },   { 12, BACKUP_INTENTIONS }, { 17, BACKUP_TOKENS },
-	{ 19, BACKUP_POLICIES }, { 22, BACKUP_CONFIG },     { 23, BACKUP_ROLES },
+	{ 2, SNAPSHOT_KEYS },      { 3, SNAPSHOT_SESSIONS },    { 4, SNAPSHOT_TOKENS },
+	{ 7, SNAPSHOT_QUERIES },   { 12, SNAPSHOT_INTENTIONS }, { 17, SNAPSHOT_TOKENS },
+	{ 19, SNAPSHOT_POLICIES }, { 22, SNAPSHOT_CONFIG },     { 23, SNAPSHOT_ROLES },
 };
 
 /* ----------------------------------------------------------------------------------------- records */
 
-static void count_record(struct backup_state *state)
+static void count_record(struct state_bin *state)
 {
 	if (!state->in_record)
 		return;
 	if (state->type == TYPE_REGISTER)
-		state->counts[state->has_service ? BACKUP_SERVICES : state->has_check ? BACKUP_CHECKS : BACKUP_NODES]++;
+		state->counts[state->has_service ? SNAPSHOT_SERVICES
+		              : state->has_check ? SNAPSHOT_CHECKS
+		                                 : SNAPSHOT_NODES]++;
 	for (size_t i = 0; i < ARRAY_SIZE(types); i++)
 		if (types[i].type == state->type)
 			state->counts[types[i].kind]++;
 }
 
-static void end_record(struct backup_state *state)
+static void end_record(struct state_bin *state)
 {
 	count_record(state);
-	state->place = BACKUP_AT_TYPE;
+	state->place = STATE_BIN_AT_TYPE;
 	state->in_record = true;
 	state->is_begun = state->has_service = state->has_check = false;
 }
 
 /* A value has ended, and with it perhaps its item, and its record. */
-static void go_on(struct backup_state *state)
+static void go_on(struct state_bin *state)
 {
-	state->place = BACKUP_AT_HEAD;
+	state->place = STATE_BIN_AT_HEAD;
 	if (state->values > 0)
 		return;
 	if (--state->items == 0) {
@@ -80,7 +81,7 @@ static void go_on(struct backup_state *state)
 		state->name_length = 0;
 }
 
-static bool is_named(const struct backup_state *state, const char *name)
+static bool is_named(const struct state_bin *state, const char *name)
 {
 	return state->name_length == strlen(name) && memcmp(state->name, name, state->name_length) == 0;
 }
@@ -88,7 +89,7 @@ static bool is_named(const struct backup_state *state, const char *name)
 /* ------------------------------------------------------------------------------------------ values */
 
 /* count: bytes of a plain value, members of the others. */
-static void begin_value(struct backup_state *state, enum shape shape, uint64_t count)
+static void begin_value(struct state_bin *state, enum shape shape, uint64_t count)
 {
 	bool is_member = state->is_begun && !state->is_name && state->values == 1;
 
@@ -99,7 +100,7 @@ static void begin_value(struct backup_state *state, enum shape shape, uint64_t c
 		state->values = 1;
 		state->items = shape == SHAPE_MAP ? 2 * count : 1;
 		if (shape == SHAPE_MAP) {
-			state->place = BACKUP_AT_HEAD;
+			state->place = STATE_BIN_AT_HEAD;
 			if (count == 0)
 				end_record(state);
 			return;
@@ -114,12 +115,12 @@ static void begin_value(struct backup_state *state, enum shape shape, uint64_t c
 		state->values += shape == SHAPE_MAP ? 2 * count : count;
 	state->payload = shape == SHAPE_PLAIN ? count : 0;
 	if (state->payload > 0)
-		state->place = BACKUP_AT_PAYLOAD;
+		state->place = STATE_BIN_AT_PAYLOAD;
 	else
 		go_on(state);
 }
 
-static void take_head(struct backup_state *state, unsigned char head)
+static void take_head(struct state_bin *state, unsigned char head)
 {
 	const struct format *format;
 
@@ -140,17 +141,17 @@ static void take_head(struct backup_state *state, unsigned char head)
 	}
 	format = &formats[head - FIRST];
 	if (format->shape == SHAPE_NONE) {
-		state->place = BACKUP_LOST;
+		state->place = STATE_BIN_LOST;
 	} else if (format->length_bytes == 0) {
 		begin_value(state, format->shape, format->more);
 	} else {
-		state->place = BACKUP_AT_LENGTH;
+		state->place = STATE_BIN_AT_LENGTH;
 		state->length_bytes = format->length_bytes;
 		state->length = 0;
 	}
 }
 
-static void take_length(struct backup_state *state, unsigned char byte)
+static void take_length(struct state_bin *state, unsigned char byte)
 {
 	const struct format *format = &formats[state->head - FIRST];
 
@@ -159,7 +160,7 @@ static void take_length(struct backup_state *state, unsigned char byte)
 		begin_value(state, format->shape, state->length + format->more);
 }
 
-static size_t take_payload(struct backup_state *state, const unsigned char *data, size_t length)
+static size_t take_payload(struct state_bin *state, const unsigned char *data, size_t length)
 {
 	size_t taken = state->payload < length ? (size_t)state->payload : length;
 
@@ -173,26 +174,26 @@ static size_t take_payload(struct backup_state *state, const unsigned char *data
 	return taken;
 }
 
-void backup_state_feed(struct backup_state *state, const unsigned char *data, size_t length)
+void state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length)
 {
-	while (length > 0 && state->place != BACKUP_LOST) {
+	while (length > 0 && state->place != STATE_BIN_LOST) {
 		size_t taken = 1;
 
 		switch (state->place) {
-		case BACKUP_AT_HEAD:
+		case STATE_BIN_AT_HEAD:
 			take_head(state, *data);
 			break;
-		case BACKUP_AT_TYPE:
+		case STATE_BIN_AT_TYPE:
 			state->type = *data;
-			state->place = BACKUP_AT_HEAD;
+			state->place = STATE_BIN_AT_HEAD;
 			break;
-		case BACKUP_AT_LENGTH:
+		case STATE_BIN_AT_LENGTH:
 			take_length(state, *data);
 			break;
-		case BACKUP_AT_PAYLOAD:
+		case STATE_BIN_AT_PAYLOAD:
 			taken = take_payload(state, data, length);
 			break;
-		case BACKUP_LOST:
+		case STATE_BIN_LOST:
 			break;
 		}
 		data += taken;
@@ -200,7 +201,7 @@ void backup_state_feed(struct backup_state *state, const unsigned char *data, si
 	}
 }
 
-bool backup_state_is_whole(const struct backup_state *state)
+bool state_bin_is_whole(const struct state_bin *state)
 {
-	return state->place == BACKUP_AT_TYPE;
+	return state->place == STATE_BIN_AT_TYPE;
 }

@@ -16,10 +16,10 @@
 
 #include "consul/snapshot/save.h"
 
-enum backup_place { BACKUP_AT_HEAD, BACKUP_AT_TYPE, BACKUP_AT_LENGTH, BACKUP_AT_PAYLOAD, BACKUP_LOST };
+enum state_bin_position { STATE_BIN_AT_HEAD, STATE_BIN_AT_TYPE, STATE_BIN_AT_LENGTH, STATE_BIN_AT_PAYLOAD, STATE_BIN_LOST };
 
-struct backup_state {
-	enum backup_place place;
+struct state_bin {
+	enum state_bin_position place;
 	bool in_record;      /* false: in the header, which has no type */
 	unsigned char type;  /* of the record */
 	bool is_begun;       /* the record's own head was read */
@@ -34,14 +34,14 @@ struct backup_state {
 	size_t name_length;  /* of all of it */
 	bool has_service;    /* the record, a registration, is one of a service, or of a check; else of a node */
 	bool has_check;
-	uint64_t counts[BACKUP_KINDS];
+	uint64_t counts[SNAPSHOT_KINDS];
 };
 
-#define BACKUP_STATE_INIT { 0 }
+#define STATE_BIN_INIT { 0 }
 
-void backup_state_feed(struct backup_state *state, const unsigned char *data, size_t length);
+void state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length);
 
 /* After the last piece: whether all of it could be read. */
-bool backup_state_is_whole(const struct backup_state *state);
+bool state_bin_is_whole(const struct state_bin *state);
 
 #endif

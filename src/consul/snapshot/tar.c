@@ -1,5 +1,5 @@
 /*
- * Reads a tar archive in pieces. See tar.h.
+ * Reads a tar archive in pieces.
  *
  * A header is a block of 512 bytes: name at 0 (100 bytes), size at 124 (12), checksum at 148 (8), type at 156, magic at
  * 257, prefix of the name at 345 (155, ustar only). Then the body, filled up to whole blocks; at the end two blocks of

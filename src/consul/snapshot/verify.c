@@ -1,4 +1,4 @@
-/* Checks whether an archive is complete, while it arrives. See include/consul/snapshot/save.h. */
+/* Checks whether an archive is complete, while it arrives. */
 #include "consul/snapshot/save.h"
 
 #include <assert.h>
@@ -37,7 +37,7 @@ struct entry {
 	bool is_listed;
 };
 
-struct backup_check {
+struct snapshot_check {
 	z_stream gzip;
 	bool gzip_ended;
 	struct tar tar;
@@ -47,7 +47,7 @@ struct backup_check {
 	struct buf meta, sums;
 	struct buf *kept; /* of these, the entry under way; NULL: another one */
 	bool is_state;    /* the entry under way */
-	struct backup_state state;
+	struct state_bin state;
 	uint64_t bytes;
 	bool has_failed;
 	unsigned char out[PIECE];
@@ -56,33 +56,33 @@ struct backup_check {
 static const struct {
 	const char *name;
 	const char *key;
-} kinds[BACKUP_KINDS] = {
-	[BACKUP_KEYS] = { "keys", "keys" },
-	[BACKUP_SERVICES] = { "services", "services" },
-	[BACKUP_NODES] = { "nodes", "nodes" },
-	[BACKUP_CHECKS] = { "health checks", "checks" },
-	[BACKUP_SESSIONS] = { "sessions", "sessions" },
-	[BACKUP_TOKENS] = { "ACL tokens", "aclTokens" },
-	[BACKUP_POLICIES] = { "ACL policies", "aclPolicies" },
-	[BACKUP_ROLES] = { "ACL roles", "aclRoles" },
-	[BACKUP_CONFIG] = { "config entries", "configEntries" },
-	[BACKUP_INTENTIONS] = { "intentions", "intentions" },
-	[BACKUP_QUERIES] = { "prepared queries", "preparedQueries" },
+} kinds[SNAPSHOT_KINDS] = {
+	[SNAPSHOT_KEYS] = { "keys", "keys" },
+	[SNAPSHOT_SERVICES] = { "services", "services" },
+	[SNAPSHOT_NODES] = { "nodes", "nodes" },
+	[SNAPSHOT_CHECKS] = { "health checks", "checks" },
+	[SNAPSHOT_SESSIONS] = { "sessions", "sessions" },
+	[SNAPSHOT_TOKENS] = { "ACL tokens", "aclTokens" },
+	[SNAPSHOT_POLICIES] = { "ACL policies", "aclPolicies" },
+	[SNAPSHOT_ROLES] = { "ACL roles", "aclRoles" },
+	[SNAPSHOT_CONFIG] = { "config entries", "configEntries" },
+	[SNAPSHOT_INTENTIONS] = { "intentions", "intentions" },
+	[SNAPSHOT_QUERIES] = { "prepared queries", "preparedQueries" },
 };
 
-const char *backup_kind_name(enum backup_kind kind)
+const char *snapshot_kind_name(enum snapshot_kind kind)
 {
 	return kinds[kind].name;
 }
 
-const char *backup_kind_key(enum backup_kind kind)
+const char *snapshot_kind_key(enum snapshot_kind kind)
 {
 	return kinds[kind].key;
 }
 
 /* --------------------------------------------------------------------------------------- entries */
 
-static struct entry *find_entry(struct backup_check *check, const char *name)
+static struct entry *find_entry(struct snapshot_check *check, const char *name)
 {
 	for (size_t i = 0; i < check->entry_count; i++)
 		if (str_equal(check->entries[i].name, name))
@@ -92,7 +92,7 @@ static struct entry *find_entry(struct backup_check *check, const char *name)
 
 static int on_entry(void *context, const char *name, uint64_t size, struct err *err)
 {
-	struct backup_check *check = context;
+	struct snapshot_check *check = context;
 	struct entry *entry;
 
 	if (find_entry(check, name))
@@ -111,13 +111,13 @@ static int on_entry(void *context, const char *name, uint64_t size, struct err *
 
 static int on_data(void *context, const void *data, size_t length, struct err *err)
 {
-	struct backup_check *check = context;
+	struct snapshot_check *check = context;
 
 	if (check->kept && buf_add(check->kept, data, length) < 0)
 		return err_set(err, ERR_INVALID, "%s in the archive has more than %zu bytes",
 		               check->entries[check->entry_count - 1].name, check->kept->max);
 	if (check->is_state)
-		backup_state_feed(&check->state, data, length);
+		state_bin_feed(&check->state, data, length);
 	if (EVP_DigestUpdate(check->digest, data, length) != 1)
 		return err_set(err, ERR_FAILED, "OpenSSL cannot make a SHA-256 sum");
 	return 0;
@@ -125,7 +125,7 @@ static int on_data(void *context, const void *data, size_t length, struct err *e
 
 static int on_entry_end(void *context, struct err *err)
 {
-	struct backup_check *check = context;
+	struct snapshot_check *check = context;
 	unsigned int length = 0;
 
 	if (EVP_DigestFinal_ex(check->digest, check->entries[check->entry_count - 1].sum, &length) != 1 ||
@@ -136,12 +136,12 @@ static int on_entry_end(void *context, struct err *err)
 
 /* -------------------------------------------------------------------------------------- new, free */
 
-struct backup_check *backup_check_new(void)
+struct snapshot_check *snapshot_check_new(void)
 {
 	static const struct tar_events events = { .on_entry = on_entry,
 		                                  .on_data = on_data,
 		                                  .on_entry_end = on_entry_end };
-	struct backup_check *check = xcalloc(1, sizeof(*check));
+	struct snapshot_check *check = xcalloc(1, sizeof(*check));
 
 	check->tar = (struct tar)TAR_INIT(&events, check);
 	check->meta = (struct buf)BUF_INIT(META_MAX);
@@ -153,7 +153,7 @@ struct backup_check *backup_check_new(void)
 	return check;
 }
 
-void backup_check_free(struct backup_check *check)
+void snapshot_check_free(struct snapshot_check *check)
 {
 	if (!check)
 		return;
@@ -169,7 +169,7 @@ void backup_check_free(struct backup_check *check)
 
 /* -------------------------------------------------------------------------------------------- gzip */
 
-static int fail_for_gzip(const struct backup_check *check, struct err *err)
+static int fail_for_gzip(const struct snapshot_check *check, struct err *err)
 {
 	const char *why = check->gzip.msg ? check->gzip.msg : "unreadable";
 
@@ -179,7 +179,7 @@ static int fail_for_gzip(const struct backup_check *check, struct err *err)
 }
 
 /* Unpacks the input of zlib, up to its end or that of the archive. */
-static int unpack(struct backup_check *check, struct err *err)
+static int unpack(struct snapshot_check *check, struct err *err)
 {
 	z_stream *gzip = &check->gzip;
 	int status;
@@ -200,7 +200,7 @@ static int unpack(struct backup_check *check, struct err *err)
 	return 0;
 }
 
-static int feed(struct backup_check *check, const unsigned char *data, size_t length, struct err *err)
+static int feed(struct snapshot_check *check, const unsigned char *data, size_t length, struct err *err)
 {
 	while (length > 0) {
 		size_t count = length < PIECE ? length : PIECE;
@@ -219,7 +219,7 @@ static int feed(struct backup_check *check, const unsigned char *data, size_t le
 	return 0;
 }
 
-int backup_check_feed(struct backup_check *check, const void *data, size_t length, struct err *err)
+int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
 {
 	assert(!check->has_failed);
 	check->has_failed = feed(check, data, length, err) < 0;
@@ -251,7 +251,7 @@ static const char *read_line(const char *line, unsigned char *ret_sum)
 	return line[0] == ' ' && (line[1] == ' ' || line[1] == '*') && line[2] ? line + 2 : NULL;
 }
 
-static int check_line(struct backup_check *check, const char *line, struct err *err)
+static int check_line(struct snapshot_check *check, const char *line, struct err *err)
 {
 	unsigned char sum[SUM_BYTES];
 	const char *name = read_line(line, sum);
@@ -268,7 +268,7 @@ static int check_line(struct backup_check *check, const char *line, struct err *
 	return 0;
 }
 
-static int check_lines(struct backup_check *check, struct err *err)
+static int check_lines(struct snapshot_check *check, struct err *err)
 {
 	const char *at = buf_text(&check->sums), *end = at + check->sums.len;
 
@@ -283,7 +283,7 @@ static int check_lines(struct backup_check *check, struct err *err)
 	return 0;
 }
 
-static int check_sums(struct backup_check *check, struct err *err)
+static int check_sums(struct snapshot_check *check, struct err *err)
 {
 	if (check_lines(check, err) < 0)
 		return -1;
@@ -308,7 +308,7 @@ static int64_t saved_at(const cJSON *meta)
 	return last && str_to_int64(last + 1, &milliseconds) == 0 && milliseconds > 0 ? milliseconds / 1000 : 0;
 }
 
-static int read_meta(const struct backup_check *check, const struct entry *state, struct backup_info *ret_info,
+static int read_meta(const struct snapshot_check *check, const struct entry *state, struct snapshot_info *ret_info,
                      struct err *err)
 {
 	_cleanup_json_ cJSON *json = NULL;
@@ -325,19 +325,19 @@ static int read_meta(const struct backup_check *check, const struct entry *state
 		return err_set(err, ERR_INVALID,
 		               STATE " in the archive has %" PRIu64 " bytes, but " META " says %" PRId64, state->size,
 		               size);
-	*ret_info = (struct backup_info){
+	*ret_info = (struct snapshot_info){
 		.index = (uint64_t)index,
 		.term = (uint64_t)term,
 		.bytes = check->bytes,
 		.version = json_int_at(json, "Version", 0),
 		.saved_at = saved_at(json),
-		.counted = backup_state_is_whole(&check->state),
+		.counted = state_bin_is_whole(&check->state),
 	};
 	memcpy(ret_info->counts, check->state.counts, sizeof(ret_info->counts));
 	return 0;
 }
 
-int backup_check_finish(struct backup_check *check, struct backup_info *ret_info, struct err *err)
+int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *ret_info, struct err *err)
 {
 	static const char *const needed[] = { META, SUMS };
 	const struct entry *state = find_entry(check, STATE);

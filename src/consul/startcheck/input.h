@@ -9,7 +9,7 @@
 #include "consul/model/cluster_state.h"
 
 /* All is borrowed. Lists are their items; NULL: not read. */
-struct foresight {
+struct start_input {
 	const cJSON *set;
 	const cJSON *template; /* of the next pods */
 	bool is_planned;       /* no pod has that template yet */
@@ -20,11 +20,11 @@ struct foresight {
 	const cJSON *volumes; /* the PersistentVolumes of the claims that could be read */
 };
 
-/* Both add to snapshot->obstacles. */
-void foresee_quotas(const struct foresight *sight, struct snapshot *snapshot);
-void foresee_nodes(const struct foresight *sight, struct snapshot *snapshot);
+/* Both add to state->blockers. */
+void startcheck_quotas(const struct start_input *facts, struct cluster_state *state);
+void startcheck_nodes(const struct start_input *facts, struct cluster_state *state);
 
 /* The item with this metadata.name; NULL: there is none. */
-const cJSON *foresight_find(const cJSON *items, const char *name);
+const cJSON *start_input_find(const cJSON *items, const char *name);
 
 #endif

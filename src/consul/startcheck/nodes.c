@@ -1,4 +1,4 @@
-/* Whether there are nodes for the next pods: see src/consul/startcheck/input.h. */
+/* Whether there are nodes for the next pods. */
 #include <inttypes.h>
 
 #include "input.h"
@@ -13,30 +13,30 @@ static const char *node_of(const struct server *server)
 }
 
 /* Whether a pod on the node could mount the server's volumes, as far as they could be read. */
-static bool reaches_data(const struct foresight *sight, const struct snapshot *snapshot, const struct server *server,
-                         const cJSON *node)
+static bool reaches_data(const struct start_input *facts, const struct cluster_state *state,
+                         const struct server *server, const cJSON *node)
 {
-	for (size_t i = 0; i < snapshot->claim_count; i++)
-		if (strv_contains(&server->pod.claims, snapshot->claims[i].name) &&
-		    !kube_node_reaches(node, foresight_find(sight->volumes, snapshot->claims[i].volume)))
+	for (size_t i = 0; i < state->claim_count; i++)
+		if (strv_contains(&server->pod.claims, state->claims[i].name) &&
+		    !kube_node_reaches(node, start_input_find(facts->volumes, state->claims[i].volume)))
 			return false;
 	return true;
 }
 
-static bool is_taken(const struct foresight *sight, const struct snapshot *snapshot, const struct server *server,
+static bool is_taken(const struct start_input *facts, const struct cluster_state *state, const struct server *server,
                      const cJSON *node)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const cJSON *other = foresight_find(sight->nodes, node_of(&snapshot->servers[i]));
+	for (size_t i = 0; i < state->server_count; i++) {
+		const cJSON *other = start_input_find(facts->nodes, node_of(&state->servers[i]));
 
-		if (other && &snapshot->servers[i] != server && kube_nodes_exclude(node, other, sight->template))
+		if (other && &state->servers[i] != server && kube_nodes_exclude(node, other, facts->template))
 			return true;
 	}
 	return false;
 }
 
 /* No new node can have the name of another one. */
-static bool is_local(const struct foresight *sight, const struct snapshot *snapshot, const struct server *server,
+static bool is_local(const struct start_input *facts, const struct cluster_state *state, const struct server *server,
                      const cJSON *node)
 {
 	_cleanup_json_ cJSON *labels = cJSON_Duplicate(json_at(node, "metadata.labels"), true), *twin = NULL;
@@ -44,72 +44,73 @@ static bool is_local(const struct foresight *sight, const struct snapshot *snaps
 	if (labels)
 		json_set(labels, KUBE_HOSTNAME_KEY, NULL);
 	twin = json_object("metadata", json_object("labels", TAKE(labels), NULL), NULL);
-	return !reaches_data(sight, snapshot, server, twin);
+	return !reaches_data(facts, state, server, twin);
 }
 
 /* Its node takes no new pod: is there another one? */
-static void check_server(const struct foresight *sight, const struct server *server, struct snapshot *snapshot)
+static void check_server(const struct start_input *facts, const struct server *server, struct cluster_state *state)
 {
-	const cJSON *spec = json_get(sight->template, "spec"), *own = foresight_find(sight->nodes, node_of(server));
+	const cJSON *spec = json_get(facts->template, "spec"), *own = start_input_find(facts->nodes, node_of(server));
 	const char *why = own ? kube_node_refuses(own, spec) : NULL;
 	_cleanup_free_ char *word = NULL;
-	struct obstacle *obstacle;
+	struct start_blocker *blocker;
 	const cJSON *node;
 	bool local, has_other = false;
 
 	if (!why)
 		return;
-	if (cJSON_GetArraySize(sight->volumes) == 0 && server->pod.claims.count > 0)
-		strv_add_once(&snapshot->obstacles.not_allowed, "get persistentvolumes");
-	cJSON_ArrayForEach (node, sight->nodes) {
-		if (kube_node_refuses(node, spec) || is_taken(sight, snapshot, server, node))
+	if (cJSON_GetArraySize(facts->volumes) == 0 && server->pod.claims.count > 0)
+		strv_add_once(&state->blockers.not_allowed, "get persistentvolumes");
+	cJSON_ArrayForEach (node, facts->nodes) {
+		if (kube_node_refuses(node, spec) || is_taken(facts, state, server, node))
 			continue;
-		if (reaches_data(sight, snapshot, server, node))
+		if (reaches_data(facts, state, server, node))
 			return;
 		has_other = true;
 	}
-	local = is_local(sight, snapshot, server, own);
-	word = shell_word(server->pod.node);
-	obstacle = obstacles_add(&snapshot->obstacles, OBSTACLE_SERVER, "node %s %s, and %s %s", server->pod.node, why,
-	                         local ? "only that node has the volume of" : "no other node can run", server->name);
-	obstacle->server = xstrdup(server->name);
-	obstacle->is_of_volume = has_other;
-	obstacle->may_pass = !local && kube_nodes_may_grow(sight->nodes);
-	obstacle->hint =
-	    where_text(snapshot_where(snapshot),
-	               "change the node or the pod template first; details: kubectl describe node %s {context}", word);
+	local = is_local(facts, state, server, own);
+	word = shell_quote(server->pod.node);
+	blocker =
+	    start_blockers_add(&state->blockers, BLOCKER_SERVER, "node %s %s, and %s %s", server->pod.node, why,
+	                       local ? "only that node has the volume of" : "no other node can run", server->name);
+	blocker->server = xstrdup(server->name);
+	blocker->is_of_volume = has_other;
+	blocker->is_transient = !local && kube_nodes_may_grow(facts->nodes);
+	blocker->hint = printed_text(
+	    cluster_state_target(state),
+	    "change the node or the pod template first; details: kubectl describe node %s {context}", word);
 }
 
-static void check_growth(const struct foresight *sight, struct snapshot *snapshot)
+static void check_growth(const struct start_input *facts, struct cluster_state *state)
 {
 	_cleanup_strv_ struct strv held = STRV_INIT;
-	struct obstacle *obstacle;
-	struct kube_room room;
+	struct start_blocker *blocker;
+	struct kube_capacity capacity;
 
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		if (node_of(&snapshot->servers[i]))
-			strv_add(&held, node_of(&snapshot->servers[i]));
-	room = kube_room_for(sight->nodes, sight->template, &held);
-	if (kube_room_for(sight->nodes, sight->template, NULL).nodes == 0) {
-		obstacle = obstacles_add(&snapshot->obstacles, OBSTACLE_GROWTH, "no node takes a new pod");
-		obstacle->room = snapshot->set.replicas;
-	} else if (room.rule) {
-		obstacle = obstacles_add(&snapshot->obstacles, OBSTACLE_GROWTH,
-		                         "%s: each server needs its own %s, and only %" PRId64 " can be used",
-		                         room.rule, room.place, room.places);
-		obstacle->room = room.pods;
+	for (size_t i = 0; i < state->server_count; i++)
+		if (node_of(&state->servers[i]))
+			strv_add(&held, node_of(&state->servers[i]));
+	capacity = kube_capacity_for(facts->nodes, facts->template, &held);
+	if (kube_capacity_for(facts->nodes, facts->template, NULL).nodes == 0) {
+		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH, "no node takes a new pod");
+		blocker->room = state->set.replicas;
+	} else if (capacity.rule) {
+		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH,
+		                             "%s: each server needs its own %s, and only %" PRId64 " can be used",
+		                             capacity.rule, capacity.place, capacity.places);
+		blocker->room = capacity.pods;
 	} else {
 		return;
 	}
-	obstacle->may_pass = kube_nodes_may_grow(sight->nodes);
-	obstacle->hint =
-	    where_text(snapshot_where(snapshot),
-	               "add nodes, or change the pod template, first; details: kubectl describe nodes {context}");
+	blocker->is_transient = kube_nodes_may_grow(facts->nodes);
+	blocker->hint =
+	    printed_text(cluster_state_target(state),
+	                 "add nodes, or change the pod template, first; details: kubectl describe nodes {context}");
 }
 
-void foresee_nodes(const struct foresight *sight, struct snapshot *snapshot)
+void startcheck_nodes(const struct start_input *facts, struct cluster_state *state)
 {
-	for (size_t i = 0; i < snapshot->server_count; i++)
-		check_server(sight, &snapshot->servers[i], snapshot);
-	check_growth(sight, snapshot);
+	for (size_t i = 0; i < state->server_count; i++)
+		check_server(facts, &state->servers[i], state);
+	check_growth(facts, state);
 }

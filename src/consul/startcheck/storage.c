@@ -1,4 +1,3 @@
-/* See include/consul/startcheck/storage.h. */
 #include "consul/startcheck/storage.h"
 
 #include <inttypes.h>
@@ -27,17 +26,17 @@ static cJSON *claim_of(const char *size, const char *class)
 	                   NULL);
 }
 
-int volumes_expand(const struct handle *handle, const char *claim, const char *size, bool as_test, bool *ret_can,
-                   struct err *err)
+int volumes_expand(const struct consul_cluster *cluster, const char *claim, const char *size, bool as_test,
+                   bool *ret_can, struct err *err)
 {
-	_cleanup_free_ char *object = kube_path("/api/v1", handle->namespace_name, "persistentvolumeclaims", claim);
+	_cleanup_free_ char *object = kube_path("/api/v1", cluster->namespace_name, "persistentvolumeclaims", claim);
 	_cleanup_free_ char *path = xasprintf("%s%s", object, as_test ? "?dryRun=All" : "");
 	_cleanup_free_ char *body = json_text_take(claim_of(size, NULL));
 	_cleanup_(kube_call_release) struct kube_call call = {
 		.method = KUBE_PATCH, .path = path, .content_type = "application/merge-patch+json", .body = body
 	};
 
-	*ret_can = kube_client_do(handle->client, &call, handle_in_ms(handle, CALL_MS), err) == 0;
+	*ret_can = kube_client_do(cluster->client, &call, cluster_deadline(cluster, CALL_MS), err) == 0;
 	if (*ret_can)
 		return 0;
 	if (!as_test || !strstr(err->message, "must support resize"))
@@ -49,49 +48,50 @@ int volumes_expand(const struct handle *handle, const char *claim, const char *s
 /* --------------------------------------------------------------------------------------- new volumes */
 
 /* Borrowed; lists are NULL if they could not be read. */
-struct exchange {
-	const struct snapshot *snapshot;
+struct volume_replacement {
+	const struct cluster_state *state;
 	const struct strv *claims;
 	struct volume_spec spec;
 	const cJSON *classes, *volumes, *quotas;
 };
 
-static int check_class(struct exchange *exchange, struct err *err)
+static int check_class(struct volume_replacement *replacement, struct err *err)
 {
-	const char *name = exchange->spec.class;
+	const char *name = replacement->spec.class;
 	size_t defaults;
 	const cJSON *class =
-	    name ? foresight_find(exchange->classes, name) : kube_default_class(exchange->classes, &defaults);
+	    name ? start_input_find(replacement->classes, name) : kube_default_class(replacement->classes, &defaults);
 	int64_t count;
 
 	if (class)
-		name = exchange->spec.class = json_string_at(class, "metadata.name");
-	if (!exchange->classes || (class && !kube_class_is_manual(class)))
+		name = replacement->spec.class = json_string_at(class, "metadata.name");
+	if (!replacement->classes || (class && !kube_class_is_manual(class)))
 		return 0;
-	count = kube_free_volumes(exchange->volumes, name ? name : "");
-	if (count >= (int64_t)exchange->claims->count || (!exchange->volumes && (class || str_equal(name, ""))))
+	count = kube_free_volumes(replacement->volumes, name ? name : "");
+	if (count >= (int64_t)replacement->claims->count || (!replacement->volumes && (class || str_equal(name, ""))))
 		return 0;
 	if (class || str_equal(name, ""))
 		err_set(err, ERR_REFUSED,
 		        "volumes of class \"%s\" are created manually, and %" PRId64
 		        " of the %zu required ones are free",
-		        name, count, exchange->claims->count);
+		        name, count, replacement->claims->count);
 	else if (name)
 		err_set(err, ERR_REFUSED, "StorageClass \"%s\" does not exist", name);
 	else
 		err_set(err, ERR_REFUSED, "there is no default StorageClass");
-	return where_hint(err, snapshot_where(exchange->snapshot),
-	                  "to list the classes: kubectl get storageclass {context}");
+	return printed_hint(err, cluster_state_target(replacement->state),
+	                    "to list the classes: kubectl get storageclass {context}");
 }
 
 /* Each old claim frees its share before the next one is created. */
-static double growth_of(const struct exchange *exchange, const char *resource)
+static double growth_of(const struct volume_replacement *replacement, const char *resource)
 {
-	_cleanup_json_ cJSON *next = claim_of(exchange->spec.size, exchange->spec.class);
+	_cleanup_json_ cJSON *next = claim_of(replacement->spec.size, replacement->spec.class);
 	double growth = 0;
 
-	for (size_t i = 0; i < exchange->claims->count; i++) {
-		const struct kube_claim *claim = snapshot_claim_by_name(exchange->snapshot, exchange->claims->items[i]);
+	for (size_t i = 0; i < replacement->claims->count; i++) {
+		const struct kube_claim *claim =
+		    cluster_state_claim_by_name(replacement->state, replacement->claims->items[i]);
 		_cleanup_json_ cJSON *old = claim_of(claim->requested, claim->storage_class);
 
 		growth += kube_claim_takes(next, resource) - kube_claim_takes(old, resource);
@@ -99,25 +99,25 @@ static double growth_of(const struct exchange *exchange, const char *resource)
 	return kube_claim_takes(next, resource) > 0 ? growth : -1;
 }
 
-static int check_quotas(const struct exchange *exchange, struct err *err)
+static int check_quotas(const struct volume_replacement *replacement, struct err *err)
 {
 	const cJSON *quota, *hard;
 
-	cJSON_ArrayForEach (quota, exchange->quotas) {
+	cJSON_ArrayForEach (quota, replacement->quotas) {
 		const cJSON *limits = json_at(quota, "status.hard");
 		const char *name = json_string_at(quota, "metadata.name");
 
 		cJSON_ArrayForEach (hard, limits) {
 			const char *resource = hard->string ? hard->string : "";
 			double used = kube_amount_of(json_at(quota, "status.used"), resource);
-			double growth = growth_of(exchange, resource), most = kube_amount_of(limits, resource);
+			double growth = growth_of(replacement, resource), most = kube_amount_of(limits, resource);
 
 			if (!name || used < 0 || most < 0 || growth < 0 || used + growth <= most)
 				continue;
 			err_set(err, ERR_REFUSED, "resourcequota/%s has no room for the new claims (%s)", name,
 			        resource);
-			return where_hint(
-			    err, snapshot_where(exchange->snapshot),
+			return printed_hint(
+			    err, cluster_state_target(replacement->state),
 			    "raise the quota first; details: kubectl describe resourcequota %s {namespace}", name);
 		}
 	}
@@ -125,28 +125,29 @@ static int check_quotas(const struct exchange *exchange, struct err *err)
 }
 
 /* Claims that were expanded by hand are larger than their template. */
-static int check_size(const struct exchange *exchange, struct err *err)
+static int check_size(const struct volume_replacement *replacement, struct err *err)
 {
-	for (size_t i = 0; i < exchange->claims->count; i++) {
-		const struct kube_claim *claim = snapshot_claim_by_name(exchange->snapshot, exchange->claims->items[i]);
+	for (size_t i = 0; i < replacement->claims->count; i++) {
+		const struct kube_claim *claim =
+		    cluster_state_claim_by_name(replacement->state, replacement->claims->items[i]);
 
-		if (kube_quantity(exchange->spec.size) < 0 ||
-		    kube_quantity(claim->requested) <= kube_quantity(exchange->spec.size))
+		if (kube_quantity(replacement->spec.size) < 0 ||
+		    kube_quantity(claim->requested) <= kube_quantity(replacement->spec.size))
 			continue;
 		err_set(err, ERR_REFUSED, "claim %s has %s, but the claim template has only %s: the data may not fit",
-		        claim->name, claim->requested, exchange->spec.size);
+		        claim->name, claim->requested, replacement->spec.size);
 		return err_hint(err, "change the template first: kubectl consul explain volumes");
 	}
 	return 0;
 }
 
 /* The claim template from which a claim of this name is made; NULL: there is none. */
-static const cJSON *template_of(const cJSON *set, const struct snapshot *snapshot, const char *claim)
+static const cJSON *template_of(const cJSON *set, const struct cluster_state *state, const char *claim)
 {
-	const char *pod = snapshot_claim_pod(snapshot, claim);
+	const char *pod = cluster_state_claim_pod(state, claim);
 	_cleanup_free_ char *name = pod ? xstrndup(claim, strlen(claim) - strlen(pod) - 1) : NULL;
 
-	return foresight_find(json_at(set, "spec.volumeClaimTemplates"), name);
+	return start_input_find(json_at(set, "spec.volumeClaimTemplates"), name);
 }
 
 /* A claim that is deleted while its pod stays would take the data with it at the next restart. */
@@ -160,23 +161,22 @@ static char *review_of_deleting(const char *namespace_name)
 	                                  json_object("resourceAttributes", attributes, NULL), NULL));
 }
 
-static int check_right(const struct snapshot *snapshot, const cJSON *review, struct err *err)
+static int check_right(const struct cluster_state *state, const cJSON *review, struct err *err)
 {
 	if (json_bool_at(review, "status.allowed", true))
 		return 0;
 	err_set(err, ERR_REFUSED, "you may not delete the servers' pods, and a claim goes only with its pod");
-	return where_hint(err, snapshot_where(snapshot), "check: kubectl auth can-i delete pods {namespace}");
+	return printed_hint(err, cluster_state_target(state), "check: kubectl auth can-i delete pods {namespace}");
 }
 
 enum { READ_SET, READ_CLASSES, READ_VOLUMES, READ_QUOTAS, READ_RIGHT, READS };
 
-int volumes_check_new(const struct handle *handle, const struct snapshot *snapshot, const struct strv *claims,
-                      const struct volume_spec *spec, struct err *err)
+int startcheck_new_volumes(const struct consul_cluster *cluster, const struct cluster_state *state,
+                           const struct strv *claims, const struct volume_spec *spec, struct err *err)
 {
-	_cleanup_free_ char *set =
-	    kube_path("/apis/apps/v1", snapshot->namespace_name, "statefulsets", snapshot->set.name);
-	_cleanup_free_ char *quotas = kube_path("/api/v1", snapshot->namespace_name, "resourcequotas", NULL);
-	_cleanup_free_ char *review = review_of_deleting(snapshot->namespace_name);
+	_cleanup_free_ char *set = kube_path("/apis/apps/v1", state->namespace_name, "statefulsets", state->set.name);
+	_cleanup_free_ char *quotas = kube_path("/api/v1", state->namespace_name, "resourcequotas", NULL);
+	_cleanup_free_ char *review = review_of_deleting(state->namespace_name);
 	struct kube_call calls[READS] = {
 		[READ_SET] = { .path = set },
 		[READ_CLASSES] = { .path = "/apis/storage.k8s.io/v1/storageclasses" },
@@ -190,22 +190,22 @@ int volumes_check_new(const struct handle *handle, const struct snapshot *snapsh
 
 	if (claims->count == 0)
 		return 0;
-	status = kube_client_perform(handle->client, calls, READS, handle_in_ms(handle, CALL_MS), err);
+	status = kube_client_perform(cluster->client, calls, READS, cluster_deadline(cluster, CALL_MS), err);
 	if (status == 0)
 		status = err_move(err, &calls[READ_SET].err);
 	if (status == 0) {
-		struct exchange exchange = {
-			.snapshot = snapshot,
+		struct volume_replacement replacement = {
+			.state = state,
 			.claims = claims,
-			.spec = spec ? *spec
-			             : volume_spec_of(template_of(calls[READ_SET].json, snapshot, claims->items[0])),
+			.spec =
+			    spec ? *spec : volume_spec_of(template_of(calls[READ_SET].json, state, claims->items[0])),
 			.classes = json_get(calls[READ_CLASSES].json, "items"),
 			.volumes = json_get(calls[READ_VOLUMES].json, "items"),
 			.quotas = json_get(calls[READ_QUOTAS].json, "items"),
 		};
 
-		if (check_right(snapshot, calls[READ_RIGHT].json, err) < 0 || check_class(&exchange, err) < 0 ||
-		    check_quotas(&exchange, err) < 0 || check_size(&exchange, err) < 0) {
+		if (check_right(state, calls[READ_RIGHT].json, err) < 0 || check_class(&replacement, err) < 0 ||
+		    check_quotas(&replacement, err) < 0 || check_size(&replacement, err) < 0) {
 			_cleanup_free_ char *hint = TAKE(err->hint);
 
 			err_hint(err, "%s\nif you are sure that it will work, add --skip-preflight", hint);

@@ -1,4 +1,4 @@
-/* See include/kube/config/config.h. Combines kubeconfig files and flags, and finds the server. */
+/* Combines kubeconfig files and flags, and finds the server. */
 #include "kube/config/config.h"
 
 #include <stdlib.h>
@@ -342,7 +342,7 @@ static int resolve(const struct kube_config_inputs *inputs, const struct kubecon
 	if (config->exec && kuberc_check_plugin(&inputs->kuberc, inputs->home, config->exec->command, err) < 0)
 		return -1;
 	if (needs_system_authorities(config))
-		config->system_ca_pem = kube_authorities_read(&inputs->authorities);
+		config->system_ca_pem = kube_system_ca_read(&inputs->authorities);
 	config->proxy_ca_pem = proxy_authorities(config);
 	config->context = xstrdup_null(choice.context ? choice.context->name : NULL);
 	config->user = xstrdup_null(choice.user ? choice.user->name : NULL);

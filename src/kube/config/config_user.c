@@ -1,4 +1,4 @@
-/* See config_choice.h. The credentials in flags and the user entry. */
+/* The credentials in flags and the user entry. */
 #include "config_choice.h"
 
 #include <string.h>
@@ -194,7 +194,7 @@ static int read_extra_flags(const struct strv *flags, struct impersonation *as, 
 			               "invalid argument \"%s\" for \"--as-user-extra\" flag: %s must be formatted as "
 			               "key=value",
 			               flag, flag);
-		strv_take(&as->extra_keys, xstrndup(flag, (size_t)(equals - flag)));
+		strv_take(&as->user_config_keys, xstrndup(flag, (size_t)(equals - flag)));
 		strv_add(&as->extra_values, equals + 1);
 	}
 	return 0;
@@ -212,7 +212,7 @@ static int resolve_impersonation(const struct kube_config_inputs *inputs, const 
 		if (read_extra_flags(inputs->as_user_extra, as, err) < 0)
 			return -1;
 	} else {
-		copy_strings(&user->as.extra_keys, &as->extra_keys);
+		copy_strings(&user->as.user_config_keys, &as->user_config_keys);
 		copy_strings(&user->as.extra_values, &as->extra_values);
 	}
 	if (!as->user && (as->uid || as->groups.count > 0 || as->extra_values.count > 0))

@@ -1,4 +1,3 @@
-/* See include/kube/config/exec_credential.h. */
 #include "kube/config/exec_credential.h"
 
 #include <string.h>

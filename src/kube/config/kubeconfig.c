@@ -1,4 +1,4 @@
-/* See include/kube/config/kubeconfig.h. Finds files, reads the three kinds of entry, merges them. */
+/* Finds files, reads the three kinds of entry, merges them. */
 #include "kube/config/kubeconfig.h"
 
 #include <stdlib.h>
@@ -156,8 +156,8 @@ static int decode_extra(const cJSON *item, struct impersonation *as, struct err 
 	cJSON_ArrayForEach (values, extra) {
 		if (decode_strings(values, "user.as-user-extra", &as->extra_values, err) < 0)
 			return -1;
-		while (as->extra_keys.count < as->extra_values.count)
-			strv_add(&as->extra_keys, values->string);
+		while (as->user_config_keys.count < as->extra_values.count)
+			strv_add(&as->user_config_keys, values->string);
 	}
 	return 0;
 }

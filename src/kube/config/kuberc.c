@@ -1,4 +1,3 @@
-/* See include/kube/config/kuberc.h. */
 #include "kube/config/kuberc.h"
 
 #include <string.h>

@@ -1,4 +1,3 @@
-/* See include/kube/config/printed_command.h. */
 #include "kube/config/printed_command.h"
 
 #include <string.h>
@@ -8,8 +7,8 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-#undef where_hint
-#undef where_hint_command
+#undef printed_hint
+#undef printed_hint_command
 
 #define PROGRAM "kubectl consul"
 
@@ -25,16 +24,16 @@ static void add_literal(struct buf *format, const char *text)
 
 static void add_option(struct buf *format, const char *option, const char *value)
 {
-	_cleanup_free_ char *word = shell_word(value);
+	_cleanup_free_ char *word = shell_quote(value);
 
 	buf_addf(format, " %s ", option);
 	add_literal(format, word);
 }
 
-static void add_kubectl_options(struct buf *format, const struct reach *reach)
+static void add_kubectl_options(struct buf *format, const struct connection_flags *connection)
 {
-	add_literal(format, reach->options);
-	add_literal(format, reach->as_options);
+	add_literal(format, connection->options);
+	add_literal(format, connection->as_options);
 }
 
 static bool skips(const char **at, const char *mark)
@@ -46,31 +45,32 @@ static bool skips(const char **at, const char *mark)
 }
 
 /* The format without marks. */
-static char *expand(struct where where, const char *at)
+static char *expand(struct command_target target, const char *at)
 {
-	const struct reach reach = where.reach ? *where.reach : (struct reach){ 0 };
-	const char *namespace_name = where.namespace_name ? where.namespace_name : "default";
+	const struct connection_flags connection =
+	    target.connection ? *target.connection : (struct connection_flags){ 0 };
+	const char *namespace_name = target.namespace_name ? target.namespace_name : "default";
 	struct buf format = BUF_TEXT;
 
 	while (*at) {
 		if (skips(&at, " {context}")) {
-			add_kubectl_options(&format, &reach);
+			add_kubectl_options(&format, &connection);
 		} else if (skips(&at, " {admin}")) {
-			add_literal(&format, reach.options);
+			add_literal(&format, connection.options);
 		} else if (skips(&at, " {namespace}")) {
 			add_option(&format, "-n", namespace_name);
-			add_kubectl_options(&format, &reach);
+			add_kubectl_options(&format, &connection);
 		} else if (skips(&at, " {set}")) {
 			add_option(&format, "-n", namespace_name);
-			if (where.set_name && !str_equal(where.set_name, WHERE_DEFAULT_SET))
-				add_option(&format, "--name", where.set_name);
-			add_kubectl_options(&format, &reach);
-			add_literal(&format, reach.plugin_options);
+			if (target.set_name && !str_equal(target.set_name, PRINTED_DEFAULT_SET))
+				add_option(&format, "--name", target.set_name);
+			add_kubectl_options(&format, &connection);
+			add_literal(&format, connection.plugin_options);
 		} else if (skips(&at, " {helm}")) {
 			add_option(&format, "-n", namespace_name);
-			add_literal(&format, reach.helm_options);
-		} else if (reach.program && skips(&at, PROGRAM)) {
-			add_literal(&format, reach.program);
+			add_literal(&format, connection.helm_options);
+		} else if (connection.program && skips(&at, PROGRAM)) {
+			add_literal(&format, connection.program);
 		} else {
 			buf_addc(&format, *at++);
 		}
@@ -78,9 +78,9 @@ static char *expand(struct where where, const char *at)
 	return buf_detach(&format);
 }
 
-char *where_vtext(struct where where, const char *format, va_list arguments)
+char *printed_vtext(struct command_target target, const char *format, va_list arguments)
 {
-	_cleanup_free_ char *expanded = expand(where, format);
+	_cleanup_free_ char *expanded = expand(target, format);
 
 	/* It has the conversions of format, which the compiler has checked, and no others. */
 #pragma GCC diagnostic push
@@ -89,36 +89,36 @@ char *where_vtext(struct where where, const char *format, va_list arguments)
 #pragma GCC diagnostic pop
 }
 
-char *where_text(struct where where, const char *format, ...)
+char *printed_text(struct command_target target, const char *format, ...)
 {
 	va_list arguments;
 	char *text;
 
 	va_start(arguments, format);
-	text = where_vtext(where, format, arguments);
+	text = printed_vtext(target, format, arguments);
 	va_end(arguments);
 	return text;
 }
 
-char *where_command(struct where where, const char *words)
+char *printed_command(struct command_target target, const char *words)
 {
-	return where_text(where, "kubectl consul %s {set}", words);
+	return printed_text(target, "kubectl consul %s {set}", words);
 }
 
-int where_hint(struct err *err, struct where where, const char *format, ...)
+int printed_hint(struct err *err, struct command_target target, const char *format, ...)
 {
 	_cleanup_free_ char *text = NULL;
 	va_list arguments;
 
 	va_start(arguments, format);
-	text = where_vtext(where, format, arguments);
+	text = printed_vtext(target, format, arguments);
 	va_end(arguments);
 	return err_hint(err, "%s", text);
 }
 
-int where_hint_command(struct err *err, struct where where, const char *label, const char *words)
+int printed_hint_command(struct err *err, struct command_target target, const char *label, const char *words)
 {
-	_cleanup_free_ char *command = where_command(where, words);
+	_cleanup_free_ char *command = printed_command(target, words);
 
 	return err_add_hint(err, label, command);
 }

@@ -1,4 +1,3 @@
-/* See include/kube/config/proxy.h. */
 #include "kube/config/proxy.h"
 
 #include <arpa/inet.h>

@@ -1,4 +1,3 @@
-/* See include/kube/config/server_address.h. */
 #include "kube/config/server_address.h"
 
 #include <arpa/inet.h>

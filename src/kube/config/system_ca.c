@@ -1,4 +1,3 @@
-/* See include/kube/config/system_ca.h. */
 #include "kube/config/system_ca.h"
 
 #include <string.h>
@@ -81,9 +80,9 @@ static void add_directories(struct buf *pem, const char *list)
 		add_directory(pem, directories.items[i]);
 }
 
-char *kube_authorities_read(const struct kube_authorities_inputs *inputs)
+char *kube_system_ca_read(const struct kube_authorities_inputs *inputs)
 {
-	_cleanup_buf_ struct buf pem = BUF_INIT(KUBE_AUTHORITIES_MAX);
+	_cleanup_buf_ struct buf pem = BUF_INIT(KUBE_SYSTEM_CA_MAX);
 
 	if (!str_is_empty(inputs->env_file))
 		add_file(&pem, inputs->env_file);

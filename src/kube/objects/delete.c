@@ -1,4 +1,4 @@
-/* See include/kube/objects/delete.h. Source: Kubernetes API reference, DeleteOptions. */
+/* Source: Kubernetes API reference, DeleteOptions. */
 #include "kube/objects/delete.h"
 
 #include <assert.h>

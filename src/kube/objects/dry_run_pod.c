@@ -1,4 +1,3 @@
-/* See include/kube/objects/dry_run_pod.h. */
 #include "kube/objects/dry_run_pod.h"
 
 #include "util/json.h"
@@ -29,7 +28,7 @@ static const char *controller_of(const char *kind)
 	return NULL;
 }
 
-int kube_trial_may_impersonate(struct kube_client *client, int64_t deadline_ms, bool *ret_may, struct err *err)
+int kube_dry_run_pod_may_impersonate(struct kube_client *client, int64_t deadline_ms, bool *ret_may, struct err *err)
 {
 	_cleanup_(kube_call_release) struct kube_call review = {
 		.method = KUBE_POST,
@@ -47,8 +46,8 @@ static bool lacks_permission(const struct err *err)
 	return err->kind == ERR_FORBIDDEN && strstr(err->message, FORBIDDEN "User \"");
 }
 
-int kube_trial_send(struct kube_client *client, const char *namespace_name, const char *owner_kind, const char *pod,
-                    int64_t deadline_ms, struct kube_call *ret_call, struct err *err)
+int kube_dry_run_pod_send(struct kube_client *client, const char *namespace_name, const char *owner_kind,
+                          const char *pod, int64_t deadline_ms, struct kube_call *ret_call, struct err *err)
 {
 	_cleanup_free_ char *path = kube_path("/api/v1", namespace_name, "pods?dryRun=All", NULL);
 	const char *controller = controller_of(owner_kind);

@@ -1,6 +1,4 @@
 /*
- * See include/kube/objects/lease.h.
- *
  * A Lease is ours if holder and acquireTime are: two containers may have the same holder text (user and process id),
  * and if the answer to a write was lost, we know what it wrote.
  */
@@ -66,9 +64,9 @@ static void stop_renewing(struct kube_lease *lease)
 	lease->is_renewing = false;
 }
 
-static struct where where_of(const struct kube_lease *lease)
+static struct command_target target_of(const struct kube_lease *lease)
 {
-	return kube_client_where(lease->client, lease->namespace_name, NULL);
+	return kube_client_target(lease->client, lease->namespace_name, NULL);
 }
 
 struct kube_lease *kube_lease_new(struct kube_client *client, const struct kube_lease_options *options)
@@ -195,7 +193,7 @@ static int exchange(struct kube_lease *lease, enum kube_method method, const cJS
 }
 
 /* Reads the Lease, which may not exist. */
-static int look(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
+static int observe_once(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 {
 	return exchange(lease, KUBE_GET, NULL, deadline_ms, err);
 }
@@ -270,7 +268,7 @@ static bool is_long_over(const struct kube_lease *lease)
 int kube_lease_peek(struct kube_lease *lease, int64_t deadline_ms, char **ret_holder, struct err *err)
 {
 	assert(!lease->acquired);
-	if (look(lease, deadline_ms, err) < 0)
+	if (observe_once(lease, deadline_ms, err) < 0)
 		return -1;
 	*ret_holder = is_others(lease) && !is_long_over(lease) ? name_holder(lease) : NULL;
 	return 0;
@@ -298,8 +296,8 @@ static int refuse(const struct kube_lease *lease, struct err *err)
 	_cleanup_free_ char *holder = name_holder(lease);
 
 	err_set(err, ERR_REFUSED, "another user is changing this: lease \"%s\" is held by %s", lease->name, holder);
-	return where_hint(err, where_of(lease),
-	                  "wait until that is done; see: kubectl get lease %s {namespace} -o yaml", lease->name);
+	return printed_hint(err, target_of(lease),
+	                    "wait until that is done; see: kubectl get lease %s {namespace} -o yaml", lease->name);
 }
 
 /* lease->object was read at asked_ms or later. */
@@ -327,7 +325,7 @@ static int try_to_take(struct kube_lease *lease, struct watch *watch, int64_t de
 	bool is_new;
 
 	*ret_taken = false;
-	if (look(lease, deadline_ms, err) < 0)
+	if (observe_once(lease, deadline_ms, err) < 0)
 		return -1;
 	is_new = !lease->object;
 	if (is_others(lease)) {
@@ -347,11 +345,11 @@ static int try_to_take(struct kube_lease *lease, struct watch *watch, int64_t de
 	return 0;
 }
 
-static bool may_pass(const struct kube_lease *lease, const struct err *problem, const struct watch *watch)
+static bool is_transient(const struct kube_lease *lease, const struct err *problem, const struct watch *watch)
 {
 	/* Not found, though it was just read: deleted in between. */
 	return problem->kind == ERR_CONFLICT || (problem->kind == ERR_NOT_FOUND && lease->object) ||
-	       (watch->seen && err_leaves_open(problem));
+	       (watch->seen && err_is_transient(problem));
 }
 
 /* Takes problem over. */
@@ -363,10 +361,10 @@ static int explain_failure(const struct kube_lease *lease, const char *what, str
 	/* Names all permissions at once. */
 	if (problem->kind == ERR_FORBIDDEN)
 		replace_string(&problem->hint,
-		               where_text(where_of(lease),
-		                          "a Role must allow \"get\", \"create\" and \"update\" on \"leases\" of "
-		                          "API group \"coordination.k8s.io\"; check: kubectl auth can-i update "
-		                          "leases.coordination.k8s.io {namespace}"));
+		               printed_text(target_of(lease),
+		                            "a Role must allow \"get\", \"create\" and \"update\" on \"leases\" of "
+		                            "API group \"coordination.k8s.io\"; check: kubectl auth can-i update "
+		                            "leases.coordination.k8s.io {namespace}"));
 	return err_move(err, problem);
 }
 
@@ -402,7 +400,7 @@ static int take(struct kube_lease *lease, struct watch *watch, int64_t deadline_
 		bool taken;
 
 		if (try_to_take(lease, watch, deadline_ms, &taken, &problem) < 0) {
-			if (!may_pass(lease, &problem, watch))
+			if (!is_transient(lease, &problem, watch))
 				return explain_failure(lease, "take", &problem, err);
 		} else if (taken) {
 			return 0;
@@ -435,12 +433,12 @@ int kube_lease_take(struct kube_lease *lease, int64_t deadline_ms, kube_lease_wa
 
 /* ------------------------------------------------------------------------------- keeping, giving back */
 
-static int tell_lost(const struct kube_lease *lease, struct err *err)
+static int notify_lost(const struct kube_lease *lease, struct err *err)
 {
 	_cleanup_free_ char *holder = name_holder(lease);
 
 	err_set(err, ERR_CONFLICT, "lease \"%s\" was taken over by %s", lease->name, holder);
-	return where_hint(err, where_of(lease), "see: kubectl get lease %s {namespace} -o yaml", lease->name);
+	return printed_hint(err, target_of(lease), "see: kubectl get lease %s {namespace} -o yaml", lease->name);
 }
 
 static void on_renewal_step(void *context, struct kube_call *call);
@@ -520,7 +518,7 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 			return -1;
 	}
 	if (!lease->held)
-		return tell_lost(lease, err);
+		return notify_lost(lease, err);
 	if (err_move(&problem, &lease->problem) == 0)
 		return 0;
 	/* Waiting does not grant a permission. */
@@ -547,7 +545,7 @@ static int give_back(struct kube_lease *lease, int64_t deadline_ms, struct err *
 {
 	_cleanup_json_ cJSON *body = NULL;
 
-	if (!lease->held && look(lease, deadline_ms, err) < 0)
+	if (!lease->held && observe_once(lease, deadline_ms, err) < 0)
 		return -1;
 	lease->held = false;
 	if (!is_ours(lease))

@@ -1,4 +1,3 @@
-/* See include/kube/objects/objects.h. */
 #include "kube/objects/objects.h"
 
 #include <stdlib.h>

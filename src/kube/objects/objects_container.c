@@ -1,4 +1,4 @@
-/* See objects_decode.h. Volumes and containers. */
+/* Volumes and containers. */
 #include "objects_decode.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* See include/kube/objects/objects.h. StatefulSets, and other controllers of pods. */
+/* StatefulSets, and other controllers of pods. */
 #include "objects_decode.h"
 
 #include <stdlib.h>

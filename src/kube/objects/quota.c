@@ -1,4 +1,3 @@
-/* See include/kube/objects/quota.h. */
 #include "kube/objects/quota.h"
 
 #include <math.h>

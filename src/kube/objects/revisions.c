@@ -1,4 +1,3 @@
-/* See include/kube/objects/revisions.h. */
 #include "kube/objects/revisions.h"
 
 #include <stdbool.h>

@@ -1,4 +1,3 @@
-/* See include/kube/objects/scheduling.h. */
 #include "kube/objects/scheduling.h"
 
 #include "kube/objects/quota.h"
@@ -106,7 +105,7 @@ bool kube_nodes_may_grow(const cJSON *nodes)
 	return false;
 }
 
-/* ------------------------------------------------------------------------------------------- places */
+/* ------------------------------------------------------------------------------------------ servers */
 
 static const char *place_of(const cJSON *node, const char *key)
 {
@@ -156,28 +155,29 @@ static int64_t count_places(const cJSON *nodes, const cJSON *template, const str
 	return (int64_t)places.count;
 }
 
-static void limit(struct kube_room *room, int64_t pods, const char *rule, const char *key, int64_t places)
+static void limit(struct kube_capacity *capacity, int64_t pods, const char *rule, const char *key, int64_t places)
 {
-	if (pods >= room->pods)
+	if (pods >= capacity->pods)
 		return;
-	room->pods = pods;
-	room->rule = rule;
-	room->place = str_equal(key, KUBE_HOSTNAME_KEY) ? "node" : key;
-	room->places = places;
+	capacity->pods = pods;
+	capacity->rule = rule;
+	capacity->place = str_equal(key, KUBE_HOSTNAME_KEY) ? "node" : key;
+	capacity->places = places;
 }
 
-struct kube_room kube_room_for(const cJSON *nodes, const cJSON *template, const struct strv *held)
+struct kube_capacity kube_capacity_for(const cJSON *nodes, const cJSON *template, const struct strv *held)
 {
-	struct kube_room room = { .nodes = count_places(nodes, template, held, KUBE_HOSTNAME_KEY), .pods = INT64_MAX };
+	struct kube_capacity capacity = { .nodes = count_places(nodes, template, held, KUBE_HOSTNAME_KEY),
+		                          .pods = INT64_MAX };
 	const cJSON *term;
 
 	cJSON_ArrayForEach (term, anti_affinity(template)) {
 		const char *key = own_key(term, template);
 		int64_t places = key ? count_places(nodes, template, held, key) : 0;
 
-		room.apart |= key != NULL;
+		capacity.apart |= key != NULL;
 		if (key)
-			limit(&room, places, "required podAntiAffinity", key, places);
+			limit(&capacity, places, "required podAntiAffinity", key, places);
 	}
 	/* A constraint only keeps the places even. But while there are fewer than minDomains, each has maxSkew at most.
 	 */
@@ -190,7 +190,7 @@ struct kube_room kube_room_for(const cJSON *nodes, const cJSON *template, const 
 			continue;
 		places = count_places(nodes, template, held, key);
 		if (places < json_int_at(term, "minDomains", 1))
-			limit(&room, places * skew, "topologySpreadConstraint with minDomains", key, places);
+			limit(&capacity, places * skew, "topologySpreadConstraint with minDomains", key, places);
 	}
-	return room;
+	return capacity;
 }

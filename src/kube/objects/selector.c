@@ -1,4 +1,3 @@
-/* See include/kube/objects/selector.h. */
 #include "kube/objects/selector.h"
 
 #include "util/json.h"

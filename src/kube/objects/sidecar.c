@@ -1,4 +1,3 @@
-/* See include/kube/objects/sidecar.h. */
 #include "kube/objects/sidecar.h"
 
 #include "util/json.h"

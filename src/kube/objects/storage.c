@@ -1,4 +1,3 @@
-/* See include/kube/objects/storage.h. */
 #include "kube/objects/storage.h"
 
 #include <string.h>

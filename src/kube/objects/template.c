@@ -1,4 +1,3 @@
-/* See include/kube/objects/template.h. */
 #include "kube/objects/template.h"
 
 #include <stdlib.h>

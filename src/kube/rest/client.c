@@ -1,4 +1,3 @@
-/* See include/kube/rest/client.h. */
 #include "kube/rest/client.h"
 
 #include <assert.h>
@@ -61,9 +60,10 @@ const struct strv *kube_client_warnings(const struct kube_client *client)
 	return &client->warnings;
 }
 
-struct where kube_client_where(const struct kube_client *client, const char *namespace_name, const char *set_name)
+struct command_target kube_client_target(const struct kube_client *client, const char *namespace_name,
+                                         const char *set_name)
 {
-	return (struct where){ &client->options->reach, namespace_name, set_name };
+	return (struct command_target){ &client->options->connection, namespace_name, set_name };
 }
 
 struct loop *kube_client_loop(struct kube_client *client)

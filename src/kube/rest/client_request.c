@@ -1,4 +1,4 @@
-/* Sends one request and reads its answer. See client_request.h. */
+/* Sends one request and reads its answer. */
 #include "client_request.h"
 
 #include <stdio.h>
@@ -62,7 +62,7 @@ static int refusal(struct kube_request *request, struct err *err)
 {
 	struct kube_transport *transport = request->client->transport;
 
-	kube_status_error(&request->client->options->reach, request->call->http_status, buf_text(&request->body),
+	kube_status_error(&request->client->options->connection, request->call->http_status, buf_text(&request->body),
 	                  request->body.len, err);
 	if (request->call->http_status == 401)
 		kube_transport_hint(transport, err);

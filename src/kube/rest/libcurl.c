@@ -1,4 +1,3 @@
-/* See include/kube/rest/libcurl.h. */
 #include "kube/rest/libcurl.h"
 
 #include <assert.h>

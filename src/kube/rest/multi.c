@@ -1,6 +1,4 @@
 /*
- * See include/kube/rest/multi.h.
- *
  * libcurl's callbacks only change watches and timers of the loop, whose callbacks then call libcurl. Finished transfers
  * are read after each of these calls.
  */

@@ -1,4 +1,3 @@
-/* See include/kube/rest/status.h. */
 #include "kube/rest/status.h"
 
 #include <stdbool.h>
@@ -186,7 +185,7 @@ static char *quoted_after(const char *message, const char *mark)
 }
 
 /* 'User "U" cannot VERB resource "R" in API group "G" in the namespace "NS"': which permission is missing. */
-static int hint_forbidden(const struct reach *reach, const char *message, struct err *err)
+static int hint_forbidden(const struct connection_flags *connection, const char *message, struct err *err)
 {
 	const char *cannot = strstr(message, " cannot ");
 	_cleanup_free_ char *verb = cannot ? safe_word(cannot + 8, strcspn(cannot + 8, " ")) : NULL;
@@ -200,24 +199,25 @@ static int hint_forbidden(const struct reach *reach, const char *message, struct
 		return -1;
 	slash = strchr(resource, '/');
 	plain = xstrndup(resource, slash ? (size_t)(slash - resource) : strlen(resource));
-	return where_hint(
-	    err, (struct where){ .reach = reach },
+	return printed_hint(
+	    err, (struct command_target){ .connection = connection },
 	    "a Role must allow \"%s\" on \"%s\"%s%s%s; check: kubectl auth can-i %s %s%s%s%s%s%s%s {context}", verb,
 	    resource, group ? " of API group \"" : "", group ? group : "", group ? "\"" : "", verb, plain,
 	    group ? "." : "", group ? group : "", slash ? " --subresource=" : "", slash ? slash + 1 : "",
 	    name_space ? " -n " : "", name_space ? name_space : "");
 }
 
-static int hint(const struct reach *reach, long http_status, const cJSON *status, const char *message, struct err *err)
+static int hint(const struct connection_flags *connection, long http_status, const cJSON *status, const char *message,
+                struct err *err)
 {
 	int64_t seconds = json_int_at(status, "details.retryAfterSeconds", 0);
 
 	if (http_status == 401)
-		return where_hint(err, (struct where){ .reach = reach },
-		                  "the server does not accept the credentials in the kubeconfig (expired?): log in "
-		                  "again; see: kubectl config view --minify {context}");
+		return printed_hint(err, (struct command_target){ .connection = connection },
+		                    "the server does not accept the credentials in the kubeconfig (expired?): log in "
+		                    "again; see: kubectl config view --minify {context}");
 	if (http_status == 403 && message)
-		return hint_forbidden(reach, message, err);
+		return hint_forbidden(connection, message, err);
 	if (err->kind == ERR_UNAVAILABLE && seconds > 0)
 		return err_hint(err, "try again in %lld s", (long long)seconds);
 	return -1;
@@ -310,19 +310,20 @@ static cJSON *parse_status(const char *body, size_t length)
 	return NULL;
 }
 
-int kube_status_error(const struct reach *reach, long http_status, const char *body, size_t length, struct err *err)
+int kube_status_error(const struct connection_flags *connection, long http_status, const char *body, size_t length,
+                      struct err *err)
 {
 	_cleanup_json_ cJSON *status = parse_status(body ? body : "", body ? length : 0);
 
 	if (http_status == 401) {
 		err_set(err, ERR_UNAUTHORIZED, "You must be logged in to the server (Unauthorized)");
-		return hint(reach, http_status, NULL, NULL, err);
+		return hint(connection, http_status, NULL, NULL, err);
 	}
 	if (status)
 		set_status(http_status, status, err);
 	else
 		set_generic(http_status, body, body ? length : 0, err);
-	hint(reach, http_status, status, err->message, err);
+	hint(connection, http_status, status, err->message, err);
 	return -1;
 }
 
@@ -366,7 +367,8 @@ static bool is_of_proxy(long http_status, const char *body, size_t length, const
 	       http_status == 501;
 }
 
-static int set_of_proxy(const struct reach *reach, long http_status, const char *body, size_t length, struct err *err)
+static int set_of_proxy(const struct connection_flags *connection, long http_status, const char *body, size_t length,
+                        struct err *err)
 {
 	_cleanup_json_ cJSON *status = parse_status(body ? body : "", body ? length : 0);
 	_cleanup_free_ char *words = status ? xstrdup("") : body_words(body, body ? length : 0);
@@ -378,9 +380,9 @@ static int set_of_proxy(const struct reach *reach, long http_status, const char 
 		err_set(err, http_status >= 500 ? ERR_UNAVAILABLE : ERR_UNREACHABLE,
 		        PROXY_WORDS "it answered %ld%s%s%s", http_status, *words ? " (\"" : "", words,
 		        *words ? "\")" : "");
-	return where_hint(err, (struct where){ .reach = reach },
-	                  "the proxy must allow WebSocket upgrades (HTTP/1.1); see which server and proxy are used: "
-	                  "kubectl config view --minify {context}");
+	return printed_hint(err, (struct command_target){ .connection = connection },
+	                    "the proxy must allow WebSocket upgrades (HTTP/1.1); see which server and proxy are used: "
+	                    "kubectl config view --minify {context}");
 }
 
 bool kube_status_is_of_proxy(const struct err *err)
@@ -389,22 +391,22 @@ bool kube_status_is_of_proxy(const struct err *err)
 	       (strstr(err->message, PROXY_WORDS) || strstr(err->message, "closed the connection without an answer"));
 }
 
-int kube_status_upgrade_error(const struct reach *reach, long http_status, const char *body, size_t length,
-                              const char *path, struct err *err)
+int kube_status_upgrade_error(const struct connection_flags *connection, long http_status, const char *body,
+                              size_t length, const char *path, struct err *err)
 {
 	_cleanup_free_ char *name_space = path_part(path, "/namespaces/", "/");
 	_cleanup_free_ char *pod = path_part(path, "/pods/", "/");
 	_cleanup_free_ char *mark = xasprintf("/pods/%s/", pod ? pod : "");
 	_cleanup_free_ char *subresource = path_part(path, mark, "?");
 
-	kube_status_error(reach, http_status, body, length, err);
+	kube_status_error(connection, http_status, body, length, err);
 	if (is_of_proxy(http_status, body, length, err))
-		return set_of_proxy(reach, http_status, body, length, err);
+		return set_of_proxy(connection, http_status, body, length, err);
 	if (http_status != 403 || !lacks_reason(err->message) || !name_space || !pod || !subresource)
 		return -1;
 	replace_string(&err->message,
 	               xasprintf("pods \"%s\" is forbidden: you cannot create resource \"pods/%s\" in API "
 	                         "group \"\" in the namespace \"%s\"",
 	                         pod, subresource, name_space));
-	return hint_forbidden(reach, err->message, err);
+	return hint_forbidden(connection, err->message, err);
 }

@@ -1,4 +1,3 @@
-/* See include/kube/rest/transport.h. */
 #include "transport_state.h"
 
 #include <assert.h>

@@ -1,4 +1,4 @@
-/* Errors of connections, with kubectl's messages. See include/kube/rest/transport.h. */
+/* Errors of connections, with kubectl's messages. */
 #include "transport_state.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Runs the user's credential plugin, while requests wait for it. See include/kube/rest/transport.h. */
+/* Runs the user's credential plugin, while requests wait for it. */
 #include <assert.h>
 #include <errno.h>
 #include <signal.h>
@@ -99,7 +99,7 @@ static void unlist(struct kube_transport_wait *wait)
  * Calls ready for all waits. Each call may cancel other waits, start a new one, or free the transport: so the list is
  * taken from the transport first.
  */
-static void tell_all(struct transport_plugin *plugin, const struct err *err)
+static void notify_all(struct transport_plugin *plugin, const struct err *err)
 {
 	struct kube_transport_wait *told = TAKE(plugin->waits);
 
@@ -151,7 +151,7 @@ static void on_end(void *context, const struct process_end *end)
 	const int status = take_answer(transport, end, &err);
 
 	process_free(TAKE(transport->plugin.process));
-	tell_all(&transport->plugin, status == 0 ? NULL : &err);
+	notify_all(&transport->plugin, status == 0 ? NULL : &err);
 }
 
 static int run(struct kube_transport *transport, struct err *err)
@@ -189,7 +189,7 @@ static void on_timer(void *context)
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	if (run(transport, &err) < 0)
-		tell_all(&transport->plugin, &err);
+		notify_all(&transport->plugin, &err);
 }
 
 /* ---------------------------------------------------------------------------------------- exported */

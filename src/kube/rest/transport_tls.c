@@ -1,6 +1,6 @@
 /*
  * Parses and checks certificates and keys, before the first connection: libcurl's errors would say less, and it would
- * prompt for the password of an encrypted key. See transport_state.h.
+ * prompt for the password of an encrypted key.
  *
  * Connections get the parsed objects through CURLOPT_SSL_CTX_FUNCTION. That needs functions of libcurl's libssl, which
  * must use the same libcrypto as this program. Otherwise (another TLS library), and for a proxy with TLS, libcurl gets

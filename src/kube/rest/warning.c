@@ -1,4 +1,3 @@
-/* See src/kube/rest/warning.h. */
 #include "warning.h"
 
 #include "util/buf.h"

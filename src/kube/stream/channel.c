@@ -1,4 +1,3 @@
-/* See src/kube/stream/channel.h. */
 #include "channel.h"
 
 #include <limits.h>

@@ -1,4 +1,3 @@
-/* See include/kube/stream/exec.h. */
 #include "kube/stream/exec.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See src/kube/stream/frames.h. */
 #include "frames.h"
 
 #include <assert.h>

@@ -1,4 +1,3 @@
-/* See src/kube/stream/handshake.h. */
 #include "handshake.h"
 
 #include <assert.h>
@@ -16,7 +15,7 @@
 #define SHOWN_MAX 80
 
 /* The current part of the answer. Those before AT_LINES_END are read line by line. */
-enum place {
+enum server_info {
 	AT_STATUS,
 	AT_HEADER,
 	AT_CHUNK_SIZE,
@@ -30,7 +29,7 @@ enum place {
 
 /* --------------------------------------------------------------------------------------- request */
 
-int upgrade_key_make(struct upgrade_key *ret_key, struct err *err)
+int handshake_key_make(struct handshake_key *ret_key, struct err *err)
 {
 	_cleanup_free_ char *text = NULL;
 
@@ -41,7 +40,7 @@ int upgrade_key_make(struct upgrade_key *ret_key, struct err *err)
 	return 0;
 }
 
-int upgrade_request_render(const struct upgrade_request *request, struct buf *out, struct err *err)
+int handshake_request_render(const struct handshake_request *request, struct buf *out, struct err *err)
 {
 	if (str_has_control(request->path) || strchr(request->path, ' ') || str_has_control(request->authority))
 		return err_set(err, ERR_INVALID, "the request's path or host contains a control character or a space");
@@ -63,18 +62,18 @@ int upgrade_request_render(const struct upgrade_request *request, struct buf *ou
 
 /* ---------------------------------------------------------------------------------------- answer */
 
-void upgrade_answer_init(struct upgrade_answer *answer, const struct upgrade_key *key, const char *protocol)
+void handshake_answer_init(struct handshake_answer *answer, const struct handshake_key *key, const char *protocol)
 {
-	*answer = (struct upgrade_answer){
-		.body = BUF_INIT(UPGRADE_BODY_MAX),
+	*answer = (struct handshake_answer){
+		.body = BUF_INIT(HANDSHAKE_BODY_MAX),
 		.key = key,
 		.protocol = protocol,
 		.state = AT_STATUS,
-		.line = BUF_INIT(UPGRADE_HEAD_MAX),
+		.line = BUF_INIT(HANDSHAKE_HEAD_MAX),
 	};
 }
 
-void upgrade_answer_release(struct upgrade_answer *answer)
+void handshake_answer_release(struct handshake_answer *answer)
 {
 	buf_release(&answer->body);
 	buf_release(&answer->line);
@@ -90,7 +89,7 @@ static int fail_as_no_http(const char *text, struct err *err)
 }
 
 /* "HTTP/1.1 101 Switching Protocols"; the reason may be missing. */
-static int read_status_line(struct upgrade_answer *answer, const char *line, struct err *err)
+static int read_status_line(struct handshake_answer *answer, const char *line, struct err *err)
 {
 	const char *code = line + strlen("HTTP/1.x ");
 	long status = 0;
@@ -129,7 +128,7 @@ static bool has_token(const char *list, const char *token)
 	return false;
 }
 
-static bool accepts_key(const char *value, const struct upgrade_key *key)
+static bool accepts_key(const char *value, const struct handshake_key *key)
 {
 	_cleanup_free_ char *challenge = xasprintf("%s%s", key->text, ACCEPT_GUID);
 	_cleanup_free_ char *expected = NULL;
@@ -142,7 +141,7 @@ static bool accepts_key(const char *value, const struct upgrade_key *key)
 	return str_equal(value, expected);
 }
 
-static int read_length(struct upgrade_answer *answer, const char *value, struct err *err)
+static int read_length(struct handshake_answer *answer, const char *value, struct err *err)
 {
 	uint64_t length;
 
@@ -156,7 +155,7 @@ static int read_length(struct upgrade_answer *answer, const char *value, struct 
 	return 0;
 }
 
-static int take_header(struct upgrade_answer *answer, const char *name, const char *value, struct err *err)
+static int take_header(struct handshake_answer *answer, const char *name, const char *value, struct err *err)
 {
 	if (str_equal_nocase(name, "Content-Length"))
 		return read_length(answer, value, err);
@@ -178,7 +177,7 @@ static int take_header(struct upgrade_answer *answer, const char *name, const ch
 }
 
 /* "Name: value", spaces around the value removed. line is changed. */
-static int read_header(struct upgrade_answer *answer, char *line, struct err *err)
+static int read_header(struct handshake_answer *answer, char *line, struct err *err)
 {
 	char *colon = strchr(line, ':');
 	char *value, *end;
@@ -196,7 +195,7 @@ static int read_header(struct upgrade_answer *answer, char *line, struct err *er
 	return take_header(answer, line, value, err);
 }
 
-static int accept_upgrade(struct upgrade_answer *answer, struct err *err)
+static int accept_upgrade(struct handshake_answer *answer, struct err *err)
 {
 	if (!answer->upgrades || !answer->switches)
 		return err_set(err, ERR_PROTOCOL, "the server switched to another protocol than WebSocket");
@@ -213,24 +212,24 @@ static int accept_upgrade(struct upgrade_answer *answer, struct err *err)
 		return err_hint(err, "a proxy before the API server may have changed its answer; the request was "
 		                     "accepted, and is not repeated");
 	}
-	answer->phase = UPGRADE_ACCEPTED;
+	answer->phase = HANDSHAKE_ACCEPTED;
 	return 0;
 }
 
 /* After an informational answer (100, 103) the real one follows. */
-static void start_again(struct upgrade_answer *answer)
+static void start_again(struct handshake_answer *answer)
 {
 	size_t head_length = answer->head_length;
 	struct buf line = answer->line, body = answer->body;
 
 	free(answer->named_protocol);
-	upgrade_answer_init(answer, answer->key, answer->protocol);
+	handshake_answer_init(answer, answer->key, answer->protocol);
 	answer->line = line;
 	answer->body = body;
 	answer->head_length = head_length;
 }
 
-static int end_head(struct upgrade_answer *answer, struct err *err)
+static int end_head(struct handshake_answer *answer, struct err *err)
 {
 	if (answer->status == 101)
 		return accept_upgrade(answer, err);
@@ -238,7 +237,7 @@ static int end_head(struct upgrade_answer *answer, struct err *err)
 		start_again(answer);
 	else if (answer->status == 204 || answer->status == 304 ||
 	         (!answer->chunked && answer->has_length && answer->left == 0))
-		answer->phase = UPGRADE_REFUSED;
+		answer->phase = HANDSHAKE_REFUSED;
 	else if (answer->chunked)
 		answer->state = AT_CHUNK_SIZE;
 	else
@@ -247,21 +246,21 @@ static int end_head(struct upgrade_answer *answer, struct err *err)
 }
 
 /* An invalid chunk ends the body: the status and the text so far are more useful than an error about it. */
-static void read_chunk_size(struct upgrade_answer *answer, const char *line)
+static void read_chunk_size(struct handshake_answer *answer, const char *line)
 {
 	size_t digits = strspn(line, "0123456789abcdefABCDEF");
 
 	if (digits == 0 || digits > 8) {
-		answer->phase = UPGRADE_REFUSED;
+		answer->phase = HANDSHAKE_REFUSED;
 		return;
 	}
 	answer->left = strtoull(line, NULL, 16);
 	answer->state = answer->left > 0 ? AT_CHUNK : AT_TRAILER;
 }
 
-static int read_line(struct upgrade_answer *answer, char *line, struct err *err)
+static int read_line(struct handshake_answer *answer, char *line, struct err *err)
 {
-	switch ((enum place)answer->state) {
+	switch ((enum server_info)answer->state) {
 	case AT_STATUS:
 		return read_status_line(answer, line, err);
 	case AT_HEADER:
@@ -274,7 +273,7 @@ static int read_line(struct upgrade_answer *answer, char *line, struct err *err)
 		return 0;
 	case AT_TRAILER:
 		if (!*line)
-			answer->phase = UPGRADE_REFUSED;
+			answer->phase = HANDSHAKE_REFUSED;
 		return 0;
 	case AT_LINES_END:
 	case AT_CHUNK:
@@ -287,20 +286,21 @@ static int read_line(struct upgrade_answer *answer, char *line, struct err *err)
 }
 
 /* Lines of the head count towards its limit; lines between chunks have the same limit, each. */
-static int add_to_line(struct upgrade_answer *answer, const char *bytes, size_t count, struct err *err)
+static int add_to_line(struct handshake_answer *answer, const char *bytes, size_t count, struct err *err)
 {
 	bool in_head = answer->state == AT_STATUS || answer->state == AT_HEADER;
 
 	if (in_head)
 		answer->head_length += count;
-	if (answer->head_length > UPGRADE_HEAD_MAX || buf_add(&answer->line, bytes, count) < 0)
+	if (answer->head_length > HANDSHAKE_HEAD_MAX || buf_add(&answer->line, bytes, count) < 0)
 		return err_set(err, ERR_TOO_LARGE, "the head of the server's answer has more than %zu bytes",
-		               UPGRADE_HEAD_MAX);
+		               HANDSHAKE_HEAD_MAX);
 	return 0;
 }
 
 /* Takes bytes up to the end of the line, or all. A wrong status line is an error before its end. */
-static int feed_line(struct upgrade_answer *answer, const char *bytes, size_t count, size_t *ret_used, struct err *err)
+static int feed_line(struct handshake_answer *answer, const char *bytes, size_t count, size_t *ret_used,
+                     struct err *err)
 {
 	const char *end = memchr(bytes, '\n', count);
 	struct buf *line = &answer->line;
@@ -323,7 +323,7 @@ static int feed_line(struct upgrade_answer *answer, const char *bytes, size_t co
 	return status;
 }
 
-static size_t feed_body(struct upgrade_answer *answer, const char *bytes, size_t count)
+static size_t feed_body(struct handshake_answer *answer, const char *bytes, size_t count)
 {
 	size_t used = answer->state == AT_FOREVER || answer->left > count ? count : (size_t)answer->left;
 	size_t room = answer->body.max - answer->body.len;
@@ -332,26 +332,26 @@ static size_t feed_body(struct upgrade_answer *answer, const char *bytes, size_t
 	assert(status == 0);
 	(void)status;
 	if (used >= room)
-		answer->phase = UPGRADE_REFUSED;
+		answer->phase = HANDSHAKE_REFUSED;
 	if (answer->state == AT_FOREVER)
 		return used;
 	answer->left -= used;
 	if (answer->left > 0)
 		return used;
 	if (answer->state == AT_LENGTH)
-		answer->phase = UPGRADE_REFUSED;
+		answer->phase = HANDSHAKE_REFUSED;
 	else
 		answer->state = AT_CHUNK_END;
 	return used;
 }
 
-int upgrade_answer_feed(struct upgrade_answer *answer, const void *bytes, size_t count, size_t *ret_used,
-                        struct err *err)
+int handshake_answer_feed(struct handshake_answer *answer, const void *bytes, size_t count, size_t *ret_used,
+                          struct err *err)
 {
 	const char *at = bytes;
 	size_t used = 0;
 
-	while (used < count && answer->phase == UPGRADE_READING) {
+	while (used < count && answer->phase == HANDSHAKE_READING) {
 		size_t step;
 
 		if (answer->state > AT_LINES_END)
@@ -364,14 +364,14 @@ int upgrade_answer_feed(struct upgrade_answer *answer, const void *bytes, size_t
 	return 0;
 }
 
-int upgrade_answer_end(struct upgrade_answer *answer, struct err *err)
+int handshake_answer_end(struct handshake_answer *answer, struct err *err)
 {
 	bool in_head = answer->state == AT_STATUS || answer->state == AT_HEADER;
 
-	if (answer->phase == UPGRADE_READING && in_head)
+	if (answer->phase == HANDSHAKE_READING && in_head)
 		return err_set(err, ERR_PROTOCOL, "the server closed the connection %s",
 		               answer->head_length ? "in the middle of its answer" : "without an answer");
-	if (answer->phase == UPGRADE_READING)
-		answer->phase = UPGRADE_REFUSED;
+	if (answer->phase == HANDSHAKE_READING)
+		answer->phase = HANDSHAKE_REFUSED;
 	return 0;
 }

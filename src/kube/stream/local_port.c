@@ -1,4 +1,3 @@
-/* See include/kube/stream/local_port.h. */
 #include "kube/stream/local_port.h"
 
 #include <errno.h>
@@ -25,7 +24,7 @@
 
 /* One local connection and its WebSocket. */
 struct link {
-	struct kube_forward *forward;
+	struct kube_local_port *forward;
 	struct link *next;
 	int fd;
 	int watched; /* LOOP_… */
@@ -36,7 +35,7 @@ struct link {
 	bool ends;          /* the pod has closed it: close it when pending is written */
 };
 
-struct kube_forward {
+struct kube_local_port {
 	struct kube_client *client;
 	struct loop *loop;
 	char *namespace_name;
@@ -74,7 +73,7 @@ static void link_free(struct link *link)
 /* Closes the link, and reports err. */
 static void link_fail(struct link *link, struct err *err)
 {
-	struct kube_forward *forward = link->forward;
+	struct kube_local_port *forward = link->forward;
 
 	link_free(link);
 	err_wrap(err, "pod %s port %u", forward->pod, forward->port);
@@ -219,7 +218,7 @@ static void on_connection(void *context, int listener, int events)
 	static const struct kube_websocket_events websocket_events = {
 		.on_open = on_open, .on_message = on_message, .on_drained = on_drained, .on_end = on_end
 	};
-	struct kube_forward *forward = context;
+	struct kube_local_port *forward = context;
 	struct sockaddr_in peer;
 	socklen_t size = sizeof(peer);
 	int fd = system_accept(listener, (struct sockaddr *)&peer, &size), on = 1;
@@ -243,7 +242,7 @@ static void on_connection(void *context, int listener, int events)
 	link_watch(link);
 }
 
-static int listen_at(struct kube_forward *forward, uint16_t port, struct err *err)
+static int listen_at(struct kube_local_port *forward, uint16_t port, struct err *err)
 {
 	struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons(port) };
 	socklen_t size = sizeof(address);
@@ -261,10 +260,10 @@ static int listen_at(struct kube_forward *forward, uint16_t port, struct err *er
 	return 0;
 }
 
-int kube_forward_open(struct kube_client *client, const struct kube_forward_options *options,
-                      struct kube_forward **ret_forward, struct err *err)
+int kube_local_port_open(struct kube_client *client, const struct kube_local_port_options *options,
+                         struct kube_local_port **ret_forward, struct err *err)
 {
-	struct kube_forward *forward = xcalloc(1, sizeof(*forward));
+	struct kube_local_port *forward = xcalloc(1, sizeof(*forward));
 
 	forward->client = client;
 	forward->loop = kube_client_loop(client);
@@ -274,7 +273,7 @@ int kube_forward_open(struct kube_client *client, const struct kube_forward_opti
 	forward->on_failure = options->on_failure;
 	forward->context = options->context;
 	if (listen_at(forward, options->local_port, err) < 0) {
-		kube_forward_free(forward);
+		kube_local_port_free(forward);
 		return -1;
 	}
 	loop_watch(forward->loop, forward->listener, LOOP_READ, on_connection, forward);
@@ -282,17 +281,17 @@ int kube_forward_open(struct kube_client *client, const struct kube_forward_opti
 	return 0;
 }
 
-uint16_t kube_forward_local_port(const struct kube_forward *forward)
+uint16_t kube_local_port_number(const struct kube_local_port *forward)
 {
 	return forward->local_port;
 }
 
-void kube_forward_aim(struct kube_forward *forward, const char *pod)
+void kube_local_port_aim(struct kube_local_port *forward, const char *pod)
 {
 	replace_string(&forward->pod, xstrdup(pod));
 }
 
-void kube_forward_free(struct kube_forward *forward)
+void kube_local_port_free(struct kube_local_port *forward)
 {
 	if (!forward)
 		return;

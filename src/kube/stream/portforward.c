@@ -1,4 +1,3 @@
-/* See src/kube/stream/portforward.h. */
 #include "portforward.h"
 
 #include <assert.h>

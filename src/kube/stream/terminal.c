@@ -1,4 +1,3 @@
-/* See include/kube/stream/terminal.h. */
 #include "kube/stream/terminal.h"
 
 #include <errno.h>

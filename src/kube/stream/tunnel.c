@@ -1,4 +1,4 @@
-/* See include/kube/stream/tunnel.h; tunnel_connection.h has an overview. */
+/* tunnel_connection.h has an overview. */
 #include "kube/stream/tunnel.h"
 
 #include <assert.h>
@@ -333,7 +333,7 @@ static void open_websocket(struct kube_tunnel *tunnel)
 /* ------------------------------------------------------------------------------------------- turns */
 
 /* Calls done for ended requests. False: the tunnel was freed. */
-static bool tell(struct kube_tunnel *tunnel)
+static bool notify(struct kube_tunnel *tunnel)
 {
 	tunnel->is_telling = true;
 	while (!tunnel->doomed && !tunnel->is_held && tunnel->ended) {
@@ -395,7 +395,7 @@ static void on_soon(void *context)
 
 	/* Start the next requests before done is called. */
 	dispatch(tunnel);
-	if (tell(tunnel))
+	if (notify(tunnel))
 		dispatch(tunnel);
 }
 

@@ -1,4 +1,4 @@
-/* One connection through a tunnel's WebSocket: copies data from and to a local socket. See tunnel_connection.h. */
+/* One connection through a tunnel's WebSocket: copies data from and to a local socket. */
 #include <assert.h>
 #include <errno.h>
 #include <netinet/tcp.h>

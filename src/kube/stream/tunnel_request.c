@@ -1,4 +1,4 @@
-/* One HTTP request in a tunnel, by libcurl. See tunnel_connection.h. */
+/* One HTTP request in a tunnel, by libcurl. */
 #include <assert.h>
 #include <string.h>
 #include <strings.h>

@@ -1,4 +1,3 @@
-/* See include/kube/stream/websocket.h. */
 #include "kube/stream/websocket.h"
 
 #include <assert.h>
@@ -42,8 +41,8 @@ struct kube_websocket {
 	bool paused;
 	int depth;   /* running functions that call callbacks */
 	bool doomed; /* freed in a callback: leave frees the memory */
-	struct upgrade_key key;
-	struct upgrade_answer answer;
+	struct handshake_key key;
+	struct handshake_answer answer;
 	struct frames *frames; /* its output is sent after the upgrade */
 	struct buf sending;    /* must not move until TLS has sent it */
 	size_t sent;           /* of sending */
@@ -58,7 +57,7 @@ static void let_go(struct kube_websocket *websocket)
 	websocket->watched = 0;
 	loop_timer_set(websocket->ping, CLOCK_NEVER);
 	connection_free(TAKE(websocket->connection));
-	upgrade_answer_release(&websocket->answer);
+	handshake_answer_release(&websocket->answer);
 	buf_release(&websocket->sending);
 	websocket->sent = 0;
 }
@@ -218,7 +217,7 @@ static int render_request(struct kube_websocket *websocket, struct err *err)
 	struct kube_websocket_pool *pool = websocket->pool;
 	_cleanup_free_ char *path = xasprintf("%s%s", websocket_pool_prefix(pool), websocket->path);
 	const char *lines[KUBE_TRANSPORT_HEADERS_MAX];
-	struct upgrade_request request = {
+	struct handshake_request request = {
 		.path = path,
 		.authority = kube_transport_authority(pool->transport),
 		.protocol = *websocket->protocol,
@@ -234,9 +233,9 @@ static int render_request(struct kube_websocket *websocket, struct err *err)
 		lines[request.header_count++] = line->data;
 	}
 	if (status == 0)
-		status = upgrade_key_make(&websocket->key, err);
+		status = handshake_key_make(&websocket->key, err);
 	if (status == 0)
-		status = upgrade_request_render(&request, &websocket->sending, err);
+		status = handshake_request_render(&request, &websocket->sending, err);
 	kube_transport_headers_free(headers);
 	return status;
 }
@@ -251,7 +250,7 @@ static void start_upgrade(struct kube_websocket *websocket)
 		end(websocket, &err);
 		return;
 	}
-	upgrade_answer_init(&websocket->answer, &websocket->key, *websocket->protocol);
+	handshake_answer_init(&websocket->answer, &websocket->key, *websocket->protocol);
 	flush_and_watch(websocket);
 }
 
@@ -288,9 +287,9 @@ static bool is_status(const struct buf *body)
  * Whether the server refused the subprotocol: Kubernetes then answers 400 or 403 without a Status. After a 101, or a
  * gateway's 5xx, the command may run: these are never repeated.
  */
-static bool is_about_protocol(const struct upgrade_answer *answer)
+static bool is_about_protocol(const struct handshake_answer *answer)
 {
-	return answer->phase == UPGRADE_REFUSED && (answer->status == 400 || answer->status == 403) &&
+	return answer->phase == HANDSHAKE_REFUSED && (answer->status == 400 || answer->status == 403) &&
 	       !is_status(&answer->body);
 }
 
@@ -317,13 +316,13 @@ static bool try_new_credentials(struct kube_websocket *websocket)
 
 static void on_refused(struct kube_websocket *websocket)
 {
-	const struct upgrade_answer *answer = &websocket->answer;
+	const struct handshake_answer *answer = &websocket->answer;
 	struct err err = ERR_INIT;
 
 	if (try_next_protocol(websocket) || try_new_credentials(websocket))
 		return;
-	kube_status_upgrade_error(websocket->pool->reach, answer->status, buf_text(&answer->body), answer->body.len,
-	                          websocket->path, &err);
+	kube_status_upgrade_error(websocket->pool->connection, answer->status, buf_text(&answer->body),
+	                          answer->body.len, websocket->path, &err);
 	if (answer->status == 401)
 		kube_transport_hint(websocket->pool->transport, &err);
 	end(websocket, &err);
@@ -376,15 +375,15 @@ static void take_frames(struct kube_websocket *websocket, const char *bytes, siz
 
 static void take_answer(struct kube_websocket *websocket, const char *bytes, size_t count)
 {
-	struct upgrade_answer *answer = &websocket->answer;
+	struct handshake_answer *answer = &websocket->answer;
 	struct err err = ERR_INIT;
 	size_t used = 0;
 
-	if (upgrade_answer_feed(answer, bytes, count, &used, &err) < 0) {
+	if (handshake_answer_feed(answer, bytes, count, &used, &err) < 0) {
 		end(websocket, &err);
-	} else if (answer->phase == UPGRADE_REFUSED) {
+	} else if (answer->phase == HANDSHAKE_REFUSED) {
 		on_refused(websocket);
-	} else if (answer->phase == UPGRADE_ACCEPTED) {
+	} else if (answer->phase == HANDSHAKE_ACCEPTED) {
 		websocket->state = IS_OPEN;
 		loop_timer_set(websocket->ping, clock_monotonic_ms() + KUBE_WEBSOCKET_PING_MS);
 		websocket->events.on_open(websocket->context);
@@ -399,7 +398,7 @@ static void on_end_of_stream(struct kube_websocket *websocket)
 
 	if (websocket->state == IS_OPEN) {
 		end_as_frames_tell(websocket);
-	} else if (upgrade_answer_end(&websocket->answer, &err) < 0) {
+	} else if (handshake_answer_end(&websocket->answer, &err) < 0) {
 		end(websocket, &err);
 	} else {
 		on_refused(websocket);

@@ -295,7 +295,7 @@ struct kube_websocket_pool *websocket_pool(struct kube_client *client)
 	if (pool)
 		return pool;
 	pool = xcalloc(1, sizeof(*pool));
-	pool->reach = kube_client_where(client, NULL, NULL).reach;
+	pool->connection = kube_client_target(client, NULL, NULL).connection;
 	pool->loop = kube_client_loop(client);
 	pool->transport = kube_client_transport(client);
 	pool->far_timer = loop_timer_new(pool->loop, on_far, pool);

@@ -20,7 +20,7 @@
 struct connection;
 
 struct kube_websocket_pool {
-	const struct reach *reach; /* of the client, for hints */
+	const struct connection_flags *connection; /* of the client, for hints */
 	struct loop *loop;
 	struct kube_transport *transport;
 	struct kube_multi *multi;        /* the connections to the API server */

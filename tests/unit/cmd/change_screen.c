@@ -25,7 +25,7 @@ static struct step step_of(const char *text, int64_t before, int64_t after)
 		              .after = quorum_of(after, after) };
 }
 
-static char *plan_text(struct step *items, size_t count, const struct plan *last, const char *note,
+static char *plan_text(struct step *items, size_t count, const struct decision *last, const char *note,
                        const struct term *term)
 {
 	struct steps steps = { .items = items, .count = count };
@@ -57,7 +57,7 @@ Test(change_screen, the_table_has_the_arithmetic_before_and_after_each_step)
 {
 	struct step steps[] = { step_of("replicas 3 -> 4: consul-3 joins", 3, 4),
 		                step_of("replicas 4 -> 5: consul-4 joins", 4, 5) };
-	struct plan done = PLAN_INIT;
+	struct decision done = DECISION_INIT;
 	_cleanup_free_ char *text = plan_text(steps, 2, &done, "5 servers tolerate 2 failures", &screen);
 
 	cr_assert_str_eq(text, "STEP   ACTION                            VOTERS   QUORUM   TOLERATES\n"
@@ -69,7 +69,7 @@ Test(change_screen, the_table_has_the_arithmetic_before_and_after_each_step)
 Test(change_screen, a_step_that_changes_no_voter_has_one_number)
 {
 	struct step steps[] = { step_of("consul-2 transfers leadership", 3, 3) };
-	struct plan done = PLAN_INIT;
+	struct decision done = DECISION_INIT;
 	_cleanup_free_ char *text = plan_text(steps, 1, &done, NULL, &screen);
 
 	cr_assert(strstr(text, "consul-2 transfers leadership   3        2        1\n"), "%s", text);
@@ -78,7 +78,7 @@ Test(change_screen, a_step_that_changes_no_voter_has_one_number)
 Test(change_screen, unknown_numbers_are_a_question_mark)
 {
 	struct step steps[] = { step_of("replicas 0 -> 1", 0, 0) };
-	struct plan done = PLAN_INIT;
+	struct decision done = DECISION_INIT;
 	_cleanup_free_ char *text = NULL;
 
 	steps[0].before.known = false;
@@ -91,13 +91,13 @@ Test(change_screen, a_long_text_goes_on_below_and_no_number_is_lost)
 	static const char words[] =
 	    "replicas 11 -> 10: a-long-name-of-a-statefulset-10 leaves and stops, and a word more";
 	struct step steps[] = { step_of(words, 11, 10) };
-	struct plan waiting = { .kind = PLAN_WAIT, .text = xstrdup(words) };
+	struct decision waiting = { .kind = DECISION_WAIT, .text = xstrdup(words) };
 	_cleanup_free_ char *text = plan_text(steps, 1, &waiting, words, &screen);
 
 	assert_fits(text, 80);
 	cr_assert(strstr(text, "11 -> 10   6 -> 6   5 -> 4\n"), "%s", text);
 	cr_assert(strstr(text, "and a word more\n"), "%s", text);
-	plan_release(&waiting);
+	decision_release(&waiting);
 }
 
 Test(change_screen, in_a_pipe_a_step_is_one_line)
@@ -105,7 +105,7 @@ Test(change_screen, in_a_pipe_a_step_is_one_line)
 	static const char words[] =
 	    "replicas 11 -> 10: a-long-name-of-a-statefulset-10 leaves and stops, and a word more";
 	struct step steps[] = { step_of(words, 11, 10) };
-	struct plan done = PLAN_INIT;
+	struct decision done = DECISION_INIT;
 	_cleanup_free_ char *text = plan_text(steps, 1, &done, NULL, &pipe_term);
 
 	cr_assert(strstr(text, words), "%s", text);
@@ -114,7 +114,7 @@ Test(change_screen, in_a_pipe_a_step_is_one_line)
 Test(change_screen, waits_and_refusals_are_printed_with_the_steps)
 {
 	struct step steps[] = { step_of("replicas 3 -> 4: consul-3 joins", 3, 4) };
-	struct plan last = { .kind = PLAN_WAIT, .text = xstrdup("consul-3: joined, not a voter yet") };
+	struct decision last = { .kind = DECISION_WAIT, .text = xstrdup("consul-3: joined, not a voter yet") };
 	_cleanup_free_ char *now = plan_text(NULL, 0, &last, NULL, &pipe_term), *then = NULL, *refused = NULL;
 
 	cr_assert(str_starts_with(now, "now waiting: consul-3: joined, not a voter yet"), "%s", now);
@@ -124,7 +124,7 @@ Test(change_screen, waits_and_refusals_are_printed_with_the_steps)
 	last.kind = PLAN_REFUSE;
 	refused = plan_text(steps, 1, &last, NULL, &pipe_term);
 	cr_assert(strstr(refused, "\nthen refused: consul-3"), "%s", refused);
-	plan_release(&last);
+	decision_release(&last);
 }
 
 /* What comes by itself stands above the steps, and what stops them below. */
@@ -132,7 +132,7 @@ Test(change_screen, the_first_wait_is_printed_above_the_steps)
 {
 	struct step step = step_of("replicas 4 -> 5: consul-4 joins", 4, 5);
 	struct steps steps = { .waits_for = xstrdup("consul-3: joined, \033[2Jnot a voter yet") };
-	struct plan done = PLAN_INIT, refused = { .kind = PLAN_REFUSE, .text = xstrdup("consul-0 is old") };
+	struct decision done = DECISION_INIT, refused = { .kind = PLAN_REFUSE, .text = xstrdup("consul-0 is old") };
 	_cleanup_strv_ struct strv notes = STRV_INIT;
 	_cleanup_buf_ struct buf all = BUF_TEXT, alone = BUF_TEXT;
 
@@ -147,7 +147,7 @@ Test(change_screen, the_first_wait_is_printed_above_the_steps)
 	cr_expect(strstr(buf_text(&all), "\n1      replicas 4 -> 5: consul-4 joins "), "%s", buf_text(&all));
 	assert_fits(buf_text(&all), 80);
 	step_release(&step);
-	plan_release(&refused);
+	decision_release(&refused);
 	free(steps.waits_for);
 }
 
@@ -155,7 +155,7 @@ Test(change_screen, colour_only_warns_where_no_failure_is_tolerated)
 {
 	struct term color = { .is_tty = true, .utf8 = true, .color = true, .width = 80 };
 	struct step steps[] = { step_of("replicas 3 -> 2: consul-2 leaves and stops", 3, 2) };
-	struct plan done = PLAN_INIT;
+	struct decision done = DECISION_INIT;
 	_cleanup_free_ char *text = plan_text(steps, 1, &done, NULL, &color), *plain = NULL;
 
 	cr_assert(strchr(text, '\033'), "%s", text);
@@ -167,15 +167,15 @@ Test(change_screen, colour_only_warns_where_no_failure_is_tolerated)
 Test(change_screen, foreign_names_are_shown_not_obeyed)
 {
 	struct step steps[] = { step_of("force-leave \033[2Jevil\r", 3, 3) };
-	struct plan last = { .kind = PLAN_WAIT, .text = xstrdup("\033]0;title\007") };
+	struct decision last = { .kind = DECISION_WAIT, .text = xstrdup("\033]0;title\007") };
 	_cleanup_free_ char *text = plan_text(steps, 1, &last, "\033[31mred\n", &screen);
 	struct step step = step_of("prune \033[2Jevil", 3, 3);
-	struct act_event event = { .kind = ACT_STEP, .step = &step, .number = 1 };
+	struct reconcile_event event = { .kind = RECONCILE_STEP, .step = &step, .number = 1 };
 	_cleanup_free_ char *line = change_screen_event(&event);
 
 	cr_assert_not(strpbrk(text, "\033\007\r"), "%s", text);
 	cr_assert_not(strchr(line, '\033'));
-	plan_release(&last);
+	decision_release(&last);
 	step_release(&step);
 }
 
@@ -184,11 +184,11 @@ Test(change_screen, foreign_names_are_shown_not_obeyed)
 Test(change_screen, events_are_a_line_each)
 {
 	struct step step = step_of("replicas 3 -> 4: consul-3 joins", 3, 4), same = step_of("forget consul-9", 3, 3);
-	struct act_event begun = { .kind = ACT_STEP, .step = &step, .number = 1 };
-	struct act_event done = { .kind = ACT_DONE, .step = &step, .number = 1, .took_ms = 22600 };
-	struct act_event quick = { .kind = ACT_DONE, .step = &same, .number = 2, .took_ms = 3 };
-	struct act_event waiting = { .kind = ACT_WAITING, .text = "consul-3: joined, not a voter yet" };
-	struct act_event other = { .kind = ACT_STEP, .step = &same, .number = 2 };
+	struct reconcile_event begun = { .kind = RECONCILE_STEP, .step = &step, .number = 1 };
+	struct reconcile_event done = { .kind = RECONCILE_DONE, .step = &step, .number = 1, .took_ms = 22600 };
+	struct reconcile_event quick = { .kind = RECONCILE_DONE, .step = &same, .number = 2, .took_ms = 3 };
+	struct reconcile_event waiting = { .kind = RECONCILE_WAITING, .text = "consul-3: joined, not a voter yet" };
+	struct reconcile_event other = { .kind = RECONCILE_STEP, .step = &same, .number = 2 };
 	char *lines[] = { change_screen_event(&begun), change_screen_event(&done),  change_screen_event(&waiting),
 		          change_screen_event(&other), change_screen_event(&quick), change_screen_done(&done) };
 
@@ -229,7 +229,7 @@ Test(change_screen, the_current_step_is_a_block)
 
 static char *left_text(int64_t steps, struct step *pending, const char *waiting_for)
 {
-	struct act_result result = { .steps = steps, .pending = pending, .last = SNAPSHOT_INIT };
+	struct reconcile_result result = { .steps = steps, .pending = pending, .last = CLUSTER_STATE_INIT };
 	struct buf out = BUF_TEXT;
 	_cleanup_free_ char *waiting = xstrdup_null(waiting_for);
 
@@ -240,7 +240,7 @@ static char *left_text(int64_t steps, struct step *pending, const char *waiting_
 
 Test(change_screen, a_later_part_of_a_command_does_not_deny_the_changes_before_it)
 {
-	const struct act_result result = ACT_RESULT_INIT;
+	const struct reconcile_result result = RECONCILE_RESULT_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	change_screen_left(&result, true, &pipe_term, &out);
@@ -273,9 +273,9 @@ Test(change_screen, after_a_failure_the_done_and_started_steps_are_printed)
 }
 
 /* The last look tells whether it came about, although nobody has said that it is done. */
-static char *seen_text(struct snapshot *seen, struct step *pending, int64_t steps)
+static char *seen_text(struct cluster_state *seen, struct step *pending, int64_t steps)
 {
-	struct act_result result = { .steps = steps, .pending = pending, .last = *seen, .seen = true };
+	struct reconcile_result result = { .steps = steps, .pending = pending, .last = *seen, .seen = true };
 	struct buf out = BUF_TEXT;
 
 	change_screen_left(&result, false, &pipe_term, &out);
@@ -284,7 +284,7 @@ static char *seen_text(struct snapshot *seen, struct step *pending, int64_t step
 
 Test(change_screen, a_step_that_is_visible_is_done)
 {
-	struct snapshot seen = SNAPSHOT_INIT, blind = SNAPSHOT_INIT;
+	struct cluster_state seen = CLUSTER_STATE_INIT, blind = CLUSTER_STATE_INIT;
 	struct step scaled = step_of("replicas 2 -> 3: consul-2 joins", 2, 3),
 	            left = step_of("consul-3 leaves Consul", 4, 3);
 	char *texts[6];
@@ -320,17 +320,17 @@ Test(change_screen, a_step_that_is_visible_is_done)
 		free(texts[i]);
 	step_release(&scaled);
 	step_release(&left);
-	snapshot_release(&seen);
+	cluster_state_release(&seen);
 }
 
 static char *goal_text(struct goal goal, bool nothing_to_do)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	struct buf out = BUF_TEXT;
 
 	sample_init(&snapshot, 3);
 	change_screen_goal(&snapshot, &goal, nothing_to_do, &pipe_term, &out);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	return buf_detach(&out);
 }
 
@@ -354,7 +354,7 @@ Test(change_screen, the_goal_in_words)
 /* Claims of data-consul-0 … count - 1. */
 static char *claims_text(size_t count)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	struct buf out = BUF_TEXT;
 
 	sample_init(&snapshot, 3);
@@ -367,7 +367,7 @@ static char *claims_text(size_t count)
 		snapshot.claims[i] = (struct kube_claim){ .name = xasprintf("data-consul-%zu", i) };
 	snapshot.claim_count = count;
 	change_screen_claims(&snapshot, &pipe_term, &out);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	return buf_detach(&out);
 }
 
@@ -382,7 +382,7 @@ Test(change_screen, kept_claims_come_with_the_command_that_deletes_them)
 
 Test(change_screen, the_state_before_the_plan_fits_any_terminal)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	struct assessment assessment = ASSESSMENT_INIT;
 	struct term ascii = { .is_tty = true, .width = 40 };
 	_cleanup_buf_ struct buf wide = BUF_TEXT, narrow = BUF_TEXT;
@@ -397,5 +397,5 @@ Test(change_screen, the_state_before_the_plan_fits_any_terminal)
 	for (const char *at = buf_text(&narrow); *at; at++)
 		cr_assert_gt(*at, 0);
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

@@ -19,8 +19,8 @@ struct scene {
 	struct kube_client_options client_options;
 	struct cmd_context context;
 	struct kube_config config;
-	struct handle handle;
-	struct deploying deploying;
+	struct consul_cluster handle;
+	struct deploy_run deploying;
 	struct apply_object set;
 	struct err err;
 };
@@ -33,13 +33,13 @@ static void begin(struct scene *scene, const char *version)
 	struct kube_config *config = &scene->config;
 	struct kube_client *client = NULL;
 
-	*scene = (struct scene){ .config = KUBE_CONFIG_INIT, .deploying = { .handle = &scene->handle } };
+	*scene = (struct scene){ .config = KUBE_CONFIG_INIT, .deploying = { .cluster = &scene->handle } };
 	scene->cluster = cluster_start(&(struct cluster_options){ .servers = servers, .count = 3 });
 	scene->loop = loop_new();
 	config->server = xstrdup(apiserver_url(cluster_api(scene->cluster)));
 	config->namespace_name = xstrdup("consul");
 	cr_assert_eq(kube_client_new(scene->loop, config, &scene->client_options, &client, &scene->err), 0);
-	scene->handle = handle_make(client, "consul", "consul", NULL);
+	scene->handle = cluster_make(client, "consul", "consul", NULL);
 	scene->context.messages = stderr;
 	scene->deploying.context = &scene->context;
 	scene->set.json = json_object(
@@ -50,7 +50,7 @@ static void end(struct scene *scene)
 {
 	struct kube_client *client = scene->handle.client;
 
-	handle_release(&scene->handle);
+	cluster_release(&scene->handle);
 	kube_client_free(client);
 	kube_config_release(&scene->config);
 	loop_free(scene->loop);

@@ -13,11 +13,11 @@ static const struct term screen = { .is_tty = true, .utf8 = true, .width = 60 };
 static struct drill_round round_of(int64_t step_ms, enum drill_mark_kind last)
 {
 	struct drill_round round = DRILL_ROUND_INIT;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	drill_begin(&snapshot, "consul-0", &round.drill);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	round.drill.observations = 7;
 	round.drill.longest_interval_ms = 300;
 	round.drill.since_ms = 9900;
@@ -42,7 +42,7 @@ static void check_times(struct drill_round *rounds, size_t count, const char *ex
 
 Test(failover_screen, the_plan_says_who_and_what_is_left)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	sample_init(&snapshot, 5);
@@ -52,7 +52,7 @@ Test(failover_screen, the_plan_says_who_and_what_is_left)
 	    "ns/consul  5/5 voters · leader consul-0 · tolerates 2 failures\nconsul-3, a follower, will crash: its "
 	    "process is killed, and Kubernetes restarts it. Meanwhile 4 of 5 voters are left, quorum 3; consul-0 stays "
 	    "the leader. 2 rounds, each when the cluster is healthy again: consul-3 crashes in each.\n");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(failover_screen, of_one_round_each_mark)
@@ -96,19 +96,19 @@ Test(failover_screen, nothing_of_no_round)
 	check_times(NULL, 0, "");
 }
 
-static void check_probe(struct probe_result *probe, const char *expected)
+static void check_probe(struct kv_probe_result *probe, const char *expected)
 {
 	_cleanup_free_ char *got = failover_screen_probe(probe);
 
 	cr_expect_str_eq(got, expected, "%s", got);
-	probe_result_release(probe);
+	kv_probe_result_release(probe);
 }
 
 #define COUNTS "no write was served for 2.7 s (41 of 220 failed), no read for 2.6 s (39 of 219 failed); "
 
-static struct probe_result probe_of(void)
+static struct kv_probe_result probe_of(void)
 {
-	struct probe_result probe = PROBE_RESULT_INIT;
+	struct kv_probe_result probe = KV_PROBE_RESULT_INIT;
 
 	probe.writes.tried = 220;
 	probe.writes.failed = 41;
@@ -122,7 +122,7 @@ static struct probe_result probe_of(void)
 
 Test(failover_screen, the_probe_tells_of_gaps_and_of_what_was_lost)
 {
-	struct probe_result fine = probe_of(), lost = probe_of(), open = probe_of();
+	struct kv_probe_result fine = probe_of(), lost = probe_of(), open = probe_of();
 
 	fine.checked = lost.checked = true;
 	check_probe(&fine, COUNTS "none of the 179 acknowledged writes is lost");

@@ -7,7 +7,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static struct snapshot snapshot;
+static struct cluster_state snapshot;
 static struct assessment assessment;
 
 static const struct term pipe_term = { .utf8 = true };
@@ -15,14 +15,14 @@ static const struct term narrow = { .is_tty = true, .utf8 = true, .width = 60 };
 
 static void setup(void)
 {
-	snapshot = (struct snapshot)SNAPSHOT_INIT;
+	snapshot = (struct cluster_state)CLUSTER_STATE_INIT;
 	sample_init(&snapshot, 3);
 }
 
 static void teardown(void)
 {
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 TestSuite(health_screen, .init = setup, .fini = teardown);

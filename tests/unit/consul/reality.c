@@ -14,11 +14,11 @@ void reality_connect_to(struct reality *reality, const char *url)
 	reality->config.namespace_name = xstrdup("ns");
 	cr_assert_eq(
 	    kube_client_new(reality->loop, &reality->config, &reality->options, &reality->client, &reality->err), 0);
-	reality->handle = handle_make(reality->client, "ns", NULL, NULL);
-	world_kube(&reality->handle, &reality->world);
+	reality->handle = cluster_make(reality->client, "ns", NULL, NULL);
+	ops_kube(&reality->handle, &reality->world);
 }
 
-static void see(struct snapshot *seen)
+static void see(struct cluster_state *seen)
 {
 	struct kube_claim claim = KUBE_CLAIM_INIT;
 
@@ -43,11 +43,11 @@ void reality_start(struct reality *reality, const struct apiserver_route *routes
 
 void reality_stop(struct reality *reality)
 {
-	handle_release(&reality->handle);
+	cluster_release(&reality->handle);
 	kube_client_free(reality->client);
 	loop_free(reality->loop);
 	apiserver_stop(reality->server);
 	kube_config_release(&reality->config);
-	snapshot_release(&reality->seen);
+	cluster_state_release(&reality->seen);
 	err_release(&reality->err);
 }

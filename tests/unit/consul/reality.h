@@ -15,9 +15,9 @@ struct reality {
 	struct kube_config config;
 	struct kube_client_options options;
 	struct kube_client *client;
-	struct handle handle;
-	struct world world;
-	struct snapshot seen;
+	struct consul_cluster handle;
+	struct cluster_ops world;
+	struct cluster_state seen;
 	struct err err;
 };
 

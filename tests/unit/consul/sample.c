@@ -48,8 +48,8 @@ static void fill_pod(struct server *server, size_t index)
 	server->has_pod = true;
 }
 
-static void add_member(struct view *view, const char *name, const char *ip, const char *id, enum member_status status,
-                       bool is_server)
+static void add_member(struct agent_view *view, const char *name, const char *ip, const char *id,
+                       enum member_status status, bool is_server)
 {
 	struct member *member;
 
@@ -63,7 +63,7 @@ static void add_member(struct view *view, const char *name, const char *ip, cons
 	member->datacenter = xstrdup("dc1");
 }
 
-static void add_peer(struct view *view, const char *name, const char *ip, const char *id, bool voter, bool leader)
+static void add_peer(struct agent_view *view, const char *name, const char *ip, const char *id, bool voter, bool leader)
 {
 	struct peer *peer;
 
@@ -75,9 +75,9 @@ static void add_peer(struct view *view, const char *name, const char *ip, const 
 	peer->id = xstrdup_null(id);
 }
 
-static void fill_view(struct view *view, const char *name, size_t index, size_t first, size_t servers)
+static void fill_view(struct agent_view *view, const char *name, size_t index, size_t first, size_t servers)
 {
-	view->way = ASK_TUNNEL;
+	view->via = VIA_TUNNEL;
 	for (size_t i = first; i < first + servers; i++) {
 		_cleanup_free_ char *other = xasprintf("consul-%zu", i), *ip = xasprintf("10.0.0.%zu", 10 + i);
 		_cleanup_free_ char *id = xasprintf("id-%zu", i);
@@ -108,14 +108,14 @@ static void fill_view(struct view *view, const char *name, size_t index, size_t 
 	view->self.leader_address = xasprintf("10.0.0.%zu:8300", 10 + first);
 }
 
-void sample_init(struct snapshot *snapshot, size_t servers)
+void sample_init(struct cluster_state *snapshot, size_t servers)
 {
 	sample_init_from(snapshot, 0, servers);
 }
 
-void sample_init_from(struct snapshot *snapshot, size_t first, size_t servers)
+void sample_init_from(struct cluster_state *snapshot, size_t first, size_t servers)
 {
-	*snapshot = (struct snapshot)SNAPSHOT_INIT;
+	*snapshot = (struct cluster_state)CLUSTER_STATE_INIT;
 	snapshot->namespace_name = xstrdup("ns");
 	snapshot->taken_at = SAMPLE_NOW;
 	snapshot->set.name = xstrdup("consul");
@@ -139,33 +139,33 @@ void sample_init_from(struct snapshot *snapshot, size_t first, size_t servers)
 	}
 }
 
-void sample_keep_data(struct snapshot *snapshot, size_t server, enum data_home_kind kind)
+void sample_keep_data(struct cluster_state *snapshot, size_t server, enum data_volume_kind kind)
 {
 	struct kube_pod *pod = &snapshot->servers[server].pod;
 
-	pod->volumes[0].life = kind == DATA_HOME_VOLUME ? KUBE_VOLUME_LASTS : KUBE_VOLUME_OF_POD;
-	if (kind != DATA_HOME_VOLUME)
+	pod->volumes[0].life = kind == DATA_VOLUME_VOLUME ? KUBE_VOLUME_LASTS : KUBE_VOLUME_OF_POD;
+	if (kind != DATA_VOLUME_VOLUME)
 		replace_string(&pod->volumes[0].claim, NULL);
 	/* A volume that is mounted elsewhere may have it, unless Consul cannot write to it. */
-	if (kind <= DATA_HOME_CONTAINER)
+	if (kind <= DATA_VOLUME_CONTAINER)
 		replace_string(&pod->containers[0].mounts[0].path, xstrdup("/data"));
-	if (kind == DATA_HOME_CONTAINER)
+	if (kind == DATA_VOLUME_CONTAINER)
 		pod->volumes[0].life = KUBE_VOLUME_READ_ONLY;
 }
 
-void sample_silence(struct snapshot *snapshot, size_t server, enum err_kind kind, const char *message)
+void sample_silence(struct cluster_state *snapshot, size_t server, enum err_kind kind, const char *message)
 {
-	struct view *view = &snapshot->servers[server].view;
-	enum ask_way way = view->way;
+	struct agent_view *view = &snapshot->servers[server].view;
+	enum agent_via way = view->via;
 
-	view_release(view);
-	view->way = way;
+	agent_view_release(view);
+	view->via = way;
 	err_set(&view->self_err, kind, "%s", message);
 	err_set(&view->members_err, kind, "%s", message);
 	err_set(&view->peers_err, kind, "%s", message);
 }
 
-void sample_lose_pod(struct snapshot *snapshot, size_t server)
+void sample_lose_pod(struct cluster_state *snapshot, size_t server)
 {
 	struct server *lost = &snapshot->servers[server];
 
@@ -177,7 +177,7 @@ void sample_lose_pod(struct snapshot *snapshot, size_t server)
 	sample_see(snapshot, -1, lost->name, MEMBER_FAILED);
 }
 
-void sample_stop(struct snapshot *snapshot, size_t server, const char *waiting_reason)
+void sample_stop(struct cluster_state *snapshot, size_t server, const char *waiting_reason)
 {
 	struct server *stopped = &snapshot->servers[server];
 	struct kube_container *container = &stopped->pod.containers[0];
@@ -194,10 +194,10 @@ void sample_stop(struct snapshot *snapshot, size_t server, const char *waiting_r
 	sample_see(snapshot, -1, stopped->name, MEMBER_FAILED);
 }
 
-void sample_see(struct snapshot *snapshot, int viewer, const char *name, enum member_status status)
+void sample_see(struct cluster_state *snapshot, int viewer, const char *name, enum member_status status)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		for (size_t k = 0; k < view->member_count && (viewer < 0 || viewer == (int)i); k++)
 			if (str_equal(view->members[k].name, name))
@@ -205,7 +205,7 @@ void sample_see(struct snapshot *snapshot, int viewer, const char *name, enum me
 	}
 }
 
-void sample_add_member(struct snapshot *snapshot, const char *name, const char *ip, enum member_status status,
+void sample_add_member(struct cluster_state *snapshot, const char *name, const char *ip, enum member_status status,
                        bool is_server)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++)
@@ -213,10 +213,10 @@ void sample_add_member(struct snapshot *snapshot, const char *name, const char *
 			add_member(&snapshot->servers[i].view, name, ip, NULL, status, is_server);
 }
 
-void sample_forget_member(struct snapshot *snapshot, int viewer, const char *name)
+void sample_forget_member(struct cluster_state *snapshot, int viewer, const char *name)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		for (size_t k = 0; k < view->member_count && (viewer < 0 || viewer == (int)i); k++) {
 			if (!str_equal(view->members[k].name, name))
@@ -227,17 +227,17 @@ void sample_forget_member(struct snapshot *snapshot, int viewer, const char *nam
 	}
 }
 
-void sample_add_peer(struct snapshot *snapshot, const char *name, const char *ip, bool voter)
+void sample_add_peer(struct cluster_state *snapshot, const char *name, const char *ip, bool voter)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		if (snapshot->servers[i].view.peers_known)
 			add_peer(&snapshot->servers[i].view, name, ip, NULL, voter, false);
 }
 
-void sample_forget_peer(struct snapshot *snapshot, int viewer, const char *name)
+void sample_forget_peer(struct cluster_state *snapshot, int viewer, const char *name)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		for (size_t k = 0; k < view->peer_count && (viewer < 0 || viewer == (int)i); k++) {
 			if (!str_equal(view->peers[k].name, name))
@@ -248,10 +248,10 @@ void sample_forget_peer(struct snapshot *snapshot, int viewer, const char *name)
 	}
 }
 
-void sample_set_voter(struct snapshot *snapshot, int viewer, const char *name, bool voter)
+void sample_set_voter(struct cluster_state *snapshot, int viewer, const char *name, bool voter)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		for (size_t k = 0; k < view->peer_count && (viewer < 0 || viewer == (int)i); k++)
 			if (str_equal(view->peers[k].name, name))
@@ -259,10 +259,10 @@ void sample_set_voter(struct snapshot *snapshot, int viewer, const char *name, b
 	}
 }
 
-void sample_set_leader(struct snapshot *snapshot, int viewer, const char *address)
+void sample_set_leader(struct cluster_state *snapshot, int viewer, const char *address)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		if (viewer >= 0 && viewer != (int)i)
 			continue;
@@ -272,7 +272,7 @@ void sample_set_leader(struct snapshot *snapshot, int viewer, const char *addres
 	}
 }
 
-void sample_no_leader(struct snapshot *snapshot)
+void sample_no_leader(struct cluster_state *snapshot)
 {
 	sample_set_leader(snapshot, -1, NULL);
 	for (size_t i = 0; i < snapshot->server_count; i++) {
@@ -281,12 +281,12 @@ void sample_no_leader(struct snapshot *snapshot)
 	}
 }
 
-void sample_set_replicas(struct snapshot *snapshot, int64_t replicas)
+void sample_set_replicas(struct cluster_state *snapshot, int64_t replicas)
 {
 	snapshot->set.replicas = replicas;
 }
 
-void sample_scale(struct snapshot *snapshot, size_t replicas, enum member_status status)
+void sample_scale(struct cluster_state *snapshot, size_t replicas, enum member_status status)
 {
 	sample_set_replicas(snapshot, (int64_t)replicas);
 	for (size_t i = replicas; i < snapshot->server_count; i++) {
@@ -295,18 +295,18 @@ void sample_scale(struct snapshot *snapshot, size_t replicas, enum member_status
 		sample_see(snapshot, -1, server->name, status);
 		free(server->name);
 		kube_pod_release(&server->pod);
-		view_release(&server->view);
+		agent_view_release(&server->view);
 	}
 	snapshot->server_count = replicas;
 }
 
-void sample_leave(struct snapshot *snapshot, size_t server)
+void sample_leave(struct cluster_state *snapshot, size_t server)
 {
 	sample_see(snapshot, -1, snapshot->servers[server].name, MEMBER_LEFT);
 	sample_forget_peer(snapshot, -1, snapshot->servers[server].name);
 }
 
-void sample_lead(struct snapshot *snapshot, size_t server)
+void sample_lead(struct cluster_state *snapshot, size_t server)
 {
 	_cleanup_free_ char *address = xasprintf("%s:8300", snapshot->servers[server].pod.ip);
 
@@ -317,30 +317,30 @@ void sample_lead(struct snapshot *snapshot, size_t server)
 	}
 }
 
-void sample_set_version(struct snapshot *snapshot, const char *version)
+void sample_set_version(struct cluster_state *snapshot, const char *version)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		replace_string(&snapshot->servers[i].view.self.version, xstrdup_null(version));
 }
 
-void sample_set_leave_on_terminate(struct snapshot *snapshot, int64_t leave_on_terminate)
+void sample_set_leave_on_terminate(struct cluster_state *snapshot, int64_t leave_on_terminate)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		snapshot->servers[i].view.self.leave_on_terminate = leave_on_terminate;
 }
 
-void sample_set_min_quorum(struct snapshot *snapshot, int64_t min_quorum)
+void sample_set_min_quorum(struct cluster_state *snapshot, int64_t min_quorum)
 {
 	snapshot->autopilot.known = snapshot->autopilot.has_min_quorum = snapshot->autopilot.cleans_up = true;
 	snapshot->autopilot.min_quorum = min_quorum;
 }
 
-void sample_set_expect(struct snapshot *snapshot, int64_t expect, bool can_change)
+void sample_set_expect(struct cluster_state *snapshot, int64_t expect, bool can_change)
 {
 	snapshot->expect = (struct expect_state){ .known = true, .expect = expect, .can_change = can_change };
 }
 
-struct kube_claim *sample_add_claim(struct snapshot *snapshot, const char *name, int64_t age_s)
+struct kube_claim *sample_add_claim(struct cluster_state *snapshot, const char *name, int64_t age_s)
 {
 	struct kube_claim *claim;
 
@@ -354,14 +354,14 @@ struct kube_claim *sample_add_claim(struct snapshot *snapshot, const char *name,
 	return claim;
 }
 
-void sample_roll(struct snapshot *snapshot, size_t old_server)
+void sample_roll(struct cluster_state *snapshot, size_t old_server)
 {
 	replace_string(&snapshot->set.update_revision, xstrdup("new"));
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		replace_string(&snapshot->servers[i].pod.revision, xstrdup(i == old_server ? "old" : "new"));
 }
 
-void sample_new_template(struct snapshot *snapshot)
+void sample_new_template(struct cluster_state *snapshot)
 {
 	sample_roll(snapshot, 0);
 	for (size_t i = 0; i < snapshot->server_count; i++)
@@ -370,18 +370,18 @@ void sample_new_template(struct snapshot *snapshot)
 	replace_string(&snapshot->set.managed_by, xstrdup("kubectl-consul"));
 }
 
-void sample_renew(struct snapshot *snapshot, size_t server)
+void sample_renew(struct cluster_state *snapshot, size_t server)
 {
 	replace_string(&snapshot->servers[server].pod.revision, xstrdup("new"));
 	replace_string(&snapshot->servers[server].pod.uid, xasprintf("uid-new-%zu", server));
 }
 
-void sample_call_node(struct snapshot *snapshot, size_t server, const char *name)
+void sample_call_node(struct cluster_state *snapshot, size_t server, const char *name)
 {
 	const char *former = snapshot->servers[server].name;
 
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		for (size_t k = 0; k < view->member_count; k++)
 			if (str_equal(view->members[k].name, former))
@@ -394,7 +394,7 @@ void sample_call_node(struct snapshot *snapshot, size_t server, const char *name
 	}
 }
 
-void sample_spread(struct snapshot *snapshot)
+void sample_spread(struct cluster_state *snapshot)
 {
 	snapshot->others = xcalloc(snapshot->server_count, sizeof(*snapshot->others));
 	snapshot->set.replicas = 1;
@@ -419,7 +419,7 @@ void sample_spread(struct snapshot *snapshot)
 	}
 }
 
-void sample_never_ran(struct snapshot *snapshot, size_t server, const char *reason)
+void sample_never_ran(struct cluster_state *snapshot, size_t server, const char *reason)
 {
 	struct kube_pod *pod = &snapshot->servers[server].pod;
 	struct kube_container *container = &pod->containers[0];
@@ -436,7 +436,7 @@ void sample_never_ran(struct snapshot *snapshot, size_t server, const char *reas
 	replace_string(&pod->unscheduled_message, xstrdup("0/1 nodes are available"));
 }
 
-char *sample_judge(const struct snapshot *snapshot)
+char *sample_judge(const struct cluster_state *snapshot)
 {
 	struct assessment assessment;
 	struct buf out = BUF_TEXT;
@@ -457,12 +457,12 @@ char *sample_judge(const struct snapshot *snapshot)
 	return buf_detach(&out);
 }
 
-void sample_expect(struct snapshot *snapshot, const char *judgement)
+void sample_expect(struct cluster_state *snapshot, const char *judgement)
 {
 	_cleanup_free_ char *got = sample_judge(snapshot);
 
 	cr_expect_str_eq(got, judgement, "got      %s\n  expected %s", got, judgement);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
 const struct finding *sample_finding(const struct assessment *assessment, const char *name)

@@ -13,7 +13,8 @@ void scene_start_with(struct scene *scene, const struct cluster_options *options
 {
 	struct observe_options how = { .namespace_name = "consul", .deadline_ms = clock_monotonic_ms() + TELL_LONG_MS };
 
-	*scene = (struct scene){ .cluster = cluster_start(options), .loop = loop_new(), .snapshot = SNAPSHOT_INIT };
+	*scene =
+	    (struct scene){ .cluster = cluster_start(options), .loop = loop_new(), .snapshot = CLUSTER_STATE_INIT };
 	scene->api = cluster_api(scene->cluster);
 	scene->config.server = xstrdup(apiserver_url(scene->api));
 	scene->config.namespace_name = xstrdup("consul");
@@ -38,7 +39,7 @@ void scene_stop(struct scene *scene)
 {
 	_cleanup_free_ char *complaints = NULL;
 
-	snapshot_release(&scene->snapshot);
+	cluster_state_release(&scene->snapshot);
 	kube_client_free(scene->client);
 	loop_free(scene->loop);
 	complaints = apiserver_complaints(scene->api);
@@ -48,28 +49,28 @@ void scene_stop(struct scene *scene)
 	err_release(&scene->err);
 }
 
-int scene_tell(struct scene *scene, size_t server, enum tell_kind kind, const char *argument, enum ask_way via,
+int scene_tell(struct scene *scene, size_t server, enum operation_kind kind, const char *argument, enum agent_via via,
                int64_t milliseconds)
 {
 	err_release(&scene->err);
-	return tell(scene->client, &scene->snapshot.servers[server], &(struct tell){ kind, argument },
-	            &(struct access){ .via = via }, clock_monotonic_ms() + milliseconds, &scene->err);
+	return operation_send(scene->client, &scene->snapshot.servers[server], &(struct operation){ kind, argument },
+	                      &(struct access){ .via = via }, clock_monotonic_ms() + milliseconds, &scene->err);
 }
 
-void scene_expect_fine(struct scene *scene, enum tell_kind kind, const char *argument, enum ask_way via)
+void scene_expect_fine(struct scene *scene, enum operation_kind kind, const char *argument, enum agent_via via)
 {
 	cr_expect_eq(scene_tell(scene, 0, kind, argument, via, TELL_LONG_MS), 0, "order %d \"%s\" by %s: %s", (int)kind,
-	             argument, ask_way_name(via), scene->err.message);
+	             argument, agent_via_name(via), scene->err.message);
 }
 
 /* With a message that has words in it. */
-void scene_expect_failure(struct scene *scene, enum tell_kind kind, const char *argument, enum ask_way via,
+void scene_expect_failure(struct scene *scene, enum operation_kind kind, const char *argument, enum agent_via via,
                           enum err_kind expected, const char *words)
 {
 	cr_expect_eq(scene_tell(scene, 0, kind, argument, via, TELL_LONG_MS), -1, "order %d \"%s\"", (int)kind,
 	             argument);
-	cr_expect_eq(scene->err.kind, expected, "order %d \"%s\" by %s: %d, %s", (int)kind, argument, ask_way_name(via),
-	             (int)scene->err.kind, scene->err.message);
+	cr_expect_eq(scene->err.kind, expected, "order %d \"%s\" by %s: %d, %s", (int)kind, argument,
+	             agent_via_name(via), (int)scene->err.kind, scene->err.message);
 	cr_expect(scene->err.message && strstr(scene->err.message, words), "\"%s\" is not in \"%s\"", words,
 	          scene->err.message);
 }

@@ -22,7 +22,7 @@ struct scene {
 	struct kube_config config;
 	struct kube_client_options client_options;
 	struct kube_client *client;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct err err;
 	size_t asked; /* requests until then */
 };
@@ -35,12 +35,12 @@ void scene_stop(struct scene *scene);
 void scene_script(struct scene *scene, const struct apiserver_route *routes, const struct apiserver_exec *execs);
 
 /* Tells a server; the err of before is released. */
-int scene_tell(struct scene *scene, size_t server, enum tell_kind kind, const char *argument, enum ask_way via,
+int scene_tell(struct scene *scene, size_t server, enum operation_kind kind, const char *argument, enum agent_via via,
                int64_t milliseconds);
 
 /* consul-0 does it; does not, with a message that has words in it. */
-void scene_expect_fine(struct scene *scene, enum tell_kind kind, const char *argument, enum ask_way via);
-void scene_expect_failure(struct scene *scene, enum tell_kind kind, const char *argument, enum ask_way via,
+void scene_expect_fine(struct scene *scene, enum operation_kind kind, const char *argument, enum agent_via via);
+void scene_expect_failure(struct scene *scene, enum operation_kind kind, const char *argument, enum agent_via via,
                           enum err_kind expected, const char *words);
 
 /* What the servers were sent since the last time: "GET /v1/status/leader, PUT /v1/agent/leave, exec consul leave". */

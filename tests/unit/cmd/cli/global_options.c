@@ -77,7 +77,7 @@ Test(global, what_is_not_given_is_null)
 	cr_expect_null(inputs.home);
 	cr_expect(!inputs.insecure_skip_tls_verify);
 	cr_expect_str_eq(global.name, "consul");
-	cr_expect_eq(global.via, ASK_NONE);
+	cr_expect_eq(global.via, VIA_NONE);
 }
 
 Test(global, our_own_options)
@@ -87,7 +87,7 @@ Test(global, our_own_options)
 
 	cr_expect_eq(global_timeout_ms(&global, 10000), 10000);
 	parse("--via tunnel --via=exec --name server --timeout 1m30s --request-timeout=5 -v=6", &words, &global);
-	cr_expect_eq(global.via, ASK_EXEC);
+	cr_expect_eq(global.via, VIA_EXEC);
 	cr_expect_str_eq(global.name, "server");
 	cr_expect_eq(global.request_timeout_ms, 5000);
 	cr_expect_eq(global.verbosity, 6);
@@ -99,9 +99,9 @@ Test(global, via_has_the_order_of_the_ways_to_ask)
 	const struct option *via = option_find(global_option_table, "via", 0);
 
 	cr_assert_not_null(via);
-	cr_expect_str_eq(via->choices[ASK_NONE], "auto");
-	cr_expect_str_eq(via->choices[ASK_TUNNEL], "tunnel");
-	cr_expect_str_eq(via->choices[ASK_EXEC], "exec");
+	cr_expect_str_eq(via->choices[VIA_NONE], "auto");
+	cr_expect_str_eq(via->choices[VIA_TUNNEL], "tunnel");
+	cr_expect_str_eq(via->choices[VIA_EXEC], "exec");
 }
 
 static bool is_readable(int fd)

@@ -211,10 +211,10 @@ static const char *no_variable(void *context, const char *name)
 /* Every `kubectl consul` in a script. Returns how many there are. */
 static size_t expect_script(const char *place, const char *text, bool mentioned)
 {
-	_cleanup_script_ struct script script = SCRIPT_INIT;
+	_cleanup_shell_script_ struct shell_script script = SHELL_SCRIPT_INIT;
 	size_t count = 0;
 
-	script_read(text, no_variable, NULL, &script);
+	shell_script_read(text, no_variable, NULL, &script);
 	for (size_t i = 0; i < script.count; i++) {
 		char **words = script.commands[i].items;
 		size_t prompt = str_equal(words[0], "$");

@@ -22,7 +22,7 @@ Test(access, the_users_token_comes_before_the_secrets)
 	struct access access = ACCESS_INIT;
 
 	cr_assert_null(access_token(NULL));
-	cr_assert_eq(access_via(NULL), ASK_NONE);
+	cr_assert_eq(access_via(NULL), VIA_NONE);
 	cr_assert_null(access_token(&access));
 	err_set(&access.err, ERR_FORBIDDEN, "not yet");
 	access_take(&access, xstrdup("found"));
@@ -107,7 +107,7 @@ static struct {
 	struct kube_client_options client_options;
 	struct kube_client *client;
 	struct access access;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct err err;
 } world;
 
@@ -127,14 +127,14 @@ static void look(void)
 		                           .access = &world.access,
 		                           .deadline_ms = clock_monotonic_ms() + LONG_MS };
 
-	snapshot_release(&world.snapshot);
-	world.snapshot = (struct snapshot)SNAPSHOT_INIT;
+	cluster_state_release(&world.snapshot);
+	world.snapshot = (struct cluster_state)CLUSTER_STATE_INIT;
 	cr_assert_eq(observe(world.client, &options, &world.snapshot, &world.err), 0, "%s", world.err.message);
 }
 
 static void stop(void)
 {
-	snapshot_release(&world.snapshot);
+	cluster_state_release(&world.snapshot);
 	access_release(&world.access);
 	kube_client_free(world.client);
 	loop_free(world.loop);
@@ -143,7 +143,7 @@ static void stop(void)
 	err_release(&world.err);
 }
 
-TestSuite(access_look, .fini = stop, .timeout = 300);
+TestSuite(access_find_token, .fini = stop, .timeout = 300);
 
 static void expect_answers(bool expected)
 {
@@ -152,7 +152,7 @@ static void expect_answers(bool expected)
 		             world.snapshot.servers[i].view.self_err.message);
 }
 
-Test(access_look, without_acls_no_secret_is_read)
+Test(access_find_token, without_acls_no_secret_is_read)
 {
 	start(&(struct cluster_options){ .count = 3 });
 	look();
@@ -161,7 +161,7 @@ Test(access_look, without_acls_no_secret_is_read)
 	cr_assert_not(world.access.looked);
 }
 
-Test(access_look, the_secret_is_read_once)
+Test(access_find_token, the_secret_is_read_once)
 {
 	start(&(struct cluster_options){ .count = 3, .acl_token = TOKEN, .secret = TOKEN "\n" });
 	look();
@@ -173,7 +173,7 @@ Test(access_look, the_secret_is_read_once)
 	cr_assert_eq(apiserver_count(world.api, NULL, SECRETS), 1);
 }
 
-Test(access_look, the_recovery_token_is_read_too)
+Test(access_find_token, the_recovery_token_is_read_too)
 {
 	start(&(struct cluster_options){
 	    .count = 1, .acl_token = TOKEN, .secret = TOKEN, .recovery = "11111111-2222-4333-8444-555555555555\n" });
@@ -187,7 +187,7 @@ Test(access_look, the_recovery_token_is_read_too)
 	cr_assert_null(access_recovery(NULL));
 }
 
-Test(access_look, an_invalid_recovery_token_is_ignored)
+Test(access_find_token, an_invalid_recovery_token_is_ignored)
 {
 	start(&(struct cluster_options){ .count = 1, .acl_token = TOKEN, .secret = TOKEN, .recovery = "two words" });
 	look();
@@ -196,7 +196,7 @@ Test(access_look, an_invalid_recovery_token_is_ignored)
 	cr_assert_not(err_is_set(&world.access.err));
 }
 
-Test(access_look, with_a_given_token_no_secret_is_read)
+Test(access_find_token, with_a_given_token_no_secret_is_read)
 {
 	start(
 	    &(struct cluster_options){ .count = 3, .acl_token = TOKEN, .secret = "another", .secret_is_barred = true });
@@ -206,18 +206,18 @@ Test(access_look, with_a_given_token_no_secret_is_read)
 	cr_assert_eq(apiserver_count(world.api, NULL, SECRETS), 0);
 }
 
-Test(access_look, without_access_no_secret_is_read)
+Test(access_find_token, without_access_no_secret_is_read)
 {
 	struct observe_options options = { .namespace_name = "consul", .deadline_ms = clock_monotonic_ms() + LONG_MS };
 
 	start(&(struct cluster_options){ .count = 1, .acl_token = TOKEN, .secret = TOKEN });
-	world.snapshot = (struct snapshot)SNAPSHOT_INIT;
+	world.snapshot = (struct cluster_state)CLUSTER_STATE_INIT;
 	cr_assert_eq(observe(world.client, &options, &world.snapshot, &world.err), 0);
 	expect_answers(false);
 	cr_assert_eq(apiserver_count(world.api, NULL, SECRETS), 0);
 }
 
-Test(access_look, a_missing_or_forbidden_secret_is_no_error)
+Test(access_find_token, a_missing_or_forbidden_secret_is_no_error)
 {
 	static const struct {
 		bool barred, missing;
@@ -243,7 +243,7 @@ Test(access_look, a_missing_or_forbidden_secret_is_no_error)
 	}
 }
 
-Test(access_look, a_secret_without_a_token_is_read_again)
+Test(access_find_token, a_secret_without_a_token_is_read_again)
 {
 	start(&(struct cluster_options){ .count = 1, .secret = "" });
 	look();
@@ -254,7 +254,7 @@ Test(access_look, a_secret_without_a_token_is_read_again)
 	cr_assert_eq(apiserver_count(world.api, NULL, SECRETS), 2);
 }
 
-Test(access_look, an_invalid_token_is_not_sent)
+Test(access_find_token, an_invalid_token_is_not_sent)
 {
 	start(&(struct cluster_options){ .count = 1, .secret = "two words" });
 	look();

@@ -31,8 +31,8 @@ static void look(struct access *access)
 		.deadline_ms = clock_monotonic_ms() + TELL_LONG_MS,
 	};
 
-	snapshot_release(&scene.snapshot);
-	scene.snapshot = (struct snapshot)SNAPSHOT_INIT;
+	cluster_state_release(&scene.snapshot);
+	scene.snapshot = (struct cluster_state)CLUSTER_STATE_INIT;
 	cr_assert_eq(observe(scene.client, &how, &scene.snapshot, &scene.err), 0, "%s", scene.err.message);
 }
 
@@ -57,14 +57,14 @@ static void expect_discretion(void)
 	}
 }
 
-static void expect_all_known(enum ask_way way)
+static void expect_all_known(enum agent_via way)
 {
 	for (size_t i = 0; i < scene.snapshot.server_count; i++) {
-		const struct view *view = &scene.snapshot.servers[i].view;
+		const struct agent_view *view = &scene.snapshot.servers[i].view;
 
-		cr_expect_eq(view->way, way);
+		cr_expect_eq(view->via, way);
 		cr_expect(view->members_known && view->peers_known && view->self_known, "%zu: %s", i,
-		          view_first_err(view) ? view_first_err(view)->message : "");
+		          agent_view_first_err(view) ? agent_view_first_err(view)->message : "");
 		cr_expect_eq(view->member_count, scene.snapshot.server_count);
 	}
 	cr_expect(scene.snapshot.autopilot.known, "%s", scene.snapshot.autopilot.err.message);
@@ -75,11 +75,11 @@ static void expect_all_known(enum ask_way way)
 
 Test(access_ways, in_a_tunnel_it_is_a_header)
 {
-	struct access access = { .via = ASK_TUNNEL, .given = TOKEN };
+	struct access access = { .via = VIA_TUNNEL, .given = TOKEN };
 
 	start(&(struct cluster_options){ .count = 3, .acl_token = TOKEN });
 	look(&access);
-	expect_all_known(ASK_TUNNEL);
+	expect_all_known(VIA_TUNNEL);
 }
 
 /* What the image has decides what is run: the scripted programs take no command line with the token in it. */
@@ -88,11 +88,11 @@ Test(access_ways, exec_gets_it_on_stdin)
 	for (int tools = 0; tools < 4; tools++) {
 		const struct cluster_server server = { .has_wget = tools & 1, .has_curl = tools & 2 };
 		const struct cluster_server servers[] = { server, server, server };
-		struct access access = { .via = ASK_EXEC, .given = TOKEN };
+		struct access access = { .via = VIA_EXEC, .given = TOKEN };
 
 		start(&(struct cluster_options){ .servers = servers, .count = 3, .acl_token = TOKEN });
 		look(&access);
-		expect_all_known(ASK_EXEC);
+		expect_all_known(VIA_EXEC);
 		/* curl and wget give JSON, which tells more than the CLI's table; wget is not used with a token. */
 		cr_expect_eq(scene.snapshot.servers[0].view.self.name != NULL, (tools & 2) != 0, "%d", tools);
 		for (size_t i = 0; i < 3; i++)
@@ -105,11 +105,11 @@ Test(access_ways, exec_gets_it_on_stdin)
 Test(access_ways, without_a_token_there_is_no_stdin)
 {
 	static const struct cluster_server servers[] = { { .has_wget = true }, { .has_curl = true }, { 0 } };
-	struct access access = { .via = ASK_EXEC };
+	struct access access = { .via = VIA_EXEC };
 
 	start(&(struct cluster_options){ .servers = servers, .count = 3 });
 	look(&access);
-	expect_all_known(ASK_EXEC);
+	expect_all_known(VIA_EXEC);
 	for (size_t i = 0; i < apiserver_request_total(scene.api); i++)
 		cr_expect_null(strstr(apiserver_request_at(scene.api, i)->query, "stdin=true"));
 }
@@ -118,12 +118,12 @@ Test(access_ways, without_a_shell_a_token_needs_a_tunnel)
 {
 	static const struct cluster_server servers[] = { { .way = WAY_NO_SHELL } };
 	struct access access = { .given = TOKEN };
-	const struct view *view;
+	const struct agent_view *view;
 
 	start(&(struct cluster_options){ .servers = servers, .count = 1, .acl_token = TOKEN });
 	look(&access);
 	view = &scene.snapshot.servers[0].view;
-	cr_assert_not(view_answered(view));
+	cr_assert_not(agent_view_answered(view));
 	cr_assert_not_null(strstr(view->self_err.message, "no shell"), "%s", view->self_err.message);
 	cr_assert_not_null(strstr(view->self_err.message, "--via tunnel"), "%s", view->self_err.message);
 	expect_discretion();
@@ -133,7 +133,7 @@ Test(access_ways, without_a_shell_a_token_needs_a_tunnel)
 Test(access_ways, a_refused_token_is_not_tried_by_exec)
 {
 	struct access access = { .given = "wrong" };
-	const struct view *view;
+	const struct agent_view *view;
 	size_t execs;
 
 	start(&(struct cluster_options){ .count = 3, .acl_token = TOKEN });
@@ -150,7 +150,7 @@ Test(access_ways, a_refused_token_is_not_tried_by_exec)
 
 Test(access_ways, the_secrets_token_may_be_unknown_to_consul_yet)
 {
-	for (enum ask_way way = ASK_TUNNEL; way <= ASK_EXEC; way++) {
+	for (enum agent_via way = VIA_TUNNEL; way <= VIA_EXEC; way++) {
 		struct access access = { .via = way };
 
 		start(&(struct cluster_options){
@@ -166,13 +166,13 @@ Test(access_ways, the_secrets_token_may_be_unknown_to_consul_yet)
 
 Test(access_ways, the_error_explains_the_refused_token)
 {
-	struct access access = { .via = ASK_TUNNEL };
-	const struct view *view;
+	struct access access = { .via = VIA_TUNNEL };
+	const struct agent_view *view;
 
 	start(&(struct cluster_options){ .count = 3, .acl_token = TOKEN, .secret = "not-bootstrapped" });
 	look(&access);
 	view = &scene.snapshot.servers[1].view;
-	cr_assert_not(view_answered(view));
+	cr_assert_not(agent_view_answered(view));
 	cr_assert_eq(view->self_err.kind, ERR_FORBIDDEN);
 	cr_assert_not_null(strstr(view->self_err.message, "ACL not found"), "%s", view->self_err.message);
 	access_release(&access);
@@ -181,16 +181,16 @@ Test(access_ways, the_error_explains_the_refused_token)
 Test(access_ways, an_order_works_without_it)
 {
 	struct access access = { .found = (char[]){ "not-bootstrapped" }, .looked = true };
-	const struct tell order = { TELL_FORCE_LEAVE, "consul-2" };
+	const struct operation order = { OPERATION_FORCE_LEAVE, "consul-2" };
 
 	start(&(struct cluster_options){ .count = 3, .acl_token = TOKEN, .acl_allows = true });
-	for (access.via = ASK_TUNNEL; access.via <= ASK_EXEC; access.via++)
-		cr_expect_eq(tell(scene.client, &scene.snapshot.servers[0], &order, &access,
-		                  clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
+	for (access.via = VIA_TUNNEL; access.via <= VIA_EXEC; access.via++)
+		cr_expect_eq(operation_send(scene.client, &scene.snapshot.servers[0], &order, &access,
+		                            clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
 		             0, "%s", scene.err.message);
 	access = (struct access){ .given = "not-bootstrapped" };
-	cr_expect_eq(tell(scene.client, &scene.snapshot.servers[0], &order, &access,
-	                  clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
+	cr_expect_eq(operation_send(scene.client, &scene.snapshot.servers[0], &order, &access,
+	                            clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
 	             -1);
 	cr_expect_eq(scene.err.kind, ERR_FORBIDDEN);
 }
@@ -212,18 +212,19 @@ static const struct cluster_options without_leader = {
 	.recovery = RECOVERY,
 };
 
-static void expect_told_all(const struct view *view, bool got_round)
+static void expect_told_all(const struct agent_view *view, bool got_round)
 {
-	cr_assert(view->self_known && view->members_known && view->peers_known, "%s", view_first_err(view)->message);
+	cr_assert(view->self_known && view->members_known && view->peers_known, "%s",
+	          agent_view_first_err(view)->message);
 	cr_expect_eq(view->peers_source, PEERS_SELF);
 	cr_expect_eq(view->peer_count, 3);
 	cr_expect_eq(view->member_count, 3);
-	cr_expect_eq(refusal_was_got_round(view), got_round, "%s", view->peers_err.message);
+	cr_expect_eq(permission_error_was_bypassed(view), got_round, "%s", view->peers_err.message);
 }
 
 Test(access_ways, a_server_that_knows_no_token_gets_the_recovery_token)
 {
-	for (enum ask_way way = ASK_TUNNEL; way <= ASK_EXEC; way++) {
+	for (enum agent_via way = VIA_TUNNEL; way <= VIA_EXEC; way++) {
 		struct access access = { .via = way };
 
 		start(&without_leader);
@@ -246,7 +247,7 @@ Test(access_ways, an_unknown_token_is_not_waited_for)
 		{ 0 },
 	};
 	struct cluster_options options = without_leader;
-	struct access access = { .via = ASK_TUNNEL };
+	struct access access = { .via = VIA_TUNNEL };
 
 	options.api.routes = held;
 	start(&options);
@@ -272,25 +273,25 @@ static size_t count_recovery(void)
 Test(access_ways, the_recovery_token_is_only_used_if_necessary)
 {
 	struct cluster_options options = without_leader;
-	struct access access = { .via = ASK_TUNNEL };
+	struct access access = { .via = VIA_TUNNEL };
 
 	options.servers = NULL;
 	options.leader = 0;
 	start(&options);
 	look(&access);
-	expect_all_known(ASK_TUNNEL);
+	expect_all_known(VIA_TUNNEL);
 	cr_expect_eq(count_recovery(), 0);
 	access_release(&access);
 }
 
 Test(access_ways, the_users_token_is_the_only_one)
 {
-	struct access access = { .via = ASK_TUNNEL, .given = TOKEN };
+	struct access access = { .via = VIA_TUNNEL, .given = TOKEN };
 
 	start(&without_leader);
 	look(&access);
 	cr_expect_eq(count_recovery(), 0);
-	cr_expect_not(view_answered(&scene.snapshot.servers[0].view));
+	cr_expect_not(agent_view_answered(&scene.snapshot.servers[0].view));
 	access.given = RECOVERY;
 	look(&access);
 	for (size_t i = 0; i < 3; i++)
@@ -300,13 +301,13 @@ Test(access_ways, the_users_token_is_the_only_one)
 Test(access_ways, a_server_that_knows_no_token_joins_by_the_recovery_token)
 {
 	struct access access = { .found = (char[]){ TOKEN }, .recovery = (char[]){ RECOVERY }, .looked = true };
-	const struct tell join = { TELL_JOIN, "10.244.0.3" };
+	const struct operation join = { OPERATION_JOIN, "10.244.0.3" };
 
 	start(&without_leader);
-	for (access.via = ASK_TUNNEL; access.via <= ASK_EXEC; access.via++) {
+	for (access.via = VIA_TUNNEL; access.via <= VIA_EXEC; access.via++) {
 		err_release(&scene.err);
-		cr_expect_eq(tell(scene.client, &scene.snapshot.servers[0], &join, &access,
-		                  clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
+		cr_expect_eq(operation_send(scene.client, &scene.snapshot.servers[0], &join, &access,
+		                            clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
 		             0, "%s", scene.err.message);
 	}
 	expect_discretion();
@@ -316,21 +317,21 @@ Test(access_ways, a_server_that_knows_no_token_joins_by_the_recovery_token)
 
 Test(access_ways, orders_carry_it)
 {
-	const struct tell order = { TELL_FORCE_LEAVE, "consul-2" };
+	const struct operation order = { OPERATION_FORCE_LEAVE, "consul-2" };
 	struct access access = { .given = TOKEN };
 
 	start(&(struct cluster_options){ .count = 3, .acl_token = TOKEN });
-	for (access.via = ASK_TUNNEL; access.via <= ASK_EXEC; access.via++)
-		cr_expect_eq(tell(scene.client, &scene.snapshot.servers[0], &order, &access,
-		                  clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
+	for (access.via = VIA_TUNNEL; access.via <= VIA_EXEC; access.via++)
+		cr_expect_eq(operation_send(scene.client, &scene.snapshot.servers[0], &order, &access,
+		                            clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
 		             0, "%s", scene.err.message);
 	cr_expect_eq(apiserver_count(scene.api, "PUT", "/v1/agent/force-leave/consul-2"), 1);
 	cr_expect_str_eq(apiserver_find(scene.api, "STDIN", NULL, 0)->body, TOKEN "\n");
 	expect_discretion();
 	access.given = NULL;
-	access.via = ASK_TUNNEL;
-	cr_expect_eq(tell(scene.client, &scene.snapshot.servers[0], &order, &access,
-	                  clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
+	access.via = VIA_TUNNEL;
+	cr_expect_eq(operation_send(scene.client, &scene.snapshot.servers[0], &order, &access,
+	                            clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
 	             -1);
 	cr_expect_not_null(strstr(scene.err.message, "operator:write"), "%s", scene.err.message);
 }
@@ -338,14 +339,14 @@ Test(access_ways, orders_carry_it)
 /* A foreign string stays one word, though a shell is there. */
 Test(access_ways, an_argument_is_not_run_by_the_shell)
 {
-	const struct tell order = { TELL_FORCE_LEAVE, "x;$(id) y" };
-	struct access access = { .via = ASK_EXEC, .given = TOKEN };
+	const struct operation order = { OPERATION_FORCE_LEAVE, "x;$(id) y" };
+	struct access access = { .via = VIA_EXEC, .given = TOKEN };
 	_cleanup_free_ char *word = NULL;
 	size_t execs;
 
 	start(&(struct cluster_options){ .count = 3, .acl_token = TOKEN });
-	cr_assert_eq(tell(scene.client, &scene.snapshot.servers[0], &order, &access,
-	                  clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
+	cr_assert_eq(operation_send(scene.client, &scene.snapshot.servers[0], &order, &access,
+	                            clock_monotonic_ms() + TELL_LONG_MS, &scene.err),
 	             -1);
 	execs = apiserver_count(scene.api, "GET", "*/pods/consul-0/exec");
 	word =
@@ -371,14 +372,14 @@ static const struct apiserver_exec exec_refuses[] = {
 Test(access_ways, a_backup_carries_it)
 {
 	struct access access = { .given = TOKEN };
-	struct backup_info info;
+	struct snapshot_info info;
 
 	start(&(struct cluster_options){ .count = 1 });
 	scene_script(&scene, refuses, exec_refuses);
-	for (access.via = ASK_NONE; access.via <= ASK_EXEC; access.via++) {
+	for (access.via = VIA_NONE; access.via <= VIA_EXEC; access.via++) {
 		err_release(&scene.err);
-		cr_assert_eq(backup_save(scene.client, &scene.snapshot.servers[0], &access, "/tmp/never-made",
-		                         clock_monotonic_ms() + TELL_LONG_MS, &info, &scene.err),
+		cr_assert_eq(snapshot_save(scene.client, &scene.snapshot.servers[0], &access, "/tmp/never-made",
+		                           clock_monotonic_ms() + TELL_LONG_MS, &info, &scene.err),
 		             -1);
 		cr_expect_eq(scene.err.kind, ERR_FORBIDDEN, "%s", scene.err.message);
 		cr_expect_not_null(strstr(scene.err.hint, "--token-file"));
@@ -424,7 +425,7 @@ Test(access_ways, one_request_has_the_given_token)
 		cr_expect_eq(call.http_status, cases[i].status, "%zu: %ld", i, call.http_status);
 		cr_expect(call.answer.secret);
 		if (call.http_status == 403) {
-			_cleanup_free_ char *words = agent_words(&call);
+			_cleanup_free_ char *words = agent_message(&call);
 
 			cr_expect_str_eq(words,
 			                 cases[i].call && *cases[i].call ? "ACL not found" : "Permission denied");
@@ -457,7 +458,7 @@ Test(access_ways, https_returns_the_certificate)
 
 	start(&(struct cluster_options){ .count = 3, .acl_token = TOKEN, .https = true });
 	look(&access);
-	expect_all_known(ASK_TUNNEL);
+	expect_all_known(VIA_TUNNEL);
 	for (size_t i = 0; i < 3; i++) {
 		const struct certificate *certificate = &scene.snapshot.servers[i].view.certificate;
 

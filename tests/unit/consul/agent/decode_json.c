@@ -7,9 +7,9 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-typedef int decode_fn(const char *text, size_t length, struct view *view, struct err *err);
+typedef int decode_fn(const char *text, size_t length, struct agent_view *view, struct err *err);
 
-static void decode_file(decode_fn *decode, const char *name, struct view *view)
+static void decode_file(decode_fn *decode, const char *name, struct agent_view *view)
 {
 	size_t length;
 	_cleanup_free_ char *text = fixture_read(name, &length);
@@ -22,25 +22,25 @@ static void decode_file(decode_fn *decode, const char *name, struct view *view)
 /* Decodes text, which must fail with this kind and with words in the message. */
 static void expect_error(decode_fn *decode, const char *text, enum err_kind kind, const char *words)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	cr_assert_eq(decode(text, strlen(text), &view, &err), -1, "%.80s", text);
 	cr_expect_eq(err.kind, kind, "%.80s: %s", text, err.message);
 	cr_expect_not_null(strstr(err.message, words), "\"%s\" lacks \"%s\"", err.message, words);
-	cr_expect_not(view_answered(&view));
-	view_release(&view);
+	cr_expect_not(agent_view_answered(&view));
+	agent_view_release(&view);
 }
 
 Test(decode_json, members_of_a_healthy_cluster)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	const struct member *member;
 
 	decode_file(decode_members_json, "1.8.7/healthy-0-members.json", &view);
 	cr_assert(view.members_known);
 	cr_assert_eq(view.member_count, 3);
-	member = view_member_by_name(&view, "consul-1");
+	member = agent_view_member_by_name(&view, "consul-1");
 	cr_assert_not_null(member);
 	cr_expect_str_eq(member->address, "127.87.0.3");
 	cr_expect_eq(member->port, 8301);
@@ -51,37 +51,37 @@ Test(decode_json, members_of_a_healthy_cluster)
 	cr_expect_str_eq(member->datacenter, "dc1");
 	cr_expect_eq(member->protocol, 2);
 	cr_expect_eq(member->expect, 3);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, a_server_that_bootstraps_alone_expects_one)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_members_json, "1.8.7/encrypted-0-members.json", &view);
 	cr_assert_eq(view.member_count, 1);
 	cr_expect_eq(view.members[0].expect, 1);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, failed_left_and_clients)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_members_json, "1.8.7/failed-2-members.json", &view);
-	cr_expect_eq(view_member_by_name(&view, "consul-1")->status, MEMBER_FAILED);
+	cr_expect_eq(agent_view_member_by_name(&view, "consul-1")->status, MEMBER_FAILED);
 	decode_file(decode_members_json, "1.8.7/noleader-0-members.json", &view);
-	cr_expect_eq(view_member_by_name(&view, "consul-1")->status, MEMBER_LEFT);
+	cr_expect_eq(agent_view_member_by_name(&view, "consul-1")->status, MEMBER_LEFT);
 	cr_expect_eq(view.member_count, 4);
 	decode_file(decode_members_json, "1.8.7/client-0-members.json", &view);
-	cr_expect_not(view_member_by_name(&view, "web-0")->is_server);
-	cr_expect(view_member_by_name(&view, "consul-0")->is_server);
-	view_release(&view);
+	cr_expect_not(agent_view_member_by_name(&view, "web-0")->is_server);
+	cr_expect(agent_view_member_by_name(&view, "consul-0")->is_server);
+	agent_view_release(&view);
 }
 
 Test(decode_json, ipv6_and_unknown_numbers)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_members_json, "1.18.0/members.json", &view);
 	cr_expect_str_eq(view.members[0].address, "fd00::10");
@@ -91,12 +91,12 @@ Test(decode_json, ipv6_and_unknown_numbers)
 	decode_file(decode_raft_json, "1.18.0/raft.json", &view);
 	cr_expect_null(view.peers[1].name);
 	cr_expect_eq(view.peers[1].protocol, 0);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, raft_peers_of_the_endpoint)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_raft_json, "1.8.7/nonvoter-0-raft.json", &view);
 	cr_assert(view.peers_known);
@@ -108,12 +108,12 @@ Test(decode_json, raft_peers_of_the_endpoint)
 	cr_expect_eq(view.peers[0].protocol, 3);
 	cr_expect(view.peers[2].voter);
 	cr_expect_not(view.peers[3].voter);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, self_of_a_follower)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_self_json, "1.8.7/healthy-0-self.json", &view);
 	cr_assert(view.self_known);
@@ -140,7 +140,7 @@ Test(decode_json, self_of_a_follower)
 	cr_assert_eq(view.peer_count, 3);
 	cr_expect(view.peers[2].leader);
 	cr_expect_null(view.peers[2].name);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, self_has_the_tls_settings)
@@ -162,14 +162,14 @@ Test(decode_json, self_has_the_tls_settings)
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		_cleanup_free_ char *text = xasprintf("{\"Config\":{},\"Stats\":{},\"DebugConfig\":%s}", cases[i].text);
 		_cleanup_err_ struct err err = ERR_INIT;
-		struct view view = VIEW_INIT;
+		struct agent_view view = AGENT_VIEW_INIT;
 
 		cr_assert_eq(decode_self_json(text, strlen(text), &view, &err), 0, "%s", err.message);
 		cr_expect_eq(view.self.verifies_outgoing, cases[i].outgoing, "%zu", i);
 		cr_expect_eq(view.self.verifies_incoming, cases[i].incoming, "%zu", i);
 		cr_expect_eq(view.self.verifies_hostname, cases[i].hostname, "%zu", i);
 		cr_expect_eq(view.self.acls_enabled, cases[i].acls, "%zu", i);
-		view_release(&view);
+		agent_view_release(&view);
 	}
 }
 
@@ -188,11 +188,11 @@ Test(decode_json, the_default_policy_of_acls)
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		_cleanup_free_ char *text = xasprintf("{\"Config\":{},\"Stats\":{},\"DebugConfig\":%s}", cases[i].text);
 		_cleanup_err_ struct err err = ERR_INIT;
-		struct view view = VIEW_INIT;
+		struct agent_view view = AGENT_VIEW_INIT;
 
 		cr_assert_eq(decode_self_json(text, strlen(text), &view, &err), 0, "%s", err.message);
 		cr_expect_eq(view.self.acls_allow, cases[i].allow, "%zu", i);
-		view_release(&view);
+		agent_view_release(&view);
 	}
 }
 
@@ -201,7 +201,7 @@ Test(decode_json, self_of_a_secured_server)
 	static const char *const files[] = { "1.8.7/secured-0-self.json", "1.18.0/secured-self.json" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
-		struct view view = VIEW_INIT;
+		struct agent_view view = AGENT_VIEW_INIT;
 
 		decode_file(decode_self_json, files[i], &view);
 		cr_expect_eq(view.self.verifies_outgoing, 1, "%s", files[i]);
@@ -210,48 +210,48 @@ Test(decode_json, self_of_a_secured_server)
 		cr_expect_eq(view.self.acls_enabled, 1, "%s", files[i]);
 		cr_expect_eq(view.self.acls_allow, 0, "%s", files[i]);
 		cr_expect(view.self.gossip_encrypted, "%s", files[i]);
-		view_release(&view);
+		agent_view_release(&view);
 	}
 }
 
 Test(decode_json, self_in_other_states)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_self_json, "1.8.7/encrypted-0-self.json", &view);
 	cr_expect(view.self.gossip_encrypted);
 	cr_expect_eq(view.self.leave_on_terminate, 1);
 	cr_expect_eq(view.self.role, RAFT_LEADER);
 	cr_expect_eq(view.self.last_contact_ms, 0);
-	view_release(&view);
+	agent_view_release(&view);
 	decode_file(decode_self_json, "1.8.7/noleader-0-self.json", &view);
 	cr_expect_eq(view.self.role, RAFT_CANDIDATE);
 	cr_expect_null(view.self.leader_address);
 	cr_expect_geq(view.self.last_contact_ms, 60000);
-	view_release(&view);
+	agent_view_release(&view);
 	decode_file(decode_self_json, "1.8.7/bootstrapping-0-self.json", &view);
 	cr_expect(view.peers_known);
 	cr_expect_eq(view.peer_count, 0);
 	cr_expect_eq(view.self.last_contact_ms, -1);
-	view_release(&view);
+	agent_view_release(&view);
 	decode_file(decode_self_json, "1.8.7/client-agent-self.json", &view);
 	cr_expect_not(view.self.is_server);
 	cr_expect_eq(view.self.role, RAFT_UNKNOWN);
 	cr_expect_not(view.peers_known);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 /* Recovery by peers.json leaves a snapshot and an empty log, until there is a leader. */
 Test(decode_json, the_last_entry_may_be_in_the_snapshot)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_self_json, "1.8.7/recovered-0-self.json", &view);
 	cr_expect_eq(view.self.last_log_index, 17);
 	cr_expect_eq(view.self.last_log_term, 2);
 	cr_expect_str_eq(view.self.data_dir, "t");
 	cr_expect_eq(view.peer_count, 2);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, the_data_directory_has_two_places)
@@ -261,7 +261,7 @@ Test(decode_json, the_data_directory_has_two_places)
 		"{\"Config\":{\"DataDir\":\"/consul/data\"},\"Stats\":{}}",
 		"{\"Config\":{\"DataDir\":\"/other\"},\"DebugConfig\":{\"DataDir\":\"/consul/data\"},\"Stats\":{}}",
 	};
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
@@ -270,27 +270,27 @@ Test(decode_json, the_data_directory_has_two_places)
 		cr_expect_eq(view.self.last_log_index, 0);
 		cr_expect_eq(view.self.last_log_term, 0);
 	}
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, the_endpoint_wins_over_self_in_either_order)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_raft_json, "1.8.7/healthy-0-raft.json", &view);
 	decode_file(decode_self_json, "1.8.7/healthy-0-self.json", &view);
 	cr_expect_eq(view.peers_source, PEERS_RAFT);
-	view_release(&view);
+	agent_view_release(&view);
 	decode_file(decode_self_json, "1.8.7/healthy-0-self.json", &view);
 	decode_file(decode_raft_json, "1.8.7/healthy-0-raft.json", &view);
 	cr_expect_eq(view.peers_source, PEERS_RAFT);
 	cr_expect_not_null(view.peers[0].name);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, an_unreadable_endpoint_leaves_the_peers_of_self)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	decode_file(decode_self_json, "1.8.7/restarted-0-self.json", &view);
@@ -298,7 +298,7 @@ Test(decode_json, an_unreadable_endpoint_leaves_the_peers_of_self)
 	cr_expect(view.peers_known);
 	cr_expect_eq(view.peers_source, PEERS_SELF);
 	cr_expect_eq(view.peer_count, 3);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, invalid_answers)
@@ -327,7 +327,7 @@ Test(decode_json, invalid_answers)
 /* A failure after a success leaves nothing half-way. */
 Test(decode_json, an_incomplete_answer_is_unknown)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 	const char *text = "[{\"Name\":\"a\",\"Addr\":\"b\",\"Status\":1},{\"Name\":\"c\"}]";
 
@@ -336,7 +336,7 @@ Test(decode_json, an_incomplete_answer_is_unknown)
 	cr_expect_not(view.members_known);
 	cr_expect_eq(view.member_count, 0);
 	cr_expect_null(view.members);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_json, lists_have_a_limit)

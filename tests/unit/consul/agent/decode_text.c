@@ -7,16 +7,16 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-typedef int decode_fn(const char *text, size_t length, struct view *view, struct err *err);
+typedef int decode_fn(const char *text, size_t length, struct agent_view *view, struct err *err);
 
-static void decode_text(decode_fn *decode, const char *text, struct view *view)
+static void decode_text(decode_fn *decode, const char *text, struct agent_view *view)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	cr_assert_eq(decode(text, strlen(text), view, &err), 0, "%s", err.message);
 }
 
-static void decode_file(decode_fn *decode, const char *name, struct view *view)
+static void decode_file(decode_fn *decode, const char *name, struct agent_view *view)
 {
 	size_t length;
 	_cleanup_free_ char *text = fixture_read(name, &length);
@@ -26,19 +26,19 @@ static void decode_file(decode_fn *decode, const char *name, struct view *view)
 
 static void expect_error(decode_fn *decode, const char *text, enum err_kind kind, const char *words)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	cr_assert_eq(decode(text, strlen(text), &view, &err), -1, "%.80s", text);
 	cr_expect_eq(err.kind, kind, "%.80s: %s", text, err.message);
 	cr_expect_not_null(strstr(err.message, words), "\"%s\" lacks \"%s\"", err.message, words);
-	cr_expect_not(view_answered(&view));
-	view_release(&view);
+	cr_expect_not(agent_view_answered(&view));
+	agent_view_release(&view);
 }
 
 Test(decode_text, short_and_detailed_members_are_equal)
 {
-	struct view brief = VIEW_INIT, detailed = VIEW_INIT;
+	struct agent_view brief = AGENT_VIEW_INIT, detailed = AGENT_VIEW_INIT;
 
 	decode_file(decode_members_text, "1.8.7/client-0-members.txt", &brief);
 	decode_file(decode_members_text, "1.8.7/client-0-members-detailed.txt", &detailed);
@@ -57,23 +57,23 @@ Test(decode_text, short_and_detailed_members_are_equal)
 		cr_expect_not_null(detailed.members[i].id);
 	}
 	cr_expect_eq(detailed.members[0].expect, 3);
-	view_release(&brief);
-	view_release(&detailed);
+	agent_view_release(&brief);
+	agent_view_release(&detailed);
 }
 
 Test(decode_text, a_server_that_bootstraps_alone_expects_one)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_members_text, "1.8.7/encrypted-0-members-detailed.txt", &view);
 	cr_assert_eq(view.member_count, 1);
 	cr_expect_eq(view.members[0].expect, 1);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_text, members_of_other_versions)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_members_text, "0.6.4/members.txt", &view);
 	cr_assert_eq(view.member_count, 3);
@@ -87,12 +87,12 @@ Test(decode_text, members_of_other_versions)
 	cr_assert_eq(view.member_count, 3);
 	cr_expect_str_eq(view.members[0].version, "1.18.0");
 	cr_expect_str_eq(view.members[2].datacenter, "dc1");
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_text, raft_peers_of_three_versions)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_raft_text, "1.8.7/nonvoter-3-raft.txt", &view);
 	cr_assert_eq(view.peer_count, 4);
@@ -110,7 +110,7 @@ Test(decode_text, raft_peers_of_three_versions)
 	cr_expect(view.peers[1].voter);
 	cr_expect_not(view.peers[2].voter);
 	cr_expect_str_eq(view.peers[2].address, "10.244.3.12:8300");
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_text, info_and_self_are_equal)
@@ -122,7 +122,7 @@ Test(decode_text, info_and_self_are_equal)
 	for (size_t i = 0; i < ARRAY_SIZE(states); i++) {
 		_cleanup_free_ char *info = xasprintf("1.8.7/%s-info.txt", states[i]);
 		_cleanup_free_ char *self = xasprintf("1.8.7/%s-self.json", states[i]);
-		struct view a = VIEW_INIT, b = VIEW_INIT;
+		struct agent_view a = AGENT_VIEW_INIT, b = AGENT_VIEW_INIT;
 
 		decode_file(decode_info_text, info, &a);
 		decode_file(decode_self_json, self, &b);
@@ -144,14 +144,14 @@ Test(decode_text, info_and_self_are_equal)
 			cr_expect_eq(a.peers[k].voter, b.peers[k].voter);
 			cr_expect_eq(a.peers[k].leader, b.peers[k].leader);
 		}
-		view_release(&a);
-		view_release(&b);
+		agent_view_release(&a);
+		agent_view_release(&b);
 	}
 }
 
 Test(decode_text, info_of_a_server_without_latest_configuration)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_file(decode_info_text, "0.6.4/info.txt", &view);
 	cr_expect(view.self_known);
@@ -159,12 +159,12 @@ Test(decode_text, info_of_a_server_without_latest_configuration)
 	cr_expect_eq(view.self.last_contact_ms, -1);
 	cr_expect(view.self.gossip_encrypted);
 	cr_expect_not(view.peers_known);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_text, other_lines_and_empty_cells_are_accepted)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	decode_text(decode_members_text,
 	            "WARNING: Node   is  odd\r\n\r\n"
@@ -179,7 +179,7 @@ Test(decode_text, other_lines_and_empty_cells_are_accepted)
 	cr_expect_str_eq(view.members[1].address, "fd00::2");
 	cr_expect_null(view.members[1].version);
 	cr_expect_eq(view.members[1].protocol, 2);
-	view_release(&view);
+	agent_view_release(&view);
 	decode_text(decode_info_text,
 	            "Cannot create /tmp/x: no\r\nconsul:\r\n\tserver = true\r\n\tleader_addr = \r\nraft:\r\n\tstate = "
 	            "Follower\r\n",
@@ -187,7 +187,7 @@ Test(decode_text, other_lines_and_empty_cells_are_accepted)
 	cr_expect(view.self.is_server);
 	cr_expect_null(view.self.leader_address);
 	cr_expect_eq(view.self.role, RAFT_FOLLOWER);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_text, invalid_answers)
@@ -223,7 +223,7 @@ Test(decode_text, an_incomplete_latest_configuration_is_an_error)
 		"{Suffrage:Voter ID:a Address:b:1}",
 		"[x]",
 	};
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	view.self.leader_address = xstrdup("[fd00::1]:8300");
@@ -235,14 +235,14 @@ Test(decode_text, an_incomplete_latest_configuration_is_an_error)
 	cr_expect(view.peers[0].leader);
 	cr_expect(view.peers[0].voter);
 	cr_expect_not(view.peers[1].voter);
-	view_clear_peers(&view);
+	agent_view_clear_peers(&view);
 	for (size_t i = 0; i < ARRAY_SIZE(broken); i++) {
 		cr_expect_eq(decode_latest_configuration(broken[i], &view, &err), -1, "%s", broken[i]);
 		cr_expect_not(view.peers_known);
 		cr_expect_eq(view.peer_count, 0);
 		err_release(&err);
 	}
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(decode_text, lists_have_a_limit)

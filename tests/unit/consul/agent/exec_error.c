@@ -18,7 +18,7 @@ Test(shell, messages_of_runtimes_for_a_missing_shell)
 		_cleanup_err_ struct err err = ERR_INIT;
 
 		err_set(&err, ERR_FAILED, "pod consul-0: the command could not be run: %s", missing[i]);
-		cr_expect(shell_is_missing(&err), "%s", missing[i]);
+		cr_expect(exec_error_is_no_shell(&err), "%s", missing[i]);
 	}
 }
 
@@ -27,5 +27,5 @@ Test(shell, other_errors_do_not_mean_a_missing_shell)
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	err_set(&err, ERR_FAILED, "pod consul-0: container not found");
-	cr_expect_not(shell_is_missing(&err));
+	cr_expect_not(exec_error_is_no_shell(&err));
 }

@@ -19,14 +19,14 @@ Test(tell_ways, the_last_way_that_worked_is_first)
 	struct scene scene;
 
 	scene_start(&scene, NULL);
-	scene.snapshot.servers[0].view.way = ASK_EXEC;
-	scene_expect_fine(&scene, TELL_JOIN, "10.244.0.3", ASK_NONE);
+	scene.snapshot.servers[0].view.via = VIA_EXEC;
+	scene_expect_fine(&scene, OPERATION_JOIN, "10.244.0.3", VIA_NONE);
 	scene_expect_sent(&scene, "exec consul join 10.244.0.3");
-	scene.snapshot.servers[0].view.way = ASK_TUNNEL;
-	scene_expect_fine(&scene, TELL_JOIN, "10.244.0.3", ASK_NONE);
+	scene.snapshot.servers[0].view.via = VIA_TUNNEL;
+	scene_expect_fine(&scene, OPERATION_JOIN, "10.244.0.3", VIA_NONE);
 	scene_expect_sent(&scene, TELL_KNOCK ", PUT /v1/agent/join/10.244.0.3");
-	scene.snapshot.servers[0].view.way = ASK_NONE;
-	scene_expect_fine(&scene, TELL_JOIN, "10.244.0.3", ASK_NONE);
+	scene.snapshot.servers[0].view.via = VIA_NONE;
+	scene_expect_fine(&scene, OPERATION_JOIN, "10.244.0.3", VIA_NONE);
 	scene_expect_sent(&scene, TELL_KNOCK ", PUT /v1/agent/join/10.244.0.3");
 	scene_stop(&scene);
 }
@@ -37,10 +37,10 @@ Test(tell_ways, a_forbidden_tunnel)
 	struct scene scene;
 
 	scene_start(&scene, servers);
-	scene.snapshot.servers[0].view.way = ASK_TUNNEL;
-	scene_expect_fine(&scene, TELL_LEAVE, "", ASK_NONE);
+	scene.snapshot.servers[0].view.via = VIA_TUNNEL;
+	scene_expect_fine(&scene, OPERATION_LEAVE, "", VIA_NONE);
 	scene_expect_sent(&scene, "exec consul leave");
-	scene_expect_failure(&scene, TELL_LEAVE, "", ASK_TUNNEL, ERR_FORBIDDEN, "pods/portforward");
+	scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_TUNNEL, ERR_FORBIDDEN, "pods/portforward");
 	scene_expect_sent(&scene, "");
 	scene_stop(&scene);
 }
@@ -51,11 +51,11 @@ Test(tell_ways, a_forbidden_exec)
 	struct scene scene;
 
 	scene_start(&scene, servers);
-	scene.snapshot.servers[0].view.way = ASK_EXEC;
-	scene_expect_fine(&scene, TELL_FORCE_LEAVE, "consul-1", ASK_NONE);
+	scene.snapshot.servers[0].view.via = VIA_EXEC;
+	scene_expect_fine(&scene, OPERATION_FORCE_LEAVE, "consul-1", VIA_NONE);
 	scene_expect_sent(&scene,
 	                  "exec consul force-leave consul-1, " TELL_KNOCK ", PUT /v1/agent/force-leave/consul-1");
-	scene_expect_failure(&scene, TELL_LEAVE, "", ASK_EXEC, ERR_FORBIDDEN, "pods/exec");
+	scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_EXEC, ERR_FORBIDDEN, "pods/exec");
 	scene_stop(&scene);
 }
 
@@ -65,7 +65,7 @@ Test(tell_ways, neither_way)
 	struct scene scene;
 
 	scene_start(&scene, servers);
-	scene_expect_failure(&scene, TELL_LEAVE, "", ASK_NONE, ERR_FORBIDDEN,
+	scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_NONE, ERR_FORBIDDEN,
 	                     "by tunnel: pods \"consul-0\" is forbidden");
 	cr_expect_not_null(strstr(scene.err.message, "; by exec: pods \"consul-0\" is forbidden"));
 	scene_stop(&scene);
@@ -77,9 +77,9 @@ Test(tell_ways, a_missing_pod_is_not_consuls_404)
 
 	scene_start(&scene, NULL);
 	cluster_set_server(scene.cluster, 0, &(struct cluster_server){ .no_pod = true });
-	scene_expect_failure(&scene, TELL_PRUNE, "x", ASK_TUNNEL, ERR_UNREACHABLE, "not found");
-	scene_expect_failure(&scene, TELL_PRUNE, "x", ASK_EXEC, ERR_UNREACHABLE, "not found");
-	scene_expect_failure(&scene, TELL_PRUNE, "x", ASK_NONE, ERR_UNREACHABLE, "not found");
+	scene_expect_failure(&scene, OPERATION_PRUNE, "x", VIA_TUNNEL, ERR_UNREACHABLE, "not found");
+	scene_expect_failure(&scene, OPERATION_PRUNE, "x", VIA_EXEC, ERR_UNREACHABLE, "not found");
+	scene_expect_failure(&scene, OPERATION_PRUNE, "x", VIA_NONE, ERR_UNREACHABLE, "not found");
 	scene_stop(&scene);
 }
 
@@ -101,8 +101,8 @@ Test(tell_ways, no_agent_behind_the_port)
 
 		scene_start(&scene, NULL);
 		scene_script(&scene, routes, NULL);
-		scene_expect_failure(&scene, TELL_LEAVE, "", ASK_TUNNEL, ERR_UNREACHABLE, "consul-0");
-		scene_expect_fine(&scene, TELL_LEAVE, "", ASK_NONE);
+		scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_TUNNEL, ERR_UNREACHABLE, "consul-0");
+		scene_expect_fine(&scene, OPERATION_LEAVE, "", VIA_NONE);
 		cr_expect_eq(apiserver_count(scene.api, "PUT", "*"), 0);
 		scene_stop(&scene);
 	}
@@ -120,10 +120,10 @@ Test(tell_ways, refused_without_a_token)
 
 	scene_start(&scene, NULL);
 	scene_script(&scene, routes, NULL);
-	scene_expect_fine(&scene, TELL_MIN_QUORUM, "3", ASK_NONE);
-	scene_expect_failure(&scene, TELL_FORCE_LEAVE, "nosuch", ASK_NONE, ERR_NOT_FOUND, "No node found");
+	scene_expect_fine(&scene, OPERATION_MIN_QUORUM, "3", VIA_NONE);
+	scene_expect_failure(&scene, OPERATION_FORCE_LEAVE, "nosuch", VIA_NONE, ERR_NOT_FOUND, "No node found");
 	cr_expect_null(strstr(scene.err.message, "by tunnel"), "%s", scene.err.message);
-	scene_expect_failure(&scene, TELL_FORCE_LEAVE, "x", ASK_TUNNEL, ERR_FORBIDDEN, "operator:write");
+	scene_expect_failure(&scene, OPERATION_FORCE_LEAVE, "x", VIA_TUNNEL, ERR_FORBIDDEN, "operator:write");
 	scene_stop(&scene);
 }
 
@@ -140,12 +140,12 @@ Test(tell_ways, an_order_that_may_have_been_done_is_not_repeated)
 
 	scene_start(&scene, NULL);
 	scene_script(&scene, routes, execs);
-	scene_expect_failure(&scene, TELL_LEAVE, "", ASK_NONE, ERR_PROTOCOL, "consul-0");
+	scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_NONE, ERR_PROTOCOL, "consul-0");
 	scene_expect_sent(&scene, TELL_KNOCK ", PUT /v1/agent/leave");
-	scene_expect_failure(&scene, TELL_JOIN, "x", ASK_NONE, ERR_FAILED, "refuses to join x: no");
+	scene_expect_failure(&scene, OPERATION_JOIN, "x", VIA_NONE, ERR_FAILED, "refuses to join x: no");
 	scene_expect_sent(&scene, TELL_KNOCK ", PUT /v1/agent/join/x");
-	scene.snapshot.servers[0].view.way = ASK_EXEC;
-	scene_expect_failure(&scene, TELL_LEAVE, "", ASK_NONE, ERR_PROTOCOL, "consul-0");
+	scene.snapshot.servers[0].view.via = VIA_EXEC;
+	scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_NONE, ERR_PROTOCOL, "consul-0");
 	scene_expect_sent(&scene, "exec consul leave");
 	scene_stop(&scene);
 }
@@ -176,11 +176,11 @@ Test(tell_ways, only_a_command_that_did_not_start_uses_the_other_way)
 
 		scene_start(&scene, NULL);
 		scene_script(&scene, NULL, execs);
-		scene.snapshot.servers[0].view.way = ASK_EXEC;
+		scene.snapshot.servers[0].view.via = VIA_EXEC;
 		if (i < 2)
-			scene_expect_fine(&scene, TELL_LEAVE, "", ASK_NONE);
+			scene_expect_fine(&scene, OPERATION_LEAVE, "", VIA_NONE);
 		else
-			scene_expect_failure(&scene, TELL_LEAVE, "", ASK_NONE, ERR_PROTOCOL, "consul-0");
+			scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_NONE, ERR_PROTOCOL, "consul-0");
 		scene_expect_sent(&scene, rows[i].sent);
 		scene_stop(&scene);
 	}
@@ -189,7 +189,7 @@ Test(tell_ways, only_a_command_that_did_not_start_uses_the_other_way)
 /* ------------------------------------------------------------------------------------------------ time */
 
 /* It was sent, and no answer came in time. */
-static void expect_unanswered(struct scene *scene, enum tell_kind kind, enum ask_way via, const char *sent)
+static void expect_unanswered(struct scene *scene, enum operation_kind kind, enum agent_via via, const char *sent)
 {
 	for (int64_t ms = TELL_SHORT_MS; scene_tell(scene, 0, kind, "x", via, ms) < 0; ms = patience_more(ms)) {
 		if (scene->err.kind == ERR_TIMEOUT)
@@ -201,7 +201,7 @@ static void expect_unanswered(struct scene *scene, enum tell_kind kind, enum ask
 	scene_expect_sent(scene, sent);
 }
 
-static void expect_not_sent(struct scene *scene, enum tell_kind kind, enum ask_way via)
+static void expect_not_sent(struct scene *scene, enum operation_kind kind, enum agent_via via)
 {
 	cr_expect_eq(scene_tell(scene, 0, kind, "x", via, TELL_SHORT_MS), -1);
 	cr_expect_eq(scene->err.kind, ERR_UNREACHABLE, "%d: %s", (int)scene->err.kind, scene->err.message);
@@ -218,8 +218,8 @@ Test(tell_ways, a_slow_leave)
 
 	scene_start(&scene, NULL);
 	scene_script(&scene, routes, execs);
-	expect_unanswered(&scene, TELL_LEAVE, ASK_NONE, TELL_KNOCK ", PUT /v1/agent/leave");
-	expect_unanswered(&scene, TELL_LEAVE, ASK_EXEC, "exec consul leave");
+	expect_unanswered(&scene, OPERATION_LEAVE, VIA_NONE, TELL_KNOCK ", PUT /v1/agent/leave");
+	expect_unanswered(&scene, OPERATION_LEAVE, VIA_EXEC, "exec consul leave");
 	scene_stop(&scene);
 }
 
@@ -231,20 +231,21 @@ Test(tell_ways, timeout_before_it_is_sent)
 		{ .path = EXEC_PATH, .answer = { .fault = FAULT_SILENCE } },
 		{ 0 }
 	};
-	static const struct apiserver_route late[] = { { .pod = "*",
-		                                         .path = "/v1/status/leader",
-		                                         .answer = { .body = "\"\"",
-		                                                     .delay_ms = TELL_SHORT_MS - TELL_SEND_MS / 2 } },
-		                                       { 0 } };
+	static const struct apiserver_route late[] = {
+		{ .pod = "*",
+		  .path = "/v1/status/leader",
+		  .answer = { .body = "\"\"", .delay_ms = TELL_SHORT_MS - OPERATION_SEND_MS / 2 } },
+		{ 0 }
+	};
 	struct scene scene;
 
 	scene_start(&scene, NULL);
 	scene_script(&scene, routes, NULL);
-	expect_not_sent(&scene, TELL_LEAVE, ASK_NONE);
-	expect_not_sent(&scene, TELL_LEAVE, ASK_TUNNEL);
-	expect_not_sent(&scene, TELL_LEAVE, ASK_EXEC);
+	expect_not_sent(&scene, OPERATION_LEAVE, VIA_NONE);
+	expect_not_sent(&scene, OPERATION_LEAVE, VIA_TUNNEL);
+	expect_not_sent(&scene, OPERATION_LEAVE, VIA_EXEC);
 	scene_script(&scene, late, NULL);
-	expect_not_sent(&scene, TELL_LEAVE, ASK_NONE);
+	expect_not_sent(&scene, OPERATION_LEAVE, VIA_NONE);
 	cr_expect_eq(apiserver_count(scene.api, "PUT", "*"), 0);
 	scene_stop(&scene);
 }
@@ -259,10 +260,10 @@ Test(tell_ways, interrupted)
 	cr_assert_eq(write(ends[1], "x", 1), 1);
 	scene_start(&scene, NULL);
 	loop_set_interrupt(scene.loop, ends[0]);
-	scene_expect_failure(&scene, TELL_LEAVE, "", ASK_NONE, ERR_INTERRUPTED, "");
-	scene_expect_failure(&scene, TELL_LEAVE, "", ASK_EXEC, ERR_INTERRUPTED, "");
+	scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_NONE, ERR_INTERRUPTED, "");
+	scene_expect_failure(&scene, OPERATION_LEAVE, "", VIA_EXEC, ERR_INTERRUPTED, "");
 	err_release(&scene.err);
-	cr_expect_eq(tell_autopilot(scene.client, &scene.snapshot.servers[0], NULL, clock_monotonic_ms() + TELL_LONG_MS,
+	cr_expect_eq(autopilot_read(scene.client, &scene.snapshot.servers[0], NULL, clock_monotonic_ms() + TELL_LONG_MS,
 	                            &autopilot, &scene.err),
 	             -1);
 	cr_expect_eq(scene.err.kind, ERR_INTERRUPTED);
@@ -274,13 +275,13 @@ Test(tell_ways, interrupted)
 
 /* ------------------------------------------------------------------------------------------- autopilot */
 
-Test(tell_autopilot, only_min_quorum_changes)
+Test(autopilot_read, only_min_quorum_changes)
 {
 	const struct apiserver_request *request;
 	struct scene scene;
 
 	scene_start(&scene, NULL);
-	scene_expect_fine(&scene, TELL_MIN_QUORUM, "3", ASK_TUNNEL);
+	scene_expect_fine(&scene, OPERATION_MIN_QUORUM, "3", VIA_TUNNEL);
 	request = apiserver_find(scene.api, "PUT", AUTOPILOT, 0);
 	cr_assert_not_null(request);
 	cr_expect_str_eq(request->query, "cas=4");
@@ -290,23 +291,23 @@ Test(tell_autopilot, only_min_quorum_changes)
 	                 "\"DisableUpgradeMigration\":false,\"UpgradeVersionTag\":\"\",\"CreateIndex\":4,"
 	                 "\"ModifyIndex\":4,\"MinQuorum\":3}");
 	/* What is so already is not written again. */
-	scene_expect_fine(&scene, TELL_MIN_QUORUM, "3", ASK_TUNNEL);
+	scene_expect_fine(&scene, OPERATION_MIN_QUORUM, "3", VIA_TUNNEL);
 	cr_expect_eq(apiserver_count(scene.api, "PUT", AUTOPILOT), 1);
-	scene_expect_fine(&scene, TELL_MIN_QUORUM, "0", ASK_TUNNEL);
+	scene_expect_fine(&scene, OPERATION_MIN_QUORUM, "0", VIA_TUNNEL);
 	cr_expect_eq(apiserver_count(scene.api, "PUT", AUTOPILOT), 2);
 	scene_stop(&scene);
 }
 
 /* Consul Enterprise heeds it; the Community Edition has the setting, too. */
-Test(tell_autopilot, upgrade_migration_is_disabled_and_enabled)
+Test(autopilot_read, upgrade_migration_is_disabled_and_enabled)
 {
 	const struct apiserver_request *request;
 	struct scene scene;
 
 	scene_start(&scene, NULL);
-	scene_expect_fine(&scene, TELL_STOP_MIGRATION, "0", ASK_TUNNEL);
+	scene_expect_fine(&scene, OPERATION_STOP_MIGRATION, "0", VIA_TUNNEL);
 	cr_expect_eq(apiserver_count(scene.api, "PUT", AUTOPILOT), 0, "it is so already");
-	scene_expect_fine(&scene, TELL_STOP_MIGRATION, "1", ASK_TUNNEL);
+	scene_expect_fine(&scene, OPERATION_STOP_MIGRATION, "1", VIA_TUNNEL);
 	request = apiserver_find(scene.api, "PUT", AUTOPILOT, 0);
 	cr_assert_not_null(request);
 	cr_expect_str_eq(request->query, "cas=4");
@@ -325,11 +326,11 @@ static void expect_min_quorum_fails(const struct http_answer *get, const struct 
 
 	scene_start(&scene, NULL);
 	scene_script(&scene, routes, NULL);
-	scene_expect_failure(&scene, TELL_MIN_QUORUM, "3", ASK_TUNNEL, kind, words);
+	scene_expect_failure(&scene, OPERATION_MIN_QUORUM, "3", VIA_TUNNEL, kind, words);
 	scene_stop(&scene);
 }
 
-Test(tell_autopilot, errors_with_min_quorum)
+Test(autopilot_read, errors_with_min_quorum)
 {
 	static const struct http_answer good = {
 		.body = "{\"CleanupDeadServers\":true,\"MinQuorum\":0,\"ModifyIndex\":7}"
@@ -354,7 +355,7 @@ Test(tell_autopilot, errors_with_min_quorum)
 	expect_min_quorum_fails(&garbage, &yes, ERR_UNREACHABLE, "consul-0");
 }
 
-Test(tell_autopilot, the_cli_reports_a_conflict)
+Test(autopilot_read, the_cli_reports_a_conflict)
 {
 	static const struct apiserver_exec execs[] = {
 		{ .pod = "*",
@@ -366,24 +367,24 @@ Test(tell_autopilot, the_cli_reports_a_conflict)
 
 	scene_start(&scene, NULL);
 	scene_script(&scene, NULL, execs);
-	scene_expect_failure(&scene, TELL_MIN_QUORUM, "3", ASK_EXEC, ERR_CONFLICT, "atomically");
+	scene_expect_failure(&scene, OPERATION_MIN_QUORUM, "3", VIA_EXEC, ERR_CONFLICT, "atomically");
 	scene_stop(&scene);
 }
 
-static struct autopilot_state ask(struct scene *scene, enum ask_way via)
+static struct autopilot_state ask(struct scene *scene, enum agent_via via)
 {
 	struct autopilot_state autopilot = { 0 };
 
-	cr_expect_eq(tell_autopilot(scene->client, &scene->snapshot.servers[0], &(struct access){ .via = via },
+	cr_expect_eq(autopilot_read(scene->client, &scene->snapshot.servers[0], &(struct access){ .via = via },
 	                            clock_monotonic_ms() + TELL_LONG_MS, &autopilot, &scene->err),
 	             0);
 	cr_expect_neq(autopilot.known, err_is_set(&autopilot.err));
 	return autopilot;
 }
 
-Test(tell_autopilot, both_ways_read_it)
+Test(autopilot_read, both_ways_read_it)
 {
-	static const enum ask_way ways[] = { ASK_TUNNEL, ASK_EXEC, ASK_NONE };
+	static const enum agent_via ways[] = { VIA_TUNNEL, VIA_EXEC, VIA_NONE };
 
 	for (size_t i = 0; i < ARRAY_SIZE(ways); i++) {
 		struct cluster_options options = { .count = 3, .min_quorum = 2 };
@@ -395,7 +396,7 @@ Test(tell_autopilot, both_ways_read_it)
 		cr_expect(autopilot.known && autopilot.has_min_quorum && autopilot.cleans_up);
 		cr_expect_eq(autopilot.min_quorum, 2);
 		scene_expect_sent(&scene,
-		                  ways[i] == ASK_EXEC ? "exec consul operator autopilot get-config" : "GET " AUTOPILOT);
+		                  ways[i] == VIA_EXEC ? "exec consul operator autopilot get-config" : "GET " AUTOPILOT);
 		scene_stop(&scene);
 		options.no_min_quorum = true;
 		scene_start_with(&scene, &options);
@@ -405,24 +406,24 @@ Test(tell_autopilot, both_ways_read_it)
 	}
 }
 
-Test(tell_autopilot, unknown_states)
+Test(autopilot_read, unknown_states)
 {
 	static const struct {
 		struct cluster_server server;
-		enum ask_way via;
+		enum agent_via via;
 		enum err_kind kind;
 		const char *words;
 	} cases[] = {
-		{ { .agent = AGENT_NO_OPERATOR }, ASK_TUNNEL, ERR_FORBIDDEN, "operator:read" },
-		{ { .agent = AGENT_NO_OPERATOR }, ASK_EXEC, ERR_FORBIDDEN, "operator:read" },
-		{ { .agent = AGENT_NO_OPERATOR }, ASK_NONE, ERR_FORBIDDEN, "operator:read" },
-		{ { .agent = AGENT_DOWN }, ASK_NONE, ERR_UNREACHABLE, "connection refused" },
-		{ { .leader = NO_LEADER }, ASK_TUNNEL, ERR_UNAVAILABLE, "No cluster leader" },
-		{ { .leader = NO_LEADER }, ASK_EXEC, ERR_UNAVAILABLE, "No cluster leader" },
-		{ { .leader = NO_LEADER }, ASK_NONE, ERR_UNAVAILABLE, "Consul on consul-0 refuses" },
-		{ { .agent = AGENT_GARBAGE }, ASK_TUNNEL, ERR_INVALID, "consul-0: autopilot's settings" },
-		{ { .agent = AGENT_GARBAGE }, ASK_EXEC, ERR_INVALID, "consul-0: autopilot's settings" },
-		{ { .no_pod = true }, ASK_NONE, ERR_UNREACHABLE, "consul-0 has no pod" },
+		{ { .agent = AGENT_NO_OPERATOR }, VIA_TUNNEL, ERR_FORBIDDEN, "operator:read" },
+		{ { .agent = AGENT_NO_OPERATOR }, VIA_EXEC, ERR_FORBIDDEN, "operator:read" },
+		{ { .agent = AGENT_NO_OPERATOR }, VIA_NONE, ERR_FORBIDDEN, "operator:read" },
+		{ { .agent = AGENT_DOWN }, VIA_NONE, ERR_UNREACHABLE, "connection refused" },
+		{ { .leader = NO_LEADER }, VIA_TUNNEL, ERR_UNAVAILABLE, "No cluster leader" },
+		{ { .leader = NO_LEADER }, VIA_EXEC, ERR_UNAVAILABLE, "No cluster leader" },
+		{ { .leader = NO_LEADER }, VIA_NONE, ERR_UNAVAILABLE, "Consul on consul-0 refuses" },
+		{ { .agent = AGENT_GARBAGE }, VIA_TUNNEL, ERR_INVALID, "consul-0: autopilot's settings" },
+		{ { .agent = AGENT_GARBAGE }, VIA_EXEC, ERR_INVALID, "consul-0: autopilot's settings" },
+		{ { .no_pod = true }, VIA_NONE, ERR_UNREACHABLE, "consul-0 has no pod" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -445,7 +446,7 @@ Test(tell_autopilot, unknown_states)
 
 /* -------------------------------------------------------------------------------------------- decoding */
 
-Test(tell_autopilot, decoding)
+Test(autopilot_read, decoding)
 {
 	static const struct {
 		bool json;
@@ -477,8 +478,8 @@ Test(tell_autopilot, decoding)
 		struct autopilot_state got = { 0 };
 		_cleanup_err_ struct err err = ERR_INIT;
 		size_t length = strlen(cases[i].text);
-		int status = cases[i].json ? tell_decode_autopilot_json(cases[i].text, length, &got, &err)
-		                           : tell_decode_autopilot_text(cases[i].text, length, &got, &err);
+		int status = cases[i].json ? autopilot_decode_json(cases[i].text, length, &got, &err)
+		                           : autopilot_decode_text(cases[i].text, length, &got, &err);
 
 		cr_expect_eq(status, cases[i].fine ? 0 : -1, "case %zu", i);
 		cr_expect_eq(got.known, cases[i].fine, "case %zu", i);
@@ -488,7 +489,7 @@ Test(tell_autopilot, decoding)
 	}
 }
 
-Test(tell_autopilot, words_are_one_line)
+Test(autopilot_read, words_are_one_line)
 {
 	static const char *const cases[][2] = {
 		{ "", "" }, { " \n\t", "" }, { "a", "a" }, { "1 error:\n\t* no\n\n", "1 error: * no" }

@@ -17,19 +17,19 @@ static const char info_text[] = "build:\n\tversion = 1.8.7\nconsul:\n\tleader = 
 static const char raft_text[] = "Node      ID  Address          State   Voter  RaftProtocol\n"
                                 "consul-0  a   10.244.0.7:8300  leader  true   3\n";
 
-static void take(const char *output, struct view *view)
+static void take(const char *output, struct agent_view *view)
 {
-	ask_exec_take(output, strlen(output), BOUNDARY, view);
+	query_exec_take(output, strlen(output), BOUNDARY, view);
 }
 
 Test(ask, script_names_every_question_and_no_secret)
 {
-	_cleanup_free_ char *script = ask_exec_script();
+	_cleanup_free_ char *script = query_exec_script();
 
-	for (size_t i = 0; i < ASK_QUESTIONS; i++) {
-		cr_assert_not_null(strstr(script, ask_questions[i].name));
-		cr_assert_not_null(strstr(script, ask_questions[i].path));
-		cr_assert_not_null(strstr(script, ask_questions[i].command[1]));
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
+		cr_assert_not_null(strstr(script, query_questions[i].name));
+		cr_assert_not_null(strstr(script, query_questions[i].path));
+		cr_assert_not_null(strstr(script, query_questions[i].command[1]));
 	}
 	cr_assert_not_null(strstr(script, "$CONSUL_HTTP_TOKEN"), "the token is the container's own");
 }
@@ -38,14 +38,14 @@ Test(ask, three_answers_of_the_cli)
 {
 	_cleanup_free_ char *output = xasprintf("%s\n%s self text 0\n%s\n%s members text 0\n%s\n%s raft text 0\n",
 	                                        info_text, BOUNDARY, members_text, BOUNDARY, raft_text, BOUNDARY);
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	take(output, &view);
 	cr_assert(view.self_known && view.members_known && view.peers_known);
 	cr_assert_eq(view.member_count, 1);
 	cr_assert_eq(view.peer_count, 1);
 	cr_assert(view.peers[0].leader);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(ask, a_failed_command_does_not_affect_the_others)
@@ -53,25 +53,25 @@ Test(ask, a_failed_command_does_not_affect_the_others)
 	_cleanup_free_ char *output = xasprintf("%s\n%s self text 0\nError retrieving members: connection "
 	                                        "refused\n\n%s members text 1\n%s\n%s raft text 0\n",
 	                                        info_text, BOUNDARY, BOUNDARY, raft_text, BOUNDARY);
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	take(output, &view);
 	cr_assert(view.self_known && view.peers_known);
 	cr_assert_not(view.members_known);
 	cr_assert_eq(view.members_err.kind, ERR_UNAVAILABLE);
 	cr_assert_not_null(strstr(view.members_err.message, "connection refused"));
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(ask, a_refusal_by_acls_is_recognised)
 {
 	_cleanup_free_ char *output = xasprintf(
 	    "Error getting peers: Unexpected response code: 403 (Permission denied)\n\n%s raft text 1\n", BOUNDARY);
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	take(output, &view);
 	cr_assert_eq(view.peers_err.kind, ERR_FORBIDDEN);
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(ask, incomplete_output_is_unknown)
@@ -80,55 +80,55 @@ Test(ask, incomplete_output_is_unknown)
 	    xasprintf("%s\n%s self text 0\n%s\n%s memb", info_text, BOUNDARY, members_text, BOUNDARY);
 
 	for (size_t length = 0; length < strlen(output); length++) {
-		struct view view = VIEW_INIT;
+		struct agent_view view = AGENT_VIEW_INIT;
 
-		ask_exec_take(output, length, BOUNDARY, &view);
+		query_exec_take(output, length, BOUNDARY, &view);
 		cr_assert_not(view.members_known, "with %zu bytes", length);
 		cr_assert_not(view.peers_known, "with %zu bytes", length);
 		cr_assert(err_is_set(&view.members_err));
 		cr_assert(view.self_known || err_is_set(&view.self_err));
-		view_release(&view);
+		agent_view_release(&view);
 	}
 }
 
 Test(ask, a_container_without_consul_is_reported)
 {
 	_cleanup_free_ char *output = xasprintf("sh: consul: not found\n\n%s members text 127\n", BOUNDARY);
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	take(output, &view);
 	cr_assert_not_null(strstr(view.members_err.message, "no consul command"));
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(ask, http_answers)
 {
 	static const char denied[] = "Permission denied\nrpc error";
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
-	ask_take_http(&ask_questions[0], 403, denied, strlen(denied), &view);
+	query_take_http(&query_questions[0], 403, denied, strlen(denied), &view);
 	cr_assert_eq(view.members_err.kind, ERR_FORBIDDEN);
 	cr_assert_null(strchr(view.members_err.message, '\n'));
-	ask_take_http(&ask_questions[1], 500, "No cluster leader", 17, &view);
+	query_take_http(&query_questions[1], 500, "No cluster leader", 17, &view);
 	cr_assert_eq(view.peers_err.kind, ERR_UNAVAILABLE);
 	cr_assert_not_null(strstr(view.peers_err.message, "No cluster leader"));
-	ask_take_http(&ask_questions[2], 200, "<html>", 6, &view);
+	query_take_http(&query_questions[2], 200, "<html>", 6, &view);
 	cr_assert_not(view.self_known);
 	cr_assert(err_is_set(&view.self_err));
-	view_release(&view);
+	agent_view_release(&view);
 }
 
 Test(ask, errors_are_printable)
 {
 	_cleanup_free_ char *output = xasprintf("\033[2J\033]0;x\007 failed\n\n%s members text 1\n", BOUNDARY);
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	take(output, &view);
 	cr_assert_null(strchr(view.members_err.message, '\033'));
-	view_release(&view);
+	agent_view_release(&view);
 }
 
-static struct ask_endpoint endpoint_with(const char *name, const char *value, int64_t port)
+static struct agent_endpoint endpoint_with(const char *name, const char *value, int64_t port)
 {
 	struct kube_env env = { .name = xstrdup(name), .value = xstrdup_null(value) };
 	struct kube_port ports = { .number = port };
@@ -137,10 +137,10 @@ static struct ask_endpoint endpoint_with(const char *name, const char *value, in
 	};
 	struct agent_source source = { .containers = &container, .container_count = 1 };
 	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
-	struct ask_endpoint endpoint;
+	struct agent_endpoint endpoint;
 
 	agent_settings_read(&source, &agent);
-	endpoint = ask_endpoint_of(&agent);
+	endpoint = agent_endpoint_of(&agent);
 	free(env.name);
 	free(env.value);
 	return endpoint;
@@ -165,7 +165,7 @@ Test(ask, the_endpoint_of_a_pod)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct ask_endpoint endpoint = endpoint_with(cases[i].name, cases[i].value, cases[i].port);
+		struct agent_endpoint endpoint = endpoint_with(cases[i].name, cases[i].value, cases[i].port);
 
 		cr_assert_eq(endpoint.port, cases[i].expected_port, "case %zu: %u", i, endpoint.port);
 		cr_assert_eq(endpoint.https, cases[i].https, "case %zu", i);
@@ -178,11 +178,11 @@ Test(ask, the_command_gets_missing_variables)
 	_cleanup_strv_ struct strv plain = STRV_INIT, pod = STRV_INIT, tls = STRV_INIT, none = STRV_INIT;
 	_cleanup_free_ char *text = NULL, *pod_text = NULL, *tls_text = NULL;
 
-	ask_cli_environment(&agent, "10.0.0.1", &plain);
+	agent_cli_environment(&agent, "10.0.0.1", &plain);
 	text = strv_join(&plain, " ", " ");
 	cr_expect_str_eq(text, "CONSUL_HTTP_ADDR=127.0.0.1:18500 CONSUL_HTTP_SSL=false");
 	agent.on_pod_address = true;
-	ask_cli_environment(&agent, "fd00::1", &pod);
+	agent_cli_environment(&agent, "fd00::1", &pod);
 	pod_text = strv_join(&pod, " ", " ");
 	cr_expect_str_eq(pod_text, "CONSUL_HTTP_ADDR=[fd00::1]:18500 CONSUL_HTTP_SSL=false");
 	agent = (struct agent_settings){ .cli_needs_address = true,
@@ -190,11 +190,11 @@ Test(ask, the_command_gets_missing_variables)
 		                         .wants_certificate = true,
 		                         .cert_file = (char[]){ "/c" },
 		                         .key_file = (char[]){ "/k" } };
-	ask_cli_environment(&agent, "10.0.0.1", &tls);
+	agent_cli_environment(&agent, "10.0.0.1", &tls);
 	tls_text = strv_join(&tls, " ", " ");
 	cr_expect_str_eq(tls_text, "CONSUL_HTTP_ADDR=127.0.0.1:8501 CONSUL_HTTP_SSL=true CONSUL_HTTP_SSL_VERIFY=false "
 	                           "CONSUL_CLIENT_CERT=/c CONSUL_CLIENT_KEY=/k");
 	agent = (struct agent_settings){ .http_port = 8500 };
-	ask_cli_environment(&agent, "10.0.0.1", &none);
+	agent_cli_environment(&agent, "10.0.0.1", &none);
 	cr_expect_eq(none.count, 0);
 }

@@ -164,7 +164,7 @@ Test(deploy_mesh, the_ports_depend_on_tls_and_version)
 {
 	static const struct {
 		const char *image;
-		enum deploy_wish tls;
+		enum tristate tls;
 		int64_t grpc, grpc_tls; /* 0: not set */
 	} cases[] = { { "hashicorp/consul:1.14.11", DEPLOY_YES, -1, 8503 },
 		      { "hashicorp/consul:1.14.11", DEPLOY_NO, 8502, -1 },

@@ -20,7 +20,7 @@ static const char tls_path[] = "/api/v1/namespaces/ns/secrets/consul-tls";
 static const char acl_path[] = "/api/v1/namespaces/ns/secrets/consul-acl";
 static const char bootstrap_path[] = "/api/v1/namespaces/ns/secrets/consul-acl-bootstrap";
 
-static struct deploy_request with_tls(enum deploy_wish tls)
+static struct deploy_request with_tls(enum tristate tls)
 {
 	struct deploy_request request = usual;
 

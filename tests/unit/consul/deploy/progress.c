@@ -12,7 +12,7 @@
 #define LONG_MS PATIENCE_LONG_MS
 
 /* A snapshot of three servers, rolled out. */
-static void rolled_out(struct snapshot *snapshot)
+static void rolled_out(struct cluster_state *snapshot)
 {
 	struct kube_statefulset *set = &snapshot->set;
 
@@ -25,7 +25,7 @@ static void rolled_out(struct snapshot *snapshot)
 		snapshot->servers[i].pod.revision = xstrdup("new");
 }
 
-static struct deploy_progress judge(const struct snapshot *snapshot)
+static struct deploy_progress judge(const struct cluster_state *snapshot)
 {
 	struct assessment assessment = ASSESSMENT_INIT;
 	struct deploy_progress progress = DEPLOY_PROGRESS_INIT;
@@ -37,7 +37,7 @@ static struct deploy_progress judge(const struct snapshot *snapshot)
 }
 
 /* Judges, compares, and releases both. */
-static void expect(struct snapshot *snapshot, bool done, bool stuck, const char *summary)
+static void expect(struct cluster_state *snapshot, bool done, bool stuck, const char *summary)
 {
 	struct deploy_progress progress = judge(snapshot);
 
@@ -45,12 +45,12 @@ static void expect(struct snapshot *snapshot, bool done, bool stuck, const char 
 	cr_expect_eq(progress.stuck, stuck);
 	cr_expect_str_eq(progress.summary, summary);
 	deploy_progress_release(&progress);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
 Test(deploy_progress, all_ready_voters_of_the_newest_revision_are_done)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	expect(&snapshot, true, false, "3/3 servers are ready");
@@ -58,7 +58,7 @@ Test(deploy_progress, all_ready_voters_of_the_newest_revision_are_done)
 
 Test(deploy_progress, not_before_the_controller_has_seen_the_change)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	snapshot.set.generation++;
@@ -73,7 +73,7 @@ Test(deploy_progress, not_before_the_controller_has_seen_the_change)
 
 Test(deploy_progress, pods_of_an_older_revision_are_counted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	replace_string(&snapshot.servers[0].pod.revision, xstrdup("old"));
@@ -86,7 +86,7 @@ Test(deploy_progress, pods_of_an_older_revision_are_counted)
 
 Test(deploy_progress, no_leader_is_not_done)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_no_leader(&snapshot);
@@ -95,7 +95,7 @@ Test(deploy_progress, no_leader_is_not_done)
 
 Test(deploy_progress, each_state_has_its_reason)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_lose_pod(&snapshot, 1);
@@ -123,7 +123,7 @@ Test(deploy_progress, each_state_has_its_reason)
 
 Test(deploy_progress, an_unschedulable_pod_is_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 2, NULL);
@@ -137,7 +137,7 @@ Test(deploy_progress, stuck_servers_are_reported_once)
 	static const char *const reasons[] = { "ErrImagePull", "ImagePullBackOff" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		rolled_out(&snapshot);
 		sample_stop(&snapshot, 1, reasons[i]);
@@ -149,7 +149,7 @@ Test(deploy_progress, stuck_servers_are_reported_once)
 
 Test(deploy_progress, a_crash_loop_is_stuck)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 0, "CrashLoopBackOff");
@@ -158,7 +158,7 @@ Test(deploy_progress, a_crash_loop_is_stuck)
 
 Test(deploy_progress, without_answers_readiness_counts)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	for (size_t i = 0; i < 3; i++)
@@ -174,7 +174,7 @@ Test(deploy_progress, without_answers_readiness_counts)
 
 Test(deploy_progress, servers_that_are_scaled_away_do_not_count)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	snapshot.set.replicas = snapshot.set.status_replicas = snapshot.set.ready_replicas =
@@ -182,14 +182,14 @@ Test(deploy_progress, servers_that_are_scaled_away_do_not_count)
 	expect(&snapshot, true, false, "2/2 servers are ready");
 }
 
-static void make_old(struct snapshot *snapshot, size_t server)
+static void make_old(struct cluster_state *snapshot, size_t server)
 {
 	replace_string(&snapshot->servers[server].pod.revision, xstrdup("old"));
 }
 
 Test(deploy_progress, old_pods_that_cannot_run_are_no_reason_to_give_up_while_new_ones_come)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 0, "ImagePullBackOff");
@@ -210,7 +210,7 @@ Test(deploy_progress, old_pods_that_cannot_run_are_no_reason_to_give_up_while_ne
 
 Test(deploy_progress, old_pods_alone_are)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 0, "CrashLoopBackOff");
@@ -221,7 +221,7 @@ Test(deploy_progress, old_pods_alone_are)
 
 Test(deploy_progress, unless_one_is_being_replaced)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 0, "CrashLoopBackOff");
@@ -247,7 +247,8 @@ Test(deploy_progress, unless_one_is_being_replaced)
 	"{\"involvedObject\":{\"uid\":\"" uid_ "\"},\"reason\":\"" reason_ "\",\"lastTimestamp\":\"2023-11-14T" time_  \
 	"Z\",\"message\":\"" message_ "\"}"
 
-static void expect_explained(struct snapshot *snapshot, int status, const char *events, bool stuck, const char *summary)
+static void expect_explained(struct cluster_state *snapshot, int status, const char *events, bool stuck,
+                             const char *summary)
 {
 	struct apiserver_route routes[] = {
 		{ .path = "/api/v1/namespaces/ns/events", .answer = { .status = status, .body = events } }, { 0 }
@@ -269,12 +270,12 @@ static void expect_explained(struct snapshot *snapshot, int status, const char *
 	loop_free(loop);
 	apiserver_stop(server);
 	kube_config_release(&config);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
 Test(deploy_explain, a_pod_that_cannot_be_created_says_why)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_lose_pod(&snapshot, 2);
@@ -287,7 +288,7 @@ Test(deploy_explain, a_pod_that_cannot_be_created_says_why)
 
 Test(deploy_explain, a_pod_that_does_not_start_says_why)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 2, "ContainerCreating");
@@ -299,7 +300,7 @@ Test(deploy_explain, a_pod_that_does_not_start_says_why)
 
 Test(deploy_explain, old_events_and_what_the_status_tells_say_nothing)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 2, "ContainerCreating");
@@ -312,7 +313,7 @@ Test(deploy_explain, old_events_and_what_the_status_tells_say_nothing)
 
 Test(deploy_explain, a_pod_that_is_not_scheduled_says_more_than_its_status)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 2, NULL);
@@ -345,7 +346,7 @@ Test(deploy_explain, a_probe_without_its_program_never_succeeds)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		_cleanup_free_ char *events = xasprintf("{\"items\":[%s]}", rows[i].event);
 		_cleanup_free_ char *summary = xasprintf(
 		    "2/3 servers are ready; consul-2: a voter, not ready yet: its probe cannot run: %s", rows[i].cause);
@@ -358,7 +359,7 @@ Test(deploy_explain, a_probe_without_its_program_never_succeeds)
 
 Test(deploy_explain, a_probe_that_only_fails_says_nothing)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	snapshot.servers[2].pod.ready = false;
@@ -373,7 +374,7 @@ Test(deploy_explain, a_probe_that_only_fails_says_nothing)
 
 Test(deploy_explain, an_image_gets_its_cause)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_stop(&snapshot, 2, "ImagePullBackOff");
@@ -387,7 +388,7 @@ Test(deploy_explain, an_image_gets_its_cause)
 
 Test(deploy_explain, events_that_may_not_be_read_are_no_failure)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	rolled_out(&snapshot);
 	sample_lose_pod(&snapshot, 2);

@@ -13,7 +13,7 @@
 #define LONG_MS PATIENCE_LONG_MS
 
 /* What a deploy with the right image meets after one with a wrong one: consul-2 is new and alone, the others wait. */
-static void forced_rollback(struct snapshot *snapshot)
+static void forced_rollback(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	snapshot->set.uid = xstrdup("set-uid");
@@ -35,39 +35,39 @@ static void forced_rollback(struct snapshot *snapshot)
 }
 
 /* Releases the snapshot. */
-static void expect(struct snapshot *snapshot, const char *names)
+static void expect(struct cluster_state *snapshot, const char *names)
 {
-	struct deploy_never_ran pods = DEPLOY_NEVER_RAN_INIT;
+	struct deploy_stuck_pods pods = DEPLOY_STUCK_PODS_INIT;
 	_cleanup_strv_ struct strv list = STRV_INIT;
 	_cleanup_free_ char *got = NULL;
 
-	deploy_never_ran(snapshot, &pods);
+	deploy_stuck_pods(snapshot, &pods);
 	for (size_t i = 0; i < pods.count; i++)
 		strv_add(&list, pods.servers[i]->name);
 	got = strv_join(&list, " ", " ");
 	cr_expect_str_eq(got, names, "got \"%s\", expected \"%s\"", got, names);
-	deploy_never_ran_release(&pods);
-	snapshot_release(snapshot);
+	deploy_stuck_pods_release(&pods);
+	cluster_state_release(snapshot);
 }
 
 /* ------------------------------------------------------------------------------------------------ goes */
 
-Test(deploy_never_ran, those_in_the_way_highest_first)
+Test(deploy_stuck_pods, those_in_the_way_highest_first)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	expect(&snapshot, "consul-1 consul-0");
 }
 
-Test(deploy_never_ran, every_way_of_not_starting)
+Test(deploy_stuck_pods, every_way_of_not_starting)
 {
 	static const char *const reasons[] = { "ErrImagePull",         "InvalidImageName",
 		                               "ErrImageNeverPull",    "CreateContainerConfigError",
 		                               "CreateContainerError", NULL };
 
 	for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		forced_rollback(&snapshot);
 		sample_never_ran(&snapshot, 1, reasons[i]);
@@ -75,9 +75,9 @@ Test(deploy_never_ran, every_way_of_not_starting)
 	}
 }
 
-Test(deploy_never_ran, also_where_it_is_the_only_pod)
+Test(deploy_stuck_pods, also_where_it_is_the_only_pod)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	sample_lose_pod(&snapshot, 1);
@@ -85,9 +85,9 @@ Test(deploy_never_ran, also_where_it_is_the_only_pod)
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, a_failed_member_is_deleted)
+Test(deploy_stuck_pods, a_failed_member_is_deleted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	sample_add_member(&snapshot, "consul-1", "10.0.0.77", MEMBER_LEFT, true);
@@ -98,14 +98,14 @@ Test(deploy_never_ran, a_failed_member_is_deleted)
 
 /* ---------------------------------------------------------------------------------------------- stays */
 
-static struct kube_container *container_of(struct snapshot *snapshot, size_t server)
+static struct kube_container *container_of(struct cluster_state *snapshot, size_t server)
 {
 	return &snapshot->servers[server].pod.containers[0];
 }
 
-Test(deploy_never_ran, a_container_that_runs_or_ran_stays)
+Test(deploy_stuck_pods, a_container_that_runs_or_ran_stays)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	container_of(&snapshot, 1)->running = true;
@@ -128,22 +128,22 @@ Test(deploy_never_ran, a_container_that_runs_or_ran_stays)
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, a_crash_loop_stays)
+Test(deploy_stuck_pods, a_crash_loop_stays)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, one_that_may_start_any_moment_stays)
+Test(deploy_stuck_pods, one_that_may_start_any_moment_stays)
 {
 	static const char *const reasons[] = { "ContainerCreating", "PodInitializing", "Waiting", "CrashLoopBackOff",
 		                               "RunContainerError" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		forced_rollback(&snapshot);
 		sample_never_ran(&snapshot, 1, reasons[i]);
@@ -151,10 +151,10 @@ Test(deploy_never_ran, one_that_may_start_any_moment_stays)
 	}
 }
 
-Test(deploy_never_ran, a_pod_that_is_not_pending_or_ready_stays)
+Test(deploy_stuck_pods, a_pod_that_is_not_pending_or_ready_stays)
 {
 	static const char *const phases[] = { "Running", "Failed", "Succeeded", "Unknown", NULL };
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(phases); i++) {
 		forced_rollback(&snapshot);
@@ -166,9 +166,9 @@ Test(deploy_never_ran, a_pod_that_is_not_pending_or_ready_stays)
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, a_pod_without_status_that_has_a_node_stays)
+Test(deploy_stuck_pods, a_pod_without_status_that_has_a_node_stays)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	sample_never_ran(&snapshot, 1, NULL);
@@ -180,9 +180,9 @@ Test(deploy_never_ran, a_pod_without_status_that_has_a_node_stays)
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, a_raft_peer_stays)
+Test(deploy_stuck_pods, a_raft_peer_stays)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	sample_add_peer(&snapshot, "consul-1", "10.0.0.77", true);
@@ -195,9 +195,9 @@ Test(deploy_never_ran, a_raft_peer_stays)
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, a_live_member_stays)
+Test(deploy_stuck_pods, a_live_member_stays)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	sample_add_member(&snapshot, "consul-1", "10.0.0.77", MEMBER_ALIVE, true);
@@ -207,9 +207,9 @@ Test(deploy_never_ran, a_live_member_stays)
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, no_pod_is_deleted_while_the_peers_are_unknown)
+Test(deploy_stuck_pods, no_pod_is_deleted_while_the_peers_are_unknown)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	sample_silence(&snapshot, 2, ERR_UNAVAILABLE, "connection refused");
@@ -220,9 +220,9 @@ Test(deploy_never_ran, no_pod_is_deleted_while_the_peers_are_unknown)
 	expect(&snapshot, "");
 }
 
-Test(deploy_never_ran, a_pod_whose_container_cannot_be_told_stays)
+Test(deploy_stuck_pods, a_pod_whose_container_cannot_be_told_stays)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	snapshot.servers[1].container = NULL;
@@ -230,9 +230,9 @@ Test(deploy_never_ran, a_pod_whose_container_cannot_be_told_stays)
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, pods_of_the_newest_revision_stay)
+Test(deploy_stuck_pods, pods_of_the_newest_revision_stay)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	replace_string(&snapshot.servers[1].pod.revision, xstrdup("new"));
@@ -245,18 +245,18 @@ Test(deploy_never_ran, pods_of_the_newest_revision_stay)
 	expect(&snapshot, "");
 }
 
-Test(deploy_never_ran, no_pod_is_deleted_by_an_old_status)
+Test(deploy_stuck_pods, no_pod_is_deleted_by_an_old_status)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	snapshot.set.generation++;
 	expect(&snapshot, "");
 }
 
-Test(deploy_never_ran, no_pod_is_deleted_with_ondelete_or_a_partition)
+Test(deploy_stuck_pods, no_pod_is_deleted_with_ondelete_or_a_partition)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	snapshot.set.update_strategy = xstrdup("OnDelete");
@@ -266,9 +266,9 @@ Test(deploy_never_ran, no_pod_is_deleted_with_ondelete_or_a_partition)
 	expect(&snapshot, "");
 }
 
-Test(deploy_never_ran, no_pod_is_deleted_while_a_server_stops)
+Test(deploy_stuck_pods, no_pod_is_deleted_while_a_server_stops)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	snapshot.servers[2].pod.deleting = true;
@@ -279,18 +279,18 @@ Test(deploy_never_ran, no_pod_is_deleted_while_a_server_stops)
 	expect(&snapshot, "");
 }
 
-Test(deploy_never_ran, one_that_never_ran_is_deleted_once_and_not_waited_for)
+Test(deploy_stuck_pods, one_that_never_ran_is_deleted_once_and_not_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	snapshot.servers[1].pod.deleting = true;
 	expect(&snapshot, "consul-0");
 }
 
-Test(deploy_never_ran, pods_of_others_and_unwanted_ones_stay)
+Test(deploy_stuck_pods, pods_of_others_and_unwanted_ones_stay)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	forced_rollback(&snapshot);
 	replace_string(&snapshot.servers[1].pod.owner_uid, xstrdup("another-uid"));
@@ -312,9 +312,9 @@ Test(deploy_never_ran, pods_of_others_and_unwanted_ones_stay)
 	expect(&snapshot, "consul-1");
 }
 
-Test(deploy_never_ran, a_healthy_cluster_loses_no_pod)
+Test(deploy_stuck_pods, a_healthy_cluster_loses_no_pod)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	expect(&snapshot, "");
@@ -334,7 +334,7 @@ static void expect_delete(int http_status, const char *body, bool deleted, enum 
 	struct kube_config config = { .server = xstrdup(apiserver_url(server)), .namespace_name = xstrdup("ns") };
 	struct kube_client_options options = { 0 };
 	struct kube_client *client = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct err err = ERR_INIT;
 	bool got = false;
 
@@ -342,7 +342,7 @@ static void expect_delete(int http_status, const char *body, bool deleted, enum 
 	snapshot.servers[1].pod.resource_version = xstrdup("77");
 	cr_assert_eq(kube_client_new(loop, &config, &options, &client, &err), 0);
 	cr_expect_eq(
-	    world_kube_delete_pod(client, &snapshot, &snapshot.servers[1], clock_monotonic_ms() + LONG_MS, &got, &err),
+	    ops_kube_delete_pod(client, &snapshot, &snapshot.servers[1], clock_monotonic_ms() + LONG_MS, &got, &err),
 	    kind == ERR_NONE ? 0 : -1);
 	cr_expect_eq(got, deleted);
 	cr_expect_eq(err.kind, kind);
@@ -356,22 +356,22 @@ static void expect_delete(int http_status, const char *body, bool deleted, enum 
 	loop_free(loop);
 	apiserver_stop(server);
 	kube_config_release(&config);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
-Test(world_kube_delete_pod, only_as_it_was_seen_and_gently)
+Test(ops_kube_delete_pod, only_as_it_was_seen_and_gently)
 {
 	expect_delete(200, "{\"kind\":\"Pod\",\"metadata\":{\"name\":\"consul-1\"}}", true, ERR_NONE);
 }
 
-Test(world_kube_delete_pod, one_that_changed_or_is_gone_is_left_alone)
+Test(ops_kube_delete_pod, one_that_changed_or_is_gone_is_left_alone)
 {
 	expect_delete(409, STATUS_FAILURE(409, "Conflict", "the UID in the precondition does not match"), false,
 	              ERR_NONE);
 	expect_delete(404, STATUS_FAILURE(404, "NotFound", "pods \\\"consul-1\\\" not found"), false, ERR_NONE);
 }
 
-Test(world_kube_delete_pod, a_missing_permission_is_an_error)
+Test(ops_kube_delete_pod, a_missing_permission_is_an_error)
 {
 	expect_delete(403, STATUS_FAILURE(403, "Forbidden", "pods is forbidden"), false, ERR_FORBIDDEN);
 }

@@ -11,7 +11,7 @@
 #define LONG_MS PATIENCE_LONG_MS
 
 /* Three new servers, each alone. */
-static void all_lone(struct snapshot *snapshot)
+static void all_lone(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	sample_no_leader(snapshot);
@@ -31,34 +31,34 @@ static void all_lone(struct snapshot *snapshot)
 }
 
 /* Releases the snapshot. expected: "consul-1 consul-2 to consul-0". */
-static void expect(struct snapshot *snapshot, const char *expected)
+static void expect(struct cluster_state *snapshot, const char *expected)
 {
-	struct deploy_lone lone = DEPLOY_LONE_INIT;
+	struct deploy_unjoined lone = DEPLOY_UNJOINED_INIT;
 	_cleanup_strv_ struct strv list = STRV_INIT;
 	_cleanup_free_ char *got = NULL;
 
-	deploy_lone(snapshot, &lone);
+	deploy_unjoined(snapshot, &lone);
 	for (size_t i = 0; i < lone.count; i++)
 		strv_add(&list, lone.servers[i]->name);
 	if (lone.count > 0)
 		strv_addf(&list, "to %s", lone.target->name);
 	got = strv_join(&list, " ", " ");
 	cr_expect_str_eq(got, expected, "got \"%s\", expected \"%s\"", got, expected);
-	deploy_lone_release(&lone);
-	snapshot_release(snapshot);
+	deploy_unjoined_release(&lone);
+	cluster_state_release(snapshot);
 }
 
-Test(deploy_lone, each_to_the_lowest)
+Test(deploy_unjoined, each_to_the_lowest)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	all_lone(&snapshot);
 	expect(&snapshot, "consul-1 consul-2 to consul-0");
 }
 
-Test(deploy_lone, a_stopped_server_is_ignored)
+Test(deploy_unjoined, a_stopped_server_is_ignored)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	all_lone(&snapshot);
 	sample_stop(&snapshot, 0, "ImagePullBackOff");
@@ -71,9 +71,9 @@ Test(deploy_lone, a_stopped_server_is_ignored)
 	expect(&snapshot, "consul-2 to consul-1");
 }
 
-Test(deploy_lone, a_server_that_found_the_lowest_is_not_joined)
+Test(deploy_unjoined, a_server_that_found_the_lowest_is_not_joined)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	all_lone(&snapshot);
 	sample_add_member(&snapshot, "consul-0", "10.0.0.10", MEMBER_ALIVE, true);
@@ -84,9 +84,9 @@ Test(deploy_lone, a_server_that_found_the_lowest_is_not_joined)
 	expect(&snapshot, "");
 }
 
-Test(deploy_lone, a_healthy_cluster_is_left_alone)
+Test(deploy_unjoined, a_healthy_cluster_is_left_alone)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	expect(&snapshot, "");
@@ -95,9 +95,9 @@ Test(deploy_lone, a_healthy_cluster_is_left_alone)
 	expect(&snapshot, "");
 }
 
-Test(deploy_lone, no_server_if_a_running_one_does_not_answer)
+Test(deploy_unjoined, no_server_if_a_running_one_does_not_answer)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	all_lone(&snapshot);
 	sample_silence(&snapshot, 1, ERR_UNAVAILABLE, "connection refused");
@@ -116,9 +116,9 @@ Test(deploy_lone, no_server_if_a_running_one_does_not_answer)
 	expect(&snapshot, "");
 }
 
-Test(deploy_lone, no_server_if_one_has_a_leader_peers_or_data)
+Test(deploy_unjoined, no_server_if_one_has_a_leader_peers_or_data)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	all_lone(&snapshot);
 	snapshot.servers[2].view.self.leader_address = xstrdup("10.0.0.99:8300");
@@ -137,29 +137,29 @@ Test(deploy_lone, no_server_if_one_has_a_leader_peers_or_data)
 	expect(&snapshot, "");
 }
 
-Test(deploy_lone, no_server_if_one_has_found_foreign_servers)
+Test(deploy_unjoined, no_server_if_one_has_found_foreign_servers)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	all_lone(&snapshot);
 	sample_add_member(&snapshot, "elsewhere", "10.9.9.9", MEMBER_ALIVE, true);
 	expect(&snapshot, "");
 }
 
-Test(deploy_lone, the_key_changes_with_the_pods)
+Test(deploy_unjoined, the_key_changes_with_the_pods)
 {
-	struct snapshot snapshot;
-	struct deploy_lone lone = DEPLOY_LONE_INIT;
+	struct cluster_state snapshot;
+	struct deploy_unjoined lone = DEPLOY_UNJOINED_INIT;
 	char *key;
 
 	all_lone(&snapshot);
-	deploy_lone(&snapshot, &lone);
-	key = deploy_lone_key(&lone);
+	deploy_unjoined(&snapshot, &lone);
+	key = deploy_unjoined_key(&lone);
 	cr_expect_str_eq(key, "uid-0 uid-1 uid-2");
 	free(key);
-	deploy_lone_release(&lone);
-	cr_expect_null(deploy_lone_key(&lone));
-	snapshot_release(&snapshot);
+	deploy_unjoined_release(&lone);
+	cr_expect_null(deploy_unjoined_key(&lone));
+	cluster_state_release(&snapshot);
 }
 
 /* -------------------------------------------------------------------------------------------- joining */
@@ -182,7 +182,7 @@ static void expect_join(int http_status, const char *body, const char *error)
 	struct kube_config config = { .server = xstrdup(apiserver_url(server)), .namespace_name = xstrdup("ns") };
 	struct kube_client_options options = { 0 };
 	struct kube_client *client = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct err err = ERR_INIT;
 
 	all_lone(&snapshot);
@@ -198,7 +198,7 @@ static void expect_join(int http_status, const char *body, const char *error)
 	loop_free(loop);
 	apiserver_stop(server);
 	kube_config_release(&config);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(deploy_join, by_the_agent)

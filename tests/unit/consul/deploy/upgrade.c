@@ -18,10 +18,10 @@ struct row {
 };
 
 /* As every member list has it. */
-static void set_member(struct snapshot *snapshot, const char *name, const char *version)
+static void set_member(struct cluster_state *snapshot, const char *name, const char *version)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		for (size_t k = 0; k < view->member_count; k++)
 			if (str_equal(view->members[k].name, name))
@@ -29,9 +29,9 @@ static void set_member(struct snapshot *snapshot, const char *name, const char *
 	}
 }
 
-static void set_server(struct snapshot *snapshot, size_t server, const char *version, const char *tag)
+static void set_server(struct cluster_state *snapshot, size_t server, const char *version, const char *tag)
 {
-	struct view *view = &snapshot->servers[server].view;
+	struct agent_view *view = &snapshot->servers[server].view;
 	struct kube_container *container = &snapshot->servers[server].pod.containers[0];
 
 	set_member(snapshot, snapshot->servers[server].name, version);
@@ -49,7 +49,7 @@ static bool has_part(const char *text, const char *part)
 
 static void try_row(const struct row *row)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment = ASSESSMENT_INIT;
 	struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_free_ char *images = NULL;
@@ -69,7 +69,7 @@ static void try_row(const struct row *row)
 	cr_expect_eq(upgrade.refusal && !*images, upgrade.advice != NULL);
 	upgrade_release(&upgrade);
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 #define ALL(version_)                                                                                                  \

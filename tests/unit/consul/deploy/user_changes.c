@@ -60,7 +60,7 @@ static void expect_kept(struct fixture *fixture)
 	cr_expect_eq(fixture->plan.losses.count, 0);
 }
 
-Test(deploy_keep, what_files_have_set_stays)
+Test(deploy_merge, what_files_have_set_stays)
 {
 	struct fixture fixture;
 	struct deploy_request settings = usual, image = usual;
@@ -81,7 +81,7 @@ Test(deploy_keep, what_files_have_set_stays)
 	fixture_stop(&fixture);
 }
 
-Test(deploy_keep, values_of_objects_restart_no_server_and_stay)
+Test(deploy_merge, values_of_objects_restart_no_server_and_stay)
 {
 	struct fixture fixture;
 	struct deploy_request request = usual;
@@ -109,7 +109,7 @@ Test(deploy_keep, values_of_objects_restart_no_server_and_stay)
 	fixture_stop(&fixture);
 }
 
-Test(deploy_keep, what_a_request_overwrites_is_told)
+Test(deploy_merge, what_a_request_overwrites_is_told)
 {
 	struct fixture fixture;
 	struct deploy_request request = usual;
@@ -127,7 +127,7 @@ Test(deploy_keep, what_a_request_overwrites_is_told)
 }
 
 /* The same values as the cluster has already, from another source. */
-Test(deploy_keep, values_that_are_there_restart_no_server)
+Test(deploy_merge, values_that_are_there_restart_no_server)
 {
 	struct fixture fixture;
 	struct deploy_request request = usual;
@@ -141,7 +141,7 @@ Test(deploy_keep, values_that_are_there_restart_no_server)
 	fixture_stop(&fixture);
 }
 
-Test(deploy_keep, set_config_replaces_the_settings_of_the_values)
+Test(deploy_merge, set_config_replaces_the_settings_of_the_values)
 {
 	struct fixture fixture;
 	struct deploy_request first = usual, second = usual, third = usual;
@@ -165,7 +165,7 @@ Test(deploy_keep, set_config_replaces_the_settings_of_the_values)
 }
 
 /* Servers are spread over zones, too, but none restarts for it. */
-Test(deploy_keep, only_new_clusters_have_topology_spread_constraints)
+Test(deploy_merge, only_new_clusters_have_topology_spread_constraints)
 {
 	struct fixture fixture;
 	struct deploy_request image = usual;
@@ -183,7 +183,7 @@ Test(deploy_keep, only_new_clusters_have_topology_spread_constraints)
 }
 
 /* Earlier releases stored HCL as JSON. */
-Test(deploy_keep, the_same_settings_in_hcl_restart_no_server_and_other_ones_do)
+Test(deploy_merge, the_same_settings_in_hcl_restart_no_server_and_other_ones_do)
 {
 	struct fixture fixture;
 	struct deploy_request request = usual;
@@ -205,7 +205,7 @@ Test(deploy_keep, the_same_settings_in_hcl_restart_no_server_and_other_ones_do)
 	fixture_stop(&fixture);
 }
 
-Test(deploy_keep, the_log_store_is_chosen_once)
+Test(deploy_merge, the_log_store_is_chosen_once)
 {
 	struct fixture fixture;
 	struct deploy_request request = usual;

@@ -10,9 +10,9 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static cJSON *set_of(const char *image, const char *extra_text)
+static cJSON *set_of(const char *image, const char *user_config_text)
 {
-	_cleanup_json_ cJSON *extra = extra_text ? cJSON_Parse(extra_text) : NULL;
+	_cleanup_json_ cJSON *extra = user_config_text ? cJSON_Parse(user_config_text) : NULL;
 	struct manifest_settings settings = {
 		.namespace_name = "ns",
 		.name = "consul",
@@ -229,8 +229,8 @@ Test(validate, the_status_of_the_pod_has_the_answer)
 Test(validate, several_errors_are_told_together)
 {
 	_cleanup_free_ char *words =
-	    validate_words("noise\nConfig validation failed: failed to parse /dev/stdin: 2 errors occurred:\n"
-	                   "\t* invalid config key a\n\t* invalid config key b\n\n");
+	    validate_message("noise\nConfig validation failed: failed to parse /dev/stdin: 2 errors occurred:\n"
+	                     "\t* invalid config key a\n\t* invalid config key b\n\n");
 
 	cr_assert_str_eq(words, "invalid config key a; invalid config key b");
 }

@@ -1,4 +1,5 @@
-/* Which Consul clusters there are, for users with more and with fewer rights. include/consul/discovery/all_namespaces.h. */
+/* Which Consul clusters there are, for users with more and with fewer rights.
+ * include/consul/discovery/all_namespaces.h. */
 #include <criterion/criterion.h>
 
 #include "unit/kube/connected.h"
@@ -32,16 +33,16 @@ TestSuite(everywhere, .init = set_up, .fini = tear_down, .timeout = SUITE_SECOND
 
 static char *find(struct err *err)
 {
-	struct everywhere found = EVERYWHERE_INIT;
+	struct found_clusters found = FOUND_CLUSTERS_INIT;
 	_cleanup_strv_ struct strv words = STRV_INIT;
 
-	if (everywhere_find(world.client, soon_ms(LONG_MS), &found, err) < 0)
+	if (discover_all(world.client, soon_ms(LONG_MS), &found, err) < 0)
 		return NULL;
 	for (size_t i = 0; i < found.names.count; i++)
 		strv_addf(&words, "%s/%s", found.namespaces.items[i], found.names.items[i]);
 	for (size_t i = 0; i < found.unread.count; i++)
 		strv_addf(&words, "!%s", found.unread.items[i]);
-	everywhere_release(&found);
+	found_clusters_release(&found);
 	return strv_join(&words, " ", " ");
 }
 

@@ -6,7 +6,7 @@
 #include "util/str.h"
 
 /* The StatefulSet was scaled to 0: its server is gone, and was not told to leave. */
-static void scale_away(struct snapshot *snapshot, size_t server)
+static void scale_away(struct cluster_state *snapshot, size_t server)
 {
 	struct kube_statefulset *set = &snapshot->others[server - 1];
 
@@ -15,16 +15,16 @@ static void scale_away(struct snapshot *snapshot, size_t server)
 }
 
 /* Observing finds no pod and no replica: there is no place. From the last on. */
-static void forget_place(struct snapshot *snapshot)
+static void forget_place(struct cluster_state *snapshot)
 {
-	snapshot_server_release(&snapshot->servers[--snapshot->server_count]);
+	cluster_state_server_release(&snapshot->servers[--snapshot->server_count]);
 }
 
 /* ---------------------------------------------------------------------------------------- health */
 
 Test(several_sets, all_voters_count)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -41,7 +41,7 @@ Test(several_sets, all_voters_count)
 
 Test(several_sets, a_dead_server_in_another_set_has_a_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_spread(&snapshot);
@@ -51,7 +51,7 @@ Test(several_sets, a_dead_server_in_another_set_has_a_finding)
 
 Test(several_sets, the_leader_may_be_elsewhere)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_spread(&snapshot);
@@ -61,7 +61,7 @@ Test(several_sets, the_leader_may_be_elsewhere)
 
 Test(several_sets, sets_at_0_are_scaled_up_again)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -83,13 +83,13 @@ Test(several_sets, sets_at_0_are_scaled_up_again)
 	cr_expect_str_eq(finding->command, "kubectl scale statefulset/consul-b --replicas=1 -n ns && kubectl scale "
 	                                   "statefulset/consul-c --replicas=1 -n ns");
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* Autopilot removed its server from raft: nothing else tells that one is missing. */
 Test(several_sets, a_set_at_0_is_scaled_up_again)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -103,7 +103,7 @@ Test(several_sets, a_set_at_0_is_scaled_up_again)
 	cr_expect_str_eq(finding->message, "consul-z is scaled to 0, and the data of consul-z-0 still exists");
 	cr_expect_str_eq(finding->command, "kubectl scale statefulset/consul-z --replicas=1 -n ns");
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* ----------------------------------------------------------------------------------------- scale */
@@ -121,7 +121,7 @@ Test(several_sets, the_size_is_that_of_the_cluster)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		sample_spread(&snapshot);
@@ -137,7 +137,7 @@ Test(several_sets, removes_only_servers_of_the_chosen_set)
 		"done",
 		NULL,
 	};
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_spread(&snapshot);
@@ -148,12 +148,12 @@ Test(several_sets, removes_only_servers_of_the_chosen_set)
 	}
 	plan_check_forward(&snapshot, SCALE(1), lines);
 	cr_expect_eq(snapshot.server_count, 3);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(several_sets, min_quorum_is_that_of_the_cluster)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_spread(&snapshot);
@@ -163,7 +163,7 @@ Test(several_sets, min_quorum_is_that_of_the_cluster)
 
 Test(several_sets, an_unhealthy_server_in_another_set_stops_a_change)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_spread(&snapshot);
@@ -173,7 +173,7 @@ Test(several_sets, an_unhealthy_server_in_another_set_stops_a_change)
 
 Test(several_sets, changes_one_set_at_a_time)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_spread(&snapshot);
@@ -192,7 +192,7 @@ Test(several_sets, changes_one_set_at_a_time)
 /* A pod that its StatefulSet wants no more is on its way out: the cluster is not at rest. */
 Test(several_sets, waits_for_a_pod_that_stops_in_another_set)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_spread(&snapshot);

@@ -14,23 +14,23 @@
 /* ----------------------------------------------------------------------------------------------- drill_check */
 
 /* Asserts "crash POD", or the refusal as plan_check.h has it. Releases the snapshot. */
-static void check(struct snapshot *snapshot, const char *pod, const char *expected)
+static void check(struct cluster_state *snapshot, const char *pod, const char *expected)
 {
 	const char *victim = NULL;
-	struct plan plan;
+	struct decision plan;
 	_cleanup_free_ char *line = NULL;
 
 	drill_check(snapshot, pod, &victim, &plan);
-	cr_expect_eq(victim != NULL, plan.kind == PLAN_DONE);
+	cr_expect_eq(victim != NULL, plan.kind == DECISION_DONE);
 	line = victim ? xasprintf("crash %s", victim) : plan_line(&plan);
 	cr_expect_str_eq(line, expected, "got      %s\n  expected %s", line, expected);
-	plan_release(&plan);
-	snapshot_release(snapshot);
+	decision_release(&plan);
+	cluster_state_release(snapshot);
 }
 
 Test(drill, the_leader_or_the_one_that_is_named)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	check(&snapshot, NULL, "crash consul-0");
@@ -43,7 +43,7 @@ Test(drill, the_leader_or_the_one_that_is_named)
 
 Test(drill, no_crash_that_costs_the_quorum)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
 	check(&snapshot, NULL, "refuse consul-0: consul-0 is the only voter (every step must leave a quorum)" MORE(3));
@@ -60,7 +60,7 @@ Test(drill, no_crash_that_costs_the_quorum)
 
 Test(drill, no_crash_while_another_server_is_down)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_silence(&snapshot, 4, ERR_TIMEOUT, "no answer");
@@ -71,7 +71,7 @@ Test(drill, no_crash_while_another_server_is_down)
 
 Test(drill, no_crash_of_an_unknown_server)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	check(&snapshot, "consul-7",
@@ -80,7 +80,7 @@ Test(drill, no_crash_of_an_unknown_server)
 
 Test(drill, no_crash_without_a_leader_or_before_all_vote)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -95,7 +95,7 @@ Test(drill, no_crash_without_a_leader_or_before_all_vote)
 
 Test(drill, no_crash_during_another_change)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_set_replicas(&snapshot, 3);
@@ -111,7 +111,7 @@ Test(drill, no_crash_during_another_change)
 
 Test(drill, no_crash_while_servers_disagree)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 2, "consul-1", MEMBER_FAILED);
@@ -130,7 +130,7 @@ Test(drill, no_crash_while_servers_disagree)
 #define CALM_TERM 3 /* of sample.h */
 
 /* This server leads, in this term, for all that answer. */
-static void reign(struct snapshot *snapshot, size_t leader, uint64_t term)
+static void reign(struct cluster_state *snapshot, size_t leader, uint64_t term)
 {
 	sample_lead(snapshot, leader);
 	for (size_t i = 0; i < snapshot->server_count; i++)
@@ -138,52 +138,52 @@ static void reign(struct snapshot *snapshot, size_t leader, uint64_t term)
 }
 
 /* The container is another one. */
-static void restart(struct snapshot *snapshot, size_t server)
+static void restart(struct cluster_state *snapshot, size_t server)
 {
 	snapshot->servers[server].pod.containers[0].restarts = 1;
 }
 
-static void refused(struct snapshot *snapshot, size_t server)
+static void refused(struct cluster_state *snapshot, size_t server)
 {
 	sample_silence(snapshot, server, ERR_UNREACHABLE, "connection refused");
 }
 
-static void calm(struct snapshot *snapshot)
+static void calm(struct cluster_state *snapshot)
 {
 	(void)snapshot;
 }
 
-static void first_is_down(struct snapshot *snapshot)
+static void first_is_down(struct cluster_state *snapshot)
 {
 	refused(snapshot, 0);
 }
 
-static void one_has_lost_it(struct snapshot *snapshot)
+static void one_has_lost_it(struct cluster_state *snapshot)
 {
 	refused(snapshot, 0);
 	sample_set_leader(snapshot, 1, NULL);
 }
 
-static void all_have_lost_it(struct snapshot *snapshot)
+static void all_have_lost_it(struct cluster_state *snapshot)
 {
 	sample_no_leader(snapshot);
 	first_is_down(snapshot);
 }
 
-static void one_knows_the_new_one(struct snapshot *snapshot)
+static void one_knows_the_new_one(struct cluster_state *snapshot)
 {
 	reign(snapshot, 1, CALM_TERM + 1);
 	sample_set_leader(snapshot, 2, NULL);
 	first_is_down(snapshot);
 }
 
-static void second_leads(struct snapshot *snapshot)
+static void second_leads(struct cluster_state *snapshot)
 {
 	reign(snapshot, 1, CALM_TERM + 1);
 	first_is_down(snapshot);
 }
 
-static void container_is_another(struct snapshot *snapshot)
+static void container_is_another(struct cluster_state *snapshot)
 {
 	second_leads(snapshot);
 	restart(snapshot, 0);
@@ -191,7 +191,7 @@ static void container_is_another(struct snapshot *snapshot)
 }
 
 /* It answers; a follower still has it as failed, and it has not heard of the leader. */
-static void first_answers(struct snapshot *snapshot)
+static void first_answers(struct cluster_state *snapshot)
 {
 	reign(snapshot, 1, CALM_TERM + 1);
 	restart(snapshot, 0);
@@ -201,45 +201,45 @@ static void first_answers(struct snapshot *snapshot)
 	snapshot->servers[0].pod.ready = false;
 }
 
-static void all_see_it(struct snapshot *snapshot)
+static void all_see_it(struct cluster_state *snapshot)
 {
 	first_answers(snapshot);
 	sample_see(snapshot, -1, "consul-0", MEMBER_ALIVE);
 }
 
-static void first_follows(struct snapshot *snapshot)
+static void first_follows(struct cluster_state *snapshot)
 {
 	reign(snapshot, 1, CALM_TERM + 1);
 	restart(snapshot, 0);
 	snapshot->servers[0].pod.ready = false;
 }
 
-static void first_follows_and_lags(struct snapshot *snapshot)
+static void first_follows_and_lags(struct cluster_state *snapshot)
 {
 	first_follows(snapshot);
 	snapshot->servers[0].view.self.last_log_index = 1;
 }
 
-static void first_is_ready(struct snapshot *snapshot)
+static void first_is_ready(struct cluster_state *snapshot)
 {
 	reign(snapshot, 1, CALM_TERM + 1);
 	restart(snapshot, 0);
 }
 
 /* Kubernetes has not noticed anything. */
-static void first_is_back_in_secret(struct snapshot *snapshot)
+static void first_is_back_in_secret(struct cluster_state *snapshot)
 {
 	reign(snapshot, 1, CALM_TERM + 1);
 }
 
-static void first_leads_again(struct snapshot *snapshot)
+static void first_leads_again(struct cluster_state *snapshot)
 {
 	reign(snapshot, 0, CALM_TERM + 2);
 	restart(snapshot, 0);
 }
 
 /* It led again, and its pod was replaced: the others still follow its former address. */
-static void new_leader_is_replaced(struct snapshot *snapshot)
+static void new_leader_is_replaced(struct cluster_state *snapshot)
 {
 	first_leads_again(snapshot);
 	sample_renew(snapshot, 0);
@@ -250,14 +250,14 @@ static void new_leader_is_replaced(struct snapshot *snapshot)
 }
 
 /* The last server led, and was scaled away: the others still follow it. */
-static void new_leader_is_scaled_away(struct snapshot *snapshot)
+static void new_leader_is_scaled_away(struct cluster_state *snapshot)
 {
 	reign(snapshot, snapshot->server_count - 1, CALM_TERM + 1);
 	restart(snapshot, 0);
 	sample_scale(snapshot, snapshot->server_count - 1, MEMBER_ALIVE);
 }
 
-static void pod_is_made_anew(struct snapshot *snapshot)
+static void pod_is_made_anew(struct cluster_state *snapshot)
 {
 	second_leads(snapshot);
 	sample_renew(snapshot, 0);
@@ -266,7 +266,7 @@ static void pod_is_made_anew(struct snapshot *snapshot)
 }
 
 /* The others have its former address, raft too. */
-static void anew_with_another_address(struct snapshot *snapshot)
+static void anew_with_another_address(struct cluster_state *snapshot)
 {
 	first_is_ready(snapshot);
 	sample_renew(snapshot, 0);
@@ -274,7 +274,7 @@ static void anew_with_another_address(struct snapshot *snapshot)
 	replace_string(&snapshot->servers[0].view.members[0].address, xstrdup("10.0.0.99"));
 }
 
-static void anew_and_all_know_the_address(struct snapshot *snapshot)
+static void anew_and_all_know_the_address(struct cluster_state *snapshot)
 {
 	anew_with_another_address(snapshot);
 	for (size_t i = 0; i < snapshot->server_count; i++) {
@@ -283,30 +283,30 @@ static void anew_and_all_know_the_address(struct snapshot *snapshot)
 	}
 }
 
-static void survivor_is_silent(struct snapshot *snapshot)
+static void survivor_is_silent(struct cluster_state *snapshot)
 {
 	second_leads(snapshot);
 	refused(snapshot, 2);
 }
 
-static void last_is_down(struct snapshot *snapshot)
+static void last_is_down(struct cluster_state *snapshot)
 {
 	refused(snapshot, snapshot->server_count - 1);
 }
 
-static void last_is_back(struct snapshot *snapshot)
+static void last_is_back(struct cluster_state *snapshot)
 {
 	restart(snapshot, snapshot->server_count - 1);
 }
 
-static void nobody_answers(struct snapshot *snapshot)
+static void nobody_answers(struct cluster_state *snapshot)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		refused(snapshot, i);
 }
 
 struct look {
-	void (*shape)(struct snapshot *snapshot);
+	void (*shape)(struct cluster_state *snapshot);
 	const char *marks; /* that are new: "down", "new-leader=consul-1"; "?" after one that was not seen itself */
 };
 
@@ -329,11 +329,11 @@ static char *marks_text(const struct drill *drill, unsigned marks)
 /* One look each 100 ms; ret_drill is released by the caller. */
 static void take_all(size_t servers, const char *pod, const struct look *looks, struct drill *ret_drill)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, servers);
 	drill_begin(&snapshot, pod, ret_drill);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	for (size_t i = 0; looks[i].shape; i++) {
 		_cleanup_free_ char *got = NULL;
 		unsigned marks;
@@ -344,7 +344,7 @@ static void take_all(size_t servers, const char *pod, const struct look *looks, 
 		got = marks_text(ret_drill, marks);
 		cr_expect_str_eq(got, looks[i].marks, "look %zu: got \"%s\", expected \"%s\"", i + 1, got,
 		                 looks[i].marks);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
@@ -369,7 +369,7 @@ Test(drill, the_leader_crashes_and_another_leads)
 	                  { first_follows, "voter" }, { first_is_ready, "verdict=HEALTHY" }));
 }
 
-static void all_follow_a_lost_server(struct snapshot *snapshot)
+static void all_follow_a_lost_server(struct cluster_state *snapshot)
 {
 	second_leads(snapshot);
 	sample_add_peer(snapshot, NULL, "10.0.0.77", true);
@@ -469,7 +469,7 @@ Test(drill, what_has_not_happened_is_named)
 Test(drill, intervals_tell_how_exact_the_times_are)
 {
 	struct drill drill = DRILL_INIT;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	drill_begin(&snapshot, "consul-1", &drill);
@@ -480,6 +480,6 @@ Test(drill, intervals_tell_how_exact_the_times_are)
 	drill_take(&drill, &snapshot, 1100);
 	cr_expect_eq(drill.observations, 3);
 	cr_expect_eq(drill.longest_interval_ms, 650);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	drill_release(&drill);
 }

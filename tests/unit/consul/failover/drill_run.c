@@ -13,20 +13,20 @@
 
 /* -------------------------------------------------------------------------------------------------- scenes */
 
-static void first_is_down(struct snapshot *snapshot)
+static void first_is_down(struct cluster_state *snapshot)
 {
 	three(snapshot);
 	sample_silence(snapshot, 0, ERR_UNREACHABLE, "connection refused");
 }
 
-static void nobody_leads(struct snapshot *snapshot)
+static void nobody_leads(struct cluster_state *snapshot)
 {
 	three(snapshot);
 	sample_no_leader(snapshot);
 	sample_silence(snapshot, 0, ERR_UNREACHABLE, "connection refused");
 }
 
-static void second_leads(struct snapshot *snapshot)
+static void second_leads(struct cluster_state *snapshot)
 {
 	three(snapshot);
 	sample_lead(snapshot, 1);
@@ -35,7 +35,7 @@ static void second_leads(struct snapshot *snapshot)
 	sample_silence(snapshot, 0, ERR_UNREACHABLE, "connection refused");
 }
 
-static void all_is_well_again(struct snapshot *snapshot)
+static void all_is_well_again(struct cluster_state *snapshot)
 {
 	three(snapshot);
 	sample_lead(snapshot, 1);
@@ -44,13 +44,13 @@ static void all_is_well_again(struct snapshot *snapshot)
 	snapshot->servers[0].pod.containers[0].restarts++;
 }
 
-static void third_is_down(struct snapshot *snapshot)
+static void third_is_down(struct cluster_state *snapshot)
 {
 	three(snapshot);
 	sample_stop(snapshot, 2, "CrashLoopBackOff");
 }
 
-static void two(struct snapshot *snapshot)
+static void two(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 2);
 }
@@ -64,17 +64,17 @@ static void on_wait(void *context, const char *text)
 	buf_addf(&script->log, "%" PRId64 " wait: %s\n", script->now_ms, text);
 }
 
-static int on_prepare(void *context, const struct snapshot *snapshot, const char *pod, struct err *err)
+static int on_prepare(void *context, const struct cluster_state *snapshot, const char *pod, struct err *err)
 {
 	struct script *script = context;
 
 	(void)err;
-	cr_expect_not_null(snapshot_server_by_name(snapshot, pod));
+	cr_expect_not_null(cluster_state_server_by_name(snapshot, pod));
 	buf_addf(&script->log, "%" PRId64 " prepare %s\n", script->now_ms, pod);
 	return 0;
 }
 
-static int on_prepare_in_vain(void *context, const struct snapshot *snapshot, const char *pod, struct err *err)
+static int on_prepare_in_vain(void *context, const struct cluster_state *snapshot, const char *pod, struct err *err)
 {
 	(void)context;
 	(void)snapshot;
@@ -104,14 +104,14 @@ static void run(struct script *script, const char *pod, const char *end, bool cr
 	struct drill_options options = {
 		.pod = pod,
 		.deadline_ms = DEADLINE_MS,
-		.tell = on_tell,
+		.notify = on_tell,
 		.wait = on_wait,
 		.prepare = on_prepare,
 		.context = script,
 	};
 	struct drill drill = DRILL_INIT;
 	struct err err = ERR_INIT;
-	struct world world;
+	struct cluster_ops world;
 	int status;
 
 	script_world(script, &world);
@@ -161,7 +161,7 @@ Test(drill_run, what_does_not_pass_is_refused)
 	struct script unknown = SCRIPT(SCENES(SCENE(three, FOREVER)));
 
 	run(&never, NULL, "refused: consul-0 is the leader, and its crash would leave 1 of 3 voters*; *", false);
-	cr_expect_eq(never.now_ms, ACT_PATIENCE_MS);
+	cr_expect_eq(never.now_ms, RECONCILE_GRACE_MS);
 	run(&small, NULL, "refused: consul-0 is the leader, and its crash would leave 1 of 2 *; *", false);
 	run(&unknown, "consul-9", "refused: no server is named consul-9; choose one with --pod: consul-0, *", false);
 	cr_expect_eq(small.now_ms + unknown.now_ms, 0);
@@ -231,7 +231,7 @@ Test(drill_run, without_preparation_no_server_crashes)
 	struct drill_options options = { .deadline_ms = DEADLINE_MS, .prepare = on_prepare_in_vain };
 	struct drill drill = DRILL_INIT;
 	struct err err = ERR_INIT;
-	struct world world;
+	struct cluster_ops world;
 
 	script_world(&script, &world);
 	cr_expect_eq(drill_run(&world, &options, &drill, &err), -1);
@@ -250,7 +250,7 @@ Test(drill_run, observations_may_fail_for_a_while)
 
 	run(&passing, NULL, "done", true);
 	run(&lasting, NULL, "unreachable: the API server does not answer", true);
-	cr_expect_eq(lasting.now_ms, ACT_PATIENCE_MS);
+	cr_expect_eq(lasting.now_ms, RECONCILE_GRACE_MS);
 	run(&barred, NULL, "forbidden: the API server does not answer", false);
 	buf_release(&passing.log);
 	buf_release(&lasting.log);

@@ -13,62 +13,62 @@
 
 /* ---------------------------------------------------------------------------------------- what counts */
 
-static void fail_with(struct probe_count *count, const char *words)
+static void fail_with(struct kv_probe_count *count, const char *words)
 {
 	struct err err = ERR_INIT;
 
 	err_set(&err, ERR_UNAVAILABLE, "%s", words);
-	probe_count_failed(count, &err);
+	kv_probe_count_failed(count, &err);
 	cr_expect_not(err_is_set(&err));
 }
 
-Test(probe_count, the_longest_gap_is_from_served_to_served)
+Test(kv_probe_count, the_longest_gap_is_from_served_to_served)
 {
-	struct probe_count count = PROBE_COUNT_INIT;
+	struct kv_probe_count count = KV_PROBE_COUNT_INIT;
 
-	probe_count_served(&count, 1000);
+	kv_probe_count_served(&count, 1000);
 	cr_expect_eq(count.longest_gap_ms, 0, "the first ends no gap");
-	probe_count_served(&count, 1050);
+	kv_probe_count_served(&count, 1050);
 	fail_with(&count, "stream closed");
-	probe_count_served(&count, 3050);
-	probe_count_served(&count, 3060);
+	kv_probe_count_served(&count, 3050);
+	kv_probe_count_served(&count, 3060);
 	fail_with(&count, "no leader");
-	probe_count_served(&count, 4060);
+	kv_probe_count_served(&count, 4060);
 	cr_expect_eq(count.longest_gap_ms, 2000);
 	cr_expect_eq(count.last_served_ms, 4060);
 	cr_expect_eq(count.tried, 7);
 	cr_expect_eq(count.served, 5);
 	cr_expect_eq(count.failed, 2);
 	cr_expect_str_eq(count.first_err.message, "stream closed");
-	probe_count_release(&count);
+	kv_probe_count_release(&count);
 	cr_expect_not(err_is_set(&count.first_err));
 	cr_expect_eq(count.last_served_ms, -1);
 }
 
-Test(probe_count, of_gaps_of_the_same_length_the_first)
+Test(kv_probe_count, of_gaps_of_the_same_length_the_first)
 {
-	struct probe_count count = PROBE_COUNT_INIT;
+	struct kv_probe_count count = KV_PROBE_COUNT_INIT;
 
-	probe_count_served(&count, 0);
-	probe_count_served(&count, 100);
-	probe_count_served(&count, 200);
+	kv_probe_count_served(&count, 0);
+	kv_probe_count_served(&count, 100);
+	kv_probe_count_served(&count, 200);
 	cr_expect_eq(count.longest_gap_ms, 100);
 }
 
-Test(probe_count, a_gap_that_is_open_counts_at_the_end)
+Test(kv_probe_count, a_gap_that_is_open_counts_at_the_end)
 {
-	struct probe_count count = PROBE_COUNT_INIT;
+	struct kv_probe_count count = KV_PROBE_COUNT_INIT;
 
-	probe_count_end(&count, 500);
+	kv_probe_count_end(&count, 500);
 	cr_expect_eq(count.longest_gap_ms, 0, "nothing was ever served");
-	probe_count_served(&count, 1000);
-	probe_count_served(&count, 1100);
-	probe_count_end(&count, 1150);
+	kv_probe_count_served(&count, 1000);
+	kv_probe_count_served(&count, 1100);
+	kv_probe_count_end(&count, 1150);
 	cr_expect_eq(count.longest_gap_ms, 100, "the open one is shorter");
-	probe_count_end(&count, 9100);
+	kv_probe_count_end(&count, 9100);
 	cr_expect_eq(count.longest_gap_ms, 8000);
 	/* What was under way then, and was served after all. */
-	probe_count_served(&count, 9300);
+	kv_probe_count_served(&count, 9300);
 	cr_expect_eq(count.longest_gap_ms, 8200);
 	cr_expect_eq(count.tried, 3);
 }
@@ -76,7 +76,7 @@ Test(probe_count, a_gap_that_is_open_counts_at_the_end)
 /* ------------------------------------------------------------------------------------------- the store */
 
 #define KEYS_MAX 10000
-#define KEY_PATH "/v1/kv/" PROBE_PREFIX "*"
+#define KEY_PATH "/v1/kv/" KV_PROBE_PREFIX "*"
 
 /* A key-value store, and how it answers now. Changed between apiserver_lock and apiserver_unlock. */
 struct store {
@@ -95,8 +95,8 @@ struct fixture {
 	struct store store;
 	struct apiserver_route routes[2];
 	struct access access;
-	struct probe *probe;
-	struct probe_result result;
+	struct kv_probe *probe;
+	struct kv_probe_result result;
 };
 
 static void list_keys(struct store *store, struct http_answer *answer)
@@ -160,7 +160,7 @@ static void make(void *context, const struct apiserver_request *request, struct 
 
 static void fixture_with(struct fixture *fixture, const struct cluster_options *options)
 {
-	*fixture = (struct fixture){ .result = PROBE_RESULT_INIT };
+	*fixture = (struct fixture){ .result = KV_PROBE_RESULT_INIT };
 	scene_start_with(&fixture->scene, options);
 	fixture->routes[0] =
 	    (struct apiserver_route){ .pod = "*", .path = KEY_PATH, .make = make, .context = &fixture->store };
@@ -174,8 +174,8 @@ static void fixture_start(struct fixture *fixture)
 
 static void fixture_stop(struct fixture *fixture)
 {
-	probe_free(fixture->probe);
-	probe_result_release(&fixture->result);
+	kv_probe_free(fixture->probe);
+	kv_probe_result_release(&fixture->result);
 	scene_stop(&fixture->scene);
 }
 
@@ -189,8 +189,8 @@ static void answer_so(struct fixture *fixture, const char *pod, struct http_answ
 
 static int start(struct fixture *fixture, const char *victim, int64_t milliseconds)
 {
-	return probe_start(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, victim,
-	                   clock_monotonic_ms() + milliseconds, &fixture->probe, &fixture->scene.err);
+	return kv_probe_start(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, victim,
+	                      clock_monotonic_ms() + milliseconds, &fixture->probe, &fixture->scene.err);
 }
 
 static void expect_start(struct fixture *fixture, const char *victim)
@@ -213,13 +213,13 @@ static void expect_no_start(struct fixture *fixture, int64_t milliseconds, enum 
 static void expect_stop(struct fixture *fixture, int64_t milliseconds)
 {
 	cr_assert_eq(
-	    probe_stop(fixture->probe, clock_monotonic_ms() + milliseconds, &fixture->result, &fixture->scene.err), 0,
-	    "%s", fixture->scene.err.message);
+	    kv_probe_stop(fixture->probe, clock_monotonic_ms() + milliseconds, &fixture->result, &fixture->scene.err),
+	    0, "%s", fixture->scene.err.message);
 }
 
 static void expect_nothing_lost(const struct fixture *fixture)
 {
-	const struct probe_result *result = &fixture->result;
+	const struct kv_probe_result *result = &fixture->result;
 
 	cr_expect(result->checked, "%s", result->check_err.message);
 	cr_expect_eq(result->lost, 0);
@@ -229,10 +229,10 @@ static void expect_nothing_lost(const struct fixture *fixture)
 	cr_expect_eq(fixture->store.twice, 0, "a key was written twice");
 }
 
-/* But for what took longer than PROBE_TIMEOUT_MS, on a slow machine. */
+/* But for what took longer than KV_PROBE_TIMEOUT_MS, on a slow machine. */
 static void expect_all_served(const struct fixture *fixture)
 {
-	const struct probe_count *writes = &fixture->result.writes;
+	const struct kv_probe_count *writes = &fixture->result.writes;
 
 	if (writes->failed > 0)
 		cr_expect_eq(writes->first_err.kind, ERR_TIMEOUT, "%s", writes->first_err.message);
@@ -341,8 +341,8 @@ Test(probe, a_time_without_a_leader_is_a_gap)
 	expect_stop(&fixture, TELL_LONG_MS);
 	expect_nothing_lost(&fixture);
 	cr_expect_geq(fixture.result.writes.failed, 7);
-	cr_expect_geq(fixture.result.writes.longest_gap_ms, 4 * PROBE_INTERVAL_MS);
-	cr_expect_geq(fixture.result.reads.longest_gap_ms, 4 * PROBE_INTERVAL_MS);
+	cr_expect_geq(fixture.result.writes.longest_gap_ms, 4 * KV_PROBE_INTERVAL_MS);
+	cr_expect_geq(fixture.result.reads.longest_gap_ms, 4 * KV_PROBE_INTERVAL_MS);
 	cr_expect_eq(fixture.result.writes.first_err.kind, ERR_UNAVAILABLE);
 	cr_expect_not_null(strstr(fixture.result.writes.first_err.message, "500: No cluster leader"), "%s",
 	                   fixture.result.writes.first_err.message);
@@ -358,7 +358,7 @@ Test(probe, what_is_held_ends_the_gap)
 	fixture_start(&fixture);
 	expect_start(&fixture, "consul-0");
 	answer_so(&fixture, NULL, (struct http_answer){ .delay_ms = HELD_MS });
-	run_for_more(&fixture, "PUT", (size_t)2 * PROBE_LANES);
+	run_for_more(&fixture, "PUT", (size_t)2 * KV_PROBE_LANES);
 	expect_stop(&fixture, TELL_LONG_MS);
 	expect_nothing_lost(&fixture);
 	expect_all_served(&fixture);
@@ -374,15 +374,15 @@ Test(probe, what_hangs_is_given_up_and_others_take_its_place)
 	fixture_start(&fixture);
 	expect_start(&fixture, "consul-0");
 	answer_so(&fixture, "consul-1", (struct http_answer){ .fault = FAULT_SILENCE });
-	while (count_to(&fixture, "consul-1", "PUT") <= 2 * PROBE_LANES + 1)
+	while (count_to(&fixture, "consul-1", "PUT") <= 2 * KV_PROBE_LANES + 1)
 		run_for_more(&fixture, "PUT", 1);
 	answer_so(&fixture, NULL, (struct http_answer){ 0 });
 	expect_stop(&fixture, TELL_LONG_MS);
 	expect_nothing_lost(&fixture);
-	cr_expect_geq(fixture.result.writes.failed, PROBE_LANES);
+	cr_expect_geq(fixture.result.writes.failed, KV_PROBE_LANES);
 	cr_expect_eq(fixture.result.writes.first_err.kind, ERR_TIMEOUT);
 	cr_expect_not_null(strstr(fixture.result.writes.first_err.message, "consul-1"));
-	cr_expect_gt(count_to(&fixture, "consul-2", "PUT"), 2 * PROBE_LANES);
+	cr_expect_gt(count_to(&fixture, "consul-2", "PUT"), 2 * KV_PROBE_LANES);
 	fixture_stop(&fixture);
 }
 
@@ -506,10 +506,10 @@ Test(probe, the_end_without_a_leader)
 	cr_expect(fixture.result.check_err.kind == ERR_TIMEOUT ||
 	              strstr(fixture.result.check_err.message, "No cluster leader"),
 	          "%s", fixture.result.check_err.message);
-	cr_expect_geq(fixture.result.writes.longest_gap_ms, 2 * PROBE_INTERVAL_MS);
+	cr_expect_geq(fixture.result.writes.longest_gap_ms, 2 * KV_PROBE_INTERVAL_MS);
 	cr_assert_not_null(fixture.result.left);
 	prefix = xasprintf("/v1/kv/%s*", fixture.result.left);
-	cr_expect(str_starts_with(fixture.result.left, PROBE_PREFIX));
+	cr_expect(str_starts_with(fixture.result.left, KV_PROBE_PREFIX));
 	cr_expect_eq(apiserver_count(fixture.scene.api, "PUT", prefix),
 	             apiserver_count(fixture.scene.api, "PUT", KEY_PATH));
 	fixture_stop(&fixture);
@@ -540,7 +540,7 @@ Test(probe, an_interrupted_end_keeps_what_was_counted)
 	cr_assert_eq(write(ends[1], "x", 1), 1);
 	loop_set_interrupt(fixture.scene.loop, ends[0]);
 	cr_expect_eq(
-	    probe_stop(fixture.probe, clock_monotonic_ms() + TELL_LONG_MS, &fixture.result, &fixture.scene.err), -1);
+	    kv_probe_stop(fixture.probe, clock_monotonic_ms() + TELL_LONG_MS, &fixture.result, &fixture.scene.err), -1);
 	cr_expect_eq(fixture.scene.err.kind, ERR_INTERRUPTED);
 	cr_expect_geq(fixture.result.writes.served, 1);
 	cr_expect_not(fixture.result.checked);
@@ -559,5 +559,5 @@ Test(probe, free_without_stop_while_requests_are_under_way)
 	answer_so(&fixture, NULL, (struct http_answer){ .fault = FAULT_SILENCE });
 	run_for_more(&fixture, NULL, 4);
 	fixture_stop(&fixture);
-	probe_free(NULL);
+	kv_probe_free(NULL);
 }

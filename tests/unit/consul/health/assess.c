@@ -16,7 +16,7 @@
 
 Test(assess, three_servers_that_work_are_healthy)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -43,7 +43,7 @@ Test(assess, three_servers_that_work_are_healthy)
 		cr_expect_eq(status->worst, SEVERITY_INFO);
 	}
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(assess, quorum_and_tolerance_follow_from_the_size)
@@ -62,7 +62,7 @@ Test(assess, quorum_and_tolerance_follow_from_the_size)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 
 		sample_init(&snapshot, cases[i].servers);
@@ -76,7 +76,7 @@ Test(assess, quorum_and_tolerance_follow_from_the_size)
 
 Test(assess, clients_and_left_members_do_not_degrade)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "web-0", "10.0.0.99", MEMBER_FAILED, false);
@@ -90,7 +90,7 @@ Test(assess, clients_and_left_members_do_not_degrade)
 
 Test(assess, a_missing_pod_is_one_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -111,7 +111,7 @@ Test(assess, a_missing_pod_is_one_finding)
 
 Test(assess, a_removed_voter_does_not_hide_that_it_is_missing)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -126,7 +126,7 @@ Test(assess, a_removed_voter_does_not_hide_that_it_is_missing)
 
 Test(assess, several_missing_pods_are_one_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 7);
@@ -143,7 +143,7 @@ Test(assess, several_missing_pods_are_one_finding)
 
 Test(assess, ordered_pods_wait_for_the_first_that_is_not_ready)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
@@ -169,7 +169,7 @@ Test(assess, pods_that_do_not_run_say_why)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 
 		sample_init(&snapshot, 3);
@@ -183,7 +183,7 @@ Test(assess, pods_that_do_not_run_say_why)
 	}
 }
 
-static void expect_too_old(struct snapshot *snapshot, const char *command)
+static void expect_too_old(struct cluster_state *snapshot, const char *command)
 {
 	struct assessment assessment;
 	const struct finding *finding;
@@ -200,13 +200,13 @@ static void expect_too_old(struct snapshot *snapshot, const char *command)
 /* A downgrade: the way back is the image of the servers that still run the newer version, else the template before. */
 Test(assess, a_consul_too_old_for_its_data_goes_back_to_the_newer_image)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_stop(&snapshot, 2, "CrashLoopBackOff");
 	replace_string(&snapshot.servers[2].pod.containers[0].image, xstrdup("consul:1.8.7"));
-	snapshot.servers[2].trouble = REMAINS_NEWER;
-	snapshot.servers[2].last_words = xstrdup("Unrecognized msg type 31");
+	snapshot.servers[2].startup_error = STARTUP_NEWER;
+	snapshot.servers[2].exit_message = xstrdup("Unrecognized msg type 31");
 	expect_too_old(&snapshot, "kubectl set image statefulset/consul consul=hashicorp/consul:1.21 -n ns");
 	replace_string(&snapshot.set.managed_by, xstrdup("kubectl-consul"));
 	expect_too_old(&snapshot, "kubectl consul upgrade --rollback -n ns");
@@ -224,19 +224,19 @@ Test(assess, a_consul_too_old_for_its_data_goes_back_to_the_newer_image)
 Test(assess, unusable_data_is_the_cause)
 {
 	static const struct {
-		enum remains_trouble trouble;
+		enum startup_error trouble;
 		const char *judgement, *message;
 	} cases[] = {
-		{ REMAINS_CORRUPT, "DEGRADED data-damaged(consul-2)",
+		{ STARTUP_CORRUPT, "DEGRADED data-damaged(consul-2)",
 		  "consul-2 does not start: its raft data is damaged" },
-		{ REMAINS_TOO_OLD, "DEGRADED away-too-long(consul-2)",
+		{ STARTUP_TOO_OLD, "DEGRADED away-too-long(consul-2)",
 		  "consul-2 does not start: it was away for longer than server_rejoin_age_max; its data is whole" },
-		{ REMAINS_BAD_PEERS, "DEGRADED peers-file(consul-2)",
+		{ STARTUP_BAD_PEERS, "DEGRADED peers-file(consul-2)",
 		  "consul-2 does not start: its raft/peers.json cannot be used; its data is whole" },
 	};
 
 	for (size_t i = 0; i < 2 * ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 		struct kube_container *container;
 
@@ -250,8 +250,8 @@ Test(assess, unusable_data_is_the_cause)
 		} else {
 			sample_stop(&snapshot, 2, "CrashLoopBackOff");
 		}
-		snapshot.servers[2].trouble = cases[i / 2].trouble;
-		snapshot.servers[2].last_words = xstrdup("panic: oh");
+		snapshot.servers[2].startup_error = cases[i / 2].trouble;
+		snapshot.servers[2].exit_message = xstrdup("panic: oh");
 		assess(&snapshot, &assessment);
 		cr_assert_str_eq(assessment.findings.items[0].message, cases[i / 2].message);
 		cr_expect_str_eq(assessment.findings.items[0].cause, "Consul says: panic: oh");
@@ -263,7 +263,7 @@ Test(assess, unusable_data_is_the_cause)
 
 Test(assess, an_unschedulable_pod_quotes_the_scheduler)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -281,7 +281,7 @@ Test(assess, an_unschedulable_pod_quotes_the_scheduler)
 
 Test(assess, a_terminating_pod_explains_itself)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.servers[1].pod.deleting = true;
@@ -293,7 +293,7 @@ Test(assess, a_terminating_pod_explains_itself)
 
 Test(assess, a_recent_restart_is_a_warning)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct kube_container *container;
 
 	sample_init(&snapshot, 3);
@@ -312,7 +312,7 @@ Test(assess, a_recent_restart_is_a_warning)
 
 Test(assess, a_restart_by_a_drill_is_no_warning)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct kube_container *container;
 
 	sample_init(&snapshot, 3);
@@ -326,7 +326,7 @@ Test(assess, a_restart_by_a_drill_is_no_warning)
 
 Test(assess, not_ready_is_reported_only_without_another_cause)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.servers[1].pod.ready = false;
@@ -341,7 +341,7 @@ Test(assess, not_ready_is_reported_only_without_another_cause)
 
 Test(assess, a_silent_server_counts_as_dead)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -387,7 +387,7 @@ Test(assess, a_refusal_by_all_servers_is_one_finding)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 
 		sample_init(&snapshot, 3);
@@ -404,7 +404,7 @@ Test(assess, a_refusal_by_all_servers_is_one_finding)
 
 Test(assess, a_token_without_operator_read_is_a_warning)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++) {
@@ -417,15 +417,15 @@ Test(assess, a_token_without_operator_read_is_a_warning)
 
 Test(assess, missing_planes_are_reported)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
-	view_clear_members(&snapshot.servers[1].view);
+	agent_view_clear_members(&snapshot.servers[1].view);
 	err_set(&snapshot.servers[1].view.members_err, ERR_TIMEOUT, "no answer");
 	sample_expect(&snapshot, "HEALTHY answer-incomplete(consul-1)");
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++) {
-		view_clear_peers(&snapshot.servers[i].view);
+		agent_view_clear_peers(&snapshot.servers[i].view);
 		err_set(&snapshot.servers[i].view.peers_err, ERR_UNAVAILABLE, "Unknown command: operator");
 	}
 	sample_expect(&snapshot, "DEGRADED raft-unknown");
@@ -439,7 +439,7 @@ Test(assess, missing_planes_are_reported)
 
 Test(assess, a_running_server_that_others_have_as_failed)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 0, "consul-2", MEMBER_FAILED);
@@ -452,7 +452,7 @@ Test(assess, a_running_server_that_others_have_as_failed)
 
 Test(assess, disagreeing_views_have_names)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -469,7 +469,7 @@ Test(assess, disagreeing_views_have_names)
 /* A list that has forgotten a server that left long ago, or clients seen differently, are no disagreement. */
 Test(assess, harmless_differences_are_not_reported)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "consul-3", "10.0.0.13", MEMBER_LEFT, true);
@@ -483,7 +483,7 @@ Test(assess, harmless_differences_are_not_reported)
 
 Test(assess, a_server_that_did_not_join)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_forget_member(&snapshot, 0, "consul-2");
@@ -491,7 +491,7 @@ Test(assess, a_server_that_did_not_join)
 	sample_forget_member(&snapshot, 2, "consul-0");
 	sample_forget_member(&snapshot, 2, "consul-1");
 	sample_forget_peer(&snapshot, -1, "consul-2");
-	view_clear_peers(&snapshot.servers[2].view);
+	agent_view_clear_peers(&snapshot.servers[2].view);
 	snapshot.servers[2].view.peers_known = true;
 	snapshot.servers[2].view.peers_source = PEERS_SELF;
 	sample_set_leader(&snapshot, 2, NULL);
@@ -501,7 +501,7 @@ Test(assess, a_server_that_did_not_join)
 
 Test(assess, failed_leftovers_lead_to_reap)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -523,7 +523,7 @@ Test(assess, failed_leftovers_lead_to_reap)
 /* The address of a server that is gone may be another's now. */
 Test(assess, a_reused_address_is_not_the_old_server)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "consul-4", "10.0.0.11", MEMBER_LEFT, true);
@@ -532,7 +532,7 @@ Test(assess, a_reused_address_is_not_the_old_server)
 
 Test(assess, a_server_elsewhere_is_named)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -546,7 +546,7 @@ Test(assess, a_server_elsewhere_is_named)
 /* Two more voters elsewhere: they cannot be asked, so they count as dead, and nothing is to spare. */
 Test(assess, voters_elsewhere_count_as_dead_unless_they_are_known_to_live)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "vm-1", "192.168.0.5", MEMBER_LEAVING, true);

@@ -12,7 +12,7 @@
 #define DAY ((int64_t)86400)
 
 /* The server presents a certificate with so many days left. */
-static void present(struct snapshot *snapshot, size_t server, int64_t days, const char *fingerprint)
+static void present(struct cluster_state *snapshot, size_t server, int64_t days, const char *fingerprint)
 {
 	struct certificate *certificate = &snapshot->servers[server].view.certificate;
 
@@ -26,34 +26,34 @@ static void present(struct snapshot *snapshot, size_t server, int64_t days, cons
 	replace_string(&snapshot->servers[server].view.self.datacenter, xstrdup("dc1"));
 }
 
-static void present_all(struct snapshot *snapshot, int64_t days)
+static void present_all(struct cluster_state *snapshot, int64_t days)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		present(snapshot, i, days, "aa");
 }
 
 /* As deploy makes them; with its certificates or without. */
-static void make_ours(struct snapshot *snapshot, bool has_certificates)
+static void make_ours(struct cluster_state *snapshot, bool has_certificates)
 {
 	replace_string(&snapshot->set.managed_by, xstrdup("kubectl-consul"));
 	if (has_certificates)
 		strv_add(&snapshot->set.secrets, "consul-tls");
 }
 
-static void set_rpc(struct snapshot *snapshot, size_t server, int64_t outgoing, int64_t incoming)
+static void set_rpc(struct cluster_state *snapshot, size_t server, int64_t outgoing, int64_t incoming)
 {
 	snapshot->servers[server].view.self.verifies_outgoing = outgoing;
 	snapshot->servers[server].view.self.verifies_incoming = incoming;
 }
 
-static void set_rpc_all(struct snapshot *snapshot, int64_t outgoing, int64_t incoming)
+static void set_rpc_all(struct cluster_state *snapshot, int64_t outgoing, int64_t incoming)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++)
 		set_rpc(snapshot, i, outgoing, incoming);
 }
 
 /* The first finding of this name, and all of them; releases the snapshot. NULL: not compared. */
-static void expect_finding(struct snapshot *snapshot, const char *name, const char *message, const char *cause,
+static void expect_finding(struct cluster_state *snapshot, const char *name, const char *message, const char *cause,
                            const char *command, const char *judgement)
 {
 	struct assessment assessment;
@@ -89,7 +89,7 @@ Test(assess_encryption, certificate_findings_follow_from_the_days_left)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		present_all(&snapshot, cases[i].days);
@@ -99,7 +99,7 @@ Test(assess_encryption, certificate_findings_follow_from_the_days_left)
 
 Test(assess_encryption, deploy_replaces_only_its_own_certificates)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	make_ours(&snapshot, true);
@@ -121,7 +121,7 @@ Test(assess_encryption, deploy_replaces_only_its_own_certificates)
 
 Test(assess_encryption, a_rotation_that_is_not_finished)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	make_ours(&snapshot, true);
@@ -157,8 +157,8 @@ Test(assess_encryption, a_certificate_must_name_a_server_if_hostnames_are_verifi
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
-		struct view *view;
+		struct cluster_state snapshot;
+		struct agent_view *view;
 
 		sample_init(&snapshot, 3);
 		present_all(&snapshot, 100);
@@ -181,7 +181,7 @@ Test(assess_encryption, a_certificate_must_name_a_server_if_hostnames_are_verifi
 
 Test(assess_encryption, plain_rpc_is_one_warning)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	set_rpc_all(&snapshot, 0, 0);
@@ -200,7 +200,7 @@ Test(assess_encryption, plain_rpc_is_one_warning)
 
 Test(assess_encryption, servers_that_do_not_report_encryption_have_no_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	set_rpc_all(&snapshot, -1, -1);
@@ -223,12 +223,12 @@ Test(assess_encryption, servers_that_do_not_report_encryption_have_no_finding)
 
 		cr_expect_null(strstr(judgement, "rpc-"), "%s", judgement);
 	}
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(assess_encryption, tls_on_some_servers)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	set_rpc(&snapshot, 0, 1, 0);
@@ -252,7 +252,7 @@ Test(assess_encryption, tls_on_some_servers)
 /* One cause, told once. */
 Test(assess_encryption, tls_that_is_just_being_rolled_out)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);
@@ -261,7 +261,7 @@ Test(assess_encryption, tls_that_is_just_being_rolled_out)
 	sample_expect(&snapshot, "HEALTHY rollout-unfinished");
 }
 
-static void expect_line(struct snapshot *snapshot, const char *expected)
+static void expect_line(struct cluster_state *snapshot, const char *expected)
 {
 	struct encryption encryption;
 	_cleanup_free_ char *line = NULL;
@@ -269,12 +269,12 @@ static void expect_line(struct snapshot *snapshot, const char *expected)
 	encryption_of(snapshot, &encryption);
 	line = encryption_line(&encryption);
 	cr_expect_str_eq(line ? line : "(nothing)", expected);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
 Test(assess_encryption, the_encryption_line)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	present_all(&snapshot, 364);
@@ -311,7 +311,7 @@ static void refuse(struct err *err, const char *words)
 	err_set(err, ERR_FORBIDDEN, "Consul refuses /v1/x: %s", words);
 }
 
-static void refuse_all(struct snapshot *snapshot, const char *words)
+static void refuse_all(struct cluster_state *snapshot, const char *words)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
 		_cleanup_free_ char *message = xasprintf("Consul refuses /v1/agent/self: %s", words);
@@ -330,13 +330,13 @@ Test(assess_encryption, a_refusal_names_the_missing_rule)
 
 	for (size_t plane = 0; plane < 3; plane++) {
 		_cleanup_free_ char *cause = xasprintf("the given token lacks %s", rules[plane]);
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 
 		sample_init(&snapshot, 3);
 		snapshot.token.source = TOKEN_GIVEN;
 		for (size_t i = 0; i < 3; i++) {
-			struct view *view = &snapshot.servers[i].view;
+			struct agent_view *view = &snapshot.servers[i].view;
 
 			refuse(plane == 0   ? &view->members_err
 			       : plane == 1 ? &view->self_err
@@ -351,24 +351,24 @@ Test(assess_encryption, a_refusal_names_the_missing_rule)
 		cr_expect_str_eq(sample_finding(&assessment, "acl-limited")->command,
 		                 "kubectl consul explain acl-denied");
 		assessment_release(&assessment);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
 /* That nobody may say who leads does not mean that nobody leads. */
 Test(assess_encryption, a_leader_hidden_by_acls_is_not_missing)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++) {
-		struct view *view = &snapshot.servers[i].view;
+		struct agent_view *view = &snapshot.servers[i].view;
 
 		self_release(&view->self);
 		view->self = (struct self)SELF_INIT;
 		view->self_known = false;
-		view_clear_peers(view);
+		agent_view_clear_peers(view);
 		refuse(&view->self_err, "Permission denied");
 		refuse(&view->peers_err, "Permission denied");
 	}
@@ -382,7 +382,7 @@ Test(assess_encryption, a_leader_hidden_by_acls_is_not_missing)
 
 Test(assess_encryption, a_refusal_names_the_token)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");
@@ -413,7 +413,7 @@ Test(assess_encryption, a_refusal_names_the_token)
 /* Until its first leader, Consul does not know the anonymous token. */
 Test(assess_encryption, no_token_is_not_called_a_deleted_token)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "ACL not found");
@@ -424,7 +424,7 @@ Test(assess_encryption, no_token_is_not_called_a_deleted_token)
 }
 
 /* It told about itself to its recovery token. */
-static void get_round(struct view *view)
+static void get_round(struct agent_view *view)
 {
 	view->peers_source = PEERS_SELF;
 	refuse(&view->peers_err, "ACL not found");
@@ -432,7 +432,7 @@ static void get_round(struct view *view)
 
 Test(assess_encryption, a_token_unknown_without_a_leader_is_no_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.token.source = TOKEN_FOUND;
@@ -449,7 +449,7 @@ Test(assess_encryption, a_token_unknown_without_a_leader_is_no_finding)
 
 Test(assess_encryption, a_token_that_the_leader_does_not_know_is_unknown)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.token.source = TOKEN_FOUND;
@@ -465,7 +465,7 @@ Test(assess_encryption, a_token_that_the_leader_does_not_know_is_unknown)
 /* Deployed without a recovery token. */
 Test(assess_encryption, a_refusal_without_a_leader_names_that_cause)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (int given = 0; given < 2; given++) {
 		sample_init(&snapshot, 3);
@@ -485,7 +485,7 @@ Test(assess_encryption, a_refusal_without_a_leader_names_that_cause)
 /* Exec was tried after the tunnel, and may not be: that is not what is in the way. */
 Test(assess_encryption, a_refusal_by_tunnel_leaves_out_the_error_of_exec)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.token.source = TOKEN_GIVEN;
@@ -502,7 +502,7 @@ Test(assess_encryption, a_refusal_by_tunnel_leaves_out_the_error_of_exec)
 
 Test(assess_encryption, names_the_secret_that_could_not_be_read)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	refuse_all(&snapshot, "Permission denied");

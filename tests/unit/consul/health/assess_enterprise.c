@@ -13,7 +13,7 @@
 #include "util/str.h"
 
 /* Five servers: the fourth is the standby of its zone, the fifth a read replica. */
-static void begin(struct snapshot *snapshot)
+static void begin(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 5);
 	sample_set_voter(snapshot, -1, "consul-3", false);
@@ -21,7 +21,7 @@ static void begin(struct snapshot *snapshot)
 }
 
 /* consul-0 leads, and tells. */
-static void take_autopilot(struct snapshot *snapshot, const char *fixture)
+static void take_autopilot(struct cluster_state *snapshot, const char *fixture)
 {
 	size_t length;
 	_cleanup_free_ char *text = fixture_read(fixture, &length);
@@ -32,7 +32,7 @@ static void take_autopilot(struct snapshot *snapshot, const char *fixture)
 
 Test(assess_enterprise, servers_that_are_not_meant_to_vote_have_no_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	begin(&snapshot);
@@ -48,7 +48,7 @@ Test(assess_enterprise, servers_that_are_not_meant_to_vote_have_no_finding)
 /* Consul before 1.10, or asked by exec: members tell of read replicas, and nobody of zones. */
 Test(assess_enterprise, read_replicas_are_known_from_members)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	begin(&snapshot);
 	for (size_t i = 0; i < 5; i++)
@@ -59,19 +59,19 @@ Test(assess_enterprise, read_replicas_are_known_from_members)
 /* They are replaced and waited for like others, and never expected to vote. */
 Test(assess_enterprise, a_rollout_does_not_wait_for_their_votes)
 {
-	struct snapshot snapshot;
-	struct plan plan = PLAN_INIT;
+	struct cluster_state snapshot;
+	struct decision plan = DECISION_INIT;
 	struct goal goal = { .kind = GOAL_ROLLOUT };
 
 	begin(&snapshot);
 	take_autopilot(&snapshot, "enterprise/autopilot-state.json");
 	plan_next(&snapshot, &goal, &plan);
-	cr_expect_eq(plan.kind, PLAN_DONE, "%s", plan.text);
-	plan_release(&plan);
-	snapshot_release(&snapshot);
+	cr_expect_eq(plan.kind, DECISION_DONE, "%s", plan.text);
+	decision_release(&plan);
+	cluster_state_release(&snapshot);
 }
 
-static void set_unhealthy(struct snapshot *snapshot, const char *id, int64_t since_s)
+static void set_unhealthy(struct cluster_state *snapshot, const char *id, int64_t since_s)
 {
 	struct autopilot_view *autopilot = &snapshot->servers[0].view.autopilot;
 
@@ -84,7 +84,7 @@ static void set_unhealthy(struct snapshot *snapshot, const char *id, int64_t sin
 
 Test(assess_enterprise, an_unhealthy_voter_lowers_the_tolerance)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);

@@ -6,7 +6,7 @@
 #include "util/mem.h"
 
 /* The last of three runs and answers, and has not joined. */
-static void begin(struct snapshot *snapshot)
+static void begin(struct cluster_state *snapshot)
 {
 	struct server *server;
 
@@ -21,7 +21,7 @@ static void begin(struct snapshot *snapshot)
 	strv_add(&snapshot->set.claim_templates, "data");
 }
 
-static void expect(struct snapshot *snapshot, const char *kind, const char *message, const char *command)
+static void expect(struct cluster_state *snapshot, const char *kind, const char *message, const char *command)
 {
 	struct assessment assessment;
 	const struct finding *finding;
@@ -33,13 +33,13 @@ static void expect(struct snapshot *snapshot, const char *kind, const char *mess
 	for (size_t i = 0; i < assessment.findings.count; i++)
 		cr_expect_str_neq(assessment.findings.items[i].kind->name, "member-missing");
 	assessment_release(&assessment);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
 Test(assess_apart, two_servers_with_one_node_id)
 {
 	static const char message[] = "consul-2 and consul-1 have the same node id, id-1";
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	begin(&snapshot);
 	replace_string(&snapshot.servers[2].view.self.id, xstrdup("id-1"));
@@ -53,7 +53,7 @@ Test(assess_apart, two_servers_with_one_node_id)
 
 Test(assess_apart, a_gossip_key_that_the_others_do_not_have)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	begin(&snapshot);
 	snapshot.servers[2].other_key = true;
@@ -65,7 +65,7 @@ Test(assess_apart, a_gossip_key_that_the_others_do_not_have)
 
 Test(assess_apart, a_service_without_names_for_pods_that_are_not_ready)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	begin(&snapshot);
 	sample_no_leader(&snapshot);
@@ -96,7 +96,7 @@ Test(assess_apart, a_hook_that_leaves_is_a_clean_leave)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		sample_set_leave_on_terminate(&snapshot, 0);
@@ -129,7 +129,7 @@ Test(assess_apart, acls_that_let_everybody_write_are_a_note)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		for (size_t k = 0; k < snapshot.server_count; k++) {

@@ -6,11 +6,11 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static void lose_data(struct snapshot *snapshot, size_t server)
+static void lose_data(struct cluster_state *snapshot, size_t server)
 {
-	struct view *view = &snapshot->servers[server].view;
+	struct agent_view *view = &snapshot->servers[server].view;
 
-	view_clear_peers(view);
+	agent_view_clear_peers(view);
 	view->peers_known = true;
 	view->peers_source = PEERS_SELF;
 	replace_string(&view->self.id, xstrdup("new"));
@@ -21,7 +21,7 @@ static void lose_data(struct snapshot *snapshot, size_t server)
 /* Seen on a real cluster: the claims of two of three servers were deleted with their pods. */
 Test(assess_lost, a_majority_without_data_is_one_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -49,7 +49,7 @@ Test(assess_lost, a_majority_without_data_is_one_finding)
 	sample_expect(&snapshot, "CRITICAL quorum-lost");
 }
 
-static void expect_lost(struct snapshot *snapshot, const char *cause, const char *command)
+static void expect_lost(struct cluster_state *snapshot, const char *cause, const char *command)
 {
 	struct assessment assessment;
 
@@ -57,20 +57,20 @@ static void expect_lost(struct snapshot *snapshot, const char *cause, const char
 	cr_expect_str_eq(sample_finding(&assessment, "quorum-lost")->cause, cause);
 	cr_expect_str_eq(sample_finding(&assessment, "quorum-lost")->command, command);
 	assessment_release(&assessment);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
-static void stop_too_old(struct snapshot *snapshot, size_t server)
+static void stop_too_old(struct cluster_state *snapshot, size_t server)
 {
 	sample_stop(snapshot, server, "CrashLoopBackOff");
-	snapshot->servers[server].trouble = REMAINS_NEWER;
-	replace_string(&snapshot->servers[server].last_words, xstrdup("Unrecognized msg type 31"));
+	snapshot->servers[server].startup_error = STARTUP_NEWER;
+	replace_string(&snapshot->servers[server].exit_message, xstrdup("Unrecognized msg type 31"));
 }
 
 /* Only where that gives a quorum: the image does not bring a server back that has lost its data. */
 Test(assess_lost, a_downgrade_of_the_majority_goes_back_to_the_newer_image)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -94,7 +94,7 @@ Test(assess_lost, a_downgrade_of_the_majority_goes_back_to_the_newer_image)
 /* Addresses are used again: a server without data is not the voter that had its address. */
 Test(assess_lost, an_empty_server_with_a_voters_address_is_not_that_voter)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -107,7 +107,7 @@ Test(assess_lost, an_empty_server_with_a_voters_address_is_not_that_voter)
 
 Test(assess_lost, waits_if_enough_voters_can_return)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_no_leader(&snapshot);
@@ -136,7 +136,7 @@ Test(assess_lost, waits_if_enough_voters_can_return)
 Test(assess_lost, a_voter_with_a_new_volume_cannot_return)
 {
 	for (int is_new = 0; is_new < 2; is_new++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		sample_no_leader(&snapshot);
@@ -160,7 +160,7 @@ Test(assess_lost, a_voter_with_a_new_volume_cannot_return)
 /* What is wrong with their data only their logs tell, and recover reads them. */
 Test(assess_lost, a_crashing_majority_leads_to_recover)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -176,7 +176,7 @@ Test(assess_lost, a_crashing_majority_leads_to_recover)
 Test(assess_lost, a_majority_that_was_scaled_away_is_scaled_back)
 {
 	for (int forgotten = 0; forgotten < 2; forgotten++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 5);
 		sample_no_leader(&snapshot);
@@ -202,7 +202,7 @@ Test(assess_lost, a_majority_that_was_scaled_away_is_scaled_back)
 
 Test(assess_lost, without_claims_there_is_no_scale_back)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_no_leader(&snapshot);
@@ -215,7 +215,7 @@ Test(assess_lost, without_claims_there_is_no_scale_back)
 /* It has left, and its process is about to end. */
 Test(assess_lost, a_voter_whose_raft_is_shut_down_is_dead)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -227,7 +227,7 @@ Test(assess_lost, a_voter_whose_raft_is_shut_down_is_dead)
 /* Seen on a real cluster: all pods were made anew at once. */
 Test(assess_lost, waits_if_the_voters_only_have_new_addresses)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 

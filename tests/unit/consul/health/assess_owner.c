@@ -10,7 +10,7 @@
 #define HELM_UPGRADE "helm upgrade m hashicorp/consul -n ns --version 1.4.0 --reuse-values --set "
 
 /* HashiCorp's chart, with the number of servers that run. */
-static void init(struct snapshot *snapshot, size_t servers, enum owner_kind kind, const char *title)
+static void init(struct cluster_state *snapshot, size_t servers, enum owner_kind kind, const char *title)
 {
 	sample_init(snapshot, servers);
 	snapshot->owner =
@@ -20,13 +20,13 @@ static void init(struct snapshot *snapshot, size_t servers, enum owner_kind kind
 	snapshot->owner.chart_version = xstrdup("1.4.0");
 }
 
-static void init_helm(struct snapshot *snapshot, size_t servers)
+static void init_helm(struct cluster_state *snapshot, size_t servers)
 {
 	init(snapshot, servers, OWNER_HELM, "Helm release m");
 }
 
 /* cause: a part of it. Releases the snapshot. */
-static void expect_advice(struct snapshot *snapshot, const char *name, const char *cause, const char *command)
+static void expect_advice(struct cluster_state *snapshot, const char *name, const char *cause, const char *command)
 {
 	struct assessment assessment;
 	const struct finding *finding;
@@ -36,12 +36,12 @@ static void expect_advice(struct snapshot *snapshot, const char *name, const cha
 	cr_expect(strstr(finding->cause ? finding->cause : "", cause), "%s: %s", name, finding->cause);
 	cr_expect_str_eq(finding->command, command);
 	assessment_release(&assessment);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
 Test(assess_owner, an_owner_alone_is_no_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init_helm(&snapshot, 3);
 	sample_set_min_quorum(&snapshot, 2);
@@ -54,7 +54,7 @@ Test(assess_owner, an_owner_alone_is_no_finding)
 
 Test(assess_owner, another_number_names_what_undoes_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init_helm(&snapshot, 5);
 	snapshot.owner.replicas = 3;
@@ -71,7 +71,7 @@ Test(assess_owner, another_number_names_what_undoes_it)
 
 Test(assess_owner, scale_gives_back_the_field_and_corrects_min_quorum)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init_helm(&snapshot, 3);
 	snapshot.owner.applies = true;
@@ -84,7 +84,7 @@ Test(assess_owner, scale_gives_back_the_field_and_corrects_min_quorum)
 
 Test(assess_owner, advice_names_the_charts_value)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init_helm(&snapshot, 1);
 	expect_advice(&snapshot, "few-replicas", "", HELM_UPGRADE "server.replicas=3,server.updatePartition=1");
@@ -99,10 +99,10 @@ Test(assess_owner, advice_names_the_charts_value)
 
 Test(assess_owner, more_memory_is_rolled_out_by_restart)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init_helm(&snapshot, 3);
-	signals_take_room("limit 104857600\nanon 94371840\n", &snapshot.servers[0].signals);
+	diagnostics_take_usage("limit 104857600\nanon 94371840\n", &snapshot.servers[0].diagnostics);
 	snapshot.servers[0].pod.containers[0].memory_limit = xstrdup("100Mi");
 	expect_advice(&snapshot, "memory-near-limit", "",
 	              HELM_UPGRADE "server.resources.limits.memory=200Mi,server.updatePartition=3 && "
@@ -111,7 +111,7 @@ Test(assess_owner, more_memory_is_rolled_out_by_restart)
 
 Test(assess_owner, the_partition_goes_only_after_restart)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (int is_held = 0; is_held < 2; is_held++) {
 		init_helm(&snapshot, 3);
@@ -130,34 +130,34 @@ Test(assess_owner, the_partition_goes_only_after_restart)
 
 Test(assess_owner, a_helm_command_leads_to_the_same_cluster_or_is_not_printed)
 {
-	struct reach reach = { .helm_options = " --kube-context paris" };
+	struct connection_flags reach = { .helm_options = " --kube-context paris" };
 	_cleanup_free_ char *command = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init_helm(&snapshot, 3);
-	snapshot.reach = &reach;
-	command = owner_way_command(&snapshot, "a=b");
+	snapshot.connection = &reach;
+	command = owner_advice_command(&snapshot, "a=b");
 	cr_expect(strstr(command, " -n ns --kube-context paris "), "%s", command);
 	reach.is_beyond_helm = true;
-	cr_expect_null(owner_way_command(&snapshot, "a=b"));
-	snapshot_release(&snapshot);
+	cr_expect_null(owner_advice_command(&snapshot, "a=b"));
+	cluster_state_release(&snapshot);
 }
 
 Test(assess_owner, scale_says_how_to_pause_flux)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3, OWNER_FLUX_RELEASE, "Flux HelmRelease shop");
-	owner_way_scale(&snapshot, 3, &lines);
+	owner_advice_scale(&snapshot, 3, &lines);
 	cr_expect_eq(lines.count, 0);
-	owner_way_scale(&snapshot, 5, &lines);
+	owner_advice_scale(&snapshot, 5, &lines);
 	cr_expect(strv_contains(&lines, "to pause Flux HelmRelease shop, set spec.suspend: true in it"));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* A server that has had no leader since its start. */
-static void refuse(struct snapshot *snapshot, size_t server, size_t peers)
+static void refuse(struct cluster_state *snapshot, size_t server, size_t peers)
 {
 	struct status_view *status = &snapshot->servers[server].view.status;
 
@@ -167,7 +167,7 @@ static void refuse(struct snapshot *snapshot, size_t server, size_t peers)
 		strv_addf(&status->peers, "10.0.0.%zu:8300", 10 + i);
 }
 
-static void lose_two(struct snapshot *snapshot, bool has_restarted)
+static void lose_two(struct cluster_state *snapshot, bool has_restarted)
 {
 	init_helm(snapshot, 3);
 	snapshot->token.source = TOKEN_GIVEN;
@@ -180,7 +180,7 @@ static void lose_two(struct snapshot *snapshot, bool has_restarted)
 
 Test(assess_owner, lost_data_is_seen_without_a_token)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (int has_restarted = 0; has_restarted < 2; has_restarted++) {
 		lose_two(&snapshot, has_restarted);

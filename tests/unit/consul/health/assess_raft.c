@@ -11,7 +11,7 @@
 
 Test(assess_raft, no_leader_is_critical)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -30,7 +30,7 @@ Test(assess_raft, no_leader_is_critical)
 
 Test(assess_raft, two_of_three_gone_is_no_quorum)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -49,7 +49,7 @@ Test(assess_raft, two_of_three_gone_is_no_quorum)
 /* The followers of a leader that just died still name it for some seconds. */
 Test(assess_raft, a_leader_without_a_pod_does_not_count)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_lose_pod(&snapshot, 0);
@@ -58,7 +58,7 @@ Test(assess_raft, a_leader_without_a_pod_does_not_count)
 
 Test(assess_raft, a_silent_leader_counts_while_followers_have_contact)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -85,7 +85,7 @@ Test(assess_raft, a_silent_leader_that_failed_does_not_count_without_heartbeats)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		sample_silence(&snapshot, 0, ERR_TIMEOUT, "no answer");
@@ -99,7 +99,7 @@ Test(assess_raft, a_silent_leader_that_failed_does_not_count_without_heartbeats)
 /* It has left, and its pod has gone since: for some seconds the others go on naming it. */
 Test(assess_raft, a_leader_outside_raft_does_not_count)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_scale(&snapshot, 3, MEMBER_LEFT);
@@ -113,7 +113,7 @@ Test(assess_raft, a_leader_outside_raft_does_not_count)
 
 Test(assess_raft, a_leader_that_does_not_report_itself_does_not_count)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.servers[0].view.self.role = RAFT_FOLLOWER;
@@ -122,7 +122,7 @@ Test(assess_raft, a_leader_that_does_not_report_itself_does_not_count)
 
 Test(assess_raft, one_server_without_a_leader_does_not_make_it_critical)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_set_leader(&snapshot, 2, NULL);
@@ -134,7 +134,7 @@ Test(assess_raft, one_server_without_a_leader_does_not_make_it_critical)
 /* New servers that have joined nothing yet are no voters, so what they do not know outvotes nobody. */
 Test(assess_raft, newcomers_do_not_outvote_a_single_voter)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 1; i < 3; i++) {
@@ -146,7 +146,7 @@ Test(assess_raft, newcomers_do_not_outvote_a_single_voter)
 
 Test(assess_raft, leaders_that_disagree)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -161,7 +161,7 @@ Test(assess_raft, leaders_that_disagree)
 
 Test(assess_raft, a_second_cluster_is_recognized)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -180,7 +180,7 @@ Test(assess_raft, a_second_cluster_is_recognized)
 
 Test(assess_raft, peer_sets_that_disagree)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -194,7 +194,7 @@ Test(assess_raft, peer_sets_that_disagree)
 
 Test(assess_raft, a_dead_peer_counts)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -212,7 +212,7 @@ Test(assess_raft, a_dead_peer_counts)
 /* A pod that was made anew has another address; its id tells whose entry the old one is. */
 Test(assess_raft, an_old_address_is_recognized_by_its_id)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -230,7 +230,7 @@ Test(assess_raft, an_old_address_is_recognized_by_its_id)
 
 Test(assess_raft, a_server_with_another_advertised_address_is_alive_with_a_leader)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++) {
@@ -243,11 +243,11 @@ Test(assess_raft, a_server_with_another_advertised_address_is_alive_with_a_leade
 
 Test(assess_raft, foreign_node_names_do_not_matter)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++) {
-		struct view *view = &snapshot.servers[i].view;
+		struct agent_view *view = &snapshot.servers[i].view;
 
 		replace_string(&view->self.name, NULL);
 		replace_string(&view->self.id, NULL);
@@ -263,7 +263,7 @@ Test(assess_raft, foreign_node_names_do_not_matter)
 
 Test(assess_raft, servers_that_do_not_vote)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -280,7 +280,7 @@ Test(assess_raft, servers_that_do_not_vote)
 
 Test(assess_raft, lag_has_a_threshold)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.servers[2].view.self.last_log_index = 750;
@@ -298,13 +298,13 @@ Test(assess_raft, lag_has_a_threshold)
 
 Test(assess_raft, a_cluster_that_was_never_bootstrapped)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
 	for (size_t i = 0; i < 3; i++) {
-		view_clear_peers(&snapshot.servers[i].view);
+		agent_view_clear_peers(&snapshot.servers[i].view);
 		snapshot.servers[i].view.peers_known = true;
 		for (size_t k = 0; k < 3; k++)
 			snapshot.servers[i].view.members[k].expect = k == 1 ? 5 : 3;
@@ -320,7 +320,7 @@ Test(assess_raft, a_cluster_that_was_never_bootstrapped)
 
 Test(assess_raft, scaling_down_leaves_the_other_servers_healthy)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_replicas(&snapshot, 3);
@@ -334,7 +334,7 @@ Test(assess_raft, scaling_down_leaves_the_other_servers_healthy)
 
 Test(assess_raft, versions_nodes_and_settings)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	replace_string(&snapshot.servers[1].view.self.version, xstrdup("1.20.1"));
@@ -353,7 +353,7 @@ Test(assess_raft, versions_nodes_and_settings)
 
 Test(assess_raft, a_deploy_that_was_not_finished)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -406,7 +406,7 @@ Test(assess_raft, budgets)
 		{ 3, "x%", NULL, "HEALTHY" },
 		{ 3, NULL, NULL, "HEALTHY" },
 	};
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		sample_init(&snapshot, cases[i].servers);
@@ -424,7 +424,7 @@ Test(assess_raft, budgets)
 	sample_expect(&snapshot, "HEALTHY not-checked");
 }
 
-static void add_claim(struct snapshot *snapshot, const char *name, int64_t age_s)
+static void add_claim(struct cluster_state *snapshot, const char *name, int64_t age_s)
 {
 	snapshot->claims = xreallocarray(snapshot->claims, snapshot->claim_count + 1, sizeof(*snapshot->claims));
 	snapshot->claims[snapshot->claim_count] = (struct kube_claim)KUBE_CLAIM_INIT;
@@ -434,7 +434,7 @@ static void add_claim(struct snapshot *snapshot, const char *name, int64_t age_s
 
 Test(assess_raft, leftover_claims_become_stale)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	add_claim(&snapshot, "data-consul-2", 9000000);
@@ -451,7 +451,7 @@ Test(assess_raft, leftover_claims_become_stale)
 
 Test(assess_raft, commands_are_safe_to_paste)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -462,12 +462,12 @@ Test(assess_raft, commands_are_safe_to_paste)
 	cr_expect_str_eq(sample_finding(&assessment, "leftover-failed")->command,
 	                 "kubectl consul reap '$(reboot)' -n 'it'\\''s' --name 'vault; reboot'");
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(assess_raft, two_problems_are_two_findings)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 1);
@@ -480,7 +480,7 @@ Test(assess_raft, two_problems_are_two_findings)
 
 Test(assess_raft, nothing_at_all)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);

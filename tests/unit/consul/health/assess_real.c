@@ -10,8 +10,8 @@
 
 #define REAL_DEFAULTS " gossip-unencrypted rpc-unencrypted leave-on-terminate-off"
 
-static void take_plane(int (*decode)(const char *, size_t, struct view *, struct err *), const char *state,
-                       size_t server, const char *plane, struct view *view, struct err *plane_err)
+static void take_plane(int (*decode)(const char *, size_t, struct agent_view *, struct err *), const char *state,
+                       size_t server, const char *plane, struct agent_view *view, struct err *plane_err)
 {
 	_cleanup_free_ char *name = xasprintf("1.8.7/%s-%zu-%s", state, server, plane);
 	size_t length;
@@ -22,12 +22,12 @@ static void take_plane(int (*decode)(const char *, size_t, struct view *, struct
 }
 
 /* Replaces what a sample's server says by what a real one said in that state. */
-static void take_view(struct snapshot *snapshot, size_t server, const char *state, bool by_cli)
+static void take_view(struct cluster_state *snapshot, size_t server, const char *state, bool by_cli)
 {
-	struct view *view = &snapshot->servers[server].view;
+	struct agent_view *view = &snapshot->servers[server].view;
 
-	view_release(view);
-	view->way = by_cli ? ASK_EXEC : ASK_TUNNEL;
+	agent_view_release(view);
+	view->via = by_cli ? VIA_EXEC : VIA_TUNNEL;
 	take_plane(by_cli ? decode_info_text : decode_self_json, state, server, by_cli ? "info.txt" : "self.json", view,
 	           &view->self_err);
 	take_plane(by_cli ? decode_members_text : decode_members_json, state, server,
@@ -36,7 +36,7 @@ static void take_view(struct snapshot *snapshot, size_t server, const char *stat
 		take_plane(decode_raft_json, state, server, "raft.json", view, &view->peers_err);
 }
 
-static void make_real(struct snapshot *snapshot)
+static void make_real(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
@@ -46,7 +46,7 @@ static void make_real(struct snapshot *snapshot)
 Test(assess_real, healthy_by_either_way)
 {
 	for (int by_cli = 0; by_cli < 2; by_cli++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 
 		make_real(&snapshot);
@@ -64,7 +64,7 @@ Test(assess_real, healthy_by_either_way)
 
 Test(assess_real, a_killed_server)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	make_real(&snapshot);
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
@@ -76,7 +76,7 @@ Test(assess_real, a_killed_server)
 /* consul-3 was added and left again: only its member entry is there. */
 Test(assess_real, a_server_that_left)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	make_real(&snapshot);
 	take_view(&snapshot, 0, "left", false);
@@ -88,7 +88,7 @@ Test(assess_real, a_server_that_left)
 
 Test(assess_real, alone_without_a_leader)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	make_real(&snapshot);
@@ -104,7 +104,7 @@ Test(assess_real, alone_without_a_leader)
 
 Test(assess_real, waiting_for_the_others_to_bootstrap)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	make_real(&snapshot);
@@ -126,7 +126,7 @@ static uint32_t next_random(uint32_t *state)
 	return *state >> 8;
 }
 
-static void break_something(struct snapshot *snapshot, uint32_t *random)
+static void break_something(struct cluster_state *snapshot, uint32_t *random)
 {
 	size_t server = next_random(random) % snapshot->server_count;
 	int viewer = (int)(next_random(random) % (snapshot->server_count + 1)) - 1;
@@ -182,7 +182,7 @@ static void break_something(struct snapshot *snapshot, uint32_t *random)
 }
 
 /* What must hold whatever is broken. */
-static void check_invariants(const struct snapshot *snapshot, const struct assessment *assessment)
+static void check_invariants(const struct cluster_state *snapshot, const struct assessment *assessment)
 {
 	enum severity worst = SEVERITY_INFO;
 	int64_t wanted_voters = 0;
@@ -220,7 +220,7 @@ Test(assess_real, problems_of_other_kinds_leave_it_healthy)
 	size_t healthy = 0;
 
 	for (int round = 0; round < 20000; round++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 		size_t breaks = next_random(&random) % 5;
 
@@ -231,7 +231,7 @@ Test(assess_real, problems_of_other_kinds_leave_it_healthy)
 		healthy += assessment.verdict == VERDICT_HEALTHY;
 		check_invariants(&snapshot, &assessment);
 		assessment_release(&assessment);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 	cr_expect_gt(healthy, 1000);
 }

@@ -23,7 +23,7 @@ Test(assess_update, strategies)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		replace_string(&snapshot.set.update_strategy, xstrdup(rows[i].strategy));
@@ -33,7 +33,7 @@ Test(assess_update, strategies)
 	}
 }
 
-static void expect_words(struct snapshot *snapshot, const char *name, const char *message, const char *command)
+static void expect_words(struct cluster_state *snapshot, const char *name, const char *message, const char *command)
 {
 	struct assessment assessment;
 	const struct finding *finding;
@@ -47,7 +47,7 @@ static void expect_words(struct snapshot *snapshot, const char *name, const char
 
 Test(assess_update, says_what_to_do)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
@@ -64,13 +64,13 @@ Test(assess_update, says_what_to_do)
 	expect_words(&snapshot, "updates-at-once",
 	             "an update of the StatefulSet stops 3 of 3 servers at the same time: updateStrategy Recreate",
 	             "kubectl consul deploy -n ns");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* A native sidecar: an init container that runs beside the others, and counts for the pod's Ready. */
 Test(assess_update, a_sidecar_that_is_not_ready)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	struct kube_pod *pod;
 
@@ -96,5 +96,5 @@ Test(assess_update, a_sidecar_that_is_not_ready)
 	cr_expect_str_eq(sample_finding(&assessment, "pod-not-starting")->cause,
 	                 "Consul starts when the init container or sidecar shipper has started");
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

@@ -5,9 +5,9 @@
 
 TestSuite(check_data, .timeout = 300);
 
-static void expect_finding(enum data_home_kind kind, const char *judgement)
+static void expect_finding(enum data_volume_kind kind, const char *judgement)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < snapshot.server_count; i++)
@@ -17,12 +17,12 @@ static void expect_finding(enum data_home_kind kind, const char *judgement)
 
 Test(check_data, data_without_a_lasting_volume)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
-	expect_finding(DATA_HOME_VOLUME, "HEALTHY");
-	expect_finding(DATA_HOME_POD, "HEALTHY data-in-pod");
-	expect_finding(DATA_HOME_CONTAINER, "HEALTHY data-on-no-volume");
-	expect_finding(DATA_HOME_UNKNOWN, "HEALTHY data-volume-unknown");
+	expect_finding(DATA_VOLUME_VOLUME, "HEALTHY");
+	expect_finding(DATA_VOLUME_POD, "HEALTHY data-in-pod");
+	expect_finding(DATA_VOLUME_CONTAINER, "HEALTHY data-on-no-volume");
+	expect_finding(DATA_VOLUME_UNKNOWN, "HEALTHY data-volume-unknown");
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-1", 60)->deleting = true;
 	sample_expect(&snapshot, "DEGRADED claim-being-deleted");

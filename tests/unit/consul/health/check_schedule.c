@@ -11,7 +11,7 @@
 /* SAMPLE_NOW is 22:13:20 UTC. */
 static void expect(const char *cron, int64_t created_h, int64_t saved_h, const char *judgement)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.schedule = (struct schedule_state){ .exists = true,
@@ -43,14 +43,14 @@ Test(check_schedule, reads_the_cron_job_of_the_cluster)
 	    "\"status\":{\"lastSuccessfulTime\":\"2023-11-14T03:00:09Z\"}}]}");
 	struct schedule_state state = { 0 }, none = { 0 };
 
-	schedule_read(list, "consul", &state);
+	cronjob_read(list, "consul", &state);
 	cr_expect(state.exists && state.suspended);
 	cr_expect_str_eq(state.cron, "0 3 * * *");
 	cr_expect_eq(state.created_at, 1699920000);
 	cr_expect_eq(state.saved_at, 1699930809);
-	schedule_read(list, "consul-b", &none);
+	cronjob_read(list, "consul-b", &none);
 	cr_expect_not(none.exists);
-	schedule_read(NULL, "consul", &none);
+	cronjob_read(NULL, "consul", &none);
 	cr_expect_not(none.exists);
 	free(state.cron);
 }

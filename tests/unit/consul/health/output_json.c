@@ -8,13 +8,13 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static cJSON *report(const struct snapshot *snapshot)
+static cJSON *report(const struct cluster_state *snapshot)
 {
 	struct assessment assessment;
 	cJSON *json;
 
 	assess(snapshot, &assessment);
-	json = report_json(snapshot, &assessment);
+	json = health_json(snapshot, &assessment);
 	assessment_release(&assessment);
 	return json;
 }
@@ -27,7 +27,7 @@ static const cJSON *server(const cJSON *json, int index)
 Test(report, a_healthy_cluster)
 {
 	_cleanup_json_ cJSON *json = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const cJSON *first;
 
 	sample_init(&snapshot, 3);
@@ -61,13 +61,13 @@ Test(report, a_healthy_cluster)
 	cr_expect(json_bool_at(first, "self.leaveOnTerminate", false));
 	cr_expect_null(json_at(first, "gossip.error"));
 	cr_expect_str_eq(json_string_at(cJSON_GetArrayItem(json_get(json, "peers"), 2), "pod"), "consul-2");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(report, has_encryption_and_certificate_days)
 {
 	_cleanup_json_ cJSON *json = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct certificate *certificate;
 
 	sample_init(&snapshot, 3);
@@ -90,13 +90,13 @@ Test(report, has_encryption_and_certificate_days)
 	cr_expect(json_bool_at(server(json, 1), "self.verifiesIncoming", false));
 	cr_expect_not(json_bool_at(server(json, 2), "self.verifiesIncoming", true));
 	cr_expect_null(json_at(server(json, 2), "self.aclsEnabled"));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(report, leaves_out_unknown_values_and_has_the_error)
 {
 	_cleanup_json_ cJSON *json = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_lose_pod(&snapshot, 1);
@@ -110,14 +110,14 @@ Test(report, leaves_out_unknown_values_and_has_the_error)
 	cr_expect_str_eq(json_string_at(server(json, 2), "self.error"), "no answer in 5 s");
 	cr_expect_not(json_bool_at(server(json, 2), "self.known", true));
 	cr_expect_null(json_at(server(json, 2), "self.term"));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(report, findings_have_all_fields)
 {
 	_cleanup_json_ cJSON *json = NULL;
 	const cJSON *finding;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_lose_pod(&snapshot, 1);
@@ -131,7 +131,7 @@ Test(report, findings_have_all_fields)
 	cr_expect_not_null(json_string_at(finding, "cause"));
 	cr_expect_not_null(json_string_at(finding, "command"));
 	cr_expect_str_eq(json_string_at(server(json, 1), "worst"), "degraded");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* Whoever reads it may not stumble over a cluster of which nothing at all is known. */
@@ -139,7 +139,7 @@ Test(report, an_empty_cluster_has_the_same_shape)
 {
 	_cleanup_json_ cJSON *json = NULL;
 	_cleanup_free_ char *text = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 0);
 	json = report(&snapshot);
@@ -149,5 +149,5 @@ Test(report, an_empty_cluster_has_the_same_shape)
 	cr_expect(cJSON_IsArray(json_get(json, "members")));
 	cr_expect(cJSON_IsArray(json_get(json, "peers")));
 	cr_expect_not_null(strstr(text, "\"verdict\":\"UNKNOWN\""));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

@@ -8,29 +8,29 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static char *nagios(const struct snapshot *snapshot)
+static char *nagios(const struct cluster_state *snapshot)
 {
 	struct assessment assessment;
 	char *line;
 
 	assess(snapshot, &assessment);
-	line = report_nagios(snapshot, &assessment);
+	line = health_nagios(snapshot, &assessment);
 	assessment_release(&assessment);
 	return line;
 }
 
-static char *metrics(const struct snapshot *snapshot)
+static char *metrics(const struct cluster_state *snapshot)
 {
 	struct assessment assessment;
 	struct buf out = BUF_TEXT;
 
 	assess(snapshot, &assessment);
-	report_metrics(snapshot, &assessment, &out);
+	health_metrics(snapshot, &assessment, &out);
 	assessment_release(&assessment);
 	return buf_detach(&out);
 }
 
-static void give_certificate(struct snapshot *snapshot, size_t server, int64_t days)
+static void give_certificate(struct cluster_state *snapshot, size_t server, int64_t days)
 {
 	struct certificate *certificate = &snapshot->servers[server].view.certificate;
 
@@ -38,7 +38,7 @@ static void give_certificate(struct snapshot *snapshot, size_t server, int64_t d
 	certificate->not_after = SAMPLE_NOW + days * 86400;
 }
 
-Test(report_nagios, each_verdict_has_a_nagios_status)
+Test(health_nagios, each_verdict_has_a_nagios_status)
 {
 	cr_expect_eq(nagios_status_of(VERDICT_HEALTHY), 0);
 	cr_expect_eq(nagios_status_of(VERDICT_DEGRADED), 1);
@@ -46,23 +46,23 @@ Test(report_nagios, each_verdict_has_a_nagios_status)
 	cr_expect_eq(nagios_status_of(VERDICT_UNKNOWN), 2);
 }
 
-Test(report_nagios, shows_days_until_the_first_certificate_expires)
+Test(health_nagios, shows_days_until_the_first_certificate_expires)
 {
 	_cleanup_free_ char *line = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	give_certificate(&snapshot, 0, 90);
 	give_certificate(&snapshot, 2, 40);
 	line = nagios(&snapshot);
 	cr_expect(str_ends_with(line, " certificate_days=40;30:;7:"), "%s", line);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
-Test(report_nagios, leaves_out_unknown_values)
+Test(health_nagios, leaves_out_unknown_values)
 {
 	_cleanup_free_ char *line = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 0);
 	line = nagios(&snapshot);
@@ -72,13 +72,13 @@ Test(report_nagios, leaves_out_unknown_values)
 	          "%s", line);
 	cr_expect_null(strstr(line, "voters="), "%s", line);
 	cr_expect_null(strstr(line, "certificate"), "%s", line);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
-Test(report_nagios, escapes_bars_in_names)
+Test(health_nagios, escapes_bars_in_names)
 {
-	_cleanup_free_ char *line = NULL, *unknown = report_nagios_unknown("a | b\nc\033[31m");
-	struct snapshot snapshot;
+	_cleanup_free_ char *line = NULL, *unknown = health_nagios_unknown("a | b\nc\033[31m");
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "no | answer\nin 5 s");
@@ -87,10 +87,10 @@ Test(report_nagios, escapes_bars_in_names)
 	cr_expect_eq(strchr(line, '|'), strrchr(line, '|'), "%s", line);
 	cr_expect_null(strchr(line, '\n'));
 	cr_expect_str_eq(unknown, "CONSUL UNKNOWN - a / b\\nc^[[31m");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
-Test(report_metrics, samples_have_their_labels)
+Test(health_metrics, samples_have_their_labels)
 {
 	static const char *const expected[] = {
 		"# TYPE kubectl_consul_verdict gauge\n",
@@ -109,7 +109,7 @@ Test(report_metrics, samples_have_their_labels)
 		"server=\"consul-1\"} 1703456000\n",
 	};
 	_cleanup_free_ char *text = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	give_certificate(&snapshot, 1, 40);
@@ -118,13 +118,13 @@ Test(report_metrics, samples_have_their_labels)
 		cr_expect(strstr(text, expected[i]), "no %s in\n%s", expected[i], text);
 	cr_expect_null(strstr(text, "kubectl_consul_finding"), "%s", text);
 	cr_expect(str_ends_with(text, "\n# EOF\n"));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
-Test(report_metrics, labels_are_escaped_and_families_without_a_value_left_out)
+Test(health_metrics, labels_are_escaped_and_families_without_a_value_left_out)
 {
 	_cleanup_free_ char *text = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
 	free(snapshot.servers[0].pod.node);
@@ -132,14 +132,14 @@ Test(report_metrics, labels_are_escaped_and_families_without_a_value_left_out)
 	text = metrics(&snapshot);
 	cr_expect(strstr(text, "node=\"a\\\"b\\\\c\\\\nd\\\\xff\""), "%s", text);
 	cr_expect_null(strstr(text, "certificate"), "%s", text);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
-Test(report_metrics, findings_are_samples_once)
+Test(health_metrics, findings_are_samples_once)
 {
 	_cleanup_free_ char *text = NULL;
 	const char *first;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_lose_pod(&snapshot, 1);
@@ -148,5 +148,5 @@ Test(report_metrics, findings_are_samples_once)
 	cr_assert(first, "%s", text);
 	cr_expect_null(strstr(first + 1, "code=\"CON101\""));
 	cr_expect(strstr(text, "kubectl_consul_verdict=\"DEGRADED\"} 1\n"));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

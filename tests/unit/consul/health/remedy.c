@@ -9,7 +9,7 @@
 #include "util/str.h"
 
 /* Judges, and releases the snapshot. */
-static void expect_command(struct snapshot *snapshot, const char *finding, const char *command)
+static void expect_command(struct cluster_state *snapshot, const char *finding, const char *command)
 {
 	struct assessment assessment;
 	const struct finding *found;
@@ -19,20 +19,20 @@ static void expect_command(struct snapshot *snapshot, const char *finding, const
 	cr_assert_not_null(found->command, "%s tells nothing to type", finding);
 	cr_expect_str_eq(found->command, command);
 	assessment_release(&assessment);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
-static void sample_forbid_all(struct snapshot *snapshot, enum ask_way way)
+static void sample_forbid_all(struct cluster_state *snapshot, enum agent_via way)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
 		sample_silence(snapshot, i, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: Permission denied");
-		snapshot->servers[i].view.way = way;
+		snapshot->servers[i].view.via = way;
 	}
 }
 
 Test(remedy, failed_leftovers_are_reaped)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "consul-3", "10.0.0.13", MEMBER_FAILED, true);
@@ -41,7 +41,7 @@ Test(remedy, failed_leftovers_are_reaped)
 
 Test(remedy, a_dead_peer_without_a_name_is_reaped_by_id_or_address)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct peer *peer;
 
 	for (int with_id = 0; with_id < 2; with_id++) {
@@ -63,7 +63,7 @@ Test(remedy, a_dead_peer_without_a_name_is_reaped_by_id_or_address)
 /* What is none of this StatefulSet's must be named, and is quoted. */
 Test(remedy, strangers_are_reaped_by_name)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "consul-3", "10.0.0.13", MEMBER_FAILED, true);
@@ -73,7 +73,7 @@ Test(remedy, strangers_are_reaped_by_name)
 
 Test(remedy, scale_adds_servers)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
 	expect_command(&snapshot, "few-replicas", "kubectl consul scale 3 -n ns");
@@ -83,19 +83,19 @@ Test(remedy, scale_adds_servers)
 
 Test(remedy, refused_by_acls_leads_to_exec_or_explain)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
-	sample_forbid_all(&snapshot, ASK_TUNNEL);
+	sample_forbid_all(&snapshot, VIA_TUNNEL);
 	expect_command(&snapshot, "acl-denied", "kubectl consul health --via exec -n ns");
 	sample_init(&snapshot, 3);
-	sample_forbid_all(&snapshot, ASK_EXEC);
+	sample_forbid_all(&snapshot, VIA_EXEC);
 	expect_command(&snapshot, "acl-denied", "kubectl consul explain acl-denied");
 }
 
 Test(remedy, a_lost_majority_leads_to_recover)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_peer(&snapshot, "consul-7", "10.0.0.17", true);
@@ -128,7 +128,7 @@ Test(remedy, a_refused_connection_is_short)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 
 		sample_init(&snapshot, 3);
@@ -137,7 +137,7 @@ Test(remedy, a_refused_connection_is_short)
 		cr_expect_str_eq(sample_finding(&assessment, "agent-silent")->message, cases[i].message);
 		cr_expect_str_eq(sample_finding(&assessment, "agent-silent")->command, cases[i].command);
 		assessment_release(&assessment);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
@@ -155,7 +155,7 @@ Test(remedy, a_server_that_may_be_on_a_lost_node)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		sample_silence(&snapshot, 2, cases[i].kind, cases[i].error);
@@ -167,7 +167,7 @@ Test(remedy, a_server_that_may_be_on_a_lost_node)
 Test(remedy, a_server_on_a_lost_node)
 {
 	for (int deleting = 0; deleting < 2; deleting++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		sample_silence(&snapshot, 2, ERR_TIMEOUT, "Kubernetes reports its node as NotReady");
@@ -181,7 +181,7 @@ Test(remedy, a_server_on_a_lost_node)
 
 /* --------------------------------------------------------------------------- one trouble of several pods */
 
-static void wait_for_image(struct snapshot *snapshot, size_t server, const char *reason, const char *message)
+static void wait_for_image(struct cluster_state *snapshot, size_t server, const char *reason, const char *message)
 {
 	struct kube_container *container = &snapshot->servers[server].pod.containers[0];
 
@@ -192,7 +192,7 @@ static void wait_for_image(struct snapshot *snapshot, size_t server, const char 
 
 Test(remedy, pods_without_the_same_image_are_one_finding)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 5);
@@ -224,7 +224,7 @@ Test(remedy, a_server_that_stopped_trying_must_join)
 		bool has_acls = i >= ARRAY_SIZE(cases);
 		const char *kind = cases[i % ARRAY_SIZE(cases)].finding;
 		enum member_status status = cases[i % ARRAY_SIZE(cases)].status;
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 
 		sample_init(&snapshot, 3);
@@ -247,14 +247,14 @@ Test(remedy, a_server_that_stopped_trying_must_join)
 		                 has_acls ? "kubectl delete pod consul-1 -n ns"
 		                          : "kubectl exec consul-1 -n ns -c consul -- consul join 10.0.0.10");
 		assessment_release(&assessment);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
 /* Seen on a real cluster: packets between one follower and the leader were dropped. */
 Test(remedy, a_voter_without_contact_to_the_leader_is_dead)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -271,7 +271,7 @@ Test(remedy, a_voter_without_contact_to_the_leader_is_dead)
 /* Two refusals for the whole cluster: what is missing counts, not Kubernetes' sentences about each pod. */
 Test(remedy, refusals_of_kubernetes_are_short)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -295,7 +295,7 @@ Test(remedy, refusals_of_kubernetes_are_short)
 /* From Kubernetes 1.35 on get is not enough. */
 Test(remedy, names_the_missing_verb)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -323,7 +323,7 @@ Test(remedy, a_former_address_explains_why_a_server_failed_or_left)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct assessment assessment;
 
 		sample_init(&snapshot, 3);
@@ -332,13 +332,13 @@ Test(remedy, a_former_address_explains_why_a_server_failed_or_left)
 		assess(&snapshot, &assessment);
 		cr_expect_str_eq(sample_finding(&assessment, cases[i].finding)->cause, cases[i].cause);
 		assessment_release(&assessment);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
 Test(remedy, a_server_that_never_left_joins_again_by_scale)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	/* The leader believes it, or a follower. */
@@ -353,14 +353,14 @@ Test(remedy, a_server_that_never_left_joins_again_by_scale)
 		                   finding->cause);
 		cr_expect_str_eq(finding->command, "kubectl consul scale 3 -n ns");
 		assessment_release(&assessment);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
 /* Seen on a real cluster: its node was cut off for a minute, and autopilot removed the server meanwhile. */
 Test(remedy, a_server_that_was_cut_off_joins_again_by_itself)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -374,13 +374,13 @@ Test(remedy, a_server_that_was_cut_off_joins_again_by_itself)
 	cr_expect_not_null(strstr(finding->cause, "it was cut off from consul-0"), "%s", finding->cause);
 	cr_expect_str_eq(finding->command, "kubectl consul health --watch -n ns");
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* Seen on a real cluster: its node was cut off for 10 s, and the server had not missed the others yet. */
 Test(remedy, waits_for_a_new_server_that_others_have_as_left)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 0, "consul-2", MEMBER_LEFT);
@@ -391,7 +391,7 @@ Test(remedy, waits_for_a_new_server_that_others_have_as_left)
 
 Test(remedy, a_server_that_was_just_scaled_away_is_not_foreign)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 
 	sample_init(&snapshot, 3);
@@ -409,7 +409,7 @@ Test(remedy, a_server_that_was_just_scaled_away_is_not_foreign)
 
 Test(remedy, pods_without_a_node_are_one_finding_for_each_reason)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 7);
 	for (size_t i = 4; i < 7; i++) {
@@ -424,10 +424,10 @@ Test(remedy, pods_without_a_node_are_one_finding_for_each_reason)
 
 Test(remedy, a_charts_token_that_consul_refuses_is_no_case_for_deploy)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
-	sample_forbid_all(&snapshot, ASK_TUNNEL);
+	sample_forbid_all(&snapshot, VIA_TUNNEL);
 	snapshot.owner.is_chart = true;
 	snapshot.token.source = TOKEN_FOUND;
 	expect_command(&snapshot, "acl-denied", "kubectl consul explain acl-denied");
@@ -435,7 +435,7 @@ Test(remedy, a_charts_token_that_consul_refuses_is_no_case_for_deploy)
 
 Test(remedy, a_client_agent_in_the_servers_place_is_named)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
 	sample_silence(&snapshot, 0, ERR_UNREACHABLE, "a client agent answers in pod consul-0, not the server");

@@ -21,7 +21,7 @@
 
 /* The server has logged the line so many times, every 20 s, the last time so long ago. No server started since
  * settled_at. */
-static void say_since(struct snapshot *snapshot, size_t server, const char *line, int64_t times, int64_t ago_s,
+static void say_since(struct cluster_state *snapshot, size_t server, const char *line, int64_t times, int64_t ago_s,
                       int64_t settled_at)
 {
 	_cleanup_buf_ struct buf text = BUF_TEXT;
@@ -31,15 +31,16 @@ static void say_since(struct snapshot *snapshot, size_t server, const char *line
 
 		buf_addf(&text, "%s %s %s\n", time, time, line);
 	}
-	log_signs_count(buf_text(&text), settled_at, &snapshot->servers[server].signals.log);
+	log_patterns_count(buf_text(&text), settled_at, &snapshot->servers[server].diagnostics.log);
 }
 
-static void say(struct snapshot *snapshot, size_t server, const char *line, int64_t times, int64_t ago_s)
+static void say(struct cluster_state *snapshot, size_t server, const char *line, int64_t times, int64_t ago_s)
 {
 	say_since(snapshot, server, line, times, ago_s, 0);
 }
 
-static void expect_finding(const struct snapshot *snapshot, const char *name, const char *said, const char *command)
+static void expect_finding(const struct cluster_state *snapshot, const char *name, const char *said,
+                           const char *command)
 {
 	struct assessment assessment;
 	const struct finding *finding;
@@ -57,7 +58,7 @@ static void expect_finding(const struct snapshot *snapshot, const char *name, co
 
 Test(symptoms, a_second_look_is_needed_only_if_no_answer_shows_progress)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct self *leader, *follower;
 
 	sample_init(&snapshot, 3);
@@ -69,34 +70,34 @@ Test(symptoms, a_second_look_is_needed_only_if_no_answer_shows_progress)
 	}
 	leader = &snapshot.servers[0].view.self;
 	follower = &snapshot.servers[1].view.self;
-	cr_expect(!signals_may_stall(&snapshot));
+	cr_expect(!diagnostics_may_stall(&snapshot));
 	leader->last_log_index = 102;
-	cr_expect(signals_may_stall(&snapshot));
+	cr_expect(diagnostics_may_stall(&snapshot));
 	follower->last_log_index = 101;
-	cr_expect(!signals_may_stall(&snapshot), "a majority has stored the next entry");
+	cr_expect(!diagnostics_may_stall(&snapshot), "a majority has stored the next entry");
 	follower->last_log_term = 1;
-	cr_expect(signals_may_stall(&snapshot), "that entry is of an earlier leader");
-	snapshot_release(&snapshot);
+	cr_expect(diagnostics_may_stall(&snapshot), "that entry is of an earlier leader");
+	cluster_state_release(&snapshot);
 }
 
 Test(symptoms, writes_that_do_not_commit_are_critical_and_stop_every_change)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	snapshot.servers[0].view.self.last_log_index += 3;
-	snapshot.signals.stall.watched_ms = 4100;
+	snapshot.diagnostics.stall.watched_ms = 4100;
 	expect_finding(&snapshot, "writes-stalled", "leader consul-0 · writes do not commit", "logs --errors");
 	plan_check(&snapshot, SCALE(3), "refuse -: writes do not commit*");
 	plan_check(&snapshot, SCALE(7), "refuse -: writes do not commit*");
 	sample_new_template(&snapshot);
 	plan_check(&snapshot, ROLLOUT, "refuse -: writes do not commit*");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(symptoms, a_full_server_may_be_replaced_but_not_one_that_the_quorum_needs)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);
@@ -113,7 +114,7 @@ Test(symptoms, a_full_server_may_be_replaced_but_not_one_that_the_quorum_needs)
 
 Test(symptoms, a_volume_is_full_while_consul_says_so)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	say(&snapshot, 1, NO_ROOM, 3, 5);
@@ -127,19 +128,21 @@ Test(symptoms, a_volume_is_full_while_consul_says_so)
 
 Test(symptoms, room_warns_from_80_percent_with_the_command_for_more)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
-	signals_take_room("used 790\navailable 210000\nlimit max\nanon 99\n", &snapshot.servers[0].signals);
-	signals_take_room("used 79000\navailable 21000\nlimit 100\ntotal_rss 79\n", &snapshot.servers[1].signals);
-	signals_take_room("used \navailable \nlimit 9223372036854771712\ntotal_rss 5\n", &snapshot.servers[2].signals);
-	cr_expect_eq(snapshot.servers[0].signals.memory.size + snapshot.servers[2].signals.memory.size, 0);
+	diagnostics_take_usage("used 790\navailable 210000\nlimit max\nanon 99\n", &snapshot.servers[0].diagnostics);
+	diagnostics_take_usage("used 79000\navailable 21000\nlimit 100\ntotal_rss 79\n",
+	                       &snapshot.servers[1].diagnostics);
+	diagnostics_take_usage("used \navailable \nlimit 9223372036854771712\ntotal_rss 5\n",
+	                       &snapshot.servers[2].diagnostics);
+	cr_expect_eq(snapshot.servers[0].diagnostics.memory.size + snapshot.servers[2].diagnostics.memory.size, 0);
 	sample_expect(&snapshot, "HEALTHY");
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 2; i++) {
-		signals_take_room("used 80000\navailable 20000\nlimit 104857600\nanon 83886080\nshmem 1048576\n",
-		                  &snapshot.servers[i].signals);
+		diagnostics_take_usage("used 80000\navailable 20000\nlimit 104857600\nanon 83886080\nshmem 1048576\n",
+		                       &snapshot.servers[i].diagnostics);
 		snapshot.servers[i].pod.containers[0].memory_limit = xstrdup("100Mi");
 		sample_add_claim(&snapshot, i == 0 ? "data-consul-0" : "data-consul-1", 0)->requested = xstrdup("10Gi");
 	}
@@ -153,7 +156,7 @@ Test(symptoms, room_warns_from_80_percent_with_the_command_for_more)
 
 Test(symptoms, elections_count_only_after_the_last_start_of_a_server)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	say(&snapshot, 0, ELECTED, 2, 5);
@@ -180,7 +183,7 @@ Test(symptoms, elections_are_over_when_the_leader_has_stayed_as_long)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		say(&snapshot, 2, ELECTED, rows[i].times, rows[i].ago_s);
@@ -213,7 +216,7 @@ Test(symptoms, a_complaint_counts_if_it_repeats_and_goes_on)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, 3);
 		say(&snapshot, 1, cases[i].line, cases[i].times, cases[i].ago_s);
@@ -233,13 +236,13 @@ static void make_authority(int64_t days_left, struct key_pair *ret_pair)
 }
 
 /* The servers verify each other by a bundle of two authorities; the first has signed their certificate. */
-static void trust_two(struct snapshot *snapshot, unsigned int uses, int64_t signer_days, int64_t other_days)
+static void trust_two(struct cluster_state *snapshot, unsigned int uses, int64_t signer_days, int64_t other_days)
 {
 	_cleanup_(key_pair_release) struct key_pair signer = KEY_PAIR_INIT, other = KEY_PAIR_INIT, leaf = KEY_PAIR_INIT;
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
 	const struct certificate_request request = { "server.dc1.consul", &names, &addresses, 900 };
 	_cleanup_free_ char *bundle = NULL;
-	struct trust *trust = &snapshot->signals.trust;
+	struct certificates *trust = &snapshot->diagnostics.certs;
 	struct err err = ERR_INIT;
 
 	sample_init(snapshot, 3);
@@ -248,7 +251,7 @@ static void trust_two(struct snapshot *snapshot, unsigned int uses, int64_t sign
 	strv_add(&names, "server.dc1.consul");
 	cr_assert_eq(certificate_issue(&signer, &request, SAMPLE_NOW - 50 * DAY, &leaf, &err), 0, "%s", err.message);
 	bundle = xasprintf("%s%s", other.certificate, signer.certificate);
-	trust_add(trust, uses, leaf.certificate, "tls.crt of secret/s", bundle, "ca.crt of secret/s");
+	certificates_add(trust, uses, leaf.certificate, "tls.crt of secret/s", bundle, "ca.crt of secret/s");
 	cr_assert_eq(trust->count, 2);
 	/* Other tools issue certificates that outlive their authority. */
 	trust->items[0].certificate.not_after = SAMPLE_NOW + 729 * DAY;
@@ -259,34 +262,34 @@ static void trust_two(struct snapshot *snapshot, unsigned int uses, int64_t sign
 Test(symptoms, the_authority_that_has_signed_the_servers_certificate_counts)
 {
 	struct encryption encryption;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
-	trust_two(&snapshot, 1u << TRUST_RPC, 300, -5);
+	trust_two(&snapshot, 1u << CERT_USE_RPC, 300, -5);
 	encryption_of(&snapshot, &encryption);
 	cr_expect_eq(encryption.days_left, 300);
 	cr_expect_str_eq(encryption.whose, "authority");
 	sample_expect(&snapshot, "HEALTHY");
 
-	trust_two(&snapshot, 1u << TRUST_RPC, 29, 300);
+	trust_two(&snapshot, 1u << CERT_USE_RPC, 29, 300);
 	expect_finding(&snapshot, "authority-expires", "the authority of RPC expires in 29 days", "explain");
 	sample_new_template(&snapshot);
 	plan_expect(&snapshot, ROLLOUT, "step *");
 
-	trust_two(&snapshot, 1u << TRUST_RPC | 1u << TRUST_HTTPS, -5, 300);
+	trust_two(&snapshot, 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS, -5, 300);
 	expect_finding(&snapshot, "authority-expired", "CN=test CA, ca.crt of secret/s", "explain");
 	sample_expect(&snapshot, "DEGRADED authority-expired");
 }
 
 Test(symptoms, no_server_stops_that_could_not_connect_again)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
-	trust_two(&snapshot, 1u << TRUST_RPC, -5, 300);
+	trust_two(&snapshot, 1u << CERT_USE_RPC, -5, 300);
 	plan_check(&snapshot, SCALE(5), "refuse -: the authority of RPC has expired*");
 	sample_new_template(&snapshot);
 	plan_expect(&snapshot, ROLLOUT, "refuse -: the authority of RPC has expired*");
 
-	trust_two(&snapshot, 1u << TRUST_GRPC, -5, 300);
+	trust_two(&snapshot, 1u << CERT_USE_GRPC, -5, 300);
 	expect_finding(&snapshot, "authority-expired", "the authority of gRPC", "explain");
 	sample_new_template(&snapshot);
 	plan_expect(&snapshot, ROLLOUT, "step *");
@@ -294,12 +297,12 @@ Test(symptoms, no_server_stops_that_could_not_connect_again)
 
 Test(symptoms, a_new_authority_counts_only_when_the_servers_have_loaded_it)
 {
-	const struct tls_pair pair = { .uses = 1u << TRUST_RPC | 1u << TRUST_HTTPS };
+	const struct tls_pair pair = { .uses = 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS };
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
 	const struct certificate_request request = { "server.dc1.consul", &names, &addresses, 90 };
 	struct key_pair authorities[2] = { 0 }, leaves[2] = { 0 };
 	_cleanup_free_ char *bundle = NULL;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct err err = ERR_INIT;
 
 	strv_add(&names, "server.dc1.consul");
@@ -311,9 +314,9 @@ Test(symptoms, a_new_authority_counts_only_when_the_servers_have_loaded_it)
 		snapshot.servers[i].view.self.verifies_outgoing = 1;
 	}
 	bundle = xasprintf("%s%s", authorities[0].certificate, authorities[1].certificate);
-	tls_files_find_disowned(&snapshot, &pair, leaves[1].certificate, bundle);
-	cr_expect(!snapshot.servers[0].signals.is_disowned, "during a rotation both authorities are trusted");
-	tls_files_find_disowned(&snapshot, &pair, leaves[1].certificate, authorities[1].certificate);
+	tls_files_find_untrusted(&snapshot, &pair, leaves[1].certificate, bundle);
+	cr_expect(!snapshot.servers[0].diagnostics.cert_untrusted, "during a rotation both authorities are trusted");
+	tls_files_find_untrusted(&snapshot, &pair, leaves[1].certificate, authorities[1].certificate);
 	expect_finding(&snapshot, "authority-not-loaded", "consul-0 still uses", "-- reload");
 	sample_new_template(&snapshot);
 	plan_expect(&snapshot, ROLLOUT, "refuse -: a server that starts reads a new authority*");
@@ -336,7 +339,7 @@ Test(symptoms, of_the_mesh_the_active_root_counts_and_an_intermediate_that_was_n
 		_cleanup_(key_pair_release) struct key_pair old = KEY_PAIR_INIT, root = KEY_PAIR_INIT,
 		                                            signer = KEY_PAIR_INIT;
 		_cleanup_free_ char *text = NULL;
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		make_authority(-50, &old);
 		make_authority(cases[i].root_days, &root);
@@ -348,7 +351,7 @@ Test(symptoms, of_the_mesh_the_active_root_counts_and_an_intermediate_that_was_n
 		                           "IntermediateCerts", json_array(json_string(signer.certificate)), NULL)),
 		    NULL));
 		sample_init(&snapshot, 3);
-		signals_take_mesh(text, strlen(text), SAMPLE_NOW, &snapshot.signals.trust);
+		diagnostics_take_mesh(text, strlen(text), SAMPLE_NOW, &snapshot.diagnostics.certs);
 		sample_expect(&snapshot, cases[i].judgement);
 	}
 }
@@ -358,7 +361,7 @@ Test(symptoms, of_the_mesh_the_active_root_counts_and_an_intermediate_that_was_n
 #define WAN(name_, datacenter_, status_)                                                                               \
 	"{\"Name\":\"" name_ "\",\"Addr\":\"10.1.0.1\",\"Status\":" #status_ ",\"Tags\":{\"dc\":\"" datacenter_ "\"}}"
 
-static void federate(struct snapshot *snapshot, const char *wan, const char *replication)
+static void federate(struct cluster_state *snapshot, const char *wan, const char *replication)
 {
 	struct self *self;
 
@@ -366,8 +369,8 @@ static void federate(struct snapshot *snapshot, const char *wan, const char *rep
 	self = &snapshot->servers[0].view.self;
 	replace_string(&self->datacenter, xstrdup("dc2"));
 	self->primary_datacenter = xstrdup("dc1");
-	signals_take_wan(self, wan, strlen(wan), &snapshot->signals.federation);
-	signals_take_replication(replication, strlen(replication), &snapshot->signals.federation);
+	diagnostics_take_wan(self, wan, strlen(wan), &snapshot->diagnostics.federation);
+	diagnostics_take_replication(replication, strlen(replication), &snapshot->diagnostics.federation);
 }
 
 Test(symptoms, a_datacenter_is_lost_when_none_of_its_servers_lives)
@@ -376,7 +379,7 @@ Test(symptoms, a_datacenter_is_lost_when_none_of_its_servers_lives)
 	                            "\"LastError\":\"0001-01-01T00:00:00Z\"}";
 	static const char fails[] = "{\"Enabled\":true,\"LastSuccess\":\"2023-11-14T22:00:00Z\","
 	                            "\"LastError\":\"2023-11-14T22:10:00Z\",\"LastErrorMessage\":\"ACL not found\"}";
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	federate(&snapshot,
 	         "[" WAN("a", "dc1", 4) "," WAN("b", "dc1", 1) "," WAN("c", "dc2", 4) "," WAN("d", "dc3", 3) "]",
@@ -394,7 +397,7 @@ Test(symptoms, a_datacenter_is_lost_when_none_of_its_servers_lives)
 
 Test(symptoms, failed_clients_are_a_warning_and_reap_tells_how_to_remove_them)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "spot 1", "10.0.1.1", MEMBER_FAILED, false);
@@ -407,7 +410,7 @@ Test(symptoms, voters_elsewhere_count_for_the_verdict_but_not_for_the_planner)
 {
 	static const char *const names[] = { "vm-a", "vm-b", "vm-c", "vm-d" };
 	struct assessment assessment;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
@@ -425,7 +428,7 @@ Test(symptoms, voters_elsewhere_count_for_the_verdict_but_not_for_the_planner)
 
 Test(symptoms, servers_that_are_silent_to_us_cost_no_quorum_while_the_leader_leads)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");

@@ -52,13 +52,13 @@ static void expect_merged(const struct row *row, const struct row *plain, bool o
 	_cleanup_json_ cJSON *without = plain ? set_of(plain->wanted, NULL, NULL) : NULL;
 	_cleanup_json_ cJSON *expected = parse(row->expected);
 	_cleanup_strv_ struct strv losses = STRV_INIT;
-	struct keep keep = { .before = before, .plain = without, .overwrites = overwrites, .losses = &losses };
-	_cleanup_json_ cJSON *merged = keep_merge(&keep, "set/x", wanted, live);
+	struct merge keep = { .before = before, .plain = without, .overwrites = overwrites, .losses = &losses };
+	_cleanup_json_ cJSON *merged = merge_user_fields(&keep, "set/x", wanted, live);
 	_cleanup_free_ char *text = json_text(json_at(merged, "spec.template.spec"));
 
 	cr_expect(cJSON_Compare(json_at(merged, "spec.template.spec"), expected, true), "%s, not %s", text,
 	          row->expected);
-	cr_expect_eq(keep_replaces_pods(merged, live), row->restarts, "%s", text);
+	cr_expect_eq(merge_replaces_pods(merged, live), row->restarts, "%s", text);
 	cr_expect_eq(losses.count, row->loss ? 1 : 0, "%s", losses.count ? losses.items[0] : row->expected);
 	if (row->loss && losses.count > 0)
 		cr_expect_str_eq(losses.items[0], row->loss);
@@ -176,8 +176,8 @@ Test(keep, settings_of_consul_are_merged_one_by_one)
 	_cleanup_json_ cJSON *wanted = configured("{'tls':1,'connect':{'enabled':false}}");
 	_cleanup_json_ cJSON *live = configured("{'tls':0,'connect':{'enabled':true},'log_level':'debug'}");
 	_cleanup_strv_ struct strv losses = STRV_INIT;
-	struct keep keep = { .before = before, .losses = &losses };
-	_cleanup_json_ cJSON *merged = keep_merge(&keep, "set/x", wanted, live);
+	struct merge keep = { .before = before, .losses = &losses };
+	_cleanup_json_ cJSON *merged = merge_user_fields(&keep, "set/x", wanted, live);
 	const cJSON *text = json_get(json_at(merged, "spec.template.metadata.annotations"), "kubectl-consul/server");
 
 	cr_assert(cJSON_IsString(text));
@@ -189,9 +189,9 @@ Test(keep, an_object_without_managers_is_replaced)
 {
 	_cleanup_json_ cJSON *wanted = set_of("{'a':1}", NULL, NULL), *live = set_of("{'a':2,'b':3}", NULL, NULL);
 	_cleanup_strv_ struct strv losses = STRV_INIT;
-	struct keep keep = { .before = wanted, .losses = &losses };
-	_cleanup_json_ cJSON *merged = keep_merge(&keep, "set/x", wanted, live);
+	struct merge keep = { .before = wanted, .losses = &losses };
+	_cleanup_json_ cJSON *merged = merge_user_fields(&keep, "set/x", wanted, live);
 
 	cr_expect(cJSON_Compare(merged, wanted, true));
-	cr_expect(keep_replaces_pods(merged, live));
+	cr_expect(merge_replaces_pods(merged, live));
 }

@@ -14,7 +14,7 @@ static cJSON *extra_of(const char *text)
 	struct err err = ERR_INIT;
 	cJSON *extra = NULL;
 
-	cr_assert_eq(extra_from_text(text, &extra, &err), 0, "%s: %s", text, err.message);
+	cr_assert_eq(user_config_from_text(text, &extra, &err), 0, "%s: %s", text, err.message);
 	return extra;
 }
 
@@ -50,7 +50,7 @@ Test(extra, keys_of_deploy_and_secrets_are_refused)
 		_cleanup_json_ cJSON *extra = extra_of(rows[i][0]);
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_assert_eq(extra_check(extra, &err), -1, "%s", rows[i][0]);
+		cr_assert_eq(user_config_check(extra, &err), -1, "%s", rows[i][0]);
 		cr_expect_eq(err.kind, ERR_USAGE);
 		cr_expect(strstr(err.message, rows[i][1]), "%s", err.message);
 	}
@@ -72,7 +72,7 @@ Test(extra, all_other_keys_are_taken)
 		_cleanup_json_ cJSON *extra = extra_of(rows[i]);
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_expect_eq(extra_check(extra, &err), 0, "%s: %s", rows[i], err.message);
+		cr_expect_eq(user_config_check(extra, &err), 0, "%s: %s", rows[i], err.message);
 	}
 }
 
@@ -81,13 +81,13 @@ Test(extra, consul_gets_hcl_as_it_was_written_but_for_comments)
 	_cleanup_json_ cJSON *hcl = extra_of("# encrypt = \"key\"\nlimits { a = 0400 }\n");
 	_cleanup_json_ cJSON *json = extra_of("{\"limits\": {\"a\": 256}}"),
 	                     *wrong = extra_of("{\"limits\": {\"a\": 400}}");
-	_cleanup_free_ char *text = extra_text(hcl);
+	_cleanup_free_ char *text = user_config_text(hcl);
 
 	cr_expect_str_eq(text, "\nlimits { a = 0400 }\n");
-	cr_expect_str_eq(extra_file(hcl), "settings.hcl");
-	cr_expect_str_eq(extra_file(json), "settings.json");
-	cr_expect(extra_is_same(hcl, json));
-	cr_expect_not(extra_is_same(hcl, wrong));
+	cr_expect_str_eq(user_config_file(hcl), "settings.hcl");
+	cr_expect_str_eq(user_config_file(json), "settings.json");
+	cr_expect(user_config_is_same(hcl, json));
+	cr_expect_not(user_config_is_same(hcl, wrong));
 }
 
 Test(extra, yaml_is_named_and_a_mistake_in_hcl_is_not_taken_for_it)
@@ -102,7 +102,7 @@ Test(extra, yaml_is_named_and_a_mistake_in_hcl_is_not_taken_for_it)
 		_cleanup_err_ struct err err = ERR_INIT;
 		cJSON *extra = NULL;
 
-		cr_assert_eq(extra_from_text(rows[i][0], &extra, &err), -1);
+		cr_assert_eq(user_config_from_text(rows[i][0], &extra, &err), -1);
 		cr_expect(strstr(err.message, rows[i][1]), "%s", err.message);
 	}
 }
@@ -124,7 +124,7 @@ Test(extra, the_log_store_does_not_change)
 		_cleanup_json_ cJSON *before = extra_of(rows[i].before), *after = extra_of(rows[i].after);
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_expect_eq(extra_check_backend(before, after, &err), rows[i].status, "row %zu", i);
+		cr_expect_eq(user_config_check_backend(before, after, &err), rows[i].status, "row %zu", i);
 		cr_expect_eq(err.kind, rows[i].status < 0 ? ERR_REFUSED : ERR_NONE);
 	}
 }

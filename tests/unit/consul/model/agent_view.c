@@ -36,9 +36,9 @@ Test(value, reads_durations_of_go)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
-		cr_expect_eq(value_duration_ms(cases[i].text), cases[i].ms, "%s: %lld", cases[i].text,
-		             (long long)value_duration_ms(cases[i].text));
-	cr_expect_eq(value_duration_ms(NULL), -1);
+		cr_expect_eq(parse_duration_ms(cases[i].text), cases[i].ms, "%s: %lld", cases[i].text,
+		             (long long)parse_duration_ms(cases[i].text));
+	cr_expect_eq(parse_duration_ms(NULL), -1);
 }
 
 Test(value, addresses_are_split_at_the_port)
@@ -62,16 +62,16 @@ Test(value, addresses_are_split_at_the_port)
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		int64_t port;
-		_cleanup_free_ char *host = value_split_address(cases[i].address, &port);
+		_cleanup_free_ char *host = parse_split_address(cases[i].address, &port);
 
 		cr_expect_str_eq(host, cases[i].host);
 		cr_expect_eq(port, cases[i].port, "%s", cases[i].address);
 	}
-	cr_expect(value_address_is("10.0.0.7:8300", "10.0.0.7"));
-	cr_expect(value_address_is("[fd00::7]:8300", "fd00::7"));
-	cr_expect_not(value_address_is("10.0.0.70:8300", "10.0.0.7"));
-	cr_expect_not(value_address_is("", ""));
-	cr_expect_not(value_address_is(NULL, NULL));
+	cr_expect(parse_address_is("10.0.0.7:8300", "10.0.0.7"));
+	cr_expect(parse_address_is("[fd00::7]:8300", "fd00::7"));
+	cr_expect_not(parse_address_is("10.0.0.70:8300", "10.0.0.7"));
+	cr_expect_not(parse_address_is("", ""));
+	cr_expect_not(parse_address_is(NULL, NULL));
 }
 
 Test(value, versions_lose_their_revision)
@@ -92,55 +92,55 @@ Test(value, versions_lose_their_revision)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		_cleanup_free_ char *version = value_version(cases[i].text);
+		_cleanup_free_ char *version = parse_version(cases[i].text);
 
 		cr_assert_str_eq(version, cases[i].version);
-		cr_expect_eq(value_version_minor(version), cases[i].minor, "%s", version);
+		cr_expect_eq(parse_version_minor(version), cases[i].minor, "%s", version);
 	}
-	cr_expect_null(value_version(""));
-	cr_expect_null(value_version(":abc"));
-	cr_expect_null(value_version(NULL));
+	cr_expect_null(parse_version(""));
+	cr_expect_null(parse_version(":abc"));
+	cr_expect_null(parse_version(NULL));
 }
 
 Test(value, texts_are_cut)
 {
-	_cleanup_free_ char *longer = xasprintf("%0*d", 2 * (int)VALUE_MAX, 0);
-	_cleanup_free_ char *text = value_text(longer), *value = value_or_null(longer),
-	                    *version = value_version(longer);
+	_cleanup_free_ char *longer = xasprintf("%0*d", 2 * (int)PARSE_MAX, 0);
+	_cleanup_free_ char *text = parse_text(longer), *value = parse_text_or_null(longer),
+	                    *version = parse_version(longer);
 	int64_t port;
-	_cleanup_free_ char *address = value_split_address(longer, &port);
+	_cleanup_free_ char *address = parse_split_address(longer, &port);
 
-	cr_expect_eq(strlen(text), VALUE_MAX);
-	cr_expect_eq(strlen(value), VALUE_MAX);
-	cr_expect_eq(strlen(version), VALUE_MAX);
-	cr_expect_eq(strlen(address), VALUE_MAX);
+	cr_expect_eq(strlen(text), PARSE_MAX);
+	cr_expect_eq(strlen(value), PARSE_MAX);
+	cr_expect_eq(strlen(version), PARSE_MAX);
+	cr_expect_eq(strlen(address), PARSE_MAX);
 }
 
 Test(value, reads_the_words_of_serf_and_raft)
 {
-	cr_expect_eq(value_member_status("failed"), MEMBER_FAILED);
-	cr_expect_eq(value_member_status("none"), MEMBER_UNKNOWN);
-	cr_expect_eq(value_member_status(NULL), MEMBER_UNKNOWN);
-	cr_expect_eq(value_member_status_number(3), MEMBER_LEFT);
-	cr_expect_eq(value_member_status_number(0), MEMBER_UNKNOWN);
-	cr_expect_eq(value_member_status_number(5), MEMBER_UNKNOWN);
-	cr_expect_eq(value_raft_role("Candidate"), RAFT_CANDIDATE);
-	cr_expect_eq(value_raft_role("unknown"), RAFT_UNKNOWN);
-	cr_expect_null(value_or_null("(unknown)"));
+	cr_expect_eq(parse_member_status("failed"), MEMBER_FAILED);
+	cr_expect_eq(parse_member_status("none"), MEMBER_UNKNOWN);
+	cr_expect_eq(parse_member_status(NULL), MEMBER_UNKNOWN);
+	cr_expect_eq(parse_member_status_number(3), MEMBER_LEFT);
+	cr_expect_eq(parse_member_status_number(0), MEMBER_UNKNOWN);
+	cr_expect_eq(parse_member_status_number(5), MEMBER_UNKNOWN);
+	cr_expect_eq(parse_raft_role("Candidate"), RAFT_CANDIDATE);
+	cr_expect_eq(parse_raft_role("unknown"), RAFT_UNKNOWN);
+	cr_expect_null(parse_text_or_null("(unknown)"));
 	cr_expect_str_eq(member_status_name(MEMBER_LEAVING), "leaving");
 	cr_expect_str_eq(raft_role_name(RAFT_SHUTDOWN), "shutdown");
-	cr_expect_str_eq(ask_way_name(ASK_TUNNEL), "tunnel");
+	cr_expect_str_eq(agent_via_name(VIA_TUNNEL), "tunnel");
 	cr_expect_str_eq(peers_source_name(PEERS_SELF), "self");
 }
 
 Test(view, finds_by_address_and_name)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	cr_expect_eq(view.self.last_contact_ms, -1);
 	cr_expect_eq(view.self.leave_on_terminate, -1);
-	cr_expect_not(view_answered(&view));
-	cr_expect_null(view_first_err(&view));
+	cr_expect_not(agent_view_answered(&view));
+	cr_expect_null(agent_view_first_err(&view));
 	view.members = xcalloc(1, sizeof(*view.members));
 	view.member_count = 1;
 	view.members_known = true;
@@ -150,23 +150,23 @@ Test(view, finds_by_address_and_name)
 	view.peer_count = 1;
 	view.peers[0].address = xstrdup("10.0.0.7:8300");
 	err_set(&view.peers_err, ERR_TIMEOUT, "late");
-	cr_expect(view_answered(&view));
-	cr_expect_eq(view_member_by_address(&view, "10.0.0.7"), view.members);
-	cr_expect_eq(view_member_by_name(&view, "consul-0"), view.members);
-	cr_expect_null(view_member_by_name(&view, NULL));
-	cr_expect_null(view_member_by_address(&view, "10.0.0.70"));
-	cr_expect_eq(view_peer_by_ip(&view, "10.0.0.7"), view.peers);
-	cr_expect_null(view_peer_by_ip(&view, "10.0.0"));
-	cr_expect_eq(view_first_err(&view), &view.peers_err);
-	view_release(&view);
-	cr_expect_not(view_answered(&view));
+	cr_expect(agent_view_answered(&view));
+	cr_expect_eq(agent_view_member_by_address(&view, "10.0.0.7"), view.members);
+	cr_expect_eq(agent_view_member_by_name(&view, "consul-0"), view.members);
+	cr_expect_null(agent_view_member_by_name(&view, NULL));
+	cr_expect_null(agent_view_member_by_address(&view, "10.0.0.70"));
+	cr_expect_eq(agent_view_peer_by_ip(&view, "10.0.0.7"), view.peers);
+	cr_expect_null(agent_view_peer_by_ip(&view, "10.0.0"));
+	cr_expect_eq(agent_view_first_err(&view), &view.peers_err);
+	agent_view_release(&view);
+	cr_expect_not(agent_view_answered(&view));
 	cr_expect_null(view.members);
-	cr_expect_null(view_first_err(&view));
+	cr_expect_null(agent_view_first_err(&view));
 }
 
-static struct view view_of_two(const char *first, const char *second, enum member_status status)
+static struct agent_view view_of_two(const char *first, const char *second, enum member_status status)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 
 	view.members_known = view.peers_known = true;
 	view.member_count = view.peer_count = 2;
@@ -182,33 +182,33 @@ static struct view view_of_two(const char *first, const char *second, enum membe
 
 Test(view, equal_lists_are_shared_whatever_their_order)
 {
-	struct view with = view_of_two("a", "b", MEMBER_ALIVE), view = view_of_two("b", "a", MEMBER_ALIVE);
-	struct view third = view_of_two("a", "b", MEMBER_ALIVE);
+	struct agent_view with = view_of_two("a", "b", MEMBER_ALIVE), view = view_of_two("b", "a", MEMBER_ALIVE);
+	struct agent_view third = view_of_two("a", "b", MEMBER_ALIVE);
 
 	replace_string(&view.members[0].address, xstrdup("10.0.0.2"));
 	replace_string(&view.members[1].address, xstrdup("10.0.0.1"));
-	view_share(&view, &with);
-	view_share(&third, &with);
+	agent_view_share(&view, &with);
+	agent_view_share(&third, &with);
 	cr_assert_eq(view.members, with.members);
 	cr_assert_eq(third.peers, with.peers);
 	cr_assert_eq(*with.members_shared, 3);
-	view_release(&with);
+	agent_view_release(&with);
 	cr_assert_str_eq(view.members[1].name, "b");
 	cr_assert(view.members_known && view.peers_known);
-	view_release(&view);
+	agent_view_release(&view);
 	cr_assert_str_eq(third.members[0].name, "a");
-	view_release(&third);
+	agent_view_release(&third);
 }
 
 Test(view, lists_that_differ_stay_apart)
 {
-	struct view with = view_of_two("a", "b", MEMBER_ALIVE), view = view_of_two("a", "b", MEMBER_FAILED);
+	struct agent_view with = view_of_two("a", "b", MEMBER_ALIVE), view = view_of_two("a", "b", MEMBER_FAILED);
 
 	view.peers[1].voter = true;
-	view_share(&view, &with);
+	agent_view_share(&view, &with);
 	cr_assert_neq(view.members, with.members);
 	cr_assert_neq(view.peers, with.peers);
 	cr_assert_eq(view.members[0].status, MEMBER_FAILED);
-	view_release(&view);
-	view_release(&with);
+	agent_view_release(&view);
+	agent_view_release(&with);
 }

@@ -22,7 +22,8 @@ static cJSON *strings(const char *const *texts)
 }
 
 /* A set with one container; the variable SIZE is 5. */
-static void see(struct snapshot *snapshot, const char *managed_by, const char *const *args, const char *local_config)
+static void see(struct cluster_state *snapshot, const char *managed_by, const char *const *args,
+                const char *local_config)
 {
 	cJSON *env = json_array(
 	    json_object("name", json_string("SIZE"), "value", json_string("5"), NULL),
@@ -56,7 +57,7 @@ static const struct kube_call unasked = KUBE_CALL_INIT;
 /* expected 0: not known. */
 static void expect_args(int line, int64_t expected, const char *const *args, const char *local_config)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 	see(&snapshot, SOMEBODY, args, local_config);
 	expect_read(&snapshot, &unasked, NULL, &snapshot.expect);
@@ -64,7 +65,7 @@ static void expect_args(int line, int64_t expected, const char *const *args, con
 	cr_expect_eq(snapshot.expect.expect, expected, "line %d: %d", line, (int)snapshot.expect.expect);
 	cr_expect_not(snapshot.expect.can_change);
 	cr_expect_not(err_is_set(&snapshot.expect.err));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(expect, reads_the_command_line)
@@ -127,7 +128,7 @@ Test(expect, reads_the_environment_if_there_is_no_flag)
 
 Test(expect, reads_the_tag_of_a_live_server_that_bootstraps_alone)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	struct member *member;
 
 	see(&snapshot, SOMEBODY, ARGS("agent"), NULL);
@@ -152,7 +153,7 @@ Test(expect, reads_the_tag_of_a_live_server_that_bootstraps_alone)
 	member->expect = 3;
 	expect_read(&snapshot, &unasked, &snapshot.servers[0], &snapshot.expect);
 	cr_expect_not(snapshot.expect.known, "what one server was started with is no proof of the next one's");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* ---------------------------------------------------------------------------------------- ConfigMap */
@@ -169,7 +170,7 @@ static cJSON *config_map(const char *managed_by, const char *text)
 }
 
 /* The state of a cluster that deploy made, whose only server bootstrapped alone. call is taken over. */
-static void read_ours(struct snapshot *snapshot, struct kube_call call)
+static void read_ours(struct cluster_state *snapshot, struct kube_call call)
 {
 	see(snapshot, MANIFEST_MANAGED_BY, ARGS("agent"), NULL);
 	snapshot->servers[0].view.members[0].expect = 1;
@@ -179,91 +180,91 @@ static void read_ours(struct snapshot *snapshot, struct kube_call call)
 
 Test(expect, reads_deploys_config_map_which_can_be_changed)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 	read_ours(&snapshot, (struct kube_call){ .json = config_map(MANIFEST_MANAGED_BY, CONFIG) });
 	cr_expect(snapshot.expect.known && snapshot.expect.can_change);
 	cr_expect_eq(snapshot.expect.expect, 1);
 	cr_expect_str_eq(snapshot.expect.resource_version, "42");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 
 	read_ours(&snapshot, (struct kube_call){ .json = config_map(MANIFEST_MANAGED_BY, "{\"bootstrap_expect\":3}") });
 	cr_expect(snapshot.expect.known);
 	cr_expect_eq(snapshot.expect.expect, 3, "whatever the server that runs was started with");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 
 	read_ours(&snapshot, (struct kube_call){ .json = config_map(SOMEBODY, CONFIG) });
 	cr_expect(snapshot.expect.known);
 	cr_expect_not(snapshot.expect.can_change, "somebody else's");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(expect, reads_only_deploys_config_map)
 {
 	struct kube_call call = { .json = config_map(MANIFEST_MANAGED_BY, CONFIG) };
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 	see(&snapshot, SOMEBODY, ARGS("agent"), NULL);
 	expect_read(&snapshot, &call, NULL, &snapshot.expect);
 	cr_expect_not(snapshot.expect.known);
 	kube_call_release(&call);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(expect, reads_the_tag_without_the_config_map)
 {
 	static const char *const empty[] = { "{}", NULL };
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	struct kube_call call = KUBE_CALL_INIT;
 
 	for (size_t i = 0; i < ARRAY_SIZE(empty); i++) {
 		read_ours(&snapshot, (struct kube_call){ .json = config_map(MANIFEST_MANAGED_BY, empty[i]) });
 		cr_expect(snapshot.expect.known && snapshot.expect.expect == 1 && !snapshot.expect.can_change);
 		cr_expect_not(err_is_set(&snapshot.expect.err));
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 	err_set(&call.err, ERR_NOT_FOUND, "no such thing");
 	read_ours(&snapshot, call);
 	cr_expect(snapshot.expect.known && snapshot.expect.expect == 1 && !snapshot.expect.can_change);
 	cr_expect_not(err_is_set(&snapshot.expect.err), "there is nothing to read");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 
 	call = (struct kube_call)KUBE_CALL_INIT;
 	err_set(&call.err, ERR_FORBIDDEN, "you may not");
 	read_ours(&snapshot, call);
 	cr_expect(snapshot.expect.known && snapshot.expect.expect == 1 && !snapshot.expect.can_change);
 	cr_expect_eq(snapshot.expect.err.kind, ERR_FORBIDDEN);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(expect, does_not_guess_after_a_failed_read)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	struct kube_call call = KUBE_CALL_INIT;
 
 	err_set(&call.err, ERR_UNAVAILABLE, "later");
 	read_ours(&snapshot, call);
 	cr_expect_not(snapshot.expect.known);
 	cr_expect_eq(snapshot.expect.err.kind, ERR_UNAVAILABLE);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 
 	read_ours(&snapshot, (struct kube_call){ .json = config_map(MANIFEST_MANAGED_BY, "{\"bootstrap_expect\":") });
 	cr_expect_not(snapshot.expect.known);
 	cr_expect(err_is_set(&snapshot.expect.err));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* --------------------------------------------------------------------------------------- changing it */
 
 static char *applied(const char *config)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	char *text;
 
 	read_ours(&snapshot, (struct kube_call){ .json = config_map(MANIFEST_MANAGED_BY, config) });
 	cr_assert(snapshot.expect.can_change);
 	text = expect_apply(&snapshot, 3);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	return text;
 }
 

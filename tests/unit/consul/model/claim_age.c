@@ -18,7 +18,7 @@ Test(claim_age, the_latest_contact_with_a_leader_counts)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot = SNAPSHOT_INIT;
+		struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 		sample_init(&snapshot, 2);
 		for (size_t k = 0; k < 2; k++) {
@@ -27,13 +27,13 @@ Test(claim_age, the_latest_contact_with_a_leader_counts)
 		}
 		cr_expect_eq(claim_age_heard_at(&snapshot),
 		             cases[i].heard_ago < 0 ? CLAIM_AGE_UNKNOWN : SAMPLE_NOW - cases[i].heard_ago, "%zu", i);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
 Test(claim_age, servers_without_data_or_stopping_do_not_count)
 {
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 	sample_init(&snapshot, 3);
 	snapshot.servers[0].view.self.last_contact_ms = 90000;
@@ -41,11 +41,11 @@ Test(claim_age, servers_without_data_or_stopping_do_not_count)
 	snapshot.servers[1].pod.deleting = true;
 	snapshot.servers[2].view.self.last_contact_ms = 20000;
 	snapshot.servers[2].view.self.last_log_index = 0;
-	view_clear_peers(&snapshot.servers[2].view);
+	agent_view_clear_peers(&snapshot.servers[2].view);
 	cr_expect_eq(claim_age_heard_at(&snapshot), SAMPLE_NOW - 90);
 	snapshot.servers[0].pod.deleting = true;
 	cr_expect_eq(claim_age_heard_at(&snapshot), CLAIM_AGE_UNKNOWN);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(claim_age, with_a_wrong_clock_the_age_is_unknown)
@@ -56,12 +56,12 @@ Test(claim_age, with_a_wrong_clock_the_age_is_unknown)
 	} cases[] = { { 0, true }, { 30, true }, { 31, false } };
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot = SNAPSHOT_INIT;
+		struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 		sample_init(&snapshot, 1);
 		snapshot.servers[0].pod.created_at = SAMPLE_NOW + cases[i].ahead_s;
 		cr_expect_eq(claim_age_heard_at(&snapshot) != CLAIM_AGE_UNKNOWN, cases[i].known, "%zu", i);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 

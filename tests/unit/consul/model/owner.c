@@ -146,9 +146,9 @@ Test(lent_fields, the_replicas_go_back_only_when_the_numbers_agree)
 	    "helm", "Apply", TEMPLATE) ", " ENTRY("kubectl-consul", "Update", REPLICAS) "]}}");
 	_cleanup_json_ cJSON *patch = NULL;
 
-	cr_expect_null(lent_fields_giving(set, &(struct owner){ 0 }, false));
-	cr_expect_null(lent_fields_giving(set, &(struct owner){ .replicas_known = true, .replicas = 5 }, false));
-	patch = lent_fields_giving(set, &(struct owner){ .replicas_known = true, .replicas = 3 }, false);
+	cr_expect_null(partition_restore_patch(set, &(struct owner){ 0 }, false));
+	cr_expect_null(partition_restore_patch(set, &(struct owner){ .replicas_known = true, .replicas = 5 }, false));
+	patch = partition_restore_patch(set, &(struct owner){ .replicas_known = true, .replicas = 3 }, false);
 	expect_json(patch,
 	            "{metadata: {managedFields: [" ENTRY(
 	                "helm", "Apply",
@@ -160,7 +160,7 @@ static cJSON *after_lifting(const char *spec)
 {
 	_cleanup_json_ cJSON *set = parse(
 	    "{spec: {" HELD "}, metadata: {managedFields: [" ENTRY("helm", "Apply", TEMPLATE ", " PARTITION) "]}}");
-	_cleanup_json_ cJSON *patch = lent_fields_taking(set);
+	_cleanup_json_ cJSON *patch = partition_override_patch(set);
 	cJSON *after = parse("{metadata: {managedFields: [" ENTRY("helm", "Apply", TEMPLATE) ", " ENTRY(
 	    "kubectl-consul", "Update", PARTITION) "]}}");
 
@@ -175,11 +175,11 @@ Test(lent_fields, the_strategy_goes_back_and_then_its_manager)
 {
 	_cleanup_json_ cJSON *lifted = after_lifting("{updateStrategy: {type: OnDelete}}"),
 	                     *held = after_lifting("{" HELD "}");
-	_cleanup_json_ cJSON *first = lent_fields_giving(lifted, &(struct owner){ 0 }, true);
-	_cleanup_json_ cJSON *second = lent_fields_giving(held, &(struct owner){ 0 }, true);
+	_cleanup_json_ cJSON *first = partition_restore_patch(lifted, &(struct owner){ 0 }, true);
+	_cleanup_json_ cJSON *second = partition_restore_patch(held, &(struct owner){ 0 }, true);
 
-	cr_expect_null(lent_fields_taking(lifted));
-	cr_expect_null(lent_fields_giving(lifted, &(struct owner){ 0 }, false));
+	cr_expect_null(partition_override_patch(lifted));
+	cr_expect_null(partition_restore_patch(lifted, &(struct owner){ 0 }, false));
 	expect_json(first, "{metadata: {}, spec: {" HELD "}}");
 	expect_json(second,
 	            "{metadata: {annotations: {kubectl-consul/held-update: null}, managedFields: [" ENTRY(
@@ -191,7 +191,7 @@ Test(lent_fields, a_partition_that_helm_has_removed_meanwhile_does_not_return)
 {
 	_cleanup_json_ cJSON *lifted = after_lifting("{updateStrategy: {type: OnDelete}}"),
 	                     *spec = parse("{replicas: 3}");
-	_cleanup_json_ cJSON *patch = lent_fields_giving(lifted, &(struct owner){ .spec = spec }, true);
+	_cleanup_json_ cJSON *patch = partition_restore_patch(lifted, &(struct owner){ .spec = spec }, true);
 
 	expect_json(json_get(patch, "spec"), "{updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}}");
 }

@@ -15,10 +15,10 @@ static const char *variable(void *context, const char *name)
 /* "word|word;word|word" */
 static char *as_text(const char *text)
 {
-	_cleanup_script_ struct script script = SCRIPT_INIT;
+	_cleanup_shell_script_ struct shell_script script = SHELL_SCRIPT_INIT;
 	_cleanup_strv_ struct strv commands = STRV_INIT;
 
-	script_read(text, variable, NULL, &script);
+	shell_script_read(text, variable, NULL, &script);
 	for (size_t i = 0; i < script.count; i++)
 		strv_take(&commands, strv_join(&script.commands[i], "|", "|"));
 	return strv_join(&commands, ";", ";");
@@ -58,7 +58,7 @@ Test(script, commands_are_lists_of_words)
 Test(script, the_size_of_variables_is_limited)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
-	_cleanup_script_ struct script script = SCRIPT_INIT;
+	_cleanup_shell_script_ struct shell_script script = SHELL_SCRIPT_INIT;
 	_cleanup_free_ char *text = NULL;
 	size_t length = 0;
 
@@ -66,9 +66,9 @@ Test(script, the_size_of_variables_is_limited)
 	for (int i = 0; i < 60; i++)
 		strv_add(&lines, "a=$a$a");
 	text = strv_join(&lines, "\n", "\n");
-	script_read(text, variable, NULL, &script);
+	shell_script_read(text, variable, NULL, &script);
 	for (size_t i = 0; i < script.count; i++)
 		length += strlen(script.commands[i].items[0]);
 	cr_assert_eq(script.count, 61);
-	cr_assert_leq(length, SCRIPT_EXPANDED_MAX + strlen(text));
+	cr_assert_leq(length, SHELL_SCRIPT_EXPANDED_MAX + strlen(text));
 }

@@ -17,22 +17,22 @@
 
 Test(remains, decodes_the_output_of_the_script)
 {
-	struct remains remains = REMAINS_INIT;
+	struct data_dir remains = DATA_DIR_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 	const char *other = "node-id \nraft no\nkib 0\nwritable no\npeers yes\nend\n";
 	const char *upper =
 	    "node-id 5D3E4A62-66FB-3971-84A9-13695985D245\nraft no\nkib 0\nwritable no\npeers no\nend\n";
 
-	cr_assert_eq(remains_decode(WHOLE, strlen(WHOLE), &remains, &err), 0, "%s", err.message);
+	cr_assert_eq(data_dir_decode(WHOLE, strlen(WHOLE), &remains, &err), 0, "%s", err.message);
 	cr_expect(remains.known && remains.has_raft && remains.writable && !remains.peers_waiting);
 	cr_expect_str_eq(remains.node_id, ID);
 	cr_expect_eq(remains.raft_bytes, 68 * 1024);
-	cr_assert_eq(remains_decode(other, strlen(other), &remains, &err), 0, "%s", err.message);
+	cr_assert_eq(data_dir_decode(other, strlen(other), &remains, &err), 0, "%s", err.message);
 	cr_expect(remains.known && !remains.has_raft && !remains.writable && remains.peers_waiting);
 	cr_expect_null(remains.node_id);
-	cr_assert_eq(remains_decode(upper, strlen(upper), &remains, &err), 0, "%s", err.message);
+	cr_assert_eq(data_dir_decode(upper, strlen(upper), &remains, &err), 0, "%s", err.message);
 	cr_expect_str_eq(remains.node_id, ID);
-	remains_release(&remains);
+	data_dir_release(&remains);
 }
 
 Test(remains, ignores_an_invalid_node_id)
@@ -47,10 +47,10 @@ Test(remains, ignores_an_invalid_node_id)
 	for (size_t i = 0; i < ARRAY_SIZE(ids); i++) {
 		_cleanup_free_ char *text =
 		    xasprintf("node-id %s\nraft no\nkib 0\nwritable no\npeers no\nend\n", ids[i]);
-		_cleanup_(remains_release) struct remains remains = REMAINS_INIT;
+		_cleanup_(data_dir_release) struct data_dir remains = DATA_DIR_INIT;
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_expect_eq(remains_decode(text, strlen(text), &remains, &err), 0, "%s", ids[i]);
+		cr_expect_eq(data_dir_decode(text, strlen(text), &remains, &err), 0, "%s", ids[i]);
 		cr_expect_null(remains.node_id, "%s", ids[i]);
 	}
 }
@@ -73,13 +73,13 @@ Test(remains, refuses_other_output)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-		struct remains remains = REMAINS_INIT;
+		struct data_dir remains = DATA_DIR_INIT;
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_expect_eq(remains_decode(texts[i], strlen(texts[i]), &remains, &err), -1, "%zu", i);
+		cr_expect_eq(data_dir_decode(texts[i], strlen(texts[i]), &remains, &err), -1, "%zu", i);
 		cr_expect_eq(err.kind, ERR_PROTOCOL, "%zu", i);
 		cr_expect(!remains.known && !remains.node_id, "%zu", i);
-		remains_release(&remains);
+		data_dir_release(&remains);
 	}
 }
 
@@ -87,52 +87,52 @@ Test(remains, refuses_other_output)
 
 Test(remains, prefers_the_data_directory_that_the_agent_reports)
 {
-	struct server server = { .agent = { .data_dir = (char[]){ "/data" } }, .view = VIEW_INIT };
-	_cleanup_free_ char *configured = remains_data_dir(&server), *said = NULL, *default_one = NULL;
+	struct server server = { .agent = { .data_dir = (char[]){ "/data" } }, .view = AGENT_VIEW_INIT };
+	_cleanup_free_ char *configured = data_volume_path(&server), *said = NULL, *default_one = NULL;
 
 	cr_expect_str_eq(configured, "/data");
 	server.view.self_known = true;
 	server.view.self.data_dir = (char[]){ "/said" };
-	said = remains_data_dir(&server);
+	said = data_volume_path(&server);
 	cr_expect_str_eq(said, "/said");
-	server = (struct server){ .view = VIEW_INIT };
-	default_one = remains_data_dir(&server);
+	server = (struct server){ .view = AGENT_VIEW_INIT };
+	default_one = data_volume_path(&server);
 	cr_expect_str_eq(default_one, "/consul/data");
 }
 
 /* --------------------------------------------------------------------------------------------- logs */
 
-static void expect_log(const char *fixture, enum remains_trouble trouble, const char *words)
+static void expect_log(const char *fixture, enum startup_error trouble, const char *words)
 {
-	_cleanup_(remains_release) struct remains remains = REMAINS_INIT;
+	_cleanup_(data_dir_release) struct data_dir remains = DATA_DIR_INIT;
 	size_t length;
 	_cleanup_free_ char *text = fixture_read(fixture, &length);
 
-	remains_read_log(text, length, &remains);
-	cr_expect_eq(remains.trouble, trouble, "%s: %d", fixture, remains.trouble);
-	cr_expect(str_equal(remains.last_words, words), "%s: %s", fixture, remains.last_words);
+	startup_log_read(text, length, &remains);
+	cr_expect_eq(remains.startup_error, trouble, "%s: %d", fixture, remains.startup_error);
+	cr_expect(str_equal(remains.exit_message, words), "%s: %s", fixture, remains.exit_message);
 }
 
-static void expect_text(const char *text, enum remains_trouble trouble, const char *words)
+static void expect_text(const char *text, enum startup_error trouble, const char *words)
 {
-	_cleanup_(remains_release) struct remains remains = { .trouble = REMAINS_CORRUPT,
-		                                              .last_words = xstrdup("of another log") };
+	_cleanup_(data_dir_release) struct data_dir remains = { .startup_error = STARTUP_CORRUPT,
+		                                                .exit_message = xstrdup("of another log") };
 
-	remains_read_log(text, strlen(text), &remains);
-	cr_expect_eq(remains.trouble, trouble, "%s: %d", text, remains.trouble);
-	cr_expect(str_equal(remains.last_words, words), "%s: %s", text, remains.last_words);
+	startup_log_read(text, strlen(text), &remains);
+	cr_expect_eq(remains.startup_error, trouble, "%s: %d", text, remains.startup_error);
+	cr_expect(str_equal(remains.exit_message, words), "%s: %s", text, remains.exit_message);
 }
 
 #define START "Failed to start Consul server: Failed to start Raft: "
 
 Test(remains, recognizes_a_damaged_store)
 {
-	expect_log("1.8.7/log-garbage.txt", REMAINS_CORRUPT, START "invalid database");
-	expect_log("1.8.7/log-one-page.txt", REMAINS_CORRUPT, START "file size too small");
-	expect_log("1.8.7/log-zero-pages.txt", REMAINS_CORRUPT, "panic: invalid page type: 0: 0");
-	expect_log("1.8.7/log-quarter.txt", REMAINS_CORRUPT, "unexpected fault address 0x7f202a81b00a");
-	expect_log("1.8.7/log-snapshot.txt", REMAINS_CORRUPT, START "failed to load any existing snapshots");
-	expect_log("1.8.7/log-snapshot-peers.txt", REMAINS_CORRUPT,
+	expect_log("1.8.7/log-garbage.txt", STARTUP_CORRUPT, START "invalid database");
+	expect_log("1.8.7/log-one-page.txt", STARTUP_CORRUPT, START "file size too small");
+	expect_log("1.8.7/log-zero-pages.txt", STARTUP_CORRUPT, "panic: invalid page type: 0: 0");
+	expect_log("1.8.7/log-quarter.txt", STARTUP_CORRUPT, "unexpected fault address 0x7f202a81b00a");
+	expect_log("1.8.7/log-snapshot.txt", STARTUP_CORRUPT, START "failed to load any existing snapshots");
+	expect_log("1.8.7/log-snapshot-peers.txt", STARTUP_CORRUPT,
 	           START "recovery failed: failed to restore any of the available snapshots");
 }
 
@@ -143,36 +143,36 @@ Test(remains, a_missing_log_entry_is_damage)
 	                            "github.com/hashicorp/raft.NewRaft(0xc4201ce990)\n";
 	_cleanup_free_ char *later = xasprintf("==> Consul agent running!\n%s", panic);
 
-	expect_text(panic, REMAINS_CORRUPT, "panic: log not found");
-	expect_text(later, REMAINS_CORRUPT, "panic: log not found");
+	expect_text(panic, STARTUP_CORRUPT, "panic: log not found");
+	expect_text(later, STARTUP_CORRUPT, "panic: log not found");
 }
 
 Test(remains, recognizes_a_bad_peers_file)
 {
-	expect_log("1.8.7/log-peers-no-json.txt", REMAINS_BAD_PEERS,
+	expect_log("1.8.7/log-peers-no-json.txt", STARTUP_BAD_PEERS,
 	           START "recovery failed to parse peers.json: invalid character 'h' looking for beginning of value");
-	expect_log("1.8.7/log-peers-empty.txt", REMAINS_BAD_PEERS,
+	expect_log("1.8.7/log-peers-empty.txt", STARTUP_BAD_PEERS,
 	           START "recovery failed to parse peers.json: Need at least one voter in configuration: {[]}");
-	expect_log("1.8.7/log-no-state.txt", REMAINS_BAD_PEERS,
+	expect_log("1.8.7/log-no-state.txt", STARTUP_BAD_PEERS,
 	           START "recovery failed: refused to recover cluster with no initial state, this is probably an "
 	                 "operator error");
 }
 
 Test(remains, recognizes_a_server_that_was_away_too_long)
 {
-	expect_log("1.18.0/log-rejoin.txt", REMAINS_TOO_OLD,
+	expect_log("1.18.0/log-rejoin.txt", STARTUP_TOO_OLD,
 	           "refusing to rejoin cluster because server has been offline for more than the configured "
 	           "server_rejoin_age_max (168h0m0s) - consider wiping your data dir");
 }
 
 Test(remains, other_errors_are_quoted)
 {
-	expect_log("1.8.7/log-not-a-file.txt", REMAINS_OTHER, START "open /consul/data/t/raft/raft.db: is a directory");
-	expect_log("1.8.7/log-denied.txt", REMAINS_OTHER,
+	expect_log("1.8.7/log-not-a-file.txt", STARTUP_OTHER, START "open /consul/data/t/raft/raft.db: is a directory");
+	expect_log("1.8.7/log-denied.txt", STARTUP_OTHER,
 	           "CRITICAL: Permission denied for data folder at \"/consul/data/t/mdb\"!");
-	expect_log("1.8.7/log-node-id.txt", REMAINS_OTHER,
+	expect_log("1.8.7/log-node-id.txt", STARTUP_OTHER,
 	           "failed to setup node ID: NodeID in /consul/data/t/node-id is invalid: uuid string is wrong length");
-	expect_log("1.8.7/log-quit.txt", REMAINS_OTHER, "SIGQUIT: quit");
+	expect_log("1.8.7/log-quit.txt", STARTUP_OTHER, "SIGQUIT: quit");
 }
 
 /* The words are those of Consul's source (agent/consul/fsm/fsm.go of 1.8 to 1.22), in lines as raft writes them. */
@@ -181,15 +181,15 @@ Test(remains, a_damaged_write_ahead_log_is_corrupt_and_a_full_disk_is_not)
 {
 	static const struct {
 		const char *cause;
-		enum remains_trouble trouble;
+		enum startup_error trouble;
 	} rows[] = {
 		{ "open /consul/data/raft/wal/00000000000000000001-0000000000000000.wal: no such file or directory",
-		  REMAINS_CORRUPT },
-		{ "unsealed segment is not at tail", REMAINS_CORRUPT },
-		{ "segment with BasedIndex=1 uses an unknown codec", REMAINS_CORRUPT },
-		{ "no space left on device", REMAINS_OTHER },
+		  STARTUP_CORRUPT },
+		{ "unsealed segment is not at tail", STARTUP_CORRUPT },
+		{ "segment with BasedIndex=1 uses an unknown codec", STARTUP_CORRUPT },
+		{ "no space left on device", STARTUP_OTHER },
 		{ "open /consul/data/raft/wal/00000000000000000001-0000000000000000.wal: permission denied",
-		  REMAINS_OTHER },
+		  STARTUP_OTHER },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -214,10 +214,10 @@ Test(remains, data_of_a_newer_consul_is_not_corrupt)
 	_cleanup_free_ char *corrupt =
 	    xasprintf("[ERROR] agent.server.raft: failed to restore snapshot: id=2-16-1 error=\"EOF\"\n%s", general);
 
-	expect_text(newer, REMAINS_NEWER, "Unrecognized msg type 31");
-	expect_text(enterprise, REMAINS_ENTERPRISE,
+	expect_text(newer, STARTUP_NEWER, "Unrecognized msg type 31");
+	expect_text(enterprise, STARTUP_ENTERPRISE,
 	            "msg type <65> is a Consul Enterprise log entry. Consul CE cannot restore it");
-	expect_text(corrupt, REMAINS_CORRUPT, START "failed to load any existing snapshots");
+	expect_text(corrupt, STARTUP_CORRUPT, START "failed to load any existing snapshots");
 }
 
 /* It runs for a moment, until it applies the entry; the entry itself is not shown: it may hold a secret. */
@@ -225,22 +225,22 @@ Test(remains, recognizes_a_log_entry_of_a_newer_consul)
 {
 #define AGENT_RUNS "==> Consul agent running!\n"
 	expect_text(AGENT_RUNS "panic: failed to apply request: []byte{0x1f, 0x82}\n\ngoroutine 7 [running]:\n",
-	            REMAINS_NEWER, "panic: failed to apply request");
-	expect_text(AGENT_RUNS "panic: failed to apply request: []byte{0x41, 0x82}\n", REMAINS_ENTERPRISE,
+	            STARTUP_NEWER, "panic: failed to apply request");
+	expect_text(AGENT_RUNS "panic: failed to apply request: []byte{0x41, 0x82}\n", STARTUP_ENTERPRISE,
 	            "panic: failed to apply request");
-	expect_text(AGENT_RUNS "panic: failed to apply request\n", REMAINS_OTHER, "panic: failed to apply request");
+	expect_text(AGENT_RUNS "panic: failed to apply request\n", STARTUP_OTHER, "panic: failed to apply request");
 	/* 1.8.7 on data of 1.14.11. What a client may write wrongly, and Consul refuses, has the same words. */
 	expect_text(AGENT_RUNS
 	            "panic: failed to decode request: invalid config entry kind: mesh\n\ngoroutine 36 [running]:\n",
-	            REMAINS_NEWER, "panic: failed to decode request: invalid config entry kind: mesh");
+	            STARTUP_NEWER, "panic: failed to decode request: invalid config entry kind: mesh");
 	expect_text(AGENT_RUNS "[ERROR] agent.http: Request error: error=\"invalid config entry kind: mash\"\n",
-	            REMAINS_FINE, NULL);
+	            STARTUP_FINE, NULL);
 }
 
 /* It had been told to end, after it had complained of this and that. */
 Test(remains, a_log_without_a_reason_is_fine)
 {
-	expect_log("1.8.7/log-term.txt", REMAINS_FINE, NULL);
+	expect_log("1.8.7/log-term.txt", STARTUP_FINE, NULL);
 }
 
 Test(remains, logs_of_any_form_are_read)
@@ -249,31 +249,31 @@ Test(remains, logs_of_any_form_are_read)
 	_cleanup_free_ char *long_line = xcalloc(5000, 1);
 	_cleanup_free_ char *after = xasprintf(
 	    "2024 [ERROR] agent: startup error: error=\"%s\"\n[INFO] agent: Consul agent running!\n", too_old);
-	_cleanup_(remains_release) struct remains remains = REMAINS_INIT;
+	_cleanup_(data_dir_release) struct data_dir remains = DATA_DIR_INIT;
 
-	expect_text("", REMAINS_FINE, NULL);
-	expect_text("\n\r\n\n", REMAINS_FINE, NULL);
-	expect_text("==> Error starting agent: Failed to start Raft: invalid database", REMAINS_CORRUPT,
+	expect_text("", STARTUP_FINE, NULL);
+	expect_text("\n\r\n\n", STARTUP_FINE, NULL);
+	expect_text("==> Error starting agent: Failed to start Raft: invalid database", STARTUP_CORRUPT,
 	            "Error starting agent: Failed to start Raft: invalid database");
-	expect_text("2019/01/01 00:00:00 [ERR] agent: no\r\n", REMAINS_OTHER, "agent: no");
-	expect_text("{\"@level\":\"error\",\"@message\":\"no\"}\n", REMAINS_OTHER,
+	expect_text("2019/01/01 00:00:00 [ERR] agent: no\r\n", STARTUP_OTHER, "agent: no");
+	expect_text("{\"@level\":\"error\",\"@message\":\"no\"}\n", STARTUP_OTHER,
 	            "{\"@level\":\"error\",\"@message\":\"no\"}");
-	expect_text("[ERROR] a: error=\"\"\n", REMAINS_OTHER, "a: error=\"\"");
-	expect_text("[ERROR] \033[31mred\n", REMAINS_OTHER, "^[[31mred");
-	expect_text("[ERROR] one\n[ERROR] two\n", REMAINS_OTHER, "two");
-	expect_text("Failed to start Raft: invalid database\n[ERROR] two\n", REMAINS_CORRUPT,
+	expect_text("[ERROR] a: error=\"\"\n", STARTUP_OTHER, "a: error=\"\"");
+	expect_text("[ERROR] \033[31mred\n", STARTUP_OTHER, "^[[31mred");
+	expect_text("[ERROR] one\n[ERROR] two\n", STARTUP_OTHER, "two");
+	expect_text("Failed to start Raft: invalid database\n[ERROR] two\n", STARTUP_CORRUPT,
 	            "Failed to start Raft: invalid database");
-	expect_text(after, REMAINS_FINE, NULL);
-	expect_text("==> Consul agent running!\npanic: oh\n\ngoroutine 7 [running]:\nmain.main()\n", REMAINS_OTHER,
+	expect_text(after, STARTUP_FINE, NULL);
+	expect_text("==> Consul agent running!\npanic: oh\n\ngoroutine 7 [running]:\nmain.main()\n", STARTUP_OTHER,
 	            "panic: oh");
 	expect_text("panic: oh\n\ngoroutine 7 [running]:\nmain.main()\n\ngoroutine 8 [running]:\n"
 	            "go.etcd.io/bbolt.(*DB).sync()\n",
-	            REMAINS_OTHER, "panic: oh");
-	expect_text("panic: oh\n\ngoroutine 7 [running]:\ngo.etcd.io/bbolt.(*DB).sync()\n", REMAINS_CORRUPT,
+	            STARTUP_OTHER, "panic: oh");
+	expect_text("panic: oh\n\ngoroutine 7 [running]:\ngo.etcd.io/bbolt.(*DB).sync()\n", STARTUP_CORRUPT,
 	            "panic: oh");
 	memset(long_line, 'x', 4999);
 	memcpy(long_line, "[ERROR] ", 8);
-	remains_read_log(long_line, 4999, &remains);
-	cr_expect_eq(remains.trouble, REMAINS_OTHER);
-	cr_expect_lt(strlen(remains.last_words), 320);
+	startup_log_read(long_line, 4999, &remains);
+	cr_expect_eq(remains.startup_error, STARTUP_OTHER);
+	cr_expect_lt(strlen(remains.exit_message), 320);
 }

@@ -19,7 +19,7 @@
 /* -------------------------------------------------------------------------------------- directories */
 
 static struct shell_scene scene;
-static struct remains seen[3];
+static struct data_dir seen[3];
 
 static void set_up(void)
 {
@@ -28,25 +28,25 @@ static void set_up(void)
 		struct self *self = &scene.reality.seen.servers[i].view.self;
 
 		replace_string(&self->data_dir, xstrdup(scene.data_dir));
-		seen[i] = (struct remains)REMAINS_INIT;
+		seen[i] = (struct data_dir)DATA_DIR_INIT;
 	}
 }
 
 static void tear_down(void)
 {
 	for (size_t i = 0; i < 3; i++)
-		remains_release(&seen[i]);
+		data_dir_release(&seen[i]);
 	shell_scene_stop(&scene);
 }
 
-TestSuite(remains_look, .init = set_up, .fini = tear_down, .timeout = 300);
+TestSuite(data_dir_read, .init = set_up, .fini = tear_down, .timeout = 300);
 
 static void look(void)
 {
 	struct reality *reality = &scene.reality;
 
 	for (size_t i = 0; i < 3; i++)
-		remains_release(&seen[i]);
+		data_dir_release(&seen[i]);
 	cr_assert_eq(reality->world.inspect(reality->world.context, &reality->seen, seen, &reality->err), 0, "%s",
 	             reality->err.message);
 }
@@ -59,12 +59,12 @@ static void expect_known(bool has_raft, bool writable, bool peers_waiting, const
 		cr_expect_eq(seen[i].writable, writable, "%s", scene.shell);
 		cr_expect_eq(seen[i].peers_waiting, peers_waiting, "%s", scene.shell);
 		cr_expect(str_equal(seen[i].node_id, node_id), "%s", scene.shell);
-		cr_expect_str_eq(seen[i].data_dir, scene.data_dir);
-		cr_expect_eq(seen[i].trouble, REMAINS_FINE);
+		cr_expect_str_eq(seen[i].path, scene.data_dir);
+		cr_expect_eq(seen[i].startup_error, STARTUP_FINE);
 	}
 }
 
-Test(remains_look, every_shell_runs_the_script)
+Test(data_dir_read, every_shell_runs_the_script)
 {
 	shell_scene_run_scripts(&scene);
 	for (size_t i = 0; shell_scene_shells[i]; i++) {
@@ -103,7 +103,7 @@ Test(remains_look, every_shell_runs_the_script)
 }
 
 /* To a shell it has no files then: not to be taken for one without data. */
-Test(remains_look, a_directory_without_permission_is_unknown)
+Test(data_dir_read, a_directory_without_permission_is_unknown)
 {
 	shell_scene_run_scripts(&scene);
 	shell_scene_write(&scene, "data/raft", "nobody may go into a file");
@@ -119,7 +119,7 @@ Test(remains_look, a_directory_without_permission_is_unknown)
 	          seen[1].err.message);
 }
 
-Test(remains_look, escapes_the_output_of_exec)
+Test(data_dir_read, escapes_the_output_of_exec)
 {
 	static const struct apiserver_exec rows[] = {
 		{ .pod = "consul-0", .answer = { .output = WHOLE "more\n" } },
@@ -154,8 +154,8 @@ static void end_container(bool waits)
 	container->was_terminated = true;
 	replace_string(waits ? &container->waiting_reason : &container->terminated_reason,
 	               xstrdup(waits ? "CrashLoopBackOff" : "Error"));
-	view_release(&server->view);
-	server->view = (struct view)VIEW_INIT;
+	agent_view_release(&server->view);
+	server->view = (struct agent_view)AGENT_VIEW_INIT;
 	apiserver_add(scene.reality.server, NULL, answers, NULL);
 }
 
@@ -164,7 +164,7 @@ static void end_container(bool waits)
 		.content_type = "text/plain", .body = (body_)                                                          \
 	}
 
-Test(remains_look, a_waiting_container_has_a_previous_log)
+Test(data_dir_read, a_waiting_container_has_a_previous_log)
 {
 	static const struct apiserver_route routes[] = {
 		{ .path = LOG_PATH,
@@ -178,9 +178,9 @@ Test(remains_look, a_waiting_container_has_a_previous_log)
 	apiserver_add(scene.reality.server, routes, NULL, NULL);
 	look();
 	cr_expect(seen[0].known && !seen[1].known && seen[2].known);
-	cr_expect_eq(seen[1].trouble, REMAINS_CORRUPT);
-	cr_expect_str_eq(seen[1].last_words, "Failed to start Raft: invalid database");
-	cr_expect_str_eq(seen[1].data_dir, "/consul/data");
+	cr_expect_eq(seen[1].startup_error, STARTUP_CORRUPT);
+	cr_expect_str_eq(seen[1].exit_message, "Failed to start Raft: invalid database");
+	cr_expect_str_eq(seen[1].path, "/consul/data");
 	cr_expect(strstr(seen[1].err.message, "its container consul does not run (CrashLoopBackOff)"), "%s",
 	          seen[1].err.message);
 	cr_expect_null(seen[1].err.hint);
@@ -190,7 +190,7 @@ Test(remains_look, a_waiting_container_has_a_previous_log)
 }
 
 /* The log before it would be of the run before. */
-Test(remains_look, a_container_that_has_just_ended_has_a_log)
+Test(data_dir_read, a_container_that_has_just_ended_has_a_log)
 {
 	static const struct apiserver_route routes[] = {
 		{ .path = LOG_PATH, .query = "previous=true", .answer = TEXT("SIGQUIT: quit\n") },
@@ -201,11 +201,11 @@ Test(remains_look, a_container_that_has_just_ended_has_a_log)
 	end_container(false);
 	apiserver_add(scene.reality.server, routes, NULL, NULL);
 	look();
-	cr_expect_eq(seen[1].trouble, REMAINS_BAD_PEERS);
+	cr_expect_eq(seen[1].startup_error, STARTUP_BAD_PEERS);
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "*/log"), 1);
 }
 
-Test(remains_look, reads_the_other_log_if_one_is_gone)
+Test(data_dir_read, reads_the_other_log_if_one_is_gone)
 {
 	static const struct apiserver_route routes[] = {
 		{ .path = LOG_PATH,
@@ -220,11 +220,11 @@ Test(remains_look, reads_the_other_log_if_one_is_gone)
 	end_container(true);
 	apiserver_add(scene.reality.server, routes, NULL, NULL);
 	look();
-	cr_expect_eq(seen[1].trouble, REMAINS_OTHER);
-	cr_expect_str_eq(seen[1].last_words, "agent: no");
+	cr_expect_eq(seen[1].startup_error, STARTUP_OTHER);
+	cr_expect_str_eq(seen[1].exit_message, "agent: no");
 }
 
-Test(remains_look, reports_a_log_that_cannot_be_read)
+Test(data_dir_read, reports_a_log_that_cannot_be_read)
 {
 	static const struct apiserver_route absent[] = {
 		{ .path = LOG_PATH, .answer = { .status = 400, .body = STATUS_FAILURE(400, "BadRequest", "gone") } },
@@ -238,7 +238,7 @@ Test(remains_look, reports_a_log_that_cannot_be_read)
 	end_container(true);
 	apiserver_add(scene.reality.server, absent, NULL, NULL);
 	look();
-	cr_expect_eq(seen[1].trouble, REMAINS_FINE);
+	cr_expect_eq(seen[1].startup_error, STARTUP_FINE);
 	cr_expect(strstr(seen[1].err.hint, "its log cannot be read either: "), "%s", seen[1].err.hint);
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "*/log"), 2);
 	apiserver_add(scene.reality.server, forbidden, NULL, NULL);
@@ -247,7 +247,7 @@ Test(remains_look, reports_a_log_that_cannot_be_read)
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "*/log"), 3, "the right is missing for both");
 }
 
-Test(remains_look, a_container_that_never_ran_has_no_log)
+Test(data_dir_read, a_container_that_never_ran_has_no_log)
 {
 	struct kube_container *container = &scene.reality.seen.servers[1].pod.containers[0];
 
@@ -260,7 +260,7 @@ Test(remains_look, a_container_that_never_ran_has_no_log)
 }
 
 /* Refusing to rejoin takes it a minute; whatever else it complains of may be nothing. */
-Test(remains_look, reads_the_log_of_a_silent_server)
+Test(data_dir_read, reads_the_log_of_a_silent_server)
 {
 	static const struct apiserver_route too_old[] = {
 		{ .path = LOG_PATH,
@@ -275,17 +275,17 @@ Test(remains_look, reads_the_log_of_a_silent_server)
 	};
 	struct server *server = &scene.reality.seen.servers[1];
 
-	view_release(&server->view);
-	server->view = (struct view)VIEW_INIT;
+	agent_view_release(&server->view);
+	server->view = (struct agent_view)AGENT_VIEW_INIT;
 	apiserver_add(scene.reality.server, too_old, answers, NULL);
 	look();
 	cr_expect(seen[1].known);
-	cr_expect_eq(seen[1].trouble, REMAINS_TOO_OLD);
+	cr_expect_eq(seen[1].startup_error, STARTUP_TOO_OLD);
 	apiserver_add(scene.reality.server, other, NULL, NULL);
 	look();
 	cr_expect(seen[1].known);
-	cr_expect_eq(seen[1].trouble, REMAINS_FINE);
-	cr_expect_null(seen[1].last_words);
+	cr_expect_eq(seen[1].startup_error, STARTUP_FINE);
+	cr_expect_null(seen[1].exit_message);
 	apiserver_add(scene.reality.server, forbidden, NULL, NULL);
 	look();
 	cr_expect(seen[1].known);
@@ -293,7 +293,7 @@ Test(remains_look, reads_the_log_of_a_silent_server)
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "*consul-0/log"), 0, "those that answer are not");
 }
 
-Test(remains_look, places_without_a_pod_or_container_are_unknown)
+Test(data_dir_read, places_without_a_pod_or_container_are_unknown)
 {
 	struct server *servers = scene.reality.seen.servers;
 
@@ -310,7 +310,7 @@ Test(remains_look, places_without_a_pod_or_container_are_unknown)
 
 /* ---------------------------------------------------------------------------------- only why they ended */
 
-Test(remains_look, only_logs_of_servers_that_ended_are_read)
+Test(data_dir_read, only_logs_of_servers_that_ended_are_read)
 {
 	static const struct apiserver_route routes[] = {
 		{ .path = LOG_PATH,
@@ -319,32 +319,32 @@ Test(remains_look, only_logs_of_servers_that_ended_are_read)
 		{ 0 },
 	};
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct snapshot *seen_by = &scene.reality.seen;
+	struct cluster_state *seen_by = &scene.reality.seen;
 
 	apiserver_add(scene.reality.server, routes, NULL, NULL);
-	cr_assert_eq(remains_read_ends(scene.reality.client, seen_by, clock_monotonic_ms() + 10000, &err), 0);
+	cr_assert_eq(data_dir_read_exits(scene.reality.client, seen_by, clock_monotonic_ms() + 10000, &err), 0);
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "/api/*"), 0, "all run");
 	end_container(true);
-	cr_assert_eq(remains_read_ends(scene.reality.client, seen_by, clock_monotonic_ms() + 10000, &err), 0);
+	cr_assert_eq(data_dir_read_exits(scene.reality.client, seen_by, clock_monotonic_ms() + 10000, &err), 0);
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "/api/*"), 1);
-	cr_expect_eq(seen_by->servers[1].trouble, REMAINS_NEWER);
-	cr_expect_str_eq(seen_by->servers[1].last_words, "Unrecognized msg type 31");
-	cr_expect_eq(seen_by->servers[0].trouble, REMAINS_FINE);
+	cr_expect_eq(seen_by->servers[1].startup_error, STARTUP_NEWER);
+	cr_expect_str_eq(seen_by->servers[1].exit_message, "Unrecognized msg type 31");
+	cr_expect_eq(seen_by->servers[0].startup_error, STARTUP_FINE);
 }
 
-Test(remains_look, a_log_that_cannot_be_read_is_no_failure)
+Test(data_dir_read, a_log_that_cannot_be_read_is_no_failure)
 {
 	static const struct apiserver_route routes[] = {
 		{ .path = LOG_PATH, .answer = { .status = 403, .body = STATUS_FAILURE(403, "Forbidden", "no") } },
 		{ 0 },
 	};
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct snapshot *seen_by = &scene.reality.seen;
+	struct cluster_state *seen_by = &scene.reality.seen;
 
 	apiserver_add(scene.reality.server, routes, NULL, NULL);
 	end_container(true);
-	cr_assert_eq(remains_read_ends(scene.reality.client, seen_by, clock_monotonic_ms() + 10000, &err), 0);
+	cr_assert_eq(data_dir_read_exits(scene.reality.client, seen_by, clock_monotonic_ms() + 10000, &err), 0);
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "/api/*"), 1);
-	cr_expect_eq(seen_by->servers[1].trouble, REMAINS_FINE);
-	cr_expect_null(seen_by->servers[1].last_words);
+	cr_expect_eq(seen_by->servers[1].startup_error, STARTUP_FINE);
+	cr_expect_null(seen_by->servers[1].exit_message);
 }

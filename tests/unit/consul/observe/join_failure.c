@@ -1,4 +1,5 @@
-/* consul/observe/join_failure.h: what is looked up where servers do not find each other; and that nothing is where they do. */
+/* consul/observe/join_failure.h: what is looked up where servers do not find each other; and that nothing is where they
+ * do. */
 #include <criterion/criterion.h>
 
 #include "consul/observe/join_failure.h"
@@ -14,8 +15,8 @@ static void look(struct reality *reality)
 	struct access access = ACCESS_INIT;
 
 	cr_assert_eq(
-	    apart_look(reality->client, &access, &reality->seen, clock_monotonic_ms() + LONG_MS, &reality->err), 0,
-	    "%s", reality->err.message);
+	    join_failure_find(reality->client, &access, &reality->seen, clock_monotonic_ms() + LONG_MS, &reality->err),
+	    0, "%s", reality->err.message);
 }
 
 Test(apart, reads_the_service_if_no_server_is_ready)

@@ -38,7 +38,7 @@ Test(observe, a_silent_cluster_does_not_hold_up_the_others)
 	struct reality reality = { 0 };
 	struct watching watching = { .server = cluster_api(cluster) };
 	struct observed clusters[CLUSTERS];
-	struct snapshot snapshots[CLUSTERS];
+	struct cluster_state snapshots[CLUSTERS];
 	int ends[2];
 
 	reality_connect_to(&reality, apiserver_url(cluster_api(cluster)));
@@ -48,18 +48,18 @@ Test(observe, a_silent_cluster_does_not_hold_up_the_others)
 	loop_timer_set(watching.timer, clock_monotonic_ms());
 	loop_set_interrupt(reality.loop, ends[0]);
 	for (size_t i = 0; i < CLUSTERS; i++) {
-		snapshots[i] = (struct snapshot)SNAPSHOT_INIT;
+		snapshots[i] = (struct cluster_state)CLUSTER_STATE_INIT;
 		clusters[i] = (struct observed){
 			.options = { .namespace_name = "consul",
 			             .deadline_ms = clock_monotonic_ms() + PATIENCE_LONG_MS },
-			.snapshot = &snapshots[i],
+			.state = &snapshots[i],
 		};
 	}
 	observe_all(reality.client, clusters, CLUSTERS);
 	for (size_t i = 0; i < CLUSTERS; i++) {
 		cr_expect_eq(clusters[i].err.kind, ERR_INTERRUPTED, "%zu: %s", i, clusters[i].err.message);
 		err_release(&clusters[i].err);
-		snapshot_release(&snapshots[i]);
+		cluster_state_release(&snapshots[i]);
 	}
 	loop_set_interrupt(reality.loop, -1);
 	loop_timer_free(watching.timer);
@@ -75,16 +75,16 @@ Test(observe, each_cluster_has_its_own_result)
 	struct reality reality = { 0 };
 	const char *const names[] = { "consul", "nosuch", "consul" };
 	struct observed clusters[CLUSTERS];
-	struct snapshot snapshots[CLUSTERS];
+	struct cluster_state snapshots[CLUSTERS];
 
 	reality_connect_to(&reality, apiserver_url(cluster_api(cluster)));
 	for (size_t i = 0; i < CLUSTERS; i++) {
-		snapshots[i] = (struct snapshot)SNAPSHOT_INIT;
+		snapshots[i] = (struct cluster_state)CLUSTER_STATE_INIT;
 		clusters[i] = (struct observed){
 			.options = { .namespace_name = "consul",
 			             .name = names[i],
 			             .deadline_ms = clock_monotonic_ms() + PATIENCE_LONG_MS },
-			.snapshot = &snapshots[i],
+			.state = &snapshots[i],
 		};
 	}
 	observe_all(reality.client, clusters, CLUSTERS);
@@ -97,7 +97,7 @@ Test(observe, each_cluster_has_its_own_result)
 		for (size_t k = 0; k < snapshots[i].server_count; k++)
 			cr_expect(snapshots[i].servers[k].view.self_known);
 		err_release(&clusters[i].err);
-		snapshot_release(&snapshots[i]);
+		cluster_state_release(&snapshots[i]);
 	}
 	kube_client_free(reality.client);
 	loop_free(reality.loop);

@@ -15,27 +15,27 @@
 #define OWN  BUDGET("consul", "{\"matchLabels\":{\"app\":\"consul\"}}", "\"maxUnavailable\":1")
 #define WIDE BUDGET("all", "{}", "\"maxUnavailable\":1")
 
-static void find(struct snapshot *snapshot, const char *budgets, const char *pods, bool old_policy)
+static void find(struct cluster_state *snapshot, const char *budgets, const char *pods, bool old_policy)
 {
 	_cleanup_free_ char *budget_text = xasprintf("{\"items\":[%s]}", budgets);
 	_cleanup_free_ char *pod_text = xasprintf("{\"items\":[%s]}", pods);
 	_cleanup_json_ cJSON *budget_list = cJSON_Parse(budget_text), *pod_list = cJSON_Parse(pod_text);
 	_cleanup_json_ cJSON *labels = cJSON_Parse("{\"app\":\"consul\"}");
-	const struct budget_input input = {
+	const struct pdb_input input = {
 		.budgets = budget_list, .old_policy = old_policy, .pods = pod_list, .template_labels = labels
 	};
 
 	cr_assert(budget_list && pod_list);
 	sample_init(snapshot, 3);
 	kube_budget_release(&snapshot->budget.budget);
-	snapshot->budget = (struct budget_state){ 0 };
-	budget_find(&input, snapshot);
+	snapshot->budget = (struct pdb_state){ 0 };
+	pdb_find(&input, snapshot);
 	cr_assert(snapshot->budget.known, "%s", snapshot->budget.err.message);
 }
 
 static void expect(const char *budgets, const char *pods, bool old_policy, const char *judgement)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	find(&snapshot, budgets, pods, old_policy);
 	sample_expect(&snapshot, judgement);
@@ -62,7 +62,7 @@ Test(budget, which_one_protects_the_servers)
 
 Test(budget, two_for_one_pod)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct assessment assessment;
 	const struct finding *finding;
 
@@ -77,7 +77,7 @@ Test(budget, two_for_one_pod)
 	    "selects other pods: exclude the servers in its selector");
 	cr_expect_str_eq(finding->command, "kubectl edit poddisruptionbudget all -n ns");
 	assessment_release(&assessment);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 
 	find(&snapshot, OWN "," BUDGET("one", "{\"matchLabels\":{\"pod\":\"consul-1\"}}", "\"maxUnavailable\":0"),
 	     SERVERS, false);

@@ -29,7 +29,7 @@ Test(volume_node, selector)
 		_cleanup_json_ cJSON *volume = NULL;
 
 		cr_assert_eq(json_parse(text, strlen(text), &volume, &err), 0, "%s", err.message);
-		selector = volume_node_selector(volume);
+		selector = pv_node_selector(volume);
 		if (cases[i].selector)
 			cr_expect_str_eq(selector, cases[i].selector);
 		else

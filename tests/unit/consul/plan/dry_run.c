@@ -9,7 +9,7 @@
 	plan_check_forward((snapshot_), (goal_), (const char *const[]){ __VA_ARGS__, NULL })
 
 /* The steps end in done, and the last snapshot stays the goal. Releases it. */
-static void expect_end(struct snapshot *snapshot, const struct goal *goal, int64_t replicas)
+static void expect_end(struct cluster_state *snapshot, const struct goal *goal, int64_t replicas)
 {
 	struct assessment assessment;
 
@@ -21,14 +21,14 @@ static void expect_end(struct snapshot *snapshot, const struct goal *goal, int64
 	cr_expect_eq(assessment.quorum.live_voters, replicas);
 	cr_expect_not_null(assessment.leader);
 	assessment_release(&assessment);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
 /* -------------------------------------------------------------------------------------------- up */
 
 Test(plan_predict, three_to_five)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_set_min_quorum(&snapshot, 2);
@@ -40,7 +40,7 @@ Test(plan_predict, three_to_five)
 
 Test(plan_predict, one_to_three)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
 	CHECK_FORWARD(&snapshot, SCALE(3), "step replicas 2: replicas 1 -> 2: consul-1 joins; 1/1 -> 2/2",
@@ -51,7 +51,7 @@ Test(plan_predict, one_to_three)
 /* bootstrap_expect is set once, before the first server joins. */
 Test(plan_predict, one_to_three_of_servers_that_would_bootstrap_alone)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);
@@ -65,7 +65,7 @@ Test(plan_predict, one_to_three_of_servers_that_would_bootstrap_alone)
 
 Test(plan_predict, up_with_ordinals_that_start_elsewhere_and_claims_that_are_deleted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const struct goal *goal = SCALE(5, .delete_claims = true);
 
 	sample_init_from(&snapshot, 100, 3);
@@ -87,7 +87,7 @@ Test(plan_predict, up_with_ordinals_that_start_elsewhere_and_claims_that_are_del
 
 Test(plan_predict, five_to_three)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const struct goal *goal = SCALE(3, .delete_claims = true);
 
 	sample_init(&snapshot, 5);
@@ -107,7 +107,7 @@ Test(plan_predict, five_to_three)
 
 Test(plan_predict, five_to_three_of_servers_that_do_not_leave_by_themselves)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_leave_on_terminate(&snapshot, 0);
@@ -120,7 +120,7 @@ Test(plan_predict, five_to_three_of_servers_that_do_not_leave_by_themselves)
 
 Test(plan_predict, five_to_three_when_the_victim_leads_and_can_hand_over)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lead(&snapshot, 4);
@@ -134,7 +134,7 @@ Test(plan_predict, five_to_three_when_the_victim_leads_and_can_hand_over)
 
 Test(plan_predict, five_to_three_when_the_victim_leads_and_cannot_hand_over)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_version(&snapshot, "1.8.7");
@@ -157,7 +157,7 @@ Test(plan_predict, five_to_three_when_the_victim_leads_and_cannot_hand_over)
 /* With raft protocol 2 no next leader can be named: any other server may be it. */
 Test(plan_predict, five_to_three_when_any_other_server_may_lead)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lead(&snapshot, 4);
@@ -175,7 +175,7 @@ Test(plan_predict, five_to_three_when_any_other_server_may_lead)
 
 Test(plan_predict, three_to_one)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const struct goal *goal = SCALE(1, .force = true);
 
 	sample_init(&snapshot, 3);
@@ -190,19 +190,19 @@ Test(plan_predict, three_to_one)
 /* The last but one cannot leave: the plan ends there, and two servers stay. */
 Test(plan_predict, three_to_one_where_servers_cannot_leave)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_set_leave_on_terminate(&snapshot, 0);
 	CHECK_FORWARD(&snapshot, SCALE(1, .force = true, .cannot_leave = "consul-1"),
 	              "step leave via consul-2: *; 3/3 -> 2/2", "step replicas 2: *consul-2 stops; 2/2 -> 2/2",
 	              "refuse consul-1: consul-1 cannot leave, *");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_predict, a_dead_victim_is_cleaned_up_before_the_next_goes)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 4);
@@ -214,7 +214,7 @@ Test(plan_predict, a_dead_victim_is_cleaned_up_before_the_next_goes)
 
 Test(plan_predict, a_victim_that_cannot_leave_is_cleaned_up_before_the_next_goes)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_leave_on_terminate(&snapshot, 0);
@@ -228,7 +228,7 @@ Test(plan_predict, a_victim_that_cannot_leave_is_cleaned_up_before_the_next_goes
 
 Test(plan_predict, a_non_voter_leaves_too)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-4", false);
@@ -240,7 +240,7 @@ Test(plan_predict, a_non_voter_leaves_too)
 /* When its pod is gone, only the run that scaled it away knows that it belonged to the cluster. */
 Test(plan_predict, a_dead_victim_of_another_name_is_cleaned_up)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	for (size_t i = 0; i < 5; i++)
@@ -256,7 +256,7 @@ Test(plan_predict, a_dead_victim_of_another_name_is_cleaned_up)
 
 Test(plan_predict, two_failed_are_reaped_one_after_the_other)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_scale(&snapshot, 3, MEMBER_FAILED);
@@ -275,7 +275,7 @@ Test(plan_predict, two_failed_are_reaped_one_after_the_other)
 
 Test(plan_predict, a_voter_that_has_left_is_removed)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_scale(&snapshot, 3, MEMBER_LEFT);
@@ -289,7 +289,7 @@ Test(plan_predict, a_voter_that_has_left_is_removed)
 /* A scale that was begun without the plugin is finished first: then it goes up. */
 Test(plan_predict, leftovers_are_removed_before_servers_join)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_scale(&snapshot, 3, MEMBER_FAILED);
@@ -306,22 +306,22 @@ Test(plan_predict, every_way_ends)
 		for (int64_t to = 1; to <= 7; to++)
 			for (size_t leader = 0; leader < from; leader++)
 				for (int64_t leaves = 0; leaves < 2; leaves++) {
-					struct snapshot snapshot;
+					struct cluster_state snapshot;
 					struct steps steps = STEPS_INIT;
 					const struct goal *goal = SCALE(to, .force = true);
-					struct plan last;
+					struct decision last;
 
 					sample_init(&snapshot, from);
 					sample_lead(&snapshot, leader);
 					sample_set_leave_on_terminate(&snapshot, leaves);
 					sample_set_version(&snapshot, leaves ? "1.21.0" : "1.8.7");
 					plan_forward(&snapshot, goal, &steps, &last);
-					cr_expect_eq(last.kind, PLAN_DONE);
+					cr_expect_eq(last.kind, DECISION_DONE);
 					for (size_t i = 0; i < steps.count; i++)
 						cr_expect_geq(steps.items[i].after.live_voters,
 						              steps.items[i].after.quorum);
 					steps_release(&steps);
-					plan_release(&last);
+					decision_release(&last);
 					expect_end(&snapshot, goal, to);
 				}
 }

@@ -12,13 +12,13 @@
 static const struct peer other_peer = { .voter = true };
 
 /* This server's peers are only the voters at these addresses, separated by spaces. */
-static void set_peers(struct snapshot *snapshot, size_t server, const char *ips)
+static void set_peers(struct cluster_state *snapshot, size_t server, const char *ips)
 {
-	struct view *view = &snapshot->servers[server].view;
+	struct agent_view *view = &snapshot->servers[server].view;
 	_cleanup_strv_ struct strv list = STRV_INIT;
 
 	strv_split(&list, ips, ' ');
-	view_clear_peers(view);
+	agent_view_clear_peers(view);
 	view->peers = xcalloc(list.count, sizeof(*view->peers));
 	view->peer_count = list.count;
 	view->peers_known = true;
@@ -30,7 +30,7 @@ static void set_peers(struct snapshot *snapshot, size_t server, const char *ips)
 }
 
 /* The result is the same for both goals. Releases the snapshot. */
-static void expect_both(struct snapshot *snapshot, const char *expected)
+static void expect_both(struct cluster_state *snapshot, const char *expected)
 {
 	plan_check(snapshot, REAP, expected);
 	plan_expect(snapshot, SCALE(5), expected);
@@ -40,7 +40,7 @@ static void expect_both(struct snapshot *snapshot, const char *expected)
 
 Test(plan, a_healthy_cluster_needs_no_step)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t servers = 1; servers <= 7; servers++) {
 		sample_init(&snapshot, servers);
@@ -53,7 +53,7 @@ Test(plan, a_healthy_cluster_needs_no_step)
 
 Test(plan, nothing_is_changed_without_a_leader)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -63,7 +63,7 @@ Test(plan, nothing_is_changed_without_a_leader)
 
 Test(plan, nothing_is_changed_where_leaders_disagree)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_set_leader(&snapshot, 2, "10.0.0.11:8300");
@@ -72,7 +72,7 @@ Test(plan, nothing_is_changed_where_leaders_disagree)
 
 Test(plan, a_leader_must_confirm_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.servers[0].view.self.role = RAFT_FOLLOWER;
@@ -82,7 +82,7 @@ Test(plan, a_leader_must_confirm_it)
 /* Seed 292552 of the simulation: the first follower that noticed it counted as dead. */
 Test(plan, a_leader_that_no_follower_hears_does_not_count)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	for (size_t i = 0; i < 5; i++) {
@@ -97,7 +97,7 @@ Test(plan, a_leader_that_no_follower_hears_does_not_count)
 
 Test(plan, nothing_is_changed_where_peer_sets_disagree)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const char *expected = "refuse consul-2: consul-2 and consul-0 do not have the same raft peers (no change "
 	                       "without a leader that all servers agree on) (may pass)" AGREE_FIRST;
 
@@ -120,7 +120,7 @@ Test(plan, nothing_is_changed_where_peer_sets_disagree)
 
 Test(plan, a_joining_server_does_not_disagree)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
@@ -132,7 +132,7 @@ Test(plan, a_joining_server_does_not_disagree)
 /* Seen on 1.14 after all three servers had got new volumes. */
 Test(plan, a_new_server_that_reads_the_first_peers_of_the_log_is_of_no_other_cluster)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_set_voter(&snapshot, -1, "consul-2", false);
@@ -143,7 +143,7 @@ Test(plan, a_new_server_that_reads_the_first_peers_of_the_log_is_of_no_other_clu
 
 Test(plan, a_server_of_another_cluster_stops_everything_for_good)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	set_peers(&snapshot, 2, "10.0.0.77");
@@ -162,7 +162,7 @@ Test(plan, a_server_of_another_cluster_stops_everything_for_good)
 
 Test(plan, nothing_is_changed_without_a_quorum)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_lose_pod(&snapshot, 1);
@@ -173,7 +173,7 @@ Test(plan, nothing_is_changed_without_a_quorum)
 
 Test(plan, a_statefulset_without_replicas_has_no_servers)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_scale(&snapshot, 0, MEMBER_FAILED);
@@ -188,7 +188,7 @@ Test(plan, a_statefulset_without_replicas_has_no_servers)
 
 Test(plan, hints_name_the_set_where_it_is_not_the_default)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	replace_string(&snapshot.set.name, xstrdup("vault"));
@@ -200,7 +200,7 @@ Test(plan, hints_name_the_set_where_it_is_not_the_default)
 
 Test(plan, a_change_that_kubernetes_has_not_seen_is_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.set.generation = 2;
@@ -217,7 +217,7 @@ Test(plan, a_change_that_kubernetes_has_not_seen_is_waited_for)
 
 Test(plan, a_pod_that_stops_is_there_until_it_is_gone)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 6);
 	sample_set_replicas(&snapshot, 5);
@@ -237,7 +237,7 @@ Test(plan, a_pod_that_stops_is_there_until_it_is_gone)
 
 Test(plan, a_rollout_is_no_time_to_scale)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t old = 0; old < 3; old++) {
 		_cleanup_free_ char *line = xasprintf(
@@ -254,7 +254,7 @@ Test(plan, a_rollout_is_no_time_to_scale)
 
 Test(plan, pods_that_are_meant_to_stay_old_are_no_rollout)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_roll(&snapshot, 1);
@@ -269,7 +269,7 @@ Test(plan, pods_that_are_meant_to_stay_old_are_no_rollout)
 /* The leader is outside this StatefulSet: any voter of this one gets the order. */
 Test(plan, a_leader_elsewhere)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_scale(&snapshot, 3, MEMBER_LEFT);
@@ -287,7 +287,7 @@ Test(plan, a_leader_elsewhere)
 #define WELL_FIRST "; all remaining servers must be healthy first; details: kubectl consul health -n ns"
 
 /* A dead voter with a wanted ordinal forbids scaling up, scaling down, and staying. */
-static void expect_refused(struct snapshot *snapshot, const char *expected)
+static void expect_refused(struct cluster_state *snapshot, const char *expected)
 {
 	plan_check(snapshot, SCALE(7), expected);
 	plan_check(snapshot, SCALE(5), expected);
@@ -296,7 +296,7 @@ static void expect_refused(struct snapshot *snapshot, const char *expected)
 
 Test(plan, a_survivor_that_does_not_live_stops_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 1);
@@ -315,7 +315,7 @@ Test(plan, a_survivor_that_does_not_live_stops_it)
 
 Test(plan, a_survivor_that_cannot_be_asked_stops_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "no answer within 5s");
@@ -325,7 +325,7 @@ Test(plan, a_survivor_that_cannot_be_asked_stops_it)
 
 Test(plan, a_survivor_that_is_cut_off_stops_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_leader(&snapshot, 1, NULL);
@@ -335,17 +335,17 @@ Test(plan, a_survivor_that_is_cut_off_stops_it)
 
 Test(plan, a_server_that_answers_in_part_stops_it)
 {
-	struct snapshot snapshot;
-	struct view *view;
+	struct cluster_state snapshot;
+	struct agent_view *view;
 
 	for (int plane = 0; plane < 3; plane++) {
 		sample_init(&snapshot, 5);
 		view = &snapshot.servers[1].view;
 		if (plane == 0) {
-			view_clear_members(view);
+			agent_view_clear_members(view);
 			err_set(&view->members_err, ERR_FORBIDDEN, "it may not");
 		} else if (plane == 1) {
-			view_clear_peers(view);
+			agent_view_clear_peers(view);
 			err_set(&view->peers_err, ERR_FORBIDDEN, "it may not");
 		} else {
 			view->self_known = false;
@@ -357,7 +357,7 @@ Test(plan, a_server_that_answers_in_part_stops_it)
 }
 
 /* Asserts the wait for consul-1 of five, before any other step. Releases the snapshot. */
-static void expect_wait(struct snapshot *snapshot, const char *reason)
+static void expect_wait(struct cluster_state *snapshot, const char *reason)
 {
 	_cleanup_free_ char *line = xasprintf("wait consul-1: consul-1: %s", reason);
 
@@ -367,7 +367,7 @@ static void expect_wait(struct snapshot *snapshot, const char *reason)
 /* Observed: autopilot made the lost server leave by force when its replacement had already joined. */
 Test(plan, a_server_that_is_listed_as_left_joins_again)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (int viewer = 0; viewer < 3; viewer += 2) {
 		_cleanup_free_ char *line = xasprintf(
@@ -390,14 +390,14 @@ Test(plan, a_server_that_is_listed_as_left_joins_again)
 			plan_check(&snapshot, SCALE(5), young);
 			snapshot.servers[1].pod.containers[0].started_at = snapshot.taken_at - 45;
 			plan_check_forward(&snapshot, SCALE(5), (const char *const[]){ line, "done", NULL });
-			snapshot_release(&snapshot);
+			cluster_state_release(&snapshot);
 		}
 	}
 }
 
 Test(plan, a_survivor_that_is_not_stable_is_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_see(&snapshot, -1, "consul-1", MEMBER_LEAVING);
@@ -417,7 +417,7 @@ Test(plan, a_survivor_that_is_not_stable_is_waited_for)
 }
 
 /* Its pod was replaced: all servers know its new address, raft the old one. */
-static void move_to(struct snapshot *snapshot, size_t server, const char *ip)
+static void move_to(struct cluster_state *snapshot, size_t server, const char *ip)
 {
 	replace_string(&snapshot->servers[server].pod.ip, xstrdup(ip));
 	for (size_t i = 0; i < snapshot->server_count; i++)
@@ -426,7 +426,7 @@ static void move_to(struct snapshot *snapshot, size_t server, const char *ip)
 
 Test(plan, a_server_that_raft_has_under_another_address_is_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	move_to(&snapshot, 1, "10.0.0.77");
@@ -449,7 +449,7 @@ Test(plan, a_server_that_raft_has_under_another_address_is_waited_for)
 
 Test(plan, an_address_of_its_own_that_is_not_the_pods_is_fine)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
@@ -460,7 +460,7 @@ Test(plan, an_address_of_its_own_that_is_not_the_pods_is_fine)
 
 Test(plan, a_joining_server_is_waited_for_with_the_reason)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_leave(&snapshot, 1);
@@ -486,7 +486,7 @@ Test(plan, a_joining_server_is_waited_for_with_the_reason)
 /* Waiting alone does not help: no step begins, or the run ends. */
 Test(plan, a_server_that_cannot_start_stops_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_leave(&snapshot, 1);
@@ -503,18 +503,18 @@ Test(plan, a_server_that_cannot_start_stops_it)
 
 Test(plan, a_joining_server_that_answers_in_part_stops_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-1", false);
-	view_clear_members(&snapshot.servers[1].view);
+	agent_view_clear_members(&snapshot.servers[1].view);
 	expect_refused(&snapshot, "refuse consul-1: consul-1 answers only in part (*) (may pass)");
 }
 
 /* Dead servers are reported before late ones. */
 Test(plan, a_dead_voter_is_reported_before_a_late_server)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_leave(&snapshot, 0);

@@ -25,22 +25,22 @@ char *step_line(const struct step *step)
 	return buf_detach(&out);
 }
 
-char *plan_line(const struct plan *plan)
+char *plan_line(const struct decision *plan)
 {
 	const char *subject = plan->subject ? plan->subject : "-";
 
 	switch (plan->kind) {
-	case PLAN_DONE:
+	case DECISION_DONE:
 		return xstrdup("done");
-	case PLAN_STEP:
+	case DECISION_STEP:
 		return step_line(&plan->step);
-	case PLAN_WAIT:
+	case DECISION_WAIT:
 		return xasprintf("wait %s: %s%s", subject, plan->text, plan->look_at_events ? " (events)" : "");
 	case PLAN_REFUSE:
 		break;
 	}
 	return xasprintf("refuse %s: %s (%s)%s%s%s%s%s", subject, plan->text, rule_name(plan->rule),
-	                 plan->may_pass ? " (may pass)" : "", plan->look_at_events ? " (events)" : "",
+	                 plan->is_transient ? " (may pass)" : "", plan->look_at_events ? " (events)" : "",
 	                 plan->broken ? " (broken)" : "", plan->hint ? "; " : "", plan->hint ? plan->hint : "");
 }
 
@@ -85,37 +85,37 @@ static void check_step(const struct step *step)
 	cr_expect(step_equal(step, step));
 }
 
-static void check_plan(const struct plan *plan)
+static void check_plan(const struct decision *plan)
 {
-	if (plan->kind == PLAN_STEP)
+	if (plan->kind == DECISION_STEP)
 		check_step(&plan->step);
 	cr_expect_eq(plan->rule != RULE_NONE, plan->kind == PLAN_REFUSE);
-	cr_expect_eq(plan->text != NULL, plan->kind == PLAN_WAIT || plan->kind == PLAN_REFUSE);
-	cr_expect(plan->kind == PLAN_REFUSE || (!plan->hint && !plan->may_pass));
-	cr_expect(plan->kind == PLAN_WAIT || plan->kind == PLAN_REFUSE || (!plan->look_at_events && !plan->broken));
+	cr_expect_eq(plan->text != NULL, plan->kind == DECISION_WAIT || plan->kind == PLAN_REFUSE);
+	cr_expect(plan->kind == PLAN_REFUSE || (!plan->hint && !plan->is_transient));
+	cr_expect(plan->kind == DECISION_WAIT || plan->kind == PLAN_REFUSE || (!plan->look_at_events && !plan->broken));
 	cr_expect(!plan->broken || plan->kind == PLAN_REFUSE, "%s", plan->text);
 	cr_expect(!plan->look_at_events || plan->subject, "%s", plan->text);
 }
 
-void plan_check(const struct snapshot *snapshot, const struct goal *goal, const char *expected)
+void plan_check(const struct cluster_state *snapshot, const struct goal *goal, const char *expected)
 {
-	struct plan plan;
+	struct decision plan;
 	_cleanup_free_ char *line = NULL;
 
 	plan_next(snapshot, goal, &plan);
 	check_plan(&plan);
 	line = plan_line(&plan);
 	expect_line(line, expected);
-	plan_release(&plan);
+	decision_release(&plan);
 }
 
-void plan_expect(struct snapshot *snapshot, const struct goal *goal, const char *expected)
+void plan_expect(struct cluster_state *snapshot, const struct goal *goal, const char *expected)
 {
 	plan_check(snapshot, goal, expected);
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
-void plan_expect_reap(struct snapshot *snapshot, const char *names, const char *expected)
+void plan_expect_reap(struct cluster_state *snapshot, const char *names, const char *expected)
 {
 	_cleanup_strv_ struct strv list = STRV_INIT;
 
@@ -123,10 +123,10 @@ void plan_expect_reap(struct snapshot *snapshot, const char *names, const char *
 	plan_expect(snapshot, &(const struct goal){ .kind = GOAL_REAP, .servers = &list }, expected);
 }
 
-void plan_check_forward(struct snapshot *snapshot, const struct goal *goal, const char *const *lines)
+void plan_check_forward(struct cluster_state *snapshot, const struct goal *goal, const char *const *lines)
 {
 	struct steps steps = STEPS_INIT;
-	struct plan last;
+	struct decision last;
 	_cleanup_free_ char *end = NULL;
 	size_t i;
 
@@ -150,10 +150,10 @@ void plan_check_forward(struct snapshot *snapshot, const struct goal *goal, cons
 	expect_line(end, lines[i]);
 	cr_expect_null(lines[i + 1], "%s", lines[i + 1]);
 	steps_release(&steps);
-	plan_release(&last);
+	decision_release(&last);
 }
 
-void plan_check_notes(const struct snapshot *snapshot, const struct goal *goal, const char *expected)
+void plan_check_notes(const struct cluster_state *snapshot, const struct goal *goal, const char *expected)
 {
 	_cleanup_strv_ struct strv notes = STRV_INIT;
 	_cleanup_free_ char *got = NULL;

@@ -21,24 +21,24 @@
 #define ROLLOUT    (&(const struct goal){ .kind = GOAL_ROLLOUT })
 
 /* New strings. */
-char *plan_line(const struct plan *plan);
+char *plan_line(const struct decision *plan);
 char *step_line(const struct step *step);
 
 /* Asserts the line. The second releases the snapshot. */
-void plan_check(const struct snapshot *snapshot, const struct goal *goal, const char *expected);
-void plan_expect(struct snapshot *snapshot, const struct goal *goal, const char *expected);
+void plan_check(const struct cluster_state *snapshot, const struct goal *goal, const char *expected);
+void plan_expect(struct cluster_state *snapshot, const struct goal *goal, const char *expected);
 
 /* The same of a reap of these names, separated by spaces. */
-void plan_expect_reap(struct snapshot *snapshot, const char *names, const char *expected);
+void plan_expect_reap(struct cluster_state *snapshot, const char *names, const char *expected);
 
 /*
  * Asserts the lines of all steps of plan_forward and of what ends them, and of each step that rule 1 holds; the first line
  * is "waits for …" if something has to come to rest before them. The snapshot is changed as plan_forward does, and not
  * released.
  */
-void plan_check_forward(struct snapshot *snapshot, const struct goal *goal, const char *const *lines);
+void plan_check_forward(struct cluster_state *snapshot, const struct goal *goal, const char *const *lines);
 
 /* Asserts plan_notes' lines, joined by newlines. */
-void plan_check_notes(const struct snapshot *snapshot, const struct goal *goal, const char *expected);
+void plan_check_notes(const struct cluster_state *snapshot, const struct goal *goal, const char *expected);
 
 #endif

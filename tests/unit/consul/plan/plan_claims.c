@@ -11,7 +11,7 @@
 
 Test(plan_claims, leftover_data_is_used_if_it_is_young)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", 7 * DAY);
@@ -26,7 +26,7 @@ Test(plan_claims, leftover_data_is_used_if_it_is_young)
 /* It is reported before the first step, although consul-3's claim comes first. */
 Test(plan_claims, data_that_is_too_old_is_refused)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-0", 400 * DAY);
@@ -47,7 +47,7 @@ Test(plan_claims, data_that_is_too_old_is_refused)
 /* A server that gossip still lists has been away for at most 72 hours, however old the claim is. */
 Test(plan_claims, data_of_a_server_that_consul_remembers_is_not_too_old)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", 400 * DAY);
@@ -57,7 +57,7 @@ Test(plan_claims, data_of_a_server_that_consul_remembers_is_not_too_old)
 
 Test(plan_claims, a_claim_that_a_pod_mounts_is_not_deleted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", DAY);
@@ -70,7 +70,7 @@ Test(plan_claims, a_claim_that_a_pod_mounts_is_not_deleted)
 /* Too many pods to list them all. */
 Test(plan_claims, a_claim_that_a_pod_may_mount_is_not_deleted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", DAY);
@@ -84,7 +84,7 @@ Test(plan_claims, a_claim_that_a_pod_may_mount_is_not_deleted)
 /* From Kubernetes 1.23 on the StatefulSet can say so: only for servers that it scales away from then on. */
 Test(plan_claims, claims_that_kubernetes_will_delete_are_reported)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_add_claim(&snapshot, "data-consul-3", DAY);
@@ -95,12 +95,12 @@ Test(plan_claims, claims_that_kubernetes_will_delete_are_reported)
 	                 "*Kubernetes will delete claims data-consul-3 and data-consul-4 and the data: "
 	                 "persistentVolumeClaimRetentionPolicy has whenScaled: Delete\nclaim kept: data-consul-6; "
 	                 "delete it with --delete-claims");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_claims, a_claim_of_unknown_age_or_on_its_way_out_is_not_too_old)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-3", 0);
@@ -115,7 +115,7 @@ Test(plan_claims, a_claim_of_unknown_age_or_on_its_way_out_is_not_too_old)
 
 Test(plan_claims, only_the_claims_of_the_joining_server_are_deleted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	strv_add(&snapshot.set.claim_templates, "audit");
@@ -129,12 +129,12 @@ Test(plan_claims, only_the_claims_of_the_joining_server_are_deleted)
 	snapshot.claim_count = 2;
 	plan_check(&snapshot, SCALE(5, .delete_claims = true), "step replicas 4: *");
 	snapshot.claim_count = 4;
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_claims, claims_that_cannot_be_listed_cannot_be_deleted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.claims_known = false;
@@ -151,7 +151,7 @@ Test(plan_claims, claims_that_cannot_be_listed_cannot_be_deleted)
 
 Test(plan_claims, claims_of_removed_servers_are_kept_or_deleted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_claim(&snapshot, "data-consul-0", 90 * DAY);
@@ -167,14 +167,14 @@ Test(plan_claims, claims_of_removed_servers_are_kept_or_deleted)
 	snapshot.claims[1].deleting = true;
 	plan_check(&snapshot, SCALE(3, .delete_claims = true), "wait -: claim data-consul-4: being deleted");
 	plan_check_notes(&snapshot, SCALE(3), "claim kept: data-consul-3; delete it with --delete-claims");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* ----------------------------------------------------------------------------------------------------------- notes */
 
 Test(plan_claims, notes_on_what_is_not_known)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	snapshot.claims_known = snapshot.autopilot.known = false;
@@ -192,7 +192,7 @@ Test(plan_claims, notes_on_what_is_not_known)
 
 Test(plan_claims, notes_on_claims_that_are_neither_used_nor_kept)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init_from(&snapshot, 2, 3);
 	sample_add_claim(&snapshot, "data-consul-5", 3600)->deleting = true;
@@ -207,7 +207,7 @@ Test(plan_claims, notes_on_claims_that_are_neither_used_nor_kept)
 
 Test(plan_claims, notes_on_a_leader_that_will_stop)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lead(&snapshot, 3);
@@ -219,24 +219,24 @@ Test(plan_claims, notes_on_a_leader_that_will_stop)
 	plan_check_notes(&snapshot, SCALE(5), "");
 	sample_lead(&snapshot, 2);
 	plan_check_notes(&snapshot, SCALE(3), "");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	sample_init_from(&snapshot, 1, 5);
 	sample_set_version(&snapshot, NULL);
 	sample_lead(&snapshot, 2);
 	plan_check_notes(&snapshot, SCALE(3), "");
 	sample_lead(&snapshot, 3);
 	plan_check_notes(&snapshot, SCALE(3), "consul-4 is the leader and will stop; Consul cannot *");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_claims, notes_on_the_size)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	plan_check_notes(&snapshot, SCALE(1, .force = true), "a cluster of 1 server tolerates no failure");
 	plan_check_notes(&snapshot, SCALE(2, .force = true), "a cluster of 2 servers tolerates no failure");
 	plan_check_notes(&snapshot, SCALE(4, .force = true), "4 servers tolerate no more failures than 3");
 	plan_check_notes(&snapshot, SCALE(5), "");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

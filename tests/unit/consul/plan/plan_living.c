@@ -5,10 +5,10 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static void set_member_id(struct snapshot *snapshot, const char *name, const char *id)
+static void set_member_id(struct cluster_state *snapshot, const char *name, const char *id)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		for (size_t k = 0; k < view->member_count; k++)
 			if (str_equal(view->members[k].name, name))
@@ -16,10 +16,10 @@ static void set_member_id(struct snapshot *snapshot, const char *name, const cha
 	}
 }
 
-static void set_peer_id(struct snapshot *snapshot, const char *name, const char *id)
+static void set_peer_id(struct cluster_state *snapshot, const char *name, const char *id)
 {
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		struct view *view = &snapshot->servers[i].view;
+		struct agent_view *view = &snapshot->servers[i].view;
 
 		for (size_t k = 0; k < view->peer_count; k++)
 			if (str_equal(view->peers[k].name, name))
@@ -28,7 +28,7 @@ static void set_peer_id(struct snapshot *snapshot, const char *name, const char 
 }
 
 /* consul-4 is gone, and a voter of another StatefulSet has its address now. */
-static void reuse_address(struct snapshot *snapshot, enum member_status status)
+static void reuse_address(struct cluster_state *snapshot, enum member_status status)
 {
 	sample_init(snapshot, 3);
 	sample_add_member(snapshot, "consul-4", "10.0.0.50", status, true);
@@ -41,7 +41,7 @@ static void reuse_address(struct snapshot *snapshot, enum member_status status)
 
 Test(plan_living, a_server_that_was_given_the_address_of_one_that_left)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	reuse_address(&snapshot, MEMBER_LEFT);
 	plan_check(&snapshot, REAP, "done");
@@ -57,7 +57,7 @@ Test(plan_living, a_server_that_was_given_the_address_of_one_that_left)
 /* The id of the server that left is not known: the peer still belongs to a live server. */
 Test(plan_living, an_address_alone_removes_no_live_server)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	reuse_address(&snapshot, MEMBER_LEFT);
 	set_member_id(&snapshot, "consul-4", NULL);
@@ -75,7 +75,7 @@ Test(plan_living, an_address_alone_removes_no_live_server)
 Test(plan_living, a_former_name_of_a_server_that_lives_may_be_named)
 {
 	static const enum member_status gone[] = { MEMBER_LEFT, MEMBER_FAILED };
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(gone); i++) {
 		sample_init(&snapshot, 3);

@@ -11,7 +11,7 @@
 #define JOINS_5TH "step replicas 5: replicas 4 -> 5: consul-4 joins; 4/4 -> 5/5"
 
 /* The prediction is the goal, and stays it: so many servers, each of them once, all voters. Releases the snapshot. */
-static void expect_end(struct snapshot *snapshot, const struct goal *goal, int64_t replicas)
+static void expect_end(struct cluster_state *snapshot, const struct goal *goal, int64_t replicas)
 {
 	struct assessment assessment;
 
@@ -24,21 +24,21 @@ static void expect_end(struct snapshot *snapshot, const struct goal *goal, int64
 	cr_expect_not_null(assessment.leader);
 	assessment_release(&assessment);
 	for (size_t i = 0; i < snapshot->server_count; i++) {
-		const struct view *view = &snapshot->servers[i].view;
+		const struct agent_view *view = &snapshot->servers[i].view;
 
 		cr_expect_eq(view->peer_count, (size_t)replicas);
 		for (size_t k = 0; k < view->peer_count; k++)
 			for (size_t m = 0; m < k; m++)
 				cr_expect_str_neq(view->peers[k].address, view->peers[m].address);
 	}
-	snapshot_release(snapshot);
+	cluster_state_release(snapshot);
 }
 
 /* ------------------------------------------------------------------------------------- one that comes */
 
 Test(plan_settled, a_server_without_a_vote)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
@@ -60,7 +60,7 @@ Test(plan_settled, a_server_without_a_vote)
 
 Test(plan_settled, a_server_that_is_not_in_raft)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_leave(&snapshot, 3);
@@ -89,7 +89,7 @@ Test(plan_settled, a_server_that_is_not_in_raft)
 
 Test(plan_settled, a_server_without_a_pod)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_lose_pod(&snapshot, 3);
@@ -121,7 +121,7 @@ Test(plan_settled, a_server_without_a_pod)
 
 Test(plan_settled, a_server_that_cannot_be_scheduled)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_never_ran(&snapshot, 3, NULL);
@@ -133,7 +133,7 @@ Test(plan_settled, a_server_that_cannot_be_scheduled)
 
 Test(plan_settled, a_voter_that_is_not_stable_yet)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	snapshot.servers[3].pod.ready = false;
@@ -165,7 +165,7 @@ Test(plan_settled, a_voter_that_is_not_stable_yet)
 
 Test(plan_settled, a_pod_that_stops)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	/* With and without its vote; stopping already, or not. */
 	for (int way = 0; way < 4; way++) {
@@ -195,7 +195,7 @@ Test(plan_settled, a_pod_that_stops)
 /* It is killed before it has left: then it has failed, and is still a voter. */
 Test(plan_settled, a_pod_that_stops_without_a_leave)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_set_replicas(&snapshot, 3);
@@ -208,7 +208,7 @@ Test(plan_settled, a_pod_that_stops_without_a_leave)
 
 Test(plan_settled, two_pods_that_stop_and_one_is_the_leader)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_replicas(&snapshot, 3);
@@ -221,7 +221,7 @@ Test(plan_settled, two_pods_that_stop_and_one_is_the_leader)
 /* It was told to leave, and is still in raft. */
 Test(plan_settled, a_victim_that_is_leaving)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_leave_on_terminate(&snapshot, 0);
@@ -235,7 +235,7 @@ Test(plan_settled, a_victim_that_is_leaving)
 
 Test(plan_settled, a_member_that_is_leaving)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_scale(&snapshot, 3, MEMBER_LEAVING);
@@ -246,7 +246,7 @@ Test(plan_settled, a_member_that_is_leaving)
 
 Test(plan_settled, a_claim_that_is_being_deleted)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const struct goal *goal = SCALE(5, .delete_claims = true);
 
 	sample_init(&snapshot, 3);
@@ -263,19 +263,19 @@ Test(plan_settled, a_claim_that_is_being_deleted)
 /* A refusal is not a wait, even if it may pass. */
 Test(plan_settled, a_refusal_is_no_wait)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 1);
 	CHECK_FORWARD(&snapshot, SCALE(3), "refuse consul-1: *");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	/* Waiting for another server does not help either. */
 	sample_init(&snapshot, 6);
 	sample_set_replicas(&snapshot, 5);
 	snapshot.servers[5].pod.deleting = true;
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-5: stopping", "refuse consul-1: consul-1 is a voter *");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	sample_init(&snapshot, 6);
 	sample_set_replicas(&snapshot, 5);
 	snapshot.servers[5].pod.deleting = true;
@@ -283,19 +283,19 @@ Test(plan_settled, a_refusal_is_no_wait)
 	sample_never_ran(&snapshot, 4, "ImagePullBackOff");
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-5: stopping",
 	              "refuse consul-4: consul-4 is not healthy: *");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
 	sample_roll(&snapshot, 0);
 	CHECK_FORWARD(&snapshot, SCALE(5), "waits for consul-3: *",
 	              "refuse consul-0: a rolling update is in progress*");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* bootstrap_expect is set once, before the first server joins. */
 Test(plan_settled, servers_that_would_bootstrap_alone)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);

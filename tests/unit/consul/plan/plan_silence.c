@@ -9,7 +9,7 @@
 #define ASK_FIRST "; the servers must answer first" HEALTH
 
 /* The result is the same for both goals. Releases the snapshot. */
-static void expect_both(struct snapshot *snapshot, const char *expected)
+static void expect_both(struct cluster_state *snapshot, const char *expected)
 {
 	plan_check(snapshot, REAP, expected);
 	plan_expect(snapshot, SCALE(5), expected);
@@ -19,7 +19,7 @@ static void expect_both(struct snapshot *snapshot, const char *expected)
 
 Test(plan_silence, servers_that_cannot_be_asked_are_dead)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	for (size_t i = 2; i < 5; i++)
@@ -36,7 +36,7 @@ Test(plan_silence, servers_that_cannot_be_asked_are_dead)
 /* Waiting does not give the permission. */
 Test(plan_silence, a_missing_permission_is_not_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
@@ -63,7 +63,7 @@ Test(plan_silence, a_missing_permission_is_not_waited_for)
 
 Test(plan_silence, a_quorum_that_may_not_be_asked_is_not_lost)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 1; i < 3; i++)
@@ -83,22 +83,22 @@ Test(plan_silence, a_quorum_that_may_not_be_asked_is_not_lost)
 
 Test(plan_silence, nothing_is_changed_while_the_voters_are_unknown)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
-		view_clear_peers(&snapshot.servers[i].view);
+		agent_view_clear_peers(&snapshot.servers[i].view);
 	expect_both(&snapshot, "refuse -: no server reports the voters (a server that does not answer counts as dead) "
 	                       "(may pass)" ASK_FIRST);
 }
 
 Test(plan_silence, nothing_is_changed_while_the_members_are_unknown)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++) {
-		view_clear_members(&snapshot.servers[i].view);
+		agent_view_clear_members(&snapshot.servers[i].view);
 		err_set(&snapshot.servers[i].view.members_err, ERR_FORBIDDEN, "it may not");
 	}
 	plan_check(&snapshot, PRUNE, "refuse -: no server reports its members* (*)*" ASK_FIRST);
@@ -117,7 +117,7 @@ Test(plan_silence, nothing_is_changed_while_the_members_are_unknown)
 Test(plan_silence, a_dead_voter_without_a_pod_is_for_the_user_to_name)
 {
 	static const enum member_status dead[] = { MEMBER_FAILED, MEMBER_LEFT, MEMBER_LEAVING };
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(dead); i++) {
 		sample_init(&snapshot, 4);
@@ -142,7 +142,7 @@ Test(plan_silence, a_dead_voter_without_a_pod_is_for_the_user_to_name)
 
 Test(plan_silence, a_forgotten_voter_is_named_by_its_id_or_address)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	replace_string(&snapshot.set.name, xstrdup("consul"));
@@ -163,7 +163,7 @@ Test(plan_silence, a_forgotten_voter_is_named_by_its_id_or_address)
 /* Live voters outside the StatefulSet, and dead non-voters, do not matter. */
 Test(plan_silence, voters_elsewhere_and_dead_non_voters_stop_nothing)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_peer(&snapshot, "server-b", "10.0.1.1", true);
@@ -175,7 +175,7 @@ Test(plan_silence, voters_elsewhere_and_dead_non_voters_stop_nothing)
 }
 
 /* Several live voters outside the StatefulSet: they cannot be asked, and count as dead. */
-static void add_elsewhere(struct snapshot *snapshot, int count)
+static void add_elsewhere(struct cluster_state *snapshot, int count)
 {
 	for (int i = 0; i < count; i++) {
 		_cleanup_free_ char *name = xasprintf("other-%d", i), *ip = xasprintf("10.0.1.%d", i);
@@ -187,7 +187,7 @@ static void add_elsewhere(struct snapshot *snapshot, int count)
 
 Test(plan_silence, strangers_count)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 2);
 	add_elsewhere(&snapshot, 1);
@@ -224,7 +224,7 @@ Test(plan_silence, strangers_count)
 /* The servers that answer do not have it as a peer, but it is ready: perhaps its cluster is the real one. */
 Test(plan_silence, a_ready_server_outside_raft_must_answer_before_it_is_replaced)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);
@@ -242,7 +242,7 @@ Test(plan_silence, a_ready_server_outside_raft_must_answer_before_it_is_replaced
 /* A leader was elected during the observation: only one server knows it. */
 Test(plan_silence, while_one_server_names_a_leader_no_rollback_begins)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);
@@ -258,7 +258,7 @@ Test(plan_silence, while_one_server_names_a_leader_no_rollback_begins)
 /* The others have not heard of it yet. */
 Test(plan_silence, a_leaving_server_knows_it_first)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_see(&snapshot, 1, "consul-1", MEMBER_LEAVING);

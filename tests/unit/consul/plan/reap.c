@@ -6,7 +6,7 @@
 #include "util/str.h"
 
 /* A bare kubectl scale from five to three, after which two are this, and are raft peers still or not. */
-static void scaled_barely(struct snapshot *snapshot, enum member_status status, bool peers)
+static void scaled_barely(struct cluster_state *snapshot, enum member_status status, bool peers)
 {
 	sample_init(snapshot, 5);
 	sample_scale(snapshot, 3, status);
@@ -20,7 +20,7 @@ static void scaled_barely(struct snapshot *snapshot, enum member_status status, 
 
 Test(plan_clean, failed_after_a_bare_scale)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const char *first =
 	    "step force-leave consul-3 via consul-0: force-leave consul-3 (10.0.0.13), which has failed; 3/5 -> 3/4";
 
@@ -35,7 +35,7 @@ Test(plan_clean, failed_after_a_bare_scale)
 
 Test(plan_clean, the_leader_gets_the_order)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_FAILED, true);
 	sample_lead(&snapshot, 2);
@@ -44,7 +44,7 @@ Test(plan_clean, the_leader_gets_the_order)
 
 Test(plan_clean, a_peer_that_did_not_vote_takes_no_vote_with_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_FAILED, true);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
@@ -53,7 +53,7 @@ Test(plan_clean, a_peer_that_did_not_vote_takes_no_vote_with_it)
 
 Test(plan_clean, left_but_a_raft_peer_still)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_LEFT, true);
 	plan_check(&snapshot, REAP,
@@ -63,7 +63,7 @@ Test(plan_clean, left_but_a_raft_peer_still)
 
 Test(plan_clean, consul_forgets_servers_that_have_left)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_LEFT, false);
 	plan_check(&snapshot, REAP, "done");
@@ -78,13 +78,13 @@ Test(plan_clean, consul_forgets_servers_that_have_left)
 	plan_check_notes(
 	    &snapshot, REAP,
 	    "consul-3 has left and is still listed: Consul forgets it after 72 hours, or at once with --prune");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* A busy server may notice that another one has ended before it hears that it left. */
 Test(plan_clean, all_servers_must_see_it_as_left)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const char *first =
 	    "step force-leave consul-3 via consul-1: force-leave consul-3 on consul-1, which still sees it as failed; "
 	    "3/3 -> 3/3";
@@ -110,13 +110,13 @@ Test(plan_clean, all_servers_must_see_it_as_left)
 /* The list of a server that is cut off, or is stopping, does not count. */
 Test(plan_clean, only_the_lists_of_live_and_wanted_servers_count)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_LEFT, false);
 	sample_see(&snapshot, 1, "consul-3", MEMBER_FAILED);
 	sample_set_leader(&snapshot, 1, NULL);
 	plan_check(&snapshot, REAP, "done");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	/* Its pod still exists: it is not a leftover, even if a server lists it as failed. */
 	sample_init(&snapshot, 4);
 	sample_set_replicas(&snapshot, 3);
@@ -126,7 +126,7 @@ Test(plan_clean, only_the_lists_of_live_and_wanted_servers_count)
 
 Test(plan_clean, leaving_is_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_LEAVING, true);
 	plan_check(&snapshot, SCALE(3), "wait -: consul-3: leaving");
@@ -135,7 +135,7 @@ Test(plan_clean, leaving_is_waited_for)
 
 Test(plan_clean, an_ordinal_below_the_first_is_a_leftover)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init_from(&snapshot, 2, 3);
 	sample_add_member(&snapshot, "consul-1", "10.0.0.11", MEMBER_FAILED, true);
@@ -146,7 +146,7 @@ Test(plan_clean, an_ordinal_below_the_first_is_a_leftover)
 /* Gossip needs some seconds; a member that stays alive is another server with this name. */
 Test(plan_clean, a_live_member_without_a_pod_is_not_reaped)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const char *expected = "refuse -: consul-3 has no pod here, but gossip reports it as alive (10.0.0.13) (a "
 	                       "server that could return is never removed) (may pass); find the pod with this address: "
 	                       "kubectl get pods -A -o wide --field-selector=status.podIP=10.0.0.13";
@@ -172,7 +172,7 @@ Test(plan_clean, a_live_member_without_a_pod_is_not_reaped)
 	sample_forget_member(&snapshot, -1, "consul-4");
 	sample_add_member(&snapshot, "consul-4", "10.0.0.99", MEMBER_ALIVE, false);
 	plan_check(&snapshot, REAP, "step remove-peer *");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	/* A server that the user names is reaped all the same. */
 	scaled_barely(&snapshot, MEMBER_FAILED, true);
 	sample_see(&snapshot, -1, "consul-4", MEMBER_ALIVE);
@@ -182,7 +182,7 @@ Test(plan_clean, a_live_member_without_a_pod_is_not_reaped)
 /* Nodes have the names of machines, such as consul-7: the name says nothing about the ordinal. */
 Test(plan_clean, node_names_tell_ordinals_only_if_they_are_pod_names)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
@@ -199,7 +199,7 @@ Test(plan_clean, node_names_tell_ordinals_only_if_they_are_pod_names)
 	sample_forget_member(&snapshot, -1, "consul-8");
 	plan_check(&snapshot, REAP, "done");
 	/* One such node is enough. */
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	for (size_t i = 0; i < 3; i++) {
 		sample_init(&snapshot, 3);
 		sample_add_member(&snapshot, "consul-8", "10.0.0.77", MEMBER_FAILED, true);
@@ -214,7 +214,7 @@ Test(plan_clean, node_names_tell_ordinals_only_if_they_are_pod_names)
 
 Test(plan_clean, a_server_that_only_restarts_is_not_touched)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_stop(&snapshot, 1, NULL);
@@ -236,7 +236,7 @@ Test(plan_clean, a_server_that_only_restarts_is_not_touched)
 /* Its pod exists, at any ordinal: rule 4. */
 Test(plan_clean, a_server_with_a_pod_is_not_touched)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_set_replicas(&snapshot, 3);
@@ -254,7 +254,7 @@ Test(plan_clean, members_that_are_not_servers_of_this_set_are_not_touched)
 		{ "consul-7", false },      { "web-0", false },    { "web-0", true },       { "consul", true },
 		{ "consul-extra-7", true }, { "consul-07", true }, { "my-consul-7", true }, { "consul-7.dc2", true },
 	};
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		sample_init(&snapshot, 3);
@@ -268,7 +268,7 @@ Test(plan_clean, members_that_are_not_servers_of_this_set_are_not_touched)
 
 Test(plan_clean, a_peer_of_a_server_that_is_gone_is_removed)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_FAILED, true);
 	sample_forget_member(&snapshot, -1, "consul-3");
@@ -279,7 +279,7 @@ Test(plan_clean, a_peer_of_a_server_that_is_gone_is_removed)
 
 Test(plan_clean, an_unknown_stale_peer_is_removed)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const char *expected =
 	    "step remove-peer 10.0.0.77:8300 via consul-0: remove peer 10.0.0.77:8300 ((unknown)) from "
 	    "raft; 3/4 -> 3/3";
@@ -299,7 +299,7 @@ Test(plan_clean, an_unknown_stale_peer_is_removed)
 /* Rule 4: while a server is not in raft, or does not answer, the peer may be this server. */
 Test(plan_clean, a_stale_peer_may_be_a_server_that_is_missing)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	const char *expected = "refuse consul-1: peer 10.0.0.77:8300 (unknown) may belong to consul-1, which does not "
 	                       "answer or is not in raft (a server that could return is never removed) (may pass); if "
 	                       "you are sure that no server uses it: kubectl consul reap 10.0.0.77:8300 -n ns";
@@ -318,7 +318,7 @@ Test(plan_clean, a_stale_peer_may_be_a_server_that_is_missing)
 
 Test(plan_clean, a_peer_of_a_wanted_name_or_of_another_set_is_not_removed)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_peer(&snapshot, "consul-1", "10.0.0.77", true);
@@ -331,7 +331,7 @@ Test(plan_clean, a_peer_of_a_wanted_name_or_of_another_set_is_not_removed)
 /* A client agent has the address that a server had. */
 Test(plan_clean, a_client_does_not_make_a_stale_peer_its_own)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_peer(&snapshot, NULL, "10.0.0.99", true);
@@ -346,7 +346,7 @@ Test(plan_clean, a_client_does_not_make_a_stale_peer_its_own)
 /* Its node has another name: only the run that scaled it away knows that it belonged to the cluster. */
 Test(plan_clean, a_server_of_another_name_is_a_leftover_for_the_run_that_scaled_it_away)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	_cleanup_strv_ struct strv gone = STRV_INIT;
 
 	strv_add(&gone, "node-d");
@@ -369,7 +369,7 @@ Test(plan_clean, a_server_of_another_name_is_a_leftover_for_the_run_that_scaled_
 /* Another server has the address now: the id tells whose peer it is. */
 Test(plan_clean, an_address_that_was_given_to_another_server_removes_no_server)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "consul-3", "10.0.0.11", MEMBER_LEFT, true);
@@ -382,7 +382,7 @@ Test(plan_clean, an_address_that_was_given_to_another_server_removes_no_server)
 /* An entry with a former name: the id and the peer belong to a live server. */
 Test(plan_clean, a_former_name_does_not_take_the_peer_of_a_server_with_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "consul-3", "10.0.0.13", MEMBER_LEFT, true);
@@ -402,7 +402,7 @@ Test(plan_clean, a_former_name_does_not_take_the_peer_of_a_server_with_it)
 
 Test(plan_clean, only_named_servers_are_reaped)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_FAILED, true);
 	plan_expect_reap(&snapshot, "consul-4", "step force-leave consul-4 via consul-0: *; 3/5 -> 3/4");
@@ -414,7 +414,7 @@ Test(plan_clean, only_named_servers_are_reaped)
 
 Test(plan_clean, a_named_server_is_removed_although_it_could_return)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
@@ -430,7 +430,7 @@ Test(plan_clean, a_named_server_is_removed_although_it_could_return)
 
 Test(plan_clean, a_stale_peer_is_named_by_its_id_or_address)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_leave(&snapshot, 1);
@@ -445,7 +445,7 @@ Test(plan_clean, a_stale_peer_is_named_by_its_id_or_address)
 Test(plan_clean, the_peer_of_a_named_server_is_removed)
 {
 	static const char *const names[] = { "consul-1", "id-1", "10.0.0.11:8300" };
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		sample_init(&snapshot, 3);
@@ -469,7 +469,7 @@ Test(plan_clean, the_peer_of_a_named_server_is_removed)
 }
 
 /* Five servers, of which the last two are gone, and the others have old addresses for them, and no names. */
-static void lose_two_with_their_names(struct snapshot *snapshot)
+static void lose_two_with_their_names(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 5);
 	for (size_t i = 3; i < 5; i++) {
@@ -485,7 +485,7 @@ static void lose_two_with_their_names(struct snapshot *snapshot)
 
 Test(plan_clean, a_peer_that_may_be_another_servers_is_not_removed)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	lose_two_with_their_names(&snapshot);
 	plan_expect_reap(&snapshot, "consul-3", "refuse consul-3: cannot tell which raft peer belongs to consul-3: *");
@@ -495,7 +495,7 @@ Test(plan_clean, a_peer_that_may_be_another_servers_is_not_removed)
 
 Test(plan_clean, a_leftover_is_named_by_its_id_too)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	scaled_barely(&snapshot, MEMBER_FAILED, true);
 	plan_expect_reap(&snapshot, "id-4", "step force-leave consul-4 *");
@@ -507,7 +507,7 @@ Test(plan_clean, a_leftover_is_named_by_its_id_too)
 
 Test(plan_clean, a_live_server_is_not_reaped_even_if_named)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	plan_expect_reap(&snapshot, "consul-1",
@@ -528,7 +528,7 @@ Test(plan_clean, a_live_server_is_not_reaped_even_if_named)
 /* The name of the pod, if its node has another name. */
 Test(plan_clean, a_server_is_named_by_its_pod_or_its_node)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (int by_node = 0; by_node < 2; by_node++) {
 		sample_init(&snapshot, 3);
@@ -546,7 +546,7 @@ Test(plan_clean, a_server_is_named_by_its_pod_or_its_node)
 
 Test(plan_clean, unknown_names_are_reported)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	const struct goal goal = { .kind = GOAL_REAP, .servers = &names };
 
@@ -555,5 +555,5 @@ Test(plan_clean, unknown_names_are_reported)
 	strv_split(&names, "consul-0 server-x id-2 10.0.0.12:8300 consul-9 10.0.0.12", ' ');
 	plan_check_notes(&snapshot, &goal,
 	                 "no server is named consul-9: nothing to reap\nno server is named 10.0.0.12: nothing to reap");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

@@ -6,14 +6,14 @@
 #include "util/str.h"
 
 /* A new template that no pod has yet. */
-static void init(struct snapshot *snapshot, size_t servers)
+static void init(struct cluster_state *snapshot, size_t servers)
 {
 	sample_init(snapshot, servers);
 	sample_new_template(snapshot);
 }
 
 /* The server's pod is new, and its container waits for this reason: it is neither a member nor a peer. */
-static void come(struct snapshot *snapshot, size_t server, const char *reason)
+static void come(struct cluster_state *snapshot, size_t server, const char *reason)
 {
 	sample_renew(snapshot, server);
 	sample_never_ran(snapshot, server, reason);
@@ -24,7 +24,7 @@ static void come(struct snapshot *snapshot, size_t server, const char *reason)
 
 Test(plan_rollout, followers_from_the_highest_and_the_leader_last)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 5);
 	sample_lead(&snapshot, 3);
@@ -39,7 +39,7 @@ Test(plan_rollout, followers_from_the_highest_and_the_leader_last)
 	                           NULL });
 	for (size_t i = 0; i < snapshot.server_count; i++)
 		cr_expect_str_eq(snapshot.servers[i].pod.revision, "new");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 #define RESTART(servers_)                                                                                              \
@@ -48,7 +48,7 @@ Test(plan_rollout, followers_from_the_highest_and_the_leader_last)
 Test(plan_rollout, only_the_named_servers_restart_and_the_leader_last)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	strv_add(&names, "consul-0");
@@ -56,12 +56,12 @@ Test(plan_rollout, only_the_named_servers_restart_and_the_leader_last)
 	plan_check_forward(&snapshot, RESTART(&names),
 	                   (const char *const[]){ "step restart consul-3: *", "step transfer-leader *",
 	                                          "step restart consul-0: *", "done", NULL });
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_rollout, a_restart_does_not_wait_for_an_update_that_a_partition_holds_back)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
@@ -76,23 +76,23 @@ Test(plan_rollout, a_restart_does_not_wait_for_an_update_that_a_partition_holds_
 Test(plan_rollout, a_named_server_does_not_restart_while_another_one_is_down)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	struct snapshot snapshot;
-	struct plan plan = PLAN_INIT;
+	struct cluster_state snapshot;
+	struct decision plan = DECISION_INIT;
 
 	sample_init(&snapshot, 3);
 	sample_stop(&snapshot, 2, "CrashLoopBackOff");
 	strv_add(&names, "consul-1");
 	plan_next(&snapshot, RESTART(&names), &plan);
-	cr_expect(plan.kind == PLAN_WAIT || plan.kind == PLAN_REFUSE);
+	cr_expect(plan.kind == DECISION_WAIT || plan.kind == PLAN_REFUSE);
 	cr_expect_str_eq(plan.subject, "consul-2");
-	plan_release(&plan);
-	snapshot_release(&snapshot);
+	decision_release(&plan);
+	cluster_state_release(&snapshot);
 }
 
 /* `restart`: nothing has a new template. */
 Test(plan_rollout, pods_that_are_too_old_are_replaced_without_a_new_template)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	plan_check(&snapshot, ROLLOUT, "done");
@@ -100,13 +100,13 @@ Test(plan_rollout, pods_that_are_too_old_are_replaced_without_a_new_template)
 	plan_check_forward(&snapshot, RESTART(NULL),
 	                   (const char *const[]){ "step restart consul-2: *", "step transfer-leader *",
 	                                          "step restart consul-0: *", "done", NULL });
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* Otherwise two servers could be down at the same time. */
 Test(plan_rollout, no_pod_is_too_old_while_kubernetes_replaces_pods)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
@@ -118,7 +118,7 @@ Test(plan_rollout, a_leader_that_cannot_transfer_leadership_is_replaced_all_the_
 	static const char *const lines[] = { "step restart consul-2: *; 3/3 -> 2/2",
 		                             "step restart consul-1: *; 3/3 -> 2/2",
 		                             "step restart consul-0: *leaves and stops; 3/3 -> 2/2", "done", NULL };
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_set_version(&snapshot, "1.8.7");
@@ -126,11 +126,11 @@ Test(plan_rollout, a_leader_that_cannot_transfer_leadership_is_replaced_all_the_
 	                 "consul-0 is the leader and will restart; Consul 1.8.7 cannot transfer leadership*");
 	plan_check_forward(&snapshot, ROLLOUT, lines);
 	plan_check_notes(&snapshot, ROLLOUT, "");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	plan_check_notes(&snapshot, ROLLOUT, "");
 	plan_check_forward(&snapshot, &(const struct goal){ .kind = GOAL_ROLLOUT, .cannot_transfer = true }, lines);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* An interrupted run can continue from any state: whichever servers have been replaced. */
@@ -139,9 +139,9 @@ Test(plan_rollout, an_interrupted_run_continues)
 	for (size_t servers = 1; servers <= 5; servers++)
 		for (unsigned int renewed = 0; renewed < 1U << servers; renewed++)
 			for (size_t leader = 0; leader < servers; leader++) {
-				struct snapshot snapshot;
+				struct cluster_state snapshot;
 				struct steps steps = STEPS_INIT;
-				struct plan last;
+				struct decision last;
 				size_t restarts = 0, left = 0;
 
 				init(&snapshot, servers);
@@ -152,7 +152,7 @@ Test(plan_rollout, an_interrupted_run_continues)
 					left += !(renewed >> i & 1);
 				}
 				plan_forward(&snapshot, ROLLOUT, &steps, &last);
-				cr_expect_eq(last.kind, PLAN_DONE, "%zu servers, %x renewed: %s", servers, renewed,
+				cr_expect_eq(last.kind, DECISION_DONE, "%zu servers, %x renewed: %s", servers, renewed,
 				             last.text);
 				for (size_t i = 0; i < steps.count; i++) {
 					const struct step *step = &steps.items[i];
@@ -165,14 +165,14 @@ Test(plan_rollout, an_interrupted_run_continues)
 				}
 				cr_expect_eq(restarts, left, "%zu of %zu", restarts, left);
 				steps_release(&steps);
-				plan_release(&last);
-				snapshot_release(&snapshot);
+				decision_release(&last);
+				cluster_state_release(&snapshot);
 			}
 }
 
 Test(plan_rollout, leadership_goes_to_a_server_that_is_new)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_lead(&snapshot, 2);
@@ -192,7 +192,7 @@ Test(plan_rollout, leadership_goes_to_a_server_that_is_new)
 
 Test(plan_rollout, one_that_does_not_leave_on_sigterm_is_told_to)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 5);
 	sample_set_leave_on_terminate(&snapshot, 0);
@@ -206,7 +206,7 @@ Test(plan_rollout, one_that_does_not_leave_on_sigterm_is_told_to)
 	sample_add_peer(&snapshot, "consul-4", "10.0.0.14", false);
 	plan_check(&snapshot, ROLLOUT,
 	           "step restart consul-4: replace consul-4: it stops (it does not vote); 4/4 -> 4/4");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 5);
 	snapshot.set.grace_seconds = 5;
 	plan_expect(&snapshot, ROLLOUT, "step leave via consul-4: *");
@@ -215,7 +215,7 @@ Test(plan_rollout, one_that_does_not_leave_on_sigterm_is_told_to)
 Test(plan_rollout, one_that_cannot_leave_stops_where_the_quorum_survives_that)
 {
 	const struct goal goal = { .kind = GOAL_ROLLOUT, .cannot_leave = "consul-2" };
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_set_leave_on_terminate(&snapshot, 0);
@@ -229,7 +229,7 @@ Test(plan_rollout, one_that_cannot_leave_stops_where_the_quorum_survives_that)
 
 Test(plan_rollout, two_servers_by_leaving_first)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 2);
 	plan_check(&snapshot, ROLLOUT, "step leave via consul-1: consul-1 leaves Consul; 2/2 -> 1/1");
@@ -243,19 +243,19 @@ Test(plan_rollout, two_servers_by_leaving_first)
 	snapshot.servers[1].pod.deleting = true;
 	sample_set_leave_on_terminate(&snapshot, 0);
 	plan_check(&snapshot, ROLLOUT, "step leave via consul-1: consul-1 leaves Consul; 2/2 -> 1/1");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 2);
 	plan_check_forward(&snapshot, ROLLOUT,
 	                   (const char *const[]){ "step leave via consul-1: *", "step restart consul-1: *",
 	                                          "step transfer-leader * via consul-0: *",
 	                                          "step leave via consul-0: *", "step restart consul-0: *", "done",
 	                                          NULL });
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_rollout, one_server_stops_for_a_moment)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 1);
 	plan_check_notes(&snapshot, ROLLOUT, "there is only one server: writes stop while it restarts");
@@ -265,28 +265,28 @@ Test(plan_rollout, one_server_stops_for_a_moment)
 	plan_check(&snapshot, ROLLOUT, "wait consul-0: consul-0: stopping (events)");
 	sample_lose_pod(&snapshot, 0);
 	plan_check(&snapshot, ROLLOUT, "wait consul-0: consul-0: its pod does not exist yet (events)");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 1);
 	plan_check_forward(&snapshot, ROLLOUT, (const char *const[]){ "step restart consul-0: *", "done", NULL });
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 /* -------------------------------------------------------------------------------------- in between */
 
 Test(plan_rollout, the_next_only_when_the_last_is_a_stable_voter_for_all)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	snapshot.servers[2].pod.deleting = true;
 	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: stopping (events)");
 	sample_lose_pod(&snapshot, 2);
 	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: its pod does not exist yet (events)");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	come(&snapshot, 2, "ContainerCreating");
 	plan_check(&snapshot, ROLLOUT, "wait consul-2: consul-2: starting (events)");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	sample_renew(&snapshot, 2);
 	sample_set_voter(&snapshot, -1, "consul-2", false);
@@ -311,25 +311,25 @@ Test(plan_rollout, the_next_only_when_the_last_is_a_stable_voter_for_all)
 
 Test(plan_rollout, unhealthy_servers_stop_the_rollout)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_renew(&snapshot, 2);
 	sample_silence(&snapshot, 0, ERR_TIMEOUT, "timed out");
 	sample_lead(&snapshot, 1);
 	plan_check(&snapshot, ROLLOUT, "step leave via consul-0: *");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	sample_renew(&snapshot, 0);
 	sample_silence(&snapshot, 0, ERR_TIMEOUT, "timed out");
 	sample_lead(&snapshot, 1);
 	plan_check(&snapshot, ROLLOUT,
 	           "refuse consul-0: consul-0 is a voter but does not answer: timed out*(may pass)*");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	sample_add_peer(&snapshot, "consul-9", "10.0.0.19", true);
 	plan_check(&snapshot, ROLLOUT, "refuse -: raft voter consul-9 * is dead and has no pod*");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 5);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");
 	sample_silence(&snapshot, 2, ERR_TIMEOUT, "timed out");
@@ -338,7 +338,7 @@ Test(plan_rollout, unhealthy_servers_stop_the_rollout)
 
 Test(plan_rollout, a_change_that_kubernetes_has_not_seen_yet_is_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
@@ -355,7 +355,7 @@ Test(plan_rollout, a_change_that_kubernetes_has_not_seen_yet_is_waited_for)
 /* Kubernetes does it itself. */
 Test(plan_rollout, a_rolling_update_is_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
@@ -371,7 +371,7 @@ Test(plan_rollout, a_rolling_update_is_waited_for)
 /* It does not replace a pod that is not ready, not even after the template was repaired. */
 Test(plan_rollout, a_stuck_rolling_update_is_refused)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
@@ -398,7 +398,7 @@ Test(plan_rollout, a_server_that_cannot_start_stops_it)
 		{ "CreateContainerConfigError", "refuse consul-2: consul-2 is not healthy: CreateContainer*(broken)*" },
 		{ NULL, "wait consul-2: consul-2: not scheduled: 0/1 nodes are available (events)" },
 	};
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		init(&snapshot, 3);
@@ -420,7 +420,7 @@ Test(plan_rollout, a_server_that_cannot_start_stops_it)
 /* Between two crashes it runs, and seems to start well. */
 Test(plan_rollout, a_container_that_ends_again_and_again_stops_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct kube_container *container;
 
 	init(&snapshot, 3);
@@ -446,7 +446,7 @@ Test(plan_rollout, a_container_that_ends_again_and_again_stops_it)
 Test(plan_rollout, an_old_server_that_does_not_run_is_replaced_first)
 {
 	static const char *const reasons[] = { "ImagePullBackOff", "CrashLoopBackOff", "ContainerCreating", NULL };
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(reasons); i++) {
 		init(&snapshot, 3);
@@ -467,12 +467,12 @@ Test(plan_rollout, an_old_server_that_does_not_run_is_replaced_first)
 	sample_leave(&snapshot, 2);
 	plan_check_forward(&snapshot, ROLLOUT,
 	                   (const char *const[]){ "step restart consul-2: *it does not run*", "done", NULL });
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_rollout, an_old_server_without_a_vote_is_replaced_before_those_that_vote)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 5);
 	sample_set_voter(&snapshot, -1, "consul-1", false);
@@ -485,7 +485,7 @@ Test(plan_rollout, an_old_server_without_a_vote_is_replaced_before_those_that_vo
 /* A template with which no server starts. */
 Test(plan_rollout, a_server_that_cannot_start_is_replaced_without_a_leader)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
@@ -496,7 +496,7 @@ Test(plan_rollout, a_server_that_cannot_start_is_replaced_without_a_leader)
 	snapshot.servers[0].pod.containers[0].running = true;
 	snapshot.servers[0].pod.containers[0].restarts = 0;
 	plan_check(&snapshot, ROLLOUT, "refuse -: no server answers*");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	sample_no_leader(&snapshot);
 	sample_renew(&snapshot, 0);
@@ -509,7 +509,7 @@ Test(plan_rollout, a_server_that_cannot_start_is_replaced_without_a_leader)
 	snapshot.set.generation = 0;
 	strv_release(&snapshot.set.claim_templates);
 	plan_check(&snapshot, ROLLOUT, "refuse -: 1 of 3 voters*");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_stop(&snapshot, i, NULL);
@@ -523,7 +523,7 @@ Test(plan_rollout, a_server_that_cannot_start_is_replaced_without_a_leader)
 /* With OrderedReady consul-1 has no pod before consul-0 is ready: to replace consul-2 would not help. */
 Test(plan_rollout, without_a_leader_the_pods_in_the_way_come_first)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
@@ -536,7 +536,7 @@ Test(plan_rollout, without_a_leader_the_pods_in_the_way_come_first)
 /* It has ended once and will restart in a moment, and the server that was replaced last is still starting. */
 Test(plan_rollout, a_short_restart_does_not_change_the_order)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -548,13 +548,13 @@ Test(plan_rollout, a_short_restart_does_not_change_the_order)
 	/* One that has a leader, and did not tell its peers this time. */
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
 	sample_set_leader(&snapshot, 0, "10.0.0.10:8300");
-	view_clear_peers(&snapshot.servers[0].view);
+	agent_view_clear_peers(&snapshot.servers[0].view);
 	plan_expect(&snapshot, ROLLOUT, "refuse -: *");
 }
 
 Test(plan_rollout, with_ordered_ready_the_lowest_blocked_pod_is_replaced_first)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
@@ -569,7 +569,7 @@ Test(plan_rollout, with_ordered_ready_the_lowest_blocked_pod_is_replaced_first)
 
 Test(plan_rollout, with_ordered_ready_the_wait_for_a_pod_names_the_one_in_its_way)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
@@ -583,7 +583,7 @@ Test(plan_rollout, with_ordered_ready_the_wait_for_a_pod_names_the_one_in_its_wa
 /* A user has scaled down with kubectl: Kubernetes does that when all remaining pods are ready. */
 Test(plan_rollout, with_ordered_ready_a_blocked_pod_is_replaced_before_others_are_stopped)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 5);
 	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
@@ -602,7 +602,7 @@ Test(plan_rollout, with_ordered_ready_a_blocked_pod_is_replaced_before_others_ar
 	snapshot.servers[1].pod.ready = false;
 	plan_check(&snapshot, ROLLOUT,
 	           "wait consul-1: consul-3: Kubernetes will stop it when consul-1 is ready (OrderedReady)");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	/* One that votes may be ready in a moment. */
 	init(&snapshot, 5);
 	replace_string(&snapshot.set.pod_management, xstrdup("OrderedReady"));
@@ -616,7 +616,7 @@ Test(plan_rollout, with_ordered_ready_a_blocked_pod_is_replaced_before_others_ar
 
 Test(plan_rollout, scale_refuses_to_continue_an_interrupted_deploy)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_renew(&snapshot, 2);
@@ -627,7 +627,7 @@ Test(plan_rollout, scale_refuses_to_continue_an_interrupted_deploy)
 	/* Not a set that deploy made: with OnDelete its owner replaces pods at any time. */
 	replace_string(&snapshot.set.managed_by, NULL);
 	plan_check(&snapshot, SCALE(5), "step replicas 4: *");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_renew(&snapshot, i);
@@ -636,7 +636,7 @@ Test(plan_rollout, scale_refuses_to_continue_an_interrupted_deploy)
 
 Test(plan_rollout, a_template_that_is_not_applied_yet)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	plan_predict_template(&snapshot);
@@ -644,21 +644,21 @@ Test(plan_rollout, a_template_that_is_not_applied_yet)
 	                   (const char *const[]){ "step restart consul-2: *", "step restart consul-1: *",
 	                                          "step transfer-leader * via consul-0: *", "step restart consul-0: *",
 	                                          "done", NULL });
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	init(&snapshot, 3);
 	snapshot.servers[2].pod.deleting = true;
 	plan_check_forward(&snapshot, ROLLOUT,
 	                   (const char *const[]){ "waits for consul-2: stopping", "step restart consul-1: *",
 	                                          "step transfer-leader * via consul-0: *", "step restart consul-0: *",
 	                                          "done", NULL });
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_rollout, a_silent_voter_whose_pod_is_being_deleted_is_waited_for)
 {
 	struct steps steps = STEPS_INIT;
-	struct snapshot snapshot;
-	struct plan last;
+	struct cluster_state snapshot;
+	struct decision last;
 
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);
@@ -666,16 +666,16 @@ Test(plan_rollout, a_silent_voter_whose_pod_is_being_deleted_is_waited_for)
 	snapshot.servers[2].pod.deleting = true;
 	plan_forward(&snapshot, ROLLOUT, &steps, &last);
 	cr_expect_neq(last.kind, PLAN_REFUSE, "%s", last.text);
-	plan_release(&last);
+	decision_release(&last);
 	steps_release(&steps);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(plan_rollout, a_server_that_has_just_started_is_foreseen_to_hear_the_leader)
 {
 	struct steps steps = STEPS_INIT;
-	struct snapshot snapshot;
-	struct plan last;
+	struct cluster_state snapshot;
+	struct decision last;
 
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);
@@ -686,7 +686,7 @@ Test(plan_rollout, a_server_that_has_just_started_is_foreseen_to_hear_the_leader
 	plan_forward(&snapshot, ROLLOUT, &steps, &last);
 	cr_expect_not_null(steps.waits_for);
 	cr_expect_gt(steps.count, 0, "%s", last.text);
-	plan_release(&last);
+	decision_release(&last);
 	steps_release(&steps);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

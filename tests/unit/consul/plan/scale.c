@@ -32,7 +32,7 @@ Test(plan_scale, even_and_small_sizes_need_force)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		sample_init(&snapshot, cases[i].from);
 		plan_expect(&snapshot, SCALE(cases[i].to), cases[i].expected);
@@ -42,7 +42,7 @@ Test(plan_scale, even_and_small_sizes_need_force)
 /* The number is checked first: the user does not wait for a leader to learn that 4 is a bad number. */
 Test(plan_scale, a_wrong_size_is_told_first)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_no_leader(&snapshot);
@@ -53,7 +53,7 @@ Test(plan_scale, a_wrong_size_is_told_first)
 
 Test(plan_scale, a_server_more)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	plan_check(&snapshot, SCALE(4, .force = true), "step replicas 4: replicas 3 -> 4: consul-3 joins; 3/3 -> 4/4");
@@ -67,7 +67,7 @@ Test(plan_scale, a_server_more)
 /* With it a server without data would lead a separate cluster before it joins this one. */
 Test(plan_scale, a_server_that_would_bootstrap_alone_does_not_join)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 1);
 	sample_set_expect(&snapshot, 1, true);
@@ -97,7 +97,7 @@ Test(plan_scale, a_server_that_would_bootstrap_alone_does_not_join)
 /* Rule 2: anything that the last server still lacks. */
 Test(plan_scale, the_next_only_when_the_last_is_a_stable_voter_for_all)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_set_voter(&snapshot, -1, "consul-3", false);
@@ -119,7 +119,7 @@ Test(plan_scale, the_next_only_when_the_last_is_a_stable_voter_for_all)
 
 Test(plan_scale, a_server_that_leaves_on_sigterm_is_scaled_away)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	plan_check(&snapshot, SCALE(3), "step replicas 4: replicas 5 -> 4: consul-4 leaves and stops; 5/5 -> 4/4");
@@ -131,7 +131,7 @@ Test(plan_scale, a_server_that_leaves_on_sigterm_is_scaled_away)
 
 Test(plan_scale, a_server_that_does_not_leave_by_itself_is_told_to)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (int64_t told = -1; told <= 0; told++) {
 		sample_init(&snapshot, 5);
@@ -148,7 +148,7 @@ Test(plan_scale, a_server_that_does_not_leave_by_itself_is_told_to)
 
 Test(plan_scale, the_replica_goes_when_no_peer_set_has_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_leave_on_terminate(&snapshot, 0);
@@ -177,7 +177,7 @@ Test(plan_scale, one_that_is_back_before_it_was_scaled_away_just_stops_where_tha
 		{ 4, "step replicas 3: *consul-3 stops (it does not vote); 3/3 -> 3/3" },
 		{ 5, "step replicas 4: replicas 5 -> 4: consul-4 stops (it does not vote); 4/4 -> 4/4" },
 	};
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		sample_init(&snapshot, cases[i].servers);
@@ -203,7 +203,7 @@ Test(plan_scale, a_leader_transfers_leadership_first)
 		{ "0.9.3", "step replicas 4: *" },
 		{ NULL, "step replicas 4: *" },
 	};
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		sample_init(&snapshot, 5);
@@ -225,7 +225,7 @@ Test(plan_scale, a_leader_transfers_leadership_first)
 /* With raft protocol 2 the id is the address, and no next leader can be named. */
 Test(plan_scale, a_server_without_an_id_cannot_be_the_next_leader)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_lead(&snapshot, 2);
@@ -242,7 +242,7 @@ Test(plan_scale, a_server_without_an_id_cannot_be_the_next_leader)
 
 Test(plan_scale, two_become_one_by_a_graceful_leave_only)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 2);
 	plan_check(&snapshot, SCALE(1, .force = true), "step leave via consul-1: consul-1 leaves Consul; 2/2 -> 1/1");
@@ -267,7 +267,7 @@ Test(plan_scale, two_become_one_by_a_graceful_leave_only)
 /* It left, its container restarted before its pod was stopped, and now it votes: it must leave again. */
 Test(plan_scale, a_server_that_votes_while_its_pod_stops_leaves_again)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 2);
 	sample_set_replicas(&snapshot, 1);
@@ -295,7 +295,7 @@ Test(plan_scale, a_server_that_votes_while_its_pod_stops_leaves_again)
 
 Test(plan_scale, one_that_cannot_leave_is_stopped_where_the_quorum_survives)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_set_leave_on_terminate(&snapshot, 0);
@@ -306,7 +306,7 @@ Test(plan_scale, one_that_cannot_leave_is_stopped_where_the_quorum_survives)
 
 Test(plan_scale, a_dead_victim_is_scaled_away)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 4);
@@ -319,7 +319,7 @@ Test(plan_scale, a_dead_victim_is_scaled_away)
 /* One lost answer does not mean that it is dead: killed before it has left, it would stay a voter. */
 Test(plan_scale, a_victim_that_does_not_answer_is_told_to_leave_first)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (int64_t leaves = 0; leaves < 2; leaves++) {
 		sample_init(&snapshot, 5);
@@ -343,7 +343,7 @@ Test(plan_scale, a_victim_that_does_not_answer_is_told_to_leave_first)
 /* Its pod is being replaced: its vote still counts, and goes with its replica. */
 Test(plan_scale, a_victim_that_stops_already_goes)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	snapshot.servers[4].pod.deleting = true;
@@ -353,7 +353,7 @@ Test(plan_scale, a_victim_that_stops_already_goes)
 /* It is cut off from the others: it cannot leave, and its vote did not count as alive. */
 Test(plan_scale, a_victim_that_hears_no_leader_goes)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (int64_t leaves = 0; leaves < 2; leaves++) {
 		sample_init(&snapshot, 5);
@@ -367,7 +367,7 @@ Test(plan_scale, a_victim_that_hears_no_leader_goes)
 /* Two of five are dead; the upper one may go, the lower one stays and must be alive first. */
 Test(plan_scale, a_dead_victim_does_not_excuse_a_dead_survivor)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_lose_pod(&snapshot, 4);
@@ -377,7 +377,7 @@ Test(plan_scale, a_dead_victim_does_not_excuse_a_dead_survivor)
 
 Test(plan_scale, a_victim_that_the_list_of_pods_lacks_is_waited_for)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 4);
 	sample_set_replicas(&snapshot, 5);
@@ -386,7 +386,7 @@ Test(plan_scale, a_victim_that_the_list_of_pods_lacks_is_waited_for)
 
 Test(plan_scale, what_a_killed_run_left_is_removed_first)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 5);
 	sample_scale(&snapshot, 4, MEMBER_FAILED);
@@ -412,7 +412,7 @@ Test(plan_scale, min_quorum_follows_the_size)
 		{ 5, 3, "done" },
 		{ 7, 4, "done" },
 	};
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		sample_init(&snapshot, cases[i].servers);
@@ -424,7 +424,7 @@ Test(plan_scale, min_quorum_follows_the_size)
 
 Test(plan_scale, min_quorum_is_for_a_consul_that_has_it_and_lets_it_be_set)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	sample_init(&snapshot, 3);
 	sample_set_min_quorum(&snapshot, 3);

@@ -39,7 +39,7 @@ Test(plan_step, a_step_is_repeated_when_it_is_the_same_order)
 Test(plan_step, a_server_is_replaced_when_its_new_pod_exists)
 {
 	struct step step = { .kind = STEP_RESTART };
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	step.object = xstrdup("consul-4");
 	step.uid = xstrdup("uid-4");
@@ -53,7 +53,7 @@ Test(plan_step, a_server_is_replaced_when_its_new_pod_exists)
 	cr_expect(!step_shows(&snapshot, &step), "it is gone, and there is none yet");
 	sample_scale(&snapshot, 4, MEMBER_LEFT);
 	cr_expect(!step_shows(&snapshot, &step));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	step_release(&step);
 }
 
@@ -68,77 +68,77 @@ Test(plan_step, every_rule_and_step_has_a_name)
 /* ------------------------------------------------------------------------------------------ effects */
 
 /* What sample_init gives of so many servers, changed, or not (NULL). */
-typedef void change(struct snapshot *snapshot);
+typedef void change(struct cluster_state *snapshot);
 
-static void lose_last_replica(struct snapshot *snapshot)
+static void lose_last_replica(struct cluster_state *snapshot)
 {
 	sample_scale(snapshot, 4, MEMBER_LEFT);
 }
 
-static void lead_elsewhere(struct snapshot *snapshot)
+static void lead_elsewhere(struct cluster_state *snapshot)
 {
 	sample_lead(snapshot, 1);
 }
 
-static void last_leaves(struct snapshot *snapshot)
+static void last_leaves(struct cluster_state *snapshot)
 {
 	sample_leave(snapshot, 4);
 }
 
-static void last_is_gone(struct snapshot *snapshot)
+static void last_is_gone(struct cluster_state *snapshot)
 {
 	sample_scale(snapshot, 4, MEMBER_FAILED);
 }
 
-static void last_fails_for_another(struct snapshot *snapshot)
+static void last_fails_for_another(struct cluster_state *snapshot)
 {
 	sample_leave(snapshot, 4);
 	sample_see(snapshot, 1, "consul-4", MEMBER_FAILED);
 }
 
-static void last_is_forgotten(struct snapshot *snapshot)
+static void last_is_forgotten(struct cluster_state *snapshot)
 {
 	sample_leave(snapshot, 4);
 	sample_forget_member(snapshot, -1, "consul-4");
 }
 
-static void last_fails(struct snapshot *snapshot)
+static void last_fails(struct cluster_state *snapshot)
 {
 	sample_see(snapshot, -1, "consul-4", MEMBER_FAILED);
 }
 
-static void last_is_thought_gone(struct snapshot *snapshot)
+static void last_is_thought_gone(struct cluster_state *snapshot)
 {
 	sample_see(snapshot, 2, "consul-4", MEMBER_LEAVING);
 }
 
-static void minimum_of_two(struct snapshot *snapshot)
+static void minimum_of_two(struct cluster_state *snapshot)
 {
 	sample_set_min_quorum(snapshot, 2);
 }
 
-static void expect_one(struct snapshot *snapshot)
+static void expect_one(struct cluster_state *snapshot)
 {
 	sample_set_expect(snapshot, 1, true);
 }
 
-static void expect_three(struct snapshot *snapshot)
+static void expect_three(struct cluster_state *snapshot)
 {
 	sample_set_expect(snapshot, 3, true);
 }
 
-static void claim(struct snapshot *snapshot)
+static void claim(struct cluster_state *snapshot)
 {
 	sample_add_claim(snapshot, "data-consul-5", 60);
 }
 
 /* They could not be listed. */
-static void claims_are_unknown(struct snapshot *snapshot)
+static void claims_are_unknown(struct cluster_state *snapshot)
 {
 	snapshot->claims_known = false;
 }
 
-static void claim_goes(struct snapshot *snapshot)
+static void claim_goes(struct cluster_state *snapshot)
 {
 	sample_add_claim(snapshot, "data-consul-5", 60)->deleting = true;
 }
@@ -193,7 +193,7 @@ Test(plan_step, its_effect_shows_or_does_not)
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		struct step step = { .kind = cases[i].kind, .number = cases[i].number };
 
 		step.object = xstrdup_null(cases[i].object);
@@ -204,6 +204,6 @@ Test(plan_step, its_effect_shows_or_does_not)
 		cr_expect_eq(step_shows(&snapshot, &step), cases[i].shows, "case %zu: %s", i,
 		             step_kind_name(step.kind));
 		step_release(&step);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }

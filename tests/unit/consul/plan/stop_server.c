@@ -6,8 +6,8 @@
 
 Test(plan_victim, a_moved_server_that_answers_in_part_is_not_dead)
 {
-	struct snapshot snapshot;
-	struct view *view;
+	struct cluster_state snapshot;
+	struct agent_view *view;
 
 	sample_init(&snapshot, 3);
 	sample_new_template(&snapshot);

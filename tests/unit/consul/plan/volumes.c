@@ -6,7 +6,7 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static void init(struct snapshot *snapshot, size_t servers)
+static void init(struct cluster_state *snapshot, size_t servers)
 {
 	sample_init(snapshot, servers);
 	for (size_t i = 0; i < servers; i++) {
@@ -21,7 +21,7 @@ static void init(struct snapshot *snapshot, size_t servers)
 }
 
 /* Releases the snapshot. */
-static void expect_replacing(struct snapshot *snapshot, const char *expected)
+static void expect_replacing(struct cluster_state *snapshot, const char *expected)
 {
 	_cleanup_strv_ struct strv uids = STRV_INIT;
 	const struct goal goal = { .kind = GOAL_ROLLOUT, .old_claims = &uids };
@@ -32,7 +32,7 @@ static void expect_replacing(struct snapshot *snapshot, const char *expected)
 
 Test(volumes, the_claim_goes_before_the_pod)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
@@ -50,7 +50,7 @@ Test(volumes, the_claim_goes_before_the_pod)
 
 Test(volumes, a_claim_stays_while_the_others_could_not_do_without_it)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 2);
 	expect_replacing(&snapshot, "refuse *only 2 servers*kubectl consul scale 3*");
@@ -74,7 +74,7 @@ Test(volumes, a_claim_stays_while_the_others_could_not_do_without_it)
 
 Test(volumes, a_server_on_a_lost_node_may_still_run)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_silence(&snapshot, 1, ERR_TIMEOUT, "no answer");
@@ -85,7 +85,7 @@ Test(volumes, a_server_on_a_lost_node_may_still_run)
 
 Test(volumes, a_claim_that_another_pod_mounts_would_never_go)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
@@ -95,7 +95,7 @@ Test(volumes, a_claim_that_another_pod_mounts_would_never_go)
 
 Test(volumes, the_former_id_is_removed_from_raft)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	replace_string(&snapshot.claims[1].uid, xstrdup("new"));
@@ -124,7 +124,7 @@ Test(volumes, only_claims_that_are_smaller_or_of_another_class_change)
 		_cleanup_(volumes_plan_release) struct volumes_plan plan = VOLUMES_PLAN_INIT;
 		_cleanup_err_ struct err err = ERR_INIT;
 		_cleanup_free_ char *text = NULL;
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 
 		init(&snapshot, 3);
 		replace_string(&snapshot.claims[0].requested, xstrdup(rows[i].first));
@@ -132,7 +132,7 @@ Test(volumes, only_claims_that_are_smaller_or_of_another_class_change)
 			text = xasprintf("%zu expanded, %zu replaced, template %s", plan.expanded.count,
 			                 plan.replaced.count, plan.template_changes ? "changes" : "stays");
 		cr_expect_str_eq(text ? text : err.message, rows[i].expected);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
@@ -154,7 +154,7 @@ Test(volumes, claims_that_could_not_be_read_are_not_called_right)
 		_cleanup_(volumes_plan_release) struct volumes_plan plan = VOLUMES_PLAN_INIT;
 		_cleanup_err_ struct err err = ERR_INIT;
 		const struct volume_spec wanted = { rows[i].size, NULL };
-		struct snapshot snapshot;
+		struct cluster_state snapshot;
 		int status;
 
 		init(&snapshot, 3);
@@ -162,7 +162,7 @@ Test(volumes, claims_that_could_not_be_read_are_not_called_right)
 		err_set(&snapshot.claims_err, rows[i].why, "no list");
 		status = volumes_plan(&snapshot, &template, &wanted, &plan, &err);
 		cr_expect(err.kind == rows[i].expected && (status == 0) == !err_is_set(&err), "row %zu", i);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
@@ -171,7 +171,7 @@ Test(volumes, right_claims_and_a_former_id_are_an_unfinished_change)
 	const struct volume_spec spec = { "10Gi", "slow" };
 	_cleanup_(volumes_plan_release) struct volumes_plan plan = VOLUMES_PLAN_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 
 	init(&snapshot, 3);
 	cr_assert_eq(volumes_plan(&snapshot, &spec, &spec, &plan, &err), 0);
@@ -179,5 +179,5 @@ Test(volumes, right_claims_and_a_former_id_are_an_unfinished_change)
 	sample_add_peer(&snapshot, NULL, "10.0.0.99", true);
 	cr_assert_eq(volumes_plan(&snapshot, &spec, &spec, &plan, &err), 0);
 	cr_expect(plan.has_former_id && !volumes_plan_is_empty(&plan) && !volumes_plan_claim(&plan));
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

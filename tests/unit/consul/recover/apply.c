@@ -63,7 +63,7 @@ static enum shown shown_now(const struct fake *fake)
 	return fake->looks[fake->looked < fake->look_count ? fake->looked : fake->look_count - 1];
 }
 
-static int fake_observe(void *context, struct snapshot *ret_snapshot, struct err *err)
+static int fake_observe(void *context, struct cluster_state *ret_snapshot, struct err *err)
 {
 	struct fake *fake = context;
 	enum shown shown = shown_now(fake);
@@ -74,12 +74,12 @@ static int fake_observe(void *context, struct snapshot *ret_snapshot, struct err
 		return err_set(err, shown == BLIND ? ERR_UNREACHABLE : ERR_FORBIDDEN, "the API server is away");
 	shape(shown, &scene);
 	*ret_snapshot = scene.snapshot;
-	scene.snapshot = (struct snapshot)SNAPSHOT_INIT;
+	scene.snapshot = (struct cluster_state)CLUSTER_STATE_INIT;
 	recovery_scene_end(&scene);
 	return 0;
 }
 
-static int fake_inspect(void *context, const struct snapshot *seen, struct remains *ret_remains, struct err *err)
+static int fake_inspect(void *context, const struct cluster_state *seen, struct data_dir *ret_remains, struct err *err)
 {
 	struct fake *fake = context;
 	struct recovery_scene scene;
@@ -90,7 +90,7 @@ static int fake_inspect(void *context, const struct snapshot *seen, struct remai
 	fake->looked++;
 	for (size_t i = 0; i < seen->server_count; i++) {
 		ret_remains[i] = scene.remains[i];
-		scene.remains[i] = (struct remains)REMAINS_INIT;
+		scene.remains[i] = (struct data_dir)DATA_DIR_INIT;
 	}
 	recovery_scene_end(&scene);
 	return 0;
@@ -103,7 +103,7 @@ static int fake_keep(void *context, struct err *err)
 	return fake->keep == ERR_NONE ? 0 : err_set(err, fake->keep, "somebody else has it");
 }
 
-static int fake_crash(void *context, const struct snapshot *seen, struct crash_order *orders, size_t count,
+static int fake_crash(void *context, const struct cluster_state *seen, struct crash_order *orders, size_t count,
                       struct err *err)
 {
 	struct fake *fake = context;
@@ -118,7 +118,7 @@ static int fake_crash(void *context, const struct snapshot *seen, struct crash_o
 	return err_set(err, fake->crash, "no luck");
 }
 
-static int fake_remove_peers(void *context, const struct snapshot *seen, const struct crash_order *order,
+static int fake_remove_peers(void *context, const struct cluster_state *seen, const struct crash_order *order,
                              struct err *err)
 {
 	struct fake *fake = context;
@@ -144,7 +144,7 @@ static int fake_sleep(void *context, int64_t milliseconds, struct err *err)
 	return 0;
 }
 
-static void fake_tell(void *context, const struct act_event *event)
+static void fake_tell(void *context, const struct reconcile_event *event)
 {
 	static const char *const words[] = { "step", "done", "wait", "note" };
 	struct fake *fake = context;
@@ -160,21 +160,21 @@ static void fake_tell(void *context, const struct act_event *event)
 		.look_count = sizeof((const enum shown[]){ __VA_ARGS__ }) / sizeof(enum shown), .log = BUF_TEXT        \
 	}
 
-static const struct recovery_act_options *options_of(struct fake *fake)
+static const struct recovery_apply_options *options_of(struct fake *fake)
 {
-	static struct recovery_act_options options;
+	static struct recovery_apply_options options;
 
-	options = (struct recovery_act_options){ .deadline_ms = 900000, .tell = fake_tell, .tell_context = fake };
+	options = (struct recovery_apply_options){ .deadline_ms = 900000, .notify = fake_tell, .notify_context = fake };
 	return &options;
 }
 
-static struct world world_of(struct fake *fake)
+static struct cluster_ops world_of(struct fake *fake)
 {
-	return (struct world){
+	return (struct cluster_ops){
 		.context = fake,
 		.observe = fake_observe,
 		.inspect = fake_inspect,
-		.keep = fake_keep,
+		.check_lease = fake_keep,
 		.crash = fake_crash,
 		.remove_peers = fake_remove_peers,
 		.now_ms = fake_now_ms,
@@ -185,13 +185,13 @@ static struct world world_of(struct fake *fake)
 /* Agrees to what shown would come to, and acts. */
 static int run(struct fake *fake, enum shown agreed, bool *ret_begun, struct err *err)
 {
-	struct world world = world_of(fake);
+	struct cluster_ops world = world_of(fake);
 	struct recovery_scene scene;
 	int status;
 
 	shape(agreed, &scene);
 	free(recovery_scene_judge(&scene));
-	status = recovery_act(&world, options_of(fake), &scene.recovery, ret_begun, err);
+	status = recovery_apply(&world, options_of(fake), &scene.recovery, ret_begun, err);
 	recovery_scene_end(&scene);
 	return status;
 }
@@ -205,7 +205,7 @@ static void expect(struct fake *fake, const char *log)
 #define CRASH "crash consul-0 /consul/data [{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false}]\n"
 #define STEP  "step: write raft/peers.json on consul-0, and kill its process\n"
 
-Test(recovery_act, one_server_gets_its_peers_and_leads)
+Test(recovery_apply, one_server_gets_its_peers_and_leads)
 {
 	struct fake fake = FAKE(LOST, LOST, BLIND, LED);
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -219,7 +219,7 @@ Test(recovery_act, one_server_gets_its_peers_and_leads)
 }
 
 /* The recovery waits until the leader knows it. */
-Test(recovery_act, each_remaining_server_must_be_a_peer)
+Test(recovery_apply, each_remaining_server_must_be_a_peer)
 {
 	struct fake fake = FAKE(LOST, LED_BY_1);
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -233,7 +233,7 @@ Test(recovery_act, each_remaining_server_must_be_a_peer)
 	buf_release(&fake.log);
 }
 
-Test(recovery_act, what_was_agreed_to_must_still_hold)
+Test(recovery_apply, what_was_agreed_to_must_still_hold)
 {
 	struct fake fake = FAKE(RETURNING);
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -244,11 +244,11 @@ Test(recovery_act, what_was_agreed_to_must_still_hold)
 	cr_expect_not(begun);
 	cr_expect(strstr(err.message, "consul-1 may return"), "%s", err.message);
 	cr_expect_null(strstr(buf_text(&fake.log), "crash"));
-	cr_expect_eq(fake.now_ms, RECOVERY_PATIENCE_MS);
+	cr_expect_eq(fake.now_ms, RECOVERY_GRACE_MS);
 	buf_release(&fake.log);
 }
 
-Test(recovery_act, a_crash_that_was_not_done)
+Test(recovery_apply, a_crash_that_was_not_done)
 {
 	struct fake fake = FAKE(LOST);
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -261,7 +261,7 @@ Test(recovery_act, a_crash_that_was_not_done)
 }
 
 /* The connection ended, as it does when the container ends: the next observation tells. */
-Test(recovery_act, a_crash_that_may_have_been_done)
+Test(recovery_apply, a_crash_that_may_have_been_done)
 {
 	struct fake fake = FAKE(LOST, LED);
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -272,7 +272,7 @@ Test(recovery_act, a_crash_that_may_have_been_done)
 	expect(&fake, "0 " STEP "0 " CRASH "0 note: consul-0: no luck\n0 done: the cluster has a leader\n");
 }
 
-Test(recovery_act, without_the_claim_nothing_is_done)
+Test(recovery_apply, without_the_claim_nothing_is_done)
 {
 	struct fake fake = FAKE(LOST);
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -285,7 +285,7 @@ Test(recovery_act, without_the_claim_nothing_is_done)
 	expect(&fake, "");
 }
 
-Test(recovery_act, a_file_that_waits_is_removed)
+Test(recovery_apply, a_file_that_waits_is_removed)
 {
 	struct fake fake = FAKE(WAITING);
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -307,7 +307,7 @@ static void script(struct fake *fake, enum shown *looks, enum shown first, enum 
 }
 
 /* The exec was lost after the file was written: at its next start the server would drop its peer set. */
-Test(recovery_act, a_file_that_a_lost_exec_has_left_behind_is_removed)
+Test(recovery_apply, a_file_that_a_lost_exec_has_left_behind_is_removed)
 {
 	struct fake fake;
 	enum shown looks[23];
@@ -329,7 +329,7 @@ Test(recovery_act, a_file_that_a_lost_exec_has_left_behind_is_removed)
 #define STEP_2 "step: write raft/peers.json on consul-2, and kill its process\n"
 
 /* It gets the leader's; where that was lost, too, again. */
-Test(recovery_act, a_server_without_the_leaders_peers_gets_them)
+Test(recovery_apply, a_server_without_the_leaders_peers_gets_them)
 {
 	struct fake fake;
 	enum shown looks[23];
@@ -344,7 +344,7 @@ Test(recovery_act, a_server_without_the_leaders_peers_gets_them)
 }
 
 /* A change of the peers needs a moment to reach all servers: only a difference that lasts is mended. */
-Test(recovery_act, a_difference_that_passes_is_not_mended)
+Test(recovery_apply, a_difference_that_passes_is_not_mended)
 {
 	enum shown looks[24];
 	struct fake fake = { .looks = looks, .look_count = ARRAY_SIZE(looks), .log = BUF_TEXT };
@@ -363,92 +363,92 @@ Test(recovery_act, a_difference_that_passes_is_not_mended)
 
 /* ------------------------------------------------------------------------------------------- observing */
 
-static int look(struct fake *fake, int64_t deadline_ms, struct recovery_look *ret_look, struct err *err)
+static int look(struct fake *fake, int64_t deadline_ms, struct recovery_observation *ret_look, struct err *err)
 {
-	struct world world = world_of(fake);
-	struct recovery_act_options options = *options_of(fake);
+	struct cluster_ops world = world_of(fake);
+	struct recovery_apply_options options = *options_of(fake);
 
 	options.deadline_ms = deadline_ms;
-	return recovery_look(&world, &options, ret_look, err);
+	return recovery_observe(&world, &options, ret_look, err);
 }
 
-Test(recovery_act, a_reason_that_may_pass_is_waited_for)
+Test(recovery_apply, a_reason_that_may_pass_is_waited_for)
 {
 	struct fake fake = FAKE(BLIND, RETURNING, RETURNING, LOST);
-	struct recovery_look seen = RECOVERY_LOOK_INIT;
+	struct recovery_observation seen = RECOVERY_OBSERVATION_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	cr_assert_eq(look(&fake, 900000, &seen, &err), 0, "%s", err.message);
 	cr_expect_eq(seen.recovery.kind, RECOVERY_GO);
 	cr_expect_eq(fake.now_ms, 3000);
 	cr_expect_eq(fake.looked, 4);
-	recovery_look_release(&seen);
+	recovery_observation_release(&seen);
 	buf_release(&fake.log);
 }
 
 /* The peers change: other servers lack the leader's than before. */
-Test(recovery_act, a_new_difference_gets_its_time)
+Test(recovery_apply, a_new_difference_gets_its_time)
 {
 	enum shown looks[16];
 	struct fake fake = { .looks = looks, .look_count = ARRAY_SIZE(looks), .log = BUF_TEXT };
-	struct recovery_look seen = RECOVERY_LOOK_INIT;
+	struct recovery_observation seen = RECOVERY_OBSERVATION_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	for (size_t i = 0; i < ARRAY_SIZE(looks); i++)
 		looks[i] = i < 15 ? MISSED : MISSED_1;
 	cr_assert_eq(look(&fake, 900000, &seen, &err), 0, "%s", err.message);
 	cr_expect_eq(seen.recovery.kind, RECOVERY_TIDY);
-	cr_expect_eq(fake.now_ms, 15000 + RECOVERY_PATIENCE_MS);
-	recovery_look_release(&seen);
+	cr_expect_eq(fake.now_ms, 15000 + RECOVERY_GRACE_MS);
+	recovery_observation_release(&seen);
 	buf_release(&fake.log);
 }
 
-Test(recovery_act, a_reason_that_does_not_pass_is_reported_in_time)
+Test(recovery_apply, a_reason_that_does_not_pass_is_reported_in_time)
 {
-	static const int64_t deadlines[] = { 900000, 12000, 1000 }, ends[] = { RECOVERY_PATIENCE_MS, 7000, 0 };
+	static const int64_t deadlines[] = { 900000, 12000, 1000 }, ends[] = { RECOVERY_GRACE_MS, 7000, 0 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(deadlines); i++) {
 		struct fake fake = FAKE(RETURNING);
-		struct recovery_look seen = RECOVERY_LOOK_INIT;
+		struct recovery_observation seen = RECOVERY_OBSERVATION_INIT;
 		_cleanup_err_ struct err err = ERR_INIT;
 
 		cr_assert_eq(look(&fake, deadlines[i], &seen, &err), 0, "%s", err.message);
 		cr_expect_eq(seen.recovery.kind, RECOVERY_REFUSED);
 		cr_expect_eq(fake.now_ms, ends[i], "%zu: %d", i, (int)fake.now_ms);
-		recovery_look_release(&seen);
+		recovery_observation_release(&seen);
 		buf_release(&fake.log);
 	}
 }
 
 /* --force does not ignore what passes by itself; a user who has confirmed the plan has waited for that already. */
-Test(recovery_act, what_may_pass_is_waited_for_before_it_is_forced)
+Test(recovery_apply, what_may_pass_is_waited_for_before_it_is_forced)
 {
 	struct fake fake = FAKE(RETURNING);
-	struct world world = world_of(&fake);
-	struct recovery_act_options options = *options_of(&fake);
-	struct recovery_look seen = RECOVERY_LOOK_INIT;
+	struct cluster_ops world = world_of(&fake);
+	struct recovery_apply_options options = *options_of(&fake);
+	struct recovery_observation seen = RECOVERY_OBSERVATION_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 	bool begun = false;
 
 	options.recovery.force = true;
-	cr_assert_eq(recovery_look(&world, &options, &seen, &err), 0, "%s", err.message);
+	cr_assert_eq(recovery_observe(&world, &options, &seen, &err), 0, "%s", err.message);
 	cr_expect_eq(seen.recovery.kind, RECOVERY_GO);
-	cr_expect_eq(fake.now_ms, RECOVERY_PATIENCE_MS);
-	cr_expect_eq(recovery_act(&world, &options, &seen.recovery, &begun, &err), -1);
+	cr_expect_eq(fake.now_ms, RECOVERY_GRACE_MS);
+	cr_expect_eq(recovery_apply(&world, &options, &seen.recovery, &begun, &err), -1);
 	cr_expect_not_null(strstr(buf_text(&fake.log), "20000 crash consul-0"));
-	recovery_look_release(&seen);
+	recovery_observation_release(&seen);
 	buf_release(&fake.log);
 }
 
-Test(recovery_act, an_observation_that_fails_for_good)
+Test(recovery_apply, an_observation_that_fails_for_good)
 {
 	struct fake fake = FAKE(END);
-	struct recovery_look seen = RECOVERY_LOOK_INIT;
+	struct recovery_observation seen = RECOVERY_OBSERVATION_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
 	cr_assert_eq(look(&fake, 900000, &seen, &err), -1);
 	cr_expect_eq(err.kind, ERR_FORBIDDEN);
 	cr_expect_eq(fake.looked, 1);
-	recovery_look_release(&seen);
+	recovery_observation_release(&seen);
 	buf_release(&fake.log);
 }

@@ -16,7 +16,7 @@ Test(recovery_led, a_file_that_waits)
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_TIDY);
 	cr_expect_null(scene.recovery.peers_json);
-	cr_expect_not(scene.recovery.may_pass);
+	cr_expect_not(scene.recovery.is_transient);
 	recovery_scene_end(&scene);
 }
 
@@ -39,7 +39,7 @@ Test(recovery_led, a_server_without_the_leaders_peers_gets_them)
 		scene.remains[1].peers_waiting = waiting;
 		free(recovery_scene_judge(&scene));
 		cr_assert_eq(scene.recovery.kind, RECOVERY_TIDY, "%s", scene.recovery.text);
-		cr_expect(scene.recovery.may_pass, "the leader may just be about to tell it");
+		cr_expect(scene.recovery.is_transient, "the leader may just be about to tell it");
 		cr_expect_str_eq(scene.recovery.peers_json,
 		                 "[{\"id\":\"id-0\",\"address\":\"10.0.0.10:8300\",\"non_voter\":false},"
 		                 "{\"id\":\"id-1\",\"address\":\"10.0.0.11:8300\",\"non_voter\":false},"
@@ -65,11 +65,11 @@ Test(recovery_led, a_leader_without_a_quorum_does_not_stay)
 	recovery_scene_begin(&scene, 3);
 	sample_lead(&scene.snapshot, 0);
 	free(recovery_scene_judge(&scene));
-	cr_expect_not(scene.recovery.may_pass);
+	cr_expect_not(scene.recovery.is_transient);
 	recovery_scene_lose(&scene, 1, 60);
 	recovery_scene_lose(&scene, 2, 60);
 	free(recovery_scene_judge(&scene));
-	cr_expect(scene.recovery.may_pass);
+	cr_expect(scene.recovery.is_transient);
 	recovery_scene_end(&scene);
 }
 
@@ -92,7 +92,7 @@ Test(recovery_led, a_server_with_damaged_data_gets_its_commands)
 	_cleanup_free_ char *commands = NULL;
 
 	begin(&scene);
-	recovery_scene_stop(&scene, 2, REMAINS_CORRUPT);
+	recovery_scene_stop(&scene, 2, STARTUP_CORRUPT);
 	free(recovery_scene_judge(&scene));
 	recovery_scene_text(
 	    &scene, "the cluster has a leader, consul-0, and needs no recovery: only consul-2 cannot use its data");
@@ -112,7 +112,7 @@ Test(recovery_led, the_others_must_be_a_quorum_meanwhile)
 	recovery_scene_silence(&scene, 1);
 	recovery_scene_expect(&scene, "FORCE");
 	recovery_scene_text(&scene, "consul-2 did not get the raft peers of the leader consul-0 and must restart*");
-	cr_expect(scene.recovery.may_pass);
+	cr_expect(scene.recovery.is_transient);
 	cr_expect_str_eq(scene.recovery.hint, "--force restarts consul-2: there is no leader for some seconds");
 	scene.options.force = true;
 	free(recovery_scene_judge(&scene));

@@ -13,7 +13,7 @@ Test(recovery, data_is_deleted_only_after_its_copy)
 	_cleanup_free_ char *commands = NULL;
 
 	recovery_scene_begin(&scene, 3);
-	recovery_scene_stop(&scene, 1, REMAINS_CORRUPT);
+	recovery_scene_stop(&scene, 1, STARTUP_CORRUPT);
 	recovery_scene_empty(&scene, 2);
 	free(recovery_scene_judge(&scene));
 	commands = strv_join(&scene.recovery.commands, "\n", "\n");
@@ -38,7 +38,7 @@ Test(recovery, a_file_in_the_way_is_removed_by_one_command)
 	_cleanup_free_ char *commands = NULL;
 
 	recovery_scene_begin(&scene, 3);
-	recovery_scene_stop(&scene, 1, REMAINS_TOO_OLD);
+	recovery_scene_stop(&scene, 1, STARTUP_TOO_OLD);
 	recovery_scene_empty(&scene, 2);
 	free(recovery_scene_judge(&scene));
 	commands = strv_join(&scene.recovery.commands, "\n", "\n");
@@ -60,7 +60,7 @@ Test(recovery, with_two_claims_the_volume_is_not_known)
 
 	recovery_scene_begin(&scene, 3);
 	strv_add(&scene.snapshot.set.claim_templates, "audit");
-	recovery_scene_stop(&scene, 1, REMAINS_CORRUPT);
+	recovery_scene_stop(&scene, 1, STARTUP_CORRUPT);
 	recovery_scene_empty(&scene, 2);
 	free(recovery_scene_judge(&scene));
 	commands = strv_join(&scene.recovery.commands, "\n", "\n");

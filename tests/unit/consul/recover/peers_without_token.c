@@ -7,7 +7,7 @@
 /* It tells only the addresses of its peers. Its raft.db exists even without data. */
 static void refuse(struct recovery_scene *scene, size_t server)
 {
-	struct view *view = &scene->snapshot.servers[server].view;
+	struct agent_view *view = &scene->snapshot.servers[server].view;
 	struct status_view status = { .known = true };
 
 	for (size_t i = 0; i < view->peer_count; i++)

@@ -112,8 +112,8 @@ Test(recovery, a_data_directory_tells_what_an_agent_does_not)
 	free(recovery_scene_judge(&scene));
 	cr_expect(scene.recovery.forceable);
 	recovery_scene_text(&scene, "cannot tell how new the data of consul-1 is: consul-0 may have older data");
-	cr_expect_eq(scene.recovery.servers[1].fate, FATE_REMAINS);
-	cr_expect_eq(scene.recovery.servers[2].fate, FATE_EMPTY);
+	cr_expect_eq(scene.recovery.servers[1].role, ROLE_REMAINS);
+	cr_expect_eq(scene.recovery.servers[2].role, ROLE_EMPTY);
 	scene.options.force = true;
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_GO);
@@ -135,7 +135,7 @@ Test(recovery, a_leader_is_there)
 	recovery_scene_expect(&scene, "NO");
 	recovery_scene_text(&scene, "the cluster has a leader, consul-1: there is nothing to recover");
 	cr_expect_eq(scene.recovery.exit_is, ERR_REFUSED);
-	cr_expect_not(scene.recovery.may_pass);
+	cr_expect_not(scene.recovery.is_transient);
 	cr_expect_str_eq(scene.recovery.hint, "kubectl consul health -n ns");
 	recovery_scene_end(&scene);
 }
@@ -195,7 +195,7 @@ Test(recovery, no_server_has_data)
 	recovery_scene_begin(&scene, 3);
 	recovery_scene_empty(&scene, 0);
 	recovery_scene_empty(&scene, 1);
-	recovery_scene_stop(&scene, 2, REMAINS_CORRUPT);
+	recovery_scene_stop(&scene, 2, STARTUP_CORRUPT);
 	scene.options.force = true;
 	recovery_scene_expect(&scene, "NO consul-0:empty consul-1:empty consul-2:broken");
 	recovery_scene_text(&scene,
@@ -216,7 +216,7 @@ Test(recovery, no_server_answers)
 	}
 	recovery_scene_expect(&scene, "NO consul-0:may return consul-1:may return consul-2:may return");
 	cr_expect_eq(scene.recovery.exit_is, ERR_FAILED);
-	cr_expect(scene.recovery.may_pass);
+	cr_expect(scene.recovery.is_transient);
 	recovery_scene_end(&scene);
 }
 
@@ -278,12 +278,12 @@ Test(recovery, all_of_them_start)
 
 	recovery_scene_begin(&scene, 3);
 	for (size_t i = 0; i < 3; i++) {
-		recovery_scene_stop(&scene, i, REMAINS_FINE);
+		recovery_scene_stop(&scene, i, STARTUP_FINE);
 		sample_stop(&scene.snapshot, i, "ContainerCreating");
 	}
 	recovery_scene_expect(&scene, "NO consul-0:may return consul-1:may return consul-2:may return");
 	cr_expect_eq(scene.recovery.exit_is, ERR_REFUSED);
-	cr_expect(scene.recovery.may_pass);
+	cr_expect(scene.recovery.is_transient);
 	cr_expect_str_eq(scene.recovery.hint,
 	                 "watch whether the servers return: kubectl consul health --watch -n ns; then "
 	                 "try again: kubectl consul recover -n ns");
@@ -299,7 +299,7 @@ Test(recovery, enough_voters_live)
 	recovery_scene_begin(&scene, 3);
 	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:remains consul-2:remains");
 	recovery_scene_text(&scene, "3 of 3 voters are alive: they need some seconds to find each other");
-	cr_expect(scene.recovery.may_pass);
+	cr_expect(scene.recovery.is_transient);
 	cr_expect_str_eq(scene.recovery.hint,
 	                 "wait until the cluster is healthy: kubectl consul health --wait -n ns\n--force recovers the "
 	                 "cluster all the same, without the data that only these servers have");
@@ -312,13 +312,13 @@ Test(recovery, merely_restarting)
 	struct recovery_scene scene;
 
 	recovery_scene_begin(&scene, 3);
-	recovery_scene_stop(&scene, 1, REMAINS_FINE);
+	recovery_scene_stop(&scene, 1, STARTUP_FINE);
 	sample_stop(&scene.snapshot, 1, "ContainerCreating");
 	recovery_scene_lose(&scene, 2, 86400);
 	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-1:may return consul-2:may return");
 	recovery_scene_text(&scene, "consul-1 may return with its data (*claim data-consul-1 exists); consul-2 may "
 	                            "return with its data (no pod; its claim data-consul-2 exists)");
-	cr_expect(scene.recovery.may_pass);
+	cr_expect(scene.recovery.is_transient);
 	recovery_scene_end(&scene);
 }
 
@@ -334,11 +334,11 @@ Test(recovery, a_pod_that_cannot_be_scheduled)
 	free(recovery_scene_judge(&scene));
 	recovery_scene_text(&scene, "consul-1 may return with its data (not scheduled: no node has its volume; *");
 	cr_expect(strstr(scene.recovery.hint, "details: kubectl describe pod consul-1 -n ns\n"));
-	cr_expect_not(scene.recovery.may_pass);
+	cr_expect_not(scene.recovery.is_transient);
 	scene.options.force = true;
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_GO);
-	cr_expect_not(scene.recovery.may_pass);
+	cr_expect_not(scene.recovery.is_transient);
 	cr_expect(recovery_scene_is_noted(&scene, "--force ignores this: consul-1 may return with its data"));
 	cr_expect(recovery_scene_is_noted(&scene, "consul-1 must not return with its old data"));
 	recovery_scene_end(&scene);
@@ -357,7 +357,7 @@ Test(recovery, force_does_not_replace_a_quorum_that_restarts)
 	}
 	recovery_scene_expect(&scene, "NO consul-0:remains consul-1:may return consul-2:may return");
 	recovery_scene_text(&scene, "Kubernetes is restarting a quorum (consul-1 and consul-2): *");
-	cr_expect(scene.recovery.may_pass);
+	cr_expect(scene.recovery.is_transient);
 
 	scene.snapshot.servers[2].pod.node_lost = true; /* its pod stays until the user acts */
 	recovery_scene_expect(&scene, "GO consul-0:remains consul-1:may return consul-2:may return");
@@ -397,12 +397,12 @@ Test(recovery, an_unreachable_node)
 Test(recovery, an_unreadable_log_may_be_newer)
 {
 	static const struct {
-		enum remains_trouble trouble;
+		enum startup_error trouble;
 		const char *command;
 	} cases[] = {
-		{ REMAINS_TOO_OLD, "rm -f /consul/data/server_metadata.json" },
-		{ REMAINS_BAD_PEERS, "rm -f /consul/data/raft/peers.json" },
-		{ REMAINS_CORRUPT, "kubectl delete pvc data-consul-1 -n ns --wait=false" },
+		{ STARTUP_TOO_OLD, "rm -f /consul/data/server_metadata.json" },
+		{ STARTUP_BAD_PEERS, "rm -f /consul/data/raft/peers.json" },
+		{ STARTUP_CORRUPT, "kubectl delete pvc data-consul-1 -n ns --wait=false" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -429,7 +429,7 @@ Test(recovery, if_all_data_is_damaged_only_a_backup_helps)
 	struct recovery_scene scene;
 
 	recovery_scene_begin(&scene, 1);
-	recovery_scene_stop(&scene, 0, REMAINS_CORRUPT);
+	recovery_scene_stop(&scene, 0, STARTUP_CORRUPT);
 	recovery_scene_expect(&scene, "NO consul-0:broken");
 	recovery_scene_text(&scene, "no server has data that can be used: consul-0: Consul does not start: its raft "
 	                            "data is damaged: it says why");
@@ -443,7 +443,7 @@ Test(recovery, if_all_data_is_damaged_only_a_backup_helps)
 /* Its data is intact: nothing may delete it, and another image can read it. */
 Test(recovery, data_of_a_newer_consul_is_kept)
 {
-	static const enum remains_trouble troubles[] = { REMAINS_NEWER, REMAINS_ENTERPRISE };
+	static const enum startup_error troubles[] = { STARTUP_NEWER, STARTUP_ENTERPRISE };
 
 	for (size_t i = 0; i < ARRAY_SIZE(troubles); i++) {
 		struct recovery_scene scene;

@@ -268,7 +268,7 @@ Test(recovery_claims, pods_that_hold_their_data)
 	recovery_scene_begin(&scene, 3);
 	strv_release(&scene.snapshot.set.claim_templates);
 	recovery_scene_empty(&scene, 1);
-	recovery_scene_stop(&scene, 2, REMAINS_OTHER);
+	recovery_scene_stop(&scene, 2, STARTUP_OTHER);
 	free(recovery_scene_judge(&scene));
 	recovery_scene_text(&scene, "consul-2 may return*its data may be in its pod*");
 	scene.snapshot.servers[2].pod.created_at = SAMPLE_NOW - 5;
@@ -289,7 +289,7 @@ Test(recovery_claims, a_server_may_be_a_peer_of_others_than_the_best)
 		recovery_scene_peers(&scene, 0, "01");
 		recovery_scene_empty(&scene, 1);
 		if (broken)
-			recovery_scene_stop(&scene, 2, REMAINS_CORRUPT);
+			recovery_scene_stop(&scene, 2, STARTUP_CORRUPT);
 		else
 			recovery_scene_lose(&scene, 2, 86400);
 		free(recovery_scene_judge(&scene));
@@ -332,11 +332,11 @@ Test(recovery_claims, a_server_whose_id_is_not_known)
 	recovery_scene_empty(&scene, 2);
 	recovery_scene_expect(&scene, "FORCE consul-0:remains consul-2:empty consul-1:may return consul-2:gone");
 	recovery_scene_text(&scene, "consul-1 may return with its data (runs with data, but its node id is unknown)");
-	cr_expect(scene.recovery.may_pass);
+	cr_expect(scene.recovery.is_transient);
 	scene.options.force = true;
 	free(recovery_scene_judge(&scene));
 	cr_expect_eq(scene.recovery.kind, RECOVERY_GO);
-	cr_expect(scene.recovery.may_pass, "wait until the cluster is healthy: force, too");
+	cr_expect(scene.recovery.is_transient, "wait until the cluster is healthy: force, too");
 	recovery_scene_end(&scene);
 }
 

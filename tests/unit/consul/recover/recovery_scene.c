@@ -15,7 +15,7 @@ void recovery_scene_begin(struct recovery_scene *scene, size_t servers)
 	sample_no_leader(&scene->snapshot);
 	for (size_t i = 0; i < servers; i++) {
 		_cleanup_free_ char *claim = xasprintf("data-consul-%zu", i);
-		struct view *view = &scene->snapshot.servers[i].view;
+		struct agent_view *view = &scene->snapshot.servers[i].view;
 
 		sample_add_claim(&scene->snapshot, claim, 86400);
 		view->peers_source = PEERS_SELF;
@@ -26,9 +26,9 @@ void recovery_scene_begin(struct recovery_scene *scene, size_t servers)
 			replace_string(&view->peers[k].name, NULL);
 		}
 		scene->remains[i] =
-		    (struct remains){ .known = true, .has_raft = true, .raft_bytes = 4096, .writable = true };
+		    (struct data_dir){ .known = true, .has_raft = true, .raft_bytes = 4096, .writable = true };
 		scene->remains[i].node_id = xasprintf("id-%zu", i);
-		scene->remains[i].data_dir = xstrdup("/consul/data");
+		scene->remains[i].path = xstrdup("/consul/data");
 	}
 }
 
@@ -36,14 +36,14 @@ void recovery_scene_end(struct recovery_scene *scene)
 {
 	recovery_release(&scene->recovery);
 	for (size_t i = 0; i < SCENE_SERVERS_MAX; i++)
-		remains_release(&scene->remains[i]);
-	snapshot_release(&scene->snapshot);
+		data_dir_release(&scene->remains[i]);
+	cluster_state_release(&scene->snapshot);
 }
 
 static void drop_claim(struct recovery_scene *scene, size_t server)
 {
 	_cleanup_free_ char *name = xasprintf("data-consul-%zu", server);
-	struct snapshot *snapshot = &scene->snapshot;
+	struct cluster_state *snapshot = &scene->snapshot;
 
 	for (size_t i = 0; i < snapshot->claim_count; i++) {
 		if (!str_equal(snapshot->claims[i].name, name))
@@ -55,10 +55,10 @@ static void drop_claim(struct recovery_scene *scene, size_t server)
 
 void recovery_scene_empty(struct recovery_scene *scene, size_t server)
 {
-	struct view *view = &scene->snapshot.servers[server].view;
+	struct agent_view *view = &scene->snapshot.servers[server].view;
 	_cleanup_free_ char *claim = xasprintf("data-consul-%zu", server);
 
-	view_clear_peers(view);
+	agent_view_clear_peers(view);
 	view->peers_known = true;
 	view->peers_source = PEERS_SELF;
 	view->self.last_log_index = view->self.last_log_term = 0;
@@ -83,17 +83,17 @@ void recovery_scene_silence(struct recovery_scene *scene, size_t server)
 
 static void forget_remains(struct recovery_scene *scene, size_t server)
 {
-	remains_release(&scene->remains[server]);
-	scene->remains[server] = (struct remains)REMAINS_INIT;
+	data_dir_release(&scene->remains[server]);
+	scene->remains[server] = (struct data_dir)DATA_DIR_INIT;
 	err_set(&scene->remains[server].err, ERR_NOT_FOUND, "there is no container that runs");
 }
 
-void recovery_scene_stop(struct recovery_scene *scene, size_t server, enum remains_trouble trouble)
+void recovery_scene_stop(struct recovery_scene *scene, size_t server, enum startup_error trouble)
 {
 	sample_stop(&scene->snapshot, server, "CrashLoopBackOff");
 	forget_remains(scene, server);
-	scene->remains[server].trouble = trouble;
-	scene->remains[server].last_words = xstrdup("it says why");
+	scene->remains[server].startup_error = trouble;
+	scene->remains[server].exit_message = xstrdup("it says why");
 }
 
 void recovery_scene_lose(struct recovery_scene *scene, size_t server, int64_t claim_age_s)
@@ -119,9 +119,9 @@ void recovery_scene_forget(struct recovery_scene *scene)
 
 void recovery_scene_peers(struct recovery_scene *scene, size_t server, const char *peers)
 {
-	struct view *view = &scene->snapshot.servers[server].view;
+	struct agent_view *view = &scene->snapshot.servers[server].view;
 
-	view_clear_peers(view);
+	agent_view_clear_peers(view);
 	view->peers_known = true;
 	view->peers_source = PEERS_SELF;
 	view->peer_count = strlen(peers);
@@ -145,7 +145,7 @@ char *recovery_scene_judge(struct recovery_scene *scene)
 	else
 		buf_adds(&out, recovery->kind == RECOVERY_GO ? "GO" : "TIDY");
 	for (size_t i = 0; i < recovery->count; i++)
-		buf_addf(&out, " %s:%s", recovery->servers[i].name, fate_name(recovery->servers[i].fate));
+		buf_addf(&out, " %s:%s", recovery->servers[i].name, role_name(recovery->servers[i].role));
 	cr_expect_eq(recovery->text != NULL, recovery->kind == RECOVERY_REFUSED);
 	cr_expect(recovery->peers_json ? recovery->kind != RECOVERY_REFUSED : recovery->kind != RECOVERY_GO);
 	return buf_detach(&out);

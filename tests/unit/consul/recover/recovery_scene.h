@@ -12,8 +12,8 @@
 #define SCENE_SERVERS_MAX 8
 
 struct recovery_scene {
-	struct snapshot snapshot;
-	struct remains remains[SCENE_SERVERS_MAX];
+	struct cluster_state snapshot;
+	struct data_dir remains[SCENE_SERVERS_MAX];
 	struct recovery_options options;
 	struct recovery recovery;
 };
@@ -31,7 +31,7 @@ void recovery_scene_log(struct recovery_scene *scene, size_t server, uint64_t te
 void recovery_scene_silence(struct recovery_scene *scene, size_t server);
 
 /* Its container waits; trouble: what its last words mean. */
-void recovery_scene_stop(struct recovery_scene *scene, size_t server, enum remains_trouble trouble);
+void recovery_scene_stop(struct recovery_scene *scene, size_t server, enum startup_error trouble);
 
 /* It has no pod, and this claim: its age in seconds; 0: none. */
 void recovery_scene_lose(struct recovery_scene *scene, size_t server, int64_t claim_age_s);

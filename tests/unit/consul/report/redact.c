@@ -10,18 +10,18 @@
 #define NODE  "5d3e4a62-66fb-3971-84a9-000000000001"
 #define TOKEN "0f1e2d3c-4b5a-4978-8695-a4b3c2d1e0f9"
 
-static struct hider hider;
+static struct redactor hider;
 
 static void tear_down(void)
 {
-	hider_release(&hider);
+	redactor_release(&hider);
 }
 
 TestSuite(hide, .fini = tear_down);
 
 static void expect_text(const char *text, const char *wanted)
 {
-	_cleanup_free_ char *got = hide_in_text(&hider, text);
+	_cleanup_free_ char *got = redact_in_text(&hider, text);
 
 	cr_expect_str_eq(got, wanted ? wanted : text);
 }
@@ -36,7 +36,7 @@ static char *with_quotes(const char *text)
 	return copy;
 }
 
-static void expect_json(void (*hide)(struct hider *hider, cJSON *json), const char *text, const char *wanted)
+static void expect_json(void (*hide)(struct redactor *hider, cJSON *json), const char *text, const char *wanted)
 {
 	_cleanup_free_ char *before = with_quotes(text), *after = with_quotes(wanted ? wanted : text), *got = NULL;
 	_cleanup_json_ cJSON *json = cJSON_Parse(before);
@@ -60,7 +60,7 @@ Test(hide, ordinary_log_lines_stay)
 		"containerd://3f4c1b6e0d9a8f7e6d5c4b3a29181706f5e4d3c2b1a0f9e8d7c6b5a493827160",
 	};
 
-	hider_add_id(&hider, NODE);
+	redactor_add_id(&hider, NODE);
 	for (size_t i = 0; i < ARRAY_SIZE(lines); i++)
 		expect_text(lines[i], NULL);
 }
@@ -91,13 +91,13 @@ Test(hide, keys_are_hidden_by_their_form)
 Test(hide, unknown_uuids_get_numbers)
 {
 	expect_text(TOKEN " " NODE " x" TOKEN, "<id-1> <id-2> x<id-1>");
-	hider_add_id(&hider, NODE);
+	redactor_add_id(&hider, NODE);
 	expect_text(NODE " " TOKEN, NODE " <id-1>");
 }
 
 Test(hide, known_secrets_are_hidden_everywhere_also_when_cut)
 {
-	hider_add_secret(&hider, "correct horse battery");
+	redactor_add_secret(&hider, "correct horse battery");
 	expect_text("a correct horse battery b", "a <hidden> b");
 	expect_text("a correct horse bat... b", "a <hidden>... b");
 	expect_text("a correct horse shoe", NULL);
@@ -105,20 +105,20 @@ Test(hide, known_secrets_are_hidden_everywhere_also_when_cut)
 
 Test(hide, a_password_that_is_a_name_does_not_hide_the_name)
 {
-	hider_add_secret(&hider, "consul");
-	hider_add_name(&hider, "consul-0");
+	redactor_add_secret(&hider, "consul");
+	redactor_add_name(&hider, "consul-0");
 	expect_text("pod consul-0", NULL);
 }
 
 Test(hide, variables_stay_only_if_harmless)
 {
 	expect_json(
-	    hide_in_object,
+	    redact_in_object,
 	    "{'env':[{'name':'GOMAXPROCS','value':'2'},{'name':'CONSUL_HTTP_ADDR','value':'https://localhost:8501'},"
 	    "{'name':'CONSUL_CLIENT_KEY_FILE','value':'/tls/tls.key'},"
 	    "{'name':'T','valueFrom':{'secretKeyRef':{'name':'acl','key':'token'}}}]}",
 	    NULL);
-	expect_json(hide_in_object,
+	expect_json(redact_in_object,
 	            "{'env':[{'name':'ANY','value':'word'},{'name':'DB_PASSWORD','value':'12345678'},"
 	            "{'name':'DB_ADDR','value':'pg://u:p@db'},{'name':'OTHER','value':'Open-Sesame'}]}",
 	            "{'env':[{'name':'ANY','value':'<hidden>'},{'name':'DB_PASSWORD','value':'<hidden>'},"
@@ -128,14 +128,14 @@ Test(hide, variables_stay_only_if_harmless)
 
 Test(hide, commands_keep_their_options)
 {
-	expect_json(hide_in_object,
+	expect_json(redact_in_object,
 	            "{'args':['agent','-server','-bind=$(POD_IP)','-encrypt=$(KEY)','-datacenter','east',"
 	            "'-retry-join=consul-0.consul.ns.svc','-client=$(POD_IP) 127.0.0.1','-config-dir=/consul/config']}",
 	            NULL);
-	expect_json(hide_in_object,
+	expect_json(redact_in_object,
 	            "{'args':['-encrypt=abc','-token','1234','word','-retry-join=provider=aws key=abc']}",
 	            "{'args':['-encrypt=<hidden>','-token','<hidden>','<hidden>','-retry-join=<hidden>']}");
-	expect_json(hide_in_object,
+	expect_json(redact_in_object,
 	            "{'command':['/bin/sh','-ec','export A=abc; echo word\\nexec consul agent \\\\\\n -encrypt abc "
 	            "-bootstrap-expect=3']}",
 	            "{'command':['/bin/sh','-ec','<hidden> exec consul agent -encrypt <hidden> -bootstrap-expect=3']}");
@@ -144,7 +144,7 @@ Test(hide, commands_keep_their_options)
 Test(hide, configurations_keep_their_harmless_settings)
 {
 	expect_json(
-	    hide_in_object,
+	    redact_in_object,
 	    "{'data':{'a.hcl':'# abc\\nencrypt = \\'abc\\'\\nacl { default_policy = \\'deny\\'\\ntokens { agent = "
 	    "\\'abc\\' } }','run.sh':'echo abc'}}",
 	    "{'data':{'a.hcl':'{\\'encrypt\\':\\'<hidden>\\',\\'acl\\':{\\'default_policy\\':\\'deny\\',"
@@ -154,7 +154,7 @@ Test(hide, configurations_keep_their_harmless_settings)
 Test(hide, answers_lose_what_users_have_put_in)
 {
 	expect_json(
-	    hide_in_answer,
+	    redact_in_answer,
 	    "{'DebugConfig':{'ACLTokenTTL':'30s','DataDir':'/data','HTTPAddrs':['tcp://[::1]:8500'],"
 	    "'Watches':[{'args':['notify','abc']}]},'Meta':{'rack':'abc'},'Stats':{'state':'Leader'}}",
 	    "{'DebugConfig':{'ACLTokenTTL':'30s','DataDir':'/data','HTTPAddrs':['tcp://[::1]:8500'],"
@@ -167,6 +167,6 @@ Test(hide, the_values_of_a_secret_are_remembered)
 	_cleanup_json_ cJSON *secret =
 	    cJSON_Parse("{\"data\":{\"a\":\"c2VzYW1lCg==\",\"b\":\"eyJlbmNyeXB0IjoibGV0bWVpbiJ9\"}}");
 
-	hider_read_secret(&hider, secret);
+	redactor_read_secret(&hider, secret);
 	expect_text("sesame, c2VzYW1lCg==, letmein, encrypt", "<hidden>, <hidden>, <hidden>, encrypt");
 }

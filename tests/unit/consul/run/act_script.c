@@ -12,90 +12,90 @@
 
 /* ---------------------------------------------------------------------------------------- scenes */
 
-void three(struct snapshot *snapshot)
+void three(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 }
 
-void three_to_replace(struct snapshot *snapshot)
+void three_to_replace(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	sample_new_template(snapshot);
 }
 
-void three_to_be_told_to_leave(struct snapshot *snapshot)
+void three_to_be_told_to_leave(struct cluster_state *snapshot)
 {
 	three_to_replace(snapshot);
 	sample_set_leave_on_terminate(snapshot, 0);
 }
 
-void third_has_left_to_be_replaced(struct snapshot *snapshot)
+void third_has_left_to_be_replaced(struct cluster_state *snapshot)
 {
 	three_to_be_told_to_leave(snapshot);
 	sample_leave(snapshot, 2);
 }
 
-void second_does_not_answer(struct snapshot *snapshot)
+void second_does_not_answer(struct cluster_state *snapshot)
 {
 	three_to_be_told_to_leave(snapshot);
 	sample_silence(snapshot, 1, ERR_TIMEOUT, "timed out");
 }
 
-void third_stops_to_be_replaced(struct snapshot *snapshot)
+void third_stops_to_be_replaced(struct cluster_state *snapshot)
 {
 	three_to_replace(snapshot);
 	snapshot->servers[2].pod.deleting = true;
 }
 
-void third_is_replaced(struct snapshot *snapshot)
+void third_is_replaced(struct cluster_state *snapshot)
 {
 	three_to_replace(snapshot);
 	sample_renew(snapshot, 2);
 }
 
-void third_is_replaced_and_broken(struct snapshot *snapshot)
+void third_is_replaced_and_broken(struct cluster_state *snapshot)
 {
 	third_is_replaced(snapshot);
 	sample_never_ran(snapshot, 2, "ErrImagePull");
 	sample_leave(snapshot, 2);
 }
 
-void third_is_replaced_and_starts(struct snapshot *snapshot)
+void third_is_replaced_and_starts(struct cluster_state *snapshot)
 {
 	third_is_replaced(snapshot);
 	sample_never_ran(snapshot, 2, "ContainerCreating");
 	sample_leave(snapshot, 2);
 }
 
-void leader_is_left_to_replace(struct snapshot *snapshot)
+void leader_is_left_to_replace(struct cluster_state *snapshot)
 {
 	third_is_replaced(snapshot);
 	sample_renew(snapshot, 1);
 }
 
-void new_one_leads(struct snapshot *snapshot)
+void new_one_leads(struct cluster_state *snapshot)
 {
 	leader_is_left_to_replace(snapshot);
 	sample_lead(snapshot, 1);
 }
 
-void three_replaced(struct snapshot *snapshot)
+void three_replaced(struct cluster_state *snapshot)
 {
 	new_one_leads(snapshot);
 	sample_renew(snapshot, 0);
 }
 
-void four(struct snapshot *snapshot)
+void four(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 }
 
-void five(struct snapshot *snapshot)
+void five(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 5);
 }
 
-void fourth_has_no_pod(struct snapshot *snapshot)
+void fourth_has_no_pod(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_lose_pod(snapshot, 3);
@@ -103,13 +103,13 @@ void fourth_has_no_pod(struct snapshot *snapshot)
 	sample_forget_peer(snapshot, -1, "consul-3");
 }
 
-void fourth_does_not_vote(struct snapshot *snapshot)
+void fourth_does_not_vote(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_set_voter(snapshot, -1, "consul-3", false);
 }
 
-void fourth_is_broken(struct snapshot *snapshot)
+void fourth_is_broken(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_never_ran(snapshot, 3, "ImagePullBackOff");
@@ -118,93 +118,93 @@ void fourth_is_broken(struct snapshot *snapshot)
 }
 
 /* The replica is taken away, and the pod stops. */
-void fourth_stops(struct snapshot *snapshot)
+void fourth_stops(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_set_replicas(snapshot, 3);
 	snapshot->servers[3].pod.deleting = true;
 }
 
-void three_and_one_failed(struct snapshot *snapshot)
+void three_and_one_failed(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_scale(snapshot, 3, MEMBER_FAILED);
 }
 
-void three_and_one_left(struct snapshot *snapshot)
+void three_and_one_left(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_scale(snapshot, 3, MEMBER_LEFT);
 	sample_forget_peer(snapshot, -1, "consul-3");
 }
 
-void three_without_a_leader(struct snapshot *snapshot)
+void three_without_a_leader(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	sample_no_leader(snapshot);
 }
 
-void four_without_a_leader(struct snapshot *snapshot)
+void four_without_a_leader(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_no_leader(snapshot);
 }
 
-void three_rolling(struct snapshot *snapshot)
+void three_rolling(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	sample_roll(snapshot, 1);
 }
 
-void four_of_others(struct snapshot *snapshot)
+void four_of_others(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_set_leave_on_terminate(snapshot, 0);
 }
 
-void fourth_has_left(struct snapshot *snapshot)
+void fourth_has_left(struct cluster_state *snapshot)
 {
 	four_of_others(snapshot);
 	sample_leave(snapshot, 3);
 }
 
-void four_led_by_the_last(struct snapshot *snapshot)
+void four_led_by_the_last(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_lead(snapshot, 3);
 }
 
-void three_with_old_minimum(struct snapshot *snapshot)
+void three_with_old_minimum(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	sample_set_min_quorum(snapshot, 3);
 }
 
-void three_with_minimum(struct snapshot *snapshot)
+void three_with_minimum(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	sample_set_min_quorum(snapshot, 2);
 }
 
-void three_and_a_claim(struct snapshot *snapshot)
+void three_and_a_claim(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	sample_add_claim(snapshot, "data-consul-3", 3600);
 }
 
-void fourth_stops_slowly(struct snapshot *snapshot)
+void fourth_stops_slowly(struct cluster_state *snapshot)
 {
 	fourth_stops(snapshot);
 	snapshot->set.grace_seconds = 300;
 }
 
-void fifth_does_not_vote(struct snapshot *snapshot)
+void fifth_does_not_vote(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 5);
 	sample_set_voter(snapshot, -1, "consul-4", false);
 }
 
-void three_taken_up_late(struct snapshot *snapshot)
+void three_taken_up_late(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	snapshot->set.generation = 2;
@@ -212,7 +212,7 @@ void three_taken_up_late(struct snapshot *snapshot)
 }
 
 /* Its last server is dead, and its node is called node-d. */
-void four_and_one_of_another_name(struct snapshot *snapshot)
+void four_and_one_of_another_name(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 4);
 	sample_stop(snapshot, 3, NULL);
@@ -222,13 +222,13 @@ void four_and_one_of_another_name(struct snapshot *snapshot)
 	}
 }
 
-void three_and_one_of_another_name(struct snapshot *snapshot)
+void three_and_one_of_another_name(struct cluster_state *snapshot)
 {
 	four_and_one_of_another_name(snapshot);
 	sample_scale(snapshot, 3, MEMBER_FAILED);
 }
 
-void three_and_a_claim_that_goes(struct snapshot *snapshot)
+void three_and_a_claim_that_goes(struct cluster_state *snapshot)
 {
 	sample_init(snapshot, 3);
 	sample_add_claim(snapshot, "data-consul-3", 3600)->deleting = true;
@@ -250,7 +250,7 @@ static void next_scene(struct script *script)
 	script->scene_since_ms = -1;
 }
 
-static int observe(void *context, struct snapshot *ret_snapshot, struct err *err)
+static int observe(void *context, struct cluster_state *ret_snapshot, struct err *err)
 {
 	struct script *script = context;
 	const struct scene *scene = &script->scenes[script->scene];
@@ -287,7 +287,7 @@ static int keep(void *context, struct err *err)
 	return 0;
 }
 
-static int order(struct script *script, const struct snapshot *seen, const char *text, struct err *err)
+static int order(struct script *script, const struct cluster_state *seen, const char *text, struct err *err)
 {
 	size_t index = script->orders++;
 	struct answer answer = { .kind = ERR_NONE };
@@ -303,14 +303,14 @@ static int order(struct script *script, const struct snapshot *seen, const char 
 	return answer.kind == ERR_NONE ? 0 : err_set(err, answer.kind, "no luck");
 }
 
-static int set_replicas(void *context, const struct snapshot *seen, int64_t replicas, struct err *err)
+static int set_replicas(void *context, const struct cluster_state *seen, int64_t replicas, struct err *err)
 {
 	_cleanup_free_ char *text = xasprintf("%" PRId64, replicas);
 
 	return order(context, seen, text, err);
 }
 
-static int tell_server(void *context, const struct snapshot *seen, const struct step *step, struct err *err)
+static int tell_server(void *context, const struct cluster_state *seen, const struct step *step, struct err *err)
 {
 	_cleanup_free_ char *text = step->kind == STEP_MIN_QUORUM
 	                                ? xasprintf("%s %" PRId64, step_kind_name(step->kind), step->number)
@@ -321,28 +321,28 @@ static int tell_server(void *context, const struct snapshot *seen, const struct 
 	return order(context, seen, text, err);
 }
 
-static int delete_claim(void *context, const struct snapshot *seen, const char *name, struct err *err)
+static int delete_claim(void *context, const struct cluster_state *seen, const char *name, struct err *err)
 {
 	_cleanup_free_ char *text = xasprintf("delete %s", name);
 
 	return order(context, seen, text, err);
 }
 
-static int delete_pod(void *context, const struct snapshot *seen, const char *name, struct err *err)
+static int delete_pod(void *context, const struct cluster_state *seen, const char *name, struct err *err)
 {
 	_cleanup_free_ char *text = xasprintf("restart %s", name);
 
 	return order(context, seen, text, err);
 }
 
-static int set_expect(void *context, const struct snapshot *seen, int64_t expect, struct err *err)
+static int set_expect(void *context, const struct cluster_state *seen, int64_t expect, struct err *err)
 {
 	_cleanup_free_ char *text = xasprintf("expect %" PRId64, expect);
 
 	return order(context, seen, text, err);
 }
 
-static int crash_one(void *context, const struct snapshot *seen, struct crash_order *orders, size_t count,
+static int crash_one(void *context, const struct cluster_state *seen, struct crash_order *orders, size_t count,
                      struct err *err)
 {
 	_cleanup_free_ char *text = xasprintf("crash %s", orders[0].pod);
@@ -353,13 +353,13 @@ static int crash_one(void *context, const struct snapshot *seen, struct crash_or
 	return order(context, seen, text, err);
 }
 
-static int explain(void *context, const struct snapshot *seen, struct plan *plan, struct err *err)
+static int explain(void *context, const struct cluster_state *seen, struct decision *plan, struct err *err)
 {
 	struct script *script = context;
 
 	if (call(script, err) < 0)
 		return -1;
-	cr_expect_not_null(snapshot_server_by_name(seen, plan->subject), "%s", plan->subject);
+	cr_expect_not_null(cluster_state_server_by_name(seen, plan->subject), "%s", plan->subject);
 	script->explained++;
 	replace_string(&plan->text, xasprintf("%s: %s", plan->text, script->event));
 	plan->broken |= script->event_breaks;
@@ -384,14 +384,14 @@ static int sleep_ms(void *context, int64_t milliseconds, struct err *err)
 	return 0;
 }
 
-void script_world(struct script *script, struct world *ret_world)
+void script_world(struct script *script, struct cluster_ops *ret_world)
 {
-	*ret_world = (struct world){
+	*ret_world = (struct cluster_ops){
 		.context = script,
 		.observe = observe,
-		.keep = keep,
+		.check_lease = keep,
 		.set_replicas = set_replicas,
-		.tell = tell_server,
+		.send = tell_server,
 		.set_expect = set_expect,
 		.delete_claim = delete_claim,
 		.delete_pod = delete_pod,
@@ -404,41 +404,41 @@ void script_world(struct script *script, struct world *ret_world)
 
 /* --------------------------------------------------------------------------------------- the log */
 
-static void tell_event(void *context, const struct act_event *event)
+static void tell_event(void *context, const struct reconcile_event *event)
 {
 	struct script *script = context;
 
 	cr_expect(!str_is_empty(event->text));
-	cr_expect_eq(event->step != NULL, event->kind == ACT_STEP || event->kind == ACT_DONE);
+	cr_expect_eq(event->step != NULL, event->kind == RECONCILE_STEP || event->kind == RECONCILE_DONE);
 	switch (event->kind) {
-	case ACT_STEP:
+	case RECONCILE_STEP:
 		cr_expect_str_eq(event->step->text, event->text);
 		buf_addf(&script->log, "%" PRId64 " step %" PRId64 ": %s\n", script->now_ms, event->number,
 		         event->text);
 		break;
-	case ACT_DONE:
+	case RECONCILE_DONE:
 		buf_addf(&script->log, "%" PRId64 " done %" PRId64 " after %" PRId64 ": %s\n", script->now_ms,
 		         event->number, event->took_ms, event->text);
 		break;
-	case ACT_WAITING:
+	case RECONCILE_WAITING:
 		if (!event->again)
 			buf_addf(&script->log, "%" PRId64 " wait: %s\n", script->now_ms, event->text);
 		break;
-	case ACT_NOTE:
+	case RECONCILE_NOTE:
 		buf_addf(&script->log, "%" PRId64 " note: %s\n", script->now_ms, event->text);
 		break;
 	}
 }
 
-int script_run(struct script *script, const struct goal *goal, struct act_result *ret_result, struct err *err)
+int script_run(struct script *script, const struct goal *goal, struct reconcile_result *ret_result, struct err *err)
 {
-	struct act_options options = {
-		.goal = goal, .deadline_ms = HOUR_MS, .tell = tell_event, .tell_context = script
+	struct reconcile_options options = {
+		.goal = goal, .deadline_ms = HOUR_MS, .notify = tell_event, .notify_context = script
 	};
-	struct world world;
+	struct cluster_ops world;
 
 	script_world(script, &world);
-	return act(&world, &options, ret_result, err);
+	return reconcile(&world, &options, ret_result, err);
 }
 
 static const char *kind_word(enum err_kind kind)
@@ -474,7 +474,7 @@ void script_expect_end(const struct err *err, const char *expected)
 
 void script_expect(struct script *script, const struct goal *goal, const char *end, int64_t steps, const char *pending)
 {
-	struct act_result result = ACT_RESULT_INIT;
+	struct reconcile_result result = RECONCILE_RESULT_INIT;
 	struct err err = ERR_INIT;
 	int status = script_run(script, goal, &result, &err);
 	_cleanup_free_ char *got = end_of(&err);
@@ -486,7 +486,7 @@ void script_expect(struct script *script, const struct goal *goal, const char *e
 	if (pending && result.pending)
 		expect_text(result.pending->text, pending);
 	cr_expect_eq(result.seen, result.last.set.name != NULL);
-	act_result_release(&result);
+	reconcile_result_release(&result);
 	err_release(&err);
 }
 

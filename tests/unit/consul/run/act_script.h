@@ -24,7 +24,7 @@
 #define FOREVER     INT64_MAX
 
 struct scene {
-	void (*shape)(struct snapshot *snapshot); /* from an empty one; NULL: looks fail with kind */
+	void (*shape)(struct cluster_state *snapshot); /* from an empty one; NULL: looks fail with kind */
 	int64_t ms;                               /* from its first look on */
 	enum err_kind kind;
 };
@@ -69,10 +69,10 @@ struct script {
 #define ROLLOUT    (&(const struct goal){ .kind = GOAL_ROLLOUT })
 #define REAP       (&(const struct goal){ .kind = GOAL_REAP })
 
-void script_world(struct script *script, struct world *ret_world);
+void script_world(struct script *script, struct cluster_ops *ret_world);
 
 /* Acts for at most an hour of the script's clock. */
-int script_run(struct script *script, const struct goal *goal, struct act_result *ret_result, struct err *err);
+int script_run(struct script *script, const struct goal *goal, struct reconcile_result *ret_result, struct err *err);
 
 /*
  * The same, and asserts how it ends: "done", or "KIND: MESSAGE; HINT", in which "*" is anything; how many steps had their
@@ -89,40 +89,40 @@ void script_check_log(struct script *script, const char *const *lines);
 
 /* ------------------------------------------------------------------------------------ scenes */
 
-void three(struct snapshot *snapshot);
-void three_to_replace(struct snapshot *snapshot);         /* all by another template */
-void three_to_be_told_to_leave(struct snapshot *snapshot);
-void third_has_left_to_be_replaced(struct snapshot *snapshot);
-void second_does_not_answer(struct snapshot *snapshot);   /* of those */
-void third_stops_to_be_replaced(struct snapshot *snapshot);
-void third_is_replaced(struct snapshot *snapshot);        /* and well */
-void third_is_replaced_and_broken(struct snapshot *snapshot);
-void third_is_replaced_and_starts(struct snapshot *snapshot);
-void leader_is_left_to_replace(struct snapshot *snapshot);
-void new_one_leads(struct snapshot *snapshot);
-void three_replaced(struct snapshot *snapshot);
-void four(struct snapshot *snapshot);
-void five(struct snapshot *snapshot);
-void fourth_has_no_pod(struct snapshot *snapshot);
-void fourth_does_not_vote(struct snapshot *snapshot);
-void fourth_is_broken(struct snapshot *snapshot);
-void fourth_stops(struct snapshot *snapshot);
-void three_and_one_failed(struct snapshot *snapshot);
-void three_and_one_left(struct snapshot *snapshot);
-void three_without_a_leader(struct snapshot *snapshot);
-void four_without_a_leader(struct snapshot *snapshot);
-void three_rolling(struct snapshot *snapshot);
-void four_of_others(struct snapshot *snapshot);
-void fourth_has_left(struct snapshot *snapshot);
-void four_led_by_the_last(struct snapshot *snapshot);
-void three_with_old_minimum(struct snapshot *snapshot);
-void three_with_minimum(struct snapshot *snapshot);
-void three_and_a_claim(struct snapshot *snapshot);
-void fourth_stops_slowly(struct snapshot *snapshot);
-void fifth_does_not_vote(struct snapshot *snapshot);
-void three_and_a_claim_that_goes(struct snapshot *snapshot);
-void three_taken_up_late(struct snapshot *snapshot);
-void four_and_one_of_another_name(struct snapshot *snapshot);
-void three_and_one_of_another_name(struct snapshot *snapshot);
+void three(struct cluster_state *snapshot);
+void three_to_replace(struct cluster_state *snapshot);         /* all by another template */
+void three_to_be_told_to_leave(struct cluster_state *snapshot);
+void third_has_left_to_be_replaced(struct cluster_state *snapshot);
+void second_does_not_answer(struct cluster_state *snapshot);   /* of those */
+void third_stops_to_be_replaced(struct cluster_state *snapshot);
+void third_is_replaced(struct cluster_state *snapshot);        /* and well */
+void third_is_replaced_and_broken(struct cluster_state *snapshot);
+void third_is_replaced_and_starts(struct cluster_state *snapshot);
+void leader_is_left_to_replace(struct cluster_state *snapshot);
+void new_one_leads(struct cluster_state *snapshot);
+void three_replaced(struct cluster_state *snapshot);
+void four(struct cluster_state *snapshot);
+void five(struct cluster_state *snapshot);
+void fourth_has_no_pod(struct cluster_state *snapshot);
+void fourth_does_not_vote(struct cluster_state *snapshot);
+void fourth_is_broken(struct cluster_state *snapshot);
+void fourth_stops(struct cluster_state *snapshot);
+void three_and_one_failed(struct cluster_state *snapshot);
+void three_and_one_left(struct cluster_state *snapshot);
+void three_without_a_leader(struct cluster_state *snapshot);
+void four_without_a_leader(struct cluster_state *snapshot);
+void three_rolling(struct cluster_state *snapshot);
+void four_of_others(struct cluster_state *snapshot);
+void fourth_has_left(struct cluster_state *snapshot);
+void four_led_by_the_last(struct cluster_state *snapshot);
+void three_with_old_minimum(struct cluster_state *snapshot);
+void three_with_minimum(struct cluster_state *snapshot);
+void three_and_a_claim(struct cluster_state *snapshot);
+void fourth_stops_slowly(struct cluster_state *snapshot);
+void fifth_does_not_vote(struct cluster_state *snapshot);
+void three_and_a_claim_that_goes(struct cluster_state *snapshot);
+void three_taken_up_late(struct cluster_state *snapshot);
+void four_and_one_of_another_name(struct cluster_state *snapshot);
+void three_and_one_of_another_name(struct cluster_state *snapshot);
 
 #endif

@@ -124,7 +124,7 @@ Test(world_expect, observing_reads_deploys_config_map)
 	};
 	struct cluster_options how = { .count = 1, .api = { .routes = routes } };
 	struct cluster *cluster = cluster_start(&how);
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	struct reality reality = { 0 };
 
 	reality_connect_to(&reality, apiserver_url(cluster_api(cluster)));
@@ -135,7 +135,7 @@ Test(world_expect, observing_reads_deploys_config_map)
 	             1);
 	cr_expect(snapshot.expect.known && snapshot.expect.can_change);
 	cr_expect_eq(snapshot.expect.expect, 1);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	reality_stop(&reality);
 	cluster_stop(cluster);
 }

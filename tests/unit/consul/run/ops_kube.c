@@ -34,12 +34,12 @@ static int delete_claim(struct reality *reality, const char *name)
 
 static int tell_step(struct reality *reality, const struct step *step)
 {
-	return reality->world.tell(reality->world.context, &reality->seen, step, &reality->err);
+	return reality->world.send(reality->world.context, &reality->seen, step, &reality->err);
 }
 
 /* ----------------------------------------------------------------------------------------- replicas */
 
-Test(world_kube, replicas_are_patched_on_the_version_that_was_seen)
+Test(ops_kube, replicas_are_patched_on_the_version_that_was_seen)
 {
 	static const struct apiserver_route routes[] = {
 		{ .method = "PATCH", .path = SCALE_PATH, .answer = { .body = "{\"kind\":\"Scale\"}" } }, { 0 }
@@ -75,14 +75,14 @@ static void expect_scale_fails(const struct http_answer *answer, enum err_kind k
 	reality_stop(&reality);
 }
 
-Test(world_kube, a_set_that_has_changed_is_a_conflict)
+Test(ops_kube, a_set_that_has_changed_is_a_conflict)
 {
 	const struct http_answer answer = { .status = 409, .body = STATUS_FAILURE(409, "Conflict", "modified") };
 
 	expect_scale_fails(&answer, ERR_CONFLICT, "cannot scale statefulset.apps/consul to 4: modified", NULL);
 }
 
-Test(world_kube, the_right_to_scale_is_named)
+Test(ops_kube, the_right_to_scale_is_named)
 {
 	const struct http_answer api = {
 		.status = 403,
@@ -102,7 +102,7 @@ Test(world_kube, the_right_to_scale_is_named)
 	                   "kubectl auth can-i patch statefulsets.apps --subresource=scale -n ns");
 }
 
-Test(world_kube, a_set_that_is_gone_is_not_found)
+Test(ops_kube, a_set_that_is_gone_is_not_found)
 {
 	const struct http_answer answer = {
 		.status = 404, .body = STATUS_FAILURE(404, "NotFound", "statefulsets.apps \\\"consul\\\" not found")
@@ -114,7 +114,7 @@ Test(world_kube, a_set_that_is_gone_is_not_found)
 	                   "scale it needs \"patch\" on \"statefulsets/scale\"");
 }
 
-Test(world_kube, a_lost_answer_leaves_open_whether_it_was_scaled)
+Test(ops_kube, a_lost_answer_leaves_open_whether_it_was_scaled)
 {
 	/* Cut after the status line, since libcurl sends again what had no answer at all. */
 	static const struct apiserver_route routes[] = {
@@ -130,7 +130,7 @@ Test(world_kube, a_lost_answer_leaves_open_whether_it_was_scaled)
 	reality_stop(&reality);
 }
 
-Test(world_kube, without_a_version_nothing_is_scaled)
+Test(ops_kube, without_a_version_nothing_is_scaled)
 {
 	static const struct apiserver_route routes[] = { { .path = "*" }, { 0 } };
 	struct reality reality;
@@ -144,7 +144,7 @@ Test(world_kube, without_a_version_nothing_is_scaled)
 
 /* ------------------------------------------------------------------------------------------- claims */
 
-Test(world_kube, a_claim_is_deleted_as_it_was_seen)
+Test(ops_kube, a_claim_is_deleted_as_it_was_seen)
 {
 	static const struct apiserver_route routes[] = {
 		{ .method = "DELETE", .path = CLAIM_PATH, .answer = { .body = "{\"kind\":\"Status\"}" } }, { 0 }
@@ -160,7 +160,7 @@ Test(world_kube, a_claim_is_deleted_as_it_was_seen)
 	reality_stop(&reality);
 }
 
-Test(world_kube, a_claim_that_has_changed_or_gone_is_left_alone)
+Test(ops_kube, a_claim_that_has_changed_or_gone_is_left_alone)
 {
 	static const struct apiserver_route routes[] = {
 		{ .path = CLAIM_PATH,
@@ -179,7 +179,7 @@ Test(world_kube, a_claim_that_has_changed_or_gone_is_left_alone)
 	reality_stop(&reality);
 }
 
-Test(world_kube, a_claim_that_may_not_be_deleted_is_an_error)
+Test(ops_kube, a_claim_that_may_not_be_deleted_is_an_error)
 {
 	static const struct apiserver_route routes[] = {
 		{ .path = CLAIM_PATH,
@@ -199,7 +199,7 @@ Test(world_kube, a_claim_that_may_not_be_deleted_is_an_error)
 	reality_stop(&reality);
 }
 
-Test(world_kube, a_claim_that_was_not_seen_is_not_asked_for)
+Test(ops_kube, a_claim_that_was_not_seen_is_not_asked_for)
 {
 	static const struct apiserver_route routes[] = { { .path = "*" }, { 0 } };
 	struct reality reality;
@@ -230,7 +230,7 @@ static void see_pod(struct reality *reality)
 	replace_string(&pod->resource_version, xstrdup("4711"));
 }
 
-Test(world_kube, a_pod_is_deleted_as_it_was_seen_or_left_alone)
+Test(ops_kube, a_pod_is_deleted_as_it_was_seen_or_left_alone)
 {
 	static const struct apiserver_route routes[] = {
 		{ .method = "DELETE", .path = POD_PATH, .times = 1, .answer = { .body = "{\"kind\":\"Status\"}" } },
@@ -261,7 +261,7 @@ Test(world_kube, a_pod_is_deleted_as_it_was_seen_or_left_alone)
 	reality_stop(&reality);
 }
 
-Test(world_kube, a_pod_that_was_not_seen_is_not_deleted)
+Test(ops_kube, a_pod_that_was_not_seen_is_not_deleted)
 {
 	static const struct apiserver_route routes[] = { { .path = "*" }, { 0 } };
 	struct reality reality;
@@ -286,7 +286,7 @@ Test(world_kube, a_pod_that_was_not_seen_is_not_deleted)
 
 static char through[] = "consul-1", node[] = "consul-9", id[] = "id-9", address[] = "10.0.0.19:8300";
 
-Test(world_kube, each_order_goes_to_the_server_it_goes_through)
+Test(ops_kube, each_order_goes_to_the_server_it_goes_through)
 {
 	static const struct apiserver_route routes[] = { CONSUL("/v1/status/leader", .body = "\"10.0.0.10:8300\""),
 		                                         CONSUL("/v1/operator/autopilot/configuration",
@@ -345,7 +345,7 @@ Test(world_kube, each_order_goes_to_the_server_it_goes_through)
 	}
 }
 
-Test(world_kube, an_agent_that_was_asked_to_leave_need_not_answer)
+Test(ops_kube, an_agent_that_was_asked_to_leave_need_not_answer)
 {
 	static const struct apiserver_route routes[] = { CONSUL("/v1/status/leader", .body = "\"10.0.0.10:8300\""),
 		                                         CONSUL("/v1/agent/leave", .fault = FAULT_SILENCE),
@@ -360,7 +360,7 @@ Test(world_kube, an_agent_that_was_asked_to_leave_need_not_answer)
 	reality_stop(&reality);
 }
 
-Test(world_kube, an_order_that_is_refused_says_so)
+Test(ops_kube, an_order_that_is_refused_says_so)
 {
 	static const struct apiserver_route routes[] = { CONSUL("/v1/status/leader", .body = "\"10.0.0.10:8300\""),
 		                                         CONSUL("/v1/agent/leave", .status = 403,
@@ -375,7 +375,7 @@ Test(world_kube, an_order_that_is_refused_says_so)
 	reality_stop(&reality);
 }
 
-Test(world_kube, a_server_without_a_pod_cannot_be_told_anything)
+Test(ops_kube, a_server_without_a_pod_cannot_be_told_anything)
 {
 	static const struct apiserver_route routes[] = { { .path = "*" }, { 0 } };
 	struct step step = { .kind = STEP_FORCE_LEAVE, .object = node, .through = through };
@@ -398,7 +398,7 @@ static void expect_explained(int status, const char *events, const char *subject
 	const struct apiserver_route routes[] = {
 		{ .path = "/api/v1/namespaces/ns/events", .answer = { .status = status, .body = events } }, { 0 }
 	};
-	struct plan plan = { .kind = PLAN_WAIT, .look_at_events = true };
+	struct decision plan = { .kind = DECISION_WAIT, .look_at_events = true };
 	struct reality reality;
 
 	reality_start(&reality, routes);
@@ -414,7 +414,7 @@ static void expect_explained(int status, const char *events, const char *subject
 	reality_stop(&reality);
 }
 
-Test(world_kube, events_tell_why_a_server_does_not_start)
+Test(ops_kube, events_tell_why_a_server_does_not_start)
 {
 	/* SAMPLE_NOW is 2023-11-14T22:13:20Z. */
 	static const char events[] =
@@ -431,7 +431,7 @@ Test(world_kube, events_tell_why_a_server_does_not_start)
 
 /* ----------------------------------------------------------------------------------- time and the lease */
 
-Test(world_kube, sleep_can_be_interrupted)
+Test(ops_kube, sleep_can_be_interrupted)
 {
 	static const struct apiserver_route routes[] = { { 0 } };
 	struct reality reality;
@@ -452,18 +452,18 @@ Test(world_kube, sleep_can_be_interrupted)
 	close(ends[1]);
 }
 
-Test(world_kube, without_a_lease_there_is_nothing_to_keep)
+Test(ops_kube, without_a_lease_there_is_nothing_to_keep)
 {
 	static const struct apiserver_route routes[] = { { 0 } };
 	struct reality reality;
 
 	reality_start(&reality, routes);
-	cr_expect_eq(reality.world.keep(reality.world.context, &reality.err), 0);
+	cr_expect_eq(reality.world.check_lease(reality.world.context, &reality.err), 0);
 	cr_expect_eq(apiserver_request_total(reality.server), 0);
 	reality_stop(&reality);
 }
 
-Test(world_kube, a_lease_that_was_taken_over_is_not_kept)
+Test(ops_kube, a_lease_that_was_taken_over_is_not_kept)
 {
 	static const struct apiserver_route routes[] = {
 		{ .method = "GET", .path = LEASE_PATH "/l", .times = 1, .answer = { .status = 404, .body = "{}" } },
@@ -493,7 +493,8 @@ Test(world_kube, a_lease_that_was_taken_over_is_not_kept)
 	cr_assert_eq(kube_lease_take(reality.handle.lease, end_ms, NULL, NULL, &reality.err), 0, "%s",
 	             reality.err.message);
 	/* Until it is time to renew it. */
-	while ((status = reality.world.keep(reality.world.context, &reality.err)) == 0 && clock_monotonic_ms() < end_ms)
+	while ((status = reality.world.check_lease(reality.world.context, &reality.err)) == 0 &&
+	       clock_monotonic_ms() < end_ms)
 		cr_assert_eq(reality.world.sleep(reality.world.context, 10, &reality.err), 0);
 	cr_assert_eq(status, -1);
 	cr_expect_eq(reality.err.kind, ERR_CONFLICT);
@@ -504,7 +505,7 @@ Test(world_kube, a_lease_that_was_taken_over_is_not_kept)
 
 /* ---------------------------------------------------------------------------------------- observing */
 
-static void observe_cluster(const struct cluster_options *how, struct snapshot *ret_snapshot, size_t *ret_asked)
+static void observe_cluster(const struct cluster_options *how, struct cluster_state *ret_snapshot, size_t *ret_asked)
 {
 	struct cluster *cluster = cluster_start(how);
 	struct reality reality = { 0 };
@@ -514,7 +515,7 @@ static void observe_cluster(const struct cluster_options *how, struct snapshot *
 	cr_assert_eq(reality.world.observe(reality.world.context, ret_snapshot, &reality.err), 0, "%s",
 	             reality.err.message);
 	*ret_asked = apiserver_count(cluster_api(cluster), "GET", "/v1/operator/autopilot/configuration");
-	handle_release(&reality.handle);
+	cluster_release(&reality.handle);
 	kube_client_free(reality.client);
 	loop_free(reality.loop);
 	kube_config_release(&reality.config);
@@ -529,10 +530,10 @@ static const struct apiserver_route autopilot[] = {
 	{ 0 },
 };
 
-Test(world_kube, observing_asks_the_leader_for_autopilots_settings)
+Test(ops_kube, observing_asks_the_leader_for_autopilots_settings)
 {
 	struct cluster_options how = { .count = 3, .leader = 2, .api = { .routes = autopilot } };
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	size_t asked;
 
 	observe_cluster(&how, &snapshot, &asked);
@@ -541,18 +542,18 @@ Test(world_kube, observing_asks_the_leader_for_autopilots_settings)
 	cr_expect(snapshot.autopilot.cleans_up && snapshot.autopilot.has_min_quorum);
 	cr_expect_eq(snapshot.autopilot.min_quorum, 3);
 	cr_expect_eq(asked, 1);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
-Test(world_kube, without_a_leader_autopilot_is_not_asked)
+Test(ops_kube, without_a_leader_autopilot_is_not_asked)
 {
 	struct cluster_options how = { .count = 3, .leader = NO_LEADER, .api = { .routes = autopilot } };
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	size_t asked;
 
 	observe_cluster(&how, &snapshot, &asked);
 	cr_expect_not(snapshot.autopilot.known);
 	cr_expect(err_is_set(&snapshot.autopilot.err));
 	cr_expect_eq(asked, 0);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }

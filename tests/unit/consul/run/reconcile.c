@@ -111,8 +111,8 @@ Test(act, endless_conflicts_end_the_run)
 	    &script, SCALE(5),
 	    "conflict: replicas 3 -> 4: consul-3 joins: another user or program has kept changing the object for 3m*",
 	    0, "replicas 3 -> 4: *");
-	cr_expect_eq(script.now_ms, ACT_STEP_MS);
-	cr_expect_eq(script.orders, ACT_STEP_MS / ACT_INTERVAL_MS);
+	cr_expect_eq(script.now_ms, RECONCILE_STEP_MS);
+	cr_expect_eq(script.orders, RECONCILE_STEP_MS / RECONCILE_INTERVAL_MS);
 	cr_expect_null(strstr(strstr(buf_text(&script.log), "note") + 1, "note"));
 	buf_release(&script.log);
 }
@@ -167,7 +167,7 @@ Test(act, after_a_conflict_the_cluster_is_observed_again)
 	          "0 note: replicas 3 -> 4: consul-3 joins: no luck", "500 order 4", "1000 done 1 after 1000: *");
 }
 
-static void three_of_argo(struct snapshot *snapshot)
+static void three_of_argo(struct cluster_state *snapshot)
 {
 	three(snapshot);
 	snapshot->owner =
@@ -357,7 +357,7 @@ Test(act, a_step_without_effect_times_out)
 
 	script_expect(&script, REAP, "timeout: force-leave consul-3 (10.0.0.13), which has failed: no effect after 3m*",
 	              0, "force-leave consul-3 *");
-	cr_expect_eq(script.now_ms, ACT_STEP_MS);
-	cr_expect_eq(script.orders, ACT_STEP_MS / 4000);
+	cr_expect_eq(script.now_ms, RECONCILE_STEP_MS);
+	cr_expect_eq(script.orders, RECONCILE_STEP_MS / 4000);
 	buf_release(&script.log);
 }

@@ -81,7 +81,7 @@ Test(act_rollout, an_image_may_be_pulled_slowly_and_not_for_ever)
 
 	script_expect(&script, ROLLOUT, "timeout: gave up after 3m, waiting for consul-2: starting; *", 0,
 	              "replace consul-2: *");
-	cr_expect_geq(script.now_ms, ACT_STEP_MS);
+	cr_expect_geq(script.now_ms, RECONCILE_STEP_MS);
 	buf_release(&script.log);
 }
 

@@ -18,7 +18,7 @@ Test(act_time, a_refusal_that_may_pass_is_looked_at_again)
 	              "refused: there is no leader that all servers agree on (rule: no change without a leader that "
 	              "all servers agree on); *details: kubectl consul health -n ns",
 	              0, NULL);
-	cr_expect_eq(longer.now_ms, ACT_PATIENCE_MS);
+	cr_expect_eq(longer.now_ms, RECONCILE_GRACE_MS);
 	cr_expect_eq(longer.orders, 0);
 	buf_release(&longer.log);
 }
@@ -56,7 +56,7 @@ Test(act_time, after_a_step_there_is_more_patience)
 	script_expect(&script, SCALE(5), "done", 2, NULL);
 	buf_release(&script.log);
 	script_expect(&longer, SCALE(5), "refused: there is no leader *", 0, "replicas 3 -> 4: *");
-	cr_expect_eq(longer.now_ms, ACT_STEP_MS + ACT_INTERVAL_MS);
+	cr_expect_eq(longer.now_ms, RECONCILE_STEP_MS + RECONCILE_INTERVAL_MS);
 	buf_release(&longer.log);
 }
 
@@ -80,13 +80,13 @@ Test(act_time, a_server_that_does_not_join_is_given_up)
 
 	script_expect(&script, SCALE(5), "timeout: gave up after 3m, waiting for consul-3: joined, not a voter yet*", 0,
 	              "replicas 3 -> 4: *");
-	cr_expect_eq(script.now_ms, ACT_STEP_MS + ACT_INTERVAL_MS);
+	cr_expect_eq(script.now_ms, RECONCILE_STEP_MS + RECONCILE_INTERVAL_MS);
 	cr_expect_eq(script.orders, 1);
 	buf_release(&script.log);
 	/* A pod may need its grace period to stop, and kubelet some time more. */
 	script_expect(&slow, SCALE(3), "timeout: gave up after 6m30s, waiting for consul-3: stopping*", 0,
 	              "replicas 4 -> 3: *");
-	cr_expect_eq(slow.now_ms, (300 + 90) * 1000 + ACT_INTERVAL_MS);
+	cr_expect_eq(slow.now_ms, (300 + 90) * 1000 + RECONCILE_INTERVAL_MS);
 	buf_release(&slow.log);
 }
 
@@ -116,25 +116,25 @@ Test(act_time, the_limit_is_of_one_step)
 Test(act_time, limits_are_the_callers)
 {
 	struct script script = SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(fourth_does_not_vote, FOREVER)));
-	struct act_options options = { .goal = SCALE(5), .deadline_ms = 7000, .step_ms = 60000 };
-	struct act_result result = ACT_RESULT_INIT;
+	struct reconcile_options options = { .goal = SCALE(5), .deadline_ms = 7000, .step_ms = 60000 };
+	struct reconcile_result result = RECONCILE_RESULT_INIT;
 	struct err err = ERR_INIT;
-	struct world world;
+	struct cluster_ops world;
 
 	script_world(&script, &world);
-	cr_expect_eq(act(&world, &options, &result, &err), -1);
+	cr_expect_eq(reconcile(&world, &options, &result, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
 	cr_expect_str_eq(err.message, "timed out; last seen: consul-3: joined, not a voter yet");
 	cr_expect_str_eq(result.waiting_for, "consul-3: joined, not a voter yet");
 	cr_expect_eq(script.now_ms, 7000);
-	act_result_release(&result);
+	reconcile_result_release(&result);
 	err_release(&err);
 	options.deadline_ms = INT64_MAX;
 	options.step_ms = 5000;
-	cr_expect_eq(act(&world, &options, &result, &err), -1);
+	cr_expect_eq(reconcile(&world, &options, &result, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
 	cr_expect_eq(script.now_ms, 12000);
-	act_result_release(&result);
+	reconcile_result_release(&result);
 	err_release(&err);
 	buf_release(&script.log);
 }
@@ -142,18 +142,18 @@ Test(act_time, limits_are_the_callers)
 Test(act_time, no_time_at_all)
 {
 	struct script script = SCRIPT(SCENES(SCENE(three, FOREVER)));
-	struct act_options options = { .goal = SCALE(5), .deadline_ms = 0 };
-	struct act_result result = ACT_RESULT_INIT;
+	struct reconcile_options options = { .goal = SCALE(5), .deadline_ms = 0 };
+	struct reconcile_result result = RECONCILE_RESULT_INIT;
 	struct err err = ERR_INIT;
-	struct world world;
+	struct cluster_ops world;
 
 	script_world(&script, &world);
-	cr_expect_eq(act(&world, &options, &result, &err), -1);
+	cr_expect_eq(reconcile(&world, &options, &result, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
 	cr_expect_str_eq(err.message, "timed out");
 	cr_expect(!result.seen);
 	cr_expect_eq(script.calls, 0);
-	act_result_release(&result);
+	reconcile_result_release(&result);
 	err_release(&err);
 }
 
@@ -165,7 +165,7 @@ Test(act_time, a_broken_server_at_the_start_is_refused)
 
 	script_expect(&script, SCALE(5),
 	              "refused: consul-3 is not healthy: cannot pull image: *Failed to pull image (rule: *", 0, NULL);
-	cr_expect_eq(script.now_ms, ACT_PATIENCE_MS);
+	cr_expect_eq(script.now_ms, RECONCILE_GRACE_MS);
 	buf_release(&script.log);
 }
 
@@ -182,7 +182,7 @@ Test(act_time, a_broken_pod_is_given_up_after_a_minute)
 	              "failed: gave up after 60s: consul-3 is not healthy: cannot pull image: hashicorp/consul:1.21; "
 	              "details: kubectl describe pod consul-3 -n ns",
 	              0, "replicas 3 -> 4: *");
-	cr_expect_eq(script.now_ms, 60000 + ACT_INTERVAL_MS);
+	cr_expect_eq(script.now_ms, 60000 + RECONCILE_INTERVAL_MS);
 	buf_release(&script.log);
 	script_expect(&mended, SCALE(4, .force = true), "done", 1, NULL);
 	buf_release(&mended.log);
@@ -255,7 +255,7 @@ Test(act_time, failing_observations_end_the_run)
 	script_expect(&script, SCALE(5), "unreachable: the API server does not answer", 0, "replicas 3 -> 4: *");
 	buf_release(&script.log);
 	script_expect(&forbidden, SCALE(5), "forbidden: the API server does not answer", 0, "replicas 3 -> 4: *");
-	cr_expect_eq(forbidden.now_ms, ACT_INTERVAL_MS);
+	cr_expect_eq(forbidden.now_ms, RECONCILE_INTERVAL_MS);
 	buf_release(&forbidden.log);
 }
 
@@ -266,7 +266,7 @@ Test(act_time, failing_observations_at_the_start_end_the_run_soon)
 	struct script late = SCRIPT(SCENES(BLIND(ERR_UNREACHABLE, 19000), SCENE(three, FOREVER)));
 
 	script_expect(&script, SCALE(5), "unreachable: the API server does not answer", 0, NULL);
-	cr_expect_eq(script.now_ms, ACT_PATIENCE_MS);
+	cr_expect_eq(script.now_ms, RECONCILE_GRACE_MS);
 	buf_release(&script.log);
 	script_expect(&late, SCALE(3), "done", 0, NULL);
 	buf_release(&late.log);
@@ -296,11 +296,11 @@ Test(act_time, an_interrupt_ends_it_at_any_call)
 		                                     SCENE(three, UNTIL_ORDER), SCENE(fourth_has_no_pod, 4000),
 		                                     SCENE(four_without_a_leader, 1000), SCENE(four, FOREVER)),
 		                              ANSWERS({ ERR_TIMEOUT, true }), .event = "nothing", .interrupt_at = at);
-		struct act_result result = ACT_RESULT_INIT;
+		struct reconcile_result result = RECONCILE_RESULT_INIT;
 		struct err err = ERR_INIT;
 		int status = script_run(&script, SCALE(4, .force = true, .delete_claims = true), &result, &err);
 
-		act_result_release(&result);
+		reconcile_result_release(&result);
 		buf_release(&script.log);
 		if (status == 0) {
 			cr_expect_gt(at, 20);
@@ -329,14 +329,14 @@ Test(act_time, an_interrupt_ends_a_refusal_that_may_pass)
 
 /* Observes, and asserts the result and the time. The caller owns the snapshot. */
 static void look(struct script *script, const struct goal *goal, enum err_kind kind, int64_t ms,
-                 struct snapshot *ret_snapshot)
+                 struct cluster_state *ret_snapshot)
 {
-	struct act_options options = { .goal = goal, .deadline_ms = 10 * 60 * 1000 };
+	struct reconcile_options options = { .goal = goal, .deadline_ms = 10 * 60 * 1000 };
 	struct err err = ERR_INIT;
-	struct world world;
+	struct cluster_ops world;
 
 	script_world(script, &world);
-	cr_expect_eq(act_look(&world, &options, ret_snapshot, &err), kind == ERR_NONE ? 0 : -1);
+	cr_expect_eq(reconcile_preview(&world, &options, ret_snapshot, &err), kind == ERR_NONE ? 0 : -1);
 	cr_expect_eq(err.kind, kind);
 	cr_expect_eq(script->now_ms, ms, "after %d ms", (int)script->now_ms);
 	cr_expect_eq(script->orders, 0);
@@ -348,15 +348,15 @@ Test(act_time, the_first_look)
 {
 	struct script script = SCRIPT(SCENES(SCENE(three, FOREVER)));
 	struct script rolling = SCRIPT(SCENES(SCENE(three_rolling, FOREVER)));
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 	look(&script, SCALE(5), ERR_NONE, 0, &snapshot);
 	cr_expect_eq(script.looks, 1);
 	cr_expect_eq(snapshot.server_count, 3);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	look(&rolling, SCALE(5), ERR_NONE, 0, &snapshot);
 	cr_expect_eq(rolling.looks, 1);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(act_time, the_first_observation_waits_for_what_may_pass)
@@ -365,51 +365,51 @@ Test(act_time, the_first_observation_waits_for_what_may_pass)
 	struct script longer = SCRIPT(SCENES(SCENE(three_without_a_leader, FOREVER)));
 	struct script blind =
 	    SCRIPT(SCENES(SCENE(three_without_a_leader, 3000), BLIND(ERR_TIMEOUT, 3000), SCENE(three, FOREVER)));
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
 	look(&script, SCALE(5), ERR_NONE, 5000, &snapshot);
 	cr_expect_str_eq(snapshot.servers[0].view.self.leader_address, "10.0.0.10:8300");
-	snapshot_release(&snapshot);
-	look(&longer, SCALE(5), ERR_NONE, ACT_PATIENCE_MS, &snapshot);
+	cluster_state_release(&snapshot);
+	look(&longer, SCALE(5), ERR_NONE, RECONCILE_GRACE_MS, &snapshot);
 	cr_expect_null(snapshot.servers[0].view.self.leader_address);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	look(&blind, SCALE(5), ERR_NONE, 6000, &snapshot);
 	cr_expect_str_eq(snapshot.servers[0].view.self.leader_address, "10.0.0.10:8300");
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(act_time, the_first_observation_has_a_deadline)
 {
 	struct script script = SCRIPT(SCENES(SCENE(three_without_a_leader, FOREVER)));
-	struct act_options options = { .goal = SCALE(5), .deadline_ms = 2000 };
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct reconcile_options options = { .goal = SCALE(5), .deadline_ms = 2000 };
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 	struct err err = ERR_INIT;
-	struct world world;
+	struct cluster_ops world;
 
 	script_world(&script, &world);
-	cr_expect_eq(act_look(&world, &options, &snapshot, &err), -1);
+	cr_expect_eq(reconcile_preview(&world, &options, &snapshot, &err), -1);
 	cr_expect_eq(err.kind, ERR_TIMEOUT);
 	cr_expect_str_eq(err.message, "timed out; last seen: there is no leader that all servers agree on");
 	cr_expect_eq(script.now_ms, 2000);
 	err_release(&err);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(act_time, the_first_observation_that_fails)
 {
 	struct script forbidden = SCRIPT(SCENES(BLIND(ERR_FORBIDDEN, FOREVER)));
 	struct script unreachable = SCRIPT(SCENES(BLIND(ERR_UNREACHABLE, FOREVER)));
-	struct snapshot snapshot = SNAPSHOT_INIT;
+	struct cluster_state snapshot = CLUSTER_STATE_INIT;
 
-	look(&unreachable, SCALE(5), ERR_UNREACHABLE, ACT_PATIENCE_MS, &snapshot);
-	snapshot_release(&snapshot);
+	look(&unreachable, SCALE(5), ERR_UNREACHABLE, RECONCILE_GRACE_MS, &snapshot);
+	cluster_state_release(&snapshot);
 	look(&forbidden, SCALE(5), ERR_FORBIDDEN, 0, &snapshot);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 	for (size_t at = 1; at <= 4; at++) {
 		struct script script = SCRIPT(SCENES(SCENE(three_without_a_leader, FOREVER)), .interrupt_at = at);
 
 		look(&script, SCALE(5), ERR_INTERRUPTED, at == 4 ? 500 : 0, &snapshot);
-		snapshot_release(&snapshot);
+		cluster_state_release(&snapshot);
 	}
 }
 
@@ -420,13 +420,14 @@ Test(act_time, the_first_observation_that_fails)
 
 static int64_t grows_until_ms;
 
-static void fourth_has_nothing_yet(struct snapshot *snapshot)
+static void fourth_has_nothing_yet(struct cluster_state *snapshot)
 {
 	fourth_does_not_vote(snapshot);
 	snapshot->servers[3].view.self.applied_index = 0;
 }
 
-static int inspect_growing(void *context, const struct snapshot *seen, struct remains *ret_remains, struct err *err)
+static int inspect_growing(void *context, const struct cluster_state *seen, struct data_dir *ret_remains,
+                           struct err *err)
 {
 	const struct script *script = context;
 
@@ -439,23 +440,23 @@ static int inspect_growing(void *context, const struct snapshot *seen, struct re
 
 /* A scale as the command runs it without --timeout. The fourth server votes after an hour, whatever its directory does.
  */
-static int scale_watching(void (*joining)(struct snapshot *snapshot), int64_t *ret_took_ms, struct err *err)
+static int scale_watching(void (*joining)(struct cluster_state *snapshot), int64_t *ret_took_ms, struct err *err)
 {
 	struct script script =
 	    SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(joining, 60 * MINUTE_MS), SCENE(four, FOREVER)));
-	const struct act_options options = { .goal = SCALE(4, .force = true),
-		                             .deadline_ms = 15 * MINUTE_MS,
-		                             .idle_ms = 15 * MINUTE_MS,
-		                             .watches = true };
-	struct act_result result = ACT_RESULT_INIT;
-	struct world world;
+	const struct reconcile_options options = { .goal = SCALE(4, .force = true),
+		                                   .deadline_ms = 15 * MINUTE_MS,
+		                                   .idle_ms = 15 * MINUTE_MS,
+		                                   .watches = true };
+	struct reconcile_result result = RECONCILE_RESULT_INIT;
+	struct cluster_ops world;
 	int status;
 
 	script_world(&script, &world);
 	world.inspect = inspect_growing;
-	status = act(&world, &options, &result, err);
+	status = reconcile(&world, &options, &result, err);
 	*ret_took_ms = script.now_ms;
-	act_result_release(&result);
+	reconcile_result_release(&result);
 	buf_release(&script.log);
 	return status;
 }
@@ -490,5 +491,5 @@ Test(act_time, growth_is_no_progress_of_a_server_that_has_caught_up)
 
 	grows_until_ms = FOREVER;
 	cr_expect_eq(scale_watching(fourth_does_not_vote, &took_ms, &err), -1);
-	cr_expect_eq(took_ms, ACT_STEP_MS + ACT_INTERVAL_MS);
+	cr_expect_eq(took_ms, RECONCILE_STEP_MS + RECONCILE_INTERVAL_MS);
 }

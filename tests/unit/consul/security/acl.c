@@ -215,7 +215,7 @@ static void start_restored(struct fixture *fixture, const struct cluster_secrets
 
 static int run_restore(struct fixture *fixture)
 {
-	const struct progress progress = { .tell = take_line, .context = fixture };
+	const struct progress progress = { .notify = take_line, .context = fixture };
 
 	err_release(&fixture->scene.err);
 	return acl_restore(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, &progress,
@@ -573,19 +573,19 @@ Test(acl, messages_of_consul)
 	static const struct {
 		long status;
 		const char *words;
-		enum acl_word word;
+		enum acl_response word;
 	} rows[] = {
-		{ 200, "{}", ACL_WORD_FINE },
-		{ 403, "ACL not found", ACL_WORD_UNKNOWN_TOKEN },
-		{ 403, "token does not exist: ACL not found", ACL_WORD_UNKNOWN_TOKEN },
-		{ 403, "Permission denied", ACL_WORD_DENIED },
-		{ 401, "ACL support disabled", ACL_WORD_OFF },
-		{ 500, "Invalid Token: SecretID is already in use", ACL_WORD_TAKEN },
-		{ 500, "Invalid Policy: A Policy with Name \"a\" already exists", ACL_WORD_TAKEN },
-		{ 503, "", ACL_WORD_NOT_YET },
-		{ 500, "Raft leader not found in server lookup mapping", ACL_WORD_NOT_YET },
-		{ 404, "404 page not found", ACL_WORD_TOO_OLD },
-		{ 500, "", ACL_WORD_OTHER },
+		{ 200, "{}", ACL_RESPONSE_FINE },
+		{ 403, "ACL not found", ACL_RESPONSE_UNKNOWN_TOKEN },
+		{ 403, "token does not exist: ACL not found", ACL_RESPONSE_UNKNOWN_TOKEN },
+		{ 403, "Permission denied", ACL_RESPONSE_DENIED },
+		{ 401, "ACL support disabled", ACL_RESPONSE_OFF },
+		{ 500, "Invalid Token: SecretID is already in use", ACL_RESPONSE_TAKEN },
+		{ 500, "Invalid Policy: A Policy with Name \"a\" already exists", ACL_RESPONSE_TAKEN },
+		{ 503, "", ACL_RESPONSE_NOT_YET },
+		{ 500, "Raft leader not found in server lookup mapping", ACL_RESPONSE_NOT_YET },
+		{ 404, "404 page not found", ACL_RESPONSE_TOO_OLD },
+		{ 500, "", ACL_RESPONSE_OTHER },
 	};
 	int64_t index = -1;
 
@@ -593,10 +593,10 @@ Test(acl, messages_of_consul)
 		cr_expect_eq(acl_read(rows[i].status, rows[i].words, &index), rows[i].word, "%s", rows[i].words);
 	cr_expect_eq(index, -1);
 	cr_expect_eq(acl_read(403, "Permission denied: ACL bootstrap no longer allowed (reset index: 11)", &index),
-	             ACL_WORD_BOOTSTRAPPED);
+	             ACL_RESPONSE_BOOTSTRAPPED);
 	cr_expect_eq(index, 11);
 	cr_expect_eq(acl_read(500, "Invalid bootstrap reset index (specified 5, reset index: 12)", &index),
-	             ACL_WORD_BOOTSTRAPPED);
+	             ACL_RESPONSE_BOOTSTRAPPED);
 	cr_expect_eq(index, 12);
 }
 

@@ -245,7 +245,7 @@ void fake_stop(struct fake *fake)
 
 int fake_run(struct fake *fake, const struct renew_request *request, struct err *err)
 {
-	struct renew_world world = {
+	struct renew_ops world = {
 		.context = fake,
 		.count = FAKE_SERVERS,
 		.server_name = fake_name,
@@ -259,7 +259,7 @@ int fake_run(struct fake *fake, const struct renew_request *request, struct err 
 		.sleep = fake_sleep,
 	};
 	struct renew_order order = { .request = request, .name = "consul", .namespace_name = "demo" };
-	struct progress progress = { .tell = fake_tell, .keep = fake_keep, .context = fake };
+	struct progress progress = { .notify = fake_tell, .check_lease = fake_keep, .context = fake };
 
 	strv_release(&fake->lines);
 	fake->calls = 0;

@@ -59,12 +59,12 @@ static int keep(void *context, struct err *err)
 
 static int run(struct fixture *fixture)
 {
-	struct progress progress = { .tell = take_line, .keep = keep, .context = fixture };
+	struct progress progress = { .notify = take_line, .check_lease = keep, .context = fixture };
 
 	buf_clear(&fixture->told);
 	err_release(&fixture->scene.err);
-	return keyring_rotate(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, &progress,
-	                      clock_monotonic_ms() + TELL_LONG_MS, &fixture->scene.err);
+	return rotate_gossip_key(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, &progress,
+	                         clock_monotonic_ms() + TELL_LONG_MS, &fixture->scene.err);
 }
 
 /* The Secret has one key, another than the old one, and the ring that one alone. */
@@ -321,7 +321,7 @@ Test(keyring, old_volumes_with_the_old_key_are_named)
 
 Test(keyring, a_failed_client_stops_it_too)
 {
-	struct snapshot snapshot;
+	struct cluster_state snapshot;
 	struct err err = ERR_INIT;
 
 	sample_init(&snapshot, 3);
@@ -335,7 +335,7 @@ Test(keyring, a_failed_client_stops_it_too)
 	err_release(&err);
 	sample_see(&snapshot, -1, "web-7", MEMBER_LEFT);
 	cr_expect_eq(keyring_check(&snapshot, &err), 0, "%s", err.message);
-	snapshot_release(&snapshot);
+	cluster_state_release(&snapshot);
 }
 
 Test(keyring, invalid_answers_are_not_quoted)

@@ -27,20 +27,20 @@ static void pack(const char *state, size_t length, struct buf *packed)
 	archive_gzip(packed, buf_text(&tar), tar.len, 0);
 }
 
-static struct backup_info inspect(const char *state, size_t length, size_t step)
+static struct snapshot_info inspect(const char *state, size_t length, size_t step)
 {
-	struct backup_check *check = backup_check_new();
+	struct snapshot_check *check = snapshot_check_new();
 	_cleanup_buf_ struct buf packed = BUF_INIT(ARCHIVE_MAX);
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct backup_info info = { 0 };
+	struct snapshot_info info = { 0 };
 
 	pack(state, length, &packed);
 	for (size_t at = 0; at < packed.len; at += step)
 		cr_assert_eq(
-		    backup_check_feed(check, packed.data + at, packed.len - at < step ? packed.len - at : step, &err),
+		    snapshot_check_feed(check, packed.data + at, packed.len - at < step ? packed.len - at : step, &err),
 		    0, "%s", err.message);
-	cr_assert_eq(backup_check_finish(check, &info, &err), 0, "%s", err.message);
-	backup_check_free(check);
+	cr_assert_eq(snapshot_check_finish(check, &info, &err), 0, "%s", err.message);
+	snapshot_check_free(check);
 	return info;
 }
 
@@ -48,52 +48,52 @@ static const struct {
 	const char *name;
 	const char *data;
 	size_t length;
-	enum backup_kind kind;
+	enum snapshot_kind kind;
 	uint64_t count;
 } cases[] = {
 #define CASE(name_, data_, kind_, count_)                                                                              \
 	{                                                                                                              \
 		name_, HEADER data_, sizeof(HEADER data_) - 1, kind_, count_                                           \
 	}
-	CASE("nothing", "", BACKUP_KEYS, 0),
+	CASE("nothing", "", SNAPSHOT_KEYS, 0),
 	CASE("two keys",
 	     "\x02\x82\xa3Key\xa1"
 	     "a\xa5Value\xc4\x02xy\x02\x81\xa3Key\xd9\x01"
 	     "b",
-	     BACKUP_KEYS, 2),
+	     SNAPSHOT_KEYS, 2),
 	CASE("a node: no service, no check",
 	     "\x00\x83\xa4Node\xa1n\xa7Service\xc0\xa5"
 	     "Check\xc0",
-	     BACKUP_NODES, 1),
+	     SNAPSHOT_NODES, 1),
 	CASE("a service",
 	     "\x00\x83\xa4Node\xa1n\xa7Service\x81\xa2ID\xa1s\xa5"
 	     "Check\xc0",
-	     BACKUP_SERVICES, 1),
+	     SNAPSHOT_SERVICES, 1),
 	CASE("a check",
 	     "\x00\x83\xa4Node\xa1n\xa7Service\xc0\xa5"
 	     "Check\x81\xa2ID\xa1s",
-	     BACKUP_CHECKS, 1),
-	CASE("a member of a member does not count", "\x00\x82\xa4Meta\x81\xa7Service\xa1x\xa4Node\xa1n", BACKUP_NODES,
+	     SNAPSHOT_CHECKS, 1),
+	CASE("a member of a member does not count", "\x00\x82\xa4Meta\x81\xa7Service\xa1x\xa4Node\xa1n", SNAPSHOT_NODES,
 	     1),
-	CASE("a longer name does not count", "\x00\x81\xa8Services\xa1x", BACKUP_NODES, 1),
+	CASE("a longer name does not count", "\x00\x81\xa8Services\xa1x", SNAPSHOT_NODES, 1),
 	CASE("all lengths of text",
 	     "\x11\xda\x00\x03"
 	     "abc\x11\xdb\x00\x00\x00\x03"
 	     "abc\x11\xc5\x00\x01"
 	     "a\x11\xc6\x00\x00\x00\x00",
-	     BACKUP_TOKENS, 4),
+	     SNAPSHOT_TOKENS, 4),
 	CASE("numbers",
 	     "\x13\x9a\x01\xff\xcc\x01\xcd\x01\x02\xce\x01\x02\x03\x04\xcf\x01\x02\x03\x04\x05\x06\x07\x08\xd0\x01"
 	     "\xca\x01\x02\x03\x04\xcb\x01\x02\x03\x04\x05\x06\x07\x08\xc3",
-	     BACKUP_POLICIES, 1),
+	     SNAPSHOT_POLICIES, 1),
 	CASE("extensions",
 	     "\x03\x93\xd4\x01\x02\xc7\x02\x05xy\xd6\x01"
 	     "abcd",
-	     BACKUP_SESSIONS, 1),
-	CASE("lists in lists", "\x16\xdc\x00\x02\x92\x90\x80\xdd\x00\x00\x00\x01\xde\x00\x01\xa1k\xa1v", BACKUP_CONFIG,
-	     1),
-	CASE("an empty record", "\x02\x80\x02\xdf\x00\x00\x00\x00", BACKUP_KEYS, 2),
-	CASE("types that are not counted", "\x10\x81\xa3Key\xa1x\x7f\xc0\x02\xc0", BACKUP_KEYS, 1),
+	     SNAPSHOT_SESSIONS, 1),
+	CASE("lists in lists", "\x16\xdc\x00\x02\x92\x90\x80\xdd\x00\x00\x00\x01\xde\x00\x01\xa1k\xa1v",
+	     SNAPSHOT_CONFIG, 1),
+	CASE("an empty record", "\x02\x80\x02\xdf\x00\x00\x00\x00", SNAPSHOT_KEYS, 2),
+	CASE("types that are not counted", "\x10\x81\xa3Key\xa1x\x7f\xc0\x02\xc0", SNAPSHOT_KEYS, 1),
 };
 
 Test(backup_content, is_counted)
@@ -102,10 +102,10 @@ Test(backup_content, is_counted)
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		for (size_t k = 0; k < ARRAY_SIZE(steps); k++) {
-			struct backup_info info = inspect(cases[i].data, cases[i].length, steps[k]);
+			struct snapshot_info info = inspect(cases[i].data, cases[i].length, steps[k]);
 			uint64_t total = 0;
 
-			for (size_t kind = 0; kind < BACKUP_KINDS; kind++)
+			for (size_t kind = 0; kind < SNAPSHOT_KINDS; kind++)
 				total += info.counts[kind];
 			cr_expect(info.counted, "%s", cases[i].name);
 			cr_expect_eq(info.counts[cases[i].kind], cases[i].count, "%s: %d", cases[i].name,

@@ -18,7 +18,7 @@ static struct member members[] = {
 
 static char *taken(const char *nodes)
 {
-	struct view view = VIEW_INIT;
+	struct agent_view view = AGENT_VIEW_INIT;
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_err_ struct err err = ERR_INIT;
 

@@ -22,7 +22,7 @@ static char *archive;
 static size_t archive_length;
 static char directory[64];
 static char *path; /* of the backup, in directory */
-static struct backup_info info;
+static struct snapshot_info info;
 static struct kube_container container = { .name = (char[]){ "consul" } };
 
 /*
@@ -148,25 +148,26 @@ TestSuite(backup, .init = set_up, .fini = tear_down, .timeout = 300);
 
 static bool has_no_leader; /* the server is a follower */
 
-static int save_within(enum ask_way via, enum ask_way asked_by, int64_t ms)
+static int save_within(enum agent_via via, enum agent_via asked_by, int64_t ms)
 {
 	struct server server = {
-		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = VIEW_INIT
+		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = AGENT_VIEW_INIT
 	};
 
 	server.pod.name = server.name;
 	server.pod.namespace_name = (char[]){ "ns" };
-	server.view.way = asked_by;
+	server.view.via = asked_by;
 	server.view.self_known = has_no_leader;
 	server.view.self.role = RAFT_FOLLOWER;
 	server.view.self.leader_address = (char[]){ "10.0.0.9:8300" }; /* a dead one, which it still names */
 	err_release(&world.err);
-	return backup_save(world.client, &server, &(struct access){ .via = via }, path, soon_ms(ms), &info, &world.err);
+	return snapshot_save(world.client, &server, &(struct access){ .via = via }, path, soon_ms(ms), &info,
+	                     &world.err);
 }
 
-static int save(enum ask_way via)
+static int save(enum agent_via via)
 {
-	return save_within(via, ASK_TUNNEL, LONG_MS);
+	return save_within(via, VIA_TUNNEL, LONG_MS);
 }
 
 static void expect_saved(int status)
@@ -204,16 +205,16 @@ static void expect_hint(const char *part)
 Test(backup, comes_through_a_tunnel)
 {
 	apiserver_add(world.server, tunnel_whole, exec_whole, NULL);
-	expect_saved(save(ASK_NONE));
+	expect_saved(save(VIA_NONE));
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 0);
 	unlink(path);
-	expect_saved(save(ASK_TUNNEL));
+	expect_saved(save(VIA_TUNNEL));
 }
 
 Test(backup, comes_by_exec)
 {
 	apiserver_add(world.server, NULL, exec_whole, NULL);
-	expect_saved(save(ASK_EXEC));
+	expect_saved(save(VIA_EXEC));
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/portforward"), 0);
 }
 
@@ -230,24 +231,24 @@ Test(backup, is_a_stale_read_where_there_is_no_leader)
 
 	has_no_leader = true;
 	apiserver_add(world.server, tunnel, exec, NULL);
-	expect_saved(save(ASK_TUNNEL));
+	expect_saved(save(VIA_TUNNEL));
 	unlink(path);
-	expect_saved(save(ASK_EXEC));
+	expect_saved(save(VIA_EXEC));
 }
 
 Test(backup, comes_by_exec_where_that_was_the_way_to_ask)
 {
 	apiserver_add(world.server, tunnel_whole, exec_whole, NULL);
-	expect_saved(save_within(ASK_NONE, ASK_EXEC, LONG_MS));
+	expect_saved(save_within(VIA_NONE, VIA_EXEC, LONG_MS));
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/portforward"), 0);
 }
 
 Test(backup, comes_by_exec_where_there_is_no_tunnel)
 {
 	apiserver_add(world.server, NULL, exec_whole, no_tunnel);
-	expect_saved(save(ASK_NONE));
+	expect_saved(save(VIA_NONE));
 	unlink(path);
-	expect_failure(save(ASK_TUNNEL), ERR_UNREACHABLE, "connection refused");
+	expect_failure(save(VIA_TUNNEL), ERR_UNREACHABLE, "connection refused");
 }
 
 /* The container may have a token. */
@@ -258,7 +259,7 @@ Test(backup, comes_by_exec_where_the_tunnel_is_denied)
 	};
 
 	apiserver_add(world.server, denied, exec_whole, NULL);
-	expect_saved(save(ASK_NONE));
+	expect_saved(save(VIA_NONE));
 }
 
 /* ------------------------------------------------------------------------------------------ refused */
@@ -279,11 +280,11 @@ Test(backup, is_denied_by_both_ways)
 
 	apiserver_add(world.server, denied, exec_denied, NULL);
 	expect_failure(
-	    save(ASK_TUNNEL), ERR_FORBIDDEN,
+	    save(VIA_TUNNEL), ERR_FORBIDDEN,
 	    "pod consul-0: Consul refuses the snapshot (Permission denied): it needs a management token (acl = write)");
-	expect_failure(save(ASK_EXEC), ERR_FORBIDDEN, "it needs a management token (acl = write)");
+	expect_failure(save(VIA_EXEC), ERR_FORBIDDEN, "it needs a management token (acl = write)");
 	expect_hint("CONSUL_HTTP_TOKEN");
-	expect_failure(save(ASK_NONE), ERR_FORBIDDEN, "it needs a management token (acl = write)");
+	expect_failure(save(VIA_NONE), ERR_FORBIDDEN, "it needs a management token (acl = write)");
 	cr_assert_eq(strncmp(world.err.message, "pod consul-0: Consul refuses", 28), 0, "%s", world.err.message);
 	expect_hint("CONSUL_HTTP_TOKEN");
 }
@@ -298,7 +299,7 @@ Test(backup, is_not_tried_again_when_consul_cannot)
 	};
 
 	apiserver_add(world.server, error, exec_whole, NULL);
-	expect_failure(save(ASK_NONE), ERR_UNAVAILABLE,
+	expect_failure(save(VIA_NONE), ERR_UNAVAILABLE,
 	               "pod consul-0: Consul answered /v1/snapshot with 500: No cluster ^[[2Jleader");
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 0);
 }
@@ -341,7 +342,7 @@ Test(backup, exits_are_told_apart)
 		struct apiserver_exec execs[2] = { { .pod = "*", .answer = rows[i].answer }, { 0 } };
 
 		apiserver_add(world.server, NULL, execs, NULL);
-		expect_failure(save(ASK_EXEC), rows[i].kind, rows[i].part);
+		expect_failure(save(VIA_EXEC), rows[i].kind, rows[i].part);
 		if (rows[i].hint)
 			expect_hint(rows[i].hint);
 	}
@@ -356,7 +357,7 @@ Test(backup, reports_why_both_ways_fail)
 	};
 
 	apiserver_add(world.server, NULL, no_shell, no_tunnel);
-	expect_failure(save(ASK_NONE), ERR_UNREACHABLE,
+	expect_failure(save(VIA_NONE), ERR_UNREACHABLE,
 	               "by tunnel: pod consul-0 port 8500: nothing listens on that port (connection refused); "
 	               "by exec: pod consul-0: a snapshot by exec needs a shell");
 	expect_hint("use a tunnel: --via tunnel; it needs permission to create pods/portforward");
@@ -377,12 +378,12 @@ Test(backup, half_an_archive_through_a_tunnel)
 	};
 
 	apiserver_add(world.server, cut, exec_whole, NULL);
-	expect_failure(save(ASK_NONE), ERR_INVALID,
+	expect_failure(save(VIA_NONE), ERR_INVALID,
 	               "the snapshot of pod consul-0 is incomplete: the archive ends after");
 	apiserver_add(world.server, further, NULL, NULL);
-	expect_failure(save(ASK_NONE), ERR_INVALID, "is incomplete: there is data after the end of the archive");
+	expect_failure(save(VIA_NONE), ERR_INVALID, "is incomplete: there is data after the end of the archive");
 	apiserver_add(world.server, text, NULL, NULL);
-	expect_failure(save(ASK_NONE), ERR_INVALID, "is incomplete: it is not a gzip archive");
+	expect_failure(save(VIA_NONE), ERR_INVALID, "is incomplete: it is not a gzip archive");
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 0, "another way gives no better archive");
 }
 
@@ -398,7 +399,7 @@ Test(backup, an_answer_that_does_not_end)
 	int64_t ms = SHORT_MS;
 
 	apiserver_add(world.server, cut, NULL, NULL);
-	while (save_within(ASK_NONE, ASK_TUNNEL, ms) < 0 && world.err.kind == ERR_TIMEOUT && !world.err.hint)
+	while (save_within(VIA_NONE, VIA_TUNNEL, ms) < 0 && world.err.kind == ERR_TIMEOUT && !world.err.hint)
 		ms = patience_more(ms);
 	expect_failure(-1, ERR_TIMEOUT, "/v1/snapshot");
 	expect_hint("received 3 bytes: allow more time");
@@ -434,7 +435,7 @@ Test(backup, an_answer_that_broke_off_at_consuls_own_limit)
 		_cleanup_err_ struct err err = ERR_INIT;
 
 		err_set(&err, rows[i].kind, "%s", rows[i].message);
-		backup_explain_end(rows[i].bytes, rows[i].elapsed_ms, &err);
+		snapshot_explain_end(rows[i].bytes, rows[i].elapsed_ms, &err);
 		if (rows[i].hint)
 			cr_expect(err.hint && strstr(err.hint, rows[i].hint), "%zu: %s", i, err.hint);
 		else
@@ -457,12 +458,12 @@ Test(backup, half_an_archive_by_exec)
 	};
 
 	apiserver_add(world.server, NULL, cut, NULL);
-	expect_failure(save(ASK_EXEC), ERR_INVALID,
+	expect_failure(save(VIA_EXEC), ERR_INVALID,
 	               "the snapshot of pod consul-0 is incomplete: the archive ends after");
 	apiserver_add(world.server, NULL, dropped, NULL);
-	expect_failure(save(ASK_EXEC), ERR_PROTOCOL, "without the command's exit status");
+	expect_failure(save(VIA_EXEC), ERR_PROTOCOL, "without the command's exit status");
 	apiserver_add(world.server, NULL, failed, NULL);
-	expect_failure(save(ASK_EXEC), ERR_UNAVAILABLE, "failed with exit code 1: cat: I/O error");
+	expect_failure(save(VIA_EXEC), ERR_UNAVAILABLE, "failed with exit code 1: cat: I/O error");
 }
 
 /* What came of the tunnel's answer must not be in front of what comes by exec. */
@@ -478,7 +479,7 @@ Test(backup, begins_again_by_exec)
 	};
 
 	apiserver_add(world.server, dies, exec_whole, NULL);
-	expect_saved(save(ASK_NONE));
+	expect_saved(save(VIA_NONE));
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 1);
 }
 
@@ -496,13 +497,13 @@ Test(backup, nothing_is_overwritten)
 	static const struct apiserver_exec rival[] = { { .pod = "*", .make = make_rival, .context = &whole }, { 0 } };
 
 	apiserver_add(world.server, tunnel_whole, rival, NULL);
-	cr_assert_eq(save(ASK_EXEC), -1);
+	cr_assert_eq(save(VIA_EXEC), -1);
 	for (size_t i = 0; i < 2; i++) {
 		cr_assert_eq(world.err.kind, ERR_CONFIG);
 		cr_assert(str_ends_with(world.err.message, "/backup.tgz already exists"), "%s", world.err.message);
 		expect_hint("choose another file name");
 		cr_assert_eq(count_files(), 1);
-		cr_assert_eq(save(ASK_TUNNEL), -1);
+		cr_assert_eq(save(VIA_TUNNEL), -1);
 	}
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/portforward"), 0, "that was known before");
 	err_release(&world.err);
@@ -514,7 +515,7 @@ Test(backup, a_link_that_leads_nowhere_is_not_followed)
 {
 	apiserver_add(world.server, tunnel_whole, NULL, NULL);
 	cr_assert_eq(symlink("nowhere", path), 0);
-	cr_assert_eq(save(ASK_NONE), -1);
+	cr_assert_eq(save(VIA_NONE), -1);
 	cr_assert_eq(world.err.kind, ERR_CONFIG);
 	cr_assert_eq(count_files(), 1);
 }
@@ -523,17 +524,17 @@ Test(backup, names_that_cannot_be)
 {
 	apiserver_add(world.server, tunnel_whole, NULL, NULL);
 	replace_path(file_join(directory, "no/backup.tgz"));
-	expect_failure(save(ASK_NONE), ERR_CONFIG, "/no/: No such file or directory");
+	expect_failure(save(VIA_NONE), ERR_CONFIG, "/no/: No such file or directory");
 	replace_path(file_join(directory, ""));
-	expect_failure(save(ASK_NONE), ERR_CONFIG, "is not a file name");
+	expect_failure(save(VIA_NONE), ERR_CONFIG, "is not a file name");
 	replace_path(file_join(directory, ".."));
-	expect_failure(save(ASK_NONE), ERR_CONFIG, "is not a file name");
+	expect_failure(save(VIA_NONE), ERR_CONFIG, "is not a file name");
 	replace_path(xstrdup(""));
-	expect_failure(save(ASK_NONE), ERR_CONFIG, "\"\" is not a file name");
+	expect_failure(save(VIA_NONE), ERR_CONFIG, "\"\" is not a file name");
 	replace_path(xstrdup("/dev/null/backup.tgz"));
-	expect_failure(save(ASK_NONE), ERR_CONFIG, "cannot write /dev/null/backup.tgz: ");
+	expect_failure(save(VIA_NONE), ERR_CONFIG, "cannot write /dev/null/backup.tgz: ");
 	replace_path(xstrdup("/proc/backup.tgz"));
-	expect_failure(save(ASK_NONE), ERR_CONFIG, "cannot write /proc/backup.tgz: ");
+	expect_failure(save(VIA_NONE), ERR_CONFIG, "cannot write /proc/backup.tgz: ");
 	cr_assert_eq(apiserver_request_total(world.server), 0, "Consul was asked for nothing");
 }
 
@@ -544,9 +545,9 @@ Test(backup, a_disk_without_hard_links)
 
 	apiserver_add(world.server, tunnel_whole, rival, NULL);
 	linkat_fails = EPERM;
-	expect_saved(save(ASK_NONE));
+	expect_saved(save(VIA_NONE));
 	unlink(path);
-	cr_assert_eq(save(ASK_EXEC), -1);
+	cr_assert_eq(save(VIA_EXEC), -1);
 	cr_assert(str_ends_with(world.err.message, "/backup.tgz already exists"), "%s", world.err.message);
 	cr_assert_eq(count_files(), 1);
 }
@@ -555,7 +556,7 @@ Test(backup, a_full_disk)
 {
 	apiserver_add(world.server, tunnel_whole, NULL, NULL);
 	fsync_fails = ENOSPC;
-	expect_failure(save(ASK_NONE), ERR_CONFIG, "/backup.tgz: No space left on device");
+	expect_failure(save(VIA_NONE), ERR_CONFIG, "/backup.tgz: No space left on device");
 	expect_hint("free some space, or choose a file on another disk");
 }
 
@@ -567,10 +568,10 @@ Test(backup, a_disk_that_takes_no_more)
 	apiserver_add(world.server, tunnel_whole, exec_whole, NULL);
 	signal(SIGXFSZ, SIG_IGN);
 	cr_assert_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
-	expect_failure(save(ASK_NONE), ERR_CONFIG, "/backup.tgz: File too large");
+	expect_failure(save(VIA_NONE), ERR_CONFIG, "/backup.tgz: File too large");
 	cr_assert_eq(strncmp(world.err.message, "cannot write /tmp/", 18), 0, "%s", world.err.message);
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 0);
-	expect_failure(save(ASK_EXEC), ERR_CONFIG, "/backup.tgz: File too large");
+	expect_failure(save(VIA_EXEC), ERR_CONFIG, "/backup.tgz: File too large");
 }
 
 Test(backup, an_interrupt_leaves_nothing)
@@ -582,9 +583,9 @@ Test(backup, an_interrupt_leaves_nothing)
 	cr_assert_eq(pipe(ends), 0);
 	cr_assert_eq(write(ends[1], "", 1), 1);
 	loop_set_interrupt(world.loop, ends[0]);
-	expect_failure(save(ASK_EXEC), ERR_INTERRUPTED, "");
-	expect_failure(save(ASK_TUNNEL), ERR_INTERRUPTED, "");
-	expect_failure(save(ASK_NONE), ERR_INTERRUPTED, "");
+	expect_failure(save(VIA_EXEC), ERR_INTERRUPTED, "");
+	expect_failure(save(VIA_TUNNEL), ERR_INTERRUPTED, "");
+	expect_failure(save(VIA_NONE), ERR_INTERRUPTED, "");
 	close(ends[0]);
 	close(ends[1]);
 }

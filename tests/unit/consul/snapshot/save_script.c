@@ -60,15 +60,15 @@ static void save(void)
 {
 	struct kube_container container = { .name = (char[]){ "consul" } };
 	struct server server = {
-		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = VIEW_INIT
+		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = AGENT_VIEW_INIT
 	};
 	_cleanup_free_ char *path = file_join(directory, "backup.tgz");
-	struct backup_info info;
+	struct snapshot_info info;
 
 	server.pod.name = server.name;
 	server.pod.namespace_name = (char[]){ "ns" };
-	cr_assert_eq(backup_save(world.client, &server, &(struct access){ .via = ASK_EXEC }, path, soon_ms(LONG_MS),
-	                         &info, &world.err),
+	cr_assert_eq(snapshot_save(world.client, &server, &(struct access){ .via = VIA_EXEC }, path, soon_ms(LONG_MS),
+	                           &info, &world.err),
 	             0, "%s", world.err.message);
 }
 

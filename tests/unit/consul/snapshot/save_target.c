@@ -17,7 +17,7 @@ static char *archive;
 static size_t archive_length;
 static char directory[64];
 static char *path; /* in directory */
-static struct backup_info info;
+static struct snapshot_info info;
 static struct kube_container container = { .name = (char[]){ "consul" } };
 
 static void make_answer(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -67,7 +67,7 @@ static void tear_down(void)
 	free(archive);
 }
 
-TestSuite(backup_target, .init = set_up, .fini = tear_down, .timeout = 300);
+TestSuite(snapshot_target, .init = set_up, .fini = tear_down, .timeout = 300);
 
 struct poured {
 	size_t length, pieces;
@@ -90,29 +90,29 @@ static void hear(void *context, uint64_t total)
 	((struct poured *)context)->told = total;
 }
 
-static int fetch_within(const struct backup_target *target, enum ask_way via, int64_t milliseconds)
+static int fetch_within(const struct snapshot_target *target, enum agent_via via, int64_t milliseconds)
 {
 	struct server server = {
-		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = VIEW_INIT
+		.name = (char[]){ "consul-0" }, .has_pod = true, .container = &container, .view = AGENT_VIEW_INIT
 	};
 
 	server.pod.name = server.name;
 	server.pod.namespace_name = (char[]){ "ns" };
 	err_release(&world.err);
-	return backup_fetch(world.client, &server, &(struct access){ .via = via }, target, soon_ms(milliseconds), &info,
-	                    &world.err);
+	return snapshot_download(world.client, &server, &(struct access){ .via = via }, target, soon_ms(milliseconds),
+	                         &info, &world.err);
 }
 
-static int fetch(const struct backup_target *target)
+static int fetch(const struct snapshot_target *target)
 {
-	return fetch_within(target, ASK_NONE, LONG_MS);
+	return fetch_within(target, VIA_NONE, LONG_MS);
 }
 
 /* On a busy machine the first deadline may pass before any data arrives: then again with more time. */
-static void expect_later_deadline(enum ask_way via)
+static void expect_later_deadline(enum agent_via via)
 {
 	struct poured poured = { 0 };
-	struct backup_target target = { .on_bytes = hear, .on_bytes_context = &poured, .idle_ms = 200 };
+	struct snapshot_target target = { .on_bytes = hear, .on_bytes_context = &poured, .idle_ms = 200 };
 	int64_t begun_ms;
 
 	do {
@@ -124,7 +124,7 @@ static void expect_later_deadline(enum ask_way via)
 	cr_assert_geq(clock_monotonic_ms() - begun_ms, target.idle_ms);
 }
 
-Test(backup_target, data_moves_the_deadline_and_silence_ends_it)
+Test(snapshot_target, data_moves_the_deadline_and_silence_ends_it)
 {
 	static const struct apiserver_route routes[] = {
 		{ .pod = "*",
@@ -138,13 +138,13 @@ Test(backup_target, data_moves_the_deadline_and_silence_ends_it)
 
 	execs[0].answer.output = archive;
 	apiserver_add(world.server, routes, execs, NULL);
-	expect_later_deadline(ASK_TUNNEL);
-	expect_later_deadline(ASK_EXEC);
+	expect_later_deadline(VIA_TUNNEL);
+	expect_later_deadline(VIA_EXEC);
 }
 
-Test(backup_target, replaces_a_file_only_if_that_is_asked_for)
+Test(snapshot_target, replaces_a_file_only_if_that_is_asked_for)
 {
-	const struct backup_target target = { .path = path, .replaces_file = true };
+	const struct snapshot_target target = { .path = path, .replaces_file = true };
 	FILE *file = fopen(path, "wx");
 
 	cr_assert(file && fputs("old", file) >= 0 && fclose(file) == 0);
@@ -161,10 +161,10 @@ Test(backup_target, replaces_a_file_only_if_that_is_asked_for)
 	cr_assert(strstr(world.err.message, "not a regular file"), "%s", world.err.message);
 }
 
-Test(backup_target, goes_to_a_sink_as_it_arrives)
+Test(snapshot_target, goes_to_a_sink_as_it_arrives)
 {
 	struct poured poured = { 0 };
-	struct backup_target target = {
+	struct snapshot_target target = {
 		.sink = pour, .sink_context = &poured, .on_bytes = hear, .on_bytes_context = &poured
 	};
 
@@ -174,13 +174,13 @@ Test(backup_target, goes_to_a_sink_as_it_arrives)
 	cr_assert_eq(poured.told, archive_length);
 	cr_assert_eq(info.index, 23);
 	cr_assert_eq(count_files(), 0);
-	target = (struct backup_target){ 0 };
+	target = (struct snapshot_target){ 0 };
 	cr_assert_eq(fetch(&target), 0, "%s", world.err.message);
-	cr_assert_eq(info.counts[BACKUP_NODES], 3);
+	cr_assert_eq(info.counts[SNAPSHOT_NODES], 3);
 }
 
 /* Exec would give all of it again, after what the sink has already. */
-Test(backup_target, does_not_begin_again_after_half_a_sink)
+Test(snapshot_target, does_not_begin_again_after_half_a_sink)
 {
 	static const struct apiserver_route cut[] = {
 		{ .pod = "*",
@@ -191,7 +191,7 @@ Test(backup_target, does_not_begin_again_after_half_a_sink)
 	};
 	static const struct apiserver_exec any[] = { { .pod = "*", .command = "*" }, { 0 } };
 	struct poured poured = { 0 };
-	const struct backup_target target = { .sink = pour, .sink_context = &poured };
+	const struct snapshot_target target = { .sink = pour, .sink_context = &poured };
 
 	apiserver_add(world.server, cut, any, NULL);
 	cr_assert_eq(fetch(&target), -1);

@@ -36,7 +36,7 @@ static void fill_state(void)
 		good_state[i] = (char)(i * i % 251);
 }
 
-TestSuite(backup_check, .init = fill_state, .timeout = 300);
+TestSuite(snapshot_check, .init = fill_state, .timeout = 300);
 
 static void add_sums(struct buf *tar, const struct files *files)
 {
@@ -69,17 +69,17 @@ static void add_files(struct buf *tar, const struct files *files)
 }
 
 /* -1 with err, or 0. */
-static int check(const void *data, size_t length, size_t step, struct backup_info *info, struct err *err)
+static int check(const void *data, size_t length, size_t step, struct snapshot_info *info, struct err *err)
 {
-	struct backup_check *archive = backup_check_new();
+	struct snapshot_check *archive = snapshot_check_new();
 	int status = 0;
 
 	for (size_t at = 0; status == 0 && at < length; at += step)
 		status =
-		    backup_check_feed(archive, (const char *)data + at, length - at < step ? length - at : step, err);
+		    snapshot_check_feed(archive, (const char *)data + at, length - at < step ? length - at : step, err);
 	if (status == 0)
-		status = backup_check_finish(archive, info, err);
-	backup_check_free(archive);
+		status = snapshot_check_finish(archive, info, err);
+	snapshot_check_free(archive);
 	return status;
 }
 
@@ -89,7 +89,7 @@ static void expect_error(const void *data, size_t length, const char *part)
 
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
 		_cleanup_err_ struct err err = ERR_INIT;
-		struct backup_info info;
+		struct snapshot_info info;
 
 		cr_assert_eq(check(data, length, steps[i], &info, &err), -1, "no error: %s", part);
 		cr_assert_eq(err.kind, ERR_INVALID, "%d: %s", (int)err.kind, err.message);
@@ -103,7 +103,7 @@ static void expect_whole(const void *data, size_t length)
 
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
 		_cleanup_err_ struct err err = ERR_INIT;
-		struct backup_info info = { 0 };
+		struct snapshot_info info = { 0 };
 
 		cr_assert_eq(check(data, length, steps[i], &info, &err), 0, "%s", err.message);
 		cr_assert_eq(info.index, 23);
@@ -136,7 +136,7 @@ static void expect_files(const struct files *files, const char *part)
 
 /* ------------------------------------------------------------------------------------------- whole */
 
-Test(backup_check, a_real_archive_is_whole)
+Test(snapshot_check, a_real_archive_is_whole)
 {
 	size_t length;
 	_cleanup_free_ char *real = fixture_read(REAL, &length);
@@ -144,29 +144,29 @@ Test(backup_check, a_real_archive_is_whole)
 	expect_whole(real, length);
 }
 
-Test(backup_check, tells_what_is_in_a_real_archive)
+Test(snapshot_check, tells_what_is_in_a_real_archive)
 {
 	size_t length;
 	_cleanup_free_ char *real = fixture_read(REAL, &length);
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct backup_info info = { 0 };
+	struct snapshot_info info = { 0 };
 
 	cr_assert_eq(check(real, length, 5, &info, &err), 0, "%s", err.message);
 	cr_expect_eq(info.version, 1);
 	cr_expect_eq(info.saved_at, 1795353097); /* in the archive's id */
 	cr_expect(info.counted);
-	cr_expect_eq(info.counts[BACKUP_NODES], 3);
-	cr_expect_eq(info.counts[BACKUP_SERVICES], 3);
-	cr_expect_eq(info.counts[BACKUP_CHECKS], 3);
-	cr_expect_eq(info.counts[BACKUP_KEYS], 0);
+	cr_expect_eq(info.counts[SNAPSHOT_NODES], 3);
+	cr_expect_eq(info.counts[SNAPSHOT_SERVICES], 3);
+	cr_expect_eq(info.counts[SNAPSHOT_CHECKS], 3);
+	cr_expect_eq(info.counts[SNAPSHOT_KEYS], 0);
 }
 
-Test(backup_check, our_own_is_whole)
+Test(snapshot_check, our_own_is_whole)
 {
 	expect_files(&(struct files)GOOD_FILES, NULL);
 }
 
-Test(backup_check, a_state_of_whole_blocks_and_an_empty_one_are_whole)
+Test(snapshot_check, a_state_of_whole_blocks_and_an_empty_one_are_whole)
 {
 	struct files files = GOOD_FILES;
 
@@ -177,7 +177,7 @@ Test(backup_check, a_state_of_whole_blocks_and_an_empty_one_are_whole)
 	expect_files(&files, NULL);
 }
 
-Test(backup_check, a_further_file_is_fine_when_it_is_listed)
+Test(snapshot_check, a_further_file_is_fine_when_it_is_listed)
 {
 	struct files files = GOOD_FILES;
 
@@ -186,7 +186,7 @@ Test(backup_check, a_further_file_is_fine_when_it_is_listed)
 	expect_files(&files, NULL);
 }
 
-Test(backup_check, sums_may_be_written_as_sha256sum_does)
+Test(snapshot_check, sums_may_be_written_as_sha256sum_does)
 {
 	_cleanup_buf_ struct buf sums = BUF_TEXT;
 	struct files files = GOOD_FILES;
@@ -201,7 +201,7 @@ Test(backup_check, sums_may_be_written_as_sha256sum_does)
 	expect_files(&files, NULL);
 }
 
-Test(backup_check, zeros_may_follow_the_end_of_the_tar)
+Test(snapshot_check, zeros_may_follow_the_end_of_the_tar)
 {
 	struct buf tar = BUF_INIT(ARCHIVE_MAX);
 
@@ -241,7 +241,7 @@ static void end(struct buf *tar, const char *part)
 	expect_tar(tar, part);
 }
 
-Test(backup_check, reads_every_form_of_name_and_size)
+Test(snapshot_check, reads_every_form_of_name_and_size)
 {
 	struct buf tar;
 
@@ -268,7 +268,7 @@ Test(backup_check, reads_every_form_of_name_and_size)
 
 /* ---------------------------------------------------------------------------------------- damaged */
 
-Test(backup_check, cut_off_anywhere_is_not_whole)
+Test(snapshot_check, cut_off_anywhere_is_not_whole)
 {
 	size_t length;
 	_cleanup_free_ char *real = fixture_read(REAL, &length);
@@ -276,7 +276,7 @@ Test(backup_check, cut_off_anywhere_is_not_whole)
 	expect_error(real, 0, "it is empty");
 	for (size_t i = 1; i < length; i++) {
 		_cleanup_err_ struct err err = ERR_INIT;
-		struct backup_info info;
+		struct snapshot_info info;
 
 		cr_assert_eq(check(real, i, 100, &info, &err), -1, "%zu", i);
 		cr_assert_eq(err.kind, ERR_INVALID);
@@ -303,7 +303,7 @@ static void unpack(const char *packed, size_t length, struct buf *out)
  * Up to byte 10 are things that do not matter: when it was packed, and by what. Further on there are bits that mean
  * nothing, between blocks: then all that is in the archive must be the same.
  */
-Test(backup_check, one_wrong_byte_anywhere_is_found)
+Test(snapshot_check, one_wrong_byte_anywhere_is_found)
 {
 	size_t length, same = 0;
 	_cleanup_free_ char *real = fixture_read(REAL, &length);
@@ -313,7 +313,7 @@ Test(backup_check, one_wrong_byte_anywhere_is_found)
 	for (size_t i = 10; i < length; i++) {
 		_cleanup_err_ struct err err = ERR_INIT;
 		_cleanup_buf_ struct buf other = BUF_INIT(ARCHIVE_MAX);
-		struct backup_info info;
+		struct snapshot_info info;
 
 		real[i] = (char)~real[i];
 		if (check(real, length, 100, &info, &err) == 0) {
@@ -329,7 +329,7 @@ Test(backup_check, one_wrong_byte_anywhere_is_found)
 }
 
 /* The same where gzip's own sum is right: the byte was wrong before it was packed. */
-Test(backup_check, one_wrong_byte_in_the_files_is_found)
+Test(snapshot_check, one_wrong_byte_in_the_files_is_found)
 {
 	struct buf good = BUF_INIT(ARCHIVE_MAX);
 
@@ -340,7 +340,7 @@ Test(backup_check, one_wrong_byte_in_the_files_is_found)
 		_cleanup_err_ struct err err = ERR_INIT;
 		bool is_padding = (i >= 512 + sizeof(good_meta) && i < 1024) || (i >= 1536 + 700 && i < 2560) ||
 		                  (i >= 3072 + 2 * 77 && i < 3584);
-		struct backup_info info;
+		struct snapshot_info info;
 
 		good.data[i] ^= 1;
 		archive_gzip(&packed, good.data, good.len, 1);
@@ -351,7 +351,7 @@ Test(backup_check, one_wrong_byte_in_the_files_is_found)
 	buf_release(&good);
 }
 
-Test(backup_check, wrong_sums_are_told_by_name)
+Test(snapshot_check, wrong_sums_are_told_by_name)
 {
 	struct files files = GOOD_FILES;
 	_cleanup_buf_ struct buf sums = BUF_TEXT;
@@ -372,7 +372,7 @@ Test(backup_check, wrong_sums_are_told_by_name)
 	expect_files(&files, "the archive has no ^[[2J, which SHA256SUMS lists");
 }
 
-Test(backup_check, missing_files_are_told_by_name)
+Test(snapshot_check, missing_files_are_told_by_name)
 {
 	struct files no_meta = GOOD_FILES, no_state = GOOD_FILES, no_sums = GOOD_FILES, nothing = { .no_sums = true };
 
@@ -385,7 +385,7 @@ Test(backup_check, missing_files_are_told_by_name)
 	expect_files(&nothing, "the archive has no meta.json");
 }
 
-Test(backup_check, files_that_do_not_belong_there)
+Test(snapshot_check, files_that_do_not_belong_there)
 {
 	struct files unlisted = GOOD_FILES;
 	struct buf tar;
@@ -408,7 +408,7 @@ Test(backup_check, files_that_do_not_belong_there)
 	end(&tar, "the archive contains more than 16 files");
 }
 
-Test(backup_check, limits)
+Test(snapshot_check, limits)
 {
 	static char long_text[1200 * 1024];
 	struct files files = GOOD_FILES;
@@ -428,7 +428,7 @@ Test(backup_check, limits)
 	end(&tar, "its tar has an extended header of more than 16384 bytes");
 }
 
-Test(backup_check, what_meta_json_must_say)
+Test(snapshot_check, what_meta_json_must_say)
 {
 	static const struct {
 		const char *meta, *part;
@@ -450,7 +450,7 @@ Test(backup_check, what_meta_json_must_say)
 	}
 }
 
-Test(backup_check, damaged_tars)
+Test(snapshot_check, damaged_tars)
 {
 	static const char *const records[] = { "x", "5 a=b\n", "99 path=a\n", "0 a=b\n", "3 \n\n", "6 a=b\nx" };
 	struct files files = GOOD_FILES;
@@ -486,7 +486,7 @@ Test(backup_check, damaged_tars)
 	expect_tar(&tar, "the archive ends too early: its tar has no end");
 }
 
-Test(backup_check, what_is_no_archive)
+Test(snapshot_check, what_is_no_archive)
 {
 	static const char text[] = "rpc error making call: No cluster leader";
 	size_t length;

@@ -57,7 +57,7 @@ static void put(const char *path, const char *name)
 static void expect(const char *env_file, const char *env_dir, const char *expected)
 {
 	const struct kube_authorities_inputs inputs = { .env_file = env_file, .env_dir = env_dir, .root = root };
-	_cleanup_free_ char *pem = kube_authorities_read(&inputs);
+	_cleanup_free_ char *pem = kube_system_ca_read(&inputs);
 	_cleanup_free_ char *names = xstrdup("");
 
 	for (const char *at = pem; at && (at = strstr(at, "-----BEGIN CERTIFICATE-----\n"));) {
@@ -74,7 +74,7 @@ Test(authorities, no_authorities_are_no_error)
 
 	expect(NULL, NULL, "");
 	expect("/nonexistent", "/nonexistent:", "");
-	cr_expect_null(kube_authorities_read(&nowhere));
+	cr_expect_null(kube_system_ca_read(&nowhere));
 }
 
 Test(authorities, the_first_file_with_certificates)
@@ -123,6 +123,6 @@ Test(authorities, a_file_above_the_maximum_is_skipped)
 {
 	put(DEBIAN, "debian");
 	put(FEDORA, "fedora");
-	cr_assert_eq(truncate(DEBIAN, (off_t)KUBE_AUTHORITIES_MAX), 0);
+	cr_assert_eq(truncate(DEBIAN, (off_t)KUBE_SYSTEM_CA_MAX), 0);
 	expect(NULL, NULL, "fedora ");
 }

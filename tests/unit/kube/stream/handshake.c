@@ -8,7 +8,7 @@
 #include "util/str.h"
 
 /* The example of RFC 6455, section 1.3. */
-static const struct upgrade_key rfc_key = { "dGhlIHNhbXBsZSBub25jZQ==" };
+static const struct handshake_key rfc_key = { "dGhlIHNhbXBsZSBub25jZQ==" };
 #define RFC_ACCEPT "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
 #define V4         "v4.channel.k8s.io"
 #define GOOD_HEADERS                                                                                                   \
@@ -17,22 +17,22 @@ static const struct upgrade_key rfc_key = { "dGhlIHNhbXBsZSBub25jZQ==" };
 #define GOOD "HTTP/1.1 101 Switching Protocols\r\n" GOOD_HEADERS "\r\n"
 
 /* Feeds text in pieces of step bytes; the connection ends after it when ends. Returns what feed or end returned. */
-static int feed(struct upgrade_answer *answer, const char *text, size_t length, size_t step, bool ends, size_t *used,
+static int feed(struct handshake_answer *answer, const char *text, size_t length, size_t step, bool ends, size_t *used,
                 struct err *err)
 {
-	upgrade_answer_init(answer, &rfc_key, V4);
+	handshake_answer_init(answer, &rfc_key, V4);
 	*used = 0;
-	while (*used < length && answer->phase == UPGRADE_READING) {
+	while (*used < length && answer->phase == HANDSHAKE_READING) {
 		size_t count = length - *used < step ? length - *used : step, taken = 0;
 		/* A copy of just these bytes, so that a sanitizer sees a read past them. */
 		_cleanup_free_ char *piece = xmalloc(count);
 
 		memcpy(piece, text + *used, count);
-		if (upgrade_answer_feed(answer, piece, count, &taken, err) < 0)
+		if (handshake_answer_feed(answer, piece, count, &taken, err) < 0)
 			return -1;
 		*used += taken;
 	}
-	return ends ? upgrade_answer_end(answer, err) : 0;
+	return ends ? handshake_answer_end(answer, err) : 0;
 }
 
 static const size_t steps[] = { 1, 2, 3, 5, 7, 16, 64, 1000, 100000 };
@@ -40,7 +40,7 @@ static const size_t steps[] = { 1, 2, 3, 5, 7, 16, 64, 1000, 100000 };
 static void expect_failure(const char *text, size_t length, bool ends, enum err_kind kind, const char *part)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
-		struct upgrade_answer answer;
+		struct handshake_answer answer;
 		_cleanup_err_ struct err err = ERR_INIT;
 		size_t used;
 
@@ -48,38 +48,38 @@ static void expect_failure(const char *text, size_t length, bool ends, enum err_
 		             steps[i]);
 		cr_assert_eq(err.kind, kind, "%s", err.message);
 		cr_assert(strstr(err.message, part), "%s", err.message);
-		upgrade_answer_release(&answer);
+		handshake_answer_release(&answer);
 	}
 }
 
 static void expect_refusal(const char *text, bool ends, long status, const char *body)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
-		struct upgrade_answer answer;
+		struct handshake_answer answer;
 		_cleanup_err_ struct err err = ERR_INIT;
 		size_t used;
 
 		cr_assert_eq(feed(&answer, text, strlen(text), steps[i], ends, &used, &err), 0, "%s", err.message);
-		cr_assert_eq(answer.phase, UPGRADE_REFUSED, "%s: step %zu", text, steps[i]);
+		cr_assert_eq(answer.phase, HANDSHAKE_REFUSED, "%s: step %zu", text, steps[i]);
 		cr_assert_eq(answer.status, status);
 		cr_assert_str_eq(buf_text(&answer.body), body);
-		upgrade_answer_release(&answer);
+		handshake_answer_release(&answer);
 	}
 }
 
 Test(upgrade, request_is_one_head)
 {
 	static const char *const headers[] = { "Authorization: Bearer secret", "User-Agent: kubectl-consul" };
-	struct upgrade_request request = { .path = "/api/v1/x?command=a%20b",
-		                           .authority = "host:6443",
-		                           .protocol = V4,
-		                           .headers = headers,
-		                           .header_count = 2,
-		                           .key = &rfc_key };
+	struct handshake_request request = { .path = "/api/v1/x?command=a%20b",
+		                             .authority = "host:6443",
+		                             .protocol = V4,
+		                             .headers = headers,
+		                             .header_count = 2,
+		                             .key = &rfc_key };
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(upgrade_request_render(&request, &out, &err), 0);
+	cr_assert_eq(handshake_request_render(&request, &out, &err), 0);
 	cr_assert_str_eq(
 	    buf_text(&out),
 	    "GET /api/v1/x?command=a%20b HTTP/1.1\r\nHost: host:6443\r\n"
@@ -95,15 +95,15 @@ Test(upgrade, the_request_refuses_line_breaks)
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	for (size_t i = 0; i < 4; i++) {
-		struct upgrade_request request = { .path = i < 3 ? bad_paths[i] : "/",
-			                           .authority = "h",
-			                           .protocol = V4,
-			                           .headers = bad,
-			                           .header_count = i == 3,
-			                           .key = &rfc_key };
+		struct handshake_request request = { .path = i < 3 ? bad_paths[i] : "/",
+			                             .authority = "h",
+			                             .protocol = V4,
+			                             .headers = bad,
+			                             .header_count = i == 3,
+			                             .key = &rfc_key };
 		_cleanup_err_ struct err err = ERR_INIT;
 
-		cr_assert_eq(upgrade_request_render(&request, &out, &err), -1);
+		cr_assert_eq(handshake_request_render(&request, &out, &err), -1);
 		cr_assert_eq(err.kind, ERR_INVALID);
 		cr_assert_eq(out.len, 0);
 		cr_assert_not(strstr(err.message, "Bearer"));
@@ -112,11 +112,11 @@ Test(upgrade, the_request_refuses_line_breaks)
 
 Test(upgrade, keys_are_random_and_of_16_bytes)
 {
-	struct upgrade_key a, b;
+	struct handshake_key a, b;
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	cr_assert_eq(upgrade_key_make(&a, &err), 0);
-	cr_assert_eq(upgrade_key_make(&b, &err), 0);
+	cr_assert_eq(handshake_key_make(&a, &err), 0);
+	cr_assert_eq(handshake_key_make(&b, &err), 0);
 	cr_assert_eq(strlen(a.text), 24);
 	cr_assert_str_neq(a.text, b.text);
 }
@@ -126,14 +126,14 @@ Test(upgrade, accepts_and_leaves_the_frames)
 	static const char text[] = GOOD "\x82\x01\x01\x82\x03\x01ok";
 
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
-		struct upgrade_answer answer;
+		struct handshake_answer answer;
 		_cleanup_err_ struct err err = ERR_INIT;
 		size_t used;
 
 		cr_assert_eq(feed(&answer, text, sizeof(text) - 1, steps[i], false, &used, &err), 0);
-		cr_assert_eq(answer.phase, UPGRADE_ACCEPTED);
+		cr_assert_eq(answer.phase, HANDSHAKE_ACCEPTED);
 		cr_assert_eq(used, strlen(GOOD));
-		upgrade_answer_release(&answer);
+		handshake_answer_release(&answer);
 	}
 }
 
@@ -149,14 +149,14 @@ Test(upgrade, accepts_other_spellings)
 
 	for (size_t t = 0; t < ARRAY_SIZE(texts); t++) {
 		for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
-			struct upgrade_answer answer;
+			struct handshake_answer answer;
 			_cleanup_err_ struct err err = ERR_INIT;
 			size_t used;
 
 			cr_assert_eq(feed(&answer, texts[t], strlen(texts[t]), steps[i], false, &used, &err), 0, "%s",
 			             err.message);
-			cr_assert_eq(answer.phase, UPGRADE_ACCEPTED);
-			upgrade_answer_release(&answer);
+			cr_assert_eq(answer.phase, HANDSHAKE_ACCEPTED);
+			handshake_answer_release(&answer);
 		}
 	}
 }
@@ -192,13 +192,13 @@ Test(upgrade, reports_another_protocol)
 	};
 
 	for (size_t i = 0; i < 2; i++) {
-		struct upgrade_answer answer;
+		struct handshake_answer answer;
 		_cleanup_err_ struct err err = ERR_INIT;
 		size_t used;
 
 		cr_assert_eq(feed(&answer, texts[i], strlen(texts[i]), 1000, false, &used, &err), -1);
 		cr_assert(strstr(err.message, i ? "v5.channel.k8s.io instead of" : "none instead of"));
-		upgrade_answer_release(&answer);
+		handshake_answer_release(&answer);
 	}
 }
 
@@ -228,7 +228,7 @@ Test(upgrade, collects_a_chunked_refusal)
 
 Test(upgrade, keeps_the_beginning_of_a_long_body)
 {
-	struct upgrade_answer answer;
+	struct handshake_answer answer;
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 	size_t used;
@@ -237,9 +237,9 @@ Test(upgrade, keeps_the_beginning_of_a_long_body)
 	for (size_t i = 0; i < 100000; i++)
 		buf_addc(&text, 'x');
 	cr_assert_eq(feed(&answer, text.data, text.len, 1000, false, &used, &err), 0);
-	cr_assert_eq(answer.phase, UPGRADE_REFUSED);
-	cr_assert_eq(answer.body.len, UPGRADE_BODY_MAX);
-	upgrade_answer_release(&answer);
+	cr_assert_eq(answer.phase, HANDSHAKE_REFUSED);
+	cr_assert_eq(answer.body.len, HANDSHAKE_BODY_MAX);
+	handshake_answer_release(&answer);
 }
 
 Test(upgrade, refuses_garbage)
@@ -278,12 +278,12 @@ Test(upgrade, bounds_the_head)
 	_cleanup_buf_ struct buf line = BUF_TEXT, lines = BUF_TEXT, again = BUF_TEXT;
 
 	buf_adds(&line, "HTTP/1.1 101 X\r\nA: ");
-	while (line.len <= UPGRADE_HEAD_MAX)
+	while (line.len <= HANDSHAKE_HEAD_MAX)
 		buf_addc(&line, 'a');
 	buf_adds(&lines, "HTTP/1.1 101 X\r\n");
-	while (lines.len <= UPGRADE_HEAD_MAX)
+	while (lines.len <= HANDSHAKE_HEAD_MAX)
 		buf_adds(&lines, "A: b\r\n");
-	while (again.len <= UPGRADE_HEAD_MAX)
+	while (again.len <= HANDSHAKE_HEAD_MAX)
 		buf_adds(&again, "HTTP/1.1 100 Continue\r\nSec-WebSocket-Protocol: a\r\n\r\n");
 	expect_failure(line.data, line.len, false, ERR_TOO_LARGE, "more than");
 	expect_failure(lines.data, lines.len, false, ERR_TOO_LARGE, "more than");
@@ -292,12 +292,12 @@ Test(upgrade, bounds_the_head)
 
 Test(upgrade, errors_are_printable)
 {
-	struct upgrade_answer answer;
+	struct handshake_answer answer;
 	_cleanup_err_ struct err err = ERR_INIT;
 	size_t used;
 
 	cr_assert_eq(feed(&answer, "\x1b[2Jx\n", 6, 100, false, &used, &err), -1);
 	cr_assert(strstr(err.message, "^[[2Jx"));
 	cr_assert_not(strchr(err.message, '\x1b'));
-	upgrade_answer_release(&answer);
+	handshake_answer_release(&answer);
 }
