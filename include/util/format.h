@@ -9,6 +9,9 @@
 
 #include "util/str.h"
 
+/* The ending of a regular noun, for a count of any integer type: `"%zu server%s", count, PLURAL(count)`. */
+#define PLURAL(count) ((count) == 1 ? "" : "s")
+
 /* "a, b and c"; a long list ends with "and N more". A new string. */
 char *list_names(const struct strv *names) __attribute__((warn_unused_result));
 

@@ -40,6 +40,17 @@ void *xcalloc(size_t count, size_t size) __attribute__((malloc, warn_unused_resu
 /* Resizes an array to count elements of that size; the product must not overflow (asserted). */
 void *xreallocarray(void *array, size_t count, size_t size) __attribute__((warn_unused_result, returns_nonnull));
 
+/*
+ * Appends a zeroed element to an array on the heap, increases count, and evaluates to the element's address:
+ * `*ARRAY_PUSH(list->items, list->count) = item`. The array may move, so the rest of the statement must use neither
+ * argument. Both are evaluated several times.
+ */
+#define ARRAY_PUSH(array, count)                                                                   \
+	((array) = mem_append_zeroed((array), (count), sizeof(__typeof__(*(array)))), &(array)[(count)++])
+
+/* For ARRAY_PUSH: the array of count elements, with one more. */
+void *mem_append_zeroed(void *array, size_t count, size_t size) __attribute__((warn_unused_result, returns_nonnull));
+
 char *xstrdup(const char *text) __attribute__((malloc, warn_unused_result, returns_nonnull, nonnull));
 char *xstrndup(const char *text, size_t length) __attribute__((malloc, warn_unused_result, returns_nonnull, nonnull));
 

@@ -34,6 +34,14 @@ void *xreallocarray(void *array, size_t count, size_t size)
 	return memory;
 }
 
+void *mem_append_zeroed(void *array, size_t count, size_t size)
+{
+	char *memory = xreallocarray(array, count + 1, size);
+
+	memset(memory + count * size, 0, size);
+	return memory;
+}
+
 char *xstrndup(const char *text, size_t length)
 {
 	char *copy;
