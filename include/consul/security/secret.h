@@ -1,47 +1,10 @@
-/*
- * consul/security/secret.h - reads a Secret, and changes its keys.
- *
- * Values are wiped after use and never shown. RBAC: get and patch on secrets.
- */
+/* consul/security/secret.h - changes a Secret's keys as this program's field manager. */
 #ifndef CONSUL_SECRET_H
 #define CONSUL_SECRET_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "consul/model/labels.h"
+#include "kube/objects/secret.h"
 
-#include <cjson/cJSON.h>
-
-#include "kube/rest/client.h"
-#include "util/err.h"
-#include "util/json.h"
-#include "util/mem.h"
-
-/*
- * Reads secret/NAME. Errors are those of kube/rest/client.h, and begin with "secret/NAME". *ret_secret is freed by
- * json_free_secret. Blocks, at the latest until deadline_ms.
- */
-int secret_read(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
-                cJSON **ret_secret, struct err *err) __attribute__((warn_unused_result));
-
-/*
- * The value of one key, freed by free_secret; NULL: there is no such key. ERR_INVALID names object and key, not the
- * value.
- */
-int secret_text(const cJSON *secret, const char *key, char **ret_text, struct err *err)
-    __attribute__((warn_unused_result));
-
-/* A new value for one key; NULL removes the key. */
-struct secret_change {
-	const char *key;
-	const char *text; /* secret, borrowed */
-};
-
-/*
- * Changes a Secret that was read before, and updates *secret. ERR_CONFLICT: another user changed it since; nothing was
- * changed then. With dry_run the API server only checks the change. Blocks as secret_read.
- */
-int secret_change(struct kube_client *client, cJSON **secret, const struct secret_change *changes, size_t count,
-                  bool dry_run, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+#define secret_change(client, ...) secret_patch(client, MANIFEST_MANAGED_BY, __VA_ARGS__)
 
 #endif
