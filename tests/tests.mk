@@ -1,0 +1,247 @@
+# Tests, lint, fuzzing, the lab and the benchmark. The Makefile includes this file.
+
+.PHONY: test test-all check unit cli sim mutants e2e asan lint fuzz bench lab-up lab-down demo steady compdb
+
+# ------------------------------------------------------------------------------------------- tests
+# tests/support (the scripted API server, fixtures) is linked into every suite that wants it. Tests may include the headers
+# that lie beside the sources.
+
+SUPPORT       := $(call lib,support)
+$(BUILD)/tests/%.o: CPPFLAGS += $(TEST_INCLUDES)
+TEST_LIBS     := -lcriterion $(LIBS) -lssl -lcrypto -lpthread
+
+# Test cases run once, so optimizing them takes longer than it saves. The simulation and the scripted servers compute more.
+$(foreach kind,unit cli kubectl,$(BUILD)/tests/$(kind)/%.o): OPTIMIZE += $(TEST_OPTIMIZE)
+
+$(patsubst %.c,$(BUILD)/%.o,$(shell find tests/unit tests/cli tests/support -name '*.c')): | deps-test
+
+$(SUPPORT): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
+	$(call say,AR,$@)
+	$(Q)rm -f $@ && $(AR) rcs $@ $^
+
+define suite
+$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c)) $(3)
+	$$(call say,LINK,$$@)
+	$(Q)mkdir -p $$(@D)
+	$(Q)$$(CC) $$(OPTIMIZE) $$(LINK) $$(LDFLAGS) -o $$@ $$(filter %.o,$$^) $(3) $$(TEST_LIBS)
+endef
+
+UNIT          := $(foreach layer,$(LAYERS),$(if $(wildcard tests/unit/$(layer)/*.c tests/unit/$(layer)/*/*.c),$(BUILD)/suites/unit-$(layer)))
+$(eval $(call suite,unit-util,tests/unit/util,$(UTIL)))
+$(eval $(call suite,unit-kube,tests/unit/kube,$(SUPPORT) $(KUBE)))
+$(eval $(call suite,unit-consul,tests/unit/consul,$(SUPPORT) $(CONSUL)))
+$(eval $(call suite,unit-cmd,tests/unit/cmd,$(SUPPORT) $(CMD)))
+$(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the snapshots that screens are tried with
+$(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
+
+unit: $(UNIT)
+	$(Q)ONLY='$(ONLY)' tests/run suites $(UNIT)
+
+cli: $(BINARY) $(BUILD)/suites/cli
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/run suites $(BUILD)/suites/cli
+
+# Writes the blocks of the manual that show what the program prints; `cli` checks them.
+.PHONY: screens
+screens: $(BINARY) $(BUILD)/suites/cli
+	$(Q)RENEW_SCREENS=1 KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='manual/*' tests/run suites $(BUILD)/suites/cli
+
+# What people paste: every command that the program prints.
+.PHONY: printed
+printed: $(BINARY)
+	$(Q)tests/run printed $(BINARY)
+
+# The same kubeconfigs, flags and environments to every kubectl on this machine and to the plugin. ONLY: a pattern.
+$(eval $(call suite,kubectl,tests/kubectl,$(SUPPORT) $(UTIL)))
+
+.PHONY: kubectl-cases
+kubectl-cases: $(BINARY) $(BUILD)/suites/kubectl
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/run kubectl $(BUILD)/suites/kubectl
+
+# Completion through the real kubectls, from both places that the program is installed to.
+.PHONY: completion
+completion: $(BINARY) $(BUILD)/suites/cli
+	+$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) VARIANT=$(VARIANT) CC="$(CC)" tests/run completion $(BUILD)/suites/cli
+
+# No test depends on how fast the machine is: the suites above RUNS times, LANES at a time, beside busy processes.
+RUNS          ?= 20
+LANES         ?= 1
+
+steady: $(BINARY) $(UNIT) $(BUILD)/suites/cli
+	+$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) VARIANT=$(VARIANT) CC="$(CC)" \
+		tests/steady $(RUNS) $(LANES) $(BUILD)/suites/cli $(UNIT)
+
+# The simulated cluster: plan and act against random faults. SEED replays one, SEEDS says how many are tried.
+SEEDS         ?= 3000
+
+$(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
+	$(call say,LINK,$@)
+	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
+
+sim: $(BUILD)/sim
+	$(Q)$(if $(SEED),$< --seed $(SEED) -v,tests/run sim $< $(SEEDS))
+
+# Each way to break a rule that we could think of must be noticed. ONLY: names of tests/sim/mutants.
+mutants: $(BUILD)/sim
+	$(Q)COMPILE="$(COMPILE)" LINK="$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS)" LIBS="$(LIBS)" tests/run mutants $(BUILD) $(ONLY)
+
+# Runs steps, also after a failure, and ends with a line for each: see tests/run. Tests on a cluster mostly wait, so what needs
+# no cluster runs beside them. The two sides must not build the same files.
+STEPS         := BEGAN=$(shell date +%s) tests/run steps '$(MAKE) --no-print-directory'
+
+# Before a commit. It installs what is missing, and says what this machine cannot run. The cluster is the demo's.
+test: export LAB_COMPILE := none
+test: deps-test
+	+$(Q)REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
+		$(STEPS) 'cluster & program' 'check-quick & tour'
+
+# Everything, before a release or the end of a large change: all tests on the compiled Kubernetes with the sanitized program,
+# mutants of the planner, fuzzing, the release for each platform, and bare roots of Debian.
+test-all: export LAB_COMPILE := all
+test-all: deps-test
+	+$(Q)$(STEPS) check asan 'tour e2e VARIANT=asan E2E_LONG=1 -k & mutants, fuzz, deb-check, dist-check, debian' release-check
+
+# What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
+# another make: this one has asked for the libraries before they were installed.
+CHECK_QUICK   := all printed unit cli
+CHECK_REST    := kubectl-cases completion sim fuzz-replay krew release-refusals scripts
+
+.PHONY: check-quick check-rest
+check-quick: deps-test
+	$(Q)$(MAKE) $(JOBS) -k $(CHECK_QUICK) sim SEEDS=300
+
+check-rest: deps-test
+	$(Q)$(MAKE) $(JOBS) -k $(CHECK_REST)
+
+check: deps-test
+	$(Q)$(MAKE) $(JOBS) -k $(CHECK_QUICK) $(CHECK_REST)
+
+# The scripts that run tests, install packages, fetch sources and choose a cluster.
+.PHONY: scripts
+scripts:
+	$(Q)tests/run script runners tests/runners
+	$(Q)tests/run script deps tests/deps-test
+	$(Q)tests/run script lab-choices tests/lab/choices-test
+
+# The real binary on a real cluster: that of E2E_KUBECONFIG, the lab, or kind. E2E_LONG=1 adds the tests that take minutes;
+# FILES chooses some of tests/e2e.
+E2E_TOOLS     := $(patsubst tests/e2e/%.c,$(BUILD)/e2e/%,$(wildcard tests/e2e/*.c))
+
+$(BUILD)/e2e/%: $(BUILD)/tests/e2e/%.o $(KUBE)
+	$(call say,LINK,$@)
+	$(Q)mkdir -p $(@D)
+	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
+
+e2e: $(BINARY) $(E2E_TOOLS)
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/run e2e $(FILES)
+
+# The main commands, one after the other on one cluster.
+.PHONY: tour cluster
+tour: $(BINARY)
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/run tour
+
+# Starts that cluster, if one can run here.
+cluster:
+	$(Q)tests/run cluster
+
+# The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
+asan: deps-test
+	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 all unit cli sim fuzz-replay
+	$(Q)$(if $(E2E),$(MAKE) --no-print-directory VARIANT=asan e2e)
+
+# ------------------------------------------------------------------------------------------- fuzzing
+# One target for each reader of foreign bytes; FUZZ_SECONDS each. The corpora are replayed by `check`.
+
+FUZZ_SECONDS  ?= 10
+FUZZERS       := $(patsubst tests/fuzz/%.c,%,$(wildcard tests/fuzz/*.c))
+
+build/fuzz/fuzz-%: build/fuzz/tests/fuzz/%.o $(patsubst %,build/fuzz/lib%.a,consul kube util)
+	$(call say,LINK,$@)
+	$(Q)clang -fsanitize=fuzzer,address,undefined -o $@ $^ $(LIBS)
+
+$(BUILD)/replay-%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/fuzz/replay/main.o $(CONSUL)
+	$(call say,LINK,$@)
+	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
+
+fuzz-replay: $(FUZZERS:%=$(BUILD)/replay-%)
+	$(Q)tests/run replay $^
+
+fuzz: deps-fuzz
+	$(Q)$(MAKE) --no-print-directory VARIANT=fuzz $(FUZZERS:%=build/fuzz/fuzz-%)
+	$(Q)tests/run fuzz $(FUZZ_SECONDS) $(FUZZERS:%=build/fuzz/fuzz-%)
+
+# -------------------------------------------------------------------------------- lab, demo, benchmark
+
+lab-up:
+	$(Q)tests/lab/lab up
+
+lab-down:
+	$(Q)tests/lab/kind down
+	$(Q)tests/lab/lab down
+
+demo: program
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/demo
+
+BENCH         := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(wildcard tests/bench/*.c))
+
+$(BUILD)/bench/%: $(BUILD)/tests/bench/%.o $(SUPPORT) $(CONSUL)
+	$(call say,LINK,$@)
+	$(Q)mkdir -p $(@D)
+	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(TEST_LIBS)
+
+$(BUILD)/bench/health_floor: $(BUILD)/tests/bench/health_floor.o $(CONSUL)
+	$(call say,LINK,$@)
+	$(Q)mkdir -p $(@D)
+	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
+
+# The program that users install: that of a release for PLATFORM, which must be this machine's. health_floor, with which it
+# is compared, has the same libraries.
+STATIC        := build/static-$(PLATFORM)
+
+bench: $(filter-out %/health_floor,$(BENCH))
+	$(Q)$(MAKE) --no-print-directory static ALSO=$(STATIC)/bench/health_floor
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(STATIC)/kubectl-consul HEALTH_FLOOR=$(CURDIR)/$(STATIC)/bench/health_floor \
+		BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
+
+# How long writes stop during changes: the tests on the cluster that measure it, one at a time, with their limits.
+TIMED         ?= $(shell grep -lE '^\s*(measured|check_time) ' tests/e2e/*.sh)
+
+.PHONY: bench-outages
+bench-outages: $(BINARY) $(E2E_TOOLS)
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=1 E2E_TIMED=1 E2E_LANES=1 \
+		tests/e2e/run $(TIMED)
+
+# ---------------------------------------------------------------------------------------- packages
+
+.PHONY: debian krew dist-check deb-check release-check
+
+# The README's way to install, in bare roots of Debian 12 and 13; in the newer one `make check`, too.
+debian:
+	$(Q)tests/run script debian-12 tests/debian bookworm
+	$(Q)tests/run script debian-13 tests/debian trixie check
+
+# The checker of a release by krew's rules: tests/krew/check MANIFEST ARCHIVE…
+krew:
+	$(Q)tests/run krew
+
+# What a release must be; see tests/dist/check.sh.
+dist-check: dist build/release/suites/cli
+	$(Q)CLI_SUITE=$(CURDIR)/build/release/suites/cli tests/run dist $(VERSION) $(DIST) $(PLATFORMS)
+
+deb-check: deb
+	$(Q)tests/deb/test $(DEB)/kubectl-consul_$(VERSION)_$$(dpkg --print-architecture).deb
+
+# What `make release` refuses; release-check also makes a release, and installs it in each way on the cluster.
+.PHONY: release-refusals
+release-refusals:
+	$(Q)tests/run release
+
+release-check:
+	$(Q)tests/run release --whole
+
+# -------------------------------------------------------------------------------------------- lint
+
+lint: deps-lint
+	$(Q)tests/lint
+
+compdb:
+	$(Q)$(MAKE) --no-print-directory -Bnk V=1 all unit cli | tests/compdb > compile_commands.json
