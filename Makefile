@@ -163,11 +163,20 @@ $(BUILD)/manual.c: src/manual src/manual/pages.awk $(PAGES)
 	$(Q)mkdir -p $(@D)
 	$(Q)awk -f src/manual/pages.awk $(PAGES) > $@
 
-$(BUILD)/manual.o: $(BUILD)/manual.c $(BUILD)/flags
+# The texts of findings, words and commands, as tables.
+REFERENCE     := $(addprefix $(BUILD)/reference/,findings glossary commands)
+
+$(REFERENCE:%=%.c): $(BUILD)/reference/%.c: src/manual/reference/%.md src/manual/entries.awk
+	$(call say,PAGES,$@)
+	$(Q)mkdir -p $(@D)
+	$(Q)awk -v table=$* -f src/manual/entries.awk $< > $@
+
+$(BUILD)/manual.o $(REFERENCE:%=%.o): %.o: %.c $(BUILD)/flags
 	$(call say,CC,$<)
 	$(Q)$(COMPILE) -c -o $@ $<
 
-$(call lib,cmd): $(BUILD)/manual.o
+$(call lib,consul): $(BUILD)/reference/findings.o $(BUILD)/reference/glossary.o
+$(call lib,cmd): $(BUILD)/reference/commands.o $(BUILD)/manual.o
 
 $(BUILD)/%.o: %.c $(BUILD)/flags
 	$(call say,CC,$<)

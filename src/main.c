@@ -83,7 +83,8 @@ int main(int argc, char **argv)
 	const struct program program = { .name = name,
 		                         .path = argc > 0 ? argv[0] : NULL,
 		                         .description = cmd_description,
-		                         .commands = cmd_commands };
+		                         .commands = cmd_commands,
+		                         .help_texts = cmd_help_texts };
 	_cleanup_err_ struct err err = ERR_INIT, output_err = ERR_INIT;
 	struct cmd_environment environment;
 	struct cmd_context context = {

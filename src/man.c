@@ -7,7 +7,8 @@ int main(int argc, char **argv)
 {
 	const struct program program = { .name = "kubectl consul",
 		                         .description = cmd_description,
-		                         .commands = cmd_commands };
+		                         .commands = cmd_commands,
+		                         .help_texts = cmd_help_texts };
 	const struct manual_page *page = argc == 3 ? manual_find(argv[2]) : NULL;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 

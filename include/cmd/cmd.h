@@ -2,8 +2,9 @@
  * cmd/cmd.h - what a subcommand is, what it gets, and how one is found and run.
  *
  * A subcommand is one file src/cmd/NAME.c that ends in one constant, `const struct command cmd_NAME`, and its place in the
- * table of src/cmd/cli/commands.c. Help, the overview, the man page and completion come from that constant. A command turns
- * options into one call below and prints the result; it holds no logic a test would want.
+ * table of src/cmd/cli/commands.c. Help, the overview, the man page and completion come from that constant, and from the
+ * command's entry in src/manual/reference/commands.md. A command turns options into one call below and prints the result; it
+ * holds no logic a test would want.
  *
  * A command that talks to a cluster gets its cluster from connect_open (cmd/common/connect.h), with the global options (-n,
  * --name, …) taken care of. choose_server (cmd/common/choose_server.h) gives a server that answers; a command that changes
@@ -98,16 +99,27 @@ struct command {
 	int (*fail)(const struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err);
 };
 
+/* A command's long help. */
+struct command_help {
+	const char *name;        /* the command's; NULL ends a table */
+	const char *description; /* paragraphs; NULL: the summary */
+	const char *examples;    /* lines: "# comment" and command, an empty line between two examples; NULL: none */
+};
+
 struct program {
 	const char *name;                     /* as the user typed it: "kubectl consul" */
 	const char *path;                     /* argv[0]; NULL: unknown */
 	const char *description;              /* first lines of the overview */
 	const struct command *const *commands; /* in the order of the overview, ended by NULL */
+	const struct command_help *help_texts; /* NULL: none */
 };
 
 /* All of them, in the order of the overview, ended by NULL; and the program's description. */
 extern const struct command *const cmd_commands[];
 extern const char cmd_description[];
+
+/* Made from src/manual/reference/commands.md. */
+extern const struct command_help cmd_help_texts[];
 
 /* --help, which every command has. */
 extern const struct option cmd_help_option_table[];
@@ -131,6 +143,9 @@ const char *cmd_word_in(const struct command *group, const struct command *comma
 
 /* "kubectl consul" for a path that ends in kubectl-consul, otherwise the path's last part. New string. */
 char *cmd_program_name(const char *argv0) __attribute__((warn_unused_result));
+
+/* The command's long help; all members are NULL if it has none. */
+struct command_help cmd_find_help(const struct program *program, const struct command *command);
 
 /* Prints the overview, or one command's help. */
 void cmd_print_overview(const struct cmd_context *context);

@@ -37,12 +37,6 @@ struct selection {
 	size_t count;
 };
 
-static void select_subject(struct selection *selection, struct subject subject)
-{
-	selection->subjects = xreallocarray(selection->subjects, selection->count + 1, sizeof(*selection->subjects));
-	selection->subjects[selection->count++] = subject;
-}
-
 static enum term_style severity_style(enum severity severity)
 {
 	switch (severity) {
@@ -91,15 +85,15 @@ static int select_operands(const struct cmd_context *context, struct selection *
 
 		if (!subject.page && !subject.kind && !subject.word)
 			return unknown_subject(context, operands->items[i], err);
-		select_subject(selection, subject);
+		*ARRAY_PUSH(selection->subjects, selection->count) = subject;
 	}
 	if (operands->count == 0)
 		for (const struct finding_kind *kind = finding_kinds; kind->code; kind++)
-			select_subject(selection, (struct subject){ .kind = kind });
+			ARRAY_PUSH(selection->subjects, selection->count)->kind = kind;
 	return 0;
 }
 
-static void add_list(const struct selection *selection, const struct term *term, struct buf *out)
+static void add_findings(const struct selection *selection, const struct term *term, struct buf *out)
 {
 	static const struct table_column columns[] = {
 		{ .title = "CODE" },
@@ -122,12 +116,15 @@ static void add_list(const struct selection *selection, const struct term *term,
 
 static void add_pages(const struct term *term, struct buf *out)
 {
+	static const char *const for_maintainers[] = { "development", "release", NULL };
 	static const struct table_column columns[] = { { .title = "PAGE" }, { .title = "CONTENT", .shortest = 20 } };
 	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
 
 	for (const struct manual_page *page = manual_pages; page->name; page++) {
 		_cleanup_free_ char *title = manual_title(page);
 
+		if (str_is_one_of(page->name, for_maintainers))
+			continue;
 		table_add_styled(table, TERM_BOLD, page->name);
 		table_add(table, title);
 	}
@@ -206,9 +203,9 @@ static void print_text(const struct cmd_context *context, const struct selection
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	if (context->words->operands.count == 0) {
-		add_list(selection, &context->output_term, &out);
-		buf_addc(&out, '\n');
 		add_pages(&context->output_term, &out);
+		buf_addc(&out, '\n');
+		add_findings(selection, &context->output_term, &out);
 		add_words(context, &out);
 	} else {
 		for (size_t i = 0; i < selection->count; i++) {

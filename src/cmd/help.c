@@ -92,19 +92,28 @@ static bool shows_options(const struct option *options)
 	return false;
 }
 
+struct command_help cmd_find_help(const struct program *program, const struct command *command)
+{
+	for (const struct command_help *help = program->help_texts; help && help->name; help++)
+		if (str_equal(help->name, command->name))
+			return *help;
+	return (struct command_help){ 0 };
+}
+
 void cmd_print_help(const struct cmd_context *context, const struct command *command)
 {
+	struct command_help help = cmd_find_help(context->program, command);
 	size_t width = term_prose_width(&context->output_term);
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	_cleanup_free_ char *page = NULL;
 
-	if (command->description)
-		term_add_wrapped(&out, command->description, width, "");
+	if (help.description)
+		term_add_wrapped(&out, help.description, width, "");
 	else
 		buf_addf(&out, "%s.", command->summary);
 	buf_adds(&out, "\n\n");
-	if (command->examples)
-		add_examples(command->examples, &out);
+	if (help.examples)
+		add_examples(help.examples, &out);
 	if (command->is_group)
 		add_members(context->program, command, &out);
 	if (shows_options(command->options)) {

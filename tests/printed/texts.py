@@ -1,8 +1,9 @@
 """The shell commands in the program's own texts: what people paste.
 
-Each string literal of the C sources that names kubectl is one text, with adjacent literals joined. A command begins at
-"kubectl" and ends where the text goes on in words. What printf puts in is replaced by names that server.py knows,
-and the marks of include/kube/config/printed_command.h as in a run with "--context right".
+Each string literal of the C sources that names kubectl is one text, with adjacent literals joined; so is each paragraph
+and each line of code in src/manual/reference. A command begins at "kubectl" and ends where the text goes on in words.
+What printf puts in is replaced by names that server.py knows, and the marks of
+include/kube/config/printed_command.h as in a run with "--context right".
 """
 import json
 import pathlib
@@ -22,8 +23,7 @@ BUDGET = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "spec": {"ma
 # Their texts are put together while the program runs: stories.py has it print them.
 COMPOSED = ("manual_repair.c", "role.c")
 
-# They explain in general, and no run fills them in; so do the members of a command that become its help.
-GENERAL = ("finding_kinds.c", "glossary.c")
+# The help of an option explains in general, and no run fills it in; so do the entries of the manual's reference.
 HELP = re.compile(r"\.(?:help|description|examples) =\s*$")
 
 # Words in capitals that stand for the reader's own.
@@ -138,16 +138,23 @@ def commands_of(text):
             yield command
 
 
+def entries(path):
+    """Texts of a file of the manual's reference with their lines: paragraphs, joined as entries.awk does it, and code."""
+    text = path.read_text()
+    for match in re.finditer(r"^[# ].*|^\S.*(?:(?<!\\)\n[^#\s].*)*", text, re.M):
+        yield text.count("\n", 0, match.start()) + 1, match.group().replace("\n", " ").strip(" \\"), True
+
+
 def printed(sources):
     """(file:line, command, is_general) for each command that the program can print, each command once."""
     seen = set()
-    for path in sorted(pathlib.Path(sources).rglob("*.c")):
-        if path.name in COMPOSED:
-            continue
-        for line, text, is_help in literals(path.read_text()):
+    root = pathlib.Path(sources)
+    files = [(path, literals(path.read_text())) for path in sorted(root.rglob("*.c")) if path.name not in COMPOSED]
+    files += [(path, entries(path)) for path in sorted(root.glob("manual/reference/*.md"))]
+    for path, found in files:
+        for line, text, is_general in found:
             if "kubectl " not in text:
                 continue
-            is_general = is_help or path.name in GENERAL
             for one in filled(text):
                 for command in commands_of(one):
                     if (command, is_general) not in seen:

@@ -3,8 +3,9 @@
  *
  * First correlate.c joins the three planes: every server gets its gossip member and its raft peer, by IP address first, by node
  * id second, by name last, because foreign clusters name nodes as they like, and pods return with other addresses.
- * Then the checks run, one function for each kind of finding, in the order of the tables in check_*.c. A new finding is a
- * row in finding_kinds.c, a function, and a row in its table. The commands that findings print are in consul/health/remedy.h.
+ * Then the checks run, one function for each kind of finding, in the order of the tables in check_*.c. A new finding is an
+ * entry in src/manual/reference/findings.md, a function, and a row in its table. The commands that findings print are in
+ * consul/health/remedy.h.
  *
  * Each root cause is reported once:
  *  1. Checks run from causes to effects: pods, asking, gossip, raft, set-up.

@@ -1,7 +1,8 @@
 /*
  * consul/health/finding.h - the kinds of findings: one table of codes with severity, meaning, cause and remedy.
  *
- * `health` prints findings, `explain` prints this table; a new kind is one row. Codes are stable and never reused.
+ * `health` prints findings, `explain` prints this table. The build makes the table from
+ * src/manual/reference/findings.md, so a new kind is one entry there. Codes are stable and never reused.
  */
 #ifndef CONSUL_FINDING_H
 #define CONSUL_FINDING_H

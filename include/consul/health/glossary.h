@@ -1,5 +1,7 @@
 /*
  * consul/health/glossary.h - explains the words that `health` uses, for people who run Consul but do not know raft.
+ *
+ * The build makes the table from src/manual/reference/glossary.md.
  */
 #ifndef CONSUL_GLOSSARY_H
 #define CONSUL_GLOSSARY_H

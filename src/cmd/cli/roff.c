@@ -208,12 +208,13 @@ static void add_commands(const struct program *program, struct buf *out)
 	buf_adds(out, ".SH COMMANDS\n");
 	for (size_t i = 0; program->commands[i]; i++) {
 		const struct command *command = program->commands[i];
+		const char *description = cmd_find_help(program, command).description;
 		_cleanup_free_ char *head = xasprintf("%s%s%s", command->name, command->operands ? " " : "",
 		                                      command->operands ? command->operands : "");
 
 		add_macro("SS", head, out);
-		if (command->description) {
-			add_paragraphs(command->description, ".PP", out);
+		if (description) {
+			add_paragraphs(description, ".PP", out);
 		} else {
 			man_text(command->summary, out);
 			buf_adds(out, ".\n");
@@ -228,11 +229,13 @@ static void add_examples(const struct program *program, struct buf *out)
 
 	buf_adds(out, ".SH EXAMPLES\n");
 	for (size_t i = 0; program->commands[i]; i++) {
-		if (str_is_empty(program->commands[i]->examples))
+		const char *examples = cmd_find_help(program, program->commands[i]).examples;
+
+		if (!examples)
 			continue;
 		buf_adds(out, first ? ".nf\n" : "\\&\n");
 		first = false;
-		for (const char *text = program->commands[i]->examples; *text; text += *text == '\n') {
+		for (const char *text = examples; *text; text += *text == '\n') {
 			size_t length = strcspn(text, "\n");
 			_cleanup_free_ char *line = xstrndup(text, length);
 

@@ -1,4 +1,3 @@
-/* The table itself is in finding_kinds.c. */
 #include "consul/health/finding.h"
 
 #include <stdlib.h>

@@ -48,8 +48,9 @@ Test(explain, lists_all_codes_without_arguments)
 	size_t count = 0;
 
 	cr_assert(!err_is_set(&err));
-	strv_split(&lines, text, '\n');
-	cr_expect(str_starts_with(text, "CODE "));
+	cr_expect(str_starts_with(text, "PAGE "));
+	cr_assert_not_null(strstr(text, "\n\nCODE "));
+	strv_split(&lines, strstr(text, "\n\nCODE ") + 2, '\n');
 	while (finding_kinds[count].code)
 		count++;
 	cr_assert_gt(count, 0);
@@ -59,8 +60,9 @@ Test(explain, lists_all_codes_without_arguments)
 		cr_expect_not_null(strstr(strstr(text, "Words that"), word->name), "%s", word->name);
 	for (const struct manual_page *page = manual_pages; page->name; page++) {
 		_cleanup_free_ char *line = xasprintf("\n%s  ", page->name);
+		bool for_maintainers = str_equal(page->name, "development") || str_equal(page->name, "release");
 
-		cr_expect_not_null(strstr(text, line), "%s", page->name);
+		cr_expect_eq(strstr(text, line) == NULL, for_maintainers, "%s", page->name);
 	}
 	cr_expect_not_null(strstr(text, "quorum, tolerance, "));
 }

@@ -48,8 +48,6 @@ static const struct command probe = {
 	.summary = "Try the table",
 	.operands = "[NAME]",
 	.operands_max = 1,
-	.description = "Try the table of commands.",
-	.examples = "# Try it\nkubectl consul probe\n\n# Again\nkubectl consul probe -w\n",
 	.options = probe_table,
 	.options_size = sizeof(struct probe_options),
 	.run = run_probe,
@@ -88,9 +86,14 @@ extern const struct command cmd_explain, cmd_version, cmd_options, cmd_help;
 static const struct command *const commands[] = { &probe,       &strict,      &boxes,    &box_open, &cmd_explain,
 	                                          &cmd_version, &cmd_options, &cmd_help, NULL };
 
-static const struct program program = { .name = "kubectl consul",
-	                                .description = "Tries things.",
-	                                .commands = commands };
+static const struct command_help help_texts[] = {
+	{ "probe", "Try the table of commands.", "# Try it\nkubectl consul probe\n\n# Again\nkubectl consul probe -w" },
+	{ 0 },
+};
+
+static const struct program program = {
+	.name = "kubectl consul", .description = "Tries things.", .commands = commands, .help_texts = help_texts
+};
 
 /* One run of the program and what came of it. */
 struct outcome {

@@ -44,7 +44,8 @@ Test(man, has_every_command_option_and_section)
 		                                "EXIT STATUS", "ENVIRONMENT", "FILES",       "EXAMPLES", "SEE ALSO" };
 	const struct program program = { .name = "kubectl consul",
 		                         .description = cmd_description,
-		                         .commands = cmd_commands };
+		                         .commands = cmd_commands,
+		                         .help_texts = cmd_help_texts };
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	const char *page;
 

@@ -22,7 +22,7 @@ Test(finding, every_row_is_complete_and_in_order)
 		cr_expect_eq(finding_kind_find(kind->name), kind);
 		before = kind;
 	}
-	cr_expect_gt(count, 40);
+	cr_expect_geq(count, 105);
 }
 
 Test(finding, is_found_in_any_case_or_not_at_all)

@@ -1,0 +1,117 @@
+# A file of reference/ as a table in C: awk -v table=findings|glossary|commands -f entries.awk FILE
+#
+#     # Heading       for readers of the file only, as is all text before the first entry
+#     ## Heading      begins an entry; the top of each file says what its headings are made of
+#     a paragraph     its lines are joined, and the program wraps them; a line that ends in \ ends there
+#         code        indented by four spaces; kept as it is
+#     ### Examples    of a command: code up to the next entry, which help shows without the indent
+#
+# Anything else is an error.
+
+function fail(line, message) {
+	print FILENAME ":" line ": " message > "/dev/stderr"
+	failed = 1
+	exit 1
+}
+
+function quoted(string) {
+	if (string == "")
+		return "NULL"
+	gsub(/[\\"?]/, "\\\\&", string)
+	gsub(/\n/, "\\n", string)
+	return "\"" string "\""
+}
+
+function name(word) {
+	if (word in names)
+		fail(NR, word " has an entry already")
+	names[word] = 1
+	return quoted(word)
+}
+
+# The members of a row that its heading gives.
+function members(heading,    title, words, count) {
+	title = quoted(substr(heading, index(heading, ": ") + 2))
+	count = split(substr(heading, 1, index(heading, ": ") - 1), words, /[ (),]+/)
+	if (table == "findings" && heading ~ /^CON[0-9][0-9][0-9] [a-z-]+ \((info|warning|degraded|critical)\): ./)
+		return name(words[1]) ", " name(words[2]) ", SEVERITY_" toupper(words[3]) ", " title
+	if (table == "glossary" && heading ~ /^[a-z_-]+(, [a-z_-]+)?: ./)
+		return name(words[1]) ", " (count == 2 ? name(words[2]) : "NULL") ", " title
+	if (table == "commands" && heading ~ /^[a-z-]+( [a-z-]+)?$/)
+		return name(heading)
+	fail(NR, "this heading does not have the form that the top of the file describes")
+}
+
+function end_entry() {
+	if (part == "examples" && text == "")
+		fail(entry_line, "this entry has no example below its heading Examples")
+	if (part == "text" && text == "")
+		fail(entry_line, "this entry has no text")
+	if (part != "")
+		print "\t{ " row ", " quoted(text) (table == "commands" && part == "text" ? ", NULL" : "") " },"
+	part = text = ""
+}
+
+# after: what stands between this line and the next one, unless that is code or follows an empty line.
+function add(line, after) {
+	text = text (text == "" ? "" : gap) line
+	gap = after
+}
+
+BEGIN {
+	header["findings"] = "consul/health/finding.h"
+	header["glossary"] = "consul/health/glossary.h"
+	header["commands"] = "cmd/cmd.h"
+	array["findings"] = "struct finding_kind finding_kinds"
+	array["glossary"] = "struct glossary_word glossary"
+	array["commands"] = "struct command_help cmd_help_texts"
+	print "#include <stddef.h>"
+	print "#include \"" header[table] "\""
+	print "#pragma GCC diagnostic ignored \"-Woverlength-strings\""
+	print "const " array[table] "[] = {"
+}
+/^# / && part != "examples" {
+	end_entry()
+	next
+}
+/^## / {
+	end_entry()
+	row = members(substr($0, 4))
+	entry_line = NR
+	part = "text"
+	next
+}
+/^### Examples$/ && table == "commands" && part == "text" {
+	row = row ", " quoted(text)
+	text = ""
+	part = "examples"
+	next
+}
+/^$/ {
+	gap = "\n\n"
+	next
+}
+/^#/ { fail(NR, "this heading is not expected here") }
+!entry_line { next }
+part == "" { fail(NR, "this text belongs to no entry") }
+/\t| $/ { fail(NR, "this line has a tab, or a space at its end") }
+/^    / {
+	if (gap == " ")
+		gap = "\n"
+	add(part == "examples" ? substr($0, 5) : $0, "\n")
+	next
+}
+/^ / || part == "examples" { fail(NR, "code and examples are indented by four spaces") }
+/\\$/ {
+	add(substr($0, 1, length($0) - 1), "\n")
+	next
+}
+{ add($0, " ") }
+END {
+	if (failed)
+		exit 1
+	if (!entry_line)
+		fail(NR, "there is no entry")
+	end_entry()
+	print "\t{ 0 },\n};"
+}
