@@ -1,9 +1,9 @@
 /*
  * consul/recover/planner.h - what the files behind consul/recover/recovery.h share.
  *
- * In this order: are there two clusters (recovery.c), is there a leader (has_leader.c), which data is best, and what is the
- * role of each server (classify_servers.c) and of the other raft peers (classify_peers.c); objections and peers.json
- * (recovery.c); hints and notes (hints.c); commands for the user (manual_repair.c).
+ * In this order: are there two clusters, is there a leader (recovery.c); which data is best, and what is the role of each
+ * server (classify_servers.c) and of the other raft peers (classify_peers.c); objections and peers.json (recovery.c); hints
+ * and notes (hints.c); commands for the user (manual_repair.c).
  */
 #ifndef CONSUL_RECOVER_PLANNER_H
 #define CONSUL_RECOVER_PLANNER_H
@@ -78,16 +78,6 @@ void recovery_finish_rows(struct recovery_planner *planner);
 
 /* One entry of peers.json. */
 cJSON *recovery_peer_json(const char *id, const char *address, bool votes);
-
-/* -------------------------------------------------------------------------------------- has_leader.c */
-
-/* There is a leader, or may be one: recovery is filled. force: servers may be without a leader for a moment. */
-bool recovery_ends_with_leader(struct recovery_planner *planner, bool force);
-
-/* ------------------------------------------------------------------------------------ split_brain.c */
-
-/* Voters that Kubernetes is about to start would elect a second leader: recovery is filled. --force does not ignore this. */
-bool recovery_refuse_second_leader(struct recovery_planner *planner);
 
 /* ------------------------------------------------------------------------------------ classify_peers.c */
 
