@@ -184,11 +184,11 @@ extern const char *const cmd_dry_run_choices[]; /* "none", "client", "server" */
 
 /* Rows that several commands have; member is the enum in the command's struct. */
 #define CMD_OPTION_DRY_RUN(type_, member_)                                                                             \
-	{ .name = "dry-run", .kind = OPTION_CHOICE, OPTION_AT(type_, member_), .choices = cmd_dry_run_choices,         \
-	  .default_text = "none", .bare_text = "client",                                                               \
-	  .wrong_choice = "Invalid dry-run value ($). Must be \"none\", \"server\", or \"client\".",                   \
-	  .help = "Must be \"none\", \"server\", or \"client\". --dry-run alone means client: only show what would "      \
-		  "change. With server, the API server checks the changes as well, and saves nothing." }
+	OPTION(type_, member_, OPTION_CHOICE, "dry-run", .choices = cmd_dry_run_choices,                               \
+	       .default_text = "none", .bare_text = "client",                                                          \
+	       .wrong_choice = "Invalid dry-run value ($). Must be \"none\", \"server\", or \"client\".",              \
+	       .help = "Must be \"none\", \"server\", or \"client\". --dry-run alone means client: only show what "    \
+		       "would change. With server, the API server checks the changes as well, and saves nothing.")
 
 #define CMD_WRONG_OUTPUT(formats_)                                                                                     \
 	"unable to match a printer suitable for the output format \"$\", allowed formats are: " formats_

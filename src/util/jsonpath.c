@@ -56,11 +56,9 @@ static int parse_action(struct parser *parser, struct err *err);
 
 static struct jsonpath_node *add_node(struct jsonpath_node *list, enum jsonpath_kind kind)
 {
-	struct jsonpath_node *node;
+	struct jsonpath_node *node = ARRAY_PUSH(list->children, list->child_count);
 
-	list->children = xreallocarray(list->children, list->child_count + 1, sizeof(*list->children));
-	node = &list->children[list->child_count++];
-	*node = (struct jsonpath_node){ .kind = kind };
+	node->kind = kind;
 	return node;
 }
 

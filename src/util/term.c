@@ -1,4 +1,3 @@
-/* Lines that are redrawn are in term_live.c. */
 #include "util/term.h"
 
 #include <assert.h>

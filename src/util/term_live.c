@@ -1,4 +1,4 @@
-/* The live block. */
+/* Lines that are redrawn in place. */
 #include "util/term.h"
 
 #include <errno.h>
@@ -88,8 +88,7 @@ static void add_line(struct drawing *drawing, const struct term_live *live, cons
 	term_add_cut(&drawing->text, &live->term, line, live->term.width);
 	/* After a full line some terminals would clear its last column. */
 	buf_adds(&drawing->text, width < live->term.width ? "\033[K\r\n" : "\r\n");
-	drawing->widths = xreallocarray(drawing->widths, drawing->count + 1, sizeof(*drawing->widths));
-	drawing->widths[drawing->count++] = width < live->term.width ? width : live->term.width;
+	*ARRAY_PUSH(drawing->widths, drawing->count) = width < live->term.width ? width : live->term.width;
 }
 
 /* Converts lines to the terminal's characters, and wraps long ones. A new string. */

@@ -112,9 +112,8 @@ static int add_anchor(struct reader *reader, const yaml_char_t *name, const yaml
 	if (reader->anchor_count == YAML_ANCHORS_MAX)
 		return err_set(reader->err, ERR_TOO_LARGE, "yaml: line %zu: more than %zu anchors", mark->line + 1,
 		               YAML_ANCHORS_MAX);
-	reader->anchors = xreallocarray(reader->anchors, reader->anchor_count + 1, sizeof(*reader->anchors));
-	reader->anchors[reader->anchor_count] = (struct anchor){ .name = xstrdup((const char *)name) };
-	*ret_index = reader->anchor_count++;
+	*ret_index = reader->anchor_count;
+	ARRAY_PUSH(reader->anchors, reader->anchor_count)->name = xstrdup((const char *)name);
 	return 0;
 }
 

@@ -13,14 +13,6 @@
 
 #define INT_EXACT 9007199254740992.0
 
-static bool is_one_of(const char *text, const char *const *words)
-{
-	for (; *words; words++)
-		if (str_equal(text, *words))
-			return true;
-	return false;
-}
-
 static const char *const null_words[] = { "", "~", "null", "Null", "NULL", NULL };
 static const char *const true_words[] = {
 	"y", "Y", "yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON", NULL
@@ -127,13 +119,13 @@ cJSON *yaml_plain(const char *text)
 {
 	double number;
 
-	if (is_one_of(text, null_words))
+	if (str_is_one_of(text, null_words))
 		return cJSON_CreateNull();
-	if (is_one_of(text, true_words))
+	if (str_is_one_of(text, true_words))
 		return json_bool(true);
-	if (is_one_of(text, false_words))
+	if (str_is_one_of(text, false_words))
 		return json_bool(false);
-	if (is_one_of(text, unsayable_words))
+	if (str_is_one_of(text, unsayable_words))
 		return NULL;
 	if (is_number(text, &number))
 		return fabs(number) > INT_EXACT ? json_number(text) : cJSON_CreateNumber(number == 0 ? 0 : number);

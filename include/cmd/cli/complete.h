@@ -28,7 +28,7 @@ enum complete_directive {
 
 /* One answer, and what is still to be found for it. */
 struct completion {
-	enum complete kind;            /* to be looked up (complete_lookup); COMPLETE_NOTHING: nothing is */
+	enum complete kind;            /* to be looked up (complete_lookup.c); COMPLETE_NOTHING: nothing is */
 	const struct command *command; /* borrowed; NULL: none is named before the cursor */
 	char *typed;                   /* the part of the candidate that stands there already */
 	struct strv before;            /* the words before the cursor, without the command's name: for option_parse */
@@ -56,12 +56,8 @@ void complete_render(const struct completion *completion, struct buf *out);
 
 void completion_release(struct completion *completion);
 
-/*
- * Adds what completion->kind asks for: from the kubeconfig, or from the API server. Blocks for COMPLETE_LOOKUP_MS at most, as
- * far as that can be told; whatever fails adds nothing.
- */
+/* How long completion waits for the API server, as far as it can be interrupted. */
 #define COMPLETE_LOOKUP_MS 800
-void complete_lookup(struct cmd_context *context, struct completion *completion);
 
 /*
  * The whole program under its other name, COMPLETE_FILE_NAME. context as for cmd_dispatch. Always 0: anything else makes

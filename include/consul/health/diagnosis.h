@@ -124,9 +124,6 @@ void finding_set_cause(struct finding *finding, const char *format, ...) __attri
 /* With the marks of kube/config/printed_command.h. */
 void finding_set_command(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Marks the row of a server that a finding about the cluster is also about. */
-void diagnosis_mark(struct server_info *info, const struct finding *finding);
-
 /* True when there is a finding of at least this severity. */
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity);
 
@@ -184,6 +181,12 @@ bool server_has_settled(const struct diagnosis *diagnosis, const struct server_i
 
 /* With OrderedReady Kubernetes creates a pod only when all before it are ready: the first that is not, or NULL. */
 struct server_info *server_waits_for(const struct diagnosis *diagnosis, const struct server_info *info);
+
+/*
+ * Pods reuse addresses, and a server that lost its data has a new id: two different ids are two servers. False if an id is
+ * not known, and with raft protocol 2, where the address is the id.
+ */
+bool peer_has_other_id(const struct peer *peer, const char *id);
 
 /* The raft peer, in the set that counts, of a member: by id, else by address; NULL when it has none. */
 const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, const struct member *member);

@@ -13,6 +13,7 @@
 #include "consul/plan/plan.h"
 #include "kube/config/kubeconfig.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -94,7 +95,7 @@ static void add_set(struct lookup *lookup, const cJSON *item)
 	struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
 	if (kube_statefulset_decode(item, &set, &err) == 0 && discover_runs_servers(&set, NULL)) {
-		description = xasprintf("%lld server%s", (long long)set.replicas, set.replicas == 1 ? "" : "s");
+		description = xasprintf("%lld server%s", (long long)set.replicas, PLURAL(set.replicas));
 		complete_add(lookup->completion, set.name, description);
 	}
 	kube_statefulset_release(&set);
@@ -183,7 +184,8 @@ static void add_from_cluster(struct lookup *lookup)
 	connect_free(lookup->context, TAKE(lookup->context->connection));
 }
 
-void complete_lookup(struct cmd_context *context, struct completion *completion)
+/* Adds what completion->kind asks for: from the kubeconfig, or from the API server. Whatever fails adds nothing. */
+static void add_candidates(struct cmd_context *context, struct completion *completion)
 {
 	struct lookup lookup = { .context = context,
 		                 .completion = completion,
@@ -284,7 +286,7 @@ static void look_up(struct cmd_context *context, struct completion *completion)
 	context->global = &global;
 	context->options = options;
 	context->words = &parsed;
-	complete_lookup(context, completion);
+	add_candidates(context, completion);
 	context->global = NULL;
 	context->options = NULL;
 	context->words = NULL;

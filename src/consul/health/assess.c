@@ -1,4 +1,4 @@
-/* How it is done: include/consul/health/diagnosis.h. */
+/* Runs the checks on a state, and gives the verdict. */
 #include "consul/health/assess.h"
 
 #include <inttypes.h>
@@ -6,6 +6,7 @@
 
 #include "consul/health/acl_denial.h"
 #include "consul/health/diagnosis.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 #define SEPARATOR " \xc2\xb7 " /* " · " */
@@ -66,7 +67,7 @@ static void add_tolerance(const struct assessment *assessment, struct strv *part
 	if (tolerance == 0)
 		strv_add(parts, "tolerates no failure");
 	else
-		strv_addf(parts, "tolerates %" PRId64 " failure%s", tolerance, tolerance == 1 ? "" : "s");
+		strv_addf(parts, "tolerates %" PRId64 " failure%s", tolerance, PLURAL(tolerance));
 }
 
 /* "2/3 voters": live ones, of the servers wanted, or of the peer set if it has more. */

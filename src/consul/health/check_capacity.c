@@ -27,7 +27,7 @@ static void check_full(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, "volume-full", group_single(&group), "the data volume%s of %s %s full",
-	                        group.count == 1 ? "" : "s", group_names(&group), group.count == 1 ? "is" : "are");
+	                        PLURAL(group.count), group_names(&group), group.count == 1 ? "is" : "are");
 	group_mark(&group, finding, false);
 	for (size_t i = 0; i < group.count && !words; i++)
 		words = group.infos[i]->server->diagnostics.log.of[LOG_ERROR_FULL].words;
@@ -79,7 +79,7 @@ static void check_filling(struct diagnosis *diagnosis)
 		return;
 	finding =
 	    diagnosis_add(diagnosis, "volume-filling", group_single(&group),
-	                  "the data volume%s of %s %s %" PRId64 " %% full: %s", group.count == 1 ? "" : "s",
+	                  "the data volume%s of %s %s %" PRId64 " %% full: %s", PLURAL(group.count),
 	                  group_names(&group), group.count == 1 ? "is" : "are up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
 	finding_set_cause(finding, "raft's log and snapshots grow with the data; on full volumes no write commits");

@@ -56,8 +56,8 @@ static void check_one(struct diagnosis *diagnosis, const struct cert_in_use *cer
 		                        cert->place);
 	else
 		finding = diagnosis_add(diagnosis, cert->is_leaf ? "certificate-expires" : "authority-expires", NULL,
-		                        "%s expires in %" PRId64 " day%s, on %.*s: %s, %s", name, days,
-		                        days == 1 ? "" : "s", DATE_LENGTH, end, cert->certificate.subject, cert->place);
+		                        "%s expires in %" PRId64 " day%s, on %.*s: %s, %s", name, days, PLURAL(days),
+		                        DATE_LENGTH, end, cert->certificate.subject, cert->place);
 	finding_set_cause(finding, "%s", effect_of(cert, days < 0));
 	advise(diagnosis, cert, finding);
 }

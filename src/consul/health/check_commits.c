@@ -33,8 +33,8 @@ static void explain_stall(const struct diagnosis *diagnosis, struct finding *fin
 	symptom_group(diagnosis, has_failing_storage, &failing);
 	remedy_errors(finding);
 	if (full.count > 0) {
-		finding_set_cause(finding, "the data volume%s of %s %s full", full.count == 1 ? "" : "s",
-		                  group_names(&full), full.count == 1 ? "is" : "are");
+		finding_set_cause(finding, "the data volume%s of %s %s full", PLURAL(full.count), group_names(&full),
+		                  full.count == 1 ? "is" : "are");
 		remedy_volumes(diagnosis, &full, finding);
 	} else if (failing.count > 0) {
 		finding_set_cause(finding, "%s: %s", group_names(&failing),
@@ -114,7 +114,7 @@ static void check_datacenters(struct diagnosis *diagnosis)
 		    strv_contains(lost, info->server->view.self.primary_datacenter))
 			primary = info->server->view.self.primary_datacenter;
 	finding = diagnosis_add(diagnosis, "datacenter-lost", NULL, "datacenter%s %s %s lost: no server there is alive",
-	                        lost->count == 1 ? "" : "s", list, lost->count == 1 ? "is" : "are");
+	                        PLURAL(lost->count), list, lost->count == 1 ? "is" : "are");
 	finding_set_cause(finding, "the servers there are down, or port 8302 does not reach them%s%s%s",
 	                  primary ? "; " : "", primary ? primary : "",
 	                  primary ? " is the primary datacenter, which ACLs and config entries come from" : "");

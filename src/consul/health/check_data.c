@@ -103,10 +103,9 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 	for (size_t i = 0; i < group.count; i++)
 		strv_add(&names, data_volume_of(diagnosis->state, group.infos[i]->server).claim);
 	claims = list_names(&names);
-	finding =
-	    diagnosis_add(diagnosis, "claim-being-deleted", NULL,
-	                  "the data of %s is erased when the pod is deleted: claim%s %s %s being deleted",
-	                  group_names(&group), names.count == 1 ? "" : "s", claims, names.count == 1 ? "is" : "are");
+	finding = diagnosis_add(diagnosis, "claim-being-deleted", NULL,
+	                        "the data of %s is erased when the pod is deleted: claim%s %s %s being deleted",
+	                        group_names(&group), PLURAL(names.count), claims, names.count == 1 ? "is" : "are");
 	finding_set_cause(finding, "the PersistentVolumeClaim%s deleted; Kubernetes keeps %s while the pod exists",
 	                  names.count == 1 ? " was" : "s were", names.count == 1 ? "it" : "each");
 	remedy_save(diagnosis, finding);

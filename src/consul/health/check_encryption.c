@@ -133,7 +133,7 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 	days = days_left(diagnosis, first);
 	finding = diagnosis_add(diagnosis, "certificate-expires", NULL,
 	                        "the certificate of %s expires in %" PRId64 " day%s, on %s", group_names(&group), days,
-	                        days == 1 ? "" : "s", date);
+	                        PLURAL(days), date);
 	finding_set_cause(finding, "after that day the servers refuse each other");
 	advise_rotation(diagnosis, finding);
 }

@@ -284,7 +284,7 @@ static char *bootstrap_cause(const struct diagnosis *diagnosis)
 		                 expect, other);
 	if (expect > (int64_t)diagnosis->answered)
 		return xasprintf("never bootstrapped: bootstrap_expect is %" PRId64 ", and %zu server%s answer%s",
-		                 expect, diagnosis->answered, diagnosis->answered == 1 ? "" : "s",
+		                 expect, diagnosis->answered, PLURAL(diagnosis->answered),
 		                 diagnosis->answered == 1 ? "s" : "");
 	return xstrdup(
 	    "never bootstrapped: the servers do not find each other (retry_join), or have no bootstrap_expect");

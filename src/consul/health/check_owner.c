@@ -4,6 +4,7 @@
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
 #include "consul/model/owner_advice.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 static void add_other_number(struct diagnosis *diagnosis)
@@ -61,7 +62,7 @@ static void check_min_quorum(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, "min-quorum", NULL,
 	                  "autopilot's min_quorum is %" PRId64 ", but the quorum of %" PRId64 " server%s is %" PRId64,
-	                  min_quorum, size, size == 1 ? "" : "s", size / 2 + 1);
+	                  min_quorum, size, PLURAL(size), size / 2 + 1);
 	finding_set_cause(finding, "%s; scale corrects it, and restarts no server",
 	                  min_quorum > size / 2 + 1 ? "autopilot may keep dead servers as voters"
 	                                            : "autopilot may remove too many voters");

@@ -47,8 +47,8 @@ static struct finding *add_alike(struct diagnosis *diagnosis, const char *kind,
 		}
 		if (!what)
 			continue;
-		finding = diagnosis_add(diagnosis, kind, group_single(&group), "pod%s %s %s",
-		                        group.count == 1 ? "" : "s", group_names(&group), what);
+		finding = diagnosis_add(diagnosis, kind, group_single(&group), "pod%s %s %s", PLURAL(group.count),
+		                        group_names(&group), what);
 		group_mark(&group, finding, true);
 		return finding;
 	}
@@ -69,7 +69,7 @@ static void check_missing(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, "pod-missing", group_single(&group), "pod%s %s do%s not exist",
-	                        group.count == 1 ? "" : "s", group_names(&group), group.count == 1 ? "es" : "");
+	                        PLURAL(group.count), group_names(&group), group.count == 1 ? "es" : "");
 	group_mark(&group, finding, true);
 	if (set->observed_generation < set->generation)
 		finding_set_cause(finding, "the StatefulSet was changed a moment ago, and its controller has not seen "
@@ -434,7 +434,7 @@ static bool check_crashing(struct diagnosis *diagnosis, struct server_info *info
 	end = last_end(diagnosis, container);
 	finding = diagnosis_add(
 	    diagnosis, "pod-crashing", info, "container %s of pod %s is not running after %" PRId64 " restart%s: %s",
-	    container->name, server_name(info), container->restarts, container->restarts == 1 ? "" : "s", end);
+	    container->name, server_name(info), container->restarts, PLURAL(container->restarts), end);
 	explain_end(diagnosis, info, container->was_terminated, finding);
 	return true;
 }
@@ -531,7 +531,7 @@ static void check_going(struct diagnosis *diagnosis)
 			continue;
 		diagnosis_add(diagnosis, "pod-going", info, "pod %s %s: the StatefulSet wants %" PRId64 " server%s",
 		              server_name(info), info->server->pod.deleting ? "is being removed" : "will be removed",
-		              replicas, replicas == 1 ? "" : "s");
+		              replicas, PLURAL(replicas));
 		info->explained = true;
 	}
 }

@@ -200,23 +200,13 @@ static void join_members(struct diagnosis *diagnosis)
 	}
 }
 
-/*
- * A server that lost its data has another id, and may have the address of a server that is gone. With raft protocol 2
- * the address is the id.
- */
-static bool is_of_other(const struct peer *peer, const struct self *self)
-{
-	return !str_is_empty(peer->id) && !str_is_empty(self->id) && !str_equal(peer->id, peer->address) &&
-	       !str_equal(peer->id, self->id);
-}
-
 static bool peer_matches(const struct peer *peer, const struct server_info *info, int pass)
 {
 	const struct self *self = &info->server->view.self;
 
 	switch (pass) {
 	case 0:
-		return parse_address_is(peer->address, info->server->pod.ip) && !is_of_other(peer, self);
+		return parse_address_is(peer->address, info->server->pod.ip) && !peer_has_other_id(peer, self->id);
 	case 1:
 		return peer->id &&
 		       (str_equal(peer->id, self->id) || (info->member && str_equal(peer->id, info->member->id)));
@@ -296,7 +286,7 @@ static bool is_live(const struct server_info *info)
 
 	if (!info->running || !info->answered || self->role == RAFT_SHUTDOWN)
 		return false;
-	if (info->peer && is_of_other(info->peer, self))
+	if (info->peer && peer_has_other_id(info->peer, self->id))
 		return false;
 	if (!info->peer || parse_address_is(info->peer->address, info->server->pod.ip))
 		return true;

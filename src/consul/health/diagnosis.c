@@ -1,4 +1,4 @@
-/* The join of the planes is in correlate.c. */
+/* What the checks share: adding findings, groups of servers, and questions about a server. */
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
@@ -9,24 +9,29 @@
 #include "util/format.h"
 #include "util/mem.h"
 
+/* Marks the row of a server that the finding is about. */
+static void mark_server(struct server_info *info, const struct finding *finding)
+{
+	if (finding->kind->severity > info->worst)
+		info->worst = finding->kind->severity;
+}
+
 struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct server_info *info,
                               const char *format, ...)
 {
 	struct findings *findings = &diagnosis->assessment->findings;
-	struct finding *finding;
+	struct finding *finding = ARRAY_PUSH(findings->items, findings->count);
 	va_list arguments;
 
-	findings->items = xreallocarray(findings->items, findings->count + 1, sizeof(*findings->items));
-	finding = &findings->items[findings->count++];
-	*finding =
-	    (struct finding){ .kind = finding_kind_find(kind), .target = cluster_state_target(diagnosis->state) };
+	finding->kind = finding_kind_find(kind);
+	finding->target = cluster_state_target(diagnosis->state);
 	assert(finding->kind);
 	finding->server = info ? xstrdup(server_name(info)) : NULL;
 	va_start(arguments, format);
 	finding->message = xvasprintf(format, arguments);
 	va_end(arguments);
 	if (info)
-		diagnosis_mark(info, finding);
+		mark_server(info, finding);
 	return finding;
 }
 
@@ -48,12 +53,6 @@ void finding_set_command(struct finding *finding, const char *format, ...)
 	va_end(arguments);
 }
 
-void diagnosis_mark(struct server_info *info, const struct finding *finding)
-{
-	if (finding->kind->severity > info->worst)
-		info->worst = finding->kind->severity;
-}
-
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity)
 {
 	const struct findings *findings = &diagnosis->assessment->findings;
@@ -66,8 +65,7 @@ bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity)
 
 void group_add(struct group *group, struct server_info *info)
 {
-	group->infos = xreallocarray(group->infos, group->count + 1, sizeof(*group->infos));
-	group->infos[group->count++] = info;
+	*ARRAY_PUSH(group->infos, group->count) = info;
 }
 
 const char *group_names(struct group *group)
@@ -88,7 +86,7 @@ struct server_info *group_single(const struct group *group)
 void group_mark(const struct group *group, const struct finding *finding, bool explain)
 {
 	for (size_t i = 0; i < group->count; i++) {
-		diagnosis_mark(group->infos[i], finding);
+		mark_server(group->infos[i], finding);
 		group->infos[i]->explained |= explain;
 	}
 }
@@ -219,11 +217,10 @@ const struct server_info *diagnosis_find_stranger(const struct diagnosis *diagno
 	return NULL;
 }
 
-/* Pods reuse addresses, so two different ids are two servers. With raft protocol 2 the address is the id. */
-static bool are_others(const struct peer *peer, const struct member *member)
+bool peer_has_other_id(const struct peer *peer, const char *id)
 {
-	return !str_is_empty(peer->id) && !str_is_empty(member->id) && !str_equal(peer->id, peer->address) &&
-	       !str_equal(peer->id, member->id);
+	return !str_is_empty(peer->id) && !str_is_empty(id) && !str_equal(peer->id, peer->address) &&
+	       !str_equal(peer->id, id);
 }
 
 const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, const struct member *member)
@@ -235,7 +232,7 @@ const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, c
 			return &view->peers[i];
 	for (size_t i = 0; view && i < view->peer_count; i++)
 		if (!diagnosis->peer_taken[i] && parse_address_is(view->peers[i].address, member->address) &&
-		    !are_others(&view->peers[i], member))
+		    !peer_has_other_id(&view->peers[i], member->id))
 			return &view->peers[i];
 	return NULL;
 }

@@ -26,7 +26,8 @@ bool recovery_has_ids(const struct agent_view *view, const struct agent_view *ot
 	return true;
 }
 
-bool recovery_has_data(const struct agent_view *view)
+/* The agent reports data: a log, or peers. */
+static bool reports_data(const struct agent_view *view)
 {
 	return (view->peers_known && view->peer_count > 0) || (view->self_known && view->self.last_log_index > 0);
 }
@@ -207,18 +208,16 @@ bool recovery_may_have_data(const struct recovery_planner *planner, const char *
 struct recovery_server *recovery_add(struct recovery_planner *planner, enum recovery_role role, const char *name)
 {
 	struct recovery *recovery = planner->recovery;
-	struct recovery_server *row;
+	struct recovery_server *row = ARRAY_PUSH(recovery->servers, recovery->count);
 
-	recovery->servers = xreallocarray(recovery->servers, recovery->count + 1, sizeof(*recovery->servers));
-	row = &recovery->servers[recovery->count++];
-	*row = (struct recovery_server){ .role = role };
+	row->role = role;
 	row->name = xstrdup(name);
 	return row;
 }
 
 static enum recovery_role judge_speaker(struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
-	if (!recovery_has_data(&server->view)) {
+	if (!reports_data(&server->view)) {
 		buf_adds(why, "runs without data, and will join by itself");
 		return ROLE_EMPTY;
 	}

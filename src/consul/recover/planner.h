@@ -58,26 +58,11 @@ const char *recovery_id(const struct recovery_planner *planner, const struct ser
 /* The peers of view have all ids of other's. */
 bool recovery_has_ids(const struct agent_view *view, const struct agent_view *other);
 
-/* The agent reports data: a log, or peers. */
-bool recovery_has_data(const struct agent_view *view);
-
 /* Its container runs, and its pod is not being deleted. */
 bool recovery_is_running(const struct server *server);
 
 /* The peer of this id; NULL: there is none, or no id. */
 const struct peer *recovery_peer(const struct agent_view *view, const char *id);
-
-/* ------------------------------------------------------------------------------------------ recovery.c */
-
-/* The hint is `health`, unless there is one already. Returns true. */
-bool recovery_refuse(struct recovery_planner *planner, bool is_transient, enum err_kind kind, const char *format, ...)
-	__attribute__((format(printf, 4, 5)));
-
-/* Sorts them, and finds the best. */
-void recovery_finish_rows(struct recovery_planner *planner);
-
-/* One entry of peers.json. */
-cJSON *recovery_peer_json(const char *id, const char *address, bool votes);
 
 /* ------------------------------------------------------------------------------------ classify_peers.c */
 

@@ -27,7 +27,9 @@ const char *role_name(enum recovery_role role)
 
 /* ------------------------------------------------------------------------------------------ refusing */
 
-bool recovery_refuse(struct recovery_planner *planner, bool is_transient, enum err_kind kind, const char *format, ...)
+/* The hint is `health`, unless there is one already. Returns true. */
+__attribute__((format(printf, 4, 5))) static bool refuse(struct recovery_planner *planner, bool is_transient,
+                                                         enum err_kind kind, const char *format, ...)
 {
 	struct recovery *recovery = planner->recovery;
 	va_list arguments;
@@ -71,7 +73,8 @@ static int compare_rows(const void *left, const void *right)
 	return str_compare_natural(a->name, b->name);
 }
 
-void recovery_finish_rows(struct recovery_planner *planner)
+/* Sorts them, and finds the best. */
+static void finish_rows(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;
 	const struct recovery_server *best = NULL;
@@ -133,12 +136,11 @@ static bool refuse_two_clusters(struct recovery_planner *planner)
 			other = side_of(state, b);
 			planner->recovery->hint = xstrdup("how to choose one: kubectl consul explain CON403");
 			if (!a->view.self_known || !b->view.self_known)
-				return recovery_refuse(
-				    planner, false, ERR_REFUSED,
-				    "there may be two clusters: the raft peers of %s and those of %s have "
-				    "no address in common, and without a token their ids are unknown",
-				    one, other);
-			return recovery_refuse(
+				return refuse(planner, false, ERR_REFUSED,
+				              "there may be two clusters: the raft peers of %s and those of %s have "
+				              "no address in common, and without a token their ids are unknown",
+				              one, other);
+			return refuse(
 			    planner, false, ERR_REFUSED,
 			    "there are two clusters: the raft peers of %s and those of %s have nothing in common", one,
 			    other);
@@ -160,7 +162,7 @@ static bool refuse_without_data(struct recovery_planner *planner)
 		return false;
 	if (recovery->count == 0) {
 		recovery_hint_none(planner);
-		return recovery_refuse(planner, false, ERR_REFUSED, "the StatefulSet is scaled to 0: no server runs");
+		return refuse(planner, false, ERR_REFUSED, "the StatefulSet is scaled to 0: no server runs");
 	}
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct recovery_server *row = &recovery->servers[i];
@@ -177,13 +179,13 @@ static bool refuse_without_data(struct recovery_planner *planner)
 		recovery->hint = printed_text(
 		    cluster_state_target(planner->state),
 		    "when the servers have a leader, restore a snapshot: kubectl consul snapshot restore FILE {set}");
-		return recovery_refuse(planner, false, ERR_REFUSED, "no server has data: there is nothing to recover");
+		return refuse(planner, false, ERR_REFUSED, "no server has data: there is nothing to recover");
 	}
 	if (planner->hints.count > 0)
 		recovery->hint = strv_join(&planner->hints, "\n", "\n");
 	list = list_names(&places);
-	return recovery_refuse(planner, planner->is_transient, nobody_told ? ERR_FAILED : ERR_REFUSED,
-	                       "no server has data that can be used: %s", list);
+	return refuse(planner, planner->is_transient, nobody_told ? ERR_FAILED : ERR_REFUSED,
+	              "no server has data that can be used: %s", list);
 }
 
 /* Raft protocols before 3, the default before Consul 1.0, need another form of peers.json. */
@@ -202,9 +204,9 @@ static bool refuse_unwritable(struct recovery_planner *planner)
 	struct recovery *recovery = planner->recovery;
 
 	if (speaks_old_raft(planner))
-		return recovery_refuse(planner, false, ERR_REFUSED,
-		                       "%s uses a raft protocol before 3, which needs another form of peers.json",
-		                       planner->best->name);
+		return refuse(planner, false, ERR_REFUSED,
+		              "%s uses a raft protocol before 3, which needs another form of peers.json",
+		              planner->best->name);
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct recovery_server *row = &recovery->servers[i];
 
@@ -212,14 +214,14 @@ static bool refuse_unwritable(struct recovery_planner *planner)
 			continue;
 		recovery->hint = xstrdup_null(row->dir->err.hint);
 		if (!row->dir->known)
-			return recovery_refuse(planner, err_is_transient(&row->dir->err), ERR_FAILED,
-			                       "cannot read the data directory of %s: %s", row->name,
-			                       row->dir->err.message ? row->dir->err.message : "unknown reason");
+			return refuse(planner, err_is_transient(&row->dir->err), ERR_FAILED,
+			              "cannot read the data directory of %s: %s", row->name,
+			              row->dir->err.message ? row->dir->err.message : "unknown reason");
 		if (!row->dir->writable) {
 			replace_string(&recovery->hint,
 			               xstrdup("the container must run as the same user as Consul's process"));
-			return recovery_refuse(planner, false, ERR_FAILED, "cannot write raft/peers.json on %s by exec",
-			                       row->name);
+			return refuse(planner, false, ERR_FAILED, "cannot write raft/peers.json on %s by exec",
+			              row->name);
 		}
 		replace_string(&recovery->hint, NULL);
 	}
@@ -240,7 +242,7 @@ static bool refuse_to_erase(struct recovery_planner *planner)
 		replace_string(&recovery->hint, TAKE(err.hint));
 		replace_string(&recovery->peers_json, NULL);
 		strv_release(&recovery->notes);
-		return recovery_refuse(planner, false, ERR_REFUSED, "%s", err.message);
+		return refuse(planner, false, ERR_REFUSED, "%s", err.message);
 	}
 	return false;
 }
@@ -281,8 +283,8 @@ static bool refuse_second_leader(struct recovery_planner *planner)
 	replace_string(&recovery->hint, xasprintf("see what the restart waits for: %s\n"
 	                                          "to recover without a server's data, delete its claim first",
 	                                          command));
-	return recovery_refuse(planner, true, ERR_REFUSED,
-	                       "Kubernetes is restarting a quorum (%s): a recovery would lead to two leaders", names);
+	return refuse(planner, true, ERR_REFUSED,
+	              "Kubernetes is restarting a quorum (%s): a recovery would lead to two leaders", names);
 }
 
 /* -------------------------------------------------------------------------------------- objections */
@@ -444,7 +446,8 @@ static bool votes_at_once(const struct recovery *recovery, const struct recovery
 	return row->voter && (!recovery->best->log_known || !recovery_is_ahead(recovery->best, row));
 }
 
-cJSON *recovery_peer_json(const char *id, const char *address, bool votes)
+/* One entry of peers.json. */
+static cJSON *recovery_peer_json(const char *id, const char *address, bool votes)
 {
 	return json_object("id", json_string(id), "address", json_string(address), "non_voter", json_bool(!votes),
 	                   NULL);
@@ -559,7 +562,7 @@ static void judge_servers(struct recovery_planner *planner, const struct server 
 		planner->peers = &leader->view;
 	}
 	recovery_classify_servers(planner);
-	recovery_finish_rows(planner);
+	finish_rows(planner);
 	recovery_add_commands(planner);
 }
 
@@ -602,9 +605,9 @@ static void refuse_for_broken(struct recovery_planner *planner, const struct ass
 		planner->led_voters = assessment->quorum.live_voters;
 	judge_servers(planner, assessment->leader);
 	planner->recovery->hint = xasprintf("repair %s with the commands above; follow it with: %s", broken, watch);
-	recovery_refuse(planner, false, ERR_REFUSED,
-	                "the cluster has a leader, %s, and needs no recovery: only %s cannot use its data",
-	                assessment->leader_name, broken);
+	refuse(planner, false, ERR_REFUSED,
+	       "the cluster has a leader, %s, and needs no recovery: only %s cannot use its data",
+	       assessment->leader_name, broken);
 }
 
 /* The leader steps down within seconds then, and only after that the cluster can be recovered. */
@@ -621,10 +624,10 @@ static void end_led(struct recovery_planner *planner, const struct assessment *a
 
 	if (differing && !force && !stands_without(planner, assessment->leader)) {
 		recovery->hint = xasprintf("--force restarts %s: there is no leader for some seconds", differing);
-		recovery_refuse(planner, true, ERR_REFUSED,
-		                "%s did not get the raft peers of the leader %s and must restart with them, but then "
-		                "there is no quorum for a moment",
-		                differing, assessment->leader_name);
+		refuse(planner, true, ERR_REFUSED,
+		       "%s did not get the raft peers of the leader %s and must restart with them, but then "
+		       "there is no quorum for a moment",
+		       differing, assessment->leader_name);
 		recovery->forceable = true;
 	} else if (differing || has_waiting_peers(planner)) {
 		tidy(planner, assessment->leader, differing);
@@ -632,8 +635,8 @@ static void end_led(struct recovery_planner *planner, const struct assessment *a
 		refuse_for_broken(planner, assessment, broken);
 	} else {
 		recovery_hint_led(planner, assessment->quorum.live_voters);
-		recovery_refuse(planner, has_lost_quorum(&assessment->quorum), ERR_REFUSED,
-		                "the cluster has a leader, %s: there is nothing to recover", assessment->leader_name);
+		refuse(planner, has_lost_quorum(&assessment->quorum), ERR_REFUSED,
+		       "the cluster has a leader, %s: there is nothing to recover", assessment->leader_name);
 	}
 }
 
@@ -648,11 +651,10 @@ static bool ends_with_leader(struct recovery_planner *planner, bool force)
 	if (assessment.leader_name)
 		end_led(planner, &assessment, force);
 	else if (led && led->view.self.role == RAFT_LEADER)
-		recovery_refuse(planner, true, ERR_REFUSED, "%s is the leader, but not all servers follow it",
-		                led->name);
+		refuse(planner, true, ERR_REFUSED, "%s is the leader, but not all servers follow it", led->name);
 	else if (led)
-		recovery_refuse(planner, true, ERR_REFUSED, "%s still hears a leader: %s", led->name,
-		                led->view.self_known ? led->view.self.leader_address : led->view.status.leader_address);
+		refuse(planner, true, ERR_REFUSED, "%s still hears a leader: %s", led->name,
+		       led->view.self_known ? led->view.self.leader_address : led->view.status.leader_address);
 	assessment_release(&assessment);
 	return recovery->kind == RECOVERY_TIDY || recovery->text;
 }
@@ -680,9 +682,8 @@ static bool refuse_unwanted(struct recovery_planner *planner)
 	names = list_names(&pods);
 	command = remedy_scale_back(state, &pods);
 	replace_string(&recovery->hint, xasprintf("scale up first, so that Kubernetes keeps %s: %s", names, command));
-	return recovery_refuse(planner, true, ERR_REFUSED,
-	                       "Kubernetes will stop %s, whose data is needed: the StatefulSet has too few replicas",
-	                       names);
+	return refuse(planner, true, ERR_REFUSED,
+	              "Kubernetes will stop %s, whose data is needed: the StatefulSet has too few replicas", names);
 }
 
 static void decide(struct recovery_planner *planner, bool force)
@@ -724,7 +725,7 @@ static void plan(struct recovery_planner *planner, bool force)
 	recovery_choose_best(planner);
 	recovery_classify_servers(planner);
 	recovery_match_peers(planner);
-	recovery_finish_rows(planner);
+	finish_rows(planner);
 	recovery_add_commands(planner);
 	if (refuse_without_data(planner))
 		return;
