@@ -89,20 +89,18 @@ static int print_output(void *context, const void *data, size_t length, struct e
 static int run_in(const struct cmd_context *context, struct consul_cluster *cluster, const struct server *server,
                   const struct buf *input, int *ret_exit_code, struct err *err)
 {
-	struct cli_call call = CLI_CALL_INIT;
+	const char *const *arguments = (const char *const *)context->words->operands.items;
+	_cleanup_pod_command_ struct pod_command command =
+	    cli_command(server, access_token(&cluster->access), arguments, input);
 	int64_t timeout_ms = global_timeout_ms(context->global, 0);
 	int status;
 
-	call.arguments = (const char *const *)context->words->operands.items;
-	call.input = input ? (input->data ? input->data : "") : NULL;
-	call.input_length = input ? input->len : 0;
-	call.sink = print_output;
-	call.sink_context = context->output;
-	status = cli_run(cluster->client, server, &cluster->access, &call,
-	                 timeout_ms > 0 ? clock_monotonic_ms() + timeout_ms : CLOCK_NEVER, err);
-	fwrite(call.error_output.data ? call.error_output.data : "", 1, call.error_output.len, context->messages);
-	buf_release(&call.error_output);
-	*ret_exit_code = call.exit_code < 0 ? 0 : call.exit_code;
+	command.sink = print_output;
+	command.sink_context = context->output;
+	status =
+	    pod_run(cluster->client, &command, timeout_ms > 0 ? clock_monotonic_ms() + timeout_ms : CLOCK_NEVER, err);
+	fwrite(buf_text(&command.error_output), 1, command.error_output.len, context->messages);
+	*ret_exit_code = command.exit_code < 0 ? 0 : command.exit_code;
 	/* Main sees the closed output, and ends as other programs do. */
 	if (status < 0 && ferror(context->output) && err->kind == ERR_INTERRUPTED) {
 		err_release(err);

@@ -1,43 +1,23 @@
 /*
- * consul/agent/cli.h - runs the consul command in a server's container.
+ * consul/agent/cli.h - the consul command in a server's container.
  *
  * Its environment has the agent's address and the ACL token. The token and the command's input are sent over stdin:
- * neither is in a URL, in argv or in an audit log. RBAC: get on pods/exec (create, too, from Kubernetes 1.35).
+ * neither is in a URL, in argv or in an audit log. Both need a shell in the image.
  */
-#ifndef CONSUL_CLI_H
-#define CONSUL_CLI_H
+#ifndef CONSUL_AGENT_CLI_H
+#define CONSUL_AGENT_CLI_H
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "consul/agent/access.h"
-#include "consul/model/cluster_state.h"
-#include "kube/rest/client.h"
-#include "kube/rest/sink.h"
-#include "kube/stream/exec.h"
-#include "util/buf.h"
-#include "util/err.h"
-
-/* One command and its result. All pointers are borrowed. */
-struct cli_call {
-	const char *const *arguments; /* after "consul": "kv", "get", "a"; ended by NULL */
-	const void *input;            /* its stdin; NULL: none */
-	size_t input_length;
-	kube_sink *sink;              /* gets its stdout */
-	void *sink_context;
-
-	int exit_code;
-	struct buf error_output;      /* its stderr */
-};
-
-#define CLI_CALL_INIT { .exit_code = -1, .error_output = BUF_INIT(KUBE_EXEC_OUTPUT_MAX) }
+#include "consul/agent/pod_command.h"
 
 /*
- * Runs the command, and blocks until it ends, until deadline_ms at most; then it may still run. Returns 0 for any exit
- * code. ERR_FAILED with a hint: the image has no shell, which a token or an input needs.
+ * For pod_run, with a purpose. arguments follow "consul", and end with NULL. token and input (its stdin, well below
+ * BUF_TEXT_MAX) may be NULL. All are copied.
  */
-int cli_run(struct kube_client *client, const struct server *server, const struct access *access, struct cli_call *call,
-            int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+struct pod_command cli_command(const struct server *server, const char *token, const char *const *arguments,
+			       const struct buf *input);
 
 /*
  * Writes the environment for the consul command (address, token) to a file in the container that only its user may

@@ -34,6 +34,9 @@ struct operation {
 	const char *argument; /* borrowed; "" if there is none. May be any text: it is escaped */
 };
 
+/* With less time than this an operation is not sent. */
+#define OPERATION_SEND_MS 200
+
 /* The first Consul that has OPERATION_TRANSFER_LEADER: 1.M. */
 #define OPERATION_TRANSFER_MINOR 15
 
@@ -72,5 +75,22 @@ int autopilot_decode_json(const char *text, size_t length, struct autopilot_stat
 	__attribute__((warn_unused_result));
 int autopilot_decode_text(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Autopilot's settings with another min_quorum, and their index. *ret_body (a new string) is NULL if nothing changes.
+ * ERR_NOT_FOUND: there is no such setting.
+ */
+int operation_edit_min_quorum(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
+			      struct err *err) __attribute__((warn_unused_result));
+
+/* The same for DisableUpgradeMigration: "1" or "0". */
+int operation_edit_migration(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
+			     struct err *err) __attribute__((warn_unused_result));
+
+/* Reads the answer to a change with ?cas. "false": another user was faster (ERR_CONFLICT). */
+int operation_check_changed(const char *text, size_t length, struct err *err) __attribute__((warn_unused_result));
+
+/* Reads the answer to a transfer of leadership: {"Success":false}. */
+int operation_check_transferred(const char *text, size_t length, struct err *err) __attribute__((warn_unused_result));
 
 #endif

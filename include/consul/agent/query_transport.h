@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "consul/agent/http.h"
 #include "consul/agent/query.h"
 #include "kube/stream/exec.h"
 #include "kube/stream/tunnel.h"
@@ -77,16 +78,6 @@ struct query_exec *query_exec_start(struct kube_client *client, const struct que
 void query_exec_free(struct query_exec *query); /* cancels what is under way. NULL is fine */
 
 /* --------------------------------------------------------------------------------------------- pure */
-
-/* A tunnel to the endpoint; token may be NULL. TLS is not verified: the tunnel ends at the pod's own loopback. */
-struct kube_tunnel_options agent_tunnel_options(const struct kube_pod *pod, struct agent_endpoint endpoint,
-						const char *token);
-
-/*
- * Variables that the consul command needs and the container's environment lacks: "CONSUL_HTTP_ADDR=…"; in most
- * containers none. pod_ip: NULL if unknown.
- */
-void agent_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret);
 
 /*
  * The shell script for exec: `sh -c SCRIPT BOUNDARY [token] [NAME=VALUE]…`. With "token" it reads the ACL token from

@@ -17,6 +17,7 @@
 #include <cjson/cJSON.h>
 
 #include "kube/objects/objects.h"
+#include "util/str.h"
 
 enum agent_kind {
 	AGENT_UNKNOWN, /* perhaps an agent: the image, a Secret or a ConfigMap that was not read has the answer */
@@ -81,6 +82,12 @@ struct agent_endpoint agent_endpoint_of(const struct agent_settings *agent);
 
 /* The HTTPS port, even if requests use plain HTTP; https is false if the settings name none. */
 struct agent_endpoint agent_certificate_endpoint_of(const struct agent_settings *agent);
+
+/*
+ * Variables that the consul command needs and the container's environment lacks: "CONSUL_HTTP_ADDR=…"; in most
+ * containers none. pod_ip: NULL if unknown.
+ */
+void agent_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret);
 
 void agent_settings_release(struct agent_settings *settings);
 

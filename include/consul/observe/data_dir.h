@@ -58,7 +58,7 @@ int data_dir_read(struct kube_client *client, const struct cluster_state *state,
 		  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Reads only the logs of containers that ended and do not run, into trouble and exit_message of the state's servers. They stay
+ * Reads only the logs of containers that ended and do not run, into startup_error and exit_message of the state's servers. They stay
  * empty if the log cannot be read. Sends no request if all containers run. Blocks, at the latest until deadline_ms; fails only
  * when interrupted.
  */
@@ -71,7 +71,7 @@ int data_dir_read_exits(struct kube_client *client, struct cluster_state *state,
 int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Fills trouble and exit_message from the last lines of a log. */
+/* Fills startup_error and exit_message from the last lines of a log. */
 void startup_log_read(const char *text, size_t length, struct data_dir *ret_dirs);
 
 #endif

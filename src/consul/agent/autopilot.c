@@ -1,7 +1,7 @@
 /* Autopilot's settings, read and changed; and answers to orders. */
 #include <string.h>
 
-#include "consul/agent/operation_transport.h"
+#include "consul/agent/operation.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

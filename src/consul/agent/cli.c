@@ -1,9 +1,7 @@
 #include "consul/agent/cli.h"
 
-#include <string.h>
+#include <stdlib.h>
 
-#include "consul/agent/exec_error.h"
-#include "consul/agent/query_transport.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -24,109 +22,60 @@ static const char keep_environment[] = "IFS= read -r t || exit\n"
                                        "for e; do export \"$e\"; done\n"
                                        "umask 077 && f=$(mktemp) && export -p >\"$f\" && printf %s \"$f\"\n";
 
-/* Adds the token's line, and the input. */
-static int add_input(const char *token, const struct cli_call *call, struct buf *input, struct err *err)
+static struct pod_command command_with_input(const struct server *server, const char *token, const struct buf *input)
 {
-	buf_adds(input, token ? token : "");
-	buf_addc(input, '\n');
-	if (!call->input || buf_add(input, call->input, call->input_length) == 0)
-		return 0;
-	return err_set(err, ERR_TOO_LARGE, "the command's input has more than %zu bytes", input->max);
+	_cleanup_free_ char *length = input ? xasprintf("%zu", input->len) : xstrdup("none");
+	struct pod_command command = pod_program(server, "sh", "-c", with_input, length, NULL);
+
+	buf_addf(&command.input, "%s\n", token ? token : "");
+	if (input && buf_add(&command.input, buf_text(input), input->len) < 0)
+		abort();
+	command.purpose = "an ACL token or an input";
+	return command;
 }
 
-static void add_command(const struct server *server, const struct cli_call *call, bool by_shell, struct strv *words)
+struct pod_command cli_command(const struct server *server, const char *token, const char *const *arguments,
+                               const struct buf *input)
 {
+	struct pod_command command = { .server = server, .purpose = "the consul command", .exit_code = -1 };
 	_cleanup_strv_ struct strv environment = STRV_INIT;
 
-	if (by_shell) {
-		strv_add(words, "sh");
-		strv_add(words, "-c");
-		strv_add(words, with_input);
-		if (call->input)
-			strv_addf(words, "%zu", call->input_length);
-		else
-			strv_add(words, "none");
-	}
+	if (token || input)
+		command = command_with_input(server, token, input);
 	agent_cli_environment(&server->agent, server->pod.ip, &environment);
 	if (environment.count > 0)
-		strv_add(words, "env");
+		strv_add(&command.words, "env");
 	for (size_t i = 0; i < environment.count; i++)
-		strv_add(words, environment.items[i]);
-	strv_add(words, "consul");
-	for (const char *const *argument = call->arguments; *argument; argument++)
-		strv_add(words, *argument);
-}
-
-int cli_run(struct kube_client *client, const struct server *server, const struct access *access, struct cli_call *call,
-            int64_t deadline_ms, struct err *err)
-{
-	const char *token = access_token(access);
-	_cleanup_buf_ struct buf input = { .max = KUBE_EXEC_OUTPUT_MAX + BUF_TEXT_MAX, .secret = true };
-	_cleanup_strv_ struct strv words = STRV_INIT;
-	bool by_shell = token || call->input;
-	struct kube_exec exec;
-	int status;
-
-	if (by_shell && add_input(token, call, &input, err) < 0)
-		return -1;
-	add_command(server, call, by_shell, &words);
-	exec = kube_exec_in(&server->pod, server->container, (const char *const *)words.items);
-	exec.sink = call->sink;
-	exec.sink_context = call->sink_context;
-	if (by_shell) {
-		exec.input = input.data;
-		exec.input_length = input.len;
-	}
-	status = kube_exec_perform(client, &exec, 1, deadline_ms, err);
-	if (status == 0 && err_is_set(&exec.err))
-		status = exec_error_set(client, server, by_shell ? "an ACL token or an input" : "the consul command",
-		                        &exec.err, err);
-	call->exit_code = exec.exit_code;
-	call->error_output = exec.error_output;
-	exec.error_output = (struct buf)BUF_INIT(KUBE_EXEC_OUTPUT_MAX);
-	kube_exec_release(&exec);
-	return status;
+		strv_add(&command.words, environment.items[i]);
+	strv_add(&command.words, "consul");
+	for (; *arguments; arguments++)
+		strv_add(&command.words, *arguments);
+	return command;
 }
 
 int cli_write_environment(struct kube_client *client, const struct server *server, const struct access *access,
                           int64_t deadline_ms, char **ret_path, struct err *err)
 {
-	const struct cli_call nothing = CLI_CALL_INIT;
-	_cleanup_buf_ struct buf input = { .max = BUF_TEXT_MAX, .secret = true };
-	_cleanup_strv_ struct strv words = STRV_INIT;
-	_cleanup_(kube_exec_release) struct kube_exec exec = KUBE_EXEC_INIT;
+	const char *token = access_token(access);
+	_cleanup_pod_command_ struct pod_command command = pod_script(server, keep_environment, NULL);
 
-	strv_add(&words, "sh");
-	strv_add(&words, "-c");
-	strv_add(&words, keep_environment);
-	strv_add(&words, "sh");
-	agent_cli_environment(&server->agent, server->pod.ip, &words);
-	if (add_input(access_token(access), &nothing, &input, err) < 0)
+	agent_cli_environment(&server->agent, server->pod.ip, &command.words);
+	buf_addf(&command.input, "%s\n", token ? token : "");
+	command.purpose = "a shell";
+	if (pod_run(client, &command, deadline_ms, err) < 0)
 		return -1;
-	exec = kube_exec_in(&server->pod, server->container, (const char *const *)words.items);
-	exec.input = input.data;
-	exec.input_length = input.len;
-	if (kube_exec_perform(client, &exec, 1, deadline_ms, err) < 0)
-		return -1;
-	if (err_is_set(&exec.err))
-		return exec_error_set(client, server, "a shell", &exec.err, err);
-	if (exec.exit_code != 0) {
-		_cleanup_free_ char *said = exec_error_last_line(buf_text(&exec.error_output), exec.error_output.len);
-
-		return err_set(err, ERR_FAILED, "cannot write a file in pod %s: %s", server->name, said);
-	}
-	*ret_path = xstrdup(buf_text(&exec.output));
+	if (command.exit_code != 0)
+		return err_set(err, ERR_FAILED, "cannot write a file in pod %s: %s", server->name, command.last_error);
+	*ret_path = xstrdup(buf_text(&command.output));
 	return 0;
 }
 
 void cli_remove_environment(struct kube_client *client, const struct server *server, const char *path,
                             int64_t deadline_ms)
 {
-	const char *const words[] = { "rm", "-f", path, NULL };
-	struct kube_exec exec = kube_exec_in(&server->pod, server->container, words);
+	_cleanup_pod_command_ struct pod_command command = pod_program(server, "rm", "-f", path, NULL);
 	_cleanup_err_ struct err ignored = ERR_INIT;
-	int status = kube_exec_perform(client, &exec, 1, deadline_ms, &ignored);
+	int status = pod_run(client, &command, deadline_ms, &ignored);
 
 	(void)status;
-	kube_exec_release(&exec);
 }

@@ -3,8 +3,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "consul/agent/exec_error.h"
-#include "kube/stream/exec.h"
+#include "consul/agent/pod_command.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -82,13 +81,13 @@ static int fail_to_write(const struct crash_order *order, const char *words, str
 	                order->data_dir);
 }
 
-static int take_exit(struct command_target target, const struct server *server, const struct crash_order *order,
-                     const struct kube_exec *exec, struct err *err)
+static int take_exit(struct command_target target, const struct crash_order *order, const struct pod_command *command,
+                     struct err *err)
 {
-	_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec->error_output), exec->error_output.len);
-	const char *pod = order->pod;
+	const struct server *server = command->server;
+	const char *pod = order->pod, *words = command->last_error;
 
-	switch (exec->exit_code) {
+	switch (command->exit_code) {
 	case EXIT_NO_PROCESS:
 		err_set(err, ERR_NOT_FOUND, "pod %s: container %s runs no \"consul agent\" process", pod,
 		        server->container->name);
@@ -113,29 +112,24 @@ static int take_exit(struct command_target target, const struct server *server, 
 		               words);
 	default:
 		return err_set(err, ERR_FAILED, "pod %s: the script that kills Consul's process exited with %d: %s",
-		               pod, exec->exit_code, words);
+		               pod, command->exit_code, words);
 	}
 }
 
 /* The script may end with its container: its last output says how far it came. */
-static bool has_crashed(const struct kube_exec *exec)
+static bool has_crashed(const struct pod_command *command)
 {
-	enum err_kind kind = exec->err.kind;
+	enum err_kind kind = command->err.kind;
 
-	if (!strstr(buf_text(&exec->output), SAID) || exec->exit_code == EXIT_STILL_LIVES)
+	if (!strstr(buf_text(&command->output), SAID) || command->exit_code == EXIT_STILL_LIVES)
 		return false;
-	return !err_is_set(&exec->err) || (kind != ERR_TIMEOUT && kind != ERR_INTERRUPTED);
+	return !err_is_set(&command->err) || (kind != ERR_TIMEOUT && kind != ERR_INTERRUPTED);
 }
 
-static void take_outcome(const struct kube_client *client, const struct cluster_state *seen,
-                         const struct server *server, struct crash_order *order, struct kube_exec *exec)
+static void take_outcome(const struct cluster_state *seen, struct crash_order *order, struct pod_command *command)
 {
-	if (has_crashed(exec))
-		return;
-	if (err_is_set(&exec->err))
-		exec_error_set(client, server, "killing its process", &exec->err, &order->err);
-	else
-		take_exit(cluster_state_target(seen), server, order, exec, &order->err);
+	if (!has_crashed(command) && err_move(&order->err, &command->err) == 0)
+		take_exit(cluster_state_target(seen), order, command, &order->err);
 }
 
 /* -------------------------------------------------------------------------------------------- exec */
@@ -154,38 +148,24 @@ static const struct server *find_server(const struct cluster_state *seen, const 
 	return NULL;
 }
 
-/* One order being carried out. */
-struct crash_run {
-	struct crash_order *order;
-	const struct server *server;
-	const char *argv[7];
-};
-
 int crash(struct kube_client *client, const struct cluster_state *seen, struct crash_order *orders, size_t count,
           int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ struct crash_run *run = xcalloc(count + 1, sizeof(*run));
-	_cleanup_free_ struct kube_exec *execs = xcalloc(count + 1, sizeof(*execs));
-	size_t started = 0;
+	_cleanup_free_ struct pod_command *commands = xcalloc(count + 1, sizeof(*commands));
 	int status;
 
 	for (size_t i = 0; i < count; i++) {
 		struct crash_order *order = &orders[i];
-		const struct server *server = find_server(seen, order->pod, &order->err);
 
-		if (!server)
-			continue;
-		run[started] = (struct crash_run){ order,
-			                           server,
-			                           { "sh", "-c", crash_script, "sh", or_empty(order->data_dir),
-			                             or_empty(order->peers_json) } };
-		execs[started] = kube_exec_in(&server->pod, server->container, run[started].argv);
-		started++;
+		commands[i] = pod_script(find_server(seen, order->pod, &order->err), crash_script,
+		                         or_empty(order->data_dir), or_empty(order->peers_json), NULL);
+		commands[i].purpose = "killing its process";
 	}
-	status = kube_exec_perform(client, execs, started, deadline_ms, err);
-	for (size_t i = 0; i < started; i++) {
-		take_outcome(client, seen, run[i].server, run[i].order, &execs[i]);
-		kube_exec_release(&execs[i]);
+	status = pod_run_all(client, commands, count, deadline_ms, err);
+	for (size_t i = 0; i < count; i++) {
+		if (commands[i].server)
+			take_outcome(seen, &orders[i], &commands[i]);
+		pod_command_release(&commands[i]);
 	}
 	for (size_t i = 0; i < count && status == 0; i++) {
 		if (!err_is_set(&orders[i].err))
@@ -199,22 +179,14 @@ int crash(struct kube_client *client, const struct cluster_state *seen, struct c
 int crash_remove_peers(struct kube_client *client, const struct cluster_state *seen, const struct crash_order *order,
                        int64_t deadline_ms, struct err *err)
 {
-	const char *const argv[] = { "sh", "-c", remove_script, "sh", order->data_dir, NULL };
 	const struct server *server = find_server(seen, order->pod, err);
-	_cleanup_(kube_exec_release) struct kube_exec exec = KUBE_EXEC_INIT;
+	_cleanup_pod_command_ struct pod_command command = pod_script(server, remove_script, order->data_dir, NULL);
 
-	if (!server)
+	command.purpose = "deleting raft/peers.json";
+	if (!server || pod_run(client, &command, deadline_ms, err) < 0)
 		return -1;
-	exec = kube_exec_in(&server->pod, server->container, argv);
-	if (kube_exec_perform(client, &exec, 1, deadline_ms, err) < 0)
-		return -1;
-	if (err_is_set(&exec.err))
-		return exec_error_set(client, server, "deleting raft/peers.json", &exec.err, err);
-	if (exec.exit_code != 0) {
-		_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec.error_output), exec.error_output.len);
-
+	if (command.exit_code != 0)
 		return err_set(err, ERR_FAILED, "pod %s: cannot delete %s/raft/peers.json: %s", order->pod,
-		               order->data_dir, words);
-	}
+		               order->data_dir, command.last_error);
 	return 0;
 }

@@ -2,57 +2,130 @@
 
 #include <string.h>
 
-#include "consul/agent/operation_transport.h"
-#include "consul/agent/query_transport.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-/* Every agent answers this at once, without a leader and for any token. */
-#define ANY_PATH "/v1/status/leader"
+/* One call while it is under way. */
+struct transfer {
+	struct kube_tunnel *tunnel; /* NULL: it shares that of an earlier call */
+	struct kube_tunnel_call call;
+};
+
+struct kube_tunnel_options agent_tunnel_options(const struct kube_pod *pod, struct agent_endpoint endpoint,
+                                                const char *token)
+{
+	return (struct kube_tunnel_options){
+		.namespace_name = pod->namespace_name,
+		.pod = pod->name,
+		.port = endpoint.port,
+		.https = endpoint.https,
+		.token = token,
+	};
+}
+
+int agent_check_server(const struct server *server, struct err *err)
+{
+	if (!server->has_pod)
+		return err_set(err, ERR_UNREACHABLE, "%s has no pod", server->name);
+	if (!server->container)
+		return err_set(err, ERR_UNREACHABLE, "pod %s: cannot tell which container runs Consul", server->name);
+	return 0;
+}
 
 void agent_call_release(struct agent_call *call)
 {
+	call->http_status = 0;
 	buf_release(&call->answer);
+	replace_string(&call->certificate, NULL);
+	err_release(&call->err);
 }
 
-/* Opens a tunnel for call, and blocks until the answer. */
-static int perform(struct kube_client *client, const struct server *server, struct agent_endpoint endpoint,
-                   const char *token, struct kube_tunnel_call *call, int64_t deadline_ms, struct err *err)
+void agent_calls_release(struct agent_call *calls, size_t count)
 {
-	const struct kube_tunnel_options options = agent_tunnel_options(&server->pod, endpoint, token);
-	struct kube_tunnel *tunnel = kube_tunnel_open(client, &options);
-	int status = kube_tunnel_perform(tunnel, call, deadline_ms, err);
+	for (size_t i = 0; i < count; i++)
+		agent_call_release(&calls[i]);
+}
 
-	kube_tunnel_free(tunnel);
+static struct kube_tunnel *open_tunnel(struct kube_client *client, const struct access *access,
+                                       const struct agent_call *call)
+{
+	const char *token = call->token ? call->token : access_token(access);
+	const struct agent_endpoint endpoint =
+	    call->endpoint.port ? call->endpoint : agent_endpoint_of(&call->server->agent);
+	const struct kube_tunnel_options options =
+	    agent_tunnel_options(&call->server->pod, endpoint, str_is_empty(token) ? NULL : token);
+
+	return kube_tunnel_open(client, &options);
+}
+
+static struct kube_tunnel_call request_of(const struct agent_call *call)
+{
+	return (struct kube_tunnel_call){
+		.method = call->method,
+		.path = call->path,
+		.body = call->body,
+		.file = call->file,
+		.file_size = call->file_size,
+		.sink = call->sink,
+		.sink_context = call->sink_context,
+		.idle_ms = call->idle_ms,
+		.wants_certificate = call->wants_certificate,
+		.body_out = { .max = KUBE_TUNNEL_BODY_MAX, .secret = true },
+	};
+}
+
+static void count_down(void *context, struct kube_tunnel_call *call)
+{
+	size_t *left = context;
+
+	(void)call;
+	(*left)--;
+}
+
+int agent_call_all(struct kube_client *client, const struct access *access, struct agent_call *calls, size_t count,
+                   int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ struct transfer *transfers = xcalloc(count + 1, sizeof(*transfers));
+	const struct server *server = NULL;
+	struct kube_tunnel *tunnel = NULL;
+	size_t left = 0;
+	int status;
+
+	for (size_t i = 0; i < count; i++) {
+		agent_call_release(&calls[i]);
+		if (!calls[i].path || agent_check_server(calls[i].server, &calls[i].err) < 0)
+			continue;
+		if (calls[i].server != server)
+			tunnel = transfers[i].tunnel = open_tunnel(client, access, &calls[i]);
+		server = calls[i].server;
+		transfers[i].call = request_of(&calls[i]);
+		left++;
+		kube_tunnel_start(tunnel, &transfers[i].call, deadline_ms, count_down, &left);
+	}
+	status = left > 0 ? loop_run_all(kube_client_loop(client), &left, err) : 0;
+	for (size_t i = 0; i < count; i++) {
+		kube_tunnel_free(transfers[i].tunnel);
+		calls[i].http_status = transfers[i].call.http_status;
+		calls[i].answer = transfers[i].call.body_out;
+		calls[i].certificate = transfers[i].call.certificate;
+		if (err_is_set(&transfers[i].call.err))
+			err_move(&calls[i].err, &transfers[i].call.err);
+	}
 	return status;
 }
 
 int agent_call(struct kube_client *client, const struct server *server, const struct access *access,
                struct agent_call *call, int64_t deadline_ms, struct err *err)
 {
-	const char *token = call->token ? call->token : access_token(access);
-	struct kube_tunnel_call tunnel_call = KUBE_TUNNEL_CALL_INIT;
-	int status;
-
-	if (operation_check_server(server, err) < 0)
-		return -1;
-	buf_release(&call->answer);
-	tunnel_call.method = call->method;
-	tunnel_call.path = call->path;
-	tunnel_call.body = call->body;
-	tunnel_call.body_out.secret = true;
-	status = perform(client, server, agent_endpoint_of(&server->agent), str_is_empty(token) ? NULL : token,
-	                 &tunnel_call, deadline_ms, err);
-	call->http_status = tunnel_call.http_status;
-	call->answer = tunnel_call.body_out;
-	return status;
+	call->server = server;
+	return agent_call_all(client, access, call, 1, deadline_ms, err) < 0 ? -1 : err_move(err, &call->err);
 }
 
 char *agent_message(const struct agent_call *call)
 {
 	_cleanup_free_ char *words = str_one_line(buf_text(&call->answer), call->answer.len);
 
-	return str_visible(words, OPERATION_SHOWN_BYTES);
+	return str_visible(words, AGENT_SHOWN_BYTES);
 }
 
 int agent_refused(const struct agent_call *call, const struct server *server, const char *what, const char *right,
@@ -74,23 +147,19 @@ int agent_refused(const struct agent_call *call, const struct server *server, co
 int agent_certificate(struct kube_client *client, const struct server *server, int64_t deadline_ms, char **ret_pem,
                       struct err *err)
 {
-	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
-	struct agent_endpoint endpoint;
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = AGENT_ANY_PATH, .wants_certificate = true);
 
-	if (operation_check_server(server, err) < 0)
+	if (agent_check_server(server, err) < 0)
 		return -1;
-	endpoint = agent_certificate_endpoint_of(&server->agent);
+	call.endpoint = agent_certificate_endpoint_of(&server->agent);
 	*ret_pem = NULL;
-	if (!endpoint.https)
+	if (!call.endpoint.https)
 		return 0;
-	call.method = KUBE_GET;
-	call.path = ANY_PATH;
-	call.wants_certificate = true;
-	if (perform(client, server, endpoint, NULL, &call, deadline_ms, err) < 0)
+	if (agent_call(client, server, NULL, &call, deadline_ms, err) < 0)
 		return -1;
 	if (!call.certificate)
 		return err_set(err, ERR_PROTOCOL, "pod %s: libcurl did not report the certificate of port %u",
-		               server->name, endpoint.port);
+		               server->name, call.endpoint.port);
 	*ret_pem = TAKE(call.certificate);
 	return 0;
 }

@@ -1,15 +1,54 @@
-/* The orders, and whether tunnel or exec is used. */
 #include "consul/agent/operation.h"
 
+#include <inttypes.h>
 #include <string.h>
 
-#include "consul/agent/operation_transport.h"
+#include "consul/agent/cli.h"
+#include "consul/agent/http.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 #define AUTOPILOT_PATH "/v1/operator/autopilot/configuration"
 #define PEER_PATH      "/v1/operator/raft/peer"
+#define RESPONSE_CODE  "Unexpected response code: "
+
+/* One operation: its request in the HTTP API, its CLI command, and the ACL permission that it needs. */
+struct operation_row {
+	const char *what;       /* a verb, as after "refuses to": "force-leave" */
+	const char *any_server; /* what an empty argument means; NULL: it must not be empty */
+	const char *right;      /* the ACL permission */
+
+	enum kube_method method;
+	const char *path;
+	const char *before; /* before the argument in the URL: "?id="; NULL: the URL has no argument */
+	const char *after;  /* after the argument; NULL: nothing */
+
+	const char *command[5]; /* after "consul", NULL-terminated */
+	const char *flag;       /* directly before the argument: "-id="; "": nothing; NULL: no argument */
+
+	/* Without an argument in the URL: changes what GET answered, to be sent back with ?cas. */
+	int (*edit)(const char *text, size_t length, const char *argument, char **ret_body, int64_t *ret_index,
+	            struct err *err);
+	/* Checks an answer of status 200; ERR_PROTOCOL: the outcome is unknown. NULL: it means success. */
+	int (*check)(const char *text, size_t length, struct err *err);
+};
+
+/* One attempt to send an operation. */
+struct attempt {
+	/* in, borrowed */
+	struct kube_client *client;
+	const struct server *server;
+	const char *token; /* secret; NULL: none */
+	const struct operation_row *row;
+	const char *argument;
+	int64_t deadline_ms;
+	struct kube_tunnel *tunnel; /* while that way is tried */
+	/* out */
+	long http_status;
+	struct buf answer; /* the body, or what the CLI printed */
+	bool untouched;    /* it failed without effect: the other way may be tried */
+};
 
 static const struct operation_row rows[] = {
 	[OPERATION_JOIN] = {
@@ -18,7 +57,7 @@ static const struct operation_row rows[] = {
 	    .method = KUBE_PUT,
 	    .path = "/v1/agent/join",
 	    .before = "/",
-	    .command = { "consul", "join" },
+	    .command = { "join" },
 	    .flag = "",
 	},
 	[OPERATION_LEAVE] = {
@@ -26,7 +65,7 @@ static const struct operation_row rows[] = {
 	    .right = "agent:write",
 	    .method = KUBE_PUT,
 	    .path = "/v1/agent/leave",
-	    .command = { "consul", "leave" },
+	    .command = { "leave" },
 	},
 	[OPERATION_FORCE_LEAVE] = {
 	    .what = "force-leave",
@@ -34,7 +73,7 @@ static const struct operation_row rows[] = {
 	    .method = KUBE_PUT,
 	    .path = "/v1/agent/force-leave",
 	    .before = "/",
-	    .command = { "consul", "force-leave" },
+	    .command = { "force-leave" },
 	    .flag = "",
 	},
 	[OPERATION_PRUNE] = {
@@ -44,7 +83,7 @@ static const struct operation_row rows[] = {
 	    .path = "/v1/agent/force-leave",
 	    .before = "/",
 	    .after = "?prune",
-	    .command = { "consul", "force-leave", "-prune" },
+	    .command = { "force-leave", "-prune" },
 	    .flag = "",
 	},
 	[OPERATION_REMOVE_PEER_ID] = {
@@ -53,7 +92,7 @@ static const struct operation_row rows[] = {
 	    .method = KUBE_DELETE,
 	    .path = PEER_PATH,
 	    .before = "?id=",
-	    .command = { "consul", "operator", "raft", "remove-peer" },
+	    .command = { "operator", "raft", "remove-peer" },
 	    .flag = "-id=",
 	},
 	[OPERATION_REMOVE_PEER_ADDRESS] = {
@@ -62,7 +101,7 @@ static const struct operation_row rows[] = {
 	    .method = KUBE_DELETE,
 	    .path = PEER_PATH,
 	    .before = "?address=",
-	    .command = { "consul", "operator", "raft", "remove-peer" },
+	    .command = { "operator", "raft", "remove-peer" },
 	    .flag = "-address=",
 	},
 	[OPERATION_TRANSFER_LEADER] = {
@@ -72,7 +111,7 @@ static const struct operation_row rows[] = {
 	    .method = KUBE_POST,
 	    .path = "/v1/operator/raft/transfer-leader",
 	    .before = "?id=",
-	    .command = { "consul", "operator", "raft", "transfer-leader" },
+	    .command = { "operator", "raft", "transfer-leader" },
 	    .flag = "-id=",
 	    .check = operation_check_transferred,
 	},
@@ -81,7 +120,7 @@ static const struct operation_row rows[] = {
 	    .right = "operator:write",
 	    .method = KUBE_PUT,
 	    .path = AUTOPILOT_PATH,
-	    .command = { "consul", "operator", "autopilot", "set-config" },
+	    .command = { "operator", "autopilot", "set-config" },
 	    .flag = "-min-quorum=",
 	    .edit = operation_edit_min_quorum,
 	    .check = operation_check_changed,
@@ -91,7 +130,7 @@ static const struct operation_row rows[] = {
 	    .right = "operator:write",
 	    .method = KUBE_PUT,
 	    .path = AUTOPILOT_PATH,
-	    .command = { "consul", "operator", "autopilot", "set-config" },
+	    .command = { "operator", "autopilot", "set-config" },
 	    .flag = "-disable-upgrade-migration=",
 	    .edit = operation_edit_migration,
 	    .check = operation_check_changed,
@@ -104,12 +143,13 @@ static const struct operation_row get_autopilot = {
 	.right = "operator:read",
 	.method = KUBE_GET,
 	.path = AUTOPILOT_PATH,
-	.command = { "consul", "operator", "autopilot", "get-config" },
+	.command = { "operator", "autopilot", "get-config" },
 };
 
 /* -------------------------------------------------------------------------------------------- errors */
 
-int operation_not_sent(struct operation_try *attempt, struct err *err)
+/* Marks an attempt that failed before the operation was sent: untouched, and with a kind that no outcome has. */
+static int not_sent(struct attempt *attempt, struct err *err)
 {
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
@@ -119,18 +159,19 @@ int operation_not_sent(struct operation_try *attempt, struct err *err)
 	return -1;
 }
 
-char *operation_text(const struct operation_try *attempt)
+/* "force-leave consul-7", printable. */
+static char *describe(const struct attempt *attempt)
 {
 	const struct operation_row *row = attempt->row;
-	_cleanup_free_ char *shown = str_visible(attempt->argument, OPERATION_SHOWN_BYTES);
+	_cleanup_free_ char *shown = str_visible(attempt->argument, AGENT_SHOWN_BYTES);
 	const char *argument = *shown || !row->any_server ? shown : row->any_server;
 
 	return xasprintf("%s%s%s", row->what, *argument ? " " : "", argument);
 }
 
-int operation_unknown(const struct operation_try *attempt, struct err *err)
+static int fail_as_unsupported(const struct attempt *attempt, struct err *err)
 {
-	_cleanup_free_ char *order = operation_text(attempt);
+	_cleanup_free_ char *order = describe(attempt);
 
 	return err_set(err, ERR_NOT_FOUND, "Consul on %s cannot %s: its version does not support that",
 	               attempt->server->name, order);
@@ -163,14 +204,15 @@ static enum err_kind meaning_of(long http_status, const char *words)
 	return http_status == 429 || http_status == 503 ? ERR_UNAVAILABLE : ERR_FAILED;
 }
 
-int operation_refused(struct operation_try *attempt, long http_status, const char *words, struct err *err)
+/* words: one line, may be "". http_status: 0 if unknown. */
+static int fail_as_refused(struct attempt *attempt, long http_status, const char *words, struct err *err)
 {
-	_cleanup_free_ char *order = operation_text(attempt), *shown = str_visible(words, OPERATION_SHOWN_BYTES);
+	_cleanup_free_ char *order = describe(attempt), *shown = str_visible(words, AGENT_SHOWN_BYTES);
 	enum err_kind kind = meaning_of(http_status, words);
 	const char *name = attempt->server->name;
 
 	if (http_status == 404 && kind != ERR_NOT_FOUND)
-		return operation_unknown(attempt, err);
+		return fail_as_unsupported(attempt, err);
 	if (kind == ERR_FORBIDDEN) {
 		attempt->untouched = true;
 		return err_set(err, kind, "Consul on %s refuses to %s: %s (it needs %s)", name, order,
@@ -179,14 +221,253 @@ int operation_refused(struct operation_try *attempt, long http_status, const cha
 	return err_set(err, kind, "Consul on %s refuses to %s: %s", name, order, *shown ? shown : "it gives no reason");
 }
 
+/* ----------------------------------------------------------------------------------------- by tunnel */
+
+/* The answer is in attempt->answer. Fails if it is missing or incomplete. */
+static int request(struct attempt *attempt, enum kube_method method, const char *path, const char *body,
+                   struct err *err)
+{
+	struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
+	int status;
+
+	call.method = method;
+	call.path = path;
+	call.body = body;
+	status = kube_tunnel_perform(attempt->tunnel, &call, attempt->deadline_ms, err);
+	buf_release(&attempt->answer);
+	attempt->answer = call.body_out;
+	attempt->http_status = call.http_status;
+	err_release(&call.err);
+	if (status < 0 && err->kind == ERR_NOT_FOUND) /* from Kubernetes: the pod is gone */
+		err->kind = ERR_UNREACHABLE;
+	return status;
+}
+
+static char *answer_words(const struct attempt *attempt)
+{
+	return str_one_line(buf_text(&attempt->answer), attempt->answer.len);
+}
+
+static int check_status(struct attempt *attempt, struct err *err)
+{
+	_cleanup_free_ char *words = answer_words(attempt);
+
+	return attempt->http_status == 200 ? 0 : fail_as_refused(attempt, attempt->http_status, words, err);
+}
+
+/* A request before the operation, in the same tunnel: if it fails, nothing was changed for sure. */
+static int check_tunnel(struct attempt *attempt, struct err *err)
+{
+	const char *name = attempt->server->name;
+
+	if (request(attempt, KUBE_GET, AGENT_ANY_PATH, NULL, err) < 0)
+		return -1;
+	if (attempt->http_status != 200 || *buf_text(&attempt->answer) != '"') {
+		_cleanup_free_ char *words = answer_words(attempt), *shown = str_visible(words, AGENT_SHOWN_BYTES);
+
+		return err_set(err, ERR_UNREACHABLE, "Consul on %s answers %s with %ld: %s", name, AGENT_ANY_PATH,
+		               attempt->http_status, shown);
+	}
+	if (clock_left_ms(attempt->deadline_ms, clock_monotonic_ms()) < OPERATION_SEND_MS)
+		return err_set(err, ERR_TIMEOUT, "pod %s: no time was left after reaching Consul", name);
+	return 0;
+}
+
+static void add_path(const struct attempt *attempt, struct buf *path)
+{
+	const struct operation_row *row = attempt->row;
+
+	buf_adds(path, row->path);
+	if (!row->before || !*attempt->argument)
+		return;
+	buf_adds(path, row->before);
+	buf_add_url(path, attempt->argument);
+	buf_adds(path, row->after ? row->after : "");
+}
+
+/* Reads the settings and adds their index to path. *ret_body has the changed settings; NULL: nothing changes. */
+static int edit(struct attempt *attempt, struct buf *path, char **ret_body, struct err *err)
+{
+	const struct buf *settings = &attempt->answer;
+	int64_t index;
+
+	if (request(attempt, KUBE_GET, buf_text(path), NULL, err) < 0)
+		return not_sent(attempt, err);
+	if (check_status(attempt, err) < 0)
+		return -1;
+	if (attempt->row->edit(buf_text(settings), settings->len, attempt->argument, ret_body, &index, err) < 0)
+		return err->kind == ERR_NOT_FOUND ? err_wrap(err, "Consul on %s", attempt->server->name)
+		                                  : err_wrap(err, "%s %s", attempt->server->name, attempt->row->path);
+	buf_addf(path, "?cas=%" PRId64, index);
+	return 0;
+}
+
+static int send_requests(struct attempt *attempt, struct err *err)
+{
+	const struct operation_row *row = attempt->row;
+	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_free_ char *body = NULL;
+
+	if (row->method != KUBE_GET && check_tunnel(attempt, err) < 0)
+		return not_sent(attempt, err);
+	add_path(attempt, &path);
+	if (row->edit && edit(attempt, &path, &body, err) < 0)
+		return -1;
+	if (row->edit && !body)
+		return 0;
+	if (request(attempt, row->method, buf_text(&path), body, err) < 0 || check_status(attempt, err) < 0)
+		return -1;
+	if (row->check && row->check(buf_text(&attempt->answer), attempt->answer.len, err) < 0) {
+		_cleanup_free_ char *order = describe(attempt);
+
+		return err_wrap(err, "Consul on %s, asked to %s", attempt->server->name, order);
+	}
+	return 0;
+}
+
+static int send_by_tunnel(struct attempt *attempt, struct err *err)
+{
+	const struct server *server = attempt->server;
+	const struct kube_tunnel_options options =
+	    agent_tunnel_options(&server->pod, agent_endpoint_of(&server->agent), attempt->token);
+	int status;
+
+	attempt->tunnel = kube_tunnel_open(attempt->client, &options);
+	status = send_requests(attempt, err);
+	kube_tunnel_free(TAKE(attempt->tunnel));
+	return status;
+}
+
+/* ------------------------------------------------------------------------------------------- by exec */
+
+/* The CLI would read an argument that begins with - as an option. */
+static int add_argument(struct strv *words, struct attempt *attempt, struct err *err)
+{
+	const char *flag = attempt->row->flag, *argument = attempt->argument;
+
+	if (!flag || !*argument)
+		return 0;
+	if (str_has_control(argument) || (!*flag && *argument == '-')) {
+		_cleanup_free_ char *shown = str_visible(argument, AGENT_SHOWN_BYTES);
+
+		attempt->untouched = true;
+		return err_set(err, ERR_INVALID, "\"%s\" cannot be passed to the consul command", shown);
+	}
+	strv_addf(words, "%s%s", flag, argument);
+	return 0;
+}
+
+/* "…: Unexpected response code: 500 (WORDS)": the agent's answer. */
+static bool take_response(struct attempt *attempt, const char *words, struct err *err)
+{
+	const char *code = strstr(words, RESPONSE_CODE);
+	_cleanup_free_ char *inner = NULL, *trimmed = NULL;
+	const char *open, *close;
+	long status = 0;
+
+	if (!code)
+		return false;
+	for (code += strlen(RESPONSE_CODE); *code >= '0' && *code <= '9' && status < 1000; code++)
+		status = status * 10 + (*code - '0');
+	open = strchr(code, '(');
+	close = open ? strrchr(open, ')') : NULL;
+	inner = close ? xstrndup(open + 1, (size_t)(close - open - 1)) : xstrdup(code);
+	trimmed = str_one_line(inner, strlen(inner));
+	fail_as_refused(attempt, status, trimmed, err);
+	return true;
+}
+
+/* "Put "http://127.0.0.1:8500/…": EOF": the CLI cannot talk to the agent, or the agent has ended. */
+static int take_connection(struct attempt *attempt, const char *words, struct err *err)
+{
+	_cleanup_free_ char *shown = str_visible(words, AGENT_SHOWN_BYTES);
+
+	err_set(err, ERR_UNREACHABLE, "the consul command on %s: %s", attempt->server->name, shown);
+	return strstr(words, "dial ") ? not_sent(attempt, err) : -1;
+}
+
+static int take_failure(struct attempt *attempt, int exit_code, const char *words, struct err *err)
+{
+	const char *name = attempt->server->name;
+
+	if (exit_code > 128)
+		return err_set(err, ERR_PROTOCOL, "the consul command on %s was killed (exit code %d)", name,
+		               exit_code);
+	if (strstr(words, "flag provided but not defined") || str_starts_with(words, "Usage:"))
+		return fail_as_unsupported(attempt, err);
+	if (exit_code == 126 || exit_code == 127) {
+		attempt->untouched = true;
+		return err_set(err, ERR_FAILED, "the container of %s has no consul command", name);
+	}
+	if (take_response(attempt, words, err))
+		return -1;
+	if (strstr(words, "http://") || strstr(words, "https://") || strstr(words, "dial "))
+		return take_connection(attempt, words, err);
+	return fail_as_refused(attempt, 0, words, err);
+}
+
+/*
+ * Messages of the container runtime, the kubelet and the API server for a command that was not started. Other errors
+ * may mean that a connection broke while the command ran.
+ */
+static bool was_not_started(const struct err *cause)
+{
+	static const char *const words[] = { "executable file",         "no such file or directory",
+		                             "OCI runtime exec failed", "container not found",
+		                             "is in CONTAINER_",        "container is not running",
+		                             "stopped container",       "error dialing backend" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
+		if (strcasestr(cause->message, words[i]))
+			return true;
+	return false;
+}
+
+/*
+ * The command did not end normally. It did not start if the upgrade was refused (FORBIDDEN, NOT_FOUND) or the runtime
+ * could not start it; for a timeout, exec's message says so.
+ */
+static int take_exec_error(struct attempt *attempt, struct err *cause)
+{
+	bool not_begun = cause->kind == ERR_FORBIDDEN || cause->kind == ERR_UNAUTHORIZED ||
+	                 cause->kind == ERR_NOT_FOUND || (cause->kind == ERR_FAILED && was_not_started(cause)) ||
+	                 (cause->kind == ERR_TIMEOUT && strstr(cause->message, "to start the command"));
+
+	if (cause->kind == ERR_FAILED && !not_begun)
+		cause->kind = ERR_PROTOCOL;
+	return not_begun ? not_sent(attempt, cause) : -1;
+}
+
+static int send_by_exec(struct attempt *attempt, struct err *err)
+{
+	_cleanup_pod_command_ struct pod_command command =
+	    cli_command(attempt->server, attempt->token, attempt->row->command, NULL);
+
+	command.purpose = NULL; /* exec's own error tells whether the command has started */
+	if (add_argument(&command.words, attempt, err) < 0)
+		return -1;
+	if (pod_run(attempt->client, &command, attempt->deadline_ms, err) < 0)
+		return take_exec_error(attempt, err);
+	if (command.exit_code != 0) {
+		const struct buf *text = command.error_output.len > 0 ? &command.error_output : &command.output;
+		_cleanup_free_ char *words = str_one_line(buf_text(text), text->len);
+
+		return take_failure(attempt, command.exit_code, words, err);
+	}
+	buf_release(&attempt->answer);
+	attempt->answer = command.output;
+	command.output = (struct buf)BUF_TEXT;
+	return 0;
+}
+
 /* ------------------------------------------------------------------------------------ tunnel or exec */
 
-static int try_via(struct operation_try *attempt, enum agent_via via, struct err *err)
+static int try_via(struct attempt *attempt, enum agent_via via, struct err *err)
 {
 	int status;
 
 	attempt->untouched = false;
-	status = via == VIA_EXEC ? operation_by_exec(attempt, err) : operation_by_tunnel(attempt, err);
+	status = via == VIA_EXEC ? send_by_exec(attempt, err) : send_by_tunnel(attempt, err);
 	/* A question changes nothing. Without a leader the other way would fail, too. */
 	if (status < 0 && attempt->row->method == KUBE_GET && err->kind != ERR_INTERRUPTED &&
 	    err->kind != ERR_UNAVAILABLE)
@@ -210,7 +491,7 @@ static int both_failed(enum agent_via first_via, struct err *first, struct err *
 }
 
 /* *ret_via is the way that was used last. */
-static int go(struct operation_try *attempt, enum agent_via wanted, enum agent_via *ret_via, struct err *err)
+static int send_either_way(struct attempt *attempt, enum agent_via wanted, enum agent_via *ret_via, struct err *err)
 {
 	enum agent_via via = wanted == VIA_NONE ? attempt->server->view.via : wanted;
 	struct err first = ERR_INIT, second = ERR_INIT;
@@ -228,15 +509,6 @@ static int go(struct operation_try *attempt, enum agent_via wanted, enum agent_v
 		return both_failed(via, &first, &second, err);
 	err_release(&first);
 	return err_move(err, &second);
-}
-
-int operation_check_server(const struct server *server, struct err *err)
-{
-	if (!server->has_pod)
-		return err_set(err, ERR_UNREACHABLE, "%s has no pod", server->name);
-	if (!server->container)
-		return err_set(err, ERR_UNREACHABLE, "pod %s: cannot tell which container runs Consul", server->name);
-	return 0;
 }
 
 /* Servers shorten a path like "a/../b", which then means another request. The CLI does not escape its arguments. */
@@ -261,7 +533,7 @@ static int check_argument(const struct operation_row *row, const char *argument,
 	if (row->flag && !row->any_server && !*argument)
 		return err_set(err, ERR_INVALID, "cannot %s an empty name", row->what);
 	if (str_equal(row->before, "/") && !is_plain_path(argument)) {
-		_cleanup_free_ char *shown = str_visible(argument, OPERATION_SHOWN_BYTES);
+		_cleanup_free_ char *shown = str_visible(argument, AGENT_SHOWN_BYTES);
 
 		return err_set(err, ERR_INVALID, "cannot %s \"%s\": that would be another path of Consul's API",
 		               row->what, shown);
@@ -273,11 +545,11 @@ static int check_argument(const struct operation_row *row, const char *argument,
  * deploy creates the Secret before Consul knows its token (consul/security/acl.h), and Consul refuses every request
  * with an unknown token. The recovery token suffices to join and leave.
  */
-static int go_by_access(struct operation_try *attempt, const struct access *access, enum agent_via *ret_via,
-                        struct err *err)
+static int send_by_access(struct attempt *attempt, const struct access *access, enum agent_via *ret_via,
+                          struct err *err)
 {
 	const char *const others[] = { access_recovery(access), NULL };
-	int status = go(attempt, access_via(access), ret_via, err);
+	int status = send_either_way(attempt, access_via(access), ret_via, err);
 
 	if (status == 0 || !attempt->token || access->given || err->kind != ERR_FORBIDDEN ||
 	    !access_is_unknown_token(err->message))
@@ -285,7 +557,7 @@ static int go_by_access(struct operation_try *attempt, const struct access *acce
 	for (size_t i = others[0] ? 0 : 1; status < 0 && err->kind == ERR_FORBIDDEN && i < ARRAY_SIZE(others); i++) {
 		err_release(err);
 		attempt->token = others[i];
-		status = go(attempt, access_via(access), ret_via, err);
+		status = send_either_way(attempt, access_via(access), ret_via, err);
 	}
 	return status;
 }
@@ -294,7 +566,7 @@ int operation_send(struct kube_client *client, const struct server *server, cons
                    const struct access *access, int64_t deadline_ms, struct err *err)
 {
 	const struct operation_row *row = &rows[order->kind];
-	struct operation_try attempt = {
+	struct attempt attempt = {
 		.client = client,
 		.server = server,
 		.token = access_token(access),
@@ -305,9 +577,9 @@ int operation_send(struct kube_client *client, const struct server *server, cons
 	enum agent_via via;
 	int status;
 
-	if (operation_check_server(server, err) < 0 || check_argument(row, attempt.argument, err) < 0)
+	if (agent_check_server(server, err) < 0 || check_argument(row, attempt.argument, err) < 0)
 		return -1;
-	status = go_by_access(&attempt, access, &via, err);
+	status = send_by_access(&attempt, access, &via, err);
 	buf_release(&attempt.answer);
 	return status;
 }
@@ -315,7 +587,7 @@ int operation_send(struct kube_client *client, const struct server *server, cons
 int autopilot_read(struct kube_client *client, const struct server *server, const struct access *access,
                    int64_t deadline_ms, struct autopilot_state *ret_autopilot, struct err *err)
 {
-	struct operation_try attempt = {
+	struct attempt attempt = {
 		.client = client,
 		.server = server,
 		.token = access_token(access),
@@ -326,7 +598,7 @@ int autopilot_read(struct kube_client *client, const struct server *server, cons
 	struct err failure = ERR_INIT;
 	enum agent_via via;
 
-	if (operation_check_server(server, &failure) == 0 && go_by_access(&attempt, access, &via, &failure) == 0) {
+	if (agent_check_server(server, &failure) == 0 && send_by_access(&attempt, access, &via, &failure) == 0) {
 		const char *text = buf_text(&attempt.answer);
 		int status = via == VIA_EXEC ? autopilot_decode_text(text, attempt.answer.len, ret_autopilot, &failure)
 		                             : autopilot_decode_json(text, attempt.answer.len, ret_autopilot, &failure);

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "consul/agent/exec_error.h"
+#include "consul/model/exec_error.h"
 #include "util/buf.h"
 #include "util/mem.h"
 #include "util/random.h"

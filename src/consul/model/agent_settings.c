@@ -298,3 +298,28 @@ struct agent_endpoint agent_certificate_endpoint_of(const struct agent_settings 
 		return (struct agent_endpoint){ .port = (uint16_t)agent->https_port, .https = true };
 	return agent_endpoint_of(agent);
 }
+
+/* TLS is not verified: both ends are in the pod. */
+static void add_address(const struct agent_settings *agent, const char *pod_ip, struct strv *ret)
+{
+	struct agent_endpoint endpoint = agent_endpoint_of(agent);
+	const char *host = agent->on_pod_address && pod_ip ? pod_ip : "127.0.0.1";
+	bool has_colons = strchr(host, ':') != NULL;
+
+	strv_addf(ret, "CONSUL_HTTP_ADDR=%s%s%s:%u", has_colons ? "[" : "", host, has_colons ? "]" : "",
+	          (unsigned int)endpoint.port);
+	strv_addf(ret, "CONSUL_HTTP_SSL=%s", endpoint.https ? "true" : "false");
+	if (endpoint.https)
+		strv_add(ret, "CONSUL_HTTP_SSL_VERIFY=false");
+}
+
+void agent_cli_environment(const struct agent_settings *agent, const char *pod_ip, struct strv *ret)
+{
+	if (agent->cli_needs_address)
+		add_address(agent, pod_ip, ret);
+	if (!agent_endpoint_of(agent).https || !agent->wants_certificate || agent->cli_has_certificate ||
+	    !agent->cert_file || !agent->key_file)
+		return;
+	strv_addf(ret, "CONSUL_CLIENT_CERT=%s", agent->cert_file);
+	strv_addf(ret, "CONSUL_CLIENT_KEY=%s", agent->key_file);
+}

@@ -1,8 +1,8 @@
 #include "consul/observe/cluster.h"
 
-#include "cluster_diagnostics.h"
 #include "consul/agent/operation.h"
 #include "consul/observe/data_dir.h"
+#include "consul/observe/diagnostics.h"
 #include "consul/observe/helm_release.h"
 #include "consul/observe/join_failure.h"
 #include "util/clock.h"
@@ -12,6 +12,12 @@
 /* For the causes of a problem, and for what the user waits for: without it a command only says less. */
 #define BRIEF_MS ((int64_t)3 * 1000)
 #define RENEW_MS ((int64_t)10 * 1000)
+/* For what may decide the verdict. An exec takes seconds on a busy node. */
+#define DIAGNOSTICS_MS ((int64_t)12 * 1000)
+/* The consul command starts three times, in a container that has too much to do. */
+#define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)
+/* Two times that differ by less are the same deadline. */
+#define SLACK_MS ((int64_t)50)
 
 struct consul_cluster cluster_make(struct kube_client *client, const char *namespace_name, const char *name,
                                    const struct access *like)
@@ -54,6 +60,74 @@ int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, st
 
 /* ------------------------------------------------------------------------------------------- observing */
 
+static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state,
+                            struct err *err)
+{
+	static const struct {
+		unsigned wants; /* 0: always */
+		int64_t grace_ms;
+		int (*read)(struct kube_client *client, const struct access *access, struct cluster_state *state,
+		            int64_t deadline_ms, struct err *err);
+	} readers[] = {
+		{ 0, CONNECTION_LIMIT_MS, diagnostics_ask_connection_limit },
+		{ OBSERVE_STATUS, DIAGNOSTICS_MS, diagnostics_ask_status },
+		{ OBSERVE_COMMITS, DIAGNOSTICS_MS, diagnostics_watch_commits },
+		{ OBSERVE_DIAGNOSTICS, DIAGNOSTICS_MS, diagnostics_ask_federation },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(readers); i++)
+		if ((wants & readers[i].wants) == readers[i].wants &&
+		    readers[i].read(cluster->client, &cluster->access, state,
+		                    cluster_deadline(cluster, readers[i].grace_ms), err) < 0)
+			return -1;
+	return 0;
+}
+
+/* The cluster's deadline has ended the questions sooner than a server may take: its silence then says nothing. */
+static bool was_cut_short(const struct consul_cluster *cluster, int64_t begun_ms, int64_t grace_ms,
+                          const struct cluster_state *state)
+{
+	int64_t had_ms = cluster->deadline_ms - begun_ms + SLACK_MS;
+	size_t answered = 0, late = 0;
+
+	if (cluster->deadline_ms <= 0 || clock_monotonic_ms() + SLACK_MS < cluster->deadline_ms)
+		return false;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+
+		answered += agent_view_answered(&server->view);
+		late += diagnostics_can_read(server) && server->view.self_err.kind == ERR_TIMEOUT;
+	}
+	if (late == 0)
+		return state->diagnostics.stall.is_undecided;
+	return had_ms < grace_ms || (answered == 0 && had_ms < CLUSTER_OBSERVE_MS);
+}
+
+/* The observation began at begun_ms, and had grace_ms. */
+static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64_t begun_ms, int64_t grace_ms,
+                           struct cluster_state *state, struct err *err)
+{
+	if (read_diagnostics(cluster, wants, state, err) < 0)
+		return -1;
+	if (was_cut_short(cluster, begun_ms, grace_ms, state)) {
+		err_set(err, ERR_TIMEOUT, "timed out before the servers had answered: their state is not known");
+		return err_hint(err, "give a longer --timeout");
+	}
+	return wants & OBSERVE_DEEP ? cluster_observe_usage(cluster, state, err) : 0;
+}
+
+int cluster_observe_usage(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+{
+	if (state->diagnostics.is_deep)
+		return 0;
+	state->diagnostics.is_deep = true;
+	if (diagnostics_read_usage(cluster->client, &cluster->access, state, cluster_deadline(cluster, DIAGNOSTICS_MS),
+	                           err) < 0)
+		return -1;
+	return diagnostics_ask_mesh(cluster->client, &cluster->access, state, cluster_deadline(cluster, DIAGNOSTICS_MS),
+	                            err);
+}
+
 /* Findings need the owner's number, or the chart's version for a command. Most releases are spared the request. */
 static bool needs_release(const struct cluster_state *state)
 {
@@ -63,16 +137,16 @@ static bool needs_release(const struct cluster_state *state)
 
 static int ask_owner(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state, struct err *err)
 {
+	const struct server *leader = diagnostics_leader(state);
 	bool for_findings = (wants & OBSERVE_OWNER) && state->owner.kind != OWNER_NONE;
 
 	if (((wants & OBSERVE_RELEASE) || (for_findings && needs_release(state))) &&
 	    helm_release_read(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
 		return -1;
 	/* min_quorum fits a StatefulSet that has never changed. */
-	for (size_t i = 0; for_findings && state->set.generation > 1 && i < state->server_count; i++)
-		if (state->servers[i].view.self.role == RAFT_LEADER)
-			return autopilot_read(cluster->client, &state->servers[i], &cluster->access,
-			                      cluster_deadline(cluster, BRIEF_MS), &state->autopilot, err);
+	if (for_findings && state->set.generation > 1 && leader)
+		return autopilot_read(cluster->client, leader, &cluster->access, cluster_deadline(cluster, BRIEF_MS),
+		                      &state->autopilot, err);
 	return 0;
 }
 
@@ -109,8 +183,8 @@ void cluster_observe_all(struct cluster_observation *observations, size_t count,
 		struct consul_cluster *cluster = observations[i].cluster;
 
 		if (err_move(&observations[i].err, &clusters[i].err) == 0 &&
-		    cluster_read_diagnostics(cluster, wants, begun_ms, timeout_ms, observations[i].state,
-		                             &observations[i].err) == 0 &&
+		    add_diagnostics(cluster, wants, begun_ms, timeout_ms, observations[i].state,
+		                    &observations[i].err) == 0 &&
 		    find_causes(cluster, wants, observations[i].state, &observations[i].err) == 0 && !cluster->name)
 			cluster->name = xstrdup(observations[i].state->set.name);
 	}

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/agent/exec_error.h"
-#include "consul/observe/data_dir.h"
-#include "kube/stream/exec.h"
+#include "consul/agent/pod_command.h"
+#include "consul/model/data_volume.h"
+#include "consul/model/exec_error.h"
 #include "tls_files.h"
 #include "util/mem.h"
 
@@ -56,26 +56,22 @@ void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnos
 	diagnostics->memory = (struct usage){ .used = used, .size = limit };
 }
 
-/* One server. */
-struct inside {
-	struct server *server;
-	struct strv argv;
+/* The certificates that one server is asked for. */
+struct wanted_files {
 	struct tls_pair pairs[TLS_PORTS];
-	size_t pair_count;
+	size_t count;
 };
 
-static void prepare(struct inside *inside, bool with_files)
+static struct pod_command make_command(const struct server *server, const struct wanted_files *files)
 {
-	strv_add(&inside->argv, "sh");
-	strv_add(&inside->argv, "-c");
-	strv_add(&inside->argv, script);
-	strv_add(&inside->argv, "sh");
-	strv_take(&inside->argv, data_volume_path(inside->server));
-	inside->pair_count = with_files ? tls_files_of(inside->server, inside->pairs) : 0;
-	for (size_t i = 0; i < inside->pair_count; i++) {
-		strv_add(&inside->argv, inside->pairs[i].leaf ? inside->pairs[i].leaf : "");
-		strv_add(&inside->argv, inside->pairs[i].authorities ? inside->pairs[i].authorities : "");
+	struct pod_command command = pod_script(server, script, NULL);
+
+	strv_take(&command.words, data_volume_path(server));
+	for (size_t i = 0; i < files->count; i++) {
+		strv_add(&command.words, files->pairs[i].leaf ? files->pairs[i].leaf : "");
+		strv_add(&command.words, files->pairs[i].authorities ? files->pairs[i].authorities : "");
 	}
+	return command;
 }
 
 static void split_output(const char *text, struct strv *ret_parts)
@@ -99,38 +95,37 @@ static bool take_pair(const struct server *server, const struct tls_pair *pair, 
 }
 
 /* True: it gave all files. */
-static bool take(const struct inside *inside, struct kube_exec *exec, struct certificates *certs)
+static bool take(struct server *server, const struct wanted_files *files, struct pod_command *command,
+                 struct certificates *certs)
 {
-	struct server_diagnostics *diagnostics = &inside->server->diagnostics;
+	struct server_diagnostics *diagnostics = &server->diagnostics;
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 	bool has_all;
 
-	if (exec_error_is_no_shell(&exec->err))
+	if (exec_error_is_no_shell(&command->err))
 		err_set(&diagnostics->usage_err, ERR_FAILED, "the container has no shell");
 	else
-		err_move(&diagnostics->usage_err, &exec->err);
+		err_move(&diagnostics->usage_err, &command->err);
 	if (err_is_set(&diagnostics->usage_err))
 		return false;
-	split_output(buf_text(&exec->output), &parts);
+	split_output(buf_text(&command->output), &parts);
 	diagnostics_take_usage(parts.items[0], diagnostics);
 	if (diagnostics->volume.size == 0)
 		err_set(&diagnostics->usage_err, ERR_FAILED, "df does not tell the size of the data directory");
-	has_all = inside->pair_count > 0 && parts.count == 1 + 2 * inside->pair_count;
-	for (size_t i = 0; parts.count == 1 + 2 * inside->pair_count && i < inside->pair_count; i++)
-		has_all &=
-		    take_pair(inside->server, &inside->pairs[i], parts.items[1 + 2 * i], parts.items[2 + 2 * i], certs);
+	has_all = files->count > 0 && parts.count == 1 + 2 * files->count;
+	for (size_t i = 0; parts.count == 1 + 2 * files->count && i < files->count; i++)
+		has_all &= take_pair(server, &files->pairs[i], parts.items[1 + 2 * i], parts.items[2 + 2 * i], certs);
 	return has_all;
 }
 
 int diagnostics_read_usage(struct kube_client *client, const struct access *access, struct cluster_state *state,
                            int64_t deadline_ms, struct err *err)
 {
-	struct inside insides[DIAGNOSTICS_SERVERS_MAX] = { 0 };
-	struct kube_exec execs[DIAGNOSTICS_SERVERS_MAX];
+	struct wanted_files files[DIAGNOSTICS_SERVERS_MAX] = { 0 };
+	struct pod_command commands[DIAGNOSTICS_SERVERS_MAX] = { 0 };
 	struct certificates *certs = &state->diagnostics.certs;
 	_cleanup_err_ struct err missing = ERR_INIT;
 	bool has_files = false;
-	size_t count = 0;
 	int status;
 
 	err_move(&missing, &certs->err);
@@ -147,17 +142,15 @@ int diagnostics_read_usage(struct kube_client *client, const struct access *acce
 			err_set(&server->diagnostics.usage_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
 			continue;
 		}
-		insides[count].server = server;
-		prepare(&insides[count], err_is_set(&missing) || certs->count == 0 || server->other);
-		execs[count] =
-		    kube_exec_in(&server->pod, server->container, (const char *const *)insides[count].argv.items);
-		count++;
+		if (err_is_set(&missing) || certs->count == 0 || server->other)
+			files[i].count = tls_files_of(server, files[i].pairs);
+		commands[i] = make_command(server, &files[i]);
 	}
-	status = count > 0 ? kube_exec_perform(client, execs, count, deadline_ms, err) : 0;
-	for (size_t i = 0; i < count; i++) {
-		has_files |= status == 0 && take(&insides[i], &execs[i], certs);
-		kube_exec_release(&execs[i]);
-		strv_release(&insides[i].argv);
+	status = pod_run_all(client, commands, ARRAY_SIZE(commands), deadline_ms, err);
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
+		if (status == 0 && commands[i].server)
+			has_files |= take(&state->servers[i], &files[i], &commands[i], certs);
+		pod_command_release(&commands[i]);
 	}
 	if (!has_files && !err_is_set(&certs->err))
 		err_move(&certs->err, &missing);

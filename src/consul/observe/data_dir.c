@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/agent/exec_error.h"
-#include "kube/stream/exec.h"
+#include "consul/agent/pod_command.h"
+#include "kube/rest/batch.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -23,7 +23,7 @@ enum { EXIT_NO_DIRECTORY = 66, EXIT_NOT_PERMITTED = 77 };
  * files: the script must not report that as a server without data. The write-ahead log allocates 64 MiB before its
  * first entry: its size says nothing of the data.
  */
-static const char look_script[] =
+static const char inspect_script[] =
     "cd \"$1\" || exit 66\n"
     "[ ! -e raft ] || { [ -r raft ] && [ -x raft ]; } || { echo 'Permission denied' >&2; exit 77; }\n"
     "i=; { IFS= read -r i <node-id; } 2>/dev/null\n"
@@ -44,8 +44,6 @@ void data_dir_release(struct data_dir *dir)
 	free(dir->exit_message);
 	*dir = (struct data_dir)DATA_DIR_INIT;
 }
-
-/* --------------------------------------------------------------------------------- the data directory */
 
 /* -------------------------------------------------------------------------------------- decoding */
 
@@ -120,25 +118,11 @@ int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, 
 
 /* ----------------------------------------------------------------------------------------- asking the servers */
 
-struct inspect_run;
-
-/* One server. */
+/* One server, and the request for its log. */
 struct inspection {
-	struct inspect_run *all;
 	const struct server *server;
 	struct data_dir *dir;
-	const char *argv[6];
-	struct kube_exec exec;
-	char *path; /* of the log that is being read */
-	struct kube_call log;
-	bool previous; /* the log of the previous container, not of the present one */
-	bool is_second;
-};
-
-struct inspect_run {
-	struct kube_client *client;
-	int64_t deadline_ms;
-	size_t left; /* execs and calls that are not done */
+	struct kube_batch log; /* a second call asks for the other one of the present and the previous container */
 };
 
 static bool runs(const struct server *server)
@@ -154,13 +138,17 @@ static const char *state_of(const struct kube_container *container)
 	return container->terminated_reason ? container->terminated_reason : "state not known";
 }
 
-static int take_exit(const struct inspection *inspection, struct err *err)
+static int take_command(struct pod_command *command, struct data_dir *dir, struct err *err)
 {
-	const char *pod = inspection->server->name, *data_dir = inspection->dir->path;
-	_cleanup_free_ char *words =
-	    exec_error_last_line(buf_text(&inspection->exec.error_output), inspection->exec.error_output.len);
+	const char *pod = command->server->name, *data_dir = dir->path, *words = command->last_error;
 
-	switch (inspection->exec.exit_code) {
+	if (err_move(err, &command->err) < 0)
+		return -1;
+	switch (command->exit_code) {
+	case 0:
+		return data_dir_decode(buf_text(&command->output), command->output.len, dir, err) < 0
+		           ? err_wrap(err, "pod %s", pod)
+		           : 0;
 	case EXIT_NO_DIRECTORY:
 		return err_set(err, ERR_NOT_FOUND, "pod %s: the data directory %s cannot be read: %s", pod, data_dir,
 		               words);
@@ -168,55 +156,28 @@ static int take_exit(const struct inspection *inspection, struct err *err)
 		return err_set(err, ERR_FORBIDDEN, "pod %s: %s/raft cannot be read: %s", pod, data_dir, words);
 	default:
 		return err_set(err, ERR_FAILED, "pod %s: reading %s exits with %d: %s", pod, data_dir,
-		               inspection->exec.exit_code, words);
+		               command->exit_code, words);
 	}
-}
-
-static void on_exec_done(void *context, struct kube_exec *exec)
-{
-	struct inspection *inspection = context;
-	struct err *err = &inspection->dir->err;
-
-	inspection->all->left--;
-	if (err_is_set(&exec->err))
-		exec_error_set(inspection->all->client, inspection->server, "reading its data directory", &exec->err,
-		               err);
-	else if (exec->exit_code != 0)
-		take_exit(inspection, err);
-	else if (data_dir_decode(buf_text(&exec->output), exec->output.len, inspection->dir, err) < 0)
-		err_wrap(err, "pod %s", inspection->server->name);
-}
-
-static void start_exec(struct inspection *inspection)
-{
-	const struct server *server = inspection->server;
-	const char *const argv[] = { "sh", "-c", look_script, "sh", inspection->dir->path, NULL };
-
-	memcpy(inspection->argv, argv, sizeof(argv));
-	inspection->exec.namespace_name = server->pod.namespace_name;
-	inspection->exec.pod = server->pod.name;
-	inspection->exec.container = server->container->name;
-	inspection->exec.argv = inspection->argv;
-	inspection->all->left++;
-	kube_exec_start(inspection->all->client, &inspection->exec, inspection->all->deadline_ms, on_exec_done,
-	                inspection);
 }
 
 /* --------------------------------------------------------------------------------------------- logs */
 
-static char *log_path(const struct inspection *inspection)
+/* A container that has just ended has a log. One that waits for its next start has only the log of the previous run. */
+static bool is_exit_in_previous(const struct server *server)
 {
-	const struct server *server = inspection->server;
-	_cleanup_free_ char *pod = kube_path("/api/v1", server->pod.namespace_name, "pods", server->pod.name);
-	struct buf path = BUF_TEXT;
-
-	buf_addf(&path, "%s/log?container=", pod);
-	buf_add_url(&path, server->container->name);
-	buf_addf(&path, "&tailLines=%d%s", LOG_LINES, inspection->previous ? "&previous=true" : "");
-	return buf_detach(&path);
+	return !server->container->terminated_reason;
 }
 
-static void start_log(struct inspection *inspection);
+static void start_log(struct inspection *inspection, bool previous)
+{
+	const struct server *server = inspection->server;
+	const struct kube_log_query query = { .container = server->container->name,
+		                              .previous = previous,
+		                              .tail_lines = LOG_LINES };
+
+	kube_batch_add(&inspection->log, kube_log_path(server->pod.namespace_name, server->pod.name, &query),
+	               (struct kube_call){ .wants_text = true });
+}
 
 /* If the server runs but does not answer, only known troubles count: STARTUP_TOO_OLD is in the log for a minute. */
 static void take_log(struct inspection *inspection, const char *text)
@@ -235,15 +196,12 @@ static void on_log_done(void *context, struct kube_call *call)
 	struct inspection *inspection = context;
 	const struct server *server = inspection->server;
 
-	inspection->all->left--;
 	if (!err_is_set(&call->err)) {
 		take_log(inspection, cJSON_IsString(call->json) ? call->json->valuestring : "");
 		return;
 	}
-	if (!runs(server) && !inspection->is_second && call->err.kind != ERR_FORBIDDEN) {
-		inspection->is_second = true;
-		inspection->previous = !inspection->previous;
-		start_log(inspection);
+	if (!runs(server) && inspection->log.count == 1 && call->err.kind != ERR_FORBIDDEN) {
+		start_log(inspection, !is_exit_in_previous(server));
 		return;
 	}
 	/* No error so far: only the log was wanted. */
@@ -253,20 +211,10 @@ static void on_log_done(void *context, struct kube_call *call)
 	         call->err.kind == ERR_FORBIDDEN ? " (a Role must allow \"get\" on \"pods/log\")" : "");
 }
 
-static void start_log(struct inspection *inspection)
-{
-	kube_call_release(&inspection->log);
-	replace_string(&inspection->path, log_path(inspection));
-	inspection->log = (struct kube_call){ .method = KUBE_GET, .path = inspection->path, .wants_text = true };
-	inspection->all->left++;
-	kube_client_start(inspection->all->client, &inspection->log, inspection->all->deadline_ms, on_log_done,
-	                  inspection);
-}
-
 /* -------------------------------------------------------------------------------------------- all */
 
-/* A container that has just ended has a log. One that waits for its next start has only the log of the previous run. */
-static void start(struct inspection *inspection)
+/* Starts to read the log if that is needed, and sets the command if it can run. */
+static void start(struct inspection *inspection, struct pod_command *ret_command)
 {
 	const struct server *server = inspection->server;
 	struct data_dir *dir = inspection->dir;
@@ -282,16 +230,16 @@ static void start(struct inspection *inspection)
 		return;
 	}
 	if (runs(server)) {
-		start_exec(inspection);
+		*ret_command = pod_script(server, inspect_script, dir->path, NULL);
+		ret_command->purpose = "reading its data directory";
 		if (!agent_view_answered(&server->view))
-			start_log(inspection);
+			start_log(inspection, false);
 		return;
 	}
 	err_set(&dir->err, ERR_UNAVAILABLE, "pod %s: its container %s does not run (%s): its data cannot be read",
 	        server->name, server->container->name, state_of(server->container));
-	inspection->previous = !server->container->terminated_reason;
 	if (server->container->was_terminated || server->container->terminated_reason)
-		start_log(inspection);
+		start_log(inspection, is_exit_in_previous(server));
 }
 
 /* The container ended; or it runs again but is not ready, and may end for the same reason. A lost node gives no logs.
@@ -304,36 +252,33 @@ static bool has_ended(const struct server *server)
 	       (container->was_terminated || container->terminated_reason);
 }
 
-static void start_end(struct inspection *inspection)
-{
-	if (!has_ended(inspection->server))
-		return;
-	inspection->previous = !inspection->server->container->terminated_reason;
-	start_log(inspection);
-}
-
 static int inspect(struct kube_client *client, const struct cluster_state *state, bool ended_only,
                    struct data_dir *ret_dirs, int64_t deadline_ms, struct err *err)
 {
-	struct inspect_run all = { .client = client, .deadline_ms = deadline_ms };
-	_cleanup_free_ struct inspection *inspections = xcalloc(state->server_count + 1, sizeof(*inspections));
+	const size_t count = state->server_count;
+	_cleanup_free_ struct inspection *inspections = xcalloc(count + 1, sizeof(*inspections));
+	_cleanup_free_ struct pod_command *commands = xcalloc(count + 1, sizeof(*commands));
 	int status;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		inspections[i] = (struct inspection){ .all = &all, .server = &state->servers[i], .dir = &ret_dirs[i] };
-		inspections[i].exec = (struct kube_exec)KUBE_EXEC_INIT;
-		if (ended_only)
-			start_end(&inspections[i]);
-		else
-			start(&inspections[i]);
+	for (size_t i = 0; i < count; i++) {
+		const struct server *server = &state->servers[i];
+
+		inspections[i] = (struct inspection){ server, &ret_dirs[i], KUBE_BATCH(client, deadline_ms) };
+		inspections[i].log.done = on_log_done;
+		inspections[i].log.context = &inspections[i];
+		if (!ended_only)
+			start(&inspections[i], &commands[i]);
+		else if (has_ended(server))
+			start_log(&inspections[i], is_exit_in_previous(server));
 	}
-	/* Each ends at its own deadline, so the loop needs none. */
-	status = loop_run_all(kube_client_loop(client), &all.left, err);
-	for (size_t i = 0; i < state->server_count; i++) {
-		kube_client_cancel(client, &inspections[i].log);
-		kube_call_release(&inspections[i].log);
-		kube_exec_release(&inspections[i].exec);
-		free(inspections[i].path);
+	status = pod_run_all(client, commands, count, deadline_ms, err);
+	for (size_t i = 0; i < count; i++) {
+		if (status == 0 && commands[i].server)
+			take_command(&commands[i], &ret_dirs[i], &ret_dirs[i].err);
+		if (status == 0)
+			status = kube_batch_wait(&inspections[i].log, err);
+		kube_batch_release(&inspections[i].log);
+		pod_command_release(&commands[i]);
 	}
 	return status;
 }

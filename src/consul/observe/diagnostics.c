@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/agent/http.h"
 #include "consul/agent/permission_error.h"
 #include "consul/agent/query_transport.h"
 #include "consul/model/parse.h"
@@ -13,7 +14,6 @@
 #include "util/mem.h"
 
 #define WATCH_EVERY_MS ((int64_t)250)
-#define WORDS_BYTES    300
 
 bool diagnostics_can_read(const struct server *server)
 {
@@ -33,78 +33,27 @@ const struct server *diagnostics_leader(const struct cluster_state *state)
 
 /* ------------------------------------------------------------------------------------------ questions */
 
-/* Up to two GETs through one tunnel. */
-struct query_run {
-	const struct server *server;
-	const char *paths[2]; /* NULL: not asked */
-	bool is_plain;        /* on the HTTP port, also if the server was asked by HTTPS */
-	struct kube_tunnel *tunnel;
-	struct kube_tunnel_call calls[2];
-};
-
-static void asking_release(struct query_run *run)
+/* Fails without an answer of status 200. */
+static int check_answer(struct agent_call *call, struct err *err)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(run->calls); i++)
-		kube_tunnel_call_release(&run->calls[i]);
-}
+	_cleanup_free_ char *words = NULL;
 
-static void on_answer(void *context, struct kube_tunnel_call *call)
-{
-	size_t *left = context;
-	_cleanup_free_ char *line = NULL, *words = NULL;
-
-	--*left;
 	if (err_is_set(&call->err) || call->http_status == 200)
-		return;
-	line = str_one_line(buf_text(&call->body_out), call->body_out.len);
-	words = str_visible(line, WORDS_BYTES);
-	err_set(&call->err, ERR_FAILED, "Consul answers %s with %ld: %s", call->path, call->http_status, words);
+		return err_move(err, &call->err);
+	words = agent_message(call);
+	return err_set(err, ERR_FAILED, "Consul answers %s with %ld: %s", call->path, call->http_status, words);
 }
 
-static void start(struct kube_client *client, struct query_run *run, const char *token, int64_t deadline_ms,
-                  size_t *left)
-{
-	const struct agent_settings *agent = &run->server->agent;
-	const struct agent_endpoint plain = { .port = (uint16_t)(agent->http_port > 0 ? agent->http_port : PORT_HTTP) };
-	const struct kube_tunnel_options options =
-	    agent_tunnel_options(&run->server->pod, run->is_plain ? plain : agent_endpoint_of(agent), token);
-
-	run->tunnel = kube_tunnel_open(client, &options);
-	for (size_t i = 0; i < ARRAY_SIZE(run->calls); i++) {
-		if (!run->paths[i])
-			continue;
-		run->calls[i] = (struct kube_tunnel_call)KUBE_TUNNEL_CALL_INIT;
-		run->calls[i].method = KUBE_GET;
-		run->calls[i].path = run->paths[i];
-		++*left;
-		kube_tunnel_start(run->tunnel, &run->calls[i], deadline_ms, on_answer, left);
-	}
-}
-
-/* Each call then has an answer of status 200, or an err. */
-static int ask_all(struct kube_client *client, struct query_run *askings, size_t count, const char *token,
+/* agent_call_all for one server that has answered. The CLI has no such questions. */
+static int ask_one(struct kube_client *client, const struct access *access, struct agent_call *calls, size_t count,
                    int64_t deadline_ms, struct err *err)
 {
-	size_t left = 0;
-	int status;
+	const struct server *server = calls[0].server;
 
+	if (server->view.via == VIA_TUNNEL)
+		return agent_call_all(client, access, calls, count, deadline_ms, err);
 	for (size_t i = 0; i < count; i++)
-		start(client, &askings[i], token, deadline_ms, &left);
-	status = loop_run_all(kube_client_loop(client), &left, err);
-	for (size_t i = 0; i < count; i++)
-		kube_tunnel_free(TAKE(askings[i].tunnel));
-	return status;
-}
-
-/* The same for one server that has answered. The CLI has no such questions. */
-static int ask_one(struct kube_client *client, const struct access *access, struct query_run *run, int64_t deadline_ms,
-                   struct err *err)
-{
-	if (run->server->view.via == VIA_TUNNEL)
-		return ask_all(client, run, 1, access_token(access), deadline_ms, err);
-	for (size_t i = 0; i < ARRAY_SIZE(run->calls); i++)
-		err_set(&run->calls[i].err, ERR_UNAVAILABLE, "it needs a tunnel, and %s was asked by exec",
-		        run->server->name);
+		err_set(&calls[i].err, ERR_UNAVAILABLE, "it needs a tunnel, and %s was asked by exec", server->name);
 	return 0;
 }
 
@@ -146,25 +95,27 @@ static bool any_plane(const struct agent_view *view, bool (*has)(const struct er
 static int find_connection_limit(struct kube_client *client, const struct access *access, struct cluster_state *state,
                                  int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ struct query_run *askings = xcalloc(state->server_count + 1, sizeof(*askings));
-	size_t count = 0;
+	_cleanup_free_ struct agent_call *calls = xcalloc(state->server_count + 1, sizeof(*calls));
 	int status;
 
 	for (size_t i = 0; i < state->server_count; i++) {
 		struct server *server = &state->servers[i];
+		uint16_t port = (uint16_t)(server->agent.http_port > 0 ? server->agent.http_port : PORT_HTTP);
 
 		server->view.at_connection_limit = any_plane(&server->view, says_connection_limit);
 		if (!server->view.at_connection_limit && access->via != VIA_EXEC &&
 		    any_plane(&server->view, may_be_at_limit))
-			askings[count++] =
-			    (struct query_run){ .server = server, .paths = { "/v1/status/leader" }, .is_plain = true };
+			calls[i] =
+			    (struct agent_call){ .server = server, .path = AGENT_ANY_PATH, .endpoint.port = port };
 	}
-	status = count > 0 ? ask_all(client, askings, count, NULL, deadline_ms, err) : 0;
-	for (size_t i = 0; i < count; i++) {
-		state->servers[askings[i].server - state->servers].view.at_connection_limit =
-		    says_connection_limit(&askings[i].calls[0].err);
-		asking_release(&askings[i]);
+	status = agent_call_all(client, NULL, calls, state->server_count, deadline_ms, err);
+	for (size_t i = 0; i < state->server_count; i++) {
+		_cleanup_err_ struct err failure = ERR_INIT;
+
+		if (calls[i].path && check_answer(&calls[i], &failure) < 0)
+			state->servers[i].view.at_connection_limit = says_connection_limit(&failure);
 	}
+	agent_calls_release(calls, state->server_count);
 	return status;
 }
 
@@ -227,19 +178,19 @@ int diagnostics_ask_connection_limit(struct kube_client *client, const struct ac
 
 /* ------------------------------------------------------------------------------------ without a token */
 
-static cJSON *json_of(const struct kube_tunnel_call *call)
+static cJSON *json_of(const struct agent_call *call)
 {
 	_cleanup_err_ struct err unreadable = ERR_INIT;
 	cJSON *json = NULL;
 
-	if (err_is_set(&call->err) || json_parse(buf_text(&call->body_out), call->body_out.len, &json, &unreadable) < 0)
+	if (call->http_status != 200 || json_parse(buf_text(&call->answer), call->answer.len, &json, &unreadable) < 0)
 		return NULL;
 	return json;
 }
 
-static void take_status(const struct query_run *run, struct status_view *status)
+static void take_status(const struct agent_call calls[2], struct status_view *status)
 {
-	_cleanup_json_ cJSON *leader = json_of(&run->calls[0]), *peers = json_of(&run->calls[1]);
+	_cleanup_json_ cJSON *leader = json_of(&calls[0]), *peers = json_of(&calls[1]);
 	const cJSON *peer;
 
 	if (!cJSON_IsString(leader) || !(cJSON_IsArray(peers) || cJSON_IsNull(peers)))
@@ -254,23 +205,21 @@ static void take_status(const struct query_run *run, struct status_view *status)
 int diagnostics_ask_status(struct kube_client *client, const struct access *access, struct cluster_state *state,
                            int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ struct query_run *askings = xcalloc(state->server_count + 1, sizeof(*askings));
-	size_t count = 0;
+	static const char *const paths[] = { "/v1/status/leader", "/v1/status/peers" };
+	const size_t count = 2 * state->server_count;
+	_cleanup_free_ struct agent_call *calls = xcalloc(count + 1, sizeof(*calls));
 	int status;
 
-	for (size_t i = 0; access->via != VIA_EXEC && i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	for (size_t i = 0; access->via != VIA_EXEC && i < count; i++) {
+		const struct server *server = &state->servers[i / 2];
 
 		if (!server->view.self_known && !server->view.status.known && permission_error_first(&server->view))
-			askings[count++] = (struct query_run){ .server = server,
-				                               .paths = { "/v1/status/leader", "/v1/status/peers" } };
+			calls[i] = (struct agent_call){ .server = server, .path = paths[i % 2] };
 	}
-	status = count > 0 ? ask_all(client, askings, count, NULL, deadline_ms, err) : 0;
-	for (size_t i = 0; i < count; i++) {
-		if (status == 0)
-			take_status(&askings[i], &state->servers[askings[i].server - state->servers].view.status);
-		asking_release(&askings[i]);
-	}
+	status = agent_call_all(client, NULL, calls, count, deadline_ms, err);
+	for (size_t i = 0; status == 0 && i < state->server_count; i++)
+		take_status(&calls[2 * i], &state->servers[i].view.status);
+	agent_calls_release(calls, count);
 	return status;
 }
 
@@ -393,30 +342,31 @@ void diagnostics_take_replication(const char *text, size_t length, struct federa
 	federation->replication_known = true;
 	federation->replicated_at = time_at(json, "LastSuccess");
 	federation->replication_fails = time_at(json, "LastError") > federation->replicated_at;
-	federation->replication_words = str_is_empty(words) ? NULL : str_visible(words, WORDS_BYTES);
+	federation->replication_words = str_is_empty(words) ? NULL : str_visible(words, AGENT_SHOWN_BYTES);
 }
 
 int diagnostics_ask_federation(struct kube_client *client, const struct access *access, struct cluster_state *state,
                                int64_t deadline_ms, struct err *err)
 {
-	_cleanup_(asking_release) struct query_run run = { .server = find_speaker(state) };
-	const struct self *self = run.server ? &run.server->view.self : NULL;
+	const struct server *server = find_speaker(state);
+	const struct self *self = server ? &server->view.self : NULL;
 	struct federation *federation = &state->diagnostics.federation;
-	struct kube_tunnel_call *wan = &run.calls[0], *replication = &run.calls[1];
+	struct agent_call calls[] = { { .server = server, .path = "/v1/agent/members?wan=1" }, { .server = server } };
+	struct agent_call *wan = &calls[0], *replication = &calls[1];
+	int status;
 
 	if (!self || (!is_secondary(self) && !(self->wan_failed > 0 && self->datacenters > 1)))
 		return 0;
-	run.paths[0] = "/v1/agent/members?wan=1";
 	/* Only the leader replicates. Without ACLs the question makes Consul log an error. */
 	if (is_secondary(self) && self->acls_enabled == 1 && self->role == RAFT_LEADER)
-		run.paths[1] = "/v1/acl/replication";
-	if (ask_one(client, access, &run, deadline_ms, err) < 0)
-		return -1;
-	if (err_move(&federation->err, &wan->err) == 0)
-		diagnostics_take_wan(self, buf_text(&wan->body_out), wan->body_out.len, federation);
-	if (run.paths[1] && err_move(&federation->replication_err, &replication->err) == 0)
-		diagnostics_take_replication(buf_text(&replication->body_out), replication->body_out.len, federation);
-	return 0;
+		replication->path = "/v1/acl/replication";
+	status = ask_one(client, access, calls, ARRAY_SIZE(calls), deadline_ms, err);
+	if (status == 0 && check_answer(wan, &federation->err) == 0)
+		diagnostics_take_wan(self, buf_text(&wan->answer), wan->answer.len, federation);
+	if (status == 0 && replication->path && check_answer(replication, &federation->replication_err) == 0)
+		diagnostics_take_replication(buf_text(&replication->answer), replication->answer.len, federation);
+	agent_calls_release(calls, ARRAY_SIZE(calls));
+	return status;
 }
 
 /* --------------------------------------------------------------------------------------- service mesh */
@@ -456,16 +406,15 @@ void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struc
 int diagnostics_ask_mesh(struct kube_client *client, const struct access *access, struct cluster_state *state,
                          int64_t deadline_ms, struct err *err)
 {
-	_cleanup_(asking_release) struct query_run run = { .server = diagnostics_leader(state),
-		                                           .paths = { "/v1/connect/ca/roots" } };
-	struct kube_tunnel_call *roots = &run.calls[0];
+	_cleanup_agent_call_ struct agent_call roots = { .server = diagnostics_leader(state),
+		                                         .path = "/v1/connect/ca/roots" };
 	struct certificates *certs = &state->diagnostics.certs;
 
-	if (!run.server || !run.server->view.self.has_mesh)
+	if (!roots.server || !roots.server->view.self.has_mesh)
 		return 0;
-	if (ask_one(client, access, &run, deadline_ms, err) < 0)
+	if (ask_one(client, access, &roots, 1, deadline_ms, err) < 0)
 		return -1;
-	if (err_move(&certs->mesh_err, &roots->err) == 0)
-		diagnostics_take_mesh(buf_text(&roots->body_out), roots->body_out.len, state->taken_at, certs);
+	if (check_answer(&roots, &certs->mesh_err) == 0)
+		diagnostics_take_mesh(buf_text(&roots.answer), roots.answer.len, state->taken_at, certs);
 	return 0;
 }

@@ -87,16 +87,12 @@ static const struct server *find_cluster(const struct cluster_state *state)
 static int read_ring(struct kube_client *client, const struct access *access, const struct server *server,
                      int64_t deadline_ms, struct keyring *ret_ring, struct err *err)
 {
-	struct agent_call call = AGENT_CALL();
+	_cleanup_agent_call_ struct agent_call call = { .path = RING_PATH };
 	_cleanup_err_ struct err failure = ERR_INIT;
-	int status;
+	int status = agent_call(client, server, access, &call, deadline_ms, &failure);
 
-	call.method = KUBE_GET;
-	call.path = RING_PATH;
-	status = agent_call(client, server, access, &call, deadline_ms, &failure);
 	if (status == 0 && call.http_status == 200)
 		status = keyring_decode(buf_text(&call.answer), call.answer.len, ret_ring, &failure);
-	agent_call_release(&call);
 	return status < 0 && failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 

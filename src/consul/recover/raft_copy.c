@@ -9,9 +9,8 @@
 #include <unistd.h>
 
 #include "boltdb_meta.h"
-#include "consul/agent/exec_error.h"
+#include "consul/agent/pod_command.h"
 #include "consul/snapshot/tar.h"
-#include "kube/stream/exec.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/mem.h"
@@ -52,8 +51,7 @@ struct copy_run {
 	const struct raft_copy *what;
 	int64_t deadline_ms;
 	struct private_file *file;
-	uint64_t bytes;       /* that came */
-	bool has_failed_here; /* the disk, or the archive */
+	uint64_t bytes; /* that came */
 
 	/* One try. */
 	struct tar tar;
@@ -63,20 +61,22 @@ struct copy_run {
 	unsigned char *piece;           /* what tar is being fed */
 };
 
-static int fail_exec(const struct copy_run *run, struct kube_exec *exec, const char *what, struct err *err)
+static int run_script(const struct copy_run *run, struct pod_command *command, struct err *err)
 {
-	_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec->error_output), exec->error_output.len);
+	command->purpose = "a copy of its data";
+	return pod_run(run->client, command, run->deadline_ms, err);
+}
+
+static int fail_by_exit(const struct copy_run *run, const struct pod_command *command, const char *what,
+                        struct err *err)
+{
 	const char *pod = run->what->server->name, *data_dir = run->what->data_dir;
 
-	if (err_is_set(&exec->err) && run->has_failed_here)
-		return err_move(err, &exec->err);
-	if (err_is_set(&exec->err))
-		return exec_error_set(run->client, run->what->server, "a copy of its data", &exec->err, err);
-	if (exec->exit_code == EXIT_NO_DIRECTORY)
+	if (command->exit_code == EXIT_NO_DIRECTORY)
 		return err_set(err, ERR_FAILED, "pod %s: directory %s/raft does not exist", pod, data_dir);
-	if (exec->exit_code != EXIT_NO_PROGRAM)
+	if (command->exit_code != EXIT_NO_PROGRAM)
 		return err_set(err, ERR_FAILED, "pod %s: %s of %s/raft failed with exit code %d: %s", pod, what,
-		               data_dir, exec->exit_code, words);
+		               data_dir, command->exit_code, command->last_error);
 	err_set(err, ERR_FAILED, "pod %s: a copy needs tar, dd and od in the container", pod);
 	return err_hint(err,
 	                "omit --save, and copy the data in another way: kubectl debug or a snapshot of the volume");
@@ -88,19 +88,20 @@ static int read_head_once(const struct copy_run *run, size_t store, struct heads
 {
 	const struct server *server = run->what->server;
 	_cleanup_free_ char *path = file_join(run->what->data_dir, stores[store]);
-	const char *const argv[] = { "sh", "-c", boltdb_meta_script, "sh", path, NULL };
-	_cleanup_(kube_exec_release) struct kube_exec exec = kube_exec_in(&server->pod, server->container, argv);
+	_cleanup_pod_command_ struct pod_command command = pod_script(server, boltdb_meta_script, path, NULL);
 
-	if (kube_exec_perform(run->client, &exec, 1, run->deadline_ms, err) < 0)
-		return -1;
-	/* The script has followed a page that was overwritten. */
-	if (exec.err.kind == ERR_TOO_LARGE)
+	if (run_script(run, &command, err) < 0) {
+		if (err->kind != ERR_TOO_LARGE)
+			return -1;
+		/* The script has followed a page that was overwritten. */
+		err_release(err);
 		return err_set(err, ERR_CONFLICT, "pod %s: %s: it was written to meanwhile", server->name, path);
-	if (err_is_set(&exec.err) || exec.exit_code != 0)
-		return fail_exec(run, &exec, "a read", err);
+	}
+	if (command.exit_code != 0)
+		return fail_by_exit(run, &command, "a read", err);
 	buf_release(&heads->printed[store]);
-	heads->printed[store] = exec.output;
-	exec.output = (struct buf)BUF_TEXT;
+	heads->printed[store] = command.output;
+	command.output = (struct buf)BUF_TEXT;
 	if (boltdb_meta_read(&heads->printed[store], &heads->of[store], err) < 0)
 		return err_wrap(err, "pod %s: %s", server->name, path);
 	return 0;
@@ -164,31 +165,26 @@ static int take(void *context, const void *data, size_t length, struct err *err)
 	if (run->what->on_bytes)
 		run->what->on_bytes(run->what->context, run->bytes);
 	if (tar_feed(&run->tar, piece, length, err) < 0)
-		err_wrap(err, "the copy of pod %s is incomplete", run->what->server->name);
-	else if (private_file_write(run->file, piece, length, err) == 0)
-		return 0;
-	run->has_failed_here = true;
-	return -1;
+		return err_wrap(err, "the copy of pod %s is incomplete", run->what->server->name);
+	return private_file_write(run->file, piece, length, err);
 }
 
 /* GNU tar exits with 1 after a vote, and also if a file was removed. */
 static int run_tar(struct copy_run *run, bool *ret_whole, struct err *err)
 {
 	const struct server *server = run->what->server;
-	const char *const argv[] = { "sh", "-c", script, "sh", run->what->data_dir, NULL };
-	_cleanup_(kube_exec_release) struct kube_exec exec = kube_exec_in(&server->pod, server->container, argv);
+	_cleanup_pod_command_ struct pod_command tar = pod_script(server, script, run->what->data_dir, NULL);
 	const char *said;
 
-	exec.sink = take;
-	exec.sink_context = run;
-	exec.idle_ms = run->what->idle_ms;
-	if (kube_exec_perform(run->client, &exec, 1, run->deadline_ms, err) < 0)
+	tar.sink = take;
+	tar.sink_context = run;
+	tar.idle_ms = run->what->idle_ms;
+	if (run_script(run, &tar, err) < 0)
 		return -1;
-	said = buf_text(&exec.error_output);
+	said = buf_text(&tar.error_output);
 	*ret_whole = !strstr(said, "removed before we read it") && !strstr(said, "shrank by");
-	if (err_is_set(&exec.err) ||
-	    (exec.exit_code != 0 && !(exec.exit_code == 1 && (!*ret_whole || strstr(said, "changed as we read it")))))
-		return fail_exec(run, &exec, "tar", err);
+	if (tar.exit_code != 0 && !(tar.exit_code == 1 && (!*ret_whole || strstr(said, "changed as we read it"))))
+		return fail_by_exit(run, &tar, "tar", err);
 	if (run->tar.state != TAR_END)
 		return err_set(err, ERR_INVALID, "the copy of pod %s is incomplete: its tar has no end", server->name);
 	return 0;

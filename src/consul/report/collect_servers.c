@@ -1,11 +1,10 @@
 /* The servers' answers and logs. No question reads Consul's data. */
 #include "consul/report/archive.h"
 
-#include <inttypes.h>
-
 #include "consul/agent/cli.h"
-#include "consul/agent/exec_error.h"
-#include "consul/agent/query_transport.h"
+#include "consul/agent/http.h"
+#include "consul/model/exec_error.h"
+#include "kube/rest/batch.h"
 #include "util/json.h"
 
 /* A server without a leader holds some questions for 7 s. */
@@ -43,17 +42,12 @@ struct collect_run {
 	struct report_archive *archive;
 	const struct consul_cluster *cluster;
 	int64_t log_lines;
-	size_t left; /* requests under way */
 };
 
-/* What is under way for one server. */
-struct visit {
-	const struct server *server;
-	struct kube_tunnel *tunnel;
-	struct kube_tunnel_call answers[ARRAY_SIZE(questions)];
-	struct kube_call *logs;
-	struct strv log_paths;
-	struct strv log_names;
+/* The logs of one server, and their names in the archive. */
+struct logs {
+	struct kube_batch batch;
+	struct strv names;
 };
 
 /* --------------------------------------------------------------------------------------------- answers */
@@ -68,34 +62,24 @@ static const char *token_for(const struct server *server, const struct access *a
 	return access_token(access);
 }
 
-static void on_answer(void *context, struct kube_tunnel_call *call)
+static bool is_asked(const struct server *server, enum agent_via via)
 {
-	(void)call;
-	((struct collect_run *)context)->left--;
+	return agent_view_answered(&server->view) && server->view.via == via;
 }
 
-static void start_answers(struct collect_run *run, struct visit *visit)
+/* ret_calls: one for each question. */
+static void make_calls(const struct server *server, const struct access *access, struct agent_call *ret_calls)
 {
-	const struct consul_cluster *cluster = run->cluster;
-	const struct server *server = visit->server;
-	const struct kube_tunnel_options options =
-	    agent_tunnel_options(&server->pod, agent_endpoint_of(&server->agent), token_for(server, &cluster->access));
-
-	visit->tunnel = kube_tunnel_open(cluster->client, &options);
-	for (size_t i = 0; i < ARRAY_SIZE(questions); i++) {
-		if (questions[i].is_for_leader && server->view.self.role != RAFT_LEADER)
-			continue;
-		visit->answers[i] = (struct kube_tunnel_call)KUBE_TUNNEL_CALL_INIT;
-		visit->answers[i].path = questions[i].path;
-		run->left++;
-		kube_tunnel_start(visit->tunnel, &visit->answers[i], cluster_deadline(cluster, ANSWER_MS), on_answer,
-		                  run);
-	}
+	for (size_t i = 0; i < ARRAY_SIZE(questions); i++)
+		if (!questions[i].is_for_leader || server->view.self.role == RAFT_LEADER)
+			ret_calls[i] = (struct agent_call){ .server = server,
+				                            .path = questions[i].path,
+				                            .token = token_for(server, access) };
 }
 
-static int decode(struct kube_tunnel_call *call, cJSON **ret_json, struct err *err)
+static int decode(struct agent_call *call, cJSON **ret_json, struct err *err)
 {
-	const struct buf *body = &call->body_out;
+	const struct buf *body = &call->answer;
 	_cleanup_free_ char *words = NULL;
 
 	if (err_is_set(&call->err))
@@ -106,96 +90,69 @@ static int decode(struct kube_tunnel_call *call, cJSON **ret_json, struct err *e
 	return err_set(err, ERR_UNAVAILABLE, "Consul answers with %ld: %s", call->http_status, words);
 }
 
-static void take_answer(struct report_archive *archive, const struct server *server, const struct question *question,
-                        struct kube_tunnel_call *call)
+static void take_answer(struct report_archive *archive, const struct question *question, struct agent_call *call)
 {
 	_cleanup_free_ char *name = xasprintf("%s.json", question->name);
 	_cleanup_err_ struct err failure = ERR_INIT;
 	cJSON *json = NULL;
 
 	if (decode(call, &json, &failure) < 0) {
-		report_miss(archive, &failure, "%s of %s", question->path, server->name);
+		report_miss(archive, &failure, "%s of %s", question->path, call->server->name);
 		return;
 	}
 	redact_in_answer(&archive->redactor, json);
-	report_add(archive, server->name, name, json);
-}
-
-static int add_output(void *text, const void *bytes, size_t count, struct err *err)
-{
-	return buf_add(text, bytes, count) < 0 ? err_set(err, ERR_TOO_LARGE, "the output is too long") : 0;
+	report_add(archive, call->server->name, name, json);
 }
 
 static int ask_by_exec(struct collect_run *run, const struct server *server, const struct question *question,
                        struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
-	const struct access access = { .given = token_for(server, &cluster->access) };
-	_cleanup_buf_ struct buf text = BUF_INIT(LOG_MAX);
-	_cleanup_free_ char *name = xasprintf("%s.txt", question->name), *words = NULL;
+	_cleanup_pod_command_ struct pod_command command =
+	    cli_command(server, token_for(server, &cluster->access), question->command, NULL);
+	_cleanup_free_ char *name = xasprintf("%s.txt", question->name);
 	_cleanup_err_ struct err failure = ERR_INIT;
-	struct cli_call call = CLI_CALL_INIT;
 
-	call.arguments = question->command;
-	call.sink = add_output;
-	call.sink_context = &text;
-	if (cli_run(cluster->client, server, &access, &call, cluster_deadline(cluster, ANSWER_MS), &failure) == 0 &&
-	    call.exit_code != 0) {
-		words = exec_error_last_line(buf_text(&call.error_output), call.error_output.len);
-		err_set(&failure, ERR_FAILED, "%s", words);
-	}
-	buf_release(&call.error_output);
+	if (pod_run(cluster->client, &command, cluster_deadline(cluster, ANSWER_MS), &failure) == 0 &&
+	    command.exit_code != 0)
+		err_set(&failure, ERR_FAILED, "%s", command.last_error);
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	if (err_is_set(&failure))
 		report_miss(run->archive, &failure, "%s of %s", name, server->name);
 	else
-		report_add(run->archive, server->name, name, json_string(buf_text(&text)));
+		report_add(run->archive, server->name, name, json_string(buf_text(&command.output)));
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------------ logs */
 
-static void add_log(const struct collect_run *run, struct visit *visit, const char *container, bool previous)
+static void start_log(const struct collect_run *run, const struct server *server, const char *container, bool previous,
+                      struct logs *logs)
 {
-	_cleanup_free_ char *pod = kube_path("/api/v1", run->cluster->namespace_name, "pods", visit->server->name);
-	struct buf path = BUF_TEXT;
+	const struct kube_log_query query = { .container = container,
+		                              .previous = previous,
+		                              .timestamps = true,
+		                              .tail_lines = run->log_lines,
+		                              .limit_bytes = (int64_t)LOG_MAX };
 
-	buf_addf(&path, "%s/log?timestamps=true&tailLines=%" PRId64 "&limitBytes=%zu%s&container=", pod, run->log_lines,
-	         LOG_MAX, previous ? "&previous=true" : "");
-	buf_add_url(&path, container);
-	strv_take(&visit->log_paths, buf_detach(&path));
-	strv_addf(&visit->log_names, "%s%s.log", container, previous ? ".previous" : "");
+	kube_batch_add(&logs->batch, kube_log_path(run->cluster->namespace_name, server->name, &query),
+	               (struct kube_call){ .wants_text = true });
+	strv_addf(&logs->names, "%s%s.log", container, previous ? ".previous" : "");
 }
 
-static void add_logs(const struct collect_run *run, struct visit *visit, const struct kube_container *containers,
-                     size_t count)
+static void start_logs(const struct collect_run *run, const struct server *server, struct logs *logs)
 {
-	for (size_t i = 0; i < count; i++) {
-		add_log(run, visit, containers[i].name, false);
-		if (containers[i].was_terminated || containers[i].restarts > 0)
-			add_log(run, visit, containers[i].name, true);
-	}
-}
+	const struct kube_pod *pod = &server->pod;
 
-static void on_log(void *context, struct kube_call *call)
-{
-	(void)call;
-	((struct collect_run *)context)->left--;
-}
+	logs->batch = KUBE_BATCH(run->cluster->client, cluster_deadline(run->cluster, LOG_MS));
+	for (size_t i = 0; i < pod->init_count + pod->container_count; i++) {
+		const struct kube_container *container =
+		    i < pod->init_count ? &pod->init_containers[i] : &pod->containers[i - pod->init_count];
 
-static void start_logs(struct collect_run *run, struct visit *visit)
-{
-	const struct kube_pod *pod = &visit->server->pod;
-
-	add_logs(run, visit, pod->init_containers, pod->init_count);
-	add_logs(run, visit, pod->containers, pod->container_count);
-	visit->logs = xcalloc(visit->log_paths.count + 1, sizeof(*visit->logs));
-	for (size_t i = 0; i < visit->log_paths.count; i++) {
-		visit->logs[i] = (struct kube_call){ .path = visit->log_paths.items[i], .wants_text = true };
-		run->left++;
-		kube_client_start(run->cluster->client, &visit->logs[i], cluster_deadline(run->cluster, LOG_MS), on_log,
-		                  run);
+		start_log(run, server, container->name, false, logs);
+		if (container->was_terminated || container->restarts > 0)
+			start_log(run, server, container->name, true, logs);
 	}
 }
 
@@ -215,54 +172,48 @@ static void take_log(struct report_archive *archive, const struct server *server
 
 /* ---------------------------------------------------------------------------------------- all together */
 
-static bool is_asked(const struct server *server, enum agent_via via)
+/* Blocks until the server's logs are there. calls: one for each question. */
+static int take_server(struct report_archive *archive, const struct server *server, struct agent_call *calls,
+                       struct logs *logs, struct err *err)
 {
-	return agent_view_answered(&server->view) && server->view.via == via;
+	if (logs->batch.count > 0 && kube_batch_wait(&logs->batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < ARRAY_SIZE(questions); i++)
+		if (calls[i].path)
+			take_answer(archive, &questions[i], &calls[i]);
+	for (size_t i = 0; i < logs->batch.count; i++)
+		take_log(archive, server, logs->names.items[i], logs->batch.calls[i]);
+	return 0;
 }
 
-static void start_visit(struct collect_run *run, struct visit *visit)
-{
-	const struct server *server = visit->server;
-
-	if (is_asked(server, VIA_TUNNEL))
-		start_answers(run, visit);
-	else if (!agent_view_answered(&server->view) && agent_view_first_err(&server->view))
-		report_miss(run->archive, agent_view_first_err(&server->view), "answers of %s", server->name);
-	if (server->has_pod && run->log_lines > 0)
-		start_logs(run, visit);
-}
-
-/* Also after an interrupt. */
-static void end_visit(struct collect_run *run, struct visit *visit)
-{
-	kube_tunnel_free(visit->tunnel);
-	for (size_t i = 0; i < ARRAY_SIZE(questions); i++) {
-		if (visit->answers[i].path)
-			take_answer(run->archive, visit->server, &questions[i], &visit->answers[i]);
-		kube_tunnel_call_release(&visit->answers[i]);
-	}
-	for (size_t i = 0; i < visit->log_paths.count; i++) {
-		kube_client_cancel(run->cluster->client, &visit->logs[i]);
-		take_log(run->archive, visit->server, visit->log_names.items[i], &visit->logs[i]);
-		kube_call_release(&visit->logs[i]);
-	}
-	free(visit->logs);
-	strv_release(&visit->log_paths);
-	strv_release(&visit->log_names);
-}
-
+/* count: at most AT_ONCE. */
 static int visit_all(struct collect_run *run, const struct server *servers, size_t count, struct err *err)
 {
-	_cleanup_free_ struct visit *visits = xcalloc(count, sizeof(*visits));
+	const struct consul_cluster *cluster = run->cluster;
+	struct agent_call calls[AT_ONCE * ARRAY_SIZE(questions)] = { 0 };
+	struct logs logs[AT_ONCE] = { 0 };
 	int status;
 
 	for (size_t i = 0; i < count; i++) {
-		visits[i].server = &servers[i];
-		start_visit(run, &visits[i]);
+		const struct server *server = &servers[i];
+
+		if (is_asked(server, VIA_TUNNEL))
+			make_calls(server, &cluster->access, &calls[i * ARRAY_SIZE(questions)]);
+		else if (!agent_view_answered(&server->view) && agent_view_first_err(&server->view))
+			report_miss(run->archive, agent_view_first_err(&server->view), "answers of %s", server->name);
+		if (server->has_pod && run->log_lines > 0)
+			start_logs(run, server, &logs[i]);
 	}
-	status = loop_run_all(kube_client_loop(run->cluster->client), &run->left, err);
-	for (size_t i = 0; i < count; i++)
-		end_visit(run, &visits[i]);
+	status =
+	    agent_call_all(cluster->client, NULL, calls, ARRAY_SIZE(calls), cluster_deadline(cluster, ANSWER_MS), err);
+	for (size_t i = 0; i < count; i++) {
+		if (status == 0)
+			status =
+			    take_server(run->archive, &servers[i], &calls[i * ARRAY_SIZE(questions)], &logs[i], err);
+		kube_batch_release(&logs[i].batch);
+		strv_release(&logs[i].names);
+	}
+	agent_calls_release(calls, ARRAY_SIZE(calls));
 	for (const struct server *server = servers; server < servers + count; server++)
 		for (size_t i = 0; i < ARRAY_SIZE(questions) && status == 0; i++)
 			if (is_asked(server, VIA_EXEC) && questions[i].command[0])

@@ -1,8 +1,6 @@
 #include "consul/snapshot/live_counts.h"
 
 #include "consul/agent/http.h"
-#include "consul/agent/query_transport.h"
-#include "kube/stream/tunnel.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -73,7 +71,7 @@ static bool count_instances(const struct buf *body, uint64_t *ret_count)
 	return true;
 }
 
-static void take_count(enum snapshot_kind kind, const struct kube_tunnel_call *call, const struct counter *counter,
+static void take_count(enum snapshot_kind kind, const struct agent_call *call, const struct counter *counter,
                        struct live_counts *counts)
 {
 	/* Consul answers so without keys, and without ACLs. */
@@ -82,60 +80,39 @@ static void take_count(enum snapshot_kind kind, const struct kube_tunnel_call *c
 	counts->counts[kind] = call->http_status == 200 ? counter->items : 0;
 	counts->known[kind] = has_none || call->http_status == 200;
 	if (kind == SNAPSHOT_SERVICES && call->http_status == 200)
-		counts->known[kind] = count_instances(&call->body_out, &counts->counts[kind]);
+		counts->known[kind] = count_instances(&call->answer, &counts->counts[kind]);
 }
 
-static int check_way(const struct server *server, struct kube_tunnel_call *tokens, bool *ret_token_unknown,
-                     struct err *err)
+static int check_access(struct agent_call *tokens, bool *ret_token_unknown, struct err *err)
 {
-	const struct agent_call answer = { .http_status = tokens->http_status, .answer = tokens->body_out };
-
-	*ret_token_unknown = tokens->http_status != 200 && access_is_unknown_token(buf_text(&tokens->body_out));
+	*ret_token_unknown = tokens->http_status != 200 && access_is_unknown_token(buf_text(&tokens->answer));
 	if (tokens->http_status == 403 || *ret_token_unknown)
-		return agent_refused(&answer, server, "list its ACL tokens", "acl = \"write\"", err);
+		return agent_refused(tokens, tokens->server, "list its ACL tokens", "acl = \"write\"", err);
 	if (tokens->err.kind == ERR_TIMEOUT || err_move(err, &tokens->err) == 0)
 		return 0;
 	return err_wrap(err, "a restore needs a tunnel (pods/portforward), also with --via exec");
 }
 
-static void count_down(void *context, struct kube_tunnel_call *call)
-{
-	size_t *left = context;
-
-	(void)call;
-	(*left)--;
-}
-
 int live_counts_read(struct kube_client *client, const struct server *server, const struct access *access,
                      int64_t deadline_ms, struct live_counts *ret_counts, bool *ret_token_unknown, struct err *err)
 {
-	const struct kube_tunnel_options options =
-	    agent_tunnel_options(&server->pod, agent_endpoint_of(&server->agent), access_token(access));
-	struct kube_tunnel *tunnel = kube_tunnel_open(client, &options);
-	struct kube_tunnel_call calls[ARRAY_SIZE(lists)];
+	struct agent_call calls[ARRAY_SIZE(lists)];
 	struct counter counters[ARRAY_SIZE(lists)] = { 0 };
-	size_t left = ARRAY_SIZE(lists);
 	int status;
 
 	*ret_counts = (struct live_counts){ 0 };
 	*ret_token_unknown = false;
-	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
-		calls[i] = (struct kube_tunnel_call)KUBE_TUNNEL_CALL_INIT;
-		calls[i].method = KUBE_GET;
-		calls[i].path = lists[i].path;
-		calls[i].sink = lists[i].kind == SNAPSHOT_SERVICES ? NULL : count_items;
-		calls[i].sink_context = &counters[i];
-		kube_tunnel_start(tunnel, &calls[i], clock_sooner(deadline_ms, GRACE_MS), count_down, &left);
-	}
-	status = loop_run_all(kube_client_loop(client), &left, err);
-	kube_tunnel_free(tunnel);
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		calls[i] = (struct agent_call){ .server = server,
+			                        .path = lists[i].path,
+			                        .sink = lists[i].kind == SNAPSHOT_SERVICES ? NULL : count_items,
+			                        .sink_context = &counters[i] };
+	status = agent_call_all(client, access, calls, ARRAY_SIZE(calls), clock_sooner(deadline_ms, GRACE_MS), err);
+	/* Consul shortens the lists for a token that may not read everything. */
 	if (status == 0)
-		status = check_way(server, &calls[0], ret_token_unknown, err);
-	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
-		/* Consul shortens the lists for a token that may not read everything. */
-		if (status == 0)
-			take_count(lists[i].kind, &calls[i], &counters[i], ret_counts);
-		kube_tunnel_call_release(&calls[i]);
-	}
+		status = check_access(&calls[0], ret_token_unknown, err);
+	for (size_t i = 0; status == 0 && i < ARRAY_SIZE(lists); i++)
+		take_count(lists[i].kind, &calls[i], &counters[i], ret_counts);
+	agent_calls_release(calls, ARRAY_SIZE(calls));
 	return status;
 }

@@ -3,7 +3,7 @@
 
 #include <criterion/criterion.h>
 
-#include "consul/agent/operation_transport.h"
+#include "consul/agent/operation.h"
 #include "unit/consul/tell_scene.h"
 #include "util/clock.h"
 #include "util/json.h"

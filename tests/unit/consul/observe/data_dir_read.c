@@ -186,7 +186,7 @@ Test(data_dir_read, a_waiting_container_has_a_previous_log)
 	cr_expect_null(seen[1].err.hint);
 	cr_expect_eq(apiserver_count(scene.reality.server, NULL, "*/log"), 1);
 	request = apiserver_find(scene.reality.server, "GET", "*/log", 0);
-	cr_expect_str_eq(request->query, "container=consul&tailLines=400&previous=true");
+	cr_expect_str_eq(request->query, "tailLines=400&previous=true&container=consul");
 }
 
 /* The log before it would be of the run before. */

@@ -1,4 +1,4 @@
-#include "consul/agent/exec_error.h"
+#include "consul/model/exec_error.h"
 
 #include <string.h>
 
@@ -50,11 +50,9 @@ static bool has_no_container(const struct err *err)
 	return false;
 }
 
-int exec_error_set(const struct kube_client *client, const struct server *server, const char *what, struct err *cause,
+int exec_error_set(struct command_target target, const struct server *server, const char *what, struct err *cause,
                    struct err *err)
 {
-	struct command_target target = kube_client_target(client, server->pod.namespace_name, NULL);
-
 	if (exec_error_is_no_shell(cause)) {
 		err_release(cause);
 		return fail_as_missing(target, server, what, err);
