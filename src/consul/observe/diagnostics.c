@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "consul/agent/http.h"
-#include "consul/agent/permission_error.h"
 #include "consul/agent/query_transport.h"
 #include "consul/model/parse.h"
+#include "consul/model/permission_error.h"
 #include "consul/model/ports.h"
 #include "util/clock.h"
 #include "util/json.h"

@@ -4,7 +4,7 @@
 
 #include "consul/agent/gossip_keys.h"
 #include "consul/agent/http.h"
-#include "util/buf.h"
+#include "kube/rest/resource.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -48,7 +48,7 @@ static bool hides_unready(const cJSON *service)
 
 static int check_service(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/api/v1", state->namespace_name, "services", state->set.service_name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_SERVICES, state->namespace_name, state->set.service_name);
 	_cleanup_json_ cJSON *service = NULL;
 
 	if (kube_get_optional(client, path, deadline_ms, &service, err) < 0)

@@ -6,9 +6,9 @@
 #include "unit/consul/tell_scene.h"
 
 #include "consul/agent/http.h"
-#include "consul/snapshot/save.h"
 #include "consul/model/certificate.h"
-#include "consul/agent/permission_error.h"
+#include "consul/model/permission_error.h"
+#include "consul/snapshot/save.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"

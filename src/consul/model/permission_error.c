@@ -1,8 +1,8 @@
-#include "consul/agent/permission_error.h"
+#include "consul/model/permission_error.h"
 
 #include <string.h>
 
-#include "consul/agent/access.h"
+#include "consul/model/access.h"
 #include "util/mem.h"
 #include "util/str.h"
 
