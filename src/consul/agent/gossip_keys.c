@@ -17,10 +17,8 @@ void keyring_release(struct keyring *ring)
 
 static void add_entry(struct keyring *ring, const cJSON *holders, const cJSON *primary)
 {
-	struct keyring_entry *entry;
+	struct keyring_entry *entry = ARRAY_PUSH(ring->entries, ring->entry_count);
 
-	ring->entries = xreallocarray(ring->entries, ring->entry_count + 1, sizeof(*ring->entries));
-	entry = &ring->entries[ring->entry_count++];
 	*entry = (struct keyring_entry){
 		.pool = ring->pool_count - 1,
 		.key = xstrdup(holders->string),
@@ -39,8 +37,7 @@ static void add_pool(struct keyring *ring, const cJSON *json)
 {
 	const cJSON *key;
 
-	ring->pools = xreallocarray(ring->pools, ring->pool_count + 1, sizeof(*ring->pools));
-	ring->pools[ring->pool_count++] = (struct keyring_pool){
+	*ARRAY_PUSH(ring->pools, ring->pool_count) = (struct keyring_pool){
 		.is_wan = json_bool_at(json, "WAN", false),
 		.nodes = json_int_at(json, "NumNodes", 0),
 	};

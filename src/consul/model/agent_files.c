@@ -63,9 +63,8 @@ void agent_files_add(struct agent_files *files, const char *name, const char *pl
 		if (str_equal(files->files[i].name, name))
 			file = &files->files[i];
 	if (!file) {
-		files->files = xreallocarray(files->files, files->count + 1, sizeof(*files->files));
-		file = &files->files[files->count++];
-		*file = (struct agent_file){ .name = xstrdup(name) };
+		file = ARRAY_PUSH(files->files, files->count);
+		file->name = xstrdup(name);
 	}
 	replace_string(&file->place, xstrdup(place));
 	file->text = text;

@@ -42,8 +42,7 @@ static void add_once(struct certificates *certs, const struct cert_in_use *added
 		certificate_release(certificate);
 		return;
 	}
-	certs->items = xreallocarray(certs->items, certs->count + 1, sizeof(*certs->items));
-	item = &certs->items[certs->count++];
+	item = ARRAY_PUSH(certs->items, certs->count);
 	*item = *added;
 	item->certificate = *certificate;
 	item->place = xstrdup(place);

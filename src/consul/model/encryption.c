@@ -4,6 +4,7 @@
 
 #include "consul/model/certificate.h"
 #include "consul/model/labels.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 const char *encrypted_name(enum encrypted encrypted)
@@ -109,8 +110,7 @@ static char *certificate_words(const struct encryption *encryption)
 		return xstrdup("");
 	if (encryption->days_left < 0)
 		return xasprintf("; %s: expired", whose);
-	return xasprintf("; %s: %" PRId64 " day%s left", whose, encryption->days_left,
-	                 encryption->days_left == 1 ? "" : "s");
+	return xasprintf("; %s: %" PRId64 " day%s left", whose, encryption->days_left, PLURAL(encryption->days_left));
 }
 
 char *encryption_line(const struct encryption *encryption)

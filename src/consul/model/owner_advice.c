@@ -97,7 +97,7 @@ char *owner_revert_warning(const struct owner *owner, int64_t replicas)
 	else if (more > 1)
 		buf_addf(&text, " removes %" PRId64 " servers at once, which can cost the quorum", more);
 	else
-		buf_addf(&text, " goes back to %" PRId64 " server%s", owner->replicas, owner->replicas == 1 ? "" : "s");
+		buf_addf(&text, " goes back to %" PRId64 " server%s", owner->replicas, PLURAL(owner->replicas));
 	return buf_detach(&text);
 }
 

@@ -100,8 +100,7 @@ static void end_command(struct reader *reader)
 	if (reader->words.count == 0)
 		return;
 	take_variables(reader);
-	script->commands = xreallocarray(script->commands, script->count + 1, sizeof(*script->commands));
-	script->commands[script->count++] = reader->words;
+	*ARRAY_PUSH(script->commands, script->count) = reader->words;
 	reader->words = (struct strv)STRV_INIT;
 }
 

@@ -218,13 +218,13 @@ static void read_line(struct reading *reading, const char *line)
 	}
 }
 
-void startup_log_read(const char *text, size_t length, struct data_dir *ret_dirs)
+void startup_log_read(const char *text, size_t length, struct data_dir *dir)
 {
-	struct reading reading = { .dir = ret_dirs };
+	struct reading reading = { .dir = dir };
 	const char *end = text + length;
 
-	ret_dirs->startup_error = STARTUP_FINE;
-	replace_string(&ret_dirs->exit_message, NULL);
+	dir->startup_error = STARTUP_FINE;
+	replace_string(&dir->exit_message, NULL);
 	while (text < end) {
 		const char *line_end = memchr(text, '\n', (size_t)(end - text));
 		size_t line_length = (size_t)((line_end ? line_end : end) - text);
