@@ -9,6 +9,7 @@
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
 #include "consul/health/output_nagios.h"
+#include "consul/run/poller.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -297,13 +298,6 @@ static void show_failure(struct watch_run *run, const struct err *failure)
 		fprintf(context->messages, "%s\n", line);
 }
 
-/* Whether the next check may succeed. */
-static bool is_transient(const struct health *health, const struct err *failure)
-{
-	return failure->kind == ERR_UNAVAILABLE || failure->kind == ERR_UNREACHABLE || failure->kind == ERR_TIMEOUT ||
-	       (failure->kind == ERR_NOT_FOUND && health->options->wait);
-}
-
 /* Shows an error, and goes on, if the next check may succeed. */
 static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *err)
 {
@@ -317,7 +311,7 @@ static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *er
 		run->exit_code = exit_code_of(health, check.verdict);
 		run->healthy = check.verdict == VERDICT_HEALTHY;
 		status = show_check(run, &check, err);
-	} else if (is_transient(health, &failure)) {
+	} else if (err_is_transient(&failure) || (failure.kind == ERR_NOT_FOUND && health->options->wait)) {
 		show_failure(run, &failure);
 		err_release(&failure);
 		status = 0;
@@ -331,28 +325,25 @@ static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *er
 static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code, struct err *err)
 {
 	const struct cmd_context *context = health->context;
+	struct poller poller =
+	    poller_on(health->cluster, health->options->all ? ALL_INTERVAL_MS : INTERVAL_MS, deadline_ms - INTERVAL_MS);
 	struct watch_run run = { .health = health };
-	int status;
 
 	live_begin(&run.live, health->cluster, context->output, &context->output_term);
-	for (;;) {
-		status = watch_once(&run, deadline_ms, err);
-		if (status < 0 || (health->options->wait && run.healthy) || ferror(context->output) || run.live.failed)
+	while (poller_next(&poller, err) && watch_once(&run, deadline_ms, err) == 0) {
+		if ((health->options->wait && run.healthy) || ferror(context->output) || run.live.failed)
 			break;
-		if (clock_monotonic_ms() + INTERVAL_MS >= deadline_ms) {
-			status = err_set(err, ERR_TIMEOUT, "timed out waiting for the cluster to be HEALTHY");
+		if (poller_is_late(&poller)) {
+			err_set(err, ERR_TIMEOUT, "timed out waiting for the cluster to be HEALTHY");
 			printed_hint(err, cluster_target(health->cluster),
 			             "kubectl consul health {set} shows what is wrong now");
 			break;
 		}
-		status = cluster_sleep(health->cluster, health->options->all ? ALL_INTERVAL_MS : INTERVAL_MS, err);
-		if (status < 0)
-			break;
 	}
 	live_end(&run.live, health->cluster);
 	free(run.last);
 	*ret_exit_code = run.exit_code;
-	return status;
+	return err_is_set(err) ? -1 : 0;
 }
 
 static int check_once(struct health *health, int *ret_exit_code, struct err *err)

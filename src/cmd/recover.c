@@ -12,6 +12,7 @@
 #include "consul/recover/apply.h"
 #include "consul/recover/raft_copy.h"
 #include "consul/run/ops_kube.h"
+#include "consul/run/poller.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -118,10 +119,10 @@ static int check_log(void *context, struct err *err)
 {
 	struct recover_run *run = context;
 	const struct server *copied = run->observation.recovery.best->server;
-	int64_t until_ms = clock_monotonic_ms() + SETTLES_MS;
+	struct poller poller = poller_on(run->base.cluster, LOOK_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
 
 	renew_clock(run);
-	for (;;) {
+	while (poller_next(&poller, err)) {
 		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 		const struct server *server;
 
@@ -136,12 +137,11 @@ static int check_log(void *context, struct err *err)
 			return err_hint(err,
 			                "a log grows only if there is a leader: check the plan again, without --yes");
 		}
-		if (clock_monotonic_ms() >= until_ms)
+		if (poller_is_late(&poller))
 			return err_set(err, ERR_UNAVAILABLE,
 			               "the server does not say whether its log has changed during the copy");
-		if (cluster_sleep(run->base.cluster, LOOK_INTERVAL_MS, err) < 0)
-			return -1;
 	}
+	return -1;
 }
 
 static int save_raft(struct recover_run *run, const char *directory, struct err *err)
@@ -235,20 +235,6 @@ static int complete(struct recover_run *run, struct err *err)
 	return status;
 }
 
-/* One observation. *ret_settled: the cluster is HEALTHY. */
-static int observe_at_end(struct change_run *base, struct cluster_state *ret_state, bool *ret_settled, struct err *err)
-{
-	struct assessment assessment = ASSESSMENT_INIT;
-
-	if (base->ops.check_lease(base->ops.context, err) < 0 ||
-	    base->ops.observe(base->ops.context, ret_state, err) < 0)
-		return -1;
-	assess(ret_state, &assessment);
-	*ret_settled = assessment.verdict == VERDICT_HEALTHY;
-	assessment_release(&assessment);
-	return 0;
-}
-
 /* Gossip can bring the goodbye of a server's former pod late, when all servers vote already. */
 static bool must_join_again(const struct recover_run *run, const struct cluster_state *state)
 {
@@ -263,29 +249,30 @@ static bool must_join_again(const struct recover_run *run, const struct cluster_
 static int report(struct recover_run *run, bool may_join, struct err *err)
 {
 	struct change_run *base = &run->base;
-	int64_t until_ms = clock_monotonic_ms() + SETTLES_MS;
-	bool settled = false;
+	struct poller poller = poller_on(base->cluster, LOOK_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
 
 	base->cluster->deadline_ms = 0;
-	for (;;) {
+	while (poller_next(&poller, err)) {
 		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+		_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+		bool settled;
 
-		if (observe_at_end(base, &state, &settled, err) < 0)
+		if (base->ops.observe(base->ops.context, &state, err) < 0)
 			return -1;
+		assess(&state, &assessment);
+		settled = assessment.verdict == VERDICT_HEALTHY;
 		if (!settled && may_join && clock_monotonic_ms() < base->deadline_ms && must_join_again(run, &state)) {
 			may_join = false;
 			if (complete(run, err) < 0)
 				return -1;
-			until_ms = clock_monotonic_ms() + SETTLES_MS;
-			continue;
-		}
-		if (settled || clock_monotonic_ms() >= until_ms) {
+			poller.deadline_ms = clock_monotonic_ms() + SETTLES_MS;
+			poller.at_once = true;
+		} else if (settled || poller_is_late(&poller)) {
 			change_print_outcome(base->context, &state);
 			return 0;
 		}
-		if (base->ops.sleep(base->ops.context, LOOK_INTERVAL_MS, err) < 0)
-			return -1;
 	}
+	return -1;
 }
 
 static void print_commands(const struct recover_run *run)

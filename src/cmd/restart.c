@@ -5,6 +5,7 @@
 #include "consul/deploy/upgrade.h"
 #include "consul/model/owner_advice.h"
 #include "consul/observe/helm_release.h"
+#include "consul/run/poller.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -37,17 +38,15 @@ static const struct option restart_option_table[] = {
 };
 
 /* Right after a `helm upgrade` Kubernetes may not have noticed the new template yet. */
-static int observe_once(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+static int observe_noticed(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
-	int64_t until_ms = clock_monotonic_ms() + NOTICE_MS;
+	struct poller poller = poller_on(cluster, AGAIN_MS, clock_monotonic_ms() + NOTICE_MS);
 
-	while (cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, state, err) == 0) {
-		if (state->set.observed_generation >= state->set.generation || clock_monotonic_ms() >= until_ms)
+	while (poller_next(&poller, err) && cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, state, err) == 0) {
+		if (state->set.observed_generation >= state->set.generation || poller_is_late(&poller))
 			return 0;
 		cluster_state_release(state);
 		*state = (struct cluster_state)CLUSTER_STATE_INIT;
-		if (cluster_sleep(cluster, AGAIN_MS, err) < 0)
-			return -1;
 	}
 	return -1;
 }
@@ -115,7 +114,7 @@ static int run_restart(const struct cmd_context *context, int *ret_exit_code, st
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
 	(void)ret_exit_code;
-	if (connect_open(context, &cluster, err) < 0 || observe_once(cluster, &state, err) < 0 ||
+	if (connect_open(context, &cluster, err) < 0 || observe_noticed(cluster, &state, err) < 0 ||
 	    change_read_older_than(options->older_than, state.taken_at, &change.goal.created_before, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);

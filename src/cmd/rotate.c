@@ -59,13 +59,6 @@ static void notify(void *context, const char *line)
 	live_log(&run->live, line);
 }
 
-static int check_lease(void *context, struct err *err)
-{
-	const struct rotate_run *run = context;
-
-	return cluster_check_lease(run->cluster, err);
-}
-
 static const char *datacenter_of(const struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count; i++)
@@ -209,7 +202,7 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 	struct rotate_run run = {
 		.rotation = rotation,
 		.authority = KEY_PAIR_INIT,
-		.progress = { .notify = notify, .check_lease = check_lease, .context = &run },
+		.progress = { .notify = notify, .context = &run },
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS),
 	};
 	const struct deploy_wait_options wait = { .deadline_ms = run.deadline_ms };
@@ -221,6 +214,7 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 	if (status == 0)
 		status = find_servers(context, &run, err);
 	if (status == 0) {
+		run.progress.lease = lease_check_of(run.cluster);
 		live_begin(&run.live, run.cluster, context->messages, &context->messages_term);
 		status = rotate(context, &run, err);
 		cluster_unlock(run.cluster);

@@ -10,6 +10,7 @@
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/snapshot_advice.h"
 #include "consul/model/labels.h"
+#include "consul/run/poller.h"
 #include "kube/objects/delete.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -420,23 +421,23 @@ static int fail_with_pods(const struct uninstall *uninstall, int count, struct e
 /* The servers leave the cluster and write what they have; a claim that goes earlier would only wait for them. */
 static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 {
-	int count = 0, told = 0;
+	struct change_run *base = &uninstall->base;
+	_cleanup_(poller_release) struct poller poller =
+	    poller_on(base->cluster, INTERVAL_MS, base->deadline_ms - INTERVAL_MS);
+	int count = 0;
 
-	for (;;) {
-		if (count_pods(uninstall, &count, err) < 0)
-			return -1;
+	while (poller_next(&poller, err) && count_pods(uninstall, &count, err) == 0) {
+		_cleanup_free_ char *line = xasprintf("Waiting for %d pod%s to end", count, count == 1 ? "" : "s");
+
 		if (count == 0)
 			return uninstall->is_recorded || uninstall->options->data ? delete_revisions(uninstall, err)
 			                                                          : 0;
-		if (count != told)
-			fprintf(uninstall->base.context->messages, "Waiting for %d pod%s to end\n", count,
-			        count == 1 ? "" : "s");
-		told = count;
-		if (clock_monotonic_ms() + 2 * INTERVAL_MS >= uninstall->base.deadline_ms)
+		if (poller_wait(&poller, line))
+			fprintf(base->context->messages, "%s\n", line);
+		if (poller_is_last(&poller))
 			return fail_with_pods(uninstall, count, err);
-		if (cluster_sleep(uninstall->base.cluster, INTERVAL_MS, err) < 0)
-			return -1;
 	}
+	return -1;
 }
 
 static int delete_all(struct uninstall *uninstall, struct err *err)

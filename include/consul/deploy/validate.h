@@ -17,6 +17,7 @@
 #include <cjson/cJSON.h>
 
 #include "consul/model/cluster_state.h"
+#include "consul/run/progress.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 
@@ -53,7 +54,8 @@ struct validate_pod_options {
 	const cJSON *set;     /* the planned StatefulSet */
 	bool has_account;     /* its ServiceAccount exists */
 	int64_t deadline_ms;
-	int (*check_lease)(void *context, struct err *err); /* called while waiting; -1 ends it */
+	struct lease_check lease;
+	void (*waiting)(void *context); /* called before each look at the pod */
 	void *context;
 };
 

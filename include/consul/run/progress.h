@@ -1,25 +1,29 @@
 /*
- * consul/run/progress.h - what long changes have in common (ACLs, certificates, the gossip key): they tell what was done, and
- * stop if the Lease is lost.
+ * consul/run/progress.h - what a change gets from its caller (ACLs, certificates, the gossip key): a way to report what was
+ * done, and the Lease to check before each write.
  */
-#ifndef CONSUL_PROGRESS_H
-#define CONSUL_PROGRESS_H
+#ifndef CONSUL_RUN_PROGRESS_H
+#define CONSUL_RUN_PROGRESS_H
 
-#include "consul/model/cluster_state.h"
+#include "consul/observe/cluster.h"
 #include "util/err.h"
 
-/* The caller of such a change. Borrowed. Both functions may be NULL, and get context. */
-struct progress {
-	/* One line for each thing that was done. */
-	void (*notify)(void *context, const char *line);
-
-	/* Checks the Lease: called before each write, and every few seconds while waiting. -1 ends the change with err. */
-	int (*check_lease)(void *context, struct err *err);
-
+/* Zeros: there is no Lease. */
+struct lease_check {
+	int (*check)(void *context, struct err *err); /* -1: it is lost */
 	void *context;
 };
 
+/* The Lease of this cluster, whenever it is locked. Borrows cluster. */
+struct lease_check lease_check_of(struct consul_cluster *cluster);
+int lease_check(const struct lease_check *lease, struct err *err) __attribute__((warn_unused_result));
+
+struct progress {
+	void (*notify)(void *context, const char *line); /* one line for each thing that was done; may be NULL */
+	void *context;
+	struct lease_check lease;
+};
+
 __attribute__((format(printf, 2, 3))) void progress_notify(const struct progress *progress, const char *format, ...);
-int progress_check_lease(const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -42,9 +42,6 @@
 #include "kube/rest/client.h"
 #include "util/err.h"
 
-/* Called after each change: "ACLs bootstrapped; the management token is in secret/consul-acl-bootstrap". */
-typedef void acl_notify(void *context, const char *line);
-
 /*
  * Creates what is missing in the Secrets and in Consul. After an interruption the next run continues. If Consul knows
  * the servers' tokens, nothing is missing, and no management token is needed: its Secret may be deleted. The recovery
@@ -56,6 +53,9 @@ typedef void acl_notify(void *context, const char *line);
  * if Consul knows the servers' tokens. If Consul's answer to bootstrapping is lost, for example because the leader changes,
  * *reset is set: Consul may have created a token that is lost, and the next call resets it.
  *
+ * The Lease of progress is checked before each write but one: a management token that Consul has just chosen is saved in
+ * any case, because Consul returns it only once.
+ *
  * ERR_UNAVAILABLE: no server answers, there is no leader, or some servers still run without ACLs: try again later.
  * ERR_FORBIDDEN: RBAC on the Secrets or pods/portforward, or the user's token is unknown or lacks permissions.
  * ERR_NOT_FOUND, ERR_INVALID: the Secrets. Consul before 1.15 returns the management token only once: if this program
@@ -63,7 +63,7 @@ typedef void acl_notify(void *context, const char *line);
  * the user gave one or its Secret does not exist.
  */
 int acl_setup(struct kube_client *client, const struct cluster_state *state, struct access *access, bool *reset,
-	      acl_notify *notify, void *notify_context, int64_t deadline_ms, struct err *err)
+	      const struct progress *progress, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

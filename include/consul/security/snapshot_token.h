@@ -12,6 +12,7 @@
 
 #include "consul/agent/access.h"
 #include "consul/model/cluster_state.h"
+#include "consul/run/progress.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 
@@ -20,7 +21,7 @@
  * nothing to do. Needs a management token in access. leader: any server that answers. Blocks.
  */
 int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
-		       const struct access *access, int64_t deadline_ms, struct err *err)
+		       const struct access *access, const struct lease_check *lease, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Deletes it in Consul, if Consul knows it. */

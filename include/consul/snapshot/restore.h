@@ -34,17 +34,10 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
     __attribute__((warn_unused_result));
 
 /*
- * Removes nodes from the catalog whose names now belong to other live members of gossip; adds the names to *ret_names. These
- * members register again by themselves, within a minute. leader: with the member list, which the restore does not change.
- */
-int restore_free_names(struct kube_client *client, const struct server *leader, const struct access *access,
-                       int64_t deadline_ms, struct strv *ret_names, struct err *err)
-    __attribute__((warn_unused_result));
-
-/*
- * Both repairs, after restore_send. snapshot was taken before it; leader is in it. Waits for the leader, until deadline_ms at
+ * Both repairs, after restore_send. state was observed before it; leader is in it. Waits for the leader, until deadline_ms at
  * most. access has a token that the restored data knows then; the user's own is dropped if it is unknown. Clusters whose ACLs
- * deploy did not set up keep what the snapshot has. progress gets a line for each change.
+ * deploy did not set up keep what the snapshot has. progress gets a line for each change, and its Lease is checked
+ * before each.
  */
 int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
 		   struct access *access, const struct progress *progress, int64_t deadline_ms, struct err *err)
@@ -57,7 +50,7 @@ int restore_repair_acls(struct kube_client *client, const struct cluster_state *
 
 /* ---------------------------------------------------------------------------------------------- pure */
 
-/* Adds the names of such nodes in the answer to /v1/catalog/nodes. */
+/* Adds the nodes in the answer to /v1/catalog/nodes whose names now belong to other live members of gossip. */
 int restore_find_taken(const char *nodes, size_t length, const struct agent_view *view, struct strv *ret_names,
 		       struct err *err) __attribute__((warn_unused_result));
 

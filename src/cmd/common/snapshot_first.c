@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "consul/health/assess.h"
+#include "consul/run/poller.h"
 #include "consul/snapshot/save.h"
 #include "util/clock.h"
 
@@ -36,12 +37,12 @@ int save_snapshot_of(const struct server *server, struct consul_cluster *cluster
 int save_from_leader(const struct cmd_context *context, struct consul_cluster *cluster, const char *path,
                      int64_t deadline_ms, struct err *err)
 {
-	int64_t grace_ms = clock_monotonic_ms() + LEADER_GRACE_MS;
+	struct poller poller = poller_on(cluster, INTERVAL_MS, clock_monotonic_ms() + LEADER_GRACE_MS);
 
-	for (;;) {
+	while (poller_next(&poller, err)) {
 		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 		_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
-		bool is_last = clock_monotonic_ms() >= grace_ms;
+		bool is_last = poller_is_late(&poller);
 
 		if (cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
 			return err_wrap(err, "cannot save a snapshot");
@@ -50,7 +51,6 @@ int save_from_leader(const struct cmd_context *context, struct consul_cluster *c
 			return save_snapshot_of(assessment.leader, cluster, path, deadline_ms, context->output, err);
 		if (is_last)
 			return err_set(err, ERR_UNAVAILABLE, "cannot save a snapshot: there is no leader");
-		if (cluster_sleep(cluster, INTERVAL_MS, err) < 0)
-			return -1;
 	}
+	return -1;
 }

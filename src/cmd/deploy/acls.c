@@ -1,6 +1,7 @@
 /* ACLs are turned on, or their default policy changes, while servers run. */
 #include "cmd/common/live_progress.h"
 #include "consul/model/parse.h"
+#include "consul/run/poller.h"
 #include "consul/security/acl.h"
 #include "run.h"
 #include "util/clock.h"
@@ -92,40 +93,36 @@ int deploy_begin_acls(struct deploy_run *run, const struct deploy_plan *plan, st
 
 /* ------------------------------------------------------------------------------------------ the tokens */
 
-static int set_up(struct deploy_run *run, const char *set_name, bool *reset, struct term_live *live, struct err *err)
+static int set_up(struct deploy_run *run, const char *set_name, struct term_live *live, struct err *err)
 {
-	struct cluster_state state = CLUSTER_STATE_INIT;
-	int status = deploy_observe(run, set_name, &state, err);
+	struct consul_cluster *cluster = run->cluster;
+	struct poller poller = poller_on(cluster, SETUP_INTERVAL_MS, clock_monotonic_ms() + SETUP_GRACE_MS);
+	const struct progress progress = { .notify = live_notify, .context = live, .lease = poller.lease };
+	bool reset = false;
 
-	if (status == 0)
-		status = acl_setup(run->cluster->client, &state, &run->cluster->access, reset, live_notify, live,
-		                   clock_monotonic_ms() + SETUP_TIMEOUT_MS, err);
-	cluster_state_release(&state);
-	return status;
-}
+	while (poller_next(&poller, err)) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-static bool is_transient(const struct err *failure)
-{
-	return failure->kind == ERR_UNAVAILABLE || failure->kind == ERR_UNREACHABLE || failure->kind == ERR_TIMEOUT;
+		if (deploy_observe(run, set_name, &state, err) == 0 &&
+		    acl_setup(cluster->client, &state, &cluster->access, &reset, &progress,
+		              clock_monotonic_ms() + SETUP_TIMEOUT_MS, err) == 0)
+			return 0;
+		if (!poller_retries(&poller, err))
+			break;
+	}
+	return -1;
 }
 
 int deploy_set_up_acls(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
 	const struct cmd_context *context = run->context;
-	int64_t grace_ms = clock_monotonic_ms() + SETUP_GRACE_MS;
 	struct term_live live;
-	bool reset = false;
 	int status;
 
 	if (!plan->exists || plan->acls_before != MANIFEST_ACLS_ALLOW || plan->acls_after != MANIFEST_ACLS_DENY)
 		return 0;
 	live_begin(&live, run->cluster, context->messages, &context->messages_term);
-	while ((status = set_up(run, plan->sets.items[0], &reset, &live, err)) < 0 && is_transient(err) &&
-	       clock_monotonic_ms() < grace_ms) {
-		err_release(err);
-		if (cluster_sleep(run->cluster, SETUP_INTERVAL_MS, err) < 0)
-			break;
-	}
+	status = set_up(run, plan->sets.items[0], &live, err);
 	live_end(&live, run->cluster);
 	return status < 0 ? err_wrap(err, "the servers would refuse requests before their tokens exist") : 0;
 }

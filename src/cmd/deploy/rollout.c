@@ -5,6 +5,7 @@
 #include "cmd/common/change.h"
 #include "consul/health/assess.h"
 #include "consul/plan/data_guard.h"
+#include "consul/run/poller.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -13,20 +14,20 @@
 #include "util/str.h"
 
 /* How long to wait for a leader. */
-#define LOOK_GRACE_MS    ((int64_t)10 * 1000)
-#define LOOK_INTERVAL_MS ((int64_t)1000)
+#define LEADER_GRACE_MS    ((int64_t)10 * 1000)
+#define LEADER_INTERVAL_MS ((int64_t)1000)
 /* The controller takes up a change within a moment. */
 #define OBSERVED_TIMEOUT_MS  ((int64_t)10 * 1000)
 #define OBSERVED_INTERVAL_MS ((int64_t)200)
 
 /* Whether the engine can replace these servers one by one. */
-enum observation_outcome {
-	LOOK_LEADER,    /* they have a leader, or had one: their logs are not empty */
-	LOOK_NEVER_RAN, /* no server runs, or the servers have no data yet */
-	LOOK_SILENT,    /* servers run, but do not answer */
+enum servers_status {
+	SERVERS_LED,       /* they have a leader, or had one: their logs are not empty */
+	SERVERS_NEVER_RAN, /* no server runs, or the servers have no data yet */
+	SERVERS_SILENT,    /* servers run, but do not answer */
 };
 
-static enum observation_outcome judge_look(const struct cluster_state *state, struct err *reason)
+static enum servers_status judge_servers(const struct cluster_state *state, struct err *reason)
 {
 	struct assessment assessment = ASSESSMENT_INIT;
 	bool has_leader, silent = false, committed = false;
@@ -47,8 +48,8 @@ static enum observation_outcome judge_look(const struct cluster_state *state, st
 		silent = true;
 	}
 	if (has_leader || committed)
-		return LOOK_LEADER;
-	return silent ? LOOK_SILENT : LOOK_NEVER_RAN;
+		return SERVERS_LED;
+	return silent ? SERVERS_SILENT : SERVERS_NEVER_RAN;
 }
 
 static int refuse_silence(const struct deploy_run *run, const char *set_name, const struct err *reason, struct err *err)
@@ -83,29 +84,24 @@ static int check_data(struct cluster_state *state, bool rolls, struct err *err)
 
 int deploy_can_roll(struct deploy_run *run, const char *set_name, bool *ret_can, struct err *err)
 {
-	int64_t grace_ms = clock_monotonic_ms() + LOOK_GRACE_MS;
+	struct poller poller = poller_on(run->cluster, LEADER_INTERVAL_MS, clock_monotonic_ms() + LEADER_GRACE_MS);
 
-	for (;;) {
-		struct cluster_state state = CLUSTER_STATE_INIT;
+	*ret_can = false;
+	while (poller_next(&poller, err)) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 		_cleanup_err_ struct err reason = ERR_INIT;
-		enum observation_outcome outcome = LOOK_SILENT;
-		int status = deploy_observe(run, set_name, &state, err);
+		enum servers_status outcome;
 
-		if (status == 0)
-			outcome = judge_look(&state, &reason);
-		if (status == 0 &&
-		    (outcome == LOOK_LEADER || (outcome == LOOK_NEVER_RAN && clock_monotonic_ms() >= grace_ms)))
-			status = check_data(&state, outcome == LOOK_LEADER, err);
-		cluster_state_release(&state);
-		*ret_can = outcome == LOOK_LEADER;
-		if (status < 0 || outcome == LOOK_LEADER)
-			return status;
-		/* One bad moment must not leave running servers to Kubernetes. */
-		if (clock_monotonic_ms() >= grace_ms)
-			return outcome == LOOK_SILENT ? refuse_silence(run, set_name, &reason, err) : 0;
-		if (cluster_sleep(run->cluster, LOOK_INTERVAL_MS, err) < 0)
+		if (deploy_observe(run, set_name, &state, err) < 0)
 			return -1;
+		outcome = judge_servers(&state, &reason);
+		*ret_can = outcome == SERVERS_LED;
+		/* One bad moment must not leave running servers to Kubernetes. */
+		if (*ret_can || poller_is_late(&poller))
+			return outcome == SERVERS_SILENT ? refuse_silence(run, set_name, &reason, err)
+			                                 : check_data(&state, *ret_can, err);
 	}
+	return -1;
 }
 
 /* ---------------------------------------------------------------------------------------- the engine */
@@ -142,20 +138,20 @@ static int hint_to_go_back(struct deploy_run *run, const struct deploy_plan *pla
 /* Waits until the controller has seen the template: only then the status shows which pods are old. */
 static int wait_until_observed(struct deploy_run *run, const struct apply_object *set, struct err *err)
 {
-	int64_t deadline_ms = clock_monotonic_ms() + OBSERVED_TIMEOUT_MS;
+	struct poller poller =
+	    poller_on(run->cluster, OBSERVED_INTERVAL_MS, clock_monotonic_ms() + OBSERVED_TIMEOUT_MS);
 
-	for (;;) {
+	while (poller_next(&poller, err)) {
 		_cleanup_json_ cJSON *live = NULL;
 
-		if (kube_client_get(run->cluster->client, set->path, deadline_ms, &live, err) < 0)
+		if (kube_client_get(run->cluster->client, set->path, poller.deadline_ms, &live, err) < 0)
 			return -1;
 		/* After that time the engine waits for it. */
 		if (json_int_at(live, "status.observedGeneration", 0) >= json_int_at(live, "metadata.generation", 0) ||
-		    clock_monotonic_ms() + OBSERVED_INTERVAL_MS >= deadline_ms)
+		    poller_is_last(&poller))
 			return 0;
-		if (cluster_sleep(run->cluster, OBSERVED_INTERVAL_MS, err) < 0)
-			return -1;
 	}
+	return -1;
 }
 
 /* Lets Kubernetes replace pods by itself again. */

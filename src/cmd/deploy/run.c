@@ -315,6 +315,8 @@ static int try_plan(struct deploy_run *run, struct deploy_plan *plan, bool *ret_
 /* Servers that will be replaced then find their tokens under the names of their version. */
 static int name_recovery(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
+	if (cluster_check_lease(run->cluster, err) < 0)
+		return -1;
 	return acl_add_agent_file(run->cluster->client, run->cluster->namespace_name, plan->sets.items[0],
 	                          deploy_deadline_ms(run), err);
 }

@@ -98,7 +98,7 @@ static int take_step(struct deploy_run *run, struct deploy_plan *plan, struct ap
 }
 
 /* With several clusters the first refusal counts, or else the first upgrade. */
-static void check_lease(struct deploy_run *run, struct upgrade *upgrade)
+static void keep_upgrade(struct deploy_run *run, struct upgrade *upgrade)
 {
 	if (run->upgrade.refusal || (run->upgrade.from && !upgrade->refusal)) {
 		upgrade_release(upgrade);
@@ -140,7 +140,7 @@ static int judge_set(struct deploy_run *run, struct deploy_plan *plan, struct ap
 		turn_refusal_into_warning(run, &upgrade, warnings);
 	if (upgrade.warning)
 		strv_add(warnings, upgrade.warning);
-	check_lease(run, &upgrade);
+	keep_upgrade(run, &upgrade);
 	return 0;
 }
 

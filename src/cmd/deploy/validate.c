@@ -19,7 +19,6 @@
 
 /* The pod is waited for. */
 struct checking {
-	struct deploy_run *run;
 	struct term_live live;
 	char *line;
 	int64_t started_ms;
@@ -112,7 +111,7 @@ static int ask_server(struct deploy_run *run, const struct apply_object *set, st
 
 /* --------------------------------------------------------------------------------------------- in a pod */
 
-static int check_lease(void *context, struct err *err)
+static void show_waiting(void *context)
 {
 	struct checking *checking = context;
 
@@ -122,7 +121,6 @@ static int check_lease(void *context, struct err *err)
 		live_show(&checking->live, block, checking->line);
 		checking->shown = true;
 	}
-	return cluster_check_lease(checking->run->cluster, err);
 }
 
 /* In the plan, of this kind and name. NULL: none, or name is NULL. */
@@ -179,14 +177,15 @@ static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const
 {
 	const struct cmd_context *context = run->context;
 	struct consul_cluster *cluster = run->cluster;
-	struct checking checking = { .run = run, .started_ms = clock_monotonic_ms() };
+	struct checking checking = { .started_ms = clock_monotonic_ms() };
 	struct validate_pod_options options = {
 		.namespace_name = cluster->namespace_name,
 		.set_name = json_string_at(set->json, "metadata.name"),
 		.set = set->json,
 		.has_account = has_account(plan, set->json),
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, POD_TIMEOUT_MS),
-		.check_lease = check_lease,
+		.lease = lease_check_of(cluster),
+		.waiting = show_waiting,
 		.context = &checking,
 	};
 	struct validation validation = VALIDATION_INIT;

@@ -4,6 +4,7 @@
 #include "cmd/common/confirm.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/run/ops_kube.h"
+#include "consul/run/poller.h"
 #include "consul/run/reconcile.h"
 #include "kube/objects/delete.h"
 #include "run.h"
@@ -207,9 +208,11 @@ static int give_up(const struct cluster_state *state, const struct kube_claim *c
 static int wait_for_growth(struct deploy_run *run, const struct strv *claims, struct err *err)
 {
 	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
-	_cleanup_free_ char *told = NULL;
+	_cleanup_(poller_release) struct poller poller = poller_on(run->cluster, LOOK_INTERVAL_MS, deadline_ms);
 
-	while (claims->count > 0) {
+	if (claims->count == 0)
+		return 0;
+	while (poller_next(&poller, err)) {
 		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 		const struct kube_claim *claim;
 
@@ -217,21 +220,17 @@ static int wait_for_growth(struct deploy_run *run, const struct strv *claims, st
 			return -1;
 		claim = find_growing(&state, claims);
 		if (!claim && state.claims_known)
-			break;
+			return 0;
 		if (claim && claim->growth && strstr(claim->growth, "Infeasible"))
 			return give_up(&state, claim, ERR_FAILED, err);
-		if (clock_monotonic_ms() >= deadline_ms)
+		if (poller_is_late(&poller))
 			return claim ? give_up(&state, claim, ERR_TIMEOUT, err) : err_move(err, &state.claims_err);
-		if (claim && !str_equal(told, claim->name)) {
+		if (claim && poller_wait(&poller, claim->name))
 			cmd_notify(run->context,
 			           "waiting: the volume of %s has %s of %s; some drivers need a new pod to expand it",
 			           claim->name, claim->capacity, claim->requested);
-			replace_string(&told, xstrdup(claim->name));
-		}
-		if (cluster_sleep(run->cluster, LOOK_INTERVAL_MS, err) < 0)
-			return -1;
 	}
-	return 0;
+	return -1;
 }
 
 /* No further round: if a webhook changes each new claim, it would replace the volumes for ever. */

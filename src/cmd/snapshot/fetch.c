@@ -5,6 +5,7 @@
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
 #include "consul/manifest/cronjob.h"
+#include "consul/run/poller.h"
 #include "file.h"
 #include "kube/objects/delete.h"
 #include "kube/stream/exec.h"
@@ -129,14 +130,16 @@ static int fail_waiting(const struct fetch_run *run, struct err *err)
 
 static int wait_for_pod(struct fetch_run *run, struct err *err)
 {
+	struct poller poller = poller_on(run->cluster, INTERVAL_MS, run->deadline_ms);
 	_cleanup_free_ char *path = pod_path(run);
 
+	poller.has_begun = true; /* the answer that created the pod was the first look */
 	while (!is_running(&run->pod)) {
 		_cleanup_json_ cJSON *json = NULL;
 
-		if (clock_monotonic_ms() + INTERVAL_MS >= run->deadline_ms)
+		if (poller_is_last(&poller))
 			return fail_waiting(run, err);
-		if (cluster_sleep(run->cluster, INTERVAL_MS, err) < 0 ||
+		if (!poller_next(&poller, err) ||
 		    kube_client_get(run->cluster->client, path, run->deadline_ms, &json, err) < 0 ||
 		    take_pod(run, json, err) < 0)
 			return -1;

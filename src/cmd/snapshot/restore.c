@@ -10,6 +10,7 @@
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
+#include "consul/run/poller.h"
 #include "consul/snapshot/live_counts.h"
 #include "consul/snapshot/restore.h"
 #include "file.h"
@@ -193,7 +194,7 @@ static int send_file(struct restore_run *run, struct err *err)
 static int restore(struct restore_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
-	const struct progress progress = { .notify = notify_line, .context = run };
+	const struct progress progress = { .notify = notify_line, .context = run, .lease = lease_check_of(cluster) };
 	FILE *output = run->context->output;
 
 	if (run->lacks_token && (restore_repair_acls(cluster->client, &run->state, &cluster->access, &progress,
@@ -230,35 +231,24 @@ static int restore_with_lease(struct restore_run *run, struct err *err)
 /* Until the cluster is healthy, or has had its time: then the findings say what is wrong. */
 static int show_health(struct restore_run *run, int *ret_exit_code, struct err *err)
 {
-	int64_t until_ms = clock_sooner(run->deadline_ms, HEALTHY_MS);
-	enum verdict verdict = VERDICT_UNKNOWN;
+	struct poller poller = poller_on(run->cluster, INTERVAL_MS, clock_sooner(run->deadline_ms, HEALTHY_MS));
 
-	for (;;) {
-		struct cluster_state state = CLUSTER_STATE_INIT;
-		struct assessment assessment = ASSESSMENT_INIT;
-		bool is_last = clock_monotonic_ms() + INTERVAL_MS >= until_ms;
-		int status;
+	while (poller_next(&poller, err)) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+		_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+		bool is_last = poller_is_last(&poller);
 
-		status =
-		    cluster_observe(run->cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_LOGS, CLUSTER_OBSERVE_MS, &state, err);
-		if (status == 0) {
-			assess(&state, &assessment);
-			verdict = assessment.verdict;
-			is_last |= verdict == VERDICT_HEALTHY;
-		}
-		if (status == 0 && is_last)
+		if (cluster_observe(run->cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_LOGS, CLUSTER_OBSERVE_MS, &state,
+		                    err) < 0)
+			return -1;
+		assess(&state, &assessment);
+		if (is_last || assessment.verdict == VERDICT_HEALTHY) {
 			change_print_outcome(run->context, &state);
-		assessment_release(&assessment);
-		cluster_state_release(&state);
-		if (status < 0)
-			return -1;
-		if (is_last)
-			break;
-		if (cluster_sleep(run->cluster, INTERVAL_MS, err) < 0)
-			return -1;
+			*ret_exit_code = health_exit_code(assessment.verdict);
+			return 0;
+		}
 	}
-	*ret_exit_code = health_exit_code(verdict);
-	return 0;
+	return -1;
 }
 
 /* ------------------------------------------------------------------------------------------------ running */

@@ -333,7 +333,7 @@ static int make(struct schedule_run *run, struct err *err)
 	}
 	if (status == 0 && settings.acls && run->options->dry_run == CMD_DRY_RUN_NONE)
 		status = snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access,
-		                            run->deadline_ms, err);
+		                            &(struct lease_check){ 0 }, run->deadline_ms, err);
 	if (status == 0 && run->options->dry_run == CMD_DRY_RUN_NONE)
 		status = warn_of_size(run, settings.keep, claim_bytes(&list), err);
 	apply_list_release(&list);

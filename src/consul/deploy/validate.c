@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "consul/model/labels.h"
+#include "consul/run/poller.h"
 #include "kube/stream/exec.h"
 #include "util/buf.h"
 #include "util/clock.h"
@@ -82,9 +83,9 @@ static int delete_old(struct kube_client *client, const char *collection, const 
 static int create(struct kube_client *client, const char *collection, const char *body, struct err *ret_refusal,
                   struct err *err)
 {
-	int64_t grace_ms = clock_monotonic_ms() + GRACE_MS;
+	struct poller poller = poller_on_client(client, LOOK_INTERVAL_MS, clock_monotonic_ms() + GRACE_MS);
 
-	for (;;) {
+	while (poller_next(&poller, err)) {
 		struct kube_call call = { .method = KUBE_POST, .path = collection, .body = body };
 		int status = kube_client_perform(client, &call, 1, clock_monotonic_ms() + LOOK_TIMEOUT_MS, err);
 
@@ -95,11 +96,10 @@ static int create(struct kube_client *client, const char *collection, const char
 		if (status < 0)
 			return -1;
 		if (!err_is_set(ret_refusal) || !strstr(ret_refusal->message, "error looking up service account") ||
-		    clock_monotonic_ms() >= grace_ms)
+		    poller_is_late(&poller))
 			return 0;
-		if (loop_sleep(kube_client_loop(client), LOOK_INTERVAL_MS, err) < 0)
-			return -1;
 	}
+	return -1;
 }
 
 /* Reads the pod once. A request that fails may succeed the next time. */
@@ -123,23 +123,24 @@ static int observe_once(struct kube_client *client, const char *path, struct val
 static int wait_for_pod(struct kube_client *client, const struct validate_pod_options *options, const char *path,
                         struct validation *ret_validation, struct err *err)
 {
+	struct poller poller = poller_on_client(client, LOOK_INTERVAL_MS, options->deadline_ms);
 	int64_t grace_ms = clock_monotonic_ms() + GRACE_MS;
 
-	for (;;) {
-		if (options->check_lease(options->context, err) < 0 ||
-		    observe_once(client, path, ret_validation, err) < 0)
+	poller.lease = options->lease;
+	while (poller_next(&poller, err)) {
+		options->waiting(options->context);
+		if (observe_once(client, path, ret_validation, err) < 0)
 			return -1;
 		if (ret_validation->outcome == VALIDATE_RUNNING && ret_validation->words &&
 		    clock_monotonic_ms() >= grace_ms)
 			ret_validation->outcome = VALIDATE_UNKNOWN;
 		if (ret_validation->outcome != VALIDATE_RUNNING)
 			return 0;
-		if (clock_monotonic_ms() >= options->deadline_ms)
+		if (poller_is_late(&poller))
 			return err_set(err, ERR_TIMEOUT, "timed out waiting for pod/%s, which checks the image",
 			               strrchr(path, '/') + 1);
-		if (kube_client_sleep(client, LOOK_INTERVAL_MS, options->deadline_ms, err) < 0)
-			return -1;
 	}
+	return -1;
 }
 
 int validate_in_pod(struct kube_client *client, const struct validate_pod_options *options, char **ret_path,

@@ -25,7 +25,7 @@ static int observe_cluster(void *context, struct err *err)
 {
 	struct drill_run *run = context;
 
-	return poller_observe(&run->poller, &run->state, err);
+	return poller_observe(run->ops, &run->state, err);
 }
 
 static void on_wait(void *context, const char *text, bool again)
@@ -37,30 +37,23 @@ static void on_wait(void *context, const char *text, bool again)
 		run->options->wait(run->options->context, text);
 }
 
-static int run_poller(struct drill_run *run, int (*act_on)(void *context, bool *ret_over, struct err *err),
-                      int64_t interval_ms, struct err *err)
+static int run_poller(struct drill_run *run, poller_act_fn *act, int64_t interval_ms, struct err *err)
 {
 	int status;
 
-	run->poller = (struct poller){
-		.ops = run->ops,
-		.observe = observe_cluster,
-		.act = act_on,
-		.wait = on_wait,
-		.context = run,
-		.deadline_ms = run->options->deadline_ms,
-		.interval_ms = interval_ms,
-		.grace_ms = RECONCILE_GRACE_MS,
-	};
+	run->poller = poller_on_ops(run->ops, interval_ms, run->options->deadline_ms);
+	run->poller.wait = on_wait;
+	run->poller.context = run;
+	run->poller.grace_ms = RECONCILE_GRACE_MS;
 	run->begun_ms = poller_now(&run->poller);
-	status = poller_run(&run->poller, err);
+	status = poller_run(&run->poller, observe_cluster, act, err);
 	poller_release(&run->poller);
 	return status;
 }
 
 /* ----------------------------------------------------------------------------------------- before the crash */
 
-/* A poller.act: over when a server may be crashed. */
+/* A poller_act_fn: over when a server may be crashed. */
 static int choose(void *context, bool *ret_over, struct err *err)
 {
 	struct drill_run *run = context;
@@ -80,7 +73,7 @@ static int choose(void *context, bool *ret_over, struct err *err)
 }
 
 /* Rule 8 for the server that was chosen. */
-static int check_comeback(struct drill_run *run, struct err *err)
+static int check_start(struct drill_run *run, struct err *err)
 {
 	const struct cluster_ops *ops = run->ops;
 
@@ -96,7 +89,7 @@ int drill_observe(const struct cluster_ops *ops, const struct drill_options *opt
 	int status = run_poller(&run, choose, RECONCILE_INTERVAL_MS, err);
 
 	if (status == 0)
-		status = check_comeback(&run, err);
+		status = check_start(&run, err);
 	*ret_state = run.state;
 	*ret_pod = status == 0 ? run.pod : NULL;
 	return status;
@@ -154,7 +147,7 @@ static int64_t deadline_of(const struct drill_run *run)
 	return run->drill->in_doubt && doubt_ms < run->options->deadline_ms ? doubt_ms : run->options->deadline_ms;
 }
 
-/* A poller.act: over when all has happened. */
+/* A poller_act_fn: over when all has happened. */
 static int follow(void *context, bool *ret_over, struct err *err)
 {
 	struct drill_run *run = context;
@@ -192,7 +185,7 @@ int drill_run(const struct cluster_ops *ops, const struct drill_options *options
 	int64_t seen_ms = poller_now(&run.poller);
 
 	if (status == 0)
-		status = check_comeback(&run, err);
+		status = check_start(&run, err);
 	if (status == 0 && options->prepare)
 		status = options->prepare(options->context, &run.state, run.pod, err);
 	if (status == 0)
@@ -204,7 +197,7 @@ int drill_run(const struct cluster_ops *ops, const struct drill_options *options
 	if (status == 0) {
 		notify(&run, 0);
 		status = run_poller(&run, follow, DRILL_INTERVAL_MS, err);
-		if (status < 0 && poller_now(&run.poller) >= run.poller.deadline_ms && err->kind == ERR_TIMEOUT)
+		if (status < 0 && poller_is_late(&run.poller) && err->kind == ERR_TIMEOUT)
 			status = explain_timeout(&run, err);
 	}
 	cluster_state_release(&run.state);

@@ -57,7 +57,7 @@ void recovery_observation_release(struct recovery_observation *observation)
 	*observation = (struct recovery_observation)RECOVERY_OBSERVATION_INIT;
 }
 
-/* A poller.observe. */
+/* A poller_observe_fn. */
 static int observe_cluster(void *context, struct err *err)
 {
 	struct recovery_run *run = context;
@@ -65,7 +65,7 @@ static int observe_cluster(void *context, struct err *err)
 	struct recovery_observation *now = &run->now;
 
 	recovery_observation_release(now);
-	if (poller_observe(&run->poller, &now->state, err) < 0)
+	if (poller_observe(ops, &now->state, err) < 0)
 		return -1;
 	now->dirs = xcalloc(now->state.server_count + 1, sizeof(*now->dirs));
 	if (ops->inspect(ops->context, &now->state, now->dirs, err) < 0)
@@ -81,22 +81,16 @@ static void on_wait(void *context, const char *text, bool again)
 	notify(context, &(struct reconcile_event){ .kind = RECONCILE_WAITING, .text = text, .again = again });
 }
 
-static int run_poller(struct recovery_run *run, int (*act_on)(void *context, bool *ret_over, struct err *err),
-                      int64_t deadline_ms, int64_t grace_ms, struct err *err)
+static int run_poller(struct recovery_run *run, poller_act_fn *act, int64_t deadline_ms, int64_t grace_ms,
+                      struct err *err)
 {
 	int status;
 
-	run->poller = (struct poller){
-		.ops = run->ops,
-		.observe = observe_cluster,
-		.act = act_on,
-		.wait = on_wait,
-		.context = run,
-		.deadline_ms = deadline_ms,
-		.interval_ms = INTERVAL_MS,
-		.grace_ms = grace_ms,
-	};
-	status = poller_run(&run->poller, err);
+	run->poller = poller_on_ops(run->ops, INTERVAL_MS, deadline_ms);
+	run->poller.wait = on_wait;
+	run->poller.context = run;
+	run->poller.grace_ms = grace_ms;
+	status = poller_run(&run->poller, observe_cluster, act, err);
 	poller_release(&run->poller);
 	return status;
 }
@@ -125,8 +119,8 @@ static int64_t settled_at(const struct recovery_run *run)
 }
 
 /*
- * A poller.act: over when the plan does not change by itself any more, or the user has agreed to it already. A change
- * of the peers needs a moment to reach all servers: the time starts again when other servers lack it.
+ * A poller_act_fn: over when the plan does not change by itself any more, or the user has agreed to it already. A
+ * change of the peers needs a moment to reach all servers: the time starts again when other servers lack it.
  */
 static int settle(void *context, bool *ret_over, struct err *err)
 {
@@ -365,7 +359,7 @@ static char *missing(const struct recovery *recovery, const struct recovery_obse
 	return text;
 }
 
-/* A poller.act: over when nothing is missing. Only what stays undone for a while is done again. */
+/* A poller_act_fn: over when nothing is missing. Only what stays undone for a while is done again. */
 static int wait_for_leader(void *context, bool *ret_over, struct err *err)
 {
 	struct recovery_run *run = context;

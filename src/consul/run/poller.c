@@ -2,30 +2,105 @@
 
 #include <stdlib.h>
 
+#include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-int poller_observe(const struct poller *poller, struct cluster_state *state, struct err *err)
+static int sleep_on_cluster(void *cluster, int64_t milliseconds, struct err *err)
+{
+	return cluster_sleep(cluster, milliseconds, err);
+}
+
+struct poller poller_on(struct consul_cluster *cluster, int64_t interval_ms, int64_t deadline_ms)
+{
+	return (struct poller){ .clock = { .context = cluster, .sleep = sleep_on_cluster },
+		                .lease = lease_check_of(cluster),
+		                .interval_ms = interval_ms,
+		                .deadline_ms = deadline_ms };
+}
+
+struct poller poller_on_client(struct kube_client *client, int64_t interval_ms, int64_t deadline_ms)
+{
+	return (struct poller){ .clock.context = client, .interval_ms = interval_ms, .deadline_ms = deadline_ms };
+}
+
+struct poller poller_on_ops(const struct cluster_ops *ops, int64_t interval_ms, int64_t deadline_ms)
+{
+	return (struct poller){ .clock = { ops->context, ops->now_ms, ops->sleep },
+		                .lease = { ops->check_lease, ops->context },
+		                .interval_ms = interval_ms,
+		                .deadline_ms = deadline_ms };
+}
+
+void poller_release(struct poller *poller)
+{
+	free(TAKE(poller->waiting_for));
+}
+
+int64_t poller_now(const struct poller *poller)
+{
+	return poller->clock.now_ms ? poller->clock.now_ms(poller->clock.context) : clock_monotonic_ms();
+}
+
+bool poller_is_late(const struct poller *poller)
+{
+	return poller_now(poller) >= poller->deadline_ms;
+}
+
+bool poller_is_last(const struct poller *poller)
+{
+	return poller_now(poller) + poller->interval_ms >= poller->deadline_ms;
+}
+
+static int pause_before_turn(struct poller *poller, struct err *err)
+{
+	const struct poller_clock *clock = &poller->clock;
+	int64_t pause_ms = poller->at_once ? 0 : poller->interval_ms;
+	bool is_first = !poller->has_begun;
+
+	poller->has_begun = true;
+	poller->at_once = false;
+	if (is_first)
+		return 0;
+	if (clock->sleep)
+		return clock->sleep(clock->context, pause_ms, err);
+	return kube_client_sleep(clock->context, pause_ms, poller->deadline_ms, err);
+}
+
+bool poller_next(struct poller *poller, struct err *err)
+{
+	return pause_before_turn(poller, err) == 0 && lease_check(&poller->lease, err) == 0;
+}
+
+bool poller_retries(const struct poller *poller, struct err *err)
+{
+	if (!err_is_transient(err) || poller_is_late(poller))
+		return false;
+	err_release(err);
+	return true;
+}
+
+bool poller_wait(struct poller *poller, const char *text)
+{
+	bool again = str_equal(text, poller->waiting_for);
+
+	if (poller->wait)
+		poller->wait(poller->context, text, again);
+	replace_string(&poller->waiting_for, xstrdup(text));
+	return !again;
+}
+
+/* ------------------------------------------------------------------------------------ observe and act */
+
+int poller_observe(const struct cluster_ops *ops, struct cluster_state *state, struct err *err)
 {
 	struct cluster_state seen = CLUSTER_STATE_INIT;
-	int status = poller->ops->observe(poller->ops->context, &seen, err);
+	int status = ops->observe(ops->context, &seen, err);
 
 	cluster_state_release(status == 0 ? state : &seen);
 	if (status == 0)
 		*state = seen;
 	return status;
-}
-
-int64_t poller_now(const struct poller *poller)
-{
-	return poller->ops->now_ms(poller->ops->context);
-}
-
-void poller_wait(struct poller *poller, const char *text)
-{
-	if (poller->wait)
-		poller->wait(poller->context, text, str_equal(text, poller->waiting_for));
-	replace_string(&poller->waiting_for, xstrdup(text));
 }
 
 /* An observation that fails for now is repeated for a while. */
@@ -39,47 +114,35 @@ static int tolerate(struct poller *poller, struct err *failure, struct err *err)
 	if (!err_is_transient(failure) || poller_now(poller) - poller->blind_since_ms >= poller->grace_ms)
 		return err_move(err, failure);
 	/* The deadline has cut it short: what the loop waited for before says more. */
-	if (poller->waiting_for && poller_now(poller) >= poller->deadline_ms)
+	if (poller->waiting_for && poller_is_late(poller))
 		return 0;
 	text = xasprintf("cannot observe the cluster: %s", failure->message);
 	poller_wait(poller, text);
 	return 0;
 }
 
-static int take_turn(struct poller *poller, bool *ret_over, struct err *err)
+static int take_turn(struct poller *poller, poller_observe_fn *look, poller_act_fn *act, bool *ret_over,
+                     struct err *err)
 {
-	const struct cluster_ops *ops = poller->ops;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (poller_now(poller) >= poller->deadline_ms)
+	if (poller_is_late(poller))
 		return err_set(err, ERR_TIMEOUT, "timed out%s%s", poller->waiting_for ? "; last seen: " : "",
 		               poller->waiting_for ? poller->waiting_for : "");
-	if (ops->check_lease(ops->context, err) < 0)
+	if (lease_check(&poller->lease, err) < 0)
 		return -1;
-	if (poller->observe(poller->context, &failure) < 0)
+	if (look(poller->context, &failure) < 0)
 		return tolerate(poller, &failure, err);
 	poller->blind = false;
-	return poller->act(poller->context, ret_over, err);
+	return act(poller->context, ret_over, err);
 }
 
-int poller_run(struct poller *poller, struct err *err)
+int poller_run(struct poller *poller, poller_observe_fn *look, poller_act_fn *act, struct err *err)
 {
-	const struct cluster_ops *ops = poller->ops;
 	bool over = false;
 
-	for (;;) {
-		poller->at_once = false;
-		if (take_turn(poller, &over, err) < 0)
+	while (!over)
+		if (pause_before_turn(poller, err) < 0 || take_turn(poller, look, act, &over, err) < 0)
 			return -1;
-		if (over)
-			return 0;
-		if (ops->sleep(ops->context, poller->at_once ? 0 : poller->interval_ms, err) < 0)
-			return -1;
-	}
-}
-
-void poller_release(struct poller *poller)
-{
-	free(poller->waiting_for);
-	poller->waiting_for = NULL;
+	return 0;
 }

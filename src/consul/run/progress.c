@@ -18,7 +18,17 @@ void progress_notify(const struct progress *progress, const char *format, ...)
 	progress->notify(progress->context, line);
 }
 
-int progress_check_lease(const struct progress *progress, struct err *err)
+static int check_cluster(void *cluster, struct err *err)
 {
-	return progress->check_lease ? progress->check_lease(progress->context, err) : 0;
+	return cluster_check_lease(cluster, err);
+}
+
+struct lease_check lease_check_of(struct consul_cluster *cluster)
+{
+	return (struct lease_check){ check_cluster, cluster };
+}
+
+int lease_check(const struct lease_check *lease, struct err *err)
+{
+	return lease->check ? lease->check(lease->context, err) : 0;
 }

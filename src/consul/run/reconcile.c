@@ -52,13 +52,13 @@ static int64_t broken_limit_ms(const struct run *run)
 	return run->goal.kind == GOAL_ROLLOUT ? BROKEN_ROLLOUT_MS : BROKEN_MS;
 }
 
-/* A poller.observe. */
+/* A poller_observe_fn. */
 static int observe_cluster(void *context, struct err *err)
 {
 	struct run *run = context;
 
 	run->observed_ms = reconcile_now(run);
-	if (poller_observe(&run->poller, &run->result->last, err) < 0)
+	if (poller_observe(run->ops, &run->result->last, err) < 0)
 		return -1;
 	run->result->seen = true;
 	run->poller.grace_ms = step_limit_ms(run);
@@ -261,7 +261,7 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 	return 0;
 }
 
-/* A poller.act: the next step, a wait, or the end. */
+/* A poller_act_fn: the next step, a wait, or the end. */
 static int pursue_goal(void *context, bool *ret_over, struct err *err)
 {
 	struct run *run = context;
@@ -296,8 +296,8 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 	return status;
 }
 
-/* A poller.act: over when the goal can be planned, or when what forbids it does not pass. */
-static int find_fit_snapshot(void *context, bool *ret_over, struct err *err)
+/* A poller_act_fn: over when the goal can be planned, or when what forbids it does not pass. */
+static int find_plannable_state(void *context, bool *ret_over, struct err *err)
 {
 	struct run *run = context;
 	struct decision decision = DECISION_INIT;
@@ -314,14 +314,14 @@ static int find_fit_snapshot(void *context, bool *ret_over, struct err *err)
 
 /* ------------------------------------------------------------------------------------------- running */
 
-static int run_poller(const struct cluster_ops *ops, const struct reconcile_options *options,
-                      int (*act_on)(void *context, bool *ret_over, struct err *err), struct reconcile_result *result,
-                      struct err *err)
+static int run_poller(const struct cluster_ops *ops, const struct reconcile_options *options, poller_act_fn *act,
+                      struct reconcile_result *result, struct err *err)
 {
 	struct run run = {
 		.ops = ops,
 		.options = options,
 		.result = result,
+		.poller = poller_on_ops(ops, RECONCILE_INTERVAL_MS, options->deadline_ms),
 		.goal = *options->goal,
 		.expected_replicas = -1,
 		.ordered_replicas = -1,
@@ -331,19 +331,12 @@ static int run_poller(const struct cluster_ops *ops, const struct reconcile_opti
 	};
 	int status;
 
-	run.poller = (struct poller){
-		.ops = ops,
-		.observe = observe_cluster,
-		.act = act_on,
-		.wait = on_wait,
-		.context = &run,
-		.deadline_ms = options->deadline_ms,
-		.interval_ms = RECONCILE_INTERVAL_MS,
-		.grace_ms = RECONCILE_GRACE_MS,
-	};
+	run.poller.wait = on_wait;
+	run.poller.context = &run;
+	run.poller.grace_ms = RECONCILE_GRACE_MS;
 	run.goal.gone = &run.gone;
 	run.since_ms = reconcile_now(&run);
-	status = poller_run(&run.poller, err);
+	status = poller_run(&run.poller, observe_cluster, act, err);
 	result->waiting_for = TAKE(run.poller.waiting_for);
 	free(run.subject);
 	free(run.explained);
@@ -364,7 +357,7 @@ int reconcile_preview(const struct cluster_ops *ops, const struct reconcile_opti
                       struct cluster_state *ret_state, struct err *err)
 {
 	struct reconcile_result result = RECONCILE_RESULT_INIT;
-	int status = run_poller(ops, options, find_fit_snapshot, &result, err);
+	int status = run_poller(ops, options, find_plannable_state, &result, err);
 
 	*ret_state = result.last;
 	result.last = (struct cluster_state)CLUSTER_STATE_INIT;

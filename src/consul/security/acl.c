@@ -159,6 +159,13 @@ static int ask(struct acl_setup *setup, struct agent_call *call, const char *wha
 	return *word == ACL_RESPONSE_FINE || *word == allowed ? 0 : refused(setup, call, *word, what, err);
 }
 
+/* The same for a request that changes something: only while the Lease is held. */
+static int write_acl(struct acl_setup *setup, struct agent_call *call, const char *what, enum acl_response *word,
+                     struct err *err)
+{
+	return lease_check(&setup->progress.lease, err) < 0 ? -1 : ask(setup, call, what, word, err);
+}
+
 /* Whether Consul knows token; NULL: the management token. */
 static int ask_known(struct acl_setup *setup, const char *token, const char *what, enum acl_known *ret_known,
                      struct err *err)
@@ -179,7 +186,7 @@ static int put(struct acl_setup *setup, const char *path, const char *body, cons
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = path, .body = body);
 	enum acl_response word = ACL_RESPONSE_TAKEN;
 
-	return ask(setup, &call, what, &word, err);
+	return write_acl(setup, &call, what, &word, err);
 }
 
 /* ---------------------------------------------------------------------------------- the management token */
@@ -229,7 +236,8 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 	_cleanup_secret_ char *body = NULL;
 
 	/* If the Secret cannot be written, the token would be lost. */
-	if (secret_change(setup->client, &setup->secret, &same, 1, true, setup->deadline_ms, err) < 0)
+	if (secret_change(setup->client, &setup->secret, &same, 1, true, setup->deadline_ms, err) < 0 ||
+	    lease_check(&setup->progress.lease, err) < 0)
 		return -1;
 	if (setup->management)
 		body = json_text_take(json_object("BootstrapSecret", json_string(setup->management), NULL));
@@ -262,7 +270,7 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 	if (setup->resets == RESETS_MAX)
 		return err_set(err, ERR_UNAVAILABLE,
 		               "ACLs are not bootstrapped after %d resets, because the leader changes", RESETS_MAX);
-	if (setup->resets++ > 0 && find_leader(setup, err) < 0)
+	if ((setup->resets++ > 0 && find_leader(setup, err) < 0) || lease_check(&setup->progress.lease, err) < 0)
 		return -1;
 	if (write_reset_file(setup, err) < 0)
 		return err_wrap(err, "cannot reset the bootstrapping of ACLs in pod %s", setup->leader->name);
@@ -282,7 +290,7 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 	_cleanup_err_ struct err failure = ERR_INIT;
 	enum acl_response word = ACL_RESPONSE_FINE;
 
-	if (ask(setup, &add, "create the management token", &word, &failure) < 0) {
+	if (write_acl(setup, &add, "create the management token", &word, &failure) < 0) {
 		if (!strstr(buf_text(&add.answer), "Invalid Token"))
 			return err_move(err, &failure);
 		progress_notify(&setup->progress, "secret/%s gets another token: %s", setup->name, failure.message);
@@ -293,7 +301,7 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 	setup->management = TAKE(setup->former);
 	setup->acls.unkept = false;
 	notify_bootstrapped(setup);
-	if (ask(setup, &drop, "delete an ACL token", &word, &failure) == 0)
+	if (write_acl(setup, &drop, "delete an ACL token", &word, &failure) == 0)
 		return 0;
 	if (failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
@@ -301,6 +309,7 @@ static int recreate_token(struct acl_setup *setup, struct err *err)
 	return 0;
 }
 
+/* Also without the Lease: the token would be lost. */
 static int store(struct acl_setup *setup, struct err *err)
 {
 	const struct secret_change change = { KEY_TOKEN, setup->management };
@@ -498,10 +507,9 @@ static int run_steps(struct acl_setup *setup, bool *reset, struct err *err)
 }
 
 int acl_setup(struct kube_client *client, const struct cluster_state *state, struct access *access, bool *reset,
-              acl_notify *notify, void *notify_context, int64_t deadline_ms, struct err *err)
+              const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
-	const struct progress progress = { .notify = notify, .context = notify_context };
-	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, state, access, &progress, deadline_ms);
+	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, state, access, progress, deadline_ms);
 
 	return run_steps(&setup, reset, err);
 }

@@ -93,6 +93,8 @@ static int change_kept(struct acl_setup *setup, const char *recovery, struct err
 {
 	const struct secret_change change = { MANIFEST_KEY_RECOVERY, recovery };
 
+	if (lease_check(&setup->progress.lease, err) < 0)
+		return -1;
 	return secret_change(setup->client, &setup->secret, &change, 1, false, setup->deadline_ms, err);
 }
 
@@ -102,6 +104,8 @@ static int change_served(struct acl_setup *setup, const char *agent, const char 
 	_cleanup_secret_ char *oldest = acl_agent_text(agent, recovery), *newer = acl_agent_text_1_11(oldest);
 	const struct secret_change changes[] = { { MANIFEST_AGENT_FILE, oldest }, { MANIFEST_AGENT_FILE_1_11, newer } };
 
+	if (lease_check(&setup->progress.lease, err) < 0)
+		return -1;
 	return secret_change(setup->client, &setup->servers, changes, ARRAY_SIZE(changes), false, setup->deadline_ms,
 	                     err);
 }

@@ -46,7 +46,7 @@ static int observe_once(const struct run *run, const char *fingerprint, bool *re
 	for (size_t i = 0; i < run->ops->count && *ret_settled; i++) {
 		_cleanup_err_ struct err failure = ERR_INIT;
 
-		if (progress_check_lease(run->progress, err) < 0)
+		if (lease_check(&run->progress->lease, err) < 0)
 			return -1;
 		*ret_settled = presents(run, i, fingerprint, &failure);
 		if (is_final(&failure))
@@ -74,29 +74,28 @@ static int late(const struct run *run, size_t server, const struct err *cause, s
 static int settle_one(const struct run *run, size_t server, const char *fingerprint, struct err *err)
 {
 	const struct renew_ops *ops = run->ops;
+	struct poller poller = { .clock = ops->clock, .lease = run->progress->lease, .deadline_ms = run->deadline_ms };
 
-	for (;;) {
+	while (poller_next(&poller, err)) {
 		_cleanup_err_ struct err failure = ERR_INIT;
 		int64_t left_ms;
 
-		if (progress_check_lease(run->progress, err) < 0)
-			return -1;
 		if (presents(run, server, fingerprint, &failure))
 			return 0;
 		/* Each request may take long. */
-		if (progress_check_lease(run->progress, err) < 0)
+		if (lease_check(&run->progress->lease, err) < 0)
 			return -1;
 		if (!err_is_set(&failure) && ops->reload(ops->context, server, &failure) == 0 &&
 		    presents(run, server, fingerprint, &failure))
 			return 0;
 		if (is_final(&failure))
 			return err_move(err, &failure);
-		left_ms = run->deadline_ms - ops->now_ms(ops->context);
+		left_ms = run->deadline_ms - poller_now(&poller);
 		if (left_ms <= 0)
 			return late(run, server, &failure, err);
-		if (ops->sleep(ops->context, left_ms < AGAIN_MS ? left_ms : AGAIN_MS, err) < 0)
-			return -1;
+		poller.interval_ms = left_ms < AGAIN_MS ? left_ms : AGAIN_MS;
 	}
+	return -1;
 }
 
 /* One server after the other: if one does not present the certificate, the others stay as they are. */
@@ -105,7 +104,7 @@ static int settle(const struct run *run, const char *fingerprint, struct err *er
 	const struct renew_ops *ops = run->ops;
 
 	for (size_t i = 0; i < ops->count; i++)
-		if (progress_check_lease(run->progress, err) < 0 || ops->hurry(ops->context, i, fingerprint, err) < 0)
+		if (lease_check(&run->progress->lease, err) < 0 || ops->hurry(ops->context, i, fingerprint, err) < 0)
 			return -1;
 	for (size_t i = 0; i < ops->count; i++) {
 		if (settle_one(run, i, fingerprint, err) < 0)
@@ -136,7 +135,7 @@ static void notify_step(const struct run *run, enum renew_kind kind)
 }
 
 /* Reads the Secrets and what the servers present, and sets the time. */
-static int observe(const struct run *run, struct renew_state *state, char **ret_fingerprint, struct err *err)
+static int read_state(const struct run *run, struct renew_state *state, char **ret_fingerprint, struct err *err)
 {
 	run->order->now_s = run->ops->now_s(run->ops->context);
 	if (run->ops->read(run->ops->context, state, err) < 0)
@@ -149,7 +148,7 @@ static int observe(const struct run *run, struct renew_state *state, char **ret_
 
 static int write_one(const struct run *run, const struct renew_step *step, struct err *err)
 {
-	if (progress_check_lease(run->progress, err) < 0)
+	if (lease_check(&run->progress->lease, err) < 0)
 		return -1;
 	return run->ops->write(run->ops->context, step, err);
 }
@@ -182,7 +181,8 @@ int renew_run(const struct renew_ops *ops, struct renew_order *order, const stru
 		_cleanup_(renew_state_release) struct renew_state state = { 0 };
 		_cleanup_free_ char *fingerprint = NULL;
 
-		if (observe(&run, &state, &fingerprint, err) < 0 || do_one(&run, &state, fingerprint, &done, err) < 0)
+		if (read_state(&run, &state, &fingerprint, err) < 0 ||
+		    do_one(&run, &state, fingerprint, &done, err) < 0)
 			return -1;
 	}
 	return 0;

@@ -159,23 +159,10 @@ static int ops_hurry(void *context, size_t server, const char *fingerprint, stru
 	return 0;
 }
 
-static int64_t ops_now_ms(void *context)
-{
-	(void)context;
-	return clock_monotonic_ms();
-}
-
 static int64_t ops_now_s(void *context)
 {
 	(void)context;
 	return clock_wall_s();
-}
-
-static int ops_sleep(void *context, int64_t milliseconds, struct err *err)
-{
-	const struct kube_ops *ops = context;
-
-	return kube_client_sleep(ops->client, milliseconds, CLOCK_NEVER, err);
 }
 
 /* --------------------------------------------------------------------------------------------- all */
@@ -227,9 +214,8 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 		                 .present = ops_present,
 		                 .reload = ops_reload,
 		                 .hurry = ops_hurry,
-		                 .now_ms = ops_now_ms,
 		                 .now_s = ops_now_s,
-		                 .sleep = ops_sleep };
+		                 .clock.context = client };
 	int status = take_servers(&context, err);
 
 	ops.count = context.count;

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "consul/run/poller.h"
 #include "consul/security/ca.h"
 #include "consul/security/rotate_certs.h"
 
@@ -87,9 +88,8 @@ struct renew_ops {
 	/* Makes the kubelet update the pod's files now. A missing permission is not an error. */
 	int (*hurry)(void *context, size_t server, const char *fingerprint, struct err *err);
 
-	int64_t (*now_ms)(void *context);
 	int64_t (*now_s)(void *context);
-	int (*sleep)(void *context, int64_t milliseconds, struct err *err);
+	struct poller_clock clock;
 };
 
 /* Sets order's now_s, settled and begun itself. */

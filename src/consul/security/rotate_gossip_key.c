@@ -7,6 +7,7 @@
 #include "consul/agent/gossip_keys.h"
 #include "consul/agent/http.h"
 #include "consul/model/labels.h"
+#include "consul/run/poller.h"
 #include "consul/security/secret.h"
 #include "rotate_gossip_key_next.h"
 #include "util/clock.h"
@@ -90,7 +91,7 @@ static int read_secret(struct rotation *rotation, struct err *err)
 
 static int change_secret(struct rotation *rotation, const struct secret_change *changes, size_t count, struct err *err)
 {
-	if (progress_check_lease(rotation->progress, err) < 0)
+	if (lease_check(&rotation->progress->lease, err) < 0)
 		return -1;
 	if (secret_change(rotation->client, &rotation->secret, changes, count, false,
 	                  clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0) {
@@ -111,7 +112,7 @@ static int request(struct rotation *rotation, enum kube_method method, const cha
 {
 	_cleanup_secret_ char *body = key ? keyring_body(key) : NULL;
 
-	if (progress_check_lease(rotation->progress, err) < 0)
+	if (lease_check(&rotation->progress->lease, err) < 0)
 		return -1;
 	call->method = method;
 	call->path = RING_PATH;
@@ -236,15 +237,18 @@ static int do_step(struct rotation *rotation, const struct keyring_step *step, s
 /* The same step again: the keyring does not show it yet. */
 static int wait_for_ring(struct rotation *rotation, int same, struct err *err)
 {
+	struct poller poller = poller_on_client(rotation->client, LOOK_MS, rotation->deadline_ms);
+
+	poller.has_begun = true;
 	if (same == SAME_MAX)
 		return err_set(err, ERR_UNAVAILABLE, "the keyring of %s does not show the change after %d attempts",
 		               rotation->server->name, same);
 	if (same == 0)
 		return 0;
-	if (clock_left_ms(rotation->deadline_ms, clock_monotonic_ms()) < LOOK_MS)
+	if (poller_is_last(&poller))
 		return err_set(err, ERR_TIMEOUT, "the keyring of %s does not show the change yet",
 		               rotation->server->name);
-	return kube_client_sleep(rotation->client, LOOK_MS, rotation->deadline_ms, err);
+	return poller_next(&poller, err) ? 0 : -1;
 }
 
 static int rotate(struct rotation *rotation, struct err *err)

@@ -13,11 +13,12 @@
 #define RULES       "acl = \"write\""
 #define SELF_PATH   "/v1/acl/token/self"
 
-struct query_run {
+struct token_run {
 	struct kube_client *client;
 	const struct server *server;
 	const struct access *access;
 	int64_t deadline_ms;
+	struct lease_check lease;
 };
 
 /* NULL: there is no such Secret. Freed by free_secret. */
@@ -38,11 +39,13 @@ static int read_token(struct kube_client *client, const struct cluster_state *st
 }
 
 /* Fails unless the answer is a success or allowed. */
-static int ask(const struct query_run *run, struct agent_call *call, enum acl_response allowed, const char *what,
+static int ask(const struct token_run *run, struct agent_call *call, enum acl_response allowed, const char *what,
                enum acl_response *ret_word, struct err *err)
 {
 	int64_t index;
 
+	if (call->method != KUBE_GET && lease_check(&run->lease, err) < 0)
+		return -1;
 	if (agent_call(run->client, run->server, run->access, call, run->deadline_ms, err) < 0)
 		return -1;
 	*ret_word = acl_read(call->http_status, buf_text(&call->answer), &index);
@@ -52,7 +55,7 @@ static int ask(const struct query_run *run, struct agent_call *call, enum acl_re
 }
 
 /* *ret_accessor: its public id; NULL: Consul does not know the token. */
-static int find(const struct query_run *run, const char *token, char **ret_accessor, struct err *err)
+static int find(const struct token_run *run, const char *token, char **ret_accessor, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 	_cleanup_json_secret_ cJSON *json = NULL;
@@ -70,7 +73,7 @@ static int find(const struct query_run *run, const char *token, char **ret_acces
 	return 0;
 }
 
-static int put(const struct query_run *run, const char *path, cJSON *json, const char *what, struct err *err)
+static int put(const struct token_run *run, const char *path, cJSON *json, const char *what, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 	char *body = json_text(json);
@@ -86,7 +89,7 @@ static int put(const struct query_run *run, const char *path, cJSON *json, const
 	return status;
 }
 
-static int create(const struct query_run *run, const char *token, struct err *err)
+static int create(const struct token_run *run, const char *token, struct err *err)
 {
 	if (put(run, "/v1/acl/policy",
 	        json_object("Name", json_string(POLICY), "Description", json_string(DESCRIPTION), "Rules",
@@ -100,9 +103,10 @@ static int create(const struct query_run *run, const char *token, struct err *er
 }
 
 int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
-                       const struct access *access, int64_t deadline_ms, struct err *err)
+                       const struct access *access, const struct lease_check *lease, int64_t deadline_ms,
+                       struct err *err)
 {
-	const struct query_run run = { client, leader, access, deadline_ms };
+	const struct token_run run = { client, leader, access, deadline_ms, *lease };
 	_cleanup_free_ char *accessor = NULL;
 	char *token = NULL;
 	int status = read_token(client, state, deadline_ms, &token, err);
@@ -118,7 +122,7 @@ int snapshot_token_add(struct kube_client *client, const struct cluster_state *s
 int snapshot_token_remove(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
                           const struct access *access, int64_t deadline_ms, struct err *err)
 {
-	const struct query_run run = { client, leader, access, deadline_ms };
+	const struct token_run run = { client, leader, access, deadline_ms, { 0 } };
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
 	_cleanup_free_ char *accessor = NULL, *path = NULL;
 	enum acl_response word;

@@ -3,10 +3,10 @@
 #include "consul/agent/http.h"
 #include "consul/agent/operation_transport.h"
 #include "consul/agent/query_transport.h"
+#include "consul/run/poller.h"
 #include "consul/security/acl.h"
 #include "consul/security/snapshot_token.h"
 #include "kube/stream/tunnel.h"
-#include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -99,54 +99,50 @@ static int free_name(struct kube_client *client, const struct server *leader, co
 	return ask(client, leader, access, &call, "remove a node from the catalog", "node:write", deadline_ms, err);
 }
 
-int restore_free_names(struct kube_client *client, const struct server *leader, const struct access *access,
-                       int64_t deadline_ms, struct strv *ret_names, struct err *err)
+/* The members whose names are freed register again by themselves, within a minute. */
+static int free_names(struct kube_client *client, const struct server *leader, const struct access *access,
+                      const struct lease_check *lease, int64_t deadline_ms, struct strv *ret_names, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
-	size_t first = ret_names->count;
 
 	call.method = KUBE_GET;
 	call.path = NODES_PATH;
 	if (ask(client, leader, access, &call, "list the nodes of the catalog", "node:read", deadline_ms, err) < 0 ||
 	    restore_find_taken(buf_text(&call.answer), call.answer.len, &leader->view, ret_names, err) < 0)
 		return -1;
-	for (size_t i = first; i < ret_names->count; i++)
-		if (free_name(client, leader, access, ret_names->items[i], deadline_ms, err) < 0)
+	for (size_t i = 0; i < ret_names->count; i++)
+		if (lease_check(lease, err) < 0 ||
+		    free_name(client, leader, access, ret_names->items[i], deadline_ms, err) < 0)
 			return -1;
 	return 0;
 }
 
 /* -------------------------------------------------------------------------------------------- repairs */
 
-static bool is_transient(const struct err *err)
-{
-	return err->kind == ERR_UNAVAILABLE || err->kind == ERR_UNREACHABLE;
-}
-
 /* The user's token was one of the data that is gone: the Secret's is used instead. */
-static bool drop_given(struct access *access, const struct err *err)
+static bool drop_given(struct access *access, struct err *err)
 {
 	if (!access->given || err->kind != ERR_FORBIDDEN)
 		return false;
 	access->given = NULL;
+	err_release(err);
 	return true;
 }
 
 int restore_repair_acls(struct kube_client *client, const struct cluster_state *state, struct access *access,
                         const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
-	for (;;) {
-		_cleanup_err_ struct err failure = ERR_INIT;
+	struct poller poller = poller_on_client(client, AGAIN_MS, deadline_ms - AGAIN_MS);
 
-		if (acl_restore(client, state, access, progress, deadline_ms, &failure) == 0)
+	poller.lease = progress->lease;
+	while (poller_next(&poller, err)) {
+		if (acl_restore(client, state, access, progress, deadline_ms, err) == 0)
 			return 0;
-		if (drop_given(access, &failure))
-			continue;
-		if (!is_transient(&failure) || clock_monotonic_ms() + AGAIN_MS >= deadline_ms)
-			return err_move(err, &failure);
-		if (loop_sleep(kube_client_loop(client), AGAIN_MS, err) < 0)
-			return -1;
+		poller.at_once = drop_given(access, err);
+		if (!poller.at_once && !poller_retries(&poller, err))
+			break;
 	}
+	return -1;
 }
 
 int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
@@ -157,9 +153,9 @@ int restore_repair(struct kube_client *client, const struct cluster_state *state
 
 	if (access_is_secured(&state->set) &&
 	    (restore_repair_acls(client, state, access, progress, deadline_ms, err) < 0 ||
-	     snapshot_token_add(client, state, leader, access, deadline_ms, err) < 0))
+	     snapshot_token_add(client, state, leader, access, &progress->lease, deadline_ms, err) < 0))
 		return -1;
-	if (restore_free_names(client, leader, access, deadline_ms, &names, err) < 0)
+	if (free_names(client, leader, access, &progress->lease, deadline_ms, &names, err) < 0)
 		return -1;
 	if (names.count == 0)
 		return 0;

@@ -6,6 +6,7 @@
 
 #include "consul/agent/exec_error.h"
 #include "consul/agent/query_transport.h"
+#include "consul/run/poller.h"
 #include "kube/stream/exec.h"
 #include "kube/stream/tunnel.h"
 #include "util/clock.h"
@@ -358,20 +359,16 @@ int snapshot_download(struct kube_client *client, const struct server *server, c
                       const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
                       struct err *err)
 {
-	int64_t until_ms = clock_monotonic_ms() + GRACE_MS;
+	struct poller poller = poller_on_client(client, AGAIN_MS, clock_sooner(deadline_ms, GRACE_MS));
 
-	if (deadline_ms < until_ms)
-		until_ms = deadline_ms;
-	for (;;) {
-		_cleanup_err_ struct err failure = ERR_INIT;
-
-		if (save_once(client, server, access, target, deadline_ms, ret_info, &failure) == 0)
+	while (poller_next(&poller, err)) {
+		if (save_once(client, server, access, target, deadline_ms, ret_info, err) == 0)
 			return 0;
-		if (!is_too_early(&failure) || clock_monotonic_ms() + AGAIN_MS >= until_ms)
-			return err_move(err, &failure);
-		if (loop_sleep(kube_client_loop(client), AGAIN_MS, err) < 0)
-			return -1;
+		if (!is_too_early(err) || poller_is_last(&poller))
+			break;
+		err_release(err);
 	}
+	return -1;
 }
 
 int snapshot_save(struct kube_client *client, const struct server *server, const struct access *access,

@@ -52,9 +52,11 @@ static void take_line(void *context, const char *line)
 
 static int run_with(struct fixture *fixture, bool *reset)
 {
+	const struct progress progress = { .notify = take_line, .context = fixture };
+
 	buf_clear(&fixture->told);
 	err_release(&fixture->scene.err);
-	return acl_setup(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, reset, take_line, fixture,
+	return acl_setup(fixture->scene.client, &fixture->scene.snapshot, &fixture->access, reset, &progress,
 	                 clock_monotonic_ms() + TELL_LONG_MS, &fixture->scene.err);
 }
 

@@ -254,12 +254,11 @@ int fake_run(struct fake *fake, const struct renew_request *request, struct err 
 		.present = fake_present,
 		.reload = fake_reload,
 		.hurry = fake_hurry,
-		.now_ms = fake_now_ms,
 		.now_s = fake_now_s,
-		.sleep = fake_sleep,
+		.clock = { fake, fake_now_ms, fake_sleep },
 	};
 	struct renew_order order = { .request = request, .name = "consul", .namespace_name = "demo" };
-	struct progress progress = { .notify = fake_tell, .check_lease = fake_keep, .context = fake };
+	struct progress progress = { .notify = fake_tell, .context = fake, .lease = { fake_keep, fake } };
 
 	strv_release(&fake->lines);
 	fake->calls = 0;

@@ -59,7 +59,7 @@ static int keep(void *context, struct err *err)
 
 static int run(struct fixture *fixture)
 {
-	struct progress progress = { .notify = take_line, .check_lease = keep, .context = fixture };
+	struct progress progress = { .notify = take_line, .context = fixture, .lease = { keep, fixture } };
 
 	buf_clear(&fixture->told);
 	err_release(&fixture->scene.err);
