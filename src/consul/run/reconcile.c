@@ -1,14 +1,24 @@
-/* What each turn decides. reconcile_step.c does the steps. */
+/* Carries a goal out: observes, plans the next step, does it, and waits for its effect. */
 #include "consul/run/reconcile.h"
 
 #include <stdlib.h>
 
+#include "consul/health/diagnosis.h"
 #include "consul/model/owner_advice.h"
+#include "consul/plan/data_guard.h"
 #include "consul/plan/start_guard.h"
-#include "reconcile_run.h"
+#include "consul/run/poller.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 
+/* The size of a data directory costs an exec in each server. */
+#define MEASURE_EVERY_MS ((int64_t)10 * 1000)
+/*
+ * No change is based on an older observation. (A server that left, and whose container restarts, may vote again 12 s
+ * after it was out of raft.)
+ */
+#define STALE_MS ((int64_t)10 * 1000)
 /* How long a pod may look broken (an image that cannot be pulled) before the run gives up. */
 #define BROKEN_MS ((int64_t)60 * 1000)
 /* The same in a rollout, where the old template worked: by then kubelet has tried twice to pull the image. */
@@ -19,7 +29,47 @@
 #define EXPLAIN_AFTER_MS ((int64_t)3 * 1000)
 #define EXPLAIN_EVERY_MS ((int64_t)5 * 1000)
 
-void reconcile_event(const struct run *run, enum reconcile_event_kind kind, const char *text)
+/* Times are of ops->now_ms; CLOCK_NEVER: not. */
+struct run {
+	const struct cluster_ops *ops;
+	const struct reconcile_options *options;
+	struct reconcile_result *result;
+	struct poller poller;
+	struct goal goal;          /* with what the run has learned */
+	char *cannot_leave;        /* owns goal.cannot_leave */
+	struct strv gone;          /* what goal.gone points to */
+	int64_t observed_ms;       /* when the last observation began */
+	char *uid;                 /* of the StatefulSet in the first observation */
+	int64_t expected_replicas; /* as in the last observation; -1: not known */
+	int64_t ordered_replicas;  /* by this run, whose answer may be lost; -1: none */
+
+	/* The step in progress: result->pending. */
+	int64_t begun_ms;
+	int64_t ordered_ms; /* when it was last ordered */
+	bool conflicted;    /* then the object had changed, and the order was not carried out */
+	struct strv noted;  /* errors of this step that the user has seen */
+
+	/* What the run waits for. */
+	char *subject;
+	int64_t since_ms;
+	int64_t broken_since_ms;
+	int64_t refused_since_ms;
+	int64_t explained_ms;
+	char *explained;
+	bool explained_broken;
+	struct catch_up {
+		uint64_t least_lag;  /* of subject so far */
+		uint64_t most_bytes; /* in its raft directory; 0: not known */
+		int64_t measured_ms;
+	} watch;
+};
+
+static int64_t run_now(const struct run *run)
+{
+	return poller_now(&run->poller);
+}
+
+static void notify(const struct run *run, enum reconcile_event_kind kind, const char *text)
 {
 	struct reconcile_event event = { .kind = kind, .text = text, .number = run->result->steps + 1 };
 
@@ -27,15 +77,353 @@ void reconcile_event(const struct run *run, enum reconcile_event_kind kind, cons
 		return;
 	if (kind == RECONCILE_STEP || kind == RECONCILE_DONE) {
 		event.step = run->result->pending;
-		event.took_ms = reconcile_now(run) - run->begun_ms;
+		event.took_ms = run_now(run) - run->begun_ms;
 	}
 	run->options->notify(run->options->notify_context, &event);
 }
 
-int64_t reconcile_now(const struct run *run)
+/* -------------------------------------------------------------------------------- a server that catches up */
+
+/* Moves the deadline of the run, if options->idle_ms allows. */
+static void note_progress(struct run *run)
 {
-	return poller_now(&run->poller);
+	int64_t now_ms = run_now(run);
+
+	if (run->options->idle_ms > 0 && run->poller.deadline_ms < now_ms + run->options->idle_ms)
+		run->poller.deadline_ms = now_ms + run->options->idle_ms;
 }
+
+static void gets_on(struct run *run)
+{
+	run->since_ms = run_now(run);
+	if (run->refused_since_ms != CLOCK_NEVER)
+		run->refused_since_ms = run->since_ms;
+	note_progress(run);
+}
+
+/* Log entries that the server has not applied. UINT64_MAX: it does not answer, or has nothing yet. */
+static uint64_t lag_of(const struct cluster_state *state, const struct server *server)
+{
+	uint64_t own = server->view.self_known ? server->view.self.applied_index : 0, newest = own;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].view.self_known && state->servers[i].view.self.commit_index > newest)
+			newest = state->servers[i].view.self.commit_index;
+	return own == 0 ? UINT64_MAX : newest - own;
+}
+
+/* Raft tells nothing of a snapshot that it receives, but writes it to the data directory. */
+static int measure(struct run *run, const struct server *server, struct err *err)
+{
+	const struct cluster_state *state = &run->result->last;
+	struct data_dir *all = xcalloc(state->server_count, sizeof(*all));
+	int status = run->ops->inspect(run->ops->context, state, all, err);
+	uint64_t bytes = all[server - state->servers].raft_bytes;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		data_dir_release(&all[i]);
+	free(all);
+	run->watch.measured_ms = run_now(run);
+	if (bytes > run->watch.most_bytes) {
+		run->watch.most_bytes = bytes;
+		gets_on(run);
+	}
+	return status;
+}
+
+/* While the subject is behind, its time begins again whenever it gets on; the text says how far it is. */
+static int watch_catch_up(struct run *run, struct decision *decision, struct err *err)
+{
+	const struct server *server = cluster_state_server_by_name(&run->result->last, decision->subject);
+	_cleanup_free_ char *size = NULL;
+	uint64_t lag;
+
+	if (!run->options->watches || !server || !server->container || !server->container->running ||
+	    server->pod.deleting)
+		return 0;
+	lag = lag_of(&run->result->last, server);
+	if (lag <= LAG_MAX_ENTRIES)
+		return 0;
+	if (lag < run->watch.least_lag) {
+		run->watch.least_lag = lag;
+		gets_on(run);
+	}
+	if (run_now(run) - run->watch.measured_ms >= MEASURE_EVERY_MS && measure(run, server, err) < 0)
+		return -1;
+	if (run->watch.most_bytes == 0)
+		return 0;
+	size = size_text(run->watch.most_bytes);
+	replace_string(&decision->text, xasprintf("%s; it has %s of data", decision->text, size));
+	return 0;
+}
+
+/* --------------------------------------------------------------------------------------- the pace of steps */
+
+/* When a step without a visible effect is ordered again, and when the run continues without its effect. */
+struct pace {
+	int64_t again_ms;
+	int64_t without_ms; /* 0: the run needs it */
+};
+
+static struct pace pace_of(enum step_kind kind)
+{
+	static const struct pace paces[] = {
+		[STEP_LEAVE] = { .again_ms = 20000, .without_ms = 60000 },
+		[STEP_TRANSFER_LEADER] = { .again_ms = 5000, .without_ms = 15000 },
+		[STEP_MIN_QUORUM] = { .again_ms = 4000, .without_ms = 15000 },
+		[STEP_JOIN] = { .again_ms = 4000, .without_ms = 15000 },
+		[STEP_RESTART] = { .again_ms = 4000 }, /* as all others */
+	};
+
+	return paces[paces[kind].again_ms > 0 ? kind : STEP_RESTART];
+}
+
+/* ---------------------------------------------------------------------------------------- outcomes */
+
+/* Notes that this cluster does not carry out such steps. False: the run needs the step. */
+static bool go_without(struct run *run, const struct step *step)
+{
+	struct goal *goal = &run->goal;
+
+	if (step->kind == STEP_LEAVE) {
+		replace_string(&run->cannot_leave, xstrdup(step->through));
+		goal->cannot_leave = run->cannot_leave;
+	}
+	goal->cannot_transfer |= step->kind == STEP_TRANSFER_LEADER;
+	goal->cannot_set_minimum |= step->kind == STEP_MIN_QUORUM;
+	goal->cannot_join |= step->kind == STEP_JOIN;
+	return pace_of(step->kind).without_ms > 0;
+}
+
+static void drop_pending(struct run *run)
+{
+	step_release(run->result->pending);
+	free(TAKE(run->result->pending));
+}
+
+static bool is_gone_anyway(const struct step *step, const struct err *err)
+{
+	return err->kind == ERR_NOT_FOUND && (step->kind == STEP_FORCE_LEAVE || step->kind == STEP_PRUNE ||
+	                                      step->kind == STEP_REMOVE_PEER || step->kind == STEP_DELETE_CLAIM);
+}
+
+/* The same text at each attempt would only be noise. */
+static void note_once(struct run *run, const char *text)
+{
+	if (strv_contains(&run->noted, text))
+		return;
+	strv_add(&run->noted, text);
+	notify(run, RECONCILE_NOTE, text);
+}
+
+/* The step failed. 0: the run continues from the next observation. */
+static int judge_failure(struct run *run, struct err *failure, struct err *err)
+{
+	struct step *step = run->result->pending;
+	_cleanup_free_ char *text = NULL;
+
+	if (failure->kind == ERR_INTERRUPTED)
+		return err_move(err, failure);
+	if (is_gone_anyway(step, failure))
+		return 0;
+	text = xasprintf("%s: %s", step->text, failure->message);
+	/* After a conflict nothing was changed: the next observation decides whether the step is still needed. */
+	if (failure->kind == ERR_CONFLICT || err_is_transient(failure)) {
+		note_once(run, text);
+		return 0;
+	}
+	if (go_without(run, step)) {
+		notify(run, RECONCILE_NOTE, text);
+		drop_pending(run);
+		return 0;
+	}
+	err_move(err, failure);
+	err_wrap(err, "%s", step->text);
+	drop_pending(run); /* it was refused: no step is in progress */
+	return -1;
+}
+
+/* ------------------------------------------------------------------------------------------- doing */
+
+static int do_it(struct run *run, struct err *err)
+{
+	const struct cluster_ops *ops = run->ops;
+	const struct cluster_state *seen = &run->result->last;
+	const struct step *step = run->result->pending;
+
+	if (data_guard_step(seen, &run->goal, step, err) < 0)
+		return -1;
+	if (step->kind == STEP_REPLICAS) {
+		run->ordered_replicas = step->number;
+		return ops->set_replicas(ops->context, seen, step->number, err);
+	}
+	if (step->kind == STEP_DELETE_CLAIM)
+		return ops->delete_claim(ops->context, seen, step->object, err);
+	if (step->kind == STEP_EXPECT)
+		return ops->set_expect(ops->context, seen, step->number, err);
+	if (step->kind == STEP_RESTART)
+		return ops->delete_pod(ops->context, seen, step->object, err);
+	return ops->send(ops->context, seen, step, err);
+}
+
+int reconcile_crash(const struct cluster_ops *ops, const struct cluster_state *seen, struct crash_order *orders,
+                    size_t count, struct err *err)
+{
+	for (size_t i = 0; i < count; i++) {
+		const struct server *server = cluster_state_server_by_name(seen, orders[i].pod);
+
+		if (server && data_guard_crash(seen, server, err) < 0)
+			return -1;
+	}
+	return ops->crash(ops->context, seen, orders, count, err);
+}
+
+static int do_pending(struct run *run, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+	bool done;
+
+	if (run->ops->check_lease(run->ops->context, err) < 0)
+		return -1;
+	/* The API server was slow: the state may be out of date. */
+	if (run_now(run) - run->observed_ms > STALE_MS) {
+		run->ordered_ms = INT64_MIN / 2;
+		run->poller.at_once = true;
+		return 0;
+	}
+	done = do_it(run, &failure) == 0;
+	run->ordered_ms = run_now(run);
+	run->conflicted = failure.kind == ERR_CONFLICT;
+	if (done && run->result->pending->kind == STEP_REPLICAS) {
+		/* From now on any other number was set by another user or program. */
+		run->expected_replicas = run->result->pending->number;
+		run->ordered_replicas = -1;
+	}
+	/* Kubernetes needs a moment to notice a new number. */
+	run->poller.at_once = done && run->result->pending->kind != STEP_REPLICAS;
+	return done ? 0 : judge_failure(run, &failure, err);
+}
+
+/* Before each plan: the node name of a server whose replica is gone tells what is left of it. */
+static void note_gone(struct run *run)
+{
+	const struct step *pending = run->result->pending;
+
+	if (pending && pending->node && step_shows(&run->result->last, pending) &&
+	    !strv_contains(&run->gone, pending->node))
+		strv_add(&run->gone, pending->node);
+}
+
+/* The plan has no more use for the pending step: it has had its effect, or is dropped. */
+static void finish_step(struct run *run)
+{
+	if (!run->result->pending)
+		return;
+	if (!step_shows(&run->result->last, run->result->pending)) {
+		_cleanup_free_ char *text =
+		    xasprintf("%s: no effect seen, but another step is needed now", run->result->pending->text);
+
+		notify(run, RECONCILE_NOTE, text);
+		drop_pending(run);
+		return;
+	}
+	notify(run, RECONCILE_DONE, run->result->pending->text);
+	run->result->steps++;
+	/* Other steps could repeat for ever. */
+	if (run->result->pending->kind == STEP_REPLICAS || run->result->pending->kind == STEP_RESTART)
+		note_progress(run);
+	drop_pending(run);
+}
+
+/* The same while the plan waits for something else, if the effect shows. */
+static void finish_if_shown(struct run *run)
+{
+	const struct step *pending = run->result->pending;
+	/* The other steps end only when their server or their claim has come or gone, which the plan waits for. */
+	bool alone = pending && (pending->kind == STEP_FORCE_LEAVE || pending->kind == STEP_PRUNE ||
+	                         pending->kind == STEP_REMOVE_PEER || pending->kind == STEP_MIN_QUORUM ||
+	                         pending->kind == STEP_JOIN);
+
+	if (alone && step_shows(&run->result->last, pending))
+		finish_step(run);
+}
+
+static void begin_step(struct run *run, struct step *step)
+{
+	struct step *pending = xmalloc(sizeof(*pending));
+
+	finish_step(run);
+	*pending = *step;
+	*step = (struct step)STEP_INIT;
+	run->result->pending = pending;
+	run->conflicted = false;
+	strv_release(&run->noted);
+	run->begun_ms = run->since_ms = run_now(run);
+	replace_string(&run->subject, NULL);
+	replace_string(&run->poller.waiting_for, NULL);
+	notify(run, RECONCILE_STEP, pending->text);
+}
+
+/* The step was ordered, and the plan still wants it. */
+static int wait_for_effect(struct run *run, int64_t limit_ms, struct err *err)
+{
+	const struct step *pending = run->result->pending;
+	struct pace pace = pace_of(pending->kind);
+	int64_t now_ms = run_now(run);
+	_cleanup_free_ char *text = NULL;
+
+	if (pace.without_ms > 0 && now_ms - run->begun_ms >= pace.without_ms) {
+		text = xasprintf("%s: no effect, continuing without it", pending->text);
+		notify(run, RECONCILE_NOTE, text);
+		go_without(run, pending);
+		drop_pending(run);
+		return 0;
+	}
+	if (now_ms - run->begun_ms >= limit_ms) {
+		_cleanup_free_ char *waited = clock_format_age((now_ms - run->begun_ms) / 1000);
+
+		if (run->conflicted)
+			return err_set(err, ERR_CONFLICT,
+			               "%s: another user or program has kept changing the object for %s", pending->text,
+			               waited);
+		return err_set(err, ERR_TIMEOUT, "%s: no effect after %s", pending->text, waited);
+	}
+	if (run->conflicted || now_ms - run->ordered_ms >= pace.again_ms)
+		return do_pending(run, err);
+	text = xasprintf("no effect yet: %s", pending->text);
+	poller_wait(&run->poller, text);
+	return 0;
+}
+
+/*
+ * A server cannot take back a leave, and for some seconds nothing shows of it. If the plan now prefers another server
+ * (because one did not answer), that one must wait until the leave shows or has certainly failed.
+ */
+static bool must_show_first(const struct run *run, const struct step *step)
+{
+	const struct step *pending = run->result->pending;
+
+	return pending && pending->kind == STEP_LEAVE && (step->kind == STEP_LEAVE || step->kind == STEP_RESTART) &&
+	       !str_equal(pending->subject, step->subject) && !step_shows(&run->result->last, pending) &&
+	       run_now(run) - run->ordered_ms < pace_of(STEP_LEAVE).again_ms;
+}
+
+/* Begins the step, and takes its content. If it is the pending one, waits for its effect until limit_ms. */
+static int take_step(struct run *run, struct step *step, int64_t limit_ms, struct err *err)
+{
+	if (run->result->pending && step_equal(run->result->pending, step))
+		return wait_for_effect(run, limit_ms, err);
+	if (must_show_first(run, step)) {
+		_cleanup_free_ char *text = xasprintf("no effect yet: %s", run->result->pending->text);
+
+		poller_wait(&run->poller, text);
+		return 0;
+	}
+	begin_step(run, step);
+	return do_pending(run, err);
+}
+
+/* ----------------------------------------------------------------------------------------------- observing */
 
 /* The time limit of one step. */
 static int64_t step_limit_ms(const struct run *run)
@@ -57,7 +445,7 @@ static int observe_cluster(void *context, struct err *err)
 {
 	struct run *run = context;
 
-	run->observed_ms = reconcile_now(run);
+	run->observed_ms = run_now(run);
 	if (poller_observe(run->ops, &run->result->last, err) < 0)
 		return -1;
 	run->result->seen = true;
@@ -85,14 +473,14 @@ static void note_subject(struct run *run, const struct decision *decision)
 	if (run->subject && str_equal(run->subject, decision->subject ? decision->subject : ""))
 		return;
 	replace_string(&run->subject, xstrdup(decision->subject ? decision->subject : ""));
-	run->since_ms = reconcile_now(run);
+	run->since_ms = run_now(run);
 	run->broken_since_ms = run->explained_ms = CLOCK_NEVER;
-	run->watch = (struct reconcile_watch){ .least_lag = UINT64_MAX, .measured_ms = run->since_ms };
+	run->watch = (struct catch_up){ .least_lag = UINT64_MAX, .measured_ms = run->since_ms };
 }
 
 static int explain(struct run *run, struct decision *decision, struct err *err)
 {
-	int64_t now_ms = reconcile_now(run);
+	int64_t now_ms = run_now(run);
 
 	if (!run->ops->explain || !decision->look_at_events || !decision->subject ||
 	    now_ms - run->since_ms < EXPLAIN_AFTER_MS)
@@ -124,7 +512,7 @@ static int hint_describe(const struct run *run, const char *name, struct err *er
 
 static int give_up(struct run *run, const struct decision *decision, enum err_kind kind, struct err *err)
 {
-	_cleanup_free_ char *waited = clock_format_age((reconcile_now(run) - run->since_ms) / 1000);
+	_cleanup_free_ char *waited = clock_format_age((run_now(run) - run->since_ms) / 1000);
 
 	err_set(err, kind, "gave up after %s%s %s", waited, decision->kind == DECISION_WAIT ? ", waiting for" : ":",
 	        decision->text);
@@ -135,16 +523,16 @@ static int give_up(struct run *run, const struct decision *decision, enum err_ki
 static int wait_for(struct run *run, struct decision *decision, struct err *err)
 {
 	note_subject(run, decision);
-	if (explain(run, decision, err) < 0 || reconcile_watch(run, decision, err) < 0)
+	if (explain(run, decision, err) < 0 || watch_catch_up(run, decision, err) < 0)
 		return -1;
 	poller_wait(&run->poller, decision->text);
 	if (!decision->broken)
 		run->broken_since_ms = CLOCK_NEVER;
 	else if (run->broken_since_ms == CLOCK_NEVER)
-		run->broken_since_ms = reconcile_now(run);
-	if (run->broken_since_ms != CLOCK_NEVER && reconcile_now(run) - run->broken_since_ms >= broken_limit_ms(run))
+		run->broken_since_ms = run_now(run);
+	if (run->broken_since_ms != CLOCK_NEVER && run_now(run) - run->broken_since_ms >= broken_limit_ms(run))
 		return give_up(run, decision, ERR_FAILED, err);
-	if (reconcile_now(run) - run->since_ms >= step_limit_ms(run))
+	if (run_now(run) - run->since_ms >= step_limit_ms(run))
 		return give_up(run, decision, ERR_TIMEOUT, err);
 	return 0;
 }
@@ -158,11 +546,11 @@ static int wait_to_pass(struct run *run, struct decision *decision, struct err *
 	if (decision->subject)
 		note_subject(run, decision);
 	if (run->refused_since_ms == CLOCK_NEVER)
-		run->refused_since_ms = reconcile_now(run);
+		run->refused_since_ms = run_now(run);
 	if (decision->is_transient &&
-	    (explain(run, decision, err) < 0 || (begun && reconcile_watch(run, decision, err) < 0)))
+	    (explain(run, decision, err) < 0 || (begun && watch_catch_up(run, decision, err) < 0)))
 		return -1;
-	if (decision->is_transient && reconcile_now(run) - run->refused_since_ms < grace_ms) {
+	if (decision->is_transient && run_now(run) - run->refused_since_ms < grace_ms) {
 		poller_wait(&run->poller, decision->text);
 		return 0;
 	}
@@ -252,12 +640,12 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 		_cleanup_free_ char *text =
 		    xasprintf("not fully checked whether the next pod can start: %s", seen->blockers.failed.items[0]);
 
-		reconcile_event(run, RECONCILE_NOTE, text);
+		notify(run, RECONCILE_NOTE, text);
 	}
 	plan_next(seen, &run->goal, decision);
 	/* The step before it is over, although no other one begins. */
 	if (decision->kind == PLAN_REFUSE)
-		reconcile_finish_step(run);
+		finish_step(run);
 	return 0;
 }
 
@@ -271,21 +659,21 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 	if (check_identity(run, err) < 0 || check_held(run, err) < 0 ||
 	    (run->goal.kind == GOAL_SCALE && check_replicas(run, err) < 0))
 		return -1;
-	reconcile_note_gone(run);
+	note_gone(run);
 	if (make_plan(run, &decision, err) < 0)
 		return -1;
 	if (decision.kind != PLAN_REFUSE)
 		run->refused_since_ms = CLOCK_NEVER;
 	switch (decision.kind) {
 	case DECISION_DONE:
-		reconcile_finish_step(run);
+		finish_step(run);
 		*ret_over = true;
 		break;
 	case DECISION_STEP:
-		status = reconcile_step(run, &decision.step, step_limit_ms(run), err);
+		status = take_step(run, &decision.step, step_limit_ms(run), err);
 		break;
 	case DECISION_WAIT:
-		reconcile_finish_if_shown(run);
+		finish_if_shown(run);
 		status = wait_for(run, &decision, err);
 		break;
 	case PLAN_REFUSE:
@@ -305,7 +693,7 @@ static int find_plannable_state(void *context, bool *ret_over, struct err *err)
 	(void)err;
 	plan_next(&run->result->last, &run->goal, &decision);
 	*ret_over = decision.kind != PLAN_REFUSE || !decision.is_transient ||
-	            reconcile_now(run) - run->since_ms >= RECONCILE_GRACE_MS;
+	            run_now(run) - run->since_ms >= RECONCILE_GRACE_MS;
 	if (!*ret_over)
 		poller_wait(&run->poller, decision.text);
 	decision_release(&decision);
@@ -335,7 +723,7 @@ static int run_poller(const struct cluster_ops *ops, const struct reconcile_opti
 	run.poller.context = &run;
 	run.poller.grace_ms = RECONCILE_GRACE_MS;
 	run.goal.gone = &run.gone;
-	run.since_ms = reconcile_now(&run);
+	run.since_ms = run_now(&run);
 	status = poller_run(&run.poller, observe_cluster, act, err);
 	result->waiting_for = TAKE(run.poller.waiting_for);
 	free(run.subject);

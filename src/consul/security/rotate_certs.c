@@ -1,13 +1,333 @@
-/* Carries the steps out. rotate_certs_next.c decides which one is next. */
-#include "rotate_certs_next.h"
+/* Renews certificates, or changes their authority. It continues from every state in which a run may be interrupted. */
+#include "consul/security/rotate_certs.h"
 
+#include <stdlib.h>
+#include <string.h>
+
+#include "consul/agent/http.h"
 #include "consul/model/certificate.h"
+#include "consul/model/labels.h"
+#include "consul/security/ca.h"
+#include "consul/security/secret.h"
+#include "kube/rest/patch.h"
+#include "rotate_certs_next.h"
+#include "util/buf.h"
 #include "util/clock.h"
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 /* How often a server is told to reload. */
-#define AGAIN_MS ((int64_t)3000)
+#define AGAIN_MS   ((int64_t)3000)
+#define REQUEST_MS ((int64_t)10000)
+/* A reload reads files, and may wait for a lock. After this time it is repeated; a Lease lasts 20 s. */
+#define RELOAD_MS ((int64_t)10000)
+/* Changing this annotation makes the kubelet update the pod's files at once. */
+#define HURRY_ANNOTATION "kubectl-consul/certificate"
+
+void renew_state_release(struct renew_state *state)
+{
+	free(state->bundle);
+	free(state->certificate);
+	key_pair_release(&state->authority);
+	key_pair_release(&state->next);
+	*state = (struct renew_state){ 0 };
+}
+
+void renew_step_release(struct renew_step *step)
+{
+	free(step->bundle);
+	key_pair_release(&step->server);
+	key_pair_release(&step->authority);
+	key_pair_release(&step->next);
+	*step = (struct renew_step)RENEW_STEP_INIT;
+}
+
+/* ------------------------------------------------------------------------------------- the facts */
+
+/* The content of the Secrets, decoded. */
+struct facts {
+	struct certificate server, authority, next, given;
+	bool trusts_authority, trusts_next; /* the bundle has all certificates of it */
+	const char *domain;                 /* the cluster domain in server; NULL: none */
+	bool changes_domain;                /* the request has another one */
+	bool by_next;                       /* signed the server's certificate */
+	bool has_expired;                   /* the authority in use */
+};
+
+static void facts_release(struct facts *facts)
+{
+	certificate_release(&facts->server);
+	certificate_release(&facts->authority);
+	certificate_release(&facts->next);
+	certificate_release(&facts->given);
+}
+
+/* Whether all certificates of part are in bundle. */
+static int is_part(const char *part, const char *bundle, bool *ret, struct err *err)
+{
+	_cleanup_free_ char *plain = NULL, *both = NULL;
+
+	if (certificate_bundle(bundle, NULL, &plain, err) < 0 || certificate_bundle(bundle, part, &both, err) < 0)
+		return -1;
+	*ret = str_equal(plain, both);
+	return 0;
+}
+
+/* Verified for the time when it was issued: it may have expired since. */
+static bool is_signed_by(const struct certificate *certificate, const char *pem, const char *authority)
+{
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	return certificate_verify(pem, authority, certificate->not_before, &reason) == 0;
+}
+
+static int read_next(const struct renew_state *state, struct facts *facts, struct err *err)
+{
+	if (!state->next.certificate)
+		return 0;
+	if (certificate_read(state->next.certificate, &facts->next, err) < 0 ||
+	    is_part(state->next.certificate, state->bundle, &facts->trusts_next, err) < 0)
+		return err_wrap(err, "the next authority");
+	facts->by_next = is_signed_by(&facts->server, state->certificate, state->next.certificate);
+	return 0;
+}
+
+static int read_facts(const struct renew_state *state, const struct renew_order *order, struct facts *facts,
+                      struct err *err)
+{
+	const struct renew_request *request = order->request;
+
+	if (certificate_read(state->certificate, &facts->server, err) < 0)
+		return err_wrap(err, "the servers' certificate");
+	facts->domain =
+	    certificate_domain(&facts->server.names, order->name, order->namespace_name, request->cluster_domain);
+	facts->changes_domain = request->cluster_domain &&
+	                        !(facts->domain && certificate_same_domain(facts->domain, request->cluster_domain));
+	if (certificate_read(state->authority.certificate, &facts->authority, err) < 0 ||
+	    is_part(state->authority.certificate, state->bundle, &facts->trusts_authority, err) < 0)
+		return err_wrap(err, "the authority in use");
+	facts->has_expired = facts->authority.not_after <= order->now_s;
+	if (request->authority && certificate_read(request->authority->certificate, &facts->given, err) < 0)
+		return err_wrap(err, "the given authority");
+	return read_next(state, facts, err);
+}
+
+static bool is_same(const struct certificate *a, const struct certificate *b)
+{
+	return a->known && b->known && str_equal(a->fingerprint, b->fingerprint);
+}
+
+/* The key in the Secret, or the user's; borrowed. */
+static int find_key(const struct key_pair *stored, const struct certificate *is, const struct facts *facts,
+                    const struct renew_request *request, const char *which, struct key_pair *ret, struct err *err)
+{
+	*ret = *stored;
+	if (!ret->key && is_same(is, &facts->given))
+		ret->key = request->authority->key;
+	if (!ret->key && is_same(is, &facts->authority))
+		ret->key = (char *)(uintptr_t)request->key_in_use;
+	if (ret->key)
+		return 0;
+	err_set(err, ERR_REFUSED, "the key of %s (%s) is missing: it is not in the Secret, and was not given", which,
+	        is->subject);
+	if (is_same(is, &facts->authority) && request->new_authority)
+		return err_hint(err, "give it with --tls-ca-key-in-use: it signs the certificate that all servers "
+		                     "trust until they know the new authority");
+	return err_hint(err, "give both: --tls-ca-cert and --tls-ca-key");
+}
+
+/* With a key that does not fit the authority, no server would trust the certificates. */
+static int check_key_in_use(const struct renew_state *state, const struct renew_order *order, struct err *err)
+{
+	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
+
+	if (!order->request->key_in_use || state->authority.key)
+		return 0;
+	return certificate_read_authority(state->authority.certificate, "the authority in use",
+	                                  order->request->key_in_use, "--tls-ca-key-in-use", order->now_s, &pair, err);
+}
+
+/* --------------------------------------------------------------------------------- new certificates */
+
+static int issue(const struct key_pair *authority, const struct renew_order *order, const struct facts *facts,
+                 struct key_pair *ret, struct err *err)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
+	_cleanup_free_ char *common_name = xasprintf("server.%s.consul", order->request->datacenter);
+	struct certificate_request request = {
+		.common_name = common_name, .names = &names, .addresses = &addresses, .days = CERTIFICATE_SERVER_DAYS
+	};
+
+	certificate_server_names(order->request->datacenter, order->name, order->namespace_name,
+	                         facts->changes_domain ? order->request->cluster_domain : facts->domain, &names,
+	                         &addresses);
+	certificate_keep_names(&facts->server.names, facts->changes_domain ? facts->domain : NULL, &names, &addresses);
+	return certificate_issue(authority, &request, order->now_s, ret, err);
+}
+
+/* New values for NAME-tls: a bundle of these two, and a certificate by signer. */
+static int make(enum renew_kind kind, const char *bundle, const char *more, const struct key_pair *signer,
+                const struct renew_order *order, const struct facts *facts, struct renew_step *step, struct err *err)
+{
+	step->kind = kind;
+	if (certificate_bundle(bundle, more, &step->bundle, err) < 0)
+		return -1;
+	return issue(signer, order, facts, &step->server, err);
+}
+
+/* A key that the user gave is not saved. */
+static int prepare(const struct renew_order *order, struct renew_step *step, struct err *err)
+{
+	const struct key_pair *given = order->request->authority;
+	_cleanup_free_ char *name = xasprintf("%s.%s CA", order->name, order->namespace_name);
+
+	step->kind = RENEW_PREPARE;
+	if (!given)
+		return certificate_make_authority(name, order->now_s, CERTIFICATE_AUTHORITY_DAYS, &step->next, err);
+	step->next.certificate = xstrdup(given->certificate);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------ the next step */
+
+/* Keeps all authorities that servers trust. */
+static int trust_both(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
+                      struct renew_step *step, struct err *err)
+{
+	_cleanup_free_ char *both = NULL;
+	struct key_pair signer;
+
+	if (find_key(&state->authority, &facts->authority, facts, order->request, "the authority in use", &signer,
+	             err) < 0 ||
+	    certificate_bundle(state->authority.certificate, state->next.certificate, &both, err) < 0)
+		return -1;
+	return make(RENEW_TRUST_BOTH, state->bundle, both, &signer, order, facts, step, err);
+}
+
+/* Before turn 2 the change can be given up: the authority in use signed all certificates. */
+static int hint_to_give_up(const struct renew_order *order, struct err *err)
+{
+	_cleanup_free_ char *usual = TAKE(err->hint);
+
+	return printed_hint(
+	    err, (struct command_target){ order->connection, order->namespace_name, order->name },
+	    "%s\nif it is lost, give the change up (it has signed no certificate yet): kubectl patch "
+	    "secret %s-ca {namespace} --type=json -p '[{\"op\":\"remove\",\"path\":\"/data/next.crt\"}]'",
+	    usual, order->name);
+}
+
+/*
+ * Continues a change of authority. The bundle shows which authorities all servers trust once they are settled, the
+ * certificate shows the last turn. No server may present a certificate that not all servers trust.
+ */
+static int go_on(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
+                 struct renew_step *step, struct err *err)
+{
+	const struct renew_request *request = order->request;
+	struct key_pair signer;
+
+	if (facts->given.known && !is_same(&facts->given, &facts->next) && !is_same(&facts->given, &facts->authority)) {
+		err_set(err, ERR_REFUSED, "a change to another authority (%s, fingerprint %.16s) is under way",
+		        facts->next.subject, facts->next.fingerprint);
+		return err_hint(err, "finish that change first: run this without an authority, or with that one");
+	}
+	/* An expired authority can sign nothing, and no connection depends on it any more. */
+	if (facts->has_expired && (facts->trusts_authority || !facts->trusts_next || !facts->by_next)) {
+		if (find_key(&state->next, &facts->next, facts, request, "the next authority", &signer, err) < 0)
+			return -1;
+		return make(RENEW_REPLACE, state->next.certificate, NULL, &signer, order, facts, step, err);
+	}
+	if (!facts->trusts_next || (!facts->trusts_authority && !facts->by_next))
+		return trust_both(state, order, facts, step, err);
+	if (!order->settled) {
+		step->kind = RENEW_SETTLE;
+		return 0;
+	}
+	if (!facts->trusts_authority) {
+		step->kind = RENEW_ADOPT;
+		step->authority.certificate = xstrdup(state->next.certificate);
+		step->authority.key = xstrdup_null(state->next.key);
+		return 0;
+	}
+	if (find_key(&state->next, &facts->next, facts, request, "the next authority", &signer, err) < 0)
+		return facts->by_next ? -1 : hint_to_give_up(order, err);
+	if (!facts->by_next)
+		return make(RENEW_USE_NEW, state->bundle, NULL, &signer, order, facts, step, err);
+	return make(RENEW_TRUST_NEW, state->next.certificate, NULL, &signer, order, facts, step, err);
+}
+
+/* A certificate from an interrupted run is used, not replaced. */
+static bool is_fresh(const struct facts *facts, const struct renew_order *order)
+{
+	return certificate_days_left(&facts->server, order->now_s) >= CERTIFICATE_WARN_DAYS;
+}
+
+static int check_fit(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
+                     struct err *err)
+{
+	const struct renew_request *request = order->request;
+
+	if (!facts->trusts_authority) {
+		err_set(err, ERR_REFUSED, "ca.crt of secret/%s-tls does not contain the authority of secret/%s-ca",
+		        order->name, order->name);
+		return err_hint(err, "one of them was changed by hand: write the authority that signed tls.crt of the "
+		                     "first to tls.crt of the second");
+	}
+	if (!is_signed_by(&facts->server, state->certificate, state->authority.certificate))
+		return err_set(err, ERR_REFUSED, "the authority of secret/%s-ca did not sign tls.crt of secret/%s-tls",
+		               order->name, order->name);
+	if (!request->new_authority && facts->given.known && !is_same(&facts->given, &facts->authority))
+		return err_set(err, ERR_REFUSED, "the given authority (%s) is not the one in use (%s)",
+		               facts->given.subject, facts->authority.subject);
+	return 0;
+}
+
+static int begin(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
+                 struct renew_step *step, struct err *err)
+{
+	const struct renew_request *request = order->request;
+	struct key_pair signer;
+
+	if (check_fit(state, order, facts, err) < 0)
+		return -1;
+	if (!facts->changes_domain &&
+	    (order->begun || (!request->new_authority && !order->settled && is_fresh(facts, order)))) {
+		step->kind = order->settled ? RENEW_DONE : RENEW_SETTLE;
+		return 0;
+	}
+	if (facts->has_expired && request->new_authority)
+		return prepare(order, step, err);
+	if (facts->has_expired) {
+		err_set(err, ERR_REFUSED, "the authority in use (%s) has expired, and can sign no certificate",
+		        facts->authority.subject);
+		return printed_hint_command(
+		    err, (struct command_target){ order->connection, order->namespace_name, order->name },
+		    "to change to a new one", "rotate ca");
+	}
+	/* Turn 1 needs it, too: check this before anything is written. */
+	if (find_key(&state->authority, &facts->authority, facts, request, "the authority in use", &signer, err) < 0)
+		return -1;
+	if (request->new_authority && !order->begun && !is_same(&facts->given, &facts->authority))
+		return prepare(order, step, err);
+	return make(RENEW_CERTIFICATE, state->bundle, NULL, &signer, order, facts, step, err);
+}
+
+int renew_next(const struct renew_state *state, const struct renew_order *order, struct renew_step *ret_step,
+               struct err *err)
+{
+	_cleanup_(renew_step_release) struct renew_step step = RENEW_STEP_INIT;
+	_cleanup_(facts_release) struct facts facts = { 0 };
+
+	if (read_facts(state, order, &facts, err) < 0 || check_key_in_use(state, order, err) < 0 ||
+	    (state->next.certificate ? go_on : begin)(state, order, &facts, &step, err) < 0)
+		return -1;
+	*ret_step = step;
+	step = (struct renew_step)RENEW_STEP_INIT;
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------------ the loop */
 
 struct run {
 	const struct renew_ops *ops;
@@ -186,4 +506,215 @@ int renew_run(const struct renew_ops *ops, struct renew_order *order, const stru
 			return -1;
 	}
 	return 0;
+}
+
+/* ----------------------------------------------------------------------------------- Kubernetes and Consul */
+
+struct kube_ops {
+	struct kube_client *client;
+	const struct cluster_state *state;
+	const struct access *access;
+	const struct server **servers; /* the wanted ones */
+	size_t count;
+	char *tls_name, *ca_name;
+	cJSON *tls, *ca; /* the Secrets as they were last read */
+	bool slow;       /* RBAC does not allow patching pods */
+};
+
+static int64_t in_ms(int64_t milliseconds)
+{
+	return clock_monotonic_ms() + milliseconds;
+}
+
+static const char *ops_server_name(void *context, size_t server)
+{
+	const struct kube_ops *ops = context;
+
+	return ops->servers[server]->name;
+}
+
+/* ---------------------------------------------------------------------------------------- Secrets */
+
+static int read_secret(const struct kube_ops *ops, const char *name, cJSON **secret, struct err *err)
+{
+	json_free_secret(TAKE(*secret));
+	if (secret_read(ops->client, ops->state->namespace_name, name, in_ms(REQUEST_MS), secret, err) < 0) {
+		if (err->kind != ERR_NOT_FOUND)
+			return -1;
+		err->kind = ERR_REFUSED;
+		return err_hint(err, "only certificates of a cluster that deploy created with TLS can be renewed");
+	}
+	if (!manifest_is_ours(*secret))
+		return err_set(err, ERR_REFUSED,
+		               "secret/%s was not created by deploy: renew it with the tool that created it", name);
+	return 0;
+}
+
+/* A key that must exist. */
+static int take_text(const cJSON *secret, const char *name, const char *key, char **ret, struct err *err)
+{
+	if (secret_text(secret, key, ret, err) < 0)
+		return -1;
+	if (!*ret)
+		return err_set(err, ERR_REFUSED, "secret/%s has no key \"%s\"", name, key);
+	return 0;
+}
+
+static int ops_read(void *context, struct renew_state *ret_state, struct err *err)
+{
+	struct kube_ops *ops = context;
+
+	if (read_secret(ops, ops->tls_name, &ops->tls, err) < 0 || read_secret(ops, ops->ca_name, &ops->ca, err) < 0)
+		return -1;
+	if (take_text(ops->tls, ops->tls_name, "ca.crt", &ret_state->bundle, err) < 0 ||
+	    take_text(ops->tls, ops->tls_name, "tls.crt", &ret_state->certificate, err) < 0 ||
+	    take_text(ops->ca, ops->ca_name, "tls.crt", &ret_state->authority.certificate, err) < 0)
+		return -1;
+	if (secret_text(ops->ca, "tls.key", &ret_state->authority.key, err) < 0 ||
+	    secret_text(ops->ca, "next.crt", &ret_state->next.certificate, err) < 0)
+		return -1;
+	return secret_text(ops->ca, "next.key", &ret_state->next.key, err);
+}
+
+static int change_secret(const struct kube_ops *ops, cJSON **secret, const struct secret_change *changes, size_t count,
+                         struct err *err)
+{
+	if (secret_change(ops->client, secret, changes, count, false, in_ms(REQUEST_MS), err) == 0)
+		return 0;
+	if (err->kind == ERR_CONFLICT)
+		err_hint(err, "another user changes it at the same time; wait until that is done, then run this again");
+	return -1;
+}
+
+static int ops_write(void *context, const struct renew_step *step, struct err *err)
+{
+	struct kube_ops *ops = context;
+	const struct secret_change tls[] = { { "ca.crt", step->bundle },
+		                             { "tls.crt", step->server.certificate },
+		                             { "tls.key", step->server.key } };
+	const struct secret_change prepared[] = { { "next.crt", step->next.certificate },
+		                                  { "next.key", step->next.key } };
+	const struct secret_change adopted[] = { { "tls.crt", step->authority.certificate },
+		                                 { "tls.key", step->authority.key },
+		                                 { "next.crt", NULL },
+		                                 { "next.key", NULL } };
+
+	if (step->kind == RENEW_PREPARE)
+		return change_secret(ops, &ops->ca, prepared, ARRAY_SIZE(prepared), err);
+	if (step->kind == RENEW_ADOPT)
+		return change_secret(ops, &ops->ca, adopted, ARRAY_SIZE(adopted), err);
+	return change_secret(ops, &ops->tls, tls, ARRAY_SIZE(tls), err);
+}
+
+/* ----------------------------------------------------------------------------------------- servers */
+
+static int ops_present(void *context, size_t server, char **ret_pem, struct err *err)
+{
+	const struct kube_ops *ops = context;
+
+	return agent_certificate(ops->client, ops->servers[server], in_ms(REQUEST_MS), ret_pem, err);
+}
+
+static int ops_reload(void *context, size_t server, struct err *err)
+{
+	const struct kube_ops *ops = context;
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = "/v1/agent/reload");
+
+	if (agent_call(ops->client, ops->servers[server], ops->access, &call, in_ms(RELOAD_MS), err) < 0)
+		return -1;
+	return call.http_status == 200 ? 0 : agent_refused(&call, ops->servers[server], "reload", "agent:write", err);
+}
+
+/*
+ * The kubelet updates a changed Secret's files up to 90 s later, or when the pod changes. Without the permission to
+ * patch pods the run just takes these 90 s longer.
+ */
+static int ops_hurry(void *context, size_t server, const char *fingerprint, struct err *err)
+{
+	struct kube_ops *ops = context;
+	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, ops->state->namespace_name, ops->servers[server]->name);
+	const struct kube_patch patch = { .path = path,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .deadline_ms = in_ms(REQUEST_MS) };
+	_cleanup_err_ struct err failure = ERR_INIT;
+	cJSON *annotations;
+
+	if (ops->slow)
+		return 0;
+	annotations = json_object(HURRY_ANNOTATION, json_string(fingerprint), NULL);
+	if (kube_patch(ops->client, &patch,
+	               json_object("metadata", json_object("annotations", annotations, NULL), NULL), NULL,
+	               &failure) < 0)
+		ops->slow = failure.kind == ERR_FORBIDDEN;
+	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+}
+
+static int64_t ops_now_s(void *context)
+{
+	(void)context;
+	return clock_wall_s();
+}
+
+/* --------------------------------------------------------------------------------------------- all */
+
+/* A server that is down now would return with an old certificate, or trust no other server. */
+static int take_servers(struct kube_ops *ops, struct err *err)
+{
+	const struct cluster_state *state = ops->state;
+	int64_t wanted = 0;
+
+	ops->servers = xcalloc(state->server_count + 1, sizeof(*ops->servers));
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+
+		if (!cluster_state_wants_ordinal(state, server->ordinal))
+			continue;
+		if (!server->has_pod || !server->container || !agent_view_answered(&server->view)) {
+			_cleanup_free_ char *health = printed_command(cluster_state_target(state), "health");
+
+			err_set(err, ERR_REFUSED,
+			        "%s does not answer: certificates are renewed only while all servers do", server->name);
+			return err_hint(err, "wait until `%s` says HEALTHY, then run this again", health);
+		}
+		ops->servers[ops->count++] = server;
+		wanted++;
+	}
+	if (wanted == 0 || wanted < state->set.replicas)
+		return err_set(err, ERR_REFUSED, "statefulset.apps/%s does not have all its servers", state->set.name);
+	return 0;
+}
+
+int rotate_certs(struct kube_client *client, const struct cluster_state *state, const struct access *access,
+                 const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
+                 struct err *err)
+{
+	struct kube_ops context = { .client = client,
+		                    .state = state,
+		                    .access = access,
+		                    .tls_name = xasprintf("%s-tls", state->set.name),
+		                    .ca_name = xasprintf("%s-ca", state->set.name) };
+	struct renew_order order = { .request = request,
+		                     .connection = state->connection,
+		                     .name = state->set.name,
+		                     .namespace_name = state->namespace_name };
+	struct renew_ops ops = { .context = &context,
+		                 .server_name = ops_server_name,
+		                 .read = ops_read,
+		                 .write = ops_write,
+		                 .present = ops_present,
+		                 .reload = ops_reload,
+		                 .hurry = ops_hurry,
+		                 .now_s = ops_now_s,
+		                 .clock.context = client };
+	int status = take_servers(&context, err);
+
+	ops.count = context.count;
+	if (status == 0)
+		status = renew_run(&ops, &order, progress, deadline_ms, err);
+	json_free_secret(context.tls);
+	json_free_secret(context.ca);
+	free(context.servers);
+	free(context.tls_name);
+	free(context.ca_name);
+	return status;
 }

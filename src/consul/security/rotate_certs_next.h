@@ -1,10 +1,4 @@
-/*
- * rotate_certs_next.h - what src/consul/renew*.c share.
- *
- *     rotate_certs_next.c   the next step, from the Secrets and what the servers present; issues the certificates. No socket.
- *     rotate_certs.c        the loop that carries the steps out, through renew_ops
- *     rotate_certs_kube.c   renew_ops: Kubernetes and Consul
- */
+/* rotate_certs_next.h - the parts of rotate_certs.c that need no socket: the next step, and the loop over renew_ops. */
 #ifndef CONSUL_SECURITY_ROTATE_CERTS_NEXT_H
 #define CONSUL_SECURITY_ROTATE_CERTS_NEXT_H
 

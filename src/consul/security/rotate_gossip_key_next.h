@@ -1,9 +1,4 @@
-/*
- * rotate_gossip_key_next.h - what src/consul/keyring*.c share.
- *
- *     rotate_gossip_key.c        doing it, step by step
- *     rotate_gossip_key_next.c   which step is next, from the Secret and the ring; who is missing. Pure
- */
+/* rotate_gossip_key_next.h - the pure part of rotate_gossip_key.c: which step is next, and which server is missing. */
 #ifndef CONSUL_SECURITY_ROTATE_GOSSIP_KEY_NEXT_H
 #define CONSUL_SECURITY_ROTATE_GOSSIP_KEY_NEXT_H
 
