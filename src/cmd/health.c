@@ -45,62 +45,38 @@ struct health_options {
 };
 
 static const struct option health_option_table[] = {
-	{ .name = "all-namespaces",
-	  .letter = 'A',
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct health_options, all),
-	  .help = "Check the Consul clusters of all namespaces: one line for each, the worst first." },
-	{ .name = "watch",
-	  .letter = 'w',
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct health_options, watch),
-	  .help = "After the first check, keep checking and show every change, until Ctrl-C." },
-	{ .name = "wait",
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct health_options, wait),
-	  .help = "Wait until the cluster is HEALTHY, at most --timeout (5m unless given; then exit code 124)." },
-	{ .name = "deep",
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct health_options, deep),
-	  .help =
-	      "Also check what needs a process in each container: the room on its data volume, and its memory. Implied "
-	      "by -o wide, nagios and openmetrics, and when something is wrong." },
-	{ .name = "members",
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct health_options, members),
-	  .help = "Show the member list of `consul members` once, and the servers that have another one." },
-	{ .name = "fail-on",
-	  .kind = OPTION_CHOICE,
-	  OPTION_AT(struct health_options, fail_on),
-	  .choices = fail_on_choices,
-	  .default_text = "degraded",
-	  .help = "The first verdict with an exit code that is not 0: degraded (3; critical is 2) or critical (2)." },
-	{ .name = "no-headers",
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct health_options, no_headers),
-	  .help = "Print tables without their header line." },
-	{ .name = "output",
-	  .letter = 'o',
-	  .kind = OPTION_STRING,
-	  OPTION_AT(struct health_options, output),
-	  .choices = health_format_names,
-	  .default_text = "table",
-	  .help =
-	      "Output format. One of: (table, wide, name, json, yaml, jsonpath, nagios, openmetrics). wide also shows "
-	      "notes. With nagios the exit codes are those of a monitoring plugin: 0 HEALTHY, 1 DEGRADED, 2 CRITICAL, "
-	      "3 "
-	      "the cluster could not be checked." },
-	{ .name = "template",
-	  .kind = OPTION_STRING,
-	  OPTION_AT(struct health_options, template),
-	  .value_name = "TEMPLATE",
-	  .help = "Template string to use with -o=jsonpath, as -o=jsonpath=TEMPLATE. The template format is that of "
-	          "kubectl [https://kubernetes.io/docs/reference/kubectl/jsonpath/]." },
-	{ .name = "allow-missing-template-keys",
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct health_options, allow_missing),
-	  .default_text = "true",
-	  .help = "If true, ignore any errors in templates when a field or map key is missing in the template." },
+	OPTION(struct health_options, all, OPTION_FLAG, "all-namespaces", .letter = 'A',
+	       .help = "Check the Consul clusters of all namespaces: one line for each, the worst first."),
+	OPTION(struct health_options, watch, OPTION_FLAG, "watch", .letter = 'w',
+	       .help = "After the first check, keep checking and show every change, until Ctrl-C."),
+	OPTION(struct health_options, wait, OPTION_FLAG, "wait",
+	       .help = "Wait until the cluster is HEALTHY, at most --timeout (5m unless given; then exit code 124)."),
+	OPTION(struct health_options, deep, OPTION_FLAG, "deep",
+	       .help = "Also check what needs a process in each container: the room on its data volume, and its "
+	               "memory. Implied "
+	               "by -o wide, nagios and openmetrics, and when something is wrong."),
+	OPTION(struct health_options, members, OPTION_FLAG, "members",
+	       .help = "Show the member list of `consul members` once, and the servers that have another one."),
+	OPTION(struct health_options, fail_on, OPTION_CHOICE, "fail-on", .choices = fail_on_choices,
+	       .default_text = "degraded",
+	       .help =
+	           "The first verdict with an exit code that is not 0: degraded (3; critical is 2) or critical (2)."),
+	OPTION(struct health_options, no_headers, OPTION_FLAG, "no-headers",
+	       .help = "Print tables without their header line."),
+	OPTION(struct health_options, output, OPTION_STRING, "output", .letter = 'o', .choices = health_format_names,
+	       .default_text = "table",
+	       .help = "Output format. One of: (table, wide, name, json, yaml, jsonpath, nagios, openmetrics). wide "
+	               "also shows "
+	               "notes. With nagios the exit codes are those of a monitoring plugin: 0 HEALTHY, 1 DEGRADED, 2 "
+	               "CRITICAL, "
+	               "3 "
+	               "the cluster could not be checked."),
+	OPTION(struct health_options, template, OPTION_STRING, "template", .value_name = "TEMPLATE",
+	       .help =
+	           "Template string to use with -o=jsonpath, as -o=jsonpath=TEMPLATE. The template format is that of "
+	           "kubectl [https://kubernetes.io/docs/reference/kubectl/jsonpath/]."),
+	OPTION(struct health_options, allow_missing, OPTION_FLAG, "allow-missing-template-keys", .default_text = "true",
+	       .help = "If true, ignore any errors in templates when a field or map key is missing in the template."),
 	{ 0 },
 };
 

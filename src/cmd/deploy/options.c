@@ -17,232 +17,133 @@ static const char *const deploy_output_choices[] = { "yaml", "json", "name", NUL
 static const char *const policy_choices[] = { "allow", "deny", NULL };
 static const char *const client_choices[] = { "agent", "dataplane", "helm", NULL };
 
-#define DEPLOY_AT(member_) OPTION_AT(struct deploy_options, member_)
+#define DEPLOY_OPTION(...) OPTION(struct deploy_options, __VA_ARGS__)
 
 const struct option deploy_option_table[] = {
-	{ .name = "replicas",
-	  .kind = OPTION_INT,
-	  DEPLOY_AT(replicas),
-	  .min = 1,
-	  .max = MANIFEST_REPLICAS_MAX,
-	  .value_name = "N",
-	  .complete = COMPLETE_SIZE,
-	  .help = "Number of servers: 3 (the default) or 5. An existing cluster is scaled last, as by `kubectl consul "
-	          "scale`." },
-	{ .name = "image",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(image),
-	  .value_name = "IMAGE",
-	  .help = "Container image of the servers, or only its version (1.21). Default: " MANIFEST_IMAGE
-	          " for a new cluster, otherwise no change." },
-	{ .name = "acls",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(acls),
-	  .help =
-	      "Enable ACLs: requests need a token. The management token is stored in the Secret NAME-acl-bootstrap, "
-	      "where the other commands find it. In a running cluster requests without a token are still allowed, "
-	      "until --acl-default-policy deny." },
-	{ .name = "mesh",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(mesh),
-	  .help = "Enable the service mesh: Consul's CA for services and client agents, and the gRPC ports for "
-	          "consul-dataplane. In a running cluster all servers restart, one at a time." },
-	{ .name = "storage-size",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(storage_size),
-	  .value_name = "SIZE",
-	  .help =
-	      "Size of each server's volume. Default: " MANIFEST_STORAGE_SIZE
-	      ". In a running cluster the volumes expand, or else are replaced one at a time. They do not shrink." },
-	{ .name = "storage-class",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(storage_class),
-	  .value_name = "NAME",
-	  .complete = COMPLETE_STORAGE_CLASS,
-	  .help = "StorageClass of the volumes. Default: the default class of Kubernetes. In a running cluster the "
-	          "volumes are replaced, one at a time." },
-	{ .name = "preflight",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(preflight),
-	  .help = "Only check for problems. Change nothing. A new image is checked in a pod, which is then deleted." },
-	{ .name = "diff",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(diff),
-	  .help = "Only show what would change, and which servers would be replaced." },
+	DEPLOY_OPTION(replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX, .value_name = "N",
+	              .complete = COMPLETE_SIZE,
+	              .help = "Number of servers: 3 (the default) or 5. An existing cluster is scaled last, as by "
+	                      "`kubectl consul scale`."),
+	DEPLOY_OPTION(image, OPTION_STRING, "image", .value_name = "IMAGE",
+	              .help = "Container image of the servers, or only its version (1.21). Default: " MANIFEST_IMAGE
+	                      " for a new cluster, otherwise no change."),
+	DEPLOY_OPTION(acls, OPTION_FLAG, "acls",
+	              .help = "Enable ACLs: requests need a token. The management token is stored in the Secret "
+	                      "NAME-acl-bootstrap, where the other commands find it. In a running cluster requests "
+	                      "without a token are still allowed, until --acl-default-policy deny."),
+	DEPLOY_OPTION(mesh, OPTION_FLAG, "mesh",
+	              .help = "Enable the service mesh: Consul's CA for services and client agents, and the gRPC ports "
+	                      "for consul-dataplane. In a running cluster all servers restart, one at a time."),
+	DEPLOY_OPTION(
+	    storage_size, OPTION_STRING, "storage-size", .value_name = "SIZE",
+	    .help =
+	        "Size of each server's volume. Default: " MANIFEST_STORAGE_SIZE
+	        ". In a running cluster the volumes expand, or else are replaced one at a time. They do not shrink."),
+	DEPLOY_OPTION(storage_class, OPTION_STRING, "storage-class", .value_name = "NAME",
+	              .complete = COMPLETE_STORAGE_CLASS,
+	              .help = "StorageClass of the volumes. Default: the default class of Kubernetes. In a running "
+	                      "cluster the volumes are replaced, one at a time."),
+	DEPLOY_OPTION(
+	    preflight, OPTION_FLAG, "preflight",
+	    .help = "Only check for problems. Change nothing. A new image is checked in a pod, which is then deleted."),
+	DEPLOY_OPTION(diff, OPTION_FLAG, "diff",
+	              .help = "Only show what would change, and which servers would be replaced."),
 	CMD_OPTION_DRY_RUN(struct deploy_options, dry_run),
-	{ .name = "output",
-	  .letter = 'o',
-	  .kind = OPTION_CHOICE,
-	  DEPLOY_AT(output),
-	  .choices = deploy_output_choices,
-	  .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
-	  .help = "Only print the objects, as yaml, json, or names. For a new cluster this includes its keys and "
-	          "tokens. Existing Secrets are left out." },
-	{ .name = "print-client",
-	  .kind = OPTION_CHOICE,
-	  DEPLOY_AT(print_client),
-	  .choices = client_choices,
-	  .help = "Only print what clients of the running cluster need: the manifest of client agents, the settings of "
-	          "consul-dataplane, or the values of HashiCorp's Helm chart. Creates their ACL token and certificate, "
-	          "in a Secret. No server restarts." },
-	{ .name = "wait",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(wait),
-	  .default_text = "true",
-	  .help = "Wait until all servers are voting, then show their health. Without --timeout, it goes on while "
-	          "the servers make progress. Running servers are only replaced with --wait." },
-	{ .name = "snapshot",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(snapshot_path),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help = "Save a snapshot of Consul's data to this new file before an existing cluster is changed. It "
-	          "contains all secrets of the cluster. With --via-versions the default is "
-	          "NAMESPACE-NAME-VERSION-TIME.snap in the current directory." },
+	DEPLOY_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = deploy_output_choices,
+	              .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
+	              .help = "Only print the objects, as yaml, json, or names. For a new cluster this includes its "
+	                      "keys and tokens. Existing Secrets are left out."),
+	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = client_choices,
+	              .help = "Only print what clients of the running cluster need: the manifest of client agents, the "
+	                      "settings of consul-dataplane, or the values of HashiCorp's Helm chart. Creates their "
+	                      "ACL token and certificate, in a Secret. No server restarts."),
+	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
+	              .help = "Wait until all servers are voting, then show their health. Without --timeout, it goes "
+	                      "on while the servers make progress. Running servers are only replaced with --wait."),
+	DEPLOY_OPTION(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Save a snapshot of Consul's data to this new file before an existing cluster is "
+	                      "changed. It contains all secrets of the cluster. With --via-versions the default is "
+	                      "NAMESPACE-NAME-VERSION-TIME.snap in the current directory."),
 
-	{ .name = "tls",
-	  .heading = "TLS, keys and tokens",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(tls),
-	  .help = "Encrypt RPC and the HTTP API: the default for a new cluster. In a running cluster all servers are "
-	          "replaced three times, one at a time." },
-	{ .name = "no-tls", .kind = OPTION_FLAG, DEPLOY_AT(no_tls), .help = "Do not encrypt RPC and the HTTP API." },
-	{ .name = "acl-default-policy",
-	  .kind = OPTION_CHOICE,
-	  DEPLOY_AT(acl_default_policy),
-	  .choices = policy_choices,
-	  .help = "What Consul does with requests that no ACL rule covers, such as those without a token: deny (the "
-	          "default for a new cluster) or allow. Enables ACLs. To change it, all servers restart, one at a "
-	          "time." },
-	{ .name = "reset-acls",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(reset_acls),
-	  .help = "Create another management token if it was lost, by Consul's documented reset of the ACL bootstrap: "
-	          "a file in the leader's data directory, by pods/exec. Other tokens stay valid." },
-	{ .name = "tls-ca-cert",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(authority.certificate),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help = "Certificate (PEM) of your own CA, which signs the servers' certificate. By default deploy creates a "
-	          "CA." },
-	{ .name = "tls-ca-key",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(authority.key),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored." },
-	{ .name = "cluster-domain",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(cluster_domain),
-	  .value_name = "DOMAIN",
-	  .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate. "
-	          "Default: " CERTIFICATE_DOMAIN " for a new cluster. `rotate certs` changes it later." },
+	DEPLOY_OPTION(tls, OPTION_FLAG, "tls", .heading = "TLS, keys and tokens",
+	              .help = "Encrypt RPC and the HTTP API: the default for a new cluster. In a running cluster all "
+	                      "servers are replaced three times, one at a time."),
+	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
+	DEPLOY_OPTION(
+	    acl_default_policy, OPTION_CHOICE, "acl-default-policy", .choices = policy_choices,
+	    .help =
+	        "What Consul does with requests that no ACL rule covers, such as those without a token: deny (the "
+	        "default for a new cluster) or allow. Enables ACLs. To change it, all servers restart, one at a time."),
+	DEPLOY_OPTION(reset_acls, OPTION_FLAG, "reset-acls",
+	              .help =
+	                  "Create another management token if it was lost, by Consul's documented reset of the ACL "
+	                  "bootstrap: a file in the leader's data directory, by pods/exec. Other tokens stay valid."),
+	DEPLOY_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
+	              .complete = COMPLETE_FILE,
+	              .help = "Certificate (PEM) of your own CA, which signs the servers' certificate. By default "
+	                      "deploy creates a CA."),
+	DEPLOY_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored."),
+	DEPLOY_OPTION(cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
+	              .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate. "
+	                      "Default: " CERTIFICATE_DOMAIN " for a new cluster. `rotate certs` changes it later."),
 
-	{ .name = "filename",
-	  .heading = "Configuration and your own files",
-	  .letter = 'f',
-	  .kind = OPTION_LIST,
-	  DEPLOY_AT(files),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help = "Apply the objects in this file or directory instead of the built-in ones, and wait for their Consul "
-	          "servers. YAML or JSON, - for standard input. May be given several times." },
-	{ .name = "recursive",
-	  .letter = 'R',
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(recursive),
-	  .help = "Also read the directories inside the directories of -f." },
-	{ .name = "set-config",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(config_path),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help =
-	      "Additional Consul settings for the servers, in HCL or JSON: a file, - for standard input, or the "
-	      "settings themselves ('log_level = \"DEBUG\"'). They replace those that were given before; {} removes "
-	      "them. Consul checks them first. Servers are replaced one at a time." },
-	{ .name = "values",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(values_path),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help = "YAML or JSON file with resources, nodeSelector, tolerations, labels, the type of the Service and "
-	          "more; - for standard input. It replaces the values that were given before. See `kubectl consul "
-	          "explain values`." },
-	{ .name = "show-values",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(show_values),
-	  .help = "Only print the values of the cluster, as a file for --values." },
-	{ .name = "values-schema",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(values_schema),
-	  .help = "Only print the JSON schema of a values file, for editors." },
-	{ .name = "yes",
-	  .letter = 'y',
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(yes),
-	  .help = "Do not ask before servers, or settings of users and other tools, are removed." },
-	{ .name = "datacenter",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(datacenter),
-	  .value_name = "NAME",
-	  .help = "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later." },
-	{ .name = "license-file",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(license_path),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help = "File with the license of Consul Enterprise. It is stored in the Secret NAME-license. To renew the "
-	          "license, give the new file: no server restarts." },
-	{ .name = "license-secret",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(license_secret),
-	  .value_name = "NAME",
-	  .help = "Your own Secret with the license of Consul Enterprise under the key \"" MANIFEST_KEY_LICENSE "\"." },
-	{ .name = "force-conflicts",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(force_conflicts),
-	  .help = "Overwrite fields that another tool has set to other values. The number of servers is never "
-	          "overwritten." },
-	{ .name = "skip-preflight",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(skip_preflight),
-	  .help = "Do not check for problems first, for example if nodes are added later." },
+	DEPLOY_OPTION(files, OPTION_LIST, "filename", .heading = "Configuration and your own files", .letter = 'f',
+	              .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Apply the objects in this file or directory instead of the built-in ones, and wait for "
+	                      "their Consul servers. YAML or JSON, - for standard input. May be given several times."),
+	DEPLOY_OPTION(recursive, OPTION_FLAG, "recursive", .letter = 'R',
+	              .help = "Also read the directories inside the directories of -f."),
+	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help =
+	                  "Additional Consul settings for the servers, in HCL or JSON: a file, - for standard input, "
+	                  "or the settings themselves ('log_level = \"DEBUG\"'). They replace those that were given "
+	                  "before; {} removes them. Consul checks them first. Servers are replaced one at a time."),
+	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "YAML or JSON file with resources, nodeSelector, tolerations, labels, the type of the "
+	                      "Service and more; - for standard input. It replaces the values that were given before. "
+	                      "See `kubectl consul explain values`."),
+	DEPLOY_OPTION(show_values, OPTION_FLAG, "show-values",
+	              .help = "Only print the values of the cluster, as a file for --values."),
+	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
+	              .help = "Only print the JSON schema of a values file, for editors."),
+	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
+	              .help = "Do not ask before servers, or settings of users and other tools, are removed."),
+	DEPLOY_OPTION(datacenter, OPTION_STRING, "datacenter", .value_name = "NAME",
+	              .help =
+	                  "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later."),
+	DEPLOY_OPTION(license_path, OPTION_STRING, "license-file", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "File with the license of Consul Enterprise. It is stored in the Secret NAME-license. To "
+	                      "renew the license, give the new file: no server restarts."),
+	DEPLOY_OPTION(license_secret, OPTION_STRING, "license-secret", .value_name = "NAME",
+	              .help =
+	                  "Your own Secret with the license of Consul Enterprise under the key \"" MANIFEST_KEY_LICENSE
+	                  "\"."),
+	DEPLOY_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
+	              .help = "Overwrite fields that another tool has set to other values. The number of servers is "
+	                      "never overwritten."),
+	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight",
+	              .help = "Do not check for problems first, for example if nodes are added later."),
 
-	{ .name = "rollback",
-	  .heading = "The same as the commands `upgrade` and `rotate`",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(rollback),
-	  .help = "Go back to the previous pod template and its configuration." },
-	{ .name = "via-versions",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(via_versions),
-	  .help = "If Consul cannot be upgraded to the image in one step, take all steps: one rolling upgrade after "
-	          "the other, each within --timeout. A snapshot of Consul's data is saved first." },
-	{ .name = "force",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(force),
-	  .help = "Deploy the image even if Consul does not support this upgrade or downgrade." },
-	{ .name = "rotate-certs",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(rotate_certs),
-	  .help = "Only renew the servers' certificate. With --tls-ca-cert, change to that CA. No server restarts." },
-	{ .name = "rotate-ca",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(rotate_authority),
-	  .help = "Only create a new CA and a certificate by it. No server restarts." },
-	{ .name = "rotate-gossip-key",
-	  .kind = OPTION_FLAG,
-	  DEPLOY_AT(rotate_gossip_key),
-	  .help = "Only change the gossip key. No server restarts." },
-	{ .name = "tls-ca-key-in-use",
-	  .kind = OPTION_STRING,
-	  DEPLOY_AT(key_in_use_path),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help = "To change from your own CA to another one: the private key of the current CA. It is used to sign, "
-	          "and not stored." },
+	DEPLOY_OPTION(rollback, OPTION_FLAG, "rollback", .heading = "The same as the commands `upgrade` and `rotate`",
+	              .help = "Go back to the previous pod template and its configuration."),
+	DEPLOY_OPTION(via_versions, OPTION_FLAG, "via-versions",
+	              .help =
+	                  "If Consul cannot be upgraded to the image in one step, take all steps: one rolling upgrade "
+	                  "after the other, each within --timeout. A snapshot of Consul's data is saved first."),
+	DEPLOY_OPTION(force, OPTION_FLAG, "force",
+	              .help = "Deploy the image even if Consul does not support this upgrade or downgrade."),
+	DEPLOY_OPTION(
+	    rotate_certs, OPTION_FLAG, "rotate-certs",
+	    .help = "Only renew the servers' certificate. With --tls-ca-cert, change to that CA. No server restarts."),
+	DEPLOY_OPTION(rotate_authority, OPTION_FLAG, "rotate-ca",
+	              .help = "Only create a new CA and a certificate by it. No server restarts."),
+	DEPLOY_OPTION(rotate_gossip_key, OPTION_FLAG, "rotate-gossip-key",
+	              .help = "Only change the gossip key. No server restarts."),
+	DEPLOY_OPTION(key_in_use_path, OPTION_STRING, "tls-ca-key-in-use", .value_name = "FILE",
+	              .complete = COMPLETE_FILE,
+	              .help = "To change from your own CA to another one: the private key of the current CA. It is "
+	                      "used to sign, and not stored."),
 	{ 0 },
 };
 

@@ -23,10 +23,7 @@ struct fetch_options {
 };
 
 static const struct option fetch_option_table[] = {
-	{ .name = "overwrite",
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct fetch_options, overwrite),
-	  .help = "Replace the file if it exists." },
+	OPTION(struct fetch_options, overwrite, OPTION_FLAG, "overwrite", .help = "Replace the file if it exists."),
 	{ 0 },
 };
 

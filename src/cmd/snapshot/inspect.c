@@ -14,15 +14,9 @@ struct inspect_options {
 static const char *const output_choices[] = { "", "json", NULL };
 
 static const struct option inspect_option_table[] = {
-	{ .name = "output",
-	  .letter = 'o',
-	  .kind = OPTION_CHOICE,
-	  OPTION_AT(struct inspect_options, output),
-	  .choices = output_choices,
-	  .default_text = "",
-	  .value_name = "json",
-	  .wrong_choice = CMD_WRONG_OUTPUT("json"),
-	  .help = "Output format. One of: (json)." },
+	OPTION(struct inspect_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
+	       .default_text = "", .value_name = "json", .wrong_choice = CMD_WRONG_OUTPUT("json"),
+	       .help = "Output format. One of: (json)."),
 	{ 0 },
 };
 

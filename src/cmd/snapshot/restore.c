@@ -32,21 +32,15 @@ struct restore_options {
 };
 
 static const struct option restore_option_table[] = {
-	{ .name = "snapshot",
-	  .kind = OPTION_STRING,
-	  OPTION_AT(struct restore_options, snapshot_path),
-	  .value_name = "FILE",
-	  .complete = COMPLETE_FILE,
-	  .help = "First save the present data to this file, which must not exist yet." },
+	OPTION(struct restore_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
+	       .complete = COMPLETE_FILE,
+	       .help = "First save the present data to this file, which must not exist yet."),
 	CHANGE_OPTION_YES(struct restore_options, yes),
-	{ .name = "dry-run",
-	  .kind = OPTION_CHOICE,
-	  OPTION_AT(struct restore_options, dry_run),
-	  .choices = change_dry_run_choices,
-	  .default_text = "none",
-	  .bare_text = "client",
-	  .wrong_choice = "Invalid dry-run value ($). Must be \"none\" or \"client\".",
-	  .help = "Must be \"none\" or \"client\". --dry-run alone means client: only show what would be replaced." },
+	OPTION(struct restore_options, dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices,
+	       .default_text = "none", .bare_text = "client",
+	       .wrong_choice = "Invalid dry-run value ($). Must be \"none\" or \"client\".",
+	       .help =
+	           "Must be \"none\" or \"client\". --dry-run alone means client: only show what would be replaced."),
 	{ 0 },
 };
 

@@ -18,10 +18,8 @@ struct save_options {
 };
 
 static const struct option save_option_table[] = {
-	{ .name = "overwrite",
-	  .kind = OPTION_FLAG,
-	  OPTION_AT(struct save_options, overwrite),
-	  .help = "Replace the file if it exists. The old one stays until the new one is complete." },
+	OPTION(struct save_options, overwrite, OPTION_FLAG, "overwrite",
+	       .help = "Replace the file if it exists. The old one stays until the new one is complete."),
 	{ 0 },
 };
 
