@@ -205,11 +205,6 @@ static int save_snapshot(struct recover_run *run, struct err *err)
 	return 0;
 }
 
-static void hint_to_go_on(const struct recover_run *run, const char *words, struct err *err)
-{
-	printed_hint_command(err, cluster_target(run->base.cluster), "to go on from here", words);
-}
-
 static struct goal all_vote(const struct recover_run *run)
 {
 	return (struct goal){ .kind = GOAL_SCALE, .replicas = run->observation.state.set.replicas, .force = true };
@@ -231,7 +226,7 @@ static int complete(struct recover_run *run, struct err *err)
 	base->change = recovery;
 	again = xasprintf("scale %lld --force --yes", (long long)change.goal.replicas);
 	if (status < 0)
-		hint_to_go_on(run, again, err);
+		printed_hint_command(err, cluster_target(run->base.cluster), "to go on from here", again);
 	return status;
 }
 
@@ -293,7 +288,7 @@ static void notify_how_to_go_on(struct recover_run *run, struct err *err)
 	fputs(run->begun ? "the recovery has begun: servers may restart with peers.json, and continue by themselves\n"
 	                 : "nothing was changed\n",
 	      run->base.context->messages);
-	hint_to_go_on(run, words, err);
+	printed_hint_command(err, cluster_target(run->base.cluster), "to go on from here", words);
 }
 
 static int carry_out(struct recover_run *run, struct err *err)

@@ -11,6 +11,7 @@
 #include "consul/model/owner_advice.h"
 #include "consul/security/rotate_certs.h"
 #include "consul/security/rotate_gossip_key.h"
+#include "kube/rest/patch.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -71,17 +72,15 @@ static const char *datacenter_of(const struct cluster_state *state)
 static int mark(const struct rotate_run *run, const char *annotation, bool is_set, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", cluster->namespace_name, "statefulsets", cluster->name);
-	_cleanup_free_ char *body = json_text_take(json_object(
-	    "metadata",
-	    json_object("annotations", json_object(annotation, is_set ? json_string("true") : cJSON_CreateNull(), NULL),
-	                NULL),
-	    NULL));
-	_cleanup_(kube_call_release) struct kube_call call = {
-		.method = KUBE_PATCH, .path = path, .content_type = "application/merge-patch+json", .body = body
-	};
+	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, cluster->name);
+	const struct kube_patch patch = { .path = path, .deadline_ms = clock_monotonic_ms() + MARK_MS };
+	cJSON *annotations = json_object(annotation, is_set ? json_string("true") : cJSON_CreateNull(), NULL);
+	cJSON *body = json_object("metadata", json_object("annotations", annotations, NULL), NULL);
+	_cleanup_err_ struct err failure = ERR_INIT;
 
-	return kube_client_perform(cluster->client, &call, 1, clock_monotonic_ms() + MARK_MS, err);
+	if (kube_patch(cluster->client, &patch, body, NULL, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	return 0;
 }
 
 typedef int rotate_one(struct rotate_run *run, const struct cluster_state *state, struct err *err);
@@ -132,14 +131,6 @@ static int run_gossip_key(struct rotate_run *run, const struct cluster_state *st
 	return rotate_gossip_key(cluster->client, state, &cluster->access, &run->progress, run->deadline_ms, err);
 }
 
-static void add_option(struct buf *words, const char *option, const char *value)
-{
-	_cleanup_free_ char *word = value ? shell_quote(value) : NULL;
-
-	if (word)
-		buf_addf(words, " --%s %s", option, word);
-}
-
 /* The same command, with its files. */
 static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 {
@@ -150,10 +141,10 @@ static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 		return -1;
 	buf_addf(&words, "rotate%s%s%s", rotation->certificates ? " certs" : "", rotation->authority ? " ca" : "",
 	         rotation->gossip_key ? " gossip-key" : "");
-	add_option(&words, "tls-ca-cert", rotation->files.certificate);
-	add_option(&words, "tls-ca-key", rotation->files.key);
-	add_option(&words, "tls-ca-key-in-use", rotation->key_in_use_path);
-	add_option(&words, "cluster-domain", rotation->cluster_domain);
+	connect_add_option(&words, "tls-ca-cert", rotation->files.certificate);
+	connect_add_option(&words, "tls-ca-key", rotation->files.key);
+	connect_add_option(&words, "tls-ca-key-in-use", rotation->key_in_use_path);
+	connect_add_option(&words, "cluster-domain", rotation->cluster_domain);
 	return printed_hint_command(err, cluster_target(run->cluster),
 	                            "no server was restarted, and the cluster keeps working; to go on from here",
 	                            buf_text(&words));

@@ -12,6 +12,7 @@
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "kube/objects/delete.h"
+#include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -130,9 +131,7 @@ static bool is_known(const struct uninstall *uninstall, const char *uid)
 static void add_found(struct uninstall *uninstall, const struct kind *kind, enum part part, const char *name,
                       const char *uid)
 {
-	uninstall->objects =
-	    xreallocarray(uninstall->objects, uninstall->object_count + 1, sizeof(*uninstall->objects));
-	uninstall->objects[uninstall->object_count++] =
+	*ARRAY_PUSH(uninstall->objects, uninstall->object_count) =
 	    (struct found){ .kind = kind, .part = part, .name = xstrdup(name), .uid = xstrdup(uid) };
 }
 
@@ -189,26 +188,20 @@ static bool may_fail(const struct kind *kind, const struct err *err)
 /* Of Secrets the metadata only. */
 static int find_objects(struct uninstall *uninstall, struct err *err)
 {
-	struct kube_call calls[ARRAY_SIZE(kinds)];
-	_cleanup_strv_ struct strv paths = STRV_INIT;
-	int status;
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(uninstall->base.cluster->client, uninstall->base.deadline_ms);
 
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		strv_take(&paths, list_path(uninstall, &kinds[i]));
-	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		calls[i] = (struct kube_call){ .method = KUBE_GET,
-			                       .path = paths.items[i],
-			                       .wants_metadata = kinds[i].part == PART_KEYS };
-	status = kube_client_perform(uninstall->base.cluster->client, calls, ARRAY_SIZE(kinds),
-	                             uninstall->base.deadline_ms, err);
+		kube_batch_add(&batch, list_path(uninstall, &kinds[i]),
+		               (struct kube_call){ .wants_metadata = kinds[i].part == PART_KEYS });
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-		if (status == 0 && !may_fail(&kinds[i], &calls[i].err))
-			status = err_move(err, &calls[i].err);
-		if (status == 0)
-			take_list(uninstall, &kinds[i], calls[i].json);
-		kube_call_release(&calls[i]);
+		if (!may_fail(&kinds[i], &batch.calls[i]->err) && err_move(err, &batch.calls[i]->err) < 0)
+			return -1;
+		take_list(uninstall, &kinds[i], batch.calls[i]->json);
 	}
-	return status;
+	return 0;
 }
 
 static bool goes(const struct uninstall *uninstall, const struct found *object)
@@ -411,7 +404,7 @@ static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *e
 
 static int fail_with_pods(const struct uninstall *uninstall, int count, struct err *err)
 {
-	err_set(err, ERR_TIMEOUT, "%d pod%s of cluster %s still run%s", count, count == 1 ? "" : "s",
+	err_set(err, ERR_TIMEOUT, "%d pod%s of cluster %s still run%s", count, PLURAL(count),
 	        uninstall->base.cluster->name, count == 1 ? "s" : "");
 	return printed_hint(
 	    err, cluster_target(uninstall->base.cluster),
@@ -427,7 +420,7 @@ static int wait_for_pods(struct uninstall *uninstall, struct err *err)
 	int count = 0;
 
 	while (poller_next(&poller, err) && count_pods(uninstall, &count, err) == 0) {
-		_cleanup_free_ char *line = xasprintf("Waiting for %d pod%s to end", count, count == 1 ? "" : "s");
+		_cleanup_free_ char *line = xasprintf("Waiting for %d pod%s to end", count, PLURAL(count));
 
 		if (count == 0)
 			return uninstall->is_recorded || uninstall->options->data ? delete_revisions(uninstall, err)
@@ -478,8 +471,7 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
 	_cleanup_free_ char *name = cluster_lease_name(base->cluster);
-	_cleanup_free_ char *path =
-	    kube_path("/apis/coordination.k8s.io/v1", base->cluster->namespace_name, "leases", name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_LEASES, base->cluster->namespace_name, name);
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
 	int status = change_take_lease(base, err);
 

@@ -38,4 +38,7 @@ int connect_lock(const struct cmd_context *context, struct consul_cluster *clust
 struct connection *connect_new(void);
 void connect_free(const struct cmd_context *context, struct connection *connection);
 
+/* For a printed command: adds " --NAME VALUE", quoted for a shell, unless value is NULL. */
+void connect_add_option(struct buf *out, const char *name, const char *value);
+
 #endif

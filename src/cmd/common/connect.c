@@ -62,7 +62,7 @@ static int take_token(const struct cmd_context *context, struct connection *conn
 
 /* ------------------------------------------------------------------------------- for printed commands */
 
-static void add_option(struct buf *out, const char *name, const char *value)
+void connect_add_option(struct buf *out, const char *name, const char *value)
 {
 	_cleanup_free_ char *word = value ? shell_quote(value) : NULL;
 
@@ -85,15 +85,15 @@ static char *kubectl_options(const struct global_options *global)
 	_cleanup_free_ char *server = without_password(global->server);
 	struct buf out = BUF_TEXT;
 
-	add_option(&out, "kubeconfig", global->kubeconfig);
-	add_option(&out, "context", global->context);
-	add_option(&out, "cluster", global->cluster);
-	add_option(&out, "user", global->user);
-	add_option(&out, "server", server);
-	add_option(&out, "certificate-authority", global->certificate_authority);
-	add_option(&out, "client-certificate", global->client_certificate);
-	add_option(&out, "client-key", global->client_key);
-	add_option(&out, "tls-server-name", global->tls_server_name);
+	connect_add_option(&out, "kubeconfig", global->kubeconfig);
+	connect_add_option(&out, "context", global->context);
+	connect_add_option(&out, "cluster", global->cluster);
+	connect_add_option(&out, "user", global->user);
+	connect_add_option(&out, "server", server);
+	connect_add_option(&out, "certificate-authority", global->certificate_authority);
+	connect_add_option(&out, "client-certificate", global->client_certificate);
+	connect_add_option(&out, "client-key", global->client_key);
+	connect_add_option(&out, "tls-server-name", global->tls_server_name);
 	if (global->insecure_skip_tls_verify)
 		buf_adds(&out, " --insecure-skip-tls-verify");
 	return buf_detach(&out);
@@ -103,12 +103,12 @@ static char *as_options(const struct global_options *global)
 {
 	struct buf out = BUF_TEXT;
 
-	add_option(&out, "as", global->as);
-	add_option(&out, "as-uid", global->as_uid);
+	connect_add_option(&out, "as", global->as);
+	connect_add_option(&out, "as-uid", global->as_uid);
 	for (size_t i = 0; i < global->as_groups.count; i++)
-		add_option(&out, "as-group", global->as_groups.items[i]);
+		connect_add_option(&out, "as-group", global->as_groups.items[i]);
 	for (size_t i = 0; i < global->as_user_extra.count; i++)
-		add_option(&out, "as-user-extra", global->as_user_extra.items[i]);
+		connect_add_option(&out, "as-user-extra", global->as_user_extra.items[i]);
 	return buf_detach(&out);
 }
 
@@ -118,16 +118,16 @@ static char *helm_options(const struct global_options *global)
 	_cleanup_free_ char *server = without_password(global->server);
 	struct buf out = BUF_TEXT;
 
-	add_option(&out, "kubeconfig", global->kubeconfig);
-	add_option(&out, "kube-context", global->context);
-	add_option(&out, "kube-apiserver", server);
-	add_option(&out, "kube-ca-file", global->certificate_authority);
-	add_option(&out, "kube-tls-server-name", global->tls_server_name);
+	connect_add_option(&out, "kubeconfig", global->kubeconfig);
+	connect_add_option(&out, "kube-context", global->context);
+	connect_add_option(&out, "kube-apiserver", server);
+	connect_add_option(&out, "kube-ca-file", global->certificate_authority);
+	connect_add_option(&out, "kube-tls-server-name", global->tls_server_name);
 	if (global->insecure_skip_tls_verify)
 		buf_adds(&out, " --kube-insecure-skip-tls-verify");
-	add_option(&out, "kube-as-user", global->as);
+	connect_add_option(&out, "kube-as-user", global->as);
 	for (size_t i = 0; i < global->as_groups.count; i++)
-		add_option(&out, "kube-as-group", global->as_groups.items[i]);
+		connect_add_option(&out, "kube-as-group", global->as_groups.items[i]);
 	return buf_detach(&out);
 }
 
@@ -135,8 +135,8 @@ static char *plugin_options(const struct global_options *global)
 {
 	struct buf out = BUF_TEXT;
 
-	add_option(&out, "token-file", global->token_file);
-	add_option(&out, "via", global->via == VIA_NONE ? NULL : agent_via_name(global->via));
+	connect_add_option(&out, "token-file", global->token_file);
+	connect_add_option(&out, "via", global->via == VIA_NONE ? NULL : agent_via_name(global->via));
 	return buf_detach(&out);
 }
 
@@ -178,9 +178,8 @@ static struct consul_cluster *add_handle(const struct cmd_context *context, cons
 
 	*cluster = cluster_make(connection->client, connection->config.namespace_name, set_name, &like);
 	cluster->idle_ms = context->global->timeout_ms > 0 ? 0 : CLUSTER_IDLE_MS;
-	connection->handles =
-	    xreallocarray(connection->handles, connection->handle_count + 1, sizeof(struct consul_cluster *));
-	return connection->handles[connection->handle_count++] = cluster;
+	*ARRAY_PUSH(connection->handles, connection->handle_count) = cluster;
+	return cluster;
 }
 
 int connect_open(const struct cmd_context *context, struct consul_cluster **ret_cluster, struct err *err)

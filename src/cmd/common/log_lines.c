@@ -52,8 +52,7 @@ static void add_line(struct log_lines *lines, const char *line, size_t length, s
 		return;
 	text = xstrndup(space + 1, length - (size_t)(space + 1 - line));
 	added.text = str_visible(text, LINE_SHOWN);
-	lines->items = xreallocarray(lines->items, lines->count + 1, sizeof(*lines->items));
-	lines->items[lines->count++] = added;
+	*ARRAY_PUSH(lines->items, lines->count) = added;
 }
 
 void log_lines_add(struct log_lines *lines, const char *text, size_t server, const struct log_line *after)

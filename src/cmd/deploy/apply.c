@@ -4,6 +4,7 @@
 #include "consul/deploy/record_configmap.h"
 #include "run.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -69,9 +70,9 @@ static void print_folded(const struct deploy_run *run, const struct folded *fold
 	FILE *output = run->context->output;
 
 	if (folded->created > 0)
-		fprintf(output, "%zu object%s created\n", folded->created, folded->created == 1 ? "" : "s");
+		fprintf(output, "%zu object%s created\n", folded->created, PLURAL(folded->created));
 	if (folded->unchanged > 0)
-		fprintf(output, "%zu object%s unchanged\n", folded->unchanged, folded->unchanged == 1 ? "" : "s");
+		fprintf(output, "%zu object%s unchanged\n", folded->unchanged, PLURAL(folded->unchanged));
 	fflush(output);
 }
 

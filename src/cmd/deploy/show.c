@@ -9,6 +9,7 @@
 #include "consul/startcheck/startcheck.h"
 #include "run.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -138,8 +139,7 @@ void deploy_print_no_problem(const struct deploy_run *run)
 
 static int refuse(size_t problems, struct err *err)
 {
-	return err_set(err, ERR_REFUSED, "%zu problem%s found; nothing was changed", problems,
-	               problems == 1 ? "" : "s");
+	return err_set(err, ERR_REFUSED, "%zu problem%s found; nothing was changed", problems, PLURAL(problems));
 }
 
 /* Follows the plan as far as it goes. Other refusals than rule 8 may pass, and are left to the run. */

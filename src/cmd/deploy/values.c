@@ -5,6 +5,7 @@
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "kube/objects/objects.h"
+#include "kube/rest/resource.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/file.h"
@@ -52,7 +53,7 @@ static int print_values(const cJSON *set, FILE *output, struct err *err)
 int deploy_show_values(struct deploy_run *run, struct err *err)
 {
 	const char *name = run->request.name;
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", run->cluster->namespace_name, "statefulsets", name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, run->cluster->namespace_name, name);
 	_cleanup_json_ cJSON *set = NULL;
 
 	if (kube_client_get(run->cluster->client, path, deploy_deadline_ms(run), &set, err) < 0)

@@ -7,6 +7,7 @@
 #include "consul/run/poller.h"
 #include "consul/run/reconcile.h"
 #include "kube/objects/delete.h"
+#include "kube/rest/resource.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -169,7 +170,7 @@ static int expand(struct deploy_run *run, struct deploy_volumes *volumes, struct
 static int delete_set(struct deploy_run *run, const struct kube_statefulset *set, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", cluster->namespace_name, "statefulsets", set->name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, set->name);
 	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
 
 	if (record_save(cluster->client, cluster->namespace_name, set->name, deadline_ms, err) < 0 ||

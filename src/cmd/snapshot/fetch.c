@@ -8,6 +8,7 @@
 #include "consul/run/poller.h"
 #include "file.h"
 #include "kube/objects/delete.h"
+#include "kube/rest/resource.h"
 #include "kube/stream/exec.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -38,7 +39,7 @@ static int get_cron_job(const struct fetch_run *run, cJSON **ret_json, struct er
 {
 	const struct consul_cluster *cluster = run->cluster;
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", cluster_name(cluster));
-	_cleanup_free_ char *path = kube_path("/apis/batch/v1", cluster->namespace_name, "cronjobs", name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CRONJOBS, cluster->namespace_name, name);
 
 	return kube_client_get(cluster->client, path, run->deadline_ms, ret_json, err);
 }
@@ -98,7 +99,7 @@ static int create_pod(struct fetch_run *run, const cJSON *cron_job, struct err *
 
 static char *pod_path(const struct fetch_run *run)
 {
-	return kube_path("/api/v1", run->pod.namespace_name, "pods", run->pod.name);
+	return kube_object_path(KUBE_PODS, run->pod.namespace_name, run->pod.name);
 }
 
 /* NULL: the pod does not have it. */

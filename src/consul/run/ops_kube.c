@@ -10,6 +10,7 @@
 #include "consul/observe/not_ready_reason.h"
 #include "consul/startcheck/startcheck.h"
 #include "kube/objects/delete.h"
+#include "kube/rest/patch.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -74,31 +75,22 @@ static int explain_scale(const struct cluster_state *seen, int64_t replicas, str
 	return err_wrap(err, "cannot scale statefulset.apps/%s to %" PRId64, seen->set.name, replicas);
 }
 
-/* PATH followed by rest. Blocks. */
-static int patch(const struct consul_cluster *cluster, const char *path, const char *rest, const char *type,
-                 const char *body, struct err *err)
-{
-	_cleanup_free_ char *whole = xasprintf("%s%s", path, rest);
-	_cleanup_(kube_call_release) struct kube_call call = {
-		.method = KUBE_PATCH, .path = whole, .content_type = type, .body = body
-	};
-
-	return kube_client_do(cluster->client, &call, cluster_deadline(cluster, CHANGE_MS), err);
-}
-
 static int ops_set_replicas(void *context, const struct cluster_state *seen, int64_t replicas, struct err *err)
 {
 	const struct kube_statefulset *set = &seen->set;
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", seen->namespace_name, "statefulsets", set->name);
-	_cleanup_free_ char *body = json_text_take(
-	    json_object("metadata", json_object("resourceVersion", json_string(set->resource_version), NULL), "spec",
-	                json_object("replicas", json_int(replicas), NULL), NULL));
+	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, seen->namespace_name, set->name);
+	const struct kube_patch patch = { .path = path,
+		                          .subresource = "scale",
+		                          .deadline_ms = cluster_deadline(context, CHANGE_MS) };
+	cJSON *body;
 
 	/* Without a version the patch could undo another user's change. */
 	if (!set->resource_version)
 		return err_set(err, ERR_PROTOCOL, "cannot scale statefulset.apps/%s: it has no resourceVersion",
 		               set->name);
-	if (patch(begin_change(context), path, "/scale", "application/merge-patch+json", body, err) < 0)
+	body = json_object("metadata", json_object("resourceVersion", json_string(set->resource_version), NULL), "spec",
+	                   json_object("replicas", json_int(replicas), NULL), NULL);
+	if (kube_patch(begin_change(context)->client, &patch, body, NULL, err) < 0)
 		return explain_scale(seen, replicas, err);
 	return 0;
 }
@@ -126,12 +118,16 @@ static int ops_set_expect(void *context, const struct cluster_state *seen, int64
 {
 	const struct consul_cluster *cluster = context;
 	_cleanup_free_ char *name = xasprintf("%s-server", seen->set.name);
-	_cleanup_free_ char *path = kube_path("/api/v1", seen->namespace_name, "configmaps", name), *body = NULL;
+	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, seen->namespace_name, name), *body = NULL;
+	const struct kube_patch patch = { .path = path,
+		                          .type = KUBE_PATCH_APPLY,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .deadline_ms = cluster_deadline(cluster, CHANGE_MS) };
 
 	if (!seen->expect.can_change)
 		return err_set(err, ERR_FAILED, "cannot change bootstrap_expect: configmap/%s does not have it", name);
 	body = expect_apply(seen, expect);
-	if (patch(cluster, path, "?fieldManager=" MANIFEST_MANAGED_BY, "application/apply-patch+yaml", body, err) < 0)
+	if (kube_patch(cluster->client, &patch, cJSON_Parse(body), NULL, err) < 0)
 		return explain_expect(seen, expect, err);
 	return cluster_sleep(cluster, CONFIG_SPREADS_MS, err);
 }
@@ -140,7 +136,7 @@ static int ops_delete_claim(void *context, const struct cluster_state *seen, con
 {
 	const struct consul_cluster *cluster = begin_change(context);
 	const struct kube_claim *claim = cluster_state_claim_by_name(seen, name);
-	_cleanup_free_ char *path = kube_path("/api/v1", seen->namespace_name, "persistentvolumeclaims", name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CLAIMS, seen->namespace_name, name);
 	bool deleted;
 
 	if (!claim || !claim->uid || !claim->resource_version)
@@ -170,7 +166,7 @@ static int explain_delete_pod(const struct cluster_state *seen, const char *name
 int ops_kube_delete_pod(struct kube_client *client, const struct cluster_state *state, const struct server *server,
                         int64_t deadline_ms, bool *ret_deleted, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/api/v1", state->namespace_name, "pods", server->name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, state->namespace_name, server->name);
 
 	/* Only if it is unchanged: a container that has just started is not stopped. */
 	return kube_delete_as_seen(client, path, server->pod.uid, server->pod.resource_version, deadline_ms,
