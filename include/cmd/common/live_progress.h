@@ -19,7 +19,7 @@ void live_begin(struct term_live *live, const struct consul_cluster *cluster, FI
 void live_show(struct term_live *live, const char *block, const char *summary);
 void live_log(struct term_live *live, const char *line);
 
-/* live_log as the tell of a struct progress (consul/run/progress.h), whose context is the struct term_live. */
+/* live_log as the notify of a struct progress (consul/run/progress.h), whose context is the struct term_live. */
 void live_notify(void *live, const char *line);
 
 /* Leaves the block on the screen as it is. */

@@ -17,7 +17,7 @@ int save_check_path(const char *path, struct err *err) __attribute__((warn_unuse
 /*
  * Saves the leader's snapshot, which has every committed entry, to path, and prints path and size on context->output. Waits a
  * moment for an election. ERR_UNAVAILABLE: there is no leader. Blocks until deadline_ms, or for as long as the
- * handle's idle_ms allows: the caller then renews its own deadline.
+ * cluster's idle_ms allows: the caller then renews its own deadline.
  */
 int save_from_leader(const struct cmd_context *context, struct consul_cluster *cluster, const char *path,
 		     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

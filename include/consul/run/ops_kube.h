@@ -1,7 +1,7 @@
 /*
  * consul/run/ops_kube.h - the real operations of consul/run/ops.h: Kubernetes, and the servers in its pods.
  *
- * Each function blocks for at most: observe and inspect 8 s, foresee 16 s, tell 10 s (leave 3 s, since an agent answers
+ * Each function blocks for at most: observe and inspect 8 s, check_start 16 s, send 10 s (leave 3 s, since an agent answers
  * only after it has left), set_expect 13 s (kubelets need time to notice it), each of the others 10 s; and never beyond the
  * cluster's deadline.
  *

@@ -51,23 +51,9 @@ struct snapshot_info {
 	uint64_t counts[SNAPSHOT_KINDS];
 };
 
-/*
- * Saves the data of server (best: the leader) to path. The file must not exist yet, its directory must; it gets mode 0600,
- * since it contains all secrets of the cluster. It is written under another name, and renamed when it is complete; a
- * failed run leaves no file. With --via auto (or access NULL) exec follows if there is no tunnel or Consul wants a token, and
- * comes first for a server that answered by exec before; it needs a shell in the image.
- *
- * A server that is not the leader gives its own data (a stale read).
- *
- * Blocks until deadline_ms at most. ERR_INVALID: the archive is incomplete, and why. ERR_FORBIDDEN: with ACLs it needs a
- * management token. ERR_CONFIG: path cannot be written, or exists. ret_info is untouched then.
- */
-int snapshot_save(struct kube_client *client, const struct server *server, const struct access *access, const char *path,
-		  int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
-
 /* Where a snapshot goes. All is borrowed. */
 struct snapshot_target {
-	const char *path;   /* a file, as of snapshot_save; NULL: sink */
+	const char *path;   /* a file; NULL: sink */
 	bool replaces_file; /* a regular file that exists is replaced at the end, if all went well */
 	kube_sink *sink;    /* gets the bytes as they arrive: they are checked at the end only. NULL: they are only counted */
 	void *sink_context;
@@ -76,7 +62,18 @@ struct snapshot_target {
 	int64_t idle_ms; /* each piece moves the deadline that far ahead; 0: nothing does */
 };
 
-/* snapshot_save to any target. Once a sink has got something, no second way is tried. */
+/*
+ * Saves the data of server (best: the leader) to target. A file must not exist yet, its directory must; it gets mode 0600,
+ * since it contains all secrets of the cluster. It is written under another name, and renamed when it is complete; a
+ * failed run leaves no file. With --via auto (or access NULL) exec follows if there is no tunnel or Consul wants a token, and
+ * comes first for a server that answered by exec before; it needs a shell in the image.
+ * Once a sink has got something, no second way is tried.
+ *
+ * A server that is not the leader gives its own data (a stale read).
+ *
+ * Blocks until deadline_ms at most. ERR_INVALID: the archive is incomplete, and why. ERR_FORBIDDEN: with ACLs it needs a
+ * management token. ERR_CONFIG: path cannot be written, or exists. ret_info is untouched then.
+ */
 int snapshot_download(struct kube_client *client, const struct server *server, const struct access *access,
 		      const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
 		      struct err *err) __attribute__((warn_unused_result));

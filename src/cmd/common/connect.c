@@ -22,8 +22,8 @@ struct connection {
 	char *token;                                                /* the user's; secret */
 	struct loop *loop;
 	struct kube_client *client; /* NULL: not open */
-	struct consul_cluster **handles;
-	size_t handle_count;
+	struct consul_cluster **clusters;
+	size_t cluster_count;
 	bool has_told; /* connect_notify_found */
 };
 
@@ -178,7 +178,7 @@ static struct consul_cluster *add_handle(const struct cmd_context *context, cons
 
 	*cluster = cluster_make(connection->client, connection->config.namespace_name, set_name, &like);
 	cluster->idle_ms = context->global->timeout_ms > 0 ? 0 : CLUSTER_IDLE_MS;
-	*ARRAY_PUSH(connection->handles, connection->handle_count) = cluster;
+	*ARRAY_PUSH(connection->clusters, connection->cluster_count) = cluster;
 	return cluster;
 }
 
@@ -186,12 +186,12 @@ int connect_open(const struct cmd_context *context, struct consul_cluster **ret_
 {
 	struct connection *connection = context->connection;
 
-	if (connection->handle_count == 0) {
+	if (connection->cluster_count == 0) {
 		if (open_client(context, connection, err) < 0)
 			return -1;
 		add_handle(context, option_was_given(context->words, "name") ? context->global->name : NULL);
 	}
-	*ret_cluster = connection->handles[0];
+	*ret_cluster = connection->clusters[0];
 	return 0;
 }
 
@@ -199,9 +199,9 @@ struct consul_cluster *connect_set(const struct cmd_context *context, const char
 {
 	const struct connection *connection = context->connection;
 
-	for (size_t i = 0; i < connection->handle_count; i++)
-		if (str_equal(connection->handles[i]->name, set_name))
-			return connection->handles[i];
+	for (size_t i = 0; i < connection->cluster_count; i++)
+		if (str_equal(connection->clusters[i]->name, set_name))
+			return connection->clusters[i];
 	return add_handle(context, set_name);
 }
 
@@ -242,9 +242,9 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 {
 	const struct strv *warnings = connection->client ? kube_client_warnings(connection->client) : NULL;
 
-	for (size_t i = 0; i < connection->handle_count; i++) {
-		cluster_release(connection->handles[i]);
-		free(connection->handles[i]);
+	for (size_t i = 0; i < connection->cluster_count; i++) {
+		cluster_release(connection->clusters[i]);
+		free(connection->clusters[i]);
 	}
 	for (size_t i = 0; warnings && i < warnings->count; i++)
 		cmd_notify(context, "Warning: %s", warnings->items[i]);
@@ -256,7 +256,7 @@ void connect_free(const struct cmd_context *context, struct connection *connecti
 	free(connection->as_options);
 	free(connection->plugin_options);
 	free(connection->helm_options);
-	free(connection->handles);
+	free(connection->clusters);
 	free(connection);
 }
 

@@ -21,7 +21,8 @@ static char *usable(const char *token)
 	return token && access_check_token(token, &cause) == 0 ? xstrdup(token) : NULL;
 }
 
-char *acl_decode_recovery(const char *text)
+/* The recovery token in "agent.json", freed by free_secret; NULL: there is none. */
+static char *acl_decode_recovery(const char *text)
 {
 	_cleanup_json_secret_ cJSON *json = NULL;
 	_cleanup_err_ struct err cause = ERR_INIT;
@@ -39,7 +40,8 @@ static cJSON *tokens_of(cJSON *json)
 	return cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(json, "acl"), "tokens");
 }
 
-char *acl_agent_text(const char *text, const char *recovery)
+/* "agent.json" with this recovery token; text must have passed acl_decode_agent. Freed by free_secret. */
+static char *acl_agent_text(const char *text, const char *recovery)
 {
 	cJSON *json = cJSON_Parse(text);
 
@@ -47,7 +49,8 @@ char *acl_agent_text(const char *text, const char *recovery)
 	return json_text_take(json);
 }
 
-char *acl_agent_text_1_11(const char *text)
+/* The same for Consul from 1.11 on, which renamed that key; NULL: text is not JSON. Freed by free_secret. */
+static char *acl_agent_text_1_11(const char *text)
 {
 	_cleanup_json_secret_ cJSON *json = cJSON_Parse(text);
 	cJSON *tokens = tokens_of(json), *master = cJSON_DetachItemFromObjectCaseSensitive(tokens, KEY_MASTER);

@@ -69,15 +69,6 @@ char *acl_management_body(const char *secret) __attribute__((warn_unused_result)
 int acl_decode_agent(const char *text, char **ret_token, struct err *err) __attribute__((warn_unused_result));
 int acl_decode_probe(const char *text, char **ret_token, struct err *err) __attribute__((warn_unused_result));
 
-/* The recovery token in "agent.json", freed by free_secret; NULL: there is none. */
-char *acl_decode_recovery(const char *text) __attribute__((warn_unused_result));
-
-/* "agent.json" with this recovery token; text must have passed acl_decode_agent. Freed by free_secret. */
-char *acl_agent_text(const char *text, const char *recovery) __attribute__((warn_unused_result));
-
-/* The same for Consul from 1.11 on, which renamed that key; NULL: text is not JSON. Freed by free_secret. */
-char *acl_agent_text_1_11(const char *text) __attribute__((warn_unused_result));
-
 /* ------------------------------------------------------------------------------------- what is next */
 
 enum acl_known { ACL_NOT_ASKED, ACL_YES, ACL_NO };

@@ -8,9 +8,8 @@
 #include "consul/agent/http.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
-#include "consul/run/progress.h"
 #include "consul/security/secret.h"
-#include "rotate_gossip_key_next.h"
+#include "rotate_gossip_key_checks.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -20,7 +19,7 @@
 #define RING_PATH "/v1/operator/keyring"
 #define KEY_NEXT  "next"
 
-char *keyring_body(const char *key)
+static char *keyring_body(const char *key)
 {
 	return json_text_take(json_object("Key", json_string(key), NULL));
 }
@@ -45,6 +44,21 @@ int keyring_decode_gossip(const char *text, char **ret_key, struct err *err)
 }
 
 /* --------------------------------------------------------------------------------------- the next step */
+
+enum keyring_step_kind {
+	KEYRING_STEP_PREPARE, /* write a new key to the Secret, as "next" */
+	KEYRING_STEP_INSTALL, /* on all agents */
+	KEYRING_STEP_USE,     /* on all agents */
+	KEYRING_STEP_STORE,   /* write it to gossip.json, and remove "next" */
+	KEYRING_STEP_REMOVE,  /* an old key */
+	KEYRING_STEP_DONE,
+	KEYRING_STEP_CONFLICT, /* not all agents use the Secret's key: another user changes it */
+};
+
+struct keyring_step {
+	enum keyring_step_kind kind;
+	const char *key; /* of INSTALL, USE, STORE, REMOVE; borrowed from what keyring_next was given */
+};
 
 static const struct keyring_entry *entry_of(const struct keyring *ring, size_t pool, const char *key)
 {
@@ -110,8 +124,12 @@ static bool is_replaced(const struct keyring *ring, const char *current)
 	return only && held_by_all(ring, only);
 }
 
-struct keyring_step keyring_next(const struct keyring *ring, const char *current, const char *next, bool begun,
-                                 bool used)
+/*
+ * current: the key in the Secret; next: the new one, or NULL. begun: a rotation has begun: do not begin another. used:
+ * all agents were told to use next, for Consul before 1.8, which does not report it.
+ */
+static struct keyring_step keyring_next(const struct keyring *ring, const char *current, const char *next, bool begun,
+                                        bool used)
 {
 	const char *other = other_key(ring, current);
 
@@ -228,7 +246,8 @@ int64_t keyring_alive(const struct cluster_state *state)
 	return most;
 }
 
-void keyring_leftovers(const struct cluster_state *state, struct strv *ret_claims)
+/* Claims left from scaling down: their data has the old key. */
+static void keyring_leftovers(const struct cluster_state *state, struct strv *ret_claims)
 {
 	for (size_t i = 0; state->claims_known && i < state->claim_count; i++) {
 		const char *name = state->claims[i].name;

@@ -371,14 +371,6 @@ int snapshot_download(struct kube_client *client, const struct server *server, c
 	return -1;
 }
 
-int snapshot_save(struct kube_client *client, const struct server *server, const struct access *access,
-                  const char *path, int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err)
-{
-	const struct snapshot_target target = { .path = path };
-
-	return snapshot_download(client, server, access, &target, deadline_ms, ret_info, err);
-}
-
 /* ------------------------------------------------------------------------------- a file in a container */
 
 static int run_cat(struct save_run *run, const char *path, struct err *err)

@@ -378,8 +378,9 @@ Test(access_ways, a_backup_carries_it)
 	scene_script(&scene, refuses, exec_refuses);
 	for (access.via = VIA_NONE; access.via <= VIA_EXEC; access.via++) {
 		err_release(&scene.err);
-		cr_assert_eq(snapshot_save(scene.client, &scene.snapshot.servers[0], &access, "/tmp/never-made",
-		                           clock_monotonic_ms() + TELL_LONG_MS, &info, &scene.err),
+		cr_assert_eq(snapshot_download(scene.client, &scene.snapshot.servers[0], &access,
+		                               &(struct snapshot_target){ .path = "/tmp/never-made" },
+		                               clock_monotonic_ms() + TELL_LONG_MS, &info, &scene.err),
 		             -1);
 		cr_expect_eq(scene.err.kind, ERR_FORBIDDEN, "%s", scene.err.message);
 		cr_expect_not_null(strstr(scene.err.hint, "--token-file"));

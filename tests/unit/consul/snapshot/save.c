@@ -161,8 +161,8 @@ static int save_within(enum agent_via via, enum agent_via asked_by, int64_t ms)
 	server.view.self.role = RAFT_FOLLOWER;
 	server.view.self.leader_address = (char[]){ "10.0.0.9:8300" }; /* a dead one, which it still names */
 	err_release(&world.err);
-	return snapshot_save(world.client, &server, &(struct access){ .via = via }, path, soon_ms(ms), &info,
-	                     &world.err);
+	return snapshot_download(world.client, &server, &(struct access){ .via = via },
+	                         &(struct snapshot_target){ .path = path }, soon_ms(ms), &info, &world.err);
 }
 
 static int save(enum agent_via via)

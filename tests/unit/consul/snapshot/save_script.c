@@ -67,8 +67,8 @@ static void save(void)
 
 	server.pod.name = server.name;
 	server.pod.namespace_name = (char[]){ "ns" };
-	cr_assert_eq(snapshot_save(world.client, &server, &(struct access){ .via = VIA_EXEC }, path, soon_ms(LONG_MS),
-	                           &info, &world.err),
+	cr_assert_eq(snapshot_download(world.client, &server, &(struct access){ .via = VIA_EXEC },
+	                               &(struct snapshot_target){ .path = path }, soon_ms(LONG_MS), &info, &world.err),
 	             0, "%s", world.err.message);
 }
 
