@@ -102,7 +102,7 @@ CC            := clang
 OPTIMIZE      := -O1 -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
 LINK          := -fsanitize=address,undefined $(if $(BREW),$(LINK_ALL))
 else ifeq ($(VARIANT),static)
-# `make static` comes here, with the directory that tests/dist/libraries has made: its compiler, headers, libraries.
+# `make static` comes here, with the directory that src/packaging/static/libraries has made: its compiler, headers, libraries.
 ifndef LIBRARIES
 $(error VARIANT=static is for `make static`, which knows where the libraries are)
 endif
@@ -204,7 +204,7 @@ $(BUILD)/version $(BUILD)/flags: always
 # What the build needs: installed where we know how, named where we do not. Tests, lint and fuzzing ask for their own.
 .PHONY: deps deps-test deps-lint deps-fuzz
 deps deps-test deps-lint deps-fuzz:
-	$(Q)tests/deps $(patsubst deps-%,%,$(filter deps-%,$@))
+	$(Q)src/packaging/deps $(patsubst deps-%,%,$(filter deps-%,$@))
 
 # For targets that call make: all processors and one job more, since tests mostly wait; or the caller's number. What a target
 # prints comes whole.

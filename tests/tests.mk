@@ -119,7 +119,7 @@ check: deps-test
 .PHONY: scripts
 scripts:
 	$(Q)tests/run script runners tests/runners
-	$(Q)tests/run script deps tests/deps-test
+	$(Q)tests/run script deps tests/packaging/deps-test
 	$(Q)tests/run script lab-choices tests/lab/choices-test
 
 # The real binary on a real cluster: that of E2E_KUBECONFIG, the lab, or kind. E2E_LONG=1 adds the tests that take minutes;
@@ -216,19 +216,19 @@ bench-outages: $(BINARY) $(E2E_TOOLS)
 
 # The README's way to install, in bare roots of Debian 12 and 13; in the newer one `make check`, too.
 debian:
-	$(Q)tests/run script debian-12 tests/debian bookworm
-	$(Q)tests/run script debian-13 tests/debian trixie check
+	$(Q)tests/run script debian-12 tests/packaging/debian bookworm
+	$(Q)tests/run script debian-13 tests/packaging/debian trixie check
 
-# The checker of a release by krew's rules: tests/krew/check MANIFEST ARCHIVE…
+# The checker of a release by krew's rules: src/packaging/krew/check MANIFEST ARCHIVE…
 krew:
 	$(Q)tests/run krew
 
-# What a release must be; see tests/dist/check.sh.
+# What a release must be; see tests/packaging/dist/check.sh.
 dist-check: dist build/release/suites/cli
 	$(Q)CLI_SUITE=$(CURDIR)/build/release/suites/cli tests/run dist $(VERSION) $(DIST) $(PLATFORMS)
 
 deb-check: deb
-	$(Q)tests/deb/test $(DEB)/kubectl-consul_$(VERSION)_$$(dpkg --print-architecture).deb
+	$(Q)tests/packaging/deb/test $(DEB)/kubectl-consul_$(VERSION)_$$(dpkg --print-architecture).deb
 
 # What `make release` refuses; release-check also makes a release, and installs it in each way on the cluster.
 .PHONY: release-refusals

@@ -7,7 +7,7 @@ PLATFORMS := linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 
 # One program for PLATFORM, one of PLATFORMS, with its libraries linked in. ALSO: more targets of that build.
 static:
-	$(Q)libraries=$$(tests/dist/libraries $(PLATFORM)) && \
+	$(Q)libraries=$$(src/packaging/static/libraries $(PLATFORM)) && \
 		$(MAKE) --no-print-directory VARIANT=static LIBRARIES=$$libraries all $(ALSO)
 
 # build/dist: the archives, their checksums, and plugin.yaml filled in. RELEASE_URL is where they will be.
@@ -21,7 +21,7 @@ dist:
 	$(Q)for platform in $(PLATFORMS); do $(MAKE) --no-print-directory static PLATFORM=$$platform || exit 1; done
 	$(Q)rm -rf build/release/pages # their date is that of the last commit
 	$(Q)$(MAKE) --no-print-directory VARIANT=release man
-	$(Q)tests/dist/pack $(VERSION) $(DIST) $(PLATFORMS)
+	$(Q)src/packaging/static/pack $(VERSION) $(DIST) $(PLATFORMS)
 	$(Q)cat $(DIST)/SHA256SUMS
 
 # This machine's archive, installed by the user's own krew.
@@ -29,7 +29,7 @@ dist:
 krew-install: export HOMEPAGE := $(HOMEPAGE)
 krew-install: export RELEASE_URL := $(RELEASE_URL)
 krew-install:
-	$(Q)BUILD_WITH="$(MAKE) $(JOBS)" tests/krew/install $(VERSION) $(NATIVE)
+	$(Q)BUILD_WITH="$(MAKE) $(JOBS)" src/packaging/krew/install $(VERSION) $(NATIVE)
 
 # A package for this machine's Debian, of the dynamic binary, in build/deb: what `make install` installs.
 DEB           := build/deb
@@ -37,10 +37,10 @@ DEB           := build/deb
 deb: export HOMEPAGE := $(HOMEPAGE)
 deb: export MAINTAINER ?= $(or $(shell git log -1 --format='%an <%ae>' 2>/dev/null),kubectl-consul <root@localhost>)
 deb: all
-	$(Q)tests/deps packages dpkg-dev
+	$(Q)src/packaging/deps packages dpkg-dev
 	$(Q)rm -rf $(DEB)/root
 	$(Q)$(MAKE) --no-print-directory install DESTDIR=$(CURDIR)/$(DEB)/root PREFIX=/usr >/dev/null
-	$(Q)tests/deb/build $(VERSION) $(DEB)/root $(DEB)
+	$(Q)src/packaging/deb/build $(VERSION) $(DEB)/root $(DEB)
 
 # build/vX.Y.Z: all that a release publishes, for the tag on this commit. See src/manual/release.md.
 INDEX_URL     ?= $(HOMEPAGE)-index.git
@@ -53,9 +53,9 @@ release: export INDEX_URL := $(INDEX_URL)
 release: export SIGNING_KEY := $(SIGNING_KEY)
 release: export MAINTAINER = $(shell git for-each-ref --format='%(taggername) %(taggeremail)' refs/tags/$(TAG))
 release:
-	$(Q)tests/release/ready
-	$(Q)tests/release/sources
+	$(Q)src/packaging/release/ready
+	$(Q)src/packaging/release/sources
 	$(Q)$(MAKE) $(JOBS) dist
 	$(Q)$(MAKE) $(JOBS) deb
-	$(Q)tests/release/ready # no file has changed meanwhile
-	$(Q)tests/release/pack $(TAG)
+	$(Q)src/packaging/release/ready # no file has changed meanwhile
+	$(Q)src/packaging/release/pack $(TAG)

@@ -43,8 +43,8 @@ pack_release() {
 install_as_krew() {
 	local release=$scratch/release
 	pack_release
-	tests/krew/check "$release/plugin.yaml" "$release"/*.tar.gz &&
-		tests/krew/check --install "$scratch/home/.krew" "$release/plugin.yaml" "$release"/*.tar.gz
+	src/packaging/krew/check "$release/plugin.yaml" "$release"/*.tar.gz &&
+		src/packaging/krew/check --install "$scratch/home/.krew" "$release/plugin.yaml" "$release"/*.tar.gz
 }
 
 # krew must not look for another index, or for a newer krew. Nor may it lie where it installs: it takes that for the layout of
@@ -52,7 +52,7 @@ install_as_krew() {
 install_by_krew() {
 	local krew
 	export KREW_NO_UPGRADE_CHECK=1 KREW_DEFAULT_INDEX_URI=$E2E_INDEX
-	krew=$(tests/krew/program) && mkdir "$scratch/krew" && ln -s "$krew" "$scratch/krew/kubectl-krew"
+	krew=$(tests/packaging/krew/program) && mkdir "$scratch/krew" && ln -s "$krew" "$scratch/krew/kubectl-krew"
 	deadline=300 through krew index add consul "$E2E_INDEX"
 	expect 'krew adds the index' 0
 	deadline=300 through krew install consul/consul

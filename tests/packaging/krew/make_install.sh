@@ -2,14 +2,14 @@
 # `make krew-install` with the real krew; then deploy and health from outside these sources. For tests/e2e/run, by way of
 # `make release-check`: it builds too much to run beside other tests.
 # shellcheck source=tests/e2e/lib.sh
-source "$(dirname "$0")/../e2e/lib.sh"
+source "$(dirname "$0")/../../e2e/lib.sh"
 
 export KREW_ROOT=$scratch/krew
 unset MAKEFLAGS MFLAGS MAKELEVEL
 installed=$KREW_ROOT/bin/kubectl-consul
 mkdir "$scratch/bin" "$scratch/home"
 ln -s "$(command -v kubectl)" "$scratch/bin/kubectl"
-krew=$(tests/krew/program) || exit 1
+krew=$(tests/packaging/krew/program) || exit 1
 PATH=$scratch/bin:$KREW_ROOT/bin:/usr/bin:/bin
 
 krew_install() { KUBECTL_CONSUL='make' plugin -s krew-install; out=$(grep -v '^  CC ' <<<"$out"); }

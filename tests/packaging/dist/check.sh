@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# What a release must be: check.sh VERSION OUT PLATFORM…, for what pack has left in OUT. One line for each thing looked
-# at; ends with "dist: N passed, M failed". CLI_SUITE is the built tests/cli. Needs root, for namespaces; qemu-user runs
+# What a release must be: check.sh VERSION OUT PLATFORM…, for what `make dist` has left in OUT. One line for each
+# check; ends with "dist: N passed, M failed". CLI_SUITE is the built tests/cli. Needs root, for namespaces; qemu-user runs
 # what is not for this machine.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-cd "$here/../.."
+cd "$here/../../.."
 export LC_ALL=C
 
 readonly SIZE_MAX=$((6 * 1024 * 1024))
@@ -115,7 +115,7 @@ linked_linux() { # PLATFORM
 # zig writes no map: by the functions that the program has.
 linked_darwin() { # PLATFORM
 	local archive libraries
-	libraries=$("$here/libraries" "$1")
+	libraries=$(src/packaging/static/libraries "$1")
 	functions "build/static-$1/kubectl-consul" >"$work/functions"
 	for archive in "$libraries"/lib/lib*.a; do
 		[[ -z $(functions --extern-only "$archive" | comm -12 - "$work/functions") ]] || basename -s .a "${archive/lib\/lib/lib\/}"
@@ -223,14 +223,14 @@ check_runs() {
 	done
 }
 
-tests/deps packages qemu-user openssl jq binutils llvm iproute2 python3
+src/packaging/deps packages qemu-user openssl jq binutils llvm iproute2 python3
 for platform in "${platforms[@]}"; do
 	emulate "$platform"
 	check_archive "$platform"
 done
 check "checksums" sh -c 'cd "$1" && sha256sum -c SHA256SUMS' sh "$out"
 check "no mark left in plugin.yaml" lacks "$(cat "$out/plugin.yaml")" @
-check "krew's rules" tests/krew/check "$out/plugin.yaml" "$out"/*.tar.gz
+check "krew's rules" src/packaging/krew/check "$out/plugin.yaml" "$out"/*.tar.gz
 check_runs
 check "built again elsewhere: the same bytes" is_reproducible
 echo "dist: $passed passed, $failed failed"

@@ -3,22 +3,16 @@
 # configuration below $SOURCES_CACHE. apt checks the signatures and the checksums. The system's apt stays as it is.
 
 DIST_DIR=$(cd "${BASH_SOURCE[0]%/*}" && pwd)
-# shellcheck source=tests/lab/common.sh
-. "$DIST_DIR/../lab/common.sh"
-# shellcheck source=tests/lab/config.sh
-. "$DIST_DIR/../lab/config.sh"
-
-fail() {
-	printf 'dist: %s\n' "$*" >&2
-	return 1
-}
+TOOL_NAME=dist
+# shellcheck source=src/packaging/common.sh
+. "$DIST_DIR/../common.sh"
 
 readonly SOURCES_RELEASE=trixie
 # Only mimalloc is Debian 12's: not every mirror has the source of Debian 13's, which is another major version.
 readonly MIMALLOC_RELEASE=bookworm
 
 DEBIAN_KEYRING=${DEBIAN_KEYRING:-/usr/share/keyrings/debian-archive-keyring.gpg}
-DIST_CACHE=${DIST_CACHE:-$LAB_CACHE/dist}
+DIST_CACHE=${DIST_CACHE:-$CACHE_DIR/dist}
 SOURCES_CACHE=$DIST_CACHE/$SOURCES_RELEASE
 
 # How long to wait for another build, which holds $DIST_CACHE/lock.
