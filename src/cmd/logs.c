@@ -6,6 +6,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/log_lines.h"
 #include "consul/model/log_patterns.h"
+#include "kube/rest/batch.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -115,32 +116,21 @@ static char *log_path(const struct logs *logs, const struct source *source)
 	const struct logs_options *options = logs->options;
 	bool tail_given = option_was_given(logs->context->words, "tail");
 	bool all = options->since_ms > 0 || options->errors || options->previous;
-	struct buf path = BUF_TEXT;
+	struct kube_log_query query = { .container = source->container,
+		                        .previous = options->previous,
+		                        .timestamps = true };
 
-	buf_adds(&path, "/api/v1/namespaces/");
-	buf_add_url(&path, logs->cluster->namespace_name);
-	buf_adds(&path, "/pods/");
-	buf_add_url(&path, source->pod);
-	buf_adds(&path, "/log?timestamps=true&container=");
-	buf_add_url(&path, source->container);
-	if (options->previous)
-		buf_adds(&path, "&previous=true");
 	if (logs->is_following) {
 		/* In whole seconds: what was shown is left out again. */
-		_cleanup_free_ char *since =
-		    clock_format_rfc3339(source->last.text ? source->last.second : logs->begun_s);
-
-		buf_adds(&path, "&sinceTime=");
-		buf_add_url(&path, since);
-		return buf_detach(&path);
+		query.since_time = source->last.text ? source->last.second : logs->begun_s;
+	} else {
+		query.since_s = (options->since_ms + 999) / 1000;
+		if (is_skipping(logs))
+			query.tail_lines = 1;
+		else if (tail_given || !all)
+			query.tail_lines = tail_given ? options->tail : TAIL;
 	}
-	if (options->since_ms > 0)
-		buf_addf(&path, "&sinceSeconds=%" PRId64, (options->since_ms + 999) / 1000);
-	if (is_skipping(logs))
-		buf_adds(&path, "&tailLines=1");
-	else if (tail_given || !all)
-		buf_addf(&path, "&tailLines=%" PRId64, tail_given ? options->tail : (int64_t)TAIL);
-	return buf_detach(&path);
+	return kube_log_path(logs->cluster->namespace_name, source->pod, &query);
 }
 
 /* A server that has no log, or not yet, does not hide those of the others. */
@@ -160,38 +150,30 @@ static void take_log(struct logs *logs, size_t index, const struct kube_call *ca
 }
 
 /* No log can be read, and there is none to wait for. */
-static bool is_hopeless(const struct logs *logs, const struct kube_call *calls)
+static bool is_hopeless(const struct logs *logs, struct kube_call *const *calls)
 {
 	for (size_t i = 0; i < logs->source_count; i++)
-		if (!err_is_set(&calls[i].err) || logs->sources[i].last.text ||
-		    (logs->options->follow && calls[i].err.kind != ERR_FORBIDDEN))
+		if (!err_is_set(&calls[i]->err) || logs->sources[i].last.text ||
+		    (logs->options->follow && calls[i]->err.kind != ERR_FORBIDDEN))
 			return false;
 	return true;
 }
 
 static int read_logs(struct logs *logs, struct log_lines *lines, struct err *err)
 {
-	struct kube_call *calls = xcalloc(logs->source_count, sizeof(*calls));
-	struct strv paths = STRV_INIT;
-	int status;
+	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(logs->context->global, TIMEOUT_MS);
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(logs->cluster->client, deadline_ms);
 
 	for (size_t i = 0; i < logs->source_count; i++)
-		strv_take(&paths, log_path(logs, &logs->sources[i]));
+		kube_batch_add(&batch, log_path(logs, &logs->sources[i]), (struct kube_call){ .wants_text = true });
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	if (is_hopeless(logs, batch.calls))
+		return err_move(err, &batch.calls[0]->err);
 	for (size_t i = 0; i < logs->source_count; i++)
-		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i], .wants_text = true };
-	status = kube_client_perform(logs->cluster->client, calls, logs->source_count,
-	                             clock_monotonic_ms() + global_timeout_ms(logs->context->global, TIMEOUT_MS), err);
-	if (status == 0 && is_hopeless(logs, calls))
-		status = err_move(err, &calls[0].err);
-	for (size_t i = 0; i < logs->source_count; i++) {
-		if (status == 0)
-			take_log(logs, i, &calls[i], lines);
-		kube_call_release(&calls[i]);
-	}
-	free(calls);
-	strv_release(&paths);
+		take_log(logs, i, batch.calls[i], lines);
 	log_lines_sort(lines);
-	return status;
+	return 0;
 }
 
 /* -------------------------------------------------------------------------------------------- showing */

@@ -24,10 +24,10 @@ struct found_clusters {
 };
 
 #define FOUND_CLUSTERS_INIT { 0 }
-void found_clusters_release(struct found_clusters *everywhere);
+void found_clusters_release(struct found_clusters *clusters);
 
 /* ERR_FORBIDDEN names the right that is missing. Blocks until deadline_ms at most. */
-int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret_everywhere, struct err *err)
+int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret_clusters, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

@@ -1,14 +1,13 @@
 /* What exists of a cluster before it is deployed. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "consul/manifest/values.h"
 #include "consul/model/bootstrap_expect.h"
 #include "consul/model/certificate.h"
 #include "consul/model/labels.h"
 #include "existing.h"
-#include "util/base64.h"
-#include "util/buf.h"
+#include "kube/objects/secret.h"
+#include "kube/rest/batch.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -24,20 +23,17 @@ enum {
 	READS,
 };
 
-/* resource NULL: the namespace itself. */
 static const struct {
-	const char *api;
-	const char *resource;
+	enum kube_resource resource;
 	const char *suffix; /* of the name */
 } reads[READS] = {
-	[READ_NAMESPACE] = { "/api/v1", NULL, "" },
-	[READ_SET] = { "/apis/apps/v1", "statefulsets", "" },
-	[READ_CONFIG] = { "/api/v1", "configmaps", "-server" },
-	[READ_GOSSIP] = { "/api/v1", "secrets", "-gossip" },
-	[READ_AUTHORITY] = { "/api/v1", "secrets", "-ca" },
-	[READ_TLS] = { "/api/v1", "secrets", "-tls" },
-	[READ_ACL] = { "/api/v1", "secrets", "-acl" },
-	[READ_BOOTSTRAP] = { "/api/v1", "secrets", "-acl-bootstrap" },
+	[READ_SET] = { KUBE_STATEFULSETS, "" },
+	[READ_CONFIG] = { KUBE_CONFIGMAPS, "-server" },
+	[READ_GOSSIP] = { KUBE_SECRETS, "-gossip" },
+	[READ_AUTHORITY] = { KUBE_SECRETS, "-ca" },
+	[READ_TLS] = { KUBE_SECRETS, "-tls" },
+	[READ_ACL] = { KUBE_SECRETS, "-acl" },
+	[READ_BOOTSTRAP] = { KUBE_SECRETS, "-acl-bootstrap" },
 };
 
 void deploy_existing_release(struct deploy_existing *existing)
@@ -61,20 +57,6 @@ void deploy_existing_release(struct deploy_existing *existing)
 const cJSON *deploy_live_claim(const cJSON *set)
 {
 	return cJSON_GetArrayItem(json_at(set, "spec.volumeClaimTemplates"), 0);
-}
-
-static char *read_path(int which, const struct deploy_request *request)
-{
-	struct buf path = BUF_TEXT;
-
-	buf_addf(&path, "%s/namespaces/", reads[which].api);
-	buf_add_url(&path, request->namespace_name);
-	if (reads[which].resource) {
-		buf_addf(&path, "/%s/", reads[which].resource);
-		buf_add_url(&path, request->name);
-		buf_adds(&path, reads[which].suffix);
-	}
-	return buf_detach(&path);
 }
 
 /* True: it is there. False: it is not, or err is set. */
@@ -135,23 +117,10 @@ int deploy_take_set(const struct deploy_request *request, struct deploy_existing
 /* What a Secret holds under key; NULL: nothing that can be decoded. free_secret. */
 static char *secret_value(const cJSON *secret, const char *key)
 {
-	const cJSON *value = json_get(json_get(secret, "data"), key);
-	struct buf bytes = { .max = BUF_TEXT_MAX, .secret = true };
-	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_buf_ struct buf bytes = SECRET_BUF;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
 
-	if (cJSON_IsString(value) && base64_decode(value->valuestring, &bytes, &err) == 0)
-		return buf_detach(&bytes);
-	buf_release(&bytes);
-	return NULL;
-}
-
-static void wipe(const cJSON *secret)
-{
-	cJSON *entry;
-
-	cJSON_ArrayForEach (entry, json_get(secret, "data"))
-		if (entry->valuestring)
-			mem_wipe(entry->valuestring, strlen(entry->valuestring));
+	return secret_bytes(secret, key, &bytes, &unreadable) == 0 ? buf_detach(&bytes) : NULL;
 }
 
 /* Deploy can create a Secret without reading it: a missing permission is no failure here. */
@@ -173,7 +142,7 @@ static int check_gossip(const struct kube_call *call, const char *name, const st
 	return err_hint(err, "store {\"encrypt\": \"KEY\"} under that key, or choose another name with --name");
 }
 
-static int take_secrets(struct kube_call *calls, const char *name, struct deploy_existing *existing, struct err *err)
+static int take_secrets(struct kube_call **calls, const char *name, struct deploy_existing *existing, struct err *err)
 {
 	struct {
 		int which;
@@ -187,14 +156,14 @@ static int take_secrets(struct kube_call *calls, const char *name, struct deploy
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(secrets); i++)
-		if (take_secret(&calls[secrets[i].which], secrets[i].secret, err) < 0)
+		if (take_secret(calls[secrets[i].which], secrets[i].secret, err) < 0)
 			return err_wrap(err, "secret/%s%s", name, reads[secrets[i].which].suffix);
-	existing->authority_pair.certificate = secret_value(calls[READ_AUTHORITY].json, MANIFEST_KEY_CERTIFICATE);
-	existing->authority_pair.key = secret_value(calls[READ_AUTHORITY].json, MANIFEST_KEY_KEY);
-	existing->acl_names_recovery = json_get(json_get(calls[READ_ACL].json, "data"), MANIFEST_AGENT_FILE_1_11);
-	existing->bundle = secret_value(calls[READ_TLS].json, MANIFEST_KEY_AUTHORITY);
-	existing->certificate = secret_value(calls[READ_TLS].json, MANIFEST_KEY_CERTIFICATE);
-	return check_gossip(&calls[READ_GOSSIP], name, &existing->gossip, err);
+	existing->authority_pair.certificate = secret_value(calls[READ_AUTHORITY]->json, MANIFEST_KEY_CERTIFICATE);
+	existing->authority_pair.key = secret_value(calls[READ_AUTHORITY]->json, MANIFEST_KEY_KEY);
+	existing->acl_names_recovery = json_get(json_get(calls[READ_ACL]->json, "data"), MANIFEST_AGENT_FILE_1_11);
+	existing->bundle = secret_value(calls[READ_TLS]->json, MANIFEST_KEY_AUTHORITY);
+	existing->certificate = secret_value(calls[READ_TLS]->json, MANIFEST_KEY_CERTIFICATE);
+	return check_gossip(calls[READ_GOSSIP], name, &existing->gossip, err);
 }
 
 /* A certificate that cannot be read has no names. */
@@ -215,21 +184,21 @@ static void take_names(const struct deploy_request *request, struct deploy_exist
 
 /* ----------------------------------------------------------------------------------------- reading */
 
-static int take_existing(struct kube_call *calls, const struct deploy_request *request,
+static int take_existing(struct kube_call **calls, const struct deploy_request *request,
                          struct deploy_existing *existing, struct err *err)
 {
-	if (calls[READ_NAMESPACE].err.kind == ERR_NOT_FOUND)
+	if (calls[READ_NAMESPACE]->err.kind == ERR_NOT_FOUND)
 		return no_namespace(request, err);
 	/* Users often may not read namespaces: then a later request shows whether it exists. */
-	if (calls[READ_NAMESPACE].err.kind != ERR_FORBIDDEN && err_move(err, &calls[READ_NAMESPACE].err) < 0)
+	if (calls[READ_NAMESPACE]->err.kind != ERR_FORBIDDEN && err_move(err, &calls[READ_NAMESPACE]->err) < 0)
 		return -1;
 	existing->assigns_ids =
-	    json_at(calls[READ_NAMESPACE].json, "metadata.annotations|openshift.io/sa.scc.uid-range");
-	if (was_found(&calls[READ_SET], err))
-		existing->set = TAKE(calls[READ_SET].json);
+	    json_at(calls[READ_NAMESPACE]->json, "metadata.annotations|openshift.io/sa.scc.uid-range");
+	if (was_found(calls[READ_SET], err))
+		existing->set = TAKE(calls[READ_SET]->json);
 	else if (err_is_set(err))
 		return err_wrap(err, "statefulset.apps/%s", request->name);
-	if (take_config(&calls[READ_CONFIG], &existing->shared, err) < 0)
+	if (take_config(calls[READ_CONFIG], &existing->shared, err) < 0)
 		return err_wrap(err, "configmap/%s-server", request->name);
 	if (take_secrets(calls, request->name, existing, err) < 0)
 		return -1;
@@ -241,22 +210,13 @@ static int take_existing(struct kube_call *calls, const struct deploy_request *r
 int deploy_read_existing(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                          struct deploy_existing *ret, struct err *err)
 {
-	struct kube_call calls[READS];
-	char *paths[READS];
-	int status;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 
-	for (int i = 0; i < READS; i++) {
-		paths[i] = read_path(i, request);
-		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths[i] };
+	kube_batch_get(&batch, kube_object_path(KUBE_NAMESPACES, NULL, request->namespace_name));
+	for (int i = READ_SET; i < READS; i++) {
+		_cleanup_free_ char *name = xasprintf("%s%s", request->name, reads[i].suffix);
+
+		kube_batch_get(&batch, kube_object_path(reads[i].resource, request->namespace_name, name));
 	}
-	status = kube_client_perform(client, calls, READS, deadline_ms, err);
-	if (status == 0)
-		status = take_existing(calls, request, ret, err);
-	for (int i = 0; i < READS; i++) {
-		if (i >= READ_GOSSIP)
-			wipe(calls[i].json);
-		kube_call_release(&calls[i]);
-		free(paths[i]);
-	}
-	return status;
+	return kube_batch_wait(&batch, err) < 0 ? -1 : take_existing(batch.calls, request, ret, err);
 }

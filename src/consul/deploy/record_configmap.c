@@ -1,6 +1,8 @@
 #include "consul/deploy/record_configmap.h"
 
 #include "consul/model/labels.h"
+#include "kube/rest/batch.h"
+#include "kube/rest/patch.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -70,52 +72,57 @@ bool record_is_current(const cJSON *config_map, const cJSON *set)
 }
 
 /* With the labels of the StatefulSet: a policy may ask for them on every object. */
-static int write_record(struct kube_client *client, const char *object, const char *name, const cJSON *set,
+static int write_record(struct kube_client *client, const char *path, const char *name, const cJSON *set,
                         const char *stopped, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ char *text = record_text(set);
-	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY "&force=true", object);
-	_cleanup_free_ char *body = json_text_take(
+	const struct kube_patch patch = { .path = path,
+		                          .type = KUBE_PATCH_APPLY,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .force = true,
+		                          .deadline_ms = deadline_ms };
+	cJSON *body =
 	    json_object("apiVersion", json_string("v1"), "kind", json_string("ConfigMap"), "metadata",
 	                json_object("name", json_string(name), "labels", copy_at(set, "metadata.labels"), NULL), "data",
-	                json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL), NULL));
-	_cleanup_(kube_call_release) struct kube_call call = {
-		.method = KUBE_PATCH, .path = path, .content_type = "application/apply-patch+yaml", .body = body
-	};
+	                json_object(RECORD_KEY, json_string(text), RECORD_STOPPED, json_string(stopped), NULL), NULL);
 
-	return kube_client_do(client, &call, deadline_ms, err);
+	return kube_patch(client, &patch, body, NULL, err);
+}
+
+static int update_record(struct kube_batch *batch, const char *namespace_name, const char *name,
+                         const char *record_name, struct err *err)
+{
+	struct kube_call *set = kube_batch_get(batch, kube_object_path(KUBE_STATEFULSETS, namespace_name, name));
+	struct kube_call *record =
+	    kube_batch_get(batch, kube_object_path(KUBE_CONFIGMAPS, namespace_name, record_name));
+
+	if (kube_batch_wait(batch, err) < 0 || (set->err.kind != ERR_NOT_FOUND && err_move(err, &set->err) < 0))
+		return -1;
+	if (!manifest_is_ours(set->json) || record_is_current(record->json, set->json))
+		return 0;
+	if (record->err.kind != ERR_NOT_FOUND && err_move(err, &record->err) < 0)
+		return -1;
+	if (record->json && !manifest_is_ours(record->json))
+		return err_set(err, ERR_REFUSED, "it exists and was not created by kubectl consul");
+	return write_record(batch->client, record->path, record_name, set->json, NULL, batch->deadline_ms, err);
 }
 
 int record_save(struct kube_client *client, const char *namespace_name, const char *name, int64_t deadline_ms,
                 struct err *err)
 {
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, name);
-	_cleanup_free_ char *set_path = kube_path("/apis/apps/v1", namespace_name, "statefulsets", name);
-	_cleanup_free_ char *record_path = kube_path("/api/v1", namespace_name, "configmaps", record_name);
-	struct kube_call calls[] = { { .path = set_path }, { .path = record_path } }, *set = &calls[0],
-	                 *record = &calls[1];
-	int status = kube_client_perform(client, calls, ARRAY_SIZE(calls), deadline_ms, err);
 
-	if (status == 0 && set->err.kind != ERR_NOT_FOUND)
-		status = err_move(err, &set->err);
-	if (status == 0 && manifest_is_ours(set->json) && !record_is_current(record->json, set->json)) {
-		if (record->err.kind != ERR_NOT_FOUND && err_move(err, &record->err) < 0)
-			status = -1;
-		else if (record->json && !manifest_is_ours(record->json))
-			status = err_set(err, ERR_REFUSED, "it exists and was not created by kubectl consul");
-		else
-			status = write_record(client, record_path, record_name, set->json, NULL, deadline_ms, err);
-	}
-	kube_call_release(set);
-	kube_call_release(record);
-	return status < 0 ? err_wrap(err, "cannot write configmap/%s", record_name) : 0;
+	if (update_record(&batch, namespace_name, name, record_name, err) < 0)
+		return err_wrap(err, "cannot write configmap/%s", record_name);
+	return 0;
 }
 
 int record_save_stopped(struct kube_client *client, const char *namespace_name, const char *name, const cJSON *set,
                         int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, name);
-	_cleanup_free_ char *path = kube_path("/api/v1", namespace_name, "configmaps", record_name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, namespace_name, record_name);
 	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
 
 	if (write_record(client, path, record_name, set, now, deadline_ms, err) < 0)

@@ -7,11 +7,14 @@
 #include "consul/model/labels.h"
 #include "existing.h"
 #include "kube/objects/objects.h"
-#include "util/buf.h"
+#include "kube/rest/batch.h"
 #include "util/json.h"
 #include "util/mem.h"
 
-enum { READ_RECORD, READ_CLAIMS, READ_PODS, READ_REVISIONS, READS };
+/* Followed by the cluster's name. */
+#define SERVER_SELECTOR                                                                                                \
+	"app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY                                                            \
+	",app.kubernetes.io/component=server,app.kubernetes.io/instance="
 
 /* Borrowed from the answers; NULL: there is none. */
 struct left {
@@ -28,18 +31,6 @@ static cJSON *member(cJSON *object, const char *key)
 }
 
 /* ------------------------------------------------------------------------------------ what is left */
-
-static char *labelled_path(const struct deploy_request *request, const char *group, const char *resource)
-{
-	_cleanup_free_ char *list = kube_path(group, request->namespace_name, resource, NULL);
-	struct buf path = BUF_TEXT;
-
-	buf_addf(&path, "%s?labelSelector=", list);
-	buf_add_url(&path, "app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY
-	                   ",app.kubernetes.io/component=server,app.kubernetes.io/instance=");
-	buf_add_url(&path, request->name);
-	return buf_detach(&path);
-}
 
 static int64_t ordinal_of(const char *base, const cJSON *object)
 {
@@ -79,9 +70,9 @@ static int64_t orphan_ordinal(const char *name, const cJSON *pod)
 	return json_at(pod, "metadata.ownerReferences") ? -1 : ordinal_of(name, pod);
 }
 
-static struct left find_left(const struct kube_call *calls, const char *name)
+static struct left find_left(const cJSON *record, const cJSON *pods, const cJSON *revisions, const char *name)
 {
-	struct left left = { .record = calls[READ_RECORD].json, .pods = calls[READ_PODS].json, .pod_ordinal = -1 };
+	struct left left = { .record = record, .pods = pods, .pod_ordinal = -1 };
 	const cJSON *item;
 
 	cJSON_ArrayForEach (item, json_get(left.pods, "items"))
@@ -89,7 +80,7 @@ static struct left find_left(const struct kube_call *calls, const char *name)
 			left.pod = item;
 			left.pod_ordinal = orphan_ordinal(name, item);
 		}
-	cJSON_ArrayForEach (item, json_get(calls[READ_REVISIONS].json, "items"))
+	cJSON_ArrayForEach (item, json_get(revisions, "items"))
 		if (cJSON_IsObject(json_at(item, "data.spec.template.metadata")) &&
 		    json_int_at(item, "revision", 0) > json_int_at(left.revision, "revision", 0))
 			left.revision = item;
@@ -244,38 +235,33 @@ static int check_acls(const struct deploy_request *request, const struct deploy_
 int deploy_read_former(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                        struct deploy_existing *existing, struct err *err)
 {
+	const char *namespace_name = request->namespace_name;
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, request->name);
-	char *paths[READS] = {
-		[READ_RECORD] = kube_path("/api/v1", request->namespace_name, "configmaps", record_name),
-		[READ_CLAIMS] = kube_path("/api/v1", request->namespace_name, "persistentvolumeclaims", NULL),
-		[READ_PODS] = labelled_path(request, "/api/v1", "pods"),
-		[READ_REVISIONS] = labelled_path(request, "/apis/apps/v1", "controllerrevisions"),
-	};
-	struct kube_call calls[READS];
-	int status;
+	_cleanup_free_ char *selector = xasprintf(SERVER_SELECTOR "%s", request->name);
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	const struct kube_call *record =
+	    kube_batch_get(&batch, kube_object_path(KUBE_CONFIGMAPS, namespace_name, record_name));
+	const struct kube_call *claims = kube_batch_get(&batch, kube_list_path(KUBE_CLAIMS, namespace_name, NULL));
+	const struct kube_call *pods = kube_batch_get(&batch, kube_selector_path(KUBE_PODS, namespace_name, selector));
+	const struct kube_call *revisions =
+	    kube_batch_get(&batch, kube_selector_path(KUBE_REVISIONS, namespace_name, selector));
+	struct left left;
 
-	for (int i = 0; i < READS; i++)
-		calls[i] = (struct kube_call){ .path = paths[i] };
-	status = kube_client_perform(client, calls, READS, deadline_ms, err);
-	for (int i = 0; i < READS && status == 0; i++)
-		if (calls[i].err.kind != ERR_NOT_FOUND && calls[i].err.kind != ERR_FORBIDDEN &&
-		    err_move(err, &calls[i].err) < 0)
-			status = err_wrap(err, "cannot look for an earlier cluster \"%s\"", request->name);
-	if (status == 0) {
-		struct left left = find_left(calls, request->name);
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch.count; i++) {
+		struct err *failure = &batch.calls[i]->err;
 
-		existing->data.known = calls[READ_CLAIMS].err.kind != ERR_FORBIDDEN;
-		take_claims(calls[READ_CLAIMS].json, request->name, &existing->data);
-		take_left(&left, request, existing);
-		if (existing->set &&
-		    (deploy_take_set(request, existing, err) < 0 || check_acls(request, existing, err) < 0))
-			status = -1;
+		if (failure->kind != ERR_NOT_FOUND && failure->kind != ERR_FORBIDDEN && err_move(err, failure) < 0)
+			return err_wrap(err, "cannot look for an earlier cluster \"%s\"", request->name);
 	}
-	for (int i = 0; i < READS; i++) {
-		kube_call_release(&calls[i]);
-		free(paths[i]);
-	}
-	return status;
+	left = find_left(record->json, pods->json, revisions->json, request->name);
+	existing->data.known = claims->err.kind != ERR_FORBIDDEN;
+	take_claims(claims->json, request->name, &existing->data);
+	take_left(&left, request, existing);
+	if (!existing->set)
+		return 0;
+	return deploy_take_set(request, existing, err) < 0 ? -1 : check_acls(request, existing, err);
 }
 
 /* ---------------------------------------------------------------------------- data without a record */

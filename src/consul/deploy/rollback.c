@@ -8,6 +8,7 @@
 #include "consul/model/labels.h"
 #include "existing.h"
 #include "kube/objects/revisions.h"
+#include "kube/rest/patch.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -126,36 +127,19 @@ int deploy_plan_rollback(struct kube_client *client, const struct deploy_request
 	return status;
 }
 
-/* How often the template is sent when only the status changes between. */
-enum { REPLACE_TRIES = 5 };
-
-static int replace_template(struct kube_client *client, const char *set_path, const cJSON *template,
-                            const char *version, int64_t deadline_ms, struct err *err)
+/* The controller writes the status at any time: only a change of the specification stays a conflict. */
+static int replace_template(void *context, const cJSON *live, cJSON **ret_body, struct err *err)
 {
-	_cleanup_json_ cJSON *patch =
-	    json_object("metadata", json_object("resourceVersion", json_string(version), NULL), "spec",
-	                json_object("template", cJSON_Duplicate(template, true), NULL), NULL);
-	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY, set_path);
-	_cleanup_free_ char *body = json_text(patch);
-	struct kube_call call = { .method = KUBE_PATCH,
-		                  .path = path,
-		                  .content_type = "application/strategic-merge-patch+json",
-		                  .body = body };
-	int status = kube_client_do(client, &call, deadline_ms, err);
+	const struct apply_object *set = *(const struct apply_object **)context;
+	bool is_same =
+	    json_int_at(live, "metadata.generation", 0) == json_int_at(set->result, "metadata.generation", 0);
+	const char *version = json_string_at(is_same ? live : set->result, "metadata.resourceVersion");
+	cJSON *template = cJSON_Duplicate(json_at(set->json, "spec.template"), true);
 
-	kube_call_release(&call);
-	return status;
-}
-
-static int read_version(struct kube_client *client, const char *set_path, int64_t deadline_ms, char **version,
-                        int64_t *ret_generation, struct err *err)
-{
-	_cleanup_json_ cJSON *set = NULL;
-
-	if (kube_client_get(client, set_path, deadline_ms, &set, err) < 0)
-		return -1;
-	replace_string(version, xstrdup_null(json_string_at(set, "metadata.resourceVersion")));
-	*ret_generation = json_int_at(set, "metadata.generation", 0);
+	(void)err;
+	json_set(template, "$patch", json_string("replace"));
+	*ret_body = json_object("metadata", json_object("resourceVersion", json_string(version), NULL), "spec",
+	                        json_object("template", template, NULL), NULL);
 	return 0;
 }
 
@@ -167,29 +151,14 @@ static int read_version(struct kube_client *client, const char *set_path, int64_
 int deploy_restore_template(struct kube_client *client, const struct apply_object *set, int64_t deadline_ms,
                             struct err *err)
 {
-	_cleanup_json_ cJSON *template = cJSON_Duplicate(json_at(set->json, "spec.template"), true);
-	_cleanup_free_ char *version = xstrdup_null(json_string_at(set->result, "metadata.resourceVersion"));
-	int64_t generation = json_int_at(set->result, "metadata.generation", 0);
+	const struct kube_patch patch = { .path = set->path,
+		                          .type = KUBE_PATCH_STRATEGIC,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .deadline_ms = deadline_ms };
+	_cleanup_json_ cJSON *live = cJSON_Duplicate(set->result, true);
 
-	if (!difference_restarts(set->result, set->json))
-		return 0;
-	json_set(template, "$patch", json_string("replace"));
-	for (int tries = 1;; tries++) {
-		int64_t now_generation = 0;
-
-		if (replace_template(client, set->path, template, version, deadline_ms, err) == 0)
-			return 0;
-		/* The controller writes the status at any time: only a change of the specification is a conflict. */
-		if (err->kind == ERR_CONFLICT && tries < REPLACE_TRIES) {
-			_cleanup_err_ struct err failure = ERR_INIT;
-
-			err_move(&failure, err);
-			if (read_version(client, set->path, deadline_ms, &version, &now_generation, err) < 0)
-				return -1;
-			if (now_generation == generation)
-				continue;
-			err_move(err, &failure);
-		}
+	if (difference_restarts(set->result, set->json) &&
+	    kube_update(client, &patch, replace_template, &set, &live, err) < 0)
 		return err_wrap(err, "cannot restore the earlier pod template of %s", set->resource);
-	}
+	return 0;
 }

@@ -1,25 +1,15 @@
 #include "consul/discovery/all_namespaces.h"
 
-#include <stdlib.h>
-
 #include "consul/discovery/statefulset.h"
+#include "kube/rest/batch.h"
 #include "util/json.h"
 #include "util/mem.h"
 
-static const struct {
-	enum kube_workload workload;
-	const char *path;
-} lists[] = {
-	{ KUBE_STATEFULSET, "/apis/apps/v1/statefulsets" },
-	{ KUBE_DEPLOYMENT, "/apis/apps/v1/deployments" },
-	{ KUBE_DAEMONSET, "/apis/apps/v1/daemonsets" },
-};
-
-void found_clusters_release(struct found_clusters *everywhere)
+void found_clusters_release(struct found_clusters *clusters)
 {
-	strv_release(&everywhere->namespaces);
-	strv_release(&everywhere->names);
-	strv_release(&everywhere->unread);
+	strv_release(&clusters->namespaces);
+	strv_release(&clusters->names);
+	strv_release(&clusters->unread);
 }
 
 /* An object that cannot be decoded is no cluster that could be checked. */
@@ -68,51 +58,45 @@ static int list_namespaces(struct kube_client *client, int64_t deadline_ms, stru
 
 static int search_each(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret, struct err *err)
 {
-	_cleanup_strv_ struct strv names = STRV_INIT, paths = STRV_INIT;
-	struct kube_call *calls;
-	int status;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	_cleanup_strv_ struct strv names = STRV_INIT;
 
 	if (list_namespaces(client, deadline_ms, &names, err) < 0)
 		return -1;
-	calls = xcalloc(names.count + 1, sizeof(*calls));
+	for (size_t i = 0; i < names.count; i++)
+		kube_batch_get(&batch, kube_list_path(KUBE_STATEFULSETS, names.items[i], NULL));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
 	for (size_t i = 0; i < names.count; i++) {
-		strv_take(&paths, kube_path("/apis/apps/v1", names.items[i], "statefulsets", NULL));
-		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = paths.items[i] };
-	}
-	status = kube_client_perform(client, calls, names.count, deadline_ms, err);
-	for (size_t i = 0; i < names.count; i++) {
-		if (calls[i].err.kind == ERR_FORBIDDEN)
+		struct kube_call *call = batch.calls[i];
+
+		if (call->err.kind == ERR_FORBIDDEN)
 			strv_add(&ret->unread, names.items[i]);
-		else if (status == 0 && calls[i].err.kind != ERR_NOT_FOUND)
-			status = err_move(err, &calls[i].err);
-		if (status == 0)
-			take_list(calls[i].json, KUBE_STATEFULSET, ret);
-		kube_call_release(&calls[i]);
+		else if (call->err.kind != ERR_NOT_FOUND && err_move(err, &call->err) < 0)
+			return -1;
+		take_list(call->json, KUBE_STATEFULSET, ret);
 	}
-	free(calls);
-	return status;
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------- at once */
 
-int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret_everywhere,
-                 struct err *err)
+int discover_all(struct kube_client *client, int64_t deadline_ms, struct found_clusters *ret_clusters, struct err *err)
 {
-	struct kube_call calls[ARRAY_SIZE(lists)];
-	bool is_forbidden;
-	int status;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	struct kube_call *sets = kube_batch_get(&batch, kube_list_path(KUBE_STATEFULSETS, NULL, NULL));
+	const struct kube_call *deployments = kube_batch_get(&batch, kube_list_path(KUBE_DEPLOYMENTS, NULL, NULL));
+	const struct kube_call *daemon_sets = kube_batch_get(&batch, kube_list_path(KUBE_DAEMONSETS, NULL, NULL));
 
-	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
-		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = lists[i].path };
-	status = kube_client_perform(client, calls, ARRAY_SIZE(calls), deadline_ms, err);
-	is_forbidden = calls[0].err.kind == ERR_FORBIDDEN;
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	if (sets->err.kind == ERR_FORBIDDEN)
+		return search_each(client, deadline_ms, ret_clusters, err);
 	/* Without Deployments and DaemonSets only rare clusters are missing. */
-	if (status == 0 && !is_forbidden)
-		status = err_move(err, &calls[0].err);
-	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
-		if (status == 0 && !is_forbidden)
-			take_list(calls[i].json, lists[i].workload, ret_everywhere);
-		kube_call_release(&calls[i]);
-	}
-	return status == 0 && is_forbidden ? search_each(client, deadline_ms, ret_everywhere, err) : status;
+	if (err_move(err, &sets->err) < 0)
+		return -1;
+	take_list(sets->json, KUBE_STATEFULSET, ret_clusters);
+	take_list(deployments->json, KUBE_DEPLOYMENT, ret_clusters);
+	take_list(daemon_sets->json, KUBE_DAEMONSET, ret_clusters);
+	return 0;
 }

@@ -1,5 +1,6 @@
 #include "consul/discovery/configmaps.h"
 
+#include "kube/rest/batch.h"
 #include "util/mem.h"
 
 void config_maps_release(struct config_maps *maps)
@@ -21,24 +22,17 @@ static void take(struct config_maps *maps, struct kube_call *call)
 int config_maps_read(struct kube_client *client, const char *namespace_name, const struct strv *names,
                      int64_t deadline_ms, struct config_maps *maps, struct err *err)
 {
-	struct kube_call calls[CONFIG_MAPS_MAX];
-	char *paths[CONFIG_MAPS_MAX];
-	size_t count = 0;
-	int status;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 
 	for (size_t i = 0; i < names->count && maps->asked.count < CONFIG_MAPS_MAX; i++) {
 		if (strv_contains(&maps->asked, names->items[i]))
 			continue;
 		strv_add(&maps->asked, names->items[i]);
-		paths[count] = kube_path("/api/v1", namespace_name, "configmaps", names->items[i]);
-		calls[count] = (struct kube_call){ .method = KUBE_GET, .path = paths[count] };
-		count++;
+		kube_batch_get(&batch, kube_object_path(KUBE_CONFIGMAPS, namespace_name, names->items[i]));
 	}
-	status = count > 0 ? kube_client_perform(client, calls, count, deadline_ms, err) : 0;
-	for (size_t i = 0; i < count; i++) {
-		take(maps, &calls[i]);
-		kube_call_release(&calls[i]);
-		free(paths[i]);
-	}
-	return status;
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch.count; i++)
+		take(maps, batch.calls[i]);
+	return 0;
 }

@@ -1,10 +1,7 @@
 #include "consul/discovery/namespace.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "consul/discovery/statefulset.h"
-#include "util/buf.h"
+#include "kube/rest/batch.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -91,24 +88,13 @@ int discover_in_namespace(struct kube_client *client, const struct discover_inpu
                           struct err *err)
 {
 	struct search search = { .client = client, .input = input };
-	_cleanup_free_ char *sets_path = kube_path("/apis/apps/v1", input->namespace_name, "statefulsets", NULL);
-	_cleanup_buf_ struct buf namespace_path = BUF_TEXT;
-	struct kube_call calls[2] = { { .method = KUBE_GET }, { .method = KUBE_GET } };
-	int status;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, input->deadline_ms);
+	struct kube_call *sets = kube_batch_get(&batch, kube_list_path(KUBE_STATEFULSETS, input->namespace_name, NULL));
+	struct kube_call *own = kube_batch_get(&batch, kube_object_path(KUBE_NAMESPACES, NULL, input->namespace_name));
 
-	buf_adds(&namespace_path, "/api/v1/namespaces/");
-	buf_add_url(&namespace_path, input->namespace_name);
-	calls[0].path = sets_path;
-	calls[1].path = buf_text(&namespace_path);
-	status = kube_client_perform(client, calls, ARRAY_SIZE(calls), input->deadline_ms, err);
-	if (status == 0 && err_is_set(&calls[0].err))
-		status = err_move(err, &calls[0].err);
-	if (status == 0)
-		status = check_namespace(target_of(&search), calls[0].json, &calls[1], err);
-	search.sets = calls[0].json;
-	if (status == 0)
-		status = find(&search, ret, err);
-	for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
-		kube_call_release(&calls[i]);
-	return status;
+	if (kube_batch_wait(&batch, err) < 0 || err_move(err, &sets->err) < 0 ||
+	    check_namespace(target_of(&search), sets->json, own, err) < 0)
+		return -1;
+	search.sets = sets->json;
+	return find(&search, ret, err);
 }

@@ -5,6 +5,8 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
+#include "kube/objects/secret.h"
+#include "kube/rest/resource.h"
 #include "util/base64.h"
 #include "util/buf.h"
 #include "util/json.h"
@@ -42,9 +44,8 @@ static int unpack(const cJSON *secret, cJSON **ret_release, struct err *err)
 	_cleanup_buf_ struct buf value = { .max = PACKED_MAX, .secret = true };
 	_cleanup_buf_ struct buf packed = { .max = PACKED_MAX, .secret = true };
 	_cleanup_buf_ struct buf text = { .max = RELEASE_MAX, .secret = true };
-	const char *data = json_string_at(secret, "data.release");
 
-	if (base64_decode(data ? data : "", &value, err) < 0 || base64_decode(buf_text(&value), &packed, err) < 0 ||
+	if (secret_bytes(secret, "release", &value, err) < 0 || base64_decode(buf_text(&value), &packed, err) < 0 ||
 	    gunzip(&packed, &text, err) < 0)
 		return -1;
 	return json_parse(buf_text(&text), text.len, ret_release, err);
@@ -117,9 +118,9 @@ int helm_release_read(struct kube_client *client, struct cluster_state *state, i
 
 	if (!owner->release || !owner->release_namespace || owner->spec)
 		return 0;
-	buf_adds(&query, "secrets?labelSelector=owner=helm,status=deployed,name=");
+	buf_adds(&query, "labelSelector=owner=helm,status=deployed,name=");
 	buf_add_url(&query, owner->release);
-	path = kube_path("/api/v1", owner->release_namespace, buf_text(&query), NULL);
+	path = kube_list_path(KUBE_SECRETS, owner->release_namespace, buf_text(&query));
 	if (kube_get_optional(client, path, deadline_ms, &list, err) < 0)
 		return -1;
 	if (helm_release_decode(newest_of(list), state->set.name, owner, &unusable) < 0)

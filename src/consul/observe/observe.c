@@ -7,23 +7,23 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "agents.h"
-#include "claims.h"
+#include "certificates.h"
 #include "consul/agent/operation.h"
 #include "consul/agent/query.h"
 #include "consul/discovery/namespace.h"
 #include "consul/discovery/sibling_workloads.h"
+#include "consul/discovery/statefulset.h"
 #include "consul/model/bootstrap_expect.h"
 #include "consul/model/labels.h"
+#include "consul/model/ports.h"
 #include "consul/observe/pod_references.h"
 #include "cronjob.h"
+#include "kube/rest/batch.h"
 #include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"
-#include "logs_and_certs.h"
+#include "logs.h"
 #include "pdb.h"
 #include "pv_node.h"
-#include "query_targets.h"
-#include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -33,93 +33,69 @@
 #define WARM_CONNECTIONS 3
 #define FAR_CONNECTIONS  7
 
-/* All pods of the namespace are listed together with the StatefulSet, unless there are more than this: kubectl's page.
- */
-#define PODS_AT_ONCE 500
+/* All pods of the namespace are listed together with the StatefulSet, unless there are more: kubectl's page. */
+#define PODS_AT_ONCE "500"
+
+/* With more claims than this, they are not known. */
+#define CLAIMS_AT_ONCE "5000"
+
+/* How long logs and certificates may take longer than the servers. */
+#define DIAGNOSTICS_MS ((int64_t)3000)
 
 /* Of several clusters: what is read after the servers were asked. */
 #define REST_MS ((int64_t)1000)
 
 /* The CronJobs for snapshots, of all clusters in the namespace. */
-#define SCHEDULES "cronjobs?labelSelector=app.kubernetes.io/component=snapshot"
-
-enum { CALL_SET, CALL_PODS, CALL_CLAIMS, CALL_BUDGETS, CALL_BUDGETS_BETA, CALL_CONFIG, CALL_SCHEDULES, CALLS };
+#define SCHEDULES "labelSelector=app.kubernetes.io/component=snapshot"
 
 struct observe_run {
 	struct kube_client *client;
 	const struct observe_options *options;
 	const char *name;
 	enum kube_workload workload; /* of that name */
-	char *paths[CALLS];
-	struct kube_call calls[CALLS];
-	bool done[CALLS];
+	struct kube_batch batch;
+	struct kube_call *set, *pods, *claims, *budgets; /* of the batch */
+	struct kube_call *config, *schedules;            /* NULL: not wanted */
+	bool old_policy;                                 /* budgets are of policy/v1beta1 */
+	struct kube_batch diagnostics;                   /* logs and certificates */
 	struct config_maps maps;
 	struct pod_references needs;
-	struct workload other;          /* of find_set */
-	struct logs_and_certs *reading; /* with OBSERVE_DIAGNOSTICS */
+	struct workload other; /* of find_set */
 	struct cluster_state *state;
 	struct err *err; /* set: the cluster cannot be observed */
 };
 
-static void on_call_done(void *context, struct kube_call *call);
-
-static void start_call(struct observe_run *run, int which, char *path)
+static struct kube_call *start_list(struct observe_run *run, enum kube_resource resource, const char *query)
 {
-	run->done[which] = false;
-	run->paths[which] = path;
-	run->calls[which] = (struct kube_call){ .method = KUBE_GET, .path = path };
-	kube_client_start(run->client, &run->calls[which], run->options->deadline_ms, on_call_done, run);
-}
-
-static void start_budgets(struct observe_run *run, int which, const char *api)
-{
-	start_call(run, which, kube_path(api, run->options->namespace_name, "poddisruptionbudgets", NULL));
+	return kube_batch_get(&run->batch, kube_list_path(resource, run->options->namespace_name, query));
 }
 
 static void on_call_done(void *context, struct kube_call *call)
 {
 	struct observe_run *run = context;
 
-	run->done[call - run->calls] = true;
-	if (call == &run->calls[CALL_BUDGETS] && call->err.kind == ERR_NOT_FOUND) /* before Kubernetes 1.21 */
-		start_budgets(run, CALL_BUDGETS_BETA, "/apis/policy/v1beta1");
+	if (call != run->budgets || call->err.kind != ERR_NOT_FOUND || run->old_policy)
+		return;
+	run->old_policy = true;
+	run->budgets = start_list(run, KUBE_BUDGETS_BETA, NULL);
 }
 
-static void release_call(struct observe_run *run, int which)
+static int wait_for_set_and_pods(struct observe_run *run, struct err *err)
 {
-	kube_client_cancel(run->client, &run->calls[which]);
-	kube_call_release(&run->calls[which]);
-	replace_string(&run->paths[which], NULL);
-}
-
-static bool set_and_pods_done(void *context)
-{
-	const struct observe_run *run = context;
-
-	return run->done[CALL_SET] && run->done[CALL_PODS];
-}
-
-static bool all_done(void *context)
-{
-	const struct observe_run *run = context;
-
-	for (int i = 0; i < CALLS; i++)
-		if (!run->done[i])
-			return false;
-	return true;
-}
-
-static int wait_for(struct observe_run *run, bool (*is_done)(void *context), struct err *err)
-{
-	/* Each call ends at the deadline by itself, with an error that names it. */
-	return loop_run(kube_client_loop(run->client), is_done, run, CLOCK_NEVER, err);
+	return kube_batch_wait_for(&run->batch, run->set, err) < 0 ? -1
+	                                                           : kube_batch_wait_for(&run->batch, run->pods, err);
 }
 
 static void start_set(struct observe_run *run)
 {
-	_cleanup_free_ char *resource = xasprintf("%ss", kube_workload_word(run->workload));
+	static const enum kube_resource resources[] = {
+		[KUBE_STATEFULSET] = KUBE_STATEFULSETS,
+		[KUBE_DEPLOYMENT] = KUBE_DEPLOYMENTS,
+		[KUBE_DAEMONSET] = KUBE_DAEMONSETS,
+	};
 
-	start_call(run, CALL_SET, kube_path("/apis/apps/v1", run->options->namespace_name, resource, run->name));
+	run->set = kube_batch_get(&run->batch,
+	                          kube_object_path(resources[run->workload], run->options->namespace_name, run->name));
 }
 
 /* The ConfigMap of a cluster that deploy made. Whether this is one is known only with the StatefulSet. */
@@ -127,35 +103,27 @@ static void start_config(struct observe_run *run)
 {
 	_cleanup_free_ char *name = xasprintf("%s-server", run->name);
 
-	start_call(run, CALL_CONFIG, kube_path("/api/v1", run->options->namespace_name, "configmaps", name));
+	run->config =
+	    kube_batch_get(&run->batch, kube_object_path(KUBE_CONFIGMAPS, run->options->namespace_name, name));
 }
 
 static void start_all(struct observe_run *run)
 {
-	const char *namespace_name = run->options->namespace_name;
-	_cleanup_free_ char *pods = xasprintf("pods?limit=%d", PODS_AT_ONCE);
-
 	start_set(run);
-	start_call(run, CALL_PODS, kube_path("/api/v1", namespace_name, pods, NULL));
-	start_call(run, CALL_CLAIMS,
-	           kube_path("/api/v1", namespace_name, "persistentvolumeclaims?limit=" CLAIMS_AT_ONCE, NULL));
-	start_budgets(run, CALL_BUDGETS, "/apis/policy/v1");
-	run->done[CALL_BUDGETS_BETA] = true;
+	run->pods = start_list(run, KUBE_PODS, "limit=" PODS_AT_ONCE);
+	run->claims = start_list(run, KUBE_CLAIMS, "limit=" CLAIMS_AT_ONCE);
+	run->budgets = start_list(run, KUBE_BUDGETS, NULL);
 	if (run->options->wants & OBSERVE_AUTOPILOT)
 		start_config(run);
-	else
-		run->done[CALL_CONFIG] = true;
 	if (run->options->wants & OBSERVE_SCHEDULE)
-		start_call(run, CALL_SCHEDULES, kube_path("/apis/batch/v1", namespace_name, SCHEDULES, NULL));
-	else
-		run->done[CALL_SCHEDULES] = true;
+		run->schedules = start_list(run, KUBE_CRONJOBS, SCHEDULES);
 }
 
 /* ----------------------------------------------------------------------------------- from JSON to state */
 
 static int take_set(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	struct kube_call *call = &run->calls[CALL_SET];
+	struct kube_call *call = run->set;
 
 	if (err_is_set(&call->err))
 		return err_move(err, &call->err);
@@ -181,10 +149,8 @@ static bool belongs_to(const struct kube_pod *pod, const struct kube_statefulset
 
 static struct server *add_server(struct cluster_state *state)
 {
-	struct server *server;
+	struct server *server = ARRAY_PUSH(state->servers, state->server_count);
 
-	state->servers = xreallocarray(state->servers, state->server_count + 1, sizeof(*state->servers));
-	server = &state->servers[state->server_count++];
 	*server = (struct server){
 		.ordinal = -1, .pod = KUBE_POD_INIT, .agent = AGENT_SETTINGS_INIT, .view = AGENT_VIEW_INIT
 	};
@@ -270,25 +236,226 @@ static void sort_servers(struct cluster_state *state, size_t first)
 		qsort(servers, count, sizeof(*servers), compare_servers);
 }
 
+static bool mounts(const cJSON *pod, const char *claim_name)
+{
+	const cJSON *volumes = json_at(pod, "spec.volumes"), *volume;
+
+	cJSON_ArrayForEach (volume, volumes)
+		if (str_equal(json_string_at(volume, "persistentVolumeClaim.claimName"), claim_name))
+			return true;
+	return false;
+}
+
+/* Another pod than the servers' that mounts the claim, for example for a backup. NULL: there is none. */
+static const char *find_user(const cJSON *pods, const struct cluster_state *state, const char *claim_name)
+{
+	const cJSON *items = json_get(pods, "items"), *item;
+
+	cJSON_ArrayForEach (item, items) {
+		const char *name = mounts(item, claim_name) ? json_string_at(item, "metadata.name") : NULL;
+		const struct server *server = name ? cluster_state_server_by_name(state, name) : NULL;
+
+		if (name && !(server && server->has_pod))
+			return name;
+	}
+	return NULL;
+}
+
+/* call has listed the claims of the namespace, and pods its pods. */
+static void take_claims(struct kube_call *call, const cJSON *pods, struct cluster_state *state)
+{
+	const cJSON *items, *item;
+
+	if (err_is_set(&call->err)) {
+		err_move(&state->claims_err, &call->err);
+		return;
+	}
+	if (kube_list_items(call->json, &items, &state->claims_err) < 0)
+		return;
+	if (!str_is_empty(json_string_at(call->json, "metadata.continue"))) {
+		err_set(&state->claims_err, ERR_TOO_LARGE, "the namespace has more than " CLAIMS_AT_ONCE " claims");
+		return;
+	}
+	cJSON_ArrayForEach (item, items) {
+		struct kube_claim claim = KUBE_CLAIM_INIT;
+
+		if (kube_claim_decode(item, &claim, &state->claims_err) < 0) {
+			kube_claim_release(&claim);
+			return;
+		}
+		if (!cluster_state_claim_pod(state, claim.name)) {
+			kube_claim_release(&claim);
+			continue;
+		}
+		claim.mounted_by = xstrdup_null(find_user(pods, state, claim.name));
+		*ARRAY_PUSH(state->claims, state->claim_count) = claim;
+	}
+	state->claims_known = true;
+}
+
 static void take_budget(struct observe_run *run, struct cluster_state *state)
 {
-	bool old_policy = run->calls[CALL_BUDGETS].err.kind == ERR_NOT_FOUND;
-	struct kube_call *call = &run->calls[old_policy ? CALL_BUDGETS_BETA : CALL_BUDGETS];
+	struct kube_call *call = run->budgets;
 	const struct pdb_input input = {
 		.budgets = call->json,
-		.old_policy = old_policy,
-		.pods = run->calls[CALL_PODS].json,
-		.template_labels = json_at(run->calls[CALL_SET].json, "spec.template.metadata.labels"),
+		.old_policy = run->old_policy,
+		.pods = run->pods->json,
+		.template_labels = json_at(run->set->json, "spec.template.metadata.labels"),
 	};
 
-	state->budget.old_policy = old_policy;
+	state->budget.old_policy = run->old_policy;
 	if (err_is_set(&call->err))
 		err_move(&state->budget.err, &call->err);
 	else
 		pdb_find(&input, state);
 }
 
+/* ------------------------------------------------------------------------------ the agents' settings */
+
+static void add_missing_maps(const struct agent_settings *agent, struct strv *names)
+{
+	for (size_t i = 0; i < agent->missing.count; i++)
+		strv_add_once(names, agent->missing.items[i]);
+}
+
+/* Adds the ConfigMaps that may have more configuration to names. */
+static void read_settings(struct cluster_state *state, const cJSON *config_maps, struct strv *names)
+{
+	agent_settings_release(&state->agent);
+	agent_settings_of_set(&state->set, config_maps, &state->agent);
+	add_missing_maps(&state->agent, names);
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
+
+		if (!server->has_pod)
+			continue;
+		agent_settings_release(&server->agent);
+		agent_settings_of_pod(&server->pod, config_maps, &server->agent);
+		server->container = server->agent.container;
+		add_missing_maps(&server->agent, names);
+	}
+}
+
+/* Reads ConfigMaps if they may have more, but not for a set that deploy made, whose pods have enough. */
+static int read_agents(struct observe_run *run, struct cluster_state *state, struct err *err)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT, rest = STRV_INIT;
+
+	read_settings(state, run->maps.list, &names);
+	if (names.count == 0 || str_equal(state->set.managed_by, MANIFEST_MANAGED_BY))
+		return 0;
+	if (config_maps_read(run->client, state->namespace_name, &names, run->options->deadline_ms, &run->maps, err) <
+	    0)
+		return -1;
+	read_settings(state, run->maps.list, &rest);
+	return 0;
+}
+
+enum answer { ANSWER_NONE, ANSWER_CLIENT, ANSWER_SERVER };
+
+static enum answer answer_of(const struct server *server)
+{
+	if (server->view.is_other_agent)
+		return server->agent.kind == AGENT_SERVER ? ANSWER_NONE : ANSWER_CLIENT;
+	if (!server->view.self_known)
+		return ANSWER_NONE;
+	return server->view.self.is_server ? ANSWER_SERVER : ANSWER_CLIENT;
+}
+
+/* The agents' answers count; if no agent answered, their configuration does. */
+static bool are_clients(const struct cluster_state *state)
+{
+	size_t clients = 0;
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		enum answer answer = answer_of(&state->servers[i]);
+
+		if (answer == ANSWER_SERVER)
+			return false;
+		clients += answer == ANSWER_CLIENT;
+	}
+	return clients > 0 || (state->agent.kind == AGENT_CLIENT && !discover_is_labelled(&state->set));
+}
+
+static int refuse_clients(const struct cluster_state *state, struct err *err)
+{
+	if (!are_clients(state))
+		return 0;
+	err_set(err, ERR_NOT_FOUND, "StatefulSet \"%s\" runs Consul client agents, not servers", state->set.name);
+	return printed_hint(err, cluster_state_target(state),
+	                    "choose the StatefulSet of the servers with -n NAMESPACE and --name NAME; kubectl get "
+	                    "statefulsets -A {context} shows all");
+}
+
 /* ------------------------------------------------------------------------------------------ asking the servers */
+
+/* -1, with the reason: the server cannot be asked now. */
+static int cannot_ask(const struct server *server, struct err *err)
+{
+	if (!server->has_pod)
+		return err_set(err, ERR_NOT_FOUND, "there is no pod %s", server->name);
+	if (!server->container)
+		return err_set(err, ERR_FAILED,
+		               "pod %s has several containers, and it is not known which one runs Consul",
+		               server->name);
+	if (!str_equal(server->pod.phase, "Running"))
+		return err_set(err, ERR_UNAVAILABLE, "pod %s is %s", server->name,
+		               server->pod.phase ? server->pod.phase : "in no phase");
+	if (!server->container->running)
+		return err_set(err, ERR_UNAVAILABLE, "container %s of pod %s is not running%s%s",
+		               server->container->name, server->name, server->container->waiting_reason ? ": " : "",
+		               server->container->waiting_reason ? server->container->waiting_reason : "");
+	return 0;
+}
+
+/* With TLS, the servers of deploy keep their plain port on the loopback address. */
+static uint16_t plain_port_of(const struct cluster_state *state, const struct server *server)
+{
+	return str_equal(cluster_state_set_of(state, server)->managed_by, MANIFEST_MANAGED_BY) ? PORT_HTTP : 0;
+}
+
+/* The servers from index first on that can be asked; the views of the others get the reason. A new array. */
+static struct query_target *targets_of(struct cluster_state *state, size_t first, size_t *ret_count)
+{
+	struct query_target *targets = xcalloc(state->server_count, sizeof(*targets));
+
+	*ret_count = 0;
+	for (size_t i = first; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
+
+		if (cannot_ask(server, &server->view.members_err) < 0) {
+			err_copy(&server->view.peers_err, &server->view.members_err);
+			err_copy(&server->view.self_err, &server->view.members_err);
+			continue;
+		}
+		targets[(*ret_count)++] = (struct query_target){ .pod = &server->pod,
+			                                         .container = server->container,
+			                                         .agent = &server->agent,
+			                                         .plain_port = plain_port_of(state, server),
+			                                         .view = &server->view };
+	}
+	return targets;
+}
+
+static int find_token(void *context, struct err *err)
+{
+	const struct observe_run *run = context;
+	struct access *access = run->options->access;
+	struct cluster_state *state = run->state;
+
+	if (!access)
+		return 0;
+	if (access_find_token(access, run->client, state->namespace_name, &state->set, &state->owner,
+	                      run->options->deadline_ms, err) < 0)
+		return -1;
+	if (access->given)
+		state->token.source = TOKEN_GIVEN;
+	else if (access->found)
+		state->token.source = TOKEN_FOUND;
+	else
+		err_copy(&state->token.err, &access->err);
+	return 0;
+}
 
 /* The server that reports itself as leader, whether the others agree or not. */
 static const struct server *find_leader(const struct cluster_state *state)
@@ -314,22 +481,15 @@ static int query_autopilot(struct observe_run *run, struct cluster_state *state,
 	return 0;
 }
 
-/* The pods that the set's selector selects. */
-static char *pods_path(const struct observe_run *run, const struct kube_statefulset *set)
-{
-	_cleanup_buf_ struct buf query = BUF_TEXT;
+/* ---------------------------------------------------------------------------------- finding the pods */
 
-	buf_adds(&query, "pods?labelSelector=");
-	buf_add_url(&query, set->selector ? set->selector : "");
-	return kube_path("/api/v1", run->options->namespace_name, buf_text(&query), NULL);
-}
-
-/* The namespace has more pods than one list: lists only those of the set. */
-static int list_pods_again(struct observe_run *run, const struct kube_statefulset *set, struct err *err)
+/* For a namespace that has more pods than one list. */
+static int list_pods_of(struct observe_run *run, const struct kube_statefulset *set, struct kube_call **ret_call,
+                        struct err *err)
 {
-	release_call(run, CALL_PODS);
-	start_call(run, CALL_PODS, pods_path(run, set));
-	return wait_for(run, set_and_pods_done, err);
+	*ret_call =
+	    kube_batch_get(&run->batch, kube_selector_path(KUBE_PODS, run->options->namespace_name, set->selector));
+	return kube_batch_wait_for(&run->batch, *ret_call, err) < 0 ? -1 : err_move(err, &(*ret_call)->err);
 }
 
 /* ret_other: the workload that runs the servers, if no StatefulSet has the wanted name; else empty. */
@@ -343,46 +503,40 @@ static int find_set(struct observe_run *run, struct workload *ret_other, struct 
 		                        .deadline_ms = options->deadline_ms,
 		                        .maps = &run->maps };
 
-	if (wait_for(run, set_and_pods_done, err) < 0)
+	if (wait_for_set_and_pods(run, err) < 0)
 		return -1;
-	if (run->calls[CALL_SET].err.kind != ERR_NOT_FOUND)
+	if (run->set->err.kind != ERR_NOT_FOUND)
 		return 0;
-	input.pods = run->calls[CALL_PODS].json;
+	input.pods = run->pods->json;
 	if (discover_in_namespace(run->client, &input, ret_other, err) < 0)
 		return -1;
 	run->name = ret_other->name;
 	run->workload = ret_other->kind;
-	release_call(run, CALL_SET);
 	start_set(run);
-	if (run->options->wants & OBSERVE_AUTOPILOT) {
-		release_call(run, CALL_CONFIG);
+	if (run->config) {
+		kube_batch_give_up(&run->batch, run->config);
 		start_config(run);
 	}
-	return wait_for(run, set_and_pods_done, err);
-}
-
-static int read_agents(struct observe_run *run, struct cluster_state *state, struct err *err)
-{
-	return agents_read(run->client, state, &run->maps, run->options->deadline_ms, err);
+	return wait_for_set_and_pods(run, err);
 }
 
 static int observe_pods(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	struct kube_call *call = &run->calls[CALL_PODS];
-
 	/* Kubernetes' timestamps are by the API server's clock; this machine's may be hours wrong. */
-	state->taken_at = run->calls[CALL_SET].answered_at;
+	state->taken_at = run->set->answered_at;
 	if (state->taken_at <= 0)
 		state->taken_at = clock_wall_s();
 	if (take_set(run, state, err) < 0)
 		return -1;
-	state->mounts_unknown =
-	    !err_is_set(&call->err) && !str_is_empty(json_string_at(call->json, "metadata.continue"));
-	if (state->mounts_unknown && list_pods_again(run, &state->set, err) < 0)
+	if (err_move(err, &run->pods->err) < 0)
 		return -1;
-	if (err_is_set(&call->err))
-		return err_move(err, &call->err);
-	if (take_pods(call->json, state, NULL, err) < 0 || add_missing(state, NULL, err) < 0)
+	state->mounts_unknown = !str_is_empty(json_string_at(run->pods->json, "metadata.continue"));
+	if (state->mounts_unknown) {
+		kube_call_release(run->pods);
+		if (list_pods_of(run, &state->set, &run->pods, err) < 0)
+			return -1;
+	}
+	if (take_pods(run->pods->json, state, NULL, err) < 0 || add_missing(state, NULL, err) < 0)
 		return -1;
 	sort_servers(state, 0);
 	return read_agents(run, state, err);
@@ -390,53 +544,38 @@ static int observe_pods(struct observe_run *run, struct cluster_state *state, st
 
 /* ---------------------------------------------------------------------------- a cluster in several sets */
 
-static int list_pods_of(struct observe_run *run, const struct kube_statefulset *set, struct kube_call *ret_call,
-                        struct err *err)
-{
-	_cleanup_free_ char *path = pods_path(run, set);
-	int status;
-
-	*ret_call = (struct kube_call){ .method = KUBE_GET, .path = path };
-	status = kube_client_perform(run->client, ret_call, 1, run->options->deadline_ms, err);
-	ret_call->path = NULL;
-	return status == 0 ? err_move(err, &ret_call->err) : -1;
-}
-
 static int add_servers_of(struct observe_run *run, const struct kube_statefulset *other, struct cluster_state *state,
                           struct err *err)
 {
-	struct kube_call call = { 0 };
+	struct kube_call *pods = run->pods;
 	size_t first = state->server_count;
-	int status = 0;
 
-	if (state->mounts_unknown)
-		status = list_pods_of(run, other, &call, err);
-	if (status == 0)
-		status = take_pods(call.json ? call.json : run->calls[CALL_PODS].json, state, other, err);
-	kube_call_release(&call);
-	if (status == 0)
-		status = add_missing(state, other, err);
+	if ((state->mounts_unknown && list_pods_of(run, other, &pods, err) < 0) ||
+	    take_pods(pods->json, state, other, err) < 0 || add_missing(state, other, err) < 0)
+		return -1;
 	sort_servers(state, first);
-	return status;
+	return 0;
 }
 
 static int add_other_servers(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	size_t first = state->server_count;
+	_cleanup_free_ struct query_target *targets = NULL;
+	size_t first = state->server_count, count;
 
 	for (size_t i = 0; i < state->other_count; i++)
 		if (add_servers_of(run, &state->others[i], state, err) < 0)
 			return -1;
 	if (read_agents(run, state, err) < 0)
 		return -1;
-	return targets_ask(run->client, state, first, run->options->access, run->options->deadline_ms, err);
+	targets = targets_of(state, first, &count);
+	return query_servers(run->client, targets, count, run->options->access, run->options->deadline_ms, err);
 }
 
 /* Without the right to list StatefulSets, the state has only the servers of one. */
 static int observe_others(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", run->options->namespace_name, "statefulsets", NULL);
-	const cJSON *pods = run->calls[CALL_PODS].json;
+	_cleanup_free_ char *path = kube_list_path(KUBE_STATEFULSETS, run->options->namespace_name, NULL);
+	const cJSON *pods = run->pods->json;
 	_cleanup_json_ cJSON *sets = NULL;
 
 	if (!siblings_may_exist(state))
@@ -458,6 +597,11 @@ static void begin(struct observe_run *run, struct kube_client *client, struct ob
 	*run = (struct observe_run){ .client = client,
 		                     .options = options,
 		                     .name = options->name ? options->name : OBSERVE_DEFAULT_NAME,
+		                     .batch = { .client = client,
+		                                .deadline_ms = options->deadline_ms,
+		                                .done = on_call_done,
+		                                .context = run },
+		                     .diagnostics = KUBE_BATCH(client, options->deadline_ms),
 		                     .other = WORKLOAD_INIT,
 		                     .state = cluster->state,
 		                     .err = &cluster->err };
@@ -466,25 +610,31 @@ static void begin(struct observe_run *run, struct kube_client *client, struct ob
 	start_all(run);
 }
 
-/* Everything that the tunnels to the servers need. */
-static int prepare(struct observe_run *run, struct cluster_state *state, struct err *err)
+static void start_diagnostics(struct observe_run *run, const struct cluster_state *state)
 {
-	const struct observe_options *options = run->options;
+	recent_logs_request(&run->diagnostics, state);
+	certificates_request(&run->diagnostics, state, run->set->json);
+}
 
-	if (find_set(run, &run->other, err) < 0 || observe_pods(run, state, err) < 0)
+/* The servers' answers may have led to other StatefulSets, and may name other files. */
+static int finish_diagnostics(struct observe_run *run, struct cluster_state *state, struct err *err)
+{
+	start_diagnostics(run, state);
+	if (kube_batch_wait_until(&run->diagnostics, clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
 		return -1;
-	if (options->wants & OBSERVE_DIAGNOSTICS)
-		run->reading =
-		    logs_and_certs_start(run->client, state, run->calls[CALL_SET].json, options->deadline_ms);
+	recent_logs_take(&run->diagnostics, state);
+	certificates_take(&run->diagnostics, state, run->set->json);
 	return 0;
 }
 
-static int find_token(void *context, struct err *err)
+/* Everything that the tunnels to the servers need. */
+static int prepare(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	const struct observe_run *run = context;
-	const struct observe_options *options = run->options;
-
-	return targets_find_token(run->client, run->state, options->access, options->deadline_ms, err);
+	if (find_set(run, &run->other, err) < 0 || observe_pods(run, state, err) < 0)
+		return -1;
+	if (run->options->wants & OBSERVE_DIAGNOSTICS)
+		start_diagnostics(run, state);
+	return 0;
 }
 
 /* Of all clusters. A silent server of one must not use up the time that the others need after this. */
@@ -514,30 +664,31 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 {
 	const struct observe_options *options = run->options;
 
-	if (agents_check(state, err) < 0 || observe_others(run, state, err) < 0)
+	if (refuse_clients(state, err) < 0 || observe_others(run, state, err) < 0)
 		return -1;
 	if (state->other_count + 1 < run->other.sets)
 		return err_move(err, &run->other.otherwise);
 	if (((options->wants & OBSERVE_AUTOPILOT) && query_autopilot(run, state, err) < 0) ||
-	    wait_for(run, all_done, err) < 0 || logs_and_certs_finish(run->reading, state, err) < 0 ||
+	    kube_batch_wait(&run->batch, err) < 0 ||
+	    ((options->wants & OBSERVE_DIAGNOSTICS) && finish_diagnostics(run, state, err) < 0) ||
 	    pod_references_finish(&run->needs, state, err) < 0)
 		return -1;
-	claims_read(&run->calls[CALL_CLAIMS], run->calls[CALL_PODS].json, state);
+	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);
-	cronjob_read(run->calls[CALL_SCHEDULES].json, state->set.name, &state->schedule);
+	if (run->schedules)
+		cronjob_read(run->schedules->json, state->set.name, &state->schedule);
 	if (options->wants & OBSERVE_AUTOPILOT)
-		expect_read(state, &run->calls[CALL_CONFIG], find_leader(state), &state->expect);
+		expect_read(state, run->config, find_leader(state), &state->expect);
 	return pv_node_find(run->client, state, options->deadline_ms, err);
 }
 
 static void end(struct observe_run *run)
 {
-	logs_and_certs_free(run->reading);
+	kube_batch_release(&run->diagnostics);
 	config_maps_release(&run->maps);
 	pod_references_release(&run->needs);
 	workload_release(&run->other);
-	for (int i = 0; i < CALLS; i++)
-		release_call(run, i);
+	kube_batch_release(&run->batch);
 }
 
 void observe_all(struct kube_client *client, struct observed *clusters, size_t count)

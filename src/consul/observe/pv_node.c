@@ -1,5 +1,6 @@
 #include "pv_node.h"
 
+#include "kube/rest/resource.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -59,13 +60,12 @@ static void take_nodes(const cJSON *nodes, struct kube_claim *claim)
 
 static int find_node(struct kube_client *client, struct kube_claim *claim, int64_t deadline_ms, struct err *err)
 {
-	_cleanup_buf_ struct buf volume_path = BUF_TEXT, nodes_path = BUF_TEXT;
+	_cleanup_free_ char *volume_path = kube_object_path(KUBE_VOLUMES, NULL, claim->volume);
+	_cleanup_buf_ struct buf nodes_path = BUF_TEXT;
 	_cleanup_json_ cJSON *volume = NULL, *nodes = NULL;
 	_cleanup_free_ char *selector = NULL;
 
-	buf_adds(&volume_path, "/api/v1/persistentvolumes/");
-	buf_add_url(&volume_path, claim->volume);
-	if (kube_get_optional(client, buf_text(&volume_path), deadline_ms, &volume, err) < 0)
+	if (kube_get_optional(client, volume_path, deadline_ms, &volume, err) < 0)
 		return -1;
 	selector = pv_node_selector(volume);
 	if (!selector)

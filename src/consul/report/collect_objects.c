@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "kube/rest/batch.h"
 #include "util/buf.h"
 #include "util/json.h"
 
@@ -14,11 +15,8 @@ enum step { STEP_OWN, STEP_NAMED, STEP_EVENTS };
 struct collect_run;
 
 struct kind {
-	const char *group;
-	const char *resource;
-	const char *kind;
+	enum kube_resource resource;
 	enum step step;
-	bool is_global;
 	/* Either the names of its objects, which must exist, or which objects of the list belong to the cluster. */
 	void (*find_names)(const struct collect_run *run, struct strv *names);
 	bool (*belongs)(const struct collect_run *run, const cJSON *object);
@@ -181,20 +179,20 @@ static bool is_event(const struct collect_run *run, const cJSON *object)
 
 /* clang-format off */
 static const struct kind kinds[] = {
-	[KIND_SETS] =        { "/apis/apps/v1", "statefulsets", "StatefulSet", STEP_OWN, .find_names = find_sets },
-	[KIND_DEPLOYMENTS] = { "/apis/apps/v1", "deployments", "Deployment", STEP_OWN, .find_names = find_deployments },
-	[KIND_DAEMONSETS] =  { "/apis/apps/v1", "daemonsets", "DaemonSet", STEP_OWN, .find_names = find_daemonsets },
-	[KIND_PODS] =        { "/api/v1", "pods", "Pod", STEP_OWN, .find_names = find_pods },
-	[KIND_CLAIMS] =      { "/api/v1", "persistentvolumeclaims", "PersistentVolumeClaim", STEP_OWN, .belongs = is_claim },
-	[KIND_SECRETS] =     { "/api/v1", "secrets", "Secret", STEP_NAMED, .find_names = find_secrets },
-	[KIND_EVENTS] =      { "/api/v1", "events", "Event", STEP_EVENTS, .belongs = is_event },
-	{ "/api/v1", "configmaps", "ConfigMap", STEP_NAMED, .find_names = find_config_maps },
-	{ "/api/v1", "services", "Service", STEP_NAMED, .belongs = is_service },
-	{ "/api/v1", "nodes", "Node", STEP_NAMED, .is_global = true, .find_names = find_nodes },
-	{ "/api/v1", "persistentvolumes", "PersistentVolume", STEP_NAMED, .is_global = true, .find_names = find_volumes },
-	{ "/apis/policy/v1", "poddisruptionbudgets", "PodDisruptionBudget", STEP_NAMED, .belongs = is_budget },
-	{ "/apis/networking.k8s.io/v1", "networkpolicies", "NetworkPolicy", STEP_NAMED, .belongs = is_network_policy },
-	{ "/apis/batch/v1", "cronjobs", "CronJob", STEP_NAMED, .belongs = is_schedule },
+	[KIND_SETS] =        { KUBE_STATEFULSETS, STEP_OWN, .find_names = find_sets },
+	[KIND_DEPLOYMENTS] = { KUBE_DEPLOYMENTS, STEP_OWN, .find_names = find_deployments },
+	[KIND_DAEMONSETS] =  { KUBE_DAEMONSETS, STEP_OWN, .find_names = find_daemonsets },
+	[KIND_PODS] =        { KUBE_PODS, STEP_OWN, .find_names = find_pods },
+	[KIND_CLAIMS] =      { KUBE_CLAIMS, STEP_OWN, .belongs = is_claim },
+	[KIND_SECRETS] =     { KUBE_SECRETS, STEP_NAMED, .find_names = find_secrets },
+	[KIND_EVENTS] =      { KUBE_EVENTS, STEP_EVENTS, .belongs = is_event },
+	{ KUBE_CONFIGMAPS, STEP_NAMED, .find_names = find_config_maps },
+	{ KUBE_SERVICES, STEP_NAMED, .belongs = is_service },
+	{ KUBE_NODES, STEP_NAMED, .find_names = find_nodes },
+	{ KUBE_VOLUMES, STEP_NAMED, .find_names = find_volumes },
+	{ KUBE_BUDGETS, STEP_NAMED, .belongs = is_budget },
+	{ KUBE_NETWORK_POLICIES, STEP_NAMED, .belongs = is_network_policy },
+	{ KUBE_CRONJOBS, STEP_NAMED, .belongs = is_schedule },
 };
 /* clang-format on */
 
@@ -204,28 +202,23 @@ _Static_assert(ARRAY_SIZE(kinds) == KINDS, "each kind has an array of objects");
 
 /* The requests of one step. */
 struct requests {
-	struct strv paths;
+	struct kube_batch batch;
 	struct strv titles; /* "configmaps/consul-server" */
 	size_t *kinds;
+	size_t count;
 };
 
 static void add_request(const struct collect_run *run, struct requests *requests, size_t index, const char *name)
 {
-	const struct kind *kind = &kinds[index];
-	bool is_old = run->state->budget.old_policy && kind->belongs == is_budget;
-	struct buf path = BUF_TEXT;
+	const char *namespace_name = run->cluster->namespace_name;
+	enum kube_resource resource = kinds[index].resource;
 
-	requests->kinds = xreallocarray(requests->kinds, requests->paths.count + 1, sizeof(*requests->kinds));
-	requests->kinds[requests->paths.count] = index;
-	strv_addf(&requests->titles, "%s%s%s", kind->resource, name ? "/" : "", name ? name : "");
-	if (!kind->is_global) {
-		strv_take(&requests->paths, kube_path(is_old ? "/apis/policy/v1beta1" : kind->group,
-		                                      run->cluster->namespace_name, kind->resource, name));
-		return;
-	}
-	buf_addf(&path, "%s/%s/", kind->group, kind->resource);
-	buf_add_url(&path, name ? name : "");
-	strv_take(&requests->paths, buf_detach(&path));
+	if (resource == KUBE_BUDGETS && run->state->budget.old_policy)
+		resource = KUBE_BUDGETS_BETA;
+	*ARRAY_PUSH(requests->kinds, requests->count) = index;
+	strv_addf(&requests->titles, "%s%s%s", kube_resource_type(resource)->plural, name ? "/" : "", name ? name : "");
+	kube_batch_get(&requests->batch, name ? kube_object_path(resource, namespace_name, name)
+	                                      : kube_list_path(resource, namespace_name, NULL));
 }
 
 static void add_requests(const struct collect_run *run, struct requests *requests, size_t index)
@@ -244,9 +237,9 @@ static void add_requests(const struct collect_run *run, struct requests *request
 /* The items of a list have no kind. */
 static void keep(struct collect_run *run, size_t index, const cJSON *object)
 {
-	const char *group = kinds[index].group;
-	cJSON *copy = json_object("apiVersion", json_string(strchr(group + 1, '/') + 1), "kind",
-	                          json_string(kinds[index].kind), NULL);
+	const struct kube_resource_type *type = kube_resource_type(kinds[index].resource);
+	cJSON *copy = json_object("apiVersion", json_string(strchr(type->api + 1, '/') + 1), "kind",
+	                          json_string(type->kind), NULL);
 
 	for (const cJSON *item = object->child; item; item = item->next)
 		if (item->string)
@@ -278,23 +271,16 @@ static void take(struct collect_run *run, size_t index, const char *title, const
 static int read_step(struct collect_run *run, enum step step, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
-	struct requests requests = { 0 };
-	_cleanup_free_ struct kube_call *calls = NULL;
+	struct requests requests = { .batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, GRACE_MS)) };
 	int status;
 
 	for (size_t i = 0; i < KINDS; i++)
 		if (kinds[i].step == step)
 			add_requests(run, &requests, i);
-	calls = xcalloc(requests.paths.count, sizeof(*calls));
-	for (size_t i = 0; i < requests.paths.count; i++)
-		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = requests.paths.items[i] };
-	status =
-	    kube_client_perform(cluster->client, calls, requests.paths.count, cluster_deadline(cluster, GRACE_MS), err);
-	for (size_t i = 0; i < requests.paths.count; i++) {
-		take(run, requests.kinds[i], requests.titles.items[i], &calls[i]);
-		kube_call_release(&calls[i]);
-	}
-	strv_release(&requests.paths);
+	status = kube_batch_wait(&requests.batch, err);
+	for (size_t i = 0; i < requests.count; i++)
+		take(run, requests.kinds[i], requests.titles.items[i], requests.batch.calls[i]);
+	kube_batch_release(&requests.batch);
 	strv_release(&requests.titles);
 	free(requests.kinds);
 	return status;
@@ -348,7 +334,7 @@ static void add_files(struct collect_run *run)
 {
 	add_events(run->archive, run->objects[KIND_EVENTS]);
 	for (size_t i = 0; i < KINDS; i++) {
-		_cleanup_free_ char *name = xasprintf("%s.yaml", kinds[i].resource);
+		_cleanup_free_ char *name = xasprintf("%s.yaml", kube_resource_type(kinds[i].resource)->plural);
 
 		if (i == KIND_EVENTS || !run->objects[i]->child)
 			continue;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "consul/model/labels.h"
+#include "kube/rest/patch.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -171,7 +172,7 @@ cJSON *partition_restore_patch(const cJSON *set, const struct owner *known, bool
 
 static char *path_of(const struct consul_cluster *cluster)
 {
-	return kube_path("/apis/apps/v1", cluster->namespace_name, "statefulsets", cluster_name(cluster));
+	return kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, cluster_name(cluster));
 }
 
 static int get_set(const struct consul_cluster *cluster, cJSON **ret_set, struct err *err)
@@ -181,18 +182,17 @@ static int get_set(const struct consul_cluster *cluster, cJSON **ret_set, struct
 	return kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_MS), ret_set, err);
 }
 
-/* Takes patch. A conflict is no failure: the caller reads the object again. */
-static int send_patch(const struct consul_cluster *cluster, cJSON *patch, struct err *err)
+/* Takes body. A conflict is no failure: the caller reads the object again. */
+static int send_patch(const struct consul_cluster *cluster, cJSON *body, struct err *err)
 {
-	_cleanup_free_ char *object = path_of(cluster), *body = json_text_take(patch);
-	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY, object);
-	_cleanup_(kube_call_release) struct kube_call call = {
-		.method = KUBE_PATCH, .path = path, .content_type = "application/merge-patch+json", .body = body
-	};
+	_cleanup_free_ char *path = path_of(cluster);
+	struct kube_patch patch = { .path = path, .manager = MANIFEST_MANAGED_BY };
+	_cleanup_json_ cJSON *unsent = body;
 
 	if (cluster_check_lease(cluster, err) < 0)
 		return -1;
-	if (kube_client_do(cluster->client, &call, cluster_deadline(cluster, REQUEST_MS), err) == 0)
+	patch.deadline_ms = cluster_deadline(cluster, REQUEST_MS);
+	if (kube_patch(cluster->client, &patch, TAKE(unsent), NULL, err) == 0)
 		return 0;
 	if (err->kind == ERR_FORBIDDEN)
 		printed_hint(

@@ -9,13 +9,12 @@
 #include <string.h>
 #include <time.h>
 
+#include "kube/rest/resource.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-#define GROUP "/apis/coordination.k8s.io/v1"
 
 /* One request. */
 #define CALL_MS ((int64_t)5000)
@@ -79,8 +78,8 @@ struct kube_lease *kube_lease_new(struct kube_client *client, const struct kube_
 	lease->holder = str_utf8(options->holder);
 	lease->duration_s = options->duration_s > 0 ? options->duration_s : KUBE_LEASE_DURATION_S;
 	lease->now_ms = options->now_ms ? options->now_ms : clock_monotonic_ms;
-	lease->list_path = kube_path(GROUP, options->namespace_name, "leases", NULL);
-	lease->path = kube_path(GROUP, options->namespace_name, "leases", options->name);
+	lease->list_path = kube_list_path(KUBE_LEASES, options->namespace_name, NULL);
+	lease->path = kube_object_path(KUBE_LEASES, options->namespace_name, options->name);
 	lease->timer = loop_timer_new(kube_client_loop(client), on_timer, lease);
 	return lease;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "kube/objects/objects.h"
+#include "kube/rest/resource.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -50,7 +51,7 @@ static void take_items(cJSON *list, const char *uid, struct revisions *revisions
 
 static char *page_path(const struct kube_statefulset *set, const char *token)
 {
-	_cleanup_free_ char *list = kube_path("/apis/apps/v1", set->namespace_name, "controllerrevisions", NULL);
+	_cleanup_free_ char *list = kube_list_path(KUBE_REVISIONS, set->namespace_name, NULL);
 	struct buf path = BUF_TEXT;
 
 	buf_addf(&path, "%s?limit=%d", list, KUBE_REVISIONS_PAGE);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "channel.h"
+#include "kube/rest/resource.h"
 #include "kube/stream/websocket.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -188,7 +189,7 @@ void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t
 	static const struct kube_websocket_events events = {
 		.on_open = on_open, .on_message = on_message, .on_drained = on_drained, .on_end = on_end
 	};
-	_cleanup_free_ char *pod = kube_path("/api/v1", exec->namespace_name, "pods", exec->pod);
+	_cleanup_free_ char *pod = kube_object_path(KUBE_PODS, exec->namespace_name, exec->pod);
 	_cleanup_free_ char *path =
 	    channel_path(pod, exec->container, exec->argv,
 	                 exec->input ? "stdin=true&stdout=true&stderr=true" : "stdout=true&stderr=true");

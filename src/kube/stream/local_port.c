@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "kube/rest/resource.h"
 #include "kube/stream/websocket.h"
 #include "portforward.h"
 #include "util/buf.h"
@@ -236,7 +237,7 @@ static void on_connection(void *context, int listener, int events)
 	link->next = forward->links;
 	forward->links = link;
 	portforward_init(&link->protocol, forward->port, 1);
-	pod = kube_path("/api/v1", forward->namespace_name, "pods", forward->pod);
+	pod = kube_object_path(KUBE_PODS, forward->namespace_name, forward->pod);
 	path = xasprintf("%s/portforward?ports=%u", pod, forward->port);
 	link->websocket = kube_websocket_open(forward->client, path, protocols, &websocket_events, link);
 	link_watch(link);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "channel.h"
+#include "kube/rest/resource.h"
 #include "kube/stream/websocket.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -169,7 +170,7 @@ static int pump(struct kube_client *client, struct session *session, struct err 
 		                                             .on_message = on_message,
 		                                             .on_end = on_end };
 	const struct kube_terminal_options *options = session->options;
-	_cleanup_free_ char *pod = kube_path("/api/v1", options->namespace_name, "pods", options->pod);
+	_cleanup_free_ char *pod = kube_object_path(KUBE_PODS, options->namespace_name, options->pod);
 	_cleanup_free_ char *path =
 	    channel_path(pod, options->container, options->argv, "stdin=true&stdout=true&tty=true");
 	int status;

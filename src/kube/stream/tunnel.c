@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "kube/rest/resource.h"
 #include "tunnel_connection.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -275,7 +276,7 @@ static void on_end(void *context, const struct err *err)
 static char *render_path(const struct kube_tunnel *tunnel)
 {
 	const struct kube_tunnel_options *options = &tunnel->options;
-	_cleanup_free_ char *pod = kube_path("/api/v1", options->namespace_name, "pods", options->pod);
+	_cleanup_free_ char *pod = kube_object_path(KUBE_PODS, options->namespace_name, options->pod);
 	struct buf path = BUF_TEXT;
 
 	buf_addf(&path, "%s/portforward", pod);

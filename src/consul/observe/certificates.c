@@ -1,0 +1,249 @@
+#include "certificates.h"
+
+#include <string.h>
+
+#include "consul/model/encryption.h"
+#include "kube/objects/secret.h"
+#include "util/json.h"
+#include "util/str.h"
+
+static size_t add_pair(struct tls_pair *pairs, size_t count, struct tls_pair added)
+{
+	if (!added.leaf && !added.authorities)
+		return count;
+	for (size_t i = 0; i < count; i++) {
+		if (!str_equal(pairs[i].leaf, added.leaf) || !str_equal(pairs[i].authorities, added.authorities))
+			continue;
+		pairs[i].uses |= added.uses;
+		return count;
+	}
+	pairs[count] = added;
+	return count + 1;
+}
+
+size_t tls_files_of(const struct server *server, struct tls_pair ret_pairs[static TLS_PORTS])
+{
+	const struct self *self = &server->view.self;
+	size_t count = 0;
+
+	/* Only the HTTP API tells the data directory, and with it the rest of the configuration. */
+	if (!self->data_dir)
+		return add_pair(
+		    ret_pairs, 0,
+		    (struct tls_pair){ server->agent.cert_file, server->agent.ca_file, 1u << CERT_USE_RPC });
+	for (unsigned int port = 0; port < TLS_PORTS; port++)
+		count = add_pair(ret_pairs, count,
+		                 (struct tls_pair){ self->cert_files[port], self->ca_files[port], 1u << port });
+	return count;
+}
+
+/* A handshake shows no intermediates here, and shows the certificate of RPC only if HTTPS uses the same files. */
+void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair *pair, const char *leaf_pem,
+                              const char *authorities_pem)
+{
+	static const char begin[] = "-----BEGIN CERTIFICATE";
+	const unsigned int both = 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS;
+	const char *first = strstr(leaf_pem, begin);
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	_cleanup_free_ char *fingerprint = NULL;
+
+	if ((pair->uses & both) != both || !first || strstr(first + 1, begin) ||
+	    certificate_fingerprint(leaf_pem, &fingerprint, &unreadable) < 0)
+		return;
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct server *server = &state->servers[i];
+		const struct certificate *loaded = &server->view.certificate;
+		_cleanup_err_ struct err refusal = ERR_INIT;
+
+		if (server->other || !loaded->pem || str_equal(loaded->fingerprint, fingerprint) ||
+		    loaded->not_after < state->taken_at || server->view.self.verifies_outgoing != 1)
+			continue;
+		server->diagnostics.cert_untrusted =
+		    certificate_verify(loaded->pem, authorities_pem, state->taken_at, &refusal) < 0;
+	}
+}
+
+/* The key that the source puts into the file of this name; NULL: none. */
+static const char *key_of(const cJSON *source, const char *file)
+{
+	const cJSON *items = json_get(source, "items"), *item;
+
+	if (cJSON_GetArraySize(items) == 0)
+		return strchr(file, '/') ? NULL : file;
+	cJSON_ArrayForEach (item, items)
+		if (str_equal(json_string_at(item, "path"), file))
+			return json_string_at(item, "key");
+	return NULL;
+}
+
+/* holder: a volume, or a source of a projected one. */
+static size_t add_source(const cJSON *holder, const char *file, struct tls_source *sources, size_t count)
+{
+	const cJSON *secret = json_get(holder, "secret"), *source = secret ? secret : json_get(holder, "configMap");
+	const char *name = json_string_at(source, json_get(source, "secretName") ? "secretName" : "name");
+	const char *key = name ? key_of(source, file) : NULL;
+
+	if (!key || count == TLS_SOURCES_MAX)
+		return count;
+	sources[count] = (struct tls_source){ .is_secret = secret != NULL, .name = name, .key = key };
+	return count + 1;
+}
+
+size_t tls_files_sources(const struct kube_container *container, const cJSON *volumes, const char *path,
+                         struct tls_source ret_sources[static TLS_SOURCES_MAX])
+{
+	const struct kube_mount *mount = container ? kube_container_mount(container, path) : NULL;
+	const cJSON *volume = mount ? json_named(volumes, mount->volume) : NULL, *source;
+	const cJSON *projected = json_at(volume, "projected.sources");
+	const char *file;
+	size_t count;
+
+	if (!volume || !str_starts_with(path, mount->path))
+		return 0;
+	file = path + strlen(mount->path);
+	file += strspn(file, "/");
+	if (mount->sub_path)
+		file = *file ? "" : mount->sub_path;
+	if (!*file)
+		return 0;
+	count = add_source(volume, file, ret_sources, 0);
+	cJSON_ArrayForEach (source, projected)
+		count = add_source(source, file, ret_sources, count);
+	return count;
+}
+
+/* ------------------------------------------------------------------------------------------- reading */
+
+/* Requests the object, unless that has been done. */
+static struct kube_call *object_of(struct kube_batch *batch, const struct cluster_state *state,
+                                   const struct tls_source *source)
+{
+	_cleanup_free_ char *path =
+	    kube_object_path(source->is_secret ? KUBE_SECRETS : KUBE_CONFIGMAPS, state->namespace_name, source->name);
+	struct kube_call *call = kube_batch_find(batch, path);
+
+	return call ? call : kube_batch_get(batch, TAKE(path));
+}
+
+/* By the pod template: what a server finds that starts now. */
+static size_t sources_of(const struct cluster_state *state, const cJSON *set, const char *path,
+                         struct tls_source ret_sources[static TLS_SOURCES_MAX])
+{
+	const cJSON *volumes = json_at(set, "spec.template.spec.volumes");
+
+	return path ? tls_files_sources(state->agent.container, volumes, path, ret_sources) : 0;
+}
+
+static void request_file(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set,
+                         const char *path)
+{
+	struct tls_source sources[TLS_SOURCES_MAX];
+	size_t count = sources_of(state, set, path, sources);
+
+	for (size_t i = 0; i < count; i++)
+		object_of(batch, state, &sources[i]);
+}
+
+/* All servers of a StatefulSet mount the same objects: the files of the one that tells most. */
+static size_t pairs_of(const struct cluster_state *state, struct tls_pair ret_pairs[static TLS_PORTS])
+{
+	const struct server *best = NULL;
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+
+		if (server->other || !server->has_pod || cluster_state_has_old_pod(state, server))
+			continue;
+		if (!best || (server->view.self.data_dir && !best->view.self.data_dir))
+			best = server;
+	}
+	if (!best && state->server_count > 0)
+		best = &state->servers[0];
+	return best ? tls_files_of(best, ret_pairs) : 0;
+}
+
+void certificates_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set)
+{
+	struct tls_pair pairs[TLS_PORTS];
+	size_t count = pairs_of(state, pairs);
+
+	for (size_t i = 0; i < count; i++) {
+		request_file(batch, state, set, pairs[i].leaf);
+		request_file(batch, state, set, pairs[i].authorities);
+	}
+	/* The configuration that deploy made is not read. */
+	if (encryption_has_our_certificates(&state->set)) {
+		_cleanup_free_ char *name = xasprintf("%s-tls", state->set.name);
+
+		object_of(batch, state, &(struct tls_source){ .is_secret = true, .name = name });
+	}
+}
+
+/* A file that was read, or not. */
+struct file {
+	struct buf text;
+	char *place; /* NULL: it was not */
+};
+
+static void file_release(struct file *file)
+{
+	buf_release(&file->text);
+	free(file->place);
+}
+
+static int read_key(const struct kube_call *call, const struct tls_source *source, struct file *ret_file,
+                    struct err *err)
+{
+	const char *value = cJSON_GetStringValue(json_get(json_get(call->json, "data"), source->key));
+	const char *kind = source->is_secret ? "secret" : "configmap";
+
+	if (call->err.kind == ERR_FORBIDDEN)
+		return err_set(err, ERR_FORBIDDEN, "you may not get %s/%s", kind, source->name);
+	if (err_is_set(&call->err))
+		return err_set(err, call->err.kind, "%s/%s: %s", kind, source->name, call->err.message);
+	if (!value)
+		return err_set(err, ERR_NOT_FOUND, "%s/%s has no key %s", kind, source->name, source->key);
+	if (!source->is_secret)
+		buf_adds(&ret_file->text, value);
+	else if (secret_bytes(call->json, source->key, &ret_file->text, err) < 0)
+		return err_wrap(err, "%s/%s", kind, source->name);
+	ret_file->place = xasprintf("%s of %s/%s", source->key, kind, source->name);
+	return 0;
+}
+
+/* Why it cannot be read goes into the state's certs. */
+static void read_file(struct kube_batch *batch, struct cluster_state *state, const cJSON *set, const char *path,
+                      struct file *ret_file)
+{
+	struct tls_source sources[TLS_SOURCES_MAX];
+	size_t count = sources_of(state, set, path, sources);
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (path && count == 0)
+		err_set(&failure, ERR_NOT_FOUND, "%s is in no Secret or ConfigMap: --deep reads it", path);
+	for (size_t i = 0; i < count && !ret_file->place; i++) {
+		err_release(&failure);
+		buf_clear(&ret_file->text);
+		(void)read_key(object_of(batch, state, &sources[i]), &sources[i], ret_file, &failure);
+	}
+	if (!err_is_set(&state->diagnostics.certs.err))
+		err_move(&state->diagnostics.certs.err, &failure);
+}
+
+void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
+{
+	struct tls_pair pairs[TLS_PORTS];
+	size_t count = pairs_of(state, pairs);
+
+	for (size_t i = 0; i < count; i++) {
+		_cleanup_(file_release) struct file leaf = { .text = SECRET_BUF };
+		_cleanup_(file_release) struct file authorities = { .text = SECRET_BUF };
+
+		read_file(batch, state, set, pairs[i].authorities, &authorities);
+		read_file(batch, state, set, pairs[i].leaf, &leaf);
+		certificates_add(&state->diagnostics.certs, pairs[i].uses, leaf.place ? buf_text(&leaf.text) : NULL,
+		                 leaf.place, authorities.place ? buf_text(&authorities.text) : NULL, authorities.place);
+		if (leaf.place && authorities.place)
+			tls_files_find_untrusted(state, &pairs[i], buf_text(&leaf.text), buf_text(&authorities.text));
+	}
+}

@@ -1,0 +1,79 @@
+#include "logs.h"
+
+#include "consul/model/log_patterns.h"
+#include "consul/observe/diagnostics.h"
+
+#define LOG_LINES 500
+/* A server that starts or stops causes elections and lost gossip for this long. */
+#define SETTLE_S ((int64_t)15)
+/* Consul logs some hundred lines in its first seconds, and the kubelet sends each line by itself. */
+#define START_S ((int64_t)10)
+/* An error that lasts is in the log again within this time: the leader repeats a write every ten seconds. */
+#define REPEATS_S ((int64_t)15)
+
+/* The recent log, without the server's start once there is enough after it. */
+static char *log_path(const struct server *server, int64_t now_s)
+{
+	struct kube_log_query query = { .container = server->container->name,
+		                        .timestamps = true,
+		                        .tail_lines = LOG_LINES };
+	int64_t running_at = server->container->started_at + START_S;
+
+	if (now_s - running_at < REPEATS_S || now_s - running_at >= DIAGNOSTICS_LOG_S)
+		query.since_s = DIAGNOSTICS_LOG_S;
+	else
+		query.since_time = running_at;
+	return kube_log_path(server->pod.namespace_name, server->name, &query);
+}
+
+/* NULL: it was not requested. */
+static struct kube_call *log_of(const struct kube_batch *batch, const struct server *server, int64_t now_s)
+{
+	_cleanup_free_ char *path = diagnostics_can_read(server) ? log_path(server, now_s) : NULL;
+
+	return path ? kube_batch_find(batch, path) : NULL;
+}
+
+void recent_logs_request(struct kube_batch *batch, const struct cluster_state *state)
+{
+	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++) {
+		const struct server *server = &state->servers[i];
+		struct kube_call *call = log_of(batch, server, state->taken_at);
+
+		if (!call && diagnostics_can_read(server))
+			call = kube_batch_add(batch, log_path(server, state->taken_at),
+			                      (struct kube_call){ .wants_text = true });
+		if (call && server->view.self_err.kind == ERR_TIMEOUT)
+			kube_batch_give_up(batch, call);
+	}
+}
+
+/* Since when no server has started. One that is away now is the cause of what the others say. */
+static int64_t settled_at(const struct cluster_state *state)
+{
+	int64_t latest = 0;
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+
+		if (!diagnostics_can_read(server) || server->pod.deleting)
+			return INT64_MAX;
+		if (server->container->started_at > latest)
+			latest = server->container->started_at;
+	}
+	return latest + SETTLE_S;
+}
+
+void recent_logs_take(const struct kube_batch *batch, struct cluster_state *state)
+{
+	int64_t settled = settled_at(state);
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		struct kube_call *call = log_of(batch, &state->servers[i], state->taken_at);
+		struct recent_log *log = &state->servers[i].diagnostics.log;
+		const char *text = call ? cJSON_GetStringValue(call->json) : NULL;
+
+		if (call && err_move(&log->err, &call->err) == 0)
+			log_patterns_count(text ? text : "", settled, log);
+	}
+}
