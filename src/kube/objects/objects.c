@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "kube/objects/selector.h"
-#include "objects_decode.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -14,7 +13,8 @@
 
 /* ----------------------------------------------------------------------------------- parts of objects */
 
-int objects_wrap(const cJSON *json, const char *kind, struct err *err)
+/* Puts 'KIND "NAME": ' in front of an error. Returns -1. */
+static int wrap_error(const cJSON *json, const char *kind, struct err *err)
 {
 	const char *name = json_string_at(json, "metadata.name");
 
@@ -22,7 +22,8 @@ int objects_wrap(const cJSON *json, const char *kind, struct err *err)
 }
 
 /* Items of a list have no kind. */
-int objects_check(const cJSON *json, const char *kind, struct err *err)
+/* The kind may be missing. */
+static int check_kind(const cJSON *json, const char *kind, struct err *err)
 {
 	const char *actual = json_string_at(json, "kind");
 
@@ -33,7 +34,8 @@ int objects_check(const cJSON *json, const char *kind, struct err *err)
 	return err_set(err, ERR_INVALID, "not a %s but a %s", kind, actual);
 }
 
-int objects_list(const cJSON *json, const char *path, const cJSON **ret_list, struct err *err)
+/* NULL if absent or null. *ret_list is borrowed. */
+static int list_at(const cJSON *json, const char *path, const cJSON **ret_list, struct err *err)
 {
 	const cJSON *list = json_at(json, path);
 
@@ -43,11 +45,13 @@ int objects_list(const cJSON *json, const char *path, const cJSON **ret_list, st
 	return 0;
 }
 
-int objects_strings(const cJSON *json, const char *path, const char *item_path, struct strv *strings, struct err *err)
+/* Adds the string at item_path (NULL: the item itself) of each item of the list at path that has one. */
+static int add_strings(const cJSON *json, const char *path, const char *item_path, struct strv *strings,
+                       struct err *err)
 {
 	const cJSON *list = NULL, *item;
 
-	if (objects_list(json, path, &list, err) < 0)
+	if (list_at(json, path, &list, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, list) {
 		const cJSON *value = item_path ? json_at(item, item_path) : item;
@@ -83,6 +87,363 @@ static bool is_deleting(const cJSON *json)
 	return json_string_at(json, "metadata.deletionTimestamp") != NULL;
 }
 
+/* ------------------------------------------------------------------------------------------ volumes */
+
+static const struct json_field volume_fields[] = {
+	JSON_FIELD(struct kube_volume, name, JSON_STRING, "name", false),
+	JSON_FIELD(struct kube_volume, claim, JSON_STRING, "persistentVolumeClaim.claimName", false),
+	{ 0 },
+};
+
+static const struct json_field mount_fields[] = {
+	JSON_FIELD(struct kube_mount, volume, JSON_STRING, "name", true),
+	JSON_FIELD(struct kube_mount, path, JSON_STRING, "mountPath", true),
+	JSON_FIELD(struct kube_mount, sub_path, JSON_STRING, "subPath", false),
+	{ 0 },
+};
+
+/* Source: Kubernetes API reference, Volume. A volume that names no source is an emptyDir. */
+static enum kube_volume_life life_of(const cJSON *volume)
+{
+	static const char *const of_pod[] = { "emptyDir", "ephemeral", "csi", "gitRepo" };
+	static const char *const read_only[] = { "configMap", "secret", "projected", "downwardAPI", "image" };
+	int sources = cJSON_GetArraySize(volume) - 1;
+
+	for (size_t i = 0; i < sizeof(of_pod) / sizeof(*of_pod); i++)
+		if (json_get(volume, of_pod[i]))
+			return KUBE_VOLUME_OF_POD;
+	for (size_t i = 0; i < sizeof(read_only) / sizeof(*read_only); i++)
+		if (json_get(volume, read_only[i]))
+			return KUBE_VOLUME_READ_ONLY;
+	return sources > 0 ? KUBE_VOLUME_LASTS : KUBE_VOLUME_OF_POD;
+}
+
+/* source: the member configMap of a volume, or of one of a projected volume's sources. */
+static void add_config_files(const cJSON *source, struct kube_volume *volume)
+{
+	const char *name = json_string_at(source, "name");
+	struct kube_config_files *files;
+	const cJSON *item;
+
+	if (!name)
+		return;
+	volume->config_files =
+	    xreallocarray(volume->config_files, volume->config_files_count + 1, sizeof(*volume->config_files));
+	files = &volume->config_files[volume->config_files_count++];
+	*files = (struct kube_config_files){ .config_map = xstrdup(name) };
+	cJSON_ArrayForEach (item, json_get(source, "items")) {
+		const char *key = json_string_at(item, "key"), *path = json_string_at(item, "path");
+
+		if (key && path) {
+			strv_add(&files->keys, key);
+			strv_add(&files->paths, path);
+		}
+	}
+}
+
+static void decode_config_files(const cJSON *json, struct kube_volume *volume)
+{
+	const cJSON *source;
+
+	add_config_files(json_get(json, "configMap"), volume);
+	cJSON_ArrayForEach (source, json_at(json, "projected.sources")) {
+		add_config_files(json_get(source, "configMap"), volume);
+		volume->has_secrets |= json_get(source, "secret") != NULL;
+	}
+}
+
+static int add_volumes(const cJSON *json, const char *path, struct kube_volume **volumes, size_t *count,
+                       struct err *err)
+{
+	const cJSON *list, *item;
+
+	if (list_at(json, path, &list, err) < 0)
+		return -1;
+	cJSON_ArrayForEach (item, list) {
+		struct kube_volume *volume;
+
+		*volumes = xreallocarray(*volumes, *count + 1, sizeof(**volumes));
+		volume = &(*volumes)[(*count)++];
+		*volume = (struct kube_volume){ .life = life_of(item) };
+		if (json_decode(item, volume_fields, volume, err) < 0)
+			return err_wrap(err, "%s", path);
+		decode_config_files(item, volume);
+	}
+	return 0;
+}
+
+static void release_config_files(struct kube_volume *volume)
+{
+	for (size_t i = 0; i < volume->config_files_count; i++) {
+		free(volume->config_files[i].config_map);
+		strv_release(&volume->config_files[i].keys);
+		strv_release(&volume->config_files[i].paths);
+	}
+	free(volume->config_files);
+}
+
+static void release_volumes(struct kube_volume *volumes, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		json_release(volume_fields, &volumes[i]);
+		release_config_files(&volumes[i]);
+	}
+	free(volumes);
+}
+
+static int decode_mounts(const cJSON *json, struct kube_container *container, struct err *err)
+{
+	const cJSON *list, *item;
+
+	if (list_at(json, "volumeMounts", &list, err) < 0)
+		return -1;
+	container->mounts = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->mounts));
+	cJSON_ArrayForEach (item, list) {
+		if (json_decode(item, mount_fields, &container->mounts[container->mount_count++], err) < 0)
+			return err_wrap(err, "volumeMounts");
+	}
+	return 0;
+}
+
+/* The length of above without trailing slashes if path is that directory or in it, else 0. For "/" it is 1. */
+static size_t length_above(const char *above, const char *path)
+{
+	size_t length = strlen(above);
+
+	while (length > 1 && above[length - 1] == '/')
+		length--;
+	if (strncmp(above, path, length) != 0)
+		return 0;
+	return length == 1 || path[length] == '/' || path[length] == '\0' ? length : 0;
+}
+
+const struct kube_mount *kube_container_mount(const struct kube_container *container, const char *path)
+{
+	const struct kube_mount *found = NULL;
+	size_t longest = 0;
+
+	for (size_t i = 0; i < container->mount_count; i++) {
+		size_t length = length_above(container->mounts[i].path, path);
+
+		if (length > longest) {
+			longest = length;
+			found = &container->mounts[i];
+		}
+	}
+	return found;
+}
+
+const struct kube_volume *kube_volume_find(const struct kube_volume *volumes, size_t count, const char *name)
+{
+	for (size_t i = 0; i < count; i++)
+		if (str_equal(volumes[i].name, name))
+			return &volumes[i];
+	return NULL;
+}
+
+/* --------------------------------------------------------------------------------------- containers */
+
+static const struct json_field spec_fields[] = {
+	JSON_FIELD(struct kube_container, name, JSON_STRING, "name", true),
+	JSON_FIELD(struct kube_container, image, JSON_STRING, "image", false),
+	JSON_FIELD(struct kube_container, memory_limit, JSON_TEXT, "resources.limits.memory", false),
+	{ 0 },
+};
+
+static const struct json_field status_fields[] = {
+	JSON_FIELD(struct kube_container, ready, JSON_BOOL, "ready", false),
+	JSON_FIELD(struct kube_container, started, JSON_BOOL, "started", false),
+	JSON_FIELD(struct kube_container, restarts, JSON_INT, "restartCount", false),
+	JSON_FIELD(struct kube_container, waiting_reason, JSON_STRING, "state.waiting.reason", false),
+	JSON_FIELD(struct kube_container, waiting_message, JSON_STRING, "state.waiting.message", false),
+	JSON_FIELD(struct kube_container, terminated_reason, JSON_STRING, "state.terminated.reason", false),
+	JSON_FIELD(struct kube_container, last_exit_code, JSON_INT, "lastState.terminated.exitCode", false),
+	JSON_FIELD(struct kube_container, last_reason, JSON_STRING, "lastState.terminated.reason", false),
+	JSON_FIELD(struct kube_container, last_message, JSON_STRING, "lastState.terminated.message", false),
+	JSON_FIELD(struct kube_container, started_at, JSON_TIME, "state.running.startedAt", false),
+	JSON_FIELD(struct kube_container, last_finished_at, JSON_TIME, "lastState.terminated.finishedAt", false),
+	{ 0 },
+};
+
+static const struct json_field env_fields[] = {
+	JSON_FIELD(struct kube_env, name, JSON_STRING, "name", true),
+	JSON_FIELD(struct kube_env, value, JSON_STRING, "value", false),
+	JSON_FIELD(struct kube_env, field, JSON_STRING, "valueFrom.fieldRef.fieldPath", false),
+	JSON_FIELD(struct kube_env, config_map, JSON_STRING, "valueFrom.configMapKeyRef.name", false),
+	JSON_FIELD(struct kube_env, key, JSON_STRING, "valueFrom.configMapKeyRef.key", false),
+	{ 0 },
+};
+
+static const struct json_field env_from_fields[] = {
+	JSON_FIELD(struct kube_env_from, config_map, JSON_STRING, "configMapRef.name", false),
+	JSON_FIELD(struct kube_env_from, prefix, JSON_STRING, "prefix", false),
+	{ 0 },
+};
+
+static const struct json_field port_fields[] = {
+	JSON_FIELD(struct kube_port, name, JSON_STRING, "name", false),
+	JSON_FIELD(struct kube_port, number, JSON_INT, "containerPort", true),
+	{ 0 },
+};
+
+/* The API omits an empty value: without valueFrom it is "". */
+static int decode_env(const cJSON *json, struct kube_container *container, struct err *err)
+{
+	const cJSON *list, *item;
+
+	if (list_at(json, "env", &list, err) < 0)
+		return -1;
+	container->env = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->env));
+	cJSON_ArrayForEach (item, list) {
+		struct kube_env *env = &container->env[container->env_count++];
+
+		if (json_decode(item, env_fields, env, err) < 0)
+			return err_wrap(err, "env");
+		if (!env->value && !json_get(item, "valueFrom"))
+			env->value = xstrdup("");
+	}
+	return 0;
+}
+
+static int decode_env_from(const cJSON *json, struct kube_container *container, struct err *err)
+{
+	const cJSON *list, *item;
+
+	if (list_at(json, "envFrom", &list, err) < 0)
+		return -1;
+	container->env_from = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->env_from));
+	cJSON_ArrayForEach (item, list) {
+		if (json_decode(item, env_from_fields, &container->env_from[container->env_from_count++], err) < 0)
+			return err_wrap(err, "envFrom");
+	}
+	return 0;
+}
+
+static int decode_ports(const cJSON *json, struct kube_container *container, struct err *err)
+{
+	const cJSON *list, *item;
+
+	if (list_at(json, "ports", &list, err) < 0)
+		return -1;
+	container->ports = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->ports));
+	cJSON_ArrayForEach (item, list) {
+		if (json_decode(item, port_fields, &container->ports[container->port_count++], err) < 0)
+			return err_wrap(err, "ports");
+	}
+	return 0;
+}
+
+static int decode_spec(const cJSON *json, struct kube_container *container, struct err *err)
+{
+	container->always = str_equal(json_string_at(json, "restartPolicy"), "Always");
+	if (json_decode(json, spec_fields, container, err) < 0 ||
+	    add_strings(json, "command", NULL, &container->command, err) < 0 ||
+	    add_strings(json, "args", NULL, &container->args, err) < 0 || decode_env(json, container, err) < 0 ||
+	    decode_env_from(json, container, err) < 0)
+		return -1;
+	if (add_strings(json, "lifecycle.preStop.exec.command", NULL, &container->stop_command, err) < 0 ||
+	    decode_mounts(json, container, err) < 0)
+		return -1;
+	return decode_ports(json, container, err);
+}
+
+/* Gives a waiting or terminated container a reason if the kubelet gave none. */
+static void fill_reasons(const cJSON *json, struct kube_container *container)
+{
+	container->running = json_at(json, "state.running") != NULL;
+	container->was_terminated = cJSON_IsObject(json_at(json, "lastState.terminated"));
+	if (cJSON_IsObject(json_at(json, "state.waiting")) && !container->waiting_reason)
+		container->waiting_reason = xstrdup("Waiting");
+	if (cJSON_IsObject(json_at(json, "state.terminated")) && !container->terminated_reason)
+		container->terminated_reason = xstrdup("Terminated");
+}
+
+/* Finds the container's status by name: the two lists may have another order. */
+static int find_status(const cJSON *statuses, struct kube_container *container, struct err *err)
+{
+	const cJSON *status;
+
+	cJSON_ArrayForEach (status, statuses) {
+		if (!str_equal(json_string_at(status, "name"), container->name))
+			continue;
+		if (json_decode(status, status_fields, container, err) < 0)
+			return -1;
+		fill_reasons(status, container);
+		break;
+	}
+	return 0;
+}
+
+/* The containers of a pod spec at path; of a pod also their status (status_path, or NULL). */
+static int decode_containers(const cJSON *json, const char *path, const char *status_path,
+                             struct kube_container **ret_containers, size_t *ret_count, struct err *err)
+{
+	const cJSON *list, *statuses = NULL, *item;
+	struct kube_container *containers;
+	size_t position = 0;
+
+	if (list_at(json, path, &list, err) < 0 || (status_path && list_at(json, status_path, &statuses, err) < 0))
+		return -1;
+	containers = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*containers));
+	*ret_containers = containers;
+	cJSON_ArrayForEach (item, list) {
+		struct kube_container *container = &containers[position];
+
+		*ret_count = position + 1;
+		if (decode_spec(item, container, err) < 0)
+			return err_wrap(err, "%s[%zu]", path, position);
+		if (find_status(statuses, container, err) < 0)
+			return err_wrap(err, "%s of %s", status_path, container->name);
+		position++;
+	}
+	return 0;
+}
+
+static void release_container(struct kube_container *container)
+{
+	for (size_t i = 0; i < container->env_count; i++)
+		json_release(env_fields, &container->env[i]);
+	for (size_t i = 0; i < container->port_count; i++)
+		json_release(port_fields, &container->ports[i]);
+	for (size_t i = 0; i < container->env_from_count; i++)
+		json_release(env_from_fields, &container->env_from[i]);
+	free(container->env_from);
+	free(container->env);
+	free(container->ports);
+	for (size_t i = 0; i < container->mount_count; i++)
+		json_release(mount_fields, &container->mounts[i]);
+	free(container->mounts);
+	strv_release(&container->stop_command);
+	strv_release(&container->command);
+	strv_release(&container->args);
+	json_release(spec_fields, container);
+	json_release(status_fields, container);
+}
+
+static void release_containers(struct kube_container *containers, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		release_container(&containers[i]);
+	free(containers);
+}
+
+const struct kube_container *kube_container_find(const struct kube_container *containers, size_t count,
+                                                 const char *name)
+{
+	for (size_t i = 0; i < count; i++)
+		if (str_equal(containers[i].name, name))
+			return &containers[i];
+	return NULL;
+}
+
+const char *kube_container_env(const struct kube_container *container, const char *name)
+{
+	for (size_t i = 0; i < container->env_count; i++)
+		if (str_equal(container->env[i].name, name))
+			return container->env[i].value;
+	return NULL;
+}
+
 /* -------------------------------------------------------------------------------------------- Pod */
 
 static const struct json_field pod_fields[] = {
@@ -115,7 +476,7 @@ static int decode_owner(const cJSON *json, struct kube_pod *pod, struct err *err
 {
 	const cJSON *owners = NULL, *owner;
 
-	if (objects_list(json, "metadata.ownerReferences", &owners, err) < 0)
+	if (list_at(json, "metadata.ownerReferences", &owners, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (owner, owners) {
 		if (!json_bool_at(owner, "controller", false))
@@ -143,7 +504,7 @@ static int decode_conditions(const cJSON *json, struct kube_pod *pod, struct err
 	const cJSON *conditions = NULL, *condition;
 	bool containers_ready = false;
 
-	if (objects_list(json, "status.conditions", &conditions, err) < 0)
+	if (list_at(json, "status.conditions", &conditions, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (condition, conditions) {
 		const char *type = json_string_at(condition, "type"), *status = json_string_at(condition, "status");
@@ -167,20 +528,20 @@ static int decode_pod(const cJSON *json, struct kube_pod *pod, struct err *err)
 {
 	if (json_decode(json, pod_fields, pod, err) < 0 || decode_owner(json, pod, err) < 0 ||
 	    decode_conditions(json, pod, err) < 0 ||
-	    objects_containers(json, "spec.containers", "status.containerStatuses", &pod->containers,
-	                       &pod->container_count, err) < 0 ||
-	    objects_containers(json, "spec.initContainers", "status.initContainerStatuses", &pod->init_containers,
-	                       &pod->init_count, err) < 0 ||
-	    objects_volumes(json, "spec.volumes", &pod->volumes, &pod->volume_count, err) < 0)
+	    decode_containers(json, "spec.containers", "status.containerStatuses", &pod->containers,
+	                      &pod->container_count, err) < 0 ||
+	    decode_containers(json, "spec.initContainers", "status.initContainerStatuses", &pod->init_containers,
+	                      &pod->init_count, err) < 0 ||
+	    add_volumes(json, "spec.volumes", &pod->volumes, &pod->volume_count, err) < 0)
 		return -1;
 	pod->deleting = is_deleting(json);
-	return objects_strings(json, "spec.volumes", "persistentVolumeClaim.claimName", &pod->claims, err);
+	return add_strings(json, "spec.volumes", "persistentVolumeClaim.claimName", &pod->claims, err);
 }
 
 int kube_pod_decode(const cJSON *json, struct kube_pod *ret, struct err *err)
 {
-	if (objects_check(json, "Pod", err) < 0 || decode_pod(json, ret, err) < 0)
-		return objects_wrap(json, "pod", err);
+	if (check_kind(json, "Pod", err) < 0 || decode_pod(json, ret, err) < 0)
+		return wrap_error(json, "pod", err);
 	return 0;
 }
 
@@ -201,9 +562,9 @@ void kube_pod_release(struct kube_pod *pod)
 	json_release(pod_fields, pod);
 	json_release(owner_fields, pod);
 	free(pod->unscheduled_message);
-	objects_release_containers(pod->containers, pod->container_count);
-	objects_release_containers(pod->init_containers, pod->init_count);
-	objects_release_volumes(pod->volumes, pod->volume_count);
+	release_containers(pod->containers, pod->container_count);
+	release_containers(pod->init_containers, pod->init_count);
+	release_volumes(pod->volumes, pod->volume_count);
 	strv_release(&pod->claims);
 	*pod = (struct kube_pod)KUBE_POD_INIT;
 }
@@ -239,8 +600,8 @@ static const struct json_field claim_fields[] = {
 
 int kube_claim_decode(const cJSON *json, struct kube_claim *ret, struct err *err)
 {
-	if (objects_check(json, "PersistentVolumeClaim", err) < 0 || json_decode(json, claim_fields, ret, err) < 0)
-		return objects_wrap(json, "persistentvolumeclaim", err);
+	if (check_kind(json, "PersistentVolumeClaim", err) < 0 || json_decode(json, claim_fields, ret, err) < 0)
+		return wrap_error(json, "persistentvolumeclaim", err);
 	ret->deleting = is_deleting(json);
 	return 0;
 }
@@ -276,8 +637,8 @@ static int decode_budget(const cJSON *json, struct kube_budget *budget, struct e
 
 int kube_budget_decode(const cJSON *json, struct kube_budget *ret, struct err *err)
 {
-	if (objects_check(json, "PodDisruptionBudget", err) < 0 || decode_budget(json, ret, err) < 0)
-		return objects_wrap(json, "poddisruptionbudget", err);
+	if (check_kind(json, "PodDisruptionBudget", err) < 0 || decode_budget(json, ret, err) < 0)
+		return wrap_error(json, "poddisruptionbudget", err);
 	return 0;
 }
 
@@ -317,4 +678,232 @@ int64_t kube_ordinal(const char *set_name, const char *pod_name)
 	if (*digits < '0' || *digits > '9' || (*digits == '0' && digits[1]) || str_to_int64(digits, &ordinal) < 0)
 		return -1;
 	return ordinal;
+}
+
+/* ------------------------------------------------------- StatefulSets, and other controllers of pods */
+
+const char *kube_workload_kind(enum kube_workload workload)
+{
+	static const char *const kinds[] = { "StatefulSet", "Deployment", "DaemonSet" };
+
+	return kinds[workload];
+}
+
+const char *kube_workload_word(enum kube_workload workload)
+{
+	static const char *const words[] = { "statefulset", "deployment", "daemonset" };
+
+	return words[workload];
+}
+
+/*
+ * A Deployment creates ReplicaSets, which create pods. The length of its name in the ReplicaSet's name; 0: not from
+ * a Deployment.
+ */
+static size_t deployment_length(const char *replicaset)
+{
+	const char *dash = strrchr(replicaset, '-');
+
+	return dash ? (size_t)(dash - replicaset) : 0;
+}
+
+static const cJSON *find_controller(const cJSON *pod)
+{
+	const cJSON *owner;
+
+	cJSON_ArrayForEach (owner, json_at(pod, "metadata.ownerReferences"))
+		if (json_bool_at(owner, "controller", false))
+			return owner;
+	return NULL;
+}
+
+char *kube_pod_workload(const cJSON *json, enum kube_workload *ret_workload)
+{
+	const cJSON *owner = find_controller(json);
+	const char *kind = json_string_at(owner, "kind"), *name = json_string_at(owner, "name");
+	const char *version = json_string_at(owner, "apiVersion");
+
+	if (!kind || !name || (version && !str_starts_with(version, "apps/")))
+		return NULL;
+	if (str_equal(kind, "ReplicaSet") && deployment_length(name) > 0 &&
+	    json_get(json_at(json, "metadata.labels"), "pod-template-hash")) {
+		*ret_workload = KUBE_DEPLOYMENT;
+		return xstrndup(name, deployment_length(name));
+	}
+	if (!str_equal(kind, "StatefulSet") && !str_equal(kind, "DaemonSet"))
+		return NULL;
+	*ret_workload = str_equal(kind, "DaemonSet") ? KUBE_DAEMONSET : KUBE_STATEFULSET;
+	return xstrdup(name);
+}
+
+bool kube_workload_owns(const struct kube_statefulset *set, const struct kube_pod *pod)
+{
+	if (!pod->owner_name)
+		return false;
+	if (set->workload == KUBE_DEPLOYMENT)
+		return str_equal(pod->owner_kind, "ReplicaSet") && str_starts_with(pod->owner_name, set->name) &&
+		       deployment_length(pod->owner_name) == strlen(set->name);
+	return str_equal(pod->owner_kind, kube_workload_kind(set->workload)) && str_equal(pod->owner_name, set->name) &&
+	       (!pod->owner_uid || !set->uid || str_equal(pod->owner_uid, set->uid));
+}
+
+/* ------------------------------------------------------------------------------------------ decoding */
+
+static const struct json_field fields[] = {
+	JSON_FIELD(struct kube_statefulset, name, JSON_STRING, "metadata.name", true),
+	JSON_FIELD(struct kube_statefulset, namespace_name, JSON_STRING, "metadata.namespace", false),
+	JSON_FIELD(struct kube_statefulset, uid, JSON_STRING, "metadata.uid", false),
+	JSON_FIELD(struct kube_statefulset, resource_version, JSON_STRING, "metadata.resourceVersion", false),
+	JSON_FIELD(struct kube_statefulset, generation, JSON_INT, "metadata.generation", false),
+	JSON_FIELD(struct kube_statefulset, service_name, JSON_STRING, "spec.serviceName", false),
+	JSON_FIELD(struct kube_statefulset, pod_management, JSON_STRING, "spec.podManagementPolicy", false),
+	JSON_FIELD(struct kube_statefulset, update_strategy, JSON_STRING, "spec.updateStrategy.type", false),
+	JSON_FIELD(struct kube_statefulset, partition, JSON_INT, "spec.updateStrategy.rollingUpdate.partition", false),
+	JSON_FIELD(struct kube_statefulset, replicas, JSON_INT, "spec.replicas", false),
+	JSON_FIELD(struct kube_statefulset, ordinal_start, JSON_INT, "spec.ordinals.start", false),
+	JSON_FIELD(struct kube_statefulset, grace_seconds, JSON_INT, "spec.template.spec.terminationGracePeriodSeconds",
+	           false),
+	JSON_FIELD(struct kube_statefulset, observed_generation, JSON_INT, "status.observedGeneration", false),
+	JSON_FIELD(struct kube_statefulset, status_replicas, JSON_INT, "status.replicas", false),
+	JSON_FIELD(struct kube_statefulset, ready_replicas, JSON_INT, "status.readyReplicas", false),
+	JSON_FIELD(struct kube_statefulset, updated_replicas, JSON_INT, "status.updatedReplicas", false),
+	JSON_FIELD(struct kube_statefulset, current_revision, JSON_STRING, "status.currentRevision", false),
+	JSON_FIELD(struct kube_statefulset, update_revision, JSON_STRING, "status.updateRevision", false),
+	JSON_FIELD(struct kube_statefulset, max_unavailable, JSON_TEXT,
+	           "spec.updateStrategy.rollingUpdate.maxUnavailable", false),
+	JSON_FIELD(struct kube_statefulset, created_at, JSON_TIME, "metadata.creationTimestamp", false),
+	JSON_FIELD(struct kube_statefulset, managed_by, JSON_STRING, "metadata.labels|app.kubernetes.io/managed-by",
+	           false),
+	JSON_FIELD(struct kube_statefulset, label_app, JSON_STRING, "metadata.labels|app", false),
+	JSON_FIELD(struct kube_statefulset, label_name, JSON_STRING, "metadata.labels|app.kubernetes.io/name", false),
+	JSON_FIELD(struct kube_statefulset, label_component, JSON_STRING, "metadata.labels|component", false),
+	JSON_FIELD(struct kube_statefulset, label_chart, JSON_STRING, "metadata.labels|chart", false),
+	JSON_FIELD(struct kube_statefulset, label_chart, JSON_STRING, "metadata.labels|helm.sh/chart", false),
+	{ 0 },
+};
+
+/* matchLabels as "a=b,c=d", sorted, so that the same selector is always the same text. */
+static int decode_selector(const cJSON *json, struct kube_statefulset *set, struct err *err)
+{
+	const cJSON *labels = json_at(json, "spec.selector.matchLabels"), *expressions, *label;
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+
+	if (list_at(json, "spec.selector.matchExpressions", &expressions, err) < 0)
+		return -1;
+	if (labels && !cJSON_IsNull(labels) && !cJSON_IsObject(labels))
+		return err_set(err, ERR_INVALID, "spec.selector.matchLabels is not an object");
+	cJSON_ArrayForEach (label, labels) {
+		if (!cJSON_IsString(label))
+			return err_set(err, ERR_INVALID,
+			               "spec.selector.matchLabels contains a value that is not a string");
+		strv_addf(&parts, "%s=%s", label->string, label->valuestring);
+	}
+	strv_sort(&parts);
+	replace_string(&set->selector, strv_join(&parts, ",", ","));
+	set->selector_exact = !expressions || !expressions->child;
+	return 0;
+}
+
+/* Larger numbers would break the arithmetic in other modules. */
+static int check_numbers(const struct kube_statefulset *set, struct err *err)
+{
+	if (set->replicas < 0 || set->replicas > INT32_MAX)
+		return err_set(err, ERR_INVALID, "spec.replicas is out of range");
+	if (set->ordinal_start < 0 || set->ordinal_start > INT32_MAX)
+		return err_set(err, ERR_INVALID, "spec.ordinals.start is out of range");
+	return 0;
+}
+
+/* A projected volume has several sources. */
+static int decode_secrets(const cJSON *json, struct kube_statefulset *set, struct err *err)
+{
+	const cJSON *volumes, *volume;
+
+	if (add_strings(json, "spec.template.spec.volumes", "secret.secretName", &set->secrets, err) < 0 ||
+	    list_at(json, "spec.template.spec.volumes", &volumes, err) < 0)
+		return -1;
+	cJSON_ArrayForEach (volume, volumes)
+		if (add_strings(volume, "projected.sources", "secret.name", &set->secrets, err) < 0)
+			return -1;
+	return 0;
+}
+
+/* A claim template replaces a volume of the same name, as in Kubernetes. */
+static int decode_volumes(const cJSON *json, struct kube_statefulset *set, struct err *err)
+{
+	if (add_strings(json, "spec.volumeClaimTemplates", "metadata.name", &set->claim_templates, err) < 0)
+		return -1;
+	set->volumes = xcalloc(set->claim_templates.count, sizeof(*set->volumes));
+	for (size_t i = 0; i < set->claim_templates.count; i++)
+		set->volumes[set->volume_count++].name = xstrdup(set->claim_templates.items[i]);
+	return add_volumes(json, "spec.template.spec.volumes", &set->volumes, &set->volume_count, err);
+}
+
+static int decode(const cJSON *json, struct kube_statefulset *set, struct err *err)
+{
+	if (json_decode(json, fields, set, err) < 0)
+		return -1;
+	if (set->workload == KUBE_DAEMONSET)
+		set->replicas = json_int_at(json, "status.desiredNumberScheduled", 0);
+	if (check_numbers(set, err) < 0 || decode_selector(json, set, err) < 0 ||
+	    decode_containers(json, "spec.template.spec.containers", NULL, &set->containers, &set->container_count,
+	                      err) < 0 ||
+	    decode_secrets(json, set, err) < 0 || decode_volumes(json, set, err) < 0)
+		return -1;
+	if (!set->pod_management)
+		set->pod_management = xstrdup("OrderedReady");
+	if (!set->update_strategy)
+		set->update_strategy = xstrdup("RollingUpdate");
+	set->claims_go =
+	    str_equal(json_string_at(json, "spec.persistentVolumeClaimRetentionPolicy.whenScaled"), "Delete");
+	return 0;
+}
+
+int kube_workload_decode(const cJSON *json, enum kube_workload workload, struct kube_statefulset *ret, struct err *err)
+{
+	ret->workload = workload;
+	if (check_kind(json, kube_workload_kind(workload), err) < 0 || decode(json, ret, err) < 0)
+		return wrap_error(json, kube_workload_word(workload), err);
+	if (workload != KUBE_STATEFULSET)
+		replace_string(&ret->pod_management, xstrdup("Parallel"));
+	return 0;
+}
+
+int kube_statefulset_decode(const cJSON *json, struct kube_statefulset *ret, struct err *err)
+{
+	return kube_workload_decode(json, KUBE_STATEFULSET, ret, err);
+}
+
+/* Source: kubernetes pkg/controller/statefulset, getStatefulSetMaxUnavailable and recreateDeleteAndWait. */
+int64_t kube_statefulset_at_once(const struct kube_statefulset *set)
+{
+	int64_t number = set->max_unavailable ? kube_scaled_value(set->max_unavailable, set->replicas, false) : 1;
+
+	if (str_equal(set->update_strategy, "OnDelete"))
+		return 0;
+	if (str_equal(set->update_strategy, "Recreate") || number > set->replicas)
+		return set->replicas;
+	return number > 1 ? number : 1;
+}
+
+void kube_statefulset_release(struct kube_statefulset *set)
+{
+	json_release(fields, set);
+	free(set->selector);
+	release_containers(set->containers, set->container_count);
+	release_volumes(set->volumes, set->volume_count);
+	strv_release(&set->claim_templates);
+	strv_release(&set->secrets);
+	*set = (struct kube_statefulset)KUBE_STATEFULSET_INIT;
+}
+
+bool kube_statefulset_updates_all(const struct kube_statefulset *set)
+{
+	return !str_equal(set->update_strategy, "OnDelete") && set->partition == 0;
+}
+
+bool kube_statefulset_is_newest(const struct kube_statefulset *set, const struct kube_pod *pod)
+{
+	return !kube_statefulset_updates_all(set) || !pod->revision || !set->update_revision ||
+	       str_equal(pod->revision, set->update_revision);
 }

@@ -1,11 +1,20 @@
+/* The client starts and ends requests; each request is sent, read and repeated by itself. */
 #include "kube/rest/client.h"
 
 #include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
-#include "client_request.h"
+#include "kube/rest/multi.h"
+#include "kube/rest/status.h"
+#include "kube/rest/transport.h"
+#include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "util/str.h"
+#include "warning.h"
 
 /* Most idle requests that are kept for reuse, each with an easy handle of a few KiB. */
 #define SPARE_MAX 16
@@ -13,7 +22,507 @@
 /* Of kube_client_perform. Each request takes some 100 KiB, and libcurl's work grows with the square of their number. */
 #define AT_ONCE 100
 
-/* --------------------------------------------------------------------------------------- new, free */
+#define READ_BUFFER_BYTES  65536L
+#define RETRIES_MAX        10
+#define BREAK_DELAY_MS     100
+#define BREAK_DELAY_MAX_MS 2000
+#define EXCERPT_MAX        120
+#define EXCERPT_READ       1024
+#define LOG_VERBOSITY      6
+/* CURLE_TOO_LARGE, which libcurl has from 8.6. */
+#define LIBCURL_TOO_LARGE 100
+
+struct kube_client {
+	struct loop *loop;
+	const struct kube_config *config;
+	const struct kube_client_options *options;
+	struct kube_transport *transport;
+	struct kube_multi *multi;
+	struct kube_request *active; /* doubly linked */
+	struct kube_request *spare;  /* linked by next: reuses their easy handles */
+	size_t spare_count;
+	struct kube_websocket_pool *pool;
+	void (*release_pool)(struct kube_websocket_pool *pool);
+	struct strv warnings;
+};
+
+enum request_state {
+	REQUEST_RUNNING,      /* in the multi; its timer is the deadline */
+	REQUEST_WAITING,      /* until it is sent again */
+	REQUEST_UNIDENTIFIED, /* until there are credentials; its timer is the deadline */
+	REQUEST_ENDED,        /* the result is in the call; done is called when the timer fires */
+};
+
+struct kube_request {
+	struct kube_client *client;
+	struct kube_request *next;
+	struct kube_request *previous;
+	struct kube_call *call;
+	kube_call_done *done;
+	void *context;
+	enum request_state state;
+	int64_t deadline_ms;
+	int64_t begun_ms; /* the call */
+	int64_t sent_ms;  /* this attempt */
+	struct loop_timer *timer;
+	CURL *easy;
+	struct curl_slist *headers;
+	struct kube_transport_wait credentials;
+	unsigned generation; /* of its credentials */
+	bool was_renewed;    /* repeated with new credentials, once */
+	struct buf body;     /* of the answer */
+	size_t header_bytes;
+	int64_t retry_after_s; /* -1: no such header */
+	bool is_too_large;
+	char detail[CURL_ERROR_SIZE];
+};
+
+static void request_send(struct kube_request *request);
+
+/* ------------------------------------------------------------------------------ the end of a request */
+
+static void request_free(struct kube_request *request)
+{
+	loop_timer_free(request->timer);
+	curl->easy_cleanup(request->easy);
+	free(request);
+}
+
+/* Cancels the attempt. */
+static void request_abandon(struct kube_request *request)
+{
+	kube_transport_unwait(request->client->transport, &request->credentials);
+	kube_multi_remove(request->client->multi, request->easy);
+	curl->easy_setopt(request->easy, CURLOPT_HTTPHEADER, NULL);
+	kube_transport_headers_free(request->headers);
+	request->headers = NULL;
+	buf_release(&request->body);
+	request->header_bytes = 0;
+	request->retry_after_s = -1;
+	request->is_too_large = false;
+	request->detail[0] = '\0';
+}
+
+/* Moves a request to the spare ones, or frees it. */
+static void put_back(struct kube_request *request)
+{
+	struct kube_client *client = request->client;
+
+	if (request->previous)
+		request->previous->next = request->next;
+	else
+		client->active = request->next;
+	if (request->next)
+		request->next->previous = request->previous;
+	loop_timer_set(request->timer, CLOCK_NEVER);
+	request->call = NULL;
+	if (client->spare_count == SPARE_MAX) {
+		request_free(request);
+		return;
+	}
+	request->next = client->spare;
+	client->spare = request;
+	client->spare_count++;
+}
+
+/* The result is in the call: calls done, which may free the client. */
+static void request_end(struct kube_request *request)
+{
+	struct kube_call *call = request->call;
+	kube_call_done *done = request->done;
+	void *context = request->context;
+
+	put_back(request);
+	done(context, call);
+}
+
+/* ----------------------------------------------------------------------------------------- results */
+
+/* Ends the request from the loop, because kube_client_start must not call done. */
+static void end_soon(struct kube_request *request)
+{
+	request->state = REQUEST_ENDED;
+	loop_timer_set(request->timer, clock_monotonic_ms());
+}
+
+static bool is_blank(const struct buf *body)
+{
+	return strspn(buf_text(body), " \t\r\n") == body->len;
+}
+
+static int decode(struct kube_request *request, struct err *err)
+{
+	struct kube_call *call = request->call;
+	_cleanup_err_ struct err problem = ERR_INIT;
+	_cleanup_free_ char *line = NULL, *excerpt = NULL;
+
+	if (call->wants_text) {
+		call->json = cJSON_CreateString(buf_text(&request->body));
+		return 0;
+	}
+	if (is_blank(&request->body))
+		return 0;
+	if (json_parse(buf_text(&request->body), request->body.len, &call->json, &problem) == 0)
+		return 0;
+	line = str_one_line(buf_text(&request->body), EXCERPT_READ);
+	excerpt = str_visible(line, EXCERPT_MAX);
+	err_set(err, ERR_PROTOCOL, "%s %s: the answer is not JSON: %s", kube_method_name(call->method), call->path,
+	        excerpt);
+	return err_hint(err, "check that %s is a Kubernetes API server, not a proxy or a login page",
+	                kube_transport_authority(request->client->transport));
+}
+
+static int refusal(struct kube_request *request, struct err *err)
+{
+	struct kube_transport *transport = request->client->transport;
+
+	kube_status_error(&request->client->options->connection, request->call->http_status, buf_text(&request->body),
+	                  request->body.len, err);
+	if (request->call->http_status == 401)
+		kube_transport_hint(transport, err);
+	if (strstr(buf_text(&request->body), "HTTP request to an HTTPS server"))
+		err_hint(err, "%s expects https: use https:// in the server's address",
+		         kube_transport_authority(transport));
+	return -1;
+}
+
+static int too_large(struct kube_request *request, struct err *err)
+{
+	return err_set(err, ERR_TOO_LARGE, "%s %s: the answer is larger than %zu MiB, or its headers than %zu KiB",
+	               kube_method_name(request->call->method), request->call->path, KUBE_BODY_MAX / 1024 / 1024,
+	               KUBE_HEADER_MAX / 1024);
+}
+
+static int outcome(struct kube_request *request, CURLcode code, struct err *err)
+{
+	const long status = request->call->http_status;
+
+	/* After the status line, that is how libcurl reports a header line above its own limit. */
+	if (code == CURLE_OUT_OF_MEMORY && status == 0)
+		return err_set(err, ERR_FAILED, "%s %s: this program has run out of memory",
+		               kube_method_name(request->call->method), request->call->path);
+	if (request->is_too_large || code == CURLE_OUT_OF_MEMORY || (int)code == LIBCURL_TOO_LARGE)
+		return too_large(request, err);
+	if (code != CURLE_OK)
+		return kube_transport_easy_error(request->client->transport, request->easy, code, request->detail, err);
+	return status >= 200 && status < 300 ? decode(request, err) : refusal(request, err);
+}
+
+/* ----------------------------------------------------------------------------------------- retries */
+
+/* Whether the connection broke, as when a server restarts, and was not refused. */
+static bool is_broken(CURLcode code, const char *detail)
+{
+	const bool is_transfer = code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR || code == CURLE_GOT_NOTHING ||
+	                         code == CURLE_PARTIAL_FILE || code == CURLE_HTTP2 || code == CURLE_HTTP2_STREAM;
+	const bool is_handshake =
+	    code == CURLE_SSL_CONNECT_ERROR && (strstr(detail, "SSL_ERROR_SYSCALL") || strstr(detail, "reset by peer"));
+
+	/* If a proxy refused the connection, it will do so again. */
+	if (strstr(detail, "CONNECT"))
+		return false;
+	return (is_transfer || is_handshake) && !strstr(detail, "alert") && !strstr(detail, "certificate required");
+}
+
+/* The pause before the next attempt; -1: there is none. */
+static int64_t retry_delay_ms(const struct kube_request *request, CURLcode code)
+{
+	const struct kube_call *call = request->call;
+	int64_t delay_ms;
+
+	if (call->retries >= RETRIES_MAX || request->is_too_large)
+		return -1;
+	if (code == CURLE_OK) {
+		if ((call->http_status != 429 && call->http_status < 500) || request->retry_after_s < 0)
+			return -1;
+		return request->retry_after_s * 1000;
+	}
+	if (call->method != KUBE_GET || !is_broken(code, request->detail))
+		return -1;
+	if (call->retries == 0)
+		return 0;
+	delay_ms = (int64_t)BREAK_DELAY_MS << (call->retries - 1);
+	return delay_ms < BREAK_DELAY_MAX_MS ? delay_ms : BREAK_DELAY_MAX_MS;
+}
+
+/* ----------------------------------------------------------------------------------------- the log */
+
+/* As kubectl -v 6: request, status and time, never headers or bodies. */
+static void log_attempt(const struct kube_request *request)
+{
+	const struct kube_call *call = request->call;
+	const long long took_ms = (long long)(clock_monotonic_ms() - request->sent_ms);
+	_cleanup_free_ char *path = NULL;
+	const char *text;
+
+	if (request->client->options->verbosity < LOG_VERBOSITY)
+		return;
+	path = str_visible(call->path, 0);
+	text = kube_status_text(call->http_status);
+	fprintf(stderr, "%s %s%s ", kube_method_name(call->method), request->client->config->server, path);
+	if (call->http_status != 0)
+		fprintf(stderr, "%ld%s%s", call->http_status, text ? " " : "", text ? text : "");
+	fprintf(stderr, " in %lld milliseconds\n", took_ms);
+}
+
+/* ------------------------------------------------------------------------------ the answer arrives */
+
+static size_t on_body(char *bytes, size_t size, size_t count, void *context)
+{
+	struct kube_request *request = context;
+
+	if (buf_add(&request->body, bytes, size * count) == 0)
+		return size * count;
+	request->is_too_large = true;
+	return 0;
+}
+
+/* The value of a header line with this name ("date:"); a new string; NULL: another header. */
+static char *header_value(const char *line, size_t length, const char *name)
+{
+	const size_t name_length = strlen(name);
+
+	if (length <= name_length || strncasecmp(line, name, name_length) != 0)
+		return NULL;
+	return str_trim(line + name_length, length - name_length);
+}
+
+/* As in kubectl, only a number of seconds leads to a retry, not a date. */
+static int64_t parse_retry_after(const char *text)
+{
+	int64_t seconds;
+
+	return str_to_int64(text, &seconds) == 0 && seconds >= 0 && seconds <= INT32_MAX ? seconds : -1;
+}
+
+static size_t on_header(char *bytes, size_t size, size_t count, void *context)
+{
+	_cleanup_free_ char *retry_after = NULL, *date = NULL, *warning = NULL;
+	struct kube_request *request = context;
+	const size_t length = size * count;
+
+	request->header_bytes += length;
+	if (request->header_bytes > KUBE_HEADER_MAX) {
+		request->is_too_large = true;
+		return 0;
+	}
+	retry_after = header_value(bytes, length, "retry-after:");
+	if (retry_after)
+		request->retry_after_s = parse_retry_after(retry_after);
+	warning = header_value(bytes, length, "warning:");
+	if (warning)
+		kube_warning_parse(warning, &request->client->warnings);
+	date = header_value(bytes, length, "date:");
+	if (date && clock_parse_http_date(date, &request->call->answered_at) < 0)
+		request->call->answered_at = 0;
+	return length;
+}
+
+/* The server does not accept the credentials: a plugin may have new ones. */
+static bool is_worth_new_credentials(const struct kube_request *request, CURLcode code)
+{
+	return code == CURLE_OK && request->call->http_status == 401 && !request->was_renewed &&
+	       kube_transport_renew(request->client->transport, request->generation);
+}
+
+static void on_transfer_done(void *context, CURL *easy, CURLcode code)
+{
+	struct kube_request *request = context;
+	struct kube_call *call = request->call;
+	int64_t delay_ms, now_ms = clock_monotonic_ms();
+
+	curl->easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &call->http_status);
+	log_attempt(request);
+	if (is_worth_new_credentials(request, code)) {
+		request->was_renewed = true;
+		request_abandon(request);
+		request_send(request);
+		return;
+	}
+	delay_ms = retry_delay_ms(request, code);
+	if (delay_ms >= 0 && delay_ms < request->deadline_ms - now_ms) {
+		request_abandon(request);
+		call->retries++;
+		request->state = REQUEST_WAITING;
+		loop_timer_set(request->timer, now_ms + delay_ms);
+		return;
+	}
+	outcome(request, code, &call->err);
+	request_abandon(request);
+	request_end(request);
+}
+
+static const char *accept_header(const struct kube_call *call)
+{
+	if (call->wants_metadata)
+		return "Accept: application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
+	if (call->wants_own_metadata)
+		return "Accept: application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
+	return "Accept: application/json";
+}
+
+/* -------------------------------------------------------------------------------------- sending */
+
+static int make_headers(struct kube_request *request, struct err *err)
+{
+	const struct kube_call *call = request->call;
+	struct kube_transport *transport = request->client->transport;
+	_cleanup_free_ char *host = xasprintf("Host: %s", kube_transport_authority(transport));
+
+	libcurl_append(&request->headers, host);
+	libcurl_append(&request->headers, accept_header(call));
+	if (call->body) {
+		_cleanup_free_ char *type =
+		    xasprintf("Content-Type: %s", call->content_type ? call->content_type : "application/json");
+
+		libcurl_append(&request->headers, type);
+		libcurl_append(&request->headers, "Expect:");
+	}
+	if (call->as_user && !kube_transport_impersonates(transport)) {
+		_cleanup_free_ char *user = xasprintf("Impersonate-User: %s", call->as_user);
+
+		libcurl_append(&request->headers, user);
+	}
+	return kube_transport_headers(transport, &request->headers, err);
+}
+
+static void set_method(CURL *easy, const struct kube_call *call)
+{
+	if (call->body || call->method == KUBE_POST || call->method == KUBE_PUT || call->method == KUBE_PATCH) {
+		const char *body = call->body ? call->body : "";
+
+		curl->easy_setopt(easy, CURLOPT_POST, 1L);
+		curl->easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(body));
+		curl->easy_setopt(easy, CURLOPT_POSTFIELDS, body);
+	} else {
+		curl->easy_setopt(easy, CURLOPT_HTTPGET, 1L);
+	}
+	curl->easy_setopt(easy, CURLOPT_CUSTOMREQUEST, kube_method_name(call->method));
+}
+
+static void transmit(struct kube_request *request)
+{
+	struct kube_call *call = request->call;
+	_cleanup_free_ char *url = xasprintf("%s%s", kube_transport_url(request->client->transport), call->path);
+
+	request->sent_ms = clock_monotonic_ms();
+	request->generation = kube_transport_generation(request->client->transport);
+	if (make_headers(request, &call->err) < 0) {
+		request_abandon(request);
+		end_soon(request);
+		return;
+	}
+	curl->easy_setopt(request->easy, CURLOPT_URL, url);
+	curl->easy_setopt(request->easy, CURLOPT_HTTPHEADER, request->headers);
+	set_method(request->easy, call);
+	kube_transport_identify(request->client->transport, request->easy);
+	request->state = REQUEST_RUNNING;
+	loop_timer_set(request->timer, request->deadline_ms);
+	kube_multi_add(request->client->multi, request->easy, on_transfer_done, request);
+}
+
+static void on_credentials(void *context, const struct err *err)
+{
+	struct kube_request *request = context;
+
+	if (!err) {
+		transmit(request);
+		return;
+	}
+	err_copy(&request->call->err, err);
+	request_end(request);
+}
+
+/* Starts an attempt. Errors also end the request from the loop. */
+static void request_send(struct kube_request *request)
+{
+	struct kube_transport *transport = request->client->transport;
+
+	request->call->http_status = 0;
+	request->call->answered_at = 0;
+	if (kube_transport_is_ready(transport)) {
+		transmit(request);
+		return;
+	}
+	request->state = REQUEST_UNIDENTIFIED;
+	loop_timer_set(request->timer, request->deadline_ms);
+	kube_transport_wait(transport, &request->credentials);
+}
+
+/* The hint tells whether there was a connection. */
+static int timed_out(struct kube_request *request, struct err *err)
+{
+	const struct kube_call *call = request->call;
+	const long long tenths = (long long)(clock_monotonic_ms() - request->begun_ms + 50) / 100;
+	curl_off_t ready_us = 0;
+
+	if (tenths == 0)
+		return err_set(err, ERR_TIMEOUT, "%s %s: no time left for an answer", kube_method_name(call->method),
+		               call->path);
+	curl->easy_getinfo(request->easy, CURLINFO_PRETRANSFER_TIME_T, &ready_us);
+	err_set(err, ERR_TIMEOUT, "%s %s: no answer within %lld.%lld s", kube_method_name(call->method), call->path,
+	        tenths / 10, tenths % 10);
+	if (ready_us == 0 && kube_transport_proxy(request->client->transport))
+		err_hint(err, "no connection to %s through the proxy %s: check that it is the right one",
+		         kube_transport_authority(request->client->transport),
+		         kube_transport_proxy(request->client->transport));
+	else if (ready_us == 0)
+		err_hint(err, "no connection to %s: check the address, the VPN and the firewall",
+		         kube_transport_authority(request->client->transport));
+	return -1;
+}
+
+static void on_timer(void *context)
+{
+	struct kube_request *request = context;
+
+	switch (request->state) {
+	case REQUEST_WAITING:
+		request_send(request);
+		return;
+	case REQUEST_UNIDENTIFIED:
+		kube_transport_wait_error(request->client->transport, &request->call->err);
+		request_abandon(request);
+		break;
+	case REQUEST_RUNNING:
+		timed_out(request, &request->call->err);
+		log_attempt(request);
+		request_abandon(request);
+		break;
+	case REQUEST_ENDED:
+		break;
+	}
+	request_end(request);
+}
+
+/* An idle request with its easy handle. */
+static struct kube_request *request_new(struct kube_client *client)
+{
+	struct kube_request *request = xcalloc(1, sizeof(*request));
+	CURL *easy = kube_transport_easy(client->transport);
+
+	request->client = client;
+	request->easy = easy;
+	request->timer = loop_timer_new(client->loop, on_timer, request);
+	request->body = (struct buf){ .max = KUBE_BODY_MAX, .secret = true };
+	request->retry_after_s = -1;
+	request->credentials = (struct kube_transport_wait){ .ready = on_credentials, .context = request };
+	curl->easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_2TLS);
+	/* Over plain http all requests would wait for the first answer, to learn that it is not HTTP/2. */
+	curl->easy_setopt(easy, CURLOPT_PIPEWAIT, str_starts_with(client->config->server, "https://") ? 1L : 0L);
+	/* KUBE_BODY_MAX limits the decompressed size. Without zlib this has no effect. */
+	if (!client->options->disable_compression)
+		curl->easy_setopt(easy, CURLOPT_ACCEPT_ENCODING, "gzip");
+	curl->easy_setopt(easy, CURLOPT_BUFFERSIZE, READ_BUFFER_BYTES);
+	curl->easy_setopt(easy, CURLOPT_ERRORBUFFER, request->detail);
+	curl->easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
+	curl->easy_setopt(easy, CURLOPT_WRITEDATA, request);
+	curl->easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
+	curl->easy_setopt(easy, CURLOPT_HEADERDATA, request);
+	return request;
+}
+
+/* ---------------------------------------------------------------------------------------- the client */
 
 int kube_client_new(struct loop *loop, const struct kube_config *config, const struct kube_client_options *options,
                     struct kube_client **ret_client, struct err *err)
@@ -125,38 +634,6 @@ static struct kube_request *take_request(struct kube_client *client)
 		request->next->previous = request;
 	client->active = request;
 	return request;
-}
-
-/* Moves a request to the spare ones, or frees it. */
-static void put_back(struct kube_request *request)
-{
-	struct kube_client *client = request->client;
-
-	if (request->previous)
-		request->previous->next = request->next;
-	else
-		client->active = request->next;
-	if (request->next)
-		request->next->previous = request->previous;
-	loop_timer_set(request->timer, CLOCK_NEVER);
-	request->call = NULL;
-	if (client->spare_count == SPARE_MAX) {
-		request_free(request);
-		return;
-	}
-	request->next = client->spare;
-	client->spare = request;
-	client->spare_count++;
-}
-
-void request_end(struct kube_request *request)
-{
-	struct kube_call *call = request->call;
-	kube_call_done *done = request->done;
-	void *context = request->context;
-
-	put_back(request);
-	done(context, call);
 }
 
 static struct kube_request *find_request(struct kube_client *client, const struct kube_call *call)
