@@ -1,6 +1,6 @@
 /*
  * consul/deploy/deploy.h - plans a deploy: from a request and the existing objects to the objects to apply
- * (consul/manifest/apply.h); then judges the progress of the servers.
+ * (kube/apply/apply.h); then judges the progress of the servers.
  *
  * A value that the request omits stays as it is. An apply never changes the number of servers (scale does), existing Secrets,
  * bootstrap_expect, the datacenter, and claim templates (see consul/plan/volumes.h).
@@ -18,10 +18,10 @@
 #include <stdint.h>
 
 #include "consul/health/assess.h"
-#include "consul/manifest/apply.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/cluster_state.h"
 #include "consul/security/ca.h"
+#include "kube/apply/apply.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 #include "util/str.h"

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "consul/manifest/apply.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
+#include "kube/apply/apply.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"

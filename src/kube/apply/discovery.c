@@ -1,9 +1,10 @@
-/* Where objects belong, and what is there: the first half of include/consul/manifest/apply.h. */
-#include "consul/manifest/apply.h"
+/* Where objects belong, and what is there. */
+#include "kube/apply/apply.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "kube/rest/batch.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -240,8 +241,8 @@ static void sort_by_rank(struct apply_list *list)
 	list->items = sorted;
 }
 
-int apply_locate(struct kube_client *client, struct apply_list *list, const char *namespace_name, int64_t deadline_ms,
-                 struct err *err)
+int apply_locate_as(struct kube_client *client, const char *manager, struct apply_list *list,
+                    const char *namespace_name, int64_t deadline_ms, struct err *err)
 {
 	_cleanup_json_ cJSON *apis = cJSON_CreateObject();
 
@@ -250,6 +251,7 @@ int apply_locate(struct kube_client *client, struct apply_list *list, const char
 	for (size_t i = 0; i < list->count; i++) {
 		struct apply_object *object = &list->items[i];
 
+		object->manager = manager;
 		if (locate(client, object, namespace_name, apis, deadline_ms, err) < 0)
 			return object->source ? err_wrap(err, "%s", object->source) : -1;
 	}
@@ -271,19 +273,17 @@ static int take_live(struct apply_object *object, struct kube_call *call, struct
 static int read_all(struct kube_client *client, struct apply_list *list, bool lenient, int64_t deadline_ms,
                     struct err *err)
 {
-	struct kube_call *calls = xcalloc(list->count, sizeof(*calls));
-	int status;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
 
 	for (size_t i = 0; i < list->count; i++)
-		calls[i] = (struct kube_call){ .method = KUBE_GET, .path = list->items[i].path };
-	status = kube_client_perform(client, calls, list->count, deadline_ms, err);
-	for (size_t i = 0; i < list->count; i++) {
-		if (status == 0 && !(lenient && err_is_set(&calls[i].err)))
-			status = take_live(&list->items[i], &calls[i], err);
-		kube_call_release(&calls[i]);
-	}
-	free(calls);
-	return status;
+		kube_batch_get(&batch, xstrdup(list->items[i].path));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < list->count; i++)
+		if (!(lenient && err_is_set(&batch.calls[i]->err)) &&
+		    take_live(&list->items[i], batch.calls[i], err) < 0)
+			return -1;
+	return 0;
 }
 
 int apply_read(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)

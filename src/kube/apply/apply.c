@@ -1,47 +1,28 @@
-/* Sending, and telling what changed. Where objects belong is in apply_discovery.c. */
-#include "consul/manifest/apply.h"
+/* Sending, and telling what changed. Where objects belong is in discovery.c. */
+#include "kube/apply/apply.h"
 
 #include <stdlib.h>
+#include <string.h>
 
-#include "consul/model/labels.h"
-#include "util/buf.h"
+#include "kube/rest/patch.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
-/* How often to retry when the object changes between reading and sending. */
-enum { READ_TRIES = 5 };
-
 struct apply_object *apply_list_add(struct apply_list *list, cJSON *json)
 {
-	struct apply_object *object;
+	struct apply_object *object = ARRAY_PUSH(list->items, list->count);
 
-	list->items = xreallocarray(list->items, list->count + 1, sizeof(*list->items));
-	object = &list->items[list->count++];
-	*object = (struct apply_object){ .json = json };
+	object->json = json;
 	return object;
-}
-
-static bool is_secret(const cJSON *json)
-{
-	return str_equal(json_string_at(json, "kind"), "Secret");
-}
-
-/* Frees an object; wipes a Secret first. */
-static void free_object(cJSON *json)
-{
-	if (is_secret(json))
-		json_free_secret(json);
-	else
-		cJSON_Delete(json);
 }
 
 void apply_list_release(struct apply_list *list)
 {
 	for (size_t i = 0; i < list->count; i++) {
-		free_object(list->items[i].json);
-		free_object(list->items[i].live);
-		free_object(list->items[i].result);
+		json_free_secret(list->items[i].json);
+		json_free_secret(list->items[i].live);
+		json_free_secret(list->items[i].result);
 		free(list->items[i].source);
 		free(list->items[i].resource);
 		free(list->items[i].collection);
@@ -85,8 +66,8 @@ bool apply_is_same(const cJSON *a, const cJSON *b)
 	cJSON *left = without_bookkeeping(a), *right = without_bookkeeping(b);
 	bool same = cJSON_Compare(left, right, true);
 
-	free_object(left);
-	free_object(right);
+	json_free_secret(left);
+	json_free_secret(right);
 	return same;
 }
 
@@ -172,35 +153,18 @@ static enum apply_change change_of(const cJSON *before, const cJSON *after)
 
 /* ----------------------------------------------------------------------------------------- sending */
 
-/* An apply removes the fields that its manager has applied before and that are not there any more: a part has another
- * one. */
-static char *with_query(const char *path, bool is_part, const struct apply_options *options, bool force)
-{
-	return xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY "%s%s%s", path, is_part ? "-part" : "",
-	                 force ? "&force=true" : "", options->mode == APPLY_ON_SERVER ? "&dryRun=All" : "");
-}
-
-/* One request with json as its body. On success *ret_json is the object as it is now, to be freed by free_object. */
-static int send(struct kube_client *client, enum kube_method method, const char *path, const char *content_type,
-                const cJSON *json, int64_t deadline_ms, cJSON **ret_json, struct err *err)
-{
-	char *body = json_text(json);
-	struct kube_call call = { .method = method, .path = path, .content_type = content_type, .body = body };
-	int status = kube_client_do(client, &call, deadline_ms, err);
-
-	if (status == 0)
-		*ret_json = TAKE(call.json);
-	kube_call_release(&call);
-	free_secret(body);
-	return status;
-}
-
 static int create(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                   cJSON **ret_after, struct err *err)
 {
-	_cleanup_free_ char *path = with_query(object->collection, false, options, false);
+	_cleanup_free_ char *path = xasprintf("%s?fieldManager=%s%s", object->collection, object->manager,
+	                                      options->mode == APPLY_ON_SERVER ? "&dryRun=All" : "");
+	_cleanup_secret_ char *body = json_text(object->json);
+	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
 
-	return send(client, KUBE_POST, path, "application/json", object->json, options->deadline_ms, ret_after, err);
+	if (kube_client_do(client, &call, options->deadline_ms, err) < 0)
+		return -1;
+	*ret_after = TAKE(call.json);
+	return 0;
 }
 
 static int create_once(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
@@ -232,10 +196,17 @@ static int create_once(struct kube_client *client, struct apply_object *object, 
 static int patch(struct kube_client *client, const struct apply_object *object, const struct apply_options *options,
                  cJSON **ret_after, struct err *err)
 {
-	_cleanup_free_ char *path = with_query(object->path, object->is_part, options, options->force_conflicts);
+	/* An apply removes the fields that its manager has applied before and that it lacks: a part has another
+	 * manager. */
+	_cleanup_free_ char *manager = xasprintf("%s%s", object->manager, object->is_part ? "-part" : "");
+	const struct kube_patch request = { .path = object->path,
+		                            .type = KUBE_PATCH_APPLY,
+		                            .manager = manager,
+		                            .force = options->force_conflicts,
+		                            .dry_run = options->mode == APPLY_ON_SERVER,
+		                            .deadline_ms = options->deadline_ms };
 
-	return send(client, KUBE_PATCH, path, "application/apply-patch+yaml", object->json, options->deadline_ms,
-	            ret_after, err);
+	return kube_patch(client, &request, cJSON_Duplicate(object->json, true), ret_after, err);
 }
 
 /* A conflict with another field manager, not a changed object. */
@@ -268,10 +239,11 @@ static int patch_as_read(struct kube_client *client, struct apply_object *object
 		         json_string(json_string_at(object->live, "metadata.resourceVersion")));
 		status = patch(client, object, options, ret_after, &failure);
 		json_set(metadata, "resourceVersion", NULL);
-		if (status == 0 || failure.kind != ERR_CONFLICT || is_field_conflict(&failure) || tries == READ_TRIES)
+		if (status == 0 || failure.kind != ERR_CONFLICT || is_field_conflict(&failure) ||
+		    tries == KUBE_UPDATE_TRIES)
 			return err_move(err, &failure);
 		err_release(&failure);
-		free_object(TAKE(object->live));
+		json_free_secret(TAKE(object->live));
 		if (kube_client_get(client, object->path, options->deadline_ms, &object->live, err) < 0)
 			return -1;
 	}
@@ -340,7 +312,7 @@ int apply_send(struct kube_client *client, struct apply_object *object, const st
 {
 	int status = 0;
 
-	free_object(TAKE(object->result));
+	json_free_secret(TAKE(object->result));
 	if (options->mode == APPLY_ON_CLIENT) {
 		bool same = object->live && !apply_is_shared(object) &&
 		            (object->create_only || apply_is_part(object->json, object->live));
