@@ -8,6 +8,7 @@
 #include "consul/model/log_patterns.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -76,8 +77,7 @@ static void add_sources(struct logs *logs, const struct cluster_state *state)
 
 		if (!server->container || find_source(logs, server->name))
 			continue;
-		logs->sources = xreallocarray(logs->sources, logs->source_count + 1, sizeof(*logs->sources));
-		logs->sources[logs->source_count++] = (struct source){
+		*ARRAY_PUSH(logs->sources, logs->source_count) = (struct source){
 			.pod = xstrdup(server->name),
 			.container = xstrdup(server->container->name),
 		};
@@ -192,7 +192,7 @@ static void notify_repeats(struct logs *logs)
 {
 	if (logs->repeats > 0)
 		fprintf(logs->context->output, "%s said this %" PRId64 " more time%s\n",
-		        logs->sources[logs->folded.server].pod, logs->repeats, logs->repeats == 1 ? "" : "s");
+		        logs->sources[logs->folded.server].pod, logs->repeats, PLURAL(logs->repeats));
 	logs->repeats = 0;
 }
 

@@ -50,7 +50,4 @@ int workload_find(const struct workload_input *input, struct workload *ret, stru
 /* The error for commands that change a cluster: they work with StatefulSets only. Returns -1. */
 int workload_refuse(const struct workload_input *input, const struct workload *workload, struct err *err);
 
-/* Whether a pod runs a Consul server, as far as its own configuration tells. */
-bool workload_runs_server(const struct kube_pod *pod, const cJSON *config_maps);
-
 #endif

@@ -123,9 +123,6 @@ const char *apply_change_name(enum apply_change change);
 
 /* -------------------------------------------------------------------------------------------- pure */
 
-/* Whether both are the same, apart from status, managed fields and versions. */
-bool apply_is_same(const cJSON *a, const cJSON *b);
-
 /*
  * Adds Kubernetes' defaults to the parts of wanted that have one owner as a whole, such as a fieldRef or the claim
  * templates, where live is otherwise the same. Without them, they would be a conflict with their first manager.

@@ -105,11 +105,9 @@ const char *kube_transport_proxy(const struct kube_transport *transport);
 /*
  * Sets err for a failed connection, with kubectl's messages: "The connection to the server HOST:PORT was refused - did
  * you specify the right host or port?", "Unable to connect to the server: …" (unknown authority, name mismatch, expired
- * certificate, time-out, DNS …), with a hint. detail is CURLOPT_ERRORBUFFER's text. Returns -1.
+ * certificate, time-out, DNS …), with a hint. detail is CURLOPT_ERRORBUFFER's text; the easy handle has the system's
+ * error. Returns -1.
  */
-int kube_transport_error(const struct kube_transport *transport, CURLcode code, const char *detail, struct err *err);
-
-/* The same, with the system error from the easy handle: refused, no route to host, network unreachable … */
 int kube_transport_easy_error(const struct kube_transport *transport, CURL *easy, CURLcode code, const char *detail,
 			      struct err *err);
 

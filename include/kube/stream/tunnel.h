@@ -61,8 +61,9 @@ struct kube_tunnel *kube_tunnel_open(struct kube_client *client, const struct ku
 void kube_tunnel_free(struct kube_tunnel *tunnel); /* cancels its requests; NULL is fine */
 
 /*
- * kube_websocket_warm (kube/stream/websocket.h) for an unknown number of tunnels. If no connection is ready after 25 ms,
- * the API server is far, and it opens up to far_count: a later call no more than were used since the call before.
+ * Opens count connections (TCP and TLS) for later tunnels, at most 64 at a time. Never blocks or fails.
+ * If no connection is ready after 25 ms, the API server is far, and it opens up to far_count: a later call no more than
+ * were used since the call before.
  */
 void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count);
 

@@ -2,7 +2,7 @@
  * kube/stream/websocket.h - one WebSocket connection to the API server, for exec and tunnels.
  *
  * libcurl connects (TCP, TLS, client certificate; CURLOPT_CONNECT_ONLY), kube/stream/handshake.h does the upgrade,
- * kube/stream/frames.h (wslay) the framing. kube_websocket_warm opens connections before it is known which pods they
+ * kube/stream/frames.h (wslay) the framing. kube_tunnel_warm opens connections before it is known which pods they
  * are for, and kube_websocket_open uses them.
  *
  * A request is sent once: if the connection breaks before anything was sent, it is replaced, later it is an error,
@@ -38,12 +38,6 @@ struct kube_websocket_events {
 	void (*on_drained)(void *context);                    /* the queue is sent; may be NULL */
 	void (*on_end)(void *context, const struct err *err); /* err NULL: the server closed it normally */
 };
-
-/*
- * Opens count connections (TCP and TLS) for later calls of kube_websocket_open. Never blocks or fails. At most 64
- * handshakes run at the same time.
- */
-void kube_websocket_warm(struct kube_client *client, size_t count);
 
 /* Closes the warm connections that were not used. */
 void kube_websocket_cool(struct kube_client *client);

@@ -13,6 +13,7 @@
 #include "consul/model/user.h"
 #include "existing.h"
 #include "util/buf.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/yaml.h"
@@ -365,8 +366,8 @@ static char *summary_of(const struct deploy_request *request, const struct deplo
 	const struct deploy_request nothing = { .namespace_name = request->namespace_name, .name = request->name };
 	struct manifest_settings was = deploy_resolve(&nothing, existing);
 	_cleanup_free_ char *text = xasprintf(
-	    "%" PRId64 " server%s of %s, datacenter %s, %s, %s%s", was.replicas, was.replicas == 1 ? "" : "s",
-	    was.image, was.datacenter, manifest_tls_of(existing->config) == MANIFEST_TLS_OFF ? "no TLS" : "TLS",
+	    "%" PRId64 " server%s of %s, datacenter %s, %s, %s%s", was.replicas, PLURAL(was.replicas), was.image,
+	    was.datacenter, manifest_tls_of(existing->config) == MANIFEST_TLS_OFF ? "no TLS" : "TLS",
 	    manifest_acls_of(existing->config) == MANIFEST_ACLS_OFF ? "no ACLs" : "ACLs",
 	    manifest_mesh_of(existing->config) ? ", service mesh" : "");
 

@@ -30,8 +30,7 @@ static void add_waiting(const struct server_status *status, bool voter, bool old
 	struct deploy_waiting *waiting;
 	struct not_ready why = NOT_READY_INIT;
 
-	progress->waiting = xreallocarray(progress->waiting, progress->waiting_count + 1, sizeof(*progress->waiting));
-	waiting = &progress->waiting[progress->waiting_count++];
+	waiting = ARRAY_PUSH(progress->waiting, progress->waiting_count);
 	*waiting = (struct deploy_waiting){ .server = xstrdup(status->server->name), .old = old };
 	not_ready_explain(status->server, status->peer, voter, &why);
 	take_reason(waiting, &why);

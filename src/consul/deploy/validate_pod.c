@@ -3,6 +3,7 @@
 
 #include "consul/deploy/validate.h"
 #include "consul/manifest/manifest.h"
+#include "consul/manifest/pod.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
 #include "consul/observe/not_ready_reason.h"
@@ -149,23 +150,13 @@ static cJSON *command(const cJSON *set, bool has_config)
 /* Builders are laid out as the YAML they become. */
 /* clang-format off */
 
-static cJSON *check_file(const char *name, const char *annotation)
-{
-	return json_object(
-		"path", json_string(name),
-		"fieldRef", json_object("apiVersion", json_string("v1"),
-					"fieldPath", json_stringf("metadata.annotations['%s']", annotation),
-					NULL),
-		NULL);
-}
-
 static cJSON *check_volume(const struct validate_files *files)
 {
 	return json_object(
 		"name", json_string("check"),
 		"downwardAPI", json_object(
-			"items", json_array(check_file(MANIFEST_SERVER_FILE, MANIFEST_ANNOTATION_SERVER),
-					    check_file(files->extra_name, MANIFEST_ANNOTATION_SETTINGS)),
+			"items", json_array(pod_annotation_file(MANIFEST_ANNOTATION_SERVER, MANIFEST_SERVER_FILE),
+					    pod_annotation_file(MANIFEST_ANNOTATION_SETTINGS, files->extra_name)),
 			NULL),
 		NULL);
 }

@@ -183,8 +183,7 @@ static void add_by_pod(const cJSON *json, const struct kube_pod *pod, struct clu
 	}
 	set.replicas = 0;
 	set.pod_management = xstrdup("Parallel");
-	state->others = xreallocarray(state->others, state->other_count + 1, sizeof(*state->others));
-	state->others[state->other_count++] = set;
+	*ARRAY_PUSH(state->others, state->other_count) = set;
 }
 
 static int for_each_pod(const cJSON *pods, struct cluster_state *state,

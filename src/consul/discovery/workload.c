@@ -14,7 +14,8 @@ void workload_release(struct workload *workload)
 	*workload = (struct workload)WORKLOAD_INIT;
 }
 
-bool workload_runs_server(const struct kube_pod *pod, const cJSON *config_maps)
+/* As far as the pod's own configuration tells. */
+static bool runs_server(const struct kube_pod *pod, const cJSON *config_maps)
 {
 	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
 
@@ -86,8 +87,7 @@ static void add_once(struct found *found, enum kube_workload kind, char *name)
 			return;
 		}
 	}
-	found->items = xreallocarray(found->items, found->count + 1, sizeof(*found->items));
-	found->items[found->count++] = (struct workload){ .kind = kind, .name = name };
+	*ARRAY_PUSH(found->items, found->count) = (struct workload){ .kind = kind, .name = name };
 }
 
 static int find_in_pods(const struct workload_input *input, struct found *ret, struct err *err)
@@ -101,7 +101,7 @@ static int find_in_pods(const struct workload_input *input, struct found *ret, s
 		enum kube_workload kind = KUBE_STATEFULSET;
 		int status = kube_pod_decode(item, &pod, err);
 
-		if (status == 0 && workload_runs_server(&pod, input->config_maps)) {
+		if (status == 0 && runs_server(&pod, input->config_maps)) {
 			char *name = kube_pod_workload(item, &kind);
 
 			if (!name)

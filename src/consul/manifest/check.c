@@ -8,6 +8,7 @@
 #include "consul/manifest/user_config.h"
 #include "consul/model/parse.h"
 #include "kube/objects/quota.h"
+#include "util/format.h"
 #include "util/json.h"
 
 enum {
@@ -159,12 +160,12 @@ void manifest_warn_replicas(int64_t replicas, struct strv *warnings)
 
 	if (replicas < 3)
 		strv_addf(warnings, "%" PRId64 " server%s tolerate%s no failure; use at least 3 to tolerate one",
-		          replicas, replicas == 1 ? "" : "s", replicas == 1 ? "s" : "");
+		          replicas, PLURAL(replicas), replicas == 1 ? "s" : "");
 	else if (replicas % 2 == 0)
 		strv_addf(warnings,
 		          "%" PRId64 " servers tolerate %" PRId64 " failure%s, no more than %" PRId64
 		          " servers do; use an odd number",
-		          replicas, tolerated, tolerated == 1 ? "" : "s", replicas - 1);
+		          replicas, tolerated, PLURAL(tolerated), replicas - 1);
 	if (replicas > REPLICAS_WISE_MAX)
 		strv_addf(warnings,
 		          "every write waits for a majority of %" PRId64

@@ -1,8 +1,8 @@
 #include "consul/manifest/clients.h"
 
+#include "consul/manifest/pod.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
-#include "pod.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -249,11 +249,6 @@ static int grpc_port(const struct manifest_settings *settings)
 	return manifest_has_grpc_tls(settings) ? PORT_GRPC_TLS : PORT_GRPC;
 }
 
-static cJSON *env(const char *name, cJSON *value)
-{
-	return value ? json_object("name", json_string(name), "value", value, NULL) : NULL;
-}
-
 static cJSON *secret_env(const struct manifest_settings *settings, const char *name, const char *suffix)
 {
 	if (settings->acls == MANIFEST_ACLS_OFF)
@@ -274,12 +269,12 @@ cJSON *clients_dataplane(const struct manifest_settings *settings)
 	cJSON *container = json_object(
 		"name", json_string("consul-dataplane"),
 		"env", json_array(
-			env("DP_CONSUL_ADDRESSES", json_stringf("%s.%s.svc", settings->name, settings->namespace_name)),
-			env("DP_CONSUL_GRPC_PORT", json_stringf("%d", grpc_port(settings))),
-			env("DP_TLS_DISABLED", tls ? NULL : json_string("true")),
-			env("DP_CA_CERTS", tls ? json_string(TLS_DIRECTORY MANIFEST_KEY_AUTHORITY) : NULL),
-			env("DP_TLS_SERVER_NAME", tls ? json_stringf("server.%s.consul", settings->datacenter) : NULL),
-			env("DP_CREDENTIAL_TYPE", acls ? json_string("static") : NULL),
+			pod_env("DP_CONSUL_ADDRESSES", json_stringf("%s.%s.svc", settings->name, settings->namespace_name)),
+			pod_env("DP_CONSUL_GRPC_PORT", json_stringf("%d", grpc_port(settings))),
+			pod_env("DP_TLS_DISABLED", tls ? NULL : json_string("true")),
+			pod_env("DP_CA_CERTS", tls ? json_string(TLS_DIRECTORY MANIFEST_KEY_AUTHORITY) : NULL),
+			pod_env("DP_TLS_SERVER_NAME", tls ? json_stringf("server.%s.consul", settings->datacenter) : NULL),
+			pod_env("DP_CREDENTIAL_TYPE", acls ? json_string("static") : NULL),
 			secret_env(settings, "DP_CREDENTIAL_STATIC_TOKEN", "-dataplane")),
 		"volumeMounts", tls ? json_array(pod_mount("consul-ca", "/consul/tls", false)) : NULL,
 		NULL);

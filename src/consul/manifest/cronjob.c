@@ -1,10 +1,10 @@
 #include "consul/manifest/cronjob.h"
 
 #include "consul/manifest/manifest.h"
+#include "consul/manifest/pod.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "kube/objects/sidecar.h"
-#include "pod.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -112,22 +112,17 @@ static cJSON *claim(const struct schedule_settings *settings)
 		NULL);
 }
 
-static cJSON *variable(const char *name, cJSON *value)
-{
-	return value ? json_object("name", json_string(name), "value", value, NULL) : NULL;
-}
-
 static cJSON *environment(const struct schedule_settings *settings)
 {
 	return json_array(
-		variable("CLUSTER", json_string(settings->name)),
-		variable(KEEP_VARIABLE, json_stringf("%lld", (long long)settings->keep)),
-		variable("CONSUL_HTTP_ADDR", json_stringf("%s://%s-client.%s.svc:%d", settings->https ? "https" : "http",
+		pod_env("CLUSTER", json_string(settings->name)),
+		pod_env(KEEP_VARIABLE, json_stringf("%lld", (long long)settings->keep)),
+		pod_env("CONSUL_HTTP_ADDR", json_stringf("%s://%s-client.%s.svc:%d", settings->https ? "https" : "http",
 							  settings->name, settings->namespace_name,
 							  settings->https ? PORT_HTTPS : PORT_HTTP)),
-		variable("CONSUL_CACERT", settings->https
+		pod_env("CONSUL_CACERT", settings->https
 			? json_string(TLS_DIRECTORY "/" MANIFEST_KEY_AUTHORITY) : NULL),
-		variable("CONSUL_HTTP_TOKEN_FILE", settings->acls
+		pod_env("CONSUL_HTTP_TOKEN_FILE", settings->acls
 			? json_string(TOKEN_DIRECTORY "/" MANIFEST_KEY_TOKEN) : NULL));
 }
 

@@ -1,4 +1,4 @@
-#include "pod.h"
+#include "consul/manifest/pod.h"
 
 #include "consul/model/user.h"
 #include "util/json.h"
@@ -30,4 +30,19 @@ cJSON *pod_mount(const char *volume, const char *path, bool read_only)
 			   "mountPath", json_string(path),
 			   "readOnly", read_only ? json_bool(true) : NULL,
 			   NULL);
+}
+
+cJSON *pod_env(const char *name, cJSON *value)
+{
+	return value ? json_object("name", json_string(name), "value", value, NULL) : NULL;
+}
+
+cJSON *pod_annotation_file(const char *annotation, const char *path)
+{
+	return json_object(
+		"path", json_string(path),
+		"fieldRef", json_object("apiVersion", json_string("v1"),
+					"fieldPath", json_stringf("metadata.annotations['%s']", annotation),
+					NULL),
+		NULL);
 }

@@ -1,10 +1,10 @@
 /* The StatefulSet of include/consul/manifest/manifest.h: the servers themselves. */
 #include "consul/manifest/manifest.h"
 
+#include "consul/manifest/pod.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
-#include "pod.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -165,23 +165,13 @@ static cJSON *projected(const char *kind, const struct manifest_settings *settin
 		NULL);
 }
 
-static cJSON *from_annotation(const char *annotation, const char *path)
-{
-	return json_object(
-		"path", json_string(path),
-		"fieldRef", json_object("apiVersion", json_string("v1"),
-					"fieldPath", json_stringf("metadata.annotations['%s']", annotation),
-					NULL),
-		NULL);
-}
-
 /* What the pod's own template says. */
 static cJSON *own_configuration(const struct manifest_settings *settings)
 {
 	return json_object(
 		"downwardAPI", json_object(
-			"items", json_array(from_annotation(MANIFEST_ANNOTATION_SERVER, MANIFEST_SERVER_FILE),
-					    from_annotation(MANIFEST_ANNOTATION_SETTINGS, user_config_file(settings->extra))),
+			"items", json_array(pod_annotation_file(MANIFEST_ANNOTATION_SERVER, MANIFEST_SERVER_FILE),
+					    pod_annotation_file(MANIFEST_ANNOTATION_SETTINGS, user_config_file(settings->extra))),
 			NULL),
 		NULL);
 }

@@ -61,7 +61,8 @@ static cJSON *without_bookkeeping(const cJSON *object)
 	return copy;
 }
 
-bool apply_is_same(const cJSON *a, const cJSON *b)
+/* Apart from status, managed fields and versions. */
+static bool is_same(const cJSON *a, const cJSON *b)
 {
 	cJSON *left = without_bookkeeping(a), *right = without_bookkeeping(b);
 	bool same = cJSON_Compare(left, right, true);
@@ -148,7 +149,7 @@ static enum apply_change change_of(const cJSON *before, const cJSON *after)
 {
 	if (!before)
 		return APPLY_CREATED;
-	return apply_is_same(before, after) ? APPLY_UNCHANGED : APPLY_CONFIGURED;
+	return is_same(before, after) ? APPLY_UNCHANGED : APPLY_CONFIGURED;
 }
 
 /* ----------------------------------------------------------------------------------------- sending */

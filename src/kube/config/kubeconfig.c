@@ -98,8 +98,7 @@ static int add_cluster(struct kubeconfig *config, const char *path, const cJSON 
 	drop_empty(&cluster.proxy_url);
 	resolve_path(&cluster.ca_file, path);
 	cluster.exec_config = find_exec_config(item);
-	config->clusters = xreallocarray(config->clusters, config->cluster_count + 1, sizeof(*config->clusters));
-	config->clusters[config->cluster_count++] = cluster;
+	*ARRAY_PUSH(config->clusters, config->cluster_count) = cluster;
 	cluster = (struct kubeconfig_cluster){ 0 };
 	return 0;
 }
@@ -206,8 +205,7 @@ static int add_user(struct kubeconfig *config, const char *path, const cJSON *it
 		return -1;
 	if (kubeconfig_find_user(config, user.name))
 		return 0;
-	config->users = xreallocarray(config->users, config->user_count + 1, sizeof(*config->users));
-	config->users[config->user_count++] = user;
+	*ARRAY_PUSH(config->users, config->user_count) = user;
 	user = (struct kubeconfig_user){ 0 };
 	return 0;
 }
@@ -238,8 +236,7 @@ static int add_context(struct kubeconfig *config, const char *path, const cJSON 
 	drop_empty(&context.cluster);
 	drop_empty(&context.user);
 	drop_empty(&context.namespace_name);
-	config->contexts = xreallocarray(config->contexts, config->context_count + 1, sizeof(*config->contexts));
-	config->contexts[config->context_count++] = context;
+	*ARRAY_PUSH(config->contexts, config->context_count) = context;
 	return 0;
 }
 

@@ -127,9 +127,7 @@ static void add_config_files(const cJSON *source, struct kube_volume *volume)
 
 	if (!name)
 		return;
-	volume->config_files =
-	    xreallocarray(volume->config_files, volume->config_files_count + 1, sizeof(*volume->config_files));
-	files = &volume->config_files[volume->config_files_count++];
+	files = ARRAY_PUSH(volume->config_files, volume->config_files_count);
 	*files = (struct kube_config_files){ .config_map = xstrdup(name) };
 	cJSON_ArrayForEach (item, json_get(source, "items")) {
 		const char *key = json_string_at(item, "key"), *path = json_string_at(item, "path");
@@ -160,11 +158,9 @@ static int add_volumes(const cJSON *json, const char *path, struct kube_volume *
 	if (list_at(json, path, &list, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, list) {
-		struct kube_volume *volume;
+		struct kube_volume *volume = ARRAY_PUSH(*volumes, *count);
 
-		*volumes = xreallocarray(*volumes, *count + 1, sizeof(**volumes));
-		volume = &(*volumes)[(*count)++];
-		*volume = (struct kube_volume){ .life = life_of(item) };
+		volume->life = life_of(item);
 		if (json_decode(item, volume_fields, volume, err) < 0)
 			return err_wrap(err, "%s", path);
 		decode_config_files(item, volume);

@@ -44,8 +44,7 @@ static void take_items(cJSON *list, const char *uid, struct revisions *revisions
 		next = item->next;
 		if (!is_owned(item, uid) || !cJSON_IsObject(json_at(item, "data.spec.template")))
 			continue;
-		revisions->items = xreallocarray(revisions->items, revisions->count + 1, sizeof(*revisions->items));
-		revisions->items[revisions->count++] = cJSON_DetachItemViaPointer(items, item);
+		*ARRAY_PUSH(revisions->items, revisions->count) = cJSON_DetachItemViaPointer(items, item);
 	}
 }
 

@@ -59,8 +59,7 @@ struct kube_call *kube_batch_add(struct kube_batch *batch, char *path, struct ku
 	entry->call = request;
 	entry->call.path = entry->path = path;
 	entry->call.body = entry->body = xstrdup_null(request.body);
-	batch->calls = xreallocarray(batch->calls, batch->count + 1, sizeof(struct kube_call *));
-	batch->calls[batch->count++] = &entry->call;
+	*ARRAY_PUSH(batch->calls, batch->count) = &entry->call;
 	batch->left++;
 	start_queued(batch);
 	return &entry->call;

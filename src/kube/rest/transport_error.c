@@ -235,16 +235,6 @@ static int fail(const struct kube_transport *transport, const struct transport_f
 	return other_error(transport, detail, err);
 }
 
-int kube_transport_error(const struct kube_transport *transport, CURLcode code, const char *detail, struct err *err)
-{
-	const struct transport_failure failure = {
-		.code = code,
-		.detail = str_is_empty(detail) ? curl->easy_strerror(code) : detail,
-	};
-
-	return fail(transport, &failure, err);
-}
-
 int kube_transport_easy_error(const struct kube_transport *transport, CURL *easy, CURLcode code, const char *detail,
                               struct err *err)
 {

@@ -1,4 +1,4 @@
-/* The connections of WebSockets. See websocket_pool.h, and kube_websocket_warm in include/kube/stream/websocket.h. */
+/* The connections of WebSockets: opened early, and kept until they are needed. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -336,11 +336,6 @@ void websocket_pool_warm(struct kube_websocket_pool *pool, size_t count, size_t 
 	pool->far_count = far_count > count ? far_count - count : 0;
 	pool->is_far = false;
 	add_warm(pool, count);
-}
-
-void kube_websocket_warm(struct kube_client *client, size_t count)
-{
-	websocket_pool_warm(websocket_pool(client), count, count);
 }
 
 void kube_websocket_cool(struct kube_client *client)

@@ -22,6 +22,15 @@ static struct kube_config config;
 static struct err err;
 static struct pki *pki;
 
+static int error_of(struct kube_transport *of, CURLcode code, const char *detail, struct err *ret_err)
+{
+	CURL *easy = kube_transport_easy(of);
+	int status = kube_transport_easy_error(of, easy, code, detail, ret_err);
+
+	curl->easy_cleanup(easy);
+	return status;
+}
+
 static void set_up(void)
 {
 	pki = pki_new("kubernetes");
@@ -514,7 +523,7 @@ Test(transport, a_machine_without_certificate_authorities)
 {
 	struct kube_transport *transport = make("https://127.0.0.1:6443");
 
-	kube_transport_error(transport, CURLE_SSL_CACERT_BADFILE, "error setting certificate file: /etc/ssl/x.crt",
+	error_of(transport, CURLE_SSL_CACERT_BADFILE, "error setting certificate file: /etc/ssl/x.crt",
 	                     &err);
 	cr_expect_eq(err.kind, ERR_UNREACHABLE);
 	cr_expect_str_eq(err.message, "error setting certificate file: /etc/ssl/x.crt");
@@ -572,7 +581,7 @@ Test(transport, wording_by_code)
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_free_ char *text = NULL;
 
-		cr_expect_eq(kube_transport_error(transport, rows[i].code, rows[i].detail, &err), -1);
+		cr_expect_eq(error_of(transport, rows[i].code, rows[i].detail, &err), -1);
 		text = err_text(&err);
 		cr_expect_str_eq(text, rows[i].text);
 		err_release(&err);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "kube/stream/tunnel.h"
 #include "unit/kube/connected.h"
 
 static const char *const protocols[] = { "v4.channel.k8s.io", NULL };
@@ -121,7 +122,7 @@ static void warm(unsigned count)
 {
 	unsigned total = apiserver_connections(world.server) + count;
 
-	kube_websocket_warm(world.client, count);
+	kube_tunnel_warm(world.client, count, count);
 	connected_wait(&world, has_connections, &total);
 	run_for(20);
 }
@@ -216,7 +217,7 @@ Test(websocket, warm_connections_can_be_used_before_they_are_open)
 {
 	struct told told = { 0 };
 
-	kube_websocket_warm(world.client, 1);
+	kube_tunnel_warm(world.client, 1, 1);
 	open_websocket(&told, PATH("long"));
 	run_until_ended(&told);
 	cr_assert_not(err_is_set(&told.err), "%s", told.err.message);
@@ -224,7 +225,7 @@ Test(websocket, warm_connections_can_be_used_before_they_are_open)
 	finish(&told);
 	warm(3);
 	kube_websocket_cool(world.client);
-	kube_websocket_warm(world.client, 1);
+	kube_tunnel_warm(world.client, 1, 1);
 	kube_websocket_cool(world.client);
 }
 
@@ -233,7 +234,7 @@ Test(websocket, a_warm_connection_that_failed_is_replaced)
 	struct told told = { 0 };
 
 	apiserver_refuse_connections(world.server);
-	kube_websocket_warm(world.client, 1);
+	kube_tunnel_warm(world.client, 1, 1);
 	run_for(50);
 	open_websocket(&told, PATH("long"));
 	run_until_ended(&told);

@@ -1,6 +1,6 @@
 /*
- * pod.h - what all pods that deploy makes have in common: Consul's user, mounts, and what the Pod Security level
- * "restricted" asks for. New objects, owned by the caller.
+ * consul/manifest/pod.h - what all pods that deploy makes have in common: Consul's user, mounts, and what the Pod Security
+ * level "restricted" asks for. New objects, owned by the caller.
  */
 #ifndef CONSUL_MANIFEST_POD_H
 #define CONSUL_MANIFEST_POD_H
@@ -15,5 +15,7 @@ enum { MODE_GROUP_READ = 0440 };
 cJSON *pod_security(bool with_ids);  /* securityContext of the pod; with_ids: of Consul's user and group */
 cJSON *pod_container_security(void); /* securityContext of a container */
 cJSON *pod_mount(const char *volume, const char *path, bool read_only);
+cJSON *pod_env(const char *name, cJSON *value); /* takes value; NULL if that is NULL */
+cJSON *pod_annotation_file(const char *annotation, const char *path); /* an item of a downwardAPI volume */
 
 #endif
