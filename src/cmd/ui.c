@@ -52,15 +52,11 @@ static const struct option ui_option_table[] = {
 
 /* ------------------------------------------------------------------------------------- before it opens */
 
-/* Whether this server answers, and what for its web interface: 404 where it is switched off. */
-static int ask_interface(struct ui *ui, const struct server *server, long *ret_status, struct err *err)
+/* Whether the server answers at ui->endpoint. */
+static int ask_interface(struct ui *ui, const struct server *server, struct agent_call *call, struct err *err)
 {
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = "/ui/", .token = "");
-	int status = agent_call(ui->cluster->client, server, &ui->cluster->access, &call,
-	                        clock_monotonic_ms() + ASK_TIMEOUT_MS, err);
-
-	*ret_status = call.http_status;
-	return status;
+	call->endpoint = ui->endpoint;
+	return agent_call(ui->cluster->client, server, NULL, call, clock_monotonic_ms() + ASK_TIMEOUT_MS, err);
 }
 
 /*
@@ -69,21 +65,21 @@ static int ask_interface(struct ui *ui, const struct server *server, long *ret_s
  */
 static int choose_endpoint(struct ui *ui, const struct server *server, struct err *err)
 {
-	struct server plain = *server;
+	_cleanup_agent_call_ struct agent_call call = { .path = "/ui/" };
+	struct agent_settings plain = server->agent;
 	_cleanup_err_ struct err no_plain = ERR_INIT;
-	long answer = 0;
 
-	plain.agent.prefers_https = false;
-	plain.agent.http_port = plain.agent.http_port > 0 ? plain.agent.http_port : PORT_HTTP;
-	ui->endpoint = agent_endpoint_of(&plain.agent);
-	if (ask_interface(ui, &plain, &answer, &no_plain) < 0) {
+	plain.prefers_https = false;
+	plain.http_port = plain.http_port > 0 ? plain.http_port : PORT_HTTP;
+	ui->endpoint = agent_endpoint_of(&plain);
+	if (ask_interface(ui, server, &call, &no_plain) < 0) {
 		if (no_plain.kind == ERR_INTERRUPTED || no_plain.kind == ERR_FORBIDDEN)
 			return err_move(err, &no_plain);
 		ui->endpoint = agent_endpoint_of(&server->agent);
-		if (ask_interface(ui, server, &answer, err) < 0)
+		if (ask_interface(ui, server, &call, err) < 0)
 			return -1;
 	}
-	if (answer != 404)
+	if (call.http_status != 404)
 		return 0;
 	err_set(err, ERR_CONFIG, "the web interface of %s is switched off", server->name);
 	return printed_hint(

@@ -132,6 +132,15 @@ struct command_target cluster_state_target(const struct cluster_state *state);
 /* The server of this name; NULL when there is none. */
 const struct server *cluster_state_server_by_name(const struct cluster_state *state, const char *pod_name);
 
+/* The first server that reports itself as leader, whether the others agree or not; NULL: none does. */
+const struct server *cluster_state_claimed_leader(const struct cluster_state *state);
+
+/* Consul's container runs, and its pod is not being deleted. */
+bool server_is_running(const struct server *server);
+
+/* viewer lists the address of server's pod as an alive member. */
+bool server_sees_alive(const struct server *viewer, const struct server *server);
+
 /* The claim of this name, which may be NULL; NULL when there is none. */
 const struct kube_claim *cluster_state_claim_by_name(const struct cluster_state *state, const char *name);
 

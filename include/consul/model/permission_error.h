@@ -12,7 +12,10 @@
 /* Whether Consul's ACLs caused err: no token, an unknown token, or one that lacks a permission. */
 bool permission_error_is_acl(const struct err *err);
 
-/* The server's first such err, in the order self, members, raft peers; NULL: none. */
+/* Whether the consul command says so in this line of its output. */
+bool permission_error_is_in_output(const char *text);
+
+/* The server's first err that ACLs caused, in the order self, members, raft peers; NULL: none. */
 const struct err *permission_error_first(const struct agent_view *view);
 
 /*

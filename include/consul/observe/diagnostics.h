@@ -26,9 +26,6 @@
 /* Its container runs, on a node that answers. */
 bool diagnostics_can_read(const struct server *server);
 
-/* The server that reports itself as leader, whether the others agree or not; NULL: none does. */
-const struct server *diagnostics_leader(const struct cluster_state *state);
-
 /*
  * Asks the servers again that have refused a connection because of http_max_conns_per_client: by exec, through the pod's
  * own address, for which Consul counts separately. Sets view.at_connection_limit.

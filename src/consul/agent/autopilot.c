@@ -1,4 +1,4 @@
-/* Autopilot's settings, read and changed; and answers to orders. */
+/* Autopilot's settings, read and changed; and answers to operations. */
 #include <string.h>
 
 #include "consul/agent/operation.h"
@@ -37,16 +37,8 @@ int autopilot_decode_json(const char *text, size_t length, struct autopilot_stat
 	return read_json(json, ret, err);
 }
 
-/* The settings read so far. */
-struct settings {
-	bool has_cleans_up, cleans_up;
-	bool has_min_quorum;
-	int64_t min_quorum;
-	bool migrates;
-};
-
 /* "CleanupDeadServers = true"; other lines are skipped. */
-static int read_line(char *line, struct settings *settings, struct err *err)
+static int read_line(char *line, struct autopilot_state *settings, struct err *err)
 {
 	char *equals = strstr(line, " = ");
 	const char *value;
@@ -58,7 +50,7 @@ static int read_line(char *line, struct settings *settings, struct err *err)
 	if (str_equal(line, "CleanupDeadServers")) {
 		if (!str_equal(value, "true") && !str_equal(value, "false"))
 			return err_set(err, ERR_INVALID, "CleanupDeadServers is neither true nor false");
-		settings->has_cleans_up = true;
+		settings->known = true;
 		settings->cleans_up = str_equal(value, "true");
 	} else if (str_equal(line, "MinQuorum")) {
 		if (str_to_int64(value, &settings->min_quorum) < 0 || settings->min_quorum < 0)
@@ -73,19 +65,16 @@ static int read_line(char *line, struct settings *settings, struct err *err)
 int autopilot_decode_text(const char *text, size_t length, struct autopilot_state *ret, struct err *err)
 {
 	_cleanup_free_ char *copy = xstrndup(text, length);
-	struct settings settings = { 0 };
+	struct autopilot_state settings = { 0 };
 	char *line, *state = NULL;
 
 	for (line = strtok_r(copy, "\r\n", &state); line; line = strtok_r(NULL, "\r\n", &state))
 		if (read_line(line, &settings, err) < 0)
 			return -1;
-	if (!settings.has_cleans_up)
+	if (!settings.known)
 		return err_set(err, ERR_INVALID, NO_SETTINGS);
-	ret->cleans_up = settings.cleans_up;
-	ret->has_min_quorum = settings.has_min_quorum;
-	ret->min_quorum = settings.has_min_quorum ? settings.min_quorum : 0;
-	ret->migrates = settings.migrates;
-	ret->known = true;
+	settings.err = ret->err;
+	*ret = settings;
 	return 0;
 }
 
@@ -134,7 +123,7 @@ int operation_edit_migration(const char *text, size_t length, const char *argume
 
 /* -------------------------------------------------------------------------------------------- answers */
 
-/* The order was sent: if the answer is not JSON, the outcome is unknown. */
+/* The operation was sent: if the answer is not JSON, the outcome is unknown. */
 static int parse_answer(const char *text, size_t length, cJSON **ret_json, struct err *err)
 {
 	if (json_parse(text, length, ret_json, err) == 0)

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "consul/model/exec_error.h"
+#include "consul/model/permission_error.h"
 #include "util/buf.h"
 #include "util/mem.h"
 #include "util/random.h"
@@ -55,7 +56,6 @@ struct question_exec {
 	const struct query_question *question;
 	struct strv argv;
 	struct kube_exec exec;
-	bool started;
 };
 
 struct query_exec {
@@ -99,11 +99,6 @@ char *query_exec_script(void)
 	return buf_detach(&script);
 }
 
-static bool says_denied(const char *text)
-{
-	return strstr(text, "Permission denied") || strstr(text, "ACL not found") || strstr(text, " 403 ");
-}
-
 /* The outcome of one CLI command. */
 static void take_text(const struct query_question *question, const char *text, size_t length, int64_t status,
                       struct agent_view *view)
@@ -120,7 +115,7 @@ static void take_text(const struct query_question *question, const char *text, s
 	if (status == 127)
 		err_set(err, ERR_FAILED, "the container has no consul command: %s", words);
 	else
-		err_set(err, says_denied(words) ? ERR_FORBIDDEN : ERR_UNAVAILABLE,
+		err_set(err, permission_error_is_in_output(words) ? ERR_FORBIDDEN : ERR_UNAVAILABLE,
 		        "consul %s exits with %" PRId64 ": %s", question->command[1], status, words);
 }
 
@@ -224,7 +219,7 @@ static void start_without_shell(struct query_exec *query)
 	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
 		struct question_exec *asked = &query->questions[i];
 
-		*asked = (struct question_exec){ .query = query, .question = &query_questions[i], .started = true };
+		*asked = (struct question_exec){ .query = query, .question = &query_questions[i] };
 		add_command(query, &query_questions[i], &asked->argv);
 		start_one(query, &asked->exec, (const char *const *)asked->argv.items, on_question_done, asked);
 	}
@@ -289,12 +284,8 @@ void query_exec_free(struct query_exec *query)
 {
 	if (!query)
 		return;
-	kube_exec_cancel(&query->exec);
 	kube_exec_release(&query->exec);
 	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
-		if (!query->questions[i].started)
-			continue;
-		kube_exec_cancel(&query->questions[i].exec);
 		kube_exec_release(&query->questions[i].exec);
 		strv_release(&query->questions[i].argv);
 	}

@@ -124,6 +124,30 @@ bool cluster_state_wants_ordinal(const struct cluster_state *state, int64_t ordi
 	return cluster_state_would_want(state, ordinal, state->set.replicas);
 }
 
+const struct server *cluster_state_claimed_leader(const struct cluster_state *state)
+{
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
+
+		if (view->self_known && view->self.role == RAFT_LEADER)
+			return &state->servers[i];
+	}
+	return NULL;
+}
+
+bool server_is_running(const struct server *server)
+{
+	return server->has_pod && server->container && server->container->running && !server->pod.deleting;
+}
+
+bool server_sees_alive(const struct server *viewer, const struct server *server)
+{
+	const struct member *member =
+	    server->pod.ip ? agent_view_member_by_address(&viewer->view, server->pod.ip) : NULL;
+
+	return member && member->status == MEMBER_ALIVE;
+}
+
 const struct kube_claim *cluster_state_claim_by_name(const struct cluster_state *state, const char *name)
 {
 	for (size_t i = 0; name && i < state->claim_count; i++)

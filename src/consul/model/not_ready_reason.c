@@ -147,17 +147,12 @@ static void add_exit_message(const struct server *server, struct not_ready *not_
 	               xasprintf("%s: %s", state ? state : "its container ended", server->exit_message));
 }
 
-static bool is_running(const struct server *server)
-{
-	return server->has_pod && server->container && server->container->running && !server->pod.deleting;
-}
-
 void not_ready_explain(const struct server *server, bool peer, bool voter, struct not_ready *ret_not_ready)
 {
 	if (!server->has_pod) {
 		ret_not_ready->reason = xstrdup("its pod does not exist yet");
 		ret_not_ready->look_at_events = true;
-	} else if (is_running(server)) {
+	} else if (server_is_running(server)) {
 		ret_not_ready->reason = xstrdup(consul_reason(&server->view, peer, voter));
 		ret_not_ready->look_at_events = !server->pod.ready;
 	} else {
@@ -250,7 +245,7 @@ static char *probe_cause(const char *message)
 void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,
                          struct not_ready *not_ready)
 {
-	bool running = is_running(server);
+	bool running = server_is_running(server);
 	const cJSON *event = newest_event(json_get(events, "items"), server->has_pod ? server->pod.uid : state->set.uid,
 	                                  running             ? is_about_probe
 	                                  : not_ready->broken ? is_about_pull

@@ -19,6 +19,11 @@ bool permission_error_is_acl(const struct err *err)
 	return false;
 }
 
+bool permission_error_is_in_output(const char *text)
+{
+	return strstr(text, "Permission denied") || strstr(text, "ACL not found") || strstr(text, " 403 ");
+}
+
 const struct err *permission_error_first(const struct agent_view *view)
 {
 	const struct err *const planes[] = { &view->self_err, &view->members_err, &view->peers_err };

@@ -137,7 +137,7 @@ static bool needs_release(const struct cluster_state *state)
 
 static int ask_owner(struct consul_cluster *cluster, unsigned wants, struct cluster_state *state, struct err *err)
 {
-	const struct server *leader = diagnostics_leader(state);
+	const struct server *leader = cluster_state_claimed_leader(state);
 	bool for_findings = (wants & OBSERVE_OWNER) && state->owner.kind != OWNER_NONE;
 
 	if (((wants & OBSERVE_RELEASE) || (for_findings && needs_release(state))) &&

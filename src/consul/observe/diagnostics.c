@@ -20,17 +20,6 @@ bool diagnostics_can_read(const struct server *server)
 	return server->container && server->container->running && !server->pod.node_lost;
 }
 
-const struct server *diagnostics_leader(const struct cluster_state *state)
-{
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct agent_view *view = &state->servers[i].view;
-
-		if (view->self_known && view->self.role == RAFT_LEADER)
-			return &state->servers[i];
-	}
-	return NULL;
-}
-
 /* ------------------------------------------------------------------------------------------ questions */
 
 /* Fails without an answer of status 200. */
@@ -60,7 +49,7 @@ static int ask_one(struct kube_client *client, const struct access *access, stru
 /* The leader, else any server that tells its state; NULL: none does. */
 static const struct server *find_speaker(const struct cluster_state *state)
 {
-	const struct server *speaker = diagnostics_leader(state);
+	const struct server *speaker = cluster_state_claimed_leader(state);
 
 	for (size_t i = 0; !speaker && i < state->server_count; i++)
 		if (state->servers[i].view.self_known)
@@ -162,8 +151,8 @@ int diagnostics_ask_connection_limit(struct kube_client *client, const struct ac
 			continue;
 		*retry = (struct exec_retry){ .server = server, .agent = server->agent, .view = AGENT_VIEW_INIT };
 		retry->agent.on_pod_address = retry->agent.cli_needs_address = true;
-		retry->agent.prefers_https =
-		    true; /* beside HTTPS, plain HTTP often listens on the loopback address only */
+		/* Beside HTTPS, plain HTTP often listens on the loopback address only. */
+		retry->agent.prefers_https = true;
 		targets[count++] = (struct query_target){ .pod = &server->pod,
 			                                  .container = server->container,
 			                                  .agent = &retry->agent,
@@ -227,7 +216,7 @@ int diagnostics_ask_status(struct kube_client *client, const struct access *acce
 
 bool diagnostics_may_stall(const struct cluster_state *state)
 {
-	const struct server *leader = diagnostics_leader(state);
+	const struct server *leader = cluster_state_claimed_leader(state);
 	uint64_t committed = leader ? leader->view.self.commit_index : 0;
 	size_t voters = 0, ahead = 0;
 
@@ -276,7 +265,7 @@ int diagnostics_watch_commits(struct kube_client *client, const struct access *a
 	while (stands) {
 		int64_t watched_ms = clock_monotonic_ms() - begun_ms;
 
-		if (ask_again(client, access, diagnostics_leader(state), deadline_ms, &stands,
+		if (ask_again(client, access, cluster_state_claimed_leader(state), deadline_ms, &stands,
 		              &state->diagnostics.stall, err) < 0)
 			return -1;
 		if (stands && watched_ms >= DIAGNOSTICS_STALL_MS) {
@@ -406,7 +395,7 @@ void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struc
 int diagnostics_ask_mesh(struct kube_client *client, const struct access *access, struct cluster_state *state,
                          int64_t deadline_ms, struct err *err)
 {
-	_cleanup_agent_call_ struct agent_call roots = { .server = diagnostics_leader(state),
+	_cleanup_agent_call_ struct agent_call roots = { .server = cluster_state_claimed_leader(state),
 		                                         .path = "/v1/connect/ca/roots" };
 	struct certificates *certs = &state->diagnostics.certs;
 

@@ -59,13 +59,6 @@ static int check_service(struct kube_client *client, struct cluster_state *state
 
 /* --------------------------------------------------------------------------------------- gossip keys */
 
-static bool sees(const struct server *viewer, const struct server *other)
-{
-	const struct member *member = other->pod.ip ? agent_view_member_by_address(&viewer->view, other->pod.ip) : NULL;
-
-	return member && member->status == MEMBER_ALIVE;
-}
-
 /* The server that the others should have joined: one that knows a leader, else the first that reports its members. */
 static const struct server *find_cluster(const struct cluster_state *state)
 {
@@ -116,7 +109,8 @@ static int check_keys(struct kube_client *client, const struct access *access, s
 		struct server *server = &state->servers[i];
 		struct keyring own = KEYRING_INIT;
 
-		if (server == cluster || !server->view.members_known || sees(cluster, server) || sees(server, cluster))
+		if (server == cluster || !server->view.members_known || server_sees_alive(cluster, server) ||
+		    server_sees_alive(server, cluster))
 			continue;
 		if (ring.entry_count == 0)
 			status = read_ring(client, access, cluster, deadline_ms, &ring, err);
