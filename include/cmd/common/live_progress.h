@@ -9,7 +9,8 @@
 
 #include <stdio.h>
 
-#include "consul/observe/cluster.h"
+#include "cmd/cmd.h"
+#include "consul/run/progress.h"
 #include "util/term.h"
 
 /* One at a time. live stays where it is until live_end. */
@@ -19,8 +20,9 @@ void live_begin(struct term_live *live, const struct consul_cluster *cluster, FI
 void live_show(struct term_live *live, const char *block, const char *summary);
 void live_log(struct term_live *live, const char *line);
 
-/* live_log as the notify of a struct progress (consul/run/progress.h), whose context is the struct term_live. */
-void live_notify(void *live, const char *line);
+/* For a change of this cluster: its lines go to live_log, or without a block to cmd_notify. */
+struct progress live_progress(struct term_live *live, struct consul_cluster *cluster);
+struct progress plain_progress(const struct cmd_context *context, struct consul_cluster *cluster);
 
 /* Leaves the block on the screen as it is. */
 void live_end(struct term_live *live, const struct consul_cluster *cluster);

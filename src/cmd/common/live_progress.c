@@ -70,9 +70,24 @@ void live_log(struct term_live *live, const char *line)
 	term_live_log(live, now, line);
 }
 
-void live_notify(void *live, const char *line)
+static void notify_live(void *live, const char *line)
 {
 	live_log(live, line);
+}
+
+static void notify_plain(void *context, const char *line)
+{
+	cmd_notify(context, "%s", line);
+}
+
+struct progress live_progress(struct term_live *live, struct consul_cluster *cluster)
+{
+	return (struct progress){ notify_live, live, lease_check_of(cluster) };
+}
+
+struct progress plain_progress(const struct cmd_context *context, struct consul_cluster *cluster)
+{
+	return (struct progress){ notify_plain, (void *)(uintptr_t)context, lease_check_of(cluster) };
 }
 
 void live_end(struct term_live *live, const struct consul_cluster *cluster)

@@ -97,7 +97,7 @@ static int set_up(struct deploy_run *run, const char *set_name, struct term_live
 {
 	struct consul_cluster *cluster = run->cluster;
 	struct poller poller = poller_on(cluster, SETUP_INTERVAL_MS, clock_monotonic_ms() + SETUP_GRACE_MS);
-	const struct progress progress = { .notify = live_notify, .context = live, .lease = poller.lease };
+	const struct progress progress = live_progress(live, cluster);
 	bool reset = false;
 
 	while (poller_next(&poller, err)) {

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "consul/deploy/clients.h"
+#include "cmd/common/live_progress.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "run.h"
@@ -33,17 +34,10 @@ static void print_note(FILE *output, enum clients_kind kind, const char *name)
 	}
 }
 
-static void notify(void *context, const char *line)
-{
-	const struct cmd_context *command = context;
-
-	cmd_notify(command, "%s", line);
-}
-
 int deploy_print_client(struct deploy_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
-	const struct progress progress = { .notify = notify, .context = (void *)(uintptr_t)context };
+	const struct progress progress = plain_progress(context, run->cluster);
 	const char *name = run->request.name;
 	enum clients_kind kind = (enum clients_kind)run->options->print_client;
 	struct cluster_state state = CLUSTER_STATE_INIT;

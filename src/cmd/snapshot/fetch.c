@@ -4,12 +4,12 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
+#include "consul/agent/pod_command.h"
 #include "consul/manifest/cronjob.h"
 #include "consul/run/poller.h"
 #include "file.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/resource.h"
-#include "kube/stream/exec.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -148,24 +148,22 @@ static int wait_for_pod(struct fetch_run *run, struct err *err)
 /* Names have the time: the last in the alphabet is the newest. */
 static int find_newest(struct fetch_run *run, char **ret_name, struct err *err)
 {
-	const char *const argv[] = { "ls", SCHEDULE_DIRECTORY, NULL };
-	struct kube_exec exec = kube_exec_in(&run->pod, reader_of(&run->pod), argv);
+	const struct server place = { .name = run->pod.name, .pod = run->pod, .container = reader_of(&run->pod) };
+	_cleanup_pod_command_ struct pod_command command = pod_program(&place, "ls", SCHEDULE_DIRECTORY, NULL);
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *prefix = xasprintf("%s-", cluster_name(run->cluster));
-	int status = kube_exec_perform(run->cluster->client, &exec, 1, run->deadline_ms, err);
 
-	if (status == 0)
-		status = err_move(err, &exec.err);
-	strv_split(&names, buf_text(&exec.output), '\n');
+	if (pod_run(run->cluster->client, &command, run->deadline_ms, err) < 0)
+		return -1;
+	strv_split(&names, buf_text(&command.output), '\n');
 	strv_sort(&names);
-	for (size_t i = 0; status == 0 && i < names.count; i++)
+	for (size_t i = 0; i < names.count; i++)
 		if (str_starts_with(names.items[i], prefix) && str_ends_with(names.items[i], ".snap") &&
 		    !strchr(names.items[i], '/'))
 			replace_string(ret_name, xstrdup(names.items[i]));
-	kube_exec_release(&exec);
-	if (status == 0 && !*ret_name)
+	if (!*ret_name)
 		return err_set(err, ERR_NOT_FOUND, "the claim has no snapshot of %s yet", cluster_name(run->cluster));
-	return status;
+	return 0;
 }
 
 static int copy(struct fetch_run *run, const char *name, const char *path, struct err *err)

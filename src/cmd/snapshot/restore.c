@@ -7,6 +7,7 @@
 #include "cmd/common/choose_server.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
+#include "cmd/common/live_progress.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
@@ -141,13 +142,6 @@ static void print_plan(const struct restore_run *run)
 
 /* ------------------------------------------------------------------------------------------- what is done */
 
-static void notify_line(void *context, const char *line)
-{
-	const struct restore_run *run = context;
-
-	cmd_notify(run->context, "%s", line);
-}
-
 /* The same command does all that is left, since a restore can be repeated. */
 static int hint_to_go_on(const struct restore_run *run, struct err *err)
 {
@@ -188,7 +182,7 @@ static int send_file(struct restore_run *run, struct err *err)
 static int restore(struct restore_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
-	const struct progress progress = { .notify = notify_line, .context = run, .lease = lease_check_of(cluster) };
+	const struct progress progress = plain_progress(run->context, cluster);
 	FILE *output = run->context->output;
 
 	if (run->lacks_token && (restore_repair_acls(cluster->client, &run->state, &cluster->access, &progress,

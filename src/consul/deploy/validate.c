@@ -3,9 +3,9 @@
 
 #include <string.h>
 
+#include "consul/agent/pod_command.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
-#include "kube/stream/exec.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -32,26 +32,21 @@ int validate_in_server(struct kube_client *client, const struct server *server, 
                        struct validation *ret_validation, struct err *err)
 {
 	_cleanup_(validate_files_release) struct validate_files files = { 0 };
-	_cleanup_(kube_exec_release) struct kube_exec exec = KUBE_EXEC_INIT;
-	_cleanup_free_ char *input = NULL, *length = NULL;
-	const char *argv[] = { "sh", "-c", validate_script, "sh", NULL, NULL, NULL };
+	_cleanup_pod_command_ struct pod_command command = pod_script(server, validate_script, NULL);
 
 	ret_validation->outcome = VALIDATE_UNKNOWN;
 	if (validate_files(set, &files) < 0)
 		return 0;
-	length = xasprintf("%zu", strlen(files.extra));
-	argv[4] = files.extra_name;
-	argv[5] = length;
-	exec = kube_exec_in(&server->pod, server->container, argv);
-	exec.input = input = xasprintf("%s\n%s", files.server, files.extra);
-	exec.input_length = strlen(input);
-	if (kube_exec_perform(client, &exec, 1, deadline_ms, err) < 0)
+	strv_add(&command.words, files.extra_name);
+	strv_addf(&command.words, "%zu", strlen(files.extra));
+	buf_addf(&command.input, "%s\n%s", files.server, files.extra);
+	if (pod_run_all(client, &command, 1, deadline_ms, err) < 0)
 		return -1;
-	if (!err_is_set(&exec.err) && exec.exit_code == 0) {
+	if (!err_is_set(&command.err) && command.exit_code == 0) {
 		ret_validation->outcome = VALIDATE_ACCEPTED;
-	} else if (strstr(buf_text(&exec.error_output), "Config validation failed: ")) {
+	} else if (strstr(buf_text(&command.error_output), "Config validation failed: ")) {
 		ret_validation->outcome = VALIDATE_REFUSED;
-		ret_validation->words = validate_message(buf_text(&exec.error_output));
+		ret_validation->words = validate_message(buf_text(&command.error_output));
 	}
 	return 0;
 }

@@ -5,8 +5,7 @@
 
 #include <openssl/rand.h>
 
-#include "consul/agent/operation_transport.h"
-#include "consul/agent/query_transport.h"
+#include "consul/agent/http.h"
 #include "kube/stream/tunnel.h"
 #include "util/buf.h"
 #include "util/clock.h"
@@ -116,7 +115,7 @@ static int refused(const struct lane *lane, struct err *err)
 {
 	const struct kube_tunnel_call *call = &lane->call;
 	_cleanup_free_ char *words = str_one_line(buf_text(&call->body_out), call->body_out.len);
-	_cleanup_free_ char *shown = str_visible(words, OPERATION_SHOWN_BYTES);
+	_cleanup_free_ char *shown = str_visible(words, AGENT_SHOWN_BYTES);
 	enum err_kind kind = call->http_status == 403 ? ERR_FORBIDDEN : ERR_UNAVAILABLE;
 
 	err_set(err, kind, "Consul on %s answered %s %.*s with %ld: %s", lane->target->pod,

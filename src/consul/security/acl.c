@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/agent/pod_command.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
 #include "consul/security/secret.h"
-#include "kube/stream/exec.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -253,15 +253,13 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 static int write_reset_file(const struct acl_setup *setup, struct err *err)
 {
 	_cleanup_free_ char *index = xasprintf("%" PRId64, setup->reset_index);
-	const char *const argv[] = { "/bin/sh", "-c",  "printf %s \"$1\" >/consul/data/acl-bootstrap-reset",
-		                     "sh",      index, NULL };
-	_cleanup_(kube_exec_release) struct kube_exec exec =
-	    kube_exec_in(&setup->leader->pod, setup->leader->container, argv);
+	_cleanup_pod_command_ struct pod_command command = pod_program(
+	    setup->leader, "/bin/sh", "-c", "printf %s \"$1\" >/consul/data/acl-bootstrap-reset", "sh", index, NULL);
 
-	if (kube_exec_perform(setup->client, &exec, 1, setup->deadline_ms, err) < 0 || err_move(err, &exec.err) < 0)
+	if (pod_run(setup->client, &command, setup->deadline_ms, err) < 0)
 		return -1;
-	if (exec.exit_code != 0)
-		return err_set(err, ERR_FAILED, "exit code %d: %s", exec.exit_code, buf_text(&exec.error_output));
+	if (command.exit_code != 0)
+		return err_set(err, ERR_FAILED, "exit code %d: %s", command.exit_code, buf_text(&command.error_output));
 	return 0;
 }
 

@@ -57,15 +57,12 @@ static int ask(const struct token_run *run, struct agent_call *call, enum acl_re
 /* *ret_accessor: its public id; NULL: Consul does not know the token. */
 static int find(const struct token_run *run, const char *token, char **ret_accessor, struct err *err)
 {
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = SELF_PATH, .token = token);
 	_cleanup_json_secret_ cJSON *json = NULL;
 	_cleanup_err_ struct err cause = ERR_INIT;
 	enum acl_response word;
 
 	*ret_accessor = NULL;
-	call.method = KUBE_GET;
-	call.path = SELF_PATH;
-	call.token = token;
 	if (ask(run, &call, ACL_RESPONSE_UNKNOWN_TOKEN, "read the token of the schedule", &word, err) < 0)
 		return -1;
 	if (word == ACL_RESPONSE_FINE && json_parse(buf_text(&call.answer), call.answer.len, &json, &cause) == 0)
@@ -75,18 +72,11 @@ static int find(const struct token_run *run, const char *token, char **ret_acces
 
 static int put(const struct token_run *run, const char *path, cJSON *json, const char *what, struct err *err)
 {
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
-	char *body = json_text(json);
+	_cleanup_secret_ char *body = json_text_take(json);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = path, .body = body);
 	enum acl_response word;
-	int status;
 
-	call.method = KUBE_PUT;
-	call.path = path;
-	call.body = body;
-	status = ask(run, &call, ACL_RESPONSE_TAKEN, what, &word, err);
-	free_secret(body);
-	json_free_secret(json);
-	return status;
+	return ask(run, &call, ACL_RESPONSE_TAKEN, what, &word, err);
 }
 
 static int create(const struct token_run *run, const char *token, struct err *err)

@@ -1,12 +1,9 @@
 #include "consul/snapshot/restore.h"
 
 #include "consul/agent/http.h"
-#include "consul/agent/operation_transport.h"
-#include "consul/agent/query_transport.h"
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
 #include "consul/security/snapshot_token.h"
-#include "kube/stream/tunnel.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -22,35 +19,19 @@
 int restore_send(struct kube_client *client, const struct server *leader, const struct access *access, int fd,
                  uint64_t size, int64_t deadline_ms, int64_t idle_ms, bool *ret_in_doubt, struct err *err)
 {
-	struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
-	struct agent_call answer = AGENT_CALL();
-	struct kube_tunnel_options options;
-	struct kube_tunnel *tunnel;
-	int status;
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.method = KUBE_PUT, .path = SNAPSHOT_PATH, .file = fd, .file_size = size, .idle_ms = idle_ms);
 
 	*ret_in_doubt = false;
-	if (operation_check_server(leader, err) < 0)
+	if (agent_check_server(leader, err) < 0)
 		return -1;
-	options = agent_tunnel_options(&leader->pod, agent_endpoint_of(&leader->agent), access_token(access));
-	call.method = KUBE_PUT;
-	call.path = SNAPSHOT_PATH;
-	call.file = fd;
-	call.file_size = size;
-	call.idle_ms = idle_ms;
-	tunnel = kube_tunnel_open(client, &options);
-	status = kube_tunnel_perform(tunnel, &call, deadline_ms, err);
-	kube_tunnel_free(tunnel);
-	answer.http_status = call.http_status;
-	answer.answer = call.body_out;
-	/* Consul checks token and archive first. A later error, such as a lost leadership, may come after the restore.
-	 */
-	*ret_in_doubt = status < 0
-	                    ? err->kind == ERR_INTERRUPTED || err_is_transient(err)
-	                    : call.http_status >= 500 && !strstr(buf_text(&call.body_out), "failed to read snapshot");
-	if (status == 0 && call.http_status != 200)
-		status = agent_refused(&answer, leader, "restore the snapshot", MANAGEMENT, err);
-	kube_tunnel_call_release(&call);
-	return status;
+	if (agent_call(client, leader, access, &call, deadline_ms, err) < 0) {
+		*ret_in_doubt = err->kind == ERR_INTERRUPTED || err_is_transient(err);
+		return -1;
+	}
+	/* Consul checks token and archive first. A later error, such as a lost leadership, may follow the restore. */
+	*ret_in_doubt = call.http_status >= 500 && !strstr(buf_text(&call.answer), "failed to read snapshot");
+	return call.http_status == 200 ? 0 : agent_refused(&call, leader, "restore the snapshot", MANAGEMENT, err);
 }
 
 /* ------------------------------------------------------------------------------------------ the catalog */
@@ -91,11 +72,9 @@ static int free_name(struct kube_client *client, const struct server *leader, co
 {
 	_cleanup_json_ cJSON *json = json_object("Node", json_string(name), NULL);
 	_cleanup_free_ char *body = json_text(json);
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.method = KUBE_PUT, .path = DEREGISTER_PATH, .body = body);
 
-	call.method = KUBE_PUT;
-	call.path = DEREGISTER_PATH;
-	call.body = body;
 	return ask(client, leader, access, &call, "remove a node from the catalog", "node:write", deadline_ms, err);
 }
 
@@ -103,10 +82,8 @@ static int free_name(struct kube_client *client, const struct server *leader, co
 static int free_names(struct kube_client *client, const struct server *leader, const struct access *access,
                       const struct lease_check *lease, int64_t deadline_ms, struct strv *ret_names, struct err *err)
 {
-	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = NODES_PATH);
 
-	call.method = KUBE_GET;
-	call.path = NODES_PATH;
 	if (ask(client, leader, access, &call, "list the nodes of the catalog", "node:read", deadline_ms, err) < 0 ||
 	    restore_find_taken(buf_text(&call.answer), call.answer.len, &leader->view, ret_names, err) < 0)
 		return -1;

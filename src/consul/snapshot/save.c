@@ -4,11 +4,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "consul/agent/exec_error.h"
-#include "consul/agent/query_transport.h"
+#include "consul/agent/http.h"
+#include "consul/agent/pod_command.h"
+#include "consul/model/exec_error.h"
 #include "consul/run/poller.h"
-#include "kube/stream/exec.h"
-#include "kube/stream/tunnel.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/private_file.h"
@@ -107,9 +106,9 @@ static bool needs_stale_read(const struct server *server)
 
 /* ----------------------------------------------------------------------------------------- tunnel */
 
-static int take_status(const struct server *server, const struct kube_tunnel_call *call, struct err *err)
+static int take_status(const struct server *server, const struct agent_call *call, struct err *err)
 {
-	_cleanup_free_ char *text = xstrndup(buf_text(&call->body_out), strcspn(buf_text(&call->body_out), "\r\n"));
+	_cleanup_free_ char *text = xstrndup(buf_text(&call->answer), strcspn(buf_text(&call->answer), "\r\n"));
 	_cleanup_free_ char *shown = str_visible(text, SHOWN_BYTES);
 
 	if (call->http_status == 200)
@@ -123,22 +122,13 @@ static int take_status(const struct server *server, const struct kube_tunnel_cal
 /* *ret_status is 0 when Consul did not answer. */
 static int save_by_tunnel(struct save_run *run, long *ret_status, struct err *err)
 {
-	const struct server *server = run->server;
-	const struct kube_tunnel_options options =
-	    agent_tunnel_options(&server->pod, agent_endpoint_of(&server->agent), access_token(run->access));
-	_cleanup_(kube_tunnel_call_release) struct kube_tunnel_call call = KUBE_TUNNEL_CALL_INIT;
-	struct kube_tunnel *tunnel = kube_tunnel_open(run->client, &options);
-	int status;
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.method = KUBE_GET, .path = needs_stale_read(run->server) ? PATH_STALE : PATH, .sink = take,
+	               .sink_context = run, .idle_ms = run->target->idle_ms);
+	int status = agent_call(run->client, run->server, run->access, &call, run->deadline_ms, err);
 
-	call.method = KUBE_GET;
-	call.path = needs_stale_read(server) ? PATH_STALE : PATH;
-	call.sink = take;
-	call.sink_context = run;
-	call.idle_ms = run->target->idle_ms;
-	status = kube_tunnel_perform(tunnel, &call, run->deadline_ms, err);
-	kube_tunnel_free(tunnel);
 	*ret_status = call.http_status;
-	return status < 0 ? -1 : take_status(server, &call, err);
+	return status < 0 ? -1 : take_status(run->server, &call, err);
 }
 
 /* ------------------------------------------------------------------------------------------- exec */
@@ -148,14 +138,13 @@ static bool says_denied(const char *text)
 	return strstr(text, "Permission denied") || strstr(text, "ACL not found") || strstr(text, " 403 ");
 }
 
-static int take_exit(const struct server *server, const struct kube_exec *exec, struct err *err)
+static int take_exit(const struct server *server, const struct pod_command *command, struct err *err)
 {
-	const char *text = buf_text(&exec->error_output);
-	_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec->error_output), exec->error_output.len);
+	const char *text = buf_text(&command->error_output), *words = command->last_error;
 
-	if (exec->exit_code == 0)
+	if (command->exit_code == 0)
 		return 0;
-	if (exec->exit_code == EXIT_NO_DIRECTORY) {
+	if (command->exit_code == EXIT_NO_DIRECTORY) {
 		err_set(err, ERR_FAILED, "pod %s: cannot create a temporary directory in the container: %s",
 		        server->name, words);
 		return err_hint(err, "make its /tmp writable (an emptyDir), or use a tunnel: --via tunnel");
@@ -165,62 +154,51 @@ static int take_exit(const struct server *server, const struct kube_exec *exec, 
 		        server->name, words);
 		return err_hint(err, "free some space there, or use a tunnel: --via tunnel");
 	}
-	if (exec->exit_code == EXIT_NOT_FOUND && strstr(text, "Usage: consul"))
+	if (command->exit_code == EXIT_NOT_FOUND && strstr(text, "Usage: consul"))
 		return err_set(err, ERR_UNAVAILABLE, "pod %s: this Consul has no snapshots (they need 0.7.1 or later)",
 		               server->name);
-	if (exec->exit_code == EXIT_NOT_FOUND)
+	if (command->exit_code == EXIT_NOT_FOUND)
 		return err_set(err, ERR_FAILED, "pod %s: the container has no consul command: %s", server->name, words);
 	if (says_denied(words))
 		return fail_as_denied(server, words, err);
 	return err_set(err, ERR_UNAVAILABLE, "pod %s: consul snapshot save failed with exit code %d: %s", server->name,
-	               exec->exit_code, words);
+	               command->exit_code, words);
 }
 
-static int fail_exec(const struct save_run *run, struct kube_exec *exec, struct err *err)
+static int explain_exec(const struct save_run *run, struct err *err)
 {
-	if (run->has_failed_here || !exec_error_is_no_shell(&exec->err))
-		return err_move(err, &exec->err);
+	if (run->has_failed_here || !exec_error_is_no_shell(err))
+		return -1;
+	err_release(err);
 	err_set(err, ERR_FAILED, "pod %s: a snapshot by exec needs a shell, which the container does not have",
 	        run->server->name);
 	return err_hint(err, "use a tunnel: --via tunnel; it needs permission to create pods/portforward");
 }
 
-/* "token" if there is one, "stale" without a leader; then the variables that the container's environment lacks. */
-static void make_words(const struct server *server, bool has_token, struct strv *words)
+/* Runs a command whose output is the snapshot. */
+static int run_command(struct save_run *run, struct pod_command *command, struct err *err)
 {
-	strv_add(words, "sh");
-	strv_add(words, "-c");
-	strv_add(words, script);
-	strv_add(words, "sh");
-	if (has_token)
-		strv_add(words, "token");
-	if (needs_stale_read(server))
-		strv_add(words, "stale");
-	agent_cli_environment(&server->agent, server->pod.ip, words);
+	command->sink = take;
+	command->sink_context = run;
+	command->idle_ms = run->target->idle_ms;
+	return pod_run(run->client, command, run->deadline_ms, err);
 }
 
+/* Arguments: "token" if there is one, "stale" without a leader; then the variables that the container lacks. */
 static int save_by_exec(struct save_run *run, struct err *err)
 {
 	const struct server *server = run->server;
 	const char *token = access_token(run->access);
-	_cleanup_buf_ struct buf input = { .max = BUF_TEXT_MAX, .secret = true };
-	_cleanup_strv_ struct strv words = STRV_INIT;
-	_cleanup_(kube_exec_release) struct kube_exec exec = KUBE_EXEC_INIT;
+	_cleanup_pod_command_ struct pod_command command = pod_script(server, script, NULL);
 
-	make_words(server, token != NULL, &words);
 	if (token) {
-		buf_adds(&input, token);
-		buf_addc(&input, '\n');
+		strv_add(&command.words, "token");
+		buf_addf(&command.input, "%s\n", token);
 	}
-	exec = kube_exec_in(&server->pod, server->container, (const char *const *)words.items);
-	exec.input = input.data;
-	exec.input_length = input.len;
-	exec.sink = take;
-	exec.sink_context = run;
-	exec.idle_ms = run->target->idle_ms;
-	if (kube_exec_perform(run->client, &exec, 1, run->deadline_ms, err) < 0)
-		return -1;
-	return err_is_set(&exec.err) ? fail_exec(run, &exec, err) : take_exit(server, &exec, err);
+	if (needs_stale_read(server))
+		strv_add(&command.words, "stale");
+	agent_cli_environment(&server->agent, server->pod.ip, &command.words);
+	return run_command(run, &command, err) < 0 ? explain_exec(run, err) : take_exit(server, &command, err);
 }
 
 /* ------------------------------------------------------------------------------------------- both */
@@ -375,21 +353,12 @@ int snapshot_download(struct kube_client *client, const struct server *server, c
 
 static int run_cat(struct save_run *run, const char *path, struct err *err)
 {
-	const char *const argv[] = { "cat", path, NULL };
-	_cleanup_(kube_exec_release) struct kube_exec exec =
-	    kube_exec_in(&run->server->pod, run->server->container, argv);
+	_cleanup_pod_command_ struct pod_command command = pod_program(run->server, "cat", path, NULL);
 
-	exec.sink = take;
-	exec.sink_context = run;
-	exec.idle_ms = run->target->idle_ms;
-	if (kube_exec_perform(run->client, &exec, 1, run->deadline_ms, err) < 0 || err_move(err, &exec.err) < 0)
+	if (run_command(run, &command, err) < 0)
 		return -1;
-	if (exec.exit_code != 0) {
-		_cleanup_free_ char *words = exec_error_last_line(buf_text(&exec.error_output), exec.error_output.len);
-
-		return err_set(err, ERR_FAILED, "pod %s: %s", run->server->name, words);
-	}
-	return 0;
+	return command.exit_code == 0 ? 0
+	                              : err_set(err, ERR_FAILED, "pod %s: %s", run->server->name, command.last_error);
 }
 
 int snapshot_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
