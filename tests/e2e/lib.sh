@@ -102,8 +102,9 @@ needs_api() { # RESOURCE: ends the file here if this Kubernetes does not have it
 
 # An admission policy for new pods in $namespace only, which is deleted with it. The rest of its spec is on standard input.
 add_policy() { # Mutating|Validating
-	local head actions=''
-	head="apiVersion: admissionregistration.k8s.io/v1
+	local head actions='' version
+	version=$(kubectl api-resources --api-group admissionregistration.k8s.io | awk -v kind="$1AdmissionPolicy" '$NF == kind { print $(NF - 2) }')
+	head="apiVersion: $version
 metadata:
   name: $namespace
   ownerReferences:
