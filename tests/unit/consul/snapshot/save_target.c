@@ -185,8 +185,9 @@ Test(snapshot_target, does_not_begin_again_after_half_a_sink)
 	static const struct apiserver_route cut[] = {
 		{ .pod = "*",
 		  .path = "/v1/snapshot",
-		  .make = make_answer,
-		  .answer = { .fault = FAULT_CLOSE, .fault_bytes = 1000 } },
+		  .answer = { .fault = FAULT_NO_LENGTH,
+		              .headers = "Transfer-Encoding: chunked\r\n",
+		              .body = "3\r\n\x1f\x8b\x08\r\nno chunk\r\n" } },
 		{ 0 },
 	};
 	static const struct apiserver_exec any[] = { { .pod = "*", .command = "*" }, { 0 } };
@@ -195,6 +196,7 @@ Test(snapshot_target, does_not_begin_again_after_half_a_sink)
 
 	apiserver_add(world.server, cut, any, NULL);
 	cr_assert_eq(fetch(&target), -1);
-	cr_assert_leq(poured.length, archive_length);
+	cr_assert_neq(world.err.kind, ERR_TIMEOUT);
+	cr_assert_eq(poured.length, 3, "%s", world.err.message);
 	cr_assert_eq(apiserver_count(world.server, NULL, "*/exec"), 0);
 }
