@@ -13,6 +13,11 @@ TEST_LIBS     := -lcriterion $(LIBS) -lssl -lcrypto -lpthread
 # Test cases run once, so optimizing them takes longer than it saves. The simulation and the scripted servers compute more.
 $(foreach kind,unit cli kubectl,$(BUILD)/tests/$(kind)/%.o): OPTIMIZE += $(TEST_OPTIMIZE)
 
+# Each test starts its suite again, and a sanitized program would spend most of that on relocations.
+ifeq ($(VARIANT)$(BREW),asan)
+LINK          += -no-pie
+endif
+
 $(patsubst %.c,$(BUILD)/%.o,$(shell find tests/unit tests/cli tests/support -name '*.c')): | deps-test
 
 $(SUPPORT): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
@@ -20,7 +25,7 @@ $(SUPPORT): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
 define suite
-$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c)) $(3)
+$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c) tests/support/no_libgit2.c) $(3)
 	$$(call say,LINK,$$@)
 	$(Q)mkdir -p $$(@D)
 	$(Q)$$(CC) $$(OPTIMIZE) $$(LINK) $$(LDFLAGS) -o $$@ $$(filter %.o,$$^) $(3) $$(TEST_LIBS)
@@ -31,7 +36,7 @@ $(eval $(call suite,unit-util,tests/unit/util,$(UTIL)))
 $(eval $(call suite,unit-kube,tests/unit/kube,$(SUPPORT) $(KUBE)))
 $(eval $(call suite,unit-consul,tests/unit/consul,$(SUPPORT) $(CONSUL)))
 $(eval $(call suite,unit-cmd,tests/unit/cmd,$(SUPPORT) $(CMD)))
-$(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the snapshots that screens are tried with
+$(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the states that screens are tried with
 $(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
 
 unit: $(UNIT)

@@ -47,7 +47,7 @@ step 'health --wait sees it come back' 0 HEALTHY '5/5 voters' -- health --wait -
 
 step 'scale 3' 0 '3/3 voters' -- scale 3 --yes --timeout 6m --delete-claims
 check 'raft has 3 voters again' exactly 3
-echo "# members: $(members)"
+check 'gossip still lists the two that left' only_members "$(first_servers 5)"
 step 'reap' 0 -- reap --prune --yes --timeout 6m
 check 'gossip lists only those three' until_true 120 only_members "$(first_servers 3)"
 
