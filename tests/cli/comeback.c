@@ -46,6 +46,16 @@
 	    "\"matchExpressions\":[{\"key\":\"kubernetes.io/"                                                          \
 	    "hostname\",\"operator\":\"In\",\"values\":[\"node-0\"]}]}]}}}}")
 
+#define CLAIM                                                                                                          \
+	GET("*/persistentvolumeclaims",                                                                                \
+	    "{\"items\":[{\"metadata\":{\"name\":\"data-consul-1\",\"uid\":\"u\","                                     \
+	    "\"creationTimestamp\":\"2020-01-01T00:00:00Z\"},\"status\":{\"phase\":\"Bound\"}}]}")
+#define CLASSES(items) GET("*/storageclasses", "{\"items\":[" items "]}")
+#define MANUAL_CLASS                                                                                                   \
+	"{\"metadata\":{\"name\":\"local\",\"annotations\":{\"storageclass.kubernetes.io/"                             \
+	"is-default-class\":\"true\"}},"                                                                               \
+	"\"provisioner\":\"kubernetes.io/no-provisioner\"}"
+
 #define MOUNTS(more) "{\"volumes\":[{\"name\":\"v\",\"secret\":{\"secretName\":\"gossip\"" more "}}]}"
 #define READS        "{\"containers\":[{\"name\":\"consul\",\"envFrom\":[{\"secretRef\":{\"name\":\"gossip\"}}]}]}"
 #define APART                                                                                                          \
@@ -143,6 +153,41 @@ static const struct {
 	  { NODES(CORDONED, IN_A_CLOUD), LOCAL_VOLUME },
 	  4,
 	  "only that node has the volume of consul-0" },
+
+	/* what could not be checked */
+	{ DRY("failover"), READS, { DENY("GET", "*/secrets/gossip", 403, "no") }, 0, "no permission to get secrets" },
+	{ DRY("restart"),
+	  NULL,
+	  { TRIAL(400, "no dry runs"), DENY("GET", "/api/v1/nodes", 400, "no nodes today") },
+	  0,
+	  "no dry runs" },
+	{ DRY("restart"),
+	  NULL,
+	  { NODES(CORDONED, ""), GET("*/persistentvolumes/pv-1", "{\"metadata\":{\"name\":\"pv-1\"}}"),
+	    DENY("GET", "*/persistentvolumes/pv-0", 400, "no volumes today") },
+	  0,
+	  "cannot get persistentvolumes" },
+
+	/* new volumes */
+	{ DRY("replace", "consul-1"), NULL, { CLAIM, CLASSES("") }, 4, "there is no default StorageClass" },
+	{ DRY("replace", "consul-1"),
+	  NULL,
+	  { CLAIM, CLASSES(MANUAL_CLASS), GET("/api/v1/persistentvolumes", "{\"items\":[]}") },
+	  4,
+	  "volumes of class \"local\" are created manually, and 0 of the 1 required ones are free" },
+	{ DRY("replace", "consul-1"),
+	  NULL,
+	  { CLAIM, QUOTA("\"persistentvolumeclaims\":\"2\"", "\"persistentvolumeclaims\":\"3\"") },
+	  4,
+	  "resourcequota/team has no room for the new claims (persistentvolumeclaims)" },
+	{ DRY("replace", "consul-1"),
+	  NULL,
+	  { CLAIM,
+	    { .method = "POST",
+	      .path = "*/selfsubjectaccessreviews",
+	      .answer.body = "{\"status\":{\"allowed\":false}}" } },
+	  4,
+	  "you may not delete the servers' pods" },
 };
 
 /* The StatefulSet of a cluster, with more in the spec of its pod template. */

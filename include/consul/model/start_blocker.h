@@ -17,6 +17,7 @@ enum start_blocker_kind {
 	BLOCKER_POD,        /* no new pod starts */
 	BLOCKER_SERVER,     /* the next pod of one server does not start */
 	BLOCKER_GROWTH,     /* there is no room for more than some servers */
+	BLOCKER_VOLUME,     /* a server whose claim is deleted gets no new volume that fits */
 };
 
 /* Owns its strings. */
@@ -31,6 +32,7 @@ struct start_blocker {
 	char *hint;        /* what to do */
 };
 
+/* The result of a check: what it has found, and what it could not check. Whoever shows the one shows the other. */
 struct start_blockers {
 	struct start_blocker *items;
 	size_t count;
@@ -41,6 +43,9 @@ struct start_blockers {
 /* Adds a blocker with this text; the caller sets the rest. Valid until the next one is added. */
 struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind, const char *format,
 					 ...) __attribute__((format(printf, 3, 4)));
+
+/* Adds what could not be checked, as lines for the user. more: another check of the same pods, or NULL. */
+void start_blockers_unchecked(const struct start_blockers *blockers, const struct start_blockers *more, struct strv *lines);
 
 void start_blockers_release(struct start_blockers *blockers);
 

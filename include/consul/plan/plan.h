@@ -87,6 +87,7 @@ struct goal {
 	 * NULL: none.
 	 */
 	const struct strv *old_claims;
+	const struct start_blockers *new_volumes; /* the check of their successors, for the notes; may be NULL */
 
 	/* What the run has learned about this cluster (consul/run/reconcile.h); NULL and false at first. */
 	const char *cannot_leave; /* the pod whose server cannot leave */

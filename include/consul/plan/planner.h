@@ -1,9 +1,9 @@
 /*
  * consul/plan/planner.h - what the files behind consul/plan/plan.h share; drills use it, too (consul/failover/drill.h).
  *
- * plan.c asks the parts in an order that depends on the goal. Scale: agreement and movement (agreement.c), leftovers
- * (reap.c), then one server more or less (scale.c). Reap: agreement, leftovers, movement. Rollout:
- * agreement, movement, the next old pod (rollout.c). stop_server.c tells how a server is stopped. Each part
+ * plan.c asks the parts in an order that depends on the goal. Scale: agreement and changes in progress (agreement.c),
+ * leftovers (reap.c), then one server more or less (scale.c). Reap: agreement, leftovers, changes in progress. Rollout:
+ * agreement, changes in progress, the next old pod (rollout.c). stop_server.c tells how a server is stopped. Each part
  * returns true when it has decided, and has filled the plan then.
  */
 #ifndef CONSUL_PLAN_PLANNER_H

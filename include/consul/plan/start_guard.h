@@ -1,8 +1,8 @@
 /*
  * consul/plan/start_guard.h - rule 8: no server is stopped, and none is added, if it is known that it would not start. Pure.
  *
- * It judges by state->blockers, which only ops->foresee fills completely (consul/run/ops.h): the loops call that before
- * such a step. A pod in which nothing runs is replaced all the same: that is the way back from a bad template.
+ * It judges by state->blockers, which only ops->check_start fills completely (consul/run/ops.h): the loops call that
+ * before such a step. A pod in which nothing runs is replaced all the same: that is the way back from a bad template.
  */
 #ifndef CONSUL_PLAN_START_GUARD_H
 #define CONSUL_PLAN_START_GUARD_H
@@ -26,7 +26,7 @@ int start_guard_guard_crash(const struct cluster_state *state, const struct serv
 /* Adds what is in doubt for this goal, one line each: blockers that may pass, and what could not be checked. */
 void start_guard_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list);
 
-/* The same before a crash: what keeps new pods from starting, since a crash needs none. */
+/* The same before a crash: what keeps new pods from starting, since a crash needs none, and what could not be checked. */
 void start_guard_crash_notes(const struct cluster_state *state, struct strv *list);
 
 #endif

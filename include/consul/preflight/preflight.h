@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "consul/manifest/apply.h"
+#include "consul/model/start_blocker.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -42,6 +43,7 @@ struct preflight_check {
 struct preflight {
 	struct preflight_check *items; /* in the order above */
 	size_t count;
+	struct start_blockers start; /* only what was not checked of volumes, admission and nodes: the checks say the rest */
 };
 
 #define PREFLIGHT_INIT { 0 }

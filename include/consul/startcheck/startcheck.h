@@ -3,7 +3,7 @@
  * (consul/model/start_blocker.h): a Secret, ConfigMap or ServiceAccount that is gone, the namespace's admission rules, its
  * ResourceQuotas, and the nodes.
  *
- * Changes nothing: the pod that it creates is a dry run. What the user may not read is noted as not checked, and is no blocker.
+ * Changes nothing: the pod that it creates is a dry run. What cannot be read is noted as not checked, and is no blocker.
  * It does not see an image that cannot be pulled, and nodes that other pods have filled.
  *
  * RBAC, all optional: get on those objects and on persistentvolumes; create and list on pods; list on resourcequotas and nodes.
@@ -27,7 +27,7 @@ struct startcheck_plan {
 };
 
 /*
- * Replaces state->blockers. plan: NULL for the template that the StatefulSet has. Blocks for four round trips, until
+ * Replaces state->blockers. plan: NULL for the template that the StatefulSet has. Blocks for three round trips, until
  * deadline_ms at most; fails if the API server does not answer, and the blockers are then those that were found.
  */
 int startcheck(struct kube_client *client, const struct startcheck_plan *plan, int64_t deadline_ms,

@@ -8,22 +8,7 @@
 #ifndef KUBE_OBJECTS_DRY_RUN_POD_H
 #define KUBE_OBJECTS_DRY_RUN_POD_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "kube/rest/client.h"
-
-/* Whether the user may act as Kubernetes' controllers; false if that is not known. Blocks; fails only when interrupted. */
-int kube_dry_run_pod_may_impersonate(struct kube_client *client, int64_t deadline_ms, bool *ret_may, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
- * pod is JSON. owner_kind: "StatefulSet", to ask as its controller; NULL: as the user. The answer is in ret_call, which the
- * caller releases. Blocks; fails only when interrupted.
- */
-int kube_dry_run_pod_send(struct kube_client *client, const char *namespace_name, const char *owner_kind, const char *pod,
-			  int64_t deadline_ms, struct kube_call *ret_call, struct err *err)
-	__attribute__((warn_unused_result));
+#include "kube/rest/batch.h"
 
 enum kube_admission {
 	KUBE_ADMITTED,
@@ -33,7 +18,22 @@ enum kube_admission {
 	KUBE_ADMISSION_REFUSED,    /* by Pod Security, a LimitRange, a policy, a webhook, or a quota that wants limits */
 };
 
-/* What the API server's answer to a trial means. *ret_reason: its words, borrowed from call; NULL if admitted. */
-enum kube_admission kube_admission_of(const struct kube_call *call, const char **ret_reason);
+/* The API server's answer. All is borrowed from the batch. */
+struct kube_pod_test {
+	enum kube_admission admission;
+	const char *reason;           /* in the API server's words; NULL if the pod is admitted */
+	const struct kube_call *call; /* its json is the pod, with what the namespace adds */
+};
+
+/* The caller sets the first two members, and zeros. */
+struct kube_dry_run {
+	struct kube_batch *batch;
+	const char *namespace_name;
+	struct kube_call *review; /* whether the user may impersonate the controllers; asked once */
+};
+
+/* Takes pod. owner_kind, such as "StatefulSet", chooses the controller. Blocks; fails only when interrupted. */
+int kube_dry_run_pod(struct kube_dry_run *run, const char *owner_kind, cJSON *pod, struct kube_pod_test *ret_test,
+		     struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -6,6 +6,9 @@
 #ifndef KUBE_QUOTA_H
 #define KUBE_QUOTA_H
 
+#include <stdbool.h>
+#include <stddef.h>
+
 #include <cjson/cJSON.h>
 
 /* "500m", "1Gi", "2" as a number; -1: it is NULL or no quantity, or has an exponent. */
@@ -22,5 +25,17 @@ double kube_claim_takes(const cJSON *claim, const char *resource);
 
 /* The quantity of this key in an object such as status.hard, in thousandths; negative: there is none. */
 double kube_amount_of(const cJSON *amounts, const char *key);
+
+/* One resource of one quota. The strings are borrowed. */
+struct kube_limit {
+	const char *quota;
+	const char *resource;
+	bool is_scoped;    /* only the API server knows whether it includes an object */
+	double hard, used; /* in thousandths */
+	const char *hard_text, *used_text;
+};
+
+/* The limits of these ResourceQuotas whose use is known. The caller frees the array. */
+struct kube_limit *kube_limits_of(const cJSON *quotas, size_t *ret_count) __attribute__((warn_unused_result));
 
 #endif

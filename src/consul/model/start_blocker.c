@@ -5,6 +5,8 @@
 
 #include "util/mem.h"
 
+#define NOT_CHECKED "not fully checked whether new pods can start: "
+
 struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind,
                                          const char *format, ...)
 {
@@ -14,9 +16,34 @@ struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum s
 	va_start(arguments, format);
 	text = xvasprintf(format, arguments);
 	va_end(arguments);
-	blockers->items = xreallocarray(blockers->items, blockers->count + 1, sizeof(*blockers->items));
-	blockers->items[blockers->count] = (struct start_blocker){ .kind = kind, .text = str_visible(text, 0) };
-	return &blockers->items[blockers->count++];
+	*ARRAY_PUSH(blockers->items, blockers->count) =
+	    (struct start_blocker){ .kind = kind, .text = str_visible(text, 0) };
+	return &blockers->items[blockers->count - 1];
+}
+
+static void add_each_once(struct strv *list, const struct strv *more)
+{
+	for (size_t i = 0; i < more->count; i++)
+		strv_add_once(list, more->items[i]);
+}
+
+void start_blockers_unchecked(const struct start_blockers *blockers, const struct start_blockers *more,
+                              struct strv *lines)
+{
+	_cleanup_strv_ struct strv rights = STRV_INIT, failures = STRV_INIT;
+	_cleanup_free_ char *joined = NULL;
+
+	add_each_once(&rights, &blockers->not_allowed);
+	add_each_once(&failures, &blockers->failed);
+	if (more) {
+		add_each_once(&rights, &more->not_allowed);
+		add_each_once(&failures, &more->failed);
+	}
+	joined = strv_join(&rights, ", ", " and ");
+	if (rights.count > 0)
+		strv_addf(lines, NOT_CHECKED "no permission to %s", joined);
+	for (size_t i = 0; i < failures.count; i++)
+		strv_addf(lines, NOT_CHECKED "%s", failures.items[i]);
 }
 
 void start_blockers_release(struct start_blockers *blockers)

@@ -232,17 +232,15 @@ static void future_list_server(const struct server *server, struct future *futur
 	struct agent_view *view = &future->view;
 
 	future_drop_member(view, server->name);
-	view->members = xreallocarray(view->members, view->member_count + 1, sizeof(*view->members));
-	view->members[view->member_count++] = (struct member){ .name = xstrdup(server->name),
-		                                               .address = xstrdup(server->pod.ip),
-		                                               .id = predicted_id(server),
-		                                               .status = MEMBER_ALIVE,
-		                                               .is_server = true };
-	view->peers = xreallocarray(view->peers, view->peer_count + 1, sizeof(*view->peers));
-	view->peers[view->peer_count++] = (struct peer){ .name = xstrdup(server->name),
-		                                         .id = predicted_id(server),
-		                                         .address = xasprintf("%s:8300", server->pod.ip),
-		                                         .voter = true };
+	*ARRAY_PUSH(view->members, view->member_count) = (struct member){ .name = xstrdup(server->name),
+		                                                          .address = xstrdup(server->pod.ip),
+		                                                          .id = predicted_id(server),
+		                                                          .status = MEMBER_ALIVE,
+		                                                          .is_server = true };
+	*ARRAY_PUSH(view->peers, view->peer_count) = (struct peer){ .name = xstrdup(server->name),
+		                                                    .id = predicted_id(server),
+		                                                    .address = xasprintf("%s:8300", server->pod.ip),
+		                                                    .voter = true };
 }
 
 static void predicted_no_server(struct cluster_state *state, const char *name)

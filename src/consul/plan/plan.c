@@ -374,8 +374,7 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 		if (ret_last->step.node)
 			strv_add(&gone, ret_last->step.node);
 		plan_predict(state, &ret_last->step);
-		ret_steps->items = xreallocarray(ret_steps->items, ret_steps->count + 1, sizeof(*ret_steps->items));
-		ret_steps->items[ret_steps->count++] = ret_last->step;
+		*ARRAY_PUSH(ret_steps->items, ret_steps->count) = ret_last->step;
 		ret_last->step = (struct step)STEP_INIT;
 		decision_release(ret_last);
 	}

@@ -80,16 +80,6 @@ int start_guard_guard_crash(const struct cluster_state *state, const struct serv
 	return 0;
 }
 
-static void note_unchecked(const struct start_blockers *blockers, struct strv *list)
-{
-	_cleanup_free_ char *rights = strv_join(&blockers->not_allowed, ", ", " and ");
-
-	if (blockers->not_allowed.count > 0)
-		strv_addf(list, "not fully checked whether new pods can start: no permission to %s", rights);
-	if (blockers->failed.count > 0)
-		strv_addf(list, "not fully checked whether new pods can start: %s", blockers->failed.items[0]);
-}
-
 void start_guard_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
 	if (!start_guard_concerns_goal(state, goal))
@@ -103,7 +93,7 @@ void start_guard_notes(const struct cluster_state *state, const struct goal *goa
 		if (blocker->is_transient && matters)
 			strv_addf(list, "%s; a pod stays Pending unless an autoscaler adds a node", blocker->text);
 	}
-	note_unchecked(&state->blockers, list);
+	start_blockers_unchecked(&state->blockers, goal->new_volumes, list);
 }
 
 void start_guard_crash_notes(const struct cluster_state *state, struct strv *list)
@@ -114,6 +104,7 @@ void start_guard_crash_notes(const struct cluster_state *state, struct strv *lis
 			continue;
 		strv_addf(list, "servers restart in their pods, but no pod that is deleted would come back: %s",
 		          blocker->text);
-		return;
+		break;
 	}
+	start_blockers_unchecked(&state->blockers, NULL, list);
 }

@@ -61,19 +61,18 @@ static bool take_claim(const struct preflight_input *input, const cJSON *claim, 
 
 static void collect_leftovers(const struct preflight_input *input, const cJSON *claims, struct leftovers *leftovers)
 {
-	const struct err *err;
-	const cJSON *pods = preflight_list(input, FACT_PODS, &err), *template;
+	const cJSON *pods = start_facts_list(&input->facts, START_PODS).items, *template;
 	struct ordinals ordinals = preflight_ordinals(leftovers->set);
 
 	for (int64_t i = ordinals.start; i < ordinals.start + ordinals.count; i++) {
-		_cleanup_free_ char *pod = xasprintf("%s-%" PRId64, preflight_cluster_name(leftovers->set), i);
+		_cleanup_free_ char *pod = xasprintf("%s-%" PRId64, preflight_name(leftovers->set), i);
 		bool has_some = false;
 
-		if (preflight_find(pods, pod))
+		if (start_find(pods, pod))
 			continue;
 		cJSON_ArrayForEach (template, json_at(leftovers->set->json, "spec.volumeClaimTemplates")) {
 			_cleanup_free_ char *name = preflight_claim_name(leftovers->set, template, i);
-			const cJSON *claim = preflight_find(claims, name);
+			const cJSON *claim = start_find(claims, name);
 
 			if (claim && take_claim(input, claim, leftovers))
 				has_some = true;
@@ -109,7 +108,7 @@ static void hint_delete(const struct preflight_input *input, const struct leftov
 /* Whether deploy will create this Secret, with new content. */
 static bool makes_new(const struct preflight_input *input, const struct apply_object *set, const char *suffix)
 {
-	_cleanup_free_ char *name = xasprintf("%s%s", preflight_cluster_name(set), suffix);
+	_cleanup_free_ char *name = xasprintf("%s%s", preflight_name(set), suffix);
 	const struct apply_list *objects = input->request->objects;
 
 	for (size_t i = 0; i < objects->count; i++) {
@@ -215,7 +214,7 @@ static void say_of_unknown(const struct leftovers *leftovers, struct preflight_c
 
 	check_say(check, PREFLIGHT_UNKNOWN,
 	          "%s exist, but it is unknown whether statefulset.apps/%s does: its servers may need them", shown,
-	          preflight_cluster_name(leftovers->set));
+	          preflight_name(leftovers->set));
 	check_hint(check, PREFLIGHT_UNKNOWN, "do not delete them before you know that");
 }
 
@@ -260,18 +259,17 @@ static void judge_leftovers(const struct preflight_input *input, const struct ap
 void check_leftover_claims(const struct preflight_input *input, struct preflight_check *check)
 {
 	const struct apply_list *objects = input->request->objects;
-	const struct err *err, *pods_err;
-	const cJSON *claims = preflight_list(input, FACT_CLAIMS, &err);
+	struct start_list claims = start_facts_list(&input->facts, START_CLAIMS),
+	                  pods = start_facts_list(&input->facts, START_PODS);
 
-	preflight_list(input, FACT_PODS, &pods_err);
-	if (err || pods_err) {
-		check_unknown(check, err ? "claims" : "pods", err ? err : pods_err);
+	if (claims.err || pods.err) {
+		check_unknown(check, claims.err ? "claims" : "pods", claims.err ? claims.err : pods.err);
 		return;
 	}
 	for (size_t i = 0; i < objects->count; i++)
 		if (preflight_is_kind(&objects->items[i], "StatefulSet"))
-			judge_leftovers(input, &objects->items[i], claims, check);
-	if (preflight_list_is_cut(input, FACT_CLAIMS) || preflight_list_is_cut(input, FACT_PODS))
+			judge_leftovers(input, &objects->items[i], claims.items, check);
+	if (claims.is_cut || pods.is_cut)
 		check_say(check, PREFLIGHT_UNKNOWN, "the namespace has too many claims or pods to check all");
 	if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "none");

@@ -1,11 +1,8 @@
-/* Checks of the objects: owner, pod security, image. */
+/* Checks of the objects: owner and image. */
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/manifest.h"
-#include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "input.h"
-#include "kube/objects/dry_run_pod.h"
-#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -48,8 +45,7 @@ static char *manager_of(const cJSON *live)
 	return NULL;
 }
 
-/* Other field managers of the pod template. (The annotation of `kubectl rollout restart` does no harm.)
- */
+/* Other field managers of the pod template. (The annotation of `kubectl rollout restart` does no harm.) */
 static void add_managers(const cJSON *live, struct strv *managers)
 {
 	static const char *const expected[] = { MANIFEST_MANAGED_BY, "kubectl-rollout", "kube-controller-manager" };
@@ -105,7 +101,7 @@ static bool is_hidden(const struct preflight_input *input, const struct apply_ob
 	const char *plural = strrchr(object->collection, '/');
 
 	return !object->live && !object->create_only && plural &&
-	       rights_get_is_missing(input, plural + 1, preflight_cluster_name(object));
+	       rights_get_is_missing(input, plural + 1, preflight_name(object));
 }
 
 void check_owner(const struct preflight_input *input, struct preflight_check *check)
@@ -130,67 +126,6 @@ void check_owner(const struct preflight_input *input, struct preflight_check *ch
 		check_say(check, PREFLIGHT_FINE, "no object with these names exists yet");
 	else if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "no ownership conflicts");
-}
-
-/* ------------------------------------------------------------------------------------ pod security */
-
-/* Platforms such as OpenShift admit a pod by its user ids, or by what its ServiceAccount was granted. */
-static void hint_refused(const struct trial *trial, struct preflight_check *check)
-{
-	_cleanup_free_ char *account = trial->new_account ? shell_quote(trial->new_account) : NULL, *command = NULL;
-	const char *reason;
-
-	if (kube_admission_of(&trial->call, &reason) == KUBE_ADMISSION_NO_ROOM) {
-		check_hint(check, PREFLIGHT_PROBLEM, "raise the quota, or choose another namespace with -n");
-		return;
-	}
-	check_hint(check, PREFLIGHT_PROBLEM, "%s, or choose another namespace with -n",
-	           trial->object->source
-	               ? "change the pod template"
-	               : "set what the namespace asks for in a file for --values, such as runAsUser and "
-	                 "fsGroup under securityContext");
-	if (!account)
-		return;
-	check_hint(check, PREFLIGHT_PROBLEM,
-	           "if the ServiceAccount of the pods is exempt from this rule, create it first:");
-	command = printed_text(check->target, "kubectl create serviceaccount %s {namespace}", account);
-	check_paste(check, PREFLIGHT_PROBLEM, command);
-}
-
-/* The built-in pods fit the strictest level of pod security, unless values change what it checks. */
-static bool may_be_unfit(const struct apply_object *object)
-{
-	_cleanup_err_ struct err unreadable = ERR_INIT;
-	_cleanup_json_ cJSON *values = NULL;
-
-	return object->source ||
-	       values_stored(json_at(object->json, "metadata.annotations"), &values, &unreadable) < 0 ||
-	       json_get(values, "securityContext") || json_get(values, "containerSecurityContext") ||
-	       json_get(values, "volumes");
-}
-
-void check_pod_security(const struct preflight_input *input, struct preflight_check *check)
-{
-	bool all_answered = true;
-
-	for (size_t i = 0; i < input->trials.count; i++) {
-		const struct trial *trial = &input->trials.items[i];
-		const struct err *err = &trial->call.err;
-		const char *refusal = trial_refusal(trial);
-
-		all_answered &= !err_is_set(err);
-		if (refusal) {
-			check_say(check, PREFLIGHT_PROBLEM, "the namespace refuses the pods of %s: %s",
-			          trial->object->resource, refusal);
-			hint_refused(trial, check);
-		} else if (err_is_set(err) && may_be_unfit(trial->object)) {
-			check_say(check, PREFLIGHT_UNKNOWN, "the API server did not test the pods of %s: %s",
-			          trial->object->resource, err->message);
-		}
-	}
-	if (!check->text)
-		check_say(check, PREFLIGHT_FINE,
-		          all_answered ? "the API server accepts the pods" : "the pods fit the level restricted");
 }
 
 /* -------------------------------------------------------------------------------------------- image */

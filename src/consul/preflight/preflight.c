@@ -7,7 +7,6 @@
 
 #include "consul/observe/observe.h"
 #include "input.h"
-#include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -27,118 +26,8 @@ static const struct {
 	{ "image", check_image },
 };
 
-/* --------------------------------------------------------------------------------------- what is asked
- * Lists are cut where more would not change what is said; nodes are large objects.
- */
-static const struct {
-	const char *path; /* %s: the namespace */
-	bool in_namespace;
-	const char *body; /* NULL: GET */
-} fact_rows[FACTS] = {
-	[FACT_VERSION] = { "/version", false, NULL },
-	[FACT_USER] = { "/apis/authentication.k8s.io/v1/selfsubjectreviews", false,
-	                "{\"apiVersion\":\"authentication.k8s.io/v1\",\"kind\":\"SelfSubjectReview\"}" },
-	[FACT_NAMESPACE] = { "", true, NULL },
-	[FACT_CLASSES] = { "/apis/storage.k8s.io/v1/storageclasses?limit=500", false, NULL },
-	[FACT_VOLUMES] = { "/api/v1/persistentvolumes?limit=500", false, NULL },
-	[FACT_CLAIMS] = { "/persistentvolumeclaims?limit=5000", true, NULL },
-	[FACT_PODS] = { "/pods?limit=5000", true, NULL },
-	[FACT_NODES] = { "/api/v1/nodes?limit=500", false, NULL },
-};
-
-static char *fact_path(enum fact fact, const char *namespace_name)
-{
-	struct buf path = BUF_TEXT;
-
-	if (fact_rows[fact].in_namespace) {
-		buf_adds(&path, "/api/v1/namespaces/");
-		buf_add_url(&path, namespace_name);
-	}
-	buf_adds(&path, fact_rows[fact].path);
-	return buf_detach(&path);
-}
-
-static bool is_answered(const struct kube_call *call)
-{
-	return call->http_status > 0 && call->err.kind != ERR_UNAUTHORIZED;
-}
-
-static struct kube_call take_call(struct kube_call *call)
-{
-	struct kube_call taken = *call;
-
-	*call = (struct kube_call)KUBE_CALL_INIT;
-	return taken;
-}
-
-static void take_review(struct preflight_input *input, struct right *right, struct kube_call *call)
-{
-	const cJSON *allowed = json_at(call->json, "status.allowed");
-
-	if (cJSON_IsBool(allowed))
-		right->answer = cJSON_IsTrue(allowed) ? PERMISSION_GIVEN : PERMISSION_MISSING;
-	else if (!err_is_set(&input->review_err) && !err_is_set(&call->err))
-		err_set(&input->review_err, ERR_PROTOCOL, "the review has no answer");
-	else if (!err_is_set(&input->review_err))
-		err_move(&input->review_err, &call->err);
-}
-
-/* The calls: facts, then rights. */
-static size_t call_count(const struct preflight_input *input)
-{
-	return FACTS + input->rights.count;
-}
-
-static int take_answers(struct preflight_input *input, struct kube_call *calls, struct err *err)
-{
-	struct kube_call *reviews = calls + FACTS;
-	bool answered = false;
-
-	for (size_t i = 0; i < call_count(input); i++)
-		answered |= is_answered(&calls[i]);
-	if (!answered) {
-		err_move(err, &calls[0].err);
-		return err_wrap(err, "preflight");
-	}
-	for (size_t i = 0; i < input->rights.count; i++)
-		take_review(input, &input->rights.items[i], &reviews[i]);
-	for (size_t i = 0; i < FACTS; i++)
-		input->facts[i] = take_call(&calls[i]);
-	return 0;
-}
-
-static int ask(struct kube_client *client, struct preflight_input *input, int64_t deadline_ms, struct err *err)
-{
-	const char *namespace_name = input->request->namespace_name;
-	size_t count = call_count(input);
-	struct kube_call *calls = xcalloc(count, sizeof(*calls)), *next = calls;
-	char *paths[FACTS];
-	int status;
-
-	for (size_t i = 0; i < FACTS; i++) {
-		paths[i] = fact_path((enum fact)i, namespace_name);
-		*next++ = (struct kube_call){ .method = fact_rows[i].body ? KUBE_POST : KUBE_GET,
-			                      .path = paths[i],
-			                      .body = fact_rows[i].body };
-	}
-	for (size_t i = 0; i < input->rights.count; i++) {
-		struct right *right = &input->rights.items[i];
-
-		right->body = right_review(right, namespace_name);
-		*next++ = (struct kube_call){ .method = KUBE_POST,
-			                      .path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
-			                      .body = right->body };
-	}
-	status = kube_client_perform(client, calls, count, deadline_ms, err);
-	if (status == 0)
-		status = take_answers(input, calls, err);
-	for (size_t i = 0; i < count; i++)
-		kube_call_release(&calls[i]);
-	for (size_t i = 0; i < FACTS; i++)
-		free(paths[i]);
-	free(calls);
-	return status;
-}
+/* Lists are cut where more would hardly change what is said. */
+enum { GLOBAL_ITEMS_MAX = 500, NAMESPACE_ITEMS_MAX = 5000 };
 
 /* "20", "20+" */
 static int64_t minor_version(const cJSON *version)
@@ -148,40 +37,68 @@ static int64_t minor_version(const cJSON *version)
 	return str_equal(json_string_at(version, "major"), "1") && minor ? (int64_t)strtol(minor, NULL, 10) : 0;
 }
 
-static void preflight_input_release(struct preflight_input *input)
+static bool is_answered(const struct kube_batch *batch)
 {
-	for (size_t i = 0; i < FACTS; i++)
-		kube_call_release(&input->facts[i]);
-	rights_release(&input->rights);
-	trials_release(&input->trials);
-	err_release(&input->review_err);
+	for (size_t i = 0; i < batch->count; i++)
+		if (batch->calls[i]->http_status > 0 && batch->calls[i]->err.kind != ERR_UNAUTHORIZED)
+			return true;
+	return false;
+}
+
+static int read_input(struct kube_batch *batch, struct preflight_input *input, struct err *err)
+{
+	static const char who[] = "{\"apiVersion\":\"authentication.k8s.io/v1\",\"kind\":\"SelfSubjectReview\"}";
+	const struct preflight_request *request = input->request;
+	struct kube_call *version = kube_batch_get(batch, xstrdup("/version"));
+
+	input->user_call = kube_batch_add(batch, xstrdup("/apis/authentication.k8s.io/v1/selfsubjectreviews"),
+	                                  (struct kube_call){ .method = KUBE_POST, .body = who });
+	input->namespace_call = kube_batch_get(batch, kube_object_path(KUBE_NAMESPACES, NULL, request->namespace_name));
+	start_facts_request(&input->facts, START_CLASSES, GLOBAL_ITEMS_MAX);
+	start_facts_request(&input->facts, START_VOLUMES, GLOBAL_ITEMS_MAX);
+	start_facts_request(&input->facts, START_CLAIMS, NAMESPACE_ITEMS_MAX);
+	start_facts_request(&input->facts, START_PODS, NAMESPACE_ITEMS_MAX);
+	start_facts_request(&input->facts, START_NODES, START_NODES_MAX);
+	rights_request(input);
+	if (kube_batch_wait(batch, err) < 0)
+		return -1;
+	if (!is_answered(batch)) {
+		err_move(err, &version->err);
+		return err_wrap(err, "preflight");
+	}
+	input->minor = minor_version(version->json);
+	return trials_run(batch, request->namespace_name, request->objects, &input->trials, err);
+}
+
+static void input_release(struct preflight_input *input)
+{
+	free(input->rights.items);
+	strv_release(&input->rights.strings);
+	free(input->trials.items);
 }
 
 int preflight(struct kube_client *client, const struct preflight_request *request, int64_t deadline_ms,
               struct preflight *ret, struct err *err)
 {
-	struct preflight_input input = { .request = request,
-		                         .target = kube_client_target(client, request->namespace_name, request->name),
-		                         .now_s = clock_wall_s() };
-	int status;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	_cleanup_(input_release) struct preflight_input input = {
+		.request = request,
+		.target = kube_client_target(client, request->namespace_name, request->name),
+		.now_s = clock_wall_s(),
+		.facts = { .batch = &batch, .namespace_name = request->namespace_name },
+		.start = &ret->start,
+	};
 
-	rights_collect(request, &input.rights);
-	trials_collect(request->objects, &input.trials);
-	status = ask(client, &input, deadline_ms, err);
-	if (status == 0)
-		status = trials_ask(client, request->namespace_name, &input.trials, deadline_ms, err);
-	input.minor = minor_version(input.facts[FACT_VERSION].json);
-	if (status == 0) {
-		ret->items = xcalloc(ARRAY_SIZE(checks), sizeof(*ret->items));
-		ret->count = ARRAY_SIZE(checks);
+	if (read_input(&batch, &input, err) < 0)
+		return -1;
+	for (size_t i = 0; i < ARRAY_SIZE(checks); i++) {
+		struct preflight_check *check = ARRAY_PUSH(ret->items, ret->count);
+
+		check->target = input.target;
+		check->name = checks[i].name;
+		checks[i].look(&input, check);
 	}
-	for (size_t i = 0; i < ret->count; i++) {
-		ret->items[i].target = input.target;
-		ret->items[i].name = checks[i].name;
-		checks[i].look(&input, &ret->items[i]);
-	}
-	preflight_input_release(&input);
-	return status;
+	return 0;
 }
 
 size_t preflight_problems(const struct preflight *preflight)
@@ -201,6 +118,7 @@ void preflight_release(struct preflight *preflight)
 		free(preflight->items[i].paste);
 	}
 	free(preflight->items);
+	start_blockers_release(&preflight->start);
 	*preflight = (struct preflight)PREFLIGHT_INIT;
 }
 
@@ -268,23 +186,7 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 		          err->message ? err->message : "unknown reason");
 }
 
-/* --------------------------------------------------------------------------------------------- scene */
-
-const cJSON *preflight_list(const struct preflight_input *input, enum fact fact, const struct err **ret_err)
-{
-	static char words[] = "the answer is not a list";
-	static const struct err no_list = { .kind = ERR_PROTOCOL, .message = words };
-	const struct kube_call *call = &input->facts[fact];
-	const cJSON *items = json_get(call->json, "items");
-
-	*ret_err = err_is_set(&call->err) ? &call->err : cJSON_IsArray(items) ? NULL : &no_list;
-	return *ret_err ? NULL : items;
-}
-
-bool preflight_list_is_cut(const struct preflight_input *input, enum fact fact)
-{
-	return !str_is_empty(json_string_at(input->facts[fact].json, "metadata.continue"));
-}
+/* ------------------------------------------------------------------------------------------- objects */
 
 bool preflight_is_kind(const struct apply_object *object, const char *kind)
 {
@@ -300,19 +202,9 @@ const cJSON *preflight_template(const struct apply_object *object)
 	return of_cron_job ? of_cron_job : json_at(object->json, "spec.template");
 }
 
-const cJSON *preflight_find(const cJSON *items, const char *name)
+const char *preflight_name(const struct apply_object *object)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, items)
-		if (str_equal(json_string_at(item, "metadata.name"), name))
-			return item;
-	return NULL;
-}
-
-const char *preflight_cluster_name(const struct apply_object *set)
-{
-	const char *name = json_string_at(set->json, "metadata.name");
+	const char *name = json_string_at(object->json, "metadata.name");
 
 	return name ? name : "";
 }
@@ -321,7 +213,7 @@ char *preflight_claim_name(const struct apply_object *set, const cJSON *template
 {
 	const char *name = json_string_at(template, "metadata.name");
 
-	return xasprintf("%s-%s-%" PRId64, name ? name : "", preflight_cluster_name(set), ordinal);
+	return xasprintf("%s-%s-%" PRId64, name ? name : "", preflight_name(set), ordinal);
 }
 
 struct ordinals preflight_ordinals(const struct apply_object *set)
@@ -336,7 +228,7 @@ struct ordinals preflight_ordinals(const struct apply_object *set)
 
 void check_namespace(const struct preflight_input *input, struct preflight_check *check)
 {
-	const struct kube_call *call = &input->facts[FACT_NAMESPACE];
+	const struct kube_call *call = input->namespace_call;
 	const char *name = input->request->namespace_name;
 	_cleanup_free_ char *command = NULL;
 

@@ -1,22 +1,41 @@
-/* The permissions that a deploy needs. */
+/* The permissions that a deploy needs, and the Role that grants them. */
 #include <stdlib.h>
 
 #include "input.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "util/yaml.h"
+
+#define SERVICE_ACCOUNT "system:serviceaccount:"
+#define RBAC            "rbac.authorization.k8s.io"
+#define USER_UNKNOWN    "USER" /* in a Role, if the name is unknown */
 
 /* From this version on an upgrade of a connection by GET takes create, too. */
 enum { MINOR_UPGRADE_CREATES = 35 };
+
+enum right_weight {
+	PERMISSION_NEEDED,
+	PERMISSION_TRANSPORT, /* to talk to servers: pods/portforward, or else pods/exec */
+	PERMISSION_OPTIONAL,  /* something is not seen without it */
+};
+
+struct right {
+	const char *verb;
+	const char *group;
+	const char *resource; /* "pods/exec" with its subresource */
+	const char *name;     /* of the one object it is about; NULL: any */
+	bool of_cluster;      /* not in the namespace: no Role can give it */
+	enum right_weight weight;
+	const char *loss; /* of an optional one: what happens without */
+	const struct kube_call *review;
+};
 
 enum { ALWAYS = 1, RESTARTS = 2, SCALES = 4, EXISTS = 8 };
 
 enum { OF_CLUSTER = 1, NAMED = 2, NAMESPACE_ITSELF = 4 };
 
-/*
- * For what a deploy does besides reading and writing its objects: observe.c, query.c and operation.c,
- * not_ready_reason.c, stuck_pods.c, ops_kube.c, lease.c, revisions.c, and the checks here.
- */
+/* For what a deploy does besides reading and writing its objects. */
 static const struct row {
 	unsigned when;
 	const char *verbs;
@@ -48,44 +67,31 @@ static const struct row {
 
 /* --------------------------------------------------------------------------------------- collecting */
 
-void rights_release(struct rights *rights)
+/* A copy that lives as long as the rights. */
+static const char *keep(struct rights *rights, const char *text)
 {
-	for (size_t i = 0; i < rights->count; i++) {
-		free(rights->items[i].verb);
-		free(rights->items[i].group);
-		free(rights->items[i].resource);
-		free(rights->items[i].name);
-		free(rights->items[i].body);
-	}
-	free(rights->items);
-	*rights = (struct rights){ 0 };
+	strv_add(&rights->strings, text);
+	return rights->strings.items[rights->strings.count - 1];
 }
 
 static bool is_same(const struct right *a, const struct right *b)
 {
 	return str_equal(a->verb, b->verb) && str_equal(a->group, b->group) && str_equal(a->resource, b->resource) &&
-	       a->of_cluster == b->of_cluster && ((!a->name && !b->name) || str_equal(a->name, b->name));
+	       a->of_cluster == b->of_cluster && str_equal(a->name, b->name);
 }
 
 /* Each right once, with its heavier weight. is_new: no search is needed. */
 static void add(struct rights *rights, const struct right *wanted, bool is_new)
 {
-	struct right *right;
-
 	for (size_t i = 0; !is_new && i < rights->count; i++) {
-		right = &rights->items[i];
+		struct right *right = &rights->items[i];
+
 		if (is_same(right, wanted)) {
 			right->weight = wanted->weight < right->weight ? wanted->weight : right->weight;
 			return;
 		}
 	}
-	rights->items = xreallocarray(rights->items, rights->count + 1, sizeof(*rights->items));
-	right = &rights->items[rights->count++];
-	*right = *wanted;
-	right->verb = xstrdup(wanted->verb);
-	right->group = xstrdup(wanted->group);
-	right->resource = xstrdup(wanted->resource);
-	right->name = xstrdup_null(wanted->name);
+	*ARRAY_PUSH(rights->items, rights->count) = *wanted;
 }
 
 static void add_verbs(struct rights *rights, const char *verbs, const struct right *like, bool is_new)
@@ -96,23 +102,23 @@ static void add_verbs(struct rights *rights, const char *verbs, const struct rig
 	for (size_t i = 0; i < words.count; i++) {
 		struct right right = *like;
 
-		right.verb = words.items[i];
+		right.verb = keep(rights, words.items[i]);
 		add(rights, &right, is_new);
 	}
 }
 
 /* "/apis/apps/v1/namespaces/ns/statefulsets" -> "apps", "statefulsets", in a namespace. */
-static void parse_collection(const char *collection, struct right *right)
+static void parse_collection(struct rights *rights, const char *collection, struct right *right)
 {
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 	size_t at;
 
 	strv_split(&parts, collection, '/'); /* the first part is empty */
 	at = parts.count > 1 && str_equal(parts.items[1], "apis") ? 4 : 3;
-	right->group = xstrdup(at == 4 && parts.count > 2 ? parts.items[2] : "");
+	right->group = keep(rights, at == 4 && parts.count > 2 ? parts.items[2] : "");
 	right->of_cluster = !(parts.count > at + 2 && str_equal(parts.items[at], "namespaces"));
 	at += right->of_cluster ? 0 : 2;
-	right->resource = xstrdup(parts.count > at ? parts.items[at] : "");
+	right->resource = keep(rights, parts.count > at ? parts.items[at] : "");
 }
 
 /* Server-side apply takes patch, and create for what does not exist; what is made once is POSTed
@@ -122,8 +128,8 @@ static void add_object(const struct preflight_request *request, const struct app
 {
 	struct right right = { .weight = PERMISSION_NEEDED }, wish;
 
-	parse_collection(object->collection, &right);
-	right.name = xstrdup_null(json_string_at(object->json, "metadata.name"));
+	parse_collection(rights, object->collection, &right);
+	right.name = json_string_at(object->json, "metadata.name");
 	wish = right;
 	wish.weight = PERMISSION_OPTIONAL;
 	wish.loss = "existing Secrets are not found";
@@ -133,12 +139,9 @@ static void add_object(const struct preflight_request *request, const struct app
 		add_verbs(rights, "get", &wish, true);
 	if (object->create_only && !request->acls && !object->live)
 		add_verbs(rights, "create", &right, true);
-	free(right.group);
-	free(right.resource);
-	free(right.name);
 }
 
-void rights_collect(const struct preflight_request *request, struct rights *rights)
+static void collect(const struct preflight_request *request, struct rights *rights)
 {
 	unsigned when = ALWAYS;
 
@@ -147,42 +150,209 @@ void rights_collect(const struct preflight_request *request, struct rights *righ
 		add_object(request, &request->objects->items[i], rights);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		const struct row *row = &rows[i];
-		/* Copied by add. */
-		struct right right = { .group = (char *)(uintptr_t)row->group,
-			               .resource = (char *)(uintptr_t)row->resource,
+		struct right right = { .group = row->group,
+			               .resource = row->resource,
 			               .of_cluster = row->flags & OF_CLUSTER,
 			               .weight = row->weight,
 			               .loss = row->loss };
 
 		if (row->flags & NAMED)
-			right.name = (char *)(uintptr_t)request->name;
+			right.name = request->name;
 		if (row->flags & NAMESPACE_ITSELF)
-			right.name = (char *)(uintptr_t)request->namespace_name;
+			right.name = request->namespace_name;
 		if (row->when & when)
 			add_verbs(rights, row->verbs, &right, false);
 	}
 }
 
-char *right_review(const struct right *right, const char *namespace_name)
+void rights_request(struct preflight_input *input)
 {
-	const char *slash = strchr(right->resource, '/');
-	_cleanup_free_ char *resource =
-	    slash ? xstrndup(right->resource, (size_t)(slash - right->resource)) : xstrdup(right->resource);
-	return json_text_take(json_object(
-	    "apiVersion", json_string("authorization.k8s.io/v1"), "kind", json_string("SelfSubjectAccessReview"),
-	    "spec",
-	    json_object("resourceAttributes",
-	                json_object("namespace", right->of_cluster ? NULL : json_string(namespace_name), "verb",
-	                            json_string(right->verb), "group", json_string(right->group), "resource",
-	                            json_string(resource), "subresource", json_string(slash ? slash + 1 : NULL), "name",
-	                            json_string(right->name), NULL),
-	                NULL),
-	    NULL));
+	collect(input->request, &input->rights);
+	for (size_t i = 0; i < input->rights.count; i++) {
+		struct right *right = &input->rights.items[i];
+		struct kube_access access = { right->verb, right->group, right->resource,
+			                      right->of_cluster ? NULL : input->request->namespace_name, right->name };
+
+		right->review = kube_batch_review(input->facts.batch, &access);
+	}
+}
+
+/* ------------------------------------------------------------------------------------------ the Role */
+
+/* The usual order of verbs in a Role. */
+static const char *const verb_order[] = { "get", "list", "create", "patch", "update", "delete" };
+
+/* Of both ways to the servers the Role has the tunnel: it starts no process there. */
+static bool is_in_role(const struct right *right, bool wished, bool of_cluster)
+{
+	if (right->of_cluster != of_cluster || (right->weight == PERMISSION_OPTIONAL && !wished))
+		return false;
+	return right->weight != PERMISSION_TRANSPORT || str_equal(right->resource, "pods/portforward");
+}
+
+static cJSON *verbs_of(const struct rights *rights, const struct right *of, bool wished, bool of_cluster)
+{
+	cJSON *verbs = cJSON_CreateArray();
+
+	for (size_t i = 0; i < ARRAY_SIZE(verb_order); i++)
+		for (size_t k = 0; k < rights->count; k++) {
+			const struct right *right = &rights->items[k];
+
+			if (!is_in_role(right, wished, of_cluster) || !str_equal(right->verb, verb_order[i]) ||
+			    !str_equal(right->group, of->group) || !str_equal(right->resource, of->resource))
+				continue;
+			cJSON_AddItemToArray(verbs, json_string(verb_order[i]));
+			break;
+		}
+	return verbs;
+}
+
+/* Another resource of the same group with the same verbs goes into the same rule. */
+static void add_rule(cJSON *rules, const struct right *right, cJSON *verbs)
+{
+	cJSON *rule;
+
+	cJSON_ArrayForEach (rule, rules) {
+		cJSON *resources = cJSON_GetObjectItemCaseSensitive(rule, "resources");
+		const cJSON *group = cJSON_GetArrayItem(json_get(rule, "apiGroups"), 0), *item;
+
+		if (!str_equal(cJSON_GetStringValue(group), right->group))
+			continue;
+		cJSON_ArrayForEach (item, resources)
+			if (str_equal(cJSON_GetStringValue(item), right->resource)) {
+				cJSON_Delete(verbs);
+				return;
+			}
+		if (cJSON_Compare(json_get(rule, "verbs"), verbs, true)) {
+			cJSON_AddItemToArray(resources, json_string(right->resource));
+			cJSON_Delete(verbs);
+			return;
+		}
+	}
+	cJSON_AddItemToArray(rules, json_object("apiGroups", json_array(json_string(right->group)), "resources",
+	                                        json_array(json_string(right->resource)), "verbs", verbs, NULL));
+}
+
+/* The user's name, from the API server or from one of its refusals. NULL: unknown. New string. */
+static char *role_user(const struct preflight_input *input)
+{
+	static const char before[] = "User \"", after[] = "\" cannot ";
+	const char *told = json_string_at(input->user_call->json, "status.userInfo.username");
+
+	if (told)
+		return xstrdup(told);
+	for (size_t i = 0; i < input->facts.batch->count; i++) {
+		const char *message = input->facts.batch->calls[i]->err.message;
+		const char *begin = message ? strstr(message, before) : NULL;
+		const char *end = begin ? strstr(begin, after) : NULL;
+
+		if (end)
+			return xstrndup(begin + strlen(before), (size_t)(end - begin) - strlen(before));
+	}
+	return NULL;
+}
+
+static cJSON *subject(const char *user)
+{
+	const char *account = user && str_starts_with(user, SERVICE_ACCOUNT) ? user + strlen(SERVICE_ACCOUNT) : NULL;
+	const char *colon = account ? strchr(account, ':') : NULL;
+	_cleanup_free_ char *space = colon ? xstrndup(account, (size_t)(colon - account)) : NULL;
+
+	if (colon)
+		return json_object("kind", json_string("ServiceAccount"), "namespace", json_string(space), "name",
+		                   json_string(colon + 1), NULL);
+	return json_object("kind", json_string("User"), "apiGroup", json_string(RBAC), "name",
+	                   json_string(user ? user : USER_UNKNOWN), NULL);
+}
+
+static void add_document(struct buf *out, cJSON *json)
+{
+	char *text = yaml_text(json);
+
+	buf_adds(out, text);
+	free(text);
+	cJSON_Delete(json);
+}
+
+/* clang-format off */
+
+static void add_documents(const struct preflight_input *input, const char *kind, cJSON *rules, struct buf *out)
+{
+	const struct preflight_request *request = input->request;
+	bool of_cluster = str_equal(kind, "ClusterRole");
+	_cleanup_free_ char *name = of_cluster ? xasprintf("%s-%s-deploy", request->namespace_name, request->name)
+					       : xasprintf("%s-deploy", request->name);
+	_cleanup_free_ char *user = role_user(input);
+	const char *space = of_cluster ? NULL : request->namespace_name;
+
+	add_document(out, json_object(
+		"apiVersion", json_string(RBAC "/v1"),
+		"kind", json_string(kind),
+		"metadata", json_object("name", json_string(name), "namespace", json_string(space), NULL),
+		"rules", rules,
+		NULL));
+	buf_adds(out, "---\n");
+	add_document(out, json_object(
+		"apiVersion", json_string(RBAC "/v1"),
+		"kind", json_stringf("%sBinding", kind),
+		"metadata", json_object("name", json_string(name), "namespace", json_string(space), NULL),
+		"roleRef", json_object("apiGroup", json_string(RBAC),
+				       "kind", json_string(kind),
+				       "name", json_string(name),
+				       NULL),
+		"subjects", json_array(subject(user)),
+		NULL));
+}
+
+/* clang-format on */
+
+/*
+ * A Role and its binding, as lines for a shell. wished: with the optional rights. of_cluster: a ClusterRole for those
+ * that no Role can give, instead. New string; NULL: there are none of them.
+ */
+static char *role_text(const struct preflight_input *input, bool wished, bool of_cluster)
+{
+	const struct rights *rights = &input->rights;
+	cJSON *rules = cJSON_CreateArray();
+	_cleanup_strv_ struct strv done = STRV_INIT;
+	_cleanup_free_ char *command = NULL;
+	struct buf out = BUF_TEXT;
+
+	for (size_t i = 0; i < rights->count; i++) {
+		const struct right *right = &rights->items[i];
+		_cleanup_free_ char *title = xasprintf("%s/%s", right->group, right->resource);
+
+		if (!is_in_role(right, wished, of_cluster) || strv_contains(&done, title))
+			continue;
+		strv_add(&done, title);
+		add_rule(rules, right, verbs_of(rights, right, wished, of_cluster));
+	}
+	if (cJSON_GetArraySize(rules) == 0) {
+		cJSON_Delete(rules);
+		return NULL;
+	}
+	command = printed_text(input->target, "kubectl apply -f - {admin} <<'EOF'\n");
+	buf_adds(&out, command);
+	add_documents(input, of_cluster ? "ClusterRole" : "Role", rules, &out);
+	buf_adds(&out, "EOF");
+	return buf_detach(&out);
 }
 
 /* ------------------------------------------------------------------------------------------- judging */
 
-bool right_counts(const struct preflight_input *input, const struct right *right)
+enum right_answer { PERMISSION_UNKNOWN, PERMISSION_GIVEN, PERMISSION_MISSING };
+
+static enum right_answer answer_of(const struct right *right)
+{
+	const cJSON *allowed = json_at(right->review->json, "status.allowed");
+
+	if (!cJSON_IsBool(allowed))
+		return PERMISSION_UNKNOWN;
+	return cJSON_IsTrue(allowed) ? PERMISSION_GIVEN : PERMISSION_MISSING;
+}
+
+/* Only newer servers ask for create on pods/portforward and pods/exec. */
+static bool right_counts(const struct preflight_input *input, const struct right *right)
 {
 	return right->weight != PERMISSION_TRANSPORT || !str_equal(right->verb, "create") ||
 	       input->minor >= MINOR_UPGRADE_CREATES;
@@ -194,8 +364,8 @@ static bool get_has(const struct preflight_input *input, const char *resource, c
 	for (size_t i = 0; i < input->rights.count; i++) {
 		const struct right *right = &input->rights.items[i];
 
-		if (right->answer == answer && str_equal(right->verb, "get") && str_equal(right->resource, resource) &&
-		    str_equal(right->name, name))
+		if (answer_of(right) == answer && str_equal(right->verb, "get") &&
+		    str_equal(right->resource, resource) && str_equal(right->name, name))
 			return true;
 	}
 	return false;
@@ -212,8 +382,7 @@ bool rights_get_is_missing(const struct preflight_input *input, const char *reso
 }
 
 /* "get, create pods/exec": the verbs of one resource together, whatever the names. */
-static void add_shown(const struct preflight_input *input,
-                      bool (*is_meant)(const struct preflight_input *, const struct right *), struct strv *shown)
+static void add_shown(const struct preflight_input *input, bool (*is_meant)(const struct right *), struct strv *shown)
 {
 	const struct rights *rights = &input->rights;
 	_cleanup_strv_ struct strv done = STRV_INIT;
@@ -225,33 +394,26 @@ static void add_shown(const struct preflight_input *input,
 		_cleanup_strv_ struct strv verbs = STRV_INIT;
 		_cleanup_free_ char *joined = NULL;
 
-		if (!is_meant(input, first) || strv_contains(&done, title))
+		if (!is_meant(first) || strv_contains(&done, title))
 			continue;
 		strv_add(&done, title);
 		for (const struct right *right = first; right < rights->items + rights->count; right++)
 			if (str_equal(right->resource, first->resource) && str_equal(right->group, first->group) &&
-			    is_meant(input, right))
+			    is_meant(right))
 				strv_add_once(&verbs, right->verb);
 		joined = strv_join(&verbs, ", ", ", ");
 		strv_addf(shown, "%s %s", joined, title);
 	}
 }
 
-static bool is_missing(const struct preflight_input *input, const struct right *right)
+static bool is_missing(const struct right *right)
 {
-	(void)input;
-	return right->weight == PERMISSION_NEEDED && right->answer == PERMISSION_MISSING;
+	return right->weight == PERMISSION_NEEDED && answer_of(right) == PERMISSION_MISSING;
 }
 
-static bool is_wished(const struct preflight_input *input, const struct right *right)
+static bool is_wished(const struct right *right)
 {
-	(void)input;
-	return right->weight == PERMISSION_OPTIONAL && right->answer == PERMISSION_MISSING;
-}
-
-static bool is_asked(const struct preflight_input *input, const struct right *right)
-{
-	return right->weight != PERMISSION_OPTIONAL && right_counts(input, right);
+	return right->weight == PERMISSION_OPTIONAL && answer_of(right) == PERMISSION_MISSING;
 }
 
 /* "get, create": the verbs of one way that are missing. New string. */
@@ -263,7 +425,7 @@ static char *missing_verbs(const struct preflight_input *input, const char *reso
 		const struct right *right = &input->rights.items[i];
 
 		if (right->weight == PERMISSION_TRANSPORT && str_equal(right->resource, resource) &&
-		    right_counts(input, right) && right->answer == PERMISSION_MISSING)
+		    right_counts(input, right) && answer_of(right) == PERMISSION_MISSING)
 			strv_add(&verbs, right->verb);
 	}
 	return strv_join(&verbs, ", ", ", ");
@@ -290,7 +452,8 @@ static bool misses_of_cluster(const struct preflight_input *input, bool of_clust
 	for (size_t i = 0; i < input->rights.count; i++) {
 		const struct right *right = &input->rights.items[i];
 
-		if (right->of_cluster == of_cluster && right->weight == weight && right->answer == PERMISSION_MISSING)
+		if (right->of_cluster == of_cluster && right->weight == weight &&
+		    answer_of(right) == PERMISSION_MISSING)
 			return true;
 	}
 	return false;
@@ -304,7 +467,7 @@ static void paste_roles(const struct preflight_input *input, bool wished, bool i
 	_cleanup_free_ char *user = role_user(input);
 
 	if (!user)
-		check_hint(check, check->outcome, "(replace " ROLE_USER_UNKNOWN " with your user name)");
+		check_hint(check, check->outcome, "(replace " USER_UNKNOWN " with your user name)");
 	if (role)
 		check_paste(check, check->outcome, role);
 	if (cluster_role)
@@ -323,8 +486,8 @@ static void say_wished(const struct preflight_input *input, struct preflight_che
 	for (size_t i = 0; i < input->rights.count; i++) {
 		const struct right *right = &input->rights.items[i];
 
-		if (is_wished(input, right) && !strv_contains(&losses, right->loss))
-			strv_add(&losses, right->loss);
+		if (is_wished(right))
+			strv_add_once(&losses, right->loss);
 	}
 	joined = strv_join(&shown, "; ", "; ");
 	loss = strv_join(&losses, "; ", "; ");
@@ -339,17 +502,25 @@ static void say_fine(const struct preflight_input *input, struct preflight_check
 	size_t count = 0;
 
 	for (size_t i = 0; i < input->rights.count; i++)
-		count += input->rights.items[i].answer == PERMISSION_GIVEN;
+		count += answer_of(&input->rights.items[i]) == PERMISSION_GIVEN;
 	check_say(check, PREFLIGHT_FINE, "all %zu permissions granted", count);
 }
 
-/* Whether a review of a needed right has no answer. */
-static bool has_untold(const struct preflight_input *input)
+/* The first review of a needed right that has no answer. */
+static void say_unanswered(const struct preflight_input *input, struct preflight_check *check)
 {
-	for (size_t i = 0; i < input->rights.count; i++)
-		if (is_asked(input, &input->rights.items[i]) && input->rights.items[i].answer == PERMISSION_UNKNOWN)
-			return true;
-	return false;
+	for (size_t i = 0; i < input->rights.count; i++) {
+		const struct right *right = &input->rights.items[i];
+
+		if (right->weight == PERMISSION_OPTIONAL || !right_counts(input, right) ||
+		    answer_of(right) != PERMISSION_UNKNOWN)
+			continue;
+		if (err_is_set(&right->review->err))
+			check_unknown(check, "your permissions", &right->review->err);
+		else
+			check_say(check, PREFLIGHT_UNKNOWN, "cannot read your permissions: the review has no answer");
+		return;
+	}
 }
 
 void check_rights(const struct preflight_input *input, struct preflight_check *check)
@@ -366,8 +537,7 @@ void check_rights(const struct preflight_input *input, struct preflight_check *c
 		paste_roles(input, false, true, misses_of_cluster(input, true, PERMISSION_NEEDED), check);
 		return;
 	}
-	if (has_untold(input))
-		check_unknown(check, "your permissions", &input->review_err);
+	say_unanswered(input, check);
 	say_fine(input, check);
 	say_wished(input, check);
 }

@@ -1,156 +1,321 @@
-/* What is asked, and what the API server says of the pod. */
 #include "consul/startcheck/startcheck.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
+#include <math.h>
 
+#include "consul/observe/observe.h"
 #include "consul/observe/pod_references.h"
-#include "input.h"
+#include "consul/startcheck/storage.h"
 #include "kube/objects/dry_run_pod.h"
-#include "util/buf.h"
+#include "kube/objects/quota.h"
+#include "kube/objects/scheduling.h"
+#include "util/format.h"
 #include "util/json.h"
-#include "util/mem.h"
 
 #define CANNOT_CHECK "cannot check whether new pods can start"
 
-/* Nodes are large objects. With more of them, one will hardly be missing. */
-#define NODES_AT_ONCE "500"
-
-/* After these come the volumes, one for each claim. */
-enum { CALL_PODS, CALL_QUOTAS, CALL_NODES, CALLS };
-
-struct query_run {
-	struct strv paths;
-	struct kube_call trial;
-	struct kube_call *calls;
-	size_t count;
+/* All is borrowed. Lists are their items; NULL: not read. */
+struct start_input {
+	const struct kube_batch *batch; /* has the PersistentVolumes of the claims */
+	const cJSON *set;
+	const cJSON *template;     /* of the next pods */
+	bool is_planned;           /* no pod has that template yet */
+	struct kube_pod_test test; /* of such a pod */
+	const cJSON *pods;         /* of the set */
+	const cJSON *nodes;
 };
 
-static void asking_release(struct query_run *run)
+/* --------------------------------------------------------------------------------------------- nodes */
+
+static const char *node_of(const struct server *server)
 {
-	for (size_t i = 0; i < run->count; i++)
-		kube_call_release(&run->calls[i]);
-	free(run->calls);
-	kube_call_release(&run->trial);
-	strv_release(&run->paths);
+	return server->has_pod && !server->other ? server->pod.node : NULL;
 }
 
-const cJSON *start_input_find(const cJSON *items, const char *name)
+/* The request for the PersistentVolume of a claim, if the server mounts that. */
+static const struct kube_call *volume_of(const struct start_input *input, const struct server *server,
+                                         const struct kube_claim *claim)
 {
-	const cJSON *item;
+	_cleanup_free_ char *path = claim->volume ? kube_object_path(KUBE_VOLUMES, NULL, claim->volume) : NULL;
 
-	cJSON_ArrayForEach (item, items)
-		if (name && str_equal(json_string_at(item, "metadata.name"), name))
-			return item;
-	return NULL;
+	return path && strv_contains(&server->pod.claims, claim->name) ? kube_batch_find(input->batch, path) : NULL;
 }
 
-/* prefix, and text as a part of a URL. New string. */
-static char *with_escaped(const char *prefix, const char *text)
+/* Whether a pod on the node could mount the server's volumes. One that was not read counts as reached. */
+static bool reaches_data(const struct start_input *input, struct cluster_state *state, const struct server *server,
+                         const cJSON *node)
 {
-	struct buf path = BUF_TEXT;
+	for (size_t i = 0; i < state->claim_count; i++) {
+		const struct kube_call *volume = volume_of(input, server, &state->claims[i]);
 
-	buf_adds(&path, prefix);
-	buf_add_url(&path, text ? text : "");
-	return buf_detach(&path);
+		if (volume && err_is_set(&volume->err))
+			pod_references_note_unchecked(&state->blockers, "get persistentvolumes", &volume->err);
+		if (volume && !kube_node_reaches(node, volume->json))
+			return false;
+	}
+	return true;
 }
 
-static void prepare(struct query_run *run, const struct cluster_state *state)
+static bool is_taken(const struct start_input *input, const struct cluster_state *state, const struct server *server,
+                     const cJSON *node)
+{
+	for (size_t i = 0; i < state->server_count; i++) {
+		const cJSON *other = start_find(input->nodes, node_of(&state->servers[i]));
+
+		if (other && &state->servers[i] != server && kube_nodes_exclude(node, other, input->template))
+			return true;
+	}
+	return false;
+}
+
+/* No new node can have the name of another one. */
+static bool is_local(const struct start_input *input, struct cluster_state *state, const struct server *server,
+                     const cJSON *node)
+{
+	_cleanup_json_ cJSON *labels = cJSON_Duplicate(json_at(node, "metadata.labels"), true), *twin = NULL;
+
+	if (labels)
+		json_set(labels, KUBE_HOSTNAME_KEY, NULL);
+	twin = json_object("metadata", json_object("labels", TAKE(labels), NULL), NULL);
+	return !reaches_data(input, state, server, twin);
+}
+
+/* Its node takes no new pod: is there another one? */
+static void check_server(const struct start_input *input, const struct server *server, struct cluster_state *state)
+{
+	const cJSON *spec = json_get(input->template, "spec"), *own = start_find(input->nodes, node_of(server));
+	const char *why = own ? kube_node_refuses(own, spec) : NULL;
+	_cleanup_free_ char *word = NULL;
+	struct start_blocker *blocker;
+	const cJSON *node;
+	bool local, has_other = false;
+
+	if (!why)
+		return;
+	if (!state->claims_known && server->pod.claims.count > 0 && err_is_set(&state->claims_err))
+		pod_references_note_unchecked(&state->blockers, "list persistentvolumeclaims", &state->claims_err);
+	cJSON_ArrayForEach (node, input->nodes) {
+		if (kube_node_refuses(node, spec) || is_taken(input, state, server, node))
+			continue;
+		if (reaches_data(input, state, server, node))
+			return;
+		has_other = true;
+	}
+	local = is_local(input, state, server, own);
+	word = shell_quote(server->pod.node);
+	blocker =
+	    start_blockers_add(&state->blockers, BLOCKER_SERVER, "node %s %s, and %s %s", server->pod.node, why,
+	                       local ? "only that node has the volume of" : "no other node can run", server->name);
+	blocker->server = xstrdup(server->name);
+	blocker->is_of_volume = has_other;
+	blocker->is_transient = !local && kube_nodes_may_grow(input->nodes);
+	blocker->hint = printed_text(
+	    cluster_state_target(state),
+	    "change the node or the pod template first; details: kubectl describe node %s {context}", word);
+}
+
+static void check_growth(const struct start_input *input, struct cluster_state *state)
+{
+	_cleanup_strv_ struct strv held = STRV_INIT;
+	struct start_blocker *blocker;
+	struct kube_capacity capacity;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		if (node_of(&state->servers[i]))
+			strv_add(&held, node_of(&state->servers[i]));
+	capacity = kube_capacity_for(input->nodes, input->template, &held);
+	if (kube_capacity_for(input->nodes, input->template, NULL).nodes == 0) {
+		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH, "no node takes a new pod");
+		blocker->room = state->set.replicas;
+	} else if (capacity.rule) {
+		blocker = start_blockers_add(&state->blockers, BLOCKER_GROWTH,
+		                             "%s: each server needs its own %s, and only %" PRId64 " can be used",
+		                             capacity.rule, capacity.place, capacity.places);
+		blocker->room = capacity.pods;
+	} else {
+		return;
+	}
+	blocker->is_transient = kube_nodes_may_grow(input->nodes);
+	blocker->hint =
+	    printed_text(cluster_state_target(state),
+	                 "add nodes, or change the pod template, first; details: kubectl describe nodes {context}");
+}
+
+static void check_nodes(const struct start_input *input, struct cluster_state *state)
+{
+	for (size_t i = 0; i < state->server_count; i++)
+		check_server(input, &state->servers[i], state);
+	check_growth(input, state);
+}
+
+/* -------------------------------------------------------------------------------------------- quotas */
+
+/* A pod that has ended takes nothing. */
+static const cJSON *spec_of(const struct start_input *input, const struct server *server)
+{
+	if (server->other || str_equal(server->pod.phase, "Failed") || str_equal(server->pod.phase, "Succeeded"))
+		return NULL;
+	return json_get(start_find(input->pods, server->name), "spec");
+}
+
+/* With the defaults and sidecars that the namespace adds, if they are known. The template alone never takes more. */
+static const cJSON *next_spec(const struct start_input *input, const struct cluster_state *state)
+{
+	if (json_get(input->test.call->json, "spec"))
+		return json_get(input->test.call->json, "spec");
+	for (size_t i = 0; !input->is_planned && i < state->server_count; i++)
+		if (spec_of(input, &state->servers[i]) && !cluster_state_has_old_pod(state, &state->servers[i]))
+			return spec_of(input, &state->servers[i]);
+	return json_get(input->template, "spec");
+}
+
+static struct start_blocker *add_limit(const struct kube_limit *limit, enum start_blocker_kind kind, const char *what,
+                                       struct cluster_state *state)
+{
+	struct start_blocker *blocker = start_blockers_add(
+	    &state->blockers, kind, "resourcequota/%s has %s (%s: %s of %s used)", limit->quota, what, limit->resource,
+	    limit->used_text ? limit->used_text : "?", limit->hard_text ? limit->hard_text : "?");
+
+	blocker->hint = startcheck_quota_hint(state, limit->quota);
+	return blocker;
+}
+
+/* Each old pod frees its share before the next one is created. Returns what is used when all are replaced. */
+static double check_replacing(const struct start_input *input, const struct kube_limit *limit,
+                              struct cluster_state *state)
+{
+	double next = kube_pod_takes(next_spec(input, state), limit->resource), last = limit->used, largest = -1;
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		const cJSON *spec = spec_of(input, &state->servers[i]);
+
+		if (!spec)
+			continue;
+		last += next - kube_pod_takes(spec, limit->resource);
+		largest = fmax(largest, kube_pod_takes(spec, limit->resource));
+	}
+	if (next > 0 && largest >= 0 && fmax(last, limit->used - largest + next) > limit->hard)
+		add_limit(limit, BLOCKER_POD, "no room for the new pods, even without the old ones", state);
+	return last;
+}
+
+/* A server whose claim still exists gets no new one. */
+static double claims_take(const struct start_input *input, const struct cluster_state *state, int64_t ordinal,
+                          const char *resource)
+{
+	const cJSON *claim;
+	double amount = 0;
+
+	for (size_t i = 0; i < state->claim_count; i++)
+		if (cluster_state_claim_ordinal(state, state->claims[i].name) == ordinal)
+			return 0;
+	cJSON_ArrayForEach (claim, json_at(input->set, "spec.volumeClaimTemplates"))
+		amount += kube_claim_takes(claim, resource);
+	return state->claims_known ? amount : 0;
+}
+
+static void check_growing(const struct start_input *input, const struct kube_limit *limit, double used,
+                          struct cluster_state *state)
 {
 	const struct kube_statefulset *set = &state->set;
-	const char *namespace_name = state->namespace_name;
-	_cleanup_free_ char *pods = with_escaped("pods?labelSelector=", set->selector);
+	double next = kube_pod_takes(next_spec(input, state), limit->resource);
 
-	strv_take(&run->paths, kube_path("/api/v1", namespace_name, pods, NULL));
-	strv_take(&run->paths, kube_path("/api/v1", namespace_name, "resourcequotas", NULL));
-	strv_add(&run->paths, "/api/v1/nodes?limit=" NODES_AT_ONCE);
-	for (size_t i = 0; i < state->claim_count; i++)
-		if (state->claims[i].volume)
-			strv_take(&run->paths, with_escaped("/api/v1/persistentvolumes/", state->claims[i].volume));
-	run->count = run->paths.count;
-	run->calls = xcalloc(run->count, sizeof(*run->calls));
-	for (size_t i = 0; i < run->count; i++)
-		run->calls[i] = (struct kube_call){ .method = KUBE_GET, .path = run->paths.items[i] };
+	for (int64_t room = set->replicas; room < OBSERVE_SERVERS_MAX; room++) {
+		double more = next + claims_take(input, state, set->ordinal_start + room, limit->resource);
+		_cleanup_free_ char *what = NULL;
+
+		used += more;
+		if (more <= 0 || used <= limit->hard)
+			continue;
+		what = xasprintf("room for %" PRId64 " server%s", room, PLURAL(room));
+		add_limit(limit, BLOCKER_GROWTH, what, state)->room = room;
+		return;
+	}
 }
 
-/* It has the name of the server that would be added next. */
-static int try_pod(struct kube_client *client, const struct start_input *facts, const struct cluster_state *state,
-                   int64_t deadline_ms, struct kube_call *ret_call, struct err *err)
+static void check_quotas(const struct start_input *input, const cJSON *quotas, struct cluster_state *state)
+{
+	size_t count;
+	_cleanup_free_ struct kube_limit *limits = kube_limits_of(quotas, &count);
+
+	for (size_t i = 0; i < count; i++)
+		if (!limits[i].is_scoped)
+			check_growing(input, &limits[i], check_replacing(input, &limits[i], state), state);
+}
+
+/* ----------------------------------------------------------------------------------------- admission */
+
+/* The pod has the name of the server that would be added next. */
+static int test_pod(struct kube_batch *batch, struct start_input *input, const struct cluster_state *state,
+                    struct err *err)
 {
 	const struct kube_statefulset *set = &state->set;
 	_cleanup_free_ char *name = xasprintf("%s-%" PRId64, set->name, set->ordinal_start + set->replicas);
-	_cleanup_free_ char *pod = json_text_take(kube_template_pod(facts->template, facts->set, name));
-	bool as_controller;
+	struct kube_dry_run run = { .batch = batch, .namespace_name = state->namespace_name };
 
-	if (kube_dry_run_pod_may_impersonate(client, deadline_ms, &as_controller, err) < 0)
-		return -1;
-	return kube_dry_run_pod_send(client, state->namespace_name, as_controller ? "StatefulSet" : NULL, pod,
-	                             deadline_ms, ret_call, err);
+	return kube_dry_run_pod(&run, "StatefulSet", kube_template_pod(input->template, input->set, name), &input->test,
+	                        err);
 }
 
-/* NULL, and a note, if the list could not be read. */
-static const cJSON *items_of(const struct kube_call *call, const char *right, struct cluster_state *state)
+static void check_admission(const struct start_input *input, struct cluster_state *state)
 {
-	if (err_is_set(&call->err))
-		pod_references_note_unchecked(&state->blockers, right, &call->err);
-	return json_get(call->json, "items");
-}
-
-static void judge_trial(const struct kube_call *call, bool is_planned, struct cluster_state *state)
-{
-	struct start_blockers *blockers = &state->blockers;
-	const char *reason;
-	enum kube_admission admission = kube_admission_of(call, &reason);
+	enum kube_admission admission = input->test.admission;
 	struct start_blocker *blocker;
 
 	if (admission == KUBE_ADMISSION_UNKNOWN)
-		pod_references_note_unchecked(blockers, "create pods", &call->err);
+		pod_references_note_unchecked(&state->blockers, "create pods", &input->test.call->err);
 	/* A deploy creates the account, and its pods may free some of the quota. */
 	if (admission != KUBE_ADMISSION_REFUSED &&
-	    (is_planned || (admission != KUBE_ADMISSION_NO_ACCOUNT && admission != KUBE_ADMISSION_NO_ROOM)))
+	    (input->is_planned || (admission != KUBE_ADMISSION_NO_ACCOUNT && admission != KUBE_ADMISSION_NO_ROOM)))
 		return;
 	/* A pod that is replaced frees its share of a quota first. */
-	blocker = start_blockers_add(blockers, admission == KUBE_ADMISSION_NO_ROOM ? BLOCKER_GROWTH : BLOCKER_POD,
-	                             "the namespace refuses a new pod: %s", reason);
+	blocker =
+	    start_blockers_add(&state->blockers, admission == KUBE_ADMISSION_NO_ROOM ? BLOCKER_GROWTH : BLOCKER_POD,
+	                       "the namespace refuses a new pod: %s", input->test.reason);
 	blocker->room = state->set.replicas;
 	blocker->hint = xstrdup("change that rule, or the pod template, first");
 }
 
-static void judge(struct query_run *run, struct start_input *facts, struct cluster_state *state)
-{
-	struct kube_call *calls = run->calls;
-	_cleanup_json_ cJSON *volumes = cJSON_CreateArray();
+/* ----------------------------------------------------------------------------------------- the check */
 
-	for (size_t i = CALLS; i < run->count; i++)
-		if (calls[i].json)
-			cJSON_AddItemToArray(volumes, TAKE(calls[i].json));
-	facts->volumes = volumes;
-	facts->admitted = run->trial.json;
-	facts->pods = items_of(&calls[CALL_PODS], "list pods", state);
-	facts->quotas = items_of(&calls[CALL_QUOTAS], "list resourcequotas", state);
-	facts->nodes = items_of(&calls[CALL_NODES], "list nodes", state);
-	if (facts->pods)
-		startcheck_quotas(facts, state);
-	judge_trial(&run->trial, facts->is_planned, state);
-	if (!str_is_empty(json_string_at(calls[CALL_NODES].json, "metadata.continue")))
-		strv_add(&state->blockers.failed, "there are more than " NODES_AT_ONCE " nodes");
-	else if (cJSON_GetArraySize(facts->nodes) > 0)
-		startcheck_nodes(facts, state);
-	facts->volumes = NULL;
+static void request_lists(struct start_facts *facts, const struct cluster_state *state)
+{
+	facts->calls[START_PODS] =
+	    kube_batch_get(facts->batch, kube_selector_path(KUBE_PODS, state->namespace_name, state->set.selector));
+	start_facts_request(facts, START_QUOTAS, 0);
+	start_facts_request(facts, START_NODES, START_NODES_MAX);
+	for (size_t i = 0; i < state->claim_count; i++)
+		if (state->claims[i].volume)
+			kube_batch_get(facts->batch, kube_object_path(KUBE_VOLUMES, NULL, state->claims[i].volume));
+}
+
+static void judge(const struct start_facts *facts, struct start_input *input, struct cluster_state *state)
+{
+	const cJSON *quotas;
+
+	input->pods = start_facts_require(facts, START_PODS, &state->blockers);
+	quotas = start_facts_require(facts, START_QUOTAS, &state->blockers);
+	input->nodes = start_facts_require(facts, START_NODES, &state->blockers);
+	if (input->pods)
+		check_quotas(input, quotas, state);
+	check_admission(input, state);
+	if (cJSON_GetArraySize(input->nodes) > 0)
+		check_nodes(input, state);
 }
 
 /* A lost answer is no missing permission. Nodes are left out: a large cluster may never list them in time. */
-static int check_answered(const struct query_run *run, const struct pod_references *needs, struct err *err)
+static int check_answered(const struct start_facts *facts, const struct kube_pod_test *test,
+                          const struct pod_references *needs, struct err *err)
 {
+	const struct kube_call *calls[] = { facts->calls[START_PODS], facts->calls[START_QUOTAS] };
 	const struct err *lost = NULL;
-	const char *reason;
 
 	for (size_t i = 0; i < needs->needs.count; i++)
 		lost = err_is_transient(&needs->calls[i].err) ? &needs->calls[i].err : lost;
-	for (size_t i = 0; i < CALL_NODES; i++)
-		lost = err_is_transient(&run->calls[i].err) ? &run->calls[i].err : lost;
-	if (err_is_transient(&run->trial.err) && kube_admission_of(&run->trial, &reason) == KUBE_ADMISSION_UNKNOWN)
-		lost = &run->trial.err;
+	for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
+		lost = err_is_transient(&calls[i]->err) ? &calls[i]->err : lost;
+	if (test->admission == KUBE_ADMISSION_UNKNOWN && err_is_transient(&test->call->err))
+		lost = &test->call->err;
 	if (!lost)
 		return 0;
 	err_copy(err, lost);
@@ -160,27 +325,27 @@ static int check_answered(const struct query_run *run, const struct pod_referenc
 int startcheck(struct kube_client *client, const struct startcheck_plan *plan, int64_t deadline_ms,
                struct cluster_state *state, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/apis/apps/v1", state->namespace_name, "statefulsets", state->set.name);
-	_cleanup_(kube_call_release) struct kube_call set = { .method = KUBE_GET, .path = path };
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	struct kube_call *set =
+	    kube_batch_get(&batch, kube_object_path(KUBE_STATEFULSETS, state->namespace_name, state->set.name));
 	_cleanup_(pod_references_release) struct pod_references needs = { .client = client,
 		                                                          .with_keys = true,
 		                                                          .provided = plan ? plan->objects : NULL };
-	_cleanup_(asking_release) struct query_run run = { 0 };
-	struct start_input facts = { .is_planned = plan != NULL };
+	struct start_facts facts = { .batch = &batch, .namespace_name = state->namespace_name };
+	struct start_input input = { .batch = &batch, .is_planned = plan != NULL };
 
 	start_blockers_release(&state->blockers);
-	if (kube_client_perform(client, &set, 1, deadline_ms, err) < 0)
+	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
-	if (err_move(err, &set.err) < 0)
+	if (err_move(err, &set->err) < 0)
 		return err_wrap(err, CANNOT_CHECK);
-	facts.set = set.json;
-	facts.template = plan ? plan->template : json_at(set.json, "spec.template");
-	pod_references_start(&needs, state->namespace_name, facts.template, deadline_ms);
-	prepare(&run, state);
-	if (kube_client_perform(client, run.calls, run.count, deadline_ms, err) < 0 ||
-	    try_pod(client, &facts, state, deadline_ms, &run.trial, err) < 0 ||
+	input.set = set->json;
+	input.template = plan ? plan->template : json_at(set->json, "spec.template");
+	pod_references_start(&needs, state->namespace_name, input.template, deadline_ms);
+	request_lists(&facts, state);
+	if (test_pod(&batch, &input, state, err) < 0 || kube_batch_wait(&batch, err) < 0 ||
 	    pod_references_finish(&needs, state, err) < 0)
 		return -1;
-	judge(&run, &facts, state);
-	return check_answered(&run, &needs, err);
+	judge(&facts, &input, state);
+	return check_answered(&facts, &input.test, &needs, err);
 }

@@ -3,9 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "input.h"
+#include "consul/observe/pod_references.h"
 #include "kube/objects/quota.h"
 #include "kube/objects/storage.h"
+#include "kube/rest/patch.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -29,14 +30,12 @@ static cJSON *claim_of(const char *size, const char *class)
 int volumes_expand(const struct consul_cluster *cluster, const char *claim, const char *size, bool as_test,
                    bool *ret_can, struct err *err)
 {
-	_cleanup_free_ char *object = kube_path("/api/v1", cluster->namespace_name, "persistentvolumeclaims", claim);
-	_cleanup_free_ char *path = xasprintf("%s%s", object, as_test ? "?dryRun=All" : "");
-	_cleanup_free_ char *body = json_text_take(claim_of(size, NULL));
-	_cleanup_(kube_call_release) struct kube_call call = {
-		.method = KUBE_PATCH, .path = path, .content_type = "application/merge-patch+json", .body = body
-	};
+	_cleanup_free_ char *path = kube_object_path(KUBE_CLAIMS, cluster->namespace_name, claim);
+	struct kube_patch patch = { .path = path,
+		                    .dry_run = as_test,
+		                    .deadline_ms = cluster_deadline(cluster, CALL_MS) };
 
-	*ret_can = kube_client_do(cluster->client, &call, cluster_deadline(cluster, CALL_MS), err) == 0;
+	*ret_can = kube_patch(cluster->client, &patch, claim_of(size, NULL), NULL, err) == 0;
 	if (*ret_can)
 		return 0;
 	if (!as_test || !strstr(err->message, "must support resize"))
@@ -47,98 +46,119 @@ int volumes_expand(const struct consul_cluster *cluster, const char *claim, cons
 
 /* --------------------------------------------------------------------------------------- new volumes */
 
-/* Borrowed; lists are NULL if they could not be read. */
-struct volume_replacement {
-	const struct cluster_state *state;
-	const struct strv *claims;
-	struct volume_spec spec;
-	const cJSON *classes, *volumes, *quotas;
-};
-
-static int check_class(struct volume_replacement *replacement, struct err *err)
+struct volume_supply startcheck_supply(const struct start_facts *facts, const char *class, int64_t count)
 {
-	const char *name = replacement->spec.class;
-	size_t defaults;
-	const cJSON *class =
-	    name ? start_input_find(replacement->classes, name) : kube_default_class(replacement->classes, &defaults);
-	int64_t count;
+	struct start_list classes = start_facts_list(facts, START_CLASSES),
+	                  volumes = start_facts_list(facts, START_VOLUMES);
+	struct volume_supply supply = { .name = class };
+	bool lacks_class;
 
-	if (class)
-		name = replacement->spec.class = json_string_at(class, "metadata.name");
-	if (!replacement->classes || (class && !kube_class_is_manual(class)))
-		return 0;
-	count = kube_free_volumes(replacement->volumes, name ? name : "");
-	if (count >= (int64_t)replacement->claims->count || (!replacement->volumes && (class || str_equal(name, ""))))
-		return 0;
-	if (class || str_equal(name, ""))
-		err_set(err, ERR_REFUSED,
-		        "volumes of class \"%s\" are created manually, and %" PRId64
-		        " of the %zu required ones are free",
-		        name, count, replacement->claims->count);
-	else if (name)
-		err_set(err, ERR_REFUSED, "StorageClass \"%s\" does not exist", name);
+	supply.class = class ? start_find(classes.items, class) : kube_default_class(classes.items, &supply.defaults);
+	if (supply.class)
+		supply.name = json_string_at(supply.class, "metadata.name");
+	supply.free_count = kube_free_volumes(volumes.items, supply.name ? supply.name : "");
+	lacks_class = !supply.class && !str_equal(class, "");
+	if (lacks_class && (classes.err || classes.is_cut))
+		supply.kind = SUPPLY_UNKNOWN_CLASS;
+	else if (supply.class && !kube_class_is_manual(supply.class))
+		supply.kind = SUPPLY_CREATED;
+	else if (supply.free_count >= count) /* volumes may have a class that does not exist */
+		supply.kind = SUPPLY_FREE;
+	else if (lacks_class)
+		supply.kind = SUPPLY_NO_CLASS;
 	else
-		err_set(err, ERR_REFUSED, "there is no default StorageClass");
-	return printed_hint(err, cluster_state_target(replacement->state),
-	                    "to list the classes: kubectl get storageclass {context}");
+		supply.kind = volumes.err || volumes.is_cut ? SUPPLY_UNKNOWN_VOLUMES : SUPPLY_TOO_FEW;
+	return supply;
+}
+
+char *startcheck_quota_hint(const struct cluster_state *state, const char *quota)
+{
+	_cleanup_free_ char *word = shell_quote(quota);
+
+	return printed_text(cluster_state_target(state),
+	                    "raise the quota first; details: kubectl describe resourcequota %s {namespace}", word);
+}
+
+/* A claim that is deleted while its pod stays would take the data with it at the next restart. */
+static void check_right(const struct kube_call *review, struct cluster_state *state)
+{
+	if (err_is_set(&review->err))
+		pod_references_note_unchecked(&state->blockers, "create selfsubjectaccessreviews", &review->err);
+	if (!json_bool_at(review->json, "status.allowed", true))
+		start_blockers_add(&state->blockers, BLOCKER_VOLUME,
+		                   "you may not delete the servers' pods, and a claim goes only with its pod")
+		    ->hint =
+		    printed_text(cluster_state_target(state), "check: kubectl auth can-i delete pods {namespace}");
+}
+
+static void check_supply(const struct start_facts *facts, const struct volume_supply *supply, size_t count,
+                         struct cluster_state *state)
+{
+	struct start_blockers *blockers = &state->blockers;
+	struct start_blocker *blocker = NULL;
+
+	if (!start_facts_require(facts, START_CLASSES, blockers))
+		return;
+	if (supply->kind == SUPPLY_UNKNOWN_VOLUMES)
+		start_facts_require(facts, START_VOLUMES, blockers);
+	else if (supply->kind == SUPPLY_TOO_FEW)
+		blocker = start_blockers_add(blockers, BLOCKER_VOLUME,
+		                             "volumes of class \"%s\" are created manually, and %" PRId64
+		                             " of the %zu required ones are free",
+		                             supply->name, supply->free_count, count);
+	else if (supply->kind == SUPPLY_NO_CLASS && supply->name)
+		blocker =
+		    start_blockers_add(blockers, BLOCKER_VOLUME, "StorageClass \"%s\" does not exist", supply->name);
+	else if (supply->kind == SUPPLY_NO_CLASS)
+		blocker = start_blockers_add(blockers, BLOCKER_VOLUME, "there is no default StorageClass");
+	if (blocker)
+		blocker->hint = printed_text(cluster_state_target(state),
+		                             "to list the classes: kubectl get storageclass {context}");
 }
 
 /* Each old claim frees its share before the next one is created. */
-static double growth_of(const struct volume_replacement *replacement, const char *resource)
+static bool has_room(const struct kube_limit *limit, const struct strv *claims, const cJSON *next,
+                     const struct cluster_state *state)
 {
-	_cleanup_json_ cJSON *next = claim_of(replacement->spec.size, replacement->spec.class);
-	double growth = 0;
+	double each = kube_claim_takes(next, limit->resource), growth = 0;
 
-	for (size_t i = 0; i < replacement->claims->count; i++) {
-		const struct kube_claim *claim =
-		    cluster_state_claim_by_name(replacement->state, replacement->claims->items[i]);
+	for (size_t i = 0; i < claims->count; i++) {
+		const struct kube_claim *claim = cluster_state_claim_by_name(state, claims->items[i]);
 		_cleanup_json_ cJSON *old = claim_of(claim->requested, claim->storage_class);
 
-		growth += kube_claim_takes(next, resource) - kube_claim_takes(old, resource);
+		growth += each - kube_claim_takes(old, limit->resource);
 	}
-	return kube_claim_takes(next, resource) > 0 ? growth : -1;
+	return each <= 0 || growth < 0 || limit->used + growth <= limit->hard;
 }
 
-static int check_quotas(const struct volume_replacement *replacement, struct err *err)
+static void check_quotas(const struct start_facts *facts, const struct strv *claims, const struct volume_spec *spec,
+                         struct cluster_state *state)
 {
-	const cJSON *quota, *hard;
+	_cleanup_json_ cJSON *next = claim_of(spec->size, spec->class);
+	size_t count;
+	_cleanup_free_ struct kube_limit *limits =
+	    kube_limits_of(start_facts_require(facts, START_QUOTAS, &state->blockers), &count);
 
-	cJSON_ArrayForEach (quota, replacement->quotas) {
-		const cJSON *limits = json_at(quota, "status.hard");
-		const char *name = json_string_at(quota, "metadata.name");
-
-		cJSON_ArrayForEach (hard, limits) {
-			const char *resource = hard->string ? hard->string : "";
-			double used = kube_amount_of(json_at(quota, "status.used"), resource);
-			double growth = growth_of(replacement, resource), most = kube_amount_of(limits, resource);
-
-			if (!name || used < 0 || most < 0 || growth < 0 || used + growth <= most)
-				continue;
-			err_set(err, ERR_REFUSED, "resourcequota/%s has no room for the new claims (%s)", name,
-			        resource);
-			return printed_hint(
-			    err, cluster_state_target(replacement->state),
-			    "raise the quota first; details: kubectl describe resourcequota %s {namespace}", name);
-		}
-	}
-	return 0;
+	for (size_t i = 0; i < count; i++)
+		if (!has_room(&limits[i], claims, next, state))
+			start_blockers_add(&state->blockers, BLOCKER_VOLUME,
+			                   "resourcequota/%s has no room for the new claims (%s)", limits[i].quota,
+			                   limits[i].resource)
+			    ->hint = startcheck_quota_hint(state, limits[i].quota);
 }
 
 /* Claims that were expanded by hand are larger than their template. */
-static int check_size(const struct volume_replacement *replacement, struct err *err)
+static void check_size(const struct strv *claims, const char *size, struct cluster_state *state)
 {
-	for (size_t i = 0; i < replacement->claims->count; i++) {
-		const struct kube_claim *claim =
-		    cluster_state_claim_by_name(replacement->state, replacement->claims->items[i]);
+	for (size_t i = 0; i < claims->count; i++) {
+		const struct kube_claim *claim = cluster_state_claim_by_name(state, claims->items[i]);
 
-		if (kube_quantity(replacement->spec.size) < 0 ||
-		    kube_quantity(claim->requested) <= kube_quantity(replacement->spec.size))
-			continue;
-		err_set(err, ERR_REFUSED, "claim %s has %s, but the claim template has only %s: the data may not fit",
-		        claim->name, claim->requested, replacement->spec.size);
-		return err_hint(err, "change the template first: kubectl consul explain volumes");
+		if (kube_quantity(size) >= 0 && kube_quantity(claim->requested) > kube_quantity(size))
+			start_blockers_add(&state->blockers, BLOCKER_VOLUME,
+			                   "claim %s has %s, but the claim template has only %s: the data may not fit",
+			                   claim->name, claim->requested, size)
+			    ->hint = xstrdup("change the template first: kubectl consul explain volumes");
 	}
-	return 0;
 }
 
 /* The claim template from which a claim of this name is made; NULL: there is none. */
@@ -147,72 +167,39 @@ static const cJSON *template_of(const cJSON *set, const struct cluster_state *st
 	const char *pod = cluster_state_claim_pod(state, claim);
 	_cleanup_free_ char *name = pod ? xstrndup(claim, strlen(claim) - strlen(pod) - 1) : NULL;
 
-	return start_input_find(json_at(set, "spec.volumeClaimTemplates"), name);
+	return start_find(json_at(set, "spec.volumeClaimTemplates"), name);
 }
 
-/* A claim that is deleted while its pod stays would take the data with it at the next restart. */
-static char *review_of_deleting(const char *namespace_name)
+int startcheck_new_volumes(const struct consul_cluster *cluster, struct cluster_state *state, const struct strv *claims,
+                           const struct volume_spec *spec, struct err *err)
 {
-	cJSON *attributes = json_object("namespace", json_string(namespace_name), "verb", json_string("delete"),
-	                                "resource", json_string("pods"), NULL);
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, cluster_deadline(cluster, CALL_MS));
+	struct start_facts facts = { .batch = &batch, .namespace_name = state->namespace_name };
+	struct kube_access deleting = { .verb = "delete", .resource = "pods", .namespace_name = state->namespace_name };
+	struct kube_call *set, *review;
+	struct volume_supply supply;
+	struct volume_spec next;
 
-	return json_text_take(json_object("apiVersion", json_string("authorization.k8s.io/v1"), "kind",
-	                                  json_string("SelfSubjectAccessReview"), "spec",
-	                                  json_object("resourceAttributes", attributes, NULL), NULL));
-}
-
-static int check_right(const struct cluster_state *state, const cJSON *review, struct err *err)
-{
-	if (json_bool_at(review, "status.allowed", true))
-		return 0;
-	err_set(err, ERR_REFUSED, "you may not delete the servers' pods, and a claim goes only with its pod");
-	return printed_hint(err, cluster_state_target(state), "check: kubectl auth can-i delete pods {namespace}");
-}
-
-enum { READ_SET, READ_CLASSES, READ_VOLUMES, READ_QUOTAS, READ_RIGHT, READS };
-
-int startcheck_new_volumes(const struct consul_cluster *cluster, const struct cluster_state *state,
-                           const struct strv *claims, const struct volume_spec *spec, struct err *err)
-{
-	_cleanup_free_ char *set = kube_path("/apis/apps/v1", state->namespace_name, "statefulsets", state->set.name);
-	_cleanup_free_ char *quotas = kube_path("/api/v1", state->namespace_name, "resourcequotas", NULL);
-	_cleanup_free_ char *review = review_of_deleting(state->namespace_name);
-	struct kube_call calls[READS] = {
-		[READ_SET] = { .path = set },
-		[READ_CLASSES] = { .path = "/apis/storage.k8s.io/v1/storageclasses" },
-		[READ_VOLUMES] = { .path = "/api/v1/persistentvolumes" },
-		[READ_QUOTAS] = { .path = quotas },
-		[READ_RIGHT] = { .method = KUBE_POST,
-		                 .path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
-		                 .body = review },
-	};
-	int status;
-
+	start_blockers_release(&state->blockers);
 	if (claims->count == 0)
 		return 0;
-	status = kube_client_perform(cluster->client, calls, READS, cluster_deadline(cluster, CALL_MS), err);
-	if (status == 0)
-		status = err_move(err, &calls[READ_SET].err);
-	if (status == 0) {
-		struct volume_replacement replacement = {
-			.state = state,
-			.claims = claims,
-			.spec =
-			    spec ? *spec : volume_spec_of(template_of(calls[READ_SET].json, state, claims->items[0])),
-			.classes = json_get(calls[READ_CLASSES].json, "items"),
-			.volumes = json_get(calls[READ_VOLUMES].json, "items"),
-			.quotas = json_get(calls[READ_QUOTAS].json, "items"),
-		};
-
-		if (check_right(state, calls[READ_RIGHT].json, err) < 0 || check_class(&replacement, err) < 0 ||
-		    check_quotas(&replacement, err) < 0 || check_size(&replacement, err) < 0) {
-			_cleanup_free_ char *hint = TAKE(err->hint);
-
-			err_hint(err, "%s\nif you are sure that it will work, add --skip-preflight", hint);
-			status = err_label(err, "refused");
-		}
-	}
-	for (size_t i = 0; i < READS; i++)
-		kube_call_release(&calls[i]);
-	return status;
+	set = kube_batch_get(&batch, kube_object_path(KUBE_STATEFULSETS, state->namespace_name, state->set.name));
+	start_facts_request(&facts, START_CLASSES, 0);
+	start_facts_request(&facts, START_VOLUMES, 0);
+	start_facts_request(&facts, START_QUOTAS, 0);
+	review = kube_batch_review(&batch, &deleting);
+	if (kube_batch_wait(&batch, err) < 0 || err_move(err, &set->err) < 0)
+		return -1;
+	next = spec ? *spec : volume_spec_of(template_of(set->json, state, claims->items[0]));
+	supply = startcheck_supply(&facts, next.class, (int64_t)claims->count);
+	next.class = supply.name;
+	check_right(review, state);
+	check_supply(&facts, &supply, claims->count, state);
+	check_quotas(&facts, claims, &next, state);
+	check_size(claims, next.size, state);
+	if (state->blockers.count == 0)
+		return 0;
+	err_set(err, ERR_REFUSED, "%s", state->blockers.items[0].text);
+	err_hint(err, "%s\nif you are sure that it will work, add --skip-preflight", state->blockers.items[0].hint);
+	return err_label(err, "refused");
 }

@@ -6,11 +6,6 @@
 #define FORBIDDEN  "is forbidden: "
 #define CONTROLLER "system:serviceaccount:kube-system:"
 
-/* Asked first, because a refused impersonation raises alarms in audit logs. */
-static const char may_impersonate[] =
-    "{\"apiVersion\":\"authorization.k8s.io/v1\",\"kind\":\"SelfSubjectAccessReview\",\"spec\":{\"resourceAttributes\":"
-    "{\"verb\":\"impersonate\",\"group\":\"\",\"resource\":\"serviceaccounts\",\"namespace\":\"kube-system\"}}}";
-
 /* The user that creates the pods of this kind of object; NULL: the user of this program. */
 static const char *controller_of(const char *kind)
 {
@@ -28,43 +23,12 @@ static const char *controller_of(const char *kind)
 	return NULL;
 }
 
-int kube_dry_run_pod_may_impersonate(struct kube_client *client, int64_t deadline_ms, bool *ret_may, struct err *err)
-{
-	_cleanup_(kube_call_release) struct kube_call review = {
-		.method = KUBE_POST,
-		.path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
-		.body = may_impersonate
-	};
-	int status = kube_client_perform(client, &review, 1, deadline_ms, err);
-
-	*ret_may = json_bool_at(review.json, "status.allowed", false);
-	return status;
-}
-
 static bool lacks_permission(const struct err *err)
 {
 	return err->kind == ERR_FORBIDDEN && strstr(err->message, FORBIDDEN "User \"");
 }
 
-int kube_dry_run_pod_send(struct kube_client *client, const char *namespace_name, const char *owner_kind,
-                          const char *pod, int64_t deadline_ms, struct kube_call *ret_call, struct err *err)
-{
-	_cleanup_free_ char *path = kube_path("/api/v1", namespace_name, "pods?dryRun=All", NULL);
-	const char *controller = controller_of(owner_kind);
-	int status;
-
-	*ret_call = (struct kube_call){ .method = KUBE_POST, .path = path, .body = pod, .as_user = controller };
-	status = kube_client_perform(client, ret_call, 1, deadline_ms, err);
-	if (status == 0 && controller && lacks_permission(&ret_call->err)) {
-		kube_call_release(ret_call);
-		*ret_call = (struct kube_call){ .method = KUBE_POST, .path = path, .body = pod };
-		status = kube_client_perform(client, ret_call, 1, deadline_ms, err);
-	}
-	ret_call->path = NULL;
-	return status;
-}
-
-enum kube_admission kube_admission_of(const struct kube_call *call, const char **ret_reason)
+static enum kube_admission admission_of(const struct kube_call *call, const char **ret_reason)
 {
 	const char *message = call->err.message, *forbidden = message ? strstr(message, FORBIDDEN) : NULL;
 	const char *reason = forbidden ? forbidden + strlen(FORBIDDEN) : message;
@@ -85,4 +49,35 @@ enum kube_admission kube_admission_of(const struct kube_call *call, const char *
 	    strstr(reason, "failed calling webhook"))
 		return KUBE_ADMISSION_REFUSED;
 	return KUBE_ADMISSION_UNKNOWN;
+}
+
+static int send_pod(const struct kube_dry_run *run, const char *pod, const char *user, struct kube_pod_test *ret_test,
+                    struct err *err)
+{
+	struct kube_call *call =
+	    kube_batch_add(run->batch, kube_list_path(KUBE_PODS, run->namespace_name, "dryRun=All"),
+	                   (struct kube_call){ .method = KUBE_POST, .body = pod, .as_user = user });
+	int status = kube_batch_wait_for(run->batch, call, err);
+
+	ret_test->call = call;
+	ret_test->admission = admission_of(call, &ret_test->reason);
+	return status;
+}
+
+int kube_dry_run_pod(struct kube_dry_run *run, const char *owner_kind, cJSON *pod, struct kube_pod_test *ret_test,
+                     struct err *err)
+{
+	static const struct kube_access impersonate = { "impersonate", "", "serviceaccounts", "kube-system", NULL };
+	_cleanup_free_ char *text = json_text_take(pod);
+	const char *controller;
+
+	/* Asked first, because a refused impersonation raises alarms in audit logs. */
+	if (!run->review)
+		run->review = kube_batch_review(run->batch, &impersonate);
+	if (kube_batch_wait_for(run->batch, run->review, err) < 0)
+		return -1;
+	controller = json_bool_at(run->review->json, "status.allowed", false) ? controller_of(owner_kind) : NULL;
+	if (send_pod(run, text, controller, ret_test, err) < 0)
+		return -1;
+	return controller && lacks_permission(&ret_test->call->err) ? send_pod(run, text, NULL, ret_test, err) : 0;
 }

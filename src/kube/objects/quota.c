@@ -105,3 +105,31 @@ double kube_claim_takes(const cJSON *claim, const char *resource)
 		return fmax(0, kube_amount_of(json_at(claim, "spec.resources.requests"), "storage"));
 	return 0;
 }
+
+struct kube_limit *kube_limits_of(const cJSON *quotas, size_t *ret_count)
+{
+	struct kube_limit *limits = NULL;
+	const cJSON *quota, *hard;
+
+	*ret_count = 0;
+	cJSON_ArrayForEach (quota, quotas) {
+		const cJSON *all_hard = json_at(quota, "status.hard"), *all_used = json_at(quota, "status.used");
+
+		cJSON_ArrayForEach (hard, all_hard) {
+			const char *resource = hard->string ? hard->string : "";
+			struct kube_limit limit = {
+				.quota = json_string_at(quota, "metadata.name"),
+				.resource = resource,
+				.is_scoped = json_at(quota, "spec.scopes") || json_at(quota, "spec.scopeSelector"),
+				.hard = kube_amount_of(all_hard, resource),
+				.used = kube_amount_of(all_used, resource),
+				.hard_text = cJSON_GetStringValue(hard),
+				.used_text = cJSON_GetStringValue(json_get(all_used, resource)),
+			};
+
+			if (limit.quota && limit.hard >= 0 && limit.used >= 0)
+				*ARRAY_PUSH(limits, *ret_count) = limit;
+		}
+	}
+	return limits;
+}

@@ -66,9 +66,8 @@ static struct kube_need *need(struct kube_needs *needs, const char *kind, const 
 	for (size_t i = 0; i < needs->count; i++)
 		if (str_equal(needs->items[i].kind, kind) && str_equal(needs->items[i].name, name))
 			return &needs->items[i];
-	needs->items = xreallocarray(needs->items, needs->count + 1, sizeof(*needs->items));
-	needs->items[needs->count] = (struct kube_need){ .kind = kind, .name = xstrdup(name) };
-	return &needs->items[needs->count++];
+	*ARRAY_PUSH(needs->items, needs->count) = (struct kube_need){ .kind = kind, .name = xstrdup(name) };
+	return &needs->items[needs->count - 1];
 }
 
 /* reference has the object's name, and may have one key, or items with keys. */

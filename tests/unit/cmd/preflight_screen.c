@@ -22,7 +22,7 @@ static struct preflight_check items[] = {
 	{ .name = "nodes", .outcome = PREFLIGHT_NOTE, .text = shared, .hint = more },
 };
 
-static const struct preflight found = { items, ARRAY_SIZE(items) };
+static const struct preflight found = { .items = items, .count = ARRAY_SIZE(items) };
 
 static char *screen(const struct preflight *preflight, const struct term *term)
 {
@@ -102,7 +102,8 @@ Test(preflight_screen, escapes_in_foreign_names_are_shown_not_obeyed)
 	struct preflight_check item = {
 		.name = "owner", .outcome = PREFLIGHT_PROBLEM, .text = evil, .hint = sentence, .paste = line
 	};
-	_cleanup_free_ char *text = screen(&(struct preflight){ &item, 1 }, &(struct term){ .utf8 = true });
+	_cleanup_free_ char *text =
+	    screen(&(struct preflight){ .items = &item, .count = 1 }, &(struct term){ .utf8 = true });
 
 	cr_assert_null(strchr(text, '\033'));
 	cr_assert_null(strchr(text, '\r'));

@@ -1,0 +1,415 @@
+/* Whether the pods can start: their volumes, admission and nodes, in the words of the preflight. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "consul/manifest/values.h"
+#include "consul/observe/pod_references.h"
+#include "consul/startcheck/storage.h"
+#include "input.h"
+#include "kube/objects/dry_run_pod.h"
+#include "kube/objects/scheduling.h"
+#include "kube/objects/storage.h"
+#include "kube/objects/template.h"
+#include "util/format.h"
+#include "util/json.h"
+
+#define REFUSES_PODS "the namespace refuses the pods of %s: %s"
+
+/* The check depends on a list that is unread or cut. */
+static void say_unread(const struct preflight_input *input, enum start_fact fact, const char *what,
+                       struct preflight_check *check)
+{
+	const struct err *err = start_facts_list(&input->facts, fact).err;
+
+	start_facts_require(&input->facts, fact, input->start);
+	if (err)
+		check_unknown(check, what, err);
+	else
+		check_say(check, PREFLIGHT_UNKNOWN, "too many %s to check all", what);
+}
+
+/* ------------------------------------------------------------------------------------- storage class */
+
+/* With several default classes older versions of Kubernetes use none, newer ones the newest. */
+enum { MINOR_NEWEST_DEFAULT = 26 };
+
+/* One claim template of one set. */
+struct wanted {
+	const struct apply_object *set;
+	const cJSON *template;
+	const char *name;
+	const char *class; /* NULL: none named; "": by hand */
+	int64_t count;     /* of its claims that are not bound yet */
+};
+
+static int64_t count_unbound(const struct preflight_input *input, const struct wanted *wanted)
+{
+	const cJSON *claims = start_facts_list(&input->facts, START_CLAIMS).items;
+	struct ordinals ordinals = preflight_ordinals(wanted->set);
+	int64_t unbound = 0;
+
+	for (int64_t i = ordinals.start; i < ordinals.start + ordinals.count; i++) {
+		_cleanup_free_ char *name = preflight_claim_name(wanted->set, wanted->template, i);
+
+		unbound += !str_equal(json_string_at(start_find(claims, name), "status.phase"), "Bound");
+	}
+	return unbound;
+}
+
+/* "fast, slow", or "none". */
+static char *class_names(const cJSON *classes, bool defaults_only)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	const cJSON *class;
+
+	cJSON_ArrayForEach (class, classes) {
+		const char *name = json_string_at(class, "metadata.name");
+
+		if (name && (!defaults_only || kube_class_is_default(class)))
+			strv_add(&names, name);
+	}
+	return names.count > 0 ? strv_join(&names, ", ", ", ") : xstrdup("none");
+}
+
+static void say_class(const struct preflight_input *input, const struct wanted *wanted,
+                      const struct volume_supply *supply, struct preflight_check *check)
+{
+	const char *which = wanted->class ? "" : ", the default class";
+
+	if (supply->kind == SUPPLY_TOO_FEW) {
+		check_say(check, PREFLIGHT_NOTE,
+		          "%s: \"%s\"%s does not create volumes, and only %" PRId64 " of the %" PRId64
+		          " required ones are free",
+		          wanted->name, supply->name, which, supply->free_count, wanted->count);
+	} else if (!str_equal(json_string_at(supply->class, "volumeBindingMode"), "WaitForFirstConsumer") &&
+	           cJSON_GetArraySize(start_facts_list(&input->facts, START_NODES).items) > 1) {
+		check_say(
+		    check, PREFLIGHT_NOTE,
+		    "%s: \"%s\"%s creates volumes before the servers' nodes are chosen (volumeBindingMode Immediate)",
+		    wanted->name, supply->name, which);
+		check_hint(check, PREFLIGHT_NOTE,
+		           "if volumes belong to a zone, all may be in the same one, or out of reach of a server's "
+		           "node; a class with WaitForFirstConsumer avoids that");
+	} else {
+		check_say(check, PREFLIGHT_FINE, "%s: \"%s\"%s", wanted->name, supply->name, which);
+	}
+}
+
+static void say_unread_volumes(const struct preflight_input *input, const struct wanted *wanted,
+                               struct preflight_check *check)
+{
+	const struct err *err = start_facts_list(&input->facts, START_VOLUMES).err;
+
+	if (!err || err->kind != ERR_FORBIDDEN) {
+		say_unread(input, START_VOLUMES, "PersistentVolumes", check);
+		return;
+	}
+	start_facts_require(&input->facts, START_VOLUMES, input->start);
+	check_say(check, PREFLIGHT_UNKNOWN, "%s: volumes are created manually, and you have no permission to read them",
+	          wanted->name);
+}
+
+static void say_no_class(const struct wanted *wanted, const cJSON *classes, struct preflight_check *check)
+{
+	_cleanup_free_ char *names = class_names(classes, false);
+
+	if (wanted->class)
+		check_say(check, PREFLIGHT_PROBLEM, "%s: StorageClass \"%s\" does not exist (existing: %s)",
+		          wanted->name, wanted->class, names);
+	else
+		check_say(check, PREFLIGHT_PROBLEM, "%s: there is no default StorageClass (existing: %s)", wanted->name,
+		          names);
+	if (wanted->set->source)
+		check_hint(check, PREFLIGHT_PROBLEM,
+		           "set it in spec.volumeClaimTemplates in %s; `kubectl get storageclass {context}` lists them",
+		           wanted->set->source);
+	else
+		check_hint(check, PREFLIGHT_PROBLEM,
+		           "choose one with --storage-class; `kubectl get storageclass {context}` lists them");
+}
+
+static void judge_class(const struct preflight_input *input, const struct wanted *wanted, struct preflight_check *check)
+{
+	struct volume_supply supply = startcheck_supply(&input->facts, wanted->class, wanted->count);
+	const cJSON *classes = start_facts_list(&input->facts, START_CLASSES).items;
+
+	if (supply.kind == SUPPLY_UNKNOWN_CLASS)
+		say_unread(input, START_CLASSES, "StorageClasses", check);
+	else if (supply.kind == SUPPLY_UNKNOWN_VOLUMES)
+		say_unread_volumes(input, wanted, check);
+	else if (supply.kind == SUPPLY_NO_CLASS)
+		say_no_class(wanted, classes, check);
+	else if (supply.class)
+		say_class(input, wanted, &supply, check);
+	else if (supply.kind == SUPPLY_FREE)
+		check_say(check, PREFLIGHT_FINE, "%s: %" PRId64 " manually created volumes are free", wanted->name,
+		          supply.free_count);
+	else
+		check_say(check, PREFLIGHT_NOTE,
+		          "%s: volumes are created manually, and only %" PRId64 " of the %" PRId64
+		          " required ones are free",
+		          wanted->name, supply.free_count, wanted->count);
+	if (supply.kind == SUPPLY_TOO_FEW)
+		check_hint(check, PREFLIGHT_NOTE, "servers without a volume wait until you create one");
+	if (supply.defaults > 1) {
+		bool newest = input->minor == 0 || input->minor >= MINOR_NEWEST_DEFAULT;
+		enum preflight_outcome outcome = newest ? PREFLIGHT_NOTE : PREFLIGHT_PROBLEM;
+		_cleanup_free_ char *names = class_names(classes, true);
+
+		check_say(check, outcome, "%s: several StorageClasses are the default: %s%s", wanted->name, names,
+		          newest ? "; the newest is used" : "; this version of Kubernetes then uses none");
+		check_hint(check, outcome, "choose one with --storage-class");
+	}
+}
+
+void check_storage_class(const struct preflight_input *input, struct preflight_check *check)
+{
+	const struct apply_list *objects = input->request->objects;
+	const cJSON *template;
+
+	for (size_t i = 0; i < objects->count; i++) {
+		if (!preflight_is_kind(&objects->items[i], "StatefulSet"))
+			continue;
+		cJSON_ArrayForEach (template, json_at(objects->items[i].json, "spec.volumeClaimTemplates")) {
+			const char *name = json_string_at(template, "metadata.name");
+			struct wanted wanted = { .set = &objects->items[i],
+				                 .template = template,
+				                 .name = name ? name : "",
+				                 .class = json_string_at(template, "spec.storageClassName") };
+
+			wanted.count = count_unbound(input, &wanted);
+			if (wanted.count == 0)
+				check_say(check, PREFLIGHT_FINE, "%s: all servers have their volumes", wanted.name);
+			else
+				judge_class(input, &wanted, check);
+		}
+	}
+	if (!check->text)
+		check_say(check, PREFLIGHT_FINE, "no volume claims are used");
+}
+
+/* -------------------------------------------------------------------------------------- pod security */
+
+/* A pod of an object's template, which the API server was asked to create as a dry run. */
+struct trial {
+	const struct apply_object *object;
+	const char *new_account; /* its ServiceAccount, if that is yet to be created: the pod is tested without it */
+	struct kube_pod_test test;
+};
+
+/* The pods' ServiceAccount, if it is among the objects and does not exist yet. Borrowed. */
+static const char *new_account(const struct apply_list *objects, const struct apply_object *object)
+{
+	const char *name = json_string_at(preflight_template(object), "spec.serviceAccountName");
+
+	if (!name)
+		name = json_string_at(preflight_template(object), "spec.serviceAccount");
+	for (size_t i = 0; i < objects->count; i++)
+		if (preflight_is_kind(&objects->items[i], "ServiceAccount") && !objects->items[i].live &&
+		    str_equal(preflight_name(&objects->items[i]), name))
+			return name;
+	return NULL;
+}
+
+static cJSON *pod_of(const struct trial *trial)
+{
+	const struct apply_object *object = trial->object;
+	cJSON *pod = kube_template_pod(preflight_template(object), object->live ? object->live : object->json,
+	                               "kubectl-consul-preflight");
+	cJSON *spec = cJSON_GetObjectItemCaseSensitive(pod, "spec");
+
+	if (trial->new_account) {
+		json_set(spec, "serviceAccountName", NULL);
+		json_set(spec, "serviceAccount", NULL);
+	}
+	return pod;
+}
+
+int trials_run(struct kube_batch *batch, const char *namespace_name, const struct apply_list *objects,
+               struct trials *trials, struct err *err)
+{
+	struct kube_dry_run run = { .batch = batch, .namespace_name = namespace_name };
+
+	for (size_t i = 0; i < objects->count; i++) {
+		const struct apply_object *object = &objects->items[i];
+		struct trial trial = { .object = object, .new_account = new_account(objects, object) };
+
+		if (!cJSON_IsObject(json_get(preflight_template(object), "spec")))
+			continue;
+		if (kube_dry_run_pod(&run, json_string_at(object->json, "kind"), pod_of(&trial), &trial.test, err) < 0)
+			return -1;
+		*ARRAY_PUSH(trials->items, trials->count) = trial;
+	}
+	return 0;
+}
+
+/*
+ * A namespace may be too young to have its default ServiceAccount. Pods that exist free their share of a quota when
+ * they are replaced (consul/startcheck/startcheck.h).
+ */
+static bool is_refused(const struct trial *trial)
+{
+	if (trial->test.admission == KUBE_ADMISSION_NO_ROOM)
+		return !trial->object->live;
+	/* The pod of a file that has only some fields may be invalid. */
+	if (trial->object->is_part && trial->test.call->http_status == 422)
+		return false;
+	return trial->test.admission == KUBE_ADMISSION_REFUSED;
+}
+
+int preflight_pods(struct kube_client *client, const char *namespace_name, const struct apply_list *objects,
+                   int64_t deadline_ms, struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	struct trials trials = { 0 };
+	int status = trials_run(&batch, namespace_name, objects, &trials, err);
+
+	for (size_t i = 0; status == 0 && i < trials.count; i++) {
+		const struct trial *trial = &trials.items[i];
+
+		/* A quota may have room again when the pod is due. */
+		if (is_refused(trial) && trial->test.admission != KUBE_ADMISSION_NO_ROOM)
+			status = err_set(err, ERR_REFUSED, REFUSES_PODS, trial->object->resource, trial->test.reason);
+	}
+	free(trials.items);
+	return status;
+}
+
+/* Platforms such as OpenShift admit a pod by its user ids, or by what its ServiceAccount was granted. */
+static void hint_refused(const struct trial *trial, struct preflight_check *check)
+{
+	_cleanup_free_ char *account = trial->new_account ? shell_quote(trial->new_account) : NULL, *command = NULL;
+
+	if (trial->test.admission == KUBE_ADMISSION_NO_ROOM) {
+		check_hint(check, PREFLIGHT_PROBLEM, "raise the quota, or choose another namespace with -n");
+		return;
+	}
+	check_hint(check, PREFLIGHT_PROBLEM, "%s, or choose another namespace with -n",
+	           trial->object->source
+	               ? "change the pod template"
+	               : "set what the namespace asks for in a file for --values, such as runAsUser and "
+	                 "fsGroup under securityContext");
+	if (!account)
+		return;
+	check_hint(check, PREFLIGHT_PROBLEM,
+	           "if the ServiceAccount of the pods is exempt from this rule, create it first:");
+	command = printed_text(check->target, "kubectl create serviceaccount %s {namespace}", account);
+	check_paste(check, PREFLIGHT_PROBLEM, command);
+}
+
+/* The built-in pods fit the strictest level of pod security, unless values change what it checks. */
+static bool may_be_unfit(const struct apply_object *object)
+{
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	_cleanup_json_ cJSON *values = NULL;
+
+	return object->source ||
+	       values_stored(json_at(object->json, "metadata.annotations"), &values, &unreadable) < 0 ||
+	       json_get(values, "securityContext") || json_get(values, "containerSecurityContext") ||
+	       json_get(values, "volumes");
+}
+
+void check_pod_security(const struct preflight_input *input, struct preflight_check *check)
+{
+	const struct err *untested = NULL;
+	bool all_answered = true;
+
+	for (size_t i = 0; i < input->trials.count; i++) {
+		const struct trial *trial = &input->trials.items[i];
+		const struct err *err = &trial->test.call->err;
+
+		all_answered &= !err_is_set(err);
+		if (trial->test.admission == KUBE_ADMISSION_UNKNOWN) {
+			untested = err;
+			pod_references_note_unchecked(input->start, "create pods", err);
+		}
+		if (is_refused(trial)) {
+			check_say(check, PREFLIGHT_PROBLEM, REFUSES_PODS, trial->object->resource, trial->test.reason);
+			hint_refused(trial, check);
+		} else if (err_is_set(err) && may_be_unfit(trial->object)) {
+			check_say(check, PREFLIGHT_UNKNOWN, "the API server did not test the pods of %s: %s",
+			          trial->object->resource, err->message);
+		}
+	}
+	if (check->text)
+		return;
+	check_say(check, PREFLIGHT_FINE,
+	          all_answered ? "the API server accepts the pods" : "the pods fit the level restricted");
+	if (untested)
+		check_say(check, PREFLIGHT_FINE, "the API server did not test them: %s", untested->message);
+}
+
+/* --------------------------------------------------------------------------------------------- nodes */
+
+static void say_too_few(const struct kube_capacity *capacity, int64_t pods, struct preflight_check *check)
+{
+	check_say(check, PREFLIGHT_PROBLEM,
+	          "%s: %" PRId64 " servers need one %s each, and only %" PRId64 " can be used", capacity->rule, pods,
+	          capacity->place, capacity->places);
+	check_hint(check, PREFLIGHT_PROBLEM,
+	           "use fewer servers, add nodes (an autoscaler may do that), or make the rule a preference; cordoned "
+	           "nodes and nodes with taints that the pods do not tolerate cannot be used");
+}
+
+/* Without a rule that separates the servers: how many share a node? */
+static void say_shared(int64_t pods, int64_t nodes, struct preflight_check *check)
+{
+	int64_t together = (pods + nodes - 1) / nodes;
+
+	if (pods <= nodes) {
+		check_say(check, PREFLIGHT_FINE, "%" PRId64 " can run the servers", nodes);
+		return;
+	}
+	if (nodes == 1)
+		check_say(check, PREFLIGHT_NOTE, "all %" PRId64 " servers will run on the same node", pods);
+	else
+		check_say(check, PREFLIGHT_NOTE,
+		          "%" PRId64 " servers will run on %" PRId64 " nodes: at least %" PRId64
+		          " of them share a node",
+		          pods, nodes, together);
+	check_hint(check, PREFLIGHT_NOTE,
+	           together > (pods - 1) / 2 ? "if that node fails, the quorum is lost: add nodes"
+	                                     : "if that node fails, several servers are lost: add nodes");
+}
+
+static void judge_set(const struct preflight_input *input, const struct apply_object *set, const cJSON *nodes,
+                      struct preflight_check *check)
+{
+	struct kube_capacity capacity = kube_capacity_for(nodes, preflight_template(set), NULL);
+	int64_t pods = preflight_ordinals(set).count, places = capacity.nodes;
+
+	if (start_facts_list(&input->facts, START_NODES).is_cut && (places < pods || capacity.pods < pods)) {
+		say_unread(input, START_NODES, "nodes", check);
+	} else if (pods == 0) {
+		check_say(check, PREFLIGHT_FINE, "no servers are requested");
+	} else if (places == 0) {
+		check_say(check, PREFLIGHT_PROBLEM, "none of the %d can run a server of %s", cJSON_GetArraySize(nodes),
+		          preflight_name(set));
+		check_hint(check, PREFLIGHT_PROBLEM,
+		           "they are cordoned or too small, have taints that the pods do not tolerate, or do not match "
+		           "nodeSelector "
+		           "and nodeAffinity: see `kubectl describe nodes {context}` (an autoscaler may add nodes)");
+	} else if (capacity.pods < pods) {
+		say_too_few(&capacity, pods, check);
+	} else if (capacity.apart) {
+		check_say(check, PREFLIGHT_FINE, "%" PRId64 " can run the servers, one on each", places);
+	} else {
+		say_shared(pods, places, check);
+	}
+}
+
+void check_nodes(const struct preflight_input *input, struct preflight_check *check)
+{
+	const struct apply_list *objects = input->request->objects;
+	const cJSON *nodes = start_facts_list(&input->facts, START_NODES).items;
+
+	if (!nodes) {
+		say_unread(input, START_NODES, "nodes", check);
+		return;
+	}
+	for (size_t i = 0; i < objects->count; i++)
+		if (preflight_is_kind(&objects->items[i], "StatefulSet"))
+			judge_set(input, &objects->items[i], nodes, check);
+	if (!check->text)
+		check_say(check, PREFLIGHT_FINE, "no servers are deployed");
+}
