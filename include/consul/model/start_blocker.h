@@ -32,7 +32,7 @@ struct start_blocker {
 	char *hint;        /* what to do */
 };
 
-/* The result of a check: what it has found, and what it could not check. Whoever shows the one shows the other. */
+/* The result of a check: what it has found, and what it could not check. The user is shown both. */
 struct start_blockers {
 	struct start_blocker *items;
 	size_t count;

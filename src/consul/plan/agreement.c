@@ -136,7 +136,7 @@ static bool refuse_lost_quorum(struct planner *planner)
 		                         others == 1 ? "s" : ""));
 	if (silence.count > 0) {
 		replace_string(&text, xasprintf("%s; %" PRId64 " running server%s did not answer", text, silence.count,
-		                                silence.count == 1 ? "" : "s"));
+		                                PLURAL(silence.count)));
 		return refuse_silence(planner, &silence, text);
 	}
 	plan_refuse(planner, RULE_QUORUM, true, NULL, "%s", text);

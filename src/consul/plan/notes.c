@@ -50,10 +50,10 @@ static void note_claims_left(const struct cluster_state *state, const struct goa
 		strv_addf(list,
 		          "Kubernetes will delete claim%s %s and the data: persistentVolumeClaimRetentionPolicy has "
 		          "whenScaled: Delete",
-		          going.count == 1 ? "" : "s", going_text);
+		          PLURAL(going.count), going_text);
 	if (kept.count > 0)
-		strv_addf(list, "claim%s kept: %s; delete %s with --delete-claims", kept.count == 1 ? "" : "s",
-		          kept_text, kept.count == 1 ? "it" : "them");
+		strv_addf(list, "claim%s kept: %s; delete %s with --delete-claims", PLURAL(kept.count), kept_text,
+		          kept.count == 1 ? "it" : "them");
 }
 
 static bool goes(const struct cluster_state *state, const struct goal *goal, const struct server *server)
@@ -121,7 +121,7 @@ static void note_size(const struct cluster_state *state, const struct goal *goal
 	int64_t size = cluster_state_size_with(state, goal->replicas);
 
 	if (size < 3)
-		strv_addf(list, "a cluster of %" PRId64 " server%s tolerates no failure", size, size == 1 ? "" : "s");
+		strv_addf(list, "a cluster of %" PRId64 " server%s tolerates no failure", size, PLURAL(size));
 	else if (size % 2 == 0)
 		strv_addf(list, "%" PRId64 " servers tolerate no more failures than %" PRId64, size, size - 1);
 }

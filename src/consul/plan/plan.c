@@ -11,6 +11,7 @@
 #include "consul/plan/planner.h"
 #include "consul/plan/start_guard.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 /* Each step brings the goal nearer; a plan without an end is a programming mistake. */
@@ -235,8 +236,7 @@ static bool is_wrong_size(struct planner *planner)
 		return false;
 	if (size < 3)
 		plan_refuse(planner, RULE_SIZE, false, NULL,
-		            "a cluster of %" PRId64 " server%s stops when one server fails", size,
-		            size == 1 ? "" : "s");
+		            "a cluster of %" PRId64 " server%s stops when one server fails", size, PLURAL(size));
 	else
 		plan_refuse(planner, RULE_SIZE, false, NULL,
 		            "%" PRId64 " servers tolerate no more failures than %" PRId64, size, size - 1);
