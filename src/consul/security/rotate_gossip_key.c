@@ -174,14 +174,6 @@ static int check_members(const struct server *viewer, struct err *err)
 	return 0;
 }
 
-static bool sees_alive(const struct server *viewer, const struct server *server)
-{
-	const struct member *member =
-	    server->pod.ip ? agent_view_member_by_address(&viewer->view, server->pod.ip) : NULL;
-
-	return member && member->status == MEMBER_ALIVE;
-}
-
 /* The server does not list its members, or not for this token. */
 static int check_silent(const struct server *server, struct err *err)
 {
@@ -206,7 +198,7 @@ static int check_server(const struct cluster_state *state, const struct server *
 	for (size_t i = 0; i < state->server_count; i++) {
 		const struct server *other = &state->servers[i];
 
-		if (cluster_state_wants_ordinal(state, other->ordinal) && !sees_alive(server, other))
+		if (cluster_state_wants_ordinal(state, other->ordinal) && !server_sees_alive(server, other))
 			return err_set(err, ERR_REFUSED, "%s does not see %s alive", server->name, other->name);
 	}
 	return 0;

@@ -7,6 +7,7 @@
 #include "consul/agent/http.h"
 #include "consul/agent/pod_command.h"
 #include "consul/model/exec_error.h"
+#include "consul/model/permission_error.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -133,11 +134,6 @@ static int save_by_tunnel(struct save_run *run, long *ret_status, struct err *er
 
 /* ------------------------------------------------------------------------------------------- exec */
 
-static bool says_denied(const char *text)
-{
-	return strstr(text, "Permission denied") || strstr(text, "ACL not found") || strstr(text, " 403 ");
-}
-
 static int take_exit(const struct server *server, const struct pod_command *command, struct err *err)
 {
 	const char *text = buf_text(&command->error_output), *words = command->last_error;
@@ -159,7 +155,7 @@ static int take_exit(const struct server *server, const struct pod_command *comm
 		               server->name);
 	if (command->exit_code == EXIT_NOT_FOUND)
 		return err_set(err, ERR_FAILED, "pod %s: the container has no consul command: %s", server->name, words);
-	if (says_denied(words))
+	if (permission_error_is_in_output(words))
 		return fail_as_denied(server, words, err);
 	return err_set(err, ERR_UNAVAILABLE, "pod %s: consul snapshot save failed with exit code %d: %s", server->name,
 	               command->exit_code, words);
