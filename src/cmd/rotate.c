@@ -13,7 +13,6 @@
 #include "consul/security/rotate_gossip_key.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
-#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

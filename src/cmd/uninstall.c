@@ -5,7 +5,6 @@
 #include "cmd/common/change.h"
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
-#include "cmd/common/live_progress.h"
 #include "cmd/common/snapshot_first.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/snapshot_advice.h"

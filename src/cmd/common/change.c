@@ -11,7 +11,6 @@
 #include "cmd/screen/health.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/assess.h"
-#include "consul/health/diagnosis.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"
 #include "util/clock.h"

@@ -6,7 +6,6 @@
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "run.h"
-#include "util/clock.h"
 #include "util/mem.h"
 
 static void print_note(FILE *output, enum clients_kind kind, const char *name)

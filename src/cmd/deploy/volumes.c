@@ -10,7 +10,6 @@
 #include "kube/rest/resource.h"
 #include "run.h"
 #include "util/clock.h"
-#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 

@@ -11,7 +11,6 @@
 #include "consul/startcheck/startcheck.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/patch.h"
-#include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

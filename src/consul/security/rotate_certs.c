@@ -11,7 +11,6 @@
 #include "consul/security/secret.h"
 #include "kube/rest/patch.h"
 #include "rotate_certs_next.h"
-#include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
