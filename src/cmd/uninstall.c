@@ -33,22 +33,21 @@ enum how {
 
 /* In the order of deletion: the servers first, so that they leave while their Service is there. */
 static const struct kind {
-	const char *group; /* as in a path */
-	const char *resource;
+	enum kube_resource resource;
 	const char *shown; /* as kubectl names it */
 	enum part part;
 	enum how how;
 } kinds[] = {
-	{ "/apis/apps/v1", "statefulsets", "statefulset.apps", PART_CLUSTER, BY_LABEL },
-	{ "/apis/batch/v1", "cronjobs", "cronjob.batch", PART_CLUSTER, IF_POSSIBLE },
-	{ "/apis/policy/v1", "poddisruptionbudgets", "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
-	{ "/apis/policy/v1beta1", "poddisruptionbudgets", "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
-	{ "/api/v1", "services", "service", PART_CLUSTER, BY_LABEL },
-	{ "/api/v1", "configmaps", "configmap", PART_CLUSTER, BY_LABEL },
-	{ "/api/v1", "serviceaccounts", "serviceaccount", PART_CLUSTER, BY_LABEL },
-	{ "/api/v1", "persistentvolumeclaims", "persistentvolumeclaim", PART_DATA, OF_SERVERS },
-	{ "/api/v1", "persistentvolumeclaims", "persistentvolumeclaim", PART_DATA, BY_LABEL },
-	{ "/api/v1", "secrets", "secret", PART_KEYS, BY_LABEL },
+	{ KUBE_STATEFULSETS, "statefulset.apps", PART_CLUSTER, BY_LABEL },
+	{ KUBE_CRONJOBS, "cronjob.batch", PART_CLUSTER, IF_POSSIBLE },
+	{ KUBE_BUDGETS, "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
+	{ KUBE_BUDGETS_BETA, "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
+	{ KUBE_SERVICES, "service", PART_CLUSTER, BY_LABEL },
+	{ KUBE_CONFIGMAPS, "configmap", PART_CLUSTER, BY_LABEL },
+	{ KUBE_SERVICE_ACCOUNTS, "serviceaccount", PART_CLUSTER, BY_LABEL },
+	{ KUBE_CLAIMS, "persistentvolumeclaim", PART_DATA, OF_SERVERS },
+	{ KUBE_CLAIMS, "persistentvolumeclaim", PART_DATA, BY_LABEL },
+	{ KUBE_SECRETS, "secret", PART_KEYS, BY_LABEL },
 };
 
 struct uninstall_options {
@@ -97,16 +96,13 @@ struct uninstall {
 
 static char *list_path(const struct uninstall *uninstall, const struct kind *kind)
 {
-	_cleanup_free_ char *list =
-	    kube_path(kind->group, uninstall->base.cluster->namespace_name, kind->resource, NULL);
-	struct buf path = BUF_TEXT;
+	const char *labels = kind->how == OF_SERVERS
+	                         ? "app.kubernetes.io/name=consul,app.kubernetes.io/component=server"
+	                         : "app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY;
+	_cleanup_free_ char *selector =
+	    xasprintf("%s,app.kubernetes.io/instance=%s", labels, uninstall->base.cluster->name);
 
-	buf_addf(&path, "%s?labelSelector=", list);
-	buf_add_url(&path, kind->how == OF_SERVERS ? "app.kubernetes.io/name=consul,app.kubernetes.io/component=server"
-	                                           : "app.kubernetes.io/managed-by=" MANIFEST_MANAGED_BY);
-	buf_add_url(&path, ",app.kubernetes.io/instance=");
-	buf_add_url(&path, uninstall->base.cluster->name);
-	return buf_detach(&path);
+	return kube_selector_path(kind->resource, uninstall->base.cluster->namespace_name, selector);
 }
 
 /* Charts give their pods and claims the same labels, but other names. */
@@ -150,7 +146,7 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 {
 	const char *set_name = uninstall->base.cluster->name;
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, set_name);
-	bool is_record = str_equal(kind->resource, "configmaps") && str_equal(name, record_name);
+	bool is_record = kind->resource == KUBE_CONFIGMAPS && str_equal(name, record_name);
 
 	if (kind == &kinds[0] && str_equal(name, set_name)) {
 		uninstall->set = cJSON_Duplicate(item, true);
@@ -302,7 +298,7 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 	cmd_notify(base->context, "Warning: the next deploy needs the options of this cluster again: %s",
 	           failure.message);
 	for (size_t i = 0; i < uninstall->object_count; i++)
-		if (str_equal(uninstall->objects[i].kind->resource, "configmaps"))
+		if (uninstall->objects[i].kind->resource == KUBE_CONFIGMAPS)
 			uninstall->objects[i].part = PART_CLUSTER;
 	return 0;
 }
@@ -322,8 +318,8 @@ static int delete_set_alone(struct uninstall *uninstall, const char *path, const
 
 static int delete_object(struct uninstall *uninstall, const struct found *object, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path(object->kind->group, uninstall->base.cluster->namespace_name,
-	                                      object->kind->resource, object->name);
+	_cleanup_free_ char *path =
+	    kube_object_path(object->kind->resource, uninstall->base.cluster->namespace_name, object->name);
 	bool deleted = false;
 	int status;
 
@@ -349,7 +345,7 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
 	if (!name || !uid || !manifest_is_ours(item) || json_at(item, "metadata.ownerReferences") ||
 	    json_at(item, "metadata.deletionTimestamp"))
 		return 0;
-	path = kube_path(kind->group, uninstall->base.cluster->namespace_name, kind->resource, name);
+	path = kube_object_path(kind->resource, uninstall->base.cluster->namespace_name, name);
 	if (kube_delete_as_seen(uninstall->base.cluster->client, path, uid, NULL, uninstall->base.deadline_ms, &deleted,
 	                        err) < 0)
 		return err_wrap(err, "cannot delete %s/%s, which has no StatefulSet any more", kind->shown, name);
@@ -362,8 +358,7 @@ static int delete_orphan(struct uninstall *uninstall, const struct kind *kind, c
  */
 static int delete_revisions(struct uninstall *uninstall, struct err *err)
 {
-	const struct kind revisions = { "/apis/apps/v1", "controllerrevisions", "controllerrevision.apps", PART_CLUSTER,
-		                        IF_POSSIBLE };
+	const struct kind revisions = { KUBE_REVISIONS, "controllerrevision.apps", PART_CLUSTER, IF_POSSIBLE };
 	_cleanup_free_ char *path = list_path(uninstall, &revisions);
 	_cleanup_json_ cJSON *list = NULL;
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -380,7 +375,7 @@ static int delete_revisions(struct uninstall *uninstall, struct err *err)
 /* Deletes those that Kubernetes would leave. */
 static int count_pods(struct uninstall *uninstall, int *ret_count, struct err *err)
 {
-	const struct kind pods = { "/api/v1", "pods", "pod", PART_CLUSTER, OF_SERVERS };
+	const struct kind pods = { KUBE_PODS, "pod", PART_CLUSTER, OF_SERVERS };
 	_cleanup_free_ char *path = list_path(uninstall, &pods);
 	_cleanup_(kube_call_release) struct kube_call call = { .path = path, .wants_metadata = true };
 

@@ -8,6 +8,7 @@
 #include "consul/model/owner_advice.h"
 #include "consul/observe/helm_release.h"
 #include "consul/run/partition_override.h"
+#include "kube/rest/resource.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -161,7 +162,7 @@ int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct 
 
 	if (connect_open(context, &cluster, err) < 0)
 		return -1;
-	path = kube_path("/apis/apps/v1", cluster->namespace_name, "statefulsets", NULL);
+	path = kube_list_path(KUBE_STATEFULSETS, cluster->namespace_name, NULL);
 	if (kube_get_optional(cluster->client, path, cluster_deadline(cluster, READ_MS), &list, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, json_get(list, "items")) {

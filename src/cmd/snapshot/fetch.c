@@ -85,7 +85,7 @@ static int take_pod(struct fetch_run *run, const cJSON *json, struct err *err)
 
 static int create_pod(struct fetch_run *run, const cJSON *cron_job, struct err *err)
 {
-	_cleanup_free_ char *path = kube_path("/api/v1", run->cluster->namespace_name, "pods", NULL);
+	_cleanup_free_ char *path = kube_list_path(KUBE_PODS, run->cluster->namespace_name, NULL);
 	_cleanup_json_ cJSON *json = schedule_reader(cron_job);
 	_cleanup_free_ char *body = json_text(json);
 	struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };

@@ -6,7 +6,6 @@
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "consul/agent/access.h"
-#include "consul/manifest/apply.h"
 #include "consul/manifest/cronjob.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"
@@ -14,8 +13,10 @@
 #include "consul/preflight/preflight.h"
 #include "consul/security/snapshot_token.h"
 #include "consul/snapshot/save.h"
+#include "kube/apply/apply.h"
 #include "kube/objects/delete.h"
 #include "kube/objects/quota.h"
+#include "kube/rest/resource.h"
 #include "util/clock.h"
 #include "util/cron.h"
 #include "util/format.h"
@@ -73,11 +74,11 @@ struct schedule_run {
 
 /* ----------------------------------------------------------------------------------------- what there is */
 
-static char *path_of(const struct schedule_run *run, const char *group, const char *resource, const char *suffix)
+static char *path_of(const struct schedule_run *run, enum kube_resource resource, const char *suffix)
 {
 	_cleanup_free_ char *name = xasprintf("%s%s", run->state.set.name, suffix);
 
-	return kube_path(group, run->state.namespace_name, resource, name);
+	return kube_object_path(resource, run->state.namespace_name, name);
 }
 
 /* *ret_json is NULL if there is no such object. */
@@ -94,14 +95,14 @@ static int read_object(struct schedule_run *run, const char *path, cJSON **ret_j
 
 static int read_cron_job(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run, "/apis/batch/v1", "cronjobs", "-snapshot");
+	_cleanup_free_ char *path = path_of(run, KUBE_CRONJOBS, "-snapshot");
 
 	return read_object(run, path, &run->live, err);
 }
 
 static int read_set(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run, "/apis/apps/v1", "statefulsets", "");
+	_cleanup_free_ char *path = path_of(run, KUBE_STATEFULSETS, "");
 
 	return kube_client_get(run->cluster->client, path, run->deadline_ms, &run->set, err);
 }
@@ -109,7 +110,7 @@ static int read_set(struct schedule_run *run, struct err *err)
 /* The jobs use the Service of clients, and the authority in the Secret. */
 static int read_service(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run, "/api/v1", "services", "-client");
+	_cleanup_free_ char *path = path_of(run, KUBE_SERVICES, "-client");
 	_cleanup_json_ cJSON *service = NULL;
 	const cJSON *port;
 
@@ -161,10 +162,10 @@ static int show(struct schedule_run *run, struct err *err)
 
 /* ---------------------------------------------------------------------------------------------- --remove */
 
-static int delete_object(struct schedule_run *run, const char *group, const char *resource, const char *suffix,
-                         const char *shown, struct err *err)
+static int delete_object(struct schedule_run *run, enum kube_resource resource, const char *suffix, const char *shown,
+                         struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run, group, resource, suffix);
+	_cleanup_free_ char *path = path_of(run, resource, suffix);
 	_cleanup_json_secret_ cJSON *live = NULL;
 	bool deleted = false;
 
@@ -189,8 +190,8 @@ static int remove_schedule(struct schedule_run *run, struct err *err)
 	if (access_is_secured(&run->state.set) && snapshot_token_remove(cluster->client, &run->state, run->server,
 	                                                                &cluster->access, run->deadline_ms, err) < 0)
 		return -1;
-	if (delete_object(run, "/apis/batch/v1", "cronjobs", "-snapshot", "cronjob.batch", err) < 0 ||
-	    delete_object(run, "/api/v1", "secrets", "-snapshot", "secret", err) < 0)
+	if (delete_object(run, KUBE_CRONJOBS, "-snapshot", "cronjob.batch", err) < 0 ||
+	    delete_object(run, KUBE_SECRETS, "-snapshot", "secret", err) < 0)
 		return -1;
 	fprintf(run->context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
 	        run->state.set.name);
@@ -246,7 +247,7 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 	const struct apply_options options = { .mode = modes[dry_run], .deadline_ms = run->deadline_ms };
 	struct kube_client *client = run->cluster->client;
 
-	if (apply_locate(client, list, run->state.namespace_name, run->deadline_ms, err) < 0 ||
+	if (apply_locate(client, MANIFEST_MANAGED_BY, list, run->state.namespace_name, run->deadline_ms, err) < 0 ||
 	    apply_read(client, list, run->deadline_ms, err) < 0)
 		return -1;
 	if (dry_run != CMD_DRY_RUN_CLIENT &&

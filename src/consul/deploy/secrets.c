@@ -4,8 +4,8 @@
 
 #include "consul/agent/gossip_keys.h"
 #include "consul/model/labels.h"
-#include "consul/security/secret.h"
 #include "existing.h"
+#include "kube/objects/secret.h"
 #include "util/mem.h"
 #include "util/random.h"
 
@@ -161,7 +161,7 @@ int deploy_update_license(struct kube_client *client, const struct deploy_reques
 	status = secret_text(secret, MANIFEST_KEY_LICENSE, &present, err);
 	*ret_changed = status == 0 && !str_equal(present, request->license);
 	if (*ret_changed)
-		status = secret_change(client, &secret, &change, 1, false, deadline_ms, err);
+		status = secret_patch(client, MANIFEST_MANAGED_BY, &secret, &change, 1, false, deadline_ms, err);
 	free_secret(present);
 	return status;
 }

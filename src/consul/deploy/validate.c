@@ -6,6 +6,7 @@
 #include "consul/agent/pod_command.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
+#include "kube/rest/resource.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -141,7 +142,7 @@ static int wait_for_pod(struct kube_client *client, const struct validate_pod_op
 int validate_in_pod(struct kube_client *client, const struct validate_pod_options *options, char **ret_path,
                     struct validation *ret_validation, struct err *err)
 {
-	_cleanup_free_ char *collection = kube_path("/api/v1", options->namespace_name, "pods", NULL);
+	_cleanup_free_ char *collection = kube_list_path(KUBE_PODS, options->namespace_name, NULL);
 	_cleanup_free_ char *uuid = NULL, *name = NULL, *body = NULL;
 	_cleanup_json_ cJSON *pod = NULL;
 	struct err refusal = ERR_INIT;

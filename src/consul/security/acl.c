@@ -8,7 +8,7 @@
 #include "consul/agent/pod_command.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
-#include "consul/security/secret.h"
+#include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -236,7 +236,8 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 	_cleanup_secret_ char *body = NULL;
 
 	/* If the Secret cannot be written, the token would be lost. */
-	if (secret_change(setup->client, &setup->secret, &same, 1, true, setup->deadline_ms, err) < 0 ||
+	if (secret_patch(setup->client, MANIFEST_MANAGED_BY, &setup->secret, &same, 1, true, setup->deadline_ms, err) <
+	        0 ||
 	    lease_check(&setup->progress.lease, err) < 0)
 		return -1;
 	if (setup->management)
@@ -315,7 +316,8 @@ static int store(struct acl_setup *setup, struct err *err)
 	int status;
 
 	for (int tries = 1;; tries++) {
-		status = secret_change(setup->client, &setup->secret, &change, 1, false, setup->deadline_ms, err);
+		status = secret_patch(setup->client, MANIFEST_MANAGED_BY, &setup->secret, &change, 1, false,
+		                      setup->deadline_ms, err);
 		if (status == 0 || err->kind != ERR_CONFLICT || tries == KEEP_TRIES)
 			break;
 		err_release(err);

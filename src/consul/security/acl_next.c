@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "consul/agent/access.h"
-#include "consul/security/secret.h"
+#include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

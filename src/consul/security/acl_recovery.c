@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "consul/model/labels.h"
-#include "consul/security/secret.h"
+#include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/random.h"
@@ -74,7 +74,7 @@ static int add_agent_file(struct kube_client *client, cJSON **secret, int64_t de
 	change.text = wanted = text ? acl_agent_text_1_11(text) : NULL;
 	if (!wanted || str_equal(wanted, present))
 		return 0;
-	return secret_change(client, secret, &change, 1, false, deadline_ms, err);
+	return secret_patch(client, MANIFEST_MANAGED_BY, secret, &change, 1, false, deadline_ms, err);
 }
 
 int acl_add_agent_file(struct kube_client *client, const char *namespace_name, const char *set_name,
@@ -98,7 +98,8 @@ static int change_kept(struct acl_setup *setup, const char *recovery, struct err
 
 	if (lease_check(&setup->progress.lease, err) < 0)
 		return -1;
-	return secret_change(setup->client, &setup->secret, &change, 1, false, setup->deadline_ms, err);
+	return secret_patch(setup->client, MANIFEST_MANAGED_BY, &setup->secret, &change, 1, false, setup->deadline_ms,
+	                    err);
 }
 
 /* Both files of the servers. */
@@ -109,8 +110,8 @@ static int change_served(struct acl_setup *setup, const char *agent, const char 
 
 	if (lease_check(&setup->progress.lease, err) < 0)
 		return -1;
-	return secret_change(setup->client, &setup->servers, changes, ARRAY_SIZE(changes), false, setup->deadline_ms,
-	                     err);
+	return secret_patch(setup->client, MANIFEST_MANAGED_BY, &setup->servers, changes, ARRAY_SIZE(changes), false,
+	                    setup->deadline_ms, err);
 }
 
 /*

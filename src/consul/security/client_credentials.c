@@ -5,7 +5,8 @@
 #include "acl_setup.h"
 #include "consul/model/certificate.h"
 #include "consul/model/labels.h"
-#include "consul/security/secret.h"
+#include "kube/objects/secret.h"
+#include "kube/rest/resource.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/random.h"
@@ -43,7 +44,7 @@ static int create_secret(struct making *making, struct err *err)
 	    "apiVersion", json_string("v1"), "kind", json_string("Secret"), "metadata",
 	    manifest_metadata_of(state->namespace_name, state->set.name, kinds[making->request->kind].suffix), "type",
 	    json_string("Opaque"), NULL);
-	_cleanup_free_ char *collection = kube_path("/api/v1", state->namespace_name, "secrets", NULL);
+	_cleanup_free_ char *collection = kube_list_path(KUBE_SECRETS, state->namespace_name, NULL);
 	_cleanup_free_ char *path = xasprintf("%s?fieldManager=" MANIFEST_MANAGED_BY, collection);
 	_cleanup_free_ char *body = json_text(secret);
 	struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
@@ -71,7 +72,8 @@ static int read_secret(struct making *making, struct err *err)
 
 static int change(struct making *making, const struct secret_change *changes, size_t count, struct err *err)
 {
-	return secret_change(making->client, &making->secret, changes, count, false, making->deadline_ms, err);
+	return secret_patch(making->client, MANIFEST_MANAGED_BY, &making->secret, changes, count, false,
+	                    making->deadline_ms, err);
 }
 
 /* ------------------------------------------------------------------------------------------- the token */

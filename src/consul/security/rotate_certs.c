@@ -8,7 +8,7 @@
 #include "consul/model/certificate.h"
 #include "consul/model/labels.h"
 #include "consul/security/ca.h"
-#include "consul/security/secret.h"
+#include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
 #include "rotate_certs_next.h"
 #include "util/clock.h"
@@ -578,7 +578,7 @@ static int ops_read(void *context, struct renew_state *ret_state, struct err *er
 static int change_secret(const struct kube_ops *ops, cJSON **secret, const struct secret_change *changes, size_t count,
                          struct err *err)
 {
-	if (secret_change(ops->client, secret, changes, count, false, in_ms(REQUEST_MS), err) == 0)
+	if (secret_patch(ops->client, MANIFEST_MANAGED_BY, secret, changes, count, false, in_ms(REQUEST_MS), err) == 0)
 		return 0;
 	if (err->kind == ERR_CONFLICT)
 		err_hint(err, "another user changes it at the same time; wait until that is done, then run this again");

@@ -8,7 +8,7 @@
 #include "consul/agent/http.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
-#include "consul/security/secret.h"
+#include "kube/objects/secret.h"
 #include "rotate_gossip_key_checks.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -327,8 +327,8 @@ static int change_secret(struct rotation *rotation, const struct secret_change *
 {
 	if (lease_check(&rotation->progress->lease, err) < 0)
 		return -1;
-	if (secret_change(rotation->client, &rotation->secret, changes, count, false,
-	                  clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0) {
+	if (secret_patch(rotation->client, MANIFEST_MANAGED_BY, &rotation->secret, changes, count, false,
+	                 clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0) {
 		if (err->kind == ERR_CONFLICT)
 			err_hint(
 			    err,

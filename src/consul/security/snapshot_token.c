@@ -3,7 +3,7 @@
 #include "acl_setup.h"
 #include "consul/agent/http.h"
 #include "consul/model/labels.h"
-#include "consul/security/secret.h"
+#include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
