@@ -80,8 +80,6 @@ struct command {
 	bool passes_operands;                 /* to another program: what follows the first operand is none of our options */
 	enum complete operand;                /* what kind of thing each of them is */
 	const char *const *operand_choices;   /* those there are, ended by NULL; NULL: not listed */
-	const char *description;      /* paragraphs; NULL: the summary */
-	const char *examples;         /* lines: "# comment" and command, an empty line between two examples */
 	const struct option *options; /* its own table; NULL: none */
 	size_t options_size;          /* of the struct the table fills; it starts as zeros */
 

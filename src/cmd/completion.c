@@ -233,18 +233,5 @@ const struct command cmd_completion = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.operand_choices = action_choices,
-	.description =
-	    "kubectl completes the words after `kubectl consul` with the program " COMPLETE_FILE_NAME
-	    ". install creates this name, a link to this program in the same directory; uninstall removes it.\n\n"
-	    "This needs kubectl 1.26 or newer, and kubectl's own completion in your shell (see kubectl completion "
-	    "--help). Names of namespaces and servers come from the API server, within a second.",
-	.examples = "# Switch it on\n"
-	            "kubectl consul completion install\n"
-	            "\n"
-	            "# What it does then\n"
-	            "kubectl consul scale <TAB>\n"
-	            "\n"
-	            "# Before the program is removed\n"
-	            "kubectl consul completion uninstall\n",
 	.run = run_completion,
 };

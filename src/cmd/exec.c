@@ -133,21 +133,6 @@ const struct command cmd_exec = {
 	.passes_operands = true,
 	.operands_min = 1,
 	.operands_max = 1000,
-	.description =
-	    "Runs `consul ARGUMENT...` in the container of a server that answers, with the address and the ACL token "
-	    "that "
-	    "it needs. Options of this program come before the first argument. Output and exit code are the command's "
-	    "own. The "
-	    "token travels over standard input: it is in no "
-	    "argument and in no audit log.\n\n"
-	    "Standard input is passed on where an argument is \"-\", or with -i, up to 16 MiB. Without --timeout the "
-	    "command runs as long as it likes; Ctrl-C stops waiting for it.",
-	.examples = "# Read and write a key\n"
-	            "kubectl consul exec -n consul -- kv put greeting hello\n"
-	            "kubectl consul exec -n consul -- kv get greeting\n"
-	            "\n"
-	            "# Standard input\n"
-	            "echo hello | kubectl consul exec -n consul -- kv put greeting -",
 	.options = exec_option_table,
 	.options_size = sizeof(struct exec_options),
 	.run = run_exec,

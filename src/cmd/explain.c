@@ -271,22 +271,6 @@ const struct command cmd_explain = {
 	.operands = "[TOPIC...]",
 	.operands_max = SIZE_MAX,
 	.operand = COMPLETE_TOPIC,
-	.description =
-	    "Show a page of the manual, explain a finding of health, or explain a word such as quorum.\n"
-	    "\n"
-	    "TOPIC is the name of a page, the code or the name of a finding, or a word. Without one, all topics "
-	    "are listed. This needs no cluster.",
-	.examples = "# List the findings, the pages of the manual and the words\n"
-	            "kubectl consul explain\n"
-	            "\n"
-	            "# How to upgrade a cluster\n"
-	            "kubectl consul explain upgrade\n"
-	            "\n"
-	            "# What a finding means, and what to do\n"
-	            "kubectl consul explain CON401\n"
-	            "\n"
-	            "# What a word means\n"
-	            "kubectl consul explain quorum\n",
 	.options = option_table,
 	.options_size = sizeof(struct explain_options),
 	.run = run_explain,

@@ -302,30 +302,6 @@ const struct command cmd_failover = {
 	.group = "Cluster",
 	.summary = "Crash a server on purpose, and measure how the cluster recovers",
 	.also = "crash kill drill",
-	.description =
-	    "A drill: kills the process of one server, without a leave, and reports with times what follows: the "
-	    "server is down, the others lose their leader and elect a new one, the server runs again, all others see "
-	    "it as alive, it votes again, and the verdict is as before. Kubernetes restarts the process; nothing else "
-	    "is changed.\n\n"
-	    "Refused if the cluster could not stand it: the other servers must be a quorum of live voters, all servers "
-	    "must agree, and no other change may be in progress. You are asked to confirm. The Lease "
-	    "NAME-kubectl-consul prevents other changes of the cluster meanwhile.\n\n"
-	    "--timeout is for each round, 2m by default; the command then names what has not happened. Kubernetes "
-	    "waits longer before each restart of the same container: not at all at first, then 10 s, 20 s, up to 5 "
-	    "minutes, until it has run for 10 minutes. So rounds that crash the same pod take longer and longer.\n\n"
-	    "Exit codes: 0 done; 1 it failed, acknowledged writes were lost (--probe), or you did not confirm; 4 "
-	    "refused by a safety rule; 124 timed out; 130 interrupted.",
-	.examples = "# Would the cluster survive the loss of its leader?\n"
-	            "kubectl consul failover -n consul --dry-run\n"
-	            "\n"
-	            "# Crash the leader, and measure how long clients notice it\n"
-	            "kubectl consul failover -n consul --probe\n"
-	            "\n"
-	            "# Crash a certain server\n"
-	            "kubectl consul failover -n consul --pod consul-1\n"
-	            "\n"
-	            "# Measure five elections, for a program\n"
-	            "kubectl consul failover -n consul --rounds 5 --yes -o json",
 	.options = failover_option_table,
 	.options_size = sizeof(struct failover_options),
 	.run = run_failover,

@@ -443,36 +443,6 @@ const struct command cmd_health = {
 	.group = "Cluster",
 	.summary = "Check every server, and say what is wrong and what to do",
 	.also = "members list get check info",
-	.description =
-	    "Asks every Consul server at the same time, and compares the answers with each other and with Kubernetes. "
-	    "The "
-	    "first line is the verdict. Then there is a row for each server, and then each problem with its cause and "
-	    "the "
-	    "command to type next.\n\n"
-	    "Exit codes: 0 HEALTHY, 3 DEGRADED (there is a leader, but something is broken), 2 CRITICAL (no leader or "
-	    "no quorum), 1 the cluster could not be checked, 124 --wait timed out, 130 interrupted. With -o nagios: 0 "
-	    "HEALTHY, 1 DEGRADED, 2 CRITICAL, 3 everything else.",
-	.examples = "# Is the cluster in the current namespace healthy?\n"
-	            "kubectl consul health\n"
-	            "\n"
-	            "# The members in another namespace, like `consul members`\n"
-	            "kubectl consul health -n consul --members\n"
-	            "\n"
-	            "# All Consul clusters that you may see\n"
-	            "kubectl consul health -A\n"
-	            "\n"
-	            "# In a script: wait until all servers are voters\n"
-	            "kubectl consul health --wait --timeout 2m\n"
-	            "\n"
-	            "# For a program\n"
-	            "kubectl consul health -o json\n"
-	            "\n"
-	            "# The servers and how far each is behind\n"
-	            "kubectl consul health -o jsonpath='{range .servers[*]}{.name} {.self.lag}{\"\\n\"}{end}'\n"
-	            "\n"
-	            "# For Nagios and similar systems; for Prometheus' textfile collector\n"
-	            "kubectl consul health -o nagios\n"
-	            "kubectl consul health -o openmetrics",
 	.options = health_option_table,
 	.options_size = sizeof(struct health_options),
 	.run = run_health,
@@ -483,8 +453,6 @@ const struct command cmd_status = {
 	.name = "status",
 	.group = "Cluster",
 	.summary = "The same as health",
-	.examples = "# Is the cluster in namespace consul healthy?\n"
-	            "kubectl consul status -n consul",
 	.options = health_option_table,
 	.options_size = sizeof(struct health_options),
 	.run = run_health,

@@ -304,14 +304,6 @@ const struct command cmd_logs = {
 	.group = "Consul",
 	.summary = "Print the logs of all servers in one stream",
 	.also = "log tail monitor stern",
-	.description =
-	    "Prints what all servers of the cluster have written, in the order of time; each line begins with the "
-	    "server's name.",
-	.examples = "# The last lines of each server, and what follows\n"
-	            "kubectl consul logs -n consul -f\n"
-	            "\n"
-	            "# Warnings and errors of the last hour\n"
-	            "kubectl consul logs -n consul --errors --since 1h",
 	.options = logs_option_table,
 	.options_size = sizeof(struct logs_options),
 	.run = run_logs,

@@ -53,24 +53,6 @@ const struct command cmd_reap = {
 	.operands = "[SERVER...]",
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_REMAINS,
-	.description =
-	    "Removes servers that are gone from gossip and raft: failed members without a pod, and raft peers without "
-	    "a pod. A failed member is made to leave (force-leave); if raft still has its peer after that, the peer is "
-	    "removed. The steps are shown first, each with the number of voters, the quorum, and the failures that the "
-	    "cluster tolerates before and after it; then you are asked for confirmation.\n\n"
-	    "A server that may come back is kept, unless you name it: its ordinal is below the number of replicas, or "
-	    "its pod exists. SERVER is the name of a pod or a Consul node, or the id or address of a raft peer; with "
-	    "names, only these servers are removed. --timeout is 5m by default.\n\n"
-	    "Exit codes: 0 done, or nothing to reap; 1 failed, or not confirmed; 4 refused by a safety rule; 124 not "
-	    "done in time; 130 interrupted.",
-	.examples = "# Show what would be removed\n"
-	            "kubectl consul reap -n consul --dry-run\n"
-	            "\n"
-	            "# Remove all servers that are gone\n"
-	            "kubectl consul reap -n consul\n"
-	            "\n"
-	            "# Remove one server by its Consul name, also from the members that have left\n"
-	            "kubectl consul reap old-server-7 -n consul --prune --yes",
 	.options = reap_option_table,
 	.options_size = sizeof(struct reap_options),
 	.run = run_reap,

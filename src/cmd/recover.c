@@ -403,26 +403,6 @@ const struct command cmd_recover = {
 	.group = "Cluster",
 	.summary = "Recover a cluster that has lost the majority of its servers",
 	.also = "repair rescue",
-	.description =
-	    "When the majority of the servers has lost its data, Consul cannot elect a leader any more. recover shows "
-	    "for each server its raft state, whether it has data, and whether it is gone for good or may return; then "
-	    "it shows what it would do. Nothing is changed without --yes.\n\n"
-	    "With --yes the remaining servers get Consul's own raft/peers.json, which names only them, and restart "
-	    "with it. The data of the server with the newest log is kept (the term of its last entry, then its index): "
-	    "data that only the lost servers had is gone. Then the other servers join, until all replicas are voters. "
-	    "The file is written by exec, which needs a shell in the image. For containers that do not run, the "
-	    "command prints what you can paste to repair them.\n\n"
-	    "Refused while there is a leader, while enough voters are alive, while a server may return with its data "
-	    "(its pod is Pending or restarts, or it was scaled away), or if newer data would be lost. In the last two "
-	    "cases --force continues, and says what it ignores. An interrupted run can be started again. Without "
-	    "--timeout, "
-	    "a copy goes on while data arrives, and each other part has 15m, and more for much data.\n\n"
-	    "Exit codes: 0 done, or shown; 1 it failed; 4 refused by a safety rule; 124 timed out; 130 interrupted.",
-	.examples = "# Show what is left, and what would be done\n"
-	            "kubectl consul recover -n consul\n"
-	            "\n"
-	            "# Save the data, then recover\n"
-	            "kubectl consul recover -n consul --snapshot before.snap --yes",
 	.options = recover_option_table,
 	.options_size = sizeof(struct recover_options),
 	.run = run_recover,

@@ -163,22 +163,6 @@ const struct command cmd_replace = {
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_SERVER,
 	.also = "wipe rebuild",
-	.description =
-	    "Deletes the PersistentVolumeClaim and the pod of a server, and waits until the server has copied all data "
-	    "from the leader and votes again. Use it for a damaged disk, or for a node that will never return. Several "
-	    "servers are replaced one at a time, the leader last. The steps are shown first; then you are asked.\n\n"
-	    "It is refused unless all other servers are healthy and are a quorum, so it needs at least three servers. "
-	    "If several servers are down, name all of them. No pod is deleted by force.\n\n"
-	    "If it is interrupted, it prints the command that continues. Without --timeout, it goes on while the "
-	    "servers make progress.",
-	.examples = "# Which steps would it take?\n"
-	            "kubectl consul replace consul-1 -n consul --dry-run\n"
-	            "\n"
-	            "# Give consul-1 a new volume, with a snapshot of the data first\n"
-	            "kubectl consul replace consul-1 -n consul --snapshot before.snap\n"
-	            "\n"
-	            "# All servers, after the claim template has changed\n"
-	            "kubectl consul replace --all -n consul",
 	.options = replace_option_table,
 	.options_size = sizeof(struct replace_options),
 	.run = run_replace,

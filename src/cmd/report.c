@@ -238,18 +238,6 @@ const struct command cmd_report = {
 	.operands = "[FILE|-]",
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
-	.description =
-	    "Saves what helps to find a fault as a tar.gz, to a file or to standard output (-): the health of the "
-	    "cluster, its objects and events, and each server's answers and logs. Without a name the file is "
-	    "consul-report-TIME.tar.gz. Nothing in the cluster is changed.\n\n"
-	    "The archive has no Secrets and none of Consul's data, and tokens and keys are hidden. What cannot be read "
-	    "is listed in its missing.txt. The exit code is 0 if the archive was saved, whatever the cluster's health. "
-	    "--timeout is 5m unless given.",
-	.examples = "# Save a report in the present directory\n"
-	            "kubectl consul report -n consul\n"
-	            "\n"
-	            "# Without logs, to a file of your choice\n"
-	            "kubectl consul report -n consul --tail 0 ticket-4711.tar.gz",
 	.options = report_option_table,
 	.options_size = sizeof(struct report_options),
 	.run = run_report,

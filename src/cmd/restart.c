@@ -140,22 +140,6 @@ const struct command cmd_restart = {
 	.operands_max = OBSERVE_SERVERS_MAX,
 	.operand = COMPLETE_SERVER,
 	.also = "rollout reboot",
-	.description =
-	    "Restarts all servers, or those that you name, one at a time, the leader last. The next server restarts "
-	    "when the one before it votes again. The steps are shown first; then you are asked. No step starts that "
-	    "could cost the quorum, or if it is known that the server would not come back.\n\n"
-	    "If a partition of the StatefulSet holds an update back (server.updatePartition of HashiCorp's chart), "
-	    "restart without POD and --older-than rolls out that update, with the version check of upgrade. If it is "
-	    "interrupted, run it again.\n\n"
-	    "Without --timeout, it goes on while the servers make progress.",
-	.examples = "# Which steps would it take?\n"
-	            "kubectl consul restart -n consul --dry-run\n"
-	            "\n"
-	            "# Restart all servers\n"
-	            "kubectl consul restart -n consul\n"
-	            "\n"
-	            "# Restart one server\n"
-	            "kubectl consul restart consul-1 -n consul",
 	.options = restart_option_table,
 	.options_size = sizeof(struct restart_options),
 	.run = run_restart,

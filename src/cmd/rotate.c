@@ -242,21 +242,6 @@ const struct command cmd_rotate = {
 	.operands_min = 1,
 	.operands_max = 3,
 	.operand_choices = rotate_choices,
-	.description =
-	    "certs renews the servers' certificate. ca changes to a new CA, or to your own, and renews the certificate "
-	    "with it. gossip-key changes the key that encrypts gossip. No server restarts. To continue an interrupted "
-	    "run, run the same command again.\n\n"
-	    "While `rotate ca` runs, clients outside the cluster need the new CA certificate before the second of its "
-	    "three steps: interrupt it after the first one, update the clients, and run it again.\n\n"
-	    "Exit codes as of deploy. --timeout is 15m unless given.",
-	.examples = "# Renew the servers' certificate\n"
-	            "kubectl consul rotate certs -n consul\n"
-	            "\n"
-	            "# Change to your own CA\n"
-	            "kubectl consul rotate ca -n consul --tls-ca-cert ca.pem --tls-ca-key ca-key.pem\n"
-	            "\n"
-	            "# Change the gossip key\n"
-	            "kubectl consul rotate gossip-key -n consul",
 	.options = rotate_option_table,
 	.options_size = sizeof(struct rotation),
 	.run = run_rotate,

@@ -99,30 +99,6 @@ const struct command cmd_scale = {
 	.operands = "N",
 	.operands_max = 1,
 	.operand = COMPLETE_SIZE,
-	.description =
-	    "Changes the number of servers to N, one server at a time. The steps are shown first, each with the number "
-	    "of voters, the quorum, and the failures that the cluster tolerates before and after it; then you are "
-	    "asked for confirmation.\n\n"
-	    "Scaling up, the next server starts when the one before is a voter without lag. Scaling down, the server "
-	    "with the highest ordinal leaves first; a leader hands over its leadership before that. No step starts "
-	    "that could cost the quorum, or while the servers disagree about the leader: the command is refused, with "
-	    "the reason.\n\n"
-	    "If a run is interrupted, start it again: it continues from the current state of the cluster. Only one run "
-	    "at a time can change a cluster (Lease NAME-kubectl-consul). Without --timeout, it goes on while the "
-	    "servers make progress.\n\n"
-	    "Exit codes: 0 done, or nothing to do; 1 failed, or not confirmed; 4 refused by a safety rule; 124 not "
-	    "done in time; 130 interrupted.",
-	.examples = "# Show the steps only\n"
-	            "kubectl consul scale 5 -n consul --dry-run\n"
-	            "\n"
-	            "# Scale to five servers\n"
-	            "kubectl consul scale 5 -n consul\n"
-	            "\n"
-	            "# In a script, with a snapshot of the data first\n"
-	            "kubectl consul scale 3 -n consul --yes --snapshot before.snap\n"
-	            "\n"
-	            "# Scale to one server, and delete the data of the others\n"
-	            "kubectl consul scale 1 -n consul --force --delete-claims",
 	.options = scale_option_table,
 	.options_size = sizeof(struct scale_options),
 	.run = run_scale,

@@ -76,14 +76,6 @@ const struct command cmd_shell = {
 	.group = "Consul",
 	.summary = "Open a shell in a server",
 	.also = "sh bash attach",
-	.description =
-	    "Opens a shell in the container of a server that answers. The consul command works there at once: it "
-	    "has the address and the ACL token that it needs. Needs a shell in the image, which Consul's own have.",
-	.examples = "# A shell in the leader\n"
-	            "kubectl consul shell -n consul\n"
-	            "\n"
-	            "# In a server of your choice\n"
-	            "kubectl consul shell -n consul --pod consul-2",
 	.options = shell_option_table,
 	.options_size = sizeof(struct shell_options),
 	.run = run_shell,

@@ -16,11 +16,5 @@ const struct command cmd_snapshot = {
 	.summary = "Save, inspect, restore and schedule snapshots",
 	.also = "backup save restore dump export import",
 	.operands = "COMMAND",
-	.description =
-	    "A snapshot has all of Consul's data: keys, services, sessions, ACL tokens and more. It contains every "
-	    "secret of the cluster.",
-	.examples = "# Save a snapshot, and restore it\n"
-	            "kubectl consul snapshot save -n consul consul.snap\n"
-	            "kubectl consul snapshot restore -n consul consul.snap",
 	.run = run_snapshot,
 };

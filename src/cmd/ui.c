@@ -242,17 +242,6 @@ const struct command cmd_ui = {
 	.group = "Consul",
 	.summary = "Open Consul's web interface in the browser",
 	.also = "web browser dashboard port-forward",
-	.description =
-	    "Opens a port at 127.0.0.1 that leads to the web interface of a server, and shows it in the browser. What "
-	    "goes through it is encrypted by the connection to the API server. Where the cluster's ACL token is in the "
-	    "Secret that `deploy` made, a terminal shows it, ready to be pasted into \"Log in\". When the server "
-	    "restarts, another one is used.\n\n"
-	    "Ctrl-C ends it.",
-	.examples = "# Open the web interface\n"
-	            "kubectl consul ui -n consul\n"
-	            "\n"
-	            "# Only the address, at a port of your choice\n"
-	            "kubectl consul ui -n consul --no-browser --port 8500",
 	.options = ui_option_table,
 	.options_size = sizeof(struct ui_options),
 	.run = run_ui,

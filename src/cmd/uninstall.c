@@ -561,16 +561,6 @@ const struct command cmd_uninstall = {
 	.group = "Cluster",
 	.summary = "Delete a cluster that deploy made",
 	.also = "delete remove destroy undeploy",
-	.description = "Deletes the StatefulSet and everything else that `deploy` made. The servers' data, the record "
-	               "of their settings and the Secrets stay: a later `deploy` of the same name brings the cluster "
-	               "back as it was. --delete-data and --delete-keys delete them, too. What is deleted and what is "
-	               "kept is shown first; then you are asked.\n\n"
-	               "--timeout is 5m unless given; the time for --snapshot does not count then.",
-	.examples = "# What would be deleted, and what is kept?\n"
-	            "kubectl consul uninstall -n consul --dry-run\n"
-	            "\n"
-	            "# Delete everything, with a last copy of the data\n"
-	            "kubectl consul uninstall -n consul --delete-data --delete-keys --snapshot last.snap",
 	.options = uninstall_option_table,
 	.options_size = sizeof(struct uninstall_options),
 	.run = run_uninstall,

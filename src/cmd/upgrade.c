@@ -194,25 +194,6 @@ const struct command cmd_upgrade = {
 	.also = "update rollback downgrade",
 	.operands = "[VERSION]",
 	.operands_max = 1,
-	.description =
-	    "Replaces the servers one at a time, the leader last, under the safety rules of `kubectl consul scale`. "
-	    "VERSION is a version (1.21) in the repository of the present image, or a whole image. Without it the "
-	    "command shows the present version, and the way to the default of this program.\n\n"
-	    "Consul can be upgraded by at most two minor versions at a time (1.12 to 1.14), and cannot be downgraded. "
-	    "Other versions are refused with the next step; --via-versions takes all steps. If a server does not start "
-	    "again, the upgrade stops, and says why. To continue an interrupted run, run the same command again.\n\n"
-	    "If Helm, Argo CD or Flux made the cluster, the command changes nothing, and prints the owner's way.\n\n"
-	    "Exit codes as of deploy. Without --timeout, it goes on while the servers make progress.",
-	.examples = "# The present version, and the way to the default\n"
-	            "kubectl consul upgrade -n consul\n"
-	            "\n"
-	            "# Show what would change, do it, go back\n"
-	            "kubectl consul upgrade 2.1.0 -n consul --diff\n"
-	            "kubectl consul upgrade 2.1.0 -n consul\n"
-	            "kubectl consul upgrade --rollback -n consul\n"
-	            "\n"
-	            "# From an old version, through all versions between\n"
-	            "kubectl consul upgrade 2.1.0 -n consul --via-versions",
 	.options = upgrade_option_table,
 	.options_size = sizeof(struct deploy_options),
 	.run = run_upgrade,

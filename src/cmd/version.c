@@ -99,11 +99,6 @@ const struct command cmd_version = {
 	.name = "version",
 	.group = "Other Commands",
 	.summary = "Print the version of this program",
-	.examples = "# Print the version\n"
-	            "kubectl consul version\n"
-	            "\n"
-	            "# For a script\n"
-	            "kubectl consul version -o json\n",
 	.options = option_table,
 	.options_size = sizeof(struct version_options),
 	.run = run_version,

@@ -24,7 +24,7 @@ BUDGET = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "spec": {"ma
 COMPOSED = ("manual_repair.c", "role.c")
 
 # The help of an option explains in general, and no run fills it in; so do the entries of the manual's reference.
-HELP = re.compile(r"\.(?:help|description|examples) =\s*$")
+HELP = re.compile(r"\.help =\s*$")
 
 # Words in capitals that stand for the reader's own.
 PLACEHOLDERS = re.compile(r"\b(?:OTHER-)?(NAMESPACE|CONTAINER|POD|NODE|CLAIM|USER|NAME|IMAGE)\b")

@@ -239,15 +239,6 @@ const struct command cmd_snapshot_fetch = {
 	.operands = "[FILE|-]",
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
-	.description =
-	    "Copies the newest snapshot that `snapshot schedule` has saved from its claim to a file on your machine, "
-	    "or "
-	    "to standard output (-), and checks it. No Consul server is needed: a pod mounts the claim for that time. "
-	    "Without a name the file has the one that it has in the claim.\n\n"
-	    "Without --timeout, it waits 5m for the pod, and goes on while data arrives.",
-	.examples = "# The servers have lost their data: restore the last snapshot\n"
-	            "kubectl consul snapshot fetch -n consul consul.snap\n"
-	            "kubectl consul snapshot restore -n consul consul.snap",
 	.options = fetch_option_table,
 	.options_size = sizeof(struct fetch_options),
 	.run = run_fetch,

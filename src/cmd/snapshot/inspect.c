@@ -62,12 +62,6 @@ const struct command cmd_snapshot_inspect = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
-	.description = "Reads a snapshot and compares its checksums. Shows when it was saved, its index in raft's log, "
-	               "and how many "
-	               "keys, services, ACL tokens and so on it has; no values. A damaged file is an error. This needs "
-	               "no cluster.",
-	.examples = "# Is it complete, and how old?\n"
-	            "kubectl consul snapshot inspect consul.snap",
 	.options = inspect_option_table,
 	.options_size = sizeof(struct inspect_options),
 	.run = run_inspect,

@@ -287,22 +287,6 @@ const struct command cmd_snapshot_restore = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
-	.description = "Replaces all data of the cluster by that of a snapshot, also of another cluster. First shows "
-	               "what the cluster and "
-	               "the file have; then you are asked. The cluster needs a leader, and the file goes through a "
-	               "tunnel (pods/portforward), also with --via exec. If a run is interrupted, run it again.\n\n"
-	               "ACL tokens are those of the snapshot afterwards. If it does not know the tokens in the Secrets "
-	               "that `deploy` "
-	               "made, they are created again; the others stay. Gossip key and certificates are not in a "
-	               "snapshot, and do not "
-	               "change.\n\n"
-	               "Exit codes as of health. Without --timeout, it goes on while data is sent; then Consul has 15m "
-	               "to load it, and more for a large file.",
-	.examples = "# What would be replaced?\n"
-	            "kubectl consul snapshot restore -n consul consul.snap --dry-run\n"
-	            "\n"
-	            "# Restore it, with a copy of the present data\n"
-	            "kubectl consul snapshot restore -n consul consul.snap --snapshot before.snap",
 	.options = restore_option_table,
 	.options_size = sizeof(struct restore_options),
 	.run = run_restore,

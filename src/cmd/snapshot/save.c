@@ -117,19 +117,6 @@ const struct command cmd_snapshot_save = {
 	.operands = "[FILE|-]",
 	.operands_max = 1,
 	.operand = COMPLETE_FILE,
-	.description = "Saves all data of the cluster to a file on your machine, or to standard output (-). Without a "
-	               "name the file is "
-	               "CLUSTER-TIME.snap. It gets its name when it is complete and was checked; an interrupted run "
-	               "leaves no file. "
-	               "An existing file is replaced only with --overwrite.\n\n"
-	               "The file contains every secret of the cluster: only you may read it. With ACLs a management "
-	               "token is needed. "
-	               "Without --timeout, it waits 15m for Consul, and goes on while data arrives.",
-	.examples = "# To a file\n"
-	            "kubectl consul snapshot save -n consul consul.snap\n"
-	            "\n"
-	            "# To standard output\n"
-	            "kubectl consul snapshot save -n consul - >copy.snap",
 	.options = save_option_table,
 	.options_size = sizeof(struct save_options),
 	.run = run_save,

@@ -373,23 +373,6 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 const struct command cmd_snapshot_schedule = {
 	.name = "snapshot schedule",
 	.summary = "Save snapshots regularly, to a claim",
-	.description =
-	    "Makes a CronJob that saves a snapshot to a PersistentVolumeClaim and keeps the newest ones. Run it again "
-	    "to change "
-	    "the schedule: what you do not give stays as it is. `health` tells the age of the last snapshot, and warns "
-	    "when it "
-	    "is too old.\n\n"
-	    "It works with clusters that `deploy` made. With ACLs the job has its own token, which may only read "
-	    "and write "
-	    "ACLs and snapshots. `uninstall` removes the schedule; the snapshots go only with --delete-data.",
-	.examples = "# Each day at 3:00, and keep a week\n"
-	            "kubectl consul snapshot schedule -n consul\n"
-	            "\n"
-	            "# Each hour, and keep two days\n"
-	            "kubectl consul snapshot schedule -n consul --schedule '0 * * * *' --keep 48\n"
-	            "\n"
-	            "# When was the last one saved?\n"
-	            "kubectl consul snapshot schedule -n consul --show",
 	.options = schedule_option_table,
 	.options_size = sizeof(struct schedule_options),
 	.run = run_schedule,
