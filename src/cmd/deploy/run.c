@@ -134,6 +134,7 @@ static int show(struct deploy_run *run, struct deploy_plan *plan, bool restarts,
 	deploy_print_upgrade_path(run);
 	if (deploy_apply(run, plan, false, err) < 0)
 		return -1;
+	deploy_warn(run, &run->unchecked);
 	if (restarts && deploy_show_steps(run, err) < 0)
 		return -1;
 	return deploy_scale(run, plan, err);
@@ -268,6 +269,7 @@ static int refuse_next_round(struct err *err)
 static int finish(struct deploy_run *run, struct deploy_plan *plan, bool rolled, bool *ret_again, int *ret_exit_code,
                   struct err *err)
 {
+	deploy_warn(run, &run->unchecked);
 	if (plan->former.adopts) {
 		run->warned = false; /* the next plan is the first with the user's options */
 		*ret_again = true;
@@ -469,6 +471,7 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 	strv_release(&run.steps);
 	strv_release(&run.agreed);
 	strv_release(&run.validated);
+	strv_release(&run.unchecked);
 	deploy_inputs_release(&run.inputs);
 	return status;
 }

@@ -52,6 +52,7 @@ struct deploy_run {
 	bool volumes_done;        /* the servers have them */
 	bool volumes_agreed;      /* the user wants the volumes to change */
 	struct strv validated;    /* images and settings that Consul has accepted */
+	struct strv unchecked;    /* what the preflight could not check, if no plan shows that */
 	bool told_acls;           /* the steps of a change of ACLs were printed */
 	bool told_record;         /* that the record cannot be written */
 };
@@ -115,6 +116,9 @@ int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, boo
 
 /* The last line of --preflight, when everything was checked. */
 void deploy_print_no_problem(const struct deploy_run *run);
+
+/* Prints each line as a warning, and empties the list. */
+void deploy_warn(const struct deploy_run *run, struct strv *lines);
 
 /* --------------------------------------------------------------- values.c: what users have set */
 

@@ -142,6 +142,13 @@ static int refuse(size_t problems, struct err *err)
 	return err_set(err, ERR_REFUSED, "%zu problem%s found; nothing was changed", problems, PLURAL(problems));
 }
 
+void deploy_warn(const struct deploy_run *run, struct strv *lines)
+{
+	for (size_t i = 0; i < lines->count; i++)
+		cmd_notify(run->context, "Warning: %s", lines->items[i]);
+	strv_release(lines);
+}
+
 /* Follows the plan as far as it goes. Other refusals than rule 8 may pass, and are left to the run. */
 static int check_goal(const struct deploy_run *run, struct cluster_state *state, const struct goal *goal,
                       struct err *err)
@@ -154,8 +161,7 @@ static int check_goal(const struct deploy_run *run, struct cluster_state *state,
 	/* A real run has them in its plan. */
 	if (options->mode == DEPLOY_PREFLIGHT || options->dry_run != CMD_DRY_RUN_NONE)
 		start_guard_notes(state, goal, &notes);
-	for (size_t i = 0; i < notes.count; i++)
-		cmd_notify(run->context, "Warning: %s", notes.items[i]);
+	deploy_warn(run, &notes);
 	plan_forward(state, goal, &steps, &last);
 	return last.kind == PLAN_REFUSE && last.rule == RULE_COMES_BACK ? decision_refusal(&last, err) : 0;
 }
@@ -216,6 +222,7 @@ int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, boo
 		.rejoin_age_max_s = plan->rejoin_age_max_s,
 	};
 	_cleanup_buf_ struct buf screen = BUF_TEXT;
+	bool has_plan = plan->exists && !plan->blind && options->files.count == 0;
 	size_t problems;
 	int status = preflight(run->cluster->client, &request, deploy_deadline_ms(run), &found, err);
 
@@ -227,8 +234,10 @@ int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, boo
 		fflush(context->output);
 		status = problems >= at_least ? refuse(problems, err) : 0;
 	}
+	if (!has_plan)
+		start_blockers_unchecked(&found.start, NULL, &run->unchecked);
 	preflight_release(&found);
-	if (status < 0 || !plan->exists || plan->blind || options->files.count > 0 || run->upgrade.refusal)
+	if (status < 0 || !has_plan || run->upgrade.refusal)
 		return status;
 	return check_comeback(run, plan, restarts, err);
 }

@@ -3,6 +3,7 @@
 
 #include "cmd/common/confirm.h"
 #include "consul/deploy/record_configmap.h"
+#include "consul/plan/start_guard.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/poller.h"
 #include "consul/run/reconcile.h"
@@ -70,10 +71,10 @@ static void notify_plan(struct deploy_run *run, const struct deploy_volumes *vol
 	run->told_volumes = true;
 }
 
-/* The engine's refusal, before the template has changed. */
+/* The engine's refusal, and what could not be checked, before the template has changed. */
 static int check_replacing(struct deploy_run *run, const struct deploy_volumes *volumes, struct err *err)
 {
-	_cleanup_strv_ struct strv uids = STRV_INIT;
+	_cleanup_strv_ struct strv uids = STRV_INIT, notes = STRV_INIT;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_(steps_release) struct steps steps = STEPS_INIT;
 	_cleanup_(decision_release) struct decision last = DECISION_INIT;
@@ -82,9 +83,12 @@ static int check_replacing(struct deploy_run *run, const struct deploy_volumes *
 	struct cluster_ops ops;
 
 	goal.unchecked = run->options->skip_preflight;
+	goal.new_volumes = &volumes->state.blockers;
 	ops_kube(run->cluster, &ops);
 	if (reconcile_preview(&ops, &options, &state, err) < 0)
 		return -1;
+	start_guard_notes(&state, &goal, &notes);
+	deploy_warn(run, &notes);
 	plan_forward(&state, &goal, &steps, &last);
 	return last.kind == PLAN_REFUSE ? decision_refusal(&last, err) : 0;
 }

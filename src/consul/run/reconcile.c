@@ -636,9 +636,9 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 		*decision = (struct decision){ .kind = DECISION_WAIT, .text = xstrdup(failure.message) };
 		return 0;
 	}
-	if (seen->blockers.failed.count > 0) {
+	for (size_t i = 0; i < seen->blockers.failed.count; i++) {
 		_cleanup_free_ char *text =
-		    xasprintf("not fully checked whether the next pod can start: %s", seen->blockers.failed.items[0]);
+		    xasprintf("not fully checked whether the next pod can start: %s", seen->blockers.failed.items[i]);
 
 		notify(run, RECONCILE_NOTE, text);
 	}
