@@ -21,7 +21,7 @@ MARKS = {
 BUDGET = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "spec": {"maxUnavailable": 1}}
 
 # Their texts are put together while the program runs: stories.py has it print them.
-COMPOSED = ("manual_repair.c", "role.c")
+COMPOSED = ("manual_repair.c", "rbac.c")
 
 # The help of an option explains in general, and no run fills it in; so do the entries of the manual's reference.
 HELP = re.compile(r"\.help =\s*$")
