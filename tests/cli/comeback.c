@@ -167,6 +167,16 @@ static const struct {
 	    DENY("GET", "*/persistentvolumes/pv-0", 400, "no volumes today") },
 	  0,
 	  "cannot get persistentvolumes" },
+	{ DRY("replace", "consul-1"),
+	  NULL,
+	  { CLAIM, DENY("GET", "*/storageclasses", 403, "no") },
+	  0,
+	  "no permission to list storageclasses" },
+	{ DRY("replace", "consul-1"),
+	  NULL,
+	  { CLAIM, CLASSES(MANUAL_CLASS), DENY("GET", "/api/v1/persistentvolumes", 403, "no") },
+	  0,
+	  "no permission to list persistentvolumes" },
 
 	/* new volumes */
 	{ DRY("replace", "consul-1"), NULL, { CLAIM, CLASSES("") }, 4, "there is no default StorageClass" },
