@@ -5,7 +5,6 @@
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
 #include "consul/agent/http.h"
-#include "consul/agent/query_transport.h"
 #include "consul/model/permission_error.h"
 #include "consul/model/ports.h"
 #include "kube/stream/local_port.h"

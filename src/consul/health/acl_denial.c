@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "consul/agent/access.h"
-#include "consul/agent/permission_error.h"
+#include "consul/model/access.h"
+#include "consul/model/permission_error.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"

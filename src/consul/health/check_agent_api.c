@@ -1,8 +1,8 @@
 /* Findings 2xx: how asking the servers went, each failure with its own fix. */
-#include "consul/agent/exec_error.h"
-#include "consul/agent/permission_error.h"
 #include "consul/health/acl_denial.h"
 #include "consul/health/remedy.h"
+#include "consul/model/exec_error.h"
+#include "consul/model/permission_error.h"
 #include "kube/rest/status.h"
 
 #include <inttypes.h>
@@ -218,7 +218,7 @@ static void check_acl_denied(struct diagnosis *diagnosis)
 	remedy_acl(diagnosis, via, finding);
 }
 
-/* By exec, the consul command uses the server's own certificate (consul/agent/query_transport.h). */
+/* By exec, the consul command uses the server's own certificate (agent_cli_environment). */
 static void check_client_certificate(struct diagnosis *diagnosis)
 {
 	const struct err *err;

@@ -4,7 +4,7 @@
 #include "consul/health/symptoms.h"
 #include "consul/model/claim_age.h"
 #include "consul/model/data_too_new.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/model/not_ready_reason.h"
 
 #include <inttypes.h>
 

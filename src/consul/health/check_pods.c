@@ -3,7 +3,7 @@
 #include "consul/health/remedy.h"
 #include "consul/model/data_too_new.h"
 #include "consul/model/log_patterns.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/model/not_ready_reason.h"
 
 #include <inttypes.h>
 

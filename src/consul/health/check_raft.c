@@ -4,10 +4,10 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#include "consul/agent/permission_error.h"
 #include "consul/health/acl_denial.h"
 #include "consul/health/remedy.h"
 #include "consul/model/parse.h"
+#include "consul/model/permission_error.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"

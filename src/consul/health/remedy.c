@@ -2,12 +2,13 @@
 
 #include <inttypes.h>
 
-#include "consul/agent/permission_error.h"
-#include "consul/agent/query_transport.h"
 #include "consul/health/acl_denial.h"
 #include "consul/health/snapshot_advice.h"
+#include "consul/model/access.h"
+#include "consul/model/agent_settings.h"
 #include "consul/model/data_too_new.h"
 #include "consul/model/owner_advice.h"
+#include "consul/model/permission_error.h"
 #include "consul/observe/data_dir.h"
 #include "util/buf.h"
 #include "util/format.h"

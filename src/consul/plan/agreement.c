@@ -1,11 +1,11 @@
 /* Whether the servers agree, and whether another change is in progress. */
 #include <inttypes.h>
 
-#include "consul/agent/permission_error.h"
 #include "consul/health/acl_denial.h"
 #include "consul/model/labels.h"
+#include "consul/model/not_ready_reason.h"
 #include "consul/model/parse.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/model/permission_error.h"
 #include "consul/plan/planner.h"
 #include "util/format.h"
 #include "util/mem.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "consul/model/leave_on_terminate.h"
+#include "consul/model/not_ready_reason.h"
 #include "consul/model/parse.h"
-#include "consul/observe/not_ready_reason.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "consul/model/data_volume.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/model/not_ready_reason.h"
 #include "consul/plan/data_guard.h"
 #include "consul/plan/planner.h"
 #include "consul/plan/start_guard.h"

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/model/data_volume.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/model/not_ready_reason.h"
 #include "consul/plan/planner.h"
 #include "util/format.h"
 #include "util/mem.h"

@@ -4,7 +4,7 @@
 
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/model/not_ready_reason.h"
 #include "consul/plan/start_guard.h"
 #include "consul/run/poller.h"
 #include "planner.h"

@@ -4,8 +4,8 @@
 #include "consul/model/claim_age.h"
 #include "consul/model/data_too_new.h"
 #include "consul/model/log_patterns.h"
+#include "consul/model/not_ready_reason.h"
 #include "consul/model/parse.h"
-#include "consul/observe/not_ready_reason.h"
 #include "planner.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -32,14 +32,9 @@ static bool reports_data(const struct agent_view *view)
 	return (view->peers_known && view->peer_count > 0) || (view->self_known && view->self.last_log_index > 0);
 }
 
-bool recovery_is_running(const struct server *server)
-{
-	return server->has_pod && server->container && server->container->running && !server->pod.deleting;
-}
-
 static bool reports_itself(const struct server *server)
 {
-	return recovery_is_running(server) && (server->view.self_known || server->view.peers_known);
+	return server_is_running(server) && (server->view.self_known || server->view.peers_known);
 }
 
 static const struct data_dir *data_dir_of(const struct recovery_planner *planner, const struct server *server)
@@ -367,11 +362,11 @@ static void classify_server(struct recovery_planner *planner, const struct serve
 {
 	_cleanup_buf_ struct buf why = BUF_TEXT;
 	struct recovery_server *row;
-	const char *id = reports_itself(server) || recovery_is_running(server) ? recovery_id(planner, server) : NULL;
+	const char *id = reports_itself(server) || server_is_running(server) ? recovery_id(planner, server) : NULL;
 	const struct peer *peer = recovery_peer(planner->peers, id);
-	enum recovery_role role = reports_itself(server)        ? judge_speaker(planner, server, &why)
-	                          : recovery_is_running(server) ? judge_silent(planner, server, &why)
-	                                                        : judge_absent(planner, server, &why);
+	enum recovery_role role = reports_itself(server)      ? judge_speaker(planner, server, &why)
+	                          : server_is_running(server) ? judge_silent(planner, server, &why)
+	                                                      : judge_absent(planner, server, &why);
 
 	row = recovery_add(planner, role, server->name);
 	row->server = server;

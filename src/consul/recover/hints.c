@@ -1,11 +1,11 @@
 /* Hints and notes. */
 #include <inttypes.h>
 
-#include "consul/agent/permission_error.h"
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
 #include "consul/model/data_volume.h"
-#include "consul/observe/not_ready_reason.h"
+#include "consul/model/not_ready_reason.h"
+#include "consul/model/permission_error.h"
 #include "consul/run/progress.h"
 #include "planner.h"
 #include "util/format.h"
@@ -119,7 +119,7 @@ static void hint_come_back(struct recovery_planner *planner, const struct recove
 	_cleanup_free_ char *watch = printed_command(cluster_state_target(planner->state), "health --watch");
 	_cleanup_free_ char *recover = printed_command(cluster_state_target(planner->state), "recover");
 
-	if (row->server && recovery_is_running(row->server) && permission_error_first(&row->server->view))
+	if (row->server && server_is_running(row->server) && permission_error_first(&row->server->view))
 		add_hint(planner, xasprintf("find out what the ACL token lacks: %s", health));
 	else
 		add_hint(planner,

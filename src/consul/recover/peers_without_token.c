@@ -10,7 +10,7 @@
 
 static bool reports_only_status(const struct server *server)
 {
-	return recovery_is_running(server) && server->view.status.known && !server->view.peers_known;
+	return server_is_running(server) && server->view.status.known && !server->view.peers_known;
 }
 
 static bool is_nameless(const struct peer *peer)

@@ -58,9 +58,6 @@ const char *recovery_id(const struct recovery_planner *planner, const struct ser
 /* The peers of view have all ids of other's. */
 bool recovery_has_ids(const struct agent_view *view, const struct agent_view *other);
 
-/* Its container runs, and its pod is not being deleted. */
-bool recovery_is_running(const struct server *server);
-
 /* The peer of this id; NULL: there is none, or no id. */
 const struct peer *recovery_peer(const struct agent_view *view, const char *id);
 

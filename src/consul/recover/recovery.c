@@ -106,7 +106,7 @@ static bool share_an_id(const struct agent_view *a, const struct agent_view *b)
 
 static bool has_peers(const struct server *server)
 {
-	return recovery_is_running(server) && server->view.peers_known && server->view.peer_count > 0;
+	return server_is_running(server) && server->view.peers_known && server->view.peer_count > 0;
 }
 
 /* The server, and those that have raft peers in common with it. */
@@ -168,7 +168,7 @@ static bool refuse_without_data(struct recovery_planner *planner)
 		const struct recovery_server *row = &recovery->servers[i];
 
 		strv_addf(&places, "%s: %s", row->name, row->why);
-		nobody_told = nobody_told && row->role == ROLE_RETURNS && recovery_is_running(row->server);
+		nobody_told = nobody_told && row->role == ROLE_RETURNS && server_is_running(row->server);
 		all_empty = all_empty && row->role == ROLE_EMPTY;
 		if (row->role == ROLE_RETURNS)
 			recovery_hint_return(planner, row);
@@ -475,7 +475,7 @@ static const struct server *find_led(const struct cluster_state *state)
 	for (size_t i = 0; i < state->server_count; i++) {
 		const struct self *self = &state->servers[i].view.self;
 
-		if (!recovery_is_running(&state->servers[i]))
+		if (!server_is_running(&state->servers[i]))
 			continue;
 		if (state->servers[i].view.status.leader_address)
 			return &state->servers[i];
@@ -506,7 +506,7 @@ static bool differs(const struct recovery_planner *planner, const struct server 
 	const struct data_dir *dir = &planner->dirs[server - planner->state->servers];
 
 	return leader && leader->view.self_known && dir->known && dir->writable && leader->view.peers_known &&
-	       server != leader && recovery_is_running(server) && view->self_known && view->peers_known &&
+	       server != leader && server_is_running(server) && view->self_known && view->peers_known &&
 	       view->self.last_log_term == leader->view.self.last_log_term &&
 	       recovery_peer(&leader->view, recovery_id(planner, server)) &&
 	       !(recovery_has_ids(view, &leader->view) && recovery_has_ids(&leader->view, view));
@@ -537,7 +537,7 @@ static bool stands_without(const struct recovery_planner *planner, const struct 
 		const struct server *server = &state->servers[i];
 		const struct peer *peer = recovery_peer(view, recovery_id(planner, server));
 
-		stay += peer && peer->voter && recovery_is_running(server) && server->view.self_known &&
+		stay += peer && peer->voter && server_is_running(server) && server->view.self_known &&
 		        !differs(planner, leader, server);
 	}
 	return stay >= voters / 2 + 1;

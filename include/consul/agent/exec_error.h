@@ -1,1 +1,0 @@
-#include "consul/model/exec_error.h"

@@ -1,1 +1,0 @@
-#include "consul/model/permission_error.h"
