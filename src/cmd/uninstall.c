@@ -311,7 +311,7 @@ static int delete_set_alone(struct uninstall *uninstall, const char *path, const
 	                json_string("Orphan"), "preconditions", json_object("uid", json_string(uid), NULL), NULL));
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path, .body = body };
 
-	if (kube_client_perform(uninstall->base.cluster->client, &call, 1, uninstall->base.deadline_ms, err) < 0)
+	if (kube_client_try(uninstall->base.cluster->client, &call, uninstall->base.deadline_ms, err) < 0)
 		return -1;
 	return call.err.kind == ERR_NOT_FOUND ? 0 : err_move(err, &call.err);
 }
@@ -476,7 +476,7 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 	if (status == 0)
 		status = record_stop(uninstall, err);
 	change_give_lease_back(base);
-	if (status < 0 || kube_client_perform(base->cluster->client, &call, 1, base->deadline_ms, err) < 0)
+	if (status < 0 || kube_client_try(base->cluster->client, &call, base->deadline_ms, err) < 0)
 		return -1;
 	if (call.err.kind != ERR_NOT_FOUND && err_move(err, &call.err) < 0)
 		return -1;

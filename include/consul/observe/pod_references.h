@@ -7,7 +7,7 @@
 
 #include "consul/model/cluster_state.h"
 #include "kube/objects/template.h"
-#include "kube/rest/client.h"
+#include "kube/rest/batch.h"
 
 /* The caller sets the first three members, and zeros. */
 struct pod_references {
@@ -16,9 +16,7 @@ struct pod_references {
 	const struct strv *provided; /* not read: "secret/consul-tls"; may be NULL */
 
 	struct kube_needs needs;
-	struct strv paths;
-	struct kube_call *calls; /* one for each need; without a path: not started */
-	size_t running;
+	struct kube_batch batch; /* a call for each need that is not provided */
 };
 
 void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "consul/manifest/apply.h"
 #include "consul/model/start_blocker.h"
+#include "kube/apply/apply.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 #include "util/str.h"
@@ -51,7 +51,7 @@ struct preflight {
 struct preflight_request {
 	const char *namespace_name;
 	const char *name;                 /* of the StatefulSet */
-	const struct apply_list *objects; /* to be applied; located and read (consul/manifest/apply.h) */
+	const struct apply_list *objects; /* to be applied; located and read (kube/apply/apply.h) */
 	bool acls;                        /* ACLs will be set up: needs the tunnel and the Secrets */
 	bool exists;                      /* the cluster exists: needs the Lease */
 	bool restarts;                    /* pods will be replaced one by one: needs delete on pods */

@@ -65,7 +65,7 @@ void apply_list_release(struct apply_list *list);
  * server; and sorts: accounts, Secrets, configuration, services, budgets, others, workloads. Objects have passed
  * apply_check. An object without a namespace gets namespace_name.
  */
-int apply_locate_as(struct kube_client *client, const char *manager, struct apply_list *list, const char *namespace_name,
+int apply_locate(struct kube_client *client, const char *manager, struct apply_list *list, const char *namespace_name,
                  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /* Whether apiVersion, kind, metadata.name and the namespace are right. Pure. */

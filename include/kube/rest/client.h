@@ -44,13 +44,6 @@ enum kube_method { KUBE_GET, KUBE_POST, KUBE_PUT, KUBE_PATCH, KUBE_DELETE };
 
 const char *kube_method_name(enum kube_method method); /* "GET" */
 
-/*
- * The path of an object, or of a list (name NULL), escaped: kube_path("/api/v1", "ns", "pods", "consul-0") is
- * "/api/v1/namespaces/ns/pods/consul-0". A new string.
- */
-char *kube_path(const char *group, const char *namespace_name, const char *resource, const char *name)
-	__attribute__((warn_unused_result));
-
 /* One request and its result. Initialise with KUBE_CALL_INIT, release after use. */
 struct kube_call {
 	/* in; borrowed until done */
@@ -86,13 +79,13 @@ void kube_client_start(struct kube_client *client, struct kube_call *call, int64
 void kube_client_cancel(struct kube_client *client, struct kube_call *call);
 
 /*
- * Sends count calls, up to 100 at the same time, and blocks until all are done. Each has its own err; the function fails only
- * when interrupted, and then unfinished calls have that error, too.
+ * Sends the call, and blocks until it is done; kube/rest/batch.h sends several. The result is in the call: the function fails
+ * only when interrupted, and then the call has that error, too.
  */
-int kube_client_perform(struct kube_client *client, struct kube_call *calls, size_t count, int64_t deadline_ms,
-			struct err *err) __attribute__((warn_unused_result));
+int kube_client_try(struct kube_client *client, struct kube_call *call, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* One call. Its failure is in err, too. */
+/* The same, but the call's failure moves to err. */
 int kube_client_do(struct kube_client *client, struct kube_call *call, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -60,8 +60,8 @@ static const cJSON *get_items(struct lookup *lookup, const char *path, struct ku
 	const cJSON *items = NULL;
 
 	*call = (struct kube_call){ .method = KUBE_GET, .path = path };
-	if (kube_client_perform(lookup->cluster->client, call, 1, lookup->deadline_ms, &err) < 0 ||
-	    err_is_set(&call->err) || kube_list_items(call->json, &items, &err) < 0)
+	if (kube_client_try(lookup->cluster->client, call, lookup->deadline_ms, &err) < 0 || err_is_set(&call->err) ||
+	    kube_list_items(call->json, &items, &err) < 0)
 		return NULL;
 	return items;
 }

@@ -247,7 +247,7 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 	const struct apply_options options = { .mode = modes[dry_run], .deadline_ms = run->deadline_ms };
 	struct kube_client *client = run->cluster->client;
 
-	if (apply_locate_as(client, MANIFEST_MANAGED_BY, list, run->state.namespace_name, run->deadline_ms, err) < 0 ||
+	if (apply_locate(client, MANIFEST_MANAGED_BY, list, run->state.namespace_name, run->deadline_ms, err) < 0 ||
 	    apply_read(client, list, run->deadline_ms, err) < 0)
 		return -1;
 	if (dry_run != CMD_DRY_RUN_CLIENT &&

@@ -284,8 +284,7 @@ int deploy_locate(struct kube_client *client, const struct manifest_settings *se
                   struct deploy_plan *plan, struct err *err)
 {
 	strv_add(&plan->sets, settings->name);
-	if (apply_locate_as(client, MANIFEST_MANAGED_BY, &plan->objects, settings->namespace_name, deadline_ms, err) <
-	        0 ||
+	if (apply_locate(client, MANIFEST_MANAGED_BY, &plan->objects, settings->namespace_name, deadline_ms, err) < 0 ||
 	    apply_read(client, &plan->objects, deadline_ms, err) < 0)
 		return -1;
 	return check_owners(&plan->objects, err);
@@ -482,8 +481,8 @@ int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *
 		deploy_set_names(request, &existing, &settings);
 		deploy_add_objects(&settings, &existing, &ret_plan->objects);
 		strv_add(&ret_plan->sets, settings.name);
-		status = apply_locate_as(client, MANIFEST_MANAGED_BY, &ret_plan->objects, settings.namespace_name,
-		                         deadline_ms, err);
+		status = apply_locate(client, MANIFEST_MANAGED_BY, &ret_plan->objects, settings.namespace_name,
+		                      deadline_ms, err);
 	}
 	if (status == 0)
 		status = apply_read_what_may_be(client, &ret_plan->objects, deadline_ms, err);
@@ -573,7 +572,7 @@ bool deploy_is_cluster(const struct deploy_plan *plan, const struct apply_object
 int deploy_plan_files(struct kube_client *client, const char *namespace_name, int64_t deadline_ms,
                       struct deploy_plan *plan, struct err *err)
 {
-	if (apply_locate_as(client, MANIFEST_MANAGED_BY, &plan->objects, namespace_name, deadline_ms, err) < 0 ||
+	if (apply_locate(client, MANIFEST_MANAGED_BY, &plan->objects, namespace_name, deadline_ms, err) < 0 ||
 	    apply_read(client, &plan->objects, deadline_ms, err) < 0)
 		return -1;
 	for (size_t i = 0; i < plan->objects.count; i++) {

@@ -83,7 +83,7 @@ static int create(struct kube_client *client, const char *collection, const char
 
 	while (poller_next(&poller, err)) {
 		struct kube_call call = { .method = KUBE_POST, .path = collection, .body = body };
-		int status = kube_client_perform(client, &call, 1, clock_monotonic_ms() + LOOK_TIMEOUT_MS, err);
+		int status = kube_client_try(client, &call, clock_monotonic_ms() + LOOK_TIMEOUT_MS, err);
 
 		err_release(ret_refusal);
 		if (status == 0)
@@ -103,7 +103,7 @@ static int observe_once(struct kube_client *client, const char *path, struct val
                         struct err *err)
 {
 	struct kube_call call = { .method = KUBE_GET, .path = path };
-	int status = kube_client_perform(client, &call, 1, clock_monotonic_ms() + LOOK_TIMEOUT_MS, err);
+	int status = kube_client_try(client, &call, clock_monotonic_ms() + LOOK_TIMEOUT_MS, err);
 
 	validation_release(ret_validation);
 	if (status == 0 && !err_is_set(&call.err)) {

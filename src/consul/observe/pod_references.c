@@ -1,8 +1,5 @@
 #include "consul/observe/pod_references.h"
 
-#include <stdlib.h>
-
-#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -11,38 +8,32 @@ static char *object_of(const struct kube_need *need)
 	return xasprintf("%s/%s", need->kind, need->name);
 }
 
-static void on_done(void *context, struct kube_call *call)
+static bool is_provided(const struct pod_references *reading, const struct kube_need *need)
 {
-	struct pod_references *reading = context;
+	_cleanup_free_ char *object = object_of(need);
 
-	(void)call;
-	reading->running--;
+	return reading->provided && strv_contains(reading->provided, object);
 }
 
-static bool all_done(void *context)
+static enum kube_resource resource_of(const struct kube_need *need)
 {
-	return ((const struct pod_references *)context)->running == 0;
+	if (str_equal(need->kind, "secret"))
+		return KUBE_SECRETS;
+	return str_equal(need->kind, "configmap") ? KUBE_CONFIGMAPS : KUBE_SERVICE_ACCOUNTS;
 }
 
 void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,
                           int64_t deadline_ms)
 {
 	kube_needs_of(json_get(template, "spec"), &reading->needs);
-	reading->calls = xcalloc(reading->needs.count + 1, sizeof(*reading->calls));
+	reading->batch = KUBE_BATCH(reading->client, deadline_ms);
 	for (size_t i = 0; i < reading->needs.count; i++) {
 		const struct kube_need *need = &reading->needs.items[i];
-		_cleanup_free_ char *object = object_of(need), *resource = xasprintf("%ss", need->kind);
+		const struct kube_call request = { .wants_own_metadata = !reading->with_keys || need->keys.count == 0 };
 
-		if (reading->provided && strv_contains(reading->provided, object))
-			continue;
-		strv_take(&reading->paths, kube_path("/api/v1", namespace_name, resource, need->name));
-		reading->calls[i] = (struct kube_call){
-			.method = KUBE_GET,
-			.path = reading->paths.items[reading->paths.count - 1],
-			.wants_own_metadata = !reading->with_keys || need->keys.count == 0,
-		};
-		reading->running++;
-		kube_client_start(reading->client, &reading->calls[i], deadline_ms, on_done, reading);
+		if (!is_provided(reading, need))
+			kube_batch_add(&reading->batch, kube_object_path(resource_of(need), namespace_name, need->name),
+			               request);
 	}
 }
 
@@ -78,20 +69,22 @@ static void check_keys(const struct kube_need *need, const cJSON *json, struct c
 
 int pod_references_finish(struct pod_references *reading, struct cluster_state *state, struct err *err)
 {
-	/* Each call ends at its deadline by itself. */
-	if (reading->running > 0 &&
-	    loop_run(kube_client_loop(reading->client), all_done, reading, CLOCK_NEVER, err) < 0)
+	size_t next = 0;
+
+	if (kube_batch_wait(&reading->batch, err) < 0)
 		return -1;
 	for (size_t i = 0; i < reading->needs.count; i++) {
 		const struct kube_need *need = &reading->needs.items[i];
-		const struct kube_call *call = &reading->calls[i];
+		const struct kube_call *call = is_provided(reading, need) ? NULL : reading->batch.calls[next++];
 		_cleanup_free_ char *right = xasprintf("get %ss", need->kind);
 
+		if (!call)
+			continue;
 		if (call->err.kind == ERR_NOT_FOUND)
 			add_missing(need, state);
 		else if (err_is_set(&call->err))
 			pod_references_note_unchecked(&state->blockers, right, &call->err);
-		else if (call->path && !call->wants_own_metadata)
+		else if (!call->wants_own_metadata)
 			check_keys(need, call->json, state);
 	}
 	return 0;
@@ -99,12 +92,7 @@ int pod_references_finish(struct pod_references *reading, struct cluster_state *
 
 void pod_references_release(struct pod_references *reading)
 {
-	for (size_t i = 0; i < reading->needs.count; i++) {
-		kube_client_cancel(reading->client, &reading->calls[i]);
-		kube_call_release(&reading->calls[i]);
-	}
-	free(reading->calls);
-	strv_release(&reading->paths);
+	kube_batch_release(&reading->batch);
 	kube_needs_release(&reading->needs);
 	*reading = (struct pod_references){ 0 };
 }

@@ -122,7 +122,7 @@ static void parse_collection(struct rights *rights, const char *collection, stru
 }
 
 /* Server-side apply takes patch, and create for what does not exist; what is made once is POSTed
- * (consul/manifest/apply.h). */
+ * (kube/apply/apply.h). */
 static void add_object(const struct preflight_request *request, const struct apply_object *object,
                        struct rights *rights)
 {

@@ -310,8 +310,8 @@ static int check_answered(const struct start_facts *facts, const struct kube_pod
 	const struct kube_call *calls[] = { facts->calls[START_PODS], facts->calls[START_QUOTAS] };
 	const struct err *lost = NULL;
 
-	for (size_t i = 0; i < needs->needs.count; i++)
-		lost = err_is_transient(&needs->calls[i].err) ? &needs->calls[i].err : lost;
+	for (size_t i = 0; i < needs->batch.count; i++)
+		lost = err_is_transient(&needs->batch.calls[i]->err) ? &needs->batch.calls[i]->err : lost;
 	for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
 		lost = err_is_transient(&calls[i]->err) ? &calls[i]->err : lost;
 	if (test->admission == KUBE_ADMISSION_UNKNOWN && err_is_transient(&test->call->err))

@@ -241,8 +241,8 @@ static void sort_by_rank(struct apply_list *list)
 	list->items = sorted;
 }
 
-int apply_locate_as(struct kube_client *client, const char *manager, struct apply_list *list,
-                    const char *namespace_name, int64_t deadline_ms, struct err *err)
+int apply_locate(struct kube_client *client, const char *manager, struct apply_list *list, const char *namespace_name,
+                 int64_t deadline_ms, struct err *err)
 {
 	_cleanup_json_ cJSON *apis = cJSON_CreateObject();
 

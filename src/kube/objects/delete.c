@@ -18,7 +18,7 @@ int kube_delete_as_seen(struct kube_client *client, const char *path, const char
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path, .body = body };
 
 	assert(uid);
-	if (kube_client_perform(client, &call, 1, deadline_ms, err) < 0)
+	if (kube_client_try(client, &call, deadline_ms, err) < 0)
 		return -1;
 	*ret_deleted = !err_is_set(&call.err);
 	return call.err.kind == ERR_CONFLICT || call.err.kind == ERR_NOT_FOUND ? 0 : err_move(err, &call.err);

@@ -186,7 +186,7 @@ static int exchange(struct kube_lease *lease, enum kube_method method, const cJS
 	_cleanup_free_ char *text = body ? json_text(body) : NULL;
 	_cleanup_(kube_call_release) struct kube_call call = call_of(lease, method, text);
 
-	if (kube_client_perform(lease->client, &call, 1, clock_sooner(deadline_ms, CALL_MS), err) < 0)
+	if (kube_client_try(lease->client, &call, clock_sooner(deadline_ms, CALL_MS), err) < 0)
 		return -1;
 	return take_answer(lease, &call, err);
 }

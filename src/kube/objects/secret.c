@@ -53,7 +53,8 @@ int secret_patch(struct kube_client *client, const char *manager, cJSON **secret
 	if (!name || !namespace_name || !version)
 		return err_set(err, ERR_PROTOCOL, "secret/%s cannot be changed: it has no resourceVersion",
 		               name ? name : "");
-	patch.path = path = kube_object_path(KUBE_SECRETS, namespace_name, name);
+	path = kube_object_path(KUBE_SECRETS, namespace_name, name);
+	patch.path = path;
 	if (kube_patch(client, &patch, patch_of(version, changes, count), &changed, err) < 0)
 		return err_wrap(err, "secret/%s", name);
 	if (cJSON_IsObject(changed) && !dry_run) {

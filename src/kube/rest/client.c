@@ -19,9 +19,6 @@
 /* Most idle requests that are kept for reuse, each with an easy handle of a few KiB. */
 #define SPARE_MAX 16
 
-/* Of kube_client_perform. Each request takes some 100 KiB, and libcurl's work grows with the square of their number. */
-#define AT_ONCE 100
-
 #define READ_BUFFER_BYTES  65536L
 #define RETRIES_MAX        10
 #define BREAK_DELAY_MS     100
@@ -607,17 +604,6 @@ const char *kube_method_name(enum kube_method method)
 	return names[method];
 }
 
-char *kube_path(const char *group, const char *namespace_name, const char *resource, const char *name)
-{
-	struct buf path = BUF_TEXT;
-
-	buf_addf(&path, "%s/namespaces/", group);
-	buf_add_url(&path, namespace_name);
-	buf_addf(&path, "/%s%s", resource, name ? "/" : "");
-	buf_add_url(&path, name ? name : "");
-	return buf_detach(&path);
-}
-
 static struct kube_request *take_request(struct kube_client *client)
 {
 	struct kube_request *request = client->spare;
@@ -674,59 +660,32 @@ void kube_client_cancel(struct kube_client *client, struct kube_call *call)
 	put_back(request);
 }
 
-/* ------------------------------------------------------------------------------------------ perform */
+/* ----------------------------------------------------------------------------------------- blocking */
 
-struct performing {
-	struct kube_client *client;
-	struct kube_call *calls;
-	size_t count;
-	size_t started;
-	size_t left;
-	int64_t deadline_ms;
-};
-
-static void on_performed(void *context, struct kube_call *call);
-
-static void start_next(struct performing *performing)
+static void count_down(void *context, struct kube_call *call)
 {
-	if (performing->started < performing->count)
-		kube_client_start(performing->client, &performing->calls[performing->started++],
-		                  performing->deadline_ms, on_performed, performing);
-}
-
-static void on_performed(void *context, struct kube_call *call)
-{
-	struct performing *performing = context;
+	size_t *left = context;
 
 	(void)call;
-	performing->left--;
-	start_next(performing);
+	(*left)--;
 }
 
-int kube_client_perform(struct kube_client *client, struct kube_call *calls, size_t count, int64_t deadline_ms,
-                        struct err *err)
+int kube_client_try(struct kube_client *client, struct kube_call *call, int64_t deadline_ms, struct err *err)
 {
-	struct performing performing = {
-		.client = client, .calls = calls, .count = count, .left = count, .deadline_ms = deadline_ms
-	};
+	size_t left = 1;
 
-	while (performing.started < count && performing.started < AT_ONCE)
-		start_next(&performing);
-	if (loop_run_all(client->loop, &performing.left, err) == 0)
+	kube_client_start(client, call, deadline_ms, count_down, &left);
+	if (loop_run_all(client->loop, &left, err) == 0)
 		return 0;
-	for (size_t i = 0; i < count; i++) {
-		if (i < performing.started && !find_request(client, &calls[i]))
-			continue;
-		kube_client_cancel(client, &calls[i]);
-		if (!err_is_set(&calls[i].err))
-			err_copy(&calls[i].err, err);
-	}
+	kube_client_cancel(client, call);
+	if (left > 0 && !err_is_set(&call->err))
+		err_copy(&call->err, err);
 	return -1;
 }
 
 int kube_client_do(struct kube_client *client, struct kube_call *call, int64_t deadline_ms, struct err *err)
 {
-	return kube_client_perform(client, call, 1, deadline_ms, err) < 0 ? -1 : err_move(err, &call->err);
+	return kube_client_try(client, call, deadline_ms, err) < 0 ? -1 : err_move(err, &call->err);
 }
 
 int kube_client_get(struct kube_client *client, const char *path, int64_t deadline_ms, cJSON **ret_json,
@@ -744,7 +703,7 @@ int kube_get_optional(struct kube_client *client, const char *path, int64_t dead
                       struct err *err)
 {
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_GET, .path = path };
-	int status = kube_client_perform(client, &call, 1, deadline_ms, err);
+	int status = kube_client_try(client, &call, deadline_ms, err);
 
 	*ret_json = TAKE(call.json);
 	return status;

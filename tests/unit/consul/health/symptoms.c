@@ -4,7 +4,7 @@
 #include "consul/model/encryption.h"
 #include "consul/model/log_patterns.h"
 #include "consul/observe/diagnostics.h"
-#include "consul/observe/tls_files.h"
+#include "consul/observe/certificates.h"
 #include "consul/security/ca.h"
 #include "unit/consul/plan/plan_check.h"
 #include "util/buf.h"

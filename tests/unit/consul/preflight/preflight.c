@@ -1,6 +1,7 @@
 /* Preflight against a scripted API server: one thing is different in each case, and one check tells it. */
 #include <criterion/criterion.h>
 
+#include "consul/model/labels.h"
 #include "support/patience.h"
 #include "preflight_scene.h"
 #include "util/clock.h"
@@ -440,7 +441,7 @@ Test(preflight, lost_acl_tokens_are_told)
 	object = apply_list_add(&scene.objects, cJSON_Parse(secret));
 	object->create_only = true;
 	cr_assert_eq(
-	    apply_locate(scene.client, &scene.objects, "ns", clock_monotonic_ms() + PATIENCE_LONG_MS, &scene.err), 0);
+	    apply_locate(scene.client, MANIFEST_MANAGED_BY, &scene.objects, "ns", clock_monotonic_ms() + PATIENCE_LONG_MS, &scene.err), 0);
 	cr_assert_eq(
 	    preflight(scene.client, &request, clock_monotonic_ms() + PATIENCE_LONG_MS, &scene.found, &scene.err), 0);
 	cr_expect_eq(scene_check(&scene, "leftover claims")->outcome, NOTE);

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
+#include "consul/model/labels.h"
 #include "support/patience.h"
 #include "consul/manifest/manifest.h"
 #include "util/clock.h"
@@ -223,7 +224,7 @@ static void make_objects(struct preflight_scene *scene)
 	while ((item = cJSON_DetachItemFromArray(rendered, 0)))
 		change_object(how, apply_list_add(&scene->objects, item));
 	cJSON_Delete(rendered);
-	cr_assert_eq(apply_locate(scene->client, &scene->objects, "ns", clock_monotonic_ms() + LONG_MS, &scene->err), 0,
+	cr_assert_eq(apply_locate(scene->client, MANIFEST_MANAGED_BY, &scene->objects, "ns", clock_monotonic_ms() + LONG_MS, &scene->err), 0,
 	             "%s", scene->err.message);
 }
 

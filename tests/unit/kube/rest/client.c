@@ -6,6 +6,7 @@
 
 #include <criterion/criterion.h>
 
+#include "kube/rest/batch.h"
 #include "support/apiserver.h"
 #include "support/patience.h"
 #include "client_calls.h"
@@ -200,15 +201,14 @@ Test(client, simultaneous_calls_have_their_own_results)
 /* Without HTTP/2 each of the calls under way needs a connection. */
 Test(client, many_calls_are_not_sent_all_at_once)
 {
-	struct kube_call calls[300];
+	struct kube_batch batch = KUBE_BATCH(client, clock_monotonic_ms() + LONG_MS);
 
-	for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
-		calls[i] = (struct kube_call){ .path = "/pods" };
-	perform(client, calls, ARRAY_SIZE(calls));
-	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
-		cr_expect_not_null(calls[i].json);
-		kube_call_release(&calls[i]);
-	}
+	for (size_t i = 0; i < 300; i++)
+		kube_batch_get(&batch, xstrdup("/pods"));
+	cr_assert_eq(kube_batch_wait(&batch, &err), 0);
+	for (size_t i = 0; i < 300; i++)
+		cr_expect_not_null(batch.calls[i]->json);
+	kube_batch_release(&batch);
 	cr_expect_leq(apiserver_connections(server), 100);
 }
 
@@ -348,7 +348,7 @@ Test(client, a_deadline_names_method_and_path)
 		calls[0] = (struct kube_call){ .path = "/silent" };
 		calls[1] = (struct kube_call){ .path = "/stalls" };
 		calls[2] = (struct kube_call){ .path = "/pods" };
-		cr_assert_eq(kube_client_perform(client, calls, 3, clock_monotonic_ms() + ms, &err), 0);
+		perform_until(client, calls, 3, clock_monotonic_ms() + ms);
 		if (calls[2].json && !calls[0].err.hint &&
 		    str_starts_with(calls[0].err.message, "GET /silent: no answer within "))
 			break;
@@ -378,7 +378,7 @@ Test(client, an_earlier_deadline_ends_the_call)
 {
 	struct kube_call call = { .path = "/silent" };
 
-	cr_assert_eq(kube_client_perform(client, &call, 1, 0, &err), 0);
+	cr_assert_eq(kube_client_try(client, &call, 0, &err), 0);
 	cr_expect_eq(call.err.kind, ERR_TIMEOUT);
 	cr_expect_str_eq(call.err.message, "GET /silent: no time left for an answer");
 	kube_call_release(&call);
@@ -386,18 +386,25 @@ Test(client, an_earlier_deadline_ends_the_call)
 
 Test(client, an_interrupt_ends_all_calls)
 {
-	struct kube_call calls[] = { { .path = "/silent" }, { .path = "/silent" } };
+	struct kube_batch batch = KUBE_BATCH(client, CLOCK_NEVER);
+	struct kube_call call = { .path = "/silent" };
 	int ends[2];
 
 	cr_assert_eq(pipe(ends), 0);
 	cr_assert_eq(write(ends[1], "x", 1), 1);
 	loop_set_interrupt(loop, ends[0]);
-	cr_assert_eq(kube_client_perform(client, calls, 2, CLOCK_NEVER, &err), -1);
+	kube_batch_get(&batch, xstrdup("/silent"));
+	kube_batch_get(&batch, xstrdup("/silent"));
+	cr_assert_eq(kube_batch_wait(&batch, &err), -1);
 	cr_expect_eq(err.kind, ERR_INTERRUPTED);
-	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
-		cr_expect_eq(calls[i].err.kind, ERR_INTERRUPTED);
-		kube_call_release(&calls[i]);
-	}
+	for (size_t i = 0; i < batch.count; i++)
+		cr_expect_eq(batch.calls[i]->err.kind, ERR_INTERRUPTED);
+	kube_batch_release(&batch);
+	err_release(&err);
+	cr_assert_eq(kube_client_try(client, &call, CLOCK_NEVER, &err), -1);
+	cr_expect_eq(err.kind, ERR_INTERRUPTED);
+	cr_expect_eq(call.err.kind, ERR_INTERRUPTED);
+	kube_call_release(&call);
 	loop_set_interrupt(loop, -1);
 }
 

@@ -12,12 +12,26 @@
 #include "support/patience.h"
 #include "util/clock.h"
 
-static inline void perform(struct kube_client *client, struct kube_call *calls, size_t count)
+static inline void perform_count_down(void *context, struct kube_call *call)
+{
+	(void)call;
+	--*(size_t *)context;
+}
+
+/* All at the same time. */
+static inline void perform_until(struct kube_client *client, struct kube_call *calls, size_t count, int64_t deadline_ms)
 {
 	struct err err = ERR_INIT;
+	size_t left = count;
 
-	cr_assert_eq(kube_client_perform(client, calls, count, clock_monotonic_ms() + PATIENCE_LONG_MS, &err), 0, "%s",
-	             err.message);
+	for (size_t i = 0; i < count; i++)
+		kube_client_start(client, &calls[i], deadline_ms, perform_count_down, &left);
+	cr_assert_eq(loop_run_all(kube_client_loop(client), &left, &err), 0, "%s", err.message);
+}
+
+static inline void perform(struct kube_client *client, struct kube_call *calls, size_t count)
+{
+	perform_until(client, calls, count, clock_monotonic_ms() + PATIENCE_LONG_MS);
 }
 
 static inline void expect_success(struct kube_client *client, struct kube_call *call)

@@ -1,6 +1,8 @@
 /* kube/client: answers that are plain text, and what their headers tell. */
 #include "unit/kube/connected.h"
 
+#include "client_calls.h"
+
 Test(client_text, plain_text_is_a_string)
 {
 	static const struct apiserver_route routes[] = {
@@ -18,7 +20,7 @@ Test(client_text, plain_text_is_a_string)
 	struct connected world;
 
 	connected_start(&world, &(struct apiserver_options){ .routes = routes });
-	cr_assert_eq(kube_client_perform(world.client, calls, ARRAY_SIZE(calls), soon_ms(LONG_MS), &world.err), 0);
+	perform(world.client, calls, ARRAY_SIZE(calls));
 	cr_assert_not(err_is_set(&calls[0].err), "%s", calls[0].err.message);
 	cr_expect_str_eq(calls[0].json->valuestring, "{ one\n\ntwo");
 	cr_assert_not(err_is_set(&calls[1].err), "%s", calls[1].err.message);
@@ -42,7 +44,7 @@ Test(client_text, the_server_sends_its_time)
 	struct connected world;
 
 	connected_start(&world, &(struct apiserver_options){ .routes = routes });
-	cr_assert_eq(kube_client_perform(world.client, calls, ARRAY_SIZE(calls), soon_ms(LONG_MS), &world.err), 0);
+	perform(world.client, calls, ARRAY_SIZE(calls));
 	cr_expect_eq(calls[0].answered_at, 1714557600);
 	cr_expect_eq(calls[1].answered_at, 0);
 	cr_expect_eq(calls[2].answered_at, 0);

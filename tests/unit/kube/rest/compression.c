@@ -73,7 +73,7 @@ TestSuite(compression, .init = set_up, .fini = tear_down);
 
 static void perform(struct kube_call *call)
 {
-	cr_assert_eq(kube_client_perform(connected.client, call, 1, clock_monotonic_ms() + LONG_MS, &connected.err), 0);
+	cr_assert_eq(kube_client_try(connected.client, call, clock_monotonic_ms() + LONG_MS, &connected.err), 0);
 }
 
 static char *asked_for(const char *path)
