@@ -1,7 +1,7 @@
 /*
  * consul/observe/diagnostics.h - reads the diagnostics (consul/model/diagnostics.h) that depend on the servers' first
  * answers. Commands get them through cluster_observe. Logs and certificates are read earlier: see
- * src/consul/observe/logs_and_certs.h.
+ * src/consul/observe/logs.h and certificates.h.
  *
  * A function sends nothing unless the state gives a reason. It blocks until deadline_ms at the latest, and fails only when
  * interrupted.

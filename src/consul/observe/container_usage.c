@@ -7,7 +7,7 @@
 #include "consul/agent/pod_command.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/exec_error.h"
-#include "tls_files.h"
+#include "certificates.h"
 #include "util/mem.h"
 
 #define FILE_MARK "\n=file\n"
