@@ -32,7 +32,7 @@ static int ask(struct kube_client *client, const struct servers *servers, int64_
 	size_t count = servers->count;
 	int status;
 
-	agent.https_port = PORT_HTTPS; /* as health asks the servers of a plain deploy */
+	agent.https_port = PORT_HTTPS; /* one connection to each server, which shows its certificate, too */
 	for (size_t i = 0; i < count; i++) {
 		pods[i] = (struct kube_pod)KUBE_POD_INIT;
 		pods[i].namespace_name = servers->namespace_name;
