@@ -112,6 +112,7 @@ extern cJSON json_array_end; /* marks the end for json_array_until */
 #define json_array(...) json_array_until(__VA_ARGS__, &json_array_end)
 
 cJSON *json_string(const char *text) __attribute__((warn_unused_result)); /* NULL for NULL */
+cJSON *json_error(const struct err *err) __attribute__((warn_unused_result)); /* its message; NULL if it is not set */
 cJSON *json_stringf(const char *format, ...) __attribute__((format(printf, 1, 2), warn_unused_result));
 /* A number as it is written, with all its digits: 9223372036854775807. (cJSON alone keeps 15.) */
 cJSON *json_number(const char *digits) __attribute__((warn_unused_result, nonnull));

@@ -75,6 +75,9 @@ void term_add_wrapped(struct buf *out, const char *text, size_t width, const cha
 /* A copy in the terminal's characters: without UTF-8, "—", "…" and lines of boxes become ASCII, others "?". */
 char *term_text(const struct term *term, const char *text) __attribute__((warn_unused_result));
 
+/* The same for text from outside: after str_visible. */
+char *term_visible(const struct term *term, const char *text) __attribute__((warn_unused_result));
+
 /* ---------------------------------------------------------------------------------- live block
  * Lines at the bottom of the terminal that are redrawn when they change. The cursor stays at the start of the line
  * below and is never hidden, so that the screen is in order after an interrupt. Lines are wrapped to the window, and

@@ -173,6 +173,11 @@ cJSON *json_string(const char *text)
 	return text ? cJSON_CreateString(text) : NULL;
 }
 
+cJSON *json_error(const struct err *err)
+{
+	return err_is_set(err) ? json_string(err->message) : NULL;
+}
+
 cJSON *json_stringf(const char *format, ...)
 {
 	va_list arguments;

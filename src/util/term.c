@@ -329,3 +329,10 @@ char *term_text(const struct term *term, const char *text)
 	}
 	return buf_detach(&out);
 }
+
+char *term_visible(const struct term *term, const char *text)
+{
+	_cleanup_free_ char *visible = str_visible(text, 0);
+
+	return term_text(term, visible);
+}

@@ -1,4 +1,5 @@
 /* See world.h: what an agent is told. */
+#include "support/step_name.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "view.h"

@@ -63,7 +63,7 @@ void drill_release(struct drill *drill);
 /*
  * Whether the server in pod (NULL: the leader) may be crashed now. All servers must agree on a leader, answer, be stable
  * voters, and list each other as alive; no other change may be in progress; and the others must be a quorum. DECISION_DONE:
- * it may, and *ret_pod is borrowed from the state. PLAN_REFUSE: it may not; with is_transient perhaps later. The caller
+ * it may, and *ret_pod is borrowed from the state. DECISION_REFUSE: it may not; with is_transient perhaps later. The caller
  * releases ret_plan.
  */
 void drill_check(const struct cluster_state *state, const char *pod, const char **ret_pod, struct decision *ret_decision);

@@ -191,6 +191,9 @@ bool peer_has_other_id(const struct peer *peer, const char *id);
 /* The raft peer, in the set that counts, of a member: by id, else by address; NULL when it has none. */
 const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, const struct member *member);
 
+/* The member that has this peer, or NULL. Clients do not count: one may have got the address of a former server. */
+const struct member *diagnosis_member_of_peer(const struct diagnosis *diagnosis, const struct peer *peer);
+
 /* False when fewer voters are alive than needed; true when the voters are not known. */
 bool diagnosis_has_quorum(const struct diagnosis *diagnosis);
 

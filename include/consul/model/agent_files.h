@@ -43,9 +43,6 @@ struct agent_files {
 		0                                                                                                      \
 	}
 
-/* One of an array of ConfigMaps; NULL: it is not there. */
-const cJSON *agent_files_config_map(const cJSON *config_maps, const char *name);
-
 /* Fills an empty one with the files that path means, as -config-dir or -config-file. */
 void agent_files_find(const struct agent_volumes *where, const char *path, struct agent_files *ret);
 

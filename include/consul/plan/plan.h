@@ -118,8 +118,6 @@ enum step_kind {
 	STEP_RESTART,         /* object: the pod that is deleted, so that Kubernetes recreates it; uid: its present one */
 };
 
-const char *step_kind_name(enum step_kind kind); /* "replicas", "transfer-leader", … */
-
 /* One step. Owns its strings. */
 struct step {
 	enum step_kind kind;
@@ -167,21 +165,21 @@ enum rule {
 const char *rule_name(enum rule rule);
 
 enum decision_kind {
-	DECISION_DONE, /* the goal is reached */
-	DECISION_STEP, /* do step */
-	DECISION_WAIT, /* wait for what text says: it happens by itself */
-	PLAN_REFUSE,   /* rule forbids the next step; text says why, hint what to do */
+	DECISION_DONE,   /* the goal is reached */
+	DECISION_STEP,   /* do step */
+	DECISION_WAIT,   /* wait for what text says: it happens by itself */
+	DECISION_REFUSE, /* rule forbids the next step; text says why, hint what to do */
 };
 
 /* Owns its strings and its step. */
 struct decision {
 	enum decision_kind kind;
 	struct step step;   /* DECISION_STEP */
-	enum rule rule;     /* PLAN_REFUSE */
-	bool is_transient;  /* PLAN_REFUSE: the cause may be an election, a restart or a lost answer: try again for a while */
-	char *subject;      /* DECISION_WAIT, PLAN_REFUSE: the pod it is about; NULL: the cluster */
-	char *text;         /* DECISION_WAIT: "consul-3: joined, not a voter yet"; PLAN_REFUSE: the reason; DECISION_DONE: NULL */
-	char *hint;         /* PLAN_REFUSE: what to type or do; may be NULL */
+	enum rule rule;     /* DECISION_REFUSE */
+	bool is_transient;  /* DECISION_REFUSE: the cause may be an election, a restart or a lost answer: try again for a while */
+	char *subject;      /* DECISION_WAIT, DECISION_REFUSE: the pod it is about; NULL: the cluster */
+	char *text;         /* DECISION_WAIT: "consul-3: joined, not a voter yet"; DECISION_REFUSE: the reason; DECISION_DONE: NULL */
+	char *hint;         /* DECISION_REFUSE: what to type or do; may be NULL */
 	bool look_at_events; /* Kubernetes' events about subject may say more */
 	bool broken;         /* waiting alone will hardly help (an image that cannot be pulled) */
 };
@@ -191,7 +189,7 @@ struct decision {
 void plan_next(const struct cluster_state *state, const struct goal *goal, struct decision *ret_decision);
 void decision_release(struct decision *decision);
 
-/* The error that a PLAN_REFUSE is: "refused: TEXT (rule: …)", or without one for RULE_NONE, with its hint. Returns -1. */
+/* The error that a DECISION_REFUSE is: "refused: TEXT (rule: …)", or without one for RULE_NONE, with its hint. Returns -1. */
 int decision_refusal(const struct decision *decision, struct err *err);
 
 /*

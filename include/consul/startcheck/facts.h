@@ -38,7 +38,4 @@ struct start_list start_facts_list(const struct start_facts *facts, enum start_f
 /* All items of the list; else NULL, and blockers gets the reason as something that was not checked. */
 const cJSON *start_facts_require(const struct start_facts *facts, enum start_fact fact, struct start_blockers *blockers);
 
-/* The item with this metadata.name; NULL: there is none. */
-const cJSON *start_find(const cJSON *items, const char *name);
-
 #endif

@@ -296,4 +296,7 @@ int64_t kube_ordinal(const char *set_name, const char *pod_name);
  */
 const struct kube_container *kube_pod_blocker(const struct kube_pod *pod);
 
+/* The item with this metadata.name; NULL: there is none. */
+const cJSON *kube_find_named(const cJSON *items, const char *name);
+
 #endif

@@ -15,7 +15,7 @@
  */
 static void add_line(struct buf *out, const struct term *term, size_t columns, const char *text, const char *indent)
 {
-	_cleanup_free_ char *visible = str_visible(text, 0), *shown = term_text(term, visible);
+	_cleanup_free_ char *shown = term_visible(term, text);
 	_cleanup_free_ char *padded = xasprintf("%*s%s", (int)columns, "", shown);
 	_cleanup_buf_ struct buf wrapped = BUF_TEXT;
 

@@ -504,10 +504,10 @@ static int decide(struct change_run *run, const struct preview *preview, const c
 {
 	const struct change *change = run->change;
 
-	if (preview->last.kind == PLAN_REFUSE && preview->steps.count == 0)
+	if (preview->last.kind == DECISION_REFUSE && preview->steps.count == 0)
 		return decision_refusal(&preview->last, err);
 	print_plan(run, preview, head);
-	if (preview->last.kind == PLAN_REFUSE)
+	if (preview->last.kind == DECISION_REFUSE)
 		return decision_refusal(&preview->last, err);
 	if (change->dry_run)
 		fputs("dry run: nothing was changed\n", run->context->output);

@@ -76,7 +76,7 @@ static int check_data(struct cluster_state *state, bool rolls, struct err *err)
 		return status;
 	plan_predict_template(state);
 	plan_next(state, &goal, &decision);
-	if (decision.kind == PLAN_REFUSE && decision.rule == RULE_DATA)
+	if (decision.kind == DECISION_REFUSE && decision.rule == RULE_DATA)
 		status = decision_refusal(&decision, err);
 	decision_release(&decision);
 	return status;

@@ -163,7 +163,7 @@ static int check_goal(const struct deploy_run *run, struct cluster_state *state,
 		start_guard_notes(state, goal, &notes);
 	deploy_warn(run, &notes);
 	plan_forward(state, goal, &steps, &last);
-	return last.kind == PLAN_REFUSE && last.rule == RULE_COMES_BACK ? decision_refusal(&last, err) : 0;
+	return last.kind == DECISION_REFUSE && last.rule == RULE_COMES_BACK ? decision_refusal(&last, err) : 0;
 }
 
 /* Rule 8 for the template that is about to be applied. */

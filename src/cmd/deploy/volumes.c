@@ -90,7 +90,7 @@ static int check_replacing(struct deploy_run *run, const struct deploy_volumes *
 	start_guard_notes(&state, &goal, &notes);
 	deploy_warn(run, &notes);
 	plan_forward(&state, &goal, &steps, &last);
-	return last.kind == PLAN_REFUSE ? decision_refusal(&last, err) : 0;
+	return last.kind == DECISION_REFUSE ? decision_refusal(&last, err) : 0;
 }
 
 static int refuse_to_print(const struct deploy_run *run, struct err *err)

@@ -10,17 +10,9 @@
 #include "util/str.h"
 #include "util/table.h"
 
-/* text, made visible and fit for this terminal. New string. */
-static char *shown(const struct term *term, const char *text)
-{
-	_cleanup_free_ char *visible = str_visible(text, 0);
-
-	return term_text(term, visible);
-}
-
 void change_screen_line(struct buf *out, const struct term *term, const char *text, const char *indent)
 {
-	_cleanup_free_ char *fit = shown(term, text);
+	_cleanup_free_ char *fit = term_visible(term, text);
 
 	if (term->width > 0 && term_text_width(fit) > term->width)
 		term_add_wrapped(out, fit, term->width, indent);
@@ -100,7 +92,7 @@ static size_t action_width(const struct steps *steps, const struct term *term)
 /* The first line of a step's text gets the numbers; the others stand below it. */
 static void add_step(struct table *table, const struct step *step, size_t number, const struct term *term, size_t width)
 {
-	_cleanup_free_ char *text = shown(term, step->text);
+	_cleanup_free_ char *text = term_visible(term, step->text);
 	_cleanup_free_ char *voters = change_of(step, step->before.voters, step->after.voters);
 	_cleanup_free_ char *quorum = change_of(step, step->before.quorum, step->after.quorum);
 	_cleanup_free_ char *tolerates = change_of(step, step->before.tolerance, step->after.tolerance);
@@ -157,7 +149,7 @@ static void add_last(const struct steps *steps, const struct decision *last, con
 
 	if (last->kind == DECISION_WAIT)
 		line = xasprintf("%s waiting: %s", when, last->text);
-	else if (last->kind == PLAN_REFUSE)
+	else if (last->kind == DECISION_REFUSE)
 		line = xasprintf("%s refused: %s", when, last->text);
 	if (line)
 		change_screen_line(out, term, line, "    ");

@@ -25,14 +25,6 @@ static enum term_style severity_style(enum severity severity)
 	return styles[severity];
 }
 
-/* Escaped, and with the signs that this terminal has. New string. */
-static char *shown(const struct term *term, const char *text)
-{
-	_cleanup_free_ char *visible = str_visible(text, 0);
-
-	return term_text(term, visible);
-}
-
 /* Between words, if it does not fit. */
 static void add_line(struct buf *out, const struct term *term, const char *line)
 {
@@ -47,8 +39,8 @@ void health_screen_verdict(const struct cluster_state *state, const struct asses
                            const struct term *term, struct buf *out)
 {
 	_cleanup_free_ char *name = xasprintf("%s/%s", state->namespace_name, state->set.name);
-	_cleanup_free_ char *shown_name = shown(term, name);
-	_cleanup_free_ char *summary = shown(term, assessment->summary);
+	_cleanup_free_ char *shown_name = term_visible(term, name);
+	_cleanup_free_ char *summary = term_visible(term, assessment->summary);
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
 	term_add_styled(&line, term, health_screen_style(assessment->verdict), verdict_name(assessment->verdict));
@@ -173,7 +165,7 @@ static const char label_indent[LABEL_WIDTH + 1] = "           ";
 
 static void add_labelled(struct buf *out, const struct term *term, const char *label, const char *text)
 {
-	_cleanup_free_ char *fit = shown(term, text), *line = xasprintf("%s%s", label_indent, fit);
+	_cleanup_free_ char *fit = term_visible(term, text), *line = xasprintf("%s%s", label_indent, fit);
 	size_t start = out->len;
 
 	term_add_wrapped(out, line, term_prose_width(term), label_indent);
@@ -198,7 +190,7 @@ static size_t word_length(const char *text)
 
 static void add_command(struct buf *out, const struct term *term, const char *text)
 {
-	_cleanup_free_ char *command = shown(term, text);
+	_cleanup_free_ char *command = term_visible(term, text);
 	size_t room = term->width > LABEL_WIDTH + 20 ? term->width - LABEL_WIDTH - strlen(" \\") : SIZE_MAX, used = 0;
 
 	buf_addf(out, "    %-6s ", "next");
@@ -220,7 +212,7 @@ static void add_command(struct buf *out, const struct term *term, const char *te
 static void add_finding(struct buf *out, const struct term *term, const struct finding *finding,
                         const struct strv *also)
 {
-	_cleanup_free_ char *message = shown(term, finding->message), *names = list_names(also);
+	_cleanup_free_ char *message = term_visible(term, finding->message), *names = list_names(also);
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
 	term_add_styled(&line, term, severity_style(finding->kind->severity), severity_name(finding->kind->severity));
@@ -255,7 +247,7 @@ static void add_titles(struct buf *out, const struct term *term, const char *wor
 			strv_add(&titles, findings[i].kind->title);
 	list = strv_join(&titles, "; ", "; ");
 	line = xasprintf("%zu %s%s: %s (see -o wide)", count, word, count == 1 ? "" : "s", list);
-	fit = shown(term, line);
+	fit = term_visible(term, line);
 	term_add_wrapped(out, fit, term_prose_width(term), "    ");
 	buf_addc(out, '\n');
 }
@@ -315,7 +307,7 @@ static void add_encryption(const struct cluster_state *state, const struct term 
 	line = encryption_line(&encryption);
 	if (!line)
 		return;
-	fit = shown(term, line);
+	fit = term_visible(term, line);
 	buf_addc(out, '\n');
 	add_line(out, term, fit);
 }
@@ -418,7 +410,7 @@ static void add_member_table(const struct agent_view *view, const struct health_
 
 static void add_disagreement(struct buf *out, const struct term *term, const char *line)
 {
-	_cleanup_free_ char *fit = shown(term, line);
+	_cleanup_free_ char *fit = term_visible(term, line);
 
 	add_line(out, term, fit);
 }

@@ -27,14 +27,6 @@ static enum term_style outcome_style(enum preflight_outcome outcome)
 	return TERM_RED;
 }
 
-/* text, made visible and fit for this terminal. New string. */
-static char *shown(const struct term *term, const char *text)
-{
-	_cleanup_free_ char *visible = str_visible(text, 0);
-
-	return term_text(term, visible);
-}
-
 /* text behind prefix, which takes so many columns; wrapped at width (0: not), its further lines after indent. */
 static void add_beside(struct buf *out, const char *prefix, size_t columns, const char *text, size_t width,
                        const char *indent)
@@ -49,7 +41,7 @@ static void add_beside(struct buf *out, const char *prefix, size_t columns, cons
 static void add_check(const struct preflight_check *check, const struct term *term, struct buf *out)
 {
 	const char *word = preflight_outcome_name(check->outcome);
-	_cleanup_free_ char *text = shown(term, check->text ? check->text : "");
+	_cleanup_free_ char *text = term_visible(term, check->text ? check->text : "");
 	_cleanup_buf_ struct buf prefix = BUF_TEXT;
 
 	term_add_styled(&prefix, term, outcome_style(check->outcome), word);
@@ -69,7 +61,7 @@ static void add_hint(const char *hint, const struct term *term, struct buf *out)
 
 	strv_split(&sentences, hint, '\n');
 	for (size_t i = 0; i < sentences.count; i++) {
-		_cleanup_free_ char *fit = shown(term, sentences.items[i]);
+		_cleanup_free_ char *fit = term_visible(term, sentences.items[i]);
 
 		add_beside(out, i == 0 ? "    next   " : hint_indent, strlen(hint_indent), fit, term_prose_width(term),
 		           hint_indent);
@@ -83,7 +75,7 @@ static void add_paste(const char *paste, const struct term *term, struct buf *ou
 
 	strv_split(&lines, paste, '\n');
 	for (size_t i = 0; i < lines.count; i++) {
-		_cleanup_free_ char *fit = shown(term, lines.items[i]);
+		_cleanup_free_ char *fit = term_visible(term, lines.items[i]);
 
 		buf_addf(out, "%s\n", fit);
 	}

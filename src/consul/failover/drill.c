@@ -176,7 +176,7 @@ static bool forbids(struct planner *planner, const char *pod, const char **ret_p
 /* The plan would wait for another change: that is no time for a crash. */
 static void refuse_to_wait(struct planner *planner)
 {
-	planner->decision->kind = PLAN_REFUSE;
+	planner->decision->kind = DECISION_REFUSE;
 	planner->decision->rule = RULE_ONE_CHANGE;
 	planner->decision->is_transient = true;
 	plan_hint_health(planner, "all servers must be healthy first");
@@ -196,7 +196,7 @@ void drill_check(const struct cluster_state *state, const char *pod, const char 
 		ret_decision->kind = DECISION_DONE;
 	else if (ret_decision->kind == DECISION_WAIT)
 		refuse_to_wait(&planner);
-	assert(ret_decision->kind == DECISION_DONE || ret_decision->kind == PLAN_REFUSE);
+	assert(ret_decision->kind == DECISION_DONE || ret_decision->kind == DECISION_REFUSE);
 	diagnosis_release(&planner.diagnosis);
 	assessment_release(&planner.assessment);
 }

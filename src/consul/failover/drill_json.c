@@ -15,11 +15,6 @@ static cJSON *seconds_json(int64_t milliseconds)
 	return cJSON_CreateNumber((double)milliseconds / 1000);
 }
 
-static cJSON *error_json(const struct err *err)
-{
-	return err_is_set(err) ? json_string(err->message) : NULL;
-}
-
 /* Builders are laid out like the JSON they become. */
 /* clang-format off */
 static cJSON *marks_json(const struct drill *drill)
@@ -46,7 +41,7 @@ static cJSON *count_json(const struct kv_probe_count *count)
 			   "served", json_int(count->served),
 			   "failed", json_int(count->failed),
 			   "longestGapSeconds", seconds_json(count->longest_gap_ms),
-			   "firstError", error_json(&count->first_err),
+			   "firstError", json_error(&count->first_err),
 			   NULL);
 }
 
@@ -56,7 +51,7 @@ static cJSON *probe_json(const struct kv_probe_result *probe)
 			   "reads", count_json(&probe->reads),
 			   "checked", json_bool(probe->checked),
 			   "lost", probe->checked ? json_int(probe->lost) : NULL,
-			   "checkError", error_json(&probe->check_err),
+			   "checkError", json_error(&probe->check_err),
 			   "left", json_string(probe->left),
 			   NULL);
 }

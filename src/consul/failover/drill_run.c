@@ -63,10 +63,10 @@ static int choose(void *context, bool *ret_over, struct err *err)
 
 	drill_check(&run->state, run->options->pod, &run->pod, &decision);
 	*ret_over = run->pod != NULL;
-	if (decision.kind == PLAN_REFUSE && decision.is_transient && now_ms - run->begun_ms < RECONCILE_GRACE_MS &&
+	if (decision.kind == DECISION_REFUSE && decision.is_transient && now_ms - run->begun_ms < RECONCILE_GRACE_MS &&
 	    now_ms < run->options->deadline_ms)
 		poller_wait(&run->poller, decision.text);
-	else if (decision.kind == PLAN_REFUSE)
+	else if (decision.kind == DECISION_REFUSE)
 		status = decision_refusal(&decision, err);
 	decision_release(&decision);
 	return status;

@@ -65,17 +65,6 @@ static void sort_place(const struct diagnosis *diagnosis, const struct server_in
 		strv_add(&loss->back, server_name(info));
 }
 
-/* The name of the pod that a peer without a pod had, from its member; NULL: not known. */
-static const char *name_of_peer(const struct diagnosis *diagnosis, const struct peer *peer)
-{
-	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
-
-	for (size_t i = 0; view && i < view->member_count; i++)
-		if (view->members[i].is_server && diagnosis_peer_of_member(diagnosis, &view->members[i]) == peer)
-			return view->members[i].name;
-	return peer->name;
-}
-
 /* Claims of servers that were scaled away: each may belong to a voter without a name. */
 static void match_claims(const struct diagnosis *diagnosis, size_t nameless, struct loss *loss)
 {
@@ -100,7 +89,8 @@ static void sort_peers(const struct diagnosis *diagnosis, struct loss *loss)
 
 	for (size_t i = 0; i < view->peer_count; i++) {
 		const struct peer *peer = &view->peers[i];
-		const char *name = name_of_peer(diagnosis, peer);
+		const struct member *member = diagnosis_member_of_peer(diagnosis, peer);
+		const char *name = member ? member->name : peer->name;
 
 		if (!peer->voter || diagnosis->peer_taken[i])
 			continue;
@@ -170,30 +160,20 @@ static bool is_crash_loop(const struct diagnosis *diagnosis, const struct loss *
 	return diagnosis->assessment->quorum.live_voters + starting < diagnosis->assessment->quorum.quorum;
 }
 
-/* A server that needs a newer image for its data, if the cluster has a quorum once all such servers have it; else NULL.
- */
-static const struct server_info *find_too_old(const struct diagnosis *diagnosis)
+static bool needs_newer_image(const struct server_info *info)
 {
-	int64_t voters = diagnosis->assessment->quorum.live_voters;
-	const struct server_info *found = NULL;
-
-	FOR_EACH_SERVER (info, diagnosis) {
-		if (!info->wanted || info->live || !data_too_new(info->server->startup_error))
-			continue;
-		found = found ? found : info;
-		voters++;
-	}
-	return voters >= diagnosis->assessment->quorum.quorum ? found : NULL;
+	return data_too_new(info->server->startup_error);
 }
 
-/* The same for servers that need more memory. */
-static const struct server_info *find_killed(const struct diagnosis *diagnosis)
+/* A server that is down for this cause, if the cluster has a quorum once all such servers are back; else NULL. */
+static const struct server_info *find_decisive(const struct diagnosis *diagnosis,
+                                               bool (*has_cause)(const struct server_info *info))
 {
 	int64_t voters = diagnosis->assessment->quorum.live_voters;
 	const struct server_info *found = NULL;
 
 	FOR_EACH_SERVER (info, diagnosis) {
-		if (!info->wanted || info->live || !server_is_out_of_memory(info))
+		if (!info->wanted || info->live || !has_cause(info))
 			continue;
 		found = found ? found : info;
 		voters++;
@@ -205,7 +185,8 @@ static const struct server_info *find_killed(const struct diagnosis *diagnosis)
 static void explain_loss(const struct diagnosis *diagnosis, const struct loss *loss, struct finding *finding)
 {
 	const struct quorum *quorum = &diagnosis->assessment->quorum;
-	const struct server_info *too_old = find_too_old(diagnosis), *killed = find_killed(diagnosis);
+	const struct server_info *too_old = find_decisive(diagnosis, needs_newer_image);
+	const struct server_info *killed = find_decisive(diagnosis, server_is_out_of_memory);
 	int64_t with_back = quorum->live_voters + (int64_t)loss->back.count;
 	_cleanup_free_ char *back = list_names(&loss->back), *scaled = list_names(&loss->scaled), *command = NULL;
 

@@ -236,3 +236,13 @@ const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, c
 			return &view->peers[i];
 	return NULL;
 }
+
+const struct member *diagnosis_member_of_peer(const struct diagnosis *diagnosis, const struct peer *peer)
+{
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+
+	for (size_t i = 0; view && i < view->member_count; i++)
+		if (view->members[i].is_server && diagnosis_peer_of_member(diagnosis, &view->members[i]) == peer)
+			return &view->members[i];
+	return NULL;
+}

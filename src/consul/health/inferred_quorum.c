@@ -36,16 +36,6 @@ static bool leads_now(const struct diagnosis *diagnosis)
 	return false;
 }
 
-static const struct member *member_of(const struct diagnosis *diagnosis, const struct peer *peer)
-{
-	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
-
-	for (size_t i = 0; view && i < view->member_count; i++)
-		if (view->members[i].is_server && diagnosis_peer_of_member(diagnosis, &view->members[i]) == peer)
-			return &view->members[i];
-	return NULL;
-}
-
 /* By autopilot, else by gossip. member may be NULL. */
 static bool is_vouched_for(const struct diagnosis *diagnosis, const struct peer *peer, const struct member *member)
 {
@@ -68,7 +58,7 @@ void diagnosis_infer_from_leader(struct diagnosis *diagnosis)
 	for (size_t i = 0; i < diagnosis->peers_of->view.peer_count; i++) {
 		const struct peer *peer = &diagnosis->peers_of->view.peers[i];
 		const struct member *member =
-		    peer->voter && !diagnosis->peer_taken[i] ? member_of(diagnosis, peer) : NULL;
+		    peer->voter && !diagnosis->peer_taken[i] ? diagnosis_member_of_peer(diagnosis, peer) : NULL;
 
 		if (!member || !is_vouched_for(diagnosis, peer, member))
 			continue;

@@ -22,11 +22,6 @@ static cJSON *counter_json(uint64_t value)
 	return cJSON_CreateNumber((double)value);
 }
 
-static cJSON *error_json(const struct err *err)
-{
-	return err_is_set(err) ? json_string(err->message) : NULL;
-}
-
 static cJSON *unless_negative(int64_t value)
 {
 	return value >= 0 ? json_int(value) : NULL;
@@ -88,7 +83,7 @@ static cJSON *gossip_json(const struct server_status *status)
 	const struct agent_view *view = &status->server->view;
 
 	return json_object("known", json_bool(view->members_known),
-			   "error", error_json(&view->members_err),
+			   "error", json_error(&view->members_err),
 			   "status", json_string(member_status_name(status->member)),
 			   "seenAliveBy", json_int(status->seen_alive_by),
 			   "asked", json_int(status->asked),
@@ -101,7 +96,7 @@ static cJSON *raft_json(const struct server_status *status)
 
 	return json_object("known", json_bool(view->peers_known),
 			   "source", view->peers_known ? json_string(peers_source_name(view->peers_source)) : NULL,
-			   "error", error_json(&view->peers_err),
+			   "error", json_error(&view->peers_err),
 			   "peer", json_bool(status->peer),
 			   "voter", json_bool(status->voter),
 			   "leader", json_bool(status->leader),
@@ -114,9 +109,9 @@ static cJSON *self_json(const struct server_status *status)
 	const struct self *self = &view->self;
 
 	if (!view->self_known)
-		return json_object("known", json_bool(false), "error", error_json(&view->self_err), NULL);
+		return json_object("known", json_bool(false), "error", json_error(&view->self_err), NULL);
 	return json_object("known", json_bool(true),
-			   "error", error_json(&view->self_err),
+			   "error", json_error(&view->self_err),
 			   "role", json_string(raft_role_name(self->role)),
 			   "leaderAddress", json_string(self->leader_address),
 			   "term", counter_json(self->term),

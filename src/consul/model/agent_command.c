@@ -87,7 +87,7 @@ static char *expand(const struct agent_command *command, const char *text)
 
 static const cJSON *read_config_map(const cJSON *config_maps, const char *name, struct agent_command *command)
 {
-	const cJSON *config_map = agent_files_config_map(config_maps, name);
+	const cJSON *config_map = kube_find_named(config_maps, name);
 
 	if (!config_map)
 		strv_add_once(&command->missing, name);

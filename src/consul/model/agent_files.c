@@ -105,16 +105,6 @@ static void add_config_map(struct finding_files *finding, const struct kube_moun
 		add_key(finding, mount, from->config_map, text->string, text);
 }
 
-const cJSON *agent_files_config_map(const cJSON *config_maps, const char *name)
-{
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, config_maps)
-		if (str_equal(json_string_at(item, "metadata.name"), name))
-			return item;
-	return NULL;
-}
-
 static void read_mount(struct finding_files *finding, const struct kube_mount *mount)
 {
 	const struct agent_volumes *where = finding->where;
@@ -123,7 +113,7 @@ static void read_mount(struct finding_files *finding, const struct kube_mount *m
 	finding->files->hidden |= !volume || volume->config_files_count == 0 || volume->has_secrets;
 	for (size_t i = 0; volume && i < volume->config_files_count; i++) {
 		const struct kube_config_files *from = &volume->config_files[i];
-		const cJSON *config_map = agent_files_config_map(where->config_maps, from->config_map);
+		const cJSON *config_map = kube_find_named(where->config_maps, from->config_map);
 
 		if (config_map)
 			add_config_map(finding, mount, from, json_get(config_map, "data"));

@@ -91,7 +91,7 @@ bool plan_refuse(struct planner *planner, enum rule rule, bool is_transient, con
 	va_list arguments;
 
 	va_start(arguments, format);
-	set_text(planner, PLAN_REFUSE, info, format, arguments);
+	set_text(planner, DECISION_REFUSE, info, format, arguments);
 	va_end(arguments);
 	planner->decision->rule = rule;
 	planner->decision->is_transient = is_transient;
@@ -361,7 +361,7 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			continue;
 		}
 		/* How the awaited server comes back is a guess, and no reason to refuse: the run will see it. */
-		if (ret_last->kind == PLAN_REFUSE && ret_last->is_transient && !ret_last->broken &&
+		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && !ret_last->broken &&
 		    ret_steps->count == 0 && awaited && str_equal(awaited, ret_last->subject)) {
 			decision_release(ret_last);
 			*ret_last = (struct decision)DECISION_INIT;

@@ -215,24 +215,13 @@ static const struct server_info *find_peerless(const struct planner *planner)
 	return NULL;
 }
 
-/* The member that has this peer. Clients do not count: one may have got the address of a former server. */
-static const struct member *member_of_peer(const struct planner *planner, const struct peer *peer)
-{
-	const struct agent_view *view = &planner->diagnosis.members_of->view;
-
-	for (size_t i = 0; i < view->member_count; i++)
-		if (view->members[i].is_server &&
-		    diagnosis_peer_of_member(&planner->diagnosis, &view->members[i]) == peer)
-			return &view->members[i];
-	return NULL;
-}
-
 /* No pod and no member has this peer, and its name, if it has one, is of a server that is gone. */
 static bool is_orphan(const struct planner *planner, size_t index)
 {
 	const struct peer *peer = &planner->diagnosis.peers_of->view.peers[index];
 
-	if (planner->diagnosis.peer_taken[index] || server_of_peer(planner, peer) || member_of_peer(planner, peer))
+	if (planner->diagnosis.peer_taken[index] || server_of_peer(planner, peer) ||
+	    diagnosis_member_of_peer(&planner->diagnosis, peer))
 		return false;
 	return !peer->name || is_gone(planner, peer->name);
 }
@@ -398,7 +387,7 @@ static bool clean_named_peers(struct planner *planner)
 	for (size_t i = 0; i < view->peer_count; i++) {
 		const struct peer *peer = &view->peers[i];
 		const struct server_info *info = server_of_peer(planner, peer);
-		const struct member *member = member_of_peer(planner, peer);
+		const struct member *member = diagnosis_member_of_peer(&planner->diagnosis, peer);
 
 		if (!names_peer(planner, peer, info))
 			continue;
@@ -450,7 +439,7 @@ bool plan_check_orphan_voter(struct planner *planner)
 
 	for (size_t i = 0; i < view->peer_count; i++) {
 		const struct peer *peer = &view->peers[i];
-		const struct member *member = member_of_peer(planner, peer);
+		const struct member *member = diagnosis_member_of_peer(&planner->diagnosis, peer);
 		_cleanup_free_ char *word = NULL;
 
 		if (!peer->voter || planner->diagnosis.peer_taken[i] || (member && member->status == MEMBER_ALIVE))

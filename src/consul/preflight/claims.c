@@ -68,11 +68,11 @@ static void collect_leftovers(const struct preflight_input *input, const cJSON *
 		_cleanup_free_ char *pod = xasprintf("%s-%" PRId64, preflight_name(leftovers->set), i);
 		bool has_some = false;
 
-		if (start_find(pods, pod))
+		if (kube_find_named(pods, pod))
 			continue;
 		cJSON_ArrayForEach (template, json_at(leftovers->set->json, "spec.volumeClaimTemplates")) {
 			_cleanup_free_ char *name = preflight_claim_name(leftovers->set, template, i);
-			const cJSON *claim = start_find(claims, name);
+			const cJSON *claim = kube_find_named(claims, name);
 
 			if (claim && take_claim(input, claim, leftovers))
 				has_some = true;

@@ -51,7 +51,7 @@ static int64_t count_unbound(const struct preflight_input *input, const struct w
 	for (int64_t i = ordinals.start; i < ordinals.start + ordinals.count; i++) {
 		_cleanup_free_ char *name = preflight_claim_name(wanted->set, wanted->template, i);
 
-		unbound += !str_equal(json_string_at(start_find(claims, name), "status.phase"), "Bound");
+		unbound += !str_equal(json_string_at(kube_find_named(claims, name), "status.phase"), "Bound");
 	}
 	return unbound;
 }

@@ -644,7 +644,7 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 	}
 	plan_next(seen, &run->goal, decision);
 	/* The step before it is over, although no other one begins. */
-	if (decision->kind == PLAN_REFUSE)
+	if (decision->kind == DECISION_REFUSE)
 		finish_step(run);
 	return 0;
 }
@@ -662,7 +662,7 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 	note_gone(run);
 	if (make_plan(run, &decision, err) < 0)
 		return -1;
-	if (decision.kind != PLAN_REFUSE)
+	if (decision.kind != DECISION_REFUSE)
 		run->refused_since_ms = CLOCK_NEVER;
 	switch (decision.kind) {
 	case DECISION_DONE:
@@ -676,7 +676,7 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 		finish_if_shown(run);
 		status = wait_for(run, &decision, err);
 		break;
-	case PLAN_REFUSE:
+	case DECISION_REFUSE:
 		status = wait_to_pass(run, &decision, err);
 		break;
 	}
@@ -692,7 +692,7 @@ static int find_plannable_state(void *context, bool *ret_over, struct err *err)
 
 	(void)err;
 	plan_next(&run->result->last, &run->goal, &decision);
-	*ret_over = decision.kind != PLAN_REFUSE || !decision.is_transient ||
+	*ret_over = decision.kind != DECISION_REFUSE || !decision.is_transient ||
 	            run_now(run) - run->since_ms >= RECONCILE_GRACE_MS;
 	if (!*ret_over)
 		poller_wait(&run->poller, decision.text);

@@ -41,13 +41,3 @@ const cJSON *start_facts_require(const struct start_facts *facts, enum start_fac
 		strv_addf(&blockers->failed, "there are more than %d %s", cJSON_GetArraySize(list.items), plural);
 	return list.is_cut ? NULL : list.items;
 }
-
-const cJSON *start_find(const cJSON *items, const char *name)
-{
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, items)
-		if (name && str_equal(json_string_at(item, "metadata.name"), name))
-			return item;
-	return NULL;
-}

@@ -60,7 +60,7 @@ static bool is_taken(const struct start_input *input, const struct cluster_state
                      const cJSON *node)
 {
 	for (size_t i = 0; i < state->server_count; i++) {
-		const cJSON *other = start_find(input->nodes, node_of(&state->servers[i]));
+		const cJSON *other = kube_find_named(input->nodes, node_of(&state->servers[i]));
 
 		if (other && &state->servers[i] != server && kube_nodes_exclude(node, other, input->template))
 			return true;
@@ -83,7 +83,7 @@ static bool is_local(const struct start_input *input, struct cluster_state *stat
 /* Its node takes no new pod: is there another one? */
 static void check_server(const struct start_input *input, const struct server *server, struct cluster_state *state)
 {
-	const cJSON *spec = json_get(input->template, "spec"), *own = start_find(input->nodes, node_of(server));
+	const cJSON *spec = json_get(input->template, "spec"), *own = kube_find_named(input->nodes, node_of(server));
 	const char *why = own ? kube_node_refuses(own, spec) : NULL;
 	_cleanup_free_ char *word = NULL;
 	struct start_blocker *blocker;
@@ -155,7 +155,7 @@ static const cJSON *spec_of(const struct start_input *input, const struct server
 {
 	if (server->other || str_equal(server->pod.phase, "Failed") || str_equal(server->pod.phase, "Succeeded"))
 		return NULL;
-	return json_get(start_find(input->pods, server->name), "spec");
+	return json_get(kube_find_named(input->pods, server->name), "spec");
 }
 
 /* With the defaults and sidecars that the namespace adds, if they are known. The template alone never takes more. */

@@ -53,7 +53,8 @@ struct volume_supply startcheck_supply(const struct start_facts *facts, const ch
 	struct volume_supply supply = { .name = class };
 	bool lacks_class;
 
-	supply.class = class ? start_find(classes.items, class) : kube_default_class(classes.items, &supply.defaults);
+	supply.class =
+	    class ? kube_find_named(classes.items, class) : kube_default_class(classes.items, &supply.defaults);
 	if (supply.class)
 		supply.name = json_string_at(supply.class, "metadata.name");
 	supply.free_count = kube_free_volumes(volumes.items, supply.name ? supply.name : "");
@@ -167,7 +168,7 @@ static const cJSON *template_of(const cJSON *set, const struct cluster_state *st
 	const char *pod = cluster_state_claim_pod(state, claim);
 	_cleanup_free_ char *name = pod ? xstrndup(claim, strlen(claim) - strlen(pod) - 1) : NULL;
 
-	return start_find(json_at(set, "spec.volumeClaimTemplates"), name);
+	return kube_find_named(json_at(set, "spec.volumeClaimTemplates"), name);
 }
 
 int startcheck_new_volumes(const struct consul_cluster *cluster, struct cluster_state *state, const struct strv *claims,

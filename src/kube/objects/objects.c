@@ -903,3 +903,13 @@ bool kube_statefulset_is_newest(const struct kube_statefulset *set, const struct
 	return !kube_statefulset_updates_all(set) || !pod->revision || !set->update_revision ||
 	       str_equal(pod->revision, set->update_revision);
 }
+
+const cJSON *kube_find_named(const cJSON *items, const char *name)
+{
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, items)
+		if (name && str_equal(json_string_at(item, "metadata.name"), name))
+			return item;
+	return NULL;
+}

@@ -121,7 +121,7 @@ Test(change_screen, waits_and_refusals_are_printed_with_the_steps)
 	then = plan_text(steps, 1, &last, NULL, &pipe_term);
 	cr_assert(strstr(then, "\nthen waiting: consul-3: joined, not a voter yet\n"), "%s", then);
 	steps[0] = step_of("replicas 3 -> 4: consul-3 joins", 3, 4);
-	last.kind = PLAN_REFUSE;
+	last.kind = DECISION_REFUSE;
 	refused = plan_text(steps, 1, &last, NULL, &pipe_term);
 	cr_assert(strstr(refused, "\nthen refused: consul-3"), "%s", refused);
 	decision_release(&last);
@@ -132,7 +132,7 @@ Test(change_screen, the_first_wait_is_printed_above_the_steps)
 {
 	struct step step = step_of("replicas 4 -> 5: consul-4 joins", 4, 5);
 	struct steps steps = { .waits_for = xstrdup("consul-3: joined, \033[2Jnot a voter yet") };
-	struct decision done = DECISION_INIT, refused = { .kind = PLAN_REFUSE, .text = xstrdup("consul-0 is old") };
+	struct decision done = DECISION_INIT, refused = { .kind = DECISION_REFUSE, .text = xstrdup("consul-0 is old") };
 	_cleanup_strv_ struct strv notes = STRV_INIT;
 	_cleanup_buf_ struct buf all = BUF_TEXT, alone = BUF_TEXT;
 

@@ -5,6 +5,7 @@
 
 #include <criterion/criterion.h>
 
+#include "support/step_name.h"
 #include "util/buf.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -36,7 +37,7 @@ char *plan_line(const struct decision *plan)
 		return step_line(&plan->step);
 	case DECISION_WAIT:
 		return xasprintf("wait %s: %s%s", subject, plan->text, plan->look_at_events ? " (events)" : "");
-	case PLAN_REFUSE:
+	case DECISION_REFUSE:
 		break;
 	}
 	return xasprintf("refuse %s: %s (%s)%s%s%s%s%s", subject, plan->text, rule_name(plan->rule),
@@ -89,11 +90,11 @@ static void check_plan(const struct decision *plan)
 {
 	if (plan->kind == DECISION_STEP)
 		check_step(&plan->step);
-	cr_expect_eq(plan->rule != RULE_NONE, plan->kind == PLAN_REFUSE);
-	cr_expect_eq(plan->text != NULL, plan->kind == DECISION_WAIT || plan->kind == PLAN_REFUSE);
-	cr_expect(plan->kind == PLAN_REFUSE || (!plan->hint && !plan->is_transient));
-	cr_expect(plan->kind == DECISION_WAIT || plan->kind == PLAN_REFUSE || (!plan->look_at_events && !plan->broken));
-	cr_expect(!plan->broken || plan->kind == PLAN_REFUSE, "%s", plan->text);
+	cr_expect_eq(plan->rule != RULE_NONE, plan->kind == DECISION_REFUSE);
+	cr_expect_eq(plan->text != NULL, plan->kind == DECISION_WAIT || plan->kind == DECISION_REFUSE);
+	cr_expect(plan->kind == DECISION_REFUSE || (!plan->hint && !plan->is_transient));
+	cr_expect(plan->kind == DECISION_WAIT || plan->kind == DECISION_REFUSE || (!plan->look_at_events && !plan->broken));
+	cr_expect(!plan->broken || plan->kind == DECISION_REFUSE, "%s", plan->text);
 	cr_expect(!plan->look_at_events || plan->subject, "%s", plan->text);
 }
 

@@ -83,7 +83,7 @@ Test(plan_rollout, a_named_server_does_not_restart_while_another_one_is_down)
 	sample_stop(&snapshot, 2, "CrashLoopBackOff");
 	strv_add(&names, "consul-1");
 	plan_next(&snapshot, RESTART(&names), &plan);
-	cr_expect(plan.kind == DECISION_WAIT || plan.kind == PLAN_REFUSE);
+	cr_expect(plan.kind == DECISION_WAIT || plan.kind == DECISION_REFUSE);
 	cr_expect_str_eq(plan.subject, "consul-2");
 	decision_release(&plan);
 	cluster_state_release(&snapshot);
@@ -665,7 +665,7 @@ Test(plan_rollout, a_silent_voter_whose_pod_is_being_deleted_is_waited_for)
 	sample_silence(&snapshot, 2, ERR_FAILED, "connection refused");
 	snapshot.servers[2].pod.deleting = true;
 	plan_forward(&snapshot, ROLLOUT, &steps, &last);
-	cr_expect_neq(last.kind, PLAN_REFUSE, "%s", last.text);
+	cr_expect_neq(last.kind, DECISION_REFUSE, "%s", last.text);
 	decision_release(&last);
 	steps_release(&steps);
 	cluster_state_release(&snapshot);

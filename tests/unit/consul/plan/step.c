@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "plan_check.h"
+#include "support/step_name.h"
 #include "util/mem.h"
 #include "util/str.h"
 

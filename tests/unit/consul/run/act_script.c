@@ -5,6 +5,7 @@
 
 #include <criterion/criterion.h>
 
+#include "support/step_name.h"
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -9,6 +9,7 @@
 #include "support/apiserver.h"
 #include "support/cluster.h"
 #include "support/patience.h"
+#include "support/step_name.h"
 #include "unit/consul/reality.h"
 #include "unit/consul/sample.h"
 #include "util/clock.h"
