@@ -1,7 +1,6 @@
 /* `kubectl consul deploy`: creates a cluster, or changes it. */
 #include "cmd/deploy.h"
 
-#include "cmd/rotate.h"
 #include "consul/manifest/values.h"
 #include "util/mem.h"
 

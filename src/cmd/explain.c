@@ -3,7 +3,6 @@
 #include "cmd/cmd.h"
 
 #include "consul/health/finding.h"
-#include "consul/health/glossary.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,10 +1,9 @@
 /* `kubectl consul rotate`. */
-#include "cmd/rotate.h"
 
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
-#include "cmd/deploy/wait.h"
+#include "cmd/deploy.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/encryption.h"
 #include "consul/model/labels.h"

@@ -60,7 +60,7 @@ function add(line, after) {
 
 BEGIN {
 	header["findings"] = "consul/health/finding.h"
-	header["glossary"] = "consul/health/glossary.h"
+	header["glossary"] = "consul/health/finding.h"
 	header["commands"] = "cmd/cmd.h"
 	array["findings"] = "struct finding_kind finding_kinds"
 	array["glossary"] = "struct glossary_word glossary"

@@ -28,6 +28,19 @@ const struct finding_kind *finding_kind_find(const char *code_or_name);
 
 const char *severity_name(enum severity severity); /* "info", "warning", "degraded", "critical" */
 
+/* A word that `health` uses, for people who do not know raft. The build makes the table from src/manual/reference/glossary.md. */
+struct glossary_word {
+	const char *name;  /* "tolerance" */
+	const char *other; /* "tolerates": another form; NULL: none */
+	const char *title; /* one line */
+	const char *text;  /* some paragraphs, wrapped by the printer; indented lines are kept */
+};
+
+extern const struct glossary_word glossary[]; /* ended by a row whose name is NULL; no name is a finding's */
+
+/* By name or other form, any case; NULL when there is none. */
+const struct glossary_word *glossary_find(const char *name);
+
 /* One finding in one cluster. Owns its strings. */
 struct finding {
 	const struct finding_kind *kind;

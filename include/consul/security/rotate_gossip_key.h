@@ -29,6 +29,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
+#include "consul/agent/gossip_keys.h"
 #include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
 #include "kube/rest/client.h"
@@ -41,5 +42,19 @@
 int rotate_gossip_key(struct kube_client *client, const struct cluster_state *state, const struct access *access,
 		      const struct progress *progress, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* ----------------------------------------------------------------------------------------------------- pure */
+
+/* The text of gossip.json; freed by free_secret. */
+char *keyring_gossip_file(const char *key) __attribute__((warn_unused_result));
+
+/* The key in gossip.json; freed by free_secret. ERR_INVALID does not quote it. */
+int keyring_decode_gossip(const char *text, char **ret_key, struct err *err) __attribute__((warn_unused_result));
+
+/* ERR_REFUSED: gossip is not encrypted, or a server does not see another one alive. */
+int keyring_check(const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
+
+/* The number of agents alive in the LAN gossip, clients included. */
+int64_t keyring_alive(const struct cluster_state *state);
 
 #endif

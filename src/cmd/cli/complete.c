@@ -3,7 +3,6 @@
 
 #include "cmd/cli/manual.h"
 #include "consul/health/finding.h"
-#include "consul/health/glossary.h"
 #include "util/mem.h"
 
 #define ACTIVE_HELP "_activeHelp_ "

@@ -4,7 +4,7 @@
 
 #include "cmd/common/confirm.h"
 #include "cmd/common/owner_notes.h"
-#include "cmd/deploy/wait.h"
+#include "cmd/deploy.h"
 #include "consul/security/acl.h"
 #include "run.h"
 #include "util/clock.h"

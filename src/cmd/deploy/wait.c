@@ -1,4 +1,4 @@
-#include "cmd/deploy/wait.h"
+#include "cmd/deploy.h"
 
 #include <stdlib.h>
 

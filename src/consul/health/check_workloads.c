@@ -1,8 +1,10 @@
-/* Findings 55x: the workloads that the servers' pods belong to. */
+/* Findings on the workloads that the servers' pods belong to: their kind and number (55x), strategy and owner. */
 #include <inttypes.h>
 
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
+#include "consul/model/labels.h"
+#include "consul/model/owner_advice.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -104,4 +106,157 @@ const struct diagnosis_check workload_checks[] = {
 	{ .cluster = check_scaled_to_zero },
 	{ .cluster = check_several_sets },
 	{ 0 },
+};
+
+/* -------------------------------------------------------- 52x: what the updateStrategy means for the quorum */
+
+/* deploy corrects the strategy of the StatefulSets that it made; others the user changes. */
+static void set_strategy_command(const struct diagnosis *diagnosis, const char *strategy, const char *values,
+                                 struct finding *finding)
+{
+	_cleanup_free_ char *field = xasprintf("updateStrategy: %s", strategy);
+
+	if (remedy_owner(diagnosis, values, field, finding))
+		return;
+	if (str_equal(diagnosis->state->set.managed_by, MANIFEST_MANAGED_BY))
+		remedy_plugin(diagnosis, "deploy", finding);
+	else
+		finding_set_command(
+		    finding,
+		    "kubectl patch statefulset %s {namespace} --type=merge -p '{\"spec\":{\"updateStrategy\":%s}}'",
+		    diagnosis->set_word, strategy);
+}
+
+static void check_at_once(struct diagnosis *diagnosis)
+{
+	const struct kube_statefulset *set = &diagnosis->state->set;
+	int64_t at_once = kube_statefulset_at_once(set), size = cluster_state_size(diagnosis->state);
+	int64_t spare = (size - 1) / 2;
+	bool recreates = str_equal(set->update_strategy, "Recreate");
+	struct finding *finding;
+
+	if (set->workload != KUBE_STATEFULSET || size < 3 || at_once <= spare)
+		return;
+	finding = diagnosis_add(
+	    diagnosis, "updates-at-once", NULL,
+	    "an update of the StatefulSet stops %" PRId64 " of %" PRId64 " servers at the same time: %s%s", at_once,
+	    size, recreates ? "updateStrategy Recreate" : "maxUnavailable ", recreates ? "" : set->max_unavailable);
+	finding_set_cause(finding,
+	                  "the cluster tolerates the loss of %" PRId64 ": until the others are back there is no quorum",
+	                  spare);
+	set_strategy_command(diagnosis,
+	                     recreates ? "{\"type\":\"RollingUpdate\"}" : "{\"rollingUpdate\":{\"maxUnavailable\":1}}",
+	                     NULL, finding);
+}
+
+static void check_held_back(struct diagnosis *diagnosis)
+{
+	const struct kube_statefulset *set = &diagnosis->state->set;
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (cluster_state_is_held(diagnosis->state, info->server))
+			group_add(&group, info);
+	if (group.count == 0)
+		return;
+	finding = diagnosis_add(diagnosis, "updates-held-back", NULL, "updates of the StatefulSet do not reach %s",
+	                        group_names(&group));
+	finding_set_cause(
+	    finding, "its updateStrategy has the partition %" PRId64 ": Kubernetes updates no pod with a lower ordinal",
+	    set->partition);
+	/* Without the partition Kubernetes would stop the next server as soon as the last one is ready, before it
+	 * votes. */
+	if (cluster_state_has_held_update(diagnosis->state))
+		remedy_plugin(diagnosis, "restart", finding);
+	else
+		set_strategy_command(diagnosis, "{\"rollingUpdate\":{\"partition\":0}}", "server.updatePartition=0",
+		                     finding);
+}
+
+const struct diagnosis_check update_checks[] = { { .cluster = check_at_once }, { .cluster = check_held_back }, { 0 } };
+
+/* --------------------------------------------------------------- 542 to 545: the tool that owns the cluster */
+
+static void add_other_number(struct diagnosis *diagnosis)
+{
+	const struct owner *owner = &diagnosis->state->owner;
+	int64_t replicas = diagnosis->state->set.replicas;
+	_cleanup_free_ char *warning = owner_revert_warning(owner, replicas),
+	                    *values = owner_advice_size_values(replicas, replicas);
+	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
+	struct finding *finding;
+
+	if (owner->replicas_known)
+		finding = diagnosis_add(diagnosis, "owner-replicas", NULL,
+		                        "the StatefulSet has replicas: %" PRId64 ", but %s has %" PRId64, replicas,
+		                        owner->title, owner->replicas);
+	else
+		finding = diagnosis_add(diagnosis, "owner-replicas", NULL,
+		                        "%s has set replicas: %" PRId64 ", and the number of %s cannot be read",
+		                        owner->scaled_by, replicas, owner->title);
+	finding_set_cause(finding, "%s%s", owner->replicas_known ? "" : "if they differ, ", warning);
+	remedy_owner(diagnosis, values, field, finding);
+}
+
+static void check_replicas(struct diagnosis *diagnosis)
+{
+	const struct owner *owner = &diagnosis->state->owner;
+	int64_t replicas = diagnosis->state->set.replicas;
+	struct finding *finding;
+
+	if (owner->replicas_known ? owner->replicas != replicas : owner->scaled_by != NULL) {
+		add_other_number(diagnosis);
+		return;
+	}
+	if (owner->kind != OWNER_HELM || !owner->applies || !owner->scaled_by)
+		return;
+	finding = diagnosis_add(diagnosis, "owner-field-taken", NULL, "%s has set the replicas of %s", owner->scaled_by,
+	                        owner->title);
+	finding_set_cause(finding,
+	                  "the numbers agree, but a `helm upgrade` to another one fails with a conflict; scale "
+	                  "gives the field back to Helm");
+	remedy_scale(diagnosis, replicas, finding);
+}
+
+/* Consul takes the setting from its configuration only once: an owner that changes the size leaves it as it was. */
+static void check_min_quorum(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	int64_t size = cluster_state_size(state), min_quorum = state->autopilot.min_quorum;
+	struct finding *finding;
+
+	/* HashiCorp's chart wants the quorum; other sources may want up to all servers. */
+	if (state->owner.kind == OWNER_NONE || !state->autopilot.known || min_quorum == 0 ||
+	    (state->owner.is_chart ? min_quorum == size / 2 + 1 : min_quorum <= size))
+		return;
+	finding =
+	    diagnosis_add(diagnosis, "min-quorum", NULL,
+	                  "autopilot's min_quorum is %" PRId64 ", but the quorum of %" PRId64 " server%s is %" PRId64,
+	                  min_quorum, size, PLURAL(size), size / 2 + 1);
+	finding_set_cause(finding, "%s; scale corrects it, and restarts no server",
+	                  min_quorum > size / 2 + 1 ? "autopilot may keep dead servers as voters"
+	                                            : "autopilot may remove too many voters");
+	remedy_scale(diagnosis, state->set.replicas, finding);
+}
+
+static void check_unfinished(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding;
+
+	if (!diagnosis->state->owner.is_rolling)
+		return;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
+			group_add(&group, info);
+	finding = diagnosis_add(
+	    diagnosis, "restart-unfinished", NULL, "a restart is in progress, or was interrupted%s%s",
+	    group.count > 0 ? ": the update has not reached " : "", group.count > 0 ? group_names(&group) : "");
+	finding_set_cause(finding, "it has lifted the partition of the StatefulSet, and puts it back at its end");
+	remedy_plugin(diagnosis, "restart", finding);
+}
+
+const struct diagnosis_check owner_checks[] = {
+	{ .cluster = check_replicas }, { .cluster = check_min_quorum }, { .cluster = check_unfinished }, { 0 }
 };

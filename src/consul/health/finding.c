@@ -12,6 +12,14 @@ const struct finding_kind *finding_kind_find(const char *code_or_name)
 	return NULL;
 }
 
+const struct glossary_word *glossary_find(const char *name)
+{
+	for (const struct glossary_word *word = glossary; word->name; word++)
+		if (str_equal_nocase(word->name, name) || (word->other && str_equal_nocase(word->other, name)))
+			return word;
+	return NULL;
+}
+
 const char *severity_name(enum severity severity)
 {
 	static const char *const names[] = { "info", "warning", "degraded", "critical" };

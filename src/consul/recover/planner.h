@@ -2,7 +2,7 @@
  * consul/recover/planner.h - what the files behind consul/recover/recovery.h share.
  *
  * In this order: are there two clusters, is there a leader (recovery.c); which data is best, and what is the role of each
- * server (classify_servers.c) and of the other raft peers (classify_peers.c); objections and peers.json (recovery.c); hints
+ * server and of the other raft peers (classify.c); objections and peers.json (recovery.c); hints
  * and notes (hints.c); commands for the user (manual_repair.c).
  */
 #ifndef CONSUL_RECOVER_PLANNER_H
@@ -31,7 +31,7 @@ struct recovery_planner {
 	struct strv hints;
 };
 
-/* ------------------------------------------------------------------------------------- classify_servers.c */
+/* --------------------------------------------------------------------------------------------- classify.c */
 
 /* Consul does not start on this server, and its log says that it cannot use the data. */
 bool recovery_is_broken(const struct recovery_planner *planner, const struct server *server);
@@ -60,8 +60,6 @@ bool recovery_has_ids(const struct agent_view *view, const struct agent_view *ot
 
 /* The peer of this id; NULL: there is none, or no id. */
 const struct peer *recovery_peer(const struct agent_view *view, const char *id);
-
-/* ------------------------------------------------------------------------------------ classify_peers.c */
 
 /* Finds the row of each peer of the set that counts, and adds rows for those that have none. */
 void recovery_match_peers(struct recovery_planner *planner);

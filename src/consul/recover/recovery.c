@@ -1,4 +1,4 @@
-/* The decision. classify_servers.c and classify_peers.c judge the servers. */
+/* The decision. classify.c judges the servers. */
 #include "consul/recover/recovery.h"
 
 #include <inttypes.h>

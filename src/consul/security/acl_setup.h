@@ -3,7 +3,6 @@
  *
  *     acl.c             carries the steps out, until the servers have their tokens
  *     acl_next.c        which step is next; what Secrets and Consul's answers say. Pure
- *     acl_recovery.c    the token that servers know without a leader
  */
 #ifndef CONSUL_ACL_SETUP_H
 #define CONSUL_ACL_SETUP_H
@@ -112,29 +111,6 @@ struct acl_step acl_next(const struct acl_state *state);
 
 /* ------------------------------------------------------------------------------------------ doing */
 
-struct acl_setup {
-	struct kube_client *client;
-	const struct cluster_state *state;
-	struct access *access;
-	struct progress progress;
-	int64_t deadline_ms;
-
-	const struct server *leader;
-	cJSON *servers;     /* Secret NAME-acl */
-	char *name;         /* NAME-acl-bootstrap */
-	cJSON *secret;      /* that Secret */
-	struct err missing; /* why there is none */
-	char *management;   /* secret, as the next two */
-	char *former;       /* what the Secret has, if Consul chose another */
-	char *tokens[ACL_TOKENS];
-	char *chosen_path; /* of the token that bootstrapping made */
-	int64_t reset_index;
-	int resets;
-	bool *reset; /* of acl_setup; NULL: it is not bootstrapped */
-	struct acl_state acls;
-	int which; /* of the current step */
-};
-
 /*
  * Creates this token of clients (ACL_CLIENT, ACL_DATAPLANE) with its policy, unless Consul knows it, and updates the
  * policies. Errors as for acl_setup.
@@ -142,14 +118,5 @@ struct acl_setup {
 int acl_add_client(struct kube_client *client, const struct cluster_state *state, struct access *access, int which,
 		   const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
-
-/* Reads the Secret NAME-acl-bootstrap, also again. */
-int acl_read_secret(struct acl_setup *setup, struct err *err) __attribute__((warn_unused_result));
-
-/*
- * Writes the same recovery token to both Secrets, and gives it to access; creates one if the cluster has none. Does nothing
- * if the Secret NAME-acl-bootstrap does not exist. Other failures are only reported to progress. Fails when interrupted.
- */
-int acl_store_recovery(struct acl_setup *setup, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -10,7 +10,6 @@
 #include "consul/security/ca.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
-#include "rotate_certs_next.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

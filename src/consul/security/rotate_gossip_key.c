@@ -9,7 +9,6 @@
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "kube/objects/secret.h"
-#include "rotate_gossip_key_checks.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -4,7 +4,6 @@
 #include "cmd/cmd.h"
 #include "cmd/cli/manual.h"
 #include "consul/health/finding.h"
-#include "consul/health/glossary.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -7,7 +7,6 @@
 #include "cmd/cli/roff.h"
 #include "cmd/cli/manual.h"
 #include "consul/health/finding.h"
-#include "consul/health/glossary.h"
 #include "util/file.h"
 #include "util/mem.h"
 #include "consul/model/shell_parse.h"

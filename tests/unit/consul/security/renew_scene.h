@@ -7,7 +7,7 @@
 #define TEST_RENEW_SCENE_H
 
 #include "consul/security/ca.h"
-#include "consul/security/rotate_certs_next.h"
+#include "consul/security/rotate_certs.h"
 #include "util/str.h"
 
 #define FAKE_NOW     ((int64_t)1800000000)

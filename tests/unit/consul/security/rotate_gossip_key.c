@@ -1,7 +1,6 @@
 /* consul/keyring: from every state in which a run can have been killed to a ring with one key; and who hinders it. */
 #include <criterion/criterion.h>
 
-#include "consul/security/rotate_gossip_key_checks.h"
 #include "support/cluster_secrets.h"
 #include "consul/agent/gossip_keys.h"
 #include "consul/security/rotate_gossip_key.h"
