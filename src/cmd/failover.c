@@ -224,14 +224,12 @@ static int failover_run(struct failover *failover, struct err *err)
 	return 0;
 }
 
-/* -------------------------------------------------------------------------------------- question and report */
+/* ---------------------------------------------------------------------------------------------- the outcome */
 
 static bool prints_object(const struct cmd_context *context)
 {
 	return ((const struct failover_options *)context->options)->output != FAILOVER_OUTPUT_TABLE;
 }
-
-/* ----------------------------------------------------------------------------------------------- the outcome */
 
 static void print_object(const struct failover *failover, const struct cluster_state *state,
                          const struct assessment *assessment)

@@ -8,8 +8,8 @@
 #include "cmd/screen/health.h"
 #include "consul/discovery/all_namespaces.h"
 #include "consul/health/assess.h"
+#include "consul/health/monitoring.h"
 #include "consul/health/output_json.h"
-#include "consul/health/output_nagios.h"
 #include "consul/model/cluster_state.h"
 #include "consul/run/poller.h"
 #include "util/buf.h"
@@ -100,11 +100,6 @@ struct health_all {
 	struct strv unread; /* namespaces that the user may not read */
 };
 
-#define HEALTH_ALL_INIT                                                                                                \
-	{                                                                                                              \
-		0                                                                                                      \
-	}
-
 /* For all clusters together, which are asked at the same time: a silent one is not waited for longer. Many take longer
  * to read. */
 #define SILENT_MS ((int64_t)5 * 1000)
@@ -124,7 +119,7 @@ static void health_all_release(struct health_all *all)
 		one_free(all->items[i]);
 	free(all->items);
 	strv_release(&all->unread);
-	*all = (struct health_all)HEALTH_ALL_INIT;
+	*all = (struct health_all){ 0 };
 }
 
 static enum verdict one_verdict(const struct health_one *one)
@@ -152,7 +147,7 @@ static int compare_worst_first(const void *a, const void *b)
 	return order ? order : strcmp(left->state.set.name, right->state.set.name);
 }
 
-/* -------------------------------------------------------------------------------------------- looking */
+/* ------------------------------------------------------------------------------------------ observing */
 
 /* Its servers are also in another StatefulSet, and it was checked with that. */
 static bool is_known(const struct health_all *all, const char *namespace_name, const char *name)

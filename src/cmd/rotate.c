@@ -1,5 +1,4 @@
 /* `kubectl consul rotate`. */
-
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"

@@ -1,5 +1,4 @@
 /* `kubectl consul ui`: Consul's web interface in the browser, by a local port. */
-#include <inttypes.h>
 
 #include "cmd/cmd.h"
 #include "cmd/common/choose_server.h"

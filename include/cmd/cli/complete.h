@@ -11,7 +11,6 @@
 #define CMD_CLI_COMPLETE_H
 
 #include <stddef.h>
-#include <stdio.h>
 
 #include "cmd/cmd.h"
 #include "util/str.h"

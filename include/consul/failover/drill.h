@@ -10,7 +10,6 @@
 #define CONSUL_FAILOVER_DRILL_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "consul/health/assess.h"

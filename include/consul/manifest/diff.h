@@ -2,7 +2,7 @@
  * consul/manifest/diff.h - what an apply would change: a unified difference of the YAML. Pure.
  *
  * Both objects are the server's versions, with defaults: live and result of kube/apply/apply.h. Control characters stay;
- * cmd/screen/diff.h makes them visible.
+ * cmd/screen/deploy.h makes them visible.
  */
 #ifndef CONSUL_MANIFEST_DIFF_H
 #define CONSUL_MANIFEST_DIFF_H

@@ -49,7 +49,7 @@ bool plan_check_orphan_voter(struct planner *planner);
 
 /*
  * Rules 9 and 10, before target is stopped, or with NULL before a server is added: writes do not commit, or would not without
- * it; or a server that starts could not connect to the others (write_guard.c).
+ * it; or a server that starts could not connect to the others.
  */
 bool plan_check_writes(struct planner *planner, const struct server_info *target);
 

@@ -11,7 +11,7 @@
 
 #include "consul/model/cluster_state.h"
 #include "consul/observe/cluster.h"
-#include "consul/startcheck/facts.h"
+#include "consul/startcheck/startcheck.h"
 #include "util/err.h"
 #include "util/str.h"
 

@@ -3,7 +3,6 @@
 #include "util/encoding.h"
 #include "util/file.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 int key_files_read_text(const char *option, const char *path, bool secret, char **ret_text, struct err *err)
 {

@@ -1,5 +1,4 @@
 /* Sending a plan's objects. */
-#include <stdlib.h>
 
 #include "consul/deploy/record_configmap.h"
 #include "run.h"

@@ -1,6 +1,5 @@
 /* Servers that run are replaced, or get more or fewer. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/common/change.h"
@@ -24,7 +23,7 @@
  * StatefulSet remembers to turn it on again, also after an interrupted run.
  */
 
-#define TELL_TIMEOUT_MS ((int64_t)15 * 1000)
+#define ORDER_TIMEOUT_MS ((int64_t)15 * 1000)
 
 static cJSON *annotations_of(const struct apply_object *set)
 {
@@ -69,7 +68,7 @@ static int migrates(struct deploy_run *run, const char *set_name, bool *ret_migr
 
 	if (status == 0 && leader && is_enterprise(leader))
 		status = autopilot_read(run->cluster->client, leader, &run->cluster->access,
-		                        clock_monotonic_ms() + TELL_TIMEOUT_MS, &state.autopilot, err);
+		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, &state.autopilot, err);
 	*ret_migrates = state.autopilot.known && state.autopilot.migrates;
 	cluster_state_release(&state);
 	return status;
@@ -102,7 +101,7 @@ static int deploy_switch_migration(struct deploy_run *run, const struct apply_ob
 		status = err_set(err, ERR_UNAVAILABLE, "there is no leader");
 	if (status == 0)
 		status = operation_send(run->cluster->client, leader, &order, &run->cluster->access,
-		                        clock_monotonic_ms() + TELL_TIMEOUT_MS, err);
+		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, err);
 	cluster_state_release(&state);
 	if (status == 0) {
 		cmd_notify(run->context, "Consul Enterprise's upgrade migration is %s",

@@ -1,9 +1,7 @@
 /* What a run would do: -o, --diff and the preflight. */
-#include <stdlib.h>
 
 #include "cmd/common/live_progress.h"
-#include "cmd/screen/diff.h"
-#include "cmd/screen/preflight.h"
+#include "cmd/screen/deploy.h"
 #include "consul/deploy/clients.h"
 #include "consul/manifest/diff.h"
 #include "consul/model/labels.h"

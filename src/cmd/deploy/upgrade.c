@@ -1,5 +1,4 @@
 /* Another version of Consul for servers that run. */
-#include <stdlib.h>
 
 #include "cmd/common/snapshot_first.h"
 #include "run.h"

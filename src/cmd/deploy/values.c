@@ -1,10 +1,8 @@
 /* The values of a cluster, and what a deploy would take away from users. */
-#include <string.h>
 
 #include "cmd/common/confirm.h"
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
-#include "kube/objects/objects.h"
 #include "kube/rest/resource.h"
 #include "run.h"
 #include "util/clock.h"

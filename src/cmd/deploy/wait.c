@@ -1,3 +1,4 @@
+/* The second half of `deploy`: waits until all servers vote, then shows their health. */
 #include "cmd/deploy.h"
 
 #include <stdlib.h>

@@ -1,8 +1,7 @@
 #include "cmd/health/output.h"
 
+#include "consul/health/monitoring.h"
 #include "consul/health/output_json.h"
-#include "consul/health/output_metrics.h"
-#include "consul/health/output_nagios.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "consul/health/diagnosis.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"

@@ -1,5 +1,4 @@
 /* `kubectl consul snapshot fetch`: copies the newest snapshot of the schedule from its claim. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/cmd.h"

@@ -17,7 +17,6 @@
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
-#include "util/str.h"
 #include "util/table.h"
 
 #define TIMEOUT_MS ((int64_t)15 * 60 * 1000)

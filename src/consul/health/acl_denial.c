@@ -1,7 +1,5 @@
 #include "consul/health/acl_denial.h"
 
-#include <string.h>
-
 #include "consul/model/access.h"
 #include "consul/model/permission_error.h"
 #include "util/format.h"

@@ -7,7 +7,6 @@
 
 #include <inttypes.h>
 
-#include "util/format.h"
 #include "util/mem.h"
 
 /* Why a server was not asked. Kubernetes, Consul, Go, curl and OpenSSL each have different words for it. */

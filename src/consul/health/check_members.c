@@ -4,7 +4,6 @@
 #include <assert.h>
 
 #include "consul/health/remedy.h"
-#include "consul/model/parse.h"
 #include "util/format.h"
 #include "util/mem.h"
 

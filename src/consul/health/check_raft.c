@@ -6,9 +6,7 @@
 
 #include "consul/health/acl_denial.h"
 #include "consul/health/remedy.h"
-#include "consul/model/parse.h"
 #include "consul/model/permission_error.h"
-#include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
 

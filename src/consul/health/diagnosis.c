@@ -5,7 +5,6 @@
 #include <stdarg.h>
 
 #include "consul/model/parse.h"
-#include "util/buf.h"
 #include "util/format.h"
 #include "util/mem.h"
 

@@ -2,7 +2,6 @@
 
 #include "util/format.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 static bool has_data(const struct server *server)
 {

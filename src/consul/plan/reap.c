@@ -4,9 +4,7 @@
  * If the user names no server, only those of this StatefulSet are removed that have neither a replica nor a pod (rule
  * 4). To remove a dead server needs a quorum (plan_check_agreement), and never endangers it.
  */
-#include <inttypes.h>
 
-#include "consul/model/parse.h"
 #include "consul/plan/planner.h"
 #include "util/format.h"
 #include "util/mem.h"

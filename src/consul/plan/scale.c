@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "consul/model/owner_advice.h"
-#include "consul/observe/observe.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 

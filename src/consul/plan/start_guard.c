@@ -2,8 +2,6 @@
 
 #include <inttypes.h>
 
-#include "util/mem.h"
-
 #define FOR_EACH_BLOCKER(blocker_, state_)                                                                             \
 	for (const struct start_blocker *blocker_ = (state_)->blockers.items;                                          \
 	     blocker_ && blocker_ < (state_)->blockers.items + (state_)->blockers.count; blocker_++)

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "consul/plan/planner.h"
-#include "util/mem.h"
 
 void step_release(struct step *step)
 {

@@ -3,7 +3,7 @@
 #define CONSUL_PREFLIGHT_INPUT_H
 
 #include "consul/preflight/preflight.h"
-#include "consul/startcheck/facts.h"
+#include "consul/startcheck/startcheck.h"
 #include "util/str.h"
 
 struct preflight_input {

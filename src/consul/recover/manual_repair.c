@@ -2,7 +2,6 @@
  * Commands with which the user repairs servers that do not start with their data. Nothing can be executed in a
  * container that does not run, so that a separate pod mounts the claim.
  */
-#include <string.h>
 
 #include "consul/health/diagnosis.h"
 #include "consul/model/data_too_new.h"

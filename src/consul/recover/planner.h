@@ -9,12 +9,10 @@
 #define CONSUL_RECOVER_PLANNER_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "consul/recover/recovery.h"
 #include "util/buf.h"
-#include "util/json.h"
 
 struct recovery_planner {
 	const struct cluster_state *state;

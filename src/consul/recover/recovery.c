@@ -3,13 +3,11 @@
 
 #include <inttypes.h>
 #include <stdarg.h>
-#include <string.h>
 
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
 #include "consul/model/data_volume.h"
 #include "consul/plan/data_guard.h"
-#include "consul/run/progress.h"
 #include "planner.h"
 #include "util/format.h"
 #include "util/json.h"

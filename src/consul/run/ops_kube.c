@@ -14,7 +14,6 @@
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 #define OBSERVE_MS ((int64_t)8000)
 #define CHANGE_MS  ((int64_t)10000)

@@ -3,7 +3,6 @@
 #include <stdarg.h>
 
 #include "util/mem.h"
-#include "util/str.h"
 
 void progress_notify(const struct progress *progress, const char *format, ...)
 {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/agent/http.h"
 #include "consul/agent/pod_command.h"
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"

@@ -1,11 +1,9 @@
 /* What Secrets and Consul's answers say, and which step is next. */
 #include "acl_setup.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "consul/agent/access.h"
-#include "kube/objects/secret.h"
+#include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -11,9 +11,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cjson/cJSON.h>
-
-#include "consul/agent/http.h"
 #include "consul/run/progress.h"
 #include "consul/security/acl.h"
 #include "util/err.h"

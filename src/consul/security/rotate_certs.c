@@ -2,7 +2,6 @@
 #include "consul/security/rotate_certs.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "consul/agent/http.h"
 #include "consul/model/certificate.h"

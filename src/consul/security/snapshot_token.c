@@ -1,4 +1,5 @@
-#include "consul/security/snapshot_token.h"
+/* The ACL token of scheduled snapshots. */
+#include "consul/security/acl.h"
 
 #include "acl_setup.h"
 #include "consul/agent/http.h"
@@ -6,7 +7,6 @@
 #include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 #define POLICY      "kubectl-consul-snapshot"
 #define DESCRIPTION "scheduled snapshots, made by kubectl-consul"

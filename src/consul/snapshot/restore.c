@@ -3,7 +3,6 @@
 #include "consul/agent/http.h"
 #include "consul/run/poller.h"
 #include "consul/security/acl.h"
-#include "consul/security/snapshot_token.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"

@@ -47,7 +47,7 @@ enum state_bin_position {
 };
 
 struct state_bin {
-	enum state_bin_position place;
+	enum state_bin_position position;
 	bool in_record;      /* false: in the header, which has no type */
 	unsigned char type;  /* of the record */
 	bool is_begun;       /* the record's own head was read */
@@ -120,7 +120,7 @@ static void count_record(struct state_bin *state)
 static void end_record(struct state_bin *state)
 {
 	count_record(state);
-	state->place = STATE_BIN_AT_TYPE;
+	state->position = STATE_BIN_AT_TYPE;
 	state->in_record = true;
 	state->is_begun = state->has_service = state->has_check = false;
 }
@@ -128,7 +128,7 @@ static void end_record(struct state_bin *state)
 /* A value has ended, and with it perhaps its item, and its record. */
 static void go_on(struct state_bin *state)
 {
-	state->place = STATE_BIN_AT_HEAD;
+	state->position = STATE_BIN_AT_HEAD;
 	if (state->values > 0)
 		return;
 	if (--state->items == 0) {
@@ -160,7 +160,7 @@ static void begin_value(struct state_bin *state, enum shape shape, uint64_t coun
 		state->values = 1;
 		state->items = shape == SHAPE_MAP ? 2 * count : 1;
 		if (shape == SHAPE_MAP) {
-			state->place = STATE_BIN_AT_HEAD;
+			state->position = STATE_BIN_AT_HEAD;
 			if (count == 0)
 				end_record(state);
 			return;
@@ -175,7 +175,7 @@ static void begin_value(struct state_bin *state, enum shape shape, uint64_t coun
 		state->values += shape == SHAPE_MAP ? 2 * count : count;
 	state->payload = shape == SHAPE_PLAIN ? count : 0;
 	if (state->payload > 0)
-		state->place = STATE_BIN_AT_PAYLOAD;
+		state->position = STATE_BIN_AT_PAYLOAD;
 	else
 		go_on(state);
 }
@@ -201,11 +201,11 @@ static void take_head(struct state_bin *state, unsigned char head)
 	}
 	format = &formats[head - FIRST];
 	if (format->shape == SHAPE_NONE) {
-		state->place = STATE_BIN_LOST;
+		state->position = STATE_BIN_LOST;
 	} else if (format->length_bytes == 0) {
 		begin_value(state, format->shape, format->more);
 	} else {
-		state->place = STATE_BIN_AT_LENGTH;
+		state->position = STATE_BIN_AT_LENGTH;
 		state->length_bytes = format->length_bytes;
 		state->length = 0;
 	}
@@ -236,16 +236,16 @@ static size_t take_payload(struct state_bin *state, const unsigned char *data, s
 
 static void state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length)
 {
-	while (length > 0 && state->place != STATE_BIN_LOST) {
+	while (length > 0 && state->position != STATE_BIN_LOST) {
 		size_t taken = 1;
 
-		switch (state->place) {
+		switch (state->position) {
 		case STATE_BIN_AT_HEAD:
 			take_head(state, *data);
 			break;
 		case STATE_BIN_AT_TYPE:
 			state->type = *data;
-			state->place = STATE_BIN_AT_HEAD;
+			state->position = STATE_BIN_AT_HEAD;
 			break;
 		case STATE_BIN_AT_LENGTH:
 			take_length(state, *data);
@@ -264,7 +264,7 @@ static void state_bin_feed(struct state_bin *state, const unsigned char *data, s
 /* After the last piece: whether all of it could be read. */
 static bool state_bin_is_whole(const struct state_bin *state)
 {
-	return state->place == STATE_BIN_AT_TYPE;
+	return state->position == STATE_BIN_AT_TYPE;
 }
 
 /* ---------------------------------------------------------------------------------------------- the archive */

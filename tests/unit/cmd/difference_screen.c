@@ -1,8 +1,8 @@
-/* cmd/screen/diff.h */
+/* cmd/screen/deploy.h */
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "cmd/screen/diff.h"
+#include "cmd/screen/deploy.h"
 #include "consul/manifest/diff.h"
 #include "util/json.h"
 #include "util/mem.h"

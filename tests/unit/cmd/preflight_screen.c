@@ -1,7 +1,7 @@
 /* The screen of a preflight: what a person sees in a pipe, in a narrow terminal, without UTF-8. */
 #include <criterion/criterion.h>
 
-#include "cmd/screen/preflight.h"
+#include "cmd/screen/deploy.h"
 #include "util/mem.h"
 #include "util/str.h"
 

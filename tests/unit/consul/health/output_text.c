@@ -1,9 +1,8 @@
-/* consul/health/output_nagios.h and consul/health/output_metrics.h: lines for other programs. */
+/* consul/health/monitoring.h and consul/health/monitoring.h: lines for other programs. */
 #include <criterion/criterion.h>
 
+#include "consul/health/monitoring.h"
 #include "consul/model/certificate.h"
-#include "consul/health/output_metrics.h"
-#include "consul/health/output_nagios.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"
 #include "util/str.h"

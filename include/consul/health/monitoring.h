@@ -1,6 +1,13 @@
+/* consul/health/monitoring.h - a cluster's health in the formats of monitoring systems. Pure. */
+#ifndef CONSUL_HEALTH_MONITORING_H
+#define CONSUL_HEALTH_MONITORING_H
+
+#include "consul/health/assess.h"
+#include "consul/model/cluster_state.h"
+#include "util/buf.h"
+
 /*
- * consul/health/output_nagios.h - a cluster's health as the one line of a monitoring plugin: what `health -o nagios`
- * prints. Pure.
+ * A cluster's health as the one line of a monitoring plugin: what `health -o nagios` prints.
  *
  * Status words, exit codes and performance data are those of the Monitoring Plugins Development Guidelines
  * (https://www.monitoring-plugins.org/doc/guidelines.html):
@@ -21,11 +28,6 @@
  *
  * Values that are not known are left out.
  */
-#ifndef CONSUL_HEALTH_OUTPUT_NAGIOS_H
-#define CONSUL_HEALTH_OUTPUT_NAGIOS_H
-
-#include "consul/health/assess.h"
-#include "consul/model/cluster_state.h"
 
 /* In the order of the exit codes. */
 enum nagios_status { NAGIOS_OK, NAGIOS_WARNING, NAGIOS_CRITICAL, NAGIOS_UNKNOWN };
@@ -39,5 +41,22 @@ char *health_nagios(const struct cluster_state *state, const struct assessment *
 
 /* The same if the cluster could not be checked (NAGIOS_UNKNOWN). New string. */
 char *health_nagios_unknown(const char *message) __attribute__((warn_unused_result));
+
+/*
+ * A cluster's health as OpenMetrics text 1.0: what `health -o openmetrics` prints.
+ *
+ * https://github.com/OpenObservability/OpenMetrics/blob/v1.0.0/specification/OpenMetrics.md. Each family has TYPE and
+ * HELP, and UNIT if it has one; families without a known value are left out; "# EOF" is the end. Every sample has the labels
+ * namespace and statefulset; those of one server also have the label server.
+ *
+ * All are gauges and counters: Prometheus' older text format, which node_exporter's textfile collector and the push gateway
+ * read, has no stateset and no info.
+ *
+ * A new family is a row in the table of monitoring.c. As in consul/health/output_json.h, families keep their name and
+ * meaning.
+ */
+
+/* assessment is of this state. */
+void health_metrics(const struct cluster_state *state, const struct assessment *assessment, struct buf *out);
 
 #endif
