@@ -1,6 +1,5 @@
 #include "util/json.h"
 
-#include <assert.h>
 #include <math.h>
 #include <stdarg.h>
 #include <string.h>

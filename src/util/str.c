@@ -1,6 +1,5 @@
 #include "util/str.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
 

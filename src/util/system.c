@@ -1,6 +1,5 @@
 #include "util/system.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 

@@ -1,7 +1,6 @@
 /* Writes with libyaml's emitter, in kubectl's styles. */
 #include "util/yaml.h"
 
-#include <assert.h>
 #include <math.h>
 #include <stdbool.h>
 #include <stdio.h>

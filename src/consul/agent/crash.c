@@ -5,7 +5,6 @@
 
 #include "consul/agent/pod_command.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 /* The script prints this directly before the signal: after that the container may end at any time. */
 #define SAID "signal"

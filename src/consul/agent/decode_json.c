@@ -1,8 +1,6 @@
 /* The agent's HTTP API: JSON. */
 #include "decode.h"
 
-#include <stdlib.h>
-
 #include "consul/model/parse.h"
 #include "util/clock.h"
 #include "util/json.h"

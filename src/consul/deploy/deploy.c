@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/diff.h"

@@ -1,5 +1,4 @@
 /* Objects from files, for `deploy -f`. */
-#include <stdlib.h>
 
 #include "consul/deploy/deploy.h"
 #include "util/buf.h"

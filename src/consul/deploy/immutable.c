@@ -4,7 +4,6 @@
 #include "consul/manifest/user_config.h"
 #include "consul/model/certificate.h"
 #include "consul/model/labels.h"
-#include "consul/observe/observe.h"
 #include "existing.h"
 #include "util/format.h"
 #include "util/json.h"

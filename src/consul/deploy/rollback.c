@@ -1,7 +1,5 @@
 /* Going back to the template before the newest one. */
 
-#include <stdlib.h>
-
 #include "consul/manifest/diff.h"
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"

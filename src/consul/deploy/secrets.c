@@ -1,6 +1,5 @@
 /* Keys, certificates and tokens that are made once. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "consul/agent/gossip_keys.h"
 #include "consul/model/labels.h"

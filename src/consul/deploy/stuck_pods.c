@@ -4,7 +4,6 @@
 
 #include "consul/deploy/deploy.h"
 #include "consul/observe/not_ready_reason.h"
-#include "util/buf.h"
 
 static bool cannot_start(const char *reason)
 {

@@ -6,7 +6,6 @@
 
 #include "consul/manifest/image_reference.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 /* Larger numbers, such as a date, are no version of Consul. */
 enum { NUMBER_MAX = 999 };

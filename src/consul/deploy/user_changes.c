@@ -8,7 +8,6 @@
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
-#include "util/mem.h"
 
 /* ----------------------------------------------------------------------------------------- values */
 

@@ -3,7 +3,6 @@
 #include "consul/discovery/statefulset.h"
 #include "kube/rest/batch.h"
 #include "util/json.h"
-#include "util/mem.h"
 
 struct search {
 	struct kube_client *client;

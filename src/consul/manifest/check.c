@@ -2,7 +2,6 @@
 #include "consul/manifest/manifest.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/user_config.h"

@@ -6,7 +6,6 @@
 #include "consul/model/ports.h"
 #include "kube/objects/sidecar.h"
 #include "util/json.h"
-#include "util/mem.h"
 #include "util/str.h"
 
 /* A job that hangs ends after this time, and is tried again. */

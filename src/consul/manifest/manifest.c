@@ -5,7 +5,6 @@
 #include "consul/model/ports.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 /* Builders are laid out as the YAML they become. */
 /* clang-format off */

@@ -2,7 +2,6 @@
 #include "consul/manifest/values.h"
 
 #include "util/json.h"
-#include "util/mem.h"
 #include "values_fields.h"
 
 static cJSON *schema_of_fields(const struct values_field *fields, bool with_null);

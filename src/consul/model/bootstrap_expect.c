@@ -1,6 +1,5 @@
 #include "consul/model/bootstrap_expect.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "consul/model/labels.h"

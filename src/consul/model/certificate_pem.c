@@ -1,6 +1,5 @@
 #include "consul/model/certificate_pem.h"
 
-#include <string.h>
 #include <time.h>
 
 #include <openssl/err.h>

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "util/mem.h"
 #include "util/str.h"
 
 struct command_target cluster_state_target(const struct cluster_state *state)

@@ -7,7 +7,6 @@
 #include "consul/observe/join_failure.h"
 #include "util/clock.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 /* For the causes of a problem, and for what the user waits for: without it a command only says less. */
 #define BRIEF_MS ((int64_t)3 * 1000)

@@ -1,7 +1,6 @@
 /* What only a process in the container can tell. */
 #include "consul/observe/diagnostics.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "consul/agent/pod_command.h"

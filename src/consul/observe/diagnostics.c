@@ -1,7 +1,6 @@
 /* Further questions to the agents. */
 #include "consul/observe/diagnostics.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "consul/agent/http.h"

@@ -1,7 +1,5 @@
 #include "consul/observe/join_failure.h"
 
-#include <string.h>
-
 #include "consul/agent/gossip_keys.h"
 #include "consul/agent/http.h"
 #include "kube/rest/resource.h"

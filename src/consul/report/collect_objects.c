@@ -4,7 +4,6 @@
 #include <inttypes.h>
 
 #include "kube/rest/batch.h"
-#include "util/buf.h"
 #include "util/json.h"
 
 #define GRACE_MS ((int64_t)30 * 1000)

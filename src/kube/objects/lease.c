@@ -10,7 +10,6 @@
 #include <time.h>
 
 #include "kube/rest/resource.h"
-#include "util/buf.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -4,8 +4,6 @@
 #include <string.h>
 
 #include "kube/objects/selector.h"
-#include "util/buf.h"
-#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 

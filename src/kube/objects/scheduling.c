@@ -3,7 +3,6 @@
 #include "kube/objects/quota.h"
 #include "kube/objects/selector.h"
 #include "util/json.h"
-#include "util/mem.h"
 
 #define REQUIRED "requiredDuringSchedulingIgnoredDuringExecution"
 

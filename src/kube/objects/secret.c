@@ -1,13 +1,11 @@
 #include "kube/objects/secret.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "kube/rest/patch.h"
 #include "util/base64.h"
 #include "util/buf.h"
 #include "util/json.h"
-#include "util/str.h"
 
 /* --------------------------------------------------------------------------------------- requests */
 

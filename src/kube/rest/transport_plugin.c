@@ -1,6 +1,5 @@
 /* Runs the user's credential plugin, while requests wait for it. */
 #include <assert.h>
-#include <errno.h>
 #include <signal.h>
 #include <string.h>
 

@@ -8,7 +8,6 @@
  */
 #include "transport_state.h"
 
-#include <limits.h>
 #include <string.h>
 #include <time.h>
 
@@ -17,7 +16,6 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
-#include "util/mem.h"
 #include "util/pem.h"
 
 /* -------------------------------------------------------------------------------- parsing and checking */

@@ -1,7 +1,6 @@
 #include "kube/stream/exec.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,7 +9,6 @@
 #include "kube/stream/websocket.h"
 #include "util/clock.h"
 #include "util/mem.h"
-#include "util/str.h"
 
 /* stdin is sent in pieces of this size, a few at a time. */
 #define INPUT_PIECE       ((size_t)32 * 1024)

@@ -12,7 +12,6 @@
 #include "kube/stream/websocket.h"
 #include "util/clock.h"
 #include "util/mem.h"
-#include "util/str.h"
 #include "util/term.h"
 
 /* Maximum size of one read from the terminal. */

@@ -1,5 +1,4 @@
 /* One HTTP request in a tunnel, by libcurl. */
-#include <assert.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>

@@ -1,5 +1,4 @@
 /* The connections of WebSockets: opened early, and kept until they are needed. */
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
