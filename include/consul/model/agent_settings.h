@@ -5,7 +5,7 @@
  * has answered (consul/model/agent_view.h), that answer is better.
  *
  * It reads what Consul reads: see consul/model/agent_command.h (command, args, scripts, environment, entrypoints),
- * consul/model/agent_files.h (files in ConfigMaps) and consul/model/agent_config.h (their order); but not Secrets.
+ * consul/model/agent_files.h (files in ConfigMaps) and src/consul/model/agent_settings.c (their order); but not Secrets.
  */
 #ifndef CONSUL_AGENT_SETTINGS_H
 #define CONSUL_AGENT_SETTINGS_H

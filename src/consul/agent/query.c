@@ -1,12 +1,15 @@
-/* The questions, and which token each server gets. */
+/* The questions, how long to wait for each server, and which token it gets. */
 #include "consul/agent/query.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "consul/agent/query_transport.h"
 #include "consul/model/parse.h"
 #include "decode.h"
-#include "query_all.h"
+#include "query_cache.h"
+#include "util/clock.h"
+#include "util/loop.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -111,6 +114,430 @@ void query_take_http(const struct query_question *question, long http_status, co
 bool query_is_refused(const struct agent_view *view)
 {
 	return view->self_err.kind == ERR_FORBIDDEN && str_starts_with(view->self_err.message, REFUSAL);
+}
+
+/* ----------------------------------------------------------- all servers at the same time, each once */
+
+/*
+ * Servers that are down cost little time. If Kubernetes reports a server's node as NotReady, waiting ends when the
+ * servers on other nodes have answered; if most servers report it as failed, after 1.5 s. A slow cluster gets more
+ * time. All other servers have until the deadline.
+ *
+ * If one server takes long, the others are asked again: their answers may be older than its failure.
+ *
+ * AT_ONCE servers are asked at the same time, which limits memory and descriptors. One that takes longer than
+ * ROOM_TICKS makes room for the next.
+ *
+ * Tunnels open while the token is read.
+ */
+
+/*
+ * Time is counted in ticks of the loop: if this program did not run for a while, it reads the answers that arrived
+ * before it stops waiting for a server.
+ */
+#define TICK_MS ((int64_t)100)
+
+enum {
+	LOST_TICKS = 5,      /* for a server on a NotReady node; Kubernetes notices its return late */
+	ALL_LOST_TICKS = 30, /* the same if no server has answered: Kubernetes may be wrong */
+	FAILED_TICKS = 15,   /* for a server that most others report as failed */
+	OLD_TICKS = 20,      /* then answered servers are asked again */
+	SLOW_TIMES = 4,      /* each limit is at least this many times the slowest answer */
+	ROOM_TICKS = 10,
+	AT_ONCE = 64,
+	FEW = 9, /* most servers that are asked in one round trip: it costs each of them more */
+};
+
+enum asking_state { IS_WAITING, IS_ASKED, IS_DONE };
+
+struct query_run {
+	struct round *round;
+	struct query_target *target;
+	struct query_tunnel *tunnel;
+	struct query_exec *exec;
+	struct agent_view tunnel_view; /* the tunnel's result, while exec is tried */
+	struct agent_view old_view;    /* the first answer, while it is asked again */
+	bool is_again;
+	enum asking_state state;
+	int started; /* tick */
+};
+
+/* One for each cluster. */
+struct round {
+	struct rounds *all;
+	struct kube_client *client;
+	enum agent_via via;
+	bool has_token; /* it is known, or that there is none */
+	const char *token;
+	int64_t deadline_ms;
+	struct query_run *askings;
+	size_t count;
+	struct query_cache cache;
+	int ticks;
+	int last_done; /* tick */
+	int slowest;   /* ticks that the slowest answer took */
+};
+
+struct rounds {
+	struct round *items;
+	size_t count;
+	size_t left; /* servers of all clusters */
+	struct loop_timer *timer;
+};
+
+/* A server that does not answer again in time keeps its first answer: it may be slow. */
+static void take_old_back(struct query_run *run)
+{
+	struct agent_view *view = run->target->view;
+	const struct err *err = agent_view_first_err(view);
+
+	if (run->is_again && err && err->kind == ERR_TIMEOUT) {
+		agent_view_release(view);
+		*view = run->old_view;
+		run->old_view = (struct agent_view)AGENT_VIEW_INIT;
+	}
+	agent_view_release(&run->old_view);
+}
+
+static void start_waiting(struct rounds *all);
+
+static void finish(struct query_run *run)
+{
+	struct round *round = run->round;
+	int took = round->ticks - run->started;
+
+	assert(run->state == IS_ASKED);
+	take_old_back(run);
+	run->state = IS_DONE;
+	round->all->left--;
+	round->last_done = round->ticks;
+	if (agent_view_answered(run->target->view) && took > round->slowest)
+		round->slowest = took;
+	query_cache_share(&round->cache, run->target->view);
+	start_waiting(round->all);
+}
+
+/* Drops the answers of a client agent that runs in the pod, or that the container's environment points to. */
+static void drop_client(const struct query_target *target)
+{
+	struct agent_view *view = target->view;
+	enum agent_via via = view->via;
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	if (!view->self_known || view->self.is_server || target->agent->kind == AGENT_CLIENT)
+		return;
+	err_set(&reason, ERR_UNREACHABLE, "a client agent%s%s answered in pod %s, not the server",
+	        view->self.name ? " named " : "", view->self.name ? view->self.name : "", target->pod->name);
+	agent_view_release(view);
+	view->via = via;
+	view->is_other_agent = true;
+	query_mark_unanswered(view, &reason);
+}
+
+/*
+ * After a timeout there is no time for exec, and the pod would hang again. Consul refuses our token either way; without
+ * one, the container may have its own.
+ */
+static bool exec_may_do_better(const struct agent_view *view, const char *token)
+{
+	if (agent_view_answered(view) || (token && query_is_refused(view)))
+		return false;
+	return view->self_err.kind != ERR_TIMEOUT && view->self_err.kind != ERR_NOT_FOUND &&
+	       view->self_err.kind != ERR_INTERRUPTED;
+}
+
+/* Both ways failed: one err with both messages, of the tunnel's kind. */
+static void join_errors(struct agent_view *view, struct agent_view *tunnel_view)
+{
+	for (size_t i = 0; i < QUERY_QUESTIONS; i++) {
+		struct err *err = query_question_err(&query_questions[i], view);
+		struct err *tunnel_err = query_question_err(&query_questions[i], tunnel_view);
+
+		if (!err_is_set(err) || !err_is_set(tunnel_err) || str_equal(err->message, tunnel_err->message))
+			continue;
+		replace_string(&err->message,
+		               xasprintf("by tunnel: %s; by exec: %s", tunnel_err->message, err->message));
+		err->kind = tunnel_err->kind;
+		if (!err->hint)
+			err->hint = TAKE(tunnel_err->hint);
+	}
+}
+
+static void on_exec_done(void *context)
+{
+	struct query_run *run = context;
+
+	drop_client(run->target);
+	if (!agent_view_answered(run->target->view))
+		join_errors(run->target->view, &run->tunnel_view);
+	finish(run);
+}
+
+static void start_exec(struct query_run *run)
+{
+	run->target->view->via = VIA_EXEC;
+	run->exec = query_exec_start(run->round->client, run->target, run->round->token, run->round->deadline_ms,
+	                             on_exec_done, run);
+}
+
+static void on_tunnel_done(void *context)
+{
+	struct query_run *run = context;
+	struct agent_view *view = run->target->view;
+
+	drop_client(run->target);
+	if (run->round->via == VIA_NONE && exec_may_do_better(view, run->round->token)) {
+		run->tunnel_view = *view;
+		*view = (struct agent_view)AGENT_VIEW_INIT;
+		start_exec(run);
+		return;
+	}
+	finish(run);
+}
+
+static void start(struct query_run *run)
+{
+	run->state = IS_ASKED;
+	run->started = run->round->ticks;
+	if (run->round->via == VIA_EXEC) {
+		start_exec(run);
+		return;
+	}
+	run->target->view->via = VIA_TUNNEL;
+	run->tunnel = query_tunnel_start(run->round->client, run->target, run->round->deadline_ms, on_tunnel_done, run);
+	if (run->round->has_token)
+		query_tunnel_go(run->tunnel, run->round->token);
+}
+
+static size_t count_busy(const struct round *round)
+{
+	size_t busy = 0;
+
+	for (size_t i = 0; i < round->count; i++)
+		busy += round->askings[i].state == IS_ASKED && round->ticks - round->askings[i].started < ROOM_TICKS;
+	return busy;
+}
+
+static void start_waiting(struct rounds *all)
+{
+	size_t busy = 0;
+
+	for (size_t i = 0; i < all->count; i++)
+		busy += count_busy(&all->items[i]);
+	for (struct round *round = all->items; round < all->items + all->count; round++)
+		for (size_t i = 0; i < round->count && busy < AT_ONCE; i++) {
+			if (round->askings[i].state != IS_WAITING || (round->via == VIA_EXEC && !round->has_token))
+				continue;
+			start(&round->askings[i]);
+			busy++;
+		}
+}
+
+/* ------------------------------------------------------------------------------------- when to stop waiting */
+
+static bool is_over(const struct round *round, int since, int ticks)
+{
+	int slow = SLOW_TIMES * round->slowest;
+
+	return round->ticks - since >= (slow > ticks ? slow : ticks);
+}
+
+static bool is_on_lost_node(const struct query_run *run)
+{
+	return run->target->pod->node_lost;
+}
+
+static bool waits_for_sound_node(const struct round *round)
+{
+	for (size_t i = 0; i < round->count; i++)
+		if (round->askings[i].state != IS_DONE && !is_on_lost_node(&round->askings[i]))
+			return true;
+	return false;
+}
+
+static size_t count_answers(const struct round *round)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < round->count; i++)
+		count += round->askings[i].state == IS_DONE && agent_view_answered(round->askings[i].target->view);
+	return count;
+}
+
+/* All servers that have answered say so, and they are the majority. */
+static bool is_failed_for_most(const struct query_run *run)
+{
+	const struct round *round = run->round;
+	size_t saying = 0;
+
+	for (size_t i = 0; i < round->count; i++) {
+		const struct query_run *other = &round->askings[i];
+		const struct member *member;
+
+		if (other->state != IS_DONE || !other->target->view->members_known)
+			continue;
+		member = agent_view_member_by_address(other->target->view, run->target->pod->ip);
+		if (!member || (member->status != MEMBER_FAILED && member->status != MEMBER_LEFT))
+			return false;
+		saying++;
+	}
+	return saying > round->count / 2;
+}
+
+/* Why waiting for the server ends; NULL: it goes on. */
+static const char *why_given_up(const struct query_run *run)
+{
+	const struct round *round = run->round;
+
+	if (is_on_lost_node(run) && !waits_for_sound_node(round) &&
+	    is_over(round, run->started, count_answers(round) > 0 ? LOST_TICKS : ALL_LOST_TICKS))
+		return "Kubernetes reports its node as NotReady";
+	if (is_over(round, run->started, FAILED_TICKS) && is_failed_for_most(run))
+		return "the other servers report it as failed";
+	return NULL;
+}
+
+static void stop(struct query_run *run)
+{
+	query_tunnel_free(TAKE(run->tunnel));
+	query_exec_free(TAKE(run->exec));
+	agent_view_release(&run->tunnel_view);
+}
+
+/* Drops its answers: they are older than its failure. */
+static void give_up(struct query_run *run, const char *why)
+{
+	struct agent_view *view = run->target->view;
+	enum agent_via via = view->via;
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	err_set(&reason, ERR_TIMEOUT, "%s", why);
+	stop(run);
+	agent_view_release(view);
+	view->via = via;
+	query_mark_unanswered(view, &reason);
+	run->is_again = false;
+	finish(run);
+}
+
+static void start_again(struct query_run *run)
+{
+	stop(run);
+	run->old_view = *run->target->view;
+	*run->target->view = (struct agent_view)AGENT_VIEW_INIT;
+	run->is_again = true;
+	run->state = IS_WAITING;
+	run->round->all->left++;
+}
+
+/* The last answer came long ago, and a server is still missing. */
+static bool are_answers_old(const struct round *round)
+{
+	if (!is_over(round, round->last_done, OLD_TICKS))
+		return false;
+	for (size_t i = 0; i < round->count; i++)
+		if (round->askings[i].state == IS_ASKED && !round->askings[i].is_again)
+			return true;
+	return false;
+}
+
+static void tick(struct round *round)
+{
+	round->ticks++;
+	for (size_t i = 0; i < round->count; i++) {
+		struct query_run *run = &round->askings[i];
+		const char *why = run->state == IS_ASKED ? why_given_up(run) : NULL;
+
+		if (why)
+			give_up(run, why);
+	}
+	if (are_answers_old(round))
+		for (size_t i = 0; i < round->count; i++)
+			if (round->askings[i].state == IS_DONE && agent_view_answered(round->askings[i].target->view))
+				start_again(&round->askings[i]);
+}
+
+static void on_tick(void *context)
+{
+	struct rounds *all = context;
+
+	for (size_t i = 0; i < all->count; i++)
+		tick(&all->items[i]);
+	start_waiting(all);
+	loop_timer_set(all->timer, clock_monotonic_ms() + TICK_MS);
+}
+
+/* ------------------------------------------------------------------------------------------- all together */
+
+static void begin_round(struct rounds *all, struct round *round, struct kube_client *client,
+                        const struct query_group *group)
+{
+	*round = (struct round){
+		.all = all,
+		.client = client,
+		.via = access_via(group->access),
+		.deadline_ms = group->deadline_ms,
+		.askings = xcalloc(group->count, sizeof(*round->askings)),
+		.count = group->count,
+	};
+	for (size_t i = 0; i < group->count; i++) {
+		round->askings[i].round = round;
+		round->askings[i].target = &group->targets[i];
+		group->targets[i].cache = &round->cache;
+		group->targets[i].in_one_trip = group->count <= FEW && kube_tunnel_is_far(client);
+	}
+	all->left += group->count;
+}
+
+static int give_token(struct round *round, const struct query_group *group, struct err *err)
+{
+	if (group->find_token && group->find_token(group->context, err) < 0)
+		return -1;
+	round->token = access_token(group->access);
+	round->has_token = true;
+	for (size_t i = 0; i < round->count; i++)
+		if (round->askings[i].tunnel)
+			query_tunnel_go(round->askings[i].tunnel, round->token);
+	start_waiting(round->all);
+	return 0;
+}
+
+/* interrupted: NULL if all are done. */
+static void end_round(struct round *round, const struct err *interrupted)
+{
+	for (size_t i = 0; i < round->count; i++) {
+		struct query_run *run = &round->askings[i];
+
+		stop(run);
+		agent_view_release(&run->old_view);
+		if (interrupted && run->state != IS_DONE)
+			query_mark_unanswered(run->target->view, interrupted);
+	}
+	query_cache_release(&round->cache);
+	free(round->askings);
+}
+
+/* As query_groups, but each server is asked with one token only: the one that its group has after find_token. */
+static int query_all(struct kube_client *client, const struct query_group *groups, size_t count, struct err *err)
+{
+	struct loop *loop = kube_client_loop(client);
+	struct rounds all = { .items = xcalloc(count, sizeof(*all.items)), .count = count };
+	int status = 0;
+
+	for (size_t i = 0; i < count; i++)
+		begin_round(&all, &all.items[i], client, &groups[i]);
+	all.timer = loop_timer_new(loop, on_tick, &all);
+	start_waiting(&all);
+	for (size_t i = 0; i < count && status == 0; i++)
+		status = give_token(&all.items[i], &groups[i], err);
+	loop_timer_set(all.timer, clock_monotonic_ms() + TICK_MS);
+	if (status == 0)
+		status = loop_run_all(loop, &all.left, err);
+	for (size_t i = 0; i < count; i++)
+		end_round(&all.items[i], status < 0 ? err : NULL);
+	loop_timer_free(all.timer);
+	free(all.items);
+	return status;
 }
 
 /* --------------------------------------------------------------- a token that a server does not know (yet) */

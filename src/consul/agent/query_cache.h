@@ -9,7 +9,22 @@
 #define CONSUL_AGENT_QUERY_CACHE_H
 
 #include "consul/agent/query_transport.h"
-#include "util/json_items.h"
+
+/* As memcmp, but by words: that of musl, the C library of a release, takes one byte at a time. */
+int bytes_compare(const char *left, const char *right, size_t length);
+
+/*
+ * Whether two JSON arrays have the same objects in any order, without parsing them. Objects are compared byte for byte, and the
+ * arrays must be compact, as Go writes them. So a match proves that the arrays have the same objects; no match proves nothing.
+ */
+struct json_items;
+
+/* Copies text, which must be a valid JSON array of objects. */
+struct json_items *json_items_new(const char *text, size_t length);
+void json_items_free(struct json_items *items); /* NULL is fine */
+
+/* Whether text, which may be any bytes, is an array that has each of the objects once, and no other value. */
+bool json_items_match(const struct json_items *items, const char *text, size_t length);
 
 /* Empty when zeroed. */
 struct query_cache {

@@ -1,4 +1,4 @@
-#include "util/bytes.h"
+#include "consul/agent/query_cache.h"
 
 #include <criterion/criterion.h>
 

@@ -1,9 +1,9 @@
-/* util/json_items.h: a match proves that two arrays have the same objects. */
+/* consul/agent/query_cache.h: a match proves that two arrays have the same objects. */
 #include <string.h>
 
 #include <criterion/criterion.h>
 
-#include "util/json_items.h"
+#include "consul/agent/query_cache.h"
 #include "util/mem.h"
 
 #define A "{\"a\":1}"
