@@ -17,5 +17,9 @@ cJSON *pod_container_security(void); /* securityContext of a container */
 cJSON *pod_mount(const char *volume, const char *path, bool read_only);
 cJSON *pod_env(const char *name, cJSON *value); /* takes value; NULL if that is NULL */
 cJSON *pod_annotation_file(const char *annotation, const char *path); /* an item of a downwardAPI volume */
+cJSON *pod_key_file(const char *key, const char *path);               /* an item of a Secret's or ConfigMap's volume */
+cJSON *pod_empty_dir(const char *name);
+cJSON *pod_port(const char *key, const char *name, int port, const char *protocol); /* key: "containerPort" or "port" */
+cJSON *pod_claim(cJSON *metadata, const char *storage_class, const char *size);     /* takes metadata */
 
 #endif

@@ -105,20 +105,12 @@ static cJSON *agent_config_map(const struct manifest_settings *settings)
 			   NULL);
 }
 
-static cJSON *port_of(const char *key, const char *name, int port, const char *protocol)
-{
-	return json_object("name", json_string(name),
-			   key, json_int(port),
-			   "protocol", json_string(protocol),
-			   NULL);
-}
-
 static cJSON *agent_ports(const struct manifest_settings *settings, const char *key)
 {
-	return json_array(port_of(key, "http", PORT_HTTP, "TCP"),
-			  port_of(key, "dns-tcp", PORT_DNS, "TCP"),
-			  port_of(key, "dns-udp", PORT_DNS, "UDP"),
-			  settings->mesh ? port_of(key, "grpc", PORT_GRPC, "TCP") : NULL);
+	return json_array(pod_port(key, "http", PORT_HTTP, "TCP"),
+			  pod_port(key, "dns-tcp", PORT_DNS, "TCP"),
+			  pod_port(key, "dns-udp", PORT_DNS, "UDP"),
+			  settings->mesh ? pod_port(key, "grpc", PORT_GRPC, "TCP") : NULL);
 }
 
 /* Leads to the agent on the same node: with it services are registered and checked. */
@@ -172,11 +164,6 @@ static cJSON *agent_container(const struct manifest_settings *settings, const cJ
 		NULL);
 }
 
-static cJSON *item(const char *key, const char *path)
-{
-	return json_object("key", json_string(key), "path", json_string(path), NULL);
-}
-
 static cJSON *source(const char *kind, const struct manifest_settings *settings, const char *suffix, cJSON *items)
 {
 	return json_object(
@@ -191,28 +178,23 @@ static cJSON *projected(const char *name, cJSON *sources)
 			   NULL);
 }
 
-static cJSON *empty_dir(const char *name)
-{
-	return json_object("name", json_string(name), "emptyDir", cJSON_CreateObject(), NULL);
-}
-
 static cJSON *agent_volumes(const struct manifest_settings *settings)
 {
 	cJSON *config = json_array(
-		source("configMap", settings, "-agent", json_array(item(CONFIG_FILE, CONFIG_FILE))),
-		source("secret", settings, "-gossip", json_array(item(MANIFEST_GOSSIP_FILE, MANIFEST_GOSSIP_FILE))),
+		source("configMap", settings, "-agent", json_array(pod_key_file(CONFIG_FILE, CONFIG_FILE))),
+		source("secret", settings, "-gossip", json_array(pod_key_file(MANIFEST_GOSSIP_FILE, MANIFEST_GOSSIP_FILE))),
 		settings->acls == MANIFEST_ACLS_OFF ? NULL :
-			source("secret", settings, "-agent", json_array(item(MANIFEST_AGENT_FILE, MANIFEST_AGENT_FILE))));
+			source("secret", settings, "-agent", json_array(pod_key_file(MANIFEST_AGENT_FILE, MANIFEST_AGENT_FILE))));
 	cJSON *tls = settings->tls == MANIFEST_TLS_OFF ? NULL : json_array(
-		source("secret", settings, "-tls", json_array(item(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY))),
+		source("secret", settings, "-tls", json_array(pod_key_file(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY))),
 		!clients_have_certificate(settings) ? NULL :
-			source("secret", settings, "-agent", json_array(item(MANIFEST_KEY_CERTIFICATE, MANIFEST_KEY_CERTIFICATE),
-									 item(MANIFEST_KEY_KEY, MANIFEST_KEY_KEY))));
+			source("secret", settings, "-agent", json_array(pod_key_file(MANIFEST_KEY_CERTIFICATE, MANIFEST_KEY_CERTIFICATE),
+									 pod_key_file(MANIFEST_KEY_KEY, MANIFEST_KEY_KEY))));
 
 	return json_array(projected("config", config),
 			  tls ? projected("tls", tls) : NULL,
-			  empty_dir("data"),
-			  empty_dir("tmp"));
+			  pod_empty_dir("data"),
+			  pod_empty_dir("tmp"));
 }
 
 static cJSON *agent_daemon_set(const struct manifest_settings *settings, const cJSON *set)
@@ -281,7 +263,7 @@ cJSON *clients_dataplane(const struct manifest_settings *settings)
 	cJSON *volume = tls ? json_object(
 		"name", json_string("consul-ca"),
 		"secret", json_object("secretName", json_stringf("%s-tls", settings->name),
-				      "items", json_array(item(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY)),
+				      "items", json_array(pod_key_file(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY)),
 				      NULL),
 		NULL) : NULL;
 

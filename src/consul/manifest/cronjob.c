@@ -95,22 +95,6 @@ static cJSON *token_secret(const struct schedule_settings *settings)
 			   NULL);
 }
 
-static cJSON *claim(const struct schedule_settings *settings)
-{
-	return json_object(
-		"apiVersion", json_string("v1"),
-		"kind", json_string("PersistentVolumeClaim"),
-		"metadata", metadata(settings, "-snapshots"),
-		"spec", json_object(
-			"accessModes", json_array(json_string("ReadWriteOnce")),
-			"storageClassName", json_string(settings->storage_class),
-			"resources", json_object(
-				"requests", json_object("storage", json_string(settings->storage_size), NULL),
-				NULL),
-			NULL),
-		NULL);
-}
-
 static cJSON *environment(const struct schedule_settings *settings)
 {
 	return json_array(
@@ -148,7 +132,7 @@ static cJSON *secret_volume(const struct schedule_settings *settings, const char
 		"secret", json_object(
 			"secretName", json_stringf("%s%s", settings->name, suffix),
 			"defaultMode", json_int(MODE_GROUP_READ),
-			"items", json_array(json_object("key", json_string(key), "path", json_string(key), NULL)),
+			"items", json_array(pod_key_file(key, key)),
 			NULL),
 		NULL);
 }
@@ -168,7 +152,7 @@ static cJSON *pod_spec(const struct schedule_settings *settings)
 				    "persistentVolumeClaim", json_object(
 					"claimName", json_stringf("%s-snapshots", settings->name), NULL),
 				    NULL),
-			json_object("name", json_string("tmp"), "emptyDir", cJSON_CreateObject(), NULL),
+			pod_empty_dir("tmp"),
 			settings->https ? secret_volume(settings, "tls", "-tls", MANIFEST_KEY_AUTHORITY) : NULL,
 			settings->acls ? secret_volume(settings, "token", "-snapshot", MANIFEST_KEY_TOKEN) : NULL),
 		NULL);
@@ -204,7 +188,9 @@ static cJSON *cron_job(const struct schedule_settings *settings)
 
 cJSON *schedule_render(const struct schedule_settings *settings)
 {
-	return json_array(token_secret(settings), claim(settings), cron_job(settings));
+	return json_array(token_secret(settings),
+			  pod_claim(metadata(settings, "-snapshots"), settings->storage_class, settings->storage_size),
+			  cron_job(settings));
 }
 
 /* clang-format on */

@@ -223,27 +223,21 @@ static cJSON *disruption_budget(const struct manifest_settings *settings)
 		NULL);
 }
 
-static cJSON *render(const struct manifest_settings *settings)
-{
-	return json_array(service_account(settings),
-			  gossip_secret(settings),
-			  authority_secret(settings),
-			  tls_secret(settings),
-			  acl_secret(settings),
-			  bootstrap_secret(settings),
-			  license_secret(settings),
-			  config_map(settings),
-			  headless_service(settings),
-			  client_service(settings),
-			  disruption_budget(settings),
-			  manifest_statefulset(settings));
-}
-
-/* clang-format on */
-
 cJSON *manifest_render(const struct manifest_settings *settings)
 {
-	cJSON *objects = render(settings), *object;
+	cJSON *objects = json_array(service_account(settings),
+				    gossip_secret(settings),
+				    authority_secret(settings),
+				    tls_secret(settings),
+				    acl_secret(settings),
+				    bootstrap_secret(settings),
+				    license_secret(settings),
+				    config_map(settings),
+				    headless_service(settings),
+				    client_service(settings),
+				    disruption_budget(settings),
+				    manifest_statefulset(settings));
+	cJSON *object;
 
 	cJSON_ArrayForEach (object, objects)
 		values_add(settings->values, settings->name, object);

@@ -46,3 +46,37 @@ cJSON *pod_annotation_file(const char *annotation, const char *path)
 					NULL),
 		NULL);
 }
+
+cJSON *pod_port(const char *key, const char *name, int port, const char *protocol)
+{
+	return json_object("name", json_string(name),
+			   key, json_int(port),
+			   "protocol", json_string(protocol),
+			   NULL);
+}
+
+cJSON *pod_key_file(const char *key, const char *path)
+{
+	return json_object("key", json_string(key), "path", json_string(path), NULL);
+}
+
+cJSON *pod_empty_dir(const char *name)
+{
+	return json_object("name", json_string(name), "emptyDir", cJSON_CreateObject(), NULL);
+}
+
+cJSON *pod_claim(cJSON *metadata, const char *storage_class, const char *size)
+{
+	return json_object(
+		"apiVersion", json_string("v1"),
+		"kind", json_string("PersistentVolumeClaim"),
+		"metadata", metadata,
+		"spec", json_object(
+			"accessModes", json_array(json_string("ReadWriteOnce")),
+			"storageClassName", json_string(storage_class),
+			"resources", json_object(
+				"requests", json_object("storage", json_string(size), NULL),
+				NULL),
+			NULL),
+		NULL);
+}

@@ -64,21 +64,9 @@ static cJSON *field_env(const char *name, const char *field)
 		NULL);
 }
 
-static cJSON *license_env(const struct manifest_settings *settings)
-{
-	if (!settings->license_secret)
-		return NULL;
-	return json_object("name", json_string("CONSUL_LICENSE_PATH"),
-			   "value", json_string(LICENSE_DIRECTORY "/" MANIFEST_KEY_LICENSE),
-			   NULL);
-}
-
 static cJSON *container_port(const char *name, int port, const char *protocol)
 {
-	return json_object("name", json_string(name),
-			   "containerPort", json_int(port),
-			   "protocol", json_string(protocol),
-			   NULL);
+	return pod_port("containerPort", name, port, protocol);
 }
 
 static cJSON *readiness_probe(const struct manifest_settings *settings)
@@ -96,16 +84,6 @@ static cJSON *readiness_probe(const struct manifest_settings *settings)
 		"successThreshold", json_int(1),
 		"failureThreshold", json_int(3),
 		NULL);
-}
-
-static cJSON *http_port(const struct manifest_settings *settings)
-{
-	return settings->tls == MANIFEST_TLS_ON ? NULL : container_port("http", PORT_HTTP, "TCP");
-}
-
-static cJSON *https_port(const struct manifest_settings *settings)
-{
-	return settings->tls == MANIFEST_TLS_OFF ? NULL : container_port("https", PORT_HTTPS, "TCP");
 }
 
 /*
@@ -128,14 +106,15 @@ static cJSON *container(const struct manifest_settings *settings)
 				   json_string("-client=$(POD_IP) 127.0.0.1")),
 		"env", json_array(field_env("POD_NAME", "metadata.name"),
 				  field_env("POD_IP", "status.podIP"),
-				  license_env(settings)),
+				  pod_env("CONSUL_LICENSE_PATH", settings->license_secret
+					  ? json_string(LICENSE_DIRECTORY "/" MANIFEST_KEY_LICENSE) : NULL)),
 		"ports", json_array(container_port("server", PORT_SERVER, "TCP"),
 				    container_port("serf-lan-tcp", PORT_SERF_LAN, "TCP"),
 				    container_port("serf-lan-udp", PORT_SERF_LAN, "UDP"),
 				    container_port("serf-wan-tcp", PORT_SERF_WAN, "TCP"),
 				    container_port("serf-wan-udp", PORT_SERF_WAN, "UDP"),
-				    http_port(settings),
-				    https_port(settings),
+				    settings->tls == MANIFEST_TLS_ON ? NULL : container_port("http", PORT_HTTP, "TCP"),
+				    settings->tls == MANIFEST_TLS_OFF ? NULL : container_port("https", PORT_HTTPS, "TCP"),
 				    manifest_has_grpc(settings) ? container_port("grpc", PORT_GRPC, "TCP") : NULL,
 				    manifest_has_grpc_tls(settings) ? container_port("grpc-tls", PORT_GRPC_TLS, "TCP") : NULL,
 				    container_port("dns-tcp", PORT_DNS, "TCP"),
@@ -160,7 +139,7 @@ static cJSON *projected(const char *kind, const struct manifest_settings *settin
 	return json_object(
 		kind, json_object(
 			"name", json_stringf("%s%s", settings->name, suffix),
-			"items", json_array(json_object("key", json_string(key), "path", json_string(path), NULL)),
+			"items", json_array(pod_key_file(key, path)),
 			NULL),
 		NULL);
 }
@@ -216,10 +195,7 @@ static cJSON *acl_volume(const struct manifest_settings *settings)
 	return json_object("name", json_string("acl"),
 			   "secret", json_object("secretName", json_stringf("%s-acl", settings->name),
 						 "defaultMode", json_int(MODE_GROUP_READ),
-						 "items", json_array(json_object(
-							"key", json_string(MANIFEST_KEY_PROBE),
-							"path", json_string(MANIFEST_KEY_PROBE),
-							NULL)),
+						 "items", json_array(pod_key_file(MANIFEST_KEY_PROBE, MANIFEST_KEY_PROBE)),
 						 "optional", json_bool(true),
 						 NULL),
 			   NULL);
@@ -306,25 +282,8 @@ static cJSON *pod_template(const struct manifest_settings *settings)
 			"volumes", json_array(config_volume(settings),
 					      tls_volume(settings),
 					      acl_volume(settings),
-					      json_object("name", json_string("tmp"),
-							  "emptyDir", cJSON_CreateObject(), NULL),
+					      pod_empty_dir("tmp"),
 					      license_volume(settings)),
-			NULL),
-		NULL);
-}
-
-static cJSON *claim_template(const struct manifest_settings *settings)
-{
-	return json_object(
-		"apiVersion", json_string("v1"),
-		"kind", json_string("PersistentVolumeClaim"),
-		"metadata", json_object("name", json_string("data"), "labels", manifest_selector_labels(settings), NULL),
-		"spec", json_object(
-			"accessModes", json_array(json_string("ReadWriteOnce")),
-			"storageClassName", json_string(settings->storage_class),
-			"resources", json_object(
-				"requests", json_object("storage", json_string(settings->storage_size), NULL),
-				NULL),
 			NULL),
 		NULL);
 }
@@ -336,6 +295,7 @@ static cJSON *claim_template(const struct manifest_settings *settings)
 cJSON *manifest_statefulset(const struct manifest_settings *settings)
 {
 	cJSON *metadata = manifest_metadata(settings, "");
+	cJSON *claim_metadata = json_object("name", json_string("data"), "labels", manifest_selector_labels(settings), NULL);
 
 	json_set(metadata, "annotations", json_object(
 		MANIFEST_ANNOTATION_TLS, json_string(manifest_tls_name(settings->tls_wanted)),
@@ -352,19 +312,12 @@ cJSON *manifest_statefulset(const struct manifest_settings *settings)
 			"updateStrategy", json_object("type", json_string("RollingUpdate"), NULL),
 			"selector", json_object("matchLabels", manifest_selector_labels(settings), NULL),
 			"template", pod_template(settings),
-			"volumeClaimTemplates", json_array(claim_template(settings)),
+			"volumeClaimTemplates", json_array(pod_claim(claim_metadata, settings->storage_class, settings->storage_size)),
 			NULL),
 		NULL);
 }
 
 /* clang-format on */
-
-static void copy_if_there(cJSON *to, const cJSON *from, const char *key)
-{
-	const cJSON *value = json_get(from, key);
-
-	json_set(to, key, value ? cJSON_Duplicate(value, true) : NULL);
-}
 
 /*
  * Unchanged, with the status and the defaults of the claim templates: server-side apply treats that list as one value,
@@ -378,7 +331,7 @@ void manifest_keep_immutable(cJSON *set, const cJSON *live)
 	const cJSON *live_spec = json_get(live, "spec");
 
 	for (size_t i = 0; i < ARRAY_SIZE(immutable); i++)
-		copy_if_there(spec, live_spec, immutable[i]);
+		json_set(spec, immutable[i], cJSON_Duplicate(json_get(live_spec, immutable[i]), true));
 	manifest_complete(set);
 }
 
@@ -467,11 +420,10 @@ static bool mentions(const cJSON *list, const char *text)
 const cJSON *manifest_consul_container(const cJSON *set)
 {
 	const cJSON *containers = json_at(set, "spec.template.spec.containers");
-	const cJSON *item;
+	const cJSON *named = json_named(containers, "consul");
 
-	cJSON_ArrayForEach (item, containers)
-		if (str_equal(json_string_at(item, "name"), "consul"))
-			return item;
+	if (named)
+		return named;
 	return cJSON_GetArraySize(containers) == 1 ? cJSON_GetArrayItem(containers, 0) : NULL;
 }
 
@@ -501,12 +453,7 @@ void manifest_set_image(cJSON *set, const char *image)
 
 const char *manifest_license_secret_of(const cJSON *set)
 {
-	const cJSON *volume;
-
-	cJSON_ArrayForEach (volume, json_at(set, "spec.template.spec.volumes"))
-		if (str_equal(json_string_at(volume, "name"), LICENSE_VOLUME))
-			return json_string_at(volume, "secret.secretName");
-	return NULL;
+	return json_string_at(json_named(json_at(set, "spec.template.spec.volumes"), LICENSE_VOLUME), "secret.secretName");
 }
 
 bool manifest_runs_consul(const cJSON *set)

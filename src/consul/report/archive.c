@@ -54,8 +54,7 @@ void report_add(struct report_archive *archive, const char *server, const char *
 {
 	_cleanup_free_ char *safe_server = server ? safe_name(server) : NULL;
 
-	archive->files = xreallocarray(archive->files, archive->file_count + 1, sizeof(*archive->files));
-	archive->files[archive->file_count++] = (struct report_file){
+	*ARRAY_PUSH(archive->files, archive->file_count) = (struct report_file){
 		.directory = server ? xasprintf("/servers/%s", safe_server) : xstrdup(""),
 		.name = safe_name(name),
 		.content = content,

@@ -20,7 +20,6 @@ static int wrap_error(const cJSON *json, const char *kind, struct err *err)
 }
 
 /* Items of a list have no kind. */
-/* The kind may be missing. */
 static int check_kind(const cJSON *json, const char *kind, struct err *err)
 {
 	const char *actual = json_string_at(json, "kind");
@@ -107,10 +106,10 @@ static enum kube_volume_life life_of(const cJSON *volume)
 	static const char *const read_only[] = { "configMap", "secret", "projected", "downwardAPI", "image" };
 	int sources = cJSON_GetArraySize(volume) - 1;
 
-	for (size_t i = 0; i < sizeof(of_pod) / sizeof(*of_pod); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(of_pod); i++)
 		if (json_get(volume, of_pod[i]))
 			return KUBE_VOLUME_OF_POD;
-	for (size_t i = 0; i < sizeof(read_only) / sizeof(*read_only); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(read_only); i++)
 		if (json_get(volume, read_only[i]))
 			return KUBE_VOLUME_READ_ONLY;
 	return sources > 0 ? KUBE_VOLUME_LASTS : KUBE_VOLUME_OF_POD;
@@ -355,16 +354,13 @@ static void fill_reasons(const cJSON *json, struct kube_container *container)
 /* Finds the container's status by name: the two lists may have another order. */
 static int find_status(const cJSON *statuses, struct kube_container *container, struct err *err)
 {
-	const cJSON *status;
+	const cJSON *status = json_named(statuses, container->name);
 
-	cJSON_ArrayForEach (status, statuses) {
-		if (!str_equal(json_string_at(status, "name"), container->name))
-			continue;
-		if (json_decode(status, status_fields, container, err) < 0)
-			return -1;
-		fill_reasons(status, container);
-		break;
-	}
+	if (!status)
+		return 0;
+	if (json_decode(status, status_fields, container, err) < 0)
+		return -1;
+	fill_reasons(status, container);
 	return 0;
 }
 
@@ -466,19 +462,24 @@ static const struct json_field owner_fields[] = {
 	{ 0 },
 };
 
+static const cJSON *find_controller(const cJSON *pod)
+{
+	const cJSON *owner;
+
+	cJSON_ArrayForEach (owner, json_at(pod, "metadata.ownerReferences"))
+		if (json_bool_at(owner, "controller", false))
+			return owner;
+	return NULL;
+}
+
 static int decode_owner(const cJSON *json, struct kube_pod *pod, struct err *err)
 {
-	const cJSON *owners = NULL, *owner;
+	const cJSON *owners, *owner = find_controller(json);
 
 	if (list_at(json, "metadata.ownerReferences", &owners, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (owner, owners) {
-		if (!json_bool_at(owner, "controller", false))
-			continue;
-		if (json_decode(owner, owner_fields, pod, err) < 0)
-			return err_wrap(err, "metadata.ownerReferences");
-		return 0;
-	}
+	if (owner && json_decode(owner, owner_fields, pod, err) < 0)
+		return err_wrap(err, "metadata.ownerReferences");
 	return 0;
 }
 
@@ -699,16 +700,6 @@ static size_t deployment_length(const char *replicaset)
 	const char *dash = strrchr(replicaset, '-');
 
 	return dash ? (size_t)(dash - replicaset) : 0;
-}
-
-static const cJSON *find_controller(const cJSON *pod)
-{
-	const cJSON *owner;
-
-	cJSON_ArrayForEach (owner, json_at(pod, "metadata.ownerReferences"))
-		if (json_bool_at(owner, "controller", false))
-			return owner;
-	return NULL;
 }
 
 char *kube_pod_workload(const cJSON *json, enum kube_workload *ret_workload)
