@@ -158,23 +158,19 @@ static int check_signer(const struct deploy_request *request, const struct deplo
 static int check_authority(const struct deploy_request *request, const struct deploy_existing *existing,
                            struct err *err)
 {
-	struct certificate given = CERTIFICATE_INIT, live = CERTIFICATE_INIT;
-	int status = 0;
+	_cleanup_(certificate_release) struct certificate given = CERTIFICATE_INIT, live = CERTIFICATE_INIT;
 
 	if (!request->authority)
 		return 0;
 	if (!existing->authority_pair.certificate)
 		return check_signer(request, existing, err);
 	if (certificate_read(request->authority->certificate, &given, err) < 0 ||
-	    certificate_read(existing->authority_pair.certificate, &live, err) < 0) {
-		status = -1;
-	} else if (!str_equal(given.fingerprint, live.fingerprint)) {
-		err_set(err, ERR_REFUSED, "secret/%s-ca contains another CA: %s", request->name, live.subject);
-		status = hint_to_rotate(request, err);
-	}
-	certificate_release(&given);
-	certificate_release(&live);
-	return status;
+	    certificate_read(existing->authority_pair.certificate, &live, err) < 0)
+		return -1;
+	if (str_equal(given.fingerprint, live.fingerprint))
+		return 0;
+	err_set(err, ERR_REFUSED, "secret/%s-ca contains another CA: %s", request->name, live.subject);
+	return hint_to_rotate(request, err);
 }
 
 /* Deploy never changes a certificate that exists. */
@@ -242,15 +238,9 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 static bool has_license(const struct deploy_existing *existing, const struct manifest_settings *settings)
 {
 	_cleanup_json_ cJSON *path = user_config_at(settings->extra, "license_path");
-	const cJSON *variable;
+	const cJSON *env = json_get(manifest_consul_container(existing->set), "env");
 
-	if (settings->license_secret || path)
-		return true;
-	cJSON_ArrayForEach (variable, json_get(manifest_consul_container(existing->set), "env"))
-		if (str_equal(json_string_at(variable, "name"), "CONSUL_LICENSE") ||
-		    str_equal(json_string_at(variable, "name"), "CONSUL_LICENSE_PATH"))
-			return true;
-	return false;
+	return settings->license_secret || path || json_named(env, "CONSUL_LICENSE") || json_named(env, "CONSUL_LICENSE_PATH");
 }
 
 int deploy_check_license(const struct deploy_existing *existing, const struct manifest_settings *settings,

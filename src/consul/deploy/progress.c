@@ -27,10 +27,9 @@ static void take_reason(struct deploy_waiting *waiting, struct not_ready *why)
 
 static void add_waiting(const struct server_status *status, bool voter, bool old, struct deploy_progress *progress)
 {
-	struct deploy_waiting *waiting;
+	struct deploy_waiting *waiting = ARRAY_PUSH(progress->waiting, progress->waiting_count);
 	struct not_ready why = NOT_READY_INIT;
 
-	waiting = ARRAY_PUSH(progress->waiting, progress->waiting_count);
 	*waiting = (struct deploy_waiting){ .server = xstrdup(status->server->name), .old = old };
 	not_ready_explain(status->server, status->peer, voter, &why);
 	take_reason(waiting, &why);
@@ -56,7 +55,7 @@ static void judge_stuck(struct deploy_progress *progress)
 	}
 }
 
-static bool told_before(const struct deploy_progress *progress, size_t index)
+static bool is_listed_before(const struct deploy_progress *progress, size_t index)
 {
 	for (size_t i = 0; i < index; i++)
 		if (str_equal(progress->waiting[i].reason, progress->waiting[index].reason))
@@ -85,7 +84,7 @@ static char *make_summary(const struct deploy_progress *progress)
 	if (progress->updated < progress->wanted && progress->updates)
 		buf_addf(&out, ", %" PRId64 "/%" PRId64 " are updated", progress->updated, progress->wanted);
 	for (size_t i = 0; i < progress->waiting_count; i++)
-		if (!told_before(progress, i))
+		if (!is_listed_before(progress, i))
 			add_reason(&out, progress, i);
 	return buf_detach(&out);
 }
@@ -133,7 +132,7 @@ void deploy_progress_release(struct deploy_progress *progress)
 
 /* ------------------------------------------------------------------------------------------- events */
 
-static bool is_worth_a_look(const struct deploy_progress *progress)
+static bool needs_events(const struct deploy_progress *progress)
 {
 	for (size_t i = 0; i < progress->waiting_count; i++)
 		if (progress->waiting[i].look_at_events)
@@ -146,7 +145,7 @@ int deploy_explain(struct kube_client *client, const struct cluster_state *state
 {
 	cJSON *events = NULL;
 
-	if (!is_worth_a_look(progress))
+	if (!needs_events(progress))
 		return 0;
 	if (not_ready_read_events(client, state, deadline_ms, &events, err) < 0)
 		return -1;

@@ -1,5 +1,4 @@
-/* Old pods that never ran and block a rolling update.
- */
+/* Old pods that never ran and block a rolling update. */
 #include <stdlib.h>
 
 #include "consul/deploy/deploy.h"
@@ -44,7 +43,7 @@ static bool is_live_member(const struct agent_view *view, const struct server *s
 	       (server->pod.ip && is_live(agent_view_member_by_address(view, server->pod.ip)));
 }
 
-static bool is_known_to_anybody(const struct cluster_state *state, const struct server *server)
+static bool is_known_to_a_server(const struct cluster_state *state, const struct server *server)
 {
 	for (size_t i = 0; i < state->server_count; i++) {
 		const struct agent_view *view = &state->servers[i].view;
@@ -56,7 +55,7 @@ static bool is_known_to_anybody(const struct cluster_state *state, const struct 
 }
 
 /* A running server with unknown peers may have any server as a peer. */
-static bool all_that_run_have_told(const struct cluster_state *state)
+static bool all_running_report_peers(const struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count; i++) {
 		const struct server *server = &state->servers[i];
@@ -82,24 +81,24 @@ static bool a_server_is_stopping(const struct cluster_state *state)
 	return false;
 }
 
-static bool is_in_the_way(const struct cluster_state *state, const struct server *server)
+static bool blocks_rollout(const struct cluster_state *state, const struct server *server)
 {
 	const struct kube_statefulset *set = &state->set;
 
 	return server->has_pod && cluster_state_wants_ordinal(state, server->ordinal) && !server->pod.deleting &&
 	       set->uid && server->pod.uid && str_equal(server->pod.owner_uid, set->uid) &&
 	       !kube_statefulset_is_newest(set, &server->pod) && pod_never_ran(server) &&
-	       !is_known_to_anybody(state, server);
+	       !is_known_to_a_server(state, server);
 }
 
 void deploy_stuck_pods(const struct cluster_state *state, struct deploy_stuck_pods *ret_pods)
 {
 	if (state->set.observed_generation < state->set.generation || a_server_is_stopping(state) ||
-	    !all_that_run_have_told(state))
+	    !all_running_report_peers(state))
 		return;
 	ret_pods->servers = xcalloc(state->server_count + 1, sizeof(const struct server *));
 	for (size_t i = state->server_count; i-- > 0;)
-		if (is_in_the_way(state, &state->servers[i]))
+		if (blocks_rollout(state, &state->servers[i]))
 			ret_pods->servers[ret_pods->count++] = &state->servers[i];
 }
 

@@ -18,7 +18,7 @@ static void take_list(const cJSON *list, enum kube_workload workload, struct fou
 	const cJSON *item;
 
 	cJSON_ArrayForEach (item, json_get(list, "items")) {
-		struct kube_statefulset set = KUBE_STATEFULSET_INIT;
+		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 		_cleanup_err_ struct err err = ERR_INIT;
 		const char *namespace_name = json_string_at(item, "metadata.namespace");
 
@@ -27,7 +27,6 @@ static void take_list(const cJSON *list, enum kube_workload workload, struct fou
 			strv_add(&ret->namespaces, namespace_name);
 			strv_add(&ret->names, set.name);
 		}
-		kube_statefulset_release(&set);
 	}
 }
 

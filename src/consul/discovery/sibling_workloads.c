@@ -195,14 +195,11 @@ static int for_each_pod(const cJSON *pods, struct cluster_state *state,
 	if (kube_list_items(pods, &items, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, items) {
-		struct kube_pod pod = KUBE_POD_INIT;
-		int status = kube_pod_decode(item, &pod, err);
+		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
 
-		if (status == 0)
-			take(item, &pod, state);
-		kube_pod_release(&pod);
-		if (status < 0)
+		if (kube_pod_decode(item, &pod, err) < 0)
 			return -1;
+		take(item, &pod, state);
 	}
 	return 0;
 }

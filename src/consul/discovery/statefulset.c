@@ -73,14 +73,11 @@ static int list_candidates(const cJSON *list, const cJSON *config_maps, struct c
 	if (kube_list_items(list, &items, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, items) {
-		struct kube_statefulset set = KUBE_STATEFULSET_INIT;
-		int status = kube_statefulset_decode(item, &set, err);
+		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
-		if (status == 0)
-			add_candidate(&set, config_maps, ret);
-		kube_statefulset_release(&set);
-		if (status < 0)
+		if (kube_statefulset_decode(item, &set, err) < 0)
 			return -1;
+		add_candidate(&set, config_maps, ret);
 	}
 	return 0;
 }

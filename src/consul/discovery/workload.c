@@ -43,19 +43,17 @@ static int list_sets(const struct workload_input *input, struct sets *ret, struc
 	if (kube_list_items(input->sets, &items, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, items) {
-		struct kube_statefulset set = KUBE_STATEFULSET_INIT;
-		int status = kube_statefulset_decode(item, &set, err);
+		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
-		if (status == 0 && discover_runs_servers(&set, input->config_maps)) {
+		if (kube_statefulset_decode(item, &set, err) < 0)
+			return -1;
+		if (discover_runs_servers(&set, input->config_maps)) {
 			if (ret->servers.count == 0)
 				ret->service = xstrdup_null(set.service_name);
 			else if (!str_equal(ret->service, set.service_name))
 				replace_string(&ret->service, NULL);
 			strv_add(&ret->servers, set.name);
 		}
-		kube_statefulset_release(&set);
-		if (status < 0)
-			return -1;
 	}
 	strv_sort(&ret->servers);
 	return 0;
@@ -97,11 +95,12 @@ static int find_in_pods(const struct workload_input *input, struct found *ret, s
 	if (kube_list_items(input->pods, &items, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (item, items) {
-		struct kube_pod pod = KUBE_POD_INIT;
+		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
 		enum kube_workload kind = KUBE_STATEFULSET;
-		int status = kube_pod_decode(item, &pod, err);
 
-		if (status == 0 && runs_server(&pod, input->config_maps)) {
+		if (kube_pod_decode(item, &pod, err) < 0)
+			return -1;
+		if (runs_server(&pod, input->config_maps)) {
 			char *name = kube_pod_workload(item, &kind);
 
 			if (!name)
@@ -111,9 +110,6 @@ static int find_in_pods(const struct workload_input *input, struct found *ret, s
 			else
 				add_once(ret, kind, name);
 		}
-		kube_pod_release(&pod);
-		if (status < 0)
-			return -1;
 	}
 	return 0;
 }
@@ -125,13 +121,12 @@ void workload_missing(const struct workload_input *input, struct strv *ret_names
 	cJSON_ArrayForEach (item, json_get(input->pods, "items")) {
 		_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
 		_cleanup_err_ struct err ignored = ERR_INIT;
-		struct kube_pod pod = KUBE_POD_INIT;
+		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
 
 		if (kube_pod_decode(item, &pod, &ignored) == 0)
 			agent_settings_of_pod(&pod, NULL, &agent);
 		for (size_t i = 0; agent.is_agent && agent.kind == AGENT_UNKNOWN && i < agent.missing.count; i++)
 			strv_add_once(ret_names, agent.missing.items[i]);
-		kube_pod_release(&pod);
 	}
 }
 
@@ -148,11 +143,6 @@ static char *list_found(const struct found *found)
 	return strv_join(&names, ", ", " and ");
 }
 
-static void choose(const struct workload *workload, struct workload *ret)
-{
-	*ret = (struct workload){ .kind = workload->kind, .name = xstrdup(workload->name) };
-}
-
 static int choose_found(const struct workload_input *input, const struct found *found, struct workload *ret,
                         struct err *err)
 {
@@ -160,7 +150,7 @@ static int choose_found(const struct workload_input *input, const struct found *
 
 	for (size_t i = 0; i < found->count; i++) {
 		if (str_equal(found->items[i].name, input->wanted) || (found->count == 1 && !input->is_explicit)) {
-			choose(&found->items[i], ret);
+			*ret = (struct workload){ .kind = found->items[i].kind, .name = xstrdup(found->items[i].name) };
 			return 0;
 		}
 	}

@@ -44,13 +44,13 @@ struct agent_config {
 
 #define AGENT_CONFIG_INIT { .server = -1, .verify_incoming = -1, .verify_incoming_https = -1, .leave_on_terminate = -1 }
 
-#define _cleanup_agent_config_ __attribute__((cleanup(agent_config_release)))
-
 /* Bitnami's image has its data there; earlier versions in a directory below it. */
 #define BITNAMI_DATA_DIR "/bitnami/consul"
 
 /* It is empty in the official image. */
 #define OFFICIAL_CONFIG_DIR "/consul/config"
+
+enum { PORT_MAX = 65535 };
 
 #define LOCAL_CONFIG "CONSUL_LOCAL_CONFIG"
 
@@ -346,10 +346,6 @@ static void agent_config_read(const struct agent_volumes *where, const struct ag
 		ret->expect = AGENT_CONFIG_OPEN;
 }
 
-/* -------------------------------------------------------------------------------------- the settings */
-
-enum { PORT_MAX = 65535 };
-
 void agent_settings_release(struct agent_settings *settings)
 {
 	free(settings->ca_file);
@@ -543,7 +539,7 @@ static void read_container(const struct agent_source *source, const struct kube_
 		                             .volume_count = source->volume_count,
 		                             .config_maps = source->config_maps };
 	_cleanup_agent_command_ struct agent_command command = AGENT_COMMAND_INIT;
-	_cleanup_agent_config_ struct agent_config config = AGENT_CONFIG_INIT;
+	_cleanup_(agent_config_release) struct agent_config config = AGENT_CONFIG_INIT;
 	struct hint hint;
 	bool is_complete;
 

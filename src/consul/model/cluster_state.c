@@ -242,7 +242,6 @@ void cluster_state_release(struct cluster_state *state)
 	free(state->schedule.cron);
 	start_blockers_release(&state->blockers);
 	expect_release(&state->expect);
-	err_release(&state->expect.err);
 	owner_release(&state->owner);
 	err_release(&state->token.err);
 	diagnostics_release(&state->diagnostics);

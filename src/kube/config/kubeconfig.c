@@ -73,20 +73,10 @@ static void cluster_release(struct kubeconfig_cluster *cluster)
 	cJSON_Delete(cluster->exec_config);
 }
 
-/* The cluster's settings for credential plugins. A new value, or NULL. */
-static cJSON *find_exec_config(const cJSON *item)
-{
-	const cJSON *extension;
-
-	cJSON_ArrayForEach (extension, json_at(item, "cluster.extensions"))
-		if (str_equal(json_string_at(extension, "name"), EXEC_CREDENTIAL_EXTENSION))
-			return cJSON_Duplicate(json_get(extension, "extension"), true);
-	return NULL;
-}
-
 static int add_cluster(struct kubeconfig *config, const char *path, const cJSON *item, struct err *err)
 {
 	_cleanup_(cluster_release) struct kubeconfig_cluster cluster = { 0 };
+	const cJSON *for_plugins = json_named(json_at(item, "cluster.extensions"), EXEC_CREDENTIAL_EXTENSION);
 
 	if (json_decode(item, cluster_fields, &cluster, err) < 0 ||
 	    decode_data(item, "cluster.certificate-authority-data", &cluster.ca_pem, err) < 0)
@@ -97,7 +87,7 @@ static int add_cluster(struct kubeconfig *config, const char *path, const cJSON 
 	drop_empty(&cluster.tls_server_name);
 	drop_empty(&cluster.proxy_url);
 	resolve_path(&cluster.ca_file, path);
-	cluster.exec_config = find_exec_config(item);
+	cluster.exec_config = cJSON_Duplicate(json_get(for_plugins, "extension"), true);
 	*ARRAY_PUSH(config->clusters, config->cluster_count) = cluster;
 	cluster = (struct kubeconfig_cluster){ 0 };
 	return 0;
@@ -223,15 +213,12 @@ static const struct json_field context_fields[] = {
 static int add_context(struct kubeconfig *config, const char *path, const cJSON *item, struct err *err)
 {
 	struct kubeconfig_context context = { 0 };
+	int status = json_decode(item, context_fields, &context, err);
 
 	(void)path;
-	if (json_decode(item, context_fields, &context, err) < 0) {
+	if (status < 0 || kubeconfig_find_context(config, context.name)) {
 		json_release(context_fields, &context);
-		return -1;
-	}
-	if (kubeconfig_find_context(config, context.name)) {
-		json_release(context_fields, &context);
-		return 0;
+		return status;
 	}
 	drop_empty(&context.cluster);
 	drop_empty(&context.user);
@@ -255,11 +242,9 @@ static int refuse_repeated(const cJSON *items, const char *list, struct err *err
 			strv_add(&names, name);
 	}
 	strv_sort(&names);
-	for (size_t i = 1; i < names.count; i++) {
-		if (!str_equal(names.items[i - 1], names.items[i]))
-			continue;
-		return err_set(err, ERR_CONFIG, "duplicate name \"%s\" in %s", names.items[i], list);
-	}
+	for (size_t i = 1; i < names.count; i++)
+		if (str_equal(names.items[i - 1], names.items[i]))
+			return err_set(err, ERR_CONFIG, "duplicate name \"%s\" in %s", names.items[i], list);
 	return 0;
 }
 
