@@ -2,7 +2,7 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/deploy.h"
-#include "consul/deploy/upgrade_path.h"
+#include "consul/deploy/upgrade.h"
 #include "consul/manifest/image_reference.h"
 #include "consul/model/encryption.h"
 #include "consul/model/owner_advice.h"

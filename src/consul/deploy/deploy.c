@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "consul/deploy/upgrade_path.h"
+#include "consul/deploy/upgrade.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
 #include "consul/manifest/user_config.h"

@@ -240,7 +240,8 @@ static bool has_license(const struct deploy_existing *existing, const struct man
 	_cleanup_json_ cJSON *path = user_config_at(settings->extra, "license_path");
 	const cJSON *env = json_get(manifest_consul_container(existing->set), "env");
 
-	return settings->license_secret || path || json_named(env, "CONSUL_LICENSE") || json_named(env, "CONSUL_LICENSE_PATH");
+	return settings->license_secret || path || json_named(env, "CONSUL_LICENSE") ||
+	       json_named(env, "CONSUL_LICENSE_PATH");
 }
 
 int deploy_check_license(const struct deploy_existing *existing, const struct manifest_settings *settings,

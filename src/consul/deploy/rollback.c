@@ -107,7 +107,7 @@ static int find_earlier(struct kube_client *client, const struct deploy_existing
 int deploy_plan_rollback(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                          struct deploy_plan *ret_plan, struct err *err)
 {
-	struct deploy_existing existing = DEPLOY_EXISTING_INIT;
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
 	struct earlier earlier = { 0 };
 	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
 
@@ -121,7 +121,6 @@ int deploy_plan_rollback(struct kube_client *client, const struct deploy_request
 		status = plan_back(client, request, &existing, &earlier, deadline_ms, ret_plan, err);
 	cJSON_Delete(earlier.template);
 	cJSON_Delete(earlier.annotations);
-	deploy_existing_release(&existing);
 	return status;
 }
 

@@ -1,11 +1,17 @@
-/* Asking a server, or a pod. What is asked and answered is in validate_pod.c. */
+/* The pod in which Consul checks a configuration, and asking a server or that pod. */
 #include "consul/deploy/validate.h"
 
 #include <string.h>
 
 #include "consul/agent/pod_command.h"
+#include "consul/manifest/manifest.h"
+#include "consul/manifest/pod.h"
+#include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
+#include "consul/observe/not_ready_reason.h"
 #include "consul/run/poller.h"
+#include "kube/objects/objects.h"
+#include "kube/objects/template.h"
 #include "kube/rest/resource.h"
 #include "util/buf.h"
 #include "util/clock.h"
@@ -14,8 +20,361 @@
 #include "util/random.h"
 #include "util/str.h"
 
-#define LOOK_INTERVAL_MS 200
-#define LOOK_TIMEOUT_MS  ((int64_t)10 * 1000)
+#define CHECK_CONTAINER "check"
+#define CHECK_DIRECTORY "/consul/check"
+/* The pod ends by itself if this program cannot delete it. */
+#define LIFE_SECONDS 600
+#define WORDS_SHOWN  ((size_t)400)
+/* Exit codes of a shell: a program of the servers' probe is missing; the last program cannot be run, or was not found
+ * (POSIX).
+ */
+#define EXIT_LACKS     72
+#define EXIT_NOT_RUN   126
+#define EXIT_NOT_FOUND 127
+
+/* Consul's own files cannot be read for longer messages. */
+#define FAILED "Config validation failed: "
+
+void validation_release(struct validation *validation)
+{
+	free(validation->words);
+	*validation = (struct validation)VALIDATION_INIT;
+}
+
+/* ------------------------------------------------------------------------------------ configuration */
+
+/* -server and -bind are arguments of the servers. */
+int validate_files(const cJSON *set, struct validate_files *ret)
+{
+	_cleanup_json_ cJSON *server = NULL, *extra = NULL;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+
+	if (manifest_configuration(json_at(set, "spec.template"), &server, &extra, &unreadable) < 0 || !server)
+		return -1;
+	json_set(server, "server", json_bool(true));
+	json_set(server, "bind_addr", json_string("127.0.0.1"));
+	*ret = (struct validate_files){ .server = json_text(server),
+		                        .extra = user_config_text(extra),
+		                        .extra_name = user_config_file(extra) };
+	return 0;
+}
+
+void validate_files_release(struct validate_files *files)
+{
+	free(files->server);
+	free(files->extra);
+	*files = (struct validate_files){ 0 };
+}
+
+static const char *settings_of(const cJSON *set)
+{
+	const cJSON *text = json_get(json_at(set, "spec.template.metadata.annotations"), MANIFEST_ANNOTATION_SETTINGS);
+
+	return cJSON_IsString(text) ? text->valuestring : "{}";
+}
+
+bool validate_is_needed(const cJSON *set, const cJSON *live)
+{
+	const char *image = json_string_at(manifest_consul_container(set), "image");
+	const char *former = live ? json_string_at(manifest_consul_container(live), "image") : MANIFEST_IMAGE;
+
+	return image && (!str_equal(image, former) || !str_equal(settings_of(set), settings_of(live)));
+}
+
+/* ------------------------------------------------------------------------------------------ command */
+
+static bool is_shell(const char *program)
+{
+	static const char *const shells[] = { "sh", "ash", "bash", "dash", NULL };
+	const char *slash = program ? strrchr(program, '/') : NULL;
+
+	return program && str_is_one_of(slash ? slash + 1 : program, shells);
+}
+
+/* The shell that a server starts, or that Kubernetes starts in it. NULL: none. Borrowed. */
+static const char *shell_of(const cJSON *container)
+{
+	static const char *const infos[] = { "readinessProbe.exec.command",      "livenessProbe.exec.command",
+		                             "startupProbe.exec.command",        "lifecycle.preStop.exec.command",
+		                             "lifecycle.postStart.exec.command", "command" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(infos); i++) {
+		const cJSON *words = json_at(container, infos[i]);
+		const char *program = words ? cJSON_GetStringValue(words->child) : NULL;
+
+		if (is_shell(program))
+			return program;
+	}
+	return NULL;
+}
+
+/* As the server starts it: "/opt/consul". */
+static const char *consul_of(const cJSON *container)
+{
+	const cJSON *words = json_get(container, "command");
+	const char *program = words ? cJSON_GetStringValue(words->child) : NULL;
+
+	return program && str_ends_with(program, "/consul") ? program : "consul";
+}
+
+/* Names the first of the programs ("curl or wget") that is missing; then becomes the program in the arguments. */
+static char *script(const char *const *programs)
+{
+	struct buf text = BUF_TEXT;
+
+	buf_addf(&text,
+	         "need() {\n"
+	         "  for program; do command -v \"$program\" >/dev/null && return; done\n"
+	         "  echo \"$1${2:+ or $2}\"\n"
+	         "  exit %d\n"
+	         "}\n",
+	         EXIT_LACKS);
+	for (size_t i = 0; programs && programs[i]; i++)
+		buf_addf(&text, "need %s\n", programs[i]);
+	buf_adds(&text, "exec \"$0\" \"$@\"\n");
+	return buf_detach(&text);
+}
+
+/* Servers that deploy has not made have their configuration elsewhere: their image only has to run. */
+static cJSON *command(const cJSON *set, bool has_config)
+{
+	const cJSON *of_server = manifest_consul_container(set);
+	const char *shell = shell_of(of_server);
+	_cleanup_free_ char *text = script(manifest_probe_needs(set));
+	cJSON *words =
+	    shell ? json_array(json_string(shell), json_string("-c"), json_string(text)) : cJSON_CreateArray();
+
+	cJSON_AddItemToArray(words, json_string(consul_of(of_server)));
+	cJSON_AddItemToArray(words, json_string(has_config ? "validate" : "version"));
+	if (has_config)
+		cJSON_AddItemToArray(words, json_string(CHECK_DIRECTORY));
+	return words;
+}
+
+/* ---------------------------------------------------------------------------------------------- pod */
+
+/* Builders are laid out as the YAML they become. */
+/* clang-format off */
+
+static cJSON *check_volume(const struct validate_files *files)
+{
+	return json_object(
+		"name", json_string("check"),
+		"downwardAPI", json_object(
+			"items", json_array(pod_annotation_file(MANIFEST_ANNOTATION_SERVER, MANIFEST_SERVER_FILE),
+					    pod_annotation_file(MANIFEST_ANNOTATION_SETTINGS, files->extra_name)),
+			NULL),
+		NULL);
+}
+
+static cJSON *mount(const char *name, const char *path)
+{
+	return json_object("name", json_string(name), "mountPath", json_string(path), NULL);
+}
+
+static cJSON *copy(const cJSON *from, const char *key)
+{
+	const cJSON *value = json_get(from, key);
+
+	return value ? cJSON_Duplicate(value, true) : NULL;
+}
+
+static cJSON *container(const cJSON *set, bool has_config)
+{
+	const cJSON *of_server = manifest_consul_container(set);
+
+	return json_object("name", json_string(CHECK_CONTAINER),
+			   "image", copy(of_server, "image"),
+			   "imagePullPolicy", copy(of_server, "imagePullPolicy"),
+			   "command", command(set, has_config),
+			   "resources", copy(of_server, "resources"),
+			   "securityContext", copy(of_server, "securityContext"),
+			   "terminationMessagePolicy", json_string("FallbackToLogsOnError"),
+			   "volumeMounts", json_array(has_config ? mount("check", CHECK_DIRECTORY) : NULL, mount("tmp", "/tmp")),
+			   NULL);
+}
+
+/* Not the labels of the servers, whose Services and PodDisruptionBudget must not count it. */
+static cJSON *metadata(const struct validate_pod_options *options, const char *name, const struct validate_files *files)
+{
+	return json_object(
+		"name", json_string(name),
+		"namespace", json_string(options->namespace_name),
+		"labels", json_object("app.kubernetes.io/name", json_string("consul-check"),
+				      "app.kubernetes.io/instance", json_string(options->set_name),
+				      "app.kubernetes.io/managed-by", json_string(MANIFEST_MANAGED_BY),
+				      NULL),
+		"annotations", files ? json_object(MANIFEST_ANNOTATION_SERVER, json_string(files->server),
+						   MANIFEST_ANNOTATION_SETTINGS, json_string(files->extra),
+						   NULL)
+				     : NULL,
+		NULL);
+}
+
+/* clang-format on */
+
+/* Without what only servers need: their data, keys, other containers, and their distance from each other. */
+static cJSON *pod_spec(const struct validate_pod_options *options, const struct validate_files *files)
+{
+	static const char *const kept[] = { "nodeSelector",      "tolerations",
+		                            "imagePullSecrets",  "securityContext",
+		                            "runtimeClassName",  "priorityClassName",
+		                            "schedulerName",     "os",
+		                            "enableServiceLinks" };
+	const cJSON *of_servers = json_at(options->set, "spec.template.spec");
+	const cJSON *node_affinity = json_at(of_servers, "affinity.nodeAffinity");
+	cJSON *spec = json_object("restartPolicy", json_string("Never"), "activeDeadlineSeconds",
+	                          json_int(LIFE_SECONDS), "terminationGracePeriodSeconds", json_int(1),
+	                          "automountServiceAccountToken", json_bool(false), NULL);
+
+	for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
+		json_set(spec, kept[i], copy(of_servers, kept[i]));
+	if (node_affinity)
+		json_set(spec, "affinity", json_object("nodeAffinity", cJSON_Duplicate(node_affinity, true), NULL));
+	if (options->has_account)
+		json_set(spec, "serviceAccountName", copy(of_servers, "serviceAccountName"));
+	json_set(spec, "containers", json_array(container(options->set, files != NULL)));
+	json_set(spec, "volumes",
+	         json_array(files ? check_volume(files) : NULL,
+	                    json_object("name", json_string("tmp"), "emptyDir", cJSON_CreateObject(), NULL)));
+	return spec;
+}
+
+cJSON *validate_pod(const struct validate_pod_options *options, const char *name)
+{
+	_cleanup_(validate_files_release) struct validate_files files = { 0 };
+	const struct validate_files *found = validate_files(options->set, &files) == 0 ? &files : NULL;
+
+	return json_object("apiVersion", json_string("v1"), "kind", json_string("Pod"), "metadata",
+	                   kube_without_sidecars(metadata(options, name, found)), "spec", pod_spec(options, found),
+	                   NULL);
+}
+
+/* ------------------------------------------------------------------------------------------- result */
+
+/* "failed to parse FILE: 1 error occurred:" and lines that begin with "*": the errors, without the file of the check.
+ */
+char *validate_message(const char *text)
+{
+	const char *begin = strstr(text, FAILED);
+	_cleanup_strv_ struct strv lines = STRV_INIT, errors = STRV_INIT;
+	_cleanup_free_ char *joined = NULL;
+
+	begin = begin ? begin + strlen(FAILED) : text;
+	strv_split(&lines, begin, '\n');
+	for (size_t i = 0; i < lines.count; i++) {
+		const char *line = lines.items[i] + strspn(lines.items[i], " \t");
+
+		if (str_starts_with(line, "* "))
+			strv_take(&errors, str_trim(line + 2, strlen(line + 2)));
+	}
+	joined = errors.count > 0 ? strv_join(&errors, "; ", "; ") : str_one_line(begin, strlen(begin));
+	return str_visible(joined, WORDS_SHOWN);
+}
+
+static void set(struct validation *validation, enum validate_outcome outcome, char *words)
+{
+	validation->outcome = outcome;
+	replace_string(&validation->words, words);
+}
+
+static void set_unfit(struct validation *validation, const char *program)
+{
+	_cleanup_free_ char *shown = str_visible(program, WORDS_SHOWN);
+
+	set(validation, VALIDATE_UNFIT, xasprintf("it has no %s, which the servers' probes need", shown));
+}
+
+static const cJSON *command_of(const cJSON *pod)
+{
+	return json_get(json_named(json_at(pod, "spec.containers"), CHECK_CONTAINER), "command");
+}
+
+/* The shell of the pod's command, if the container runtime did not find it: NULL if that is not the reason. Borrowed.
+ */
+static const char *missing_shell(const cJSON *pod, const char *message)
+{
+	const cJSON *words = command_of(pod);
+	const char *program = words ? cJSON_GetStringValue(words->child) : NULL;
+
+	if (!is_shell(program) || !message || !strstr(message, program))
+		return NULL;
+	return strstr(message, "not found") || strcasestr(message, "no such file") ? program : NULL;
+}
+
+/* Its command is `consul version`: this program does not know how these servers start Consul. */
+static bool only_starts(const cJSON *pod)
+{
+	const cJSON *word, *last = NULL;
+
+	cJSON_ArrayForEach (word, command_of(pod))
+		last = word;
+	return str_equal(cJSON_GetStringValue(last), "version");
+}
+
+static void read_end(const cJSON *pod, const cJSON *terminated, struct validation *ret_validation)
+{
+	const char *message = json_string_at(terminated, "message"), *reason = json_string_at(terminated, "reason");
+	_cleanup_free_ char *line = str_one_line(message ? message : "", message ? strlen(message) : 0);
+	bool did_not_start = str_equal(reason, "StartError") || str_equal(reason, "ContainerCannotRun");
+	int64_t exit_code = json_int_at(terminated, "exitCode", 1);
+
+	if (exit_code == 0)
+		set(ret_validation, VALIDATE_ACCEPTED, NULL);
+	else if (message && strstr(message, FAILED))
+		set(ret_validation, VALIDATE_REFUSED, validate_message(message));
+	else if (did_not_start && missing_shell(pod, message))
+		set_unfit(ret_validation, missing_shell(pod, message));
+	else if (exit_code == EXIT_LACKS && *line)
+		set_unfit(ret_validation, line);
+	else if (did_not_start || exit_code == EXIT_NOT_FOUND || exit_code == EXIT_NOT_RUN)
+		set(ret_validation, only_starts(pod) ? VALIDATE_UNKNOWN : VALIDATE_NO_IMAGE,
+		    *line ? str_visible(not_ready_cause(line), WORDS_SHOWN) : xstrdup("it cannot run consul"));
+	else
+		set(ret_validation, VALIDATE_UNKNOWN,
+		    *line ? str_visible(line, WORDS_SHOWN)
+		          : str_visible(reason ? reason : "it was ended", WORDS_SHOWN));
+}
+
+static void read_waiting(const cJSON *waiting, struct validation *ret_validation)
+{
+	const char *reason = json_string_at(waiting, "reason"), *told = json_string_at(waiting, "message");
+	const char *message = told ? told : reason;
+	enum not_ready_kind kind = not_ready_kind_of(reason);
+	_cleanup_free_ char *cause = str_visible(not_ready_cause(message ? message : ""), WORDS_SHOWN);
+
+	if (kind == NOT_READY_STARTING || kind == NOT_READY_OTHER)
+		return;
+	set(ret_validation, VALIDATE_NO_IMAGE,
+	    xasprintf("%s%s", kind == NOT_READY_PULL ? "a node cannot pull it: " : "", cause));
+}
+
+void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
+{
+	const cJSON *status = json_named(json_at(pod, "status.containerStatuses"), CHECK_CONTAINER);
+	const cJSON *terminated = json_at(status, "state.terminated");
+	struct kube_pod decoded = KUBE_POD_INIT;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+
+	if (terminated) {
+		read_end(pod, terminated, ret_validation);
+	} else if (kube_pod_decode(pod, &decoded, &unreadable) < 0) {
+		set(ret_validation, VALIDATE_UNKNOWN, str_visible(unreadable.message, WORDS_SHOWN));
+	} else if (decoded.deleting || str_equal(decoded.phase, "Failed")) {
+		set(ret_validation, VALIDATE_UNKNOWN,
+		    str_visible(decoded.status_reason ? decoded.status_reason : "its pod was deleted", WORDS_SHOWN));
+	} else if (decoded.unscheduled_message) {
+		set(ret_validation, VALIDATE_RUNNING, str_visible(decoded.unscheduled_message, WORDS_SHOWN));
+	} else if (status) {
+		read_waiting(json_at(status, "state.waiting"), ret_validation);
+	}
+	kube_pod_release(&decoded);
+}
+
+/* ------------------------------------------------------------------------- asking a server, or a pod */
+
+#define POLL_INTERVAL_MS 200
+#define POLL_TIMEOUT_MS  ((int64_t)10 * 1000)
 /* How long the pod may wait for a node, and a new namespace for its ServiceAccount. */
 #define GRACE_MS ((int64_t)10 * 1000)
 
@@ -63,14 +422,14 @@ static int delete_old(struct kube_client *client, const char *collection, const 
 	_cleanup_json_ cJSON *list = NULL;
 	const cJSON *pod;
 
-	if (kube_get_optional(client, path, clock_monotonic_ms() + LOOK_TIMEOUT_MS, &list, err) < 0)
+	if (kube_get_optional(client, path, clock_monotonic_ms() + POLL_TIMEOUT_MS, &list, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (pod, json_get(list, "items")) {
 		const char *phase = json_string_at(pod, "status.phase"), *name = json_string_at(pod, "metadata.name");
 		_cleanup_free_ char *old = name ? xasprintf("%s/%s", collection, name) : NULL;
 
 		if (str_equal(phase, "Failed") || str_equal(phase, "Succeeded"))
-			validate_delete_pod(client, old, clock_monotonic_ms() + LOOK_TIMEOUT_MS);
+			validate_delete_pod(client, old, clock_monotonic_ms() + POLL_TIMEOUT_MS);
 	}
 	return 0;
 }
@@ -79,18 +438,17 @@ static int delete_old(struct kube_client *client, const char *collection, const 
 static int create(struct kube_client *client, const char *collection, const char *body, struct err *ret_refusal,
                   struct err *err)
 {
-	struct poller poller = poller_on_client(client, LOOK_INTERVAL_MS, clock_monotonic_ms() + GRACE_MS);
+	struct poller poller = poller_on_client(client, POLL_INTERVAL_MS, clock_monotonic_ms() + GRACE_MS);
 
 	while (poller_next(&poller, err)) {
-		struct kube_call call = { .method = KUBE_POST, .path = collection, .body = body };
-		int status = kube_client_try(client, &call, clock_monotonic_ms() + LOOK_TIMEOUT_MS, err);
+		_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_POST,
+			                                               .path = collection,
+			                                               .body = body };
 
 		err_release(ret_refusal);
-		if (status == 0)
-			(void)err_move(ret_refusal, &call.err);
-		kube_call_release(&call);
-		if (status < 0)
+		if (kube_client_try(client, &call, clock_monotonic_ms() + POLL_TIMEOUT_MS, err) < 0)
 			return -1;
+		(void)err_move(ret_refusal, &call.err);
 		if (!err_is_set(ret_refusal) || !strstr(ret_refusal->message, "error looking up service account") ||
 		    poller_is_late(&poller))
 			return 0;
@@ -102,8 +460,8 @@ static int create(struct kube_client *client, const char *collection, const char
 static int observe_once(struct kube_client *client, const char *path, struct validation *ret_validation,
                         struct err *err)
 {
-	struct kube_call call = { .method = KUBE_GET, .path = path };
-	int status = kube_client_try(client, &call, clock_monotonic_ms() + LOOK_TIMEOUT_MS, err);
+	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_GET, .path = path };
+	int status = kube_client_try(client, &call, clock_monotonic_ms() + POLL_TIMEOUT_MS, err);
 
 	validation_release(ret_validation);
 	if (status == 0 && !err_is_set(&call.err)) {
@@ -112,14 +470,13 @@ static int observe_once(struct kube_client *client, const char *path, struct val
 		ret_validation->outcome = VALIDATE_UNKNOWN;
 		ret_validation->words = str_visible(call.err.message, 0);
 	}
-	kube_call_release(&call);
 	return status;
 }
 
 static int wait_for_pod(struct kube_client *client, const struct validate_pod_options *options, const char *path,
                         struct validation *ret_validation, struct err *err)
 {
-	struct poller poller = poller_on_client(client, LOOK_INTERVAL_MS, options->deadline_ms);
+	struct poller poller = poller_on_client(client, POLL_INTERVAL_MS, options->deadline_ms);
 	int64_t grace_ms = clock_monotonic_ms() + GRACE_MS;
 
 	poller.lease = options->lease;

@@ -453,7 +453,8 @@ void manifest_set_image(cJSON *set, const char *image)
 
 const char *manifest_license_secret_of(const cJSON *set)
 {
-	return json_string_at(json_named(json_at(set, "spec.template.spec.volumes"), LICENSE_VOLUME), "secret.secretName");
+	return json_string_at(json_named(json_at(set, "spec.template.spec.volumes"), LICENSE_VOLUME),
+	                      "secret.secretName");
 }
 
 bool manifest_runs_consul(const cJSON *set)

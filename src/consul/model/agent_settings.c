@@ -19,14 +19,15 @@
 /* A number that only the container knows: "$(echo $peers | wc -w)". */
 #define AGENT_CONFIG_OPEN INT64_MIN
 
-/* Values that are not set are -1, 0 (ports and expect) or NULL. Owns its strings, which may be open (agent_command_is_open). */
+/* Values that are not set are -1, 0 (ports and expect) or NULL. Owns its strings, which may be open
+ * (agent_command_is_open). */
 struct agent_config {
 	int64_t server;
 	bool dev;
 	int64_t http_port; /* -1: switched off */
 	int64_t https_port;
 	char *client_addr;
-	char *http_addr;   /* addresses.http */
+	char *http_addr; /* addresses.http */
 	char *https_addr;
 	int64_t verify_incoming;
 	int64_t verify_incoming_https;
@@ -42,7 +43,10 @@ struct agent_config {
 	bool hidden;         /* there may be more configuration, in the image, a Secret or a script */
 };
 
-#define AGENT_CONFIG_INIT { .server = -1, .verify_incoming = -1, .verify_incoming_https = -1, .leave_on_terminate = -1 }
+#define AGENT_CONFIG_INIT                                                                                              \
+	{                                                                                                              \
+		.server = -1, .verify_incoming = -1, .verify_incoming_https = -1, .leave_on_terminate = -1             \
+	}
 
 /* Bitnami's image has its data there; earlier versions in a directory below it. */
 #define BITNAMI_DATA_DIR "/bitnami/consul"
@@ -334,7 +338,8 @@ static void take_hcl_flag(void *context, const struct flag *flag, const char *va
 /* ------------------------------------------------------------------------------------------- all of it */
 
 /* Fills an AGENT_CONFIG_INIT for a command whose start is known. */
-static void agent_config_read(const struct agent_volumes *where, const struct agent_command *command, struct agent_config *ret)
+static void agent_config_read(const struct agent_volumes *where, const struct agent_command *command,
+                              struct agent_config *ret)
 {
 	struct taking taking = { .where = where, .command = command, .config = ret };
 

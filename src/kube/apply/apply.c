@@ -485,14 +485,9 @@ static bool is_same(const cJSON *a, const cJSON *b)
 static const cJSON *counterpart(const cJSON *item, const cJSON *live, const cJSON *at)
 {
 	const char *name = json_string_at(item, "name");
-	const cJSON *other;
+	const cJSON *named = name ? json_named(live, name) : NULL;
 
-	if (!name)
-		return at;
-	cJSON_ArrayForEach (other, live)
-		if (str_equal(json_string_at(other, "name"), name))
-			return other;
-	return at;
+	return named ? named : at;
 }
 
 bool apply_is_part(const cJSON *wanted, const cJSON *live)

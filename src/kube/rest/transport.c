@@ -169,6 +169,46 @@ static int close_on_exec(void *context, curl_socket_t fd, curlsocktype purpose)
 	return CURL_SOCKOPT_OK;
 }
 
+/*
+ * Keeps libcurl from reading the environment: "" means no proxy, and no host is exempt from a given one. TLS to the
+ * proxy is always verified, without a client certificate.
+ */
+static void apply_proxy(const struct kube_transport *transport, CURL *easy)
+{
+	static const long types[] = { [KUBE_PROXY_HTTP] = CURLPROXY_HTTP,
+		                      [KUBE_PROXY_HTTPS] = CURLPROXY_HTTPS,
+		                      [KUBE_PROXY_SOCKS5] = CURLPROXY_SOCKS5_HOSTNAME };
+	const struct kube_config *config = transport->config;
+	const struct kube_proxy *proxy = &config->proxy;
+	struct curl_blob blob;
+
+	curl->easy_setopt(easy, CURLOPT_NOPROXY, "");
+	curl->easy_setopt(easy, CURLOPT_PROXY, proxy->kind == KUBE_PROXY_NONE ? "" : proxy->address);
+	if (proxy->kind == KUBE_PROXY_NONE)
+		return;
+	curl->easy_setopt(easy, CURLOPT_PROXYTYPE, types[proxy->kind]);
+	curl->easy_setopt(easy, CURLOPT_PROXYAUTH, (long)CURLAUTH_BASIC);
+	curl->easy_setopt(easy, CURLOPT_SOCKS5_AUTH, (long)CURLAUTH_BASIC);
+	curl->easy_setopt(easy, CURLOPT_PROXYUSERNAME, proxy->user);
+	curl->easy_setopt(easy, CURLOPT_PROXYPASSWORD, proxy->password);
+	curl->easy_setopt(easy, CURLOPT_HEADEROPT, (long)CURLHEADER_SEPARATE);
+	/* "Retry-After" and "Date" must come from the server. */
+	curl->easy_setopt(easy, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+	if (proxy->kind != KUBE_PROXY_HTTPS)
+		return;
+	curl->easy_setopt(easy, CURLOPT_PROXY_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+	curl->easy_setopt(easy, CURLOPT_PROXY_SSL_VERIFYPEER, 1L);
+	curl->easy_setopt(easy, CURLOPT_PROXY_SSL_VERIFYHOST, 2L);
+	if (!config->proxy_ca_pem)
+		return;
+	curl->easy_setopt(easy, CURLOPT_PROXY_CAINFO, NULL);
+	curl->easy_setopt(easy, CURLOPT_PROXY_CAPATH, NULL);
+	blob = (struct curl_blob){ .data = config->proxy_ca_pem,
+		                   .len = strlen(config->proxy_ca_pem),
+		                   .flags = CURL_BLOB_NOCOPY };
+	curl->easy_setopt(easy, CURLOPT_PROXY_CAINFO_BLOB, &blob);
+}
+
 CURL *kube_transport_easy(struct kube_transport *transport)
 {
 	CURL *easy = curl->easy_init();
@@ -198,7 +238,7 @@ CURL *kube_transport_easy(struct kube_transport *transport)
 		transport_tls_apply(&transport->tls, transport->config, easy);
 	if (transport->connect_to)
 		curl->easy_setopt(easy, CURLOPT_CONNECT_TO, transport->connect_to);
-	transport_proxy_apply(transport, easy);
+	apply_proxy(transport, easy);
 	/* A credential plugin must not inherit connections. */
 	curl->easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, close_on_exec);
 	kube_transport_identify(transport, easy);

@@ -72,22 +72,6 @@ void transport_tls_apply_client(const char *certificate_pem, const char *key_pem
 /* transport_plugin.c. No request may be waiting. */
 void transport_plugin_release(struct transport_plugin *plugin);
 
-/* libcurl's description of a failed connection. */
-struct transport_failure {
-	CURLcode code;
-	const char *detail;
-	long os_errno;            /* 0: unknown; likewise below */
-	long connect_status;      /* the proxy's answer to CONNECT */
-	CURLproxycode proxy_code; /* the answer of a SOCKS proxy */
-};
-
-/* transport_proxy.c. Sets the config's proxy, or none, in an easy handle. */
-void transport_proxy_apply(const struct kube_transport *transport, CURL *easy);
-
-/* Sets err and returns -1 if the proxy, or the connection to it, failed; else 0. */
-int transport_proxy_error(const struct kube_transport *transport, const struct transport_failure *failure,
-			  struct err *err);
-
 /* When the client certificate expires; INT64_MAX: there is none. */
 int64_t transport_tls_not_after_s(const struct transport_tls *tls);
 
