@@ -574,7 +574,7 @@ static int ask_again(struct kube_client *client, const struct query_group *group
 	struct query_target *targets = group->targets;
 	const struct access access = { .via = access_via(group->access), .given = token };
 	struct query_group again = { .access = &access, .deadline_ms = group->again_ms };
-	struct agent_view *views = xcalloc(group->count, sizeof(*views));
+	_cleanup_free_ struct agent_view *views = xcalloc(group->count, sizeof(*views));
 	int status;
 
 	again.targets = xcalloc(group->count, sizeof(*again.targets));
@@ -590,7 +590,6 @@ static int ask_again(struct kube_client *client, const struct query_group *group
 	for (size_t i = 0, done = 0; i < group->count && done < again.count; i++)
 		if (targets[i].pod == again.targets[done].pod)
 			take_second(targets[i].view, &views[done++]);
-	free(views);
 	free(again.targets);
 	return status;
 }

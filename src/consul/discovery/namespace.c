@@ -15,15 +15,6 @@ void config_maps_release(struct config_maps *maps)
 	*maps = (struct config_maps)CONFIG_MAPS_INIT;
 }
 
-static void take_config_map(struct config_maps *maps, struct kube_call *call)
-{
-	if (err_is_set(&call->err) || !call->json)
-		return;
-	if (!maps->list)
-		maps->list = cJSON_CreateArray();
-	cJSON_AddItemToArray(maps->list, TAKE(call->json));
-}
-
 int config_maps_read(struct kube_client *client, const char *namespace_name, const struct strv *names,
                      int64_t deadline_ms, struct config_maps *maps, struct err *err)
 {
@@ -37,8 +28,13 @@ int config_maps_read(struct kube_client *client, const char *namespace_name, con
 	}
 	if (kube_batch_wait(&batch, err) < 0)
 		return -1;
-	for (size_t i = 0; i < batch.count; i++)
-		take_config_map(maps, batch.calls[i]);
+	for (size_t i = 0; i < batch.count; i++) {
+		if (err_is_set(&batch.calls[i]->err) || !batch.calls[i]->json)
+			continue;
+		if (!maps->list)
+			maps->list = cJSON_CreateArray();
+		cJSON_AddItemToArray(maps->list, TAKE(batch.calls[i]->json));
+	}
 	return 0;
 }
 

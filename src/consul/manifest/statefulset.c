@@ -235,6 +235,7 @@ static cJSON *affinity(const struct manifest_settings *settings)
 		NULL);
 }
 
+/* The affinity alone may prefer an idle node in a zone that has a server to a busy one in a zone without. */
 static cJSON *spread_over(const struct manifest_settings *settings, const char *topology)
 {
 	return json_object("maxSkew", json_int(1),
@@ -242,15 +243,6 @@ static cJSON *spread_over(const struct manifest_settings *settings, const char *
 			   "whenUnsatisfiable", json_string("ScheduleAnyway"),
 			   "labelSelector", json_object("matchLabels", manifest_selector_labels(settings), NULL),
 			   NULL);
-}
-
-/* The affinity alone may prefer an idle node in a zone that has a server to a busy one in a zone without. */
-static cJSON *spread(const struct manifest_settings *settings)
-{
-	if (!settings->spreads)
-		return NULL;
-	return json_array(spread_over(settings, "topology.kubernetes.io/zone"),
-			  spread_over(settings, "kubernetes.io/hostname"));
 }
 
 static cJSON *configuration_annotations(const struct manifest_settings *settings)
@@ -277,7 +269,9 @@ static cJSON *pod_template(const struct manifest_settings *settings)
 			"terminationGracePeriodSeconds", json_int(60),
 			"securityContext", pod_security(!settings->platform_ids),
 			"affinity", affinity(settings),
-			"topologySpreadConstraints", spread(settings),
+			"topologySpreadConstraints", !settings->spreads ? NULL : json_array(
+				spread_over(settings, "topology.kubernetes.io/zone"),
+				spread_over(settings, "kubernetes.io/hostname")),
 			"containers", json_array(container(settings)),
 			"volumes", json_array(config_volume(settings),
 					      tls_volume(settings),

@@ -165,21 +165,16 @@ static int add_volumes(const cJSON *json, const char *path, struct kube_volume *
 	return 0;
 }
 
-static void release_config_files(struct kube_volume *volume)
-{
-	for (size_t i = 0; i < volume->config_files_count; i++) {
-		free(volume->config_files[i].config_map);
-		strv_release(&volume->config_files[i].keys);
-		strv_release(&volume->config_files[i].paths);
-	}
-	free(volume->config_files);
-}
-
 static void release_volumes(struct kube_volume *volumes, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
+		for (size_t k = 0; k < volumes[i].config_files_count; k++) {
+			free(volumes[i].config_files[k].config_map);
+			strv_release(&volumes[i].config_files[k].keys);
+			strv_release(&volumes[i].config_files[k].paths);
+		}
+		free(volumes[i].config_files);
 		json_release(volume_fields, &volumes[i]);
-		release_config_files(&volumes[i]);
 	}
 	free(volumes);
 }
@@ -619,21 +614,15 @@ static const struct json_field budget_fields[] = {
 	{ 0 },
 };
 
-static int decode_budget(const cJSON *json, struct kube_budget *budget, struct err *err)
+int kube_budget_decode(const cJSON *json, struct kube_budget *ret, struct err *err)
 {
 	const cJSON *selector = json_at(json, "spec.selector");
 
-	if (json_decode(json, budget_fields, budget, err) < 0 || kube_selector_check(selector, err) < 0)
-		return -1;
-	if (cJSON_IsObject(selector))
-		budget->selector = cJSON_Duplicate(selector, true);
-	return 0;
-}
-
-int kube_budget_decode(const cJSON *json, struct kube_budget *ret, struct err *err)
-{
-	if (check_kind(json, "PodDisruptionBudget", err) < 0 || decode_budget(json, ret, err) < 0)
+	if (check_kind(json, "PodDisruptionBudget", err) < 0 || json_decode(json, budget_fields, ret, err) < 0 ||
+	    kube_selector_check(selector, err) < 0)
 		return wrap_error(json, "poddisruptionbudget", err);
+	if (cJSON_IsObject(selector))
+		ret->selector = cJSON_Duplicate(selector, true);
 	return 0;
 }
 
