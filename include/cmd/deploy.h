@@ -1,6 +1,6 @@
 /*
- * cmd/deploy.h - the core of `deploy`, `upgrade` and `rotate`: options in, objects applied and servers replaced. Its parts are
- * in src/cmd/deploy and src/cmd/rotate.c.
+ * cmd/deploy.h - the core of `deploy` and `upgrade`: options in, objects applied and servers replaced. Its parts are in
+ * src/cmd/deploy.
  */
 #ifndef CMD_DEPLOY_H
 #define CMD_DEPLOY_H
@@ -9,7 +9,6 @@
 #include <stdint.h>
 
 #include "cmd/cmd.h"
-#include "cmd/common/connect.h"
 #include "cmd/common/key_files.h"
 #include "consul/deploy/deploy.h"
 #include "consul/deploy/upgrade.h"
@@ -90,42 +89,5 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 /* The commands that take the servers to upgrade->image, one on each line. New string. */
 char *deploy_next_versions(struct command_target target, const struct deploy_options *options,
 			   const struct upgrade *upgrade) __attribute__((warn_unused_result));
-
-/* ------------------------------------------ the second half: wait until all servers vote, show their health */
-
-struct deploy_wait_options {
-	int64_t deadline_ms; /* progress of the servers moves it ahead, by the cluster's idle_ms */
-	bool acls;           /* set up ACLs when there is a leader (consul/security/acl.h) */
-	bool reset_acls;     /* reset their bootstrap if its token was lost */
-	bool exists;         /* the cluster existed before: ACLs that cannot be set up are a warning */
-};
-
-/*
- * Waits until all servers of the StatefulSet are updated and voting, with progress on context->messages, and prints their
- * health to context->output; its verdict gives *ret_exit_code. ERR_TIMEOUT at deadline_ms with what is missing; ERR_FAILED
- * earlier if waiting will not help; ERR_INTERRUPTED.
- *
- * Deletes pods of the old template that never ran, one at a time (deploy_stuck_pods in consul/deploy/deploy.h), or prints the
- * command if that is forbidden. Joins new servers that did not find each other (consul/deploy/unjoined.h).
- */
-int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluster,
-		const struct deploy_wait_options *options, int *ret_exit_code, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* ------------------------------------------------------- new certificates and gossip keys without a restart */
-
-/* Borrowed. */
-struct rotation {
-	bool certificates;
-	bool authority; /* a new one, or that of files; and certificates by it */
-	bool gossip_key;
-	struct authority_files files;
-	const char *key_in_use_path;
-	const char *cluster_domain;
-};
-
-/* Finds the servers, rotates with the Lease held, and shows their health. Never creates a cluster. */
-int rotate_run(const struct cmd_context *context, const struct rotation *rotation, int *ret_exit_code, struct err *err)
-    __attribute__((warn_unused_result));
 
 #endif

@@ -1,6 +1,7 @@
 /* `kubectl consul deploy`: creates a cluster, or changes it. */
 #include "cmd/deploy.h"
 
+#include "cmd/rotate.h"
 #include "consul/manifest/values.h"
 #include "util/mem.h"
 

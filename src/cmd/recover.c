@@ -1,5 +1,4 @@
 /* `kubectl consul recover`: continues a cluster that has lost its quorum for good with the servers that are left. */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -7,22 +6,19 @@
 #include "cmd/common/change.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/change.h"
-#include "consul/health/assess.h"
+#include "cmd/screen/recover.h"
 #include "consul/health/diagnosis.h"
 #include "consul/recover/apply.h"
 #include "consul/recover/raft_copy.h"
 #include "consul/run/poller.h"
-#include "util/buf.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
-#include "util/table.h"
-#include "util/term.h"
 
 /* How long to wait for HEALTHY when all servers vote. */
 #define SETTLES_MS       ((int64_t)30 * 1000)
-#define POLL_INTERVAL_MS ((int64_t)1000)
+#define LOOK_INTERVAL_MS ((int64_t)1000)
 #define TIMEOUT_MS       ((int64_t)15 * 60 * 1000)
 /* How often the progress of a copy is shown: on a terminal, and elsewhere. */
 #define REDRAW_MS ((int64_t)100)
@@ -67,241 +63,6 @@ struct recover_run {
 	int64_t shown_ms;  /* the progress of a copy */
 	bool begun;        /* something was, or may have been, changed */
 };
-
-/* ----------------------------------------------------------------------------------------------- the screen
- * Names from the cluster are made visible; no table is wider than the terminal; commands are never wrapped.
- */
-
-/* How much of a node id is shown, as in Consul's UI. */
-#define ID_SHOWN 8
-
-static const struct table_column server_columns[] = {
-	{ .title = "SERVER" },
-	{ .title = "POD", .priority = 2 },
-	{ .title = "FATE" },
-	{ .title = "VOTER", .priority = 4 },
-	{ .title = "RAFT ID", .priority = 3 },
-	{ .title = "TERM", .priority = 1 },
-	{ .title = "LAST INDEX" },
-	{ .title = "BEHIND" },
-	{ .title = "DATA", .priority = 5 },
-};
-
-static const char *pod_word(const struct recovery_server *row)
-{
-	const struct server *server = row->server;
-
-	if (!server || !server->has_pod)
-		return NULL;
-	if (server->pod.deleting)
-		return "Terminating";
-	if (server->container && server->container->waiting_reason)
-		return server->container->waiting_reason;
-	return server->pod.phase;
-}
-
-static enum term_style role_style(enum recovery_role role)
-{
-	switch (role) {
-	case ROLE_REMAINS:
-		return TERM_GREEN;
-	case ROLE_EMPTY:
-		return TERM_PLAIN;
-	case ROLE_RETURNS:
-	case ROLE_STRANGER:
-		return TERM_YELLOW;
-	case ROLE_BROKEN:
-	case ROLE_GONE:
-		break;
-	}
-	return TERM_RED;
-}
-
-static void add_data(struct table *table, const struct data_dir *dir)
-{
-	_cleanup_free_ char *size = NULL;
-
-	if (dir && dir->known && dir->has_raft)
-		size = dir->raft_bytes > 0 ? size_text(dir->raft_bytes) : xstrdup("yes");
-	table_add(table, size ? size : dir && dir->known ? "none" : "?");
-}
-
-static void add_log(struct table *table, const struct recovery *recovery, const struct recovery_server *row)
-{
-	const struct recovery_server *best = recovery->best;
-
-	if (!row->log_known) {
-		table_add(table, "?");
-		table_add(table, "?");
-		table_add(table, "?");
-		return;
-	}
-	table_addf(table, "%" PRIu64, row->last_term);
-	table_addf(table, "%" PRIu64, row->last_index);
-	if (best && best->log_known && row->last_term == best->last_term)
-		table_addf(table, "%" PRIu64, row->behind);
-	else
-		table_add(table, best && recovery_is_ahead(row, best) ? "ahead" : "earlier term");
-}
-
-static void add_row(struct table *table, const struct recovery *recovery, const struct recovery_server *row)
-{
-	_cleanup_free_ char *id = row->id ? xstrndup(row->id, ID_SHOWN) : NULL;
-
-	table_add(table, row->name);
-	table_add(table, pod_word(row));
-	table_add_styled(table, role_style(row->role), role_name(row->role));
-	table_add(table, row->voter ? "yes" : "no");
-	table_add(table, id);
-	if (row->role == ROLE_EMPTY && !row->log_known) {
-		table_add(table, "-");
-		table_add(table, "-");
-		table_add(table, "-");
-	} else {
-		add_log(table, recovery, row);
-	}
-	add_data(table, row->dir);
-}
-
-static void add_head(const struct recovery_observation *observation, const struct term *term, struct buf *out)
-{
-	struct assessment assessment = ASSESSMENT_INIT;
-
-	assess(&observation->state, &assessment);
-	change_screen_head(&observation->state, &assessment, term, out);
-	assessment_release(&assessment);
-}
-
-/* Each server with its raft state, its role, and the reason for it. Nothing if there is a leader. */
-static void recover_screen_servers(const struct recovery_observation *observation, const struct term *term,
-                                   struct buf *out)
-{
-	const struct recovery *recovery = &observation->recovery;
-	_cleanup_table_ struct table *table = table_new(server_columns, ARRAY_SIZE(server_columns));
-
-	if (recovery->count == 0)
-		return;
-	add_head(observation, term, out);
-	for (size_t i = 0; i < recovery->count; i++)
-		add_row(table, recovery, &recovery->servers[i]);
-	table_render(table, term, true, out);
-	buf_addc(out, '\n');
-	for (size_t i = 0; i < recovery->count; i++) {
-		_cleanup_free_ char *line = xasprintf("%s: %s", recovery->servers[i].name, recovery->servers[i].why);
-
-		change_screen_line(out, term, line, "    ");
-	}
-}
-
-/* ------------------------------------------------------------------------------------------------- plan */
-
-static char *names_that_remain(const struct recovery *recovery)
-{
-	_cleanup_strv_ struct strv names = STRV_INIT;
-
-	for (size_t i = 0; i < recovery->remaining; i++)
-		strv_add(&names, recovery->servers[i].name);
-	return list_names(&names);
-}
-
-static void add_step(struct buf *out, const struct term *term, int64_t *number, char *text)
-{
-	_cleanup_free_ char *line = xasprintf("%" PRId64 " %s", ++*number, text);
-
-	change_screen_line(out, term, line, "  ");
-	free(text);
-}
-
-/* The others have older data, and so no vote yet. */
-static bool leads_alone(const struct recovery *recovery)
-{
-	const struct recovery_server *next = recovery->remaining > 1 ? &recovery->servers[1] : NULL;
-
-	return next && next->log_known && recovery_is_ahead(recovery->best, next);
-}
-
-static void add_steps(const struct recovery_observation *observation, const char *directory, const struct term *term,
-                      struct buf *out)
-{
-	const struct recovery *recovery = &observation->recovery;
-	const char *best = recovery->best->name;
-	_cleanup_free_ char *names = names_that_remain(recovery);
-	bool one = recovery->remaining == 1;
-	int64_t number = 0;
-
-	if (directory)
-		add_step(out, term, &number, xasprintf("save the raft directory of %s in %s", best, directory));
-	add_step(out, term, &number, xasprintf("write this raft/peers.json on %s: %s", names, recovery->peers_json));
-	add_step(out, term, &number,
-	         xasprintf("kill the process%s of %s; Kubernetes restarts the container%s", one ? "" : "es", names,
-	                   one ? "" : "s"));
-	add_step(out, term, &number,
-	         xasprintf("wait until %s is the leader", one || leads_alone(recovery) ? best : "one of them"));
-	add_step(out, term, &number,
-	         xasprintf("wait until the others have joined, and all %" PRId64 " servers are voters",
-	                   observation->state.set.replicas));
-}
-
-static void add_tidying(const struct recovery *recovery, const struct term *term, struct buf *out)
-{
-	int64_t number = 0;
-
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
-		if (recovery_loses_file(recovery, row))
-			add_step(out, term, &number,
-			         xasprintf("remove the raft/peers.json that waits on %s: it would undo the recovery "
-			                   "when that server restarts",
-			                   row->name));
-		if (recovery_gets_peers(recovery, row))
-			add_step(out, term, &number,
-			         xasprintf("write the leader's peers as raft/peers.json on %s, and kill its process; "
-			                   "Kubernetes restarts the container: %s",
-			                   row->name, recovery->peers_json));
-	}
-}
-
-/* RECOVERY_GO and RECOVERY_TIDY: the steps and notes. directory: of the copy; NULL: no copy. */
-static void recover_screen_plan(const struct recovery_observation *observation, const char *directory,
-                                const struct term *term, struct buf *out)
-{
-	const struct recovery *recovery = &observation->recovery;
-
-	if (recovery->count > 0)
-		buf_addc(out, '\n');
-	if (recovery->kind == RECOVERY_TIDY)
-		add_tidying(recovery, term, out);
-	else
-		add_steps(observation, directory, term, out);
-	for (size_t i = 0; i < recovery->notes.count; i++) {
-		_cleanup_free_ char *line = xasprintf("note: %s", recovery->notes.items[i]);
-
-		change_screen_line(out, term, line, "      ");
-	}
-}
-
-/* The commands for the user, if there are any. */
-static void recover_screen_commands(const struct recovery *recovery, const struct term *term, struct buf *out)
-{
-	if (recovery->commands.count == 0)
-		return;
-	buf_addc(out, '\n');
-	change_screen_line(out, term,
-	                   "run these commands yourself: nothing can be executed in a container that does not run", "");
-	for (size_t i = 0; i < recovery->commands.count; i++) {
-		_cleanup_strv_ struct strv lines = STRV_INIT;
-
-		strv_split(&lines, recovery->commands.items[i], '\n');
-		for (size_t k = 0; k < lines.count; k++) {
-			_cleanup_free_ char *line = str_visible(lines.items[k], 0);
-
-			buf_addf(out, "%s\n", line);
-		}
-	}
-}
-
-/* ---------------------------------------------------------------------------------------------- the options */
 
 /* "recover --force --save DIR --yes": the options that still have to be carried out. New string. */
 static char *command_words(const struct recover_run *run)
@@ -356,7 +117,7 @@ static int check_log(void *context, struct err *err)
 {
 	struct recover_run *run = context;
 	const struct server *copied = run->observation.recovery.best->server;
-	struct poller poller = poller_on(run->base.cluster, POLL_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
+	struct poller poller = poller_on(run->base.cluster, LOOK_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
 
 	renew_clock(run);
 	while (poller_next(&poller, err)) {
@@ -481,7 +242,7 @@ static bool must_join_again(const struct recover_run *run, const struct cluster_
 static int report(struct recover_run *run, bool may_join, struct err *err)
 {
 	struct change_run *base = &run->base;
-	struct poller poller = poller_on(base->cluster, POLL_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
+	struct poller poller = poller_on(base->cluster, LOOK_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
 
 	base->cluster->deadline_ms = 0;
 	while (poller_next(&poller, err)) {

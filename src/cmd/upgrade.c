@@ -3,6 +3,7 @@
 #include "cmd/common/owner_notes.h"
 #include "cmd/deploy.h"
 #include "consul/deploy/upgrade.h"
+#include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/image_reference.h"
 #include "consul/model/encryption.h"
 #include "consul/model/owner_advice.h"

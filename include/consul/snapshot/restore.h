@@ -15,31 +15,14 @@
 #ifndef CONSUL_SNAPSHOT_RESTORE_H
 #define CONSUL_SNAPSHOT_RESTORE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "consul/agent/access.h"
 #include "consul/model/cluster_state.h"
 #include "consul/run/progress.h"
-#include "consul/snapshot/save.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
 #include "util/str.h"
-
-/* What a running cluster has, without reading its data: the lengths of Consul's lists. */
-struct live_counts {
-	bool known[SNAPSHOT_KINDS]; /* false: Consul has no such list, or did not send it in time */
-	uint64_t counts[SNAPSHOT_KINDS];
-};
-
-/*
- * All lists are asked for at once through one tunnel (RBAC: as kube/stream/tunnel.h), and counted as they arrive.
- * Blocks for a few seconds at most. Fails if there is no tunnel to the server, and with ERR_FORBIDDEN if Consul does not
- * let the token read its ACLs: a restore needs both. *ret_token_unknown: Consul does not know the token at all.
- */
-int live_counts_read(struct kube_client *client, const struct server *server, const struct access *access,
-		     int64_t deadline_ms, struct live_counts *ret_counts, bool *ret_token_unknown, struct err *err)
-	__attribute__((warn_unused_result));
 
 /*
  * Sends size bytes of the regular file fd, which must be a whole snapshot (consul/snapshot/save.h). Blocks until Consul has

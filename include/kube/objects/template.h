@@ -20,13 +20,6 @@
  */
 cJSON *kube_template_pod(const cJSON *template, const cJSON *owner, const char *name) __attribute__((warn_unused_result));
 
-/*
- * Keeps service meshes out of a short-lived pod: adds the labels and annotations by which it opts out of Istio, Linkerd, Kuma and
- * Consul. Returns metadata. An injected proxy never ends, so its pod never completes. Other injectors take no notice of this:
- * code that reads such a pod finds its own container by name.
- */
-cJSON *kube_without_sidecars(cJSON *metadata);
-
 /* An object without which the pod does not start. Owns its strings. */
 struct kube_need {
 	const char *kind; /* "secret", "configmap", "serviceaccount"; static */

@@ -1,11 +1,9 @@
 /* Servers that run are replaced, or get more or fewer. */
 #include <inttypes.h>
-#include <string.h>
+#include <stdlib.h>
 
 #include "cmd/common/change.h"
-#include "consul/agent/operation.h"
 #include "consul/health/assess.h"
-#include "consul/model/labels.h"
 #include "consul/plan/data_guard.h"
 #include "consul/run/poller.h"
 #include "run.h"
@@ -14,105 +12,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-/* ---------------------------------------------------------------------------------------- upgrade migration */
-
-/*
- * Consul Enterprise's upgrade migration gives servers of a newer version no vote until there are as many as of the
- * older one, which never happens if they are replaced one by one. So it is off during a rollout. An annotation of the
- * StatefulSet remembers to turn it on again, also after an interrupted run.
- */
-
-#define ORDER_TIMEOUT_MS ((int64_t)15 * 1000)
-
-static cJSON *annotations_of(const struct apply_object *set)
-{
-	return cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set->json, "metadata"), "annotations");
-}
-
-static bool is_marked(const cJSON *set)
-{
-	return json_get(json_at(set, "metadata.annotations"), MANIFEST_ANNOTATION_MIGRATION) != NULL;
-}
-
-/* Members report "1.18.3+ent" or "2.1.0+ent.fips1403". */
-static bool is_enterprise(const struct server *server)
-{
-	const struct agent_view *view = &server->view;
-
-	for (size_t i = 0; i < view->member_count; i++)
-		if (view->members[i].is_server && view->members[i].version && strstr(view->members[i].version, "+ent"))
-			return true;
-	return false;
-}
-
-/* The leader, which has the settings. The caller releases ret_state in any case. */
-static int find_leader(struct deploy_run *run, const char *set_name, struct cluster_state *ret_state,
-                       const struct server **ret_leader, struct err *err)
-{
-	struct assessment assessment = ASSESSMENT_INIT;
-
-	if (deploy_observe(run, set_name, ret_state, err) < 0)
-		return -1;
-	assess(ret_state, &assessment);
-	*ret_leader = assessment.leader;
-	assessment_release(&assessment);
-	return 0;
-}
-
-static int migrates(struct deploy_run *run, const char *set_name, bool *ret_migrates, struct err *err)
-{
-	struct cluster_state state = CLUSTER_STATE_INIT;
-	const struct server *leader = NULL;
-	int status = find_leader(run, set_name, &state, &leader, err);
-
-	if (status == 0 && leader && is_enterprise(leader))
-		status = autopilot_read(run->cluster->client, leader, &run->cluster->access,
-		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, &state.autopilot, err);
-	*ret_migrates = state.autopilot.known && state.autopilot.migrates;
-	cluster_state_release(&state);
-	return status;
-}
-
-/* Adds the annotation to set, before it is applied, if migration is on, or was on before an interrupted run. */
-static int deploy_mark_migration(struct deploy_run *run, struct apply_object *set, struct err *err)
-{
-	bool marks = is_marked(set->live);
-
-	if (!marks && migrates(run, json_string_at(set->json, "metadata.name"), &marks, err) < 0)
-		return -1;
-	if (marks)
-		json_set(annotations_of(set), MANIFEST_ANNOTATION_MIGRATION, json_string("on"));
-	return 0;
-}
-
-/* Turns migration on or off if set has the annotation. Blocks. */
-static int deploy_switch_migration(struct deploy_run *run, const struct apply_object *set, bool on, struct err *err)
-{
-	const struct operation order = { OPERATION_STOP_MIGRATION, on ? "0" : "1" };
-	struct cluster_state state = CLUSTER_STATE_INIT;
-	const struct server *leader = NULL;
-	int status;
-
-	if (!is_marked(set->json))
-		return 0;
-	status = find_leader(run, json_string_at(set->json, "metadata.name"), &state, &leader, err);
-	if (status == 0 && !leader)
-		status = err_set(err, ERR_UNAVAILABLE, "there is no leader");
-	if (status == 0)
-		status = operation_send(run->cluster->client, leader, &order, &run->cluster->access,
-		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, err);
-	cluster_state_release(&state);
-	if (status == 0) {
-		cmd_notify(run->context, "Consul Enterprise's upgrade migration is %s",
-		           on ? "on again" : "off while servers are replaced");
-		return 0;
-	}
-	err_wrap(err, "cannot turn Consul Enterprise's upgrade migration %s", on ? "on again" : "off");
-	return err->hint ? -1 : err_hint(err, "to continue, run the same command again");
-}
-
-/* ---------------------------------------------------------------------------------------------- the rollout */
 
 /* How long to wait for a leader. */
 #define LEADER_GRACE_MS    ((int64_t)10 * 1000)

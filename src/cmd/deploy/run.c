@@ -5,6 +5,7 @@
 #include "cmd/common/confirm.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/deploy.h"
+#include "cmd/deploy/wait.h"
 #include "consul/security/acl.h"
 #include "run.h"
 #include "util/clock.h"

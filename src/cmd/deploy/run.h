@@ -1,5 +1,5 @@
 /*
- * One run of `deploy` or `upgrade`, and its parts. run.c calls all others. Among those, rollout.c calls apply.c
+ * One run of `deploy` or `upgrade`, and its parts. run.c calls all others. Among those, rollout.c calls apply.c, migration.c
  * and upgrade.c, show.c calls apply.c and upgrade.c, volumes.c calls rollout.c, and any may call values.c; no call leads back.
  */
 #ifndef CMD_DEPLOY_RUN_H
@@ -98,7 +98,7 @@ int64_t deploy_deadline_ms(const struct deploy_run *run);
 struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_plan *plan,
 					  enum apply_mode mode);
 
-/* -------------------------------------------------------- show.c: what a run would do, and what clients need */
+/* --------------------------------------------------------------------------- show.c: what a run would do */
 
 /* -o: the objects that would be applied. */
 void deploy_print(const struct deploy_run *run, const struct deploy_plan *plan);
@@ -116,15 +116,6 @@ int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, boo
 
 /* The last line of --preflight, when everything was checked. */
 void deploy_print_no_problem(const struct deploy_run *run);
-
-/* --print-client: prints what such clients need, and creates their Secret and ACL token. Blocks. */
-int deploy_print_client(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
-
-/* Prints address, CA, token and the next commands for clients on context->output. */
-void deploy_print_addresses(const struct deploy_run *run, const struct deploy_plan *plan);
-
-/* Warns if requests need no token. */
-void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan);
 
 /* Prints each line as a warning, and empties the list. */
 void deploy_warn(const struct deploy_run *run, struct strv *lines);
@@ -247,6 +238,20 @@ int deploy_change_volumes(struct deploy_run *run, struct deploy_volumes *volumes
 
 void deploy_volumes_release(struct deploy_volumes *volumes);
 
+/* ------------------------------------------------------------------------------------------- migration.c
+ * Consul Enterprise's upgrade migration gives servers of a newer version no vote until there are as many as of the older one,
+ * which never happens if they are replaced one by one. So it is off during a rollout. An annotation of the StatefulSet
+ * remembers to turn it on again, also after an interrupted run.
+ */
+
+/* Adds the annotation to set, before it is applied, if migration is on, or was on before an interrupted run. */
+int deploy_mark_migration(struct deploy_run *run, struct apply_object *set, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Turns migration on or off if set has the annotation. Blocks. */
+int deploy_switch_migration(struct deploy_run *run, const struct apply_object *set, bool on, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* ------------------------------------------------------------------------------------------------ acls.c
  * ACLs are turned on in a running cluster in three steps: all servers restart with the default policy allow; tokens are
  * created; all servers restart with deny. The last step is the user's decision, because clients need tokens before it.
@@ -259,5 +264,16 @@ int deploy_begin_acls(struct deploy_run *run, const struct deploy_plan *plan, st
 /* Before the last step: creates the servers' tokens if Consul does not know them. Blocks, for a minute at most. */
 int deploy_set_up_acls(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* --------------------------------------------------------------------------------------------- clients.c */
+
+/* --print-client: prints what such clients need, and creates their Secret and ACL token. Blocks. */
+int deploy_print_client(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
+
+/* Prints address, CA, token and the next commands for clients on context->output. */
+void deploy_print_addresses(const struct deploy_run *run, const struct deploy_plan *plan);
+
+/* Warns if requests need no token. */
+void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan);
 
 #endif

@@ -1,9 +1,9 @@
 /* The second half of `deploy`: waits until all servers vote, then shows their health. */
-#include "cmd/deploy.h"
 
 #include <stdlib.h>
 
 #include "cmd/common/live_progress.h"
+#include "cmd/deploy/wait.h"
 #include "cmd/screen/health.h"
 #include "consul/deploy/deploy.h"
 #include "consul/deploy/unjoined.h"

@@ -12,6 +12,7 @@
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
 #include "consul/run/poller.h"
+#include "consul/snapshot/live_counts.h"
 #include "consul/snapshot/restore.h"
 #include "file.h"
 #include "util/clock.h"

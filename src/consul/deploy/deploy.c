@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "consul/deploy/upgrade.h"
+#include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
 #include "consul/manifest/user_config.h"

@@ -11,6 +11,7 @@
 #include "consul/observe/not_ready_reason.h"
 #include "consul/run/poller.h"
 #include "kube/objects/objects.h"
+#include "kube/objects/sidecar.h"
 #include "kube/objects/template.h"
 #include "kube/rest/resource.h"
 #include "util/buf.h"

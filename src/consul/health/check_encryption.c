@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "consul/health/remedy.h"
-#include "consul/health/symptoms.h"
 #include "consul/model/certificate.h"
 #include "consul/model/encryption.h"
 #include "util/clock.h"
@@ -260,90 +259,3 @@ const struct diagnosis_check encryption_checks[] = {
 	{ .cluster = check_rpc },
 	{ 0 },
 };
-
-/* ------------------------------------------------ the servers' files, and the authority of the service mesh */
-
-/* check_encryption.c reports those. */
-static bool is_presented(const struct diagnosis *diagnosis, const struct cert_in_use *cert)
-{
-	FOR_EACH_SERVER (info, diagnosis)
-		if (str_equal(info->server->view.certificate.fingerprint, cert->certificate.fingerprint))
-			return true;
-	return false;
-}
-
-static const char *effect_of(const struct cert_in_use *cert, bool has_expired)
-{
-	if (cert->uses & 1u << CERT_USE_RPC)
-		return has_expired ? "open connections go on, but a server that restarts cannot connect to the others"
-		                   : "after that day a server that restarts cannot connect to the others";
-	if (cert->uses == 1u << CERT_USE_MESH)
-		return has_expired ? "services of the mesh refuse each other's certificates"
-		                   : "after that day services of the mesh refuse each other's certificates";
-	return has_expired ? "new connections to that port fail" : "after that day new connections to that port fail";
-}
-
-static void advise(const struct diagnosis *diagnosis, const struct cert_in_use *cert, struct finding *finding)
-{
-	if ((cert->uses & 1u << CERT_USE_RPC) && encryption_has_our_certificates(&diagnosis->state->set))
-		remedy_plugin(diagnosis, cert->is_leaf ? "rotate certs" : "rotate ca", finding);
-	else
-		remedy_explain(finding);
-}
-
-static void check_one(struct diagnosis *diagnosis, const struct cert_in_use *cert)
-{
-	int64_t days = certificate_days_left(&cert->certificate, diagnosis->state->taken_at);
-	_cleanup_free_ char *name = NULL, *end = NULL;
-	struct finding *finding;
-
-	if (days >= CERTIFICATE_WARN_DAYS || is_presented(diagnosis, cert))
-		return;
-	name = cert_in_use_name(cert);
-	end = clock_format_rfc3339(cert->certificate.not_after);
-	if (days < 0)
-		finding = diagnosis_add(diagnosis, cert->is_leaf ? "certificate-expired" : "authority-expired", NULL,
-		                        "%s expired on %.*s: %s, %s", name, DATE_LENGTH, end, cert->certificate.subject,
-		                        cert->place);
-	else
-		finding = diagnosis_add(diagnosis, cert->is_leaf ? "certificate-expires" : "authority-expires", NULL,
-		                        "%s expires in %" PRId64 " day%s, on %.*s: %s, %s", name, days, PLURAL(days),
-		                        DATE_LENGTH, end, cert->certificate.subject, cert->place);
-	finding_set_cause(finding, "%s", effect_of(cert, days < 0));
-	advise(diagnosis, cert, finding);
-}
-
-static void check_trust(struct diagnosis *diagnosis)
-{
-	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
-
-	for (size_t i = 0; i < certs->count; i++)
-		check_one(diagnosis, &certs->items[i]);
-}
-
-/* An authority that has expired is the cause, and has its finding. */
-static void check_untrusted(struct diagnosis *diagnosis)
-{
-	_cleanup_free_ char *expired = symptom_expired(diagnosis->state), *words = NULL;
-	_cleanup_group_ struct group group = GROUP_INIT;
-	_cleanup_strv_ struct strv pods = STRV_INIT;
-	struct finding *finding;
-
-	symptom_group(diagnosis, symptom_cert_untrusted, &group);
-	if (group.count == 0 || expired)
-		return;
-	finding = diagnosis_add(diagnosis, "authority-not-loaded", group_single(&group),
-	                        "%s still use%s a certificate that the new authority has not signed",
-	                        group_names(&group), group.count == 1 ? "s" : "");
-	group_mark(&group, finding, false);
-	finding_set_cause(finding, "the Secret was changed, and pods see that after a minute or two; until they have "
-	                           "loaded it, a server that restarts cannot connect");
-	for (size_t i = 0; i < group.count; i++)
-		strv_add(&pods, server_name(group.infos[i]));
-	words = shell_quote_all(&pods);
-	finding_set_command(finding, "for p in%s; do kubectl consul exec {set} --pod \"$p\" -- reload; done", words);
-}
-
-const struct diagnosis_check certificate_checks[] = { { .cluster = check_trust },
-	                                              { .cluster = check_untrusted },
-	                                              { 0 } };

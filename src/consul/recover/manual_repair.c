@@ -7,6 +7,7 @@
 #include "consul/model/data_too_new.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/user.h"
+#include "kube/objects/sidecar.h"
 #include "kube/objects/template.h"
 #include "planner.h"
 #include "util/format.h"

@@ -140,26 +140,3 @@ void kube_needs_release(struct kube_needs *needs)
 	free(needs->items);
 	*needs = (struct kube_needs){ 0 };
 }
-
-/* ------------------------------------------------------------------------------------------ sidecars */
-
-static const struct {
-	const char *where, *key, *value;
-} marks[] = {
-	{ "labels", "sidecar.istio.io/inject", "false" },
-	{ "labels", "kuma.io/sidecar-injection", "disabled" },
-	{ "annotations", "linkerd.io/inject", "disabled" },
-	{ "annotations", "consul.hashicorp.com/connect-inject", "false" },
-};
-
-cJSON *kube_without_sidecars(cJSON *metadata)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(marks); i++) {
-		cJSON *entries = cJSON_GetObjectItemCaseSensitive(metadata, marks[i].where);
-
-		if (!entries)
-			entries = cJSON_AddObjectToObject(metadata, marks[i].where);
-		json_set(entries, marks[i].key, json_string(marks[i].value));
-	}
-	return metadata;
-}

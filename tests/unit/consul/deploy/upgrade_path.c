@@ -1,11 +1,11 @@
 /*
  * Which version may follow which. No such upgrade was run here: the ways are written from Consul's documentation, as
- * include/consul/deploy/upgrade.h names it.
+ * include/consul/deploy/upgrade_path.h names it.
  */
 #include <criterion/criterion.h>
 
 #include "consul/manifest/manifest.h"
-#include "consul/deploy/upgrade.h"
+#include "consul/deploy/upgrade_path.h"
 #include "util/buf.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -20,7 +20,7 @@ static struct upgrade_version version(const char *text)
 	return version;
 }
 
-static const char *name_of_verdict(enum upgrade_verdict verdict)
+static const char *verdict_name(enum upgrade_verdict verdict)
 {
 	static const char *const names[] = { [UPGRADE_ALLOWED] = "allowed",
 		                             [UPGRADE_TOO_FAR] = "too far",
@@ -39,7 +39,7 @@ static char *way(const char *oldest, const char *newest, const char *target)
 	struct buf out = BUF_TEXT;
 
 	upgrade_path_find(&from, &until, &to, &path);
-	buf_adds(&out, name_of_verdict(path.verdict));
+	buf_adds(&out, verdict_name(path.verdict));
 	for (size_t i = 0; i < path.count; i++) {
 		_cleanup_free_ char *text = upgrade_version_text(&path.steps[i]);
 

@@ -1,0 +1,201 @@
+#include "consul/discovery/workload.h"
+
+#include <stdlib.h>
+
+#include "consul/discovery/statefulset.h"
+#include "consul/model/agent_settings.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+void workload_release(struct workload *workload)
+{
+	free(workload->name);
+	err_release(&workload->otherwise);
+	*workload = (struct workload)WORKLOAD_INIT;
+}
+
+/* As far as the pod's own configuration tells. */
+static bool runs_server(const struct kube_pod *pod, const cJSON *config_maps)
+{
+	_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
+
+	agent_settings_of_pod(pod, config_maps, &agent);
+	return agent.kind == AGENT_SERVER;
+}
+
+/* ------------------------------------------------------------------------------------ several StatefulSets */
+
+struct sets {
+	struct strv servers; /* names of those that run servers */
+	char *service;       /* the headless Service of all of them; NULL: they have several */
+};
+
+static void sets_release(struct sets *sets)
+{
+	strv_release(&sets->servers);
+	free(sets->service);
+}
+
+static int list_sets(const struct workload_input *input, struct sets *ret, struct err *err)
+{
+	const cJSON *items, *item;
+
+	if (kube_list_items(input->sets, &items, err) < 0)
+		return -1;
+	cJSON_ArrayForEach (item, items) {
+		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
+
+		if (kube_statefulset_decode(item, &set, err) < 0)
+			return -1;
+		if (discover_runs_servers(&set, input->config_maps)) {
+			if (ret->servers.count == 0)
+				ret->service = xstrdup_null(set.service_name);
+			else if (!str_equal(ret->service, set.service_name))
+				replace_string(&ret->service, NULL);
+			strv_add(&ret->servers, set.name);
+		}
+	}
+	strv_sort(&ret->servers);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------ Deployments and others */
+
+struct found {
+	struct workload *items;
+	size_t count;
+	bool has_sets;     /* StatefulSets run servers as well */
+	char *unsupported; /* a pod that runs a server, and belongs to none of these; NULL: none */
+};
+
+static void found_release(struct found *found)
+{
+	for (size_t i = 0; i < found->count; i++)
+		free(found->items[i].name);
+	free(found->items);
+	free(found->unsupported);
+}
+
+/* Takes name. */
+static void add_once(struct found *found, enum kube_workload kind, char *name)
+{
+	for (size_t i = 0; i < found->count; i++) {
+		if (found->items[i].kind == kind && str_equal(found->items[i].name, name)) {
+			free(name);
+			return;
+		}
+	}
+	*ARRAY_PUSH(found->items, found->count) = (struct workload){ .kind = kind, .name = name };
+}
+
+static int find_in_pods(const struct workload_input *input, struct found *ret, struct err *err)
+{
+	const cJSON *items, *item;
+
+	if (kube_list_items(input->pods, &items, err) < 0)
+		return -1;
+	cJSON_ArrayForEach (item, items) {
+		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
+		enum kube_workload kind = KUBE_STATEFULSET;
+
+		if (kube_pod_decode(item, &pod, err) < 0)
+			return -1;
+		if (runs_server(&pod, input->config_maps)) {
+			char *name = kube_pod_workload(item, &kind);
+
+			if (!name)
+				replace_string(&ret->unsupported, xstrdup(pod.name));
+			else if (kind == KUBE_STATEFULSET)
+				free(name);
+			else
+				add_once(ret, kind, name);
+		}
+	}
+	return 0;
+}
+
+void workload_missing(const struct workload_input *input, struct strv *ret_names)
+{
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, json_get(input->pods, "items")) {
+		_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
+		_cleanup_err_ struct err ignored = ERR_INIT;
+		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
+
+		if (kube_pod_decode(item, &pod, &ignored) == 0)
+			agent_settings_of_pod(&pod, NULL, &agent);
+		for (size_t i = 0; agent.is_agent && agent.kind == AGENT_UNKNOWN && i < agent.missing.count; i++)
+			strv_add_once(ret_names, agent.missing.items[i]);
+	}
+}
+
+/* ---------------------------------------------------------------------------------------------- which one */
+
+/* "Deployment a and DaemonSet b". */
+static char *list_found(const struct found *found)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	for (size_t i = 0; i < found->count; i++)
+		strv_addf(&names, "%s %s", kube_workload_kind(found->items[i].kind), found->items[i].name);
+	strv_sort(&names);
+	return strv_join(&names, ", ", " and ");
+}
+
+static int choose_found(const struct workload_input *input, const struct found *found, struct workload *ret,
+                        struct err *err)
+{
+	_cleanup_free_ char *list = list_found(found);
+
+	for (size_t i = 0; i < found->count; i++) {
+		if (str_equal(found->items[i].name, input->wanted) || (found->count == 1 && !input->is_explicit)) {
+			*ret = (struct workload){ .kind = found->items[i].kind, .name = xstrdup(found->items[i].name) };
+			return 0;
+		}
+	}
+	if (found->has_sets)
+		return 0;
+	if (found->count > 0) {
+		err_set(err, ERR_NOT_FOUND, "nothing named \"%s\" runs Consul servers in namespace \"%s\"",
+		        input->wanted, input->namespace_name);
+		return err_hint(err, "these run Consul servers: %s; name one of them with --name", list);
+	}
+	if (!found->unsupported)
+		return 0;
+	err_set(err, ERR_NOT_FOUND,
+	        "pod \"%s\" in namespace \"%s\" runs a Consul server, but belongs to no StatefulSet, Deployment or "
+	        "DaemonSet",
+	        found->unsupported, input->namespace_name);
+	return printed_hint(err, (struct command_target){ input->connection, input->namespace_name, NULL },
+	                    "only these three are supported; ask the server itself: kubectl exec %s "
+	                    "{namespace} -- consul operator raft list-peers",
+	                    found->unsupported);
+}
+
+int workload_find(const struct workload_input *input, struct workload *ret, struct err *err)
+{
+	_cleanup_(sets_release) struct sets sets = { .servers = STRV_INIT };
+	_cleanup_(found_release) struct found found = { 0 };
+
+	if (list_sets(input, &sets, err) < 0)
+		return -1;
+	if (sets.servers.count > 1 && !input->is_explicit && !str_is_empty(sets.service))
+		*ret = (struct workload){ .name = xstrdup(sets.servers.items[0]), .sets = sets.servers.count };
+	found.has_sets = sets.servers.count > 0;
+	if (found.has_sets && !input->is_explicit)
+		return 0;
+	if (find_in_pods(input, &found, err) < 0)
+		return -1;
+	return choose_found(input, &found, ret, err);
+}
+
+int workload_refuse(const struct workload_input *input, const struct workload *workload, struct err *err)
+{
+	err_set(err, ERR_FAILED,
+	        "%s \"%s\" runs the Consul servers in namespace \"%s\", and this command works with "
+	        "StatefulSets only",
+	        kube_workload_kind(workload->kind), workload->name, input->namespace_name);
+	return err_hint(err,
+	                "kubectl consul explain no-statefulset says how to change such servers, and how to move them");
+}

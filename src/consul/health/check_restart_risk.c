@@ -1,0 +1,59 @@
+/* Findings 53x: what works now, but needs attention before the next restart. */
+#include "consul/health/diagnosis.h"
+#include "consul/health/remedy.h"
+#include "consul/model/encryption.h"
+
+/* Not the Secrets: deploy cannot know what they had. */
+static bool is_made_by_deploy(const struct kube_statefulset *set, const char *object)
+{
+	_cleanup_free_ char *account = xasprintf("serviceaccount/%s", set->name);
+	_cleanup_free_ char *config = xasprintf("configmap/%s-server", set->name);
+
+	return str_equal(object, account) || str_equal(object, config);
+}
+
+static void check_objects(struct diagnosis *diagnosis)
+{
+	const struct start_blockers *blockers = &diagnosis->state->blockers;
+
+	for (size_t i = 0; i < blockers->count; i++) {
+		const struct start_blocker *blocker = &blockers->items[i];
+		struct finding *finding;
+
+		if (!blocker->object)
+			continue;
+		finding = diagnosis_add(diagnosis, "object-missing", NULL, "%s: no server can start in a new pod",
+		                        blocker->text);
+		finding_set_cause(finding, "the pod template needs the object; pods that run keep what they have read");
+		if (statefulset_is_ours(&diagnosis->state->set) &&
+		    is_made_by_deploy(&diagnosis->state->set, blocker->object))
+			remedy_plugin(diagnosis, "deploy", finding);
+		else
+			remedy_explain(finding);
+	}
+}
+
+static void add_rotation(struct diagnosis *diagnosis, const char *what, const char *cause, const char *words)
+{
+	struct finding *finding = diagnosis_add(diagnosis, "rotation-unfinished", NULL,
+	                                        "a rotation of %s is in progress, or was interrupted", what);
+
+	finding_set_cause(finding, "%s", cause);
+	remedy_plugin(diagnosis, words, finding);
+}
+
+static void check_rotations(struct diagnosis *diagnosis)
+{
+	/* `rotate certs` also finishes a change of the CA, and never begins another one. */
+	if (diagnosis->state->rotates_certs)
+		add_rotation(diagnosis, "the certificates",
+		             "until it ends, the old certificate or CA may still be in use", "rotate certs");
+	if (diagnosis->state->rotates_gossip_key)
+		add_rotation(diagnosis, "the gossip key",
+		             "until it ends, the agents may have two keys, and accept the old one",
+		             "rotate gossip-key");
+}
+
+const struct diagnosis_check restart_risk_checks[] = { { .cluster = check_objects },
+	                                               { .cluster = check_rotations },
+	                                               { 0 } };

@@ -1,0 +1,157 @@
+/* What only a process in the container can tell. */
+#include "consul/observe/diagnostics.h"
+
+#include <string.h>
+
+#include "consul/agent/pod_command.h"
+#include "consul/model/data_volume.h"
+#include "consul/model/exec_error.h"
+#include "certificates.h"
+#include "util/mem.h"
+
+#define FILE_MARK "\n=file\n"
+/* cgroup v1 has a number near 2^63 for "no limit". */
+#define NO_LIMIT ((uint64_t)1 << 60)
+
+/*
+ * $1: the data directory; then files or directories with certificates. Of those it prints only the certificates: a file
+ * may have a key as well. The kernel can drop the cache of files, so only the rest of the memory counts: anon and shmem
+ * with cgroup v2, total_rss and total_shmem with v1. Builtins only, but for df.
+ */
+static const char script[] =
+    "df -Pk \"$1\" | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }; shift\n"
+    "g=/sys/fs/cgroup; m=memory.max; [ -r $g/$m ] || { g=$g/memory; m=memory.limit_in_bytes; }\n"
+    "if read -r l <$g/$m; then echo \"limit $l\"; while read -r k v; do\n"
+    "case $k in anon|shmem|total_rss|total_shmem) echo \"$k $v\" ;; esac; done <$g/memory.stat; fi 2>/dev/null\n"
+    "for p; do printf '\\n=file\\n'; for f in \"$p\" \"${p:-/nowhere}\"/*; do [ -f \"$f\" ] || continue\n"
+    "c=; while read -r l || [ -n \"$l\" ]; do case $l in -----BEGIN\\ CERT*) c=1 ;; esac\n"
+    "[ -z \"$c\" ] || printf '%s\\n' \"$l\"; case $l in -----END*) c= ;; esac; done <\"$f\"; done; done\n";
+
+/* The number in the line "KEY NUMBER". */
+static bool number_of(const struct strv *lines, const char *key, uint64_t *ret_number)
+{
+	size_t length = strlen(key);
+
+	for (size_t i = 0; i < lines->count; i++)
+		if (str_starts_with(lines->items[i], key) && lines->items[i][length] == ' ')
+			return str_to_uint64(lines->items[i] + length + 1, ret_number) == 0 && *ret_number < NO_LIMIT;
+	return false;
+}
+
+void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnostics)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	uint64_t used, available, limit, shared;
+
+	strv_split(&lines, text, '\n');
+	if (number_of(&lines, "used", &used) && number_of(&lines, "available", &available) &&
+	    used + available < NO_LIMIT / 1024)
+		diagnostics->volume = (struct usage){ .used = used * 1024, .size = (used + available) * 1024 };
+	if (!number_of(&lines, "limit", &limit) ||
+	    !(number_of(&lines, "anon", &used) || number_of(&lines, "total_rss", &used)))
+		return;
+	if (number_of(&lines, "total_shmem", &shared) || number_of(&lines, "shmem", &shared))
+		used += shared;
+	diagnostics->memory = (struct usage){ .used = used, .size = limit };
+}
+
+/* The certificates that one server is asked for. */
+struct wanted_files {
+	struct tls_pair pairs[TLS_PORTS];
+	size_t count;
+};
+
+static struct pod_command make_command(const struct server *server, const struct wanted_files *files)
+{
+	struct pod_command command = pod_script(server, script, NULL);
+
+	strv_take(&command.words, data_volume_path(server));
+	for (size_t i = 0; i < files->count; i++) {
+		strv_add(&command.words, files->pairs[i].leaf ? files->pairs[i].leaf : "");
+		strv_add(&command.words, files->pairs[i].authorities ? files->pairs[i].authorities : "");
+	}
+	return command;
+}
+
+static void split_output(const char *text, struct strv *ret_parts)
+{
+	for (const char *mark; (mark = strstr(text, FILE_MARK)); text = mark + strlen(FILE_MARK))
+		strv_take(ret_parts, xstrndup(text, (size_t)(mark - text)));
+	strv_add(ret_parts, text);
+}
+
+/* False: a file could not be read. */
+static bool take_pair(const struct server *server, const struct tls_pair *pair, const char *leaf_text,
+                      const char *authorities_text, struct certificates *certs)
+{
+	_cleanup_free_ char *leaf = pair->leaf ? xasprintf("%s in %s", pair->leaf, server->name) : NULL;
+	_cleanup_free_ char *authorities =
+	    pair->authorities ? xasprintf("%s in %s", pair->authorities, server->name) : NULL;
+
+	certificates_add(certs, pair->uses, leaf && *leaf_text ? leaf_text : NULL, leaf,
+	                 authorities && *authorities_text ? authorities_text : NULL, authorities);
+	return (!leaf || *leaf_text) && (!authorities || *authorities_text);
+}
+
+/* True: it gave all files. */
+static bool take(struct server *server, const struct wanted_files *files, struct pod_command *command,
+                 struct certificates *certs)
+{
+	struct server_diagnostics *diagnostics = &server->diagnostics;
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+	bool has_all;
+
+	if (exec_error_is_no_shell(&command->err))
+		err_set(&diagnostics->usage_err, ERR_FAILED, "the container has no shell");
+	else
+		err_move(&diagnostics->usage_err, &command->err);
+	if (err_is_set(&diagnostics->usage_err))
+		return false;
+	split_output(buf_text(&command->output), &parts);
+	diagnostics_take_usage(parts.items[0], diagnostics);
+	if (diagnostics->volume.size == 0)
+		err_set(&diagnostics->usage_err, ERR_FAILED, "df does not tell the size of the data directory");
+	has_all = files->count > 0 && parts.count == 1 + 2 * files->count;
+	for (size_t i = 0; parts.count == 1 + 2 * files->count && i < files->count; i++)
+		has_all &= take_pair(server, &files->pairs[i], parts.items[1 + 2 * i], parts.items[2 + 2 * i], certs);
+	return has_all;
+}
+
+int diagnostics_read_usage(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                           int64_t deadline_ms, struct err *err)
+{
+	struct wanted_files files[DIAGNOSTICS_SERVERS_MAX] = { 0 };
+	struct pod_command commands[DIAGNOSTICS_SERVERS_MAX] = { 0 };
+	struct certificates *certs = &state->diagnostics.certs;
+	_cleanup_err_ struct err missing = ERR_INIT;
+	bool has_files = false;
+	int status;
+
+	err_move(&missing, &certs->err);
+	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++) {
+		struct server *server = &state->servers[i];
+
+		if (!diagnostics_can_read(server) || server->view.self_err.kind == ERR_TIMEOUT)
+			continue;
+		if (server->view.self_err.kind == ERR_UNAUTHORIZED) {
+			err_copy(&server->diagnostics.usage_err, &server->view.self_err);
+			continue;
+		}
+		if (access->via == VIA_TUNNEL) {
+			err_set(&server->diagnostics.usage_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
+			continue;
+		}
+		if (err_is_set(&missing) || certs->count == 0 || server->other)
+			files[i].count = tls_files_of(server, files[i].pairs);
+		commands[i] = make_command(server, &files[i]);
+	}
+	status = pod_run_all(client, commands, ARRAY_SIZE(commands), deadline_ms, err);
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
+		if (status == 0 && commands[i].server)
+			has_files |= take(&state->servers[i], &files[i], &commands[i], certs);
+		pod_command_release(&commands[i]);
+	}
+	if (!has_files && !err_is_set(&certs->err))
+		err_move(&certs->err, &missing);
+	return status;
+}

@@ -1,0 +1,65 @@
+/* Whether a cluster that has a leader can spare a server, and take it back. */
+#include "consul/health/symptoms.h"
+#include "consul/plan/planner.h"
+#include "util/mem.h"
+
+/* The live voters besides target that have room for writes. */
+static int64_t count_writers(const struct planner *planner, const struct server_info *target)
+{
+	int64_t count = 0;
+
+	FOR_EACH_SERVER (info, &planner->diagnosis)
+		count += info != target && info->live && info->peer && info->peer->voter &&
+		         !symptom_is_full(planner->state, info->server);
+	return count;
+}
+
+static bool refuses_writes(struct planner *planner, const struct server_info *target)
+{
+	_cleanup_group_ struct group full = GROUP_INIT;
+
+	symptom_group(&planner->diagnosis, symptom_is_full, &full);
+	if (diagnosis_is_stalled(&planner->diagnosis))
+		plan_refuse(planner, RULE_WRITES, true, NULL, "writes do not commit%s%s",
+		            full.count > 0 ? ": there is no room on the data volume of " : "", group_names(&full));
+	else if (planner->state->diagnostics.stall.is_undecided)
+		plan_refuse(planner, RULE_WRITES, true, NULL,
+		            "it is not known whether writes commit: the leader did not answer again");
+	else if (target && full.count > symptom_is_full(planner->state, target->server) &&
+	         count_writers(planner, target) < planner->assessment.quorum.quorum)
+		plan_refuse(planner, RULE_WRITES, true, NULL,
+		            "without %s writes would not commit: there is no room on the data volume of %s",
+		            target->server->name, group_names(&full));
+	else
+		return false;
+	plan_hint_health(planner, "a quorum of the voters must be able to write first");
+	return true;
+}
+
+static bool refuses_certificates(struct planner *planner)
+{
+	_cleanup_free_ char *expired = symptom_expired(planner->state);
+	_cleanup_group_ struct group untrusted = GROUP_INIT;
+
+	symptom_group(&planner->diagnosis, symptom_cert_untrusted, &untrusted);
+	if (expired)
+		plan_refuse(planner, RULE_CONNECTS, false, NULL,
+		            "%s has expired: a server that starts cannot connect to the others", expired);
+	else if (untrusted.count > 0)
+		plan_refuse(planner, RULE_CONNECTS, false, NULL,
+		            "a server that starts reads a new authority, which has not signed the certificate of %s",
+		            group_names(&untrusted));
+	else
+		return false;
+	plan_hint_health(planner, "all servers must load valid certificates first");
+	return true;
+}
+
+bool plan_check_writes(struct planner *planner, const struct server_info *target)
+{
+	/* A server that is down costs nothing, and the only one has no others to connect to: its restart may be the
+	 * cure. */
+	if (target && (!target->live || cluster_state_size(planner->state) == 1))
+		return false;
+	return refuses_writes(planner, target) || refuses_certificates(planner);
+}
