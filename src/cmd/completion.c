@@ -25,22 +25,22 @@
 static const char *const action_choices[] = { "install", "uninstall", NULL };
 
 /* Where everything is. Owns its strings. */
-struct server_info {
+struct paths {
 	char *program; /* the name of this program's file, or of the link that leads to it: "kubectl-consul" */
 	char *directory;
 	char *target; /* directory/program */
 	char *link;   /* directory/kubectl_complete-consul */
 };
 
-static void place_release(struct server_info *info)
+static void paths_release(struct paths *paths)
 {
-	free(info->program);
-	free(info->directory);
-	free(info->target);
-	free(info->link);
+	free(paths->program);
+	free(paths->directory);
+	free(paths->target);
+	free(paths->link);
 }
 
-#define _cleanup_place_ __attribute__((cleanup(place_release)))
+#define _cleanup_paths_ __attribute__((cleanup(paths_release)))
 
 /* The directory of PATH that name is started from: a new string, or NULL. An empty entry is the current directory. */
 static char *find_on_path(const char *path, const char *name)
@@ -58,22 +58,22 @@ static char *find_on_path(const char *path, const char *name)
 	return NULL;
 }
 
-static int find_place(const struct cmd_context *context, struct server_info *ret_info, struct err *err)
+static int find_paths(const struct cmd_context *context, struct paths *ret_paths, struct err *err)
 {
 	const char *path = context->program->path, *slash = path ? strrchr(path, '/') : NULL;
 
 	if (str_is_empty(path) || str_ends_with(path, "/"))
 		return err_set(err, ERR_FAILED, "cannot find this program's directory: it was started without a name");
-	ret_info->program = xstrdup(slash ? slash + 1 : path);
+	ret_paths->program = xstrdup(slash ? slash + 1 : path);
 	if (slash)
-		ret_info->directory = slash == path ? xstrdup("/") : xstrndup(path, (size_t)(slash - path));
+		ret_paths->directory = slash == path ? xstrdup("/") : xstrndup(path, (size_t)(slash - path));
 	else
-		ret_info->directory = find_on_path(context->environment->path, path);
-	if (!ret_info->directory)
+		ret_paths->directory = find_on_path(context->environment->path, path);
+	if (!ret_paths->directory)
 		return err_set(err, ERR_FAILED, "cannot find the directory of %s: it is not on PATH",
-		               ret_info->program);
-	ret_info->target = file_join(ret_info->directory, ret_info->program);
-	ret_info->link = file_join(ret_info->directory, COMPLETE_FILE_NAME);
+		               ret_paths->program);
+	ret_paths->target = file_join(ret_paths->directory, ret_paths->program);
+	ret_paths->link = file_join(ret_paths->directory, COMPLETE_FILE_NAME);
 	return 0;
 }
 
@@ -94,37 +94,37 @@ static bool is_same_file(const char *a, const char *b)
 	       first.st_ino == second.st_ino;
 }
 
-static enum found observe_once(const struct server_info *info)
+static enum found find_link(const struct paths *paths)
 {
 	char target[PATH_MAX];
 	const char *name;
-	ssize_t length = readlink(info->link, target, sizeof(target) - 1);
+	ssize_t length = readlink(paths->link, target, sizeof(target) - 1);
 
 	if (length < 0)
-		return errno == ENOENT                          ? FOUND_NOTHING
-		       : is_same_file(info->link, info->target) ? FOUND_OURS
-		                                                : FOUND_FOREIGN;
+		return errno == ENOENT                            ? FOUND_NOTHING
+		       : is_same_file(paths->link, paths->target) ? FOUND_OURS
+		                                                  : FOUND_FOREIGN;
 	target[length] = '\0';
-	if (is_same_file(info->link, info->target))
+	if (is_same_file(paths->link, paths->target))
 		return FOUND_OURS;
 	name = strrchr(target, '/');
-	return str_equal(name ? name + 1 : target, info->program) ? FOUND_OLD : FOUND_FOREIGN;
+	return str_equal(name ? name + 1 : target, paths->program) ? FOUND_OLD : FOUND_FOREIGN;
 }
 
-static int foreign(const struct server_info *info, struct err *err)
+static int foreign(const struct paths *paths, struct err *err)
 {
-	_cleanup_free_ char *link = str_visible(info->link, 0);
+	_cleanup_free_ char *link = str_visible(paths->link, 0);
 
 	err_set(err, ERR_CONFIG, "%s already exists, and does not link to this program", link);
 	return err_hint(err, "check it with ls -l %s, and remove it if you do not need it", link);
 }
 
 /* What to do where nothing may be written. */
-static int cannot(const struct server_info *info, const char *what, struct err *err)
+static int cannot(const struct paths *paths, const char *what, struct err *err)
 {
 	int reason = errno;
-	_cleanup_free_ char *link = str_visible(info->link, 0), *whole = realpath(info->target, NULL);
-	_cleanup_free_ char *target = str_visible(whole ? whole : info->target, 0);
+	_cleanup_free_ char *link = str_visible(paths->link, 0), *whole = realpath(paths->target, NULL);
+	_cleanup_free_ char *target = str_visible(whole ? whole : paths->target, 0);
 
 	err_set(err, ERR_CONFIG, "cannot %s %s: %s", what, link, strerror(reason));
 	if (str_equal(what, "remove"))
@@ -148,13 +148,13 @@ static bool is_on_path(const char *path, const char *directory)
 	return false;
 }
 
-static void notify(const struct cmd_context *context, const struct server_info *info, const char *what)
+static void notify(const struct cmd_context *context, const struct paths *paths, const char *what)
 {
-	_cleanup_free_ char *link = str_visible(info->link, 0), *whole = realpath(info->directory, NULL);
-	_cleanup_free_ char *directory = str_visible(whole ? whole : info->directory, 0);
+	_cleanup_free_ char *link = str_visible(paths->link, 0), *whole = realpath(paths->directory, NULL);
+	_cleanup_free_ char *directory = str_visible(whole ? whole : paths->directory, 0);
 
 	fprintf(context->output, "%s %s\n", link, what);
-	if (!is_on_path(context->environment->path, info->directory))
+	if (!is_on_path(context->environment->path, paths->directory))
 		fprintf(context->messages,
 		        "Warning: %s is not on PATH, so kubectl does not find it. Add this to your shell's profile: "
 		        "export PATH=\"%s:$PATH\"\n",
@@ -162,38 +162,38 @@ static void notify(const struct cmd_context *context, const struct server_info *
 	fputs(TRY, context->output);
 }
 
-static int install(const struct cmd_context *context, const struct server_info *info, struct err *err)
+static int install(const struct cmd_context *context, const struct paths *paths, struct err *err)
 {
-	enum found found = observe_once(info);
+	enum found found = find_link(paths);
 
 	if (found == FOUND_FOREIGN)
-		return foreign(info, err);
+		return foreign(paths, err);
 	if (found == FOUND_OURS) {
-		notify(context, info, "unchanged: already installed");
+		notify(context, paths, "unchanged: already installed");
 		return 0;
 	}
-	if (found == FOUND_OLD && unlink(info->link) < 0)
-		return cannot(info, "replace", err);
+	if (found == FOUND_OLD && unlink(paths->link) < 0)
+		return cannot(paths, "replace", err);
 	/* relative: both may move together, and krew's link is followed to whatever version it leads to */
-	if (symlink(info->program, info->link) < 0)
-		return cannot(info, "create", err);
-	notify(context, info, found == FOUND_OLD ? "replaced: it linked to another file" : "created");
+	if (symlink(paths->program, paths->link) < 0)
+		return cannot(paths, "create", err);
+	notify(context, paths, found == FOUND_OLD ? "replaced: it linked to another file" : "created");
 	return 0;
 }
 
-static int uninstall(const struct cmd_context *context, const struct server_info *info, struct err *err)
+static int uninstall(const struct cmd_context *context, const struct paths *paths, struct err *err)
 {
-	_cleanup_free_ char *link = str_visible(info->link, 0);
-	enum found found = observe_once(info);
+	_cleanup_free_ char *link = str_visible(paths->link, 0);
+	enum found found = find_link(paths);
 
 	if (found == FOUND_FOREIGN)
-		return foreign(info, err);
+		return foreign(paths, err);
 	if (found == FOUND_NOTHING) {
 		fprintf(context->output, "%s does not exist: nothing to do\n", link);
 		return 0;
 	}
-	if (unlink(info->link) < 0)
-		return cannot(info, "remove", err);
+	if (unlink(paths->link) < 0)
+		return cannot(paths, "remove", err);
 	fprintf(context->output, "%s deleted\n", link);
 	return 0;
 }
@@ -201,7 +201,7 @@ static int uninstall(const struct cmd_context *context, const struct server_info
 static int run_completion(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const char *action = context->words->operands.items[0];
-	_cleanup_place_ struct server_info info = { 0 };
+	_cleanup_paths_ struct paths paths = { 0 };
 
 	(void)ret_exit_code;
 	if (!str_equal(action, action_choices[0]) && !str_equal(action, action_choices[1])) {
@@ -219,10 +219,10 @@ static int run_completion(const struct cmd_context *context, int *ret_exit_code,
 		}
 		return cmd_unknown(err, message, &suggestions);
 	}
-	if (find_place(context, &info, err) < 0)
+	if (find_paths(context, &paths, err) < 0)
 		return -1;
-	assert(info.link && info.target);
-	return str_equal(action, action_choices[0]) ? install(context, &info, err) : uninstall(context, &info, err);
+	assert(paths.link && paths.target);
+	return str_equal(action, action_choices[0]) ? install(context, &paths, err) : uninstall(context, &paths, err);
 }
 
 const struct command cmd_completion = {

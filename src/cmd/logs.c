@@ -15,8 +15,8 @@
 #define TIMEOUT_MS  ((int64_t)30 * 1000)
 #define INTERVAL_MS ((int64_t)1000)
 /* How often servers that are new are looked for. */
-#define ROUNDS_PER_SNAPSHOT 10
-#define TAIL                20
+#define ROUNDS_PER_OBSERVATION 10
+#define TAIL                   20
 
 struct logs_options {
 	bool follow;
@@ -260,7 +260,7 @@ static int run(struct logs *logs, struct err *err)
 		logs->is_following = true;
 		if (cluster_sleep(logs->cluster, INTERVAL_MS, err) < 0)
 			return -1;
-		if (round % ROUNDS_PER_SNAPSHOT == 0 && find_servers(logs, false, err) < 0 &&
+		if (round % ROUNDS_PER_OBSERVATION == 0 && find_servers(logs, false, err) < 0 &&
 		    err->kind == ERR_INTERRUPTED)
 			return -1;
 		err_release(err);

@@ -17,9 +17,9 @@
 #include "util/str.h"
 
 /* How long to wait for HEALTHY when all servers vote. */
-#define SETTLES_MS       ((int64_t)30 * 1000)
-#define LOOK_INTERVAL_MS ((int64_t)1000)
-#define TIMEOUT_MS       ((int64_t)15 * 60 * 1000)
+#define SETTLES_MS          ((int64_t)30 * 1000)
+#define OBSERVE_INTERVAL_MS ((int64_t)1000)
+#define TIMEOUT_MS          ((int64_t)15 * 60 * 1000)
 /* How often the progress of a copy is shown: on a terminal, and elsewhere. */
 #define REDRAW_MS ((int64_t)100)
 #define LINE_MS   ((int64_t)5000)
@@ -117,7 +117,7 @@ static int check_log(void *context, struct err *err)
 {
 	struct recover_run *run = context;
 	const struct server *copied = run->observation.recovery.best->server;
-	struct poller poller = poller_on(run->base.cluster, LOOK_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
+	struct poller poller = poller_on(run->base.cluster, OBSERVE_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
 
 	renew_clock(run);
 	while (poller_next(&poller, err)) {
@@ -242,7 +242,7 @@ static bool must_join_again(const struct recover_run *run, const struct cluster_
 static int report(struct recover_run *run, bool may_join, struct err *err)
 {
 	struct change_run *base = &run->base;
-	struct poller poller = poller_on(base->cluster, LOOK_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
+	struct poller poller = poller_on(base->cluster, OBSERVE_INTERVAL_MS, clock_monotonic_ms() + SETTLES_MS);
 
 	base->cluster->deadline_ms = 0;
 	while (poller_next(&poller, err)) {

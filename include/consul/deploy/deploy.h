@@ -179,7 +179,7 @@ struct deploy_waiting {
 	bool broken;         /* its container cannot run without a change */
 	bool old;            /* its pod is of an older revision */
 	bool stuck;          /* broken, and waiting will not help: see deploy_progress */
-	bool look_at_events; /* Kubernetes' events may explain more (deploy_explain) */
+	bool needs_events; /* Kubernetes' events may explain more (deploy_explain) */
 };
 
 struct deploy_progress {

@@ -31,7 +31,7 @@ const char *not_ready_cause(const char *message);
 struct not_ready {
 	char *reason;        /* one line, escaped: "cannot pull image: …", "starting", "joined, not a voter yet". Owned */
 	bool broken;         /* it needs a repair: an image that cannot be pulled, a crash loop, … */
-	bool look_at_events; /* Kubernetes' events may say more: not_ready_add_event */
+	bool needs_events; /* Kubernetes' events may say more: not_ready_add_event */
 };
 
 #define NOT_READY_INIT { 0 }
@@ -39,7 +39,7 @@ struct not_ready {
 /* peer and voter: whether the server is in the peer set that counts, and votes there. Always gives a reason. */
 void not_ready_explain(const struct server *server, bool peer, bool voter, struct not_ready *ret_not_ready);
 
-/* Adds what a list of events says of the server, if look_at_events: "…: FailedCreate: …". NULL events add nothing. */
+/* Adds what a list of events says of the server, if needs_events: "…: FailedCreate: …". NULL events add nothing. */
 void not_ready_add_event(const cJSON *events, const struct cluster_state *state, const struct server *server,
 			 struct not_ready *not_ready);
 

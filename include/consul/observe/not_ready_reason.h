@@ -14,7 +14,7 @@
 int not_ready_read_events(struct kube_client *client, const struct cluster_state *state, int64_t deadline_ms,
 			  cJSON **ret_events, struct err *err) __attribute__((warn_unused_result));
 
-/* Reads them for one server, if not_ready->look_at_events, and adds what they say. */
+/* Reads them for one server, if not_ready->needs_events, and adds what they say. */
 int not_ready_explain_by_events(struct kube_client *client, const struct cluster_state *state, const struct server *server,
 				int64_t deadline_ms, struct not_ready *not_ready, struct err *err)
 	__attribute__((warn_unused_result));

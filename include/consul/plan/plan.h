@@ -180,7 +180,7 @@ struct decision {
 	char *subject;      /* DECISION_WAIT, DECISION_REFUSE: the pod it is about; NULL: the cluster */
 	char *text;         /* DECISION_WAIT: "consul-3: joined, not a voter yet"; DECISION_REFUSE: the reason; DECISION_DONE: NULL */
 	char *hint;         /* DECISION_REFUSE: what to type or do; may be NULL */
-	bool look_at_events; /* Kubernetes' events about subject may say more */
+	bool needs_events; /* Kubernetes' events about subject may say more */
 	bool broken;         /* waiting alone will hardly help (an image that cannot be pulled) */
 };
 

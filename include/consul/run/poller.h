@@ -1,5 +1,5 @@
 /*
- * consul/run/poller.h - the one way to wait: look, and after a pause look again. Blocks.
+ * consul/run/poller.h - the one way to wait: observe, pause, and observe again. Blocks.
  *
  * The poller makes the pause, checks the Lease before each turn, knows the deadline and which errors may pass, and remembers
  * what the loop waits for. A turn may take long: a write checks the Lease again (consul/run/progress.h).

@@ -131,7 +131,8 @@ int owner_refuse(const struct cluster_state *state, const char *what, const stru
 }
 
 /* False: the object runs no servers, or has no owner. */
-static bool notify_beside(const struct cmd_context *context, const struct consul_cluster *cluster, const cJSON *object)
+static bool notify_other_owner(const struct cmd_context *context, const struct consul_cluster *cluster,
+                               const cJSON *object)
 {
 	_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 	_cleanup_(owner_release) struct owner owner = { 0 };
@@ -175,7 +176,7 @@ int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct 
 	if (option_was_given(context->words, "name"))
 		return 0;
 	cJSON_ArrayForEach (item, json_get(list, "items"))
-		has_told |= notify_beside(context, cluster, item);
+		has_told |= notify_other_owner(context, cluster, item);
 	if (!has_told || !may_ask || !confirm_is_possible(context))
 		return 0;
 	return confirm(context, clock_monotonic_ms() + global_timeout_ms(context->global, ANSWER_MS), err);

@@ -165,7 +165,7 @@ static int check_goal(const struct deploy_run *run, struct cluster_state *state,
 }
 
 /* Rule 8 for the template that is about to be applied. */
-static int check_comeback(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
+static int check_start(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
 {
 	const struct goal rollout = { .kind = GOAL_ROLLOUT };
 	const struct goal scale = { .kind = GOAL_SCALE, .replicas = run->options->replicas };
@@ -237,5 +237,5 @@ int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, boo
 	preflight_release(&found);
 	if (status < 0 || !has_plan || run->upgrade.refusal)
 		return status;
-	return check_comeback(run, plan, restarts, err);
+	return check_start(run, plan, restarts, err);
 }

@@ -14,7 +14,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-#define LOOK_INTERVAL_MS ((int64_t)2000)
+#define OBSERVE_INTERVAL_MS ((int64_t)2000)
 
 void deploy_volumes_release(struct deploy_volumes *volumes)
 {
@@ -212,7 +212,7 @@ static int give_up(const struct cluster_state *state, const struct kube_claim *c
 static int wait_for_growth(struct deploy_run *run, const struct strv *claims, struct err *err)
 {
 	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, DEPLOY_ROLL_TIMEOUT_MS);
-	_cleanup_(poller_release) struct poller poller = poller_on(run->cluster, LOOK_INTERVAL_MS, deadline_ms);
+	_cleanup_(poller_release) struct poller poller = poller_on(run->cluster, OBSERVE_INTERVAL_MS, deadline_ms);
 
 	if (claims->count == 0)
 		return 0;

@@ -97,8 +97,8 @@ static int add(struct health_all *all, struct health_one *one, const char *name,
 	return 0;
 }
 
-static int observe_once(const struct consul_cluster *like, const struct found_clusters *found, struct health_all *all,
-                        struct err *err)
+static int observe_clusters(const struct consul_cluster *like, const struct found_clusters *found,
+                            struct health_all *all, struct err *err)
 {
 	size_t count = found->names.count;
 	_cleanup_free_ struct health_one **ones = xcalloc(count + 1, sizeof(struct health_one *));
@@ -134,7 +134,7 @@ int health_all_observe(const struct consul_cluster *like, struct health_all *ret
 	for (size_t i = 0; i < found.unread.count; i++)
 		strv_add(&ret_all->unread, found.unread.items[i]);
 	if (status == 0)
-		status = observe_once(like, &found, ret_all, err);
+		status = observe_clusters(like, &found, ret_all, err);
 	if (ret_all->count > 1)
 		qsort(ret_all->items, ret_all->count, sizeof(struct health_one *), compare);
 	found_clusters_release(&found);

@@ -70,7 +70,7 @@ static int check_leader(const struct restore_run *run, struct err *err)
  * Counting needs the same way and nearly the same rights as the restore: what would stop that shows before the plan.
  * Servers that refuse the token may not tell who leads.
  */
-static int observe_once(struct restore_run *run, struct err *err)
+static int read_present(struct restore_run *run, struct err *err)
 {
 	const struct access *access = &run->cluster->access;
 	bool token_unknown;
@@ -186,7 +186,7 @@ static int restore(struct restore_run *run, struct err *err)
 
 	if (run->lacks_token && (restore_repair_acls(cluster->client, &run->state, &cluster->access, &progress,
 	                                             run->deadline_ms, err) < 0 ||
-	                         observe_once(run, err) < 0))
+	                         read_present(run, err) < 0))
 		return err_wrap(err, "cannot restore %s", run->file.shown);
 	if (run->options->snapshot_path &&
 	    save_snapshot_of(run->leader, cluster, run->options->snapshot_path, run->deadline_ms, output, err) < 0)
@@ -251,7 +251,7 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 	if (snapshot_file_read(context, context->words->operands.items[0], true, &run->file, err) < 0)
 		return -1;
 	run->deadline_ms = clock_monotonic_ms() + timeout_ms;
-	if (connect_open(context, &run->cluster, err) < 0 || observe_once(run, err) < 0)
+	if (connect_open(context, &run->cluster, err) < 0 || read_present(run, err) < 0)
 		return -1;
 	print_plan(run);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE)

@@ -267,7 +267,7 @@ static void fill_files(const cJSON *config, struct self *self)
 	}
 }
 
-static void fill_signals(const cJSON *json, struct self *self)
+static void fill_diagnostics(const cJSON *json, struct self *self)
 {
 	const cJSON *config = json_get(json, "DebugConfig");
 
@@ -307,7 +307,7 @@ static void fill_self(const cJSON *json, struct self *self)
 	if (self->https_port < 0 || self->https_port > UINT16_MAX)
 		self->https_port = 0;
 	fill_security(json, self);
-	fill_signals(json, self);
+	fill_diagnostics(json, self);
 }
 
 int decode_self_json(const char *text, size_t length, struct agent_view *view, struct err *err)

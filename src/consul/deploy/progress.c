@@ -22,7 +22,7 @@ static void take_reason(struct deploy_waiting *waiting, struct not_ready *why)
 {
 	waiting->reason = TAKE(why->reason);
 	waiting->broken = why->broken;
-	waiting->look_at_events = why->look_at_events;
+	waiting->needs_events = why->needs_events;
 }
 
 static void add_waiting(const struct server_status *status, bool voter, bool old, struct deploy_progress *progress)
@@ -135,7 +135,7 @@ void deploy_progress_release(struct deploy_progress *progress)
 static bool needs_events(const struct deploy_progress *progress)
 {
 	for (size_t i = 0; i < progress->waiting_count; i++)
-		if (progress->waiting[i].look_at_events)
+		if (progress->waiting[i].needs_events)
 			return true;
 	return false;
 }
@@ -152,7 +152,7 @@ int deploy_explain(struct kube_client *client, const struct cluster_state *state
 	for (size_t i = 0; i < progress->waiting_count; i++) {
 		struct deploy_waiting *waiting = &progress->waiting[i];
 		const struct server *server = cluster_state_server_by_name(state, waiting->server);
-		struct not_ready why = { waiting->reason, waiting->broken, waiting->look_at_events };
+		struct not_ready why = { waiting->reason, waiting->broken, waiting->needs_events };
 
 		if (server)
 			not_ready_add_event(events, state, server, &why);

@@ -226,7 +226,7 @@ void drill_begin(const struct cluster_state *state, const char *pod, struct dril
 /* --------------------------------------------------------------------------------------- what a state shows */
 
 /* What one observation shows, whether it was seen before or not. */
-struct start_facts {
+struct drill_facts {
 	struct drill *drill;
 	const struct cluster_state *state;
 	const struct server *target; /* NULL: there is no such server any more */
@@ -236,13 +236,13 @@ struct start_facts {
 	bool unseen[DRILL_MARKS]; /* it must have happened before this state */
 };
 
-static bool has_happened(const struct start_facts *facts, enum drill_mark_kind kind)
+static bool has_happened(const struct drill_facts *facts, enum drill_mark_kind kind)
 {
 	return facts->drill->marks[kind].happened || facts->shows[kind];
 }
 
 /* Kubernetes reports another container than before the crash, or another pod. */
-static bool is_another(const struct start_facts *facts)
+static bool is_another(const struct drill_facts *facts)
 {
 	const struct server *target = facts->target;
 	const struct drill *drill = facts->drill;
@@ -261,7 +261,7 @@ static bool is_running(const struct server *server)
 }
 
 /* The server itself shows it earlier than Kubernetes. */
-static void see_target(struct start_facts *facts)
+static void see_target(struct drill_facts *facts)
 {
 	bool stopped = !is_running(facts->target), another = is_another(facts);
 	bool silent = !facts->target || !agent_view_answered(&facts->target->view);
@@ -277,7 +277,7 @@ static void see_target(struct start_facts *facts)
  * The new leader must be there: right after the end of a leader the others still follow its old address. One that is no
  * pod of this cluster cannot be asked, but must be a member.
  */
-static bool leads_now(const struct start_facts *facts)
+static bool leads_now(const struct drill_facts *facts)
 {
 	const struct assessment *assessment = &facts->assessment;
 	const struct server *leader = assessment->leader;
@@ -294,7 +294,7 @@ static bool leads_now(const struct start_facts *facts)
  * A server that follows a leader in the term from before the crash follows the old leader. As long as one of the others
  * does not answer, they have not all found the new one.
  */
-static void see_leader(struct start_facts *facts)
+static void see_leader(struct drill_facts *facts)
 {
 	const struct cluster_state *state = facts->state;
 	const char *named = NULL;
@@ -330,7 +330,7 @@ static bool keeps_up(const struct server_status *status)
 	return status->server->view.self.leader_address && status->lag_known && status->lag <= LAG_MAX_ENTRIES;
 }
 
-static void see_return(struct start_facts *facts)
+static void see_return(struct drill_facts *facts)
 {
 	const struct drill *drill = facts->drill;
 	const struct assessment *assessment = &facts->assessment;
@@ -344,7 +344,7 @@ static void see_return(struct start_facts *facts)
 	                              facts->target->pod.ready && (is_another(facts) || !facts->target->container);
 }
 
-static const char *who_is(const struct start_facts *facts, enum drill_mark_kind kind)
+static const char *who_is(const struct drill_facts *facts, enum drill_mark_kind kind)
 {
 	if (kind == DRILL_NEW_LEADER)
 		return facts->assessment.leader_name;
@@ -353,7 +353,7 @@ static const char *who_is(const struct start_facts *facts, enum drill_mark_kind 
 
 unsigned drill_take(struct drill *drill, const struct cluster_state *state, int64_t since_ms)
 {
-	struct start_facts facts = { .drill = drill, .state = state, .assessment = ASSESSMENT_INIT };
+	struct drill_facts facts = { .drill = drill, .state = state, .assessment = ASSESSMENT_INIT };
 	bool was_in_doubt = drill->in_doubt;
 	unsigned marks = 0;
 

@@ -444,7 +444,7 @@ static void add_unread(struct strv *list, const char *what, const struct err *er
 		strv_addf(list, "%s (%s)", what, right && err->kind == ERR_FORBIDDEN ? right : err->message);
 }
 
-static void add_unread_signals(const struct diagnosis *diagnosis, struct strv *list)
+static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct strv *list)
 {
 	const struct diagnostics *diagnostics = &diagnosis->state->diagnostics;
 	const struct err *log = NULL, *room = NULL;
@@ -476,7 +476,7 @@ static void check_not_checked(struct diagnosis *diagnosis)
 
 	add_unchecked(&names, "PodDisruptionBudgets", state->budget.known, &state->budget.err);
 	add_unchecked(&names, "PersistentVolumeClaims", state->claims_known, &state->claims_err);
-	add_unread_signals(diagnosis, &names);
+	add_unread_diagnostics(diagnosis, &names);
 	if (names.count == 0)
 		return;
 	list = strv_join(&names, ", ", " and ");

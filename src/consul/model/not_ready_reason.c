@@ -79,10 +79,10 @@ static void explain_container(const struct kube_container *container, struct not
 		not_ready->reason = with_message("its container ended", container->terminated_reason);
 	} else if (!reason || kind == NOT_READY_STARTING) {
 		not_ready->reason = xstrdup("starting");
-		not_ready->look_at_events = true;
+		not_ready->needs_events = true;
 	} else if (kind == NOT_READY_PULL) {
 		not_ready->reason = with_message("cannot pull image", container->image);
-		not_ready->look_at_events = true;
+		not_ready->needs_events = true;
 		not_ready->broken = true;
 	} else {
 		not_ready->reason = with_message(reason, container->waiting_message);
@@ -110,7 +110,7 @@ static void explain_pod(const struct kube_pod *pod, const struct kube_container 
 		                                             : "stopping");
 	} else if (pod->unscheduled_message) {
 		not_ready->reason = with_message("not scheduled", pod->unscheduled_message);
-		not_ready->look_at_events = true;
+		not_ready->needs_events = true;
 	} else if (pod->status_reason) {
 		not_ready->reason = with_message("its pod has ended", pod->status_reason);
 	} else if (explain_blocker(pod, not_ready)) {
@@ -119,7 +119,7 @@ static void explain_pod(const struct kube_pod *pod, const struct kube_container 
 		explain_container(container, not_ready);
 	} else {
 		not_ready->reason = xstrdup("starting");
-		not_ready->look_at_events = true;
+		not_ready->needs_events = true;
 	}
 }
 
@@ -151,10 +151,10 @@ void not_ready_explain(const struct server *server, bool peer, bool voter, struc
 {
 	if (!server->has_pod) {
 		ret_not_ready->reason = xstrdup("its pod does not exist yet");
-		ret_not_ready->look_at_events = true;
+		ret_not_ready->needs_events = true;
 	} else if (server_is_running(server)) {
 		ret_not_ready->reason = xstrdup(consul_reason(&server->view, peer, voter));
-		ret_not_ready->look_at_events = !server->pod.ready;
+		ret_not_ready->needs_events = !server->pod.ready;
 	} else {
 		explain_pod(&server->pod, server->container, ret_not_ready);
 		add_exit_message(server, ret_not_ready);
@@ -254,7 +254,7 @@ void not_ready_add_event(const cJSON *events, const struct cluster_state *state,
 	const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 	_cleanup_free_ char *shown = NULL;
 
-	if (!not_ready->look_at_events || !reason || !message)
+	if (!not_ready->needs_events || !reason || !message)
 		return;
 	if (running)
 		shown = probe_cause(message);

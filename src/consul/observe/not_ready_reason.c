@@ -19,7 +19,7 @@ int not_ready_explain_by_events(struct kube_client *client, const struct cluster
 {
 	_cleanup_json_ cJSON *events = NULL;
 
-	if (!not_ready->look_at_events)
+	if (!not_ready->needs_events)
 		return 0;
 	if (not_ready_read_events(client, state, deadline_ms, &events, err) < 0)
 		return -1;

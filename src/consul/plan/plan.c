@@ -115,7 +115,7 @@ bool plan_wait_for(struct planner *planner, const struct server_info *info)
 	} else {
 		plan_wait(planner, info, "%s: %s", info->server->name, not_ready.reason);
 	}
-	planner->decision->look_at_events = not_ready.look_at_events || info->server->pod.deleting;
+	planner->decision->needs_events = not_ready.needs_events || info->server->pod.deleting;
 	planner->decision->broken = not_ready.broken;
 	not_ready_release(&not_ready);
 	return true;

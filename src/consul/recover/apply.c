@@ -152,7 +152,7 @@ static int observe_settled(struct recovery_run *run, struct err *err)
 }
 
 /* Rule 8: the servers that get peers.json are killed, and they have the only data that is left. */
-static int check_comeback(const struct cluster_ops *ops, struct recovery_observation *observation, struct err *err)
+static int check_start(const struct cluster_ops *ops, struct recovery_observation *observation, struct err *err)
 {
 	struct recovery *recovery = &observation->recovery;
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -179,7 +179,7 @@ int recovery_observe(const struct cluster_ops *ops, const struct recovery_apply_
 	int status = observe_settled(&run, err);
 
 	if (status == 0)
-		status = check_comeback(ops, &run.now, err);
+		status = check_start(ops, &run.now, err);
 	*ret_observation = run.now;
 	return status;
 }
@@ -431,7 +431,7 @@ int recovery_apply(const struct cluster_ops *ops, const struct recovery_apply_op
 	if (status == 0)
 		status = check_agreed(agreed, &seen.recovery, err);
 	if (status == 0)
-		status = check_comeback(ops, &seen, err);
+		status = check_start(ops, &seen, err);
 	if (status == 0)
 		status = carry_out(&run, &seen, ret_begun, err);
 	free(run.undone);

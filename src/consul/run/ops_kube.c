@@ -196,7 +196,7 @@ static int ops_explain(void *context, const struct cluster_state *seen, struct d
 		return 0;
 	not_ready.reason = TAKE(decision->text);
 	not_ready.broken = decision->broken;
-	not_ready.look_at_events = decision->look_at_events;
+	not_ready.needs_events = decision->needs_events;
 	status = not_ready_explain_by_events(cluster->client, seen, server, cluster_deadline(cluster, CHANGE_MS),
 	                                     &not_ready, err);
 	decision->text = TAKE(not_ready.reason);

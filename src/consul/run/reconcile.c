@@ -482,7 +482,7 @@ static int explain(struct run *run, struct decision *decision, struct err *err)
 {
 	int64_t now_ms = run_now(run);
 
-	if (!run->ops->explain || !decision->look_at_events || !decision->subject ||
+	if (!run->ops->explain || !decision->needs_events || !decision->subject ||
 	    now_ms - run->since_ms < EXPLAIN_AFTER_MS)
 		return 0;
 	if (run->explained_ms != CLOCK_NEVER && now_ms - run->explained_ms < EXPLAIN_EVERY_MS) {

@@ -191,7 +191,7 @@ static int exchange(struct kube_lease *lease, enum kube_method method, const cJS
 }
 
 /* Reads the Lease, which may not exist. */
-static int observe_once(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
+static int read_lease(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 {
 	return exchange(lease, KUBE_GET, NULL, deadline_ms, err);
 }
@@ -266,7 +266,7 @@ static bool is_long_over(const struct kube_lease *lease)
 int kube_lease_peek(struct kube_lease *lease, int64_t deadline_ms, char **ret_holder, struct err *err)
 {
 	assert(!lease->acquired);
-	if (observe_once(lease, deadline_ms, err) < 0)
+	if (read_lease(lease, deadline_ms, err) < 0)
 		return -1;
 	*ret_holder = is_others(lease) && !is_long_over(lease) ? name_holder(lease) : NULL;
 	return 0;
@@ -323,7 +323,7 @@ static int try_to_take(struct kube_lease *lease, struct watch *watch, int64_t de
 	bool is_new;
 
 	*ret_taken = false;
-	if (observe_once(lease, deadline_ms, err) < 0)
+	if (read_lease(lease, deadline_ms, err) < 0)
 		return -1;
 	is_new = !lease->object;
 	if (is_others(lease)) {
@@ -543,7 +543,7 @@ static int give_back(struct kube_lease *lease, int64_t deadline_ms, struct err *
 {
 	_cleanup_json_ cJSON *body = NULL;
 
-	if (!lease->held && observe_once(lease, deadline_ms, err) < 0)
+	if (!lease->held && read_lease(lease, deadline_ms, err) < 0)
 		return -1;
 	lease->held = false;
 	if (!is_ours(lease))

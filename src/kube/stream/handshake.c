@@ -15,7 +15,7 @@
 #define SHOWN_MAX 80
 
 /* The current part of the answer. Those before AT_LINES_END are read line by line. */
-enum server_info {
+enum parse_state {
 	AT_STATUS,
 	AT_HEADER,
 	AT_CHUNK_SIZE,
@@ -260,7 +260,7 @@ static void read_chunk_size(struct handshake_answer *answer, const char *line)
 
 static int read_line(struct handshake_answer *answer, char *line, struct err *err)
 {
-	switch ((enum server_info)answer->state) {
+	switch ((enum parse_state)answer->state) {
 	case AT_STATUS:
 		return read_status_line(answer, line, err);
 	case AT_HEADER:

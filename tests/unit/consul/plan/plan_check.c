@@ -36,12 +36,12 @@ char *plan_line(const struct decision *plan)
 	case DECISION_STEP:
 		return step_line(&plan->step);
 	case DECISION_WAIT:
-		return xasprintf("wait %s: %s%s", subject, plan->text, plan->look_at_events ? " (events)" : "");
+		return xasprintf("wait %s: %s%s", subject, plan->text, plan->needs_events ? " (events)" : "");
 	case DECISION_REFUSE:
 		break;
 	}
 	return xasprintf("refuse %s: %s (%s)%s%s%s%s%s", subject, plan->text, rule_name(plan->rule),
-	                 plan->is_transient ? " (may pass)" : "", plan->look_at_events ? " (events)" : "",
+	                 plan->is_transient ? " (may pass)" : "", plan->needs_events ? " (events)" : "",
 	                 plan->broken ? " (broken)" : "", plan->hint ? "; " : "", plan->hint ? plan->hint : "");
 }
 
@@ -93,9 +93,10 @@ static void check_plan(const struct decision *plan)
 	cr_expect_eq(plan->rule != RULE_NONE, plan->kind == DECISION_REFUSE);
 	cr_expect_eq(plan->text != NULL, plan->kind == DECISION_WAIT || plan->kind == DECISION_REFUSE);
 	cr_expect(plan->kind == DECISION_REFUSE || (!plan->hint && !plan->is_transient));
-	cr_expect(plan->kind == DECISION_WAIT || plan->kind == DECISION_REFUSE || (!plan->look_at_events && !plan->broken));
+	cr_expect(plan->kind == DECISION_WAIT || plan->kind == DECISION_REFUSE ||
+	          (!plan->needs_events && !plan->broken));
 	cr_expect(!plan->broken || plan->kind == DECISION_REFUSE, "%s", plan->text);
-	cr_expect(!plan->look_at_events || plan->subject, "%s", plan->text);
+	cr_expect(!plan->needs_events || plan->subject, "%s", plan->text);
 }
 
 void plan_check(const struct cluster_state *snapshot, const struct goal *goal, const char *expected)

@@ -399,7 +399,7 @@ static void expect_explained(int status, const char *events, const char *subject
 	const struct apiserver_route routes[] = {
 		{ .path = "/api/v1/namespaces/ns/events", .answer = { .status = status, .body = events } }, { 0 }
 	};
-	struct decision plan = { .kind = DECISION_WAIT, .look_at_events = true };
+	struct decision plan = { .kind = DECISION_WAIT, .needs_events = true };
 	struct reality reality;
 
 	reality_start(&reality, routes);
