@@ -106,8 +106,8 @@ test-all: deps-test
 	+$(Q)$(STEPS) check asan 'tour e2e VARIANT=asan E2E_LONG=1 -k & mutants, fuzz, deb-check, dist-check, debian' release-check
 
 # What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
-# another make: this one has asked for the libraries before they were installed.
-CHECK_QUICK   := all printed unit cli
+# another make: this one has asked for the libraries before they were installed. What waits longest begins first.
+CHECK_QUICK   := all cli printed unit
 CHECK_REST    := kubectl-cases completion sim fuzz-replay krew release-refusals scripts
 
 .PHONY: check-quick check-rest
@@ -118,7 +118,7 @@ check-rest: deps-test
 	$(Q)$(MAKE) $(JOBS) -k $(CHECK_REST)
 
 check: deps-test
-	$(Q)$(MAKE) $(JOBS) -k $(CHECK_QUICK) $(CHECK_REST)
+	$(Q)$(MAKE) $(JOBS) -k all kubectl-cases $(CHECK_QUICK) $(CHECK_REST)
 
 # The scripts that run tests, install packages, fetch sources and choose a cluster.
 .PHONY: scripts
