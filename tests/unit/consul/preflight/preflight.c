@@ -440,8 +440,9 @@ Test(preflight, lost_acl_tokens_are_told)
 	preflight_release(&scene.found);
 	object = apply_list_add(&scene.objects, cJSON_Parse(secret));
 	object->create_only = true;
-	cr_assert_eq(
-	    apply_locate(scene.client, MANIFEST_MANAGED_BY, &scene.objects, "ns", clock_monotonic_ms() + PATIENCE_LONG_MS, &scene.err), 0);
+	cr_assert_eq(apply_locate(scene.client, MANIFEST_MANAGED_BY, &scene.objects, "ns",
+	                          clock_monotonic_ms() + PATIENCE_LONG_MS, &scene.err),
+	             0);
 	cr_assert_eq(
 	    preflight(scene.client, &request, clock_monotonic_ms() + PATIENCE_LONG_MS, &scene.found, &scene.err), 0);
 	cr_expect_eq(scene_check(&scene, "leftover claims")->outcome, NOTE);

@@ -224,8 +224,9 @@ static void make_objects(struct preflight_scene *scene)
 	while ((item = cJSON_DetachItemFromArray(rendered, 0)))
 		change_object(how, apply_list_add(&scene->objects, item));
 	cJSON_Delete(rendered);
-	cr_assert_eq(apply_locate(scene->client, MANIFEST_MANAGED_BY, &scene->objects, "ns", clock_monotonic_ms() + LONG_MS, &scene->err), 0,
-	             "%s", scene->err.message);
+	cr_assert_eq(apply_locate(scene->client, MANIFEST_MANAGED_BY, &scene->objects, "ns",
+	                          clock_monotonic_ms() + LONG_MS, &scene->err),
+	             0, "%s", scene->err.message);
 }
 
 /* ----------------------------------------------------------------------------------------- running */

@@ -523,8 +523,7 @@ Test(transport, a_machine_without_certificate_authorities)
 {
 	struct kube_transport *transport = make("https://127.0.0.1:6443");
 
-	error_of(transport, CURLE_SSL_CACERT_BADFILE, "error setting certificate file: /etc/ssl/x.crt",
-	                     &err);
+	error_of(transport, CURLE_SSL_CACERT_BADFILE, "error setting certificate file: /etc/ssl/x.crt", &err);
 	cr_expect_eq(err.kind, ERR_UNREACHABLE);
 	cr_expect_str_eq(err.message, "error setting certificate file: /etc/ssl/x.crt");
 	cr_expect(strstr(err.hint, "ca-certificates"));
