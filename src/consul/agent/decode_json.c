@@ -77,13 +77,11 @@ static int decode_member(const cJSON *item, struct member *ret, struct err *err)
 /* The items of list, an array of at most max. */
 static int count_items(const cJSON *list, size_t max, const char *what, size_t *ret_count, struct err *err)
 {
-	size_t count = (size_t)cJSON_GetArraySize(list);
-
+	*ret_count = (size_t)cJSON_GetArraySize(list);
 	if (!cJSON_IsArray(list))
 		return err_set(err, ERR_INVALID, "the answer is not a list of %s", what);
-	if (count > max)
+	if (*ret_count > max)
 		return err_set(err, ERR_TOO_LARGE, "more than %zu %s", max, what);
-	*ret_count = count;
 	return 0;
 }
 

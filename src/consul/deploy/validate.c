@@ -38,7 +38,7 @@
 
 void validation_release(struct validation *validation)
 {
-	free(validation->words);
+	free(TAKE(validation->words));
 	*validation = (struct validation)VALIDATION_INIT;
 }
 

@@ -36,9 +36,9 @@ static int list_at(const cJSON *json, const char *path, const cJSON **ret_list, 
 {
 	const cJSON *list = json_at(json, path);
 
+	*ret_list = cJSON_IsArray(list) ? list : NULL;
 	if (list && !cJSON_IsNull(list) && !cJSON_IsArray(list))
 		return err_set(err, ERR_INVALID, "%s is not a list", path);
-	*ret_list = cJSON_IsArray(list) ? list : NULL;
 	return 0;
 }
 
