@@ -38,7 +38,8 @@
 
 void validation_release(struct validation *validation)
 {
-	free(TAKE(validation->words));
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it misses that the next line clears the pointer */
+	free(validation->words);
 	*validation = (struct validation)VALIDATION_INIT;
 }
 
