@@ -9,7 +9,7 @@ source "$(dirname "$0")/lib.sh"
 
 kube() { kubectl -n "$namespace" "$@"; }
 ours() { plugin "$@" -n "$namespace" --timeout 15m; }
-uids() { kube get "$@" -o 'jsonpath={..metadata.uid}'; }
+uids() { kube get "$@" -o 'custom-columns=NAME:.metadata.name,UID:.metadata.uid'; }
 volumes() { kube get pvc -o json | jq -r '[.items[] | "\(.status.capacity.storage) \(.spec.storageClassName)"] | unique[]'; }
 template() { kube get statefulset consul -o json | jq -r '.spec.volumeClaimTemplates[0].spec.resources.requests.storage'; }
 # On a busy machine an election may make the verdict at the end DEGRADED.
@@ -112,7 +112,7 @@ ours deploy --storage-size 3Gi --yes
 wait $!
 done_well 'a class that expands' 'no data moves'
 check 'volumes and template have the size' test "$(volumes) $(template)" = "3Gi $namespace 3Gi"
-check 'pods and claims are the same' test "$(uids pods,pvc)" = "$before"
+check 'pods and claims are the same' diff <(echo "$before") <(uids pods,pvc)
 measured 'another size, by expansion'
 measure_stop
 check 'the settings are kept' eval 'kube get pod consul-0 -o yaml | grep -q r7'
