@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "consul/report/redact.h"
+#include "consul/model/redact.h"
 #include "util/json.h"
 
 #define SECRET "sesame"

@@ -1,5 +1,5 @@
 /*
- * consul/report/archive.h - the archive of `report`: what helps to find a fault, without secrets (consul/report/redact.h).
+ * consul/report/archive.h - the archive of `report`: what helps to find a fault, without secrets (consul/model/redact.h).
  *
  * Collect everything first: a secret that one file shows is hidden in all others, too. Collecting fails only when
  * interrupted; what cannot be read is in archive->missing.
@@ -12,7 +12,7 @@
 #include <cjson/cJSON.h>
 
 #include "consul/observe/cluster.h"
-#include "consul/report/redact.h"
+#include "consul/model/redact.h"
 #include "kube/rest/sink.h"
 
 struct report_file {

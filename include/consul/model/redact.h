@@ -1,5 +1,5 @@
 /*
- * consul/report/redact.h - takes secrets out of objects, answers and logs. Pure.
+ * consul/model/redact.h - takes secrets out of objects, answers and logs. Pure.
  *
  * Step one, for all objects and answers: where users may write anything (variables, commands, annotations, Consul's
  * configuration), a value stays only if it is known to be harmless, by its form or its name. The redactor remembers the

@@ -1,5 +1,5 @@
 /* consul/bundle/hide: which parts of texts, objects and answers stay. */
-#include "consul/report/redact.h"
+#include "consul/model/redact.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "consul/report/redact.h"
+#include "consul/model/redact.h"
 
 #include <arpa/inet.h>
 #include <string.h>
