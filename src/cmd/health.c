@@ -3,6 +3,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
+#include "cmd/common/examine.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/health/all_namespaces.h"
 #include "cmd/health/output.h"
@@ -52,9 +53,9 @@ static const struct option health_option_table[] = {
 	OPTION(struct health_options, wait, OPTION_FLAG, "wait",
 	       .help = "Wait until the cluster is HEALTHY, at most --timeout (5m unless given; then exit code 124)."),
 	OPTION(struct health_options, deep, OPTION_FLAG, "deep",
-	       .help = "Also check what needs a process in each container: the room on its data volume, and its "
-	               "memory. Implied "
-	               "by -o wide, nagios and openmetrics, and when something is wrong."),
+	       .help =
+	           "Also check each server's data volume, memory and CPU limit, and Consul's DNS. Implied by -o wide, "
+	           "nagios and openmetrics; all but DNS also when something is wrong."),
 	OPTION(struct health_options, members, OPTION_FLAG, "members",
 	       .help = "Show the member list of `consul members` once, and the servers that have another one."),
 	OPTION(struct health_options, fail_on, OPTION_CHOICE, "fail-on", .choices = fail_on_choices,
@@ -118,18 +119,6 @@ static unsigned wants_of(const struct health *health)
 	return OBSERVE_FOR_HEALTH | (is_deep ? OBSERVE_DEEP : 0);
 }
 
-/* What is wrong may have its cause in the containers. Repeated checks would start processes there every second. */
-static int find_causes(struct health *health, struct check *check, struct err *err)
-{
-	if (check->assessment.verdict == VERDICT_HEALTHY || health->options->watch || health->options->wait)
-		return 0;
-	assessment_release(&check->assessment);
-	if (cluster_observe_usage(health->cluster, &check->state, err) < 0)
-		return -1;
-	assess(&check->state, &check->assessment);
-	return 0;
-}
-
 /* deadline_ms: of all checks. */
 static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadline_ms, struct check *ret_check,
                          struct err *err)
@@ -144,8 +133,10 @@ static int check_cluster(struct health *health, int64_t grace_ms, int64_t deadli
 	}
 	if (cluster_observe(health->cluster, wants_of(health), grace_ms, &ret_check->state, err) < 0)
 		return -1;
-	assess(&ret_check->state, &ret_check->assessment);
-	if (find_causes(health, ret_check, err) < 0)
+	/* Repeated checks would start processes in the containers every second. */
+	if (health->options->watch || health->options->wait)
+		assess(&ret_check->state, &ret_check->assessment);
+	else if (examine(health->cluster, &ret_check->state, &ret_check->assessment, err) < 0)
 		return -1;
 	ret_check->verdict = ret_check->assessment.verdict;
 	return 0;

@@ -5,6 +5,7 @@
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/log_lines.h"
+#include "consul/model/log_groups.h"
 #include "consul/model/log_patterns.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"
@@ -34,7 +35,7 @@ static const struct option logs_option_table[] = {
 	OPTION(struct logs_options, tail, OPTION_INT, "tail", .min = 0, .max = 1000000, .value_name = "N",
 	       .help = "At most the last N lines of each server. 20 unless --since, --errors or --previous is given."),
 	OPTION(struct logs_options, errors, OPTION_FLAG, "errors",
-	       .help = "Only warnings and errors; repeated ones are counted, and known causes are named."),
+	       .help = "Only warnings and errors: each once, with how often and by which servers it was logged."),
 	OPTION(struct logs_options, previous, OPTION_FLAG, "previous", .letter = 'p',
 	       .help = "The log of each server's container before its last restart."),
 	{ 0 },
@@ -47,17 +48,26 @@ struct source {
 	struct log_line last; /* that was shown or skipped; text NULL: none was */
 };
 
+/* With --errors: the lines of all servers that have one pattern. */
+struct repeated {
+	char *pattern;
+	struct log_line first;
+	struct strv pods; /* that have logged it again */
+	int64_t count;    /* of those lines that were not told yet */
+	int64_t last_s;
+};
+
 struct logs {
 	const struct cmd_context *context;
 	const struct logs_options *options;
 	struct consul_cluster *cluster;
 	struct source *sources;
 	size_t source_count;
-	int64_t begun_s;        /* by the API server's clock */
-	bool is_following;      /* the first round is over */
-	struct log_line folded; /* the last line that was shown with --errors; text NULL: none */
-	int64_t repeats;        /* how often it came again since then */
-	struct strv causes;     /* that were told */
+	int64_t begun_s;   /* by the API server's clock */
+	bool is_following; /* the first round is over */
+	struct repeated *errors;
+	size_t error_count;
+	struct strv causes; /* that were told */
 };
 
 /* --------------------------------------------------------------------------------------------- servers */
@@ -72,16 +82,35 @@ static struct source *find_source(struct logs *logs, const char *pod)
 
 static void add_sources(struct logs *logs, const struct cluster_state *state)
 {
+	const struct strv *pods = &logs->context->words->operands;
+
 	for (size_t i = 0; i < state->server_count; i++) {
 		const struct server *server = &state->servers[i];
 
-		if (!server->container || find_source(logs, server->name))
+		if (!server->container || find_source(logs, server->name) ||
+		    (pods->count > 0 && !strv_contains(pods, server->name)))
 			continue;
 		*ARRAY_PUSH(logs->sources, logs->source_count) = (struct source){
 			.pod = xstrdup(server->name),
 			.container = xstrdup(server->container->name),
 		};
 	}
+}
+
+static int check_pods(const struct strv *pods, const struct cluster_state *state, struct err *err)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		strv_add(&names, state->servers[i].name);
+	list = list_names(&names);
+	for (size_t i = 0; i < pods->count; i++)
+		if (!strv_contains(&names, pods->items[i])) {
+			err_set(err, ERR_NOT_FOUND, "no server is named %s", pods->items[i]);
+			return names.count > 0 ? err_hint(err, "the servers are %s", list) : -1;
+		}
+	return 0;
 }
 
 static int find_servers(struct logs *logs, bool first, struct err *err)
@@ -95,6 +124,8 @@ static int find_servers(struct logs *logs, bool first, struct err *err)
 	if (first) {
 		connect_notify_found(context, &state);
 		logs->begun_s = state.taken_at;
+		if (check_pods(&context->words->operands, &state, err) < 0)
+			return -1;
 	}
 	add_sources(logs, &state);
 	if (logs->source_count == 0)
@@ -138,15 +169,21 @@ static void take_log(struct logs *logs, size_t index, const struct kube_call *ca
 {
 	struct source *source = &logs->sources[index];
 	const struct log_line *after = source->last.text ? &source->last : NULL;
+	const char *text = cJSON_IsString(call->json) ? call->json->valuestring : "";
+	_cleanup_free_ char *unfolded = NULL;
 
 	if (err_is_set(&call->err)) {
-		_cleanup_free_ char *text = term_text(&logs->context->messages_term, call->err.message);
+		_cleanup_free_ char *message = term_text(&logs->context->messages_term, call->err.message);
 
 		if (!after)
-			fprintf(logs->context->messages, "%s: %s\n", source->pod, text);
+			fprintf(logs->context->messages, "%s: %s\n", source->pod, message);
 		return;
 	}
-	log_lines_add(lines, cJSON_IsString(call->json) ? call->json->valuestring : "", index, after);
+	if (logs->options->errors) {
+		unfolded = log_unfold(text);
+		text = unfolded;
+	}
+	log_lines_add(lines, text, index, after);
 }
 
 /* No log can be read, and there is none to wait for. */
@@ -188,12 +225,15 @@ static void print_line(const struct logs *logs, const struct log_line *line)
 	        logs->sources[line->server].pod, term_reset(term), text);
 }
 
-static void notify_repeats(struct logs *logs)
+static void notify_repeats(const struct logs *logs, struct repeated *error)
 {
-	if (logs->repeats > 0)
-		fprintf(logs->context->output, "%s said this %" PRId64 " more time%s\n",
-		        logs->sources[logs->folded.server].pod, logs->repeats, PLURAL(logs->repeats));
-	logs->repeats = 0;
+	_cleanup_free_ char *pods = list_names(&error->pods), *last = clock_format_rfc3339(error->last_s);
+
+	if (error->count > 0)
+		fprintf(logs->context->output, "%s said this %" PRId64 " more time%s, last at %s\n", pods, error->count,
+		        PLURAL(error->count), last);
+	error->count = 0;
+	strv_release(&error->pods);
 }
 
 /* Each cause once, after the first line that has it. */
@@ -207,38 +247,58 @@ static void notify_cause(struct logs *logs, const struct log_line *line)
 	if (!cause || strv_contains(&logs->causes, cause))
 		return;
 	strv_add(&logs->causes, cause);
-	fprintf(logs->context->output, "%s cause: %s\n", logs->sources[line->server].pod, cause);
+	fprintf(logs->context->output, "%s %s: %s\n", logs->sources[line->server].pod,
+	        pattern->is_guess ? "guess" : "cause", cause);
 }
 
-static void show_folded(struct logs *logs, const struct log_line *line)
+static void count_error(struct logs *logs, const struct log_line *line)
 {
-	if (!log_line_is_trouble(line))
-		return;
-	if (logs->folded.text && log_line_repeats(line, &logs->folded)) {
-		logs->repeats++;
+	_cleanup_free_ char *words = log_line_words(line->text), *pattern = words ? log_words_pattern(words) : NULL;
+
+	for (size_t i = 0; pattern && i < logs->error_count; i++) {
+		struct repeated *error = &logs->errors[i];
+
+		if (!str_equal(error->pattern, pattern))
+			continue;
+		strv_add_once(&error->pods, logs->sources[line->server].pod);
+		strv_sort(&error->pods);
+		error->count++;
+		error->last_s = line->second;
 		return;
 	}
-	notify_repeats(logs);
-	print_line(logs, line);
-	notify_cause(logs, line);
-	free(logs->folded.text);
-	logs->folded = log_line_copy(line);
+	if (pattern)
+		*ARRAY_PUSH(logs->errors, logs->error_count) =
+		    (struct repeated){ .pattern = TAKE(pattern), .first = log_line_copy(line) };
+}
+
+/* From this one on; with only_repeated, those that came again after they were shown. */
+static void show_errors(struct logs *logs, size_t first, bool only_repeated)
+{
+	for (size_t i = first; i < logs->error_count; i++) {
+		if (only_repeated && logs->errors[i].count == 0)
+			continue;
+		print_line(logs, &logs->errors[i].first);
+		notify_repeats(logs, &logs->errors[i]);
+		notify_cause(logs, &logs->errors[i].first);
+	}
 }
 
 static void show(struct logs *logs, const struct log_lines *lines)
 {
 	const bool skips = is_skipping(logs);
+	const size_t shown = logs->error_count;
 
 	for (size_t i = 0; i < lines->count; i++) {
 		struct log_line *last = &logs->sources[lines->items[i].server].last;
 
 		if (!skips && logs->options->errors)
-			show_folded(logs, &lines->items[i]);
+			count_error(logs, &lines->items[i]);
 		else if (!skips)
 			print_line(logs, &lines->items[i]);
 		free(last->text);
 		*last = log_line_copy(&lines->items[i]);
 	}
+	show_errors(logs, shown, false);
 	fflush(logs->context->output);
 }
 
@@ -276,7 +336,12 @@ static void release(struct logs *logs)
 	}
 	strv_release(&logs->causes);
 	free(logs->sources);
-	free(logs->folded.text);
+	for (size_t i = 0; i < logs->error_count; i++) {
+		free(logs->errors[i].pattern);
+		free(logs->errors[i].first.text);
+		strv_release(&logs->errors[i].pods);
+	}
+	free(logs->errors);
 }
 
 static int run_logs(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -287,8 +352,7 @@ static int run_logs(const struct cmd_context *context, int *ret_exit_code, struc
 	if (logs.options->follow && logs.options->previous)
 		return err_set(err, ERR_USAGE, "--follow and --previous exclude each other");
 	status = run(&logs, err);
-	if (logs.source_count > 0)
-		notify_repeats(&logs);
+	show_errors(&logs, 0, true);
 	/* Ctrl-C is how --follow ends: nothing has failed. */
 	if (logs.options->follow && err->kind == ERR_INTERRUPTED) {
 		*ret_exit_code = err_exit_code(err);
@@ -303,6 +367,9 @@ const struct command cmd_logs = {
 	.name = "logs",
 	.group = "Consul",
 	.summary = "Print the logs of all servers in one stream",
+	.operands = "[POD...]",
+	.operands_max = OBSERVE_SERVERS_MAX,
+	.operand = COMPLETE_SERVER,
 	.also = "log tail monitor stern",
 	.options = logs_option_table,
 	.options_size = sizeof(struct logs_options),

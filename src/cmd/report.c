@@ -3,6 +3,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
+#include "cmd/common/examine.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/screen/health.h"
 #include "consul/health/output_json.h"
@@ -62,20 +63,24 @@ static void redact_in_findings(struct redactor *redactor, struct findings *findi
 		for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 			if (*texts[i])
 				replace_string(texts[i], redact_in_text(redactor, *texts[i]));
+		for (size_t i = 0; i < finding->evidence_count; i++)
+			replace_string(&finding->evidence[i].text, redact_in_text(redactor, finding->evidence[i].text));
 	}
 }
 
-static void add_health(struct report_run *run)
+static int add_health(struct report_run *run, struct err *err)
 {
 	const struct health_screen_options options = { .wide = true, .program = run->context->program->name };
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
-	assess(&run->state, &assessment);
+	if (examine(run->cluster, &run->state, &assessment, err) < 0)
+		return -1;
 	redact_in_findings(&run->archive.redactor, &assessment.findings);
 	health_screen(&run->state, &assessment, &options, &(struct term){ .utf8 = true }, &text);
 	report_add(&run->archive, NULL, "health.txt", json_string(buf_text(&text)));
 	report_add(&run->archive, NULL, "health.json", health_json(&run->state, &assessment));
+	return 0;
 }
 
 /* Fails if there is no cluster to report on. */
@@ -126,9 +131,7 @@ static int collect(struct report_run *run, struct err *err)
 	show_step(run, "Reading the servers' answers and logs\n");
 	if (report_collect_servers(&run->archive, run->cluster, &run->state, run->options->tail, err) < 0)
 		return -1;
-	if (run->is_observed)
-		add_health(run);
-	return 0;
+	return run->is_observed ? add_health(run, err) : 0;
 }
 
 /* --------------------------------------------------------------------------------------------- writing */

@@ -27,7 +27,9 @@
 static const struct cluster_server well[] = { { WELL }, { WELL }, { WELL }, { WELL }, { WELL } };
 static const struct cluster_server crashing[] = {
 	{ WELL },
-	{ WELL, .agent = AGENT_DOWN, .member = 'f', .waiting = "CrashLoopBackOff", .restarts = 1, .restarted_s = 8 },
+	{ WELL, .agent = AGENT_DOWN, .member = 'f', .waiting = "CrashLoopBackOff", .restarts = 1, .restarted_s = 8,
+	  .says = "[ERROR] agent: Error starting agent: error=\"Failed to start Raft: open /consul/data/raft/raft.db: "
+	          "permission denied\"" },
 	{ WELL },
 };
 static const struct cluster_server scaled[] = {

@@ -125,9 +125,7 @@ struct drained_case {
 
 static const struct drained_case drained_cases[] = {
 	{ ALL_NODES, NODES(CORDONED), { "its volume is on node b, which is cordoned", "kubectl uncordon b" } },
-	{ ALL_NODES,
-	  NODES(FREE),
-	  { "its volume is on a node, or in a zone, that accepts no pods", "kubectl get nodes" } },
+	{ ALL_NODES, NODES(FREE), { "its volume is on node b, which does not accept the pod", "explain pod-unsch" } },
 	{ ALL_NODES,
 	  NODES(""),
 	  { "its volume is on a node that is no longer in the cluster", "kubectl consul replace consul-2 -n consul" } },

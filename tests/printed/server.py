@@ -19,7 +19,7 @@ RESOURCES = {
         ("pods", "Pod", True), ("services", "Service", True), ("secrets", "Secret", True), ("events", "Event", True),
         ("configmaps", "ConfigMap", True), ("serviceaccounts", "ServiceAccount", True), ("endpoints", "Endpoints", True),
         ("persistentvolumeclaims", "PersistentVolumeClaim", True), ("persistentvolumes", "PersistentVolume", False),
-        ("resourcequotas", "ResourceQuota", True),
+        ("resourcequotas", "ResourceQuota", True), ("limitranges", "LimitRange", True),
         ("namespaces", "Namespace", False), ("nodes", "Node", False),
     ],
     "apps/v1": [
@@ -30,6 +30,7 @@ RESOURCES = {
     "policy/v1": [("poddisruptionbudgets", "PodDisruptionBudget", True)],
     "rbac.authorization.k8s.io/v1": [("roles", "Role", True), ("rolebindings", "RoleBinding", True)],
     "coordination.k8s.io/v1": [("leases", "Lease", True)],
+    "networking.k8s.io/v1": [("networkpolicies", "NetworkPolicy", True)],
     "storage.k8s.io/v1": [("storageclasses", "StorageClass", False)],
     "authorization.k8s.io/v1": [("selfsubjectaccessreviews", "SelfSubjectAccessReview", False)],
 }

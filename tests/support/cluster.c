@@ -31,6 +31,7 @@ static const struct {
 	{ "/api/v1", "pods", cluster_list_pods },
 	{ "/api/v1", "pods/*", cluster_get_pod },
 	{ "/api/v1", "persistentvolumeclaims", cluster_list_claims },
+	{ "/api/v1", "services", cluster_list_services },
 	{ "/apis/policy/v1", "poddisruptionbudgets", cluster_list_budgets },
 	{ "/apis/policy/v1beta1", "poddisruptionbudgets", cluster_list_budgets },
 };

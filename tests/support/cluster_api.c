@@ -267,6 +267,16 @@ void cluster_list_claims(void *context, const struct apiserver_request *request,
 	answer_list(request, list, answer);
 }
 
+/* The one that the StatefulSet names, without a selector. */
+void cluster_list_services(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	struct cluster *cluster = context;
+	cJSON *list = cluster_list("v1", "ServiceList");
+
+	add_item(list, json_object("metadata", json_object("name", json_string(cluster->state.set), NULL), NULL));
+	answer_list(request, list, answer);
+}
+
 void cluster_list_budgets(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
 	struct cluster *cluster = context;

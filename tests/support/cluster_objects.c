@@ -95,8 +95,8 @@ static cJSON *container_status(const struct cluster_state *state, size_t index)
 
 	if (server->restarts)
 		json_set(last, "terminated",
-		         json_object("exitCode", json_int(137), "reason", json_string("Error"), "finishedAt",
-		                     ago(restarted_s + 1), NULL));
+		         json_object("exitCode", json_int(server->says ? 1 : 137), "reason", json_string("Error"),
+		                     "finishedAt", ago(restarted_s + 1), NULL));
 	return json_object("name", json_string(state->container), "ready",
 	                   json_bool(cluster_runs(state, index) && !server->not_ready), "started",
 	                   json_bool(!server->waiting), "restartCount", json_int(server->restarts), "image",

@@ -34,7 +34,7 @@ struct shared {
 	size_t length;
 };
 
-#define CLUSTER_ROUTES 13
+#define CLUSTER_ROUTES 14
 #define CLUSTER_HASH   "7d9c6b5f4" /* of a Deployment's pod template */
 
 struct cluster {
@@ -60,6 +60,7 @@ void cluster_get_log(void *context, const struct apiserver_request *request, str
 void cluster_get_pod(void *context, const struct apiserver_request *request, struct http_answer *answer);
 void cluster_list_pods(void *context, const struct apiserver_request *request, struct http_answer *answer);
 void cluster_list_claims(void *context, const struct apiserver_request *request, struct http_answer *answer);
+void cluster_list_services(void *context, const struct apiserver_request *request, struct http_answer *answer);
 void cluster_list_budgets(void *context, const struct apiserver_request *request, struct http_answer *answer);
 
 void cluster_get_secret(void *context, const struct apiserver_request *request, struct http_answer *answer);

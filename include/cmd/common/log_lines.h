@@ -34,15 +34,6 @@ void log_lines_add(struct log_lines *lines, const char *text, size_t server, con
 /* By time; lines of the same time stay in the order in which they were added. */
 void log_lines_sort(struct log_lines *lines);
 
-/* Whether Consul calls the line a warning or an error: "[WARN]", "[ERROR]"; a panic, too. */
-bool log_line_is_trouble(const struct log_line *line);
-
-/*
- * Whether two lines of the same server say the same, but for what is a number in them (Consul begins each line with its
- * own time).
- */
-bool log_line_repeats(const struct log_line *line, const struct log_line *earlier);
-
 /* A copy, owned by the caller. */
 struct log_line log_line_copy(const struct log_line *line);
 

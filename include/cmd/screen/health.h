@@ -14,6 +14,7 @@
 struct health_screen_options {
 	bool wide;           /* more columns, notes, and every finding in full */
 	bool no_headers;
+	bool only_faults;    /* no notes and standing warnings: for the end of another command */
 	const char *program; /* "kubectl consul" */
 };
 
@@ -24,12 +25,17 @@ void health_screen_verdict(const struct cluster_state *state, const struct asses
 			   struct buf *out);
 
 /*
- * The findings, and how to read more about them; nothing if there are none. Unless wide, findings of severity info are only
- * counted, and findings of the same kind with the same cause are one. A command that is wider than the terminal goes on after a
- * backslash, so that it can be pasted.
+ * The findings, and how to read more about them; nothing if there are none. Consequences stand under their cause. Unless wide,
+ * findings of severity info are only counted, and so are standing warnings if the cluster is not HEALTHY; findings of the same
+ * kind with the same cause are one. A command that is wider than the terminal goes on after a backslash, so that it can be
+ * pasted.
  */
 void health_screen_findings(const struct assessment *assessment, const struct health_screen_options *options,
 			    const struct term *term, struct buf *out);
+
+/* The same with only so many warnings in full, and the others by their titles. */
+void health_screen_some_findings(const struct assessment *assessment, size_t warnings_in_full,
+				 const struct health_screen_options *options, const struct term *term, struct buf *out);
 
 /*
  * Verdict, table, encryption and findings. On a terminal with few rows, warnings that do not fit are only counted, with their

@@ -25,6 +25,8 @@ struct query_target {
 	const struct kube_container *container;
 	const struct agent_settings *agent;
 	uint16_t plain_port; /* of an agent with HTTPS, on its loopback address, which agent does not show; 0: none */
+	bool wants_mesh;     /* view.mesh of a leader that has the service mesh */
+	bool expects_mesh;   /* that is certain enough to ask before the server has said so */
 	/* out: each plane is known or has an err */
 	struct agent_view *view;
 	/* internal */

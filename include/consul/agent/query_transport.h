@@ -35,6 +35,10 @@ extern const struct query_question query_questions[QUERY_QUESTIONS];
 extern const struct query_question query_autopilot;
 bool query_has_autopilot(const struct agent_view *view);
 
+/* The same for a leader with the service mesh. Without the mesh the question makes Consul log an error. */
+extern const struct query_question query_mesh;
+bool query_has_mesh(const struct agent_view *view);
+
 struct err *query_question_err(const struct query_question *question, struct agent_view *view);
 bool query_question_is_known(const struct query_question *question, const struct agent_view *view);
 

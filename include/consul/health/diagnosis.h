@@ -15,7 +15,7 @@
  *     leader, or do not vote, but not why servers do not run.
  *  4. What only follows from the number of live voters (no redundancy, an even number) is reported when no finding of
  *     severity degraded or worse explains it.
- *  5. Every other problem is always reported.
+ *  5. Every other problem is always reported. consul/health/evidence.h then puts consequences under their causes.
  */
 #ifndef CONSUL_DIAGNOSIS_H
 #define CONSUL_DIAGNOSIS_H
@@ -72,6 +72,12 @@ struct diagnosis {
 	for (struct server_info *info_ = (diagnosis_)->infos; \
 	     info_ < (diagnosis_)->infos + (diagnosis_)->state->server_count; info_++)
 
+/* In the order in which they were added. The loop must add none. */
+#define FOR_EACH_FINDING(finding_, diagnosis_) \
+	for (struct finding *finding_ = (diagnosis_)->assessment->findings.items; \
+	     (finding_) && (finding_) < (diagnosis_)->assessment->findings.items + (diagnosis_)->assessment->findings.count; \
+	     (finding_)++)
+
 /* ------------------------------------------------------------------------------------------ checks */
 
 /*
@@ -91,6 +97,8 @@ extern const struct diagnosis_check commit_checks[];
 extern const struct diagnosis_check certificate_checks[];
 extern const struct diagnosis_check agent_api_checks[];
 extern const struct diagnosis_check join_checks[];
+extern const struct diagnosis_check network_checks[];
+extern const struct diagnosis_check client_checks[];
 extern const struct diagnosis_check member_checks[];
 extern const struct diagnosis_check leader_checks[];
 extern const struct diagnosis_check raft_checks[];
@@ -120,9 +128,26 @@ void diagnosis_infer_from_status(struct diagnosis *diagnosis);
  */
 struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct server_info *info, const char *format,
 			      ...) __attribute__((format(printf, 4, 5)));
+
+/* A cause is something that was seen, or follows from it for certain. All else is a guess. */
 void finding_set_cause(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* With the marks of kube/config/printed_command.h. */
+void finding_guess(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* A guess that blames the network between the servers: it goes if their connections succeed. */
+void finding_guess_network(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void finding_drop_guess(struct finding *finding);
+
+void finding_add_evidence(struct finding *finding, enum evidence_source source, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+/* Makes the last evidence the cause. False: the finding has one that was seen. */
+bool finding_take_as_cause(struct finding *finding);
+
+/* With the marks of kube/config/printed_command.h. A lookup is not known to cure: better advice replaces it. */
 void finding_set_command(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void finding_set_lookup(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+bool finding_has_cure(const struct finding *finding);
+
+/* "40s" since then. New string. */
+char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at) __attribute__((warn_unused_result));
 
 /* True when there is a finding of at least this severity. */
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity);
@@ -145,7 +170,7 @@ const char *group_names(struct group *group);
 struct server_info *group_single(const struct group *group);
 
 /* Marks the rows; explain: the finding explains why these servers do not work. */
-void group_mark(const struct group *group, const struct finding *finding, bool explain);
+void group_mark(const struct group *group, struct finding *finding, bool explain);
 void group_release(struct group *group);
 
 #define _cleanup_group_ __attribute__((cleanup(group_release)))

@@ -7,8 +7,10 @@
 #ifndef CONSUL_FINDING_H
 #define CONSUL_FINDING_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
+#include "consul/model/diagnostics.h"
 #include "kube/config/printed_command.h"
 
 enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_DEGRADED, SEVERITY_CRITICAL };
@@ -41,20 +43,50 @@ extern const struct glossary_word glossary[]; /* ended by a row whose name is NU
 /* By name or other form, any case; NULL when there is none. */
 const struct glossary_word *glossary_find(const char *name);
 
+enum evidence_source { EVIDENCE_LOG, EVIDENCE_EVENT, EVIDENCE_CHANGE, EVIDENCE_TEST, EVIDENCE_STATE };
+
+const char *evidence_source_name(enum evidence_source source); /* "log", "event", "change", "test", "state" */
+
+/* Something that was seen, in one line. */
+struct evidence {
+	enum evidence_source source;
+	char *text;
+};
+
+enum cause_basis {
+	CAUSE_SEEN,          /* it rests on an observation */
+	CAUSE_GUESS,
+	CAUSE_GUESS_NETWORK, /* a guess that connections which succeed would contradict */
+};
+
 /* One finding in one cluster. Owns its strings. */
 struct finding {
 	const struct finding_kind *kind;
-	char *server;  /* the pod; NULL: the whole cluster */
-	char *message; /* what is wrong, one line */
-	char *cause;   /* the likely cause, one line; NULL: see the explanation */
-	char *command; /* what to type next; NULL: nothing */
-	struct command_target target; /* that command leads there; borrowed from the state */
+	char *server;        /* the pod; NULL: several, or the whole cluster */
+	struct strv servers; /* all that it is about; none: the whole cluster */
+	char *message;       /* what is wrong, one line */
+	char *cause;         /* one line; NULL: see the evidence and the explanation */
+	enum cause_basis basis;
+	struct evidence *evidence; /* beyond what the message says */
+	size_t evidence_count;
+	char *command;   /* what to type next; NULL: nothing */
+	bool is_lookup;  /* that command is not known to cure anything */
+	struct command_target target;  /* that command leads there; borrowed from the state */
+	enum log_error_kind log_error; /* the lines that it reports */
+	size_t id;       /* from 1 */
+	size_t cause_id; /* of the finding that it follows from; 0: none */
 };
 
 struct findings {
 	struct finding *items; /* worst first, then by code, then by server */
 	size_t count;
 };
+
+/* The finding that this one follows from, over all steps; or itself. */
+const struct finding *findings_root(const struct findings *findings, const struct finding *finding);
+
+/* A warning about how the cluster is set up, which was as true before an outage. */
+bool finding_is_standing(const struct finding *finding);
 
 void findings_release(struct findings *findings);
 

@@ -46,6 +46,7 @@
  * peers[]           the peer set that counts: .name .id .address .voter .leader .protocol .pod
  * peersFrom         name of the server with that set
  * findings[]        worst first: .code .name .severity .title .message; .server (absent: the whole cluster), .cause,
+ *                   .causeIsGuess, .evidence[] (.source .text), .consequenceOf (the index of the finding that it follows from),
  *                   .command
  */
 #ifndef CONSUL_HEALTH_OUTPUT_JSON_H

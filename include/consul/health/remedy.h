@@ -9,7 +9,7 @@
 
 #include "consul/health/diagnosis.h"
 
-/* The log of the server's container (of its previous run), or the description of its pod. */
+/* The log of the server's container (of its previous run); `explain` if it was read, and so is quoted. */
 void remedy_logs(const struct server_info *info, bool previous, struct finding *finding);
 void remedy_describe_pod(const struct server_info *info, struct finding *finding);
 
@@ -34,9 +34,6 @@ void remedy_find_address(const char *address, struct finding *finding);
 /* `kubectl consul health OPTION` for this cluster. */
 void remedy_health(const char *option, struct finding *finding);
 
-/* The warnings and errors in the servers' recent logs. */
-void remedy_errors(struct finding *finding);
-
 /* Doubles the claims of these servers; `explain` if one has no claim. */
 void remedy_volumes(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
@@ -45,6 +42,22 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
 
 /* Doubles the memory limit of the server's StatefulSet, and replaces the pods that are killed at every start. */
 void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
+
+/* Gives the servers twice the CPU limit, and a whole CPU at least. */
+void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
+
+/* Goes back to investigation.template_change.from; group: the servers that the newest template has broken. */
+void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
+
+/* Deletes the pods of these broken servers, so that they get the newest template; nothing if that may lose data. */
+void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
+
+/* `kubectl edit` for "configmap/NAME", and for the servers' workload. field: what to set there, for an owner. */
+void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, struct finding *finding);
+void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding);
+
+/* For an object that deploy makes, if it has made the cluster; else `explain`. */
+void remedy_own_object(const struct diagnosis *diagnosis, struct finding *finding);
 
 /* Raises http_max_conns_per_client above limit; 0: that is not known. */
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding);

@@ -42,6 +42,7 @@ struct agent_settings {
 	const struct kube_container *container; /* in which the agent runs; NULL: not known */
 	bool is_agent;       /* that container starts a Consul agent of any kind */
 	bool in_memory;      /* it runs with -dev, and keeps its data in memory */
+	bool has_mesh;       /* its configuration turns the service mesh on */
 
 	int64_t http_port;   /* 0: none, or not known */
 	int64_t https_port;  /* 0: none, or not known */

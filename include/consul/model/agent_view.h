@@ -45,6 +45,16 @@ enum raft_role { RAFT_UNKNOWN, RAFT_LEADER, RAFT_FOLLOWER, RAFT_CANDIDATE, RAFT_
 /* RPC, HTTPS and gRPC, in this order: each may have its own certificates. */
 enum { TLS_PORTS = 3 };
 
+/* Where the agent listens, and whom it joins. Addresses are "10.244.0.7:8300". Empty: not known. */
+struct agent_network {
+	char *rpc_address; /* as it advertises them */
+	char *gossip_address;
+	struct strv listens;    /* the TCP addresses of HTTP, HTTPS, gRPC and DNS */
+	char *dns_address;      /* one of them that a tunnel reaches; NULL: none */
+	char *dns_domain;       /* "consul." */
+	struct strv retry_join;
+};
+
 /* The agent on itself: /v1/agent/self, or `consul info`. */
 struct self {
 	char *name;            /* node name; NULL: not known (`consul info`) */
@@ -77,6 +87,7 @@ struct self {
 	char *primary_datacenter;    /* NULL: not known */
 	int64_t datacenters;         /* that it knows, also lost ones */
 	int64_t wan_failed;          /* failed servers of all of them */
+	struct agent_network network;
 };
 
 #define SELF_INIT                                                                                                      \
@@ -97,6 +108,13 @@ struct autopilot_view {
 	struct autopilot_server *servers;
 	size_t server_count;
 	struct err err; /* why not known, if it was asked */
+};
+
+/* The leader's answer on the authorities of the service mesh; only through a tunnel, and if it is wanted. */
+struct mesh_view {
+	bool known;
+	char *roots; /* JSON */
+	struct err err;
 };
 
 /* What every agent tells without a token: /v1/status/leader and /v1/status/peers. */
@@ -136,6 +154,7 @@ struct agent_view {
 	struct err self_err;
 
 	struct autopilot_view autopilot; /* of the leader; else not known */
+	struct mesh_view mesh;
 	struct status_view status;       /* is no plane: agent_view_answered ignores it */
 
 	struct certificate certificate; /* that its HTTPS port presented, if it has one */

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "consul/model/certificate.h"
+#include "consul/model/investigation.h"
 #include "util/err.h"
 #include "util/str.h"
 
@@ -34,11 +35,37 @@ struct log_error_count {
 	int64_t first_at;
 	int64_t last_at;
 	char *words;       /* of the last one, fit to be shown */
-	const char *cause; /* of that line; static */
+	const struct log_pattern *sign; /* of that line */
+};
+
+enum log_meaning {
+	LOG_FAULT,       /* also every line that is not known */
+	LOG_CONSEQUENCE, /* of a missing leader or server, which has its own cause */
+	LOG_OF_CLIENT,   /* a request, a health check or a stranger's connection fails */
+	LOG_ROUTINE,
+};
+
+struct log_times {
+	int64_t count;
+	int64_t first_at;
+	int64_t last_at;
+	int64_t longest_gap_s;
+};
+
+/* The warnings or errors with one pattern: see consul/model/log_groups.h. */
+struct log_group {
+	char *pattern;
+	char *words; /* of the last one, fit to be shown */
+	enum log_meaning meaning;
+	const struct log_pattern *sign; /* of a fault; NULL: it is not known */
+	struct log_times all;
+	struct log_times settled; /* those after the last start of a server */
 };
 
 struct recent_log {
 	struct log_error_count of[LOG_ERROR_KINDS];
+	struct log_group *groups;
+	size_t group_count;
 	bool known;
 	struct err err;
 };
@@ -48,11 +75,20 @@ struct usage {
 	uint64_t size; /* 0: not known, or there is no limit */
 };
 
+/* The scheduler's periods in which a container wanted to run, and those in which it reached its CPU limit. */
+struct throttling {
+	uint64_t periods; /* 0: not measured */
+	uint64_t throttled;
+};
+
 struct server_diagnostics {
 	struct recent_log log;
 	struct usage volume; /* the file system of the data directory; only with OBSERVE_DEEP */
 	struct usage memory; /* of the container, without the cache of files; the same */
+	struct throttling cpu; /* of the last seconds; the same */
 	struct err usage_err;
+	char *last_words;      /* the end of the log of a container that has ended; NULL: none, or not investigated */
+	char *ended_container; /* whose they are */
 	bool cert_untrusted; /* it still uses a certificate for RPC that the present file of authorities does not accept */
 };
 
@@ -81,6 +117,7 @@ struct certificates {
 	size_t count;
 	struct err err;      /* why files are missing */
 	struct err mesh_err;
+	bool mesh_lacks_root; /* the mesh is on, and has no active authority */
 };
 
 struct federation {
@@ -94,10 +131,41 @@ struct federation {
 	struct err replication_err;
 };
 
+struct service_port {
+	int64_t port;
+	int64_t target;    /* in the pod; 0: it goes by name */
+	char *target_name;
+};
+
+/* A Service that leads to the servers, or seems to be meant to. */
+struct service_view {
+	char *name;
+	char *selector; /* "app=consul" */
+	bool is_headless;
+	bool selects_servers;
+	struct service_port *ports; /* TCP */
+	size_t port_count;
+};
+
+/* Whether clients are served. */
+struct client_access {
+	struct service_view *services;
+	size_t service_count;
+	bool lacks_governing; /* the Service that the StatefulSet names does not exist */
+	struct err services_err;
+
+	char *dns_name;     /* that a server was asked for; only with OBSERVE_DEEP. NULL: there is no answer */
+	char *dns_server;
+	int dns_code;       /* RCODE: 0 is success */
+	struct err dns_err;
+};
+
 struct diagnostics {
 	struct stall stall;
 	struct certificates certs;
 	struct federation federation;
+	struct client_access clients;
+	struct investigation investigation;
 	bool is_deep; /* it was read with OBSERVE_DEEP */
 };
 

@@ -31,6 +31,13 @@ char *parse_split_address(const char *address, int64_t *ret_port);
 /* True when address ("HOST:PORT" or "HOST") has this host; false when either is NULL or empty. */
 bool parse_address_is(const char *address, const char *host);
 
+/* The host of such an address is 127.0.0.0/8 or ::1; or it stands for all addresses. */
+bool parse_address_is_loopback(const char *address);
+bool parse_address_is_any(const char *address);
+
+/* An IPv4 or IPv6 address, without brackets and port. */
+bool parse_is_ip(const char *host);
+
 /*
  * "1.8.7" of "1.8.7", "v1.8.7" and "1.8.7:48d287ef" (the build tag), "1.18.0+ent" of "1.18.0+ent:48d287ef"; NULL when
  * empty. New string.

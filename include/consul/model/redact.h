@@ -40,7 +40,10 @@ void redact_in_answer(struct redactor *redactor, cJSON *answer);
 /* Step two. The result is a new string of at most three times the length. An unknown UUID becomes "<id-N>". */
 char *redact_in_text(struct redactor *redactor, const char *text) __attribute__((warn_unused_result));
 
-/* The same for all keys and strings. */
+/* Another's text as it may be quoted: step two, on one line, without control characters, and cut. A new string. */
+char *redact_quote(const char *text) __attribute__((warn_unused_result));
+
+/* redact_in_text for all keys and strings. */
 void redact_in_strings(struct redactor *redactor, cJSON *json);
 
 #endif

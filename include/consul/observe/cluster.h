@@ -68,8 +68,11 @@ int cluster_sleep(const struct consul_cluster *cluster, int64_t milliseconds, st
 int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t timeout_ms, struct cluster_state *ret_state,
 		    struct err *err) __attribute__((warn_unused_result));
 
-/* Adds OBSERVE_DEEP to a state with OBSERVE_DIAGNOSTICS, unless it has that already. Fails only when interrupted. */
-int cluster_observe_usage(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+/*
+ * For a state with OBSERVE_DIAGNOSTICS in which something is wrong: adds consul/observe/investigation.h, and the room in the
+ * containers. Starts processes there. Fails only when interrupted.
+ */
+int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* One of several clusters. */

@@ -45,11 +45,7 @@ int diagnostics_watch_commits(struct kube_client *client, const struct access *a
 int diagnostics_ask_federation(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* The authority of the service mesh, if that is on. */
-int diagnostics_ask_mesh(struct kube_client *client, const struct access *access, struct cluster_state *state,
-			 int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
-
-/* By one exec in each container: its room, and the certificates that Kubernetes did not give. Needs a shell. */
+/* By one exec in each container: its room, its CPU limit, and the certificates that Kubernetes did not give. Needs a shell. */
 int diagnostics_read_usage(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
@@ -62,6 +58,9 @@ bool diagnostics_may_stall(const struct cluster_state *state);
 void diagnostics_take_wan(const struct self *self, const char *text, size_t length, struct federation *federation);
 void diagnostics_take_replication(const char *text, size_t length, struct federation *federation);
 void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struct certificates *certs);
+
+/* diagnostics_take_mesh of the leader's view.mesh, if the service mesh is on. */
+void diagnostics_take_leaders_mesh(struct cluster_state *state);
 
 /* What the script of diagnostics_read_usage prints before the certificates. */
 void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnostics);

@@ -72,6 +72,7 @@ struct kube_container {
 	char *name;
 	char *image;
 	char *memory_limit; /* "1Gi"; NULL: none */
+	char *cpu_limit;    /* "100m"; NULL: none */
 	struct strv command;
 	struct strv args;
 	struct kube_env *env;
@@ -295,6 +296,9 @@ int64_t kube_ordinal(const char *set_name, const char *pod_name);
  * NULL: none.
  */
 const struct kube_container *kube_pod_blocker(const struct kube_pod *pod);
+
+/* Whether one of its init containers goes on running. */
+bool kube_pod_has_sidecar(const struct kube_pod *pod);
 
 /* The item with this metadata.name; NULL: there is none. */
 const cJSON *kube_find_named(const cJSON *items, const char *name);

@@ -8,6 +8,7 @@
 #include "cmd/common/owner_notes.h"
 #include "cmd/common/snapshot_first.h"
 #include "cmd/screen/change.h"
+#include "cmd/common/examine.h"
 #include "cmd/screen/health.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/assess.h"
@@ -285,7 +286,7 @@ static void notify_left(const struct change_run *run, const struct reconcile_res
 	cmd_end_line(context, err);
 	change_screen_left(result ? result : &nothing, run->change->continues, &context->messages_term, &out);
 	fputs(buf_text(&out), context->messages);
-	if (result && result->seen)
+	if (result && result->seen && !examine_after_failure(context, run->cluster, err))
 		print_verdict(context, &result->last, context->messages, &context->messages_term, false);
 }
 

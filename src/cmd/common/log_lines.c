@@ -91,38 +91,6 @@ void log_lines_sort(struct log_lines *lines)
 	sort(lines->items, scratch, lines->count);
 }
 
-/* -------------------------------------------------------------------------------------------- judging */
-
-bool log_line_is_trouble(const struct log_line *line)
-{
-	static const char *const words[] = { "[WARN]", "[ERROR]", "[ERR]", "panic: ", "==> Error" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (strstr(line->text, words[i]))
-			return true;
-	return false;
-}
-
-bool log_line_repeats(const struct log_line *line, const struct log_line *earlier)
-{
-	const char *a = line->text, *b = earlier->text;
-
-	if (line->server != earlier->server)
-		return false;
-	for (;;) {
-		while (is_digit(*a))
-			a++;
-		while (is_digit(*b))
-			b++;
-		if (*a != *b)
-			return false;
-		if (!*a)
-			return true;
-		a++;
-		b++;
-	}
-}
-
 struct log_line log_line_copy(const struct log_line *line)
 {
 	struct log_line copy = *line;

@@ -91,8 +91,9 @@ void deploy_print_addresses(const struct deploy_run *run, const struct deploy_pl
 	name = plan->sets.items[0];
 	ui = printed_command(cluster_target(deploy_cluster(run, name)), "ui");
 	clients = printed_command(cluster_target(deploy_cluster(run, name)), "deploy --print-client agent");
-	fprintf(context->output, "\n%-8s %s://%s-client.%s.svc:%d  (DNS: port %d)\n", "address", tls ? "https" : "http",
-	        name, namespace_name, tls ? PORT_HTTPS : PORT_HTTP, PORT_DNS);
+	fprintf(context->output, "\n%-8s %s://%s-client.%s.svc:%d  (DNS: port %d%s)\n", "address",
+	        tls ? "https" : "http", name, namespace_name, tls ? PORT_HTTPS : PORT_HTTP, PORT_DNS,
+	        plan->acls ? ", if ACLs allow" : "");
 	if (plan->tls != MANIFEST_TLS_OFF)
 		fprintf(context->output, "%-8s secret/%s-tls, key %s\n", "CA", name, MANIFEST_KEY_AUTHORITY);
 	if (plan->acls)

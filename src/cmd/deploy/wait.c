@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "cmd/common/examine.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/deploy/wait.h"
 #include "cmd/screen/health.h"
@@ -446,6 +447,8 @@ int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluste
 	if (status < 0 && err->kind == ERR_INTERRUPTED)
 		hint_to_go_on(&wait, err);
 	live_end(&wait.live, cluster);
+	if (status < 0)
+		(void)examine_after_failure(context, cluster, err);
 	poller_release(&wait.poller);
 	free(wait.acl_failure);
 	free(wait.by_hand);

@@ -18,13 +18,6 @@ enum term_style health_screen_style(enum verdict verdict)
 	return verdict == VERDICT_DEGRADED ? TERM_YELLOW : TERM_RED;
 }
 
-static enum term_style severity_style(enum severity severity)
-{
-	static const enum term_style styles[] = { TERM_DIM, TERM_YELLOW, TERM_YELLOW, TERM_RED };
-
-	return styles[severity];
-}
-
 /* Between words, if it does not fit. */
 static void add_line(struct buf *out, const struct term *term, const char *line)
 {
@@ -157,146 +150,7 @@ static void add_server_table(const struct cluster_state *state, const struct ass
 		table_render(table, term, !options->no_headers, out);
 }
 
-/* ---------------------------------------------------------------------------------------- findings */
-
-/* The column of the text after "cause" and "next". */
-#define LABEL_WIDTH 11
-static const char label_indent[LABEL_WIDTH + 1] = "           ";
-
-static void add_labelled(struct buf *out, const struct term *term, const char *label, const char *text)
-{
-	_cleanup_free_ char *fit = term_visible(term, text), *line = xasprintf("%s%s", label_indent, fit);
-	size_t start = out->len;
-
-	term_add_wrapped(out, line, term_prose_width(term), label_indent);
-	memcpy(out->data + start + 4, label, strlen(label));
-	buf_addc(out, '\n');
-}
-
-/* The next word of a shell, with the spaces before it. A quoted part belongs to its word. */
-static size_t word_length(const char *text)
-{
-	size_t length = strspn(text, " ");
-	bool is_quoted = false;
-
-	for (; text[length] && (is_quoted || text[length] != ' '); length++) {
-		if (text[length] == '\'')
-			is_quoted = !is_quoted;
-		else if (text[length] == '\\' && !is_quoted && text[length + 1])
-			length++;
-	}
-	return length;
-}
-
-static void add_command(struct buf *out, const struct term *term, const char *text)
-{
-	_cleanup_free_ char *command = term_visible(term, text);
-	size_t room = term->width > LABEL_WIDTH + 20 ? term->width - LABEL_WIDTH - strlen(" \\") : SIZE_MAX, used = 0;
-
-	buf_addf(out, "    %-6s ", "next");
-	for (const char *word = command; *word; word += word_length(word)) {
-		size_t length = word_length(word), spaces = strspn(word, " ");
-
-		if (used > 0 && used + length > room) {
-			buf_addf(out, " \\\n%s", label_indent);
-			used = 0;
-		}
-		spaces = used > 0 ? 0 : spaces; /* not at the start of a line */
-		buf_addf(out, "%.*s", (int)(length - spaces), word + spaces);
-		used += length - spaces;
-	}
-	buf_addc(out, '\n');
-}
-
-/* also: other servers with the same finding. */
-static void add_finding(struct buf *out, const struct term *term, const struct finding *finding,
-                        const struct strv *also)
-{
-	_cleanup_free_ char *message = term_visible(term, finding->message), *names = list_names(also);
-	_cleanup_buf_ struct buf line = BUF_TEXT;
-
-	term_add_styled(&line, term, severity_style(finding->kind->severity), severity_name(finding->kind->severity));
-	buf_addf(&line, " %s  %s", finding->kind->code, message);
-	term_add_wrapped(out, buf_text(&line), term_prose_width(term), "    ");
-	buf_addc(out, '\n');
-	if (also->count > 0)
-		add_labelled(out, term, "also", names);
-	if (finding->cause)
-		add_labelled(out, term, "cause", finding->cause);
-	if (finding->command)
-		add_command(out, term, finding->command);
-}
-
-static bool is_repeated(const struct finding *finding, const struct finding *other)
-{
-	return finding->kind == other->kind && finding->server && other->server &&
-	       str_equal(finding->cause, other->cause);
-}
-
-/* "2 warnings: TITLE; TITLE (see -o wide)": each title once. */
-static void add_titles(struct buf *out, const struct term *term, const char *word, const struct finding *findings,
-                       size_t count)
-{
-	_cleanup_strv_ struct strv titles = STRV_INIT;
-	_cleanup_free_ char *list = NULL, *line = NULL, *fit = NULL;
-
-	if (count == 0)
-		return;
-	for (size_t i = 0; i < count; i++)
-		if (!strv_contains(&titles, findings[i].kind->title))
-			strv_add(&titles, findings[i].kind->title);
-	list = strv_join(&titles, "; ", "; ");
-	line = xasprintf("%zu %s%s: %s (see -o wide)", count, word, count == 1 ? "" : "s", list);
-	fit = term_visible(term, line);
-	term_add_wrapped(out, fit, term_prose_width(term), "    ");
-	buf_addc(out, '\n');
-}
-
-/* How many are at least this severe: the worst come first. */
-static size_t count_severe(const struct findings *findings, enum severity severity)
-{
-	size_t count = findings->count;
-
-	while (count > 0 && findings->items[count - 1].kind->severity < severity)
-		count--;
-	return count;
-}
-
-/* The first ones in full, the others by their titles. */
-static void add_findings(const struct findings *findings, size_t in_full, const struct health_screen_options *options,
-                         const struct term *term, struct buf *out)
-{
-	const struct finding *items = findings->items;
-	size_t notes = options->wide ? findings->count : count_severe(findings, SEVERITY_WARNING), next;
-
-	if (findings->count > 0)
-		buf_addc(out, '\n');
-	for (size_t i = 0; i < in_full; i = next) {
-		_cleanup_strv_ struct strv also = STRV_INIT;
-
-		for (next = i + 1; !options->wide && next < in_full && is_repeated(&items[next], &items[i]); next++)
-			strv_add(&also, items[next].server);
-		add_finding(out, term, &items[i], &also);
-	}
-	if (in_full > 0) {
-		_cleanup_free_ char *more =
-		    xasprintf("More on a finding: %s explain %s", options->program, items[0].kind->code);
-
-		buf_addc(out, '\n');
-		add_line(out, term, more);
-	}
-	add_titles(out, term, in_full > 0 ? "more warning" : "warning", items + in_full, notes - in_full);
-	add_titles(out, term, "note", items + notes, findings->count - notes);
-}
-
-void health_screen_findings(const struct assessment *assessment, const struct health_screen_options *options,
-                            const struct term *term, struct buf *out)
-{
-	const struct findings *findings = &assessment->findings;
-
-	add_findings(findings, options->wide ? findings->count : count_severe(findings, SEVERITY_WARNING), options,
-	             term, out);
-}
+/* ------------------------------------------------------------------------------------ whole screen */
 
 static void add_encryption(const struct cluster_state *state, const struct term *term, struct buf *out)
 {
@@ -328,15 +182,15 @@ static bool fits(const struct term *term, const struct buf *text, const struct b
 static void add_fitting_findings(const struct assessment *assessment, const struct health_screen_options *options,
                                  const struct term *term, struct buf *text)
 {
-	const struct findings *findings = &assessment->findings;
-	size_t severe = count_severe(findings, SEVERITY_DEGRADED), in_full = count_severe(findings, SEVERITY_WARNING);
 	_cleanup_buf_ struct buf more = BUF_TEXT;
+	size_t warnings = 0;
 
-	add_findings(findings, in_full, options, term, &more);
-	while (in_full > severe && !fits(term, text, &more)) {
+	for (size_t i = 0; i < assessment->findings.count; i++)
+		warnings += assessment->findings.items[i].kind->severity == SEVERITY_WARNING;
+	do {
 		buf_clear(&more);
-		add_findings(findings, --in_full, options, term, &more);
-	}
+		health_screen_some_findings(assessment, warnings, options, term, &more);
+	} while (warnings-- > 0 && !fits(term, text, &more));
 	buf_adds(text, buf_text(&more));
 }
 

@@ -265,11 +265,42 @@ static void fill_files(const cJSON *config, struct self *self)
 	}
 }
 
+/* Of "tcp://10.244.0.7:8300"; NULL for other addresses. */
+static const char *tcp_address(const cJSON *item)
+{
+	static const char scheme[] = "tcp://";
+
+	return cJSON_IsString(item) && str_starts_with(item->valuestring, scheme) ? item->valuestring + strlen(scheme)
+	                                                                          : NULL;
+}
+
+static void fill_network(const cJSON *config, struct agent_network *network)
+{
+	static const char *const lists[] = { "HTTPAddrs", "HTTPSAddrs", "GRPCAddrs", "GRPCTLSAddrs", "DNSAddrs" };
+	const cJSON *joins = json_get(config, "RetryJoinLAN"), *dns = json_get(config, "DNSAddrs"), *item;
+
+	network->rpc_address = xstrdup_null(tcp_address(json_get(config, "RPCAdvertiseAddr")));
+	network->gossip_address = xstrdup_null(tcp_address(json_get(config, "SerfAdvertiseAddrLAN")));
+	network->dns_domain = parse_text_or_null(json_string_at(config, "DNSDomain"));
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		cJSON_ArrayForEach (item, json_get(config, lists[i]))
+			if (tcp_address(item))
+				strv_add(&network->listens, tcp_address(item));
+	cJSON_ArrayForEach (item, dns)
+		if (tcp_address(item) &&
+		    (parse_address_is_loopback(tcp_address(item)) || parse_address_is_any(tcp_address(item))))
+			replace_string(&network->dns_address, xstrdup(tcp_address(item)));
+	cJSON_ArrayForEach (item, joins)
+		if (cJSON_IsString(item))
+			strv_add(&network->retry_join, item->valuestring);
+}
+
 static void fill_diagnostics(const cJSON *json, struct self *self)
 {
 	const cJSON *config = json_get(json, "DebugConfig");
 
 	fill_files(config, self);
+	fill_network(config, &self->network);
 	self->has_mesh = json_bool_at(config, "ConnectEnabled", false);
 	self->connections_max = json_int_at(config, "HTTPMaxConnsPerClient", 0);
 	self->primary_datacenter = parse_text_or_null(json_string_at(config, "PrimaryDatacenter"));

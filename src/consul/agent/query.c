@@ -66,6 +66,27 @@ bool query_has_autopilot(const struct agent_view *view)
 	       parse_version_minor(view->self.version) >= AUTOPILOT_MINOR;
 }
 
+static int keep_roots(const char *text, size_t length, struct agent_view *view, struct err *err)
+{
+	(void)err;
+	replace_string(&view->mesh.roots, xstrndup(text, length));
+	view->mesh.known = true;
+	return 0;
+}
+
+const struct query_question query_mesh = {
+	.name = "mesh",
+	.path = "/v1/connect/ca/roots?stale",
+	.decode_json = keep_roots,
+	.err_offset = offsetof(struct agent_view, mesh.err),
+	.known_offset = offsetof(struct agent_view, mesh.known),
+};
+
+bool query_has_mesh(const struct agent_view *view)
+{
+	return view->self_known && view->self.role == RAFT_LEADER && view->self.has_mesh;
+}
+
 struct err *query_question_err(const struct query_question *question, struct agent_view *view)
 {
 	return (struct err *)(void *)((char *)view + question->err_offset);

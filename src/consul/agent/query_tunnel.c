@@ -40,6 +40,7 @@ struct query_tunnel {
 	struct kube_tunnel *tunnel;
 	struct question_call calls[QUERY_QUESTIONS];
 	struct question_call autopilot; /* counts if the server is the leader */
+	struct question_call mesh;      /* the same */
 	struct kube_tunnel_call handshake;
 	bool is_shaking;
 	struct kube_tunnel *beside; /* for the handshake with a port that only the server itself has named */
@@ -90,6 +91,8 @@ static void open_tunnel(struct query_tunnel *query, struct agent_endpoint endpoi
 	ask_those(query, true);
 	if (target->in_one_trip)
 		ask(query, &query_autopilot, &query->autopilot);
+	if (target->in_one_trip && target->wants_mesh && target->expects_mesh)
+		ask(query, &query_mesh, &query->mesh);
 	if (!endpoint.https && target->agent->https_port > 0)
 		shake_hands(query, query->tunnel, target->agent->https_port, &query->handshake);
 }
@@ -101,10 +104,11 @@ static void close_tunnel(struct query_tunnel *query)
 	for (size_t i = 0; i < QUERY_QUESTIONS; i++)
 		kube_tunnel_call_release(&query->calls[i].call);
 	kube_tunnel_call_release(&query->autopilot.call);
+	kube_tunnel_call_release(&query->mesh.call);
 	kube_tunnel_call_release(&query->handshake);
 	kube_tunnel_call_release(&query->beside_handshake);
 	loop_timer_set(query->held, CLOCK_NEVER);
-	query->autopilot.question = NULL;
+	query->autopilot.question = query->mesh.question = NULL;
 	query->is_shaking = query->is_held = false;
 }
 
@@ -116,6 +120,8 @@ static void ask_more(struct query_tunnel *query)
 
 	if (!query->autopilot.question && query_has_autopilot(view))
 		ask(query, &query_autopilot, &query->autopilot);
+	if (!query->mesh.question && query->target->wants_mesh && query_has_mesh(view))
+		ask(query, &query_mesh, &query->mesh);
 	if (!query->endpoint.https && !query->beside && view->self_known && port > 0 &&
 	    port != query->handshake.handshake_port) {
 		const struct kube_tunnel_options options =
@@ -193,7 +199,8 @@ static void proceed(struct query_tunnel *query)
 	else if (query_token_is_unknown(view))
 		give_up_the_rest(query, "for an unknown token");
 	if (is_answered(query, true) && !query->is_shaking &&
-	    (!query_has_autopilot(view) || query->autopilot.answered)) {
+	    (!query_has_autopilot(view) || query->autopilot.answered) &&
+	    (!query->mesh.question || !query_has_mesh(view) || query->mesh.answered)) {
 		finish(query);
 	} else if (!query->is_held && (suffices || is_answered(query, true))) {
 		query->is_held = true;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "consul/health/acl_denial.h"
-#include "consul/health/diagnosis.h"
+#include "consul/health/evidence.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -164,14 +164,24 @@ static void run_check(struct diagnosis *diagnosis, const struct diagnosis_check 
 static void run_checks(struct diagnosis *diagnosis)
 {
 	const struct diagnosis_check *const tables[] = {
-		pod_checks,    workload_checks,   data_checks,         agent_api_checks,   join_checks, member_checks,
-		leader_checks, capacity_checks,   commit_checks,       certificate_checks, raft_checks, setup_checks,
-		update_checks, encryption_checks, restart_risk_checks, owner_checks,
+		pod_checks,          workload_checks, data_checks,   agent_api_checks, network_checks,
+		join_checks,         member_checks,   leader_checks, capacity_checks,  commit_checks,
+		certificate_checks,  raft_checks,     setup_checks,  update_checks,    encryption_checks,
+		restart_risk_checks, owner_checks,    client_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)
 		for (const struct diagnosis_check *check = tables[i]; check->cluster || check->server; check++)
 			run_check(diagnosis, check);
+}
+
+static void add_evidence(struct diagnosis *diagnosis)
+{
+	causes_link(diagnosis);
+	evidence_of_pods(diagnosis);
+	evidence_of_connections(diagnosis);
+	evidence_of_changes(diagnosis);
+	evidence_of_logs(diagnosis);
 }
 
 void assess(const struct cluster_state *state, struct assessment *ret_assessment)
@@ -185,6 +195,7 @@ void assess(const struct cluster_state *state, struct assessment *ret_assessment
 	run_checks(&diagnosis);
 	diagnosis_infer_from_status(&diagnosis);
 	ret_assessment->verdict = judge(&diagnosis);
+	add_evidence(&diagnosis);
 	ret_assessment->summary = make_summary(&diagnosis);
 	for (size_t i = 0; i < ret_assessment->server_count; i++)
 		ret_assessment->servers[i].worst = diagnosis.infos[i].worst;

@@ -121,8 +121,8 @@ static void check_connection_limit(struct diagnosis *diagnosis)
 	                        group.count == 1 ? "s" : "");
 	group_mark(&group, finding, false);
 	number = limit > 0 ? xasprintf(" (%" PRId64 ")", limit) : xstrdup("");
-	finding_set_cause(
-	    finding, "clients in the pod, or behind a proxy there, have used up http_max_conns_per_client%s", number);
+	finding_guess(finding, "clients in the pod, or behind a proxy there, have used up http_max_conns_per_client%s",
+	              number);
 	remedy_connections(diagnosis, limit, finding);
 }
 
@@ -140,8 +140,8 @@ static void check_proxy(struct diagnosis *diagnosis)
 	if (words)
 		finding_set_cause(finding, "%.*s", (int)strcspn(words, ";"), words);
 	else
-		finding_set_cause(finding, "a proxy or load balancer in front of the API server closes the connection "
-		                           "instead of upgrading it to a WebSocket");
+		finding_guess(finding, "a proxy or load balancer in front of the API server closes the connection "
+		                       "instead of upgrading it to a WebSocket");
 	remedy_config(finding);
 }
 
@@ -253,8 +253,8 @@ static void check_tls_mismatch(struct diagnosis *diagnosis)
 
 	if (!finding)
 		return;
-	finding_set_cause(finding, "the agent's port speaks HTTPS, and HTTP was tried, or the reverse; or its "
-	                           "certificate is not trusted");
+	finding_guess(finding, "the agent's port speaks HTTPS, and HTTP was tried, or the reverse; or its "
+	                       "certificate is not trusted");
 	remedy_health("--via exec", finding);
 }
 
@@ -288,7 +288,8 @@ static char *silence_of(const struct err *err)
 	                  : xstrdup("does not answer: nothing listens on its port (connection refused)");
 }
 
-static const char *silent_cause(const struct err *err)
+/* NULL: the error says all that is known. */
+static const char *silent_guess(const struct err *err)
 {
 	if (!err)
 		return "it was not asked";
@@ -302,7 +303,7 @@ static const char *silent_cause(const struct err *err)
 		return "the image has no consul command, or no shell, in the usual places";
 	if (strcasestr(err->message, "containers"))
 		return "it is not known which container runs Consul";
-	return "see the error";
+	return NULL;
 }
 
 static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *info)
@@ -315,9 +316,10 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 		return false;
 	finding = diagnosis_add(diagnosis, "agent-silent", info, "%s %s%s", server_name(info),
 	                        has_just_ended(err) ? "" : "runs but ", silence);
-	finding_set_cause(finding, "%s", silent_cause(err));
+	if (silent_guess(err))
+		finding_guess(finding, "%s", silent_guess(err));
 	if (has_just_ended(err))
-		remedy_health("--watch", finding);
+		remedy_health("--wait", finding);
 	else if (is_out_of_reach(info, err))
 		remedy_describe_node(info, finding);
 	else
@@ -422,8 +424,8 @@ static void check_raft_from_self(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, "raft-from-self", NULL, "the raft peers of %s come from the servers' own logs%s%s",
 	                  group_names(&group), err ? ": " : "", err ? err->message : "");
-	finding_set_cause(finding, "the servers have had no leader since they started, or this Consul has no such "
-	                           "command");
+	finding_guess(finding, "these servers have no leader, or this Consul has no such "
+	                       "command");
 }
 
 /* What was not checked, and why: usually the user may not list it. */
@@ -462,6 +464,13 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 		strv_add(list, "whether writes commit (the leader did not answer again)");
 	add_unread(list, "elections and errors in the logs", log, "you may not get pods/log");
 	add_unread(list, "room on volumes and in memory", room, "you may not exec into the pods");
+	add_unread(list, "Services", &diagnostics->clients.services_err, "you may not list them");
+	add_unread(list, "Consul's DNS", &diagnostics->clients.dns_err, "you may not forward ports");
+	add_unread(list, "events", &diagnostics->investigation.events_err, "you may not list them");
+	add_unread(list, "changes of the pod template", &diagnostics->investigation.changes_err,
+	           "you may not list controllerrevisions");
+	add_unread(list, "connections between the servers", &diagnostics->investigation.tests_err,
+	           "you may not exec into the pods");
 	add_unread(list, "certificate authorities", &diagnostics->certs.err, NULL);
 	add_unread(list, "the authority of the service mesh", &diagnostics->certs.mesh_err, NULL);
 	add_unread(list, "other datacenters", &diagnostics->federation.err, NULL);

@@ -1,5 +1,4 @@
-/* Findings 130 to 134: room on the data volumes and in memory, and raft's store.
- */
+/* Findings 130 to 135: room on the data volumes and in memory, CPU, and raft's store. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -8,6 +7,9 @@
 #include "consul/health/symptoms.h"
 #include "util/format.h"
 #include "util/mem.h"
+
+#define THROTTLED_PERIODS_MIN 15
+#define THROTTLED_PERCENT     75
 
 /* "22.4 MiB of 24.0 MiB" */
 static char *usage_text(const struct usage *usage)
@@ -103,6 +105,38 @@ static void check_memory(struct diagnosis *diagnosis)
 	remedy_memory(diagnosis, group.infos[0], finding);
 }
 
+/* In so many periods of a short sample: the start of a probe's program alone takes some. */
+static bool is_throttled(const struct cluster_state *state, const struct server *server)
+{
+	const struct throttling *cpu = &server->diagnostics.cpu;
+
+	(void)state;
+	return cpu->periods >= THROTTLED_PERIODS_MIN && 100 * cpu->throttled >= THROTTLED_PERCENT * cpu->periods;
+}
+
+static void check_cpu(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct server *server;
+	struct finding *finding;
+
+	symptom_group(diagnosis, is_throttled, &group);
+	if (group.count == 0)
+		return;
+	server = group.infos[0]->server;
+	finding =
+	    diagnosis_add(diagnosis, "cpu-throttled", group_single(&group), "%s %s throttled: requests wait for CPU",
+	                  group_names(&group), group.count == 1 ? "is" : "are");
+	group_mark(&group, finding, false);
+	finding_add_evidence(finding, EVIDENCE_TEST,
+	                     "%s has reached its CPU limit%s%s in %" PRIu64 " of the last %" PRIu64 " periods",
+	                     server->name, server->container->cpu_limit ? " of " : "",
+	                     server->container->cpu_limit ? server->container->cpu_limit : "",
+	                     server->diagnostics.cpu.throttled, server->diagnostics.cpu.periods);
+	(void)finding_take_as_cause(finding);
+	remedy_cpu(diagnosis, group.infos[0], finding);
+}
+
 static void check_storage(struct diagnosis *diagnosis)
 {
 	symptom_report(diagnosis, LOG_ERROR_STORAGE, "storage-errors", "raft cannot use the data volume of");
@@ -114,6 +148,11 @@ static void check_files(struct diagnosis *diagnosis)
 }
 
 const struct diagnosis_check capacity_checks[] = {
-	{ .cluster = check_full },    { .cluster = check_filling }, { .cluster = check_memory },
-	{ .cluster = check_storage }, { .cluster = check_files },   { 0 },
+	{ .cluster = check_full },
+	{ .cluster = check_filling },
+	{ .cluster = check_memory },
+	{ .cluster = check_cpu },
+	{ .cluster = check_storage },
+	{ .cluster = check_files },
+	{ 0 },
 };

@@ -93,6 +93,17 @@ static void check_untrusted(struct diagnosis *diagnosis)
 	finding_set_command(finding, "for p in%s; do kubectl consul exec {set} --pod \"$p\" -- reload; done", words);
 }
 
-const struct diagnosis_check certificate_checks[] = { { .cluster = check_trust },
-	                                              { .cluster = check_untrusted },
-	                                              { 0 } };
+/* A new cluster makes it a moment after its first election. */
+static void check_mesh(struct diagnosis *diagnosis)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && !server_has_settled(diagnosis, info))
+			return;
+	if (diagnosis->state->diagnostics.certs.mesh_lacks_root && diagnosis_works(diagnosis))
+		remedy_explain(diagnosis_add(diagnosis, "mesh-no-authority", NULL,
+		                             "the service mesh has no authority: no service gets a certificate"));
+}
+
+const struct diagnosis_check certificate_checks[] = {
+	{ .cluster = check_trust }, { .cluster = check_mesh }, { .cluster = check_untrusted }, { 0 }
+};

@@ -5,6 +5,7 @@
 
 #include "consul/health/remedy.h"
 #include "consul/health/symptoms.h"
+#include "consul/model/log_patterns.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -31,17 +32,17 @@ static void explain_stall(const struct diagnosis *diagnosis, struct finding *fin
 
 	symptom_group(diagnosis, symptom_is_full, &full);
 	symptom_group(diagnosis, has_failing_storage, &failing);
-	remedy_errors(finding);
+	remedy_explain(finding);
 	if (full.count > 0) {
 		finding_set_cause(finding, "the data volume%s of %s %s full", PLURAL(full.count), group_names(&full),
 		                  full.count == 1 ? "is" : "are");
 		remedy_volumes(diagnosis, &full, finding);
 	} else if (failing.count > 0) {
 		finding_set_cause(finding, "%s: %s", group_names(&failing),
-		                  failing.infos[0]->server->diagnostics.log.of[LOG_ERROR_STORAGE].cause);
+		                  failing.infos[0]->server->diagnostics.log.of[LOG_ERROR_STORAGE].sign->cause);
 	} else {
-		finding_set_cause(finding,
-		                  "too few voters store the leader's entries: their disks are full, broken or stuck");
+		finding_guess(finding,
+		              "too few voters store the leader's entries: their disks are full, broken or stuck");
 	}
 }
 
@@ -81,11 +82,12 @@ static void check_elections(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, "leader-unstable", NULL, "%" PRId64 " elections in %s, the last one %s ago",
 	                        elections->count, span, last);
 	symptom_group(diagnosis, symptom_is_full, &full);
-	finding_set_cause(finding, "%s",
-	                  full.count > 0 ? "a leader that cannot write to its full volume steps down"
-	                                 : "no server restarted: the leader stalls for lack of CPU, or its disk or "
-	                                   "network is slow");
-	remedy_errors(finding);
+	if (full.count > 0)
+		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
+	else
+		finding_guess(finding,
+		              "no server restarted: the leader stalls for lack of CPU, or its disk or network is slow");
+	remedy_explain(finding);
 }
 
 static void check_gossip(struct diagnosis *diagnosis)
@@ -115,9 +117,9 @@ static void check_datacenters(struct diagnosis *diagnosis)
 			primary = info->server->view.self.primary_datacenter;
 	finding = diagnosis_add(diagnosis, "datacenter-lost", NULL, "datacenter%s %s %s lost: no server there is alive",
 	                        PLURAL(lost->count), list, lost->count == 1 ? "is" : "are");
-	finding_set_cause(finding, "the servers there are down, or port 8302 does not reach them%s%s%s",
-	                  primary ? "; " : "", primary ? primary : "",
-	                  primary ? " is the primary datacenter, which ACLs and config entries come from" : "");
+	finding_guess(finding, "the servers there are down, or port 8302 does not reach them%s%s%s",
+	              primary ? "; " : "", primary ? primary : "",
+	              primary ? " is the primary datacenter, which ACLs and config entries come from" : "");
 	finding_set_command(finding, "kubectl consul exec {set} -- members -wan");
 }
 
@@ -140,9 +142,8 @@ static void check_replication(struct diagnosis *diagnosis)
 	if (federation->replication_words)
 		finding_set_cause(finding, "Consul says: %s", federation->replication_words);
 	else
-		finding_set_cause(finding,
-		                  "the replication token is missing or was deleted, or port 8300 does not reach "
-		                  "the primary datacenter");
+		finding_guess(finding, "the replication token is missing or was deleted, or port 8300 does not reach "
+		                       "the primary datacenter");
 	remedy_explain(finding);
 }
 
@@ -158,9 +159,8 @@ static void check_clients(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	finding = diagnosis_add(diagnosis, "clients-failed", NULL, "%zu client agent%s failed: %s", names.count,
 	                        names.count == 1 ? " has" : "s have", list);
-	finding_set_cause(finding,
-	                  "a node was lost or removed, and its agent did not leave; remove only agents that will "
-	                  "not return");
+	finding_guess(finding, "a node was lost or removed, and its agent did not leave; remove only agents that will "
+	                       "not return");
 	command = remedy_forget_clients(diagnosis->state, &names);
 	finding_set_command(finding, "%s", command);
 }

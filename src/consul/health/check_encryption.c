@@ -156,7 +156,7 @@ static void check_certificates_differ(struct diagnosis *diagnosis)
 			group_add(&group, info);
 	finding = diagnosis_add(diagnosis, "certificates-differ", NULL, "%s %s not use the newest certificate yet",
 	                        group_names(&group), group.count == 1 ? "does" : "do");
-	finding_set_cause(finding, "a rotation of certificates is in progress, or was interrupted");
+	finding_guess(finding, "a rotation of certificates is in progress, or was interrupted");
 	remedy_plugin(diagnosis, "rotate certs", finding);
 }
 
@@ -191,6 +191,7 @@ static void check_certificate_name(struct diagnosis *diagnosis)
 	finding =
 	    diagnosis_add(diagnosis, "certificate-name", NULL, "the certificate of %s does not name server.%s.consul",
 	                  group_names(&group), group.infos[0]->server->view.self.datacenter);
+	group_mark(&group, finding, false);
 	finding_set_cause(finding, "verify_server_hostname is on: the other servers refuse this certificate");
 	advise_rotation(diagnosis, finding);
 }
@@ -228,7 +229,7 @@ static void add_unverified(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, "rpc-unverified", NULL, "unencrypted or unverified RPC is possible on %s",
 	                        group_names(&group));
 	if (encryption_has_our_certificates(set)) {
-		finding_set_cause(finding, "a deploy is turning TLS on or off, or was interrupted");
+		finding_guess(finding, "a deploy is turning TLS on or off, or was interrupted");
 		remedy_plugin(diagnosis, "deploy", finding);
 	} else {
 		finding_set_cause(finding, "`verify_incoming` or `verify_outgoing` is off in their configuration");

@@ -42,8 +42,8 @@ static bool check_node_id(struct diagnosis *diagnosis, struct server_info *info)
 		return false;
 	finding = diagnosis_add(diagnosis, "node-id-shared", info, "%s and %s have the same node id, %s",
 	                        server_name(info), server_name(other), node_id_of(info));
-	finding_set_cause(finding, "a copied volume, or a node id in the configuration; Consul refuses a second server "
-	                           "with the same id");
+	finding_guess(finding, "a copied volume, or a node id in the configuration; Consul refuses a second server "
+	                       "with the same id");
 	remedy_node_id(diagnosis, info, finding);
 	return true;
 }
@@ -56,8 +56,8 @@ static bool check_gossip_key(struct diagnosis *diagnosis, struct server_info *in
 		return false;
 	finding = diagnosis_add(diagnosis, "gossip-key", info, "%s has another gossip key than %s, and cannot join",
 	                        server_name(info), diagnosis->members_of->name);
-	finding_set_cause(finding, "it started with the key in its configuration, which the other servers no longer "
-	                           "have");
+	finding_guess(finding, "it started with the key in its configuration, which the other servers no longer "
+	                       "have");
 	remedy_keyring(diagnosis, info, finding);
 	return true;
 }

@@ -191,8 +191,8 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 	_cleanup_free_ char *back = list_names(&loss->back), *scaled = list_names(&loss->scaled), *command = NULL;
 
 	if (diagnosis->leader_address) {
-		finding_set_cause(finding, "%s is still the leader: some of them may be alive, but do not answer",
-		                  diagnosis->assessment->leader_name);
+		finding_guess(finding, "%s is still the leader: some of them may be alive, but do not answer",
+		              diagnosis->assessment->leader_name);
 		remedy_list_pods(finding);
 	} else if (too_old) {
 		finding_set_cause(finding, "this Consul cannot read the servers' data, which is whole: go back to the "
@@ -202,12 +202,12 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		finding_set_cause(finding, "the kernel kills them at their memory limit; their data is whole");
 		remedy_memory(diagnosis, killed, finding);
 	} else if (only_moved(diagnosis)) {
-		finding_set_cause(finding, "they run again with new addresses; raft needs some seconds to find them");
-		remedy_health("--watch", finding);
+		finding_guess(finding, "they run again with new addresses; raft needs some seconds to find them");
+		remedy_health("--wait", finding);
 	} else if (loss->back.count == loss->dead.count && is_crash_loop(diagnosis, loss)) {
-		finding_set_cause(finding, "they crash at every start; recover shows why, and changes nothing without "
-		                           "--yes");
+		finding_set_cause(finding, "they crash at every start");
 		remedy_plugin(diagnosis, "recover", finding);
+		finding->is_lookup = true; /* it says whether their data is the reason */
 	} else if (loss->back.count == loss->dead.count) {
 		finding_set_cause(finding,
 		                  "their pods do not run or do not answer; when they are back with their claims, "
@@ -244,14 +244,15 @@ static void check_quorum_lost(struct diagnosis *diagnosis)
 	explain_loss(diagnosis, &loss, finding);
 }
 
-/* Why a cluster has never had a leader. NULL: it had one, or that is not known. */
-static char *bootstrap_cause(const struct diagnosis *diagnosis)
+/* Why a cluster has never had a leader. False: it had one, or that is not known. */
+static bool explain_bootstrap(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	int64_t expect = 0, other = 0;
+	int64_t expect = 0, other = 0, members = 0;
 
 	FOR_EACH_SERVER (info, diagnosis) {
 		if (info->answered && (!info->server->view.peers_known || info->server->view.peer_count > 0))
-			return NULL;
+			return false;
+		members += info->member && info->member->status == MEMBER_ALIVE;
 		if (!info->member || info->member->expect == 0)
 			continue;
 		if (expect == 0)
@@ -260,15 +261,24 @@ static char *bootstrap_cause(const struct diagnosis *diagnosis)
 			other = info->member->expect;
 	}
 	if (other > 0)
-		return xasprintf("never bootstrapped: bootstrap_expect differs among the servers (%" PRId64
-		                 " and %" PRId64 ")",
-		                 expect, other);
-	if (expect > (int64_t)diagnosis->answered)
-		return xasprintf("never bootstrapped: bootstrap_expect is %" PRId64 ", and %zu server%s answer%s",
-		                 expect, diagnosis->answered, PLURAL(diagnosis->answered),
-		                 diagnosis->answered == 1 ? "s" : "");
-	return xstrdup(
-	    "never bootstrapped: the servers do not find each other (retry_join), or have no bootstrap_expect");
+		finding_set_cause(finding,
+		                  "never bootstrapped: bootstrap_expect differs among the servers (%" PRId64
+		                  " and %" PRId64 ")",
+		                  expect, other);
+	else if (expect > (int64_t)diagnosis->answered)
+		finding_set_cause(
+		    finding, "never bootstrapped: bootstrap_expect is %" PRId64 ", and %zu server%s answer%s", expect,
+		    diagnosis->answered, PLURAL(diagnosis->answered), diagnosis->answered == 1 ? "s" : "");
+	else if (members < (int64_t)diagnosis->answered)
+		finding_guess(finding, "never bootstrapped: the servers do not find each other (retry_join)");
+	else if (expect == 0)
+		finding_guess(finding, "never bootstrapped: the servers have no bootstrap_expect");
+	else
+		finding_guess_network(finding,
+		                      "not bootstrapped yet, or the servers do not reach each other's port 8300");
+	if (other == 0 && expect > cluster_state_size(diagnosis->state) && diagnosis->state->other_count == 0)
+		remedy_edit_set(diagnosis, "bootstrap_expect to the number of servers", finding);
+	return true;
 }
 
 static void check_no_leader(struct diagnosis *diagnosis)
@@ -297,14 +307,13 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	cause = symptom_expired(diagnosis->state);
 	if (cause) {
 		finding_set_cause(finding, "%s has expired: the servers cannot connect to each other", cause);
-		finding_set_command(finding, "kubectl consul explain authority-expired");
+		finding_set_lookup(finding, "kubectl consul explain authority-expired");
 		return;
 	}
-	cause = bootstrap_cause(diagnosis);
-	finding_set_cause(finding, "%s",
-	                  cause ? cause
-	                        : "an election is in progress, or the servers do not reach each other's port 8300");
-	remedy_health("--watch", finding);
+	remedy_explain(finding);
+	if (!explain_bootstrap(diagnosis, finding))
+		finding_guess_network(finding,
+		                      "an election is in progress, or the servers do not reach each other's port 8300");
 }
 
 /* The address of the leader that a server follows; NULL: it reports none. */
@@ -316,6 +325,15 @@ static const char *followed_address(const struct agent_view *view)
 		if (view->peers[i].leader)
 			return view->peers[i].address;
 	return NULL;
+}
+
+static bool has_third_cluster(const struct diagnosis *diagnosis, const struct server_info *stranger)
+{
+	FOR_EACH_SERVER (info, diagnosis)
+		if (diagnosis_is_stranger(diagnosis, info) &&
+		    !agent_view_shares_peer(&info->server->view, &stranger->server->view))
+			return true;
+	return false;
 }
 
 static void check_leaders_disagree(struct diagnosis *diagnosis)
@@ -337,14 +355,12 @@ static void check_leaders_disagree(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, "leaders-disagree", NULL, "%s", list);
 	stranger = diagnosis_find_stranger(diagnosis);
 	if (stranger)
-		finding_set_cause(finding, "two clusters: the raft peers of %s and %s have nothing in common",
-		                  server_name(stranger), diagnosis->peers_of->name);
+		finding_set_cause(finding, "%s clusters: the raft peers of %s and %s have nothing in common",
+		                  has_third_cluster(diagnosis, stranger) ? "several" : "two", server_name(stranger),
+		                  diagnosis->peers_of->name);
 	else
-		finding_set_cause(finding, "the leadership is changing now, or the network is cut in two");
-	if (stranger)
-		remedy_explain(finding);
-	else
-		remedy_health("--watch", finding);
+		finding_guess_network(finding, "the leadership is changing now, or the network is cut in two");
+	remedy_explain(finding);
 }
 
 const struct diagnosis_check leader_checks[] = {

@@ -42,15 +42,28 @@ static bool is_stuck(const struct diagnosis *diagnosis, const struct server_info
 	return true;
 }
 
+/* Its log has tries of retry_join that fail. */
+static bool is_trying(const struct server_info *info)
+{
+	const struct recent_log *log = &info->server->diagnostics.log;
+
+	for (size_t i = 0; i < log->group_count; i++)
+		if (strstr(log->groups[i].pattern, "will retry"))
+			return true;
+	return false;
+}
+
 /* False: that is not the cause. */
 static bool explain_stuck(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
 {
 	const char *address = diagnosis->members_of->pod.ip;
 
-	if (!address || diagnosis->members_of == info->server || !is_stuck(diagnosis, info))
+	if (!address || diagnosis->members_of == info->server || !is_stuck(diagnosis, info) || is_trying(info))
 		return false;
-	finding_set_cause(finding, "it sees only itself, and does not try again: retry_join stops after its first "
-	                           "success, even at its own address");
+	finding_guess(finding, "it sees only itself, and does not try again: retry_join stops after its first "
+	                       "success, even at its own address");
+	if (info->server->view.self.network.gossip_address && info->server->view.self.network.retry_join.count == 0)
+		finding_set_cause(finding, "it has no retry_join, and so does not look for the other servers");
 	remedy_join(diagnosis, info, address, finding);
 	return true;
 }
@@ -70,10 +83,10 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 	if (is_former)
 		set_former_cause(finding, info);
 	else
-		finding_set_cause(finding,
-		                  "it has just restarted; or the network blocks gossip (port 8301, TCP and UDP) "
-		                  "between its node and the others");
-	remedy_health(is_former ? "--watch" : "--members", finding);
+		finding_guess_network(finding,
+		                      "it has just restarted; or the network blocks gossip (port 8301, TCP and UDP) "
+		                      "between its node and the others");
+	remedy_health(is_former ? "--wait" : "--members", finding);
 	return true;
 }
 
@@ -85,17 +98,17 @@ static bool explain_left(const struct diagnosis *diagnosis, const struct server_
 	if (!believer)
 		return false;
 	if (!server_has_settled(diagnosis, info)) {
-		finding_set_cause(finding,
-		                  "it started or was cut off a moment ago, and %s does not know yet that it is "
-		                  "back",
-		                  believer->name);
-		remedy_health("--watch", finding);
+		finding_guess(finding,
+		              "it started or was cut off a moment ago, and %s does not know yet that it is "
+		              "back",
+		              believer->name);
+		remedy_health("--wait", finding);
 		return true;
 	}
-	finding_set_cause(finding,
-	                  "it did not leave; %s may have that from the server before it. That can last "
-	                  "for minutes; scale makes it join at once",
-	                  believer->name);
+	finding_guess(finding,
+	              "it did not leave; %s may have that from the server before it. That can last "
+	              "for minutes; scale makes it join at once",
+	              believer->name);
 	remedy_scale(diagnosis, diagnosis->state->set.replicas, finding);
 	return true;
 }
@@ -105,11 +118,11 @@ static bool explain_return(const struct diagnosis *diagnosis, const struct serve
 {
 	if (!server_has_lost(info, diagnosis->members_of))
 		return false;
-	finding_set_cause(finding,
-	                  "it was cut off from %s, or still is; when the network works, it joins again by "
-	                  "itself within a minute",
-	                  diagnosis->members_of->name);
-	remedy_health("--watch", finding);
+	finding_guess(finding,
+	              "it was cut off from %s, or still is; when the network works, it joins again by "
+	              "itself within a minute",
+	              diagnosis->members_of->name);
+	remedy_health("--wait", finding);
 	return true;
 }
 
@@ -128,8 +141,8 @@ static bool check_left(struct diagnosis *diagnosis, struct server_info *info)
 	if (server_has_former_entry(info))
 		set_former_cause(finding, info);
 	else
-		finding_set_cause(finding, "it left (`consul leave`, or a stop with leave_on_terminate), and has not "
-		                           "joined again");
+		finding_guess(finding, "it left (`consul leave`, or a stop with leave_on_terminate), and has not "
+		                       "joined again");
 	remedy_logs(info, false, finding);
 	return true;
 }
@@ -147,16 +160,16 @@ static bool check_missing(struct diagnosis *diagnosis, struct server_info *info)
 	if (!is_leader && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_leader)
-		finding_set_cause(finding, "it leads a separate cluster: it started without data, with `bootstrap` or "
-		                           "bootstrap_expect 1");
+		finding_guess(finding, "it leads a separate cluster: it started without data, with `bootstrap` or "
+		                       "bootstrap_expect 1");
 	else if (diagnosis_is_stranger(diagnosis, info))
 		finding_set_cause(finding, "two clusters: its raft peers and those of %s have nothing in common",
 		                  diagnosis->peers_of->name);
 	else
-		finding_set_cause(finding, "retry_join does not reach the other servers, or the gossip key, the "
-		                           "datacenter or the TLS settings differ");
+		finding_guess_network(finding, "retry_join does not reach the other servers, or the gossip key, the "
+		                               "datacenter or the TLS settings differ");
 	if (diagnosis_is_stranger(diagnosis, info))
-		finding_set_command(finding, "kubectl consul explain CON403");
+		finding_set_lookup(finding, "kubectl consul explain CON403");
 	else
 		remedy_logs(info, false, finding);
 	return true;
@@ -220,8 +233,8 @@ static void check_leftover_failed(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, "leftover-failed", NULL,
 		                        "failed and without a pod: %s; %zu of them still %s in raft", list, voting,
 		                        voting == 1 ? "votes" : "vote");
-	finding_set_cause(finding, "the pod was removed without leaving the cluster, and autopilot has not removed the "
-	                           "server");
+	finding_guess(finding, "the pod was removed without leaving the cluster, and autopilot has not removed the "
+	                       "server");
 	if (diagnosis->leader_address)
 		remedy_reap(diagnosis, &nodes, finding);
 }
@@ -237,7 +250,7 @@ static void check_leftover_left(struct diagnosis *diagnosis)
 		return;
 	list = list_names(&names);
 	finding = diagnosis_add(diagnosis, "leftover-left", NULL, "left the cluster, and is still listed: %s", list);
-	finding_set_cause(finding, "after a scale-down; Consul forgets such servers after 72 hours");
+	finding_guess(finding, "after a scale-down; Consul forgets such servers after 72 hours");
 }
 
 /* All of them have names that pods of this StatefulSet have. */
@@ -265,9 +278,8 @@ static void check_elsewhere(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	finding = diagnosis_add(diagnosis, "member-elsewhere", NULL, "live servers outside these pods: %s", list);
 	if (are_of_this_set(diagnosis, statuses))
-		finding_set_cause(finding,
-		                  "scaled away a moment ago; or a pod with that name in another namespace joined "
-		                  "this cluster");
+		finding_guess(finding, "scaled away a moment ago; or a pod with that name in another namespace joined "
+		                       "this cluster");
 	else
 		finding_set_cause(finding, "a server on a machine, or in another StatefulSet or namespace, joined this "
 		                           "cluster");
@@ -383,9 +395,9 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 
 		list = list_names(&comparison.differences);
 		finding = diagnosis_add(diagnosis, "views-disagree", NULL, "%s", list);
-		finding_set_cause(finding,
-		                  "a change a few seconds ago; or the network blocks gossip (port 8301, TCP and "
-		                  "UDP) between some pods");
+		finding_guess_network(finding,
+		                      "a change a few seconds ago; or the network blocks gossip (port 8301, TCP and "
+		                      "UDP) between some pods");
 		remedy_health("--members", finding);
 		FOR_EACH_SERVER (info, diagnosis)
 			if (info->wanted && explain_left(diagnosis, info, finding))

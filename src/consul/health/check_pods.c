@@ -2,7 +2,6 @@
 #include "consul/agent/crash.h"
 #include "consul/health/remedy.h"
 #include "consul/model/data_too_new.h"
-#include "consul/model/log_patterns.h"
 #include "consul/model/not_ready_reason.h"
 
 #include <inttypes.h>
@@ -75,9 +74,8 @@ static void check_missing(struct diagnosis *diagnosis)
 		finding_set_cause(finding, "the StatefulSet was changed a moment ago, and its controller has not seen "
 		                           "the change yet");
 	else
-		finding_set_cause(finding,
-		                  "deleted a moment ago; or Kubernetes cannot create it (quota, admission, Pod "
-		                  "Security): see the events of the StatefulSet");
+		finding_guess(finding, "deleted a moment ago; or Kubernetes cannot create it (quota, admission, Pod "
+		                       "Security)");
 	remedy_describe_set(diagnosis, finding);
 }
 
@@ -129,8 +127,8 @@ static void check_node_lost(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	while ((finding = add_alike(diagnosis, "node-lost", on_lost_node, &info))) {
-		finding_set_cause(finding, "the node is off, or has no connection to the control plane; Kubernetes "
-		                           "replaces the pod only when the node is back, or deleted");
+		finding_guess(finding, "the node is off, or has no connection to the control plane; Kubernetes "
+		                       "replaces the pod only when the node is back, or deleted");
 		remedy_describe_node(info, finding);
 	}
 }
@@ -145,10 +143,10 @@ static bool check_terminating(struct diagnosis *diagnosis, struct server_info *i
 	if (!info->server->has_pod || !pod->deleting)
 		return false;
 	finding = diagnosis_add(diagnosis, "pod-terminating", info, "pod %s is being deleted", server_name(info));
-	finding_set_cause(finding,
-	                  "a rollout, a drain of node %s, or kubectl delete; the pod has up to %" PRId64 " s to stop",
-	                  pod->node ? pod->node : "(none)", diagnosis->state->set.grace_seconds);
-	finding_set_command(finding, "kubectl get pod %s {namespace} -o wide --watch", info->word);
+	finding_guess(finding,
+	              "a rollout, a drain of node %s, or kubectl delete; the pod has up to %" PRId64 " s to stop",
+	              pod->node ? pod->node : "(none)", diagnosis->state->set.grace_seconds);
+	remedy_health("--wait", finding);
 	return true;
 }
 
@@ -162,9 +160,9 @@ static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
 		return false;
 	finding = diagnosis_add(diagnosis, "pod-ended", info, "pod %s has ended (%s)%s", server_name(info), pod->phase,
 	                        reason);
-	finding_set_cause(finding, str_equal(pod->status_reason, "Evicted")
-	                               ? "its node ran out of memory or disk, and evicted it"
-	                               : "its node rejected it or shut down; Kubernetes should replace it");
+	finding_guess(finding, str_equal(pod->status_reason, "Evicted")
+	                           ? "its node ran out of memory or disk, and evicted it"
+	                           : "its node rejected it or shut down; Kubernetes should replace it");
 	remedy_describe_pod(info, finding);
 	return true;
 }
@@ -232,11 +230,12 @@ static void explain_volume_node(const struct diagnosis *diagnosis, const struct 
 		finding_set_cause(finding, "its volume is on node %s, which is cordoned (kubectl drain does that)",
 		                  claim->node);
 		finding_set_command(finding, "kubectl uncordon %s {context}", node);
+	} else if (claim && claim->node && claim->node_state == KUBE_NODE_THERE) {
+		finding_set_cause(finding, "its volume is on node %s, which does not accept the pod", claim->node);
 	} else {
-		finding_set_cause(finding,
-		                  "its volume is on a node, or in a zone, that accepts no pods: cordoned, full "
-		                  "or gone");
-		finding_set_command(finding, "kubectl get nodes {context}");
+		finding_guess(finding, "its volume is on a node, or in a zone, that accepts no pods: cordoned, full "
+		                       "or gone");
+		finding_set_lookup(finding, "kubectl get nodes {context}");
 	}
 }
 
@@ -254,8 +253,8 @@ static void check_unschedulable(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	while ((finding = add_alike(diagnosis, "pod-unschedulable", unscheduled, &info))) {
-		finding_set_cause(finding, "%s", unscheduled_cause(info->server->pod.unscheduled_message));
-		remedy_describe_pod(info, finding);
+		finding_guess(finding, "%s", unscheduled_cause(info->server->pod.unscheduled_message));
+		remedy_explain(finding);
 		if (is_tied_by_volume(diagnosis, info))
 			explain_volume_node(diagnosis, info, finding);
 	}
@@ -268,14 +267,19 @@ static bool lacks_image(const struct server_info *info)
 	return kind == NOT_READY_PULL || kind == NOT_READY_IMAGE;
 }
 
-static const char *image_cause(const char *message)
+static void explain_image(const char *message, struct finding *finding)
 {
 	if (message && (strstr(message, "not found") || strstr(message, "manifest unknown")))
-		return "the registry has no such image or tag";
-	if (message &&
-	    (strstr(message, "unauthorized") || strstr(message, "denied") || strstr(message, "authentication")))
-		return "the registry requires credentials that the pod does not have (imagePullSecrets)";
-	return "the name or tag is wrong, credentials are missing, or the node cannot reach the registry";
+		finding_set_cause(finding, "the registry has no such image or tag");
+	else if (message &&
+	         (strstr(message, "unauthorized") || strstr(message, "denied") || strstr(message, "authentication")))
+		finding_guess(finding,
+		              "the registry requires credentials that the pod does not have (imagePullSecrets), "
+		              "or has no such image");
+	else
+		finding_guess(
+		    finding,
+		    "the name or tag is wrong, credentials are missing, or the node cannot reach the registry");
 }
 
 /* Without Kubernetes' message, which differs between pods that lack the same image. */
@@ -322,7 +326,7 @@ static void check_image(struct diagnosis *diagnosis)
 
 		replace_string(&finding->message, xasprintf("%s: %s", finding->message,
 		                                            is_news ? exit_message(words) : container->waiting_reason));
-		finding_set_cause(finding, "%s", image_cause(words));
+		explain_image(words, finding);
 		remedy_describe_pod(info, finding);
 	}
 }
@@ -350,7 +354,8 @@ static char *last_end(const struct diagnosis *diagnosis, const struct kube_conta
 	return strv_join(&parts, ", ", ", ");
 }
 
-static const char *end_cause(const struct kube_container *container)
+/* NULL: the exit code says nothing. */
+static const char *guess_of_end(const struct kube_container *container)
 {
 	if (container->was_terminated && container->last_exit_code == 137)
 		return "killed (SIGKILL): out of memory, by a liveness probe, or by a user";
@@ -358,8 +363,7 @@ static const char *end_cause(const struct kube_container *container)
 		return "the command is not in the image, or is not executable";
 	if (container->was_terminated && container->last_exit_code == 0)
 		return "it stopped normally: after `consul leave`, or a signal";
-	return "Consul ended with an error (configuration, data directory, gossip key, server_rejoin_age_max): see the "
-	       "last lines of its log";
+	return NULL;
 }
 
 /* Why its container ended, and what to do. previous: the reason is in the log of the container before this one. */
@@ -367,16 +371,20 @@ static void explain_end(const struct diagnosis *diagnosis, const struct server_i
                         struct finding *finding)
 {
 	const struct server *server = info->server;
-	const struct log_pattern *pattern = server->exit_message ? log_pattern_of(server->exit_message) : NULL;
+	const char *guess = guess_of_end(server->container);
 
 	if (server_is_out_of_memory(info)) {
 		const char *limit = server->container->memory_limit;
 
-		finding_set_cause(finding, "its memory limit is too low%s%s", limit ? ": " : "", limit ? limit : "");
+		if (limit)
+			finding_set_cause(finding, "its memory limit is too low: %s", limit);
+		else
+			finding_guess(finding, "its node ran out of memory: the container has no limit");
 		remedy_memory(diagnosis, info, finding);
 		return;
 	}
-	finding_set_cause(finding, "%s", pattern && pattern->cause ? pattern->cause : end_cause(server->container));
+	if (guess)
+		finding_guess(finding, "%s", guess);
 	remedy_logs(info, previous, finding);
 }
 
@@ -479,14 +487,13 @@ static void check_not_starting(struct diagnosis *diagnosis)
 
 	while ((finding = add_alike(diagnosis, "pod-not-starting", not_starting, &info))) {
 		if (strstr(not_starting_reason(info), "Config"))
-			finding_set_cause(finding,
-			                  "a Secret, ConfigMap or key that the container needs does not exist");
+			finding_guess(finding, "a Secret, ConfigMap or key that the container needs does not exist");
 		else if (late_container(info) != info->server->container)
 			finding_set_cause(finding, "Consul starts when the init container or sidecar %s has started",
 			                  late_container(info)->name);
 		else
-			finding_set_cause(finding, "just created; or Kubernetes cannot attach a volume, or the network "
-			                           "plugin gives no address");
+			finding_guess(finding, "just created; or Kubernetes cannot attach a volume, or the network "
+			                       "plugin gives no address");
 		remedy_describe_pod(info, finding);
 	}
 }

@@ -64,9 +64,10 @@ static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *
 	    diagnosis_add(diagnosis, "peers-disagree", info, "the raft peers of %s and %s differ: %s",
 	                  server_name(info), diagnosis->peers_of->name, list);
 
-	finding_set_cause(finding, "%s",
-	                  info->server->view.peer_count == 0 ? "it lost its data directory"
-	                                                     : "it lags, or the leader does not reach its port 8300");
+	if (info->server->view.peer_count == 0)
+		finding_guess(finding, "it lost its data directory, or the leader's entries do not reach it");
+	else
+		finding_guess_network(finding, "it lags, or the leader does not reach its port 8300");
 	remedy_logs(info, false, finding);
 	info->explained = true;
 }
@@ -108,9 +109,8 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	                            ? "the servers tell only their leader and their peers, which all count as voters"
 	                            : "no server reports the voters",
 	                        err ? ": " : "", err ? err->message : "");
-	finding_set_cause(finding, err && permission_error_is_acl(err)
-	                               ? "no token, or one that lacks operator = \"read\""
-	                               : "this Consul may be too old to report them");
+	finding_guess(finding, err && permission_error_is_acl(err) ? "no token, or one that lacks operator = \"read\""
+	                                                           : "this Consul may be too old to report them");
 	remedy_explain(finding);
 }
 
@@ -171,11 +171,11 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 			finding_set_cause(finding, "the old address of %s; the leader removes it within a minute",
 			                  server_name(former));
 		else
-			finding_set_cause(finding, "a server was removed without leaving the cluster");
+			finding_guess(finding, "a server was removed without leaving the cluster");
 		if (!diagnosis->leader_address)
 			continue;
 		if (former)
-			remedy_health("--watch", finding);
+			remedy_health("--wait", finding);
 		else
 			reap_peer(diagnosis, peer, finding);
 	}
@@ -204,9 +204,11 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *i
 	else if (running_for(diagnosis, info) < STABILIZATION_S)
 		finding_set_cause(finding, "it started a moment ago; the leader adds it within a minute");
 	else
-		finding_set_cause(finding, "the leader does not add it (datacenter, raft protocol or node id): see the "
-		                           "leader's log");
-	remedy_health("--watch", finding);
+		finding_guess(finding, "the leader does not add it (datacenter, raft protocol or node id)");
+	if (running_for(diagnosis, info) < STABILIZATION_S)
+		remedy_health("--wait", finding);
+	else
+		remedy_explain(finding);
 	return true;
 }
 
@@ -225,7 +227,7 @@ static bool check_not_voter(struct diagnosis *diagnosis, struct server_info *inf
 		                  running_s, running_s > 20 ? ", counted from the last election" : "");
 		remedy_health("--wait", finding);
 	} else {
-		finding_set_cause(finding, "autopilot does not find it stable: it lags, or often loses the leader");
+		finding_guess(finding, "autopilot does not find it stable: it lags, or often loses the leader");
 		remedy_logs(info, false, finding);
 	}
 	return true;
@@ -240,9 +242,9 @@ static bool check_no_leader_known(struct diagnosis *diagnosis, struct server_inf
 		return false;
 	finding = diagnosis_add(diagnosis, "no-leader-known", info, "%s knows no leader (%s)", server_name(info),
 	                        raft_role_name(view->self.role));
-	finding_set_cause(finding, "%sit and %s do not reach each other's port 8300 (network)",
-	                  running_for(diagnosis, info) < STABILIZATION_S ? "it started a moment ago, or " : "",
-	                  diagnosis->assessment->leader_name);
+	finding_guess_network(finding, "%sit and %s do not reach each other's port 8300 (network)",
+	                      running_for(diagnosis, info) < STABILIZATION_S ? "it started a moment ago, or " : "",
+	                      diagnosis->assessment->leader_name);
 	remedy_logs(info, false, finding);
 	return true;
 }
@@ -256,8 +258,8 @@ static bool check_old_address(struct diagnosis *diagnosis, struct server_info *i
 		return false;
 	finding = diagnosis_add(diagnosis, "dead-peer", info, "raft has %s at %s, but its pod has %s",
 	                        server_name(info), info->peer->address, ip ? ip : "no address");
-	finding_set_cause(finding, "its pod was recreated; the leader replaces the address within a minute");
-	remedy_health("--watch", finding);
+	finding_guess(finding, "its pod was recreated; the leader replaces the address within a minute");
+	remedy_health("--wait", finding);
 	return true;
 }
 
@@ -277,8 +279,8 @@ static bool check_lag(struct diagnosis *diagnosis, struct server_info *info)
 	else
 		finding = diagnosis_add(diagnosis, "lag", info, "%s has not heard from the leader for %" PRId64 " s",
 		                        server_name(info), self->last_contact_ms / 1000);
-	finding_set_cause(finding, "after a start it catches up; otherwise its disk, CPU or network is too slow");
-	remedy_health("--watch", finding);
+	finding_guess(finding, "after a start it catches up; otherwise its disk, CPU or network is too slow");
+	remedy_health("--deep", finding);
 	return false;
 }
 
@@ -292,8 +294,8 @@ static bool check_unhealthy(struct diagnosis *diagnosis, struct server_info *inf
 	finding = diagnosis_add(
 	    diagnosis, "voter-unhealthy", info, "autopilot finds %s unhealthy at this moment%s", server_name(info),
 	    diagnosis->assessment->quorum.tolerance == 0 ? ", and without it the cluster tolerates no failure" : "");
-	finding_set_cause(finding, "it hears from the leader too late (last_contact_threshold), or its log is behind");
-	remedy_health("--watch", finding);
+	finding_guess(finding, "it hears from the leader too late (last_contact_threshold), or its log is behind");
+	remedy_health("--deep", finding);
 	return false;
 }
 

@@ -55,7 +55,7 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 	if (server->container && server->container->ready && others)
 		finding_set_cause(finding, "another of its containers is not ready: %s", others);
 	else
-		finding_set_cause(finding, "its readiness probe fails, or has not succeeded yet: see the pod's events");
+		finding_guess(finding, "its readiness probe fails, or has not succeeded yet");
 	remedy_describe_pod(info, finding);
 	return true;
 }
@@ -105,9 +105,9 @@ static void check_version_skew(struct diagnosis *diagnosis)
 	}
 	list = strv_join(&groups, "; ", "; ");
 	finding = diagnosis_add(diagnosis, "version-skew", NULL, "%s", list);
-	finding_set_cause(finding, str_equal(diagnosis->state->set.update_strategy, "OnDelete")
-	                               ? "updateStrategy OnDelete: pods keep their version until they are deleted"
-	                               : "an upgrade is in progress, or was interrupted");
+	finding_guess(finding, str_equal(diagnosis->state->set.update_strategy, "OnDelete")
+	                           ? "updateStrategy OnDelete: pods keep their version until they are deleted"
+	                           : "an upgrade is in progress, or was interrupted");
 	if (cluster_state_has_held_update(diagnosis->state))
 		remedy_plugin(diagnosis, "restart", finding);
 	else
@@ -134,7 +134,7 @@ static void check_rollout(struct diagnosis *diagnosis)
 		finding =
 		    diagnosis_add(diagnosis, "rollout-unfinished", NULL,
 		                  "changes of the StatefulSet do not reach its pods: its updateStrategy is OnDelete");
-	finding_set_cause(finding, "a deploy is in progress, or was interrupted; deploy continues it, and deploy "
+	finding_set_cause(finding, "a deploy is in progress, or was interrupted; deploy continues it, and "
 	                           "upgrade --rollback reverts it");
 	remedy_plugin(diagnosis, "deploy", finding);
 }
@@ -176,7 +176,7 @@ static void check_node_spread(struct diagnosis *diagnosis)
 		finding = diagnosis_add(diagnosis, "node-spread", NULL,
 		                        "%zu of %" PRId64 " servers run on node %s: without it there is no quorum",
 		                        most, replicas, node);
-	finding_set_cause(finding, "no required anti-affinity or topology spread, or too few nodes");
+	finding_guess(finding, "no required anti-affinity or topology spread, or too few nodes");
 	remedy_list_pods(finding);
 }
 

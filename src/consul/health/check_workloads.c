@@ -19,8 +19,8 @@ static void check_too_few_pods(struct diagnosis *diagnosis)
 		return;
 	finding = diagnosis_add(diagnosis, "pod-missing", NULL, "%s %s has %" PRId64 " of %" PRId64 " pods",
 	                        kube_workload_kind(set->workload), set->name, pods, set->replicas);
-	finding_set_cause(finding, "deleted a moment ago; or Kubernetes cannot create them (quota, admission, Pod "
-	                           "Security): see the events");
+	finding_guess(finding, "deleted a moment ago; or Kubernetes cannot create them (quota, admission, Pod "
+	                       "Security): see the events");
 	remedy_describe_set(diagnosis, finding);
 }
 

@@ -5,12 +5,14 @@
 #include <stdarg.h>
 
 #include "consul/model/parse.h"
+#include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
 
 /* Marks the row of a server that the finding is about. */
-static void mark_server(struct server_info *info, const struct finding *finding)
+static void mark_server(struct server_info *info, struct finding *finding)
 {
+	strv_add_once(&finding->servers, server_name(info));
 	if (finding->kind->severity > info->worst)
 		info->worst = finding->kind->severity;
 }
@@ -23,6 +25,7 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, str
 	va_list arguments;
 
 	finding->kind = finding_kind_find(kind);
+	finding->id = findings->count;
 	finding->target = cluster_state_target(diagnosis->state);
 	assert(finding->kind);
 	finding->server = info ? xstrdup(server_name(info)) : NULL;
@@ -34,13 +37,68 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, str
 	return finding;
 }
 
+static void set_cause(struct finding *finding, enum cause_basis basis, char *cause)
+{
+	replace_string(&finding->cause, cause);
+	finding->basis = basis;
+}
+
 void finding_set_cause(struct finding *finding, const char *format, ...)
 {
 	va_list arguments;
 
 	va_start(arguments, format);
-	replace_string(&finding->cause, xvasprintf(format, arguments));
+	set_cause(finding, CAUSE_SEEN, xvasprintf(format, arguments));
 	va_end(arguments);
+}
+
+void finding_guess(struct finding *finding, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	set_cause(finding, CAUSE_GUESS, xvasprintf(format, arguments));
+	va_end(arguments);
+}
+
+void finding_guess_network(struct finding *finding, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	set_cause(finding, CAUSE_GUESS_NETWORK, xvasprintf(format, arguments));
+	va_end(arguments);
+}
+
+void finding_drop_guess(struct finding *finding)
+{
+	if (finding->basis != CAUSE_SEEN)
+		set_cause(finding, CAUSE_SEEN, NULL);
+}
+
+void finding_add_evidence(struct finding *finding, enum evidence_source source, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	*ARRAY_PUSH(finding->evidence, finding->evidence_count) =
+	    (struct evidence){ source, xvasprintf(format, arguments) };
+	va_end(arguments);
+}
+
+bool finding_take_as_cause(struct finding *finding)
+{
+	assert(finding->evidence_count > 0);
+	if (finding->cause && finding->basis == CAUSE_SEEN)
+		return false;
+	set_cause(finding, CAUSE_SEEN, xstrdup(finding->evidence[finding->evidence_count - 1].text));
+	return true;
+}
+
+static void set_command(struct finding *finding, bool is_lookup, char *command)
+{
+	replace_string(&finding->command, command);
+	finding->is_lookup = is_lookup;
 }
 
 void finding_set_command(struct finding *finding, const char *format, ...)
@@ -48,8 +106,28 @@ void finding_set_command(struct finding *finding, const char *format, ...)
 	va_list arguments;
 
 	va_start(arguments, format);
-	replace_string(&finding->command, printed_vtext(finding->target, format, arguments));
+	set_command(finding, false, printed_vtext(finding->target, format, arguments));
 	va_end(arguments);
+}
+
+void finding_set_lookup(struct finding *finding, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	set_command(finding, true, printed_vtext(finding->target, format, arguments));
+	va_end(arguments);
+}
+
+bool finding_has_cure(const struct finding *finding)
+{
+	return finding->command && !finding->is_lookup;
+}
+
+/* A node's clock may be ahead of the API server's. */
+char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at)
+{
+	return clock_format_age(diagnosis->state->taken_at > at ? diagnosis->state->taken_at - at : 0);
 }
 
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity)
@@ -82,7 +160,7 @@ struct server_info *group_single(const struct group *group)
 	return group->count == 1 ? group->infos[0] : NULL;
 }
 
-void group_mark(const struct group *group, const struct finding *finding, bool explain)
+void group_mark(const struct group *group, struct finding *finding, bool explain)
 {
 	for (size_t i = 0; i < group->count; i++) {
 		mark_server(group->infos[i], finding);

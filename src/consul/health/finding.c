@@ -27,9 +27,47 @@ const char *severity_name(enum severity severity)
 	return names[severity];
 }
 
+const char *evidence_source_name(enum evidence_source source)
+{
+	static const char *const names[] = { "log", "event", "change", "test", "state" };
+
+	return names[source];
+}
+
+const struct finding *findings_root(const struct findings *findings, const struct finding *finding)
+{
+	for (size_t i = 0; finding->cause_id && i < findings->count; i++)
+		if (findings->items[i].id == finding->cause_id)
+			return findings_root(findings, &findings->items[i]);
+	return finding;
+}
+
+bool finding_is_standing(const struct finding *finding)
+{
+	static const char *const names[] = { "few-replicas",
+		                             "node-spread",
+		                             "budget-missing",
+		                             "budget-blocking",
+		                             "budget-permissive",
+		                             "budgets-overlap",
+		                             "gossip-unencrypted",
+		                             "rpc-unencrypted",
+		                             "stale-claims",
+		                             "updates-at-once",
+		                             "no-statefulset",
+		                             "dns-fails",
+		                             NULL };
+
+	return str_is_one_of(finding->kind->name, names);
+}
+
 void findings_release(struct findings *findings)
 {
 	for (size_t i = 0; i < findings->count; i++) {
+		for (size_t k = 0; k < findings->items[i].evidence_count; k++)
+			free(findings->items[i].evidence[k].text);
+		free(findings->items[i].evidence);
+		strv_release(&findings->items[i].servers);
 		free(findings->items[i].server);
 		free(findings->items[i].message);
 		free(findings->items[i].cause);

@@ -180,7 +180,6 @@ void diagnosis_infer_from_status(struct diagnosis *diagnosis)
 		return;
 	finding = led ? diagnosis_add(diagnosis, "leaders-disagree", NULL, "the servers name different leaders")
 	              : diagnosis_add(diagnosis, "no-leader", NULL, "no server knows a leader");
-	finding_set_cause(finding,
-	                  "an election is in progress, or voters are lost; without a token Consul tells no more");
+	finding_guess(finding, "an election is in progress, or voters are lost; without a token Consul tells no more");
 	remedy_plugin(diagnosis, "recover", finding);
 }

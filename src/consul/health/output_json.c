@@ -150,6 +150,13 @@ static cJSON *usage_json(const struct usage *usage)
 			   NULL);
 }
 
+static cJSON *throttling_json(const struct throttling *cpu)
+{
+	if (cpu->periods == 0)
+		return NULL;
+	return json_object("periods", counter_json(cpu->periods), "throttledPeriods", counter_json(cpu->throttled), NULL);
+}
+
 static cJSON *log_errors_json(const struct recent_log *log)
 {
 	cJSON *counts = log->known ? cJSON_CreateObject() : NULL;
@@ -180,6 +187,7 @@ static cJSON *servers_json(const struct cluster_state *state, const struct asses
 						       "refusesConnections", status->server->view.at_connection_limit ? json_bool(true) : NULL,
 						       "volume", usage_json(&status->server->diagnostics.volume),
 						       "memory", usage_json(&status->server->diagnostics.memory),
+						       "cpu", throttling_json(&status->server->diagnostics.cpu),
 						       "complaints", log_errors_json(&status->server->diagnostics.log),
 						       NULL));
 	}
@@ -327,12 +335,23 @@ static cJSON *schedule_json(const struct schedule_state *schedule)
 
 /* ----------------------------------------------------------------------------------------- findings */
 
+static cJSON *evidence_json(const struct finding *finding)
+{
+	cJSON *list = cJSON_CreateArray();
+
+	for (size_t i = 0; i < finding->evidence_count; i++)
+		cJSON_AddItemToArray(list, json_object("source", json_string(evidence_source_name(finding->evidence[i].source)),
+						       "text", json_string(finding->evidence[i].text),
+						       NULL));
+	return list;
+}
+
 static cJSON *findings_json(const struct findings *findings)
 {
 	cJSON *list = cJSON_CreateArray();
 
 	for (size_t i = 0; i < findings->count; i++) {
-		const struct finding *finding = &findings->items[i];
+		const struct finding *finding = &findings->items[i], *root = findings_root(findings, finding);
 
 		cJSON_AddItemToArray(list, json_object("code", json_string(finding->kind->code),
 						       "name", json_string(finding->kind->name),
@@ -341,6 +360,9 @@ static cJSON *findings_json(const struct findings *findings)
 						       "server", json_string(finding->server),
 						       "message", json_string(finding->message),
 						       "cause", json_string(finding->cause),
+						       "causeIsGuess", finding->cause ? json_bool(finding->basis != CAUSE_SEEN) : NULL,
+						       "evidence", evidence_json(finding),
+						       "consequenceOf", root != finding ? json_int(root - findings->items) : NULL,
 						       "command", json_string(finding->command),
 						       NULL));
 	}

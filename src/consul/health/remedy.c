@@ -20,13 +20,16 @@ void remedy_logs(const struct server_info *info, bool previous, struct finding *
 	const struct kube_container *container = info->server->container;
 	_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
 
-	finding_set_command(finding, "kubectl logs %s {namespace}%s%s%s", info->word, name ? " -c " : "",
-	                    name ? name : "", previous ? " --previous" : "");
+	if (!previous && info->server->diagnostics.log.known)
+		remedy_explain(finding);
+	else
+		finding_set_lookup(finding, "kubectl logs %s {namespace}%s%s%s", info->word, name ? " -c " : "",
+		                   name ? name : "", previous ? " --previous" : "");
 }
 
 void remedy_describe_pod(const struct server_info *info, struct finding *finding)
 {
-	finding_set_command(finding, "kubectl describe pod %s {namespace}", info->word);
+	finding_set_lookup(finding, "kubectl describe pod %s {namespace}", info->word);
 }
 
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding)
@@ -51,40 +54,35 @@ void remedy_describe_node(const struct server_info *info, struct finding *findin
 {
 	_cleanup_free_ char *word = shell_quote(info->server->pod.node);
 
-	finding_set_command(finding, "kubectl describe node %s {context}", word);
+	finding_set_lookup(finding, "kubectl describe node %s {context}", word);
 }
 
 void remedy_describe_set(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	finding_set_command(finding, "kubectl describe %s %s {namespace}",
-	                    kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
+	finding_set_lookup(finding, "kubectl describe %s %s {namespace}",
+	                   kube_workload_word(diagnosis->state->set.workload), diagnosis->set_word);
 }
 
 void remedy_list_pods(struct finding *finding)
 {
-	finding_set_command(finding, "kubectl get pods {namespace} -o wide");
+	finding_set_lookup(finding, "kubectl get pods {namespace} -o wide");
 }
 
 void remedy_find_address(const char *address, struct finding *finding)
 {
 	_cleanup_free_ char *word = shell_quote(address);
 
-	finding_set_command(finding, "kubectl get pods -A -o wide --field-selector=status.podIP=%s {context}", word);
+	finding_set_lookup(finding, "kubectl get pods -A -o wide --field-selector=status.podIP=%s {context}", word);
 }
 
 void remedy_health(const char *option, struct finding *finding)
 {
-	finding_set_command(finding, "kubectl consul health %s {set}", option);
-}
-
-void remedy_errors(struct finding *finding)
-{
-	finding_set_command(finding, "kubectl consul logs --errors --since 5m {set}");
+	finding_set_lookup(finding, "kubectl consul health %s {set}", option);
 }
 
 void remedy_explain(struct finding *finding)
 {
-	finding_set_command(finding, "kubectl consul explain %s", finding->kind->name);
+	finding_set_lookup(finding, "kubectl consul explain %s", finding->kind->name);
 }
 
 /* Other commands refuse if no StatefulSet runs the servers: then the finding points to its explanation. */
@@ -150,7 +148,7 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const char *field, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
-	_cleanup_free_ char *command = NULL, *words = NULL, *cause = NULL;
+	_cleanup_free_ char *command = NULL, *words = NULL;
 
 	if (state->owner.kind == OWNER_NONE)
 		return false;
@@ -160,8 +158,8 @@ bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const c
 		return true;
 	}
 	words = owner_advice_message(state, values, field);
-	cause = TAKE(finding->cause);
-	finding_set_cause(finding, "%s%s%s", cause ? cause : "", cause ? "; " : "", words);
+	replace_string(&finding->cause,
+	               xasprintf("%s%s%s", finding->cause ? finding->cause : "", finding->cause ? "; " : "", words));
 	finding_set_command(finding, "kubectl consul explain helm");
 	return true;
 }
@@ -324,7 +322,7 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info 
 
 void remedy_config(struct finding *finding)
 {
-	finding_set_command(finding, "kubectl config view --minify {context}");
+	finding_set_lookup(finding, "kubectl config view --minify {context}");
 }
 
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding)
@@ -360,7 +358,7 @@ void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struc
 	if (token->err.kind == ERR_FORBIDDEN && grant_secret(diagnosis, finding))
 		return;
 	if (acl_denial_lacks_leader(diagnosis))
-		remedy_health("--watch", finding);
+		finding_set_lookup(finding, "kubectl consul explain no-leader");
 	else if (!diagnosis->state->owner.is_chart &&
 	         (token->err.kind == ERR_NOT_FOUND || token->source == TOKEN_FOUND))
 		remedy_plugin(diagnosis, "deploy", finding);

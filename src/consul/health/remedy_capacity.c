@@ -123,19 +123,20 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 }
 
 /* While the cluster works, a partition leaves the update to `restart`. False: there is no owner. */
-static bool remedy_owners_memory(const struct diagnosis *diagnosis, const char *limit, struct finding *finding)
+static bool remedy_owners_limit(const struct diagnosis *diagnosis, const char *resource, const char *limit,
+                                struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
 	bool works = diagnosis_works(diagnosis);
-	_cleanup_free_ char *values = xasprintf("server.resources.limits.memory=%s,server.updatePartition=%" PRId64,
-	                                        limit, works ? state->set.replicas : 0);
-	_cleanup_free_ char *command = NULL, *then = NULL;
+	_cleanup_free_ char *values = xasprintf("server.resources.limits.%s=%s,server.updatePartition=%" PRId64,
+	                                        resource, limit, works ? state->set.replicas : 0);
+	_cleanup_free_ char *command = NULL, *then = NULL, *field = xasprintf("a higher %s limit", resource);
 
 	if (state->owner.kind == OWNER_NONE)
 		return false;
 	command = owner_advice_command(state, values);
 	if (!command)
-		return remedy_owner(diagnosis, values, "a higher memory limit", finding);
+		return remedy_owner(diagnosis, values, field, finding);
 	then = works ? printed_text(cluster_state_target(state), " && kubectl consul restart {set}")
 	             : delete_killed(diagnosis, &state->set);
 	finding_set_command(finding, "%s%s", command, then);
@@ -150,7 +151,7 @@ void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *
 	_cleanup_free_ char *limit = container ? doubled(container->memory_limit) : NULL;
 	_cleanup_free_ char *name = NULL, *set_word = NULL, *then = NULL;
 
-	if (limit && set == &diagnosis->state->set && remedy_owners_memory(diagnosis, limit, finding))
+	if (limit && set == &diagnosis->state->set && remedy_owners_limit(diagnosis, "memory", limit, finding))
 		return;
 	/* The update replaces every pod. */
 	if (!limit || set->workload != KUBE_STATEFULSET || !data_volume_outlives_pod(&home)) {
@@ -162,6 +163,27 @@ void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *
 	then = delete_killed(diagnosis, set);
 	finding_set_command(finding, "kubectl set resources statefulset/%s {namespace} -c %s --limits=memory=%s%s",
 	                    set_word, name, limit, then);
+}
+
+void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding)
+{
+	const struct cluster_state *state = diagnosis->state;
+	const struct kube_container *container = info->server->container;
+	const struct data_volume home = data_volume_of(state, info->server);
+	_cleanup_free_ char *limit = container ? doubled(container->cpu_limit) : NULL, *name = NULL;
+
+	if (limit && kube_quantity(limit) < 1)
+		replace_string(&limit, xstrdup("1"));
+	if (limit && !info->server->other && remedy_owners_limit(diagnosis, "cpu", limit, finding))
+		return;
+	if (!limit || info->server->other || state->set.workload != KUBE_STATEFULSET ||
+	    !data_volume_outlives_pod(&home)) {
+		remedy_explain(finding);
+		return;
+	}
+	name = shell_quote(container->name);
+	finding_set_command(finding, "kubectl set resources statefulset/%s {namespace} -c %s --limits=cpu=%s",
+	                    diagnosis->set_word, name, limit);
 }
 
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding)

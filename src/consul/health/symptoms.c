@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "consul/health/remedy.h"
+#include "consul/model/log_patterns.h"
 #include "util/mem.h"
 
 /* Less than one large write. */
@@ -116,6 +117,8 @@ void symptom_report(struct diagnosis *diagnosis, enum log_error_kind log_error, 
 	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s: %" PRId64 " times in the log, last: %s",
 	                        what, group_names(&group), most->count, most->words);
 	group_mark(&group, finding, false);
-	finding_set_cause(finding, "%s", most->cause);
-	remedy_errors(finding);
+	finding_set_cause(finding, "%s", most->sign->cause);
+	finding->basis = most->sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN;
+	finding->log_error = log_error;
+	remedy_explain(finding);
 }

@@ -38,6 +38,7 @@ struct agent_config {
 	int64_t expect;     /* bootstrap is the same as 1 */
 	char *expect_place; /* "-bootstrap-expect=3", "server.json in configmap/registry" */
 	int64_t leave_on_terminate;
+	int64_t mesh;
 
 	struct strv missing; /* ConfigMaps that may have more, and were not read */
 	bool hidden;         /* there may be more configuration, in the image, a Secret or a script */
@@ -154,6 +155,7 @@ static void take_config(const cJSON *config, const char *place, struct agent_con
 	take_bool(config, "tls.https.verify_incoming", &ret->verify_incoming_https);
 	take_text(config, "data_dir", &ret->data_dir);
 	take_bool(config, "leave_on_terminate", &ret->leave_on_terminate);
+	take_bool(config, "connect.enabled", &ret->mesh);
 	for (size_t i = 0; i < 3; i++) {
 		static const char *const names[] = { "ca_file", "cert_file", "key_file" };
 		static const char *const parents[] = { "", "tls.defaults.", "tls.https." };
@@ -523,6 +525,7 @@ static enum agent_kind kind_of(const struct agent_config *config, bool is_comple
 static void take_settings(struct agent_config *config, struct agent_settings *ret)
 {
 	ret->in_memory = config->dev;
+	ret->has_mesh = config->mesh == 1;
 	ret->wants_certificate =
 	    config->verify_incoming_https >= 0 ? config->verify_incoming_https == 1 : config->verify_incoming == 1;
 	ret->ca_file = known(TAKE(config->ca_file));

@@ -34,6 +34,12 @@ void self_release(struct self *self)
 	free(self->leader_address);
 	free(self->data_dir);
 	free(self->primary_datacenter);
+	free(self->network.rpc_address);
+	free(self->network.gossip_address);
+	strv_release(&self->network.listens);
+	free(self->network.dns_address);
+	free(self->network.dns_domain);
+	strv_release(&self->network.retry_join);
 	for (size_t i = 0; i < TLS_PORTS; i++) {
 		free(self->cert_files[i]);
 		free(self->ca_files[i]);
@@ -213,6 +219,8 @@ void agent_view_release(struct agent_view *view)
 	err_release(&view->peers_err);
 	err_release(&view->self_err);
 	autopilot_view_release(&view->autopilot);
+	free(view->mesh.roots);
+	err_release(&view->mesh.err);
 	free(view->status.leader_address);
 	strv_release(&view->status.peers);
 	certificate_release(&view->certificate);

@@ -83,13 +83,40 @@ void server_diagnostics_release(struct server_diagnostics *diagnostics)
 {
 	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)
 		free(diagnostics->log.of[i].words);
+	for (size_t i = 0; i < diagnostics->log.group_count; i++) {
+		free(diagnostics->log.groups[i].pattern);
+		free(diagnostics->log.groups[i].words);
+	}
+	free(diagnostics->log.groups);
+	free(diagnostics->last_words);
+	free(diagnostics->ended_container);
 	err_release(&diagnostics->log.err);
 	err_release(&diagnostics->usage_err);
 	*diagnostics = (struct server_diagnostics){ 0 };
 }
 
+static void client_access_release(struct client_access *clients)
+{
+	for (size_t i = 0; i < clients->service_count; i++) {
+		struct service_view *service = &clients->services[i];
+
+		for (size_t k = 0; k < service->port_count; k++)
+			free(service->ports[k].target_name);
+		free(service->ports);
+		free(service->name);
+		free(service->selector);
+	}
+	free(clients->services);
+	err_release(&clients->services_err);
+	free(clients->dns_name);
+	free(clients->dns_server);
+	err_release(&clients->dns_err);
+}
+
 void diagnostics_release(struct diagnostics *diagnostics)
 {
+	client_access_release(&diagnostics->clients);
+	investigation_release(&diagnostics->investigation);
 	for (size_t i = 0; i < diagnostics->certs.count; i++) {
 		certificate_release(&diagnostics->certs.items[i].certificate);
 		free(diagnostics->certs.items[i].place);

@@ -7,16 +7,16 @@
 
 #include <string.h>
 
-#include "util/clock.h"
 #include "util/mem.h"
-#include "util/str.h"
 
-#define WORDS_BYTES 200
+/* clang-format off */
+#define LOGS_ERROR(kind_, first_, second_, ...) { .words = { first_, second_ }, .log_error = (kind_), .cause = __VA_ARGS__ }
+#define ROUTINE(first_, second_)                { .words = { first_, second_ }, .meaning = LOG_ROUTINE }
+#define CONSEQUENCE(words_)                     { .words = { words_, "" }, .meaning = LOG_CONSEQUENCE }
+/* clang-format on */
 
-#define LOGS_ERROR(kind_, first_, second_, cause_)                                                                     \
-	{                                                                                                              \
-		.words = { first_, second_ }, .log_error = (kind_), .cause = (cause_)                                  \
-	}
+#define UNKNOWN_TOKEN "Consul does not know the agent's own ACL token"
+#define WEAK_TOKEN    "the agent has no ACL token that may write its own node"
 
 static const struct log_pattern signs[] = {
 	/* Certain signs of why a server does not start. */
@@ -50,36 +50,64 @@ static const struct log_pattern signs[] = {
 
 	LOGS_ERROR(LOG_ERROR_FULL, "no space left on device", "", "the data volume is full"),
 	LOGS_ERROR(LOG_ERROR_FULL, "disk quota exceeded", "", "the data volume has reached its quota"),
-	LOGS_ERROR(LOG_ERROR_FILES, "too many open files", "",
-	           "the process has no file descriptors left: clients hold too many connections"),
+	LOGS_ERROR(LOG_ERROR_FILES, "too many open files", "", "clients hold too many connections", .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "input/output error",
-	           "the disk of the data volume fails, or was detached"),
-	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "read-only file system",
-	           "the data volume is mounted read-only, usually after errors of its disk"),
+	           "the disk of the data volume fails, or was detached", .is_guess = true),
+	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "read-only file system", "the data volume is mounted read-only"),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "permission denied", "Consul may not write to its data directory"),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "failed to append to logs", "", "raft cannot write to the data volume"),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "failed to commit logs", "", "raft cannot write to the data volume"),
 	LOGS_ERROR(LOG_ERROR_STORAGE, "raft", "failed to create snapshot", "raft cannot write to the data volume"),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: certificate has expired",
-	           "a certificate or its authority has expired, or a clock is wrong"),
+	           "a certificate or its authority has expired, or a clock is wrong", .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: certificate signed by unknown authority",
 	           "another agent has a certificate from another authority"),
-	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: ", "this server does not accept another agent's certificate"),
+	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "x509: ", "a server does not accept another agent's certificate"),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server",
-	           "remote error: tls: ", "another agent does not accept this server's certificate"),
+	           "remote error: tls: ", "another agent does not accept a server's certificate"),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "tls: client didn't provide a certificate",
-	           "another agent has no certificate, and verify_incoming is on"),
+	           "another agent has no certificate, and verify_incoming is on", .meaning = LOG_OF_CLIENT),
 	LOGS_ERROR(LOG_ERROR_TLS, "Non-TLS connection attempted with VerifyIncoming set", "",
-	           "another agent connects without TLS, and verify_incoming is on"),
+	           "another agent connects without TLS, and verify_incoming is on", .meaning = LOG_OF_CLIENT),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "probes failed, network may be misconfigured",
-	           "the network drops UDP on the gossip port, or an agent lacks CPU and answers too late"),
+	           "the network drops UDP on the gossip port, or an agent lacks CPU and answers too late",
+	           .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "Refuting a suspect message",
-	           "other agents get no answers from this server in time: it lacks CPU, or the network drops packets"),
+	           "other agents get no answers from this server in time: it lacks CPU, or the network drops packets",
+	           .is_guess = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "o installed keys could decrypt the message",
 	           "an agent with another gossip key sends to this server"),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "remote state is not encrypted",
-	           "an agent without a gossip key sends to this server"),
+	           "an agent without a gossip key sends to this server", .meaning = LOG_OF_CLIENT),
+	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "remote state is encrypted and encryption is not configured",
+	           "a server has no gossip key, and another agent has one"),
 	LOGS_ERROR(LOG_ERROR_ELECTION, "New leader elected", "", NULL),
+
+	ROUTINE("ACL system must be bootstrapped", ""),
+	ROUTINE("cert-manager", "No cluster leader"),
+	ROUTINE("verification checksum skipped", ""),
+	ROUTINE("rejecting pre-vote request since we have a leader", ""),
+	ROUTINE("new leader elected, stepping down", ""),
+	ROUTINE("addrConn.createTransport failed", "operation was canceled"),
+
+	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update error", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy"),
+	LOGS_ERROR(LOG_ERROR_NONE, "anti_entropy", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy"),
+	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy"),
+	LOGS_ERROR(LOG_ERROR_NONE, "Node info update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy"),
+
+	CONSEQUENCE("No cluster leader"),
+	CONSEQUENCE("No servers available"),
+	CONSEQUENCE("no known peers"),
+	CONSEQUENCE("lection timeout reached"),
+	CONSEQUENCE("eartbeat timeout reached"),
+	CONSEQUENCE("stable configuration, aborting election"),
+	CONSEQUENCE("ejecting vote request"),
+	CONSEQUENCE("failed to contact"),
+	CONSEQUENCE("appendEntries rejected, sending older logs"),
+	CONSEQUENCE("leadership lost"),
+	CONSEQUENCE("node is not the leader"),
+	CONSEQUENCE("unable to get address for server"),
+	CONSEQUENCE("error getting server health from server"),
 };
 
 const struct log_pattern *log_pattern_of(const char *line)
@@ -88,55 +116,4 @@ const struct log_pattern *log_pattern_of(const char *line)
 		if (strstr(line, signs[i].words[0]) && strstr(line, signs[i].words[1]))
 			return &signs[i];
 	return NULL;
-}
-
-static bool follows_restarts(enum log_error_kind log_error)
-{
-	return log_error == LOG_ERROR_ELECTION || log_error == LOG_ERROR_GOSSIP || log_error == LOG_ERROR_TLS;
-}
-
-/* Without the times and the level: what follows "[ERROR] ". */
-static char *words_of(const char *text)
-{
-	const char *level = text[0] == '{' ? NULL : strstr(text, "] ");
-
-	return str_visible(level ? level + 1 + strspn(level + 1, " ") : text, WORDS_BYTES);
-}
-
-/* A key or a URL in a request that fails is not an error of the server, nor is the output of a health check. */
-static bool quotes_client(const char *text)
-{
-	return strstr(text, "agent.http: ") || strstr(text, "\"agent.http\"") || strstr(text, "Check ");
-}
-
-static void count_line(char *line, int64_t settled_at, struct recent_log *log)
-{
-	const struct log_pattern *pattern = log_pattern_of(line);
-	char *text = strchr(line, ' ');
-	struct log_error_count *log_error;
-	int64_t at;
-
-	if (!pattern || pattern->log_error == LOG_ERROR_NONE || !text || quotes_client(text))
-		return;
-	*text++ = '\0';
-	if (clock_parse_rfc3339(line, &at) < 0 || (follows_restarts(pattern->log_error) && at <= settled_at))
-		return;
-	log_error = &log->of[pattern->log_error];
-	if (log_error->count++ == 0)
-		log_error->first_at = at;
-	log_error->last_at = at;
-	log_error->cause = pattern->cause;
-	replace_string(&log_error->words, words_of(text));
-}
-
-void log_patterns_count(const char *text, int64_t settled_at, struct recent_log *ret_log)
-{
-	while (*text) {
-		size_t length = strcspn(text, "\n");
-		_cleanup_free_ char *line = xstrndup(text, length);
-
-		count_line(line, settled_at, ret_log);
-		text += length + (text[length] == '\n');
-	}
-	ret_log->known = true;
 }

@@ -1,5 +1,6 @@
 #include "consul/model/parse.h"
 
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "util/mem.h"
@@ -100,6 +101,23 @@ bool parse_address_is(const char *address, const char *host)
 		return false;
 	length = host_length(&address, &port);
 	return strlen(host) == length && memcmp(address, host, length) == 0;
+}
+
+bool parse_address_is_loopback(const char *address)
+{
+	return str_starts_with(address, "127.") || parse_address_is(address, "::1");
+}
+
+bool parse_address_is_any(const char *address)
+{
+	return parse_address_is(address, "0.0.0.0") || parse_address_is(address, "::");
+}
+
+bool parse_is_ip(const char *host)
+{
+	struct in6_addr ignored;
+
+	return inet_pton(AF_INET, host, &ignored) == 1 || inet_pton(AF_INET6, host, &ignored) == 1;
 }
 
 char *parse_version(const char *text)

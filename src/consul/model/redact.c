@@ -340,7 +340,8 @@ static bool is_no_secret(const char *value, size_t length)
 {
 	_cleanup_secret_ char *copy = xstrndup(value, length);
 
-	return value_is_harmless("secret", copy);
+	/* Consul logs `Invalid key: key size must be …` and `Error resolving token: error="…"`. */
+	return value_is_harmless("secret", copy) || str_equal(copy, "key") || str_equal(copy, "error=");
 }
 
 static void mark_named_values(const struct marking *marking)
@@ -418,6 +419,26 @@ char *redact_in_text(struct redactor *redactor, const char *text)
 		}
 	}
 	return buf_detach(&out);
+}
+
+/* It is cut last, so that no half of a secret stays; a long text has its subject first, and its reason last. */
+char *redact_quote(const char *text)
+{
+	enum { READ_BYTES = 16 * 1024, HEAD_BYTES = 110, TAIL_BYTES = 130 };
+	struct redactor redactor = { 0 };
+	_cleanup_secret_ char *line = str_one_line(text, READ_BYTES);
+	_cleanup_free_ char *hidden = redact_in_text(&redactor, line);
+	size_t length = strlen(hidden);
+
+	redactor_release(&redactor);
+	if (length > HEAD_BYTES + TAIL_BYTES + strlen(" ... ")) {
+		const char *tail = hidden + length - TAIL_BYTES, *head_end = str_last(hidden, HEAD_BYTES, ' ');
+		const char *tail_begin = strchr(tail, ' ');
+
+		replace_string(&hidden, xasprintf("%.*s ... %s", head_end ? (int)(head_end - hidden) : HEAD_BYTES,
+		                                  hidden, tail_begin ? tail_begin + 1 : tail));
+	}
+	return str_visible(hidden, 2 * (HEAD_BYTES + TAIL_BYTES));
 }
 
 static void redact_in_string(struct redactor *redactor, char **string)

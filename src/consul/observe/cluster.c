@@ -1,9 +1,11 @@
 #include "consul/observe/cluster.h"
 
 #include "consul/agent/operation.h"
+#include "consul/observe/client_access.h"
 #include "consul/observe/data_dir.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/helm_release.h"
+#include "consul/observe/investigation.h"
 #include "consul/observe/join_failure.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -13,6 +15,8 @@
 #define RENEW_MS ((int64_t)10 * 1000)
 /* For what may decide the verdict. An exec takes seconds on a busy node. */
 #define DIAGNOSTICS_MS ((int64_t)12 * 1000)
+/* A lookup that gets no answer takes 4 s of it. */
+#define INVESTIGATION_MS ((int64_t)9 * 1000)
 /* The consul command starts three times, in a container that has too much to do. */
 #define CONNECTION_LIMIT_MS ((int64_t)40 * 1000)
 /* Two times that differ by less are the same deadline. */
@@ -102,6 +106,15 @@ static bool was_cut_short(const struct consul_cluster *cluster, int64_t begun_ms
 	return had_ms < grace_ms || (answered == 0 && had_ms < CLUSTER_OBSERVE_MS);
 }
 
+static int read_usage(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+{
+	if (state->diagnostics.is_deep)
+		return 0;
+	state->diagnostics.is_deep = true;
+	return diagnostics_read_usage(cluster->client, &cluster->access, state,
+	                              cluster_deadline(cluster, DIAGNOSTICS_MS), err);
+}
+
 /* The observation began at begun_ms, and had grace_ms. */
 static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64_t begun_ms, int64_t grace_ms,
                            struct cluster_state *state, struct err *err)
@@ -112,19 +125,19 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 		err_set(err, ERR_TIMEOUT, "timed out before the servers had answered: their state is not known");
 		return err_hint(err, "give a longer --timeout");
 	}
-	return wants & OBSERVE_DEEP ? cluster_observe_usage(cluster, state, err) : 0;
+	if (!(wants & OBSERVE_DEEP))
+		return 0;
+	if ((wants & OBSERVE_CLIENTS) && cluster->access.via != VIA_EXEC &&
+	    client_access_ask_dns(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
+		return -1;
+	return read_usage(cluster, state, err);
 }
 
-int cluster_observe_usage(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
-	if (state->diagnostics.is_deep)
-		return 0;
-	state->diagnostics.is_deep = true;
-	if (diagnostics_read_usage(cluster->client, &cluster->access, state, cluster_deadline(cluster, DIAGNOSTICS_MS),
-	                           err) < 0)
+	if (investigate(cluster->client, &cluster->access, state, cluster_deadline(cluster, INVESTIGATION_MS), err) < 0)
 		return -1;
-	return diagnostics_ask_mesh(cluster->client, &cluster->access, state, cluster_deadline(cluster, DIAGNOSTICS_MS),
-	                            err);
+	return read_usage(cluster, state, err);
 }
 
 /* Findings need the owner's number, or the chart's version for a command. Most releases are spared the request. */

@@ -16,13 +16,18 @@
 /*
  * $1: the data directory; then files or directories with certificates. Of those it prints only the certificates: a file
  * may have a key as well. The kernel can drop the cache of files, so only the rest of the memory counts: anon and shmem
- * with cgroup v2, total_rss and total_shmem with v1. Builtins only, but for df.
+ * with cgroup v2, total_rss and total_shmem with v1. The counters of the CPU limit are read again after a second
+ * if it was ever reached, and after two if it is reached now. Builtins only, but for df and sleep.
  */
 static const char script[] =
     "df -Pk \"$1\" | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }; shift\n"
     "g=/sys/fs/cgroup; m=memory.max; [ -r $g/$m ] || { g=$g/memory; m=memory.limit_in_bytes; }\n"
     "if read -r l <$g/$m; then echo \"limit $l\"; while read -r k v; do\n"
     "case $k in anon|shmem|total_rss|total_shmem) echo \"$k $v\" ;; esac; done <$g/memory.stat; fi 2>/dev/null\n"
+    "g=/sys/fs/cgroup/cpu/cpu.stat; [ -r $g ] || g=/sys/fs/cgroup/cpu.stat\n"
+    "cpu() { n=0 t=0; while read -r k v; do case $k in nr_periods) n=$v ;; nr_throttled) t=$v ;; esac; done <$g; }\n"
+    "if cpu && [ \"$t\" -gt 0 ]; then a=$n b=$t; sleep 1; cpu; [ $((t - b)) -lt 5 ] || { sleep 1; cpu; }\n"
+    "printf 'periods %s\\nthrottled %s\\n' $((n - a)) $((t - b)); fi 2>/dev/null\n"
     "for p; do printf '\\n=file\\n'; for f in \"$p\" \"${p:-/nowhere}\"/*; do [ -f \"$f\" ] || continue\n"
     "c=; while read -r l || [ -n \"$l\" ]; do case $l in -----BEGIN\\ CERT*) c=1 ;; esac\n"
     "[ -z \"$c\" ] || printf '%s\\n' \"$l\"; case $l in -----END*) c= ;; esac; done <\"$f\"; done; done\n";
@@ -42,11 +47,14 @@ void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnos
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	uint64_t used, available, limit, shared;
+	struct throttling cpu;
 
 	strv_split(&lines, text, '\n');
 	if (number_of(&lines, "used", &used) && number_of(&lines, "available", &available) &&
 	    used + available < NO_LIMIT / 1024)
 		diagnostics->volume = (struct usage){ .used = used * 1024, .size = (used + available) * 1024 };
+	if (number_of(&lines, "periods", &cpu.periods) && number_of(&lines, "throttled", &cpu.throttled))
+		diagnostics->cpu = cpu;
 	if (!number_of(&lines, "limit", &limit) ||
 	    !(number_of(&lines, "anon", &used) || number_of(&lines, "total_rss", &used)))
 		return;

@@ -377,6 +377,7 @@ void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struc
 	if (json_parse(text, length, &json, &certs->mesh_err) < 0)
 		return;
 	roots = json_get(json, "Roots");
+	certs->mesh_lacks_root = roots && (cJSON_IsNull(roots) || (cJSON_IsArray(roots) && !roots->child));
 	cJSON_ArrayForEach (root, roots) {
 		const cJSON *intermediates = json_get(root, "IntermediateCerts");
 		const char *signer =
@@ -391,18 +392,16 @@ void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struc
 	}
 }
 
-int diagnostics_ask_mesh(struct kube_client *client, const struct access *access, struct cluster_state *state,
-                         int64_t deadline_ms, struct err *err)
+void diagnostics_take_leaders_mesh(struct cluster_state *state)
 {
-	_cleanup_agent_call_ struct agent_call roots = { .server = cluster_state_claimed_leader(state),
-		                                         .path = "/v1/connect/ca/roots" };
+	const struct server *leader = cluster_state_claimed_leader(state);
+	const struct mesh_view *mesh = leader && query_has_mesh(&leader->view) ? &leader->view.mesh : NULL;
 	struct certificates *certs = &state->diagnostics.certs;
 
-	if (!roots.server || !roots.server->view.self.has_mesh)
-		return 0;
-	if (ask_one(client, access, &roots, 1, deadline_ms, err) < 0)
-		return -1;
-	if (check_answer(&roots, &certs->mesh_err) == 0)
-		diagnostics_take_mesh(buf_text(&roots.answer), roots.answer.len, state->taken_at, certs);
-	return 0;
+	if (mesh && mesh->known)
+		diagnostics_take_mesh(mesh->roots, strlen(mesh->roots), state->taken_at, certs);
+	else if (mesh && err_is_set(&mesh->err))
+		err_copy(&certs->mesh_err, &mesh->err);
+	else if (mesh)
+		err_set(&certs->mesh_err, ERR_TIMEOUT, "%s did not answer in time", leader->name);
 }

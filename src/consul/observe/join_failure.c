@@ -80,8 +80,12 @@ static int read_ring(struct kube_client *client, const struct access *access, co
 {
 	_cleanup_agent_call_ struct agent_call call = { .path = RING_PATH };
 	_cleanup_err_ struct err failure = ERR_INIT;
-	int status = agent_call(client, server, access, &call, deadline_ms, &failure);
+	int status;
 
+	/* Without a key the question makes Consul log an error. */
+	if (server->view.self.gossip_known && !server->view.self.gossip_encrypted)
+		return 0;
+	status = agent_call(client, server, access, &call, deadline_ms, &failure);
 	if (status == 0 && call.http_status == 200)
 		status = keyring_decode(buf_text(&call.answer), call.answer.len, ret_ring, &failure);
 	return status < 0 && failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;

@@ -1,7 +1,8 @@
 #include "logs.h"
 
-#include "consul/model/log_patterns.h"
+#include "consul/model/log_groups.h"
 #include "consul/observe/diagnostics.h"
+#include "util/json.h"
 
 #define LOG_LINES 500
 /* A server that starts or stops causes elections and lost gossip for this long. */
@@ -64,16 +65,58 @@ static int64_t settled_at(const struct cluster_state *state)
 	return latest + SETTLE_S;
 }
 
-void recent_logs_take(const struct kube_batch *batch, struct cluster_state *state)
+static bool has_word(const cJSON *strings, const char *word)
 {
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, strings)
+		if (cJSON_IsString(item) && log_words_name(item->valuestring, word))
+			return true;
+	return false;
+}
+
+static bool runs_agent(const cJSON *pod)
+{
+	const cJSON *containers = json_at(pod, "spec.containers"), *container;
+
+	cJSON_ArrayForEach (container, containers)
+		if (json_string_at(container, "image") && strstr(json_string_at(container, "image"), "consul") &&
+		    (has_word(json_get(container, "command"), "agent") ||
+		     has_word(json_get(container, "args"), "agent")))
+			return true;
+	return false;
+}
+
+/* Of the servers' pods, of the first list of members, and of pods with an agent, which may be unable to join. */
+static void list_agents(const struct cluster_state *state, const cJSON *pods, struct strv *ret_addresses)
+{
+	const cJSON *items = json_get(pods, "items"), *pod;
+	bool has_members = false;
+
+	cJSON_ArrayForEach (pod, items)
+		if (json_string_at(pod, "status.podIP") && runs_agent(pod))
+			strv_add(ret_addresses, json_string_at(pod, "status.podIP"));
+	for (const struct server *server = state->servers; server < state->servers + state->server_count; server++) {
+		if (server->pod.ip)
+			strv_add(ret_addresses, server->pod.ip);
+		for (size_t i = 0; !has_members && i < server->view.member_count; i++)
+			strv_add(ret_addresses, server->view.members[i].address);
+		has_members |= server->view.member_count > 1;
+	}
+}
+
+void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct cluster_state *state)
+{
+	_cleanup_strv_ struct strv agents = STRV_INIT;
 	int64_t settled = settled_at(state);
 
+	list_agents(state, pods, &agents);
 	for (size_t i = 0; i < state->server_count; i++) {
 		struct kube_call *call = log_of(batch, &state->servers[i], state->taken_at);
 		struct recent_log *log = &state->servers[i].diagnostics.log;
 		const char *text = call ? cJSON_GetStringValue(call->json) : NULL;
 
 		if (call && err_move(&log->err, &call->err) == 0)
-			log_patterns_count(text ? text : "", settled, log);
+			recent_log_read(text ? text : "", settled, &agents, log);
 	}
 }

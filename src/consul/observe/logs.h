@@ -15,7 +15,7 @@
  */
 void recent_logs_request(struct kube_batch *batch, const struct cluster_state *state);
 
-/* After the batch has ended: fills the servers' diagnostics.log. */
-void recent_logs_take(const struct kube_batch *batch, struct cluster_state *state);
+/* After the batch has ended: fills the servers' diagnostics.log. pods: the list of the namespace. */
+void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct cluster_state *state);
 
 #endif

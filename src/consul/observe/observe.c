@@ -16,6 +16,8 @@
 #include "consul/model/bootstrap_expect.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
+#include "consul/observe/client_access.h"
+#include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
 #include "cronjob.h"
 #include "kube/rest/batch.h"
@@ -55,7 +57,7 @@ struct observe_run {
 	enum kube_workload workload; /* of that name */
 	struct kube_batch batch;
 	struct kube_call *set, *pods, *claims, *budgets; /* of the batch */
-	struct kube_call *config, *schedules;            /* NULL: not wanted */
+	struct kube_call *config, *schedules, *services; /* NULL: not wanted */
 	bool old_policy;                                 /* budgets are of policy/v1beta1 */
 	struct kube_batch diagnostics;                   /* logs and certificates */
 	struct config_maps maps;
@@ -117,6 +119,8 @@ static void start_all(struct observe_run *run)
 		start_config(run);
 	if (run->options->wants & OBSERVE_SCHEDULE)
 		run->schedules = start_list(run, KUBE_CRONJOBS, SCHEDULES);
+	if (run->options->wants & OBSERVE_CLIENTS)
+		run->services = start_list(run, KUBE_SERVICES, "limit=" PODS_AT_ONCE);
 }
 
 /* ----------------------------------------------------------------------------------- from JSON to state */
@@ -310,6 +314,13 @@ static void take_budget(struct observe_run *run, struct cluster_state *state)
 		pdb_find(&input, state);
 }
 
+static void take_services(struct observe_run *run, struct cluster_state *state)
+{
+	if (err_move(&state->diagnostics.clients.services_err, &run->services->err) == 0)
+		client_access_take_services(run->services->json, state->mounts_unknown ? NULL : run->pods->json,
+		                            json_at(run->set->json, "spec.template.metadata.labels"), state);
+}
+
 /* ------------------------------------------------------------------------------ the agents' settings */
 
 static void add_missing_maps(const struct agent_settings *agent, struct strv *names)
@@ -414,9 +425,20 @@ static uint16_t plain_port_of(const struct cluster_state *state, const struct se
 	return str_equal(cluster_state_set_of(state, server)->managed_by, MANIFEST_MANAGED_BY) ? PORT_HTTP : 0;
 }
 
-/* The servers from index first on that can be asked; the views of the others get the reason. A new array. */
-static struct query_target *targets_of(struct cluster_state *state, size_t first, size_t *ret_count)
+/* The servers of deploy declare a port for gRPC only with the mesh. */
+static bool expects_mesh(const struct cluster_state *state, const struct server *server)
 {
+	for (size_t i = 0; plain_port_of(state, server) && i < server->container->port_count; i++)
+		if (server->container->ports[i].number == PORT_GRPC ||
+		    server->container->ports[i].number == PORT_GRPC_TLS)
+			return true;
+	return server->agent.has_mesh;
+}
+
+/* The servers from index first on that can be asked; the views of the others get the reason. A new array. */
+static struct query_target *targets_of(const struct observe_run *run, size_t first, size_t *ret_count)
+{
+	struct cluster_state *state = run->state;
 	struct query_target *targets = xcalloc(state->server_count, sizeof(*targets));
 
 	*ret_count = 0;
@@ -428,11 +450,14 @@ static struct query_target *targets_of(struct cluster_state *state, size_t first
 			err_copy(&server->view.self_err, &server->view.members_err);
 			continue;
 		}
-		targets[(*ret_count)++] = (struct query_target){ .pod = &server->pod,
-			                                         .container = server->container,
-			                                         .agent = &server->agent,
-			                                         .plain_port = plain_port_of(state, server),
-			                                         .view = &server->view };
+		targets[(*ret_count)++] =
+		    (struct query_target){ .pod = &server->pod,
+			                   .container = server->container,
+			                   .agent = &server->agent,
+			                   .plain_port = plain_port_of(state, server),
+			                   .wants_mesh = run->options->wants & OBSERVE_DIAGNOSTICS,
+			                   .expects_mesh = expects_mesh(state, server),
+			                   .view = &server->view };
 	}
 	return targets;
 }
@@ -567,7 +592,7 @@ static int add_other_servers(struct observe_run *run, struct cluster_state *stat
 			return -1;
 	if (read_agents(run, state, err) < 0)
 		return -1;
-	targets = targets_of(state, first, &count);
+	targets = targets_of(run, first, &count);
 	return query_servers(run->client, targets, count, run->options->access, run->options->deadline_ms, err);
 }
 
@@ -622,8 +647,9 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 	start_diagnostics(run, state);
 	if (kube_batch_wait_until(&run->diagnostics, clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
 		return -1;
-	recent_logs_take(&run->diagnostics, state);
+	recent_logs_take(&run->diagnostics, run->pods->json, state);
 	certificates_take(&run->diagnostics, state, run->set->json);
+	diagnostics_take_leaders_mesh(state);
 	return 0;
 }
 
@@ -646,7 +672,7 @@ static int ask_all(struct kube_client *client, struct observe_run *all, size_t c
 	for (size_t i = 0; i < count; i++) {
 		if (err_is_set(all[i].err))
 			continue;
-		groups[i].targets = targets_of(all[i].state, 0, &groups[i].count);
+		groups[i].targets = targets_of(&all[i], 0, &groups[i].count);
 		groups[i].access = all[i].options->access;
 		groups[i].deadline_ms = all[i].options->deadline_ms - (count > 1 ? REST_MS : 0);
 		groups[i].again_ms = all[i].options->deadline_ms;
@@ -675,6 +701,8 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 		return -1;
 	take_claims(run->claims, run->pods->json, state);
 	take_budget(run, state);
+	if (run->services)
+		take_services(run, state);
 	if (run->schedules)
 		cronjob_read(run->schedules->json, state->set.name, &state->schedule);
 	if (options->wants & OBSERVE_AUTOPILOT)

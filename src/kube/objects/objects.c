@@ -235,6 +235,7 @@ static const struct json_field spec_fields[] = {
 	JSON_FIELD(struct kube_container, name, JSON_STRING, "name", true),
 	JSON_FIELD(struct kube_container, image, JSON_STRING, "image", false),
 	JSON_FIELD(struct kube_container, memory_limit, JSON_TEXT, "resources.limits.memory", false),
+	JSON_FIELD(struct kube_container, cpu_limit, JSON_TEXT, "resources.limits.cpu", false),
 	{ 0 },
 };
 
@@ -568,6 +569,14 @@ const struct kube_container *kube_pod_blocker(const struct kube_pod *pod)
 			return container;
 	}
 	return NULL;
+}
+
+bool kube_pod_has_sidecar(const struct kube_pod *pod)
+{
+	for (size_t i = 0; i < pod->init_count; i++)
+		if (pod->init_containers[i].always)
+			return true;
+	return false;
 }
 
 /* ------------------------------------------------------------------------------------------ claims */

@@ -130,6 +130,8 @@ Test(health_screen, a_finding_has_code_cause_and_next)
 	_cleanup_free_ char *text = NULL;
 
 	sample_stop(&snapshot, 1, "CrashLoopBackOff");
+	snapshot.servers[1].startup_error = STARTUP_OTHER;
+	snapshot.servers[1].exit_message = xstrdup("invalid config key");
 	text = screen(&pipe_term, (struct health_screen_options){ 0 });
 	cr_assert(str_starts_with(text, "DEGRADED  "));
 	cr_assert_not_null(strstr(text, "consul-1   CrashLoopBackOff"), "%s", text);

@@ -42,22 +42,3 @@ Test(log_lines, without_a_time_are_left_out_and_control_characters_are_shown)
 	cr_expect_str_eq(lines.items[0].text, "^[[31mred");
 	log_lines_release(&lines);
 }
-
-Test(log_lines, tell_trouble_and_repetitions)
-{
-	struct log_lines lines = LOG_LINES_INIT;
-
-	log_lines_add(&lines,
-	              "2026-01-01T10:00:00Z 2026-01-01T10:00:00.001Z [WARN]  agent: retry in 10s\n"
-	              "2026-01-01T10:00:09Z 2026-01-01T10:00:09.123Z [WARN]  agent: retry in 5s\n"
-	              "2026-01-01T10:00:10Z 2026-01-01T10:00:10.000Z [INFO]  agent: joined\n",
-	              0, NULL);
-	cr_assert_eq(lines.count, 3);
-	cr_expect(log_line_is_trouble(&lines.items[0]));
-	cr_expect_not(log_line_is_trouble(&lines.items[2]));
-	cr_expect(log_line_repeats(&lines.items[1], &lines.items[0]));
-	cr_expect_not(log_line_repeats(&lines.items[2], &lines.items[1]));
-	lines.items[1].server = 1;
-	cr_expect_not(log_line_repeats(&lines.items[1], &lines.items[0]), "another server's");
-	log_lines_release(&lines);
-}

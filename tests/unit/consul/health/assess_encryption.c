@@ -478,7 +478,7 @@ Test(assess_encryption, a_refusal_without_a_leader_names_that_cause)
 		                     "the given token"
 		                   : "no leader: a server without a leader since its start knows no token, and so not "
 		                     "the token of secret/consul-acl-bootstrap",
-		               "kubectl consul health --watch -n ns", "CRITICAL no-leader acl-denied(consul-2)");
+		               "kubectl consul explain no-leader", "CRITICAL no-leader acl-denied(consul-2)");
 	}
 }
 

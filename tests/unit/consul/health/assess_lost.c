@@ -168,8 +168,7 @@ Test(assess_lost, a_crashing_majority_leads_to_recover)
 		sample_stop(&snapshot, i, "CrashLoopBackOff");
 		sample_add_claim(&snapshot, i == 1 ? "data-consul-1" : "data-consul-2", 5000);
 	}
-	expect_lost(&snapshot, "they crash at every start; recover shows why, and changes nothing without --yes",
-	            "kubectl consul recover -n ns");
+	expect_lost(&snapshot, "they crash at every start", "kubectl consul recover -n ns");
 }
 
 /* `kubectl scale`, faster than servers can leave; gossip may have forgotten their names since. */
@@ -241,7 +240,7 @@ Test(assess_lost, waits_if_the_voters_only_have_new_addresses)
 	assess(&snapshot, &assessment);
 	finding = sample_finding(&assessment, "quorum-lost");
 	cr_expect_str_eq(finding->cause, "they run again with new addresses; raft needs some seconds to find them");
-	cr_expect_str_eq(finding->command, "kubectl consul health --watch -n ns");
+	cr_expect_str_eq(finding->command, "kubectl consul health --wait -n ns");
 	assessment_release(&assessment);
 	sample_expect(&snapshot, "CRITICAL quorum-lost");
 }

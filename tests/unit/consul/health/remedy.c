@@ -124,7 +124,7 @@ Test(remedy, a_refused_connection_is_short)
 		  "consul-2: "
 		  "an error on the server (\"container not found (\\\"consul\\\")\") has prevented the request from "
 		  "succeeding",
-		  "consul-2 does not answer: its container has just ended", "kubectl consul health --watch -n ns" },
+		  "consul-2 does not answer: its container has just ended", "kubectl consul health --wait -n ns" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -372,7 +372,7 @@ Test(remedy, a_server_that_was_cut_off_joins_again_by_itself)
 	assess(&snapshot, &assessment);
 	finding = sample_finding(&assessment, "member-left");
 	cr_expect_not_null(strstr(finding->cause, "it was cut off from consul-0"), "%s", finding->cause);
-	cr_expect_str_eq(finding->command, "kubectl consul health --watch -n ns");
+	cr_expect_str_eq(finding->command, "kubectl consul health --wait -n ns");
 	assessment_release(&assessment);
 	cluster_state_release(&snapshot);
 }
@@ -386,7 +386,7 @@ Test(remedy, waits_for_a_new_server_that_others_have_as_left)
 	sample_see(&snapshot, 0, "consul-2", MEMBER_LEFT);
 	sample_see(&snapshot, 1, "consul-2", MEMBER_LEFT);
 	snapshot.servers[2].pod.containers[0].started_at = SAMPLE_NOW - 30;
-	expect_command(&snapshot, "member-left", "kubectl consul health --watch -n ns");
+	expect_command(&snapshot, "member-left", "kubectl consul health --wait -n ns");
 }
 
 Test(remedy, a_server_that_was_just_scaled_away_is_not_foreign)

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "consul/model/encryption.h"
+#include "consul/model/log_groups.h"
 #include "consul/model/log_patterns.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/certificates.h"
@@ -31,7 +32,7 @@ static void say_since(struct cluster_state *snapshot, size_t server, const char 
 
 		buf_addf(&text, "%s %s %s\n", time, time, line);
 	}
-	log_patterns_count(buf_text(&text), settled_at, &snapshot->servers[server].diagnostics.log);
+	recent_log_read(buf_text(&text), settled_at, NULL, &snapshot->servers[server].diagnostics.log);
 }
 
 static void say(struct cluster_state *snapshot, size_t server, const char *line, int64_t times, int64_t ago_s)
@@ -87,7 +88,7 @@ Test(symptoms, writes_that_do_not_commit_are_critical_and_stop_every_change)
 	sample_init(&snapshot, 5);
 	snapshot.servers[0].view.self.last_log_index += 3;
 	snapshot.diagnostics.stall.watched_ms = 4100;
-	expect_finding(&snapshot, "writes-stalled", "leader consul-0 · writes do not commit", "logs --errors");
+	expect_finding(&snapshot, "writes-stalled", "leader consul-0 · writes do not commit", "explain writes-stalled");
 	plan_check(&snapshot, SCALE(3), "refuse -: writes do not commit*");
 	plan_check(&snapshot, SCALE(7), "refuse -: writes do not commit*");
 	sample_new_template(&snapshot);
@@ -123,7 +124,7 @@ Test(symptoms, a_volume_is_full_while_consul_says_so)
 	sample_init(&snapshot, 3);
 	say(&snapshot, 1, NO_ROOM, 3, 60);
 	say(&snapshot, 2, "[ERROR] agent.http: Request error: url=/v1/kv/no space left on device", 3, 0);
-	sample_expect(&snapshot, "HEALTHY");
+	sample_expect(&snapshot, "HEALTHY client-errors");
 }
 
 Test(symptoms, room_warns_from_80_percent_with_the_command_for_more)
@@ -166,7 +167,7 @@ Test(symptoms, elections_count_only_after_the_last_start_of_a_server)
 
 	sample_init(&snapshot, 3);
 	say(&snapshot, 2, ELECTED, 6, 5);
-	expect_finding(&snapshot, "leader-unstable", "6 elections in 105s", "logs --errors");
+	expect_finding(&snapshot, "leader-unstable", "6 elections in 105s", "explain leader-unstable");
 	sample_expect(&snapshot, "DEGRADED leader-unstable");
 }
 
@@ -208,7 +209,7 @@ Test(symptoms, a_complaint_counts_if_it_repeats_and_goes_on)
 		  "certificate\"",
 		  3, 10, "HEALTHY tls-errors(consul-1)" },
 		{ "[WARN]  agent: http: TLS handshake error from 127.0.0.1:1: remote error: tls: bad certificate", 9, 0,
-		  "HEALTHY" },
+		  "HEALTHY client-errors" },
 		{ "[ERROR] agent.server.raft: failed to append to logs: error=\"input/output error\"", 3, 10,
 		  "DEGRADED storage-errors(consul-1)" },
 		{ "[ERROR] agent.server.rpc: failed to accept RPC conn: error=\"accept4: too many open files\"", 3, 10,

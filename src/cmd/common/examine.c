@@ -1,0 +1,54 @@
+#include "cmd/common/examine.h"
+
+#include "cmd/screen/health.h"
+#include "util/clock.h"
+
+/* After a failure: for the servers' answers, and for all. */
+#define ANSWERS_MS ((int64_t)3 * 1000)
+#define ALL_MS     ((int64_t)12 * 1000)
+
+/* A container that has restarted changes no verdict, but has a reason. */
+static bool is_wrong(const struct assessment *assessment)
+{
+	for (size_t i = 0; i < assessment->findings.count; i++)
+		if (str_equal(assessment->findings.items[i].kind->name, "pod-restarted"))
+			return true;
+	return assessment->verdict != VERDICT_HEALTHY;
+}
+
+int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment,
+            struct err *err)
+{
+	assess(state, ret_assessment);
+	if (!is_wrong(ret_assessment))
+		return 0;
+	assessment_release(ret_assessment);
+	if (cluster_investigate(cluster, state, err) < 0)
+		return -1;
+	assess(state, ret_assessment);
+	return 0;
+}
+
+bool examine_after_failure(const struct cmd_context *context, struct consul_cluster *cluster, const struct err *failure)
+{
+	const struct health_screen_options options = { .program = context->program->name, .only_faults = true };
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_err_ struct err ignored = ERR_INIT;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+	const int64_t deadline_ms = cluster->deadline_ms;
+	bool is_known;
+
+	if (failure->kind != ERR_TIMEOUT && failure->kind != ERR_FAILED)
+		return false;
+	cluster->deadline_ms = clock_monotonic_ms() + ALL_MS;
+	is_known = cluster_observe(cluster, OBSERVE_FOR_HEALTH, ANSWERS_MS, &state, &ignored) == 0 &&
+	           examine(cluster, &state, &assessment, &ignored) == 0;
+	cluster->deadline_ms = deadline_ms;
+	if (!is_known)
+		return false;
+	health_screen_verdict(&state, &assessment, &context->messages_term, &out);
+	health_screen_findings(&assessment, &options, &context->messages_term, &out);
+	fputs(buf_text(&out), context->messages);
+	return true;
+}

@@ -1,0 +1,271 @@
+/* The findings of cmd/screen/health.h: each cause first, with its evidence, its consequences, and the next command. */
+#include "cmd/screen/health.h"
+
+#include <string.h>
+
+#include "consul/model/log_groups.h"
+#include "util/format.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+/* The column of the text after "cause" and "next". */
+#define LABEL_WIDTH 11
+static const char label_indent[LABEL_WIDTH + 1] = "           ";
+
+/* Lines of evidence for one finding, unless wide. */
+#define EVIDENCE_SHOWN ((size_t)3)
+
+enum form { FORM_FULL, FORM_UNDER_OTHER, FORM_CODE, FORM_TITLE, FORM_NOTE, FORM_NONE };
+
+struct findings_screen {
+	const struct findings *findings;
+	const struct health_screen_options *options;
+	const struct term *term;
+	enum form *forms; /* of each finding; FORM_NONE once it is printed */
+	struct buf *out;
+};
+
+static void add_wrapped(const struct findings_screen *screen, const char *line, const char *indent)
+{
+	term_add_wrapped(screen->out, line, term_prose_width(screen->term), indent);
+	buf_addc(screen->out, '\n');
+}
+
+static void add_labelled(const struct findings_screen *screen, const char *label, const char *text)
+{
+	_cleanup_free_ char *fit = term_visible(screen->term, text), *line = xasprintf("%s%s", label_indent, fit);
+	size_t start = screen->out->len;
+
+	add_wrapped(screen, line, label_indent);
+	memcpy(screen->out->data + start + 4, label, strlen(label));
+}
+
+/* The next word of a shell, with the spaces before it. A quoted part belongs to its word. */
+static size_t word_length(const char *text)
+{
+	size_t length = strspn(text, " ");
+	bool is_quoted = false;
+
+	for (; text[length] && (is_quoted || text[length] != ' '); length++) {
+		if (text[length] == '\'')
+			is_quoted = !is_quoted;
+		else if (text[length] == '\\' && !is_quoted && text[length + 1])
+			length++;
+	}
+	return length;
+}
+
+static void add_command(struct buf *out, const struct term *term, const char *text)
+{
+	_cleanup_free_ char *command = term_visible(term, text);
+	size_t room = term->width > LABEL_WIDTH + 20 ? term->width - LABEL_WIDTH - strlen(" \\") : SIZE_MAX, used = 0;
+
+	buf_addf(out, "    %-6s ", "next");
+	for (const char *word = command; *word; word += word_length(word)) {
+		size_t length = word_length(word), spaces = strspn(word, " ");
+
+		if (used > 0 && used + length > room) {
+			buf_addf(out, " \\\n%s", label_indent);
+			used = 0;
+		}
+		spaces = used > 0 ? 0 : spaces; /* not at the start of a line */
+		buf_addf(out, "%.*s", (int)(length - spaces), word + spaces);
+		used += length - spaces;
+	}
+	buf_addc(out, '\n');
+}
+
+/* ---------------------------------------------------------------------------------------- one finding */
+
+static void add_headline(const struct findings_screen *screen, const struct finding *finding)
+{
+	static const enum term_style styles[] = { TERM_DIM, TERM_YELLOW, TERM_YELLOW, TERM_RED };
+	const struct finding_kind *kind = finding->kind;
+	_cleanup_free_ char *message = term_visible(screen->term, finding->message);
+	_cleanup_buf_ struct buf line = BUF_TEXT;
+
+	term_add_styled(&line, screen->term, styles[kind->severity], severity_name(kind->severity));
+	buf_addf(&line, " %s  %s", kind->code, message);
+	add_wrapped(screen, buf_text(&line), "    ");
+}
+
+/* Quotes differ in times and addresses. */
+static bool says_the_same(const char *a, const char *b)
+{
+	_cleanup_free_ char *first = a ? log_words_pattern(a) : NULL, *second = b ? log_words_pattern(b) : NULL;
+
+	return str_equal(first, second);
+}
+
+static bool is_repeated(const struct finding *finding, const struct finding *other)
+{
+	if (finding->kind != other->kind || !finding->server || !other->server ||
+	    !(finding->evidence_count > 0 ? says_the_same : str_equal)(finding->cause, other->cause))
+		return false;
+	/* A cause that was seen is the evidence that matters. */
+	if (finding->cause && finding->basis == CAUSE_SEEN)
+		return true;
+	for (size_t i = 0; i < other->evidence_count; i++)
+		if (i >= finding->evidence_count || !says_the_same(finding->evidence[i].text, other->evidence[i].text))
+			return false;
+	return true;
+}
+
+/* Other servers with the same finding. */
+static void add_alike(struct findings_screen *screen, const struct finding *finding)
+{
+	_cleanup_strv_ struct strv also = STRV_INIT;
+	_cleanup_free_ char *names = NULL;
+
+	for (size_t i = 0; !screen->options->wide && i < screen->findings->count; i++) {
+		const struct finding *other = &screen->findings->items[i];
+		bool has_consequences = false;
+
+		for (size_t k = 0; k < screen->findings->count; k++)
+			has_consequences |= screen->findings->items[k].cause_id == other->id;
+		if (screen->forms[i] != FORM_FULL || has_consequences || !is_repeated(finding, other))
+			continue;
+		strv_add(&also, other->server);
+		screen->forms[i] = FORM_NONE;
+	}
+	names = list_names(&also);
+	if (also.count > 0)
+		add_labelled(screen, "also", names);
+}
+
+static void add_evidence(const struct findings_screen *screen, const struct finding *finding)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < finding->evidence_count; i++) {
+		const char *text = finding->evidence[i].text;
+
+		if (finding->cause && str_starts_with(finding->cause, text))
+			continue;
+		if (screen->options->wide || count < EVIDENCE_SHOWN)
+			add_labelled(screen, "seen", text);
+		count++;
+	}
+	if (!screen->options->wide && count > EVIDENCE_SHOWN) {
+		_cleanup_free_ char *more = xasprintf("and %zu more (see -o wide)", count - EVIDENCE_SHOWN);
+
+		add_labelled(screen, "seen", more);
+	}
+}
+
+static void add_consequences(const struct findings_screen *screen, const struct finding *cause)
+{
+	const struct findings *findings = screen->findings;
+
+	for (const struct finding *effect = findings->items; effect < findings->items + findings->count; effect++) {
+		_cleanup_free_ char *line = NULL;
+
+		if (effect == cause || findings_root(findings, effect) != cause)
+			continue;
+		line = xasprintf("%s %s%s%s", effect->kind->code, effect->message, effect->cause ? "; " : "",
+		                 effect->cause ? effect->cause : "");
+		add_labelled(screen, "so", line);
+	}
+}
+
+static void add_finding(struct findings_screen *screen, const struct finding *finding)
+{
+	screen->forms[finding - screen->findings->items] = FORM_NONE;
+	add_headline(screen, finding);
+	add_alike(screen, finding);
+	if (finding->cause && finding->basis == CAUSE_SEEN)
+		add_labelled(screen, "cause", finding->cause);
+	add_evidence(screen, finding);
+	if (finding->cause && finding->basis != CAUSE_SEEN)
+		add_labelled(screen, "guess", finding->cause);
+	add_consequences(screen, finding);
+	if (finding->command)
+		add_command(screen->out, screen->term, finding->command);
+}
+
+/* --------------------------------------------------------------------------------------- all findings */
+
+/* "2 warnings: TITLE; TITLE (see -o wide)": each title or code once. */
+static void add_counted(const struct findings_screen *screen, enum form form, const char *word)
+{
+	_cleanup_strv_ struct strv titles = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *line = NULL, *fit = NULL;
+	size_t count = 0;
+
+	for (size_t i = 0; i < screen->findings->count; i++) {
+		const struct finding_kind *kind = screen->findings->items[i].kind;
+
+		if (screen->forms[i] != form)
+			continue;
+		strv_add_once(&titles, form == FORM_CODE ? kind->code : kind->title);
+		count++;
+	}
+	if (count == 0)
+		return;
+	list = form == FORM_CODE ? strv_join(&titles, ", ", ", ") : strv_join(&titles, "; ", "; ");
+	line = xasprintf("%zu %s%s: %s (see -o wide)", count, word, PLURAL(count), list);
+	fit = term_visible(screen->term, line);
+	add_wrapped(screen, fit, "    ");
+}
+
+static void choose_forms(struct findings_screen *screen, bool is_outage, size_t warnings_in_full)
+{
+	size_t warnings = 0;
+
+	for (size_t i = 0; i < screen->findings->count; i++) {
+		const struct finding *finding = &screen->findings->items[i];
+		enum severity severity = finding->kind->severity;
+
+		if (finding->cause_id)
+			screen->forms[i] = FORM_UNDER_OTHER;
+		else if (screen->options->wide || severity >= SEVERITY_DEGRADED)
+			screen->forms[i] = FORM_FULL;
+		else if (screen->options->only_faults && (severity == SEVERITY_INFO || finding_is_standing(finding)))
+			screen->forms[i] = FORM_NONE;
+		else if (severity == SEVERITY_INFO)
+			screen->forms[i] = FORM_NOTE;
+		else if (is_outage && finding_is_standing(finding))
+			screen->forms[i] = FORM_CODE;
+		else
+			screen->forms[i] = warnings++ < warnings_in_full ? FORM_FULL : FORM_TITLE;
+	}
+}
+
+void health_screen_some_findings(const struct assessment *assessment, size_t warnings_in_full,
+                                 const struct health_screen_options *options, const struct term *term, struct buf *out)
+{
+	const struct findings *findings = &assessment->findings;
+	_cleanup_free_ enum form *forms = xcalloc(findings->count + 1, sizeof(*forms));
+	struct findings_screen screen = { findings, options, term, forms, out };
+	const struct finding *first = NULL;
+
+	choose_forms(&screen, assessment->verdict != VERDICT_HEALTHY, warnings_in_full);
+	if (findings->count > 0 && !options->only_faults)
+		buf_addc(out, '\n');
+	/* The worst come first, and so does the cause of the worst. */
+	for (size_t i = 0; i < findings->count; i++) {
+		const struct finding *root = findings_root(findings, &findings->items[i]);
+		enum form form = forms[root - findings->items];
+
+		if (form == FORM_NONE || (form != FORM_FULL && root == &findings->items[i]))
+			continue;
+		first = first ? first : root;
+		add_finding(&screen, root);
+	}
+	if (first && !options->only_faults) {
+		_cleanup_free_ char *more =
+		    xasprintf("More on a finding: %s explain %s", options->program, first->kind->code);
+
+		buf_addc(out, '\n');
+		add_wrapped(&screen, more, "    ");
+	}
+	add_counted(&screen, FORM_TITLE, first ? "more warning" : "warning");
+	add_counted(&screen, FORM_CODE, "standing warning");
+	add_counted(&screen, FORM_NOTE, "note");
+}
+
+void health_screen_findings(const struct assessment *assessment, const struct health_screen_options *options,
+                            const struct term *term, struct buf *out)
+{
+	health_screen_some_findings(assessment, SIZE_MAX, options, term, out);
+}

@@ -1,0 +1,179 @@
+#include "consul/model/investigation.h"
+
+#include "consul/model/redact.h"
+#include "util/format.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* A value of a template: as it is, to compare it, and redacted, to show it. Both NULL: the template does not have it.
+ */
+struct value {
+	const cJSON *real, *shown;
+};
+
+static void compare(const char *path, struct value before, struct value after, struct strv *differences);
+
+static struct value member_of(struct value object, const char *key)
+{
+	return (struct value){ json_get(object.real, key), json_get(object.shown, key) };
+}
+
+static struct value item_named(struct value list, const char *name)
+{
+	return (struct value){ json_named(list.real, name), json_named(list.shown, name) };
+}
+
+static const cJSON *first_of(struct value value)
+{
+	return value.real ? value.real->child : NULL;
+}
+
+/* The members of objects, and the items of lists that go by name, such as containers. */
+static void compare_parts(const char *path, struct value before, struct value after, bool by_name,
+                          struct strv *differences)
+{
+	const cJSON *const firsts[] = { first_of(before), first_of(after) };
+	_cleanup_strv_ struct strv keys = STRV_INIT;
+
+	for (size_t i = 0; i < ARRAY_SIZE(firsts); i++)
+		for (const cJSON *part = firsts[i]; part; part = part->next)
+			if (by_name ? json_string_at(part, "name") : part->string)
+				strv_add_once(&keys, by_name ? json_string_at(part, "name") : part->string);
+	for (size_t i = 0; i < keys.count; i++) {
+		const char *key = keys.items[i];
+		_cleanup_free_ char *below = xasprintf(by_name ? "%s[%s]" : *path ? "%s.%s" : "%s%s", path, key);
+
+		/* `kubectl rollout restart` changes nothing but this. */
+		if (str_equal(key, "kubectl.kubernetes.io/restartedAt"))
+			continue;
+		if (by_name)
+			compare(below, item_named(before, key), item_named(after, key), differences);
+		else if (!str_equal(key, "name") || !str_ends_with(path, "]"))
+			compare(below, member_of(before, key), member_of(after, key), differences);
+	}
+}
+
+static void add_words(struct value list, struct strv *words)
+{
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, list.shown)
+		if (cJSON_IsString(item))
+			strv_split(words, item->valuestring, ' ');
+}
+
+/* " with -a and -b", or nothing. */
+static char *only_in(const char *label, const struct strv *words, const struct strv *others)
+{
+	_cleanup_strv_ struct strv only = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	for (size_t i = 0; i < words->count; i++)
+		if (!strv_contains(others, words->items[i]))
+			strv_add_once(&only, words->items[i]);
+	list = list_names(&only);
+	return only.count > 0 ? xasprintf(" %s %s", label, list) : xstrdup("");
+}
+
+/* A command, which may be a long script. */
+static void compare_words(const char *path, struct value before, struct value after, struct strv *differences)
+{
+	_cleanup_strv_ struct strv old = STRV_INIT, new = STRV_INIT;
+	_cleanup_free_ char *added = NULL, *removed = NULL;
+
+	add_words(before, &old);
+	add_words(after, &new);
+	added = only_in("with", &new, &old);
+	removed = only_in("without", &old, &new);
+	strv_addf(differences, "%s%s%s%s", path, *added || *removed ? added : " changed", *added && *removed ? "," : "",
+	          removed);
+}
+
+static char *text_of(struct value value)
+{
+	if (!value.shown)
+		return xstrdup("none");
+	return cJSON_IsString(value.shown) ? xstrdup(value.shown->valuestring) : json_text(value.shown);
+}
+
+static void compare(const char *path, struct value before, struct value after, struct strv *differences)
+{
+	const cJSON *any = after.real ? after.real : before.real, *first = first_of(after);
+	_cleanup_free_ char *old = NULL, *new = NULL;
+
+	if (!any || cJSON_Compare(before.real, after.real, true))
+		return;
+	first = first ? first : first_of(before);
+	if (str_ends_with(path, "]") && (!before.real || !after.real)) {
+		strv_addf(differences, "%s %s", path, after.real ? "added" : "removed");
+	} else if (cJSON_IsObject(any) || json_string_at(first, "name")) {
+		compare_parts(path, before, after, cJSON_IsArray(any), differences);
+	} else if (cJSON_IsString(first)) {
+		compare_words(path, before, after, differences);
+	} else {
+		old = text_of(before);
+		new = text_of(after);
+		if (str_equal(old, new) || first)
+			strv_addf(differences, "%s changed", path);
+		else
+			strv_addf(differences, "%s %s -> %s", path, old, new);
+	}
+}
+
+void template_differences(const cJSON *before, const cJSON *after, struct strv *differences)
+{
+	_cleanup_json_secret_ cJSON *old = cJSON_Duplicate(before, true), *new = cJSON_Duplicate(after, true);
+	const struct value was = { before, old }, is = { after, new };
+	struct redactor redactor = { 0 };
+	size_t first = differences->count;
+
+	if (!old || !new)
+		return;
+	redact_in_object(&redactor, old);
+	redact_in_object(&redactor, new);
+	compare("", member_of(was, "spec"), member_of(is, "spec"), differences);
+	compare("", member_of(was, "metadata"), member_of(is, "metadata"), differences);
+	for (size_t i = first; i < differences->count; i++)
+		replace_string(&differences->items[i], redact_quote(differences->items[i]));
+	redactor_release(&redactor);
+}
+
+/* ------------------------------------------------------------------------------------------- releasing */
+
+static void object_change_release(struct object_change *change)
+{
+	free(change->object);
+	free(change->manager);
+}
+
+void connection_test_release(struct connection_test *test)
+{
+	free(test->from);
+	free(test->to);
+	free(test->host);
+	free(test->failure);
+}
+
+void investigation_release(struct investigation *investigation)
+{
+	for (size_t i = 0; i < investigation->event_count; i++) {
+		free(investigation->events[i].server);
+		free(investigation->events[i].reason);
+		free(investigation->events[i].message);
+	}
+	free(investigation->events);
+	err_release(&investigation->events_err);
+	free(investigation->template_change.from);
+	object_change_release(&investigation->template_change.made);
+	strv_release(&investigation->template_change.differences);
+	for (size_t i = 0; i < investigation->change_count; i++)
+		object_change_release(&investigation->changes[i]);
+	free(investigation->changes);
+	err_release(&investigation->changes_err);
+	for (size_t i = 0; i < investigation->test_count; i++)
+		connection_test_release(&investigation->tests[i]);
+	free(investigation->tests);
+	err_release(&investigation->tests_err);
+	strv_release(&investigation->policies);
+	*investigation = (struct investigation){ 0 };
+}

@@ -1,0 +1,101 @@
+#include "changes.h"
+
+#include <stdlib.h>
+
+#include "consul/model/redact.h"
+#include "util/clock.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* The controller makes a revision within this time after the change. */
+#define REVISION_S 5
+
+static int64_t time_at(const cJSON *json, const char *path)
+{
+	int64_t at;
+
+	return clock_parse_rfc3339(json_string_at(json, path), &at) == 0 ? at : 0;
+}
+
+/* The latest entry of managedFields that has fields at this path; NULL: none. */
+static const cJSON *last_writer(const cJSON *object, const char *path)
+{
+	const cJSON *entries = json_at(object, "metadata.managedFields"), *entry, *last = NULL;
+
+	cJSON_ArrayForEach (entry, entries)
+		if (json_at(entry, path) && time_at(entry, "time") > time_at(last, "time"))
+			last = entry;
+	return last;
+}
+
+static char *manager_of(const cJSON *entry)
+{
+	const char *manager = json_string_at(entry, "manager");
+
+	return manager ? redact_quote(manager) : NULL;
+}
+
+void changes_take_object(const char *kind, const cJSON *object, struct investigation *investigation)
+{
+	const cJSON *writer = last_writer(object, "fieldsV1.f:data");
+	const char *name = json_string_at(object, "metadata.name");
+	int64_t at = writer ? time_at(writer, "time") : time_at(object, "metadata.creationTimestamp");
+
+	if (name && at > 0)
+		*ARRAY_PUSH(investigation->changes, investigation->change_count) = (struct object_change){
+			.object = xasprintf("%s/%s", kind, name), .at = at, .manager = manager_of(writer)
+		};
+}
+
+/* Another StatefulSet with the same labels has its revisions in the list, too. */
+static bool is_of_set(const cJSON *revision, const struct kube_statefulset *set)
+{
+	const cJSON *owners = json_at(revision, "metadata.ownerReferences");
+
+	return owners && set->uid && str_equal(json_string_at(owners->child, "uid"), set->uid);
+}
+
+static const cJSON *revision_before(const cJSON *items, const cJSON *newest, const struct cluster_state *state)
+{
+	const cJSON *item, *before = NULL;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		if (!state->servers[i].other && cluster_state_has_old_pod(state, &state->servers[i]))
+			return kube_find_named(items, state->servers[i].pod.revision);
+	cJSON_ArrayForEach (item, items)
+		if (item != newest && is_of_set(item, &state->set) &&
+		    json_int_at(item, "revision", 0) > json_int_at(before, "revision", 0))
+			before = item;
+	return before;
+}
+
+/* A template that comes back keeps its revision, and so the time of its first use. */
+static int64_t applied_at(const cJSON *items, const cJSON *newest, const struct kube_statefulset *set)
+{
+	int64_t at = time_at(newest, "metadata.creationTimestamp");
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, items)
+		if (is_of_set(item, set) && time_at(item, "metadata.creationTimestamp") > at)
+			return 0;
+	return at;
+}
+
+void changes_take_template(const cJSON *set, const cJSON *revisions, struct cluster_state *state)
+{
+	struct template_change *change = &state->diagnostics.investigation.template_change;
+	const cJSON *items = json_get(revisions, "items"), *newest = kube_find_named(items, state->set.update_revision);
+	const cJSON *before = newest ? revision_before(items, newest, state) : NULL;
+	const cJSON *writer = last_writer(set, "fieldsV1.f:spec.f:template");
+
+	if (!before)
+		return;
+	change->from = xstrdup_null(json_string_at(before, "metadata.name"));
+	change->from_number = json_int_at(before, "revision", 0);
+	change->made.at = applied_at(items, newest, &state->set);
+	/* A manager's time is that of its last change to any field, and one that only removes fields has no entry. */
+	if (change->made.at > 0 && llabs(change->made.at - time_at(writer, "time")) <= REVISION_S)
+		change->made.manager = manager_of(writer);
+	template_differences(json_at(before, "data.spec.template"), json_at(newest, "data.spec.template"),
+	                     &change->differences);
+}

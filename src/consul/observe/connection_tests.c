@@ -1,0 +1,201 @@
+/* Tries, from inside the servers' containers, what their agents must do to reach each other. */
+#include "consul/observe/investigation.h"
+
+#include <inttypes.h>
+
+#include "consul/agent/pod_command.h"
+#include "consul/model/exec_error.h"
+#include "consul/model/parse.h"
+#include "consul/model/ports.h"
+#include "consul/model/redact.h"
+#include "consul/observe/diagnostics.h"
+#include "util/mem.h"
+
+#define SERVERS_MAX ((size_t)9) /* each tries all others at the same time */
+#define NAMES_MAX   ((size_t)9)
+/* A server that has just started is still looking for the others. */
+#define STARTING_S ((int64_t)10)
+
+#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+/* Exit codes of timeout, in coreutils and in busybox; of getent for a name that it does not find. */
+enum { EXIT_TIMEOUT = 124, EXIT_TERMINATED = 143, EXIT_NO_SUCH_NAME = 2, EXIT_NO_PROGRAM = 127 };
+
+/*
+ * Arguments: triples of "connect" or "lookup", host and port. Prints "NUMBER EXIT_CODE WORDS" for each, in any order.
+ * Consul logs nothing for a connection that ends before its first byte. Without getent, busybox's ping resolves a name:
+ * its nslookup ignores the search list.
+ */
+static const char script[] =
+    "has() { command -v \"$1\" >/dev/null; }\n"
+    "connect() { if has bash && has timeout; then timeout 3 bash -c ': </dev/tcp/\"$0\"/\"$1\"' \"$1\" \"$2\"\n"
+    "else nc -w 3 \"$1\" \"$2\" </dev/null; fi; }\n"
+    "lookup() { if has getent; then timeout 4 getent hosts \"$1\"\n"
+    "else timeout 4 ping -c 1 -w 1 \"$1\"; fi; }\n"
+    "set -f; n=0; while [ $# -gt 2 ]; do\n"
+    "{ w=$(\"$1\" \"$2\" \"$3\" 2>&1 >/dev/null); echo $n $? $w; } & n=$((n + 1)); shift 3; done; wait\n";
+
+/* What one server is to try. Its connections to itself show whether the container's programs work. */
+struct trial {
+	struct connection_test *tests;
+	size_t count;
+};
+
+static bool can_try(const struct cluster_state *state, const struct server *server)
+{
+	return diagnostics_can_read(server) && !server->pod.deleting && server->view.members_known &&
+	       state->taken_at - server->container->started_at >= STARTING_S;
+}
+
+static bool are_apart(const struct cluster_state *state)
+{
+	for (const struct server *server = state->servers; server < state->servers + state->server_count; server++)
+		for (const struct server *other = state->servers; other < state->servers + state->server_count; other++)
+			if (other != server && can_try(state, server) && can_try(state, other) &&
+			    (!server_sees_alive(server, other) ||
+			     (server->view.self_known && !server->view.self.leader_address)))
+				return true;
+	return false;
+}
+
+/* --------------------------------------------------------------------------------------------- asking */
+
+static void add_test(struct trial *trial, const struct server *from, const struct server *to, const char *address)
+{
+	int64_t port;
+	char *host = parse_split_address(address, &port);
+
+	if (to ? !parse_is_ip(host) || port <= 0
+	       : parse_is_ip(host) || !strchr(NAME_LETTERS, *host) || !*host ||
+	             host[strspn(host, NAME_LETTERS ".-_")]) {
+		free(host); /* also "provider=k8s …" */
+		return;
+	}
+	*ARRAY_PUSH(trial->tests, trial->count) = (struct connection_test){ .from = xstrdup(from->name),
+		                                                            .to = to ? xstrdup(to->name) : NULL,
+		                                                            .host = host,
+		                                                            .port = port > 0 ? port : PORT_SERF_LAN };
+}
+
+/* Through exec a server tells only the address of its gossip. */
+static void add_connections(struct trial *trial, const struct server *from, const struct server *to)
+{
+	const struct agent_network *network = &to->view.self.network;
+	const struct member *own = to->pod.ip ? agent_view_member_by_address(&to->view, to->pod.ip) : NULL;
+	_cleanup_free_ char *gossip = own ? xasprintf("[%s]:%" PRId64, own->address, own->port) : NULL;
+
+	if (network->rpc_address)
+		add_test(trial, from, to, network->rpc_address);
+	if (network->gossip_address || gossip)
+		add_test(trial, from, to, network->gossip_address ? network->gossip_address : gossip);
+}
+
+static struct pod_command prepare(const struct cluster_state *state, const struct server *server, struct trial *trial)
+{
+	const struct strv *names = &server->view.self.network.retry_join;
+	struct pod_command command = pod_script(server, script, NULL);
+
+	for (size_t i = 0; i < state->server_count && i < SERVERS_MAX; i++)
+		if (can_try(state, &state->servers[i]))
+			add_connections(trial, server, &state->servers[i]);
+	for (size_t i = 0; i < names->count && i < NAMES_MAX; i++)
+		add_test(trial, server, NULL, names->items[i]);
+	for (size_t i = 0; i < trial->count; i++) {
+		strv_add(&command.words, trial->tests[i].to ? "connect" : "lookup");
+		strv_add(&command.words, trial->tests[i].host);
+		strv_addf(&command.words, "%" PRId64, trial->tests[i].port);
+	}
+	return command;
+}
+
+/* -------------------------------------------------------------------------------------------- results */
+
+/* False: the result says nothing. */
+static bool take_result(int64_t code, const char *words, struct connection_test *test)
+{
+	const char *reason = strrchr(words, ':');
+	bool is_late = code == EXIT_TIMEOUT || code == EXIT_TERMINATED;
+
+	if (code == EXIT_NO_PROGRAM)
+		return false;
+	if (test->to && code != 0) {
+		reason = is_late ? "timed out" : reason ? reason + 1 : "no connection";
+		test->failure = redact_quote(reason);
+	} else if (!test->to && (is_late || (code == EXIT_NO_SUCH_NAME && !*words) || strstr(words, "bad address"))) {
+		test->failure = xstrdup(is_late ? "no answer within 4 s" : "no address");
+		test->is_silent = is_late;
+	}
+	return true;
+}
+
+static bool find_result(const struct strv *lines, size_t number, struct connection_test *test)
+{
+	_cleanup_free_ char *prefix = xasprintf("%zu ", number);
+
+	for (size_t i = 0; i < lines->count; i++) {
+		const char *rest = str_starts_with(lines->items[i], prefix) ? lines->items[i] + strlen(prefix) : "";
+		_cleanup_free_ char *digits = xstrndup(rest, strcspn(rest, " "));
+		int64_t code;
+
+		if (str_to_int64(digits, &code) == 0)
+			return take_result(code, rest + strlen(digits), test);
+	}
+	return false;
+}
+
+static void take(struct trial *trial, struct pod_command *command, struct investigation *investigation)
+{
+	_cleanup_free_ bool *is_known = xcalloc(trial->count + 1, sizeof(*is_known));
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+	bool works = false;
+
+	strv_split(&lines, buf_text(&command->output), '\n');
+	for (size_t i = 0; i < trial->count; i++) {
+		struct connection_test *test = &trial->tests[i];
+
+		is_known[i] = find_result(&lines, i, test);
+		works |= is_known[i] && test->to && !test->failure;
+	}
+	for (size_t i = 0; i < trial->count; i++) {
+		struct connection_test *test = &trial->tests[i];
+
+		if (works && is_known[i] && !str_equal(test->from, test->to))
+			*ARRAY_PUSH(investigation->tests, investigation->test_count) = *test;
+		else
+			connection_test_release(test);
+	}
+	if (works || err_is_set(&investigation->tests_err))
+		return;
+	if (err_is_set(&command->err) && !exec_error_is_no_shell(&command->err))
+		err_move(&investigation->tests_err, &command->err);
+	else
+		err_set(&investigation->tests_err, ERR_FAILED, "sh with bash or nc makes no connection in %s",
+		        command->server->name);
+}
+
+int connection_tests_run(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                         int64_t deadline_ms, struct err *err)
+{
+	struct investigation *investigation = &state->diagnostics.investigation;
+	struct pod_command commands[SERVERS_MAX] = { 0 };
+	struct trial trials[SERVERS_MAX] = { 0 };
+	int status;
+
+	if (!are_apart(state))
+		return 0;
+	if (access->via == VIA_TUNNEL) {
+		err_set(&investigation->tests_err, ERR_UNAVAILABLE, "it needs exec, and --via is tunnel");
+		return 0;
+	}
+	for (size_t i = 0; i < state->server_count && i < SERVERS_MAX; i++)
+		if (can_try(state, &state->servers[i]))
+			commands[i] = prepare(state, &state->servers[i], &trials[i]);
+	status = pod_run_all(client, commands, SERVERS_MAX, deadline_ms, err);
+	for (size_t i = 0; i < SERVERS_MAX; i++) {
+		if (commands[i].server)
+			take(&trials[i], &commands[i], investigation);
+		free(trials[i].tests);
+		pod_command_release(&commands[i]);
+	}
+	return status;
+}

@@ -1,0 +1,353 @@
+/* consul/health/evidence.h: causes come from what was seen, consequences stand under them, and guesses are marked. */
+#include <criterion/criterion.h>
+
+#include "consul/model/log_groups.h"
+#include "unit/consul/sample.h"
+#include "util/buf.h"
+#include "util/clock.h"
+#include "util/mem.h"
+
+static struct cluster_state state;
+static struct investigation *const investigation = &state.diagnostics.investigation;
+static struct assessment assessment;
+
+static void begin(void)
+{
+	sample_init(&state, 3);
+	investigation->is_done = true;
+}
+
+static void end(void)
+{
+	assessment_release(&assessment);
+	cluster_state_release(&state);
+}
+
+TestSuite(evidence, .init = begin, .fini = end);
+
+static const struct finding *find(const char *name)
+{
+	assessment_release(&assessment);
+	assess(&state, &assessment);
+	return sample_finding(&assessment, name);
+}
+
+static bool has_seen(const struct finding *finding, const char *text)
+{
+	for (size_t i = 0; i < finding->evidence_count; i++)
+		if (strstr(finding->evidence[i].text, text))
+			return true;
+	return false;
+}
+
+static const char *cause_of(const char *name)
+{
+	const struct finding *finding = find(name);
+
+	return findings_root(&assessment.findings, finding)->kind->name;
+}
+
+static void expect_judgement(const char *expected)
+{
+	_cleanup_free_ char *judgement = sample_judge(&state);
+
+	cr_expect_str_eq(judgement, expected, "%s", judgement);
+}
+
+/* Every ten seconds of the last minute. */
+static void say(size_t server, const char *line)
+{
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+
+	for (int64_t ago_s = 50; ago_s >= 0; ago_s -= 10) {
+		_cleanup_free_ char *time = clock_format_rfc3339(SAMPLE_NOW - ago_s);
+
+		buf_addf(&text, "%s %s\n", time, line);
+	}
+	recent_log_read(buf_text(&text), 0, NULL, &state.servers[server].diagnostics.log);
+}
+
+static void add_event(const char *server, const char *reason, const char *message)
+{
+	*ARRAY_PUSH(investigation->events, investigation->event_count) =
+	    (struct server_event){ xstrdup(server), xstrdup(reason), xstrdup(message), SAMPLE_NOW - 5 };
+}
+
+/* All connect to all on port 8300; those with this server at an end fail. */
+static void try_connections(const char *cut_off)
+{
+	for (size_t i = 0; i < 9; i++) {
+		const char *from = state.servers[i / 3].name, *to = state.servers[i % 3].name;
+		bool fails = str_equal(from, cut_off) || str_equal(to, cut_off);
+
+		if (from != to)
+			*ARRAY_PUSH(investigation->tests, investigation->test_count) =
+			    (struct connection_test){ .from = xstrdup(from),
+				                      .to = xstrdup(to),
+				                      .host = xstrdup("10.0.0.1"),
+				                      .port = 8300,
+				                      .failure = fails ? xstrdup("timed out") : NULL };
+	}
+}
+
+static void crash(size_t server, const char *words)
+{
+	sample_stop(&state, server, "CrashLoopBackOff");
+	state.servers[server].startup_error = STARTUP_OTHER;
+	state.servers[server].exit_message = xstrdup(words);
+}
+
+/* Only this server has the new one. */
+static void change_template(size_t server)
+{
+	sample_new_template(&state);
+	replace_string(&state.set.update_strategy, xstrdup("RollingUpdate"));
+	replace_string(&state.set.managed_by, NULL);
+	replace_string(&state.servers[server].pod.revision, xstrdup(state.set.update_revision));
+	investigation->template_change.from_number = 4;
+	investigation->template_change.made = (struct object_change){ NULL, SAMPLE_NOW - 50, xstrdup("kubectl-patch") };
+	strv_add(&investigation->template_change.differences, "securityContext.runAsUser 0 -> 100");
+}
+
+/* ----------------------------------------------------------------------------------------------- logs */
+
+Test(evidence, an_unknown_line_is_quoted_and_changes_no_verdict)
+{
+	const struct finding *finding;
+
+	say(0, "[ERROR] agent.future: cannot frobnicate 17 things");
+	say(2, "[ERROR] agent.future: cannot frobnicate 4 things");
+	expect_judgement("HEALTHY log-errors");
+	finding = find("log-errors");
+	cr_assert_eq(finding->evidence_count, 1);
+	cr_expect_str_eq(
+	    finding->evidence[0].text,
+	    "consul-0 and consul-2 log (12 times, last 0s ago): agent.future: cannot frobnicate 17 things");
+	cr_expect_null(finding->cause);
+}
+
+Test(evidence, a_known_line_adds_its_cause_and_the_cure_only_where_it_works)
+{
+	say(1, "[ERROR] agent: Coordinate update error: error=\"ACL not found\"");
+	cr_expect_str_eq(find("log-errors")->cause, "Consul does not know the agent's own ACL token");
+	cr_expect_str_eq(find("log-errors")->command, "kubectl consul explain log-errors");
+	replace_string(&state.set.managed_by, xstrdup("kubectl-consul"));
+	cr_expect(str_starts_with(find("log-errors")->command, "kubectl consul deploy -n "));
+}
+
+Test(evidence, what_clients_cause_is_a_note)
+{
+	say(1, "[ERROR] agent.http: Request error: method=GET url=/v1/kv/a from=10.9.9.9:1 error=\"ACL not found\"");
+	expect_judgement("HEALTHY client-errors");
+	cr_expect_eq(find("client-errors")->kind->severity, SEVERITY_INFO);
+}
+
+Test(evidence, lines_about_a_server_that_does_not_run_add_nothing)
+{
+	sample_lose_pod(&state, 2);
+	say(0, "[ERROR] agent.server.raft: failed to heartbeat to: peer=10.0.0.12:8300 error=\"no route to host\"");
+	expect_judgement("DEGRADED pod-missing(consul-2)");
+	cr_expect_eq(find("pod-missing")->evidence_count, 0);
+}
+
+Test(evidence, the_leaders_log_explains_a_server_that_it_names)
+{
+	sample_forget_peer(&state, -1, "consul-2");
+	say(0, "[ERROR] agent.server: failed to reconcile member: member=consul-2 error=\"something new\"");
+	cr_expect(has_seen(find("not-in-raft"), "something new"));
+	cr_expect_eq(find("not-in-raft")->basis, CAUSE_GUESS);
+}
+
+Test(evidence, a_known_line_between_servers_replaces_the_guess)
+{
+	sample_set_leader(&state, 2, NULL);
+	say(2, "[ERROR] agent.server.raft: failed to make requestVote RPC: target=10.0.0.10:8300 error=\"x509: "
+	       "certificate signed by unknown authority\"");
+	cr_expect_str_eq(find("no-leader-known")->cause, "another agent has a certificate from another authority");
+	cr_expect_eq(find("no-leader-known")->basis, CAUSE_SEEN);
+}
+
+Test(evidence, a_server_that_goes_on_trying_is_not_said_to_have_stopped)
+{
+	sample_forget_member(&state, -1, "consul-2");
+	sample_forget_member(&state, 2, "consul-0");
+	sample_forget_member(&state, 2, "consul-1");
+	cr_expect(strstr(find("member-missing")->cause, "does not try again"));
+	cr_expect_eq(find("member-missing")->basis, CAUSE_GUESS);
+	say(2, "[WARN]  agent: Join cluster failed, will retry: error=\"lookup consul.svc: i/o timeout\"");
+	cr_expect_null(strstr(find("member-missing")->cause, "does not try again"));
+	cr_expect(has_seen(find("member-missing"), "lookup consul.svc: i/o timeout"));
+}
+
+/* ----------------------------------------------------------------------------------------------- pods */
+
+Test(evidence, the_last_words_are_the_cause_of_a_crash_and_of_the_outage)
+{
+	crash(1, "open raft.db: permission denied token=hunter2hunter2");
+	crash(2, "open raft.db: permission denied token=hunter2hunter2");
+	sample_add_claim(&state, "data-consul-1", 5000);
+	sample_add_claim(&state, "data-consul-2", 5000);
+	sample_no_leader(&state);
+	cr_expect_str_eq(find("pod-crashing")->cause, "Consul says: open raft.db: permission denied token=<hidden>");
+	cr_expect_null(strstr(find("pod-crashing")->command, "logs"));
+	cr_expect_str_eq(cause_of("quorum-lost"), "pod-crashing");
+}
+
+Test(evidence, a_server_with_a_bad_file_in_its_data_is_replaced_if_the_others_work)
+{
+	crash(2, "NodeID in /consul/data/node-id is invalid");
+	sample_add_claim(&state, "data-consul-2", 5000);
+	cr_expect(str_starts_with(find("pod-crashing")->command, "kubectl consul replace consul-2"));
+	crash(1, "NodeID in /consul/data/node-id is invalid");
+	cr_expect_null(strstr(find("pod-crashing")->command, "replace"));
+}
+
+Test(evidence, an_event_replaces_the_guess)
+{
+	sample_lose_pod(&state, 2);
+	cr_expect_eq(find("pod-missing")->basis, CAUSE_GUESS);
+	add_event("consul-1", "FailedMount", "of another pod");
+	add_event("consul-2", "FailedCreate", "pods \"consul-2\" is forbidden: exceeded quota: small");
+	cr_expect_str_eq(
+	    find("pod-missing")->cause,
+	    "Kubernetes says (FailedCreate, 5s ago): pods \"consul-2\" is forbidden: exceeded quota: small");
+	cr_expect_eq(find("pod-missing")->evidence_count, 1);
+	cr_expect(strstr(find("pod-missing")->command, "resourcequotas"));
+}
+
+Test(evidence, a_failed_readiness_probe_is_no_cause_of_a_crash)
+{
+	sample_stop(&state, 2, "CrashLoopBackOff");
+	add_event("consul-2", "Unhealthy", "Readiness probe failed: no leader");
+	cr_expect_eq(find("pod-crashing")->evidence_count, 0);
+	add_event("consul-2", "Unhealthy", "Liveness probe failed: connection refused");
+	cr_expect(strstr(find("pod-crashing")->cause, "Liveness probe failed"));
+}
+
+/* -------------------------------------------------------------------------------------------- changes */
+
+Test(evidence, a_template_that_only_the_broken_server_has_is_named_with_the_way_back)
+{
+	change_template(2);
+	crash(2, "permission denied");
+	cr_expect(has_seen(find("pod-crashing"), "only consul-2 has the pod template that was changed 50s ago by "
+	                                         "kubectl-patch: securityContext.runAsUser 0 -> 100"));
+	cr_expect(has_seen(find("pod-crashing"), "consul-0 and consul-1 would get that template"));
+	cr_expect(str_starts_with(find("pod-crashing")->command,
+	                          "kubectl rollout undo statefulset/consul --to-revision=4 -n "));
+}
+
+Test(evidence, a_template_that_works_on_another_server_is_no_suspect)
+{
+	change_template(2);
+	replace_string(&state.servers[1].pod.revision, xstrdup(state.set.update_revision));
+	crash(2, "permission denied");
+	cr_expect_not(has_seen(find("pod-crashing"), "template"));
+}
+
+Test(evidence, a_pod_that_is_just_being_updated_is_not_rolled_back)
+{
+	change_template(2);
+	sample_stop(&state, 2, "ContainerCreating");
+	state.servers[2].pod.created_at = SAMPLE_NOW - 3;
+	state.servers[2].pod.containers[0].restarts = 0;
+	cr_expect_null(strstr(find("pod-not-starting")->command, "undo"));
+}
+
+Test(evidence, a_configmap_counts_if_only_the_broken_server_has_read_it)
+{
+	crash(2, "invalid config key");
+	state.servers[2].pod.containers[0].last_finished_at = SAMPLE_NOW - 10;
+	*ARRAY_PUSH(investigation->changes, investigation->change_count) =
+	    (struct object_change){ xstrdup("configmap/settings"), SAMPLE_NOW - 100, xstrdup("helm") };
+	cr_expect(has_seen(find("pod-crashing"), "configmap/settings was changed 100s ago by helm, and only consul-2"));
+	state.servers[0].pod.containers[0].started_at = SAMPLE_NOW - 90;
+	cr_expect_not(has_seen(find("pod-crashing"), "configmap"));
+}
+
+Test(evidence, the_way_back_is_not_advised_if_it_would_leave_the_configmap_changed)
+{
+	change_template(2);
+	replace_string(&investigation->template_change.differences.items[0], xstrdup("annotations.checksum changed"));
+	crash(2, "invalid config key");
+	*ARRAY_PUSH(investigation->changes, investigation->change_count) =
+	    (struct object_change){ xstrdup("configmap/settings"), SAMPLE_NOW - 50, xstrdup("kubectl-edit") };
+	cr_expect(str_starts_with(find("pod-crashing")->command, "kubectl edit configmap/settings"));
+}
+
+Test(evidence, a_lowered_memory_limit_is_taken_back_and_not_doubled)
+{
+	change_template(2);
+	sample_stop(&state, 2, "CrashLoopBackOff");
+	state.servers[2].pod.containers[0].last_reason = xstrdup("OOMKilled");
+	state.servers[2].pod.containers[0].memory_limit = xstrdup("14Mi");
+	cr_expect(str_starts_with(find("pod-crashing")->command, "kubectl rollout undo"));
+}
+
+/* ---------------------------------------------------------------------------------------- connections */
+
+Test(evidence, a_server_that_is_cut_off_has_that_as_the_cause_of_the_rest)
+{
+	sample_see(&state, 0, "consul-2", MEMBER_FAILED);
+	sample_set_leader(&state, 2, NULL);
+	try_connections("consul-2");
+	cr_expect_str_eq(find("cannot-connect")->message,
+	                 "consul-2 is cut off: TCP connections with the other servers fail now on port 8300");
+	cr_expect(has_seen(find("cannot-connect"), "from consul-2 (on node-2) to consul-0 (on node-0) and consul-1"));
+	cr_expect(has_seen(find("cannot-connect"), "but is Ready"));
+	cr_expect_str_eq(cause_of("member-failed"), "cannot-connect");
+	cr_expect_null(find("member-failed")->cause);
+	strv_add(&investigation->policies, "deny-all");
+	cr_expect(strstr(find("cannot-connect")->command, "kubectl describe networkpolicy deny-all"));
+}
+
+Test(evidence, connections_that_succeed_contradict_a_guess_about_the_network)
+{
+	sample_set_leader(&state, 2, NULL);
+	cr_expect(strstr(find("no-leader-known")->cause, "port 8300"));
+	try_connections(NULL);
+	cr_expect_null(find("no-leader-known")->cause);
+	cr_expect(has_seen(find("no-leader-known"), "UDP"));
+}
+
+Test(evidence, another_datacenter_keeps_a_server_out)
+{
+	sample_forget_member(&state, -1, "consul-2");
+	replace_string(&state.servers[0].view.self.datacenter, xstrdup("dc1"));
+	replace_string(&state.servers[2].view.self.datacenter, xstrdup("dc2"));
+	cr_expect_str_eq(find("settings-differ")->message, "consul-2 is in datacenter dc2, and consul-0 in dc1");
+	cr_expect_str_eq(cause_of("member-missing"), "settings-differ");
+}
+
+/* -------------------------------------------------------------------------------------------- clients */
+
+Test(evidence, throttling_counts_if_it_lasts_through_the_sample)
+{
+	state.servers[1].diagnostics.cpu = (struct throttling){ .periods = 10, .throttled = 10 };
+	state.servers[2].diagnostics.cpu = (struct throttling){ .periods = 20, .throttled = 14 };
+	expect_judgement("HEALTHY");
+	state.servers[2].diagnostics.cpu.throttled = 19;
+	state.servers[2].pod.containers[0].cpu_limit = xstrdup("100m");
+	cr_expect_str_eq(find("cpu-throttled")->cause,
+	                 "consul-2 has reached its CPU limit of 100m in 19 of the last 20 periods");
+	cr_expect(strstr(find("cpu-throttled")->command, "--limits=cpu=1"), "%s", find("cpu-throttled")->command);
+}
+
+Test(evidence, a_mesh_without_an_authority_has_the_leaders_words)
+{
+	state.diagnostics.certs.mesh_lacks_root = true;
+	say(0, "[ERROR] connect.ca: Failed to initialize Connect CA: error=\"vault is sealed\"");
+	expect_judgement("HEALTHY mesh-no-authority");
+	cr_expect(has_seen(find("mesh-no-authority"), "vault is sealed"));
+}
+
+Test(evidence, acls_are_blamed_for_dns_only_if_they_deny)
+{
+	state.diagnostics.clients = (struct client_access){ .dns_name = xstrdup("consul.service.consul"),
+		                                            .dns_server = xstrdup("consul-0"),
+		                                            .dns_code = 3 };
+	cr_expect_null(find("dns-fails")->cause);
+	state.servers[0].view.self.acls_enabled = 1;
+	state.servers[0].view.self.acls_allow = 0;
+	cr_expect(strstr(find("dns-fails")->command, "acl token update"));
+}

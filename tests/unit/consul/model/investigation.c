@@ -1,0 +1,43 @@
+/* consul/model/investigation.h: what differs between two pod templates. */
+#include <criterion/criterion.h>
+
+#include "consul/model/investigation.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+#define CONSUL(rest) "{\"spec\":{\"containers\":[{\"name\":\"consul\"," rest "}]}}"
+
+Test(template_differences, name_the_field_and_hide_secrets)
+{
+	static const struct {
+		const char *before, *after, *differences;
+	} rows[] = {
+		{ CONSUL("\"image\":\"a\""), CONSUL("\"image\":\"a\""), "" },
+		{ CONSUL("\"image\":\"consul:1.14\""), CONSUL("\"image\":\"consul:1.15\""),
+		  "containers[consul].image consul:1.14 -> consul:1.15" },
+		{ "{\"spec\":{\"securityContext\":{\"runAsUser\":0}}}",
+		  "{\"spec\":{\"securityContext\":{\"runAsUser\":100,\"fsGroup\":1000}}}",
+		  "securityContext.runAsUser 0 -> 100|securityContext.fsGroup none -> 1000" },
+		{ CONSUL("\"args\":[\"agent\",\"-datacenter=dc1\"]"),
+		  CONSUL("\"args\":[\"agent\",\"-datacenter=dc2\",\"-encrypt=pUqJrVyVRj5jsiYEkM/tFQ==\"]"),
+		  "containers[consul].args with -datacenter=dc2 and -encrypt=<hidden>, without -datacenter=dc1" },
+		{ CONSUL("\"args\":[\"-encrypt=first-secret\"]"), CONSUL("\"args\":[\"-encrypt=other-secret\"]"),
+		  "containers[consul].args changed" },
+		{ CONSUL("\"env\":[{\"name\":\"PASSWORD\",\"value\":\"one\"}]"),
+		  CONSUL("\"env\":[{\"name\":\"PASSWORD\",\"value\":\"two\"},{\"name\":\"NEW\",\"value\":\"x\"}]"),
+		  "containers[consul].env[PASSWORD].value changed|containers[consul].env[NEW] added" },
+		{ "{}", "{\"metadata\":{\"annotations\":{\"kubectl.kubernetes.io/restartedAt\":\"now\"}}}", "" },
+		{ "{\"metadata\":{\"labels\":{\"a\":\"b\"}}}", "{\"metadata\":{}}", "labels.a b -> none" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_json_ cJSON *before = cJSON_Parse(rows[i].before), *after = cJSON_Parse(rows[i].after);
+		_cleanup_strv_ struct strv differences = STRV_INIT;
+		_cleanup_free_ char *all = NULL;
+
+		cr_assert(before && after, "row %zu", i);
+		template_differences(before, after, &differences);
+		all = strv_join(&differences, "|", "|");
+		cr_expect_str_eq(all, rows[i].differences, "row %zu: %s", i, all);
+	}
+}
