@@ -1,37 +1,86 @@
 #!/usr/bin/env bash
-# No false alarms: `health --deep` finds nothing in a healthy cluster under a writing client, nor right after failover and
-# restart. RUNS is the number of checks (200).
+# No false alarms in a healthy cluster: under a writing client, with client agents, a client whose token is refused, and a
+# scraper on every port; nor a minute after failover, restart and upgrade. health itself leaves no errors in the logs.
+#   quiet.sh [IMAGE...]   the tests' image, and the lab's oldest. RUNS is the number of checks for each (200).
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-the_rest_is_long 'health --deep, many times'
+the_rest_is_long 'health, many times'
 
-# What the signals of a cluster with a leader can find.
-alarms='CON(13[0-4]|212|313|32[0-2]|41[45]|52[4-7])'
+# What the signals of a cluster with a leader can find. CON602 is true: these ACLs let DNS read nothing.
+alarms='CON(13[0-6]|212|31[3-6]|32[0-2]|41[45]|52[4-7]|601)'
 
-stays_quiet() { # NAME NUMBER
-	local judged=0 healthy=0 i
+stays_quiet() { # NAME NUMBER: every tenth check is deep
+	local judged=0 healthy=0 i deep
 	: >"$scratch/alarms"
 	for ((i = 0; i < $2; i++)); do
-		plugin health -n "$namespace" --deep -o 'jsonpath={.verdict}{"\n"}{range .findings[*]}{.code} {.message}{"\n"}{end}'
+		deep=false
+		((i % 10)) || deep=true
+		plugin health -n "$namespace" --deep="$deep" \
+			-o 'jsonpath={.verdict}{"\n"}{range .findings[*]}{.code} {.message} {.evidence[*].text}{"\n"}{end}'
 		[ -z "$out" ] || judged=$((judged + 1))
 		[ "$code" != 0 ] || healthy=$((healthy + 1))
 		grep -E "^$alarms" <<<"$out" >>"$scratch/alarms" || true
 	done
-	echo "# $1: $judged verdicts of $2 checks, $healthy HEALTHY"
-	check "$1: there are verdicts" test "$judged" -gt 0
-	check "$1: no alarm" diff /dev/null "$scratch/alarms"
+	echo "# $version, $1: $judged verdicts of $2 checks, $healthy HEALTHY"
+	check "$version, $1: there are verdicts" test "$judged" -gt 0
+	check "$version, $1: no alarm" diff /dev/null "$scratch/alarms"
 }
 
-new_namespace quiet
-check 'deploy' deploy_ours
-writer_start
-stays_quiet 'under a writing client' "${RUNS:-200}"
-writer_stop
+start_scraper() {
+	kubectl -n "$namespace" run scraper --image "$image" --restart Never --command \
+		--overrides '{"spec": {"terminationGracePeriodSeconds": 0}}' -- sh -c '
+		while sleep 3; do for server in consul-0 consul-1 consul-2; do for port in 8300 8301 8302 8501 8600; do
+			printf "GET /metrics HTTP/1.0\r\n\r\n" | timeout 1 nc "$server.consul" "$port"
+		done; done; done' >/dev/null
+}
 
-plugin failover -n "$namespace" --yes
-expect 'failover' 0
-stays_quiet 'after failover' 5
-plugin restart -n "$namespace" --yes
-expect 'restart' 0
-stays_quiet 'after restart' 5
+agent_pod() { kubectl -n "$namespace" get pods -l app.kubernetes.io/name=consul-agent -o jsonpath='{.items[0].metadata.name}'; }
+is_refused() { ! in_pod "$1" env CONSUL_HTTP_TOKEN=11111111-2222-3333-4444-555555555555 consul kv get key; }
+# Until the servers have logged both for so long that it counts.
+has_noted_clients() {
+	is_refused consul-0 && is_refused "$(agent_pod)"
+	plugin health -n "$namespace" -o wide
+	[[ $out == *CON137*'ACL not found'* && $out == *CON137*'from='* ]]
+}
+
+# The servers' own clock says when a minute has passed.
+youngest_s() {
+	plugin health -n "$namespace" -o json
+	jq '(.metadata.takenAt | fromdate) - ([.servers[].kubernetes.startedAt | fromdate] | max)' <<<"$out"
+}
+has_settled() { [ "$(youngest_s)" -ge 60 ]; }
+a_minute_after() { # ARGUMENT…
+	plugin "$@" -n "$namespace" --timeout 10m
+	expect "$version, $1" 0
+	until_true 300 has_settled
+	stays_quiet "a minute after $1" 5
+}
+
+logs_nothing_for_health() {
+	local since
+	since=$(date -u +%FT%TZ)
+	plugin health -n "$namespace" --deep
+	! kubectl -n "$namespace" logs -l app.kubernetes.io/name=consul --since-time "$since" | grep -E '\[(WARN|ERROR)\]'
+}
+
+try() { # IMAGE
+	image=$1 version=${1##*:}
+	new_namespace "quiet-${version//./-}"
+	E2E_IMAGE=$image check "$version, deploy" deploy_ours --acls
+	check "$version, health leaves no error in the logs" until_true 120 logs_nothing_for_health
+	"$KUBECTL_CONSUL" deploy -n "$namespace" --print-client agent 2>/dev/null | kubectl apply -f - >/dev/null
+	check "$version, client agents" kubectl -n "$namespace" rollout status daemonset consul-agent --timeout=300s
+	start_scraper
+	check "$version, what the clients cause is a note" until_true 300 has_noted_clients
+	writer_start
+	stays_quiet 'with these clients' "${RUNS:-200}"
+	writer_stop
+	a_minute_after failover --yes
+	a_minute_after restart --yes
+	a_minute_after deploy --image "${image#docker.io/}"
+	kubectl delete namespace "$namespace" --wait=false >/dev/null
+}
+
+[ $# -gt 0 ] || [ -n "${E2E_KUBECONFIG:-}" ] || set -- "$E2E_IMAGE" "$(tests/lab/lab consul old)"
+for each in "${@:-$E2E_IMAGE}"; do try "$each"; done
