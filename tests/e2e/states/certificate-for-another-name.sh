@@ -1,0 +1,20 @@
+# shellcheck shell=bash
+# https://github.com/hashicorp/consul/issues/3641
+# Adapted. The new certificate of the servers is not valid for server.dc1.consul. Open connections last, but a replaced
+# server cannot return to raft.
+# shellcheck disable=SC2154,SC2034
+
+says=(3 'CON515 the certificate of consul-. does not name server.dc1.consul .* so CON')
+
+make_state() {
+	local wrong
+	deploy_ours &&
+		right=$(secret_of consul-tls 'tls\.crt') &&
+		wrong=$(reissued_certificate '1 year' consul.example.test) &&
+		put_certificate "$wrong" &&
+		choose_follower &&
+		kube delete pod "$follower" &&
+		until_true 300 on_any log_has 'certificate is valid for'
+}
+
+cure() { put_certificate "$right" && on_all interrupt; }

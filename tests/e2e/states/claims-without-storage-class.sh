@@ -1,0 +1,13 @@
+# shellcheck shell=bash
+# https://github.com/hashicorp/consul-helm/issues/284
+# The claims have no StorageClass, and there is no volume for them. No server is scheduled.
+# shellcheck disable=SC2154,SC2034
+
+says=(2 'CON103' 'cause Kubernetes says .*no storage class is set')
+
+make_state() {
+	apply_foreign '.set.spec.volumeClaimTemplates[0].spec.storageClassName = ""' &&
+		until_true 300 on_all is_unschedulable
+}
+
+cure() { remove_foreign && apply_foreign .; }

@@ -1,0 +1,13 @@
+# shellcheck shell=bash
+# https://github.com/hashicorp/consul-k8s/issues/941
+# Servers that ran as root get another user, on volumes whose owner Kubernetes does not change.
+# shellcheck disable=SC2154,SC2034
+
+says=(3 'cause Consul says: .*permission denied' 'only consul-2 has the pod template .* by kubectl-patch: securityContext.runAsUser 0 -> 100' 'next kubectl rollout undo')
+
+make_state() {
+	apply_foreign 'pod.securityContext = {runAsUser: 0} | container.command = ["consul"]' && until_true 300 all_vote &&
+		kube patch statefulset consul -p '{"spec": {"template": {"spec": {"securityContext": {"runAsUser": 100}}}}}'
+}
+
+cure() { follow_advice; }

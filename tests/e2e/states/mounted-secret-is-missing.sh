@@ -1,0 +1,17 @@
+# shellcheck shell=bash
+# https://github.com/hashicorp/consul-k8s/issues/2182
+# Adapted. A Secret that the pods mount does not exist, here that of the gossip key. A replaced server stays in
+# ContainerCreating.
+# shellcheck disable=SC2154,SC2034
+
+says=(3 'cause Kubernetes says \(FailedMount.*consul-gossip" not found' 'explain object-missing')
+
+make_state() {
+	deploy_ours &&
+		kube get secret consul-gossip -o json | jq '.metadata |= {name, labels}' >"$scratch/secret.json" &&
+		kube delete secret consul-gossip &&
+		kube delete pod consul-2 &&
+		until_true 180 event_has 'FailedMount.*consul-gossip.*not found'
+}
+
+cure() { kube create -f "$scratch/secret.json"; }

@@ -1,0 +1,18 @@
+# shellcheck shell=bash
+# https://github.com/hashicorp/consul/issues/18079
+# A newer chart writes locality.json, which this Consul does not know. The first server of the rollout does not start.
+# shellcheck disable=SC2154,SC2034
+
+says=(3 'cause Consul says: .*invalid config key locality' 'configmap/[a-z-]+ was changed' 'next kubectl edit configmap/')
+
+make_state() {
+	sed "s#CONSUL_IMAGE#$E2E_IMAGE#" tests/lab/chart_official.yaml | kube apply -f - &&
+		until_true 300 all_vote shop-consul-server-0 &&
+		kube patch configmap shop-consul-server-config -p '{"data": {"locality.json": "{\"locality\": {\"region\": \"west\"}}"}}' &&
+		kube rollout restart statefulset/shop-consul-server &&
+		until_true 300 log_has shop-consul-server-2 'invalid config key'
+}
+
+cure() {
+	kube patch configmap shop-consul-server-config -p '{"data": {"locality.json": null}}' && kube delete pod shop-consul-server-2
+}
