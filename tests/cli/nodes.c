@@ -132,7 +132,7 @@ static const struct drained_case drained_cases[] = {
 	{ ALL_NODES, NULL, { "its volume is on a node, or in a zone, that accepts no pods", "kubectl get nodes" } },
 	{ ONLY_ITS_NODE, NODES(CORDONED), { "its volume is on node b, which is cordoned", "kubectl uncordon b" } },
 	{ ONLY_ITS_NODE, NODES(""), { "no longer in the cluster", "kubectl consul replace consul-2 -n consul" } },
-	{ "0/3 nodes are available: 1 Insufficient cpu.", NODES(FREE), { "enough free CPU", "kubectl describe pod" } },
+	{ "0/3 nodes are available: 1 Insufficient cpu.", NODES(FREE), { "enough free CPU", "explain pod-unsch" } },
 };
 
 Test(nodes, a_pod_whose_volume_is_on_a_drained_node)
