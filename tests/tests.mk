@@ -148,6 +148,13 @@ tour: $(BINARY)
 cluster:
 	$(Q)tests/run cluster
 
+# Only builds what asan runs.
+.PHONY: asan-programs suites
+asan-programs: deps-test
+	$(Q)$(MAKE) $(JOBS) VARIANT=asan all suites
+
+suites: $(UNIT) $(BUILD)/suites/cli $(BUILD)/sim
+
 # The tests under AddressSanitizer and UndefinedBehaviorSanitizer, those on the cluster as well if E2E=1.
 asan: deps-test
 	$(Q)$(MAKE) $(JOBS) VARIANT=asan SEEDS=300 all unit cli sim fuzz-replay

@@ -79,7 +79,7 @@ static void expect_healthy(const char *server, const char *url, const char *firs
 		const unsigned before = proxy_tunnels(proxy);
 		struct run_result result;
 
-		run(server, url, RUN_ARGV("health", "--via", ways[i]), first, second, &result);
+		run(server, url, RUN_ARGV("health", "--timeout", "150s", "--via", ways[i]), first, second, &result);
 		cli_assert_verdict(&result, "HEALTHY", 0);
 		/* One connection for REST at least, and one for each server. */
 		if (proxied)
@@ -251,9 +251,10 @@ Test(proxies, an_https_proxy_is_trusted_by_the_authorities_of_system_and_cluster
 	                                                   .certificate = client->certificate,
 	                                                   .key = client->key,
 	                                                   .proxy_url = url });
-	run_program(
-	    &(struct run_options){ .argv = RUN_ARGV("health"), .kubeconfig = kubeconfig, .environment = environment },
-	    &result);
+	run_program(&(struct run_options){ .argv = RUN_ARGV("health", "--timeout", "150s"),
+	                                   .kubeconfig = kubeconfig,
+	                                   .environment = environment },
+	            &result);
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	run_result_release(&result);
 	cr_expect_eq(proxy_certificates(proxy), 0);

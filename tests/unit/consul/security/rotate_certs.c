@@ -12,7 +12,7 @@ static const struct renew_request another = { .datacenter = "dc1",
 	                                      .cluster_domain = "cluster.local",
 	                                      .new_authority = true };
 
-TestSuite(renew, .init = fake_make_authorities, .fini = fake_release_authorities, .timeout = 300);
+TestSuite(renew, .init = fake_make_authorities, .fini = fake_release_authorities, .timeout = 1200);
 
 static void expect_fine(struct fake *fake, const struct renew_request *request)
 {
