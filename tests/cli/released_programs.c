@@ -22,8 +22,9 @@
 #include "util/str.h"
 
 #define SECOND_RELEASE "tests/cli/fixtures/d628472/"
+#define THIRD_RELEASE  "tests/cli/fixtures/9fb4f92/"
 
-static const char *const releases[] = { CLI_RELEASED, SECOND_RELEASE };
+static const char *const releases[] = { CLI_RELEASED, SECOND_RELEASE, THIRD_RELEASE };
 
 static const char object[] = "apiVersion: v1\n"
                              "kind: ConfigMap\n"
@@ -199,6 +200,11 @@ Test(released_programs, every_command_line_of_the_second_release_ends_as_it_did,
 	run_lines(SECOND_RELEASE);
 }
 
+Test(released_programs, every_command_line_of_the_third_release_ends_as_it_did, .timeout = 300)
+{
+	run_lines(THIRD_RELEASE);
+}
+
 /* usage: "snapshot save", or "snapshot save --overwrite". A line has an option as a word, or before "=". */
 static bool line_has(const char *line, const char *usage)
 {
@@ -233,19 +239,26 @@ Test(released_programs, every_command_and_option_is_in_a_command_line)
 	}
 }
 
-/* Each with its labels. Both releases had the same. */
-Test(released_programs, metrics_are_named_as_they_were)
+/* Each with its labels. The first two releases had the same. */
+static void expect_metrics(const char *release, const char *output)
 {
 	_cleanup_strv_ struct strv metrics = STRV_INIT;
-	struct run_result result;
 
-	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("health", "-o", "openmetrics"), &result);
-	read_lines(CLI_RELEASED, "metrics", &metrics);
+	read_lines(release, "metrics", &metrics);
 	for (size_t i = 0; i < metrics.count; i++) {
 		_cleanup_free_ char *line = xasprintf("\n%s ", metrics.items[i]);
 
-		cr_expect(strstr(result.output, line), "%s\n%s", metrics.items[i], result.output);
+		cr_expect(strstr(output, line), "%s\n%s", metrics.items[i], output);
 	}
+}
+
+Test(released_programs, metrics_are_named_as_they_were)
+{
+	struct run_result result;
+
+	cli_run_with(&(struct cluster_options){ .count = 3 }, RUN_ARGV("health", "-o", "openmetrics"), &result);
+	expect_metrics(CLI_RELEASED, result.output);
+	expect_metrics(THIRD_RELEASE, result.output);
 	run_result_release(&result);
 }
 
@@ -257,5 +270,6 @@ Test(released_programs, health_has_the_members_that_it_had)
 	cli_run_with(&(struct cluster_options){ .count = 3, .servers = servers }, RUN_ARGV("health", "-o", "json"),
 	             &result);
 	cli_assert_valid(&result, "json-and-more", SECOND_RELEASE "health.schema.json");
+	cli_assert_valid(&result, "json-and-more", THIRD_RELEASE "health.schema.json");
 	run_result_release(&result);
 }
