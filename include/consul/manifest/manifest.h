@@ -119,6 +119,7 @@ struct manifest_settings {
 	const cJSON *shared_config; /* also in the ConfigMap, for pods of a template without annotations; NULL: none */
 	const cJSON *extra; /* the user's own settings, of consul/manifest/user_config.h; NULL: none */
 	const char *license_secret; /* Consul Enterprise: the Secret that has its licence; NULL: none is mounted */
+	const char *probe; /* the readiness script of an earlier release, which stays until servers restart; NULL: today's */
 	enum manifest_names names;
 	bool names_recovery; /* ACLs: servers read MANIFEST_AGENT_FILE_1_11; needs at least MANIFEST_NAMES_1_11 */
 	enum manifest_tls tls;
@@ -207,6 +208,9 @@ const cJSON *manifest_consul_container(const cJSON *set);
  * } (one of the last two). Static; NULL: set has another probe.
  */
 const char *const *manifest_probe_needs(const cJSON *set);
+
+/* The script of its readiness probe, if that is exactly one of an earlier release; else NULL. Borrowed. */
+const char *manifest_earlier_probe(const cJSON *set);
 
 /* --------------------------------------------------------------------- between the manifest files */
 

@@ -77,6 +77,7 @@ static struct manifest_settings present_settings(const struct deploy_request *re
 	settings.acls = manifest_acls_of(existing->config);
 	settings.mesh = manifest_mesh_of(existing->config);
 	settings.license_secret = manifest_license_secret_of(existing->set);
+	settings.probe = manifest_earlier_probe(existing->set);
 	settings.names_recovery = names_recovery(existing->set);
 	settings.names = names_of(existing->config, settings.names_recovery);
 	return settings;
@@ -197,11 +198,13 @@ void deploy_set_names(const struct deploy_request *request, const struct deploy_
 	if (existing->set) {
 		struct manifest_settings present = present_settings(request, existing);
 
+		settings->probe = present.probe;
 		settings->names = present.names;
 		settings->names_recovery = present.names_recovery;
 		if (stays(request, existing, settings))
 			return;
 	}
+	settings->probe = NULL;
 	settings->names = newest;
 	settings->names_recovery = settings->acls && has_recovery && newest >= MANIFEST_NAMES_1_11;
 }

@@ -1,6 +1,8 @@
 /* The StatefulSet of include/consul/manifest/manifest.h: the servers themselves. */
 #include "consul/manifest/manifest.h"
 
+#include <zlib.h>
+
 #include "consul/manifest/pod.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
@@ -12,22 +14,25 @@
 #define LICENSE_DIRECTORY "/consul/license"
 #define LICENSE_VOLUME    "license"
 
+/* Of the readiness probe of every release. */
+#define PROBE_BEGINNING "address=$POD_IP:8300\n"
+
 /*
- * Ready means: the pod's own agent knows this very address as a voter of raft. (An entry of the same node with an
- * earlier address does not count, nor does its name, which may be unknown.) So a rollout and a drain wait for the
- * voter. A leader votes, whatever address raft has of it: it does not correct its own while there are fewer than three
- * peers (tried on 1.8.7; Consul's joinConsulServer). The script uses plain HTTP on the
- * loopback.
+ * Ready means that the server serves: it leads, or it reaches a leader that has this very address as a voter. (An entry
+ * of the same node with an earlier address does not count, nor does its name, which may be unknown.) So a rollout and a
+ * drain wait for the voter, and clients are not sent to a server that is cut off. A leader votes, whatever address raft
+ * has of it: it does not correct its own while there are fewer than three peers (tried on 1.8.7; Consul's
+ * joinConsulServer). Without a leader nothing else is asked: Consul would hold the request, and log an error. The
+ * script uses plain HTTP on the loopback.
  *
  * curl is in the official images. Elsewhere busybox' wget (without -T: Debian's static build of it crashes on that); it
  * takes a header on its command line only, so that with a token nc is used, and printf, which is a builtin of shells. A
  * token that Consul does not know yet is refused even if no token is needed: then the script asks without one.
  */
-static const char readiness_script[] =
-    "address=$POD_IP:8300\n"
+static const char readiness_script[] = PROBE_BEGINNING
     "case $POD_IP in *:*) address=\"[$POD_IP]:8300\" ;; esac\n"
     "api=http://127.0.0.1:8500/v1\n"
-    "peers='operator/raft/configuration?stale'\n"
+    "peers=operator/raft/configuration\n"
     "token=" ACL_DIRECTORY "/" MANIFEST_KEY_PROBE "\n"
     "get() {\n"
     "  if command -v curl >/dev/null; then curl -fsS -m 2 \"$api/$1\"; else wget -q -O - \"$api/$1\"; fi\n"
@@ -41,15 +46,15 @@ static const char readiness_script[] =
     "  fi\n"
     "}\n"
     "is_voter() { tr '{' '\\n' | grep -F \"\\\"Address\\\":\\\"$address\\\"\" | grep -qF '\"Voter\":true'; }\n"
-    "get_with_token \"$peers\" | is_voter && exit 0\n"
-    "get \"$peers\" | is_voter && exit 0\n";
-
-/* A follower with ACLs whose leader has none does not answer that itself, but passes on the question to the leader. */
-static const char readiness_by_leader[] = "get operator/raft/configuration | is_voter && exit 0\n";
-
-static const char readiness_end[] = "[ \"$(get status/leader)\" = \"\\\"$address\\\"\" ] && exit 0\n"
-                                    "echo \"$address is not a voter of raft\"\n"
-                                    "exit 1\n";
+    "case $(get status/leader) in\n"
+    "\"\\\"$address\\\"\") exit 0 ;;\n"
+    "*:*) ;;\n"
+    "*) echo \"$address knows no leader\"; exit 1 ;;\n"
+    "esac\n"
+    "get_with_token $peers | is_voter && exit 0\n"
+    "get $peers | is_voter && exit 0\n"
+    "echo \"$address is not a voter of raft, or does not reach the leader\"\n"
+    "exit 1\n";
 
 /* Builders are laid out as the YAML they become. */
 /* clang-format off */
@@ -74,9 +79,7 @@ static cJSON *readiness_probe(const struct manifest_settings *settings)
 	return json_object(
 		"exec", json_object(
 			"command", json_array(json_string("/bin/sh"), json_string("-c"),
-					      json_stringf("%s%s%s", readiness_script,
-							   settings->acls == MANIFEST_ACLS_ALLOW ? readiness_by_leader : "",
-							   readiness_end)),
+					      json_string(settings->probe ? settings->probe : readiness_script)),
 			NULL),
 		"initialDelaySeconds", json_int(2),
 		"periodSeconds", json_int(3),
@@ -421,15 +424,35 @@ const cJSON *manifest_consul_container(const cJSON *set)
 	return cJSON_GetArraySize(containers) == 1 ? cJSON_GetArrayItem(containers, 0) : NULL;
 }
 
-const char *const *manifest_probe_needs(const cJSON *set)
+static const char *probe_of(const cJSON *set)
 {
-	static const char *const programs[] = { "tr", "grep", "curl wget", NULL };
 	const cJSON *command = json_at(manifest_consul_container(set), "readinessProbe.exec.command"), *word;
 
 	cJSON_ArrayForEach (word, command)
-		if (cJSON_IsString(word) && str_starts_with(word->valuestring, readiness_script))
-			return programs;
+		if (cJSON_IsString(word) && str_starts_with(word->valuestring, PROBE_BEGINNING))
+			return word->valuestring;
 	return NULL;
+}
+
+/* A script that a user has edited is the user's, and stays. */
+const char *manifest_earlier_probe(const cJSON *set)
+{
+	/* CRC-32 of the scripts that trusted the server's own list of peers: the usual one, and that for default policy
+	 * allow. */
+	static const unsigned long released[] = { 0x44fb7f60, 0xf3cf704f };
+	const char *script = probe_of(set);
+
+	for (size_t i = 0; script && i < ARRAY_SIZE(released); i++)
+		if (crc32(0, (const Bytef *)script, (uInt)strlen(script)) == released[i])
+			return script;
+	return NULL;
+}
+
+const char *const *manifest_probe_needs(const cJSON *set)
+{
+	static const char *const programs[] = { "tr", "grep", "curl wget", NULL };
+
+	return probe_of(set) ? programs : NULL;
 }
 
 void manifest_set_image(cJSON *set, const char *image)

@@ -52,7 +52,7 @@ static bool template_has(struct fixture *fixture, const char *part)
 	return strstr(text, part) != NULL;
 }
 
-#define ASKS_THE_LEADER "get operator/raft/configuration | is_voter"
+#define ASKS_THE_LEADER "peers=operator/raft/configuration\\n"
 
 Test(deploy_acls, a_running_cluster_allows_requests_without_a_token_at_first)
 {
@@ -62,7 +62,6 @@ Test(deploy_acls, a_running_cluster_allows_requests_without_a_token_at_first)
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
 	cr_assert_eq(fixture.plan.acls_after, MANIFEST_ACLS_OFF);
-	cr_assert_not(template_has(&fixture, ASKS_THE_LEADER));
 	fixture_deploy(&fixture, &on);
 	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_ALLOW);
 	cr_assert(fixture.plan.sets_up_acls);
@@ -77,7 +76,6 @@ Test(deploy_acls, a_running_cluster_allows_requests_without_a_token_at_first)
 	fixture_expect_all(&fixture, "unchanged");
 	fixture_deploy(&fixture, &deny);
 	cr_assert_eq(kept_acls(&fixture), MANIFEST_ACLS_DENY);
-	cr_assert_not(template_has(&fixture, ASKS_THE_LEADER));
 	fixture_deploy(&fixture, &on);
 	fixture_expect_all(&fixture, "unchanged");
 	fixture_stop(&fixture);

@@ -112,6 +112,36 @@ Test(deploy_names, servers_of_an_earlier_deploy_are_not_restarted)
 	fixture_stop(&fixture);
 }
 
+static bool has_present_probe(struct fixture *fixture)
+{
+	_cleanup_free_ char *text = json_text(json_at(fixture_kept(fixture, SET_PATH), "spec.template"));
+
+	return strstr(text, "knows no leader") != NULL;
+}
+
+Test(deploy_names, the_probe_of_an_earlier_deploy_goes_with_the_next_rollout)
+{
+	struct deploy_request request = usual;
+	struct fixture fixture;
+	size_t length;
+	_cleanup_free_ char *text = fixture_read("deployed/pod-template.json", &length);
+	cJSON *set;
+
+	request.acls = true;
+	request.image = NEWER;
+	fixture_start(&fixture);
+	fixture_deploy(&fixture, &request);
+	cr_expect(has_present_probe(&fixture));
+	set = cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH);
+	json_set(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template", cJSON_Parse(text));
+	fixture_deploy(&fixture, &usual);
+	cr_expect_not(has_present_probe(&fixture));
+	request.image = "hashicorp/consul:1.16.6";
+	fixture_deploy(&fixture, &request);
+	cr_expect(has_present_probe(&fixture));
+	fixture_stop(&fixture);
+}
+
 Test(deploy_names, a_running_cluster_keeps_its_names_until_its_servers_are_replaced_anyway)
 {
 	struct deploy_request request = usual;

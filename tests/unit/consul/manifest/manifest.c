@@ -236,6 +236,12 @@ Test(manifest, others_or_earlier_addresses_and_non_voters_are_not_ready)
 	cr_assert_eq(run_probe("10.0.0.7", ""), 1);
 }
 
+Test(manifest, a_server_without_a_leader_is_not_ready_by_its_old_peers)
+{
+	cr_assert_eq(run_probe_with("10.0.0.7", "{\"Servers\":[" PEER("10.0.0.7", "true") "]}", "\"\""), 1);
+	cr_assert_eq(run_probe_with("10.0.0.7", "{\"Servers\":[" PEER("10.0.0.7", "true") "]}", ""), 1);
+}
+
 Test(manifest, a_leader_is_ready_whatever_address_raft_has_of_it)
 {
 	cr_assert_eq(run_probe_with("10.0.0.7", "{\"Servers\":[" PEER("10.0.0.9", "true") "]}", "\"10.0.0.7:8300\""),
