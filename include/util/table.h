@@ -26,7 +26,7 @@ struct table;
 struct table *table_new(const struct table_column *columns, size_t column_count) __attribute__((warn_unused_result));
 void table_free(struct table *table);
 
-/* Whether to show the wide_only columns. */
+/* Whether to show the wide_only columns. A wide table is not fitted to the terminal, as in kubectl. */
 void table_set_wide(struct table *table, bool wide);
 
 /*

@@ -213,7 +213,10 @@ static void add_header(const struct table *table, const struct layout *layout, s
 void table_render(const struct table *table, const struct term *term, bool with_header, struct buf *out)
 {
 	struct layout *layout = xcalloc(table->column_count, sizeof(*layout));
+	struct term endless = *term;
 
+	endless.width = 0;
+	term = table->wide ? &endless : term;
 	assert(table->cell_count % table->column_count == 0);
 	natural_layout(table, term, with_header, layout);
 	if (term->width)

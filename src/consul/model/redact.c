@@ -18,6 +18,7 @@
 enum {
 	NAME_BYTES = 256, /* of a longer name its end counts */
 	NUMBER_MAX = 12,  /* characters, with the unit */
+	PIN_MIN = 6,      /* so many digits without a unit may be a password; a port has five */
 	RANDOM_MIN = 20,
 };
 
@@ -88,6 +89,8 @@ static bool is_number(const char *value)
 {
 	const char *digits = value + (*value == '-');
 
+	if (strlen(digits) >= PIN_MIN && is_made_of(digits, DIGITS))
+		return false;
 	return strlen(value) <= NUMBER_MAX && strspn(digits, DIGITS) > 0 && is_made_of(digits, DIGITS ".hmsKMGiB%");
 }
 
@@ -140,6 +143,14 @@ static bool value_is_plain(const char *value)
 	return true;
 }
 
+/* Of a webhook the path is the secret. */
+static bool is_url_with_path(const char *value)
+{
+	const char *host = strstr(value, "://"), *path = host ? strchr(host + strlen("://"), '/') : NULL;
+
+	return path && path[1] && !str_starts_with(value, "unix://");
+}
+
 /* Whether the value of a setting or variable may be shown. name may be "". */
 static bool value_is_harmless(const char *name, const char *value)
 {
@@ -148,8 +159,9 @@ static bool value_is_harmless(const char *name, const char *value)
 		       (is_path(value) && ends_in(name, strlen(name), path_words));
 	if (value_is_plain(value))
 		return true;
-	/* Not "provider=aws secret_access_key=…", and no URL with a user or a query. */
-	return ends_in(name, strlen(name), harmless_words) && is_made_of(value, LOWER UPPER DIGITS ".:/_-$(){}[]");
+	/* Not "provider=aws secret_access_key=…", and no URL with a user, a path or a query. */
+	return ends_in(name, strlen(name), harmless_words) && !is_url_with_path(value) &&
+	       is_made_of(value, LOWER UPPER DIGITS ".:/_-$(){}[]");
 }
 
 /* ------------------------------------------------------------------------------------------------ keys */

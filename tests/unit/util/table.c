@@ -122,7 +122,6 @@ Test(table, no_line_is_ever_wider_than_the_terminal)
 {
 	_cleanup_table_ struct table *table = two_rows();
 
-	table_set_wide(table, true);
 	for (size_t width = 1; width < 80; width++) {
 		struct term term = { .is_tty = true, .width = width, .utf8 = width % 2 != 0 };
 		_cleanup_strv_ struct strv lines = STRV_INIT;
@@ -137,6 +136,17 @@ Test(table, no_line_is_ever_wider_than_the_terminal)
 		}
 		buf_release(&out);
 	}
+}
+
+Test(table, a_wide_table_stays_whole)
+{
+	_cleanup_table_ struct table *table = two_rows();
+	_cleanup_buf_ struct buf narrow = BUF_TEXT, piped = BUF_TEXT;
+
+	table_set_wide(table, true);
+	table_render(table, &(struct term){ .is_tty = true, .width = 10 }, true, &narrow);
+	table_render(table, &(struct term){ 0 }, true, &piped);
+	cr_expect_str_eq(buf_text(&narrow), buf_text(&piped));
 }
 
 Test(table, cells_are_made_visible_and_styled_without_moving_columns)

@@ -124,6 +124,10 @@ Test(hide, variables_stay_only_if_harmless)
 	            "{'env':[{'name':'ANY','value':'<hidden>'},{'name':'DB_PASSWORD','value':'<hidden>'},"
 	            "{'name':'DB_ADDR','value':'<hidden>'},{'name':'OTHER','value':'<hidden>'}]}");
 	expect_text("a word, Open-Sesame, 12345678", "a word, <hidden>, <hidden>");
+	expect_json(redact_in_object,
+	            "{'env':[{'name':'DB_PW','value':'73915528'},{'name':'HOOK_ADDRESS','value':'https://chat.example/"
+	            "hooks/xkq3wz8rjm7t'}]}",
+	            "{'env':[{'name':'DB_PW','value':'<hidden>'},{'name':'HOOK_ADDRESS','value':'<hidden>'}]}");
 }
 
 Test(hide, commands_keep_their_options)
