@@ -204,6 +204,7 @@ struct watch_run {
 	struct health *health;
 	struct term_live live;
 	char *last; /* what was printed last, to print changes only */
+	bool has_checked;
 	bool healthy;
 	int exit_code;
 };
@@ -274,7 +275,13 @@ static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *er
 	int64_t timeout_ms = health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS;
 	int status = check_cluster(health, timeout_ms, deadline_ms, &check, &failure);
 
-	if (status == 0) {
+	/* The end of the time has cut this check short: the one before it says more. */
+	if (run->has_checked && clock_monotonic_ms() >= deadline_ms - INTERVAL_MS / 10 &&
+	    (status == 0 ? check.verdict != VERDICT_HEALTHY : failure.kind == ERR_TIMEOUT)) {
+		err_release(&failure);
+		status = 0;
+	} else if (status == 0) {
+		run->has_checked = true;
 		run->exit_code = exit_code_of(health, check.verdict);
 		run->healthy = check.verdict == VERDICT_HEALTHY;
 		status = show_check(run, &check, err);
