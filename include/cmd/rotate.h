@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "cmd/cmd.h"
+#include "cmd/common/change.h"
 #include "cmd/common/key_files.h"
 
 /* Borrowed. */
@@ -15,6 +16,7 @@ struct rotation {
 	struct authority_files files;
 	const char *key_in_use_path;
 	const char *cluster_domain;
+	enum change_dry_run dry_run;
 };
 
 /* Finds the servers, rotates with the Lease held, and shows their health. Never creates a cluster. */

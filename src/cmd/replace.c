@@ -37,6 +37,7 @@ static const struct option replace_option_table[] = {
 
 /* The claims to delete. */
 struct choice {
+	struct consul_cluster *cluster;
 	struct strv names;
 	struct strv uids;
 };
@@ -107,6 +108,21 @@ static int choose(const struct cmd_context *context, const struct cluster_state 
 	return 0;
 }
 
+/* A class, a quota or a claim may have changed while the user read the plan. */
+static int check_volumes_again(void *context, struct err *err)
+{
+	const struct choice *choice = context;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	if (cluster_observe(choice->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
+		return -1;
+	for (size_t i = 0; i < state.claim_count; i++)
+		if (state.claims[i].uid && strv_contains(&choice->uids, state.claims[i].uid))
+			strv_add(&names, state.claims[i].name);
+	return startcheck_new_volumes(choice->cluster, &state, &names, NULL, err);
+}
+
 static int check_operands(const struct cmd_context *context, struct err *err)
 {
 	const struct replace_options *options = context->options;
@@ -133,6 +149,8 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 		          .old_claims = &choice.uids,
 		          .new_volumes = &state.blockers },
 		.label = "replace",
+		.check = options->skip_preflight ? NULL : check_volumes_again,
+		.check_context = &choice,
 		.snapshot_path = options->snapshot_path,
 		.yes = options->yes,
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
@@ -153,6 +171,7 @@ static int run_replace(const struct cmd_context *context, int *ret_exit_code, st
 	time = clock_format_rfc3339(before_s);
 	again = xasprintf("replace%s%s --older-than %s", names, options->all ? " --all" : "", time);
 	change.again = again;
+	choice.cluster = cluster;
 	return change_run(context, &change, err);
 }
 

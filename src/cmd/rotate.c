@@ -36,10 +36,12 @@ static const struct option rotate_option_table[] = {
 	OPTION(struct rotation, cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
 	       .help = "Another DNS domain of the Kubernetes cluster, for the names in the servers' certificate. By "
 	               "default the certificate keeps all its names."),
+	CHANGE_OPTION_DRY_RUN(struct rotation, dry_run),
 	{ 0 },
 };
 
 struct rotate_run {
+	const struct cmd_context *context;
 	const struct rotation *rotation;
 	struct consul_cluster *cluster;
 	struct key_pair authority;
@@ -47,6 +49,7 @@ struct rotate_run {
 	struct term_live live;
 	struct progress progress;
 	bool has_changed; /* the present rotation has told of a change */
+	bool would_write; /* in a dry run: it has passed its checks */
 	int64_t deadline_ms;
 };
 
@@ -160,6 +163,42 @@ static int rotate(const struct cmd_context *context, struct rotate_run *run, str
 	return 0;
 }
 
+static int try_one(struct rotate_run *run, rotate_one *one, const char *what, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_free_ char *line = NULL;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	run->would_write = false;
+	if ((cluster_observe(run->cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0 || one(run, &state, err) < 0) &&
+	    !run->would_write)
+		return -1;
+	err_release(err);
+	line = xasprintf("%s/%s: %s", state.namespace_name, state.set.name, what);
+	cmd_add_line(&out, &run->context->output_term, line, "  ");
+	fputs(buf_text(&out), run->context->output);
+	return 0;
+}
+
+/* All checks that come before the first change. */
+static int dry_run(struct rotate_run *run, struct err *err)
+{
+	const struct rotation *rotation = run->rotation;
+	const char *certs = rotation->authority || rotation->files.certificate
+	                        ? "the servers would trust the new CA beside the old one, get a certificate of it, and "
+	                          "then stop trusting the old one"
+	                        : "the servers would get a new certificate, and reload it one at a time";
+
+	run->progress.would_write = &run->would_write;
+	if (((rotation->certificates || rotation->authority) && try_one(run, run_certificates, certs, err) < 0) ||
+	    (rotation->gossip_key &&
+	     try_one(run, run_gossip_key, "all agents would install and use a new gossip key, and remove the old one",
+	             err) < 0))
+		return -1;
+	fputs("dry run: nothing was changed; the permissions to write were not checked\n", run->context->output);
+	return 0;
+}
+
 static int refuse_owned(const struct rotation *rotation, const struct cluster_state *state, struct err *err)
 {
 	_cleanup_strv_ struct strv way = STRV_INIT;
@@ -189,12 +228,14 @@ static int find_servers(const struct cmd_context *context, struct rotate_run *ru
 int rotate_run(const struct cmd_context *context, const struct rotation *rotation, int *ret_exit_code, struct err *err)
 {
 	struct rotate_run run = {
+		.context = context,
 		.rotation = rotation,
 		.authority = KEY_PAIR_INIT,
 		.progress = { .notify = notify, .context = &run },
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS),
 	};
 	const struct deploy_wait_options wait = { .deadline_ms = run.deadline_ms };
+	const bool is_dry = rotation->dry_run != CHANGE_DRY_RUN_NONE;
 	int status = key_files_read_authority(&rotation->files, clock_wall_s(), &run.authority, err);
 
 	if (status == 0 && rotation->key_in_use_path)
@@ -205,13 +246,13 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 	if (status == 0) {
 		run.progress.lease = lease_check_of(run.cluster);
 		live_begin(&run.live, run.cluster, context->messages, &context->messages_term);
-		status = rotate(context, &run, err);
+		status = is_dry ? dry_run(&run, err) : rotate(context, &run, err);
 		cluster_unlock(run.cluster);
 		live_end(&run.live, run.cluster);
 	}
 	key_pair_release(&run.authority);
 	free_secret(run.key_in_use);
-	return status < 0 ? -1 : deploy_wait(context, run.cluster, &wait, ret_exit_code, err);
+	return status < 0 || is_dry ? status : deploy_wait(context, run.cluster, &wait, ret_exit_code, err);
 }
 
 static int run_rotate(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -227,7 +268,8 @@ static int run_rotate(const struct cmd_context *context, int *ret_exit_code, str
 	rotation.authority = strv_contains(operands, "ca");
 	rotation.gossip_key = strv_contains(operands, "gossip-key");
 	for (const struct option *option = rotate_option_table; option->name; option++)
-		if (!rotation.certificates && !rotation.authority && option_was_given(context->words, option->name))
+		if (!rotation.certificates && !rotation.authority && !str_equal(option->name, "dry-run") &&
+		    option_was_given(context->words, option->name))
 			return err_set(err, ERR_USAGE, "--%s is for `rotate certs` and `rotate ca`", option->name);
 	return rotate_run(context, &rotation, ret_exit_code, err);
 }

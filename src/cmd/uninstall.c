@@ -77,9 +77,10 @@ static const struct option uninstall_option_table[] = {
 /* One object of the cluster. */
 struct found {
 	const struct kind *kind;
-	enum part part; /* that of its kind; the record belongs to the data */
+	enum part part; /* that of its kind; the record belongs to the data, and what goes anyway to the cluster */
 	char *name;
 	char *uid;
+	char *volume; /* of a claim; NULL: none */
 };
 
 struct uninstall {
@@ -87,10 +88,28 @@ struct uninstall {
 	const struct uninstall_options *options;
 	struct found *objects;
 	size_t object_count;
-	cJSON *set, *record; /* NULL: there is none */
-	bool is_recorded;    /* the record has the StatefulSet as it was at its end */
-	bool owns_claims;    /* Kubernetes would delete claims with the StatefulSet */
+	cJSON *set, *record;  /* NULL: there is none */
+	bool is_recorded;     /* the record has the StatefulSet as it was at its end */
+	bool owns_claims;     /* Kubernetes would delete claims with the StatefulSet */
+	struct strv doomed;   /* claims of servers that Kubernetes deletes with their pods, whatever the options say */
+	struct strv retained; /* volumes that outlive their claims */
+	bool volumes_unread;  /* it is not known whether they do */
 };
+
+static void forget_objects(struct uninstall *uninstall)
+{
+	for (size_t i = 0; i < uninstall->object_count; i++) {
+		free(uninstall->objects[i].name);
+		free(uninstall->objects[i].uid);
+		free(uninstall->objects[i].volume);
+	}
+	free(uninstall->objects);
+	cJSON_Delete(uninstall->set);
+	cJSON_Delete(uninstall->record);
+	strv_release(&uninstall->doomed);
+	strv_release(&uninstall->retained);
+	*uninstall = (struct uninstall){ .base = uninstall->base, .options = uninstall->options };
+}
 
 /* ----------------------------------------------------------------------------------------- what there is */
 
@@ -123,13 +142,6 @@ static bool is_known(const struct uninstall *uninstall, const char *uid)
 	return false;
 }
 
-static void add_found(struct uninstall *uninstall, const struct kind *kind, enum part part, const char *name,
-                      const char *uid)
-{
-	*ARRAY_PUSH(uninstall->objects, uninstall->object_count) =
-	    (struct found){ .kind = kind, .part = part, .name = xstrdup(name), .uid = xstrdup(uid) };
-}
-
 /* Kubernetes makes it the owner for persistentVolumeClaimRetentionPolicy.whenDeleted: Delete. */
 static bool is_owned_by_set(const struct uninstall *uninstall, const cJSON *claim)
 {
@@ -140,6 +152,25 @@ static bool is_owned_by_set(const struct uninstall *uninstall, const cJSON *clai
 		    str_equal(json_string_at(owner, "uid"), json_string_at(uninstall->set, "metadata.uid")))
 			return true;
 	return false;
+}
+
+/* It was deleted, and only a pod still holds it; or it belongs to a pod, as with whenScaled: Delete. */
+static bool goes_anyway(const cJSON *item)
+{
+	const cJSON *owner;
+
+	cJSON_ArrayForEach (owner, json_at(item, "metadata.ownerReferences"))
+		if (str_equal(json_string_at(owner, "kind"), "Pod"))
+			return true;
+	return json_at(item, "metadata.deletionTimestamp") != NULL;
+}
+
+static bool is_scaled_away(const struct uninstall *uninstall, const char *claim)
+{
+	_cleanup_free_ char *base = xasprintf("data-%s", uninstall->base.cluster->name);
+
+	return uninstall->set && kube_ordinal(base, claim) >= json_int_at(uninstall->set, "spec.ordinals.start", 0) +
+	                                                          json_int_at(uninstall->set, "spec.replicas", 1);
 }
 
 static void take_item(struct uninstall *uninstall, const struct kind *kind, const cJSON *item, const char *name)
@@ -156,7 +187,17 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 	if (is_record)
 		uninstall->record = cJSON_Duplicate(item, true);
 	uninstall->owns_claims |= kind->part == PART_DATA && is_owned_by_set(uninstall, item);
-	add_found(uninstall, kind, is_record ? PART_DATA : kind->part, name, json_string_at(item, "metadata.uid"));
+	if (kind->how == OF_SERVERS && goes_anyway(item) && !is_scaled_away(uninstall, name))
+		strv_add(&uninstall->doomed, name);
+	*ARRAY_PUSH(uninstall->objects, uninstall->object_count) = (struct found){
+		.kind = kind,
+		.part = goes_anyway(item) ? PART_CLUSTER
+		        : is_record       ? PART_DATA
+		                          : kind->part,
+		.name = xstrdup(name),
+		.uid = xstrdup(json_string_at(item, "metadata.uid")),
+		.volume = xstrdup_null(json_string_at(item, "spec.volumeName")),
+	};
 }
 
 static void take_list(struct uninstall *uninstall, const struct kind *kind, const cJSON *list)
@@ -212,6 +253,28 @@ static bool goes(const struct uninstall *uninstall, const struct found *object)
 	return false;
 }
 
+/* Few users may read PersistentVolumes. */
+static int read_volumes(struct uninstall *uninstall, struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(uninstall->base.cluster->client, uninstall->base.deadline_ms);
+
+	for (size_t i = 0; i < uninstall->object_count; i++)
+		if (uninstall->objects[i].volume && goes(uninstall, &uninstall->objects[i]))
+			kube_batch_get(&batch, kube_object_path(KUBE_VOLUMES, NULL, uninstall->objects[i].volume));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch.count; i++) {
+		const char *name = json_string_at(batch.calls[i]->json, "metadata.name");
+
+		uninstall->volumes_unread |= !name;
+		if (name &&
+		    str_equal(json_string_at(batch.calls[i]->json, "spec.persistentVolumeReclaimPolicy"), "Retain"))
+			strv_add(&uninstall->retained, name);
+	}
+	return 0;
+}
+
 static bool has_claims(const struct uninstall *uninstall)
 {
 	for (size_t i = 0; i < uninstall->object_count; i++)
@@ -247,6 +310,28 @@ static void print_objects(const struct uninstall *uninstall, bool going, const c
 	}
 }
 
+static void print_fate_of_data(const struct uninstall *uninstall)
+{
+	const struct cmd_context *context = uninstall->base.context;
+	const struct strv *retained = &uninstall->retained;
+	_cleanup_free_ char *names = strv_join(retained, ", ", " and "), *line = NULL;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	if (retained->count > 0)
+		line = xasprintf(
+		    "The data stays on PersistentVolume%s %s (reclaim policy Retain) until you delete it. The "
+		    "next deploy does not use it.",
+		    PLURAL(retained->count), names);
+	else if (uninstall->options->data && !uninstall->options->snapshot_path && has_claims(uninstall))
+		line = xasprintf("The data is lost then%s. --snapshot FILE saves a copy first.",
+		                 uninstall->volumes_unread
+		                     ? ", unless its volumes have the reclaim policy Retain (not checked)"
+		                     : "");
+	if (line)
+		cmd_add_line(&out, &context->output_term, line, "");
+	fputs(buf_text(&out), context->output);
+}
+
 static void print_plan(const struct uninstall *uninstall)
 {
 	const struct uninstall_options *options = uninstall->options;
@@ -254,11 +339,22 @@ static void print_plan(const struct uninstall *uninstall)
 
 	print_objects(uninstall, true, "To be deleted:");
 	print_objects(uninstall, false, "Kept, for the next deploy:");
-	if (options->data && !options->snapshot_path && has_claims(uninstall))
-		fprintf(output, "The data is lost then. --snapshot FILE saves a copy first.\n");
+	print_fate_of_data(uninstall);
 	if (options->keys && !options->data && has_claims(uninstall))
 		fprintf(output, "Without its Secrets the data that is kept is hard to use again.\n");
 	fflush(output);
+}
+
+/* Differs if the user would have seen another plan, or the servers were changed. */
+static char *plan_key(const struct uninstall *uninstall)
+{
+	struct buf key = BUF_TEXT;
+
+	buf_addf(&key, "%lld %zu", (long long)json_int_at(uninstall->set, "metadata.generation", 0),
+	         uninstall->retained.count);
+	for (size_t i = 0; i < uninstall->object_count; i++)
+		buf_addf(&key, " %s %d", uninstall->objects[i].uid, goes(uninstall, &uninstall->objects[i]));
+	return buf_detach(&key);
 }
 
 /* ------------------------------------------------------------------------------------------- what is done */
@@ -460,15 +556,16 @@ static int record_stop(const struct uninstall *uninstall, struct err *err)
 	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 
-/* No other run may change the cluster meanwhile. The Lease itself goes at the end. */
+/* The Lease is held. It goes at the end. */
 static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 {
 	struct change_run *base = &uninstall->base;
 	_cleanup_free_ char *name = cluster_lease_name(base->cluster);
 	_cleanup_free_ char *path = kube_object_path(KUBE_LEASES, base->cluster->namespace_name, name);
 	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_DELETE, .path = path };
-	int status = change_take_lease(base, err);
+	int status = uninstall->options->snapshot_path ? save(uninstall, err) : 0;
 
+	change_renew_clock(base, 0);
 	if (status == 0)
 		status = save_record(uninstall, err);
 	if (status == 0)
@@ -508,6 +605,63 @@ static int fail_without_objects(const struct uninstall *uninstall, struct err *e
 	    kube_workload_kind(state.set.workload), state.set.name);
 }
 
+static int refuse_doomed(const struct uninstall *uninstall, struct err *err)
+{
+	_cleanup_free_ char *names = list_names(&uninstall->doomed);
+	const bool is_one = uninstall->doomed.count == 1;
+	const bool are_all = (int64_t)uninstall->doomed.count >= json_int_at(uninstall->set, "spec.replicas", 1);
+
+	err_set(err, ERR_REFUSED,
+	        "%s would not be kept: claim%s %s %s being deleted, and Kubernetes erases %s with the pod%s",
+	        are_all ? "the data" : "some copies of the data", is_one ? "" : "s", names, is_one ? "is" : "are",
+	        is_one ? "it" : "them", is_one ? "" : "s");
+	if (are_all)
+		err_hint(err, "add --snapshot FILE to save the data first, or --delete-data if you do not need it");
+	else
+		printed_hint(
+		    err, cluster_target(uninstall->base.cluster),
+		    "add --snapshot FILE, or give the server a new claim first: kubectl consul replace %s {set}",
+		    uninstall->doomed.items[0] + strlen("data-"));
+	return err_label(err, "refused");
+}
+
+static int make_plan(struct uninstall *uninstall, struct err *err)
+{
+	const struct uninstall_options *options = uninstall->options;
+
+	forget_objects(uninstall);
+	if (find_objects(uninstall, err) < 0)
+		return -1;
+	if (!has_anything_to_do(uninstall))
+		return fail_without_objects(uninstall, err);
+	if (uninstall->doomed.count > 0 && !options->data && !options->snapshot_path)
+		return refuse_doomed(uninstall, err);
+	return read_volumes(uninstall, err);
+}
+
+/* Returns with the Lease held, and with the objects as they are then: the user has agreed to that plan. */
+static int agree(struct uninstall *uninstall, struct err *err)
+{
+	struct change_run *base = &uninstall->base;
+
+	for (;;) {
+		_cleanup_free_ char *shown = plan_key(uninstall), *now = NULL;
+
+		if (!uninstall->options->yes &&
+		    confirm(base->context, clock_monotonic_ms() + base->change->timeout_ms, err) < 0)
+			return -1;
+		change_begin_clock(base);
+		if (change_take_lease(base, err) < 0 || make_plan(uninstall, err) < 0)
+			return -1;
+		now = plan_key(uninstall);
+		if (str_equal(shown, now))
+			return 0;
+		change_give_lease_back(base);
+		confirm_notify_change(base->context);
+		print_plan(uninstall);
+	}
+}
+
 static int run(struct uninstall *uninstall, struct err *err)
 {
 	const struct uninstall_options *options = uninstall->options;
@@ -520,20 +674,12 @@ static int run(struct uninstall *uninstall, struct err *err)
 	/* Never another cluster than the one that is named: a second run must not find the next one. */
 	base->cluster = connect_set(base->context, base->context->global->name);
 	change_begin_clock(base);
-	if (find_objects(uninstall, err) < 0)
+	if (make_plan(uninstall, err) < 0)
 		return -1;
-	if (!has_anything_to_do(uninstall))
-		return fail_without_objects(uninstall, err);
 	print_plan(uninstall);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE)
 		return 0;
-	if (!options->yes && confirm(base->context, clock_monotonic_ms() + base->change->timeout_ms, err) < 0)
-		return -1;
-	change_begin_clock(base);
-	if (options->snapshot_path && save(uninstall, err) < 0)
-		return -1;
-	change_renew_clock(base, 0);
-	return delete_with_lease(uninstall, err);
+	return agree(uninstall, err) < 0 ? -1 : delete_with_lease(uninstall, err);
 }
 
 static int run_uninstall(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -545,13 +691,8 @@ static int run_uninstall(const struct cmd_context *context, int *ret_exit_code, 
 
 	(void)ret_exit_code;
 	status = run(&uninstall, err);
-	for (size_t i = 0; i < uninstall.object_count; i++) {
-		free(uninstall.objects[i].name);
-		free(uninstall.objects[i].uid);
-	}
-	free(uninstall.objects);
-	cJSON_Delete(uninstall.set);
-	cJSON_Delete(uninstall.record);
+	change_give_lease_back(&uninstall.base);
+	forget_objects(&uninstall);
 	change_end(&uninstall.base);
 	return status;
 }

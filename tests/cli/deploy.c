@@ -378,7 +378,7 @@ Test(deploy, what_was_done_before_a_failure_is_printed)
 	struct run_result result;
 	struct apiserver *server;
 
-	run_on_nothing(&server, routes, RUN_ARGV("deploy"), &result);
+	run_on_nothing(&server, routes, RUN_ARGV("deploy", "--skip-preflight"), &result);
 	cr_assert_eq(result.exit_code, 1);
 	cr_assert_str_eq(result.output,
 	                 "serviceaccount/consul created\nsecret/consul-gossip created\nsecret/consul-ca created\n"

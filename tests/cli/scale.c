@@ -373,10 +373,13 @@ Test(scale, a_yes_is_for_the_shown_plan_only)
 	cr_assert(run_wait_output(scene.running, "Do you want to continue? (y/N): ", 1, PATIENCE_MS));
 	cluster_set_server(scene.cluster, 4, &gone);
 	run_type(scene.running, "y\r");
+	cr_assert(run_wait_output(scene.running, "Do you want to continue? (y/N): ", 2, PATIENCE_MS));
+	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "", "no Lease is held during a question");
+	run_type(scene.running, "n\r");
 	run_finish(scene.running, &scene.result);
 	cr_assert_eq(scene.result.exit_code, 1, "%d: %s", scene.result.exit_code, scene.result.output);
-	cr_assert(strstr(scene.result.output, "the cluster has changed since the plan was shown"), "%s",
-	          scene.result.output);
+	cli_assert_says(&scene.result, "The cluster has changed since the plan was shown");
+	cli_assert_says(&scene.result, "force-leave consul-4");
 	cr_assert_eq(patches(&scene), 0);
 	cr_assert_str_eq(cluster_changes_holder(&scene.changes), "");
 	scene_end(&scene);

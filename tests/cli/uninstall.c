@@ -130,3 +130,60 @@ Test(uninstall, finds_the_budget_in_each_version_of_kubernetes)
 		kept_end(&kept);
 	}
 }
+
+static cJSON *metadata_of(struct kept *kept, const char *path)
+{
+	return cJSON_GetObjectItem(cJSON_GetObjectItem(kept->objects, path), "metadata");
+}
+
+Test(uninstall, never_calls_a_claim_kept_that_is_being_deleted)
+{
+	struct kept kept = { 0 };
+	struct run_result result;
+
+	kept_start(&kept);
+	add(&kept, rows[0].path, OURS);
+	add(&kept, CORE "persistentvolumeclaims/data-consul-0", SERVERS);
+	json_set(metadata_of(&kept, CORE "persistentvolumeclaims/data-consul-0"), "deletionTimestamp",
+	         json_string("2026-01-01T00:00:00Z"));
+	uninstall(&kept, NULL, RUN_ARGV("uninstall", "--yes"), &result);
+	cli_assert_error(&result, 4, "refused: the data would not be kept: claim data-consul-0 is being deleted");
+	cr_expect_not_null(json_get(kept.objects, rows[0].path));
+	run_result_release(&result);
+	uninstall(&kept, NULL, RUN_ARGV("uninstall", "--dry-run", "--snapshot", "/tmp/no-such.snap"), &result);
+	cli_assert_says(&result, "persistentvolumeclaim/data-consul-0");
+	cr_expect_not(cli_says(&result, "Kept"), "%s", result.output);
+	run_result_release(&result);
+	kept_end(&kept);
+}
+
+Test(uninstall, says_what_becomes_of_the_volumes)
+{
+	static const struct {
+		const char *policy, *says;
+	} policies[] = {
+		{ "Delete", "The data is lost then. --snapshot" },
+		{ "Retain", "The data stays on PersistentVolume pv-0" },
+		{ NULL, "unless its volumes have the reclaim policy Retain (not checked)" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(policies); i++) {
+		struct kept kept = { 0 };
+		struct run_result result;
+
+		kept_start(&kept);
+		add(&kept, CORE "persistentvolumeclaims/data-consul-0", SERVERS);
+		json_set(cJSON_GetObjectItem(kept.objects, CORE "persistentvolumeclaims/data-consul-0"), "spec",
+		         json_object("volumeName", json_string("pv-0"), NULL));
+		if (policies[i].policy)
+			json_set(kept.objects, "/api/v1/persistentvolumes/pv-0",
+			         json_object("metadata", json_object("name", json_string("pv-0"), NULL), "spec",
+			                     json_object("persistentVolumeReclaimPolicy",
+			                                 json_string(policies[i].policy), NULL),
+			                     NULL));
+		uninstall(&kept, NULL, RUN_ARGV("uninstall", "--delete-data", "--dry-run"), &result);
+		cli_assert_says(&result, policies[i].says);
+		run_result_release(&result);
+		kept_end(&kept);
+	}
+}

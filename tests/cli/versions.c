@@ -150,7 +150,7 @@ Test(versions, what_is_allowed_and_what_is_forced)
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.10.12", "--preflight" },
 		  0,
-		  { "1.10.12; Consul 1.8.7 to 1.10.12" } },
+		  { "1.10.12 is a valid name; Consul 1.8.7 to 1.10.12" } },
 		{ "1.8.7",
 		  { "--image", REPOSITORY "1.14.11", "--force", "--dry-run" },
 		  0,

@@ -124,8 +124,16 @@ static void isolate(struct model *model, int ordinal)
 
 static void slow_down(struct model *model, int ordinal)
 {
-	model->servers[ordinal].slow_until = until(model, SECONDS(2), SECONDS(20));
-	trace(model, "fault: server %d gets no entries", ordinal);
+	model->servers[ordinal].slow_until = until(model, SECONDS(2), SECONDS(ordinal % 2 ? 20 : 90));
+	trace(model, "fault: server %d answers, and stores nothing", ordinal);
+}
+
+static void bar_pods(struct model *model, int ordinal)
+{
+	if (ordinal % 2 || model->now < model->barred_until)
+		return;
+	model->barred_until = until(model, SECONDS(5), SECONDS(90));
+	trace(model, "fault: the namespace refuses new pods");
 }
 
 static void silence(struct model *model, int ordinal)
@@ -207,7 +215,7 @@ static void go_wrong(struct model *model, int ordinal)
 	static void (*const kinds[])(struct model *, int) = { crash,     crash,          lose_pod,        delete_pod,
 		                                              isolate,   slow_down,      silence,         change_leader,
 		                                              spoil_api, patch_replicas, change_template, black_out,
-		                                              wipe };
+		                                              wipe,      bar_pods };
 	int kind = random_int(&model->random, 0, (int)(sizeof(kinds) / sizeof(kinds[0])) - 1);
 
 	if (model->servers_spared && kinds[kind] != silence && kinds[kind] != spoil_api)

@@ -78,6 +78,10 @@ static void create_pod(struct model *model, int ordinal)
 
 	if (server->claim.exists && server->claim.deleting)
 		return;
+	if (model->now < model->barred_until) {
+		server->hurt = true;
+		return;
+	}
 	kubernetes_create_claim(model, ordinal);
 	server->pod = (struct pod){ .phase = PHASE_PENDING, .uid = ++model->uids, .created_at = model->now };
 	server->pod.revision = model->set.revision;
@@ -104,12 +108,12 @@ void kubernetes_delete_pod(struct model *model, int ordinal)
 	faults_pod_deleted(model, ordinal);
 }
 
-/* The only voter cannot be replaced without an interruption. */
+/* The only voter cannot be replaced without an interruption, and a sealed one goes whatever the others do. */
 void kubernetes_restart_pod(struct model *model, int ordinal)
 {
 	const struct raft_peer *peer = raft_find(&model->committed, model->servers[ordinal].claim.data.id);
 
-	if (peer && peer->voter && raft_voters(&model->committed) == 1)
+	if ((peer && peer->voter && raft_voters(&model->committed) == 1) || model->servers[ordinal].agent.sealed)
 		model->servers[ordinal].hurt = true;
 	kubernetes_delete_pod(model, ordinal);
 }
@@ -319,6 +323,9 @@ static bool passes_probe(const struct model *model, const struct server_truth *s
 	const struct raft_peer *self = raft_find(&server->claim.data.config, server->claim.data.id);
 
 	if (!server->agent.up || server->agent.leaving)
+		return false;
+	/* The probe of deploy; that of its earlier releases needs no leader. */
+	if (model->traits.ready_is_voter && model->seed % 2 && !server->agent.leader_ip)
 		return false;
 	/* The leader of one or two keeps the address that it had. */
 	if (model->traits.ready_is_voter)

@@ -125,6 +125,7 @@ struct agent {
 	int64_t join_at;
 	struct member_entry members[ORDINALS];
 
+	bool sealed;             /* its write-ahead log stores nothing more in this process */
 	bool leaving;
 	int64_t left_at;         /* says "left" then; NEVER: has said so */
 	int64_t exit_at;         /* NEVER: does not end by itself */
@@ -275,6 +276,7 @@ struct model {
 	/* faults */
 	bool faults_on;
 	int64_t faults_until;
+	int64_t barred_until;         /* the namespace refuses new pods */
 	int64_t api_bad_until;
 	int api_bad_permille;
 	int64_t quiet_at;             /* all disturbances have ended then */
@@ -314,6 +316,12 @@ static inline bool refuses_token(const struct model *model, int ordinal)
 	const struct agent *agent = &model->servers[ordinal].agent;
 
 	return model->traits.has_acls && agent->role != ROLE_LEADER && agent->heard_at < agent->started_at;
+}
+
+/* Else it answers and votes all the same. */
+static inline bool stores(const struct model *model, int ordinal)
+{
+	return model->now >= model->servers[ordinal].slow_until && !model->servers[ordinal].agent.sealed;
 }
 
 static inline bool wanted(const struct model *model, int ordinal)

@@ -14,6 +14,8 @@ void raft_append(struct model *model, int leader)
 	struct raft_data *data = &model->servers[leader].claim.data;
 	struct raft_log *log = &data->log;
 
+	if (model->servers[leader].agent.sealed)
+		return;
 	log->last++;
 	if (raft_last_term(log) == data->term)
 		return;
@@ -65,7 +67,7 @@ static bool beat(struct model *model, int leader, int follower)
 	server->agent.heard_at = model->now;
 	server->agent.leader_ip = model->servers[leader].agent.ip;
 	server->agent.commit = model->servers[leader].agent.commit;
-	if (model->now < server->slow_until) {
+	if (!stores(model, follower)) {
 		if (server->agent.commit > server->claim.data.log.last)
 			server->agent.commit = server->claim.data.log.last;
 		return true;
@@ -101,7 +103,7 @@ static bool reach_peers(struct model *model, int leader, struct contact *contact
 		contact->voters += config.peers[i].voter;
 		if (reached && other != leader && !beat(model, leader, other))
 			return false;
-		if (!reached || model->now < model->servers[other].slow_until || model->servers[other].agent.leaving)
+		if (!reached || !stores(model, other) || model->servers[other].agent.leaving)
 			model->servers[leader].agent.stable_since[config.peers[i].id] = model->now;
 		if (reached && config.peers[i].voter)
 			contact->matches[contact->reached++] = match(model, leader, other);
@@ -173,7 +175,7 @@ static void tell_removed(struct model *model, int leader, int id)
 
 	if (other < 0 || other == leader || !agent_reaches(model, leader, other) ||
 	    (!model->traits.prompt && !random_chance(&model->random, 500)) ||
-	    model->servers[other].claim.data.term > data->term || model->now < model->servers[other].slow_until)
+	    model->servers[other].claim.data.term > data->term || !stores(model, other))
 		return;
 	model->servers[other].claim.data.log = data->log;
 	model->servers[other].claim.data.config = data->config;
@@ -366,7 +368,7 @@ void raft_lead(struct model *model, int leader)
 		return;
 	if (contact.reached > contact.voters / 2)
 		server->agent.majority_at = model->now;
-	if (model->now - server->agent.majority_at >= model->traits.election_ms) {
+	if (model->now - server->agent.majority_at >= model->traits.election_ms || server->agent.sealed) {
 		raft_step_down(model, leader);
 		return;
 	}

@@ -28,6 +28,7 @@ void rules_look_begins(struct rules *rules)
 	*looking = (struct seen){ .any = true, .replicas = model->set.replicas, .expect = model->set.expect };
 	looking->observed = model->set.observed == model->set.generation;
 	looking->led = raft_leader(model) >= 0;
+	looking->barred_until = model->barred_until;
 	looking->on_delete = model->set.on_delete;
 	looking->acknowledged = model->acknowledged;
 	for (int i = 0; i < ORDINALS; i++) {
@@ -40,6 +41,7 @@ void rules_look_begins(struct rules *rules)
 		seen->pod_stuck =
 		    !server->pod.running && (server->pod.phase == PHASE_PENDING || server->pod.restarts > 1);
 		seen->outdated = seen->pod_exists && rules_is_outdated(rules, i);
+		seen->sealed = server->agent.up && server->agent.sealed;
 		seen->uid = server->pod.uid;
 		seen->claim_exists = server->claim.exists;
 		seen->claim_deleting = server->claim.deleting;
@@ -73,6 +75,8 @@ void rules_look_asked(struct rules *rules, int ordinal, bool answered, bool half
 		return;
 	seen->is_leader = server->agent.role == ROLE_LEADER;
 	seen->id = rules->looking.ids[ordinal] = server->claim.data.id;
+	seen->last = server->claim.data.log.last;
+	seen->commit = server->agent.commit;
 	seen->leader_ip = server->agent.leader_ip;
 	seen->cluster = server->claim.data.cluster;
 	seen->ip = server->agent.ip;
@@ -87,6 +91,8 @@ void rules_look_ends(struct rules *rules, bool whole)
 {
 	int leader = raft_leader(rules->model);
 
+	for (int i = 0; i < ORDINALS; i++)
+		rules->looking.servers[i].stores = stores(rules->model, i);
 	rules->looking.committed = rules->model->committed;
 	rules->looking.min_quorum = rules->model->min_quorum;
 	rules->looking.led &= leader >= 0;

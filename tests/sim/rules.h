@@ -24,6 +24,9 @@ struct seen_server {
 	bool asked;               /* and answered */
 	bool half;                /* but not everything */
 	bool is_leader;
+	bool sealed;
+	bool stores;              /* at the end of the observation */
+	uint64_t last, commit;    /* indexes, as it told */
 	int id;
 	int leader_ip, ip;
 	int cluster;
@@ -44,6 +47,7 @@ struct seen {
 	int replicas;
 	bool observed;            /* the controller has seen the last change */
 	bool claims_listed;
+	int64_t barred_until;
 	bool on_delete;
 	struct seen_server servers[ORDINALS];
 	int ids[ORDINALS];        /* on the disks */
@@ -65,6 +69,7 @@ enum told { TOLD_DOWN, TOLD_LEADER_LOST, TOLD_NEW_LEADER, TOLD_RESTARTED, TOLD_A
 struct wish {
 	bool scale, rollout;      /* else: reap */
 	bool replace;             /* rollout: of volumes, not of a template */
+	bool sealed;              /* rollout: of servers whose write-ahead log is sealed */
 	int old_claims[ORDINALS]; /* replace: the UIDs of the claims that shall go; 0: it stays */
 	int old_ids[ORDINALS];    /* replace: the node ids on them */
 	bool flawed;              /* rollout: what can never be reached */
@@ -116,6 +121,9 @@ struct rules {
 /* What order is about: an ordinal, a number of replicas or of the quorum, or the id of a peer. */
 void rules_order(struct rules *rules, enum order order, int subject);
 
+/* Rule 8: the tool begins a step with this order. */
+void rules_step_begins(struct rules *rules, enum order order, int subject);
+
 /* The tool says that this order has had its effect. */
 void rules_effect(struct rules *rules, enum order order, int subject);
 
@@ -165,6 +173,7 @@ void rules_restart(struct rules *rules, int ordinal, const struct raft_config *c
 
 /* The same of a pod in which nothing runs: that needs no agreement. config NULL: there is no leader. */
 void rules_restart_dead(struct rules *rules, int ordinal, const struct raft_config *config);
+void rules_restart_sealed(struct rules *rules, int ordinal);
 void rules_restart_leave(struct rules *rules, int ordinal, const struct raft_config *config);
 void rules_restart_transfer(struct rules *rules, int ordinal, const struct raft_config *config);
 

@@ -1,4 +1,4 @@
-/* See rules.h: rules 1 to 5 and 7, of one order. */
+/* See rules.h: rules 1 to 5, 7, 8 and 11, of one order. */
 #include "rules.h"
 
 #define OLD_MS HOURS(168)
@@ -183,6 +183,14 @@ bool rules_seen_voter(const struct rules *rules, int ordinal)
 	       find_ignorant(&rules->seen, &rules->seen.servers[ordinal], everybody) < 0;
 }
 
+static bool lacks_committed(const struct seen *seen, const struct seen_server *server)
+{
+	for (int i = 0; i < ORDINALS; i++)
+		if (seen->servers[i].asked && !seen->servers[i].half && seen->servers[i].commit > server->last)
+			return true;
+	return false;
+}
+
 void rules_check_settled(struct rules *rules, enum order order, const bool *servers)
 {
 	const struct seen *seen = &rules->seen;
@@ -198,6 +206,8 @@ void rules_check_settled(struct rules *rules, enum order order, const bool *serv
 			                order_names[order], i);
 			continue;
 		}
+		if (order != ORDER_NONE && !server->stores && lacks_committed(seen, server))
+			rules_violation(rules, "11 stores", "%s while server %d stores nothing", order_names[order], i);
 		ignorant = find_ignorant(seen, server, servers);
 		if (ignorant >= 0)
 			rules_violation(rules, "2 one change", "%s while server %d is no voter to server %d",
@@ -427,6 +437,10 @@ void rules_order(struct rules *rules, enum order order, int subject)
 		rules_violation(rules, "5 agreement", "%s without a look, since the last one failed",
 		                order_names[order]);
 	rules_check_data_of(rules, order, subject);
+	if (order == ORDER_RESTART && rules->seen.servers[subject].sealed) {
+		rules_restart_sealed(rules, subject);
+		return;
+	}
 	if (order == ORDER_RESTART && !rules->seen.servers[subject].pod_running) {
 		rules_restart_dead(rules, subject, config);
 		return;
@@ -477,6 +491,18 @@ void rules_order(struct rules *rules, enum order order, int subject)
 	case ORDER_NONE:
 		break;
 	}
+}
+
+void rules_step_begins(struct rules *rules, enum order order, int subject)
+{
+	const struct seen *seen = &rules->seen;
+	bool stops = rules->wish.rollout && subject >= 0 &&
+	             (order == ORDER_RESTART || order == ORDER_LEAVE || order == ORDER_DELETE_CLAIM) &&
+	             seen->servers[subject].pod_running && !seen->servers[subject].pod_deleting;
+
+	if ((stops || (order == ORDER_REPLICAS && subject > seen->replicas)) && rules->model->now < seen->barred_until)
+		rules_violation(rules, "8 comes back", "%s of %d while the namespace refuses new pods",
+		                order_names[order], subject);
 }
 
 void rules_settled(struct rules *rules)

@@ -105,6 +105,14 @@ void rules_restart_dead(struct rules *rules, int ordinal, const struct raft_conf
 		check_others(rules, ORDER_RESTART, ordinal, true);
 }
 
+/* It adds nothing to any write, and may be why there is no leader. */
+void rules_restart_sealed(struct rules *rules, int ordinal)
+{
+	note_restart(rules, ordinal);
+	check_wish(rules, ORDER_RESTART, ordinal);
+	check_one_at_a_time(rules, ORDER_RESTART, ordinal);
+}
+
 void rules_restart(struct rules *rules, int ordinal, const struct raft_config *config)
 {
 	bool without[ORDINALS] = { false };
@@ -162,6 +170,8 @@ bool rules_is_outdated(const struct rules *rules, int ordinal)
 {
 	const struct claim *claim = &rules->model->servers[ordinal].claim;
 
+	if (rules->wish.sealed)
+		return rules->model->servers[ordinal].agent.up && rules->model->servers[ordinal].agent.sealed;
 	if (rules->wish.replace)
 		return claim->exists && claim->uid == rules->wish.old_claims[ordinal];
 	return !kubernetes_is_newest(rules->model, ordinal);
@@ -173,7 +183,9 @@ const char *rules_missing_rollout(const struct rules *rules)
 
 	for (int i = 0; i < ORDINALS; i++)
 		if (wanted(model, i) && rules_is_outdated(rules, i))
-			return rules->wish.replace ? "a server has its old claim" : "a pod is of an old template";
+			return rules->wish.replace  ? "a server has its old claim"
+			       : rules->wish.sealed ? "a server stores nothing"
+			                            : "a pod is of an old template";
 	for (int i = 0; rules->wish.replace && i < model->committed.count; i++)
 		for (int k = 0; k < ORDINALS; k++)
 			if (wanted(model, k) && model->committed.peers[i].id == rules->wish.old_ids[k])

@@ -19,7 +19,8 @@
 #define REAP_PERCENT    54
 #define REPLACE_PERCENT 61
 #define VOLUMES_PERCENT 66
-#define ROLLOUT_PERCENT 78
+#define SEALED_PERCENT  69
+#define ROLLOUT_PERCENT 79
 #define RECOVER_PERCENT 92
 
 static int scaled_to(const struct story *story)
@@ -189,6 +190,15 @@ static bool has_strangers(const struct model *model)
 	return model->committed.count > own;
 }
 
+/* With OrderedReady the usual rules hold, and a server that stores nothing may keep the others from meeting them. */
+static bool needs_restart_in_place(const struct model *model)
+{
+	for (int i = 0; model->traits.ordered && model->set.replicas > 1 && i < ORDINALS; i++)
+		if (model->servers[i].agent.up && model->servers[i].agent.sealed)
+			return true;
+	return false;
+}
+
 /* The truth justifies this refusal or timeout. */
 static bool is_right(const struct story *story, const struct err *err)
 {
@@ -198,6 +208,8 @@ static bool is_right(const struct story *story, const struct err *err)
 	/* An impossible goal is given up. */
 	if (wish->flawed)
 		return err->kind == ERR_REFUSED || err->kind == ERR_FAILED || err->kind == ERR_TIMEOUT;
+	if (needs_restart_in_place(model))
+		return err->kind == ERR_REFUSED || err->kind == ERR_TIMEOUT;
 	if (err->kind != ERR_REFUSED)
 		return false;
 	if (rules_is_split(&story->rules) || rules_look_split(model))
@@ -376,6 +388,8 @@ int story_kind(const char *name)
 		return REPLACE_PERCENT - 1;
 	if (str_equal(name, "volumes"))
 		return VOLUMES_PERCENT - 1;
+	if (str_equal(name, "sealed"))
+		return SEALED_PERCENT - 1;
 	return str_equal(name, "recovery") ? RECOVER_PERCENT - 1 : -1;
 }
 
@@ -404,6 +418,8 @@ bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
 			story_replace(&story);
 		else if (kind < VOLUMES_PERCENT && has_claims(&story.model))
 			story_volumes(&story);
+		else if (kind < SEALED_PERCENT && story.model.traits.home == HOME_CLAIM)
+			story_sealed(&story);
 		else if (kind < ROLLOUT_PERCENT)
 			story_rollout(&story);
 		else if (kind < RECOVER_PERCENT)
@@ -412,7 +428,8 @@ bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
 			story_drill(&story);
 		strv_release(&story.names);
 		if (rules_is_lost(&story.rules) ||
-		    ((story.rules.wish.recover || story.rules.wish.replace) && rules_missing(&story.rules)))
+		    ((story.rules.wish.recover || story.rules.wish.replace || story.rules.wish.sealed) &&
+		     rules_missing(&story.rules)))
 			break;
 	}
 	if (story.rules.violations)

@@ -164,3 +164,26 @@ void story_replace(struct story *story)
 	rules_count_anew(&story->rules);
 	story_pursue(story, &goal, &story_act);
 }
+
+void story_sealed(struct story *story)
+{
+	struct model *model = &story->model;
+	struct goal goal = { .kind = GOAL_ROLLOUT, .created_before = 1, .sealed_only = true };
+	int permille = random_chance(&model->random, 500) ? 1000 : 500;
+
+	story->rules.wish = (struct wish){ .rollout = true, .sealed = true, .replicas = model->set.replicas };
+	for (int i = 0; i < ORDINALS; i++) {
+		if (!wanted(model, i) || !model->servers[i].agent.up || !random_chance(&model->random, permille))
+			continue;
+		model->servers[i].agent.sealed = true;
+		trace(model, "GOAL restart server %d, whose write-ahead log is sealed", i);
+	}
+	model_advance(model, SECONDS(random_between(&model->random, 0, 60)));
+	story_pursue(story, &goal, &story_act);
+	/* Kubernetes rolls out what another user has changed meanwhile. */
+	if (story->rules.violations == 0 && !rules_missing(&story->rules)) {
+		kubernetes_set_template(model, model->set.template, false);
+		faults_last_until(model, model->now + SECONDS(60) * model->set.replicas);
+		model_advance(model, SECONDS(60) * model->set.replicas);
+	}
+}

@@ -57,6 +57,9 @@ void story_rollout(struct story *story);
 /* New volumes for some servers, of which one may be damaged, or for all: `replace`. */
 void story_replace(struct story *story);
 
+/* Some write-ahead logs, or all, have met a full volume; now there is room. */
+void story_sealed(struct story *story);
+
 /* deploy with another --storage-size or --storage-class. */
 void story_volumes(struct story *story);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "consul/observe/diagnostics.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "view.h"
@@ -97,6 +98,27 @@ static bool ask_one(struct sim_world *sim, struct server *server, bool *ret_half
 	return true;
 }
 
+/* What the tool sees when it asks servers again that are behind. */
+static void watch_stores(const struct model *model, struct cluster_state *state)
+{
+	for (struct server *server = state->servers; server < state->servers + state->server_count; server++) {
+		const struct server_truth *truth = &model->servers[server->ordinal];
+
+		server->diagnostics.stores_nothing =
+		    (!stores(model, (int)server->ordinal) || model->now < truth->isolated_until) &&
+		    diagnostics_is_behind(state, server);
+	}
+}
+
+static void read_logs(const struct model *model, struct cluster_state *state)
+{
+	for (struct server *server = state->servers; server < state->servers + state->server_count; server++) {
+		const struct agent *agent = &model->servers[server->ordinal].agent;
+
+		server->diagnostics.log.of[LOG_ERROR_SEALED].count = agent->up && agent->sealed;
+	}
+}
+
 static int world_observe(void *context, struct cluster_state *ret_snapshot, struct err *err)
 {
 	struct sim_world *sim = context;
@@ -112,6 +134,7 @@ static int world_observe(void *context, struct cluster_state *ret_snapshot, stru
 	}
 	rules_look_begins(sim->rules);
 	view_kubernetes(sim->model, ret_snapshot);
+	read_logs(sim->model, ret_snapshot);
 	for (size_t i = 0; i < ret_snapshot->server_count; i++) {
 		struct server *server = &ret_snapshot->servers[i];
 		bool half, answered = ask_one(sim, server, &half);
@@ -126,8 +149,22 @@ static int world_observe(void *context, struct cluster_state *ret_snapshot, stru
 	sim->rules->looking.claims_listed = ret_snapshot->claims_known;
 	view_expect(sim->model, ret_snapshot, !world_api_fails(sim));
 	view_autopilot(sim->model, ret_snapshot, has_leader);
+	watch_stores(sim->model, ret_snapshot);
 	rules_look_ends(sim->rules, true);
 	return world_dies(sim) ? world_interrupted(err) : 0;
+}
+
+static int world_check_start(void *context, struct cluster_state *seen, struct err *err)
+{
+	struct sim_world *sim = context;
+
+	start_blockers_release(&seen->blockers);
+	if (world_api_fails(sim))
+		return world_api_error(sim, err);
+	if (sim->model->now < sim->model->barred_until)
+		start_blockers_add(&seen->blockers, BLOCKER_POD, "the namespace refuses a new pod")->hint =
+		    xstrdup("wait");
+	return 0;
 }
 
 static int world_keep(void *context, struct err *err)
@@ -363,6 +400,7 @@ void sim_world(struct sim_world *sim, struct model *model, struct rules *rules, 
 	*ret_world = (struct cluster_ops){
 		.context = sim,
 		.observe = world_observe,
+		.check_start = world_check_start,
 		.check_lease = world_keep,
 		.set_replicas = world_set_replicas,
 		.set_expect = world_set_expect,
@@ -387,11 +425,14 @@ void sim_tell(void *context, const struct reconcile_event *event)
 	/* Something came between. */
 	if (event->kind == RECONCILE_NOTE)
 		sim->forecast = NULL;
-	if (event->kind == RECONCILE_DONE && event->step) {
+	if ((event->kind == RECONCILE_STEP || event->kind == RECONCILE_DONE) && event->step) {
 		int subject;
 		enum order order = order_of(sim, event->step, &subject);
 
-		rules_effect(sim->rules, order, subject);
+		if (event->kind == RECONCILE_STEP)
+			rules_step_begins(sim->rules, order, subject);
+		else
+			rules_effect(sim->rules, order, subject);
 	}
 	if (!event->again)
 		trace(sim->model, "tool %s: %s", names[event->kind], event->text);

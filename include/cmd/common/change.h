@@ -37,6 +37,10 @@ struct change {
 	bool dry_run;
 	int64_t timeout_ms;        /* for the question, and once more for everything after it */
 
+	/* With the Lease held, repeats the checks that the command has made itself. May be NULL. */
+	int (*check)(void *context, struct err *err);
+	void *check_context;
+
 	bool continues;                 /* the command may have changed something before this */
 	bool brief;                     /* the caller shows the health afterwards: no verdict at the end */
 	struct consul_cluster *cluster; /* whose Lease the caller may hold; NULL: that of connect_open */
@@ -61,6 +65,7 @@ struct change_run {
 	struct term_live live;  /* on context->messages */
 	char *title;            /* "scale 5 in namespace consul": first line of the live block */
 	bool saved;             /* change->snapshot_path was written */
+	bool has_changed;       /* the plan that the user has agreed to no longer holds: it is shown again */
 	int64_t replicas;       /* before the first step; 0: not known */
 	int64_t started_ms;     /* of the current part: before or after the question */
 	int64_t deadline_ms;

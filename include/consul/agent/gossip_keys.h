@@ -40,4 +40,7 @@ int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, st
     __attribute__((warn_unused_result));
 void keyring_release(struct keyring *ring); /* wipes */
 
+/* The key in gossip.json, the file in the Secret of deploy; freed by free_secret. ERR_INVALID does not quote it. */
+int keyring_decode_gossip(const char *text, char **ret_key, struct err *err) __attribute__((warn_unused_result));
+
 #endif

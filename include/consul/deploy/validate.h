@@ -40,7 +40,7 @@ void validation_release(struct validation *validation);
 
 /*
  * Whether the planned StatefulSet has an image or settings of the user that the servers do not have yet. live is NULL for a
- * new cluster: then the default image without settings needs no check. Pure.
+ * new cluster. Pure.
  */
 bool validate_is_needed(const cJSON *set, const cJSON *live);
 

@@ -12,6 +12,15 @@
 /* Its data volume has no room: by df, or by what the server said a moment ago. */
 bool symptom_is_full(const struct cluster_state *state, const struct server *server);
 
+/* Its write-ahead log has no room for the next segment. */
+bool symptom_lacks_segment(const struct cluster_state *state, const struct server *server);
+
+/* Its write-ahead log could not create or write a segment. It stores nothing until Consul restarts, even with room. */
+bool symptom_is_sealed(const struct cluster_state *state, const struct server *server);
+
+/* It answers and votes, but is not seen to store what the leader commits: for whatever reason. */
+bool symptom_stores_nothing(const struct cluster_state *state, const struct server *server);
+
 /* 1, 0, or -1: there is no leader that tells it. */
 int64_t symptom_writes_commit(const struct cluster_state *state, const struct assessment *assessment);
 

@@ -22,6 +22,8 @@ enum log_error_kind {
 	LOG_ERROR_NONE,
 	LOG_ERROR_FULL,     /* no room on the data volume */
 	LOG_ERROR_STORAGE,  /* another failure of raft's store */
+	LOG_ERROR_SEALED,   /* after a failure the write-ahead log stores nothing until Consul restarts */
+	LOG_ERROR_CHECKSUM, /* the log verifier has found damage */
 	LOG_ERROR_FILES,    /* no file descriptors */
 	LOG_ERROR_TLS,      /* on port 8300 */
 	LOG_ERROR_GOSSIP,
@@ -70,6 +72,9 @@ struct recent_log {
 	struct err err;
 };
 
+/* The write-ahead log allocates a whole segment at once; this is its size by default. */
+#define WAL_SEGMENT_MIB 64
+
 struct usage {
 	uint64_t used; /* bytes */
 	uint64_t size; /* 0: not known, or there is no limit */
@@ -86,7 +91,9 @@ struct server_diagnostics {
 	struct usage volume; /* the file system of the data directory; only with OBSERVE_DEEP */
 	struct usage memory; /* of the container, without the cache of files; the same */
 	struct throttling cpu; /* of the last seconds; the same */
+	bool has_wal;          /* its raft log is a write-ahead log; the same */
 	struct err usage_err;
+	bool stores_nothing;   /* a voter that lacks committed entries was not seen to get any; only with OBSERVE_STORES */
 	char *last_words;      /* the end of the log of a container that has ended; NULL: none, or not investigated */
 	char *ended_container; /* whose they are */
 	bool cert_untrusted; /* it still uses a certificate for RPC that the present file of authorities does not accept */
@@ -171,6 +178,9 @@ struct diagnostics {
 
 const char *log_error_name(enum log_error_kind log_error); /* "full", "storage", … */
 const char *cert_use_name(enum cert_use use);              /* "rpc", "https", "grpc", "mesh" */
+
+/* For programs: "storage" includes "sealed", which was a part of it first. */
+int64_t recent_log_count(const struct recent_log *log, enum log_error_kind log_error);
 
 /* Used, of 100, rounded up as df does. The size must be known. */
 int64_t usage_percent(const struct usage *usage);

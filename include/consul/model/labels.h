@@ -53,6 +53,9 @@
 #define MANIFEST_ANNOTATION_ROTATES_CERTS      "kubectl-consul/rotating-certs"
 #define MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY "kubectl-consul/rotating-gossip-key"
 
+/* On the claim of a server that was scaled away: the gossip key has changed since. */
+#define MANIFEST_ANNOTATION_OLD_KEY "kubectl-consul/old-gossip-key"
+
 /* True when object carries our managed-by label. */
 bool manifest_is_ours(const cJSON *object);
 

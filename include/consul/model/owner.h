@@ -26,6 +26,7 @@ struct owner {
 	char *title;   /* "Helm release m", "Argo CD application shop"; NULL with OWNER_NONE */
 	char *release; /* Helm's, also under Flux; NULL: none */
 	char *release_namespace;
+	char *flux_namespace; /* of the HelmRelease, where Flux keeps the release by default; NULL: none */
 	bool applies;  /* on the server, as Helm 4 does: a field that another manager has set is a conflict */
 
 	bool replicas_known;
@@ -41,6 +42,7 @@ struct owner {
 
 	/* Of Helm's release; NULL: it was not read. */
 	char *chart_version;
+	bool has_expect; /* its values have server.bootstrapExpect, which the chart does not accept below server.replicas */
 	cJSON *spec; /* of the StatefulSet, as the chart has rendered it */
 };
 

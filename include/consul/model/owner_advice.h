@@ -33,7 +33,7 @@ char *owner_advice(const struct cluster_state *state, const char *values, const 
 	__attribute__((warn_unused_result));
 
 /* The values for this number of servers, without a restart of those that run. */
-char *owner_advice_size_values(int64_t replicas, int64_t running) __attribute__((warn_unused_result));
+char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running) __attribute__((warn_unused_result));
 
 /* What the owner will do to a cluster of this number of servers, which is not its own. */
 char *owner_revert_warning(const struct owner *owner, int64_t replicas) __attribute__((warn_unused_result));

@@ -17,6 +17,7 @@ enum start_blocker_kind {
 	BLOCKER_POD,        /* no new pod starts */
 	BLOCKER_SERVER,     /* the next pod of one server does not start */
 	BLOCKER_GROWTH,     /* there is no room for more than some servers */
+	BLOCKER_EMPTY,      /* a server that starts without data cannot join */
 	BLOCKER_VOLUME,     /* a server whose claim is deleted gets no new volume that fits */
 };
 
@@ -38,6 +39,7 @@ struct start_blockers {
 	size_t count;
 	struct strv not_allowed; /* what could not be checked for lack of a permission: "list nodes" */
 	struct strv failed;      /* the same for other reasons: the errors */
+	bool is_key_unchecked;   /* the gossip key in the Secret could not be compared with those in use */
 };
 
 /* Adds a blocker with this text; the caller sets the rest. Valid until the next one is added. */

@@ -9,6 +9,7 @@ enum startup_error {
 	STARTUP_ENTERPRISE, /* Consul Enterprise wrote its data, which is whole; the Community Edition cannot read it */
 	STARTUP_CORRUPT,    /* its raft store or snapshot cannot be opened */
 	STARTUP_BAD_PEERS,  /* raft/peers.json cannot be used */
+	STARTUP_BAD_METADATA, /* server_metadata.json cannot be read: its data is whole */
 	STARTUP_OTHER,      /* another error before it ended */
 };
 

@@ -36,6 +36,7 @@ struct consul_cluster {
 	int64_t deadline_ms;        /* of what the run does now, monotonic: nothing here waits longer; 0: none */
 	int64_t idle_ms;            /* a transfer of data goes on until it has stood still that long; 0: until its deadline */
 	bool is_changing;           /* the run has begun to stop or add servers */
+	bool has_failing_store;     /* in the run's last observation a voter stored nothing */
 };
 
 /* name may be NULL. Of like, which may be NULL, the way and the user's token count. Sends nothing. */

@@ -34,7 +34,7 @@ struct data_dir {
 	 * entries as well: only its agent reports that (self.last_log_index 0).
 	 */
 	bool has_raft;
-	uint64_t raft_bytes; /* disk space of raft/; 0: not known, or it says nothing of the data */
+	uint64_t raft_bytes; /* disk space of raft/, without the open segment of a write-ahead log; 0: not known */
 	bool writable;       /* raft/peers.json could be written */
 	bool peers_waiting;  /* raft/peers.json exists: the next start reads it */
 

@@ -41,6 +41,10 @@ int diagnostics_ask_status(struct kube_client *client, const struct access *acce
 int diagnostics_watch_commits(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
+/* Watches the voters that are behind until their logs grow. Sets diagnostics.stores_nothing. */
+int diagnostics_watch_stores(struct kube_client *client, const struct access *access, struct cluster_state *state,
+			     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
 /* Other datacenters and the replication of ACLs, in a secondary datacenter or if a member of the WAN pool has failed. */
 int diagnostics_ask_federation(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			       int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
@@ -53,6 +57,9 @@ int diagnostics_read_usage(struct kube_client *client, const struct access *acce
 
 /* The leader has entries that are not committed, and no answer shows that they will be. */
 bool diagnostics_may_stall(const struct cluster_state *state);
+
+/* A voter that follows a leader, and lacks entries that a server reports as committed. */
+bool diagnostics_is_behind(const struct cluster_state *state, const struct server *server);
 
 /* The answers of /v1/agent/members?wan=1, /v1/acl/replication and /v1/connect/ca/roots. What is wrong goes into the errs. */
 void diagnostics_take_wan(const struct self *self, const char *text, size_t length, struct federation *federation);

@@ -13,6 +13,7 @@
 #define CONSUL_OBSERVE_JOIN_FAILURE_H
 
 #include "consul/agent/access.h"
+#include "consul/agent/gossip_keys.h"
 #include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
@@ -22,5 +23,9 @@
  */
 int join_failure_find(struct kube_client *client, const struct access *access, struct cluster_state *state,
 		      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
+/* The gossip keys of the agents that this server reaches. The ring has no entries if it cannot be read. */
+int join_failure_read_ring(struct kube_client *client, const struct access *access, const struct server *server,
+			   int64_t deadline_ms, struct keyring *ret_ring, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -32,6 +32,7 @@ enum observe_wants {
 	OBSERVE_OWNER = 1 << 6,        /* of a cluster with an owner: that, if findings need it, and min_quorum; the same */
 
 	/* The diagnostics of consul/model/diagnostics.h; complete only through cluster_observe. */
+	OBSERVE_STORES = 1 << 7,  /* whether each voter stores what the leader commits */
 	OBSERVE_COMMITS = 1 << 8, /* whether writes commit */
 	OBSERVE_STATUS = 1 << 9,  /* leader and peers of servers whose ACLs refuse the rest (view.status) */
 	OBSERVE_DIAGNOSTICS = 1 << 10, /* recent logs, certificates, other datacenters */
@@ -41,7 +42,7 @@ enum observe_wants {
 
 	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_JOIN_FAILURE | OBSERVE_COMMITS |
 	                     OBSERVE_STATUS | OBSERVE_DIAGNOSTICS | OBSERVE_OWNER | OBSERVE_CLIENTS,
-	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS | OBSERVE_COMMITS,
+	OBSERVE_FOR_CHANGE = OBSERVE_AUTOPILOT | OBSERVE_LOGS | OBSERVE_COMMITS | OBSERVE_STORES,
 };
 
 struct observe_options {

@@ -17,6 +17,7 @@
  * 8. No server is stopped or added if it is known that it would not start: see consul/plan/start_guard.h.
  * 9. No live server is stopped, and none is added, while writes do not commit, or would not without it.
  * 10. The same while a server that starts could not connect to the others: a certificate of RPC has expired.
+ * 11. A voter counts only while it is seen to store what the leader commits.
  *
  * Scaling down starts with the highest ordinal, and only while all other servers are live voters. A leader first transfers
  * leadership, if this Consul can do that. A server that leaves on SIGTERM, and whose sudden failure the quorum would
@@ -31,8 +32,9 @@
  * waits). A server is stopped as in scaling down, but its pod is deleted; it must be back as in scaling up before the
  * next one is stopped. First come old pods that are no live voters, which costs nothing and rolls back a bad template;
  * then the followers from the highest ordinal; then the leader. A single server is restarted, too, if its data outlives
- * that. Rule 5 has one exception: without a leader an old pod in which nothing can run is replaced if its data is on a
- * claim. There is no other way back from a template with which no server starts.
+ * that. Rule 5 has two exceptions, both for pods whose data is on a claim. An old pod in which nothing can run is
+ * replaced: there is no other way back from a template with which no server starts. And a server whose write-ahead log is
+ * sealed goes before all others, whatever they do: it adds nothing to any write, and only its restart cures it.
  *
  * A rollout with old_claims replaces volumes instead: a server is stopped in the same way, but its claim is deleted right
  * before its pod. It returns empty, with another node id; a raft peer with the former id is removed. That needs three
@@ -75,6 +77,7 @@ struct goal {
 	 * template; then servers, unless it is NULL, has the only pods to replace. 0: by template only.
 	 */
 	int64_t created_before;
+	bool sealed_only; /* rollout, with created_before: replaces only servers whose write-ahead log is sealed */
 
 	/*
 	 * rollout: the revision that a partition holds back, for which the run lifts it (consul/run/partition_override.h);
@@ -124,6 +127,7 @@ struct step {
 	int64_t number;
 	char *object;
 	bool by_address;
+	bool needs_no_quorum; /* STEP_RESTART: the server is sealed, and may go whatever the others do */
 	char *through;        /* the pod whose agent gets the order; NULL: none does */
 	char *subject;        /* the server it is about, as users call it: pod, node name or address; NULL: the cluster */
 	char *node;           /* STEP_REPLICAS down: the server's node name, if that is not the pod's name; else NULL */
@@ -158,6 +162,8 @@ enum rule {
 	RULE_COMES_BACK,   /* 8 */
 	RULE_WRITES,       /* 9 */
 	RULE_CONNECTS,     /* 10 */
+	RULE_STORES,       /* 11 */
+	RULE_IN_USE,       /* a claim that another pod uses is not deleted */
 	RULE_ONE_CLUSTER,  /* a joining server never starts a separate cluster */
 };
 

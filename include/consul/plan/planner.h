@@ -127,6 +127,9 @@ const char *plan_through(const struct planner *planner, const struct server_info
 /* The n-th claim (from 0) of this ordinal; NULL: there is none. */
 const struct kube_claim *plan_claim(const struct cluster_state *state, int64_t ordinal, size_t index);
 
+/* How to get that many servers although bootstrap_expect is 1. adds: the user did not ask for more. New string. */
+char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool adds);
+
 /* Its age, such as "3d"; "?" if it is not known. New string. */
 char *plan_claim_age(const struct cluster_state *state, const struct kube_claim *claim);
 

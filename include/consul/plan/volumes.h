@@ -19,6 +19,7 @@ struct volumes_plan {
 	struct strv growing;  /* their request is large enough, and their volume is not yet */
 	struct strv replaced; /* their servers get new ones */
 	struct strv unused;   /* they differ too, but their servers were scaled away: they stay */
+	struct strv sealed;   /* no claims: servers that must restart when they have room, if their logs were read */
 	bool template_changes;
 	bool has_former_id;   /* raft has a peer that is no server's, as after a run that ended in its last step */
 };

@@ -6,6 +6,8 @@
 #define CONSUL_RUN_PROGRESS_H
 
 #include "consul/observe/cluster.h"
+#include <stdbool.h>
+
 #include "util/err.h"
 
 /* Zeros: there is no Lease. */
@@ -22,7 +24,11 @@ struct progress {
 	void (*notify)(void *context, const char *line); /* one line for each thing that was done; may be NULL */
 	void *context;
 	struct lease_check lease;
+	bool *would_write; /* of a dry run, which ends at its first write and sets this; NULL: it is a real run */
 };
+
+/* Checks the Lease; in a dry run it fails. */
+int progress_before_write(const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 __attribute__((format(printf, 2, 3))) void progress_notify(const struct progress *progress, const char *format, ...);
 

@@ -48,9 +48,6 @@ int rotate_gossip_key(struct kube_client *client, const struct cluster_state *st
 /* The text of gossip.json; freed by free_secret. */
 char *keyring_gossip_file(const char *key) __attribute__((warn_unused_result));
 
-/* The key in gossip.json; freed by free_secret. ERR_INVALID does not quote it. */
-int keyring_decode_gossip(const char *text, char **ret_key, struct err *err) __attribute__((warn_unused_result));
-
 /* ERR_REFUSED: gossip is not encrypted, or a server does not see another one alive. */
 int keyring_check(const struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 

@@ -40,6 +40,8 @@ enum snapshot_kind {
 const char *snapshot_kind_name(enum snapshot_kind kind);
 const char *snapshot_kind_key(enum snapshot_kind kind);
 
+#define SNAPSHOT_DATACENTER_BYTES 64
+
 /* What the archive says about itself. */
 struct snapshot_info {
 	uint64_t index;     /* of its last log entry */
@@ -49,6 +51,7 @@ struct snapshot_info {
 	int64_t saved_at;   /* seconds since 1970, by the server's clock; 0: not known */
 	bool counted;       /* all of its data could be read */
 	uint64_t counts[SNAPSHOT_KINDS];
+	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* of its first node, as the file has it; empty: not known */
 };
 
 /* Where a snapshot goes. All is borrowed. */

@@ -24,6 +24,8 @@ struct kube_env {
 	char *field;      /* "status.podIP"; NULL: it does not come from a field */
 	char *config_map; /* which has the value; NULL: it does not come from a ConfigMap */
 	char *key;        /* in that ConfigMap */
+	char *secret;     /* the same for a Secret */
+	char *secret_key;
 };
 
 /* envFrom: all keys of a ConfigMap are variables. */
@@ -194,8 +196,10 @@ struct kube_claim {
 	char *node;                      /* the node of the volume; NULL: unknown */
 	enum kube_node_state node_state; /* not decoded: see consul/observe/pv_node.h */
 	char *mounted_by;                /* not decoded: a pod that uses it, if the caller sets it; NULL */
+	char *finalizer;                 /* the first that is not Kubernetes' protection for pods; NULL: none */
 	int64_t created_at;
 	bool deleting;
+	bool has_old_key;                /* not decoded: `rotate` has changed the gossip key while no server used it */
 };
 
 struct kube_budget {

@@ -12,6 +12,7 @@
 #include "cmd/screen/health.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/assess.h"
+#include "consul/model/log_groups.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"
 #include "util/clock.h"
@@ -386,21 +387,37 @@ static bool was_agreed(const struct preview *agreed, const struct step *step)
 	return false;
 }
 
-/* The user agreed to the steps of that plan, and to no others. */
+/* Ages in a note grow while the user reads it. */
+static bool was_noted(const struct preview *agreed, const char *note)
+{
+	_cleanup_free_ char *pattern = log_words_pattern(note);
+
+	for (size_t i = 0; i < agreed->notes.count; i++) {
+		_cleanup_free_ char *shown = log_words_pattern(agreed->notes.items[i]);
+
+		if (str_equal(shown, pattern))
+			return true;
+	}
+	return false;
+}
+
+/* The user agreed to the steps and the notes of that plan, and to no others. Sets run->has_changed. */
 static int check_agreed(struct change_run *run, const struct preview *agreed, struct err *err)
 {
 	_cleanup_(preview_release) struct preview now = PREVIEW_INIT;
 
-	if (run->ops.observe(run->ops.context, &now.state, err) < 0)
+	if (observe_first(run, &now.state, err) < 0)
 		return -1;
+	run->has_changed =
+	    !str_equal(now.state.set.uid, agreed->state.set.uid) || now.state.set.replicas != run->replicas;
 	make_plan(run, &now);
-	for (size_t i = 0; agreed->last.kind != DECISION_WAIT && i < now.steps.count; i++) {
-		if (was_agreed(agreed, &now.steps.items[i]))
-			continue;
-		err_set(err, ERR_CONFLICT, "the cluster has changed since the plan was shown; the next step is now: %s",
-		        now.steps.items[i].text);
-		return err_hint(err, "see the new plan with --dry-run");
-	}
+	run->has_changed |= now.last.kind == DECISION_REFUSE;
+	/* A plan that ended in a wait could not show all steps. */
+	for (size_t i = 0; i < now.steps.count; i++)
+		if (agreed->last.kind != DECISION_WAIT || now.steps.items[i].kind == STEP_DELETE_CLAIM)
+			run->has_changed |= !was_agreed(agreed, &now.steps.items[i]);
+	for (size_t i = 0; i < now.notes.count; i++)
+		run->has_changed |= !was_noted(agreed, now.notes.items[i]);
 	return 0;
 }
 
@@ -438,13 +455,15 @@ static int hint_to_go_on(const struct change_run *run, struct err *err)
 /* What must be ready before the first change. */
 static int prepare(struct change_run *run, const struct preview *agreed, struct err *err)
 {
-	const char *revision = run->change->goal.held_revision;
+	const struct change *change = run->change;
+	const char *revision = change->goal.held_revision;
 
-	if (run->change->snapshot_path && save_snapshot(run, err) < 0)
+	if (change_take_lease(run, err) < 0 || (!change->yes && check_agreed(run, agreed, err) < 0))
 		return -1;
-	if (change_take_lease(run, err) < 0)
-		return -1;
-	if (!run->change->yes && check_agreed(run, agreed, err) < 0)
+	if (run->has_changed)
+		return 0;
+	if ((change->check && change->check(change->check_context, err) < 0) ||
+	    (change->snapshot_path && save_snapshot(run, err) < 0))
 		return -1;
 	return revision ? partition_override(run->cluster, revision, err) : 0;
 }
@@ -477,6 +496,11 @@ static int carry_out(struct change_run *run, const struct preview *agreed, struc
 
 	change_begin_clock(run);
 	status = prepare(run, agreed, err);
+	if (status == 0 && run->has_changed) {
+		change_give_lease_back(run);
+		confirm_notify_change(context);
+		return 0;
+	}
 	if (status < 0)
 		notify_left(run, NULL, err);
 	else
@@ -548,8 +572,9 @@ static int observe_and_decide(struct change_run *run, struct err *err)
 		return change_hint_health(run, err);
 	run->replicas = preview.state.set.replicas;
 	assess(&preview.state, &preview.assessment);
-	if (!run->change->cluster)
+	if (!run->change->cluster && !run->has_changed)
 		connect_notify_found(run->context, &preview.state);
+	run->has_changed = false;
 	if (check_names(&run->change->goal, &preview.state, err) < 0 ||
 	    owner_notes(run->cluster, &preview.state, &run->change->goal, &preview.owner_notes, err) < 0)
 		return -1;
@@ -575,8 +600,12 @@ int change_run(const struct cmd_context *context, const struct change *change, s
 {
 	_cleanup_(change_end) struct change_run run = CHANGE_RUN_INIT(context, change);
 
-	if (change_begin(&run, err) < 0 || observe_and_decide(&run, err) < 0)
+	if (change_begin(&run, err) < 0)
 		return -1;
+	do {
+		if (observe_and_decide(&run, err) < 0)
+			return -1;
+	} while (run.has_changed);
 	if (change->goal.kind == GOAL_SCALE && !change->dry_run)
 		record_size(run.cluster);
 	return 0;

@@ -82,12 +82,14 @@ static void notify_plain(void *context, const char *line)
 
 struct progress live_progress(struct term_live *live, struct consul_cluster *cluster)
 {
-	return (struct progress){ notify_live, live, lease_check_of(cluster) };
+	return (struct progress){ .notify = notify_live, .context = live, .lease = lease_check_of(cluster) };
 }
 
 struct progress plain_progress(const struct cmd_context *context, struct consul_cluster *cluster)
 {
-	return (struct progress){ notify_plain, (void *)(uintptr_t)context, lease_check_of(cluster) };
+	return (struct progress){ .notify = notify_plain,
+		                  .context = (void *)(uintptr_t)context,
+		                  .lease = lease_check_of(cluster) };
 }
 
 void live_end(struct term_live *live, const struct consul_cluster *cluster)

@@ -51,7 +51,7 @@ const struct option deploy_option_table[] = {
 	CMD_OPTION_DRY_RUN(struct deploy_options, dry_run),
 	DEPLOY_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = deploy_output_choices,
 	              .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
-	              .help = "Only print the objects, as yaml, json, or names. For a new cluster this includes its "
+	              .help = "Only print the objects, as yaml, json, or name. For a new cluster this includes its "
 	                      "keys and tokens. Existing Secrets are left out."),
 	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = client_choices,
 	              .help = "Only print what clients of the running cluster need: the manifest of client agents, the "

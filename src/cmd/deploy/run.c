@@ -2,7 +2,6 @@
  */
 #include <inttypes.h>
 
-#include "cmd/common/confirm.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/deploy.h"
 #include "cmd/deploy/wait.h"
@@ -65,6 +64,7 @@ static void warn(struct deploy_run *run, const struct deploy_plan *plan)
 		cmd_notify(run->context, "Warning: %s", plan->warnings.items[i]);
 	if (!run->warned)
 		deploy_print_losses(run, plan);
+	run->told_losses = !run->warned;
 	run->warned = true;
 }
 
@@ -126,7 +126,7 @@ static int show(struct deploy_run *run, struct deploy_plan *plan, bool restarts,
 	if (deploy_refuse_image(run, err) < 0)
 		return -1;
 	*ret_over = options->mode == DEPLOY_PREFLIGHT || options->dry_run != CMD_DRY_RUN_NONE;
-	if (options->dry_run == CMD_DRY_RUN_NONE && deploy_validate(run, plan, true, err) < 0)
+	if (deploy_validate(run, plan, true, err) < 0)
 		return -1;
 	if (options->mode == DEPLOY_PREFLIGHT)
 		deploy_print_no_problem(run);
@@ -225,14 +225,14 @@ static int confirm_removal(struct deploy_run *run, const struct deploy_plan *pla
 	int64_t wanted = run->options->replicas;
 	int64_t live = present_size(plan);
 
-	if (!wanted || wanted >= live || run->options->yes || run->removal_agreed)
+	if (!wanted || wanted >= live || run->options->yes || live == run->agreed_size)
 		return 0;
 	cmd_notify(context,
 	           "%" PRId64 " of the %" PRId64 " servers of statefulset.apps/%s will be removed. Their data is kept.",
 	           live - wanted, live, plan->sets.items[0]);
-	if (confirm(context, clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS), err) < 0)
+	if (deploy_confirm(run, err) < 0)
 		return -1;
-	run->removal_agreed = true;
+	run->agreed_size = live;
 	return 0;
 }
 
@@ -324,11 +324,11 @@ static int name_recovery(struct deploy_run *run, const struct deploy_plan *plan,
 	                          deploy_deadline_ms(run), err);
 }
 
-/* Users who may apply files need not have the right to use Leases. */
-static int lock_for_files(const struct deploy_run *run, struct consul_cluster *cluster, struct err *err)
+/* Users who may apply files, or create a cluster, need not have the right to use Leases. */
+static int lock_if_allowed(const struct deploy_run *run, struct consul_cluster *cluster, const char *label,
+                           struct err *err)
 {
-	if (connect_lock(run->context, cluster, "deploy -f", NULL, cluster_deadline(cluster, deploy_step_ms(run)),
-	                 err) == 0)
+	if (connect_lock(run->context, cluster, label, NULL, cluster_deadline(cluster, deploy_step_ms(run)), err) == 0)
 		return 0;
 	if (err->kind != ERR_FORBIDDEN)
 		return -1;
@@ -345,9 +345,14 @@ static int lock(struct deploy_run *run, const struct deploy_plan *plan, bool *re
 	const struct cmd_context *context = run->context;
 
 	if (run->options->files.count == 0) {
-		*ret_again = run->has_locked = plan->exists;
-		if (!plan->exists)
-			return 0;
+		/* A cluster that comes back is locked once more when it exists: then the Lease is no longer optional.
+		 */
+		if (!plan->exists) {
+			*ret_again = plan->former.summary && !run->has_locked_former;
+			run->has_locked_former |= *ret_again;
+			return *ret_again ? lock_if_allowed(run, run->cluster, context->command->name, err) : 0;
+		}
+		*ret_again = run->has_locked = true;
 		return connect_lock(context, run->cluster, context->command->name, NULL,
 		                    cluster_deadline(run->cluster, deploy_step_ms(run)), err);
 	}
@@ -357,7 +362,8 @@ static int lock(struct deploy_run *run, const struct deploy_plan *plan, bool *re
 
 		if (!deploy_is_cluster(plan, object))
 			continue;
-		if (lock_for_files(run, deploy_cluster(run, json_string_at(object->json, "metadata.name")), err) < 0)
+		if (lock_if_allowed(run, deploy_cluster(run, json_string_at(object->json, "metadata.name")),
+		                    "deploy -f", err) < 0)
 			return -1;
 		*ret_again = true;
 	}
@@ -398,6 +404,10 @@ static int deploy_once(struct deploy_run *run, struct deploy_plan *plan, bool *r
 		return -1;
 	if (*ret_again)
 		return restarts && plan->acls ? name_recovery(run, plan, err) : 0;
+	/* And after each question: the user may have taken minutes. */
+	*ret_again = run->has_asked;
+	if (*ret_again)
+		return 0;
 	if (deploy_begin_version(run, plan, restarts, err) < 0)
 		return -1;
 	*ret_again = !volumes_plan_is_empty(&volumes.plan);
@@ -422,7 +432,7 @@ static int deploy(struct deploy_run *run, int *ret_exit_code, struct err *err)
 		struct deploy_plan plan = DEPLOY_PLAN_INIT;
 		int status;
 
-		again = false;
+		again = run->has_asked = false;
 		*ret_exit_code = CMD_EXIT_FINE; /* the last round counts */
 		status = deploy_once(run, &plan, &again, ret_exit_code, err);
 		deploy_plan_release(&plan);
@@ -471,6 +481,7 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 	upgrade_release(&run.upgrade);
 	strv_release(&run.steps);
 	strv_release(&run.agreed);
+	strv_release(&run.agreed_claims);
 	strv_release(&run.validated);
 	strv_release(&run.unchecked);
 	deploy_inputs_release(&run.inputs);

@@ -40,18 +40,22 @@ struct deploy_run {
 	struct deploy_inputs inputs;
 	struct deploy_request request;
 	bool has_locked;          /* the Leases are held from the final plan to the end */
+	bool has_locked_former;   /* or tried to, for a cluster that has no StatefulSet */
 	bool applied;             /* in an earlier round: unchanged objects are not printed again */
+	bool told_losses;         /* those of the present plan */
 	bool warned;              /* the warnings were printed */
 	struct upgrade upgrade;   /* to the plan's image; empty: the servers have it */
 	struct strv steps;        /* of --via-versions: StatefulSets and images so far */
 	bool has_begun;           /* the first of several rounds has started (TLS, --via-versions) */
 	bool saved;               /* the snapshot */
 	struct strv agreed;       /* losses of a plan that the user has agreed to */
-	bool removal_agreed;      /* the user wants servers to be removed */
+	int64_t agreed_size;      /* of the cluster from which the user wants servers to be removed; 0: none */
+	bool has_asked;           /* since the last plan was made */
 	bool told_volumes;        /* how they change */
 	bool volumes_done;        /* the servers have them */
 	bool volumes_agreed;      /* the user wants the volumes to change */
-	struct strv validated;    /* images and settings that Consul has accepted */
+	struct strv agreed_claims; /* and the claims with these UIDs to be deleted */
+	struct strv validated;    /* images and settings that Consul has accepted, or could not check */
 	struct strv unchecked;    /* what the preflight could not check, if no plan shows that */
 	bool told_acls;           /* the steps of a change of ACLs were printed */
 	bool told_record;         /* that the record cannot be written */
@@ -130,6 +134,9 @@ int deploy_show_values(struct deploy_run *run, struct err *err) __attribute__((w
 
 /* Lists the plan's losses (consul/deploy/deploy.h) on context->messages. */
 void deploy_print_losses(const struct deploy_run *run, const struct deploy_plan *plan);
+
+/* Asks, unless --yes was given. The plan is then made again. An error as in cmd/common/confirm.h. */
+int deploy_confirm(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
 
 /* Asks whether they may be lost, unless --yes or an earlier answer covers them. An error as in cmd/common/confirm.h. */
 int deploy_agree(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)

@@ -45,12 +45,14 @@ static char *key_of(const struct apply_object *set)
 static int refuse(const struct apply_object *set, const struct validation *validation, struct err *err)
 {
 	const char *words = validation->words ? validation->words : "no reason was given";
+	const char *other = set->source ? "" : "; --image IMAGE chooses another one";
 
 	if (validation->outcome == VALIDATE_NO_IMAGE) {
 		err_set(err, ERR_REFUSED, "the image %s cannot be used: %s", image_of(set), words);
 		return err_hint(err,
 		                "no server was changed; check the name and the tag, and whether the nodes can reach "
-		                "the registry");
+		                "the registry%s",
+		                other);
 	}
 	if (validation->outcome == VALIDATE_UNFIT) {
 		err_set(err, ERR_REFUSED, "the image %s cannot be used: %s", image_of(set), words);
@@ -206,9 +208,11 @@ static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const
 	free(checking.line);
 	if (status == 0)
 		status = conclude(run, set, &validation, err);
-	if (status == 0 && validation.outcome == VALIDATE_UNKNOWN)
+	if (status == 0 && validation.outcome == VALIDATE_UNKNOWN) {
 		cmd_notify(context, "Warning: Consul did not check the settings and the image first: %s",
 		           validation.words ? validation.words : "no reason was given");
+		strv_take(&run->validated, key_of(set));
+	}
 	validation_release(&validation);
 	return status;
 }
@@ -224,7 +228,10 @@ static bool is_accepted(const struct deploy_run *run, const struct apply_object 
 
 int deploy_validate(struct deploy_run *run, const struct deploy_plan *plan, bool in_pod, struct err *err)
 {
-	if (run->options->skip_preflight || plan->going_back_to)
+	const bool is_dry = run->options->dry_run != CMD_DRY_RUN_NONE;
+
+	/* Pods that are adopted run their image already, and must get their StatefulSet back. */
+	if (run->options->skip_preflight || plan->going_back_to || plan->former.adopts)
 		return 0;
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		const struct apply_object *set = &plan->objects.items[i];
@@ -234,6 +241,13 @@ int deploy_validate(struct deploy_run *run, const struct deploy_plan *plan, bool
 		    !strv_contains(&plan->sets, json_string_at(set->json, "metadata.name")) ||
 		    !validate_is_needed(set->json, set->live) || is_accepted(run, set))
 			continue;
+		if (in_pod && is_dry) {
+			strv_addf(&run->unchecked,
+			          "not checked, since a dry run starts no pod: whether the nodes can pull %s, and "
+			          "whether it accepts the settings; --preflight checks that",
+			          image_of(set));
+			continue;
+		}
 		if (in_pod && (waits_for = pull_secret_to_come(plan, set->json))) {
 			cmd_notify(
 			    run->context,

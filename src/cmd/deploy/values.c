@@ -82,16 +82,23 @@ static bool was_agreed(const struct deploy_run *run, const struct deploy_plan *p
 	return true;
 }
 
-int deploy_agree(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+int deploy_confirm(struct deploy_run *run, struct err *err)
 {
 	int64_t timeout_ms = global_timeout_ms(run->context->global, ANSWER_TIMEOUT_MS);
 
+	if (run->options->yes)
+		return 0;
+	run->has_asked = true;
+	return confirm(run->context, clock_monotonic_ms() + timeout_ms, err);
+}
+
+int deploy_agree(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+{
 	if (was_agreed(run, plan))
 		return 0;
-	/* The first plan was shown with its warnings. */
-	if (run->agreed.count > 0)
+	if (!run->told_losses)
 		deploy_print_losses(run, plan);
-	if (!run->options->yes && confirm(run->context, clock_monotonic_ms() + timeout_ms, err) < 0)
+	if (deploy_confirm(run, err) < 0)
 		return -1;
 	for (size_t i = 0; i < plan->losses.count; i++)
 		strv_add_once(&run->agreed, plan->losses.items[i]);

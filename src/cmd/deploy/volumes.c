@@ -93,6 +93,18 @@ static int check_replacing(struct deploy_run *run, const struct deploy_volumes *
 	return last.kind == DECISION_REFUSE ? decision_refusal(&last, err) : 0;
 }
 
+/* Later plans have less to do. But none may erase a claim that the user was not told of. */
+static bool is_agreed(const struct deploy_run *run, const struct deploy_volumes *volumes)
+{
+	_cleanup_strv_ struct strv uids = STRV_INIT;
+
+	(void)goal_of(volumes, &uids);
+	for (size_t i = 0; i < uids.count; i++)
+		if (!strv_contains(&run->agreed_claims, uids.items[i]))
+			return false;
+	return run->volumes_agreed;
+}
+
 static int refuse_to_print(const struct deploy_run *run, struct err *err)
 {
 	err_set(err, ERR_REFUSED, "statefulset.apps/%s has other volumes, and no apply can change its claim template",
@@ -118,35 +130,34 @@ int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, 
 	    (struct volume_spec){ ret->wanted.size, options->storage_class ? options->storage_class : template.class };
 	if (options->mode == DEPLOY_PRINT)
 		return volumes_differ(&template, &ret->wanted) ? refuse_to_print(run, err) : 0;
-	if (deploy_observe(run, run->request.name, &ret->state, err) < 0 ||
+	if (cluster_observe(run->cluster, OBSERVE_DIAGNOSTICS, CLUSTER_OBSERVE_MS, &ret->state, err) < 0 ||
 	    volumes_plan(&ret->state, &template, &ret->wanted, &ret->plan, err) < 0 ||
 	    find_expandable(run, ret, err) < 0)
 		return -1;
 	/* A script that repeats its deploy is not stopped by a question for that: health names the peer. */
 	ret->plan.has_former_id &= options->yes || confirm_is_possible(run->context);
-	if (volumes_plan_is_empty(&ret->plan) || run->told_volumes)
+	if (volumes_plan_is_empty(&ret->plan))
 		return 0;
 	if (!options->skip_preflight &&
 	    startcheck_new_volumes(run->cluster, &ret->state, &ret->plan.replaced, &next, err) < 0)
 		return -1;
+	if (is_agreed(run, ret))
+		return 0;
 	notify_plan(run, ret);
 	return ret->plan.replaced.count > 0 ? check_replacing(run, ret, err) : 0;
 }
 
 int deploy_agree_volumes(struct deploy_run *run, const struct deploy_volumes *volumes, struct err *err)
 {
-	const struct cmd_context *context = run->context;
-
-	if (volumes_plan_is_empty(&volumes->plan) || run->volumes_agreed)
+	if (volumes_plan_is_empty(&volumes->plan) || is_agreed(run, volumes))
 		return 0;
 	if (!run->options->wait) {
 		err_set(err, ERR_REFUSED, "--wait=false cannot be used: the volumes change in several steps");
 		return err_hint(err, "omit --wait=false");
 	}
-	if (!run->options->yes &&
-	    confirm(context, clock_monotonic_ms() + global_timeout_ms(context->global, DEPLOY_ROLL_TIMEOUT_MS), err) <
-	        0)
+	if (deploy_confirm(run, err) < 0)
 		return -1;
+	(void)goal_of(volumes, &run->agreed_claims);
 	run->volumes_agreed = true;
 	return 0;
 }
@@ -254,6 +265,27 @@ static int check_claims(struct deploy_run *run, const struct volume_spec *wanted
 	                    "details: kubectl describe persistentvolumeclaim %s {namespace}", claim);
 }
 
+/* By what their logs say now: a server may have run out of room since the plan was made. */
+static int restart_sealed(struct deploy_run *run, const char *again, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	struct goal goal = { .kind = GOAL_ROLLOUT, .sealed_only = true };
+
+	if (cluster_observe(run->cluster, OBSERVE_DIAGNOSTICS, CLUSTER_OBSERVE_MS, &state, err) < 0)
+		return -1;
+	goal.created_before = state.taken_at + 1;
+	run->cluster->has_failing_store = true;
+	for (size_t i = 0; i < state.server_count; i++)
+		if (err_is_set(&state.servers[i].diagnostics.log.err))
+			cmd_notify(run->context,
+			           "Warning: not checked whether %s must restart after a full volume (CON138): %s",
+			           state.servers[i].name, state.servers[i].diagnostics.log.err.message);
+	for (size_t i = 0; i < state.server_count; i++)
+		if (goal_replaces(&goal, &state, &state.servers[i]))
+			return deploy_change(run, &goal, again, err);
+	return 0;
+}
+
 int deploy_change_volumes(struct deploy_run *run, struct deploy_volumes *volumes, struct err *err)
 {
 	_cleanup_strv_ struct strv uids = STRV_INIT;
@@ -267,7 +299,7 @@ int deploy_change_volumes(struct deploy_run *run, struct deploy_volumes *volumes
 		return delete_set(run, &volumes->state.set, err);
 	if (wait_for_growth(run, &volumes->plan.growing, err) < 0 ||
 	    ((uids.count > 0 || volumes->plan.has_former_id) && deploy_change(run, &goal, again, err) < 0) ||
-	    check_claims(run, &volumes->wanted, err) < 0)
+	    restart_sealed(run, again, err) < 0 || check_claims(run, &volumes->wanted, err) < 0)
 		return -1;
 	run->volumes_done = true;
 	return 0;

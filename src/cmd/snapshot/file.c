@@ -183,8 +183,11 @@ static void add_number(struct buf *out, const char *label, uint64_t value)
 void snapshot_file_describe(const struct snapshot_info *info, int64_t now_s, struct buf *out)
 {
 	_cleanup_free_ char *time = snapshot_file_time(info, now_s), *size = size_text(info->bytes);
+	_cleanup_free_ char *datacenter = str_visible(info->datacenter, 0);
 
 	add(out, "saved", time);
+	if (*datacenter)
+		add(out, "datacenter", datacenter);
 	add_number(out, "index", info->index);
 	add_number(out, "term", info->term);
 	add_number(out, "format version", (uint64_t)info->version);

@@ -98,6 +98,21 @@ static void add_count(struct table *table, bool known, uint64_t count)
 		table_add(table, "?");
 }
 
+static void add_datacenter(const struct restore_run *run, struct buf *out)
+{
+	const char *present = run->leader->view.self.datacenter;
+	_cleanup_free_ char *saved = str_visible(run->file.info.datacenter, 0), *line = NULL;
+
+	if (!*saved || str_equal(present, saved))
+		return;
+	line = present ? xasprintf("Warning: the file is of datacenter %s, and this cluster is %s. It gets the nodes, "
+	                           "services and ACLs of %s.",
+	                           saved, present, saved)
+	               : xasprintf("The file is of datacenter %s. That of this cluster was not checked.", saved);
+	buf_addc(out, '\n');
+	cmd_add_line(out, &run->context->output_term, line, "");
+}
+
 static void print_plan(const struct restore_run *run)
 {
 	static const struct table_column columns[] = { { .title = "DATA" },
@@ -126,6 +141,7 @@ static void print_plan(const struct restore_run *run)
 	buf_addf(&out, "All data of %s/%s will be replaced by that of %s:\n\n", run->state.namespace_name,
 	         run->state.set.name, run->file.shown);
 	table_render(table, &run->context->output_term, true, &out);
+	add_datacenter(run, &out);
 	if (run->lacks_token)
 		buf_addf(&out,
 		         "\nConsul does not know the token in secret/%s-acl-bootstrap, as after an\n"
@@ -204,14 +220,40 @@ static int restore(struct restore_run *run, struct err *err)
 	return hint_to_go_on(run, err);
 }
 
-/* No other run may change the cluster meanwhile. */
-static int restore_with_lease(struct restore_run *run, struct err *err)
+/* The leader may be another one by now, and so may the cluster. *ret_is_same: the plan that was shown still holds. */
+static int read_again(struct restore_run *run, bool *ret_is_same, struct err *err)
 {
-	int status = connect_lock(run->context, run->cluster, "snapshot restore", NULL, run->deadline_ms, err);
+	_cleanup_free_ char *uid = xstrdup_null(run->state.set.uid);
+	const bool lacked_token = run->lacks_token;
 
-	if (status == 0)
-		status = restore(run, err);
-	cluster_unlock(run->cluster);
+	run->lacks_token = false;
+	if (read_present(run, err) < 0)
+		return -1;
+	*ret_is_same = str_equal(uid, run->state.set.uid) && lacked_token == run->lacks_token;
+	return 0;
+}
+
+/* Asks, and restores while no other run may change the cluster. */
+static int agree_and_restore(struct restore_run *run, int64_t timeout_ms, struct err *err)
+{
+	bool is_same = false;
+	int status = 0;
+
+	while (status == 0 && !is_same) {
+		if (!run->options->yes && confirm(run->context, clock_monotonic_ms() + timeout_ms, err) < 0)
+			return -1;
+		run->deadline_ms = clock_monotonic_ms() + timeout_ms;
+		status = connect_lock(run->context, run->cluster, "snapshot restore", NULL, run->deadline_ms, err);
+		if (status == 0)
+			status = read_again(run, &is_same, err);
+		if (status == 0 && is_same)
+			status = restore(run, err);
+		cluster_unlock(run->cluster);
+		if (status == 0 && !is_same) {
+			confirm_notify_change(run->context);
+			print_plan(run);
+		}
+	}
 	return status;
 }
 
@@ -256,10 +298,7 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 	print_plan(run);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE)
 		return 0;
-	if (!options->yes && confirm(context, clock_monotonic_ms() + timeout_ms, err) < 0)
-		return -1;
-	run->deadline_ms = clock_monotonic_ms() + timeout_ms;
-	if (restore_with_lease(run, err) < 0)
+	if (agree_and_restore(run, timeout_ms, err) < 0)
 		return -1;
 	return show_health(run, ret_exit_code, err);
 }

@@ -5,6 +5,7 @@
 
 #include "util/json.h"
 #include "util/mem.h"
+#include "util/str.h"
 
 void keyring_release(struct keyring *ring)
 {
@@ -75,5 +76,19 @@ int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, st
 		return err_set(err, ERR_PROTOCOL, "the list of gossip keys is empty");
 	}
 	*ret_ring = ring;
+	return 0;
+}
+
+int keyring_decode_gossip(const char *text, char **ret_key, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *json = NULL;
+	_cleanup_err_ struct err cause = ERR_INIT;
+	const char *key = NULL;
+
+	if (json_parse(text, strlen(text), &json, &cause) == 0)
+		key = json_string_at(json, "encrypt");
+	if (str_is_empty(key))
+		return err_set(err, ERR_INVALID, "its key \"gossip.json\" has no gossip key");
+	*ret_key = xstrdup(key);
 	return 0;
 }

@@ -43,6 +43,7 @@ struct deploy_existing {
 	cJSON *shared; /* the ConfigMap's */
 	cJSON *values; /* of `deploy --values` */
 	bool assigns_ids; /* the namespace has a range of user ids from OpenShift */
+	bool has_record; /* a ConfigMap has the name of the record, whatever is in it; only without a live StatefulSet */
 	bool annotated; /* the template has its configuration itself */
 	struct deploy_secret gossip;
 	struct deploy_secret authority;

@@ -255,6 +255,7 @@ int deploy_read_former(struct kube_client *client, const struct deploy_request *
 			return err_wrap(err, "cannot look for an earlier cluster \"%s\"", request->name);
 	}
 	left = find_left(record->json, pods->json, revisions->json, request->name);
+	existing->has_record = record->json != NULL;
 	existing->data.known = claims->err.kind != ERR_FORBIDDEN;
 	take_claims(claims->json, request->name, &existing->data);
 	take_left(&left, request, existing);
@@ -265,17 +266,19 @@ int deploy_read_former(struct kube_client *client, const struct deploy_request *
 
 /* ---------------------------------------------------------------------------- data without a record */
 
-static int refuse_unknown(const struct deploy_request *request, bool is_seen, const struct strv *unknown,
-                          const struct strv *options, struct err *err)
+static int refuse_unknown(const struct deploy_request *request, const struct deploy_existing *existing,
+                          const struct strv *unknown, const struct strv *options, struct err *err)
 {
 	_cleanup_free_ char *what = strv_join(unknown, ", ", " and "), *words = strv_join(options, " ", " ");
+	const bool is_seen = existing->data.known;
 
 	err_set(err, ERR_REFUSED,
-	        "there %s data of an earlier cluster \"%s\"%s, but no configmap/%s" RECORD_SUFFIX
-	        " that says what it was: its %s %s unknown",
+	        "there %s data of an earlier cluster \"%s\"%s, but %sconfigmap/%s" RECORD_SUFFIX
+	        " %s: its %s %s unknown",
 	        is_seen ? "is" : "may be", request->name,
-	        is_seen ? "" : " (its Secrets exist, and you may not list claims)", request->name, what,
-	        unknown->count == 1 ? "is" : "are");
+	        is_seen ? "" : " (its Secrets exist, and you may not list claims)", existing->has_record ? "" : "no ",
+	        request->name, existing->has_record ? "is damaged, or is not from deploy" : "that says what it was",
+	        what, unknown->count == 1 ? "is" : "are");
 	return printed_hint(err, deploy_target(request),
 	                    "give the options that it had, at least: %s\n"
 	                    "also --mesh, --set-config and --values, if it had them\n"
@@ -303,7 +306,7 @@ static int check_given(const struct deploy_request *request, const struct deploy
 			strv_add(&unknown, rows[i].what);
 			strv_add(&options, rows[i].option);
 		}
-	return unknown.count > 0 ? refuse_unknown(request, existing->data.known, &unknown, &options, err) : 0;
+	return unknown.count > 0 ? refuse_unknown(request, existing, &unknown, &options, err) : 0;
 }
 
 static void add_unknown(const struct deploy_request *request, const struct deploy_existing *existing,

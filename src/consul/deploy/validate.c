@@ -78,7 +78,7 @@ static const char *settings_of(const cJSON *set)
 bool validate_is_needed(const cJSON *set, const cJSON *live)
 {
 	const char *image = json_string_at(manifest_consul_container(set), "image");
-	const char *former = live ? json_string_at(manifest_consul_container(live), "image") : MANIFEST_IMAGE;
+	const char *former = json_string_at(manifest_consul_container(live), "image");
 
 	return image && (!str_equal(image, former) || !str_equal(settings_of(set), settings_of(live)));
 }

@@ -4,6 +4,7 @@
 
 #include "consul/discovery/statefulset.h"
 #include "consul/model/agent_settings.h"
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 
@@ -66,6 +67,7 @@ struct found {
 	size_t count;
 	bool has_sets;     /* StatefulSets run servers as well */
 	char *unsupported; /* a pod that runs a server, and belongs to none of these; NULL: none */
+	char *orphaned;    /* the name of such a pod's cluster, if deploy has made it; NULL: none */
 };
 
 static void found_release(struct found *found)
@@ -74,6 +76,7 @@ static void found_release(struct found *found)
 		free(found->items[i].name);
 	free(found->items);
 	free(found->unsupported);
+	free(found->orphaned);
 }
 
 /* Takes name. */
@@ -103,7 +106,11 @@ static int find_in_pods(const struct workload_input *input, struct found *ret, s
 		if (runs_server(&pod, input->config_maps)) {
 			char *name = kube_pod_workload(item, &kind);
 
-			if (!name)
+			if (!name && manifest_is_ours(item))
+				replace_string(
+				    &ret->orphaned,
+				    xstrdup_null(json_string_at(item, "metadata.labels|app.kubernetes.io/instance")));
+			else if (!name)
 				replace_string(&ret->unsupported, xstrdup(pod.name));
 			else if (kind == KUBE_STATEFULSET)
 				free(name);
@@ -160,6 +167,16 @@ static int choose_found(const struct workload_input *input, const struct found *
 		err_set(err, ERR_NOT_FOUND, "nothing named \"%s\" runs Consul servers in namespace \"%s\"",
 		        input->wanted, input->namespace_name);
 		return err_hint(err, "these run Consul servers: %s; name one of them with --name", list);
+	}
+	if (found->orphaned) {
+		err_set(err, ERR_NOT_FOUND,
+		        "the pods of cluster \"%s\" in namespace \"%s\" have no StatefulSet, as after an "
+		        "interrupted change of their volumes; their health was not checked",
+		        found->orphaned, input->namespace_name);
+		return printed_hint(
+		    err, (struct command_target){ input->connection, input->namespace_name, found->orphaned },
+		    "run the interrupted command again; to create the StatefulSet only, without a restart: "
+		    "kubectl consul deploy {set}");
 	}
 	if (!found->unsupported)
 		return 0;

@@ -51,6 +51,9 @@ static const struct {
 	{ APART " " OUTAGE, KEPT_APART, NULL },
 	{ APART " " OUTAGE " tls-errors", "certificate-name", has_tls_errors },
 	{ "no-leader", NOT_RUNNING " pods-waiting member-missing", lacks_servers },
+	{ "store-sealed", "volume-full", NULL },
+	{ "writes-stalled no-leader no-leader-known leaders-disagree leader-unstable lag voter-unhealthy pod-not-ready",
+	  "store-sealed", NULL },
 	{ "writes-stalled no-leader leader-unstable lag", "volume-full storage-errors", NULL },
 	{ APART " " OUTAGE " tls-errors", "authority-expired certificate-expired", rpc_has_expired },
 };

@@ -1,10 +1,11 @@
-/* Findings 130 to 135: room on the data volumes and in memory, CPU, and raft's store. */
+/* Findings 13x: room on the data volumes and in memory, CPU, and raft's store. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
 
 #include "consul/health/remedy.h"
 #include "consul/health/symptoms.h"
+#include "consul/model/log_patterns.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -35,9 +36,66 @@ static void check_full(struct diagnosis *diagnosis)
 		words = group.infos[i]->server->diagnostics.log.of[LOG_ERROR_FULL].words;
 	if (words)
 		finding_set_cause(finding, "Consul says: %s", words);
+	else if (symptom_lacks_segment(diagnosis->state, group.infos[0]->server))
+		finding_set_cause(finding, "df shows less than the %d MiB that the write-ahead log takes at a time",
+		                  WAL_SEGMENT_MIB);
 	else
 		finding_set_cause(finding, "df shows no room: writes fail as soon as raft's log grows");
 	remedy_volumes(diagnosis, &group, finding);
+}
+
+/* The servers whose logs have this error, even once; NULL: there are none. */
+static struct finding *add_logged(struct diagnosis *diagnosis, enum log_error_kind log_error, const char *kind,
+                                  const char *what, struct group *group)
+{
+	const struct log_error_count *said = NULL;
+	struct finding *finding;
+
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->server->diagnostics.log.of[log_error].count > 0) {
+			group_add(group, info);
+			said = said ? said : &info->server->diagnostics.log.of[log_error];
+		}
+	if (!said)
+		return NULL;
+	finding = diagnosis_add(diagnosis, kind, group_single(group), "%s: %s", group_names(group), what);
+	group_mark(group, finding, false);
+	finding_set_cause(finding, "%s", said->sign->cause);
+	finding_add_evidence(finding, EVIDENCE_LOG, "%s logs: %s", server_name(group->infos[0]), said->words);
+	finding->log_error = log_error;
+	remedy_explain(finding);
+	return finding;
+}
+
+static void check_sealed(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group sealed = GROUP_INIT, full = GROUP_INIT;
+	_cleanup_strv_ struct strv with_room = STRV_INIT;
+	struct finding *finding =
+	    add_logged(diagnosis, LOG_ERROR_SEALED, "store-sealed",
+	               "raft stores nothing until Consul restarts with room on its volume", &sealed);
+	_cleanup_free_ char *words = NULL;
+
+	symptom_group(diagnosis, symptom_is_full, &full);
+	for (size_t i = 0; i < sealed.count; i++)
+		if (sealed.infos[i]->server->diagnostics.volume.size > 0 && !sealed.infos[i]->server->other)
+			strv_add(&with_room, server_name(sealed.infos[i]));
+	words = shell_quote_all(&with_room);
+	if (finding && full.count > 0)
+		remedy_volumes(diagnosis, &full, finding);
+	else if (finding && with_room.count == sealed.count)
+		finding_set_command(finding, "kubectl consul restart%s {set}", words);
+}
+
+/* If several servers differ from the leader, the leader's log may be the damaged one. */
+static void check_checksums(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	struct finding *finding =
+	    add_logged(diagnosis, LOG_ERROR_CHECKSUM, "log-damaged", "Consul's log verifier has found damage", &group);
+
+	if (group.count == 1)
+		(void)remedy_replace(diagnosis, group.infos[0], finding);
 }
 
 static const struct usage *volume_of(const struct diagnosis *diagnosis, const struct server_info *info)
@@ -61,7 +119,9 @@ find_tight(struct diagnosis *diagnosis,
 	FOR_EACH_SERVER (info, diagnosis) {
 		const struct usage *usage = room_of(diagnosis, info);
 
-		if (!usage || usage->size == 0 || usage_percent(usage) < USAGE_WARN_PERCENT)
+		if (!usage || usage->size == 0 ||
+		    (usage_percent(usage) < USAGE_WARN_PERCENT &&
+		     !(room_of == volume_of && symptom_lacks_segment(diagnosis->state, info->server))))
 			continue;
 		group_add(group, info);
 		if (!fullest || usage_percent(usage) > usage_percent(fullest))
@@ -84,7 +144,12 @@ static void check_filling(struct diagnosis *diagnosis)
 	                  "the data volume%s of %s %s %" PRId64 " %% full: %s", PLURAL(group.count),
 	                  group_names(&group), group.count == 1 ? "is" : "are up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
-	finding_set_cause(finding, "raft's log and snapshots grow with the data; on full volumes no write commits");
+	if (symptom_lacks_segment(diagnosis->state, group.infos[0]->server))
+		finding_set_cause(finding, "the write-ahead log has no room for its next %d MiB; it will stop storing",
+		                  WAL_SEGMENT_MIB);
+	else
+		finding_set_cause(finding,
+		                  "raft's log and snapshots grow with the data; on full volumes no write commits");
 	remedy_volumes(diagnosis, &group, finding);
 }
 
@@ -148,11 +213,7 @@ static void check_files(struct diagnosis *diagnosis)
 }
 
 const struct diagnosis_check capacity_checks[] = {
-	{ .cluster = check_full },
-	{ .cluster = check_filling },
-	{ .cluster = check_memory },
-	{ .cluster = check_cpu },
-	{ .cluster = check_storage },
-	{ .cluster = check_files },
-	{ 0 },
+	{ .cluster = check_full },    { .cluster = check_sealed }, { .cluster = check_checksums },
+	{ .cluster = check_filling }, { .cluster = check_memory }, { .cluster = check_cpu },
+	{ .cluster = check_storage }, { .cluster = check_files },  { 0 },
 };

@@ -12,7 +12,7 @@ static void add_other_number(struct diagnosis *diagnosis)
 	const struct owner *owner = &diagnosis->state->owner;
 	int64_t replicas = diagnosis->state->set.replicas;
 	_cleanup_free_ char *warning = owner_revert_warning(owner, replicas),
-	                    *values = owner_advice_size_values(replicas, replicas);
+	                    *values = owner_advice_size_values(&diagnosis->state->owner, replicas, replicas);
 	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
 	struct finding *finding;
 

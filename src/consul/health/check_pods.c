@@ -408,6 +408,7 @@ static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
 		[STARTUP_CORRUPT] = "data-damaged",
 		[STARTUP_TOO_OLD] = "away-too-long",
 		[STARTUP_BAD_PEERS] = "peers-file",
+		[STARTUP_BAD_METADATA] = "metadata-file",
 		[STARTUP_OTHER] = NULL,
 	};
 	const struct server *server = info->server;

@@ -167,7 +167,7 @@ bool remedy_owner(const struct diagnosis *diagnosis, const char *values, const c
 void remedy_scale(const struct diagnosis *diagnosis, int64_t replicas, struct finding *finding)
 {
 	int64_t running = diagnosis->state->set.replicas;
-	_cleanup_free_ char *values = owner_advice_size_values(replicas, running);
+	_cleanup_free_ char *values = owner_advice_size_values(&diagnosis->state->owner, replicas, running);
 	_cleanup_free_ char *field = xasprintf("replicas and bootstrap_expect to %" PRId64, replicas);
 
 	if (running <= 1 && replicas > running && remedy_owner(diagnosis, values, field, finding))
@@ -194,7 +194,8 @@ static void add_scale_back(const struct cluster_state *state, const struct kube_
                            const struct strv *pods, struct strv *commands)
 {
 	int64_t replicas = replicas_for(set, pods);
-	_cleanup_free_ char *name = shell_quote(set->name), *values = owner_advice_size_values(replicas, replicas);
+	_cleanup_free_ char *name = shell_quote(set->name),
+	                    *values = owner_advice_size_values(&state->owner, replicas, replicas);
 	bool is_undone = set == &state->set && state->owner.replicas_known && state->owner.replicas < replicas;
 	char *lasting = is_undone ? owner_advice_command(state, values) : NULL;
 

@@ -22,7 +22,28 @@ bool symptom_is_full(const struct cluster_state *state, const struct server *ser
 	const struct usage *volume = &server->diagnostics.volume;
 
 	return (volume->size > 0 && volume->size - volume->used < FULL_BYTES) ||
-	       (said->count > 0 && state->taken_at - said->last_at <= FULL_SAID_S);
+	       (said->count > 0 && state->taken_at - said->last_at <= FULL_SAID_S) ||
+	       (symptom_is_sealed(state, server) && symptom_lacks_segment(state, server));
+}
+
+bool symptom_lacks_segment(const struct cluster_state *state, const struct server *server)
+{
+	const struct usage *volume = &server->diagnostics.volume;
+
+	(void)state;
+	return server->diagnostics.has_wal && volume->size > 0 &&
+	       volume->size - volume->used < (uint64_t)WAL_SEGMENT_MIB << 20;
+}
+
+bool symptom_is_sealed(const struct cluster_state *state, const struct server *server)
+{
+	(void)state;
+	return server->diagnostics.log.of[LOG_ERROR_SEALED].count > 0;
+}
+
+bool symptom_stores_nothing(const struct cluster_state *state, const struct server *server)
+{
+	return server->diagnostics.stores_nothing || symptom_is_sealed(state, server);
 }
 
 int64_t symptom_writes_commit(const struct cluster_state *state, const struct assessment *assessment)

@@ -5,6 +5,7 @@
 
 #include "consul/manifest/image_reference.h"
 #include "consul/manifest/user_config.h"
+#include "consul/model/diagnostics.h"
 #include "consul/model/parse.h"
 #include "kube/objects/quota.h"
 #include "util/format.h"
@@ -132,10 +133,10 @@ int manifest_check(const struct manifest_settings *settings, struct err *err)
 }
 
 /*
- * The write-ahead log is the default of new servers from Consul 1.21 on. It allocates each segment at once, and the
- * next before it deletes the first (hashicorp/raft-wal).
+ * The write-ahead log is the default of new servers from Consul 1.20 on. It allocates each segment at once, and the
+ * next before it deletes the first (hashicorp/raft-wal). The file system and snapshots need room, too.
  */
-enum { WAL_MINOR = 21, WAL_SEGMENT_MIB = 64 };
+enum { WAL_MINOR = 20, WAL_SEGMENTS_MIN = 3 };
 
 int manifest_check_volume(const struct manifest_settings *settings, struct err *err)
 {
@@ -146,9 +147,9 @@ int manifest_check_volume(const struct manifest_settings *settings, struct err *
 	                       : tag && parse_version_minor(tag + (*tag == 'v')) >= WAL_MINOR;
 	double mebibytes = cJSON_IsNumber(segment) ? segment->valuedouble : WAL_SEGMENT_MIB;
 
-	if (!has_wal || kube_quantity(settings->storage_size) > 2 * mebibytes * 0x1p20)
+	if (!has_wal || kube_quantity(settings->storage_size) >= WAL_SEGMENTS_MIN * mebibytes * 0x1p20)
 		return 0;
-	what = xasprintf("Consul's log takes %.0f MiB at a time, and needs room for two such files; use 1Gi or more",
+	what = xasprintf("Consul's log takes %.0f MiB at a time, and needs room for three such files; use 1Gi or more",
 	                 mebibytes);
 	return bad(err, "storage-size", settings->storage_size, what);
 }

@@ -307,9 +307,8 @@ int user_config_check_backend(const cJSON *before, const cJSON *extra, struct er
 	if (str_equal(from, to))
 		return 0;
 	err_set(err, ERR_REFUSED,
-	        BACKEND " cannot change from %s to %s: the servers have data, and one that changes its backend starts "
-	                "with an empty raft log",
-	        from, to);
+	        BACKEND " cannot change from %s to %s: the servers have data, and Consul does not convert it", from,
+	        to);
 	return err_hint(err, "keep the setting as it is, or move the data to a new cluster with a snapshot\n"
 	                     "Consul's documented way, for one server at a time: stop the server, remove its whole "
 	                     "raft directory, change the setting, start the server\n"

@@ -7,10 +7,15 @@
 
 const char *log_error_name(enum log_error_kind log_error)
 {
-	static const char *const names[LOG_ERROR_KINDS] = { "none", "full",   "storage", "files",
-		                                            "tls",  "gossip", "election" };
+	static const char *const names[LOG_ERROR_KINDS] = { "none",  "full", "storage", "sealed",  "checksum",
+		                                            "files", "tls",  "gossip",  "election" };
 
 	return names[log_error];
+}
+
+int64_t recent_log_count(const struct recent_log *log, enum log_error_kind log_error)
+{
+	return log->of[log_error].count + (log_error == LOG_ERROR_STORAGE ? log->of[LOG_ERROR_SEALED].count : 0);
 }
 
 const char *cert_use_name(enum cert_use use)

@@ -1,7 +1,8 @@
 /*
  * startup_log.c tells where the lines of servers that do not start come from.
  * Those of running servers are from hashicorp/raft (raft.go, replication.go), hashicorp/memberlist (state.go, net.go,
- * security.go) and Consul's agent/consul (rpc.go, server_serf.go).
+ * security.go), hashicorp/raft-wal (wal.go) and Consul's agent/consul (rpc.go, server_serf.go,
+ * server_log_verification.go).
  */
 #include "consul/model/log_patterns.h"
 
@@ -17,6 +18,8 @@
 
 #define UNKNOWN_TOKEN "Consul does not know the agent's own ACL token"
 #define WEAK_TOKEN    "the agent has no ACL token that may write its own node"
+#define NO_SEGMENT    "its write-ahead log could not create its next file, as happens on a full volume"
+#define HALF_WRITTEN  "its write-ahead log has not recovered from a write that failed, as on a full volume"
 
 static const struct log_pattern signs[] = {
 	/* Certain signs of why a server does not start. */
@@ -25,15 +28,17 @@ static const struct log_pattern signs[] = {
 	{ .words = { "failed to restore snapshot", "invalid config entry kind" }, .startup_error = STARTUP_NEWER },
 	{ .words = { "panic: failed to decode request", "invalid config entry kind" }, .startup_error = STARTUP_NEWER },
 	{ .words = { "refusing to rejoin cluster", "server_rejoin_age_max" }, .startup_error = STARTUP_TOO_OLD },
+	{ .words = { "error reading server metadata", "" }, .startup_error = STARTUP_BAD_METADATA },
 	{ .words = { "recovery failed to parse peers.json", "" }, .startup_error = STARTUP_BAD_PEERS },
 	{ .words = { "recovery failed: refused to recover cluster with no initial state", "" },
 	  .startup_error = STARTUP_BAD_PEERS },
 	{ .words = { "failed to delete peers.json", "" }, .startup_error = STARTUP_BAD_PEERS },
 	{ .words = { "panic: log not found", "" }, .startup_error = STARTUP_CORRUPT },
+	{ .words = { "panic: failed to read segment index", "" }, .startup_error = STARTUP_CORRUPT },
+	{ .words = { "Failed to start Raft: ", ".wal: file exists" }, .startup_error = STARTUP_CORRUPT },
 	{ .words = { "Failed to start Raft: ", "WAL is corrupt" }, .startup_error = STARTUP_CORRUPT },
 	{ .words = { "Failed to start Raft: ", "unsealed segment is not at tail" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "fail to open write-ahead-log", ".wal: no such file or directory" },
-	  .startup_error = STARTUP_CORRUPT },
+	{ .words = { "Failed to start Raft: ", ".wal: no such file or directory" }, .startup_error = STARTUP_CORRUPT },
 	{ .words = { "fail to open write-ahead-log", "uses an unknown codec" }, .startup_error = STARTUP_CORRUPT },
 	{ .words = { "Failed to start Raft: ", "invalid database" }, .startup_error = STARTUP_CORRUPT },
 	{ .words = { "Failed to start Raft: ", "file size too small" }, .startup_error = STARTUP_CORRUPT },
@@ -48,6 +53,14 @@ static const struct log_pattern signs[] = {
 	{ .words = { "Failed to start Raft: ", "failed to get last log at index" }, .startup_error = STARTUP_CORRUPT },
 	{ .words = { "Failed to start Raft: ", "failed to get log at index" }, .startup_error = STARTUP_CORRUPT },
 
+	/* Not the words alone: other servers quote them from the leader's answers. */
+	LOGS_ERROR(LOG_ERROR_SEALED, "failed to commit logs", "segment is sealed", NO_SEGMENT),
+	LOGS_ERROR(LOG_ERROR_SEALED, "failed to append to logs", "segment is sealed", NO_SEGMENT),
+	LOGS_ERROR(LOG_ERROR_SEALED, "failed to commit logs", "non-monotonic append to segment", HALF_WRITTEN),
+	LOGS_ERROR(LOG_ERROR_SEALED, "failed to append to logs", "non-monotonic append to segment", HALF_WRITTEN),
+	LOGS_ERROR(LOG_ERROR_SEALED, "wal", "rotate error", NO_SEGMENT),
+	LOGS_ERROR(LOG_ERROR_CHECKSUM, "verification checksum FAILED", "",
+	           "entries of raft's log differ from the leader's"),
 	LOGS_ERROR(LOG_ERROR_FULL, "no space left on device", "", "the data volume is full"),
 	LOGS_ERROR(LOG_ERROR_FULL, "disk quota exceeded", "", "the data volume has reached its quota"),
 	LOGS_ERROR(LOG_ERROR_FILES, "too many open files", "", "clients hold too many connections", .is_guess = true),
@@ -79,7 +92,7 @@ static const struct log_pattern signs[] = {
 	           "an agent with another gossip key sends to this server"),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "remote state is not encrypted",
 	           "an agent without a gossip key sends to this server", .meaning = LOG_OF_CLIENT),
-	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "remote state is encrypted and encryption is not configured",
+	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "emote state is encrypted and encryption is not configured",
 	           "a server has no gossip key, and another agent has one"),
 	LOGS_ERROR(LOG_ERROR_ELECTION, "New leader elected", "", NULL),
 

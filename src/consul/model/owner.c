@@ -141,6 +141,8 @@ void owner_read(const cJSON *object, struct owner *ret_owner)
 	ret_owner->release = xstrdup_null(json_string_at(object, "metadata.annotations|meta.helm.sh/release-name"));
 	ret_owner->release_namespace =
 	    xstrdup_null(json_string_at(object, "metadata.annotations|meta.helm.sh/release-namespace"));
+	ret_owner->flux_namespace =
+	    xstrdup_null(json_string_at(object, "metadata.labels|helm.toolkit.fluxcd.io/namespace"));
 	read_managers(object, ret_owner);
 	read_replicas(object, ret_owner);
 }
@@ -150,6 +152,7 @@ void owner_release(struct owner *owner)
 	free(owner->title);
 	free(owner->release);
 	free(owner->release_namespace);
+	free(owner->flux_namespace);
 	free(owner->scaled_by);
 	free(owner->token_secret);
 	free(owner->token_key);

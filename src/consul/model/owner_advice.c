@@ -14,9 +14,9 @@ static const struct {
 	const char *pause;
 } habits[] = {
 	[OWNER_HELM] = { "the next `helm upgrade`", NULL },
-	[OWNER_ARGO] = { "its next sync", "spec.syncPolicy.automated.enabled: false" },
-	[OWNER_FLUX_RELEASE] = { "its next upgrade or drift correction", "spec.suspend: true" },
-	[OWNER_FLUX_KUSTOMIZATION] = { "its next reconciliation", "spec.suspend: true" },
+	[OWNER_ARGO] = { "its next sync", "remove spec.syncPolicy.automated from" },
+	[OWNER_FLUX_RELEASE] = { "its next upgrade or drift correction", "set spec.suspend: true in" },
+	[OWNER_FLUX_KUSTOMIZATION] = { "its next reconciliation", "set spec.suspend: true in" },
 };
 
 /* ------------------------------------------------------------------------------------------ one value */
@@ -73,15 +73,19 @@ static void add_way(struct strv *lines, const char *label, const struct cluster_
 void owner_advice_pause(const struct owner *owner, struct strv *lines)
 {
 	if (habits[owner->kind].pause)
-		strv_addf(lines, "to pause %s, set %s in it", owner->title, habits[owner->kind].pause);
+		strv_addf(lines, "to pause %s, %s it", owner->title, habits[owner->kind].pause);
 }
 
 /* --------------------------------------------------------------------------------------------- size */
 
 /* The number is a part of the pods' checksum: without a partition Kubernetes would restart all servers. */
-char *owner_advice_size_values(int64_t replicas, int64_t running)
+char *owner_advice_size_values(const struct owner *owner, int64_t replicas, int64_t running)
 {
-	return xasprintf("server.replicas=%" PRId64 ",server.updatePartition=%" PRId64, replicas, running);
+	_cleanup_free_ char *expect =
+	    owner->has_expect ? xasprintf(",server.bootstrapExpect=%" PRId64, replicas) : NULL;
+
+	return xasprintf("server.replicas=%" PRId64 "%s,server.updatePartition=%" PRId64, replicas,
+	                 expect ? expect : "", running);
 }
 
 char *owner_revert_warning(const struct owner *owner, int64_t replicas)
@@ -105,7 +109,7 @@ void owner_advice_scale(const struct cluster_state *state, int64_t replicas, str
 {
 	const struct owner *owner = &state->owner;
 	_cleanup_free_ char *warning = owner_revert_warning(owner, replicas),
-	                    *values = owner_advice_size_values(replicas, replicas);
+	                    *values = owner_advice_size_values(owner, replicas, replicas);
 	_cleanup_free_ char *field = xasprintf("replicas: %" PRId64, replicas);
 
 	if (owner->replicas_known && owner->replicas == replicas)

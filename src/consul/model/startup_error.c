@@ -11,6 +11,8 @@ const char *startup_error_text(enum startup_error startup_error)
 		return "its raft data is damaged";
 	case STARTUP_BAD_PEERS:
 		return "its raft/peers.json cannot be used; its data is whole";
+	case STARTUP_BAD_METADATA:
+		return "its server_metadata.json cannot be read; its data is whole";
 	case STARTUP_FINE:
 	case STARTUP_NEWER:
 	case STARTUP_ENTERPRISE:

@@ -75,6 +75,7 @@ static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, stru
 		{ 0, CONNECTION_LIMIT_MS, diagnostics_ask_connection_limit },
 		{ OBSERVE_STATUS, DIAGNOSTICS_MS, diagnostics_ask_status },
 		{ OBSERVE_COMMITS, DIAGNOSTICS_MS, diagnostics_watch_commits },
+		{ OBSERVE_STORES, DIAGNOSTICS_MS, diagnostics_watch_stores },
 		{ OBSERVE_DIAGNOSTICS, DIAGNOSTICS_MS, diagnostics_ask_federation },
 	};
 

@@ -20,7 +20,8 @@
  * if it was ever reached, and after two if it is reached now. Builtins only, but for df and sleep.
  */
 static const char script[] =
-    "df -Pk \"$1\" | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }; shift\n"
+    "df -Pk \"$1\" | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }\n"
+    "[ ! -d \"$1/raft/wal\" ] || [ -e \"$1/raft/raft.db\" ] || echo wal; shift\n"
     "g=/sys/fs/cgroup; m=memory.max; [ -r $g/$m ] || { g=$g/memory; m=memory.limit_in_bytes; }\n"
     "if read -r l <$g/$m; then echo \"limit $l\"; while read -r k v; do\n"
     "case $k in anon|shmem|total_rss|total_shmem) echo \"$k $v\" ;; esac; done <$g/memory.stat; fi 2>/dev/null\n"
@@ -53,6 +54,7 @@ void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnos
 	if (number_of(&lines, "used", &used) && number_of(&lines, "available", &available) &&
 	    used + available < NO_LIMIT / 1024)
 		diagnostics->volume = (struct usage){ .used = used * 1024, .size = (used + available) * 1024 };
+	diagnostics->has_wal = strv_contains(&lines, "wal");
 	if (number_of(&lines, "periods", &cpu.periods) && number_of(&lines, "throttled", &cpu.throttled))
 		diagnostics->cpu = cpu;
 	if (!number_of(&lines, "limit", &limit) ||

@@ -20,8 +20,8 @@ enum { EXIT_NO_DIRECTORY = 66, EXIT_NOT_PERMITTED = 77 };
 
 /*
  * $1: the data directory. Uses builtins, and du if it exists. To a shell, a raft directory that it may not read has no
- * files: the script must not report that as a server without data. The write-ahead log allocates 64 MiB before its
- * first entry: its size says nothing of the data.
+ * files: the script must not report that as a server without data. The last segment of a write-ahead log does not
+ * count: it has its whole size before its first entry.
  */
 static const char inspect_script[] =
     "cd \"$1\" || exit 66\n"
@@ -31,10 +31,12 @@ static const char inspect_script[] =
     "for f in raft/snapshots/*/state.bin raft/wal/*; do\n"
     "case $f in *.tmp/*) ;; *) [ ! -s \"$f\" ] || r=yes ;; esac\n"
     "done\n"
-    "k=; [ -d raft/wal ] || k=$(du -sk raft 2>/dev/null); k=${k%%[!0-9]*}\n"
+    "kib() { n=$(du -sk \"$1\" 2>/dev/null); n=${n%%[!0-9]*}; }\n"
+    "kib raft; k=${n:-0}; for f in raft/wal/*.wal; do :; done\n"
+    "if [ -f \"$f\" ]; then kib \"$f\"; k=$((k > ${n:-0} ? k - ${n:-0} : 0)); fi\n"
     "w=no; [ ! -w raft ] || w=yes\n"
     "p=no; [ ! -e raft/peers.json ] || p=yes\n"
-    "printf 'node-id %s\\nraft %s\\nkib %s\\nwritable %s\\npeers %s\\nend\\n' \"$i\" $r \"${k:-0}\" $w $p\n";
+    "printf 'node-id %s\\nraft %s\\nkib %s\\nwritable %s\\npeers %s\\nend\\n' \"$i\" $r $k $w $p\n";
 
 void data_dir_release(struct data_dir *dir)
 {

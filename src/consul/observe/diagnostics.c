@@ -238,21 +238,14 @@ bool diagnostics_may_stall(const struct cluster_state *state)
 	return ahead <= voters / 2;
 }
 
-/* *ret_stands: the server still leads in the same term, with the same commit index. */
-static int ask_again(struct kube_client *client, const struct access *access, const struct server *leader,
-                     int64_t deadline_ms, bool *ret_stands, struct stall *stall, struct err *err)
+static int ask_again(struct kube_client *client, const struct access *access, const struct server *server,
+                     int64_t deadline_ms, struct agent_view *ret_view, struct err *err)
 {
-	_cleanup_(agent_view_release) struct agent_view view = AGENT_VIEW_INIT;
 	struct query_target target = {
-		.pod = &leader->pod, .container = leader->container, .agent = &leader->agent, .view = &view
+		.pod = &server->pod, .container = server->container, .agent = &server->agent, .view = ret_view
 	};
 
-	if (query_servers(client, &target, 1, access, deadline_ms, err) < 0)
-		return -1;
-	stall->is_undecided = !view.self_known;
-	*ret_stands = view.self_known && view.self.role == RAFT_LEADER && view.self.term == leader->view.self.term &&
-	              view.self.commit_index == leader->view.self.commit_index;
-	return 0;
+	return query_servers(client, &target, 1, access, deadline_ms, err);
 }
 
 int diagnostics_watch_commits(struct kube_client *client, const struct access *access, struct cluster_state *state,
@@ -262,11 +255,15 @@ int diagnostics_watch_commits(struct kube_client *client, const struct access *a
 	bool stands = diagnostics_may_stall(state);
 
 	while (stands) {
+		const struct server *leader = cluster_state_claimed_leader(state);
+		_cleanup_(agent_view_release) struct agent_view view = AGENT_VIEW_INIT;
 		int64_t watched_ms = clock_monotonic_ms() - begun_ms;
 
-		if (ask_again(client, access, cluster_state_claimed_leader(state), deadline_ms, &stands,
-		              &state->diagnostics.stall, err) < 0)
+		if (ask_again(client, access, leader, deadline_ms, &view, err) < 0)
 			return -1;
+		state->diagnostics.stall.is_undecided = !view.self_known;
+		stands = view.self_known && view.self.role == RAFT_LEADER && view.self.term == leader->view.self.term &&
+		         view.self.commit_index == leader->view.self.commit_index;
 		if (stands && watched_ms >= DIAGNOSTICS_STALL_MS) {
 			state->diagnostics.stall.watched_ms = watched_ms;
 			return 0;
@@ -274,6 +271,47 @@ int diagnostics_watch_commits(struct kube_client *client, const struct access *a
 		if (stands && loop_sleep(kube_client_loop(client), WATCH_EVERY_MS, err) < 0)
 			return -1;
 	}
+	return 0;
+}
+
+bool diagnostics_is_behind(const struct cluster_state *state, const struct server *server)
+{
+	const struct peer *own = agent_view_peer_by_ip(&server->view, server->pod.ip);
+
+	if (!own || !own->voter || !server->view.self.leader_address)
+		return false;
+	for (size_t i = 0; i < state->server_count; i++)
+		if (state->servers[i].view.self.commit_index > server->view.self.last_log_index)
+			return true;
+	return false;
+}
+
+/* Servers answer at different moments, so a healthy one is often behind: its next answer has more. */
+static int watch_store(struct kube_client *client, const struct access *access, struct server *server, int64_t until_ms,
+                       int64_t deadline_ms, struct err *err)
+{
+	for (;;) {
+		_cleanup_(agent_view_release) struct agent_view view = AGENT_VIEW_INIT;
+
+		if (ask_again(client, access, server, deadline_ms, &view, err) < 0)
+			return -1;
+		server->diagnostics.stores_nothing = view.self.last_log_index <= server->view.self.last_log_index;
+		if (!server->diagnostics.stores_nothing || !view.self_known || clock_monotonic_ms() >= until_ms)
+			return 0;
+		if (loop_sleep(kube_client_loop(client), WATCH_EVERY_MS, err) < 0)
+			return -1;
+	}
+}
+
+int diagnostics_watch_stores(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                             int64_t deadline_ms, struct err *err)
+{
+	const int64_t until_ms = clock_monotonic_ms() + DIAGNOSTICS_STALL_MS;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		if (diagnostics_is_behind(state, &state->servers[i]) &&
+		    watch_store(client, access, &state->servers[i], until_ms, deadline_ms, err) < 0)
+			return -1;
 	return 0;
 }
 

@@ -87,6 +87,7 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 	/* As a part of another chart it has other names for its values. */
 	if (str_equal(json_string_at(release, "chart.metadata.name"), "consul"))
 		replace_string(&owner->chart_version, xstrdup_null(json_string_at(release, "chart.metadata.version")));
+	owner->has_expect = json_int_at(release, "config.server.bootstrapExpect", 0) > 0;
 	if (json_int_at(owner->spec, "replicas", -1) >= 0) {
 		owner->replicas_known = true;
 		owner->replicas = json_int_at(owner->spec, "replicas", 0);
@@ -108,7 +109,8 @@ static const cJSON *newest_of(const cJSON *list)
 	return newest;
 }
 
-int helm_release_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+static int read_in(struct kube_client *client, const char *namespace_name, struct cluster_state *state,
+                   int64_t deadline_ms, struct err *err)
 {
 	struct owner *owner = &state->owner;
 	_cleanup_buf_ struct buf query = BUF_TEXT;
@@ -116,14 +118,25 @@ int helm_release_read(struct kube_client *client, struct cluster_state *state, i
 	_cleanup_err_ struct err unusable = ERR_INIT;
 	_cleanup_free_ char *path = NULL;
 
-	if (!owner->release || !owner->release_namespace || owner->spec)
+	if (!owner->release || !namespace_name || owner->spec)
 		return 0;
 	buf_adds(&query, "labelSelector=owner=helm,status=deployed,name=");
 	buf_add_url(&query, owner->release);
-	path = kube_list_path(KUBE_SECRETS, owner->release_namespace, buf_text(&query));
+	path = kube_list_path(KUBE_SECRETS, namespace_name, buf_text(&query));
 	if (kube_get_optional(client, path, deadline_ms, &list, err) < 0)
 		return -1;
 	if (helm_release_decode(newest_of(list), state->set.name, owner, &unusable) < 0)
 		err_release(&unusable);
 	return 0;
+}
+
+int helm_release_read(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
+{
+	const struct owner *owner = &state->owner;
+
+	if (read_in(client, owner->release_namespace, state, deadline_ms, err) < 0)
+		return -1;
+	return str_equal(owner->flux_namespace, owner->release_namespace)
+	           ? 0
+	           : read_in(client, owner->flux_namespace, state, deadline_ms, err);
 }

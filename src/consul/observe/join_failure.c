@@ -74,9 +74,8 @@ static const struct server *find_cluster(const struct cluster_state *state)
 	return found;
 }
 
-/* The ring has no entries if it cannot be read. */
-static int read_ring(struct kube_client *client, const struct access *access, const struct server *server,
-                     int64_t deadline_ms, struct keyring *ret_ring, struct err *err)
+int join_failure_read_ring(struct kube_client *client, const struct access *access, const struct server *server,
+                           int64_t deadline_ms, struct keyring *ret_ring, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = { .path = RING_PATH };
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -115,9 +114,9 @@ static int check_keys(struct kube_client *client, const struct access *access, s
 		    server_sees_alive(server, cluster))
 			continue;
 		if (ring.entry_count == 0)
-			status = read_ring(client, access, cluster, deadline_ms, &ring, err);
+			status = join_failure_read_ring(client, access, cluster, deadline_ms, &ring, err);
 		if (status == 0 && ring.entry_count > 0)
-			status = read_ring(client, access, server, deadline_ms, &own, err);
+			status = join_failure_read_ring(client, access, server, deadline_ms, &own, err);
 		server->other_key = share_no_key(&ring, &own);
 		keyring_release(&own);
 	}

@@ -291,6 +291,7 @@ static void take_claims(struct kube_call *call, const cJSON *pods, struct cluste
 			kube_claim_release(&claim);
 			continue;
 		}
+		claim.has_old_key = json_at(item, "metadata.annotations|" MANIFEST_ANNOTATION_OLD_KEY) != NULL;
 		claim.mounted_by = xstrdup_null(find_user(pods, state, claim.name));
 		*ARRAY_PUSH(state->claims, state->claim_count) = claim;
 	}

@@ -53,6 +53,9 @@
  *     open /consul/data/raft/wal/….wal: no such file or directory   a sealed segment is missing
  *     unsealed segment is not at tail                               the list of segments is damaged
  *     segment with BasedIndex=1 uses an unknown codec               the same: Consul has only one codec
+ *     open /consul/data/raft/wal/….wal: file exists                 wal-meta.db is lost
+ *
+ * With a segment that was cut, raft panics: "failed to read segment index".
  */
 #include "consul/observe/data_dir.h"
 

@@ -416,6 +416,9 @@ static void predict_successor(struct cluster_state *state, const struct step *st
 		agent_view_release(&server->view);
 		server->pod = (struct kube_pod)KUBE_POD_INIT;
 		server->view = (struct agent_view)AGENT_VIEW_INIT;
+		server->diagnostics.stores_nothing = false;
+		server->diagnostics.log.of[LOG_ERROR_SEALED].count = 0;
+		state->diagnostics.stall = (struct stall){ 0 };
 		predicted_pod(state, server);
 		future_list_server(server, future);
 		if (!future->leader)

@@ -5,6 +5,7 @@
 #include "consul/health/remedy.h"
 #include "consul/health/symptoms.h"
 #include "consul/model/data_volume.h"
+#include "consul/model/encryption.h"
 #include "consul/model/parse.h"
 #include "consul/plan/planner.h"
 #include "consul/plan/start_guard.h"
@@ -14,6 +15,7 @@
 static void note_old_data(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
 	const struct kube_statefulset *set = &state->set;
+	const size_t before = list->count;
 
 	for (int64_t i = set->replicas; i < goal->replicas; i++) {
 		const struct kube_claim *claim = plan_claim(state, set->ordinal_start + i, 0);
@@ -25,6 +27,8 @@ static void note_old_data(const struct cluster_state *state, const struct goal *
 			          " will use the data of claim %s (%s old); --delete-claims starts it without",
 			          set->name, set->ordinal_start + i, claim->name, age);
 	}
+	if (list->count > before)
+		strv_add(list, "not checked: old data cannot join if the gossip key was changed by hand since then");
 }
 
 /* Claims of servers that are or will be scaled away. */
@@ -154,6 +158,19 @@ static void note_alone(const struct cluster_state *state, const struct goal *goa
 			strv_add(list, "there is only one server: writes stop while it restarts");
 }
 
+/* Servers of deploy have their tokens in their configuration. */
+static void note_agent_token(const struct cluster_state *state, struct strv *list)
+{
+	bool has_acls = false;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		has_acls |= state->servers[i].view.self.acls_enabled == 1;
+	if (has_acls && !statefulset_is_ours(&state->set))
+		strv_add(list,
+		         "a server that starts without data has no agent token if that was set through the API, as "
+		         "HashiCorp's chart does; to set it again: kubectl consul explain volumes");
+}
+
 /* Servers that lose their data when their pod is replaced. */
 static void note_data(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
@@ -173,6 +190,8 @@ static void note_data(const struct cluster_state *state, const struct goal *goal
 	if (empty.count > 0)
 		strv_addf(list, "%s restart%s without data and cop%s it from the leader", names,
 		          empty.count == 1 ? "s" : "", empty.count == 1 ? "ies" : "y");
+	if (empty.count > 0 || (goal->kind == GOAL_SCALE && goal->replicas > state->set.replicas))
+		note_agent_token(state, list);
 }
 
 static bool is_known(const struct diagnosis *diagnosis, const char *name)

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "consul/health/symptoms.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/not_ready_reason.h"
 #include "consul/plan/data_guard.h"
@@ -36,6 +37,8 @@ const char *rule_name(enum rule rule)
 		[RULE_COMES_BACK] = "no server is stopped or added that cannot start",
 		[RULE_WRITES] = "no server stops while writes do not commit",
 		[RULE_CONNECTS] = "no server stops that could not connect again",
+		[RULE_STORES] = "a voter counts only while it stores the leader's entries",
+		[RULE_IN_USE] = "a claim that another pod uses is not deleted",
 		[RULE_ONE_CLUSTER] = "a joining server never starts a separate cluster",
 	};
 
@@ -156,6 +159,8 @@ bool goal_replaces(const struct goal *goal, const struct cluster_state *state, c
 
 	if (goal->old_claims)
 		return has_old_volume(goal, state, server);
+	if (goal->sealed_only)
+		return symptom_is_sealed(state, server);
 	/* Otherwise Kubernetes and this run would each stop a server. */
 	if (!goal->created_before || cluster_state_is_rolling(state))
 		return is_old;
@@ -263,7 +268,7 @@ static void check_arithmetic(struct planner *planner)
 	struct decision *decision = planner->decision;
 	struct step step = decision->step;
 
-	if (decision->kind != DECISION_STEP || costs_nothing(&step) ||
+	if (decision->kind != DECISION_STEP || costs_nothing(&step) || step.needs_no_quorum ||
 	    (step.after.live_voters >= step.after.quorum && step.after.live_voters <= step.after.voters))
 		return;
 	decision->step = (struct step)STEP_INIT;
@@ -285,7 +290,7 @@ static void check_symptoms(struct planner *planner)
 	             (step.kind == STEP_REPLICAS && step.number < planner->state->set.replicas);
 	const struct server_info *target = stops ? plan_server(&planner->diagnosis, step.subject) : NULL;
 
-	if (decision->kind != DECISION_STEP || (stops ? !target : step.kind != STEP_REPLICAS) ||
+	if (decision->kind != DECISION_STEP || (stops ? !target : step.kind != STEP_REPLICAS) || step.needs_no_quorum ||
 	    !plan_check_writes(planner, target))
 		return;
 	decision->step = (struct step)STEP_INIT;
@@ -349,6 +354,7 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 	_cleanup_strv_ struct strv gone = STRV_INIT;
 	_cleanup_free_ char *awaited = NULL;
 	struct goal learning = *goal;
+	bool has_cured = false;
 
 	learning.gone = &gone;
 	for (;;) {
@@ -369,8 +375,12 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 			ret_last->text = TAKE(ret_steps->waits_for);
 			ret_last->subject = TAKE(awaited);
 		}
+		/* The same for a cluster that begins to write again. */
+		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && has_cured)
+			ret_last->kind = DECISION_WAIT;
 		if (ret_last->kind != DECISION_STEP || ret_steps->count == STEPS_MAX)
 			return;
+		has_cured |= ret_last->step.needs_no_quorum;
 		if (ret_last->step.node)
 			strv_add(&gone, ret_last->step.node);
 		plan_predict(state, &ret_last->step);

@@ -1,9 +1,11 @@
 /* Replaces the pods of older revisions, or on old volumes, one after the other. */
 #include <inttypes.h>
 
+#include "consul/health/symptoms.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/not_ready_reason.h"
 #include "consul/plan/planner.h"
+#include "consul/plan/volumes.h"
 #include "util/format.h"
 #include "util/mem.h"
 
@@ -134,9 +136,9 @@ static bool replaces(struct planner *planner, const struct server_info *info)
 }
 
 /*
- * First a server that is no live voter: that costs nothing, and is how a bad template is rolled back. The lowest
- * ordinal first, since with OrderedReady Kubernetes creates no pod while a lower one is not ready. Then the followers
- * from the highest ordinal, and the leader last: so leadership moves only once.
+ * First a server that is no live voter, or stores nothing: that costs nothing, and is how a bad template is rolled
+ * back. The lowest ordinal first, since with OrderedReady Kubernetes creates no pod while a lower one is not ready.
+ * Then the followers from the highest ordinal, and the leader last: so leadership moves only once.
  */
 static const struct server_info *find_next(const struct planner *planner)
 {
@@ -148,7 +150,7 @@ static const struct server_info *find_next(const struct planner *planner)
 			continue;
 		if (stays_down(info))
 			return info;
-		if (!idle && !is_live_voter(info))
+		if (!idle && (!is_live_voter(info) || symptom_stores_nothing(planner->state, info->server)))
 			idle = info;
 		if (info->server == planner->assessment.leader)
 			leader = info;
@@ -250,7 +252,7 @@ static bool may_be_passing(const struct planner *planner)
 
 /*
  * There is no leader, or no server answers: perhaps because of the template. Pods that are starting are waited for, as
- * always. A pod in which nothing can run is replaced if its data is on a claim. This is the one exception to rule 5:
+ * always. A pod in which nothing can run is replaced if its data is on a claim. This is an exception to rule 5:
  * without it there would be no way back from a template with which no server starts.
  */
 static void recreate_token(struct planner *planner)
@@ -291,10 +293,73 @@ static bool wait_for_update(struct planner *planner, const struct server_info *n
 	return true;
 }
 
+static const struct server_info *find_sealed(const struct planner *planner)
+{
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
+		struct data_volume home = data_volume_of(planner->state, info->server);
+
+		if (is_old(planner, info) && symptom_is_sealed(planner->state, info->server) &&
+		    data_volume_outlives_pod(&home))
+			return info;
+	}
+	return NULL;
+}
+
+/*
+ * With OrderedReady Kubernetes creates no pod until those below it are ready, for which a quorum must write. So there
+ * is no exception: one such server beside a healthy quorum goes by the usual rules.
+ */
+static bool refuses_in_order(struct planner *planner, const struct server_info *sealed)
+{
+	_cleanup_group_ struct group all = GROUP_INIT;
+
+	symptom_group(&planner->diagnosis, symptom_is_sealed, &all);
+	if (all.count == 1 && cluster_state_size(planner->state) > 2)
+		return false;
+	plan_refuse(planner, RULE_COMES_BACK, false, sealed,
+	            "%s must restart, but with OrderedReady Kubernetes may not create a deleted pod again",
+	            group_names(&all));
+	plan_hint(planner, "restart the containers in their pods instead: kubectl consul explain store-sealed");
+	return true;
+}
+
+/* The second exception to rule 5. The next one follows when this one runs: without it there may be no quorum. */
+static bool restarts_sealed(struct planner *planner)
+{
+	const struct server_info *sealed = is_ours_to_roll(planner) ? find_sealed(planner) : NULL;
+	const struct kube_statefulset *set = &planner->state->set;
+	const struct kube_claim *claim = sealed ? data_volume_claim(planner->state, sealed->server) : NULL;
+	struct stop_target target;
+
+	if (!sealed)
+		return false;
+	/* Some drivers expand a file system only for a new pod. */
+	if (symptom_lacks_segment(planner->state, sealed->server) && !(claim && volumes_is_growing(claim))) {
+		plan_refuse(planner, RULE_STORES, false, sealed,
+		            "a restart does not cure %s yet: its volume has no room for the %d MiB that its "
+		            "write-ahead log needs",
+		            sealed->server->name, WAL_SEGMENT_MIB);
+		plan_hint_health(planner, "enlarge the volume first");
+		return true;
+	}
+	if (!str_equal(set->pod_management, "Parallel") && cluster_state_size(planner->state) > 1)
+		return refuses_in_order(planner, sealed);
+	if (set->observed_generation < set->generation)
+		return plan_wait(planner, NULL, "waiting for Kubernetes to notice the last change");
+	if (waits_for_pods(planner))
+		return true;
+	target = plan_judge_stop(planner, sealed);
+	restart(planner, &target, "stores nothing until it restarts", false);
+	planner->decision->step.needs_no_quorum = true;
+	return true;
+}
+
 bool plan_rollout(struct planner *planner)
 {
 	const struct server_info *next;
 
+	if (restarts_sealed(planner))
+		return true;
 	if (plan_check_agreement(planner)) {
 		recreate_token(planner);
 		return true;
@@ -321,8 +386,12 @@ static bool are_too_few(struct planner *planner)
 	plan_refuse(planner, RULE_DATA, false, NULL,
 	            "a server gets a new volume only while two others have the data, and %s",
 	            size == 2 ? "there are only 2 servers" : "there is only one server");
-	plan_hint(planner, "add servers first, and remove them afterwards: kubectl consul scale %" PRId64 " {set}",
-	          state->set.replicas + 3 - size);
+	if (state->expect.known && state->expect.expect == 1 && !state->expect.can_change)
+		planner->decision->hint = plan_expect_hint(state, 3, true);
+	else
+		plan_hint(planner,
+		          "add servers first, and remove them afterwards: kubectl consul scale %" PRId64 " {set}",
+		          state->set.replicas + 3 - size);
 	return true;
 }
 
@@ -344,6 +413,25 @@ static bool is_out_of_reach(struct planner *planner, const struct server_info *i
 	return true;
 }
 
+/* The server would be down until the claim is gone. One that is down already has nothing to lose. */
+static bool is_claim_held(struct planner *planner, const struct server_info *info)
+{
+	const struct kube_claim *claim = data_volume_claim(planner->state, info->server);
+
+	if (claim && claim->mounted_by)
+		return plan_deletes_claim(planner, claim, info->server->name);
+	if (!claim || !claim->finalizer || planner->goal->unchecked || stays_down(info))
+		return false;
+	plan_refuse(planner, RULE_COMES_BACK, false, info,
+	            "%s gets no new volume while another controller holds claim %s: it has the finalizer %s",
+	            info->server->name, claim->name, claim->finalizer);
+	plan_hint(planner,
+	          "wait until that controller is done; details: kubectl describe pvc %s {namespace}\n"
+	          "if you are sure that it lets the claim go, add --skip-preflight",
+	          claim->name);
+	return true;
+}
+
 bool plan_replaces_volumes(struct planner *planner)
 {
 	const struct server_info *next;
@@ -351,7 +439,7 @@ bool plan_replaces_volumes(struct planner *planner)
 	if (plan_lacks_claims(planner) || plan_check_agreement(planner))
 		return true;
 	next = find_next(planner);
-	if (next && (are_too_few(planner) || is_out_of_reach(planner, next)))
+	if (next && (are_too_few(planner) || is_out_of_reach(planner, next) || is_claim_held(planner, next)))
 		return true;
 	if (plan_check_in_progress(planner) || saves_quorum(planner) || waits_for_pods(planner) ||
 	    plan_reap_peers(planner))

@@ -1,6 +1,7 @@
 /* One server more or less, and its claims. */
 #include <inttypes.h>
 
+#include "consul/model/labels.h"
 #include "consul/model/owner_advice.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
@@ -38,9 +39,15 @@ bool plan_deletes_claim(struct planner *planner, const struct kube_claim *claim,
 	_cleanup_free_ char *age = plan_claim_age(planner->state, claim);
 	struct step *step;
 
-	if (claim->mounted_by)
-		return plan_refuse(planner, RULE_COULD_RETURN, false, NULL, "pod %s still mounts claim %s",
-		                   claim->mounted_by, claim->name);
+	if (claim->mounted_by) {
+		plan_refuse(planner, RULE_IN_USE, false, NULL, "pod %s still mounts claim %s", claim->mounted_by,
+		            claim->name);
+		plan_hint(
+		    planner,
+		    "a finished pod holds it, too; if that pod has done its work: kubectl delete pod %s {namespace}",
+		    claim->mounted_by);
+		return true;
+	}
 	step = plan_step(planner, STEP_DELETE_CLAIM, server, "delete claim %s (%s old)", claim->name, age);
 	step->object = xstrdup(claim->name);
 	step->uid = xstrdup_null(claim->uid);
@@ -129,6 +136,33 @@ static bool refuses_old_data(struct planner *planner)
 	return false;
 }
 
+/* Consul prefers the keyring on its volume to the key in its configuration. */
+static bool refuses_old_key(struct planner *planner)
+{
+	const struct cluster_state *state = planner->state;
+	const struct goal *goal = planner->goal;
+
+	for (size_t i = 0; !goal->unchecked && !goal->delete_claims && i < state->claim_count; i++) {
+		const struct kube_claim *claim = &state->claims[i];
+		int64_t ordinal = cluster_state_claim_ordinal(state, claim->name);
+
+		if (!claim->has_old_key || claim->deleting || cluster_state_wants_ordinal(state, ordinal) ||
+		    !cluster_state_would_want(state, ordinal, goal->replicas))
+			continue;
+		plan_refuse(
+		    planner, RULE_COMES_BACK, false, NULL,
+		    "%s could not join: `rotate` has marked claim %s as having the gossip key from before a rotation",
+		    cluster_state_claim_pod(state, claim->name), claim->name);
+		plan_hint(planner,
+		          "--delete-claims starts the server without the old data\n"
+		          "if you have repaired its keyring: kubectl annotate pvc %s " MANIFEST_ANNOTATION_OLD_KEY
+		          "- {namespace}",
+		          claim->name);
+		return true;
+	}
+	return false;
+}
+
 /* Deletes what an earlier server of this ordinal has left, waits for its end, or refuses data that is too old. */
 static bool prepares_claims(struct planner *planner, int64_t ordinal, const char *server)
 {
@@ -137,7 +171,7 @@ static bool prepares_claims(struct planner *planner, int64_t ordinal, const char
 	    planner->goal->delete_claims || (!planner->goal->force && planner->state->claims_err.kind != ERR_FORBIDDEN);
 
 	/* Without the permission to list claims plan_notes has told the user. */
-	if ((must_know && plan_lacks_claims(planner)) || refuses_old_data(planner))
+	if ((must_know && plan_lacks_claims(planner)) || refuses_old_key(planner) || refuses_old_data(planner))
 		return true;
 	for (size_t i = 0; (claim = plan_claim(planner->state, ordinal, i)); i++) {
 		if (claim->deleting)
@@ -164,15 +198,18 @@ static bool set_replicas(struct planner *planner, int64_t replicas, const char *
 	return true;
 }
 
-static char *expect_hint(const struct cluster_state *state, int64_t replicas)
+char *plan_expect_hint(const struct cluster_state *state, int64_t replicas, bool adds)
 {
-	static const char rest[] = "set it to 3; servers that have data ignore it";
+	_cleanup_free_ char *rest =
+	    xasprintf("set it to 3%s; servers that have data ignore it", adds ? ", and add servers first" : "");
 	const char *place = state->expect.place;
 
 	if (state->owner.kind != OWNER_NONE) {
-		_cleanup_free_ char *values = owner_advice_size_values(replicas, state->set.replicas);
+		_cleanup_free_ char *values = owner_advice_size_values(&state->owner, replicas, state->set.replicas);
 		_cleanup_free_ char *way = owner_advice(state, values, "bootstrap_expect to 3");
 
+		if (adds)
+			return xasprintf("let %s add servers first: %s", state->owner.title, way);
 		return xasprintf("%s owns that setting: %s", state->owner.title, way);
 	}
 	if (!place)
@@ -194,7 +231,7 @@ static bool settles_expect(struct planner *planner, const char *server)
 		return false;
 	if (!expect->can_change) {
 		plan_refuse(planner, RULE_ONE_CLUSTER, false, NULL, "%s would start with bootstrap_expect 1", server);
-		planner->decision->hint = expect_hint(planner->state, planner->goal->replicas);
+		planner->decision->hint = plan_expect_hint(planner->state, planner->goal->replicas, false);
 		return true;
 	}
 	step = plan_step(planner, STEP_EXPECT, NULL, "bootstrap_expect 1 -> %d, so that no server bootstraps alone",

@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "consul/model/data_volume.h"
+
 #define FOR_EACH_BLOCKER(blocker_, state_)                                                                             \
 	for (const struct start_blocker *blocker_ = (state_)->blockers.items;                                          \
 	     blocker_ && blocker_ < (state_)->blockers.items + (state_)->blockers.count; blocker_++)
@@ -29,9 +31,23 @@ bool start_guard_concerns_step(const struct cluster_state *state, const struct g
 	       server && server->container && server->container->running && !server->pod.deleting;
 }
 
-/* server: the one that is replaced; NULL: servers are added. */
-static bool stands_in_way(const struct start_blocker *blocker, const struct goal *goal, const char *server)
+static bool starts_empty(const struct cluster_state *state, const struct goal *goal, const char *name)
 {
+	const struct server *server = cluster_state_server_by_name(state, name);
+	struct data_volume home;
+
+	if (!server || goal->old_claims)
+		return goal->old_claims || goal->kind == GOAL_SCALE;
+	home = data_volume_of(state, server);
+	return !data_volume_outlives_pod(&home);
+}
+
+/* server: the one that is replaced; NULL: servers are added. */
+static bool stands_in_way(const struct cluster_state *state, const struct start_blocker *blocker,
+                          const struct goal *goal, const char *server)
+{
+	if (blocker->kind == BLOCKER_EMPTY)
+		return starts_empty(state, goal, server);
 	if (blocker->kind == BLOCKER_GROWTH)
 		return !server && goal->replicas > blocker->room;
 	if (blocker->is_of_volume && goal->old_claims)
@@ -48,7 +64,7 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 		return 0;
 	FOR_EACH_BLOCKER(blocker, state)
 	{
-		if (blocker->is_transient || !stands_in_way(blocker, goal, server))
+		if (blocker->is_transient || !stands_in_way(state, blocker, goal, server))
 			continue;
 		if (server)
 			err_set(err, ERR_REFUSED, "%s would not come back: %s", server, blocker->text);
@@ -86,11 +102,14 @@ void start_guard_notes(const struct cluster_state *state, const struct goal *goa
 	{
 		const struct server *server = cluster_state_server_by_name(state, blocker->server);
 		bool matters = goal->kind == GOAL_ROLLOUT ? server && goal_replaces(goal, state, server)
-		                                          : stands_in_way(blocker, goal, NULL);
+		                                          : stands_in_way(state, blocker, goal, NULL);
 
 		if (blocker->is_transient && matters)
 			strv_addf(list, "%s; a pod stays Pending unless an autoscaler adds a node", blocker->text);
 	}
+	if (state->blockers.is_key_unchecked && starts_empty(state, goal, NULL))
+		strv_add(list, "not checked whether a server without data gets the gossip key that is in use: Consul "
+		               "did not list its keys");
 	start_blockers_unchecked(&state->blockers, goal->new_volumes, list);
 }
 

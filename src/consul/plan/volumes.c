@@ -1,5 +1,6 @@
 #include "consul/plan/volumes.h"
 
+#include "consul/health/symptoms.h"
 #include "consul/model/data_volume.h"
 #include "consul/plan/plan.h"
 #include "kube/objects/quota.h"
@@ -95,6 +96,10 @@ int volumes_plan(const struct cluster_state *state, const struct volume_spec *te
 			strv_add(&ret_plan->growing, claim->name);
 		}
 	}
+	for (size_t i = 0; i < state->server_count; i++)
+		if (cluster_state_wants_ordinal(state, state->servers[i].ordinal) &&
+		    symptom_is_sealed(state, &state->servers[i]))
+			strv_add(&ret_plan->sealed, state->servers[i].name);
 	ret_plan->has_former_id = volumes_plan_is_empty(ret_plan) && has_former_id(state);
 	return 0;
 }
@@ -122,7 +127,7 @@ const char *volumes_plan_claim(const struct volumes_plan *plan)
 
 bool volumes_plan_is_empty(const struct volumes_plan *plan)
 {
-	return !plan->template_changes && !plan->has_former_id && !volumes_plan_claim(plan);
+	return !plan->template_changes && !plan->has_former_id && plan->sealed.count == 0 && !volumes_plan_claim(plan);
 }
 
 void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, const struct volume_spec *wanted,
@@ -130,6 +135,7 @@ void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, c
 {
 	_cleanup_free_ char *expanded = list_names(&plan->expanded), *growing = list_names(&plan->growing);
 	_cleanup_free_ char *replaced = list_names(&plan->replaced), *unused = list_names(&plan->unused);
+	_cleanup_free_ char *sealed = list_names(&plan->sealed);
 	_cleanup_free_ char *spec =
 	    xasprintf("%s%s%s", wanted->size, wanted->class ? " of class " : "", wanted->class ? wanted->class : "");
 
@@ -146,6 +152,9 @@ void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, c
 		          "delete %s, one at a time; each server gets a new volume with %s, and copies the data from "
 		          "the leader",
 		          replaced, spec);
+	if (plan->sealed.count > 0 && plan->replaced.count == 0)
+		strv_addf(lines, "restart %s: after a full volume the write-ahead log stores nothing until then",
+		          sealed);
 	if (plan->has_former_id)
 		strv_add(lines,
 		         "remove a raft peer that belongs to no server; a server with a new volume has a new id");
@@ -160,4 +169,5 @@ void volumes_plan_release(struct volumes_plan *plan)
 	strv_release(&plan->growing);
 	strv_release(&plan->replaced);
 	strv_release(&plan->unused);
+	strv_release(&plan->sealed);
 }

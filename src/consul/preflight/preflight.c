@@ -394,7 +394,7 @@ static void judge_image(const char *container, const char *image, struct preflig
 		           "servers may run different versions after a restart: use a tag with the full version");
 		return;
 	}
-	check_say(check, PREFLIGHT_FINE, "%s", image);
+	check_say(check, PREFLIGHT_FINE, "%s is a valid name", image);
 }
 
 void check_image(const struct preflight_input *input, struct preflight_check *check)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "consul/manifest/values.h"
+#include "consul/model/labels.h"
 #include "consul/observe/pod_references.h"
 #include "consul/startcheck/storage.h"
 #include "input.h"
@@ -214,7 +215,9 @@ static const char *new_account(const struct apply_list *objects, const struct ap
 static cJSON *pod_of(const struct trial *trial)
 {
 	const struct apply_object *object = trial->object;
-	cJSON *pod = kube_template_pod(preflight_template(object), object->live ? object->live : object->json,
+	/* deploy does not change another tool's object: its claim templates would not fit these pods. */
+	bool changes_live = object->live && (object->source || manifest_is_ours(object->live));
+	cJSON *pod = kube_template_pod(preflight_template(object), changes_live ? object->live : object->json,
 	                               "kubectl-consul-preflight");
 	cJSON *spec = cJSON_GetObjectItemCaseSensitive(pod, "spec");
 

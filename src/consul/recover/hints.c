@@ -81,6 +81,12 @@ void recovery_hint_wait(struct recovery_planner *planner)
 	add_hint(planner, xasprintf("wait until the cluster is healthy: %s", command));
 }
 
+void recovery_hint_health(struct recovery_planner *planner)
+{
+	add_hint(planner, printed_text(cluster_state_target(planner->state),
+	                               "that needs no recovery; to see the way: kubectl consul health {set}"));
+}
+
 void recovery_hint_broken(struct recovery_planner *planner, const struct recovery_server *row)
 {
 	_cleanup_free_ char *again = printed_command(cluster_state_target(planner->state), "recover");

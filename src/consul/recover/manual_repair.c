@@ -201,6 +201,8 @@ static void add_commands(struct recovery_planner *planner, const struct recovery
 			            "server_metadata.json");
 		else if (row->dir->startup_error == STARTUP_BAD_PEERS)
 			remove_file(commands, &target, "starts without this file", "raft/peers.json");
+		else if (row->dir->startup_error == STARTUP_BAD_METADATA)
+			remove_file(commands, &target, "starts without this file", "server_metadata.json");
 		else
 			start_empty(commands, &target);
 	} else {

@@ -72,6 +72,7 @@ void recovery_hint_none(struct recovery_planner *planner);
 
 /* The user only has to wait. */
 void recovery_hint_wait(struct recovery_planner *planner);
+void recovery_hint_health(struct recovery_planner *planner);
 
 void recovery_hint_broken(struct recovery_planner *planner, const struct recovery_server *row);
 

@@ -6,6 +6,7 @@
 
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
+#include "consul/health/symptoms.h"
 #include "consul/model/data_volume.h"
 #include "consul/plan/data_guard.h"
 #include "planner.h"
@@ -313,11 +314,25 @@ static bool may_count(const struct recovery_server *row)
 	return row->peer || row->server;
 }
 
+static const struct server *find_sealed(const struct cluster_state *state)
+{
+	for (size_t i = 0; i < state->server_count; i++)
+		if (symptom_is_sealed(state, &state->servers[i]))
+			return &state->servers[i];
+	return NULL;
+}
+
 static void object_to_haste(struct recovery_planner *planner)
 {
 	const struct recovery *recovery = planner->recovery;
+	const struct server *sealed = find_sealed(planner->state);
 
-	if (recovery->quorum.live_voters >= recovery->quorum.quorum) {
+	if (recovery->quorum.live_voters >= recovery->quorum.quorum && sealed) {
+		object(planner,
+		       "enough voters are alive, but %s stores nothing until it restarts with room on its volume",
+		       sealed->name);
+		recovery_hint_health(planner);
+	} else if (recovery->quorum.live_voters >= recovery->quorum.quorum) {
 		object(planner,
 		       "%" PRId64 " of %" PRId64 " voters are alive: they need some seconds to find each other",
 		       recovery->quorum.live_voters, recovery->quorum.voters);

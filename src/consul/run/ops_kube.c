@@ -4,10 +4,12 @@
 #include <stdlib.h>
 
 #include "consul/agent/operation.h"
+#include "consul/health/symptoms.h"
 #include "consul/model/bootstrap_expect.h"
 #include "consul/model/labels.h"
 #include "consul/observe/data_dir.h"
 #include "consul/observe/not_ready_reason.h"
+#include "consul/startcheck/gossip_key.h"
 #include "consul/startcheck/startcheck.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/patch.h"
@@ -28,19 +30,26 @@
 static int ops_observe(void *context, struct cluster_state *ret_state, struct err *err)
 {
 	struct consul_cluster *cluster = context;
+	/* Otherwise every turn of a run would start processes in servers that have enough to do. */
+	bool is_deep = !cluster->is_changing || cluster->has_failing_store;
 
-	/* Later, every turn of a run would start processes in servers that have enough to do. */
-	return cluster_observe(cluster,
-	                       OBSERVE_FOR_CHANGE | OBSERVE_STATUS |
-	                           (cluster->is_changing ? 0 : OBSERVE_DIAGNOSTICS | OBSERVE_DEEP),
-	                       OBSERVE_MS, ret_state, err);
+	if (cluster_observe(cluster,
+	                    OBSERVE_FOR_CHANGE | OBSERVE_STATUS | (is_deep ? OBSERVE_DIAGNOSTICS | OBSERVE_DEEP : 0),
+	                    OBSERVE_MS, ret_state, err) < 0)
+		return -1;
+	cluster->has_failing_store = false;
+	for (size_t i = 0; i < ret_state->server_count; i++)
+		cluster->has_failing_store |= symptom_stores_nothing(ret_state, &ret_state->servers[i]);
+	return 0;
 }
 
 static int ops_check_start(void *context, struct cluster_state *seen, struct err *err)
 {
 	const struct consul_cluster *cluster = context;
 
-	return startcheck(cluster->client, NULL, cluster_deadline(cluster, 2 * OBSERVE_MS), seen, err);
+	if (startcheck(cluster->client, NULL, cluster_deadline(cluster, 2 * OBSERVE_MS), seen, err) < 0)
+		return -1;
+	return startcheck_gossip_key(cluster, seen, err);
 }
 
 static const struct consul_cluster *begin_change(void *context)

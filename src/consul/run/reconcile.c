@@ -285,8 +285,9 @@ static int do_pending(struct run *run, struct err *err)
 
 	if (run->ops->check_lease(run->ops->context, err) < 0)
 		return -1;
-	/* The API server was slow: the state may be out of date. */
-	if (run_now(run) - run->observed_ms > STALE_MS) {
+	/* The API server was slow: the state may be out of date. A leader that cannot commit makes every observation
+	 * slow. */
+	if (run_now(run) - run->observed_ms > STALE_MS && !run->result->pending->needs_no_quorum) {
 		run->ordered_ms = INT64_MIN / 2;
 		run->poller.at_once = true;
 		return 0;

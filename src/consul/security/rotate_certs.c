@@ -421,7 +421,7 @@ static int settle(const struct run *run, const char *fingerprint, struct err *er
 	const struct renew_ops *ops = run->ops;
 
 	for (size_t i = 0; i < ops->count; i++)
-		if (lease_check(&run->progress->lease, err) < 0 || ops->hurry(ops->context, i, fingerprint, err) < 0)
+		if (progress_before_write(run->progress, err) < 0 || ops->hurry(ops->context, i, fingerprint, err) < 0)
 			return -1;
 	for (size_t i = 0; i < ops->count; i++) {
 		if (settle_one(run, i, fingerprint, err) < 0)
@@ -465,7 +465,7 @@ static int read_state(const struct run *run, struct renew_state *state, char **r
 
 static int write_one(const struct run *run, const struct renew_step *step, struct err *err)
 {
-	if (lease_check(&run->progress->lease, err) < 0)
+	if (progress_before_write(run->progress, err) < 0)
 		return -1;
 	return run->ops->write(run->ops->context, step, err);
 }

@@ -9,6 +9,7 @@
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "kube/objects/secret.h"
+#include "kube/rest/patch.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -26,20 +27,6 @@ static char *keyring_body(const char *key)
 char *keyring_gossip_file(const char *key)
 {
 	return json_text_take(json_object("encrypt", json_string(key), NULL));
-}
-
-int keyring_decode_gossip(const char *text, char **ret_key, struct err *err)
-{
-	_cleanup_json_secret_ cJSON *json = NULL;
-	_cleanup_err_ struct err cause = ERR_INIT;
-	const char *key = NULL;
-
-	if (json_parse(text, strlen(text), &json, &cause) == 0)
-		key = json_string_at(json, "encrypt");
-	if (str_is_empty(key))
-		return err_set(err, ERR_INVALID, "its key \"gossip.json\" has no gossip key");
-	*ret_key = xstrdup(key);
-	return 0;
 }
 
 /* --------------------------------------------------------------------------------------- the next step */
@@ -324,7 +311,7 @@ static int read_secret(struct rotation *rotation, struct err *err)
 
 static int change_secret(struct rotation *rotation, const struct secret_change *changes, size_t count, struct err *err)
 {
-	if (lease_check(&rotation->progress->lease, err) < 0)
+	if (progress_before_write(rotation->progress, err) < 0)
 		return -1;
 	if (secret_patch(rotation->client, MANIFEST_MANAGED_BY, &rotation->secret, changes, count, false,
 	                 clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0) {
@@ -345,7 +332,8 @@ static int request(struct rotation *rotation, enum kube_method method, const cha
 {
 	_cleanup_secret_ char *body = key ? keyring_body(key) : NULL;
 
-	if (lease_check(&rotation->progress->lease, err) < 0)
+	if (method == KUBE_GET ? lease_check(&rotation->progress->lease, err) < 0
+	                       : progress_before_write(rotation->progress, err) < 0)
 		return -1;
 	call->method = method;
 	call->path = RING_PATH;
@@ -484,6 +472,29 @@ static int wait_for_ring(struct rotation *rotation, int same, struct err *err)
 	return poller_next(&poller, err) ? 0 : -1;
 }
 
+/* So that `scale` knows. The rotation must go on without a mark: the user is told of these claims at the end. */
+static int mark_leftovers(const struct rotation *rotation, struct err *err)
+{
+	_cleanup_strv_ struct strv claims = STRV_INIT;
+
+	if (progress_before_write(rotation->progress, err) < 0)
+		return -1;
+	keyring_leftovers(rotation->state, &claims);
+	for (size_t i = 0; i < claims.count; i++) {
+		_cleanup_free_ char *path =
+		    kube_object_path(KUBE_CLAIMS, rotation->state->namespace_name, claims.items[i]);
+		const struct kube_patch patch = { .path = path,
+			                          .deadline_ms = clock_sooner(rotation->deadline_ms, REQUEST_MS) };
+		cJSON *annotations = json_object(MANIFEST_ANNOTATION_OLD_KEY, json_string("true"), NULL);
+		cJSON *body = json_object("metadata", json_object("annotations", annotations, NULL), NULL);
+
+		if (kube_patch(rotation->client, &patch, body, NULL, err) < 0 && err->kind == ERR_INTERRUPTED)
+			return -1;
+		err_release(err);
+	}
+	return 0;
+}
+
 static int rotate(struct rotation *rotation, struct err *err)
 {
 	enum keyring_step_kind last = KEYRING_STEP_DONE;
@@ -505,6 +516,7 @@ static int rotate(struct rotation *rotation, struct err *err)
 		if (step.kind == KEYRING_STEP_REMOVE) /* there may be several old keys */
 			rotation->begun = true;
 		if (check_complete(rotation, err) < 0 || wait_for_ring(rotation, same, err) < 0 ||
+		    (step.kind == KEYRING_STEP_STORE && mark_leftovers(rotation, err) < 0) ||
 		    do_step(rotation, &step, err) < 0)
 			return -1;
 	}

@@ -110,6 +110,9 @@ static void begin_value(struct state_bin *state, enum shape shape, uint64_t coun
 		state->has_service |= is_named(state, "Service");
 		state->has_check |= is_named(state, "Check");
 	}
+	state->at_datacenter = is_member && state->in_record && state->type == TYPE_REGISTER && !*state->datacenter &&
+	                       shape == SHAPE_PLAIN && count < sizeof(state->datacenter) &&
+	                       is_named(state, "Datacenter");
 	state->values--;
 	if (shape != SHAPE_PLAIN)
 		state->values += shape == SHAPE_MAP ? 2 * count : count;
@@ -168,6 +171,8 @@ static size_t take_payload(struct state_bin *state, const unsigned char *data, s
 		state->name[state->name_length + i] = (char)data[i];
 	if (state->is_name)
 		state->name_length += taken;
+	else if (state->at_datacenter)
+		memcpy(state->datacenter + strlen(state->datacenter), data, taken);
 	state->payload -= taken;
 	if (state->payload == 0)
 		go_on(state);

@@ -2,7 +2,8 @@
  * state_bin.h - counts what a snapshot's state.bin has, while it arrives in pieces. Pure.
  *
  * state.bin is a header, then records until the end: one byte with the type, then one MessagePack value, most often a map.
- * Only lengths are read, and the names of a record's members. Values are skipped, so that no secret is kept.
+ * Only lengths are read, and the names of a record's members. Values are skipped, so that no secret is kept: all but
+ * the datacenter of the first node.
  *
  * Sources: Consul's agent/consul/fsm/snapshot_ce.go and agent/structs/structs.go (types are never renumbered); the
  * MessagePack specification.
@@ -30,10 +31,12 @@ struct state_bin {
 	size_t length_bytes; /* of that length, still to come */
 	uint64_t length;
 	uint64_t payload;    /* bytes of the present value, still to come */
-	char name[8];        /* the last member's name; a longer one is cut */
+	char name[10];       /* the last member's name; a longer one is cut */
 	size_t name_length;  /* of all of it */
 	bool has_service;    /* the record, a registration, is one of a service, or of a check; else of a node */
 	bool has_check;
+	bool at_datacenter;  /* the present value is the first one of that name */
+	char datacenter[SNAPSHOT_DATACENTER_BYTES];
 	uint64_t counts[SNAPSHOT_KINDS];
 };
 

@@ -58,7 +58,7 @@ static const struct {
 	const char *key;
 } kinds[SNAPSHOT_KINDS] = {
 	[SNAPSHOT_KEYS] = { "keys", "keys" },
-	[SNAPSHOT_SERVICES] = { "services", "services" },
+	[SNAPSHOT_SERVICES] = { "service instances", "services" },
 	[SNAPSHOT_NODES] = { "nodes", "nodes" },
 	[SNAPSHOT_CHECKS] = { "health checks", "checks" },
 	[SNAPSHOT_SESSIONS] = { "sessions", "sessions" },
@@ -333,6 +333,7 @@ static int read_meta(const struct snapshot_check *check, const struct entry *sta
 		.saved_at = saved_at(json),
 		.counted = state_bin_is_whole(&check->state),
 	};
+	memcpy(ret_info->datacenter, check->state.datacenter, sizeof(ret_info->datacenter));
 	memcpy(ret_info->counts, check->state.counts, sizeof(ret_info->counts));
 	return 0;
 }

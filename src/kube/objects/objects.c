@@ -260,6 +260,8 @@ static const struct json_field env_fields[] = {
 	JSON_FIELD(struct kube_env, field, JSON_STRING, "valueFrom.fieldRef.fieldPath", false),
 	JSON_FIELD(struct kube_env, config_map, JSON_STRING, "valueFrom.configMapKeyRef.name", false),
 	JSON_FIELD(struct kube_env, key, JSON_STRING, "valueFrom.configMapKeyRef.key", false),
+	JSON_FIELD(struct kube_env, secret, JSON_STRING, "valueFrom.secretKeyRef.name", false),
+	JSON_FIELD(struct kube_env, secret_key, JSON_STRING, "valueFrom.secretKeyRef.key", false),
 	{ 0 },
 };
 
@@ -599,8 +601,14 @@ static const struct json_field claim_fields[] = {
 
 int kube_claim_decode(const cJSON *json, struct kube_claim *ret, struct err *err)
 {
+	const cJSON *name;
+
 	if (check_kind(json, "PersistentVolumeClaim", err) < 0 || json_decode(json, claim_fields, ret, err) < 0)
 		return wrap_error(json, "persistentvolumeclaim", err);
+	cJSON_ArrayForEach (name, json_at(json, "metadata.finalizers"))
+		if (!ret->finalizer && cJSON_IsString(name) &&
+		    !str_equal(name->valuestring, "kubernetes.io/pvc-protection"))
+			ret->finalizer = xstrdup(name->valuestring);
 	ret->deleting = is_deleting(json);
 	return 0;
 }
@@ -609,6 +617,7 @@ void kube_claim_release(struct kube_claim *claim)
 {
 	json_release(claim_fields, claim);
 	free(claim->mounted_by);
+	free(claim->finalizer);
 	*claim = (struct kube_claim)KUBE_CLAIM_INIT;
 }
 

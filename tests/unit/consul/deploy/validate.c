@@ -32,7 +32,7 @@ Test(validate, is_needed_for_what_the_servers_do_not_have_yet)
 		const char *image, *extra, *live_image, *live_extra;
 		bool needed;
 	} rows[] = {
-		{ MANIFEST_IMAGE, NULL, NULL, NULL, false }, /* a new cluster as it is by default */
+		{ MANIFEST_IMAGE, NULL, NULL, NULL, true }, /* nodes may be unable to pull the default image, too */
 		{ "mine/consul:1.14", NULL, NULL, NULL, true },
 		{ MANIFEST_IMAGE, "{\"log_level\":\"DEBUG\"}", NULL, NULL, true },
 		{ "consul:1.14", NULL, "consul:1.14", NULL, false },

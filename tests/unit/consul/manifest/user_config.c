@@ -136,7 +136,9 @@ Test(extra, a_volume_has_room_for_the_write_ahead_log)
 		int status;
 	} rows[] = {
 		{ "consul:2.1.0", "100Mi", "{}", -1 },
+		{ "consul:2.1.0", "129Mi", "{}", -1 },
 		{ "consul:2.1.0", "200Mi", "{}", 0 },
+		{ "consul:1.20", "100Mi", "{}", -1 },
 		{ "consul:1.14.11", "50Mi", "{}", 0 },
 		{ "consul:1.16.6", "50Mi", "raft_logstore { backend = \"wal\" }", -1 },
 		{ "consul:2.1.0", "50Mi", "raft_logstore { backend = \"boltdb\" }", 0 },

@@ -114,7 +114,7 @@ Test(log_groups, json_has_the_same_words_and_causes)
 	log = read_log(0);
 	cr_assert_eq(log->group_count, 1);
 	cr_expect_str_eq(log->groups[0].words, "agent.server.raft: failed to commit logs: error=\"segment is sealed\"");
-	cr_expect_eq(log->of[LOG_ERROR_STORAGE].count, 1);
+	cr_expect_eq(log->of[LOG_ERROR_SEALED].count, 1);
 	cr_expect_eq(log->of[LOG_ERROR_ELECTION].count, 1);
 }
 

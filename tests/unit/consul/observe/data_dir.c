@@ -185,6 +185,8 @@ Test(remains, a_damaged_write_ahead_log_is_corrupt_and_a_full_disk_is_not)
 	} rows[] = {
 		{ "open /consul/data/raft/wal/00000000000000000001-0000000000000000.wal: no such file or directory",
 		  STARTUP_CORRUPT },
+		{ "open /consul/data/raft/wal/00000000000000000001-0000000000000000.wal: file exists",
+		  STARTUP_CORRUPT },
 		{ "unsealed segment is not at tail", STARTUP_CORRUPT },
 		{ "segment with BasedIndex=1 uses an unknown codec", STARTUP_CORRUPT },
 		{ "no space left on device", STARTUP_OTHER },
@@ -198,6 +200,11 @@ Test(remains, a_damaged_write_ahead_log_is_corrupt_and_a_full_disk_is_not)
 
 		expect_text(line, rows[i].trouble, words);
 	}
+	expect_text("panic: failed to read segment index: EOF\n", STARTUP_CORRUPT,
+	            "panic: failed to read segment index: EOF");
+	expect_text(
+	    "[ERROR] agent: startup error: error=\"error reading server metadata: unexpected end of JSON input\"\n",
+	    STARTUP_BAD_METADATA, "error reading server metadata: unexpected end of JSON input");
 }
 
 Test(remains, data_of_a_newer_consul_is_not_corrupt)

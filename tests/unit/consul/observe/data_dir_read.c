@@ -66,6 +66,10 @@ static void expect_known(bool has_raft, bool writable, bool peers_waiting, const
 
 Test(data_dir_read, every_shell_runs_the_script)
 {
+	enum { SEGMENT_BYTES = 256 * 1024 };
+	_cleanup_free_ char *segment = memset(xcalloc(SEGMENT_BYTES + 1, 1), 'x', SEGMENT_BYTES);
+	uint64_t before;
+
 	shell_scene_run_scripts(&scene);
 	for (size_t i = 0; shell_scene_shells[i]; i++) {
 		_cleanup_free_ char *raft = xasprintf("%s/raft", scene.data_dir);
@@ -98,6 +102,13 @@ Test(data_dir_read, every_shell_runs_the_script)
 		shell_scene_write(&scene, "data/raft/raft.db", "something");
 		look();
 		expect_known(true, true, true, ID);
+
+		before = seen[0].raft_bytes;
+		shell_scene_mkdir(&scene, "data/raft/wal");
+		shell_scene_write(&scene, "data/raft/wal/01.wal", segment);
+		shell_scene_write(&scene, "data/raft/wal/02.wal", segment);
+		look();
+		cr_expect_eq((seen[0].raft_bytes - before) / SEGMENT_BYTES, 1, "all segments but the open one count");
 		cr_assert_eq(rename(raft, away), 0);
 	}
 }

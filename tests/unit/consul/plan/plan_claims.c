@@ -19,7 +19,8 @@ Test(plan_claims, leftover_data_is_used_if_it_is_young)
 	plan_check_notes(
 	    &snapshot, SCALE(5),
 	    "consul-3 will use the data of claim data-consul-3 (7d old); --delete-claims starts it without\nconsul-4 "
-	    "will use the data of claim data-consul-4 (24h old); --delete-claims starts it without");
+	    "will use the data of claim data-consul-4 (24h old); --delete-claims starts it without\n"
+	    "not checked: old data cannot join if the gossip key was changed by hand since then");
 	plan_expect(&snapshot, SCALE(5), "step replicas 4: *");
 }
 

@@ -180,10 +180,10 @@ Test(act, an_owner_that_sets_the_change_back_is_named)
 	    SCRIPT(SCENES(SCENE(three, UNTIL_ORDER), SCENE(fourth_has_no_pod, 2000), SCENE(three_of_argo, FOREVER)));
 	struct script restart = SCRIPT(SCENES(SCENE(three_of_argo, FOREVER)));
 
-	script_expect(
-	    &scale, SCALE(5),
-	    "conflict: Argo CD application shop changed the replicas * from 4 to 3 *automated.enabled: false*", 0,
-	    "replicas 3 -> 4: *");
+	script_expect(&scale, SCALE(5),
+	              "conflict: Argo CD application shop changed the replicas * from 4 to 3 *remove "
+	              "spec.syncPolicy.automated from it*",
+	              0, "replicas 3 -> 4: *");
 	buf_release(&scale.log);
 	script_expect(&restart, &(struct goal){ .kind = GOAL_ROLLOUT, .held_revision = "new" },
 	              "conflict: the updateStrategy * was set back *Argo CD application shop*", 0, NULL);

@@ -1,0 +1,70 @@
+#include "consul/startcheck/gossip_key.h"
+
+#include <string.h>
+
+#include "consul/model/encryption.h"
+#include "consul/model/labels.h"
+#include "consul/observe/join_failure.h"
+#include "kube/objects/secret.h"
+
+#define READ_MS ((int64_t)4000)
+
+static const struct kube_env *find_variable(const struct kube_container *container)
+{
+	for (size_t i = 0; container && i < container->env_count; i++)
+		if (container->env[i].secret && container->env[i].secret_key &&
+		    strstr(container->env[i].name, "GOSSIP"))
+			return &container->env[i];
+	return NULL;
+}
+
+/* variable NULL: the Secret is that of deploy. */
+static int read_key(const struct consul_cluster *cluster, const char *name, const struct kube_env *variable,
+                    char **ret_key, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *secret = NULL;
+	_cleanup_secret_ char *text = NULL;
+
+	if (secret_read(cluster->client, cluster->namespace_name, name, cluster_deadline(cluster, READ_MS), &secret,
+	                err) < 0 ||
+	    secret_text(secret, variable ? variable->secret_key : MANIFEST_GOSSIP_FILE, &text, err) < 0)
+		return -1;
+	if (text && !variable)
+		return keyring_decode_gossip(text, ret_key, err);
+	*ret_key = text ? str_trim(text, strlen(text)) : NULL;
+	return 0;
+}
+
+int startcheck_gossip_key(const struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
+{
+	const struct server *leader = cluster_state_claimed_leader(state);
+	const bool is_ours = statefulset_is_ours(&state->set);
+	const struct kube_env *variable = is_ours ? NULL : find_variable(state->agent.container);
+	_cleanup_free_ char *name = variable ? xstrdup(variable->secret) : xasprintf("%s-gossip", state->set.name);
+	_cleanup_(keyring_release) struct keyring ring = KEYRING_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_secret_ char *key = NULL;
+
+	if (!leader || !leader->view.self.gossip_encrypted || (!is_ours && !variable))
+		return 0;
+	/* startcheck has reported a Secret that is missing, or may not be read. */
+	if (read_key(cluster, name, variable, &key, &failure) < 0 || !key)
+		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+	if (join_failure_read_ring(cluster->client, &cluster->access, leader, cluster_deadline(cluster, READ_MS), &ring,
+	                           err) < 0)
+		return -1;
+	state->blockers.is_key_unchecked = ring.entry_count == 0;
+	for (size_t i = 0; i < ring.entry_count; i++)
+		if (str_equal(ring.entries[i].key, key))
+			return 0;
+	if (ring.entry_count > 0)
+		start_blockers_add(
+		    &state->blockers, BLOCKER_EMPTY,
+		    "a server without data takes the gossip key in secret/%s, which the others do not have", name)
+		    ->hint =
+		    printed_text(cluster_state_target(state),
+		                 is_ours ? "to give both the same key: kubectl consul rotate gossip-key {set}"
+		                         : "put the key that is in use into the Secret; to see it: kubectl consul "
+		                           "exec {set} -- keyring -list");
+	return 0;
+}
