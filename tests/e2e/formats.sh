@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Today's program on clusters that earlier releases made: 3058987 (format 1) and d628472 (format 2). It judges, deploys again,
-# scales and upgrades them, and brings them back when their StatefulSet is gone. Data, objects and settings stay, and no server
-# restarts without need. A release is built from its commit, once for all clones.
+# Today's program on clusters that earlier releases made: 3058987 (format 1), d628472 (format 2) and 9fb4f92 (format 3).
+# It judges, deploys again, scales and upgrades them, and brings them back when their StatefulSet is gone. Data, objects and
+# settings stay, and no server restarts without need. A release is built from its commit, once for all clones.
 #
-#   formats.sh [FORM...]   tls (the default); with E2E_LONG=1 also: acls no-tls left-1 left-2 roles
+#   formats.sh [FORM...]   tls (the default); with E2E_LONG=1 also: acls no-tls left-1 left-2 today-3 left-3 roles
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
@@ -50,8 +50,8 @@ has_keys() { [ "$(consul_in consul-1 kv get -recurse released/ | sort | xargs)" 
 # ------------------------------------------------------------------------------------------ one form of cluster
 
 today() { # [OPTION...]: a cluster that the release deployed with them, and today's program on it
-	local form="release ${*:-with TLS}"
-	new_namespace "format1${1:-}"
+	local form="release $release ${*:-with TLS}"
+	new_namespace "format-$release${1:-}"
 	if [ ! -x "$released" ]; then
 		form='recorded release'
 		check "$form: runs" apply_recorded
@@ -80,6 +80,7 @@ today() { # [OPTION...]: a cluster that the release deployed with them, and toda
 	plugin deploy -n "$namespace" --timeout 9m "${upgrade[@]}"
 	expect "$form: deploy ${upgrade[0]}" 0 'HEALTHY' '3/3 voters'
 	check "$form: all servers are replaced" all_replaced
+	check "$form: they have today's probe" grep -q 'knows no leader' <(kubectl -n "$namespace" get pod consul-0 -o yaml | tr -s ' \n' ' ')
 	check "$form: 3 voters after that" exactly 3
 	check "$form: the keys are there" until_true 60 has_keys
 	check "$form: all objects are there, with the same secrets" objects_stay
@@ -146,6 +147,34 @@ left() { # OPTION...: those that only the user can know after the release's unin
 	settings=$(jq -S ".[4] |= del($ignored)" <<<"$settings")
 	check "$form: settings and keys are there after that, and a token is needed" is_back
 	check "$form: the datacenter is the same" grep -q ' north ' <(consul_in consul-0 members)
+}
+
+# Format 3 has the record, so deploy needs no option.
+with_record() { # OPTION...
+	local form="release $release, with its record"
+	new_namespace "left-$release"
+	check "$form: deploys" release_deploys --acls --datacenter north --set-config 'log_level = "debug"' "$@"
+	check "$form: has a schedule" "$released" snapshot schedule -n "$namespace" --storage-size 100Mi
+	read_token
+	check "$form: keys are written" write_keys
+	ignored=.none
+	objects=$(objects) servers=$(first_three) settings=$(settings)
+
+	deploy_again
+	expect "$form: deploy changes nothing" 0 'statefulset.apps/consul unchanged' 'HEALTHY'
+	check "$form: all objects are there, with the same secrets" objects_stay
+	kube delete statefulset consul --cascade=orphan >/dev/null
+	deploy_again
+	expect "$form: deploy adopts its pods" 0 'statefulset.apps/consul created' 'HEALTHY'
+	check "$form: no server has restarted" no_restart
+
+	check "$form: is uninstalled" release_uninstalls
+	deploy_again
+	expect "$form: deploy brings it back" 0 'It keeps its settings' 'HEALTHY'
+	check "$form: settings and keys are there, and a token is needed" is_back
+	servers=$(first_three)
+	deploy_again
+	check "$form: the next deploy restarts no server" no_restart
 }
 
 # ------------------------------------------------------------------------------------ the Roles of a release
@@ -241,13 +270,15 @@ fi
 
 echo '{resources: {requests: {cpu: 120m, memory: 96Mi}}, labels: {team: a}, service: {type: NodePort}}' >"$scratch/values.yaml"
 
-[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2 roles}
+[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2 today-3 left-3 roles}
 for form; do
 	case $form in
 	tls) use_release 3058987; today ;;
 	acls | no-tls) ! use_release 3058987 || today "--$form" ;;
 	left-1) ! use_release 3058987 || left ;;
 	left-2) ! use_release d628472 || left --mesh --values "$scratch/values.yaml" ;;
+	today-3) ! use_release 9fb4f92 || today --acls ;;
+	left-3) ! use_release 9fb4f92 || with_record --mesh --values "$scratch/values.yaml" ;;
 	roles) ! use_release d628472 || roles ;;
 	*) not_ok "no form is named $form" ;;
 	esac

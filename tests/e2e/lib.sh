@@ -264,6 +264,55 @@ restore_nodes() {
 	kubectl uncordon -l kubernetes.io/hostname >/dev/null
 }
 
+# --------------------------------------------------------------------------------------------------- volumes
+# The lab's volumes are directories, and have no size. For a class that expands, a test plays the storage driver: it sets the
+# capacity that the claim reports. A full volume is a tmpfs, which that driver enlarges.
+
+add_expanding_class() { # named as the namespace, and deleted with it
+	kubectl create -f - >/dev/null <<END
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata:
+  name: $namespace
+  ownerReferences: [{apiVersion: v1, kind: Namespace, name: $namespace, uid: $(kubectl get namespace "$namespace" -o 'jsonpath={.metadata.uid}')}]
+provisioner: $(kubectl get storageclass lab-local -o 'jsonpath={.provisioner}')
+volumeBindingMode: WaitForFirstConsumer
+allowVolumeExpansion: true
+END
+}
+
+directory_of() { kubectl get pv "$(kubectl -n "$namespace" get pvc "data-$1" -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={.spec.local.path}'; }
+on_node() { lab_node "$(node_of "$1")" exec "${@:2}"; } # POD COMMAND…
+
+drive() { # SIZE [COMMAND]: the driver's part, once deploy has asked for that size
+	local pod
+	is_asked() { [ "$(kubectl -n "$namespace" get pvc "data-$pod" -o 'jsonpath={.spec.resources.requests.storage}')" = "$1" ]; }
+	for pod in consul-0 consul-1 consul-2; do
+		until_true 600 is_asked "$1" && "${2:-true}" "$pod" &&
+			kubectl -n "$namespace" patch pvc "data-$pod" --subresource status --type merge -p "{\"status\":{\"capacity\":{\"storage\":\"$1\"}}}" >/dev/null
+	done
+}
+
+# ------------------------------------------------------------------------------------------------ questions
+
+# answered CHANGE ARGUMENT…: the plugin on a terminal. While it waits at its first question, the function CHANGE runs; then
+# all questions get a yes. Sets $out and $code as plugin does.
+answered() {
+	local pid changed=0
+	rm -f "$scratch/answer" && mkfifo "$scratch/answer" && : >"$scratch/asked"
+	python3 tests/e2e/answer.py "$scratch/answer" "$KUBECTL_CONSUL" "${@:2}" >"$scratch/asked" &
+	pid=$!
+	exec 9<>"$scratch/answer"
+	has_asked() { grep -q 'continue?' "$scratch/asked" || ! kill -0 "$pid"; }
+	until_true 600 has_asked && "$1" || changed=1
+	echo >&9
+	code=0
+	wait "$pid" || code=$?
+	exec 9>&-
+	out=$(<"$scratch/asked") err=''
+	return "$changed"
+}
+
 # ------------------------------------------------------------------------- the client that writes all the time
 # See writer.c. It reaches pods by their addresses, as only the lab's machine does.
 

@@ -1,8 +1,5 @@
 #!/usr/bin/env bash
 # Servers get new or larger volumes while a client writes: `replace`, and `deploy --storage-size` and `--storage-class`.
-#
-# The lab's volumes are directories, and have no size. For a class that expands, this file plays the storage driver: it sets the
-# capacity that the claim reports. A full volume is a tmpfs, which that driver enlarges.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's volumes can be damaged and expanded"; exit 0; }
@@ -16,7 +13,6 @@ template() { kube get statefulset consul -o json | jq -r '.spec.volumeClaimTempl
 done_well() { [ "$code" != 3 ] || code=0; expect "$1" 0 "${@:2}"; }
 has_key() { [ "$(consul_in "$1" kv get -stale kept)" = yes ]; }
 all_have_key() { has_key consul-0 && has_key consul-1 && has_key consul-2; }
-directory_of() { kubectl get pv "$(kube get pvc "data-$1" -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={.spec.local.path}'; }
 
 # Ends the command with SIGKILL when it has printed this.
 killed_at() { # PATTERN ARGUMENT…
@@ -82,30 +78,13 @@ check 'volumes and template have the size' test "$(volumes) $(template)" = '2Gi 
 check 'all servers have the data' until_true 120 all_have_key
 measured 'another size, by replacing'
 
-kubectl create -f - >/dev/null <<END
-apiVersion: storage.k8s.io/v1
-kind: StorageClass
-metadata:
-  name: $namespace
-  ownerReferences: [{apiVersion: v1, kind: Namespace, name: $namespace, uid: $(kubectl get namespace "$namespace" -o 'jsonpath={.metadata.uid}')}]
-provisioner: $(kubectl get storageclass lab-local -o 'jsonpath={.provisioner}')
-volumeBindingMode: WaitForFirstConsumer
-allowVolumeExpansion: true
-END
+add_expanding_class
 ours deploy --storage-class "$namespace" --yes
 done_well 'another class'
 check 'the volumes have it' test "$(volumes)" = "2Gi $namespace"
 check 'all servers have the data' until_true 120 all_have_key
 measured 'another class'
 
-drive() { # SIZE [COMMAND]: the driver's part, once deploy has asked for that size
-	local pod
-	is_asked() { [ "$(kube get pvc "data-$pod" -o 'jsonpath={.spec.resources.requests.storage}')" = "$1" ]; }
-	for pod in consul-0 consul-1 consul-2; do
-		until_true 600 is_asked "$1" && "${2:-true}" "$pod" &&
-			kube patch pvc "data-$pod" --subresource status --type merge -p "{\"status\":{\"capacity\":{\"storage\":\"$1\"}}}" >/dev/null
-	done
-}
 before=$(uids pods,pvc)
 drive 3Gi &
 ours deploy --storage-size 3Gi --yes
@@ -119,7 +98,6 @@ check 'the settings are kept' eval 'kube get pod consul-0 -o yaml | grep -q r7'
 check 'a request without a token is refused' eval '! in_pod consul-0 consul kv get kept'
 
 # The followers' data moves to 40 MiB of memory, which is then filled.
-on_node() { lab_node "$(node_of "$1")" exec "${@:2}"; } # POD COMMAND…
 mapfile -t followers < <(first_servers 3 | tr ' ' '\n' | grep -v "^$(leader)$")
 for pod in "${followers[@]}"; do
 	directory=$(directory_of "$pod")

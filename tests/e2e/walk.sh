@@ -18,7 +18,8 @@ cluster=registry datacenter=north domain=corp.example
 # Each changes what is wanted, and runs its commands. $step is its number.
 
 steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip failover reap recover restore schedule
-	client uninstall orphan delete replace storage)
+	client uninstall orphan delete replace storage
+	raced_uninstall raced_claim raced_replace raced_scale raced_restore)
 
 # What is wanted. The pod template depends on the first three; $earlier has them as in the template before.
 image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 size=3 mebibytes=300
@@ -40,7 +41,16 @@ step_deploy() { no_restart run deploy; }
 step_settings() { new_template && rack=$step && run deploy --set-config "$(settings)"; }
 step_values() { team=$step && no_restart run deploy --values "$(values)"; }
 step_edit() { set_variable && kube rollout status "statefulset/$cluster" --timeout 15m; }
-step_scale() { size=$((8 - size)) && run scale "$size" --yes; }
+step_scale() {
+	size=$((8 - size))
+	# The claims that are left have the old key: scale must refuse them.
+	if [ "$size" = 5 ] && kube get pvc -o json | jq -e 'any(.items[]; .metadata.annotations["kubectl-consul/old-gossip-key"])'; then
+		ours scale 5 --yes
+		[ "$code" = 4 ] && run scale 5 --yes --delete-claims
+		return
+	fi
+	run scale "$size" --yes
+}
 step_restart() { random "$size" && run restart "$cluster-$random" --yes; }
 step_replace() { random "$size" && run replace "$cluster-$random" --yes; }
 step_storage() { mebibytes=$((mebibytes + 10)) && run deploy --storage-size "${mebibytes}Mi" --yes; }
@@ -95,6 +105,31 @@ step_recover() {
 }
 points_to_recover() { ours health; [ "$code" = 2 ] && [[ $out == *'kubectl consul recover'* ]]; }
 
+# ------------------------------------------------------------------------------------------- a second actor
+# Another user changes the cluster or a claim while a command waits at its question.
+
+# raced CHANGE CODES PATTERN ARGUMENT…
+raced() {
+	interrupts='' answered "$1" "${@:4}" "${target[@]}" --timeout 30m || return
+	[[ $2 == *$code* && $(tr -s ' \n' ' ' <<<"$out") == *$3* ]] || { echo "exit code $code: ${*:4}" && show_last && return 1; }
+}
+
+step_raced_uninstall() { raced step_settings 0 'has changed since the plan' uninstall && earlier='' && run deploy; }
+
+delete_claim() { random "$size" && victim=$cluster-$random && kube delete pvc "data-$victim" --wait=false; }
+step_raced_claim() { no_restart raced delete_claim 4 'would not be kept' uninstall && run replace "$victim" --yes; }
+
+finalizers() { kube patch pvc "data-$cluster-1" --type merge -p "{\"metadata\": {\"finalizers\": [\"kubernetes.io/pvc-protection\"$1]}}"; }
+hold_claim() { finalizers ', "example.com/backup"'; }
+step_raced_replace() { no_restart raced hold_claim 4 example.com/backup replace "$cluster-1" && finalizers ''; }
+
+# The other user gets there first.
+step_raced_scale() { raced step_scale 03 '' scale "$((8 - size))"; }
+
+step_raced_restore() {
+	run snapshot save "$scratch/$step.snap" --overwrite && raced step_failover 03 'snapshot restored' snapshot restore "$scratch/$step.snap"
+}
+
 # --------------------------------------------------------------------------------------------- running a step
 
 servers=app.kubernetes.io/component=server,app.kubernetes.io/instance=$cluster
@@ -137,6 +172,8 @@ run() {
 	fi
 	[ "$code" != 0 ] && [ "$code" != 3 ] || return 0
 	[[ $again && $1 = uninstall && $err == *'there is nothing of a cluster'* ]] && return
+	# The servers that an interrupted run has restarted finish the recovery by themselves.
+	[[ $again && $1 = recover && $err == *'there is nothing to recover'* ]] && return
 	echo "exit code $code: $*"
 	show_last
 	return 1
