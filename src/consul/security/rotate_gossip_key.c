@@ -247,6 +247,9 @@ enum { LOOK_MS = 1000 };
 enum { REQUEST_MS = 15000 };
 /* How often a step is repeated while the keyring does not show it. */
 enum { SAME_MAX = 5 };
+/* Agents answer by UDP: if an answer is lost, Consul says "4/5 nodes reported success". All requests can be repeated.
+ */
+enum { SENDS_MAX = 3 };
 
 struct rotation {
 	struct kube_client *client;
@@ -332,15 +335,20 @@ static int request(struct rotation *rotation, enum kube_method method, const cha
 {
 	_cleanup_secret_ char *body = key ? keyring_body(key) : NULL;
 
-	if (method == KUBE_GET ? lease_check(&rotation->progress->lease, err) < 0
-	                       : progress_before_write(rotation->progress, err) < 0)
-		return -1;
 	call->method = method;
 	call->path = RING_PATH;
 	call->body = body;
-	if (agent_call(rotation->client, rotation->server, rotation->access, call,
-	               clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0)
-		return -1;
+	for (int sends = 0; sends < SENDS_MAX; sends++) {
+		agent_call_release(call);
+		if (method == KUBE_GET ? lease_check(&rotation->progress->lease, err) < 0
+		                       : progress_before_write(rotation->progress, err) < 0)
+			return -1;
+		if (agent_call(rotation->client, rotation->server, rotation->access, call,
+		               clock_sooner(rotation->deadline_ms, REQUEST_MS), err) < 0)
+			return -1;
+		if (call->http_status != 500 || !strstr(buf_text(&call->answer), "nodes reported success"))
+			break;
+	}
 	return call->http_status == 200 ? 0 : agent_refused(call, rotation->server, what, "keyring:write", err);
 }
 

@@ -272,6 +272,32 @@ Test(keyring, all_members_are_necessary)
 	expect_check(plain, "consul-0 does not encrypt gossip");
 }
 
+Test(keyring, a_lost_answer_is_asked_for_again_but_not_for_ever)
+{
+	for (unsigned lost = 2; lost <= 3; lost++) {
+		const struct apiserver_route routes[] = {
+			{ .pod = "*",
+			  .method = "PUT",
+			  .path = "/v1/operator/keyring",
+			  .times = lost,
+			  .answer = { .status = 500,
+			              .body = "1 error occurred: * WAN error: 2/3 nodes reported success" } },
+			{ 0 }
+		};
+		struct fixture fixture;
+
+		start(&fixture, &(struct cluster_secrets){ 0 }, NULL);
+		cluster_secrets_add_key(&fixture.secrets, OLD, 3, 3);
+		scene_script(&fixture.scene, routes, NULL);
+		if (lost == 3) {
+			cr_expect_eq(run(&fixture), -1);
+			cr_expect_not_null(strstr(fixture.scene.err.message, "2/3 nodes reported success"));
+		}
+		expect_success(&fixture, NULL);
+		stop(&fixture);
+	}
+}
+
 Test(keyring, a_token_without_permission_is_named)
 {
 	static const struct apiserver_route routes[] = { { .pod = "*",
