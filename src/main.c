@@ -77,6 +77,13 @@ static void allow_many_descriptors(void)
 	}
 }
 
+static int exit_code_of(const struct cmd_context *context, const struct err *err)
+{
+	const int code = err_exit_code(err);
+
+	return code == 1 && context->command && context->command->failure_code ? context->command->failure_code : code;
+}
+
 int main(int argc, char **argv)
 {
 	_cleanup_free_ char *name = cmd_program_name(argc > 0 ? argv[0] : NULL);
@@ -109,11 +116,11 @@ int main(int argc, char **argv)
 	if (interrupt_install(&context.interrupt_fd, &err) < 0 ||
 	    cmd_dispatch(&context, argc > 0 ? argv + 1 : no_words, &exit_code, &err) < 0) {
 		print_error(&context, &err);
-		exit_code = err_exit_code(&err);
+		exit_code = exit_code_of(&context, &err);
 	}
 	if (finish_output(stdout, &output_err) < 0) {
 		print_error(&context, &output_err);
-		exit_code = err_exit_code(&output_err);
+		exit_code = exit_code_of(&context, &output_err);
 	}
 	return exit_code;
 }

@@ -48,6 +48,8 @@ enum cmd_exit {
 	CMD_EXIT_FINE = 0,
 	CMD_EXIT_CRITICAL = 2,
 	CMD_EXIT_DEGRADED = 3,
+	CMD_EXIT_DIFFERS = 1, /* of `diff`, as of `kubectl diff` */
+	CMD_EXIT_DIFF_FAILED = 2,
 };
 
 /* What a command gets. All of it is borrowed and outlives the run. */
@@ -82,6 +84,7 @@ struct command {
 	const char *const *operand_choices;   /* those there are, ended by NULL; NULL: not listed */
 	const struct option *options; /* its own table; NULL: none */
 	size_t options_size;          /* of the struct the table fills; it starts as zeros */
+	int failure_code;             /* the exit code of errors that would have 1; 0: 1 */
 
 	/*
 	 * Does it. -1 with err, or 0: then *ret_exit_code (0 on entry) is the process's exit code. Writes to

@@ -10,11 +10,15 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/key_files.h"
+#include "cmd/schedule.h"
 #include "consul/deploy/deploy.h"
 #include "consul/deploy/upgrade.h"
+#include "consul/manifest/values.h"
 #include "util/err.h"
 
 enum deploy_output { DEPLOY_OUTPUT_YAML, DEPLOY_OUTPUT_JSON, DEPLOY_OUTPUT_NAME };
+
+enum deploy_show { DEPLOY_SHOW_NOTHING, DEPLOY_SHOW_STORED, DEPLOY_SHOW_ALL };
 
 /* What a run does. All but the first and the last change no server. */
 enum deploy_mode {
@@ -37,7 +41,7 @@ struct deploy_options {
 	const char *cluster_domain;
 	const char *config_path;
 	const char *values_path;
-	bool show_values;
+	enum deploy_show show_values;
 	bool values_schema;
 	bool yes;
 	const char *license_path;
@@ -71,14 +75,23 @@ struct deploy_options {
 	/* From the others. */
 	enum deploy_mode mode;
 	bool is_upgrade; /* the verb: no cluster is created */
+	bool is_diff;    /* the verb: it refuses what deploy would, and its exit code says whether anything differs */
 	enum tristate wants_tls;
 	enum tristate wants_mesh;
 	enum deploy_acls wants_acls;
+	struct values_file file;          /* owned; other members borrow from it */
+	struct schedule_options schedule; /* counts if is_of_file is set */
 };
 
 extern const struct option deploy_option_table[];
 
-/* The options of `deploy` as parsed, with the members below "from the others" filled in. ERR_USAGE: they cannot be combined. */
+/* The options that have a key in the values file. */
+extern const struct values_options deploy_file_options[];
+
+/*
+ * The options of `deploy` as parsed, then the keys of the values file, with the members below "from the others" filled in.
+ * ERR_USAGE: they cannot be combined. The caller releases ret_options->file in any case.
+ */
 int deploy_options_read(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
     __attribute__((warn_unused_result));
 

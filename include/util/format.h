@@ -24,7 +24,7 @@ char *size_text(uint64_t bytes) __attribute__((warn_unused_result));
  */
 size_t format_edit_distance(const char *a, const char *b);
 
-/* The candidate that is most like word: by format_edit_distance, or because one contains the other. NULL: there is none. */
+/* The candidate that is most like word: by format_edit_distance, or because one contains the other. NULL: none is near. */
 const char *format_nearest(const char *word, const struct strv *candidates);
 
 /* text with quotes for a POSIX shell if necessary; a new string. */

@@ -50,6 +50,7 @@ struct option {
 	int complete;              /* for completion: what a value is, in the enum of the table's owner; 0: unknown */
 	bool hidden;               /* not in the help */
 	const char *heading;       /* in help, above this row and those after it; NULL: no other one */
+	const char *key;           /* the same setting in a file; NULL: there is none */
 	const char *help;          /* one paragraph */
 };
 
@@ -81,6 +82,10 @@ struct option_words {
  */
 int option_parse(const struct option_set *sets, size_t set_count, char *const *words, struct option_words *ret_words,
 		 struct err *err) __attribute__((warn_unused_result));
+
+/* As if the option had been on the command line. value is borrowed. */
+int option_give(const struct option *option, void *target, const char *value, struct option_words *words, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Index of the first operand; -1: none. Unknown options are expected to have no value. */
 int option_first_operand(const struct option_set *sets, size_t set_count, char *const *words);

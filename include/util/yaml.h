@@ -34,6 +34,9 @@ int yaml_parse(const char *text, size_t length, cJSON **ret_documents, struct er
 /* ERR_CONFIG names a key that one mapping has twice, with both lines. Other faults are left to yaml_parse. */
 int yaml_check_keys(const char *text, size_t length, struct err *err) __attribute__((warn_unused_result, nonnull));
 
+/* The line, from 1, of the key or item with this path in the first document: "a.b[0].c". 0: there is none. */
+size_t yaml_line_of(const char *text, size_t length, const char *path) __attribute__((nonnull));
+
 /* Reads only the first document, as kubectl does for a kubeconfig; null if there is none. */
 int yaml_parse_first(const char *text, size_t length, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result, nonnull));

@@ -22,18 +22,20 @@ static int rotate(const struct cmd_context *context, const struct deploy_options
 
 static int run_deploy(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
-	_cleanup_free_ char *schema = NULL;
 	struct deploy_options options;
+	int status = deploy_options_read(context, &options, err);
 
-	if (deploy_options_read(context, &options, err) < 0)
-		return -1;
-	if (options.mode == DEPLOY_ROTATE)
-		return rotate(context, &options, ret_exit_code, err);
-	if (options.mode != DEPLOY_SCHEMA)
-		return deploy_run(context, &options, context->global->name, ret_exit_code, err);
-	schema = values_schema();
-	fputs(schema, context->output);
-	return 0;
+	if (status == 0 && options.mode == DEPLOY_SCHEMA) {
+		_cleanup_free_ char *schema = values_schema(deploy_file_options);
+
+		fputs(schema, context->output);
+	} else if (status == 0) {
+		status = options.mode == DEPLOY_ROTATE
+		             ? rotate(context, &options, ret_exit_code, err)
+		             : deploy_run(context, &options, context->global->name, ret_exit_code, err);
+	}
+	values_file_release(&options.file);
+	return status;
 }
 
 const struct command cmd_deploy = {

@@ -133,6 +133,8 @@ const char *format_nearest(const char *word, const struct strv *candidates)
 		/* extraVolumes is volumes, but ten letters in common by chance are nothing. */
 		if (distance > NEAR_ENOUGH && (is_inside(candidate, word) || is_inside(word, candidate)))
 			distance = NEAR_ENOUGH;
+		else if (distance > NEAR_ENOUGH || 2 * distance > strlen(word))
+			continue;
 		if (distance < least) {
 			nearest = candidate;
 			least = distance;

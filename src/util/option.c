@@ -183,11 +183,10 @@ static void store_defaults(const struct option_set *set)
 	}
 }
 
-static int store_given(struct parser *parser, const struct option *option, void *target, const char *value,
-                       struct err *err)
+int option_give(const struct option *option, void *target, const char *value, struct option_words *words,
+                struct err *err)
 {
-	if (!strv_contains(&parser->words->given, option->name))
-		strv_add(&parser->words->given, option->name);
+	strv_add_once(&words->given, option->name);
 	return store(option, target, value, err);
 }
 
@@ -223,7 +222,7 @@ static int parse_long(struct parser *parser, const char *word, struct err *err)
 		value = *parser->next++;
 	else
 		return err_set(err, ERR_USAGE, "flag needs an argument: --%s", name);
-	return store_given(parser, option, target, value, err);
+	return option_give(option, target, value, parser->words, err);
 }
 
 /* Parses one letter, and its value if it has one. *ret_rest: the letters after it. */
@@ -252,7 +251,7 @@ static int parse_letter(struct parser *parser, const char *letters, const char *
 	else
 		return err_set(err, ERR_USAGE, "flag needs an argument: '%c' in -%s", *letters, shown);
 	*ret_rest = rest;
-	return store_given(parser, option, target, value, err);
+	return option_give(option, target, value, parser->words, err);
 }
 
 static int parse_letters(struct parser *parser, const char *letters, struct err *err)

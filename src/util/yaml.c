@@ -623,6 +623,60 @@ int yaml_check_keys(const char *text, size_t length, struct err *err)
 	return 0;
 }
 
+/* path is what is left of it below node. Each call takes a part, so aliases cannot make this endless. */
+static size_t line_below(yaml_document_t *document, const yaml_node_t *node, const char *path)
+{
+	if (node->type == YAML_SEQUENCE_NODE && *path == '[') {
+		char *end;
+		unsigned long index = strtoul(path + 1, &end, 10);
+
+		if (*end != ']' ||
+		    index >= (unsigned long)(node->data.sequence.items.top - node->data.sequence.items.start))
+			return 0;
+		node = yaml_document_get_node(document, node->data.sequence.items.start[index]);
+		return end[1] ? line_below(document, node, end + 1) : node->start_mark.line + 1;
+	}
+	if (node->type != YAML_MAPPING_NODE)
+		return 0;
+	path += *path == '.';
+	for (const yaml_node_pair_t *pair = node->data.mapping.pairs.start; pair < node->data.mapping.pairs.top;
+	     pair++) {
+		const yaml_node_t *key = yaml_document_get_node(document, pair->key);
+		const char *name = key->type == YAML_SCALAR_NODE ? (const char *)key->data.scalar.value : "", *rest;
+		size_t line = 0;
+
+		if (!*name || !str_starts_with(path, name))
+			continue;
+		rest = path + strlen(name);
+		if (!*rest)
+			line = key->start_mark.line + 1;
+		else if (*rest == '.' || *rest == '[')
+			line = line_below(document, yaml_document_get_node(document, pair->value), rest);
+		if (line > 0)
+			return line;
+	}
+	return 0;
+}
+
+size_t yaml_line_of(const char *text, size_t length, const char *path)
+{
+	yaml_parser_t parser;
+	yaml_document_t document;
+	size_t line = 0;
+
+	if (!yaml_parser_initialize(&parser))
+		abort();
+	yaml_parser_set_input_string(&parser, (const unsigned char *)text, length);
+	if (yaml_parser_load(&parser, &document)) {
+		const yaml_node_t *root = yaml_document_get_root_node(&document);
+
+		line = root ? line_below(&document, root, path) : 0;
+		yaml_document_delete(&document);
+	}
+	yaml_parser_delete(&parser);
+	return line;
+}
+
 int yaml_parse(const char *text, size_t length, cJSON **ret_documents, struct err *err)
 {
 	return parse(text, length, YAML_DOCUMENTS_MAX + 1, ret_documents, err);

@@ -27,7 +27,8 @@ Test(values, a_wrong_key_is_an_error_before_anything_is_sent)
 
 	kept_start(&kept);
 	run(&kept, RUN_ARGV("deploy", "--values", "-"), "nodeSelektor: {a: b}\n", &result);
-	cli_assert_error(&result, 1, "error: --values -: unknown key \"nodeSelektor\": did you mean \"nodeSelector\"?");
+	cli_assert_error(&result, 1,
+	                 "error: --values -: line 1: unknown key \"nodeSelektor\": did you mean \"nodeSelector\"?");
 	cr_expect_eq(apiserver_request_total(kept.server), 0);
 	run_result_release(&result);
 	kept_end(&kept);

@@ -67,6 +67,7 @@ today() { # [OPTION...]: a cluster that the release deployed with them, and toda
 	expect "$form: health" 0 '^HEALTHY' '3/3 voters'
 	plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi --timeout 6m "$@"
 	expect "$form: deploy with the same options changes no server" 0 'statefulset.apps/consul unchanged' 'HEALTHY'
+	check "$form: its printed file would change nothing" round_trip -n "$namespace"
 	plugin deploy -n "$namespace" --timeout 6m --values - <<<'{labels: {team: registry}, service: {type: NodePort}}'
 	expect "$form: takes values" 0 'service/consul-client configured' 'HEALTHY'
 	plugin scale 5 -n "$namespace" --yes --timeout 6m

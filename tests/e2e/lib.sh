@@ -293,6 +293,11 @@ drive() { # SIZE [COMMAND]: the driver's part, once deploy has asked for that si
 	done
 }
 
+# round_trip ARGUMENT…: the file that a cluster prints has no difference to it, also for the API server.
+round_trip() {
+	"$KUBECTL_CONSUL" deploy --show-values=all "$@" >"$scratch/all.yaml" && "$KUBECTL_CONSUL" diff --values "$scratch/all.yaml" "$@"
+}
+
 # ------------------------------------------------------------------------------------------------ questions
 
 # answered CHANGE ARGUMENT…: the plugin on a terminal. While it waits at its first question, the function CHANGE runs; then

@@ -342,6 +342,7 @@ tell_notes() { [ ! -e "$scratch/notes" ] || { sed 's/^/#   /' "$scratch/notes" &
 step=0 interrupts=''
 check 'a cluster in which nothing is a default' move_in
 tell_notes
+check 'its printed file would change nothing' round_trip "${target[@]}"
 for next in "${walk[@]}"; do
 	[ "$failures" -eq 0 ] || exit 1
 	check "step $step is written down" slowly 300 write_step

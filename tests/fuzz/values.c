@@ -15,13 +15,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void accept_again(const cJSON *values)
 {
 	_cleanup_free_ char *text = json_text(values);
-	_cleanup_json_ cJSON *again = NULL;
+	_cleanup_(values_file_release) struct values_file again = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
 	_cleanup_strv_ struct strv removed = STRV_INIT;
 
-	if (values_parse(text, strlen(text), &again, &err) < 0 || !cJSON_Compare(values, again, true))
+	if (values_parse(text, strlen(text), NULL, &again, &err) < 0 || !cJSON_Compare(values, again.values, true))
 		abort();
-	values_list_removed(values, again, &removed);
+	values_list_removed(values, again.values, &removed);
 	if (removed.count > 0)
 		abort();
 }
@@ -51,12 +51,12 @@ static void apply_again(const cJSON *values)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	_cleanup_json_ cJSON *values = NULL;
+	_cleanup_(values_file_release) struct values_file file = { 0 };
 	_cleanup_err_ struct err err = ERR_INIT;
 
-	if (values_parse((const char *)data, size, &values, &err) < 0)
+	if (values_parse((const char *)data, size, NULL, &file, &err) < 0)
 		return 0;
-	accept_again(values);
-	apply_again(values);
+	accept_again(file.values);
+	apply_again(file.values);
 	return 0;
 }

@@ -47,6 +47,7 @@ struct deploy_request {
 	int64_t replicas; /* of a new cluster */
 	const cJSON *extra;
 	const cJSON *values;   /* of consul/manifest/values.h: instead of those that the cluster has */
+	const cJSON *keys;     /* of the values file, as far as no option has won over them; NULL: it has none */
 	bool overwrites;       /* fields that others have set get the values that deploy has for them */
 	enum tristate tls;     /* TRISTATE_UNSET turns it on for a new cluster */
 	enum deploy_acls acls;
@@ -77,6 +78,9 @@ struct deploy_plan {
 	struct strv sets;          /* the StatefulSets that run Consul servers */
 	struct strv warnings;      /* sentences for the user */
 	struct strv losses;        /* what others have set, and this plan removes or overwrites: ask the user first */
+	struct strv kept;          /* what differs from the request or the defaults, and stays */
+	struct strv changes;       /* by the keys of a values file, after all rounds: "replicas: 3 -> 5" */
+	cJSON *definition;         /* after all rounds, as deploy_read_definition has it; NULL: it is not known */
 	bool takes_over;           /* some of it belongs to other field managers: force the apply */
 	bool new_secrets;          /* objects contains new keys or tokens */
 	bool exists;               /* the StatefulSet exists */
@@ -111,9 +115,11 @@ int deploy_check(const struct deploy_request *request, struct err *err) __attrib
 int deploy_plan(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                 struct deploy_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * The objects of a new cluster, for a preflight after deploy_plan failed. Not to be applied. request has passed deploy_check.
- */
+/* What a running cluster is, by the keys of the options of deploy. Owned. Uses only namespace and name of request. */
+int deploy_read_definition(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+			   cJSON **ret_definition, struct err *err) __attribute__((warn_unused_result));
+
+/* The objects of a new cluster, whatever exists. Not to be applied. request has passed deploy_check. client may be NULL. */
 int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 		       struct deploy_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
 
@@ -160,9 +166,9 @@ int deploy_plan_files(struct kube_client *client, const char *namespace_name, in
                       struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Updates an existing secret/NAME-license with the license of the request; *ret_changed: it was another one. Blocks.
+ * Updates an existing secret/NAME-license with the license of the request, unless as_test; *ret_changed: it was another one.
  */
-int deploy_update_license(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+int deploy_update_license(struct kube_client *client, const struct deploy_request *request, bool as_test, int64_t deadline_ms,
                           bool *ret_changed, struct err *err) __attribute__((warn_unused_result));
 
 /* The plan's objects as text that `kubectl apply -f -` takes: YAML documents, or a List in JSON. A secret; free_secret.

@@ -32,12 +32,19 @@ struct merge {
 
 	/* Results; they accumulate over several objects. */
 	struct strv *losses; /* "statefulset.apps/consul: spec.template.spec.nodeSelector.disktype \"nvme\"" */
+	struct strv *kept;   /* in the same form: what differs from wanted, and stays; may be NULL */
 	bool takes_over;     /* at least one of them belongs to another field manager: the apply must be forced */
 };
 
 /* The object to apply, new. resource names it in losses. */
 cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON *wanted, const cJSON *live)
 	__attribute__((warn_unused_result));
+
+/*
+ * What an apply of wanted makes of live (NULL: there is none), for users who may not ask the API server. New. It lacks new
+ * defaults and what admission adds, and an item of a list without keys does not lose a field.
+ */
+cJSON *merge_predict(const cJSON *wanted, const cJSON *live) __attribute__((warn_unused_result));
 
 /* Whether Kubernetes would replace the pods of the StatefulSet live when set is applied. */
 bool merge_replaces_pods(const cJSON *set, const cJSON *live);

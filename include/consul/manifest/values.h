@@ -2,7 +2,8 @@
  * consul/manifest/values.h - the values file of `deploy --values`: what people set for the objects of a cluster. Pure.
  *
  * One table has all keys, with the names of the Kubernetes API: src/consul/manifest/values_fields.c. The checks, the JSON
- * schema and the nearest right key of an error come from it.
+ * schema and the nearest right key of an error come from it. Beside them stand the options of commands that have a key. Those
+ * are no values, and are not stored: the cluster itself says what they are.
  *
  * Where the values are: in the annotation MANIFEST_ANNOTATION_VALUES of the StatefulSet, as JSON.
  *  - They are applied in one step with the pod template that is made with them, and a change there restarts no server.
@@ -22,16 +23,32 @@
 #include <cjson/cJSON.h>
 
 #include "util/err.h"
+#include "util/option.h"
 #include "util/str.h"
 
 /* Largest values as JSON: Kubernetes takes at most 256 KiB of annotations for one object. */
 #define VALUES_TEXT_MAX ((size_t)128 * 1024)
 
+/* Options whose keys may stand in the file. One without a table ends a list. */
+struct values_options {
+	const struct option *table;
+	const char *group; /* the key of the object that has them; NULL: the file itself */
+	const char *help;  /* of the group */
+};
+
+/* What a file says. Owned. */
+struct values_file {
+	cJSON *values;
+	cJSON *keys; /* those of options, each with its text for the option; NULL: the file has none */
+};
+
 /*
  * Reads YAML or JSON: one object, or nothing. Keys without a value are left out, except in security contexts; a label or an
- * annotation without one is an error. ERR_CONFIG names all wrong keys, each with the nearest right one.
+ * annotation without one is an error. ERR_CONFIG names all wrong keys, each with its line. options may be NULL.
  */
-int values_parse(const char *text, size_t length, cJSON **ret_values, struct err *err) __attribute__((warn_unused_result));
+int values_parse(const char *text, size_t length, const struct values_options *options, struct values_file *ret_file,
+		 struct err *err) __attribute__((warn_unused_result));
+void values_file_release(struct values_file *file);
 
 /* The values in these annotations; NULL: there are none. Owned by the caller. ERR_INVALID: they are no JSON object. */
 int values_stored(const cJSON *annotations, cJSON **ret_values, struct err *err) __attribute__((warn_unused_result));
@@ -52,6 +69,6 @@ void values_list_removed(const cJSON *before, const cJSON *values, struct strv *
 cJSON *values_going_back(const cJSON *earlier, const cJSON *live) __attribute__((warn_unused_result));
 
 /* The JSON schema of a values file, for editors. New string. */
-char *values_schema(void) __attribute__((warn_unused_result));
+char *values_schema(const struct values_options *options) __attribute__((warn_unused_result));
 
 #endif

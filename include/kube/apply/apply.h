@@ -63,7 +63,7 @@ void apply_list_release(struct apply_list *list);
 /*
  * Finds the path of each object, with a request for unknown kinds; gives PodDisruptionBudgets the API version of the
  * server; and sorts: accounts, Secrets, configuration, services, budgets, others, workloads. Objects have passed
- * apply_check. An object without a namespace gets namespace_name.
+ * apply_check. An object without a namespace gets namespace_name. client may be NULL if all kinds are usual ones.
  */
 int apply_locate(struct kube_client *client, const char *manager, struct apply_list *list, const char *namespace_name,
                  int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));

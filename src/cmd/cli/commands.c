@@ -4,7 +4,7 @@
 /* In the order of the overview. */
 /* clang-format off */
 #define COMMANDS(each) \
-	each(deploy) \
+	each(deploy) each(diff) \
 	each(health) each(status) \
 	each(scale) each(reap) each(failover) each(recover) each(restart) each(replace) \
 	each(upgrade) each(rotate) each(uninstall) \

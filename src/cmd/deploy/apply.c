@@ -1,6 +1,7 @@
 /* Sending a plan's objects. */
 
 #include "consul/deploy/record_configmap.h"
+#include "consul/manifest/merge.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -102,6 +103,17 @@ int deploy_record(struct deploy_run *run, const struct deploy_plan *plan, struct
 	return 0;
 }
 
+/* Without the API server, apply_send only sees what is added or changed. */
+static bool loses_fields(const struct apply_object *object)
+{
+	_cleanup_json_ cJSON *result = NULL;
+
+	if (!object->live || object->create_only || object->is_part)
+		return false;
+	result = merge_predict(object->json, object->live);
+	return !cJSON_Compare(result, object->live, true);
+}
+
 int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, struct err *err)
 {
 	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
@@ -122,6 +134,8 @@ int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, s
 		status = check_locks(run, plan, err);
 		if (status == 0)
 			status = apply_send(run->cluster->client, object, &options, err);
+		if (status == 0 && dry_run == CMD_DRY_RUN_CLIENT && loses_fields(object))
+			object->change = APPLY_CONFIGURED;
 		if (status == 0 && !quiet)
 			print_change(run, object, &folded);
 	}

@@ -14,32 +14,36 @@
 #include "util/str.h"
 
 static const char *const deploy_output_choices[] = { "yaml", "json", "name", NULL };
+static const char *const show_choices[] = { "false", "true", "all", NULL };
 static const char *const policy_choices[] = { "allow", "deny", NULL };
 static const char *const client_choices[] = { "agent", "dataplane", "helm", NULL };
 
 #define DEPLOY_OPTION(...) OPTION(struct deploy_options, __VA_ARGS__)
 
 const struct option deploy_option_table[] = {
-	DEPLOY_OPTION(replicas, OPTION_INT, "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX, .value_name = "N",
-	              .complete = COMPLETE_SIZE,
+	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "YAML or JSON file that describes the cluster; - for standard input. An option wins over "
+	                      "it. See `kubectl consul explain values`."),
+	DEPLOY_OPTION(replicas, OPTION_INT, "replicas", .key = "replicas", .min = 1, .max = MANIFEST_REPLICAS_MAX,
+	              .value_name = "N", .complete = COMPLETE_SIZE,
 	              .help = "Number of servers: 3 (the default) or 5. An existing cluster is scaled last, as by "
 	                      "`kubectl consul scale`."),
-	DEPLOY_OPTION(image, OPTION_STRING, "image", .value_name = "IMAGE",
+	DEPLOY_OPTION(image, OPTION_STRING, "image", .key = "image", .value_name = "IMAGE",
 	              .help = "Container image of the servers, or only its version (1.21). Default: " MANIFEST_IMAGE
 	                      " for a new cluster, otherwise no change."),
-	DEPLOY_OPTION(acls, OPTION_FLAG, "acls",
+	DEPLOY_OPTION(acls, OPTION_FLAG, "acls", .key = "acls",
 	              .help = "Enable ACLs: requests need a token. The management token is stored in the Secret "
 	                      "NAME-acl-bootstrap, where the other commands find it. In a running cluster requests "
 	                      "without a token are still allowed, until --acl-default-policy deny."),
-	DEPLOY_OPTION(mesh, OPTION_FLAG, "mesh",
+	DEPLOY_OPTION(mesh, OPTION_FLAG, "mesh", .key = "mesh",
 	              .help = "Enable the service mesh: Consul's CA for services and client agents, and the gRPC ports "
 	                      "for consul-dataplane. In a running cluster all servers restart, one at a time."),
 	DEPLOY_OPTION(
-	    storage_size, OPTION_STRING, "storage-size", .value_name = "SIZE",
+	    storage_size, OPTION_STRING, "storage-size", .key = "storageSize", .value_name = "SIZE",
 	    .help =
 	        "Size of each server's volume. Default: " MANIFEST_STORAGE_SIZE
 	        ". In a running cluster the volumes expand, or else are replaced one at a time. They do not shrink."),
-	DEPLOY_OPTION(storage_class, OPTION_STRING, "storage-class", .value_name = "NAME",
+	DEPLOY_OPTION(storage_class, OPTION_STRING, "storage-class", .key = "storageClass", .value_name = "NAME",
 	              .complete = COMPLETE_STORAGE_CLASS,
 	              .help = "StorageClass of the volumes. Default: the default class of Kubernetes. In a running "
 	                      "cluster the volumes are replaced, one at a time."),
@@ -65,12 +69,13 @@ const struct option deploy_option_table[] = {
 	                      "changed. It contains all secrets of the cluster. With --via-versions the default is "
 	                      "NAMESPACE-NAME-VERSION-TIME.snap in the current directory."),
 
-	DEPLOY_OPTION(tls, OPTION_FLAG, "tls", .heading = "TLS, keys and tokens",
+	DEPLOY_OPTION(tls, OPTION_FLAG, "tls", .key = "tls", .heading = "TLS, keys and tokens",
 	              .help = "Encrypt RPC and the HTTP API: the default for a new cluster. In a running cluster all "
 	                      "servers are replaced three times, one at a time."),
 	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
 	DEPLOY_OPTION(
-	    acl_default_policy, OPTION_CHOICE, "acl-default-policy", .choices = policy_choices,
+	    acl_default_policy, OPTION_CHOICE, "acl-default-policy", .key = "aclDefaultPolicy",
+	    .choices = policy_choices,
 	    .help =
 	        "What Consul does with requests that no ACL rule covers, such as those without a token: deny (the "
 	        "default for a new cluster) or allow. Enables ACLs. To change it, all servers restart, one at a time."),
@@ -84,7 +89,7 @@ const struct option deploy_option_table[] = {
 	                      "deploy creates a CA."),
 	DEPLOY_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored."),
-	DEPLOY_OPTION(cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
+	DEPLOY_OPTION(cluster_domain, OPTION_STRING, "cluster-domain", .key = "clusterDomain", .value_name = "DOMAIN",
 	              .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate. "
 	                      "Default: " CERTIFICATE_DOMAIN " for a new cluster. `rotate certs` changes it later."),
 
@@ -99,23 +104,21 @@ const struct option deploy_option_table[] = {
 	                  "Additional Consul settings for the servers, in HCL or JSON: a file, - for standard input, "
 	                  "or the settings themselves ('log_level = \"DEBUG\"'). They replace those that were given "
 	                  "before; {} removes them. Consul checks them first. Servers are replaced one at a time."),
-	DEPLOY_OPTION(values_path, OPTION_STRING, "values", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "YAML or JSON file with resources, nodeSelector, tolerations, labels, the type of the "
-	                      "Service and more; - for standard input. It replaces the values that were given before. "
-	                      "See `kubectl consul explain values`."),
-	DEPLOY_OPTION(show_values, OPTION_FLAG, "show-values",
-	              .help = "Only print the values of the cluster, as a file for --values."),
+	DEPLOY_OPTION(show_values, OPTION_CHOICE, "show-values", .choices = show_choices, .default_text = "false",
+	              .bare_text = "true",
+	              .help = "Only print the values of the cluster, as a file for --values. With =all also its number "
+	                      "of servers, image, TLS, ACLs, volumes and schedule."),
 	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
 	              .help = "Only print the JSON schema of a values file, for editors."),
 	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
 	              .help = "Do not ask before servers, or settings of users and other tools, are removed."),
-	DEPLOY_OPTION(datacenter, OPTION_STRING, "datacenter", .value_name = "NAME",
+	DEPLOY_OPTION(datacenter, OPTION_STRING, "datacenter", .key = "datacenter", .value_name = "NAME",
 	              .help =
 	                  "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later."),
 	DEPLOY_OPTION(license_path, OPTION_STRING, "license-file", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "File with the license of Consul Enterprise. It is stored in the Secret NAME-license. To "
 	                      "renew the license, give the new file: no server restarts."),
-	DEPLOY_OPTION(license_secret, OPTION_STRING, "license-secret", .value_name = "NAME",
+	DEPLOY_OPTION(license_secret, OPTION_STRING, "license-secret", .key = "licenseSecret", .value_name = "NAME",
 	              .help =
 	                  "Your own Secret with the license of Consul Enterprise under the key \"" MANIFEST_KEY_LICENSE
 	                  "\"."),
@@ -144,6 +147,14 @@ const struct option deploy_option_table[] = {
 	              .complete = COMPLETE_FILE,
 	              .help = "To change from your own CA to another one: the private key of the current CA. It is "
 	                      "used to sign, and not stored."),
+	{ 0 },
+};
+
+const struct values_options deploy_file_options[] = {
+	{ .table = deploy_option_table },
+	{ .table = schedule_option_table,
+	  .group = SCHEDULE_KEY,
+	  .help = "Save snapshots regularly, as with `kubectl consul snapshot schedule`." },
 	{ 0 },
 };
 
@@ -311,16 +322,75 @@ static enum deploy_mode mode_of(const struct cmd_context *context)
 	return options->preflight ? DEPLOY_PREFLIGHT : DEPLOY_APPLY;
 }
 
+/* Whether the command line says what this option would. */
+static bool is_overruled(const struct cmd_context *context, const char *name)
+{
+	const struct option_words *words = context->words;
+
+	for (size_t i = 0; i < ARRAY_SIZE(exclusive); i++)
+		if ((str_equal(name, exclusive[i].one) && is_on(context, exclusive[i].other)) ||
+		    (str_equal(name, exclusive[i].other) && is_on(context, exclusive[i].one)))
+			return true;
+	if (str_equal(name, "acl-default-policy") && option_was_given(words, "acls") && !is_on(context, "acls"))
+		return true;
+	return option_was_given(words, name) ||
+	       (str_equal(name, "acls") && option_was_given(words, "acl-default-policy"));
+}
+
+/* Gives the file's keys as options. Those that are overruled are removed from it. */
+static int take_file(const struct cmd_context *context, struct deploy_options *options, struct option_words *words,
+                     struct err *err)
+{
+	_cleanup_(option_words_release) struct option_words of_schedule = OPTION_WORDS_INIT;
+	const cJSON *schedule;
+
+	if (deploy_read_values(options->values_path, &options->file, err) < 0)
+		return -1;
+	for (const struct option *option = deploy_option_table; option->name; option++) {
+		const char *text = option->key ? json_string_at(options->file.keys, option->key) : NULL;
+
+		if (text && is_overruled(context, option->name))
+			json_set(options->file.keys, option->key, NULL);
+		else if (text && option_give(option, options, text, words, err) < 0)
+			return -1;
+	}
+	if (str_equal(json_string_at(options->file.keys, "acls"), "false") &&
+	    json_get(options->file.keys, "aclDefaultPolicy"))
+		return err_set(err, ERR_CONFIG, "--values: \"aclDefaultPolicy\" needs \"acls: true\"");
+	schedule = json_get(options->file.keys, SCHEDULE_KEY);
+	options->schedule.is_of_file = schedule;
+	for (const struct option *option = schedule_option_table; option->name; option++) {
+		const char *text = option->key ? json_string_at(schedule, option->key) : NULL;
+
+		if (text && option_give(option, &options->schedule, text, &of_schedule, err) < 0)
+			return -1;
+	}
+	return schedule_check_options(&options->schedule, err) < 0 ? err_wrap(err, "--values: " SCHEDULE_KEY) : 0;
+}
+
 int deploy_options_read(const struct cmd_context *context, struct deploy_options *ret_options, struct err *err)
 {
+	_cleanup_(option_words_release) struct option_words words = OPTION_WORDS_INIT;
+	struct cmd_context whole = *context;
+
 	*ret_options = *(const struct deploy_options *)context->options;
-	/* The default of a row that the table of `upgrade` does not have. */
+	/* The default of a row that the tables of `upgrade` and `diff` do not have. */
 	ret_options->wait |= !option_was_given(context->words, "wait");
-	ret_options->mode = mode_of(context);
-	ret_options->wants_tls = tls_wanted(context);
-	ret_options->wants_mesh = wanted_mesh(context);
-	ret_options->wants_acls = wanted_acls(context);
-	return check(context, err);
+	/* Where the file cannot be used, the error is about the options. */
+	if (ret_options->values_path && ret_options->files.count == 0 &&
+	    !first_given(context, alone, ARRAY_SIZE(alone))) {
+		for (size_t i = 0; i < context->words->given.count; i++)
+			strv_add(&words.given, context->words->given.items[i]);
+		if (take_file(context, ret_options, &words, err) < 0)
+			return -1;
+		whole.words = &words;
+		whole.options = ret_options;
+	}
+	ret_options->mode = mode_of(&whole);
+	ret_options->wants_tls = tls_wanted(&whole);
+	ret_options->wants_mesh = wanted_mesh(&whole);
+	ret_options->wants_acls = wanted_acls(&whole);
+	return check(&whole, err);
 }
 
 /* ------------------------------------------------------------------------------------------- files */
@@ -380,11 +450,7 @@ int deploy_inputs_read(const struct deploy_options *options, int64_t now_s, stru
 		return -1;
 	if (options->config_path && read_extra(options->config_path, &ret->extra, err) < 0)
 		return -1;
-	if (!options->values_path)
-		return 0;
-	if (deploy_read_values(options->values_path, &ret->values, err) < 0)
-		return -1;
-	if (ret->extra && json_get(ret->values, "config"))
+	if (ret->extra && json_get(options->file.values, "config"))
 		return err_set(err, ERR_USAGE, "--set-config and \"config\" in the --values file cannot be combined");
 	return 0;
 }
@@ -395,7 +461,6 @@ void deploy_inputs_release(struct deploy_inputs *inputs)
 	free_secret(inputs->license);
 	apply_list_release(&inputs->objects);
 	cJSON_Delete(inputs->extra);
-	cJSON_Delete(inputs->values);
 	*inputs = (struct deploy_inputs)DEPLOY_INPUTS_INIT;
 }
 
@@ -405,7 +470,7 @@ void deploy_options_request(struct deploy_run *run, int64_t now_s)
 	const struct deploy_inputs *inputs = &run->inputs;
 
 	run->request = (struct deploy_request){
-		.connection = cluster_target(run->cluster).connection,
+		.connection = run->cluster->client ? cluster_target(run->cluster).connection : NULL,
 		.namespace_name = run->cluster->namespace_name,
 		.name = run->cluster->name,
 		.image = options->image,
@@ -414,7 +479,8 @@ void deploy_options_request(struct deploy_run *run, int64_t now_s)
 		.storage_class = options->storage_class,
 		.replicas = options->replicas,
 		.extra = inputs->extra,
-		.values = inputs->values,
+		.values = options->file.values,
+		.keys = options->file.keys,
 		.overwrites = options->force_conflicts,
 		.tls = options->wants_tls,
 		.acls = options->wants_acls,

@@ -6,6 +6,7 @@
 #include "cmd/deploy.h"
 #include "cmd/deploy/wait.h"
 #include "consul/security/acl.h"
+#include "kube/config/config.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/json.h"
@@ -24,6 +25,13 @@ static void copy_objects(const struct apply_list *from, struct apply_list *to)
 		apply_list_add(to, cJSON_Duplicate(from->items[i].json, true))->source = xstrdup(from->items[i].source);
 }
 
+/* Only then a cluster is not needed. */
+static bool prints_on_client(const struct deploy_options *options)
+{
+	return options->mode == DEPLOY_PRINT && options->dry_run == CMD_DRY_RUN_CLIENT && options->files.count == 0 &&
+	       !options->rollback;
+}
+
 static int make_plan(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
 	const struct deploy_options *options = run->options;
@@ -39,7 +47,18 @@ static int make_plan(struct deploy_run *run, struct deploy_plan *plan, struct er
 		return -1;
 	if (options->rollback)
 		return deploy_plan_rollback(client, &run->request, deadline_ms, plan, err);
-	return deploy_plan(client, &run->request, deadline_ms, plan, err);
+	if (client && deploy_plan(client, &run->request, deadline_ms, plan, err) == 0)
+		return 0;
+	/* An API server that does not answer may have a cluster, whose keys these objects would replace. */
+	if (client && prints_on_client(options) && err->kind == ERR_UNREACHABLE)
+		return err_add_hint(err, "to print the objects of a new cluster", "add --kubeconfig /dev/null");
+	if (client &&
+	    !(prints_on_client(options) && err->kind == ERR_NOT_FOUND && str_starts_with(err->message, "namespaces ")))
+		return -1;
+	err_release(err);
+	cmd_notify(run->context, "Warning: there is no %s, so these are the objects of a new cluster",
+	           client ? "such namespace" : "kubeconfig");
+	return deploy_plan_as_new(client, &run->request, deadline_ms, plan, err);
 }
 
 static void notify_former(const struct deploy_run *run, const struct deploy_plan *plan)
@@ -100,6 +119,44 @@ static void notify_next(const struct deploy_run *run, const struct deploy_plan *
 	}
 }
 
+/* The same rule as for scale, before the first change. */
+static int check_size(const struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+{
+	int64_t wanted = run->options->replicas;
+	_cleanup_free_ char *words = NULL, *command = NULL;
+
+	if (!deploy_scales(run, plan) || (wanted >= 3 && wanted % 2 == 1))
+		return 0;
+	words = xasprintf("scale %" PRId64 " --force", wanted);
+	command = printed_command(cluster_target(deploy_cluster(run, plan->sets.items[0])), words);
+	err_set(err, ERR_REFUSED,
+	        "statefulset.apps/%s cannot be scaled to %" PRId64 ": use an odd number of servers, 3 or more",
+	        plan->sets.items[0], wanted);
+	return err_hint(err, "to do it anyway%s: %s", plan->exists ? "" : ", deploy without --replicas, then", command);
+}
+
+/* `diff` refuses what the run would, as far as that needs no permission to write. --diff only says so. */
+static int show_difference(struct deploy_run *run, struct deploy_plan *plan, bool restarts, int *ret_exit_code,
+                           struct err *err)
+{
+	const bool is_verb = run->options->is_diff;
+	bool differs = false;
+
+	if (is_verb && (deploy_validate(run, plan, false, err) < 0 || deploy_refuse_image(run, err) < 0 ||
+	                (plan->exists && deploy_check_start(run, plan, restarts, err) < 0)))
+		return -1;
+	if (check_size(run, plan, err) < 0 && is_verb)
+		return -1;
+	if (err_is_set(err))
+		cmd_notify(run->context, "Warning: deploy would refuse this: %s", err->message);
+	err_release(err);
+	deploy_print_upgrade_path(run);
+	if (deploy_show_difference(run, plan, &differs, err) < 0)
+		return -1;
+	*ret_exit_code = is_verb && differs ? CMD_EXIT_DIFFERS : CMD_EXIT_FINE;
+	return 0;
+}
+
 /* Options that only show something. *ret_over: there is nothing else to do. */
 static int show(struct deploy_run *run, struct deploy_plan *plan, bool restarts, bool *ret_over, struct err *err)
 {
@@ -112,10 +169,6 @@ static int show(struct deploy_run *run, struct deploy_plan *plan, bool restarts,
 			return -1;
 		deploy_print(run, plan);
 		return 0;
-	}
-	if (options->mode == DEPLOY_DIFF) {
-		deploy_print_upgrade_path(run);
-		return deploy_show_difference(run, plan, err);
 	}
 	/* A refused image alone has its own, shorter message. */
 	at_least = run->upgrade.refusal && options->mode != DEPLOY_PREFLIGHT ? MORE_THAN_ONE : ONE;
@@ -148,7 +201,8 @@ static int renew_license(struct deploy_run *run, struct err *err)
 
 	if (!run->request.license)
 		return 0;
-	if (deploy_update_license(run->cluster->client, &run->request, deploy_deadline_ms(run), &changed, err) < 0)
+	if (deploy_update_license(run->cluster->client, &run->request, false, deploy_deadline_ms(run), &changed, err) <
+	    0)
 		return -1;
 	if (changed)
 		cmd_notify(
@@ -184,38 +238,17 @@ static int check_wait(const struct deploy_run *run, const struct deploy_plan *pl
 		what = "servers are replaced one at a time";
 	else if (plan->former.summary && plan->unfinished && !plan->former.adopts)
 		what = "the servers first start as they were, and are changed after that";
-	else if (plan->exists && options->replicas)
+	else if (plan->exists && deploy_scales(run, plan))
 		what = "an existing cluster is scaled one server at a time";
 	else if (plan->sets_up_acls &&
 	         ((!plan->exists && !plan->former.adopts) || plan->new_secrets || options->reset_acls))
 		what = "ACLs are set up when there is a leader";
+	else if (options->schedule.is_of_file)
+		what = "the schedule for snapshots is set up when there is a leader";
 	if (!what)
 		return 0;
 	err_set(err, ERR_REFUSED, "--wait=false cannot be used: %s", what);
 	return err_hint(err, "omit --wait=false");
-}
-
-/* How many servers the cluster has, or had; 0: it is new. */
-static int64_t present_size(const struct deploy_plan *plan)
-{
-	return plan->exists || plan->former.summary ? json_int_at(deploy_plan_set(plan)->json, "spec.replicas", 1) : 0;
-}
-
-/* The same rule as for scale, before the first change. */
-static int check_size(const struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
-{
-	int64_t wanted = run->options->replicas;
-	_cleanup_free_ char *words = NULL, *command = NULL;
-
-	if ((!plan->exists && !plan->former.summary) || !wanted || present_size(plan) == wanted ||
-	    (wanted >= 3 && wanted % 2 == 1))
-		return 0;
-	words = xasprintf("scale %" PRId64 " --force", wanted);
-	command = printed_command(cluster_target(deploy_cluster(run, plan->sets.items[0])), words);
-	err_set(err, ERR_REFUSED,
-	        "statefulset.apps/%s cannot be scaled to %" PRId64 ": use an odd number of servers, 3 or more",
-	        plan->sets.items[0], wanted);
-	return err_hint(err, "to do it anyway%s: %s", plan->exists ? "" : ", deploy without --replicas, then", command);
 }
 
 /* As `scale` does, before the first change. */
@@ -223,7 +256,7 @@ static int confirm_removal(struct deploy_run *run, const struct deploy_plan *pla
 {
 	const struct cmd_context *context = run->context;
 	int64_t wanted = run->options->replicas;
-	int64_t live = present_size(plan);
+	int64_t live = deploy_present_size(plan);
 
 	if (!wanted || wanted >= live || run->options->yes || live == run->agreed_size)
 		return 0;
@@ -249,7 +282,8 @@ static int print_all_problems(struct deploy_run *run, struct err *failure, struc
 	bool may_be_more =
 	    failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND || failure->kind == ERR_REFUSED;
 
-	if (may_be_more && options->files.count == 0 && !options->rollback && !options->skip_preflight &&
+	if (may_be_more && run->cluster->client && !options->is_diff && options->files.count == 0 &&
+	    !options->rollback && !options->skip_preflight &&
 	    deploy_plan_as_new(run->cluster->client, &run->request, deploy_deadline_ms(run), &plan, &problems) == 0 &&
 	    deploy_preflight(run, &plan, false, at_least, &problems) < 0 && problems.kind == ERR_REFUSED &&
 	    failure->kind != ERR_REFUSED) {
@@ -295,6 +329,8 @@ static int finish(struct deploy_run *run, struct deploy_plan *plan, bool rolled,
 		cluster_unlock(run->cluster);
 	if (wait_for_plan(run, plan, ret_exit_code, err) < 0)
 		return -1;
+	if (run->options->schedule.is_of_file && schedule_run(run->context, &run->options->schedule, err) < 0)
+		return err_wrap(err, "the servers are deployed, but not the schedule for snapshots");
 	deploy_print_addresses(run, plan);
 	deploy_warn_access(run, plan);
 	return 0;
@@ -311,8 +347,11 @@ static int try_plan(struct deploy_run *run, struct deploy_plan *plan, bool *ret_
 		*ret_restarts = deploy_would_restart(plan);
 		return 0;
 	}
-	return deploy_try(run->cluster->client, plan, deploy_forces(run, plan), deploy_deadline_ms(run), ret_restarts,
-	                  err);
+	if (deploy_try(run->cluster->client, plan, deploy_forces(run, plan), deploy_deadline_ms(run), ret_restarts,
+	               err) == 0)
+		return 0;
+	*ret_restarts = deploy_would_restart(plan);
+	return deploy_may_only_read(run, err) ? deploy_test_object(run, plan, deploy_plan_set(plan), err) : -1;
 }
 
 /* Servers that will be replaced then find their tokens under the names of their version. */
@@ -386,8 +425,11 @@ static int deploy_once(struct deploy_run *run, struct deploy_plan *plan, bool *r
 	if (deploy_judge_image(run, plan, err) < 0 || deploy_begin_acls(run, plan, err) < 0)
 		return -1;
 	warn(run, plan);
-	if (try_plan(run, plan, &restarts, err) < 0 || deploy_plan_volumes(run, plan, &volumes, err) < 0)
+	if (try_plan(run, plan, &restarts, err) < 0 || deploy_plan_schedule(run, plan, err) < 0 ||
+	    deploy_plan_volumes(run, plan, &volumes, err) < 0)
 		return -1;
+	if (run->options->mode == DEPLOY_DIFF)
+		return show_difference(run, plan, restarts, ret_exit_code, err);
 	if (show(run, plan, restarts, &over, err) < 0)
 		return -1;
 	if (over)
@@ -465,16 +507,25 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
                int *ret_exit_code, struct err *err)
 {
 	struct deploy_run run = { .context = context, .options = options, .inputs = DEPLOY_INPUTS_INIT };
+	const char *namespace_name = context->global->namespace_name;
+	_cleanup_(cluster_release) struct consul_cluster nowhere =
+	    cluster_make(NULL, namespace_name ? namespace_name : "default", set_name, NULL);
 	int64_t now_s = clock_wall_s();
 	int status = deploy_inputs_read(options, now_s, &run.inputs, err);
 
 	if (status == 0)
 		status = connect_open(context, &run.cluster, err);
+	if (status < 0 && prints_on_client(options) && str_equal(err->message, KUBE_CONFIG_NONE)) {
+		err_release(err);
+		run.cluster = &nowhere;
+		status = 0;
+	}
 	if (status == 0 && options->files.count > 0)
 		status = deploy_files_read(&options->files, options->recursive, run.cluster->namespace_name,
 		                           &run.inputs.objects, err);
 	if (status == 0) {
-		run.cluster = connect_set(context, set_name);
+		if (run.cluster != &nowhere)
+			run.cluster = connect_set(context, set_name);
 		deploy_options_request(&run, now_s);
 		status = deploy_with_owner_warning(&run, ret_exit_code, err);
 	}

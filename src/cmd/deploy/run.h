@@ -17,6 +17,7 @@
 #include "consul/plan/plan.h"
 #include "consul/plan/volumes.h"
 #include "util/err.h"
+#include "util/json.h"
 
 /* Replacing servers, and rotating keys, when --timeout does not say. */
 #define DEPLOY_ROLL_TIMEOUT_MS ((int64_t)15 * 60 * 1000)
@@ -26,7 +27,6 @@ struct deploy_inputs {
 	struct key_pair authority;
 	char *license; /* secret */
 	cJSON *extra;
-	cJSON *values;
 	struct apply_list objects; /* of -f: each round plans a copy, since standard input can be read only once */
 };
 
@@ -58,6 +58,7 @@ struct deploy_run {
 	struct strv validated;    /* images and settings that Consul has accepted, or could not check */
 	struct strv unchecked;    /* what the preflight could not check, if no plan shows that */
 	bool told_acls;           /* the steps of a change of ACLs were printed */
+	bool is_predicted;        /* the user may only read: the API server has not tested the changes */
 	bool told_record;         /* that the record cannot be written */
 };
 
@@ -65,6 +66,18 @@ struct deploy_run {
 static inline struct consul_cluster *deploy_cluster(const struct deploy_run *run, const char *set_name)
 {
 	return str_equal(set_name, run->cluster->name) ? run->cluster : connect_set(run->context, set_name);
+}
+
+/* How many servers the cluster has, or had; 0: it is new. */
+static inline int64_t deploy_present_size(const struct deploy_plan *plan)
+{
+	return plan->exists || plan->former.summary ? json_int_at(deploy_plan_set(plan)->json, "spec.replicas", 1) : 0;
+}
+
+/* Whether the request changes that number. */
+static inline bool deploy_scales(const struct deploy_run *run, const struct deploy_plan *plan)
+{
+	return run->options->replicas && deploy_present_size(plan) && deploy_present_size(plan) != run->options->replicas;
 }
 
 /* The caller releases ret_state in any case. */
@@ -107,10 +120,6 @@ struct apply_options deploy_apply_options(const struct deploy_run *run, const st
 /* -o: the objects that would be applied. */
 void deploy_print(const struct deploy_run *run, const struct deploy_plan *plan);
 
-/* --diff: what would change, and which servers would be replaced for it. */
-int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
-	__attribute__((warn_unused_result));
-
 /*
  * Checks for problems (consul/preflight/preflight.h), and prints them if there are at least at_least: ERR_REFUSED. With
  * --preflight prints the result of all checks.
@@ -118,16 +127,41 @@ int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, str
 int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, size_t at_least,
 		     struct err *err) __attribute__((warn_unused_result));
 
+/* The part of the preflight that needs no permission to write: rule 8, for a cluster that exists. */
+int deploy_check_start(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* The last line of --preflight, when everything was checked. */
 void deploy_print_no_problem(const struct deploy_run *run);
 
 /* Prints each line as a warning, and empties the list. */
 void deploy_warn(const struct deploy_run *run, struct strv *lines);
 
+/* ------------------------------------------------------------------------------------------------ diff.c */
+
+/* Sets object->result: by the API server, or by a prediction if the user may only read. */
+int deploy_test_object(struct deploy_run *run, const struct deploy_plan *plan, struct apply_object *object, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Whether err says that RBAC does not let the user write, in a run that only shows a difference. Then err is released. */
+bool deploy_may_only_read(struct deploy_run *run, struct err *err);
+
+/* Prints all that a run would change, and what stays although it differs. */
+int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, bool *ret_differs, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* -------------------------------------------------------------------- schedule.c: that of the values file */
+
+/*
+ * Adds its changes to the plan. A run that only shows gets its objects, too; a real one lets the API server test them, and makes
+ * them last.
+ */
+int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
+
 /* --------------------------------------------------------------- values.c: what users have set */
 
 /* Reads and checks a values file (consul/manifest/values.h); "-" is standard input. Errors name option and file. */
-int deploy_read_values(const char *path, cJSON **ret_values, struct err *err) __attribute__((warn_unused_result));
+int deploy_read_values(const char *path, struct values_file *ret_file, struct err *err) __attribute__((warn_unused_result));
 
 /* --show-values: as a file that --values takes. */
 int deploy_show_values(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));

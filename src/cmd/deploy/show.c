@@ -1,7 +1,6 @@
-/* What a run would do: -o, --diff and the preflight. */
+/* What a run would do: -o and the preflight. */
 
 #include "cmd/screen/deploy.h"
-#include "consul/manifest/diff.h"
 #include "consul/plan/start_guard.h"
 #include "consul/preflight/preflight.h"
 #include "consul/startcheck/startcheck.h"
@@ -30,96 +29,6 @@ void deploy_print(const struct deploy_run *run, const struct deploy_plan *plan)
 		cmd_notify(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
 	fputs(text, context->output);
 	free_secret(text);
-}
-
-/* ------------------------------------------------------------------------------------------- --diff */
-
-/*
- * The pods that do not have the current template, or (changes) the future one. next: its revision; NULL: a new one.
- */
-static int list_old(struct deploy_run *run, const char *set_name, bool changes, const char *next, struct strv *names,
-                    struct err *err)
-{
-	struct cluster_state state = CLUSTER_STATE_INIT;
-	int status = deploy_observe(run, set_name, &state, err);
-
-	for (size_t i = 0; status == 0 && i < state.server_count; i++) {
-		const struct server *server = &state.servers[i];
-		const char *newest = changes ? next : state.set.update_revision;
-
-		if (server->has_pod && (!newest || !str_equal(server->pod.revision, newest)))
-			strv_take(names, str_visible(server->name, 0));
-	}
-	cluster_state_release(&state);
-	return status;
-}
-
-static const char *apart_from(const struct deploy_run *run)
-{
-	return run->told_volumes ? "apart from the volumes, " : "";
-}
-
-static int notify_restarts(struct deploy_run *run, const struct deploy_plan *plan, const struct apply_object *set,
-                           struct err *err)
-{
-	const char *name = json_string_at(set->json, "metadata.name");
-	FILE *output = run->context->output;
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL;
-
-	if (!set->live || !strv_contains(&plan->sets, name))
-		return 0;
-	if (list_old(run, name, difference_restarts(set->live, set->result), plan->going_back_to, &names, err) < 0)
-		return -1;
-	list = strv_join(&names, ", ", " and ");
-	if (names.count == 0)
-		fprintf(output, "%sno server is restarted\n", apart_from(run));
-	else
-		fprintf(output, "to be replaced, one at a time, the leader last: %s\n", list);
-	if (plan->unfinished)
-		fputs("the servers are replaced again after that, until TLS and the version are as requested\n",
-		      output);
-	return 0;
-}
-
-static int notify_all_restarts(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
-{
-	for (size_t i = 0; i < plan->objects.count; i++) {
-		const struct apply_object *object = &plan->objects.items[i];
-
-		if (str_equal(json_string_at(object->json, "kind"), "StatefulSet") &&
-		    notify_restarts(run, plan, object, err) < 0)
-			return -1;
-	}
-	return 0;
-}
-
-int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
-{
-	const struct cmd_context *context = run->context;
-	struct apply_options options = deploy_apply_options(run, plan, APPLY_ON_SERVER);
-	_cleanup_buf_ struct buf text = { .max = BUF_TEXT_MAX };
-	_cleanup_buf_ struct buf screen = { .max = BUF_TEXT_MAX };
-	bool differs = false;
-
-	for (size_t i = 0; i < plan->objects.count; i++) {
-		struct apply_object *object = &plan->objects.items[i];
-
-		if (object->create_only && object->live)
-			continue;
-		if (apply_send(run->cluster->client, object, &options, err) < 0)
-			return -1;
-		if (object->create_only && !object->result) {
-			cmd_notify(context, "%s exists and cannot be read: it is not changed", object->resource);
-			continue;
-		}
-		differs |= difference_add(object->resource, object->live, object->result, &text);
-	}
-	difference_screen_add(buf_text(&text), &context->output_term, &screen);
-	fputs(buf_text(&screen), context->output);
-	if (!differs)
-		fprintf(context->output, "%sno object would change\n", apart_from(run));
-	return notify_all_restarts(run, plan, err);
 }
 
 /* -------------------------------------------------------------------------------------- --preflight */
@@ -164,8 +73,8 @@ static int check_goal(const struct deploy_run *run, struct cluster_state *state,
 	return last.kind == DECISION_REFUSE && last.rule == RULE_COMES_BACK ? decision_refusal(&last, err) : 0;
 }
 
-/* Rule 8 for the template that is about to be applied. */
-static int check_start(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
+/* For the template that is about to be applied. */
+int deploy_check_start(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
 {
 	const struct goal rollout = { .kind = GOAL_ROLLOUT };
 	const struct goal scale = { .kind = GOAL_SCALE, .replicas = run->options->replicas };
@@ -212,7 +121,7 @@ int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, boo
 		.exists = plan->exists,
 		.restarts = restarts,
 		.blind = plan->blind,
-		.scales = plan->exists && options->replicas > 0,
+		.scales = plan->exists && deploy_scales(run, plan),
 		.refusal = run->upgrade.refusal,
 		.refusal_paste = next,
 		.way = way,
@@ -237,5 +146,5 @@ int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, boo
 	preflight_release(&found);
 	if (status < 0 || !has_plan || run->upgrade.refusal)
 		return status;
-	return check_start(run, plan, restarts, err);
+	return deploy_check_start(run, plan, restarts, err);
 }

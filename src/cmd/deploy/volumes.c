@@ -35,7 +35,7 @@ static struct goal goal_of(const struct deploy_volumes *volumes, struct strv *ui
 
 /* ------------------------------------------------------------------------------------------ planning */
 
-static int find_expandable(const struct deploy_run *run, struct deploy_volumes *volumes, struct err *err)
+static int find_expandable(struct deploy_run *run, struct deploy_volumes *volumes, struct err *err)
 {
 	const struct strv *claims = &volumes->plan.expanded;
 
@@ -43,7 +43,7 @@ static int find_expandable(const struct deploy_run *run, struct deploy_volumes *
 		bool can;
 
 		if (volumes_expand(run->cluster, claims->items[i], volumes->wanted.size, true, &can, err) < 0)
-			return -1;
+			return deploy_may_only_read(run, err) ? 0 : -1;
 		if (can)
 			i++;
 		else

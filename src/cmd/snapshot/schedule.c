@@ -1,16 +1,15 @@
 /* `kubectl consul snapshot schedule`: a CronJob that saves snapshots to a claim, and keeps the newest. */
+#include "cmd/schedule.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cmd/cmd.h"
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
-#include "consul/manifest/cronjob.h"
 #include "consul/model/labels.h"
 #include "consul/preflight/preflight.h"
 #include "consul/security/acl.h"
 #include "consul/snapshot/save.h"
-#include "kube/apply/apply.h"
 #include "kube/objects/delete.h"
 #include "kube/objects/quota.h"
 #include "kube/rest/resource.h"
@@ -26,32 +25,23 @@
 /* For the size of a snapshot. */
 #define MEASURE_MS ((int64_t)20 * 1000)
 
-struct schedule_options {
-	const char *cron;
-	int64_t keep;
-	const char *storage_size;
-	const char *storage_class;
-	bool show;
-	bool remove;
-	enum cmd_dry_run dry_run;
-};
-
-static const struct option schedule_option_table[] = {
-	OPTION(struct schedule_options, cron, OPTION_STRING, "schedule", .value_name = "CRON",
+const struct option schedule_option_table[] = {
+	OPTION(struct schedule_options, cron, OPTION_STRING, "schedule", .key = "schedule", .value_name = "CRON",
 	       .help = "When to save a snapshot, in cron's format, most often in UTC. \"" SCHEDULE_CRON
 	               "\" unless given: each day at 3:00."),
-	OPTION(struct schedule_options, keep, OPTION_INT, "keep", .min = 1, .max = SCHEDULE_KEEP_MAX,
+	OPTION(struct schedule_options, keep, OPTION_INT, "keep", .key = "keep", .min = 1, .max = SCHEDULE_KEEP_MAX,
 	       .help = "How many snapshots to keep. 7 unless given."),
-	OPTION(struct schedule_options, storage_size, OPTION_STRING, "storage-size", .value_name = "SIZE",
+	OPTION(struct schedule_options, storage_size, OPTION_STRING, "storage-size", .key = "storageSize",
+	       .value_name = "SIZE",
 	       .help =
 	           "Size of the claim, which must have room for one snapshot more than are kept. " SCHEDULE_STORAGE_SIZE
 	           " unless given."),
-	OPTION(struct schedule_options, storage_class, OPTION_STRING, "storage-class", .value_name = "CLASS",
-	       .complete = COMPLETE_STORAGE_CLASS,
+	OPTION(struct schedule_options, storage_class, OPTION_STRING, "storage-class", .key = "storageClass",
+	       .value_name = "CLASS", .complete = COMPLETE_STORAGE_CLASS,
 	       .help = "StorageClass of the claim. The default class of the Kubernetes cluster unless given."),
 	OPTION(struct schedule_options, show, OPTION_FLAG, "show",
 	       .help = "Show the present schedule, and change nothing."),
-	OPTION(struct schedule_options, remove, OPTION_FLAG, "remove",
+	OPTION(struct schedule_options, remove, OPTION_FLAG, "remove", .key = "remove",
 	       .help = "Remove the schedule. The saved snapshots stay."),
 	CMD_OPTION_DRY_RUN(struct schedule_options, dry_run),
 	{ 0 },
@@ -71,20 +61,21 @@ struct schedule_run {
 
 /* ----------------------------------------------------------------------------------------- what there is */
 
-static char *path_of(const struct schedule_run *run, enum kube_resource resource, const char *suffix)
+static char *path_of(const struct consul_cluster *cluster, enum kube_resource resource, const char *suffix)
 {
-	_cleanup_free_ char *name = xasprintf("%s%s", run->state.set.name, suffix);
+	_cleanup_free_ char *name = xasprintf("%s%s", cluster->name, suffix);
 
-	return kube_object_path(resource, run->state.namespace_name, name);
+	return kube_object_path(resource, cluster->namespace_name, name);
 }
 
 /* *ret_json is NULL if there is no such object. */
-static int read_object(struct schedule_run *run, const char *path, cJSON **ret_json, struct err *err)
+static int read_object(const struct consul_cluster *cluster, const char *path, int64_t deadline_ms, cJSON **ret_json,
+                       struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
 
 	*ret_json = NULL;
-	if (kube_client_get(run->cluster->client, path, run->deadline_ms, ret_json, &failure) == 0 ||
+	if (kube_client_get(cluster->client, path, deadline_ms, ret_json, &failure) == 0 ||
 	    failure.kind == ERR_NOT_FOUND)
 		return 0;
 	return err_move(err, &failure);
@@ -92,14 +83,14 @@ static int read_object(struct schedule_run *run, const char *path, cJSON **ret_j
 
 static int read_cron_job(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run, KUBE_CRONJOBS, "-snapshot");
+	_cleanup_free_ char *path = path_of(run->cluster, KUBE_CRONJOBS, "-snapshot");
 
-	return read_object(run, path, &run->live, err);
+	return read_object(run->cluster, path, run->deadline_ms, &run->live, err);
 }
 
 static int read_set(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run, KUBE_STATEFULSETS, "");
+	_cleanup_free_ char *path = path_of(run->cluster, KUBE_STATEFULSETS, "");
 
 	return kube_client_get(run->cluster->client, path, run->deadline_ms, &run->set, err);
 }
@@ -107,11 +98,11 @@ static int read_set(struct schedule_run *run, struct err *err)
 /* The jobs use the Service of clients, and the authority in the Secret. */
 static int read_service(struct schedule_run *run, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run, KUBE_SERVICES, "-client");
+	_cleanup_free_ char *path = path_of(run->cluster, KUBE_SERVICES, "-client");
 	_cleanup_json_ cJSON *service = NULL;
 	const cJSON *port;
 
-	if (read_object(run, path, &service, err) < 0)
+	if (read_object(run->cluster, path, run->deadline_ms, &service, err) < 0)
 		return -1;
 	if (!str_equal(run->state.set.managed_by, MANIFEST_MANAGED_BY) || !manifest_is_ours(service)) {
 		err_set(err, ERR_REFUSED, "only clusters that `deploy` made can have a schedule, and %s/%s is none",
@@ -162,11 +153,11 @@ static int show(struct schedule_run *run, struct err *err)
 static int delete_object(struct schedule_run *run, enum kube_resource resource, const char *suffix, const char *shown,
                          struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run, resource, suffix);
+	_cleanup_free_ char *path = path_of(run->cluster, resource, suffix);
 	_cleanup_json_secret_ cJSON *live = NULL;
 	bool deleted = false;
 
-	if (read_object(run, path, &live, err) < 0)
+	if (read_object(run->cluster, path, run->deadline_ms, &live, err) < 0)
 		return -1;
 	if (!live)
 		return 0;
@@ -183,7 +174,7 @@ static int remove_schedule(struct schedule_run *run, struct err *err)
 	struct consul_cluster *cluster = run->cluster;
 
 	if (!run->live)
-		return show(run, err);
+		return run->options->is_of_file ? 0 : show(run, err);
 	if (access_is_secured(&run->state.set) && snapshot_token_remove(cluster->client, &run->state, run->server,
 	                                                                &cluster->access, run->deadline_ms, err) < 0)
 		return -1;
@@ -197,42 +188,67 @@ static int remove_schedule(struct schedule_run *run, struct err *err)
 
 /* ------------------------------------------------------------------------------------------------ making */
 
-/* What is not given stays as it is. */
-static struct schedule_settings settings_of(const struct schedule_run *run)
+int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_keys, struct err *err)
 {
-	const struct schedule_options *options = run->options;
-	const char *live_cron = json_string_at(run->live, "spec.schedule");
-	int64_t live_check = schedule_keep_of(run->live);
+	_cleanup_free_ char *job_path = path_of(cluster, KUBE_CRONJOBS, "-snapshot");
+	_cleanup_free_ char *claim_path = path_of(cluster, KUBE_CLAIMS, "-snapshots");
+	_cleanup_json_ cJSON *job = NULL, *claim = NULL;
 
-	return (struct schedule_settings){
-		.namespace_name = run->state.namespace_name,
-		.name = run->state.set.name,
-		.set = run->set,
-		.image = run->server->container->image,
-		.cron = options->cron ? options->cron
-		        : live_cron   ? live_cron
-		                      : SCHEDULE_CRON,
-		.keep = options->keep > 0 ? options->keep
-		        : live_check > 0  ? live_check
-		                          : SCHEDULE_KEEP,
-		.storage_size = options->storage_size ? options->storage_size : SCHEDULE_STORAGE_SIZE,
-		.storage_class = options->storage_class,
-		.https = run->https,
-		.acls = access_is_secured(&run->state.set),
-	};
+	if (cluster->client && read_object(cluster, job_path, deadline_ms, &job, err) < 0)
+		return -1;
+	if (!job)
+		return 0;
+	if (read_object(cluster, claim_path, deadline_ms, &claim, err) < 0)
+		return -1;
+	/* clang-format off */
+	*ret_keys = json_object(
+		"schedule", json_string(json_string_at(job, "spec.schedule")),
+		"keep", schedule_keep_of(job) > 0 ? json_int(schedule_keep_of(job)) : NULL,
+		"storageSize", json_string(json_string_at(claim, "spec.resources.requests.storage")),
+		"storageClass", json_string(json_string_at(claim, "spec.storageClassName")),
+		NULL);
+	/* clang-format on */
+	return 0;
 }
 
-/* A Secret that exists keeps its token; a claim only changes its size if that is asked for. */
-static void add_objects(const struct schedule_run *run, cJSON *objects, struct apply_list *list)
+static const char *first_of(const char *given, const cJSON *present, const char *key, const char *otherwise)
 {
+	const char *live = json_string_at(present, key);
+
+	return given ? given : live ? live : otherwise;
+}
+
+/* A Secret that exists keeps its token; a claim only changes if that is asked for. */
+int schedule_plan(const struct consul_cluster *cluster, const struct schedule_options *options, const cJSON *present,
+                  struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects,
+                  struct err *err)
+{
+	struct schedule_settings settings = servers;
+	_cleanup_json_secret_ cJSON *objects = NULL;
+	_cleanup_secret_ char *token = NULL;
+
+	if (settings.acls && random_uuid(&token, err) < 0)
+		return -1;
+	settings.namespace_name = cluster->namespace_name;
+	settings.name = cluster->name;
+	settings.token = token;
+	settings.cron = first_of(options->cron, present, "schedule", SCHEDULE_CRON);
+	settings.keep = options->keep > 0 ? options->keep : json_int_at(present, "keep", SCHEDULE_KEEP);
+	settings.storage_size = first_of(options->storage_size, present, "storageSize", SCHEDULE_STORAGE_SIZE);
+	settings.storage_class = first_of(options->storage_class, present, "storageClass", NULL);
+	objects = schedule_render(&settings);
 	while (objects->child) {
 		cJSON *json = cJSON_DetachItemFromArray(objects, 0);
-		bool is_claim = str_equal(json_string_at(json, "kind"), "PersistentVolumeClaim");
-		struct apply_object *object = apply_list_add(list, json);
+		const char *kind = json_string_at(json, "kind");
 
-		object->create_only =
-		    str_equal(json_string_at(json, "kind"), "Secret") || (is_claim && !run->options->storage_size);
+		apply_list_add(ret_objects, json)->create_only =
+		    str_equal(kind, "Secret") || (str_equal(kind, "PersistentVolumeClaim") && !options->storage_size &&
+		                                  !(present && options->storage_class));
 	}
+	if (apply_locate(cluster->client, MANIFEST_MANAGED_BY, ret_objects, cluster->namespace_name, deadline_ms, err) <
+	    0)
+		return -1;
+	return cluster->client ? apply_read(cluster->client, ret_objects, deadline_ms, err) : 0;
 }
 
 static int apply(struct schedule_run *run, struct apply_list *list, struct err *err)
@@ -244,9 +260,6 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 	const struct apply_options options = { .mode = modes[dry_run], .deadline_ms = run->deadline_ms };
 	struct kube_client *client = run->cluster->client;
 
-	if (apply_locate(client, MANIFEST_MANAGED_BY, list, run->state.namespace_name, run->deadline_ms, err) < 0 ||
-	    apply_read(client, list, run->deadline_ms, err) < 0)
-		return -1;
 	if (dry_run != CMD_DRY_RUN_CLIENT &&
 	    (apply_try_new(client, list, run->deadline_ms, err) < 0 ||
 	     preflight_pods(client, run->state.namespace_name, list, run->deadline_ms, err) < 0))
@@ -298,34 +311,45 @@ static int warn_of_size(const struct schedule_run *run, int64_t keep, double roo
 	return 0;
 }
 
+static bool has_changed(const struct apply_list *list)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (list->items[i].change != APPLY_UNCHANGED)
+			return true;
+	return false;
+}
+
 static int make(struct schedule_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
-	struct schedule_settings settings = settings_of(run);
+	const struct schedule_options *options = run->options;
+	const struct schedule_settings servers = { .set = run->set,
+		                                   .image = run->server->container->image,
+		                                   .https = run->https,
+		                                   .acls = access_is_secured(&run->state.set) };
+	const bool is_real = options->dry_run == CMD_DRY_RUN_NONE;
 	struct apply_list list = APPLY_LIST_INIT;
-	_cleanup_json_secret_ cJSON *objects = NULL;
-	char *token = NULL;
-	int status = settings.acls ? random_uuid(&token, err) : 0;
+	_cleanup_json_ cJSON *present = NULL;
+	int status = schedule_read(cluster, run->deadline_ms, &present, err);
 
-	settings.token = token;
-	if (status == 0) {
-		objects = schedule_render(&settings);
-		add_objects(run, objects, &list);
+	if (status == 0)
+		status = schedule_plan(cluster, options, present, servers, run->deadline_ms, &list, err);
+	if (status == 0)
 		status = apply(run, &list, err);
-	}
-	if (status == 0 && settings.acls && run->options->dry_run == CMD_DRY_RUN_NONE)
+	if (status == 0 && servers.acls && is_real)
 		status = snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access,
 		                            &(struct lease_check){ 0 }, run->deadline_ms, err);
-	if (status == 0 && run->options->dry_run == CMD_DRY_RUN_NONE)
-		status = warn_of_size(run, settings.keep, claim_bytes(&list), err);
+	if (status == 0 && is_real && (!options->is_of_file || has_changed(&list)))
+		status =
+		    warn_of_size(run, options->keep > 0 ? options->keep : json_int_at(present, "keep", SCHEDULE_KEEP),
+		                 claim_bytes(&list), err);
 	apply_list_release(&list);
-	free_secret(token);
 	return status;
 }
 
 /* ------------------------------------------------------------------------------------------------ running */
 
-static int check_options(const struct schedule_options *options, struct err *err)
+int schedule_check_options(const struct schedule_options *options, struct err *err)
 {
 	struct cron cron;
 
@@ -342,7 +366,7 @@ static int run_steps(struct schedule_run *run, struct err *err)
 {
 	const struct schedule_options *options = run->options;
 
-	if (check_options(options, err) < 0)
+	if (schedule_check_options(options, err) < 0)
 		return -1;
 	run->deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS);
 	if (connect_open(run->context, &run->cluster, err) < 0 ||
@@ -355,16 +379,21 @@ static int run_steps(struct schedule_run *run, struct err *err)
 	return read_service(run, err) < 0 || read_set(run, err) < 0 ? -1 : make(run, err);
 }
 
-static int run_schedule(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+int schedule_run(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
 {
-	struct schedule_run run = { .context = context, .options = context->options, .state = CLUSTER_STATE_INIT };
+	struct schedule_run run = { .context = context, .options = options, .state = CLUSTER_STATE_INIT };
 	int status = run_steps(&run, err);
 
-	(void)ret_exit_code;
 	cJSON_Delete(run.live);
 	cJSON_Delete(run.set);
 	cluster_state_release(&run.state);
 	return status;
+}
+
+static int run_schedule(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	(void)ret_exit_code;
+	return schedule_run(context, context->options, err);
 }
 
 const struct command cmd_snapshot_schedule = {

@@ -24,6 +24,9 @@ void deploy_plan_release(struct deploy_plan *plan)
 	strv_release(&plan->sets);
 	strv_release(&plan->warnings);
 	strv_release(&plan->losses);
+	strv_release(&plan->kept);
+	strv_release(&plan->changes);
+	cJSON_Delete(plan->definition);
 	free(plan->former.summary);
 	free(plan->former.image);
 	free(plan->former.wanted_image);
@@ -55,9 +58,9 @@ int deploy_check(const struct deploy_request *request, struct err *err)
 /* ------------------------------------------------------------------------------------ TLS and ACLs */
 
 /* TRISTATE_UNSET means the value of the last deploy, even if that was interrupted. */
-static enum manifest_tls wanted_tls(const struct deploy_request *request, const struct deploy_existing *existing,
-                                    enum manifest_tls live)
+enum manifest_tls deploy_wanted_tls(const struct deploy_request *request, const struct deploy_existing *existing)
 {
+	const enum manifest_tls live = manifest_tls_of(existing->config);
 	const cJSON *annotations = json_at(existing->set, "metadata.annotations");
 	const cJSON *kept = json_get(annotations, MANIFEST_ANNOTATION_TLS);
 	enum manifest_tls otherwise = live == MANIFEST_TLS_OFF ? MANIFEST_TLS_OFF : MANIFEST_TLS_ON, wanted;
@@ -87,7 +90,7 @@ static bool is_unsettled(const struct deploy_existing *existing)
 static void set_tls(const struct deploy_request *request, const struct deploy_existing *existing,
                     struct manifest_settings *settings, struct deploy_plan *plan)
 {
-	enum manifest_tls live = manifest_tls_of(existing->config), wanted = wanted_tls(request, existing, live);
+	enum manifest_tls live = manifest_tls_of(existing->config), wanted = deploy_wanted_tls(request, existing);
 	bool exists = deploy_has_servers(existing);
 
 	settings->tls_wanted = settings->tls = wanted;
@@ -104,8 +107,10 @@ static void set_tls(const struct deploy_request *request, const struct deploy_ex
 		         "in the end plain HTTP is refused: clients need HTTPS on port 8501 and the CA certificate");
 }
 
-static enum manifest_acls wanted_acls(const struct deploy_request *request, bool exists, enum manifest_acls live)
+enum manifest_acls deploy_wanted_acls(const struct deploy_request *request, const struct deploy_existing *existing)
 {
+	const enum manifest_acls live = existing->set ? manifest_acls_of(existing->config) : MANIFEST_ACLS_OFF;
+
 	switch (request->acls) {
 	case DEPLOY_ACLS_DENY:
 		return MANIFEST_ACLS_DENY;
@@ -113,7 +118,7 @@ static enum manifest_acls wanted_acls(const struct deploy_request *request, bool
 		return MANIFEST_ACLS_ALLOW;
 	case DEPLOY_ACLS_ON:
 		if (live == MANIFEST_ACLS_OFF)
-			return exists ? MANIFEST_ACLS_ALLOW : MANIFEST_ACLS_DENY;
+			return deploy_has_servers(existing) ? MANIFEST_ACLS_ALLOW : MANIFEST_ACLS_DENY;
 		break;
 	case DEPLOY_ACLS_AS_IS:
 	case DEPLOY_ACLS_OFF:
@@ -129,7 +134,7 @@ static void set_acls(const struct deploy_request *request, const struct deploy_e
 {
 	enum manifest_acls live = existing->set ? manifest_acls_of(existing->config) : MANIFEST_ACLS_OFF;
 	bool running = deploy_has_servers(existing);
-	enum manifest_acls wanted = wanted_acls(request, running, live);
+	enum manifest_acls wanted = deploy_wanted_acls(request, existing);
 
 	settings->acls = wanted;
 	if (running && live != wanted && is_unsettled(existing))
@@ -444,6 +449,8 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 		status = deploy_complete_request(&existing, &full, ret_plan, err);
 	if (status == 0)
 		status = deploy_check_existing(&full, &existing, err);
+	if (status == 0)
+		deploy_define(&full, &existing, ret_plan);
 	if (status == 0 && existing.set && existing.state != DEPLOY_LIVE)
 		status = plan_former(client, &full, &existing, deadline_ms, ret_plan, err);
 	else if (status == 0)
@@ -455,6 +462,7 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                        struct deploy_plan *ret_plan, struct err *err)
 {
+	_cleanup_free_ char *domain = xstrdup_null(request->cluster_domain);
 	/* As if nothing existed; the new Secrets are not sent. */
 	struct deploy_existing existing = {
 		.gossip.known = true,
@@ -463,6 +471,7 @@ int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *
 		.acl.known = true,
 		.bootstrap.known = true,
 		.authority_pair = KEY_PAIR_INIT,
+		.cluster_domain = domain,
 	};
 	_cleanup_free_ char *image = wanted_image(request, &existing);
 	struct manifest_settings settings = deploy_resolve(request, &existing);
@@ -472,19 +481,21 @@ int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *
 
 	settings.image = or_else(image, settings.image);
 	ret_plan->blind = true;
+	deploy_define(request, &existing, ret_plan);
 	deploy_take_values(request, &existing, &settings, &values, ret_plan);
 	set_tls(request, &existing, &settings, ret_plan);
 	set_acls(request, &existing, &settings, ret_plan);
 	set_mesh(request, &existing, &settings, ret_plan);
 	status = deploy_make_secrets(request, &existing, &settings, &secrets, err);
 	if (status == 0) {
+		ret_plan->new_secrets = secrets.any;
 		deploy_set_names(request, &existing, &settings);
 		deploy_add_objects(&settings, &existing, &ret_plan->objects);
 		strv_add(&ret_plan->sets, settings.name);
 		status = apply_locate(client, MANIFEST_MANAGED_BY, &ret_plan->objects, settings.namespace_name,
 		                      deadline_ms, err);
 	}
-	if (status == 0)
+	if (status == 0 && client)
 		status = apply_read_what_may_be(client, &ret_plan->objects, deadline_ms, err);
 	deploy_values_release(&values);
 	deploy_secrets_release(&secrets);

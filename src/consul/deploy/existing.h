@@ -104,6 +104,13 @@ const cJSON *deploy_live_claim(const cJSON *set);
 /* What is given, else what exists, else the default, but for TLS and ACLs. Borrows from both. */
 struct manifest_settings deploy_resolve(const struct deploy_request *request, const struct deploy_existing *existing);
 
+/* The modes that the request leads to, after all rounds. */
+enum manifest_tls deploy_wanted_tls(const struct deploy_request *request, const struct deploy_existing *existing);
+enum manifest_acls deploy_wanted_acls(const struct deploy_request *request, const struct deploy_existing *existing);
+
+/* Sets the plan's definition and its changes. What a file weakens is a loss. */
+void deploy_define(const struct deploy_request *request, const struct deploy_existing *existing, struct deploy_plan *plan);
+
 /* The values that are in effect after a plan, and Consul's settings with them. Owned. */
 struct deploy_values {
 	cJSON *values;

@@ -142,8 +142,8 @@ static void set_license(const struct deploy_request *request, const struct deplo
 	settings->secrets.license = request->license;
 }
 
-int deploy_update_license(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
-                          bool *ret_changed, struct err *err)
+int deploy_update_license(struct kube_client *client, const struct deploy_request *request, bool as_test,
+                          int64_t deadline_ms, bool *ret_changed, struct err *err)
 {
 	const struct secret_change change = { MANIFEST_KEY_LICENSE, request->license };
 	_cleanup_free_ char *name = xasprintf("%s-license", request->name);
@@ -159,7 +159,7 @@ int deploy_update_license(struct kube_client *client, const struct deploy_reques
 	}
 	status = secret_text(secret, MANIFEST_KEY_LICENSE, &present, err);
 	*ret_changed = status == 0 && !str_equal(present, request->license);
-	if (*ret_changed)
+	if (*ret_changed && !as_test)
 		status = secret_patch(client, MANIFEST_MANAGED_BY, &secret, &change, 1, false, deadline_ms, err);
 	free_secret(present);
 	return status;

@@ -18,22 +18,66 @@ void deploy_values_release(struct deploy_values *values)
 	*values = (struct deploy_values){ 0 };
 }
 
+/* Without Consul's settings, which have two ways to be written. New. */
+static cJSON *without_config(const cJSON *values)
+{
+	cJSON *rest = values ? cJSON_Duplicate(values, true) : cJSON_CreateObject();
+
+	json_set(rest, "config", NULL);
+	return rest;
+}
+
+static void list_changed(const cJSON *before, const cJSON *values, struct strv *changes)
+{
+	_cleanup_json_ cJSON *then = without_config(before), *now = without_config(values);
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, now)
+		if (!cJSON_Compare(item, json_get(then, item->string), true))
+			strv_addf(changes, "%s: %s", item->string, json_get(then, item->string) ? "changed" : "added");
+	cJSON_ArrayForEach (item, then)
+		if (!json_get(now, item->string))
+			strv_addf(changes, "%s: removed", item->string);
+}
+
+/* A file that defines the cluster, and has settings, has all of them: also those that --set-config has given. */
+static void take_file(const struct deploy_request *request, const struct deploy_existing *existing,
+                      struct manifest_settings *settings, struct deploy_values *ret, struct deploy_plan *plan)
+{
+	const bool has_config = json_get(request->values, "config");
+	_cleanup_json_ cJSON *before =
+	    existing->values ? cJSON_Duplicate(existing->values, true) : cJSON_CreateObject();
+	_cleanup_strv_ struct strv removed = STRV_INIT, changes = STRV_INIT;
+
+	if (request->keys && has_config && existing->extra)
+		json_set(before, "config", cJSON_Duplicate(existing->extra, true));
+	values_list_removed(before, request->values, &removed);
+	for (size_t i = 0; i < removed.count; i++)
+		strv_addf(&plan->losses, "values: %s", removed.items[i]);
+	if (!request->extra)
+		settings->extra = ret->extra = values_config(before, request->values, existing->extra);
+	if (!has_config && !request->extra && settings->extra)
+		strv_add(&plan->kept, "config: the settings that --set-config has given");
+	list_changed(before, request->values, &changes);
+	if ((settings->extra || existing->extra) && !user_config_is_same(settings->extra, existing->extra))
+		strv_add(&changes, "config: changed");
+	for (size_t i = 0; existing->set && i < changes.count; i++)
+		strv_add(&plan->changes, changes.items[i]);
+	/* The same values in another order or form are no change of their annotation. */
+	if (!request->keys || changes.count > 0)
+		settings->values = request->values;
+}
+
 void deploy_take_values(const struct deploy_request *request, const struct deploy_existing *existing,
                         struct manifest_settings *settings, struct deploy_values *ret, struct deploy_plan *plan)
 {
 	const cJSON *before = existing->values;
-	_cleanup_strv_ struct strv removed = STRV_INIT;
 
 	/* No server restarts for another way to write the same settings. */
 	if (existing->set && user_config_is_same(request->extra, existing->extra))
 		settings->extra = existing->extra;
 	if (request->values) {
-		values_list_removed(before, request->values, &removed);
-		for (size_t i = 0; i < removed.count; i++)
-			strv_addf(&plan->losses, "values: %s", removed.items[i]);
-		settings->values = request->values;
-		if (!request->extra)
-			settings->extra = ret->extra = values_config(before, request->values, existing->extra);
+		take_file(request, existing, settings, ret, plan);
 	} else if (request->extra && json_get(before, "config")) {
 		/* --set-config replaces them. */
 		ret->values = cJSON_Duplicate(before, true);
@@ -141,6 +185,7 @@ static void merge(const struct versions *versions, const struct deploy_request *
 		.plain = find(versions->plain, *wanted),
 		.overwrites = request->overwrites,
 		.losses = &plan->losses,
+		.kept = &plan->kept,
 	};
 	cJSON *merged = merge_user_fields(&merge, resource, *wanted, live);
 

@@ -246,20 +246,47 @@ static void add_path(const struct field *field, struct buf *path)
 		buf_addf(path, "%s%s", field->above->above ? "." : "", field->name);
 }
 
-/* The live value was set by a user or another tool, and the request overwrites or removes it. */
-static void lose(struct merge *merge, const struct field *field)
+/* value NULL: the field was removed. */
+static void add_field(struct strv *list, const struct field *field, const cJSON *value)
 {
 	_cleanup_buf_ struct buf path = BUF_TEXT;
-	_cleanup_free_ char *value = json_text(field->live), *shown = str_visible(value, SHOWN_BYTES), *place = NULL;
+	_cleanup_free_ char *text = value ? json_text(value) : xstrdup("(removed)");
+	_cleanup_free_ char *shown = str_visible(text, SHOWN_BYTES), *place = NULL;
 	const struct field *object = field;
 
 	while (object->above)
 		object = object->above;
-	if (!field->ours && !field->others)
-		return; /* a default of Kubernetes */
 	add_path(field, &path);
 	place = str_visible(buf_text(&path), 0);
-	strv_addf(merge->losses, "%s: %s %s", object->name, place, shown);
+	strv_addf(list, "%s: %s %s", object->name, place, shown);
+}
+
+/* The live value was set by a user or another tool, and the request overwrites or removes it. */
+static void lose(struct merge *merge, const struct field *field)
+{
+	/* Else it is a default of Kubernetes. */
+	if (field->ours || field->others)
+		add_field(merge->losses, field, field->live);
+}
+
+static void keep(struct merge *merge, const struct field *field, const cJSON *value)
+{
+	static const char *const bookkeeping[] = { "status", "finalizers",
+		                                   "kubectl.kubernetes.io/last-applied-configuration", NULL };
+
+	if (merge->kept && !str_is_one_of(field->name, bookkeeping))
+		add_field(merge->kept, field, value);
+}
+
+/* A field that deploy has never had: what we have applied is sent again. */
+static cJSON *keep_addition(struct merge *merge, const struct field *field)
+{
+	const cJSON *owner = field->others ? field->others : field->ours;
+	_cleanup_json_ cJSON *added = field->live && owner ? owned_part(field->live, owner) : NULL;
+
+	if (added)
+		keep(merge, field, added);
+	return field->live && field->ours ? owned_part(field->live, field->ours) : NULL;
 }
 
 static bool is_requested(const struct merge *merge, const struct field *field)
@@ -318,8 +345,10 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 		return copy(field->others ? field->live : field->wanted);
 	if (merge->overwrites)
 		return copy(field->wanted);
-	if (!is_requested(merge, field))
+	if (!is_requested(merge, field)) {
+		keep(merge, field, field->live);
 		return copy(field->live);
+	}
 	text = merge_text(merge, field);
 	if (text)
 		return text;
@@ -380,11 +409,13 @@ static cJSON *merge_field(struct merge *merge, const struct field *field)
 	const struct list *list = list_of(field);
 
 	if (!field->wanted && !field->before)
-		return field->live && field->ours ? owned_part(field->live, field->ours) : NULL;
+		return keep_addition(merge, field);
 	if (!field->live) {
 		/* It was removed. Ports of a Service are added again: a later version may need more of them. */
 		bool stays_away = field->wanted && (field->in_template || !field->key) && !is_requested(merge, field);
 
+		if (stays_away)
+			keep(merge, field, NULL);
 		return stays_away ? NULL : copy(field->wanted);
 	}
 	/* An item without its other half would be invalid. */
@@ -421,66 +452,71 @@ cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON 
 	return merged;
 }
 
-/* -------------------------------------------------------------------------------------- restarts */
+/* ------------------------------------------------------------------------------ what an apply makes */
 
-static bool changes(const struct field *field);
+static cJSON *predict(const struct field *field);
 
-static bool changes_map(const struct field *field)
+/* An object, or with list a list; in the live order. */
+static cJSON *predict_parts(const struct field *field, const struct list *list)
 {
-	const cJSON *const versions[] = { field->wanted, field->live };
+	const cJSON *const versions[] = { field->live, field->wanted };
+	cJSON *parts = list ? cJSON_CreateArray() : cJSON_CreateObject();
 	const cJSON *item;
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
 		cJSON_ArrayForEach (item, versions[i]) {
-			struct field below = field_of_key(field, item->string);
+			struct field below =
+			    list ? field_of_item(field, item, list) : field_of_key(field, item->string);
+			cJSON *value;
 
-			if (changes(&below))
-				return true;
+			if (i == 0)
+				below.live = item;
+			value = i > 0 && below.live ? NULL : predict(&below);
+			if (value && list)
+				cJSON_AddItemToArray(parts, value);
+			else if (value)
+				cJSON_AddItemToObject(parts, item->string, value);
 		}
-	return false;
+	if (parts->child || field->wanted || !field->live->child)
+		return parts;
+	cJSON_Delete(parts);
+	return NULL;
 }
 
-static bool changes_list(const struct field *field, const struct list *list)
-{
-	const cJSON *const versions[] = { field->wanted, field->live };
-	const cJSON *item;
-
-	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
-		cJSON_ArrayForEach (item, versions[i]) {
-			struct field below = field_of_item(field, item, list);
-
-			if (changes(&below))
-				return true;
-		}
-	return false;
-}
-
-/* Whether an apply of wanted changes live: it removes what only we have set and do not send any more. */
-static bool changes(const struct field *field)
+/* An apply removes what only we have set and do not send any more. */
+static cJSON *predict(const struct field *field)
 {
 	const struct list *list = list_of(field);
+	const bool is_shared = field->others || field->created;
 
 	if (!field->live)
-		return field->wanted != NULL;
-	if (!field->wanted && (!field->ours || !field->ours->child))
-		return field->ours && !field->others && !field->created;
-	if (is_map(field))
-		return changes_map(field);
-	if (list)
-		return changes_list(field, list);
-	return field->wanted ? !is_met(field) : !field->others && !field->created;
+		return copy(field->wanted);
+	if (!field->wanted && !field->ours)
+		return copy(field->live);
+	if (!field->wanted && (!field->ours->child || (field->key && !is_shared)))
+		return is_shared ? copy(field->live) : NULL;
+	if (list || is_map(field))
+		return predict_parts(field, list);
+	if (!field->wanted)
+		return is_shared ? copy(field->live) : NULL;
+	return copy(is_met(field) ? field->live : field->wanted);
+}
+
+cJSON *merge_predict(const cJSON *wanted, const cJSON *live)
+{
+	struct owners owners = { 0 };
+	cJSON *result;
+
+	(void)read_owners(live, &owners);
+	result = predict(&(struct field){
+	    .wanted = wanted, .live = live, .ours = owners.ours, .others = owners.others, .created = owners.created });
+	release_owners(&owners);
+	return result;
 }
 
 bool merge_replaces_pods(const cJSON *set, const cJSON *live)
 {
-	struct owners owners = { 0 };
-	bool is_known = read_owners(live, &owners), replaces;
-	struct field object = {
-		.wanted = set, .live = live, .ours = owners.ours, .others = owners.others, .created = owners.created
-	};
-	struct field spec = field_of_key(&object, "spec"), template = field_of_key(&spec, "template");
+	_cleanup_json_ cJSON *result = merge_predict(set, live);
 
-	replaces = is_known ? changes(&template) : !apply_is_part(template.wanted, template.live);
-	release_owners(&owners);
-	return replaces;
+	return !is_equal(json_at(result, "spec.template"), json_at(live, "spec.template"));
 }

@@ -1,6 +1,7 @@
 /* Reading and checking a values file, and what its values do to the objects. */
 #include "consul/manifest/values.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,30 +34,44 @@ static const struct values_field *find_field(const struct values_field *fields, 
 	return NULL;
 }
 
-/* Keys that users try in the file, and the options that set them. */
-static const char *option_for(const char *path)
+static size_t add_options(const struct option *table, struct values_field *fields)
 {
-	static const char *const rows[][2] = {
-		{ "acls", "--acls" },
-		{ "clusterDomain", "--cluster-domain" },
-		{ "datacenter", "--datacenter" },
-		{ "image", "--image" },
-		{ "mesh", "--mesh" },
-		{ "name", "--name" },
-		{ "namespace", "--namespace" },
-		{ "replicas", "--replicas" },
-		{ "storage", "--storage-size" },
-		{ "storageClass", "--storage-class" },
-		{ "storageClassName", "--storage-class" },
-		{ "storageSize", "--storage-size" },
-		{ "tls", "--tls or --no-tls" },
-		{ "version", "--image" },
-	};
+	size_t count = 0;
 
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-		if (str_equal_nocase(path, rows[i][0]))
-			return rows[i][1];
-	return NULL;
+	for (const struct option *option = table; option->name; option++)
+		if (option->key)
+			fields[count++] = (struct values_field){
+				.name = option->key, .kind = VALUES_OPTION, .option = option, .help = option->help
+			};
+	return count;
+}
+
+/* All keys of the file: those of options, then values_fields. The tables of groups follow it, in the same new block. */
+static struct values_field *all_fields(const struct values_options *options)
+{
+	size_t most = 1, count = 0;
+	struct values_field *fields, *group;
+
+	for (const struct values_field *field = values_fields; field->name; field++)
+		most++;
+	for (const struct values_options *set = options; set && set->table; set++, most++)
+		for (const struct option *option = set->table; option->name; option++)
+			most++;
+	fields = xcalloc(2 * most, sizeof(*fields));
+	group = fields + most;
+	for (const struct values_options *set = options; set && set->table; set++) {
+		if (!set->group) {
+			count += add_options(set->table, fields + count);
+			continue;
+		}
+		fields[count++] = (struct values_field){
+			.name = set->group, .kind = VALUES_OBJECT, .fields = group, .help = set->help
+		};
+		group += add_options(set->table, group) + 1;
+	}
+	for (const struct values_field *field = values_fields; field->name; field++)
+		fields[count++] = *field;
+	return fields;
 }
 
 static void say_unknown(const struct values_field *fields, const char *path, const char *key, struct strv *problems)
@@ -64,8 +79,8 @@ static void say_unknown(const struct values_field *fields, const char *path, con
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	const char *nearest;
 
-	if (option_for(path)) {
-		strv_addf(problems, "\"%s\" is not a key of this file: use %s", path, option_for(path));
+	if (str_equal(path, "name") || str_equal(path, "namespace")) {
+		strv_addf(problems, "\"%s\" is not a key of this file: use --%s", path, path);
 		return;
 	}
 	for (const struct values_field *field = fields; field->name; field++)
@@ -137,6 +152,32 @@ static cJSON *check_settings(cJSON *value, const char *path, struct strv *proble
 	return extra;
 }
 
+/* Returns what is to replace it: its text for the option. A flag or a number may be in quotes. */
+static cJSON *check_option(const struct option *option, cJSON *value, const char *path, struct strv *problems)
+{
+	_cleanup_json_ cJSON *plain =
+	    cJSON_IsString(value) ? yaml_plain(value->valuestring) : cJSON_Duplicate(value, true);
+	_cleanup_free_ char *text = plain ? json_text(plain) : xstrdup("");
+	cJSON *checked = value;
+	int64_t number;
+
+	if (option->kind == OPTION_FLAG && !cJSON_IsBool(plain)) {
+		strv_addf(problems, "\"%s\" must be true or false", path);
+	} else if (option->kind == OPTION_INT &&
+	           (str_to_int64(text, &number) < 0 || number < option->min || number > option->max)) {
+		strv_addf(problems, "\"%s\" must be a whole number from %" PRId64 " to %" PRId64, path, option->min,
+		          option->max);
+	} else if (option->kind == OPTION_FLAG || option->kind == OPTION_INT) {
+		checked = json_string(text);
+		checked->string = xstrdup(value->string);
+	} else if (str_equal(option->value_name, "SIZE")) {
+		check_quantity(&checked, path, problems);
+	} else {
+		check_text(&(struct values_field){ .choices = option->choices }, value, path, problems);
+	}
+	return checked;
+}
+
 static void check_object(const struct values_field *of, cJSON *object, const char *path, struct strv *problems);
 
 static void check_entries(enum values_kind kind, cJSON *object, const char *path, struct strv *problems)
@@ -184,6 +225,8 @@ static cJSON *check_value(const struct values_field *field, cJSON *value, const 
 		return value;
 	case VALUES_SETTINGS:
 		return check_settings(value, path, problems);
+	case VALUES_OPTION:
+		return check_option(field->option, value, path, problems);
 	case VALUES_TEXTS:
 	case VALUES_QUANTITIES:
 	case VALUES_OBJECT:
@@ -364,16 +407,50 @@ static int fail(struct strv *problems, struct err *err)
 	return err_set(err, ERR_CONFIG, "%s", text);
 }
 
-static int check(cJSON *values, struct err *err)
+/* The first words in quotes of each problem of check_object are the path of its key. */
+static int check_keys(cJSON *file, const struct values_options *options, const char *text, size_t length,
+                      struct err *err)
+{
+	_cleanup_free_ struct values_field *fields = all_fields(options);
+	_cleanup_strv_ struct strv problems = STRV_INIT;
+
+	check_object(&(struct values_field){ .fields = fields }, file, "", &problems);
+	for (size_t i = 0; i < problems.count && i < PROBLEMS_SHOWN; i++) {
+		const char *quote = strchr(problems.items[i], '"');
+		_cleanup_free_ char *path = quote ? xstrndup(quote + 1, strcspn(quote + 1, "\"")) : NULL;
+		size_t line =
+		    path && !str_starts_with(problems.items[i], "config: ") ? yaml_line_of(text, length, path) : 0;
+
+		if (line > 0)
+			replace_string(&problems.items[i], xasprintf("line %zu: %s", line, problems.items[i]));
+	}
+	return problems.count > 0 ? fail(&problems, err) : 0;
+}
+
+/* Takes the keys of options out of the file. */
+static cJSON *take_keys(cJSON *file)
+{
+	cJSON *keys = NULL, *next;
+
+	for (cJSON *item = file->child; item; item = next) {
+		next = item->next;
+		if (find_field(values_fields, item->string))
+			continue;
+		if (!keys)
+			keys = cJSON_CreateObject();
+		/* An item keeps its key. */
+		cJSON_AddItemToArray(keys, cJSON_DetachItemViaPointer(file, item));
+	}
+	return keys;
+}
+
+static int check(const cJSON *values, struct err *err)
 {
 	_cleanup_strv_ struct strv problems = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
 
-	check_object(&(struct values_field){ .fields = values_fields }, values, "", &problems);
-	if (problems.count == 0) {
-		check_own(values, &problems);
-		check_config(values, &problems);
-	}
+	check_own(values, &problems);
+	check_config(values, &problems);
 	if (problems.count > 0)
 		return fail(&problems, err);
 	text = json_text(values);
@@ -394,9 +471,17 @@ static const char *key_of_chart(const cJSON *values)
 	return NULL;
 }
 
-int values_parse(const char *text, size_t length, cJSON **ret_values, struct err *err)
+void values_file_release(struct values_file *file)
 {
-	_cleanup_json_ cJSON *documents = NULL, *values = NULL;
+	cJSON_Delete(file->values);
+	cJSON_Delete(file->keys);
+	*file = (struct values_file){ 0 };
+}
+
+int values_parse(const char *text, size_t length, const struct values_options *options, struct values_file *ret_file,
+                 struct err *err)
+{
+	_cleanup_json_ cJSON *documents = NULL, *values = NULL, *keys = NULL;
 
 	if (yaml_parse(text, length, &documents, err) < 0 || yaml_check_keys(text, length, err) < 0)
 		return -1;
@@ -417,9 +502,13 @@ int values_parse(const char *text, size_t length, cJSON **ret_values, struct err
 		        key_of_chart(values));
 		return err_hint(err, "give this file to helm; for the keys of deploy: kubectl consul explain values");
 	}
+	if (check_keys(values, options, text, length, err) < 0)
+		return -1;
+	keys = take_keys(values);
 	if (check(values, err) < 0)
 		return -1;
-	*ret_values = TAKE(values);
+	ret_file->values = TAKE(values);
+	ret_file->keys = TAKE(keys);
 	return 0;
 }
 
@@ -461,9 +550,21 @@ static cJSON *choices(const struct values_field *field)
 	return json_object("enum", list, NULL);
 }
 
+static cJSON *schema_of_option(const struct option *option)
+{
+	if (option->kind == OPTION_INT)
+		return json_object("type", json_string("integer"), "minimum", json_int(option->min), "maximum",
+		                   json_int(option->max), NULL);
+	if (option->choices)
+		return choices(&(struct values_field){ .choices = option->choices });
+	return type(option->kind == OPTION_FLAG ? "boolean" : "string");
+}
+
 static cJSON *schema_of_value(const struct values_field *field)
 {
 	switch (field->kind) {
+	case VALUES_OPTION:
+		return schema_of_option(field->option);
 	case VALUES_TEXT:
 		return field->choices ? choices(field) : type("string");
 	case VALUES_NUMBER:
@@ -512,9 +613,10 @@ static cJSON *schema_of_fields(const struct values_field *fields, bool with_null
 	return schema;
 }
 
-char *values_schema(void)
+char *values_schema(const struct values_options *options)
 {
-	_cleanup_json_ cJSON *schema = schema_of_fields(values_fields, false);
+	_cleanup_free_ struct values_field *fields = all_fields(options);
+	_cleanup_json_ cJSON *schema = schema_of_fields(fields, false);
 
 	json_set(schema, "$schema", json_string("http://json-schema.org/draft-07/schema#"));
 	json_set(schema, "title", json_string("Values of kubectl consul deploy"));

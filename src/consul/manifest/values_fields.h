@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include "util/option.h"
+
 enum values_kind {
 	VALUES_TEXT,
 	VALUES_NUMBER,
@@ -16,6 +18,7 @@ enum values_kind {
 	VALUES_OBJECT,     /* an object with these fields */
 	VALUES_SETTINGS,   /* of consul/manifest/user_config.h: an object, or HCL */
 	VALUES_FREE,       /* an object that others check */
+	VALUES_OPTION,     /* the value of an option */
 };
 
 struct values_field {
@@ -27,6 +30,7 @@ struct values_field {
 	bool keeps_null;                   /* VALUES_OBJECT: a key with null removes the default of deploy */
 	const struct values_field *fields; /* VALUES_OBJECT */
 	const char *const *choices;        /* VALUES_TEXT; NULL: any text */
+	const struct option *option;       /* VALUES_OPTION */
 	const char *help;                  /* NULL: Kubernetes' documentation has it */
 };
 

@@ -37,6 +37,7 @@ static const struct known_kind known_kinds[] = {
 	{ "", "Service", "services", true },
 	{ "policy", "PodDisruptionBudget", "poddisruptionbudgets", true },
 	{ "networking.k8s.io", "Ingress", "ingresses", true },
+	{ "batch", "CronJob", "cronjobs", true },
 	{ "apps", "Deployment", "deployments", true },
 	{ "apps", "DaemonSet", "daemonsets", true },
 	{ "apps", "StatefulSet", "statefulsets", true },
@@ -215,7 +216,7 @@ static int fix_budget_version(struct kube_client *client, struct apply_list *lis
 
 	for (size_t i = 0; i < list->count; i++)
 		has_budgets |= str_equal(json_string_at(list->items[i].json, "kind"), "PodDisruptionBudget");
-	if (!has_budgets)
+	if (!has_budgets || !client)
 		return 0;
 	if (kube_client_get(client, "/apis/policy/v1", deadline_ms, &resources, &failure) < 0) {
 		if (failure.kind != ERR_NOT_FOUND)

@@ -377,7 +377,7 @@ static int check_server_known(const struct kube_config_inputs *inputs, const str
 		err_set(err, ERR_CONFIG, "invalid configuration: current-context is not set");
 		return hint_contexts(config, err);
 	}
-	err_set(err, ERR_CONFIG, "invalid configuration: no configuration has been provided");
+	err_set(err, ERR_CONFIG, KUBE_CONFIG_NONE);
 	return err_hint(err, "use --kubeconfig or --server, set KUBECONFIG, or create ~/.kube/config");
 }
 

@@ -85,8 +85,8 @@ Test(deploy_license, a_file_is_kept_in_a_secret_and_renewed_without_a_restart)
 	fixture_expect_all(&fixture, "unchanged");
 	for (int i = 0; i < 2; i++) {
 		request.license = "02MV4UU-second";
-		cr_assert_eq(deploy_update_license(fixture.client, &request, clock_monotonic_ms() + 10000, &changed,
-		                                   &fixture.err),
+		cr_assert_eq(deploy_update_license(fixture.client, &request, false, clock_monotonic_ms() + 10000,
+		                                   &changed, &fixture.err),
 		             0, "%s", fixture.err.message);
 		cr_expect_eq(changed, i == 0);
 	}

@@ -195,3 +195,18 @@ Test(keep, an_object_without_managers_is_replaced)
 	cr_expect(cJSON_Compare(merged, wanted, true));
 	cr_expect(merge_replaces_pods(merged, live));
 }
+
+Test(keep, an_apply_is_predicted_by_who_owns_what)
+{
+	_cleanup_json_ cJSON *live =
+	    set_of("{'ours':1,'shared':1,'theirs':1,'default':1,'env':[{'name':'A','default':1},{'name':'B'}]}",
+	           "{'f:ours':{},'f:shared':{},'f:env':{'k:{\\'name\\':\\'A\\'}':{'.':{},'f:name':{}}}}",
+	           "{'f:shared':{},'f:theirs':{}}");
+	_cleanup_json_ cJSON *wanted = set_of("{'new':1,'env':[{'name':'C'}]}", NULL, NULL);
+	_cleanup_json_ cJSON *result = merge_predict(wanted, live);
+	_cleanup_json_ cJSON *expected =
+	    parse("{'shared':1,'theirs':1,'default':1,'env':[{'name':'B'},{'name':'C'}],'new':1}");
+	_cleanup_free_ char *text = json_text(json_at(result, "spec.template.spec"));
+
+	cr_expect(cJSON_Compare(json_at(result, "spec.template.spec"), expected, true), "%s", text);
+}

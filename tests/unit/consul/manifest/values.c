@@ -11,10 +11,10 @@
 static cJSON *values_of(const char *text)
 {
 	struct err err = ERR_INIT;
-	cJSON *values = NULL;
+	struct values_file file = { 0 };
 
-	cr_assert_eq(values_parse(text, strlen(text), &values, &err), 0, "%s: %s", text, err.message);
-	return values;
+	cr_assert_eq(values_parse(text, strlen(text), NULL, &file, &err), 0, "%s: %s", text, err.message);
+	return file.values;
 }
 
 static void expect_text(const cJSON *json, const char *expected)
@@ -53,9 +53,11 @@ Test(values, wrong_files_name_the_key_and_the_right_one)
 		{ "config: 'ports { http = 1 }'", "\"ports.http\" (cannot be changed)" },
 		{ "config: 'a = yes'", "config: line 1: a value must be" },
 		{ "global: {name: consul}\nserver: {replicas: 5}", "these are values of the Helm chart" },
-		{ "replicas: 5\nimage: x\nstorageClass: fast",
-		  "use --replicas; \"image\" is not a key of this file: use --image; \"storageClass\" is not a key of "
-		  "this file: use --storage-class" },
+		{ "namespace: a", "\"namespace\" is not a key of this file: use --namespace" },
+		{ "labels: {}\nservice:\n  clusterIP: None\nx: 1",
+		  "line 3: unknown key \"service.clusterIP\"; line 4: unknown" },
+		{ "env:\n- name: a\n- name: b\n  vaule: c", "line 4: unknown key \"env[1].vaule\"" },
+		{ "labels:\n  a.b: c\n  a.b/c: 1", "line 3: \"labels.a.b/c\" must be a string" },
 		{ "podLabels: {a: b}\n\npodLabels: {c: d}", "the key \"podLabels\" is in line 1 and again in line 3" },
 		{ "{\"labels\": {\"a\": \"b\",\n\"a\": \"c\"}}", "the key \"a\" is in line 1 and again in line 2" },
 		{ "nodeSelector:\n  infra:\n", "\"nodeSelector.infra\" has no value: for an empty one write \"\"" },
@@ -68,11 +70,12 @@ Test(values, wrong_files_name_the_key_and_the_right_one)
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_err_ struct err err = ERR_INIT;
-		cJSON *values = NULL;
+		struct values_file file = { 0 };
 
-		cr_assert_eq(values_parse(rows[i].text, strlen(rows[i].text), &values, &err), -1, "%s", rows[i].text);
+		cr_assert_eq(values_parse(rows[i].text, strlen(rows[i].text), NULL, &file, &err), -1, "%s",
+		             rows[i].text);
 		cr_expect_not_null(strstr(err.message, rows[i].message), "%s: %s", rows[i].text, err.message);
-		cr_expect_null(values);
+		cr_expect_null(file.values);
 	}
 }
 
@@ -80,11 +83,12 @@ Test(values, all_problems_are_named_at_once)
 {
 	static const char text[] = "nodeSelektor: {}\nresources: {request: {}}";
 	_cleanup_err_ struct err err = ERR_INIT;
-	cJSON *values = NULL;
+	struct values_file file = { 0 };
 
-	cr_assert_eq(values_parse(text, strlen(text), &values, &err), -1);
-	cr_expect_str_eq(err.message, "unknown key \"nodeSelektor\": did you mean \"nodeSelector\"?; unknown key "
-	                              "\"resources.request\": did you mean \"requests\"?");
+	cr_assert_eq(values_parse(text, strlen(text), NULL, &file, &err), -1);
+	cr_expect_str_eq(err.message,
+	                 "line 1: unknown key \"nodeSelektor\": did you mean \"nodeSelector\"?; line 2: unknown key "
+	                 "\"resources.request\": did you mean \"requests\"?");
 }
 
 Test(values, quantities_are_strings_and_keys_without_a_value_are_left_out)
@@ -252,7 +256,7 @@ Test(values, a_rollback_takes_those_of_pods)
 
 Test(values, the_schema_knows_the_same_keys)
 {
-	_cleanup_free_ char *text = values_schema();
+	_cleanup_free_ char *text = values_schema(NULL);
 	_cleanup_json_ cJSON *schema = cJSON_Parse(text);
 
 	cr_assert_not_null(schema);

@@ -1,0 +1,68 @@
+/* The schedule for snapshots that a values file has. */
+#include "run.h"
+#include "util/mem.h"
+
+static void list_changes(const struct deploy_run *run, const cJSON *present, struct deploy_plan *plan)
+{
+	const struct schedule_options *options = &run->options->schedule;
+	const cJSON *item;
+
+	if (options->remove && present) {
+		strv_add(&plan->changes, SCHEDULE_KEY ": removed, with its token; the saved snapshots stay");
+		strv_add(&plan->losses, SCHEDULE_KEY ": no more snapshots are saved");
+	} else if (!options->remove && !present && plan->exists) {
+		strv_add(&plan->changes, SCHEDULE_KEY ": added");
+	}
+	if (options->remove || !present)
+		return;
+	cJSON_ArrayForEach (item, json_get(run->options->file.keys, SCHEDULE_KEY)) {
+		const cJSON *live = json_get(present, item->string);
+		_cleanup_free_ char *text = !live                  ? NULL
+		                            : cJSON_IsString(live) ? xstrdup(live->valuestring)
+		                                                   : json_text(live);
+		_cleanup_free_ char *before = str_visible(text ? text : "(none)", 0),
+		                    *after = str_visible(item->valuestring, 0);
+
+		if (!str_equal(before, after) && !str_equal(item->string, "remove") &&
+		    !(str_equal(item->string, "storageSize") && manifest_same_quantity(before, after)))
+			strv_addf(&plan->changes, SCHEDULE_KEY ".%s: %s -> %s", item->string, before, after);
+	}
+}
+
+int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+{
+	const struct deploy_options *options = run->options;
+	const struct apply_object *set = deploy_plan_set(plan);
+	const bool shows =
+	    options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT || options->dry_run != CMD_DRY_RUN_NONE;
+	struct apply_list objects = APPLY_LIST_INIT;
+	_cleanup_json_ cJSON *present = NULL;
+	int status;
+
+	if (!options->schedule.is_of_file || run->applied)
+		return 0;
+	if (schedule_read(run->cluster, deploy_deadline_ms(run), &present, err) < 0)
+		return -1;
+	list_changes(run, present, plan);
+	run->told_losses &= !(options->schedule.remove && present);
+	if (options->schedule.remove)
+		return 0;
+	status = schedule_plan(run->cluster, &options->schedule, present,
+	                       (struct schedule_settings){ .set = set->result ? set->result : set->json,
+	                                                   .image = json_string_at(plan->definition, "image"),
+	                                                   .https = json_bool_at(plan->definition, "tls", false),
+	                                                   .acls = json_bool_at(plan->definition, "acls", false) },
+	                       deploy_deadline_ms(run), &objects, err);
+	for (size_t i = 0; status == 0 && i < objects.count; i++) {
+		struct apply_object *object = &objects.items[i];
+
+		if (shows) {
+			*apply_list_add(&plan->objects, NULL) = *object;
+			*object = (struct apply_object){ 0 };
+		} else if (!object->create_only || !object->live) {
+			status = deploy_test_object(run, plan, object, err);
+		}
+	}
+	apply_list_release(&objects);
+	return status;
+}

@@ -1,0 +1,128 @@
+/* What a cluster is, and what a request changes, by the keys of a values file. */
+#include "consul/deploy/upgrade_path.h"
+#include "existing.h"
+#include "util/format.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+/* existing->cluster_domain has that of the run's request, whichever request this is. */
+static const char *domain_of(const struct deploy_request *request, const struct deploy_existing *existing)
+{
+	if (request->cluster_domain || existing->certified_domain)
+		return request->cluster_domain ? request->cluster_domain : existing->certified_domain;
+	return cJSON_GetStringValue(json_get(json_at(existing->set, "metadata.annotations"), DEPLOY_ANNOTATION_DOMAIN));
+}
+
+static cJSON *definition_of(const struct deploy_request *request, const struct deploy_existing *existing)
+{
+	const struct manifest_settings settings = deploy_resolve(request, existing);
+	const enum manifest_acls acls = deploy_wanted_acls(request, existing);
+	const char *size = json_string_at(deploy_live_claim(existing->set), "spec.resources.requests.storage");
+	const char *domain = domain_of(request, existing), *policy = acls == MANIFEST_ACLS_DENY ? "deny" : "allow";
+	const bool mesh =
+	    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES;
+	_cleanup_free_ char *image = existing->set ? NULL : upgrade_image_for(request->image, MANIFEST_IMAGE);
+
+	if (!size || !manifest_same_quantity(size, settings.storage_size))
+		size = settings.storage_size;
+	if (domain && certificate_same_domain(domain, CERTIFICATE_DOMAIN))
+		domain = NULL;
+	/* clang-format off */
+	return json_object(
+		"replicas", json_int(request->replicas ? request->replicas : settings.replicas),
+		"image", json_string(image ? image : settings.image),
+		"datacenter", json_string(settings.datacenter),
+		"tls", json_bool(deploy_wanted_tls(request, existing) != MANIFEST_TLS_OFF),
+		"acls", json_bool(acls != MANIFEST_ACLS_OFF),
+		"aclDefaultPolicy", json_string(acls == MANIFEST_ACLS_OFF ? NULL : policy),
+		"mesh", json_bool(mesh),
+		"storageSize", json_string(size),
+		"storageClass", json_string(settings.storage_class),
+		"clusterDomain", json_string(domain),
+		"licenseSecret", json_string(request->license_secret ? request->license_secret
+								     : manifest_license_secret_of(existing->set)),
+		NULL);
+	/* clang-format on */
+}
+
+static cJSON *present_definition(const struct deploy_request *request, const struct deploy_existing *existing)
+{
+	return definition_of(
+	    &(struct deploy_request){ .namespace_name = request->namespace_name, .name = request->name }, existing);
+}
+
+int deploy_read_definition(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                           cJSON **ret_definition, struct err *err)
+{
+	struct deploy_existing existing = DEPLOY_EXISTING_INIT;
+	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
+
+	if (status == 0 && !existing.set)
+		status = err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s was deleted during this run", request->name);
+	if (status == 0)
+		*ret_definition = present_definition(request, &existing);
+	deploy_existing_release(&existing);
+	return status;
+}
+
+static char *text_of(const cJSON *value)
+{
+	if (cJSON_IsString(value))
+		return str_visible(value->valuestring, 0);
+	return value ? json_text(value) : xstrdup("(none)");
+}
+
+/* How often all servers are replaced for a change of this key; 0: that is not for this key to say. */
+static int count_stages(const char *key, const struct deploy_request *request, const struct deploy_existing *existing)
+{
+	const enum manifest_tls wanted = deploy_wanted_tls(request, existing);
+	int stages = 0;
+
+	if (!deploy_has_servers(existing))
+		return 0;
+	if (str_equal(key, "acls"))
+		return deploy_wanted_acls(request, existing) == MANIFEST_ACLS_DENY ? 2 : 1;
+	for (enum manifest_tls tls = manifest_tls_of(existing->config); str_equal(key, "tls") && tls != wanted;
+	     stages++)
+		tls = manifest_next_tls(tls, wanted);
+	return stages;
+}
+
+/* An option says what the user wants now. In a file such a line is easily overlooked. */
+static void add_weakening(const char *key, const char *before, const char *after, struct strv *losses)
+{
+	static const char *const rows[][3] = {
+		{ "tls", "true", "RPC and the HTTP API are no longer encrypted" },
+		{ "aclDefaultPolicy", "deny", "requests without a token may read and write" },
+		{ "mesh", "true", "services get no more certificates" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		if (str_equal(key, rows[i][0]) && str_equal(before, rows[i][1]))
+			strv_addf(losses, "%s: %s -> %s: %s", key, before, after, rows[i][2]);
+}
+
+void deploy_define(const struct deploy_request *request, const struct deploy_existing *existing,
+                   struct deploy_plan *plan)
+{
+	_cleanup_json_ cJSON *present = existing->set ? present_definition(request, existing) : NULL;
+	const cJSON *item;
+
+	plan->definition = definition_of(request, existing);
+	if (!present)
+		return;
+	cJSON_ArrayForEach (item, plan->definition) {
+		_cleanup_free_ char *before = text_of(json_get(present, item->string)), *after = text_of(item);
+		const int stages = count_stages(item->string, request, existing);
+
+		if (str_equal(before, after))
+			continue;
+		if (stages > 1)
+			strv_addf(&plan->changes, "%s: %s -> %s, in %d stages; each replaces all servers", item->string,
+			          before, after, stages);
+		else
+			strv_addf(&plan->changes, "%s: %s -> %s", item->string, before, after);
+		if (json_get(request->keys, item->string))
+			add_weakening(item->string, before, after, &plan->losses);
+	}
+}

@@ -1,0 +1,191 @@
+/* One file for a cluster: its keys that are options, `diff`, and the objects without a cluster. */
+#include "cli.h"
+
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "kept.h"
+#include "util/buf.h"
+#include "util/file.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define PRINT "deploy", "--values", "-", "--dry-run=client", "-o", "json"
+
+static void run(const char *kubeconfig, const char *const *words, const char *input, struct run_result *ret_result)
+{
+	run_finish(run_start(&(struct run_options){ .argv = words, .kubeconfig = kubeconfig, .input = input }),
+	           ret_result);
+}
+
+static void expect_run(struct kept *kept, const char *const *words, const char *input, int exit_code, const char *says)
+{
+	struct run_result result;
+
+	run(kept->kubeconfig, words, input, &result);
+	cr_expect_eq(result.exit_code, exit_code, "%s: %s%s", input, result.output, result.error_output);
+	cli_assert_says(&result, says);
+	run_result_release(&result);
+}
+
+/* The objects of a new cluster, without those that have random keys. New string. */
+static char *objects_of(const char *const *words, const char *file)
+{
+	struct run_result result;
+	_cleanup_json_ cJSON *list = NULL;
+	cJSON *item;
+
+	run(NULL, words, file, &result);
+	cr_assert_eq(result.exit_code, 0, "%s: %s", file, result.error_output);
+	cli_assert_says(&result, "there is no kubeconfig, so these are the objects of a new cluster");
+	list = cJSON_Parse(result.output);
+	run_result_release(&result);
+	cJSON_ArrayForEach (item, json_get(list, "items"))
+		json_set(item, "stringData", NULL);
+	return json_text(list);
+}
+
+/* The first block of the manual's page. */
+static char *example(void)
+{
+	struct buf file = BUF_TEXT;
+	_cleanup_buf_ struct buf page = BUF_TEXT;
+	struct err err = ERR_INIT;
+
+	cr_assert_eq(file_read_text("src/manual/values.md", &page, &err), 0, "%s", err.message);
+	for (const char *line = strstr(buf_text(&page), "\n    ") + 1; *line == ' '; line = strchr(line, '\n') + 1)
+		buf_addf(&file, "%.*s\n", (int)strcspn(line + 4, "\n"), line + 4);
+	return buf_detach(&file);
+}
+
+static char *replaced(const char *text, const char *old, const char *new)
+{
+	struct buf out = BUF_TEXT;
+
+	cr_assert_not_null(strstr(text, old), "%s", old);
+	for (const char *at; (at = strstr(text, old)); text = at + strlen(old))
+		buf_addf(&out, "%.*s%s", (int)(at - text), text, new);
+	buf_adds(&out, text);
+	return buf_detach(&out);
+}
+
+Test(values_file, the_example_as_people_save_and_type_it)
+{
+	static const struct {
+		const char *old, *new, *error;
+	} rows[] = {
+		{ "\n", "\r\n", NULL },
+		{ "\n", " \n", NULL },
+		{ "replicas", "\xef\xbb\xbfreplicas", NULL },
+		{ "replicas", "---\n# ours\nreplicas", NULL },
+		{ "true", "yes", NULL },
+		{ "true", "\"true\"", NULL },
+		{ "replicas: 3", "replicas: \"3\"", NULL },
+		{ "replicas: 3", "replicas:\t3", NULL },
+		{ "hashicorp/consul:2.1.0", "2.1.0", NULL },
+		{ "  keep", "\tkeep", "line 11" },
+		{ "hashicorp/consul:2.1.0", "1.20", "line 2: \"image\" must be a string: put the value in quotes" },
+		{ "replicas: 3", "replicas: three", "line 1: \"replicas\" must be a whole number from 1 to" },
+		{ "replicas: 3", "replicas: 3.5", "line 1: \"replicas\" must be a whole number" },
+		{ "tls: true", "tls: maybe", "line 4: \"tls\" must be true or false" },
+		{ "deny", "Deny", "line 6: \"aclDefaultPolicy\" must be allow or deny" },
+		{ "20Gi", "20 GB", "line 8: \"storageSize\" must be a quantity" },
+		{ "keep:", "kepe:", "line 11: unknown key \"snapshotSchedule.kepe\": did you mean \"keep\"?" },
+		{ "storageSize", "storage", "did you mean \"storageSize\"?" },
+		{ "acls: true", "acls: false", "\"aclDefaultPolicy\" needs \"acls: true\"" },
+	};
+	_cleanup_free_ char *file = example(), *expected = objects_of(RUN_ARGV(PRINT), file);
+
+	cr_expect(strstr(expected, "\"CronJob\"") && strstr(expected, "\"20Gi\"") && strstr(expected, "LoadBalancer"));
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_free_ char *typed = replaced(file, rows[i].old, rows[i].new), *objects = NULL;
+		struct run_result result;
+
+		if (!rows[i].error) {
+			objects = objects_of(RUN_ARGV(PRINT), typed);
+			cr_expect(str_equal(objects, expected), "%s", typed);
+			continue;
+		}
+		run(NULL, RUN_ARGV(PRINT), typed, &result);
+		cr_expect_eq(result.exit_code, 1, "%s", typed);
+		cli_assert_says(&result, rows[i].error);
+		run_result_release(&result);
+	}
+}
+
+Test(values_file, a_key_does_what_its_option_does_and_the_option_wins)
+{
+	static const char *const rows[][3] = {
+		{ "replicas: 5", "--replicas=5", "replicas: 7" },
+		{ "image: a/b:1.16.6", "--image=a/b:1.16.6", "image: a/b:1.17.0" },
+		{ "datacenter: north", "--datacenter=north", "datacenter: south" },
+		{ "tls: false", "--no-tls", "tls: true" },
+		{ "acls: true", "--acls", "acls: false" },
+		{ "aclDefaultPolicy: allow", "--acl-default-policy=allow", "acls: false" },
+		{ "mesh: true", "--mesh", "mesh: false" },
+		{ "storageSize: 3Gi", "--storage-size=3Gi", "storageSize: 4Gi" },
+		{ "storageClass: fast", "--storage-class=fast", "storageClass: slow" },
+		{ "clusterDomain: corp.example", "--cluster-domain=corp.example", "clusterDomain: other.example" },
+		{ "licenseSecret: ours", "--license-secret=ours", "licenseSecret: theirs" },
+	};
+	_cleanup_free_ char *usual = objects_of(RUN_ARGV(PRINT), "");
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_free_ char *by_key = objects_of(RUN_ARGV(PRINT), rows[i][0]);
+		_cleanup_free_ char *by_option = objects_of(RUN_ARGV(PRINT, rows[i][1]), rows[i][2]);
+
+		cr_expect(str_equal(by_key, by_option), "%s", rows[i][0]);
+		cr_expect(!str_equal(by_key, usual), "%s", rows[i][0]);
+	}
+}
+
+Test(values_file, the_printed_file_has_every_key_that_is_an_option)
+{
+	static const char file[] =
+	    "replicas: 5\nimage: a/b:1.16.6\ndatacenter: north\ntls: false\nacls: false\nmesh: true\n"
+	    "storageSize: 3Gi\nstorageClass: fast\nclusterDomain: corp.example\n"
+	    "licenseSecret: ours\nlabels:\n  a: b\n";
+	struct kept kept = { .lists = true };
+	struct run_result result;
+
+	kept_start(&kept);
+	expect_run(&kept, RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight"), file, 0, "created");
+	run(kept.kubeconfig, RUN_ARGV("deploy", "--show-values=all"), NULL, &result);
+	cr_expect_str_eq(result.output, file);
+	run_result_release(&result);
+	kept_end(&kept);
+}
+
+Test(values_file, diff_tells_by_its_exit_code_and_changes_nothing)
+{
+	struct kept kept = { .lists = true };
+	const char *const *diff = RUN_ARGV("diff", "--values", "-");
+	size_t patches;
+
+	kept_start(&kept);
+	expect_run(&kept, diff, "replicas: 3", 1, "+++ statefulset.apps/consul after");
+	expect_run(&kept, RUN_ARGV("deploy", "--values", "-", "--wait=false"), "replicas: 3", 0, "created");
+	patches = kept_patches(&kept);
+	expect_run(&kept, diff, "replicas: 3", 0, "no object would change");
+	expect_run(&kept, diff, "replicas: 5", 1, "replicas: 3 -> 5");
+	expect_run(&kept, RUN_ARGV("deploy", "--replicas", "5", "--diff"), "", 0,
+	           "one at a time: consul-3 and consul-4");
+	expect_run(&kept, diff, "tls: false", 1, "tls: true -> false, in 3 stages");
+	expect_run(&kept, diff, "labels: {a: b}", 1, "labels: added");
+	expect_run(&kept, diff, "replicas: 4", 4, "use an odd number");
+	expect_run(&kept, diff, "replica: 3", 2, "did you mean \"replicas\"?");
+	expect_run(&kept, RUN_ARGV("diff", "--nonsense"), "", 2, "unknown flag");
+	cr_expect_eq(kept_patches(&kept), patches);
+	kept_end(&kept);
+}
+
+Test(values_file, only_a_dry_run_on_the_client_needs_no_namespace)
+{
+	struct kept kept = { 0 };
+
+	kept_start(&kept);
+	expect_run(&kept, RUN_ARGV(PRINT, "-n", "other"), "", 0, "there is no such namespace");
+	expect_run(&kept, RUN_ARGV("deploy", "-o", "json", "-n", "other"), "", 1, "not found");
+	kept_end(&kept);
+}

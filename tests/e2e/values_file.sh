@@ -1,0 +1,149 @@
+#!/usr/bin/env bash
+# One file for a cluster. For each key: diff names it, deploy changes the objects that diff has shown, and then nothing differs.
+#   values_file.sh [values|cluster]
+# shellcheck source=tests/e2e/lib.sh
+source "$(dirname "$0")/lib.sh"
+
+kube() { kubectl -n "$namespace" "$@"; }
+file=$scratch/cluster.json
+with_file() { plugin "$@" -n "$namespace" --values "$file" --timeout 9m; }
+edit() { jq "$1" "$file" >"$file.new" && mv "$file.new" "$file"; }
+
+# One line for each, without bookkeeping. The manual says that diff leaves out the record and bootstrap_expect.
+objects() {
+	kube get statefulset,service,serviceaccount,configmap,secret,poddisruptionbudget,cronjob -o json | jq -r '.items[] |
+		select(.metadata.name != "consul-record") | "\(.kind | ascii_downcase)/\(.metadata.name) \(
+		[.metadata.labels, .metadata.annotations, .spec, .data] | tojson | gsub("bootstrap_expect[^0-9]*[0-9]+"; "") | @base64)"' | sort
+}
+pods() { kube get pods -l app.kubernetes.io/component=server -o 'jsonpath={.items[0].metadata.uid}'; }
+
+# change KEY JQ [staged]. Of a change in stages or of volumes, diff has the objects of the first step only.
+change() {
+	local objects pods said shown
+	objects=$(objects) pods=$(pods)
+	edit "$2"
+	with_file diff --as reader
+	expect "$1: a reader's diff names it" 1 "^  $1[.:]"
+	with_file diff
+	expect "$1: diff names it" 1 "^  $1[.:]"
+	said=$out
+	check "$1: diff has changed nothing" test "$objects" = "$(objects)"
+	with_file deploy --yes
+	[ "$code" != 3 ] || code=0
+	expect "$1: deploy" 0
+	shown=$(sed -nE 's,^\+\+\+ ([a-z]+)[a-z.]*(/.*) after$,\1\2,p' <<<"$said" | grep -v ^persistentvolumeclaim | sort)
+	[ -n "${3:-}" ] || check "$1: it has changed what diff said" \
+		diff <(grep . <<<"$shown") <(comm -13 <(echo "$objects") <(objects) | cut -d ' ' -f 1)
+	if [[ $said == *'no server is restarted'* && $said != *'are replaced; apart from them'* ]]; then
+		check "$1: no server has restarted, as it said" test "$pods" = "$(pods)"
+	else
+		check "$1: the servers are replaced, as it said" test "$pods" != "$(pods)"
+	fi
+	with_file diff
+	expect "$1: then nothing differs" 0 'no object would change'
+	with_file diff --as reader
+	expect "$1: nor for a reader" 0 'no object would change'
+	tried+=" $1"
+}
+
+refused() { # KEY JQ PATTERN
+	cp "$file" "$file.good"
+	edit "$2"
+	with_file diff
+	expect "$1: diff refuses" 4 "$3"
+	with_file deploy --yes
+	expect "$1: deploy refuses alike" 4 "$3"
+	mv "$file.good" "$file"
+	tried+=" $1"
+}
+
+start() { # NAME JSON
+	new_namespace "$1"
+	kube create -f - >/dev/null <<<'{"kind": "Role",
+		"apiVersion": "rbac.authorization.k8s.io/v1", "metadata": {"name": "reader"},
+		"rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list"]}]}'
+	kube create rolebinding reader --role=reader --user=reader >/dev/null
+	jq ". + {image: \"$E2E_IMAGE\", storageSize: \"300Mi\"}" <<<"$2" >"$file"
+	with_file diff
+	expect "$1: a cluster that is not there differs" 1 '^\+\+\+ statefulset.apps/consul'
+	with_file deploy
+	[ "$code" != 3 ] || code=0
+	expect "$1: the file makes a cluster" 0
+}
+
+values() {
+	start file-values '{"replicas": 1, "tls": false}'
+	kube create configmap extra --from-literal=A=b >/dev/null
+	kube create secret docker-registry pull --docker-server=example.com --docker-username=a --docker-password=b >/dev/null
+	change labels '.labels = {team: "registry"}'
+	change annotations '.annotations = {"example.com/owner": "registry"}'
+	change serviceAccountAnnotations '.serviceAccountAnnotations = {"example.com/role": "consul"}'
+	change service '.service = {type: "NodePort"}'
+	change resources '.resources = {requests: {cpu: "0.05"}}'
+	change nodeSelector '.nodeSelector = {"kubernetes.io/os": "linux"}'
+	change tolerations '.tolerations = [{key: "dedicated", operator: "Exists"}]'
+	change affinity '.affinity = {podAntiAffinity: {}}'
+	change topologySpreadConstraints '.topologySpreadConstraints = [{maxSkew: 2, topologyKey: "rack", whenUnsatisfiable: "ScheduleAnyway"}]'
+	change priorityClassName '.priorityClassName = "system-cluster-critical"'
+	change imagePullSecrets '.imagePullSecrets = [{name: "pull"}]'
+	change securityContext '.securityContext = {supplementalGroups: [7]}'
+	change containerSecurityContext '.containerSecurityContext = {readOnlyRootFilesystem: false}'
+	change env '.env = [{name: "GOGC", value: "90"}]'
+	change envFrom '.envFrom = [{configMapRef: {name: "extra"}}]'
+	change volumes '.volumes = [{name: "extra", configMap: {name: "extra"}}]'
+	change volumeMounts '.volumeMounts = [{name: "extra", mountPath: "/extra"}]'
+	change podAnnotations '.podAnnotations = {"example.com/scrape": "true"}'
+	change podLabels '.podLabels = {tier: "data"}'
+	change config '.config = {log_level: "debug"}'
+	change volumes 'del(.volumes, .volumeMounts, .config, .tolerations, .service)'
+
+	kube annotate service consul-client example.com/by=hand >/dev/null
+	with_file diff
+	expect 'an edit that deploy keeps is listed, and is no difference' 0 'deploy keeps them' 'example.com/by'
+}
+
+cluster() {
+	local first
+	start file-cluster '{"replicas": 1, "tls": false}'
+	refused datacenter '.datacenter = "north"' 'datacenter'
+	refused replicas '.replicas = 2' 'odd number'
+	change snapshotSchedule '.snapshotSchedule = {storageSize: "100Mi"}'
+	change snapshotSchedule '.snapshotSchedule += {keep: 3, schedule: "0 4 * * *"}'
+	change mesh '.mesh = true'
+	change clusterDomain '.clusterDomain = "corp.example"'
+	change tls '.tls = true' staged
+	change acls '.acls = true' staged
+	change aclDefaultPolicy '.aclDefaultPolicy = "deny"'
+	kube create secret generic license --from-literal=license=none >/dev/null
+	change licenseSecret '.licenseSecret = "license"'
+	change replicas '.replicas = 3'
+	change image '.image |= ltrimstr("docker.io/")'
+	add_expanding_class
+	change storageClass ".storageClass = \"$namespace\"" staged
+	drive 400Mi &
+	change storageSize '.storageSize = "400Mi"' staged
+	wait $!
+
+	edit '.aclDefaultPolicy = "allow"'
+	with_file deploy
+	expect 'a file that opens the cluster needs an answer' 1 'requests without a token may read and write' 'nothing was changed'
+	edit '.aclDefaultPolicy = "deny"'
+
+	check 'the printed file would change nothing' round_trip -n "$namespace"
+	first=$(<"$scratch/all.yaml")
+	change snapshotSchedule '.snapshotSchedule = {remove: true}'
+	check 'the schedule is gone' test -z "$(kube get cronjobs -o name)"
+	kube delete statefulset consul --wait=false >/dev/null
+	new_namespace file-equal
+	kube create secret generic license --from-literal=license=none >/dev/null
+	plugin deploy -n "$namespace" --values "$scratch/all.yaml" --timeout 9m
+	check 'in an empty namespace it makes an equal cluster' \
+		diff <(echo "$first") <("$KUBECTL_CONSUL" deploy -n "$namespace" --show-values=all)
+}
+
+untried() { for key in $("$KUBECTL_CONSUL" deploy --values-schema | jq -r '.properties | keys[]'); do [[ "$tried " == *" $key "* ]] || echo "$key"; done; }
+
+tried=''
+the_rest_is_long 'every key of the values file'
+for part in "${@:-values}"; do "$part"; done
+[ $# -gt 0 ] || { cluster && check 'every key of the schema was tried' diff /dev/null <(untried); }
