@@ -481,8 +481,7 @@ Test(deploy, old_pods_that_never_ran_are_deleted)
 
 	do
 		deploy_file_by(routes, forced_rollback, NO_LEADER, timeout.text, &result);
-	while (cli_was_too_early(&timeout, &result,
-	                         "pod/consul-1 deleted (it never ran, and is recreated from the new template)"));
+	while (cli_was_too_early(&timeout, &result, "replace pod/consul-1: it never ran, and blocks the update"));
 	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
 	run_result_release(&result);
 }
@@ -502,10 +501,9 @@ Test(deploy, without_permission_the_command_to_delete_them_is_printed_once)
 
 	do
 		deploy_file_by(routes, forced_rollback, NO_LEADER, timeout.text, &result);
-	while (cli_was_too_early(
-	    &timeout, &result,
-	    "pod/consul-1 never ran and blocks the update, but cannot be deleted: Error from server (Forbidden): pods "
-	    "is forbidden; to delete it: kubectl delete pod consul-1 consul-0 -n consul"));
+	while (cli_was_too_early(&timeout, &result,
+	                         "it never ran, and blocks the update: cannot delete pod/consul-1: pods "
+	                         "is forbidden; to delete it: kubectl delete pod consul-1 consul-0 -n consul"));
 	cr_assert_eq(result.exit_code, 124, "%s%s", result.output, result.error_output);
 	cli_assert_says(&result, "hint: Kubernetes does not replace these pods by itself; to have them recreated: "
 	                         "kubectl delete pod consul-1 consul-0 -n consul");

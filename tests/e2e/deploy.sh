@@ -59,7 +59,7 @@ plugin deploy -n "$namespace" --image "$E2E_IMAGE-typo" --timeout 6m --skip-pref
 expect 'an update to an image that is not there' 1 'cannot pull image'
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --timeout 6m
 expect 'the right image mends that too' 0 'HEALTHY' '3/3 voters'
-nobody_deleted() { ! printf '%s\n' "$out" "$err" | grep -E 'pod/consul-[01] deleted'; }
+nobody_deleted() { ! printf '%s\n' "$out" "$err" | grep -E 'replace pod/consul-[01]'; }
 check 'no server that runs was deleted' nobody_deleted
 
 # Servers that each find only themselves.
@@ -67,4 +67,4 @@ new_namespace lone
 plugin deploy -n "$namespace" --image "$E2E_IMAGE" --storage-size 1Gi -o yaml
 sed "s/consul\.$namespace\.svc/127.0.0.1/" "$scratch/out" >"$scratch/lone.yaml"
 plugin deploy -n "$namespace" -f "$scratch/lone.yaml" --timeout 6m
-expect 'lone servers are joined' 0 'consul-1 joined to consul-0' 'HEALTHY' '3/3 voters'
+expect 'lone servers are joined' 0 'join consul-1 to consul-0' 'HEALTHY' '3/3 voters'

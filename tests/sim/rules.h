@@ -84,6 +84,7 @@ struct wish {
 	bool told_some;           /* recover: or that some server's may be */
 	bool confirmed[ORDINALS]; /* recover: the user has confirmed a peers.json for these */
 	bool drill;               /* one server shall crash */
+	bool unblock;             /* what deploy does while Kubernetes replaces the pods */
 };
 
 /* What happened since a server was crashed by order; times are 0 before. */
@@ -238,5 +239,8 @@ bool rules_seen_quorum(const struct rules *rules, const struct raft_config *conf
 
 void rules_violation(struct rules *rules, const char *rule, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* An order of GOAL_UNBLOCK (story_unblock.c). */
+void rules_unblock(struct rules *rules, enum order order, int ordinal);
 
 #endif

@@ -437,6 +437,10 @@ void rules_order(struct rules *rules, enum order order, int subject)
 		rules_violation(rules, "5 agreement", "%s without a look, since the last one failed",
 		                order_names[order]);
 	rules_check_data_of(rules, order, subject);
+	if (rules->wish.unblock) {
+		rules_unblock(rules, order, subject);
+		return;
+	}
 	if (order == ORDER_RESTART && rules->seen.servers[subject].sealed) {
 		rules_restart_sealed(rules, subject);
 		return;
@@ -549,6 +553,9 @@ static bool shows(const struct rules *rules, enum order order, int subject)
 	case ORDER_EXPECT:
 		return seen->expect == subject;
 	case ORDER_RESTART:
+		/* Nothing waits for the successor of a pod that never ran. */
+		if (rules->wish.unblock && (!seen->servers[subject].pod_exists || seen->servers[subject].pod_deleting))
+			return true;
 		return seen->servers[subject].pod_exists && seen->servers[subject].uid != rules->restarted_uid[subject];
 	case ORDER_FORCE_LEAVE:
 	case ORDER_PRUNE:

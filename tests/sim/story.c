@@ -23,6 +23,8 @@
 #define ROLLOUT_PERCENT 79
 #define RECOVER_PERCENT 92
 
+#define UNBLOCK_PERMILLE 150 /* after the goals */
+
 static int scaled_to(const struct story *story)
 {
 	return story->model.set.replicas;
@@ -432,6 +434,8 @@ bool story_run(uint64_t seed, int first, bool verbose, struct totals *totals)
 		     rules_missing(&story.rules)))
 			break;
 	}
+	if (story.rules.violations == 0 && random_chance(&later, UNBLOCK_PERMILLE))
+		story_unblock(&story);
 	if (story.rules.violations)
 		model_tell(&story.model);
 	totals->seeds++;

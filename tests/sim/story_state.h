@@ -63,6 +63,9 @@ void story_sealed(struct story *story);
 /* deploy with another --storage-size or --storage-class. */
 void story_volumes(struct story *story);
 
+/* deploy waits while Kubernetes replaces the pods of a bad template, or for servers that start apart. No goal may follow. */
+void story_unblock(struct story *story);
+
 /* A disaster, and the recovery from it. */
 void story_recover(struct story *story);
 

@@ -23,8 +23,7 @@ struct deploy_wait_options {
  * health to context->output; its verdict gives *ret_exit_code. ERR_TIMEOUT at deadline_ms with what is missing; ERR_FAILED
  * earlier if waiting will not help; ERR_INTERRUPTED.
  *
- * Deletes pods of the old template that never ran, one at a time (deploy_stuck_pods in consul/deploy/deploy.h), or prints the
- * command if that is forbidden. Joins new servers that did not find each other (consul/deploy/unjoined.h).
+ * Meanwhile it pursues GOAL_UNBLOCK (consul/plan/plan.h), or prints the command if it may not delete pods.
  */
 int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluster,
 		const struct deploy_wait_options *options, int *ret_exit_code, struct err *err)

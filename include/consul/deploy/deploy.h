@@ -220,30 +220,4 @@ int deploy_explain(struct kube_client *client, const struct cluster_state *state
 
 void deploy_progress_release(struct deploy_progress *progress);
 
-/* ------------------------------------------------------------------------------ pods that never ran */
-
-/*
- * A rolling update waits for each new pod before it replaces the next one. After a first deploy with an image that cannot be
- * pulled it waits for ever: the new pod cannot become a voter alone. (Kubernetes' documentation of StatefulSets calls this
- * "forced rollback": the old pods must be deleted manually.)
- *
- * These are the pods that can be deleted safely, highest ordinal first; borrowed from the state. For each of them:
- *  - its ordinal is wanted, it belongs to the StatefulSet, and it is of an older revision; the status is current
- *  - its Consul container has never run: its image, name or configuration is wrong, or it has no node
- *  - no server has it as a raft peer or a live member, and all running servers have answered
- * The list is empty while another wanted pod that has run is being deleted. Pure.
- */
-struct deploy_stuck_pods {
-	const struct server **servers;
-	size_t count;
-};
-
-#define DEPLOY_STUCK_PODS_INIT                                                                                          \
-	{                                                                                                              \
-		0                                                                                                      \
-	}
-
-void deploy_stuck_pods(const struct cluster_state *state, struct deploy_stuck_pods *ret_pods);
-void deploy_stuck_pods_release(struct deploy_stuck_pods *pods);
-
 #endif

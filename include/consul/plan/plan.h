@@ -58,6 +58,7 @@ enum goal_kind {
 	GOAL_SCALE,   /* exactly this number of servers, all of them voters, and nothing left of others */
 	GOAL_REAP,    /* gossip and raft list no removed servers */
 	GOAL_ROLLOUT, /* all pods have the newest revision, and all servers are stable voters */
+	GOAL_UNBLOCK, /* nothing keeps new servers from forming a cluster: see consul/plan/unblock.h */
 };
 
 /* Strings are borrowed. */
@@ -97,6 +98,7 @@ struct goal {
 	const struct strv *gone;  /* node names of the servers that were scaled away, where they are not their pods' */
 	bool cannot_transfer;     /* leadership cannot be transferred */
 	bool cannot_join;         /* no server may be told to join */
+	bool cannot_delete;       /* unblock: pods may not be deleted */
 	bool cannot_set_minimum;  /* autopilot's settings may not be changed */
 };
 
@@ -128,6 +130,7 @@ struct step {
 	char *object;
 	bool by_address;
 	bool needs_no_quorum; /* STEP_RESTART: the server is sealed, and may go whatever the others do */
+	bool has_no_vote;     /* the server is in no peer set, so the step needs no quorum and cannot cost one */
 	char *through;        /* the pod whose agent gets the order; NULL: none does */
 	char *subject;        /* the server it is about, as users call it: pod, node name or address; NULL: the cluster */
 	char *node;           /* STEP_REPLICAS down: the server's node name, if that is not the pod's name; else NULL */

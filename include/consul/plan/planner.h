@@ -59,6 +59,9 @@ bool plan_scale(struct planner *planner);
 /* Replaces pods of older revisions, one at a time (rollout.c). */
 bool plan_rollout(struct planner *planner);
 
+/* Deletes old pods that never ran, and joins new servers (unblock.c). */
+bool plan_unblock(struct planner *planner);
+
 /* The same for the servers on goal->old_claims. */
 bool plan_replaces_volumes(struct planner *planner);
 

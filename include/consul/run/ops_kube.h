@@ -23,11 +23,4 @@
 /* ret_ops borrows cluster. */
 void ops_kube(struct consul_cluster *cluster, struct cluster_ops *ret_ops);
 
-/*
- * Deletes the pod of this server, never by force. A pod that has changed or is gone since it was observed is left alone, and
- * *ret_deleted is false.
- */
-int ops_kube_delete_pod(struct kube_client *client, const struct cluster_state *state, const struct server *server,
-			int64_t deadline_ms, bool *ret_deleted, struct err *err) __attribute__((warn_unused_result));
-
 #endif

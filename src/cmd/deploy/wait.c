@@ -7,20 +7,18 @@
 #include "cmd/deploy/wait.h"
 #include "cmd/screen/health.h"
 #include "consul/deploy/deploy.h"
-#include "consul/deploy/unjoined.h"
 #include "consul/health/assess.h"
 #include "consul/health/diagnosis.h"
-#include "consul/plan/data_guard.h"
+#include "consul/plan/unblock.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/poller.h"
+#include "consul/run/reconcile.h"
 #include "consul/security/acl.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 #define INTERVAL_MS 1000
-/* Deleting a pod, or telling a server to join. */
-#define ORDER_TIMEOUT_MS 15000
 /* Bootstrapping ACLs, and making the servers' tokens. */
 #define ACL_TIMEOUT_MS 30000
 /* How long a server may be stuck (its image cannot be pulled) before deploy gives up. */
@@ -44,10 +42,10 @@ struct set_wait {
 	int64_t stuck_since_ms; /* CLOCK_NEVER: not stuck */
 	int64_t done_since_ms;  /* CLOCK_NEVER: not done */
 	struct term_live live;
-	char *acl_failure;   /* why ACLs are not set up yet, although the servers are ready; NULL: they are not */
-	char *by_hand;       /* the command that deletes the old pods that block the update; NULL: none do */
-	bool may_not_delete; /* Kubernetes refused it */
-	char *unjoined;      /* the unjoined servers of the last observation (deploy_unjoined_key); NULL: none */
+	char *acl_failure; /* why ACLs are not set up yet, although the servers are ready; NULL: they are not */
+	char *by_hand;     /* the command that deletes the old pods that block the update; NULL: none do */
+	struct goal unblock;
+	bool was_blocked; /* in the last observation */
 };
 
 struct observation {
@@ -154,14 +152,12 @@ static int give_up(struct set_wait *wait, const struct deploy_progress *progress
 /* ---------------------------------------------------------------------------------------- repairing */
 
 /* For the user: old pods that will not run again, and those that deploy may not delete. */
-static void note_by_hand(struct set_wait *wait, const struct observation *observation,
-                         const struct deploy_stuck_pods *never_ran)
+static void note_by_hand(struct set_wait *wait, const struct observation *observation)
 {
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	_cleanup_free_ char *names = NULL;
 
-	for (size_t i = 0; i < never_ran->count; i++)
-		strv_add(&pods, never_ran->servers[i]->name);
+	unblock_stuck_pods(&observation->state, &pods);
 	for (size_t i = 0; i < observation->progress.waiting_count; i++) {
 		const struct deploy_waiting *server = &observation->progress.waiting[i];
 
@@ -174,82 +170,46 @@ static void note_by_hand(struct set_wait *wait, const struct observation *observ
 	                                                              "kubectl delete pod %s {namespace}", names));
 }
 
-static void notify_refusal(struct set_wait *wait, const struct server *server, const struct err *refusal)
+static void notify_event(void *context, const struct reconcile_event *event)
 {
-	_cleanup_free_ char *text = err_text(refusal), *shown = str_visible(text, 0);
-	_cleanup_free_ char *line =
-	    xasprintf("pod/%s never ran and blocks the update, but cannot be deleted: %s; to delete it: %s",
-	              server->name, shown, wait->by_hand);
+	struct set_wait *wait = context;
+	_cleanup_free_ char *line = str_visible(event->text, 0);
 
-	live_log(&wait->live, line);
-}
-
-/* One pod at a time: the next observation shows the result. */
-static int delete_first(struct set_wait *wait, const struct observation *observation,
-                        const struct deploy_stuck_pods *never_ran, struct err *err)
-{
-	const struct server *server = never_ran->servers[0];
-	struct err failure = ERR_INIT;
-	bool deleted = false;
-
-	if (data_guard_pod(&observation->state, server, err) < 0 || cluster_check_lease(wait->cluster, err) < 0)
-		return -1;
-	if (ops_kube_delete_pod(wait->cluster->client, &observation->state, server,
-	                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, &deleted, &failure) < 0) {
-		if (failure.kind != ERR_FORBIDDEN)
-			return err_move(err, &failure);
-		wait->may_not_delete = true;
-		notify_refusal(wait, server, &failure);
-		err_release(&failure);
-	}
-	if (deleted) {
-		_cleanup_free_ char *line =
-		    xasprintf("pod/%s deleted (it never ran, and is recreated from the new template)", server->name);
-
+	if (event->kind == RECONCILE_STEP || event->kind == RECONCILE_NOTE)
 		live_log(&wait->live, line);
-	}
-	return 0;
 }
 
-static int join(struct set_wait *wait, const struct deploy_unjoined *unjoined, size_t index, struct err *err)
+/* Only after two observations in a row: servers that start find each other one after the other. */
+static int unblock(struct set_wait *wait, const struct observation *observation, struct err *err)
 {
-	const char *server = unjoined->servers[index]->name, *target = unjoined->target->name;
-	_cleanup_err_ struct err failure = ERR_INIT;
-	_cleanup_free_ char *line = NULL, *shown = NULL;
+	const struct reconcile_options options = { .goal = &wait->unblock,
+		                                   .deadline_ms = wait->poller.deadline_ms,
+		                                   .notify = notify_event,
+		                                   .notify_context = wait };
+	_cleanup_(reconcile_result_release) struct reconcile_result result = RECONCILE_RESULT_INIT;
+	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
+	_cleanup_free_ char *shown = NULL, *line = NULL;
+	const bool was_blocked = wait->was_blocked;
+	struct cluster_ops ops;
 
-	if (cluster_check_lease(wait->cluster, err) < 0)
+	note_by_hand(wait, observation);
+	plan_next(&observation->state, &wait->unblock, &decision);
+	wait->was_blocked = decision.kind != DECISION_DONE && !was_blocked;
+	if (decision.kind == DECISION_DONE || !was_blocked)
+		return 0;
+	ops_kube(wait->cluster, &ops);
+	if (reconcile(&ops, &options, &result, err) == 0)
+		return 0;
+	if (err->kind == ERR_FORBIDDEN && wait->by_hand) {
+		wait->unblock.cannot_delete = true;
+		shown = str_visible(err->message, 0);
+		line = xasprintf("%s; to delete it: %s", shown, wait->by_hand);
+		live_log(&wait->live, line);
+	} else if (!err_is_transient(err)) {
 		return -1;
-	if (deploy_join(wait->cluster->client, unjoined->servers[index], unjoined->target, &wait->cluster->access,
-	                clock_monotonic_ms() + ORDER_TIMEOUT_MS, &failure) == 0) {
-		line = xasprintf("%s joined to %s (they had not found each other)", server, target);
-	} else if (failure.kind == ERR_INTERRUPTED) {
-		return err_move(err, &failure);
-	} else {
-		shown = str_visible(failure.message, 0);
-		line = xasprintf("%s cannot be joined to %s: %s", server, target, shown);
 	}
-	live_log(&wait->live, line);
+	err_release(err);
 	return 0;
-}
-
-/* Joins servers that are unjoined in two observations in a row; then waits for two more. */
-static int join_unjoined(struct set_wait *wait, const struct observation *observation, struct err *err)
-{
-	struct deploy_unjoined unjoined = DEPLOY_UNJOINED_INIT;
-	char *key;
-	bool again;
-	int status = 0;
-
-	deploy_unjoined(&observation->state, &unjoined);
-	key = deploy_unjoined_key(&unjoined);
-	again = key && str_equal(key, wait->unjoined);
-	for (size_t i = 0; again && status == 0 && i < unjoined.count; i++)
-		status = join(wait, &unjoined, i, err);
-	if (again)
-		replace_string(&key, NULL);
-	replace_string(&wait->unjoined, key);
-	deploy_unjoined_release(&unjoined);
-	return status;
 }
 
 static void notify_line(void *context, const char *line)
@@ -293,19 +253,6 @@ static int set_up_acls(struct set_wait *wait, const struct observation *observat
 	notify_acl_failure(wait, &failure);
 	wait->acls = false;
 	return 0;
-}
-
-static int repair(struct set_wait *wait, const struct observation *observation, struct err *err)
-{
-	struct deploy_stuck_pods never_ran = DEPLOY_STUCK_PODS_INIT;
-	int status = 0;
-
-	deploy_stuck_pods(&observation->state, &never_ran);
-	note_by_hand(wait, observation, &never_ran);
-	if (never_ran.count > 0 && !wait->may_not_delete)
-		status = delete_first(wait, observation, &never_ran, err);
-	deploy_stuck_pods_release(&never_ran);
-	return status < 0 ? -1 : join_unjoined(wait, observation, err);
 }
 
 /* ---------------------------------------------------------------------------------- observations */
@@ -371,7 +318,7 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 		return 0;
 	}
 	show_progress(wait, progress);
-	if (repair(wait, observation, err) < 0)
+	if (unblock(wait, observation, err) < 0)
 		return -1;
 	return lasted(wait->stuck_since_ms, STUCK_MS) ? give_up(wait, progress, err) : 0;
 }
@@ -439,6 +386,7 @@ int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluste
 		.poller = poller_on(cluster, INTERVAL_MS, clock_later(options->deadline_ms, cluster->idle_ms)),
 		.stuck_since_ms = CLOCK_NEVER,
 		.done_since_ms = CLOCK_NEVER,
+		.unblock = { .kind = GOAL_UNBLOCK },
 	};
 	int status;
 
@@ -452,6 +400,5 @@ int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluste
 	poller_release(&wait.poller);
 	free(wait.acl_failure);
 	free(wait.by_hand);
-	free(wait.unjoined);
 	return status;
 }

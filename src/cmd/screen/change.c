@@ -198,6 +198,8 @@ void change_screen_goal(const struct cluster_state *state, const struct goal *go
 		line = xasprintf("%s: all servers %s%s", name,
 		                 goal->old_claims ? "have the data and vote" : "are updated and voting", end);
 		break;
+	case GOAL_UNBLOCK: /* deploy goes on waiting */
+		return;
 	}
 	change_screen_line(out, term, line, "    ");
 }

@@ -251,6 +251,8 @@ void plan_notes(const struct cluster_state *state, const struct goal *goal, stru
 		note_alone(state, goal, list);
 		note_leader(&diagnosis, goal, list);
 		break;
+	case GOAL_UNBLOCK:
+		break;
 	}
 	start_guard_notes(state, goal, list);
 	if (goal->kind != GOAL_REAP)

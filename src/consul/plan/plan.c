@@ -268,7 +268,7 @@ static void check_arithmetic(struct planner *planner)
 	struct decision *decision = planner->decision;
 	struct step step = decision->step;
 
-	if (decision->kind != DECISION_STEP || costs_nothing(&step) || step.needs_no_quorum ||
+	if (decision->kind != DECISION_STEP || costs_nothing(&step) || step.needs_no_quorum || step.has_no_vote ||
 	    (step.after.live_voters >= step.after.quorum && step.after.live_voters <= step.after.voters))
 		return;
 	decision->step = (struct step)STEP_INIT;
@@ -291,7 +291,7 @@ static void check_symptoms(struct planner *planner)
 	const struct server_info *target = stops ? plan_server(&planner->diagnosis, step.subject) : NULL;
 
 	if (decision->kind != DECISION_STEP || (stops ? !target : step.kind != STEP_REPLICAS) || step.needs_no_quorum ||
-	    !plan_check_writes(planner, target))
+	    step.has_no_vote || !plan_check_writes(planner, target))
 		return;
 	decision->step = (struct step)STEP_INIT;
 	step_release(&step);
@@ -326,6 +326,8 @@ static bool decides(struct planner *planner)
 	if (goal->kind == GOAL_REAP)
 		return plan_check_agreement(planner) || plan_reap(planner) ||
 		       (!(goal->servers && goal->servers->count > 0) && plan_check_in_progress(planner));
+	if (goal->kind == GOAL_UNBLOCK)
+		return plan_unblock(planner);
 	if (goal->kind == GOAL_ROLLOUT)
 		return goal->old_claims ? plan_replaces_volumes(planner) : plan_rollout(planner);
 	return is_wrong_size(planner) || plan_check_agreement(planner) || plan_check_in_progress(planner) ||

@@ -71,12 +71,14 @@ static bool has_claim(const struct cluster_state *state, const struct step *step
 	return claim && !claim->deleting && (!step->uid || str_equal(claim->uid, step->uid));
 }
 
-/* The new pod exists; the plan then waits until it is healthy. */
+/* The new pod exists; the plan then waits until it is healthy. Nothing waits for one without a vote. */
 static bool is_recreated(const struct cluster_state *state, const struct step *step)
 {
 	const struct server *server = cluster_state_server_by_name(state, step->object);
 
-	return server && server->has_pod && !str_equal(server->pod.uid, step->uid);
+	if (!server || !server->has_pod)
+		return step->has_no_vote;
+	return !str_equal(server->pod.uid, step->uid) || (step->has_no_vote && server->pod.deleting);
 }
 
 static bool shows(const struct diagnosis *diagnosis, const struct step *step)

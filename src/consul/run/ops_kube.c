@@ -170,26 +170,19 @@ static int explain_delete_pod(const struct cluster_state *seen, const char *name
 	return err_wrap(err, "cannot delete pod/%s", name);
 }
 
-int ops_kube_delete_pod(struct kube_client *client, const struct cluster_state *state, const struct server *server,
-                        int64_t deadline_ms, bool *ret_deleted, struct err *err)
-{
-	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, state->namespace_name, server->name);
-
-	/* Only if it is unchanged: a container that has just started is not stopped. */
-	return kube_delete_as_seen(client, path, server->pod.uid, server->pod.resource_version, deadline_ms,
-	                           ret_deleted, err);
-}
-
 static int ops_delete_pod(void *context, const struct cluster_state *seen, const char *name, struct err *err)
 {
 	const struct consul_cluster *cluster = begin_change(context);
 	const struct server *server = cluster_state_server_by_name(seen, name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, seen->namespace_name, name);
 	bool deleted;
 
 	if (!server || !server->pod.uid || !server->pod.resource_version)
 		return err_set(err, ERR_FAILED, "cannot delete pod/%s: its uid and resourceVersion are not known",
 		               name);
-	if (ops_kube_delete_pod(cluster->client, seen, server, cluster_deadline(cluster, CHANGE_MS), &deleted, err) < 0)
+	/* Only if it is unchanged: a container that has just started is not stopped. */
+	if (kube_delete_as_seen(cluster->client, path, server->pod.uid, server->pod.resource_version,
+	                        cluster_deadline(cluster, CHANGE_MS), &deleted, err) < 0)
 		return explain_delete_pod(seen, name, err);
 	return 0;
 }

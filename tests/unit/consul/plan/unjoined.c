@@ -2,13 +2,10 @@
 #include <criterion/criterion.h>
 
 #include "support/apiserver.h"
-#include "support/patience.h"
-#include "consul/deploy/unjoined.h"
+#include "consul/plan/unblock.h"
+#include "consul/run/ops_kube.h"
 #include "unit/consul/sample.h"
-#include "util/clock.h"
 #include "util/mem.h"
-
-#define LONG_MS PATIENCE_LONG_MS
 
 /* Three new servers, each alone. */
 static void all_lone(struct cluster_state *snapshot)
@@ -33,18 +30,14 @@ static void all_lone(struct cluster_state *snapshot)
 /* Releases the snapshot. expected: "consul-1 consul-2 to consul-0". */
 static void expect(struct cluster_state *snapshot, const char *expected)
 {
-	struct deploy_unjoined lone = DEPLOY_UNJOINED_INIT;
 	_cleanup_strv_ struct strv list = STRV_INIT;
 	_cleanup_free_ char *got = NULL;
+	const struct server *target = unblock_unjoined(snapshot, &list);
 
-	deploy_unjoined(snapshot, &lone);
-	for (size_t i = 0; i < lone.count; i++)
-		strv_add(&list, lone.servers[i]->name);
-	if (lone.count > 0)
-		strv_addf(&list, "to %s", lone.target->name);
+	if (list.count > 0)
+		strv_addf(&list, "to %s", target->name);
 	got = strv_join(&list, " ", " ");
 	cr_expect_str_eq(got, expected, "got \"%s\", expected \"%s\"", got, expected);
-	deploy_unjoined_release(&lone);
 	cluster_state_release(snapshot);
 }
 
@@ -146,22 +139,6 @@ Test(deploy_unjoined, no_server_if_one_has_found_foreign_servers)
 	expect(&snapshot, "");
 }
 
-Test(deploy_unjoined, the_key_changes_with_the_pods)
-{
-	struct cluster_state snapshot;
-	struct deploy_unjoined lone = DEPLOY_UNJOINED_INIT;
-	char *key;
-
-	all_lone(&snapshot);
-	deploy_unjoined(&snapshot, &lone);
-	key = deploy_unjoined_key(&lone);
-	cr_expect_str_eq(key, "uid-0 uid-1 uid-2");
-	free(key);
-	deploy_unjoined_release(&lone);
-	cr_expect_null(deploy_unjoined_key(&lone));
-	cluster_state_release(&snapshot);
-}
-
 /* -------------------------------------------------------------------------------------------- joining */
 
 /* consul-1 joins consul-0 through a tunnel, and the agent answers so. */
@@ -184,12 +161,20 @@ static void expect_join(int http_status, const char *body, const char *error)
 	struct kube_client *client = NULL;
 	struct cluster_state snapshot;
 	struct err err = ERR_INIT;
+	struct consul_cluster cluster;
+	struct decision decision;
+	struct cluster_ops ops;
 
 	all_lone(&snapshot);
 	cr_assert_eq(kube_client_new(loop, &config, &options, &client, &err), 0);
-	cr_expect_eq(
-	    deploy_join(client, &snapshot.servers[1], &snapshot.servers[0], NULL, clock_monotonic_ms() + LONG_MS, &err),
-	    error ? -1 : 0);
+	cluster = cluster_make(client, "ns", "consul", NULL);
+	cluster.access.via = VIA_TUNNEL;
+	ops_kube(&cluster, &ops);
+	plan_next(&snapshot, &(struct goal){ .kind = GOAL_UNBLOCK }, &decision);
+	cr_assert_eq(decision.kind, DECISION_STEP, "%s", decision.text);
+	cr_expect_eq(ops.send(ops.context, &snapshot, &decision.step, &err), error ? -1 : 0);
+	decision_release(&decision);
+	cluster_release(&cluster);
 	if (error)
 		cr_expect_str_eq(err.message, error);
 	cr_expect_eq(apiserver_count(server, "PUT", "*"), 1);

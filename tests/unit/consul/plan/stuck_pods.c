@@ -1,16 +1,13 @@
 /* Which pods of an older template are deleted, and above all which are not; and how. */
 #include <criterion/criterion.h>
 
-#include "keeping_server.h"
-#include "support/patience.h"
+#include "support/apiserver.h"
 #include "unit/consul/sample.h"
-#include "consul/deploy/deploy.h"
+#include "consul/plan/plan.h"
+#include "consul/plan/unblock.h"
 #include "consul/run/ops_kube.h"
-#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
-
-#define LONG_MS PATIENCE_LONG_MS
 
 /* What a deploy with the right image meets after one with a wrong one: consul-2 is new and alone, the others wait. */
 static void forced_rollback(struct cluster_state *snapshot)
@@ -37,16 +34,16 @@ static void forced_rollback(struct cluster_state *snapshot)
 /* Releases the snapshot. */
 static void expect(struct cluster_state *snapshot, const char *names)
 {
-	struct deploy_stuck_pods pods = DEPLOY_STUCK_PODS_INIT;
+	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
 	_cleanup_strv_ struct strv list = STRV_INIT;
 	_cleanup_free_ char *got = NULL;
 
-	deploy_stuck_pods(snapshot, &pods);
-	for (size_t i = 0; i < pods.count; i++)
-		strv_add(&list, pods.servers[i]->name);
+	unblock_stuck_pods(snapshot, &list);
 	got = strv_join(&list, " ", " ");
 	cr_expect_str_eq(got, names, "got \"%s\", expected \"%s\"", got, names);
-	deploy_stuck_pods_release(&pods);
+	plan_next(snapshot, &(struct goal){ .kind = GOAL_UNBLOCK, .cannot_join = true }, &decision);
+	cr_expect_eq(decision.kind, list.count ? DECISION_STEP : DECISION_DONE, "%s", decision.text);
+	cr_expect(list.count == 0 || str_equal(decision.step.object, list.items[0]));
 	cluster_state_release(snapshot);
 }
 
@@ -323,7 +320,7 @@ Test(deploy_stuck_pods, a_healthy_cluster_loses_no_pod)
 /* ------------------------------------------------------------------------------------------- deleting */
 
 /* Deletes consul-1 against an API server that answers so; asserts what was sent. */
-static void expect_delete(int http_status, const char *body, bool deleted, enum err_kind kind)
+static void expect_delete(int http_status, const char *body, enum err_kind kind)
 {
 	struct apiserver_route routes[] = { { .method = "DELETE",
 		                              .path = "/api/v1/namespaces/ns/pods/consul-1",
@@ -336,15 +333,16 @@ static void expect_delete(int http_status, const char *body, bool deleted, enum 
 	struct kube_client *client = NULL;
 	struct cluster_state snapshot;
 	struct err err = ERR_INIT;
-	bool got = false;
+	struct consul_cluster cluster;
+	struct cluster_ops ops;
 
 	forced_rollback(&snapshot);
 	snapshot.servers[1].pod.resource_version = xstrdup("77");
 	cr_assert_eq(kube_client_new(loop, &config, &options, &client, &err), 0);
-	cr_expect_eq(
-	    ops_kube_delete_pod(client, &snapshot, &snapshot.servers[1], clock_monotonic_ms() + LONG_MS, &got, &err),
-	    kind == ERR_NONE ? 0 : -1);
-	cr_expect_eq(got, deleted);
+	cluster = cluster_make(client, "ns", "consul", NULL);
+	ops_kube(&cluster, &ops);
+	cr_expect_eq(ops.delete_pod(ops.context, &snapshot, "consul-1", &err), kind == ERR_NONE ? 0 : -1);
+	cluster_release(&cluster);
 	cr_expect_eq(err.kind, kind);
 	cr_assert_eq(apiserver_count(server, "DELETE", "*"), 1);
 	cr_expect_str_eq(apiserver_find(server, "DELETE", "*", 0)->body,
@@ -361,17 +359,16 @@ static void expect_delete(int http_status, const char *body, bool deleted, enum 
 
 Test(ops_kube_delete_pod, only_as_it_was_seen_and_gently)
 {
-	expect_delete(200, "{\"kind\":\"Pod\",\"metadata\":{\"name\":\"consul-1\"}}", true, ERR_NONE);
+	expect_delete(200, "{\"kind\":\"Pod\",\"metadata\":{\"name\":\"consul-1\"}}", ERR_NONE);
 }
 
 Test(ops_kube_delete_pod, one_that_changed_or_is_gone_is_left_alone)
 {
-	expect_delete(409, STATUS_FAILURE(409, "Conflict", "the UID in the precondition does not match"), false,
-	              ERR_NONE);
-	expect_delete(404, STATUS_FAILURE(404, "NotFound", "pods \\\"consul-1\\\" not found"), false, ERR_NONE);
+	expect_delete(409, STATUS_FAILURE(409, "Conflict", "the UID in the precondition does not match"), ERR_NONE);
+	expect_delete(404, STATUS_FAILURE(404, "NotFound", "pods \\\"consul-1\\\" not found"), ERR_NONE);
 }
 
 Test(ops_kube_delete_pod, a_missing_permission_is_an_error)
 {
-	expect_delete(403, STATUS_FAILURE(403, "Forbidden", "pods is forbidden"), false, ERR_FORBIDDEN);
+	expect_delete(403, STATUS_FAILURE(403, "Forbidden", "pods is forbidden"), ERR_FORBIDDEN);
 }

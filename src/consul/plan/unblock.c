@@ -1,0 +1,192 @@
+/* What keeps new servers from forming a cluster: old pods that never ran, and servers that did not find each other. */
+#include "consul/plan/unblock.h"
+
+#include "consul/model/not_ready_reason.h"
+#include "consul/plan/planner.h"
+#include "util/mem.h"
+
+/* ------------------------------------------------------------------------------------ pods that never ran */
+
+static bool cannot_start(const char *reason)
+{
+	enum not_ready_kind kind = not_ready_kind_of(reason);
+
+	return kind == NOT_READY_PULL || kind == NOT_READY_IMAGE || kind == NOT_READY_CONFIG;
+}
+
+/* In this pod. The raft peers show whether an earlier pod ran. */
+static bool container_never_ran(const struct kube_container *container)
+{
+	return !container->running && !container->ready && container->restarts == 0 && container->started_at == 0 &&
+	       !container->terminated_reason && !container->was_terminated;
+}
+
+static bool pod_never_ran(const struct server *server)
+{
+	const struct kube_pod *pod = &server->pod;
+	const struct kube_container *container = server->container;
+
+	if (!container || !container_never_ran(container) || pod->ready || !str_equal(pod->phase, "Pending"))
+		return false;
+	if (pod->unscheduled_message && !pod->node)
+		return !container->waiting_reason;
+	return cannot_start(container->waiting_reason);
+}
+
+static bool is_live(const struct member *member)
+{
+	return member && (member->status == MEMBER_ALIVE || member->status == MEMBER_LEAVING);
+}
+
+static bool is_live_member(const struct agent_view *view, const struct server *server)
+{
+	return is_live(agent_view_member_by_name(view, server->name)) ||
+	       (server->pod.ip && is_live(agent_view_member_by_address(view, server->pod.ip)));
+}
+
+static bool is_known_to_a_server(const struct cluster_state *state, const struct server *server)
+{
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct agent_view *view = &state->servers[i].view;
+
+		if (cluster_state_is_peer(view, server) || is_live_member(view, server))
+			return true;
+	}
+	return false;
+}
+
+/* A running server with unknown peers may have any server as a peer. */
+static bool all_running_report_peers(const struct cluster_state *state)
+{
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+
+		if (server->has_pod && (!server->container || server->container->running) && !server->view.peers_known)
+			return false;
+	}
+	return true;
+}
+
+/* Pods that never ran need not wait for each other. */
+static bool a_server_is_stopping(const struct cluster_state *state)
+{
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+
+		if (cluster_state_wants_ordinal(state, server->ordinal) && server->pod.deleting &&
+		    !pod_never_ran(server))
+			return true;
+	}
+	return false;
+}
+
+static bool blocks_rollout(const struct cluster_state *state, const struct server *server)
+{
+	const struct kube_statefulset *set = &state->set;
+
+	return server->has_pod && cluster_state_wants_ordinal(state, server->ordinal) && !server->pod.deleting &&
+	       set->uid && server->pod.uid && str_equal(server->pod.owner_uid, set->uid) &&
+	       !kube_statefulset_is_newest(set, &server->pod) && pod_never_ran(server) &&
+	       !is_known_to_a_server(state, server);
+}
+
+void unblock_stuck_pods(const struct cluster_state *state, struct strv *names)
+{
+	if (state->set.observed_generation < state->set.generation || a_server_is_stopping(state) ||
+	    !all_running_report_peers(state))
+		return;
+	for (size_t i = state->server_count; i-- > 0;)
+		if (blocks_rollout(state, &state->servers[i]))
+			strv_add(names, state->servers[i].name);
+}
+
+/* --------------------------------------------------------------------------------------- unjoined servers */
+
+static bool runs(const struct server *server)
+{
+	return server->has_pod && !server->pod.deleting && (!server->container || server->container->running);
+}
+
+static bool is_ours(const struct cluster_state *state, const char *ip)
+{
+	for (size_t i = 0; i < state->server_count; i++)
+		if (ip && str_equal(state->servers[i].pod.ip, ip))
+			return true;
+	return false;
+}
+
+static bool has_strangers(const struct cluster_state *state, const struct agent_view *view)
+{
+	for (size_t i = 0; i < view->member_count; i++) {
+		const struct member *member = &view->members[i];
+
+		if (member->is_server && member->status == MEMBER_ALIVE && !is_ours(state, member->address))
+			return true;
+	}
+	return false;
+}
+
+static bool is_blank(const struct cluster_state *state, const struct server *server)
+{
+	const struct agent_view *view = &server->view;
+
+	return server->container && server->pod.ip && server->pod.uid && view->members_known &&
+	       view->member_count > 0 && view->peers_known && view->peer_count == 0 && view->self_known &&
+	       str_is_empty(view->self.leader_address) && view->self.role != RAFT_LEADER &&
+	       view->self.last_log_index == 0 && view->self.commit_index == 0 && !has_strangers(state, view);
+}
+
+static bool share_a_member(const struct agent_view *a, const struct agent_view *b)
+{
+	for (size_t i = 0; i < a->member_count; i++)
+		if (agent_view_member_by_name(b, a->members[i].name) ||
+		    agent_view_member_by_address(b, a->members[i].address))
+			return true;
+	return false;
+}
+
+const struct server *unblock_unjoined(const struct cluster_state *state, struct strv *names)
+{
+	const struct server *target = NULL;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		if (runs(&state->servers[i]) && !is_blank(state, &state->servers[i]))
+			return NULL;
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+
+		if (!runs(server))
+			continue;
+		if (!target)
+			target = server;
+		else if (!share_a_member(&server->view, &target->view))
+			strv_add(names, server->name);
+	}
+	return target;
+}
+
+bool plan_unblock(struct planner *planner)
+{
+	_cleanup_strv_ struct strv stuck = STRV_INIT, unjoined = STRV_INIT;
+	const struct server *target = unblock_unjoined(planner->state, &unjoined);
+	struct step *step;
+
+	unblock_stuck_pods(planner->state, &stuck);
+	if (stuck.count > 0 && !planner->goal->cannot_delete) {
+		const struct server *server = cluster_state_server_by_name(planner->state, stuck.items[0]);
+
+		step = plan_step(planner, STEP_RESTART, server->name,
+		                 "replace pod/%s: it never ran, and blocks the update", server->name);
+		step->object = xstrdup(server->name);
+		step->uid = xstrdup(server->pod.uid);
+	} else if (unjoined.count > 0 && !planner->goal->cannot_join) {
+		step = plan_step(planner, STEP_JOIN, unjoined.items[0], "join %s to %s: they have not found each other",
+		                 unjoined.items[0], target->name);
+		step->through = xstrdup(unjoined.items[0]);
+		step->object = xstrdup(target->pod.ip);
+	} else {
+		return false;
+	}
+	step->has_no_vote = true;
+	return true;
+}
