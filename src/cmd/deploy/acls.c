@@ -78,9 +78,9 @@ int deploy_begin_acls(struct deploy_run *run, const struct deploy_plan *plan, st
 	const char *version;
 	int status;
 
-	if (!plan->exists || plan->going_back_to || plan->acls_before == plan->acls_after || run->told_acls)
+	if (!plan->exists || plan->going_back_to || plan->acls_before == plan->acls_after ||
+	    !deploy_is_news(run, "acls"))
 		return 0;
-	run->told_acls = true;
 	status = deploy_observe(run, set_name, &state, err);
 	version = status == 0 && plan->acls_before == MANIFEST_ACLS_OFF ? too_old(&state) : NULL;
 	if (version)

@@ -40,7 +40,8 @@ struct apply_options deploy_apply_options(const struct deploy_run *run, const st
 {
 	return (struct apply_options){
 		.mode = mode,
-		.force_conflicts = deploy_forces(run, plan),
+		/* --rollback restores the template, whatever was changed since. */
+		.force_conflicts = run->options->force_conflicts || run->options->rollback || plan->takes_over,
 		.deadline_ms = deploy_deadline_ms(run),
 	};
 }
@@ -94,11 +95,10 @@ int deploy_record(struct deploy_run *run, const struct deploy_plan *plan, struct
 			continue;
 		if (failure.kind == ERR_INTERRUPTED)
 			return err_move(err, &failure);
-		if (!run->told_record)
+		if (deploy_is_news(run, "record"))
 			cmd_notify(run->context,
 			           "Warning: this change is not remembered if statefulset.apps/%s is deleted: %s",
 			           plan->sets.items[i], failure.message);
-		run->told_record = true;
 	}
 	return 0;
 }

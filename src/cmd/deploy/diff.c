@@ -108,14 +108,15 @@ static int list_old(struct deploy_run *run, const char *set_name, bool changes, 
 	return status;
 }
 
-static const char *apart_from(const struct deploy_run *run)
+static const char *apart_from(const struct deploy_round *round)
 {
-	return run->told_volumes ? "apart from the volumes, " : "";
+	return !volumes_plan_is_empty(&round->volumes.plan) ? "apart from the volumes, " : "";
 }
 
-static int add_restarts(struct deploy_run *run, const struct deploy_plan *plan, const struct apply_object *set,
+static int add_restarts(struct deploy_run *run, const struct deploy_round *round, const struct apply_object *set,
                         struct buf *out, bool *ret_differs, struct err *err)
 {
+	const struct deploy_plan *plan = &round->plan;
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
@@ -127,7 +128,10 @@ static int add_restarts(struct deploy_run *run, const struct deploy_plan *plan, 
 	if (names.count > 0)
 		buf_addf(out, "to be replaced, one at a time, the leader last: %s\n", list);
 	else if (!plan->unfinished)
-		buf_addf(out, "%sno server is restarted\n", apart_from(run));
+		buf_addf(out, "%sno server is restarted\n",
+		         round->volumes.plan.replaced.count > 0
+		             ? "servers with a new volume are replaced; apart from them, "
+		             : apart_from(round));
 	if (plan->unfinished)
 		cmd_add_line(
 		    out, &run->context->output_term,
@@ -153,20 +157,22 @@ static void add_scaling(const struct deploy_run *run, const struct deploy_plan *
 	cmd_add_line(out, &run->context->output_term, line, "  ");
 }
 
-int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, bool *ret_differs, struct err *err)
+int deploy_show_difference(struct deploy_run *run, struct deploy_round *round, bool *ret_differs, struct err *err)
 {
+	const bool changes_volumes = !volumes_plan_is_empty(&round->volumes.plan);
+	struct deploy_plan *plan = &round->plan;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 	bool differs = false;
 
 	if (plan_license(run, plan, err) < 0 || add_objects(run, plan, &out, &differs, err) < 0)
 		return -1;
 	add_list(run, "In short:", &plan->changes, &out);
-	if (!differs && (plan->changes.count == 0 || run->told_volumes))
-		buf_addf(&out, "%sno object would change\n", apart_from(run));
-	differs |= plan->changes.count > 0 || plan->unfinished || run->told_volumes;
+	if (!differs && (plan->changes.count == 0 || changes_volumes))
+		buf_addf(&out, "%sno object would change\n", apart_from(round));
+	differs |= plan->changes.count > 0 || plan->unfinished || changes_volumes;
 	for (size_t i = 0; i < plan->objects.count; i++)
 		if (deploy_is_cluster(plan, &plan->objects.items[i]) &&
-		    add_restarts(run, plan, &plan->objects.items[i], &out, &differs, err) < 0)
+		    add_restarts(run, round, &plan->objects.items[i], &out, &differs, err) < 0)
 			return -1;
 	if (deploy_scales(run, plan))
 		add_scaling(run, plan, &out);
@@ -178,7 +184,9 @@ int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, boo
 		    run->context,
 		    "Warning: you may only read, so the API server has not tested this. Not checked: its defaults, "
 		    "admission%s.",
-		    run->told_volumes ? ", and whether claims can expand; if not, they are replaced" : "");
+		    changes_volumes
+		        ? ", whether new volumes can be made, and whether claims can expand; if not, they are replaced"
+		        : "");
 	*ret_differs = differs;
 	return 0;
 }

@@ -121,7 +121,7 @@ int deploy_change(struct deploy_run *run, const struct goal *goal, const char *a
 		.cluster = run->cluster,
 	};
 
-	/* A dry run has not applied the new template: deploy_preflight has checked that. */
+	/* A dry run has not applied the new template: deploy_check_round has checked that. */
 	change.goal.unchecked = dry_run || run->options->skip_preflight;
 	return change_run(run->context, &change, err);
 }
@@ -234,13 +234,6 @@ int deploy_roll(struct deploy_run *run, struct deploy_plan *plan, struct err *er
 		           : err_hint(err,
 		                      "all servers are replaced; run deploy again to let Kubernetes update pods again");
 	return 0;
-}
-
-int deploy_show_steps(struct deploy_run *run, struct err *err)
-{
-	struct goal goal = { .kind = GOAL_ROLLOUT };
-
-	return deploy_change(run, &goal, "deploy", err);
 }
 
 int deploy_scale(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)

@@ -1,6 +1,6 @@
 /*
- * One run of `deploy` or `upgrade`, and its parts. run.c calls all others. Among those, rollout.c calls apply.c, migration.c
- * and upgrade.c, show.c calls apply.c and upgrade.c, volumes.c calls rollout.c, and any may call values.c; no call leads back.
+ * One run of `deploy`, `diff` or `upgrade`. run.c has the order of its phases, and each phase has a file: plan.c, check.c,
+ * confirm.c, and show.c for a run that changes nothing. The other files know one topic each, and serve the phases.
  */
 #ifndef CMD_DEPLOY_RUN_H
 #define CMD_DEPLOY_RUN_H
@@ -39,28 +39,59 @@ struct deploy_run {
 	struct consul_cluster *cluster; /* of the StatefulSet of the request; those of files: deploy_cluster */
 	struct deploy_inputs inputs;
 	struct deploy_request request;
-	bool has_locked;          /* the Leases are held from the final plan to the end */
-	bool has_locked_former;   /* or tried to, for a cluster that has no StatefulSet */
-	bool applied;             /* in an earlier round: unchanged objects are not printed again */
-	bool told_losses;         /* those of the present plan */
-	bool warned;              /* the warnings were printed */
-	struct upgrade upgrade;   /* to the plan's image; empty: the servers have it */
-	struct strv steps;        /* of --via-versions: StatefulSets and images so far */
-	bool has_begun;           /* the first of several rounds has started (TLS, --via-versions) */
-	bool saved;               /* the snapshot */
-	struct strv agreed;       /* losses of a plan that the user has agreed to */
-	int64_t agreed_size;      /* of the cluster from which the user wants servers to be removed; 0: none */
-	bool has_asked;           /* since the last plan was made */
-	bool told_volumes;        /* how they change */
-	bool volumes_done;        /* the servers have them */
-	bool volumes_agreed;      /* the user wants the volumes to change */
-	struct strv agreed_claims; /* and the claims with these UIDs to be deleted */
-	struct strv validated;    /* images and settings that Consul has accepted, or could not check */
-	struct strv unchecked;    /* what the preflight could not check, if no plan shows that */
-	bool told_acls;           /* the steps of a change of ACLs were printed */
-	bool is_predicted;        /* the user may only read: the API server has not tested the changes */
-	bool told_record;         /* that the record cannot be written */
+	enum { DEPLOY_UNLOCKED, DEPLOY_LOCKED_FORMER, DEPLOY_LOCKED } lock; /* former: a cluster without its StatefulSet */
+	struct upgrade upgrade; /* to the plan's image; empty: the servers have it */
+	bool is_predicted;      /* the user may only read: the API server has not tested the changes */
+
+	/* What earlier rounds have done. */
+	struct strv said;      /* see deploy_is_news */
+	struct strv agreed;    /* the points of the questions that the user has answered */
+	struct strv validated; /* images and settings that Consul has accepted, or could not check */
+	struct strv unchecked; /* what the preflight could not check, if no plan shows that */
+	struct strv steps;     /* of --via-versions: StatefulSets and images */
+	bool has_begun;        /* the first of several changes (volumes, TLS, --via-versions) */
+	bool applied;          /* unchanged objects are not printed again */
+	bool saved;            /* the snapshot */
+	bool volumes_done;     /* the servers have them */
 };
+
+struct deploy_volumes {
+	struct cluster_state state;
+	struct volume_spec wanted; /* borrowed from the options and the plan */
+	struct volumes_plan plan;
+};
+
+/* One plan, and what became of it. */
+struct deploy_round {
+	struct deploy_plan plan;
+	struct deploy_volumes volumes;
+	bool restarts; /* servers are replaced */
+	bool is_stale; /* the cluster has changed, or may have: another round follows */
+	int exit_code;
+};
+
+#define DEPLOY_ROUND_INIT { .plan = DEPLOY_PLAN_INIT, .volumes.state = CLUSTER_STATE_INIT }
+
+/* True the first time for this key: each round finds the same things, and says them once. */
+static inline bool deploy_is_news(struct deploy_run *run, const char *key)
+{
+	const size_t count = run->said.count;
+
+	strv_add_once(&run->said, key);
+	return run->said.count > count;
+}
+
+static inline bool deploy_only_shows(const struct deploy_options *options)
+{
+	return options->mode != DEPLOY_APPLY || options->dry_run != CMD_DRY_RUN_NONE;
+}
+
+/* Only then a cluster is not needed. */
+static inline bool deploy_prints_on_client(const struct deploy_options *options)
+{
+	return options->mode == DEPLOY_PRINT && options->dry_run == CMD_DRY_RUN_CLIENT && options->files.count == 0 &&
+	       !options->rollback;
+}
 
 /* The cluster of one of the plan's StatefulSets. */
 static inline struct consul_cluster *deploy_cluster(const struct deploy_run *run, const char *set_name)
@@ -115,27 +146,39 @@ int64_t deploy_deadline_ms(const struct deploy_run *run);
 struct apply_options deploy_apply_options(const struct deploy_run *run, const struct deploy_plan *plan,
 					  enum apply_mode mode);
 
-/* --------------------------------------------------------------------------- show.c: what a run would do */
+/* -------------------------------------------------------------------------------------------- the phases */
 
-/* -o: the objects that would be applied. */
-void deploy_print(const struct deploy_run *run, const struct deploy_plan *plan);
+/* Changes nothing, but prints what the user should know. */
+int deploy_plan_round(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
+int deploy_show_round(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
-/*
- * Checks for problems (consul/preflight/preflight.h), and prints them if there are at least at_least: ERR_REFUSED. With
- * --preflight prints the result of all checks.
- */
-int deploy_preflight(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, size_t at_least,
-		     struct err *err) __attribute__((warn_unused_result));
+/* The preflight (consul/preflight/preflight.h), the version, and Consul's own check. ERR_REFUSED. */
+int deploy_check_round(struct deploy_run *run, const struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* The part of the preflight that needs no permission to write: rule 8, for a cluster that exists. */
 int deploy_check_start(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The last line of --preflight, when everything was checked. */
-void deploy_print_no_problem(const struct deploy_run *run);
+/* Refuse a number of servers as `scale` does, and --wait=false where deploy must wait. */
+int deploy_check_size(const struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
+int deploy_check_wait(const struct deploy_run *run, const struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
 
-/* Prints each line as a warning, and empties the list. */
-void deploy_warn(const struct deploy_run *run, struct strv *lines);
+/* There is no plan, because an object may not be read or belongs to another tool: reports all other problems, too. Returns -1. */
+int deploy_print_all_problems(struct deploy_run *run, struct err *failure, struct err *err);
+
+/* Prints each new line as a warning, and empties the list. */
+void deploy_warn(struct deploy_run *run, struct strv *lines);
+
+/* Lists the plan's losses (consul/deploy/deploy.h) on context->messages, if one is new. */
+void deploy_print_losses(struct deploy_run *run, const struct deploy_plan *plan);
+
+/* Asks, unless --yes or earlier answers cover all points. An error as in cmd/common/confirm.h. */
+int deploy_confirm_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
+	__attribute__((warn_unused_result));
+bool deploy_is_agreed(const struct deploy_run *run, const struct strv *points);
 
 /* ------------------------------------------------------------------------------------------------ diff.c */
 
@@ -147,7 +190,7 @@ int deploy_test_object(struct deploy_run *run, const struct deploy_plan *plan, s
 bool deploy_may_only_read(struct deploy_run *run, struct err *err);
 
 /* Prints all that a run would change, and what stays although it differs. */
-int deploy_show_difference(struct deploy_run *run, struct deploy_plan *plan, bool *ret_differs, struct err *err)
+int deploy_show_difference(struct deploy_run *run, struct deploy_round *round, bool *ret_differs, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* -------------------------------------------------------------------- schedule.c: that of the values file */
@@ -165,19 +208,6 @@ int deploy_read_values(const char *path, struct values_file *ret_file, struct er
 
 /* --show-values: as a file that --values takes. */
 int deploy_show_values(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
-
-/* Lists the plan's losses (consul/deploy/deploy.h) on context->messages. */
-void deploy_print_losses(const struct deploy_run *run, const struct deploy_plan *plan);
-
-/* Asks, unless --yes was given. The plan is then made again. An error as in cmd/common/confirm.h. */
-int deploy_confirm(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
-
-/* Asks whether they may be lost, unless --yes or an earlier answer covers them. An error as in cmd/common/confirm.h. */
-int deploy_agree(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Whether the plan overwrites fields of other field managers. */
-bool deploy_forces(const struct deploy_run *run, const struct deploy_plan *plan);
 
 /* ---------------------------------------------------------------------- validate.c: Consul checks first */
 
@@ -244,9 +274,6 @@ char *deploy_resume_arguments(const struct deploy_run *run) __attribute__((warn_
 /* Adds the command that continues an interrupted run to the hint, unless the hint has it. Returns -1. */
 int deploy_hint_to_go_on(const struct deploy_run *run, struct err *err);
 
-/* --dry-run: prints the steps of deploy_roll, with the quorum before and after each. */
-int deploy_show_steps(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
-
 /* Scales an existing cluster to --replicas, with the engine (GOAL_SCALE). */
 int deploy_scale(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 	__attribute__((warn_unused_result));
@@ -257,21 +284,12 @@ int deploy_scale(struct deploy_run *run, const struct deploy_plan *plan, struct 
  * Each round finds out what is left to do.
  */
 
-struct deploy_volumes {
-	struct cluster_state state;
-	struct volume_spec wanted; /* borrowed from the options and the plan */
-	struct volumes_plan plan;
-};
-
-#define DEPLOY_VOLUMES_INIT { .state = CLUSTER_STATE_INIT }
-
 /* Finds out what has to change, and prints it once. ERR_REFUSED: it cannot be done. Changes nothing. */
 int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, struct deploy_volumes *ret,
 			struct err *err) __attribute__((warn_unused_result));
 
-/* Asks once, unless there is nothing to change. An error as in cmd/common/confirm.h. */
-int deploy_agree_volumes(struct deploy_run *run, const struct deploy_volumes *volumes, struct err *err)
-	__attribute__((warn_unused_result));
+/* Adds what the user must agree to. */
+void deploy_volume_points(const struct deploy_volumes *volumes, struct strv *points);
 
 /* With the Lease held. The deploy has to be planned again afterwards. */
 int deploy_change_volumes(struct deploy_run *run, struct deploy_volumes *volumes, struct err *err)

@@ -33,8 +33,6 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 {
 	const struct deploy_options *options = run->options;
 	const struct apply_object *set = deploy_plan_set(plan);
-	const bool shows =
-	    options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT || options->dry_run != CMD_DRY_RUN_NONE;
 	struct apply_list objects = APPLY_LIST_INIT;
 	_cleanup_json_ cJSON *present = NULL;
 	int status;
@@ -44,7 +42,6 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 	if (schedule_read(run->cluster, deploy_deadline_ms(run), &present, err) < 0)
 		return -1;
 	list_changes(run, present, plan);
-	run->told_losses &= !(options->schedule.remove && present);
 	if (options->schedule.remove)
 		return 0;
 	status = schedule_plan(run->cluster, &options->schedule, present,
@@ -56,7 +53,7 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 	for (size_t i = 0; status == 0 && i < objects.count; i++) {
 		struct apply_object *object = &objects.items[i];
 
-		if (shows) {
+		if (deploy_only_shows(options) && options->mode != DEPLOY_PREFLIGHT) {
 			*apply_list_add(&plan->objects, NULL) = *object;
 			*object = (struct apply_object){ 0 };
 		} else if (!object->create_only || !object->live) {

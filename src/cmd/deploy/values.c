@@ -1,11 +1,8 @@
-/* The values of a cluster, and what a deploy would take away from users. */
-
-#include "cmd/common/confirm.h"
+/* The values of a cluster: from a file, and as a file. */
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "kube/rest/resource.h"
 #include "run.h"
-#include "util/clock.h"
 #include "util/file.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -13,9 +10,6 @@
 
 /* Largest values file: comments included, twice what can be stored. */
 #define VALUES_FILE_MAX (2 * VALUES_TEXT_MAX)
-
-/* How long a question waits for its answer, when --timeout does not say. */
-#define ANSWER_TIMEOUT_MS ((int64_t)300 * 1000)
 
 int deploy_read_values(const char *path, struct values_file *ret_file, struct err *err)
 {
@@ -28,8 +22,6 @@ int deploy_read_values(const char *path, struct values_file *ret_file, struct er
 		return err_wrap(err, "--values %s", shown);
 	return 0;
 }
-
-/* ----------------------------------------------------------------------------------- what there is */
 
 /* After the keys that file has. */
 static int print_values(const cJSON *set, cJSON *file, FILE *output, struct err *err)
@@ -82,51 +74,4 @@ int deploy_show_values(struct deploy_run *run, struct err *err)
 	if (print_values(set, file, run->context->output, err) < 0)
 		return err_wrap(err, "statefulset.apps/%s", name);
 	return 0;
-}
-
-/* ----------------------------------------------------------------------------- what would be lost */
-
-void deploy_print_losses(const struct deploy_run *run, const struct deploy_plan *plan)
-{
-	if (plan->losses.count > 0)
-		cmd_notify(run->context, "This deploy removes or overwrites what users or other tools have set:");
-	for (size_t i = 0; i < plan->losses.count; i++)
-		cmd_notify(run->context, "  %s", plan->losses.items[i]);
-}
-
-static bool was_agreed(const struct deploy_run *run, const struct deploy_plan *plan)
-{
-	for (size_t i = 0; i < plan->losses.count; i++)
-		if (!strv_contains(&run->agreed, plan->losses.items[i]))
-			return false;
-	return true;
-}
-
-int deploy_confirm(struct deploy_run *run, struct err *err)
-{
-	int64_t timeout_ms = global_timeout_ms(run->context->global, ANSWER_TIMEOUT_MS);
-
-	if (run->options->yes)
-		return 0;
-	run->has_asked = true;
-	return confirm(run->context, clock_monotonic_ms() + timeout_ms, err);
-}
-
-int deploy_agree(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
-{
-	if (was_agreed(run, plan))
-		return 0;
-	if (!run->told_losses)
-		deploy_print_losses(run, plan);
-	if (deploy_confirm(run, err) < 0)
-		return -1;
-	for (size_t i = 0; i < plan->losses.count; i++)
-		strv_add_once(&run->agreed, plan->losses.items[i]);
-	return 0;
-}
-
-bool deploy_forces(const struct deploy_run *run, const struct deploy_plan *plan)
-{
-	/* --rollback restores the template, whatever was changed since. */
-	return run->options->force_conflicts || run->options->rollback || plan->takes_over;
 }

@@ -52,10 +52,10 @@ static int find_expandable(struct deploy_run *run, struct deploy_volumes *volume
 	return 0;
 }
 
-static void notify_plan(struct deploy_run *run, const struct deploy_volumes *volumes)
+static void notify_plan(const struct deploy_run *run, const struct deploy_volumes *volumes)
 {
 	const struct cmd_context *context = run->context;
-	bool is_result = run->options->mode != DEPLOY_APPLY || run->options->dry_run != CMD_DRY_RUN_NONE;
+	bool is_result = deploy_only_shows(run->options);
 	const struct term *term = is_result ? &context->output_term : &context->messages_term;
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
@@ -68,7 +68,6 @@ static void notify_plan(struct deploy_run *run, const struct deploy_volumes *vol
 		cmd_add_line(&out, term, line, "     ");
 	}
 	fputs(buf_text(&out), is_result ? context->output : context->messages);
-	run->told_volumes = true;
 }
 
 /* The engine's refusal, and what could not be checked, before the template has changed. */
@@ -82,7 +81,7 @@ static int check_replacing(struct deploy_run *run, const struct deploy_volumes *
 	struct reconcile_options options = { .goal = &goal, .deadline_ms = deploy_deadline_ms(run) };
 	struct cluster_ops ops;
 
-	goal.unchecked = run->options->skip_preflight;
+	goal.unchecked = run->options->skip_preflight || run->is_predicted;
 	goal.new_volumes = &volumes->state.blockers;
 	ops_kube(run->cluster, &ops);
 	if (reconcile_preview(&ops, &options, &state, err) < 0)
@@ -94,15 +93,12 @@ static int check_replacing(struct deploy_run *run, const struct deploy_volumes *
 }
 
 /* Later plans have less to do. But none may erase a claim that the user was not told of. */
-static bool is_agreed(const struct deploy_run *run, const struct deploy_volumes *volumes)
+void deploy_volume_points(const struct deploy_volumes *volumes, struct strv *points)
 {
-	_cleanup_strv_ struct strv uids = STRV_INIT;
-
-	(void)goal_of(volumes, &uids);
-	for (size_t i = 0; i < uids.count; i++)
-		if (!strv_contains(&run->agreed_claims, uids.items[i]))
-			return false;
-	return run->volumes_agreed;
+	if (volumes_plan_is_empty(&volumes->plan))
+		return;
+	strv_add(points, "volumes");
+	(void)goal_of(volumes, points);
 }
 
 static int refuse_to_print(const struct deploy_run *run, struct err *err)
@@ -116,6 +112,7 @@ int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, 
                         struct err *err)
 {
 	const struct deploy_options *options = run->options;
+	_cleanup_strv_ struct strv points = STRV_INIT;
 	struct volume_spec template, next;
 
 	if (!plan->exists || run->volumes_done || (!options->storage_size && !options->storage_class))
@@ -138,28 +135,14 @@ int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, 
 	ret->plan.has_former_id &= options->yes || confirm_is_possible(run->context);
 	if (volumes_plan_is_empty(&ret->plan))
 		return 0;
-	if (!options->skip_preflight &&
+	if (!options->skip_preflight && !run->is_predicted &&
 	    startcheck_new_volumes(run->cluster, &ret->state, &ret->plan.replaced, &next, err) < 0)
 		return -1;
-	if (is_agreed(run, ret))
+	deploy_volume_points(ret, &points);
+	if (deploy_is_agreed(run, &points))
 		return 0;
 	notify_plan(run, ret);
 	return ret->plan.replaced.count > 0 ? check_replacing(run, ret, err) : 0;
-}
-
-int deploy_agree_volumes(struct deploy_run *run, const struct deploy_volumes *volumes, struct err *err)
-{
-	if (volumes_plan_is_empty(&volumes->plan) || is_agreed(run, volumes))
-		return 0;
-	if (!run->options->wait) {
-		err_set(err, ERR_REFUSED, "--wait=false cannot be used: the volumes change in several steps");
-		return err_hint(err, "omit --wait=false");
-	}
-	if (deploy_confirm(run, err) < 0)
-		return -1;
-	(void)goal_of(volumes, &run->agreed_claims);
-	run->volumes_agreed = true;
-	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------ changing */
@@ -251,7 +234,7 @@ static int wait_for_growth(struct deploy_run *run, const struct strv *claims, st
 /* No further round: if a webhook changes each new claim, it would replace the volumes for ever. */
 static int check_claims(struct deploy_run *run, const struct volume_spec *wanted, struct err *err)
 {
-	_cleanup_(deploy_volumes_release) struct deploy_volumes after = DEPLOY_VOLUMES_INIT;
+	_cleanup_(deploy_volumes_release) struct deploy_volumes after = { .state = CLUSTER_STATE_INIT };
 	const char *claim;
 
 	if (deploy_observe(run, run->request.name, &after.state, err) < 0 ||

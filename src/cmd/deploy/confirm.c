@@ -1,0 +1,65 @@
+/* One question for all that a plan takes away: what users have set, servers, and volumes. */
+#include "cmd/common/confirm.h"
+
+#include <inttypes.h>
+
+#include "run.h"
+#include "util/clock.h"
+#include "util/mem.h"
+
+/* How long a question waits for its answer, when --timeout does not say. */
+#define ANSWER_TIMEOUT_MS ((int64_t)300 * 1000)
+
+void deploy_print_losses(struct deploy_run *run, const struct deploy_plan *plan)
+{
+	bool is_news = false;
+
+	for (size_t i = 0; i < plan->losses.count; i++)
+		is_news |= deploy_is_news(run, plan->losses.items[i]);
+	if (is_news)
+		cmd_notify(run->context, "This deploy removes or overwrites what users or other tools have set:");
+	for (size_t i = 0; is_news && i < plan->losses.count; i++)
+		cmd_notify(run->context, "  %s", plan->losses.items[i]);
+}
+
+/* As `scale` does. */
+static void add_removal(struct deploy_run *run, const struct deploy_plan *plan, struct strv *points)
+{
+	const int64_t wanted = run->options->replicas, live = deploy_present_size(plan);
+
+	if (!wanted || wanted >= live || run->options->yes)
+		return;
+	strv_addf(points,
+	          "%" PRId64 " of the %" PRId64 " servers of statefulset.apps/%s will be removed. Their data is kept.",
+	          live - wanted, live, plan->sets.items[0]);
+	if (deploy_is_news(run, points->items[points->count - 1]))
+		cmd_notify(run->context, "%s", points->items[points->count - 1]);
+}
+
+bool deploy_is_agreed(const struct deploy_run *run, const struct strv *points)
+{
+	for (size_t i = 0; i < points->count; i++)
+		if (!strv_contains(&run->agreed, points->items[i]))
+			return false;
+	return true;
+}
+
+int deploy_confirm_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	const int64_t timeout_ms = global_timeout_ms(run->context->global, ANSWER_TIMEOUT_MS);
+	_cleanup_strv_ struct strv points = STRV_INIT;
+
+	deploy_print_losses(run, &round->plan);
+	for (size_t i = 0; i < round->plan.losses.count; i++)
+		strv_add(&points, round->plan.losses.items[i]);
+	add_removal(run, &round->plan, &points);
+	deploy_volume_points(&round->volumes, &points);
+	if (deploy_is_agreed(run, &points))
+		return 0;
+	if (!run->options->yes && confirm(run->context, clock_monotonic_ms() + timeout_ms, err) < 0)
+		return -1;
+	round->is_stale = !run->options->yes;
+	for (size_t i = 0; i < points.count; i++)
+		strv_add_once(&run->agreed, points.items[i]);
+	return 0;
+}

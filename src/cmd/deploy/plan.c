@@ -1,0 +1,99 @@
+/* The plan of one round: all that the diff, the dry runs, the question and the change itself rest on. */
+#include "run.h"
+#include "util/mem.h"
+
+static void copy_objects(const struct apply_list *from, struct apply_list *to)
+{
+	for (size_t i = 0; i < from->count; i++)
+		apply_list_add(to, cJSON_Duplicate(from->items[i].json, true))->source = xstrdup(from->items[i].source);
+}
+
+static int make_plan(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+{
+	const struct deploy_options *options = run->options;
+	struct kube_client *client = run->cluster->client;
+	const char *namespace_name = run->cluster->namespace_name;
+	int64_t deadline_ms = deploy_deadline_ms(run);
+
+	if (options->files.count > 0) {
+		copy_objects(&run->inputs.objects, &plan->objects);
+		return deploy_plan_files(client, namespace_name, deadline_ms, plan, err);
+	}
+	if (deploy_check(&run->request, err) < 0)
+		return -1;
+	if (options->rollback)
+		return deploy_plan_rollback(client, &run->request, deadline_ms, plan, err);
+	if (client && deploy_plan(client, &run->request, deadline_ms, plan, err) == 0)
+		return 0;
+	/* An API server that does not answer may have a cluster, whose keys these objects would replace. */
+	if (client && deploy_prints_on_client(options) && err->kind == ERR_UNREACHABLE)
+		return err_add_hint(err, "to print the objects of a new cluster", "add --kubeconfig /dev/null");
+	if (client && !(deploy_prints_on_client(options) && err->kind == ERR_NOT_FOUND &&
+	                str_starts_with(err->message, "namespaces ")))
+		return -1;
+	err_release(err);
+	cmd_notify(run->context, "Warning: there is no %s, so these are the objects of a new cluster",
+	           client ? "such namespace" : "kubeconfig");
+	return deploy_plan_as_new(client, &run->request, deadline_ms, plan, err);
+}
+
+static void notify_former(const struct deploy_run *run, const struct deploy_plan *plan)
+{
+	cmd_notify(run->context, "Cluster \"%s\" has left its %s. It keeps its settings: %s.", run->request.name,
+	           plan->former.adopts ? "pods" : "data", plan->former.summary);
+	if (plan->unfinished && deploy_only_shows(run->options))
+		cmd_notify(
+		    run->context,
+		    "Warning: this shows only the first step, which creates statefulset.apps/%s again; changes of the "
+		    "servers follow after it",
+		    run->request.name);
+}
+
+/* The plan after an adoption is the first with the user's options. A change of volumes has an adoption of its own. */
+static void warn(struct deploy_run *run, const struct deploy_plan *plan)
+{
+	if (strv_contains(&run->said, "warnings") ||
+	    !deploy_is_news(run, plan->former.adopts ? "adoption" : "warnings"))
+		return;
+	if (plan->former.summary)
+		notify_former(run, plan);
+	for (size_t i = 0; i < plan->warnings.count; i++)
+		cmd_notify(run->context, "Warning: %s", plan->warnings.items[i]);
+	deploy_print_losses(run, plan);
+}
+
+/* Whether servers would be replaced. The API server tests the objects, unless nothing may be sent. */
+static int try_plan(struct deploy_run *run, struct deploy_plan *plan, bool *ret_restarts, struct err *err)
+{
+	const struct deploy_options *options = run->options;
+	const struct apply_options apply = deploy_apply_options(run, plan, APPLY_ON_SERVER);
+
+	if (options->files.count > 0 || options->mode == DEPLOY_PRINT)
+		return 0;
+	if (options->dry_run == CMD_DRY_RUN_CLIENT) {
+		*ret_restarts = deploy_would_restart(plan);
+		return 0;
+	}
+	if (deploy_try(run->cluster->client, plan, apply.force_conflicts, apply.deadline_ms, ret_restarts, err) == 0)
+		return 0;
+	*ret_restarts = deploy_would_restart(plan);
+	return deploy_may_only_read(run, err) ? deploy_test_object(run, plan, deploy_plan_set(plan), err) : -1;
+}
+
+int deploy_plan_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	struct deploy_plan *plan = &round->plan;
+	struct err failure = ERR_INIT;
+
+	if (make_plan(run, plan, &failure) < 0)
+		return deploy_print_all_problems(run, &failure, err);
+	if (run->options->is_upgrade && !plan->exists)
+		return err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s was deleted during this run",
+		               run->request.name);
+	if (deploy_judge_image(run, plan, err) < 0 || deploy_begin_acls(run, plan, err) < 0)
+		return -1;
+	warn(run, plan);
+	if (try_plan(run, plan, &round->restarts, err) < 0 || deploy_plan_schedule(run, plan, err) < 0)
+		return -1;
+	return deploy_plan_volumes(run, plan, &round->volumes, err);
+}
