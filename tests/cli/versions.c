@@ -86,6 +86,20 @@ static void try_row(const struct row *row)
 	end(&scene);
 }
 
+Test(versions, diff_refuses_what_deploy_would)
+{
+	struct scene scene = { 0 };
+	struct run_result result;
+
+	begin(&scene, "1.8.7");
+	cli_run_on(scene.cluster, RUN_ARGV("diff", "--image", "1.14.11"), &result);
+	cr_expect_eq(result.exit_code, 4, "%s%s", result.output, result.error_output);
+	cli_assert_says(&result, "error: Consul 1.8.7 cannot be upgraded to 1.14.11 in one step");
+	assert_unchanged(&scene);
+	run_result_release(&result);
+	end(&scene);
+}
+
 Test(versions, an_upgrade_that_is_too_far_is_refused_with_the_next_step)
 {
 	static const struct row rows[] = {

@@ -21,17 +21,14 @@ static const char *image_of(const cJSON *set)
 static int observe_and_judge(struct deploy_run *run, const char *set_name, const char *image,
                              struct upgrade *ret_upgrade, struct err *err)
 {
-	struct cluster_state state = CLUSTER_STATE_INIT;
-	struct assessment assessment = ASSESSMENT_INIT;
-	int status = deploy_observe(run, set_name, &state, err);
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
-	if (status == 0) {
-		assess(&state, &assessment);
-		upgrade_judge(&assessment, image, ret_upgrade);
-	}
-	assessment_release(&assessment);
-	cluster_state_release(&state);
-	return status;
+	if (deploy_observe(run, set_name, &state, err) < 0)
+		return -1;
+	assess(&state, &assessment);
+	upgrade_judge(&assessment, image, ret_upgrade);
+	return 0;
 }
 
 /* If the servers do not answer, this is an error only for --via-versions. */
@@ -107,23 +104,26 @@ static void keep_upgrade(struct deploy_run *run, struct upgrade *upgrade)
 	run->upgrade = *upgrade;
 }
 
-/* For --force, and for options that only show the change. */
-static void turn_refusal_into_warning(const struct deploy_run *run, struct upgrade *upgrade, struct strv *warnings)
+/* With --force, and with options that only show the change, a refusal is a warning. */
+static void add_warnings(const struct deploy_options *options, struct upgrade *upgrade, struct strv *warnings)
 {
-	bool force = run->options->force;
+	const bool only_shows = (options->mode == DEPLOY_DIFF && !options->is_diff) || options->mode == DEPLOY_PRINT;
 
-	strv_addf(warnings, "%s%s", upgrade->refusal,
-	          force ? " (--force: it is deployed anyway)" : ": deploy refuses this");
-	replace_string(&upgrade->refusal, NULL);
-	strv_release(&upgrade->images);
-	strv_release(&upgrade->versions);
+	if (upgrade->refusal && (options->force || only_shows)) {
+		strv_addf(warnings, "%s%s", upgrade->refusal,
+		          options->force ? " (--force: it is deployed anyway)" : ": deploy refuses this");
+		replace_string(&upgrade->refusal, NULL);
+		strv_release(&upgrade->images);
+		strv_release(&upgrade->versions);
+	}
+	if (upgrade->warning)
+		strv_add(warnings, upgrade->warning);
 }
 
 static int judge_set(struct deploy_run *run, struct deploy_plan *plan, struct apply_object *set, struct strv *warnings,
                      struct err *err)
 {
 	const struct deploy_options *options = run->options;
-	bool only_shows = options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT;
 	struct upgrade upgrade = UPGRADE_INIT;
 
 	if (judge_if_possible(run, json_string_at(set->json, "metadata.name"), image_of(set->json), &upgrade, err) < 0)
@@ -135,10 +135,7 @@ static int judge_set(struct deploy_run *run, struct deploy_plan *plan, struct ap
 			return -1;
 		}
 	}
-	if (upgrade.refusal && (options->force || only_shows))
-		turn_refusal_into_warning(run, &upgrade, warnings);
-	if (upgrade.warning)
-		strv_add(warnings, upgrade.warning);
+	add_warnings(options, &upgrade, warnings);
 	keep_upgrade(run, &upgrade);
 	return 0;
 }
@@ -173,10 +170,7 @@ static void judge_data(struct deploy_run *run, const struct deploy_recreate *for
 	if (upgrade->refusal)
 		replace_string(&upgrade->refusal, xasprintf("the data of cluster \"%s\" is of Consul %s: %s",
 		                                            run->request.name, upgrade->from, upgrade->refusal));
-	if (upgrade->refusal && (options->force || options->mode == DEPLOY_DIFF || options->mode == DEPLOY_PRINT))
-		turn_refusal_into_warning(run, upgrade, warnings);
-	if (upgrade->warning)
-		strv_add(warnings, upgrade->warning);
+	add_warnings(options, upgrade, warnings);
 }
 
 int deploy_judge_image(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
