@@ -143,15 +143,11 @@ struct apply_object *deploy_plan_set(const struct deploy_plan *plan);
 /* Whether this object of the plan is a StatefulSet of Consul servers that exists. */
 bool deploy_is_cluster(const struct deploy_plan *plan, const struct apply_object *object);
 
-/* The same as deploy_try, without the API server and its default values. Pure. */
-bool deploy_would_restart(const struct deploy_plan *plan);
-
 /*
- * Lets the API server test the changes of existing objects before the first one is applied. *ret_restarts: servers must be
- * replaced, for a new template or to continue an interrupted deploy.
+ * Whether servers must be replaced, for a new template or to continue an interrupted deploy: by the result of a test of the
+ * StatefulSet, or else by a prediction without the API server's default values. Pure.
  */
-int deploy_try(struct kube_client *client, struct deploy_plan *plan, bool force_conflicts, int64_t deadline_ms,
-               bool *ret_restarts, struct err *err) __attribute__((warn_unused_result));
+bool deploy_would_restart(const struct deploy_plan *plan);
 
 /*
  * Reads objects from files as kubectl does: YAML or JSON, several documents, Lists; directories give their .json, .yaml and

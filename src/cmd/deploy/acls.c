@@ -61,34 +61,26 @@ static const char *too_old(const struct cluster_state *state)
 	return oldest;
 }
 
-static int refuse_version(const struct deploy_run *run, const char *set_name, const char *version, struct err *err)
-{
-	_cleanup_free_ char *command = printed_command(cluster_target(deploy_cluster(run, set_name)), "upgrade");
-
-	err_set(err, ERR_REFUSED,
-	        "statefulset.apps/%s runs Consul %s: ACLs can be turned on in a running cluster from Consul 1.%d on",
-	        set_name, version, FIRST_MINOR);
-	return err_hint(err, "upgrade Consul first; this shows the way: %s", command);
-}
-
 int deploy_begin_acls(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
-	const char *set_name = plan->sets.count > 0 ? plan->sets.items[0] : NULL;
-	struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const char *version;
-	int status;
 
 	if (!plan->exists || plan->going_back_to || plan->acls_before == plan->acls_after ||
 	    !deploy_is_news(run, "acls"))
 		return 0;
-	status = deploy_observe(run, set_name, &state, err);
-	version = status == 0 && plan->acls_before == MANIFEST_ACLS_OFF ? too_old(&state) : NULL;
-	if (version)
-		status = refuse_version(run, set_name, version, err);
-	if (status == 0)
+	if (deploy_observe(run, plan->sets.items[0], &state, err) < 0)
+		return -1;
+	version = plan->acls_before == MANIFEST_ACLS_OFF ? too_old(&state) : NULL;
+	if (!version) {
 		notify_steps(run, plan);
-	cluster_state_release(&state);
-	return status;
+		return 0;
+	}
+	err_set(err, ERR_REFUSED,
+	        "statefulset.apps/%s runs Consul %s: ACLs can be turned on in a running cluster from Consul 1.%d on",
+	        plan->sets.items[0], version, FIRST_MINOR);
+	return printed_hint_command(err, cluster_target(run->cluster), "upgrade Consul first; this shows the way",
+	                            "upgrade");
 }
 
 /* ------------------------------------------------------------------------------------------ the tokens */

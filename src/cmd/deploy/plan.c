@@ -62,22 +62,22 @@ static void warn(struct deploy_run *run, const struct deploy_plan *plan)
 	deploy_print_losses(run, plan);
 }
 
-/* Whether servers would be replaced. The API server tests the objects, unless nothing may be sent. */
-static int try_plan(struct deploy_run *run, struct deploy_plan *plan, bool *ret_restarts, struct err *err)
+/* The API server tests the changes of all objects before the first one is applied, unless nothing may be sent. */
+static int try_plan(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
 	const struct deploy_options *options = run->options;
-	const struct apply_options apply = deploy_apply_options(run, plan, APPLY_ON_SERVER);
+	struct deploy_plan *plan = &round->plan;
 
 	if (options->files.count > 0 || options->mode == DEPLOY_PRINT)
 		return 0;
-	if (options->dry_run == CMD_DRY_RUN_CLIENT) {
-		*ret_restarts = deploy_would_restart(plan);
-		return 0;
+	for (size_t i = 0; plan->exists && options->dry_run != CMD_DRY_RUN_CLIENT && i < plan->objects.count; i++) {
+		struct apply_object *object = &plan->objects.items[i];
+
+		if (object->live && !object->create_only && deploy_test_object(run, plan, object, err) < 0)
+			return -1;
 	}
-	if (deploy_try(run->cluster->client, plan, apply.force_conflicts, apply.deadline_ms, ret_restarts, err) == 0)
-		return 0;
-	*ret_restarts = deploy_would_restart(plan);
-	return deploy_may_only_read(run, err) ? deploy_test_object(run, plan, deploy_plan_set(plan), err) : -1;
+	round->restarts = deploy_would_restart(plan);
+	return 0;
 }
 
 int deploy_plan_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
@@ -93,7 +93,7 @@ int deploy_plan_round(struct deploy_run *run, struct deploy_round *round, struct
 	if (deploy_judge_image(run, plan, err) < 0 || deploy_begin_acls(run, plan, err) < 0)
 		return -1;
 	warn(run, plan);
-	if (try_plan(run, plan, &round->restarts, err) < 0 || deploy_plan_schedule(run, plan, err) < 0)
+	if (try_plan(run, round, err) < 0 || deploy_plan_schedule(run, plan, err) < 0)
 		return -1;
 	return deploy_plan_volumes(run, plan, &round->volumes, err);
 }

@@ -29,12 +29,10 @@ enum servers_status {
 
 static enum servers_status judge_servers(const struct cluster_state *state, struct err *reason)
 {
-	struct assessment assessment = ASSESSMENT_INIT;
-	bool has_leader, silent = false, committed = false;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	bool silent = false, committed = false;
 
 	assess(state, &assessment);
-	has_leader = assessment.leader_name != NULL;
-	assessment_release(&assessment);
 	for (size_t i = 0; i < state->server_count; i++) {
 		const struct server *server = &state->servers[i];
 
@@ -47,7 +45,7 @@ static enum servers_status judge_servers(const struct cluster_state *state, stru
 			err_copy(reason, &server->view.self_err);
 		silent = true;
 	}
-	if (has_leader || committed)
+	if (assessment.leader_name || committed)
 		return SERVERS_LED;
 	return silent ? SERVERS_SILENT : SERVERS_NEVER_RAN;
 }
@@ -66,20 +64,16 @@ static int refuse_silence(const struct deploy_run *run, const char *set_name, co
 /* Neither Kubernetes nor the engine may delete the last copy of the data. */
 static int check_data(struct cluster_state *state, bool rolls, struct err *err)
 {
-	struct goal goal = { .kind = GOAL_ROLLOUT };
-	struct decision decision = DECISION_INIT;
-	int status = 0;
+	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
 
-	for (size_t i = 0; !rolls && status == 0 && i < state->server_count; i++)
-		status = data_guard_pod(state, &state->servers[i], err);
+	for (size_t i = 0; !rolls && i < state->server_count; i++)
+		if (data_guard_pod(state, &state->servers[i], err) < 0)
+			return -1;
 	if (!rolls)
-		return status;
+		return 0;
 	plan_predict_template(state);
-	plan_next(state, &goal, &decision);
-	if (decision.kind == DECISION_REFUSE && decision.rule == RULE_DATA)
-		status = decision_refusal(&decision, err);
-	decision_release(&decision);
-	return status;
+	plan_next(state, &(struct goal){ .kind = GOAL_ROLLOUT }, &decision);
+	return decision.kind == DECISION_REFUSE && decision.rule == RULE_DATA ? decision_refusal(&decision, err) : 0;
 }
 
 int deploy_can_roll(struct deploy_run *run, const char *set_name, bool *ret_can, struct err *err)
@@ -238,12 +232,9 @@ int deploy_roll(struct deploy_run *run, struct deploy_plan *plan, struct err *er
 
 int deploy_scale(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
-	const struct apply_object *set = deploy_plan_set(plan);
 	int64_t wanted = run->options->replicas;
 	struct goal goal = { .kind = GOAL_SCALE, .replicas = wanted };
 	_cleanup_free_ char *again = xasprintf("scale %" PRId64, wanted);
 
-	if (!plan->exists || wanted == 0 || json_int_at(set->live, "spec.replicas", 1) == wanted)
-		return 0;
-	return deploy_change(run, &goal, again, err);
+	return plan->exists && deploy_scales(run, plan) ? deploy_change(run, &goal, again, err) : 0;
 }

@@ -42,36 +42,26 @@ static char *key_of(const struct apply_object *set)
 	return xasprintf("%s %s %s %s", set->resource, image_of(set), files.server, files.extra);
 }
 
-static int refuse(const struct apply_object *set, const struct validation *validation, struct err *err)
-{
-	const char *words = validation->words ? validation->words : "no reason was given";
-	const char *other = set->source ? "" : "; --image IMAGE chooses another one";
-
-	if (validation->outcome == VALIDATE_NO_IMAGE) {
-		err_set(err, ERR_REFUSED, "the image %s cannot be used: %s", image_of(set), words);
-		return err_hint(err,
-		                "no server was changed; check the name and the tag, and whether the nodes can reach "
-		                "the registry%s",
-		                other);
-	}
-	if (validation->outcome == VALIDATE_UNFIT) {
-		err_set(err, ERR_REFUSED, "the image %s cannot be used: %s", image_of(set), words);
-		return err_hint(err, "no server was changed; use an image that has it, such as " MANIFEST_IMAGE
-		                     ", or your own manifests with another readiness probe (-f)");
-	}
-	err_set(err, ERR_REFUSED, "Consul refuses the settings: %s", words);
-	return err_hint(err, "no server was changed; correct the settings, and run the command again");
-}
-
 static int conclude(struct deploy_run *run, const struct apply_object *set, const struct validation *validation,
                     struct err *err)
 {
-	if (validation->outcome == VALIDATE_REFUSED || validation->outcome == VALIDATE_NO_IMAGE ||
-	    validation->outcome == VALIDATE_UNFIT)
-		return refuse(set, validation, err);
+	const char *words = validation->words ? validation->words : "no reason was given";
+
 	if (validation->outcome == VALIDATE_ACCEPTED)
 		strv_take(&run->validated, key_of(set));
-	return 0;
+	if (validation->outcome == VALIDATE_REFUSED) {
+		err_set(err, ERR_REFUSED, "Consul refuses the settings: %s", words);
+		return err_hint(err, "no server was changed; correct the settings, and run the command again");
+	}
+	if (validation->outcome != VALIDATE_NO_IMAGE && validation->outcome != VALIDATE_UNFIT)
+		return 0;
+	err_set(err, ERR_REFUSED, "the image %s cannot be used: %s", image_of(set), words);
+	if (validation->outcome == VALIDATE_UNFIT)
+		return err_hint(err, "no server was changed; use an image that has it, such as " MANIFEST_IMAGE
+		                     ", or your own manifests with another readiness probe (-f)");
+	return err_hint(
+	    err, "no server was changed; check the name and the tag, and whether the nodes can reach the registry%s",
+	    set->source ? "" : "; --image IMAGE chooses another one");
 }
 
 /* ------------------------------------------------------------------------------------------ in a server */
@@ -90,25 +80,18 @@ static const struct server *find_server(const struct cluster_state *state, const
 
 static int ask_server(struct deploy_run *run, const struct apply_object *set, struct err *err)
 {
-	struct validation validation = VALIDATION_INIT;
-	struct cluster_state state = CLUSTER_STATE_INIT;
-	struct err failure = ERR_INIT;
-	const struct server *server = NULL;
-	int status = 0;
+	_cleanup_(validation_release) struct validation validation = VALIDATION_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	const struct server *server;
 
-	if (deploy_observe(run, json_string_at(set->json, "metadata.name"), &state, &failure) == 0)
-		server = find_server(&state, image_of(set));
-	if (failure.kind == ERR_INTERRUPTED)
-		status = err_move(err, &failure);
-	if (server)
-		status = validate_in_server(run->cluster->client, server, set->json,
-		                            clock_monotonic_ms() + SERVER_TIMEOUT_MS, &validation, err);
-	if (status == 0)
-		status = conclude(run, set, &validation, err);
-	err_release(&failure);
-	validation_release(&validation);
-	cluster_state_release(&state);
-	return status;
+	if (deploy_observe(run, json_string_at(set->json, "metadata.name"), &state, &failure) < 0)
+		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+	server = find_server(&state, image_of(set));
+	if (server && validate_in_server(run->cluster->client, server, set->json,
+	                                 clock_monotonic_ms() + SERVER_TIMEOUT_MS, &validation, err) < 0)
+		return -1;
+	return conclude(run, set, &validation, err);
 }
 
 /* --------------------------------------------------------------------------------------------- in a pod */

@@ -350,17 +350,6 @@ static int time_is_up(struct set_wait *wait, struct err *err)
 	return err_hint(err, "what was applied stays, and Kubernetes continues; to see what is wrong: %s", health);
 }
 
-static int wait_for_set(struct set_wait *wait, int *ret_exit_code, struct err *err)
-{
-	bool over = false;
-
-	do {
-		if (take_turn(wait, &over, ret_exit_code, err) < 0)
-			return -1;
-	} while (!over && !poller_is_last(&wait->poller));
-	return over ? 0 : time_is_up(wait, err);
-}
-
 /* Without ACLs no server becomes ready, and only deploy sets them up. */
 static void hint_to_go_on(const struct set_wait *wait, struct err *err)
 {
@@ -388,10 +377,15 @@ int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluste
 		.done_since_ms = CLOCK_NEVER,
 		.unblock = { .kind = GOAL_UNBLOCK },
 	};
+	bool over = false;
 	int status;
 
 	live_begin(&wait.live, cluster, context->messages, &context->messages_term);
-	status = wait_for_set(&wait, ret_exit_code, err);
+	do
+		status = take_turn(&wait, &over, ret_exit_code, err);
+	while (status == 0 && !over && !poller_is_last(&wait.poller));
+	if (status == 0 && !over)
+		status = time_is_up(&wait, err);
 	if (status < 0 && err->kind == ERR_INTERRUPTED)
 		hint_to_go_on(&wait, err);
 	live_end(&wait.live, cluster);

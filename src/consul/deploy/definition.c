@@ -1,5 +1,4 @@
 /* What a cluster is, and what a request changes, by the keys of a values file. */
-#include "consul/deploy/upgrade_path.h"
 #include "existing.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -21,7 +20,6 @@ static cJSON *definition_of(const struct deploy_request *request, const struct d
 	const char *domain = domain_of(request, existing), *policy = acls == MANIFEST_ACLS_DENY ? "deny" : "allow";
 	const bool mesh =
 	    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES;
-	_cleanup_free_ char *image = existing->set ? NULL : upgrade_image_for(request->image, MANIFEST_IMAGE);
 
 	if (!size || !manifest_same_quantity(size, settings.storage_size))
 		size = settings.storage_size;
@@ -30,7 +28,7 @@ static cJSON *definition_of(const struct deploy_request *request, const struct d
 	/* clang-format off */
 	return json_object(
 		"replicas", json_int(request->replicas ? request->replicas : settings.replicas),
-		"image", json_string(image ? image : settings.image),
+		"image", json_string(settings.image),
 		"datacenter", json_string(settings.datacenter),
 		"tls", json_bool(deploy_wanted_tls(request, existing) != MANIFEST_TLS_OFF),
 		"acls", json_bool(acls != MANIFEST_ACLS_OFF),

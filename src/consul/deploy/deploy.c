@@ -41,17 +41,9 @@ static const char *or_else(const char *value, const char *otherwise)
 
 int deploy_check(const struct deploy_request *request, struct err *err)
 {
-	struct manifest_settings settings = {
-		.namespace_name = request->namespace_name,
-		.name = request->name,
-		.image = or_else(request->image, MANIFEST_IMAGE),
-		.datacenter = or_else(request->datacenter, MANIFEST_DATACENTER),
-		.storage_size = or_else(request->storage_size, MANIFEST_STORAGE_SIZE),
-		.storage_class = request->storage_class,
-		.license_secret = request->license_secret,
-		.replicas = request->replicas ? request->replicas : MANIFEST_REPLICAS,
-	};
+	struct manifest_settings settings = deploy_resolve(request, &(struct deploy_existing){ 0 });
 
+	settings.license_secret = request->license_secret;
 	return request->extra && user_config_check(request->extra, err) < 0 ? -1 : manifest_check(&settings, err);
 }
 
@@ -289,10 +281,11 @@ int deploy_locate(struct kube_client *client, const struct manifest_settings *se
                   struct deploy_plan *plan, struct err *err)
 {
 	strv_add(&plan->sets, settings->name);
-	if (apply_locate(client, MANIFEST_MANAGED_BY, &plan->objects, settings->namespace_name, deadline_ms, err) < 0 ||
-	    apply_read(client, &plan->objects, deadline_ms, err) < 0)
+	if (apply_locate(client, MANIFEST_MANAGED_BY, &plan->objects, settings->namespace_name, deadline_ms, err) < 0)
 		return -1;
-	return check_owners(&plan->objects, err);
+	if (plan->blind)
+		return client ? apply_read_what_may_be(client, &plan->objects, deadline_ms, err) : 0;
+	return apply_read(client, &plan->objects, deadline_ms, err) < 0 ? -1 : check_owners(&plan->objects, err);
 }
 
 /* "maxUnavailable 2 and partition 1": what keeps servers from being updated one by one. NULL: nothing does. */
@@ -356,7 +349,7 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 		deploy_add_objects(&settings, existing, &plan->objects);
 		status = deploy_locate(client, &settings, deadline_ms, plan, err);
 	}
-	if (status == 0)
+	if (status == 0 && !plan->blind)
 		deploy_merge(request, existing, &settings, plan);
 	deploy_values_release(&values);
 	deploy_secrets_release(&secrets);
@@ -474,32 +467,12 @@ int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *
 		.cluster_domain = domain,
 	};
 	_cleanup_free_ char *image = wanted_image(request, &existing);
-	struct manifest_settings settings = deploy_resolve(request, &existing);
-	struct deploy_secrets secrets = DEPLOY_SECRETS_INIT;
-	struct deploy_values values = { 0 };
-	int status;
+	struct deploy_request full = *request;
 
-	settings.image = or_else(image, settings.image);
+	full.image = image;
 	ret_plan->blind = true;
-	deploy_define(request, &existing, ret_plan);
-	deploy_take_values(request, &existing, &settings, &values, ret_plan);
-	set_tls(request, &existing, &settings, ret_plan);
-	set_acls(request, &existing, &settings, ret_plan);
-	set_mesh(request, &existing, &settings, ret_plan);
-	status = deploy_make_secrets(request, &existing, &settings, &secrets, err);
-	if (status == 0) {
-		ret_plan->new_secrets = secrets.any;
-		deploy_set_names(request, &existing, &settings);
-		deploy_add_objects(&settings, &existing, &ret_plan->objects);
-		strv_add(&ret_plan->sets, settings.name);
-		status = apply_locate(client, MANIFEST_MANAGED_BY, &ret_plan->objects, settings.namespace_name,
-		                      deadline_ms, err);
-	}
-	if (status == 0 && client)
-		status = apply_read_what_may_be(client, &ret_plan->objects, deadline_ms, err);
-	deploy_values_release(&values);
-	deploy_secrets_release(&secrets);
-	return status;
+	deploy_define(&full, &existing, ret_plan);
+	return plan_existing(client, &full, &existing, deadline_ms, ret_plan, err);
 }
 
 /* ------------------------------------------------------------------------------- what it comes to */
@@ -520,30 +493,8 @@ bool deploy_would_restart(const struct deploy_plan *plan)
 
 	if (!set || !set->live)
 		return false;
-	return merge_replaces_pods(set->json, set->live) || keeps_old_pods(set->live);
-}
-
-int deploy_try(struct kube_client *client, struct deploy_plan *plan, bool force_conflicts, int64_t deadline_ms,
-               bool *ret_restarts, struct err *err)
-{
-	struct apply_options options = {
-		.mode = APPLY_ON_SERVER,
-		.force_conflicts = force_conflicts,
-		.deadline_ms = deadline_ms,
-	};
-	struct apply_object *set = deploy_plan_set(plan);
-
-	*ret_restarts = false;
-	if (!set || !set->live)
-		return 0;
-	for (size_t i = 0; i < plan->objects.count; i++) {
-		struct apply_object *object = &plan->objects.items[i];
-
-		if (object->live && !object->create_only && apply_send(client, object, &options, err) < 0)
-			return -1;
-	}
-	*ret_restarts = difference_restarts(set->live, set->result) || keeps_old_pods(set->live);
-	return 0;
+	return keeps_old_pods(set->live) ||
+	       (set->result ? difference_restarts(set->live, set->result) : merge_replaces_pods(set->json, set->live));
 }
 
 /* -------------------------------------------------------------------------------------- files' plan */

@@ -459,28 +459,31 @@ Test(deploy_tls, added_settings_are_kept)
 
 /* --------------------------------------------------------------------------------------- restarting */
 
+static bool restarts_by_test(struct fixture *fixture)
+{
+	const struct apply_options options = { .mode = APPLY_ON_SERVER, .deadline_ms = INT64_MAX };
+
+	cr_assert_eq(apply_send(fixture->client, deploy_plan_set(&fixture->plan), &options, &fixture->err), 0);
+	return deploy_would_restart(&fixture->plan);
+}
+
 Test(deploy_tls, the_server_tells_whether_servers_are_replaced)
 {
 	struct deploy_request image = usual;
 	struct fixture fixture;
-	bool restarts = true;
 
 	image.image = "mine/consul:1.9.0";
 	fixture_start(&fixture);
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_assert_eq(deploy_try(fixture.client, &fixture.plan, false, INT64_MAX, &restarts, &fixture.err), 0);
-	cr_expect_not(restarts, "there are none yet");
+	cr_expect_not(restarts_by_test(&fixture), "there are none yet");
 	fixture_deploy(&fixture, &usual);
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_assert_eq(deploy_try(fixture.client, &fixture.plan, false, INT64_MAX, &restarts, &fixture.err), 0);
-	cr_expect_not(restarts, "nothing differs");
+	cr_expect_not(restarts_by_test(&fixture), "nothing differs");
 	cr_assert_eq(fixture_plan(&fixture, &image), 0);
-	cr_assert_eq(deploy_try(fixture.client, &fixture.plan, false, INT64_MAX, &restarts, &fixture.err), 0);
-	cr_expect(restarts);
+	cr_expect(restarts_by_test(&fixture));
 	/* A deploy that was stopped in the middle. */
 	manifest_set_rolling(cJSON_GetObjectItemCaseSensitive(fixture.store.objects, SET_PATH), false);
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
-	cr_assert_eq(deploy_try(fixture.client, &fixture.plan, false, INT64_MAX, &restarts, &fixture.err), 0);
-	cr_expect(restarts);
+	cr_expect(restarts_by_test(&fixture));
 	fixture_stop(&fixture);
 }
