@@ -22,6 +22,7 @@ struct schedule_options {
 	bool remove;
 	enum cmd_dry_run dry_run;
 	bool is_of_file; /* it is repeated by each deploy */
+	bool overwrites; /* what others have edited */
 };
 
 extern const struct option schedule_option_table[];

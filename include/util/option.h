@@ -71,6 +71,7 @@ struct option_set {
 struct option_words {
 	struct strv operands; /* in order */
 	struct strv given;    /* names of the options */
+	struct strv typed;    /* those that have a key, as words for a shell: "--name=value" */
 };
 
 #define OPTION_WORDS_INIT { 0 }

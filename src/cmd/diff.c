@@ -15,6 +15,7 @@ static const struct option diff_option_table[] = {
 	            .help = "Show an upgrade in several steps, as `deploy --via-versions` takes them."),
 	DIFF_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
 	            .help = "Show what `deploy --force-conflicts` would overwrite."),
+	DIFF_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Do not check for problems first."),
 	{ 0 },
 };
 

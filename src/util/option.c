@@ -3,6 +3,8 @@
 #include <assert.h>
 
 #include "util/clock.h"
+#include "util/format.h"
+#include "util/mem.h"
 #include "util/term.h"
 
 #define TAB_WIDTH 8
@@ -186,7 +188,11 @@ static void store_defaults(const struct option_set *set)
 int option_give(const struct option *option, void *target, const char *value, struct option_words *words,
                 struct err *err)
 {
+	_cleanup_free_ char *quoted = shell_quote(value);
+
 	strv_add_once(&words->given, option->name);
+	if (option->key)
+		strv_addf(&words->typed, "--%s=%s", option->name, quoted);
 	return store(option, target, value, err);
 }
 
@@ -342,6 +348,7 @@ void option_words_release(struct option_words *words)
 {
 	strv_release(&words->operands);
 	strv_release(&words->given);
+	strv_release(&words->typed);
 }
 
 void option_sets_release(const struct option_set *sets, size_t set_count)

@@ -99,7 +99,7 @@ values() {
 
 	kube annotate service consul-client example.com/by=hand >/dev/null
 	with_file diff
-	expect 'an edit that deploy keeps is listed, and is no difference' 0 'deploy keeps them' 'example.com/by'
+	expect 'an edit that deploy keeps is listed, and is no difference' 0 'deploy leaves them alone' 'example.com/by'
 }
 
 cluster() {
@@ -128,6 +128,26 @@ cluster() {
 	with_file deploy
 	expect 'a file that opens the cluster needs an answer' 1 'requests without a token may read and write' 'nothing was changed'
 	edit '.aclDefaultPolicy = "deny"'
+
+	kube patch cronjob consul-snapshot -p '{"spec": {"schedule": "0 5 * * *", "suspend": true}}' >/dev/null
+	with_file diff --as reader
+	expect 'edits of the jobs are shown' 1 'snapshotSchedule.schedule: 0 5' 'cronjob.batch/consul-snapshot: spec.suspend true'
+	with_file deploy
+	expect 'and overwritten only after a question' 1 'cronjob.batch/consul-snapshot: spec.schedule' 'nothing was changed'
+	with_file deploy --yes
+	check 'then the schedule is that of the file, and the addition stays' test "$(kube get cronjob consul-snapshot \
+		-o 'jsonpath={.spec.schedule} {.spec.suspend}')" = "$(jq -r .snapshotSchedule.schedule "$file") true"
+	cp "$file" "$file.good"
+	edit '.snapshotSchedule.keep = 1'
+	with_file deploy
+	expect 'a file that keeps fewer snapshots needs an answer' 1 'deletes all snapshots but the newest 1' 'nothing was changed'
+	edit '.snapshotSchedule = {remove: true}'
+	with_file deploy --dry-run=server
+	expect 'a dry run says that the schedule goes' 0 'no more snapshots are saved'
+	edit 'del(.snapshotSchedule) | .tls = false'
+	with_file diff
+	expect 'jobs that are not in the file are named' 1 'do not follow this change' 'snapshot schedule'
+	mv "$file.good" "$file"
 
 	check 'the printed file would change nothing' round_trip -n "$namespace"
 	first=$(<"$scratch/all.yaml")

@@ -90,7 +90,6 @@ struct deploy_plan {
 	bool acls;
 	enum manifest_acls acls_before; /* of the running servers */
 	enum manifest_acls acls_after;
-	bool mesh;
 	bool sets_up_acls;         /* ACLs must be set up when there is a leader */
 	int64_t stopped_s;         /* when uninstall ended the servers that come back; 0: unknown */
 	int64_t rejoin_age_max_s;  /* of the settings: see user_config_rejoin_age_max_s */

@@ -10,18 +10,6 @@
 /* How long a question waits for its answer, when --timeout does not say. */
 #define ANSWER_TIMEOUT_MS ((int64_t)300 * 1000)
 
-void deploy_print_losses(struct deploy_run *run, const struct deploy_plan *plan)
-{
-	bool is_news = false;
-
-	for (size_t i = 0; i < plan->losses.count; i++)
-		is_news |= deploy_is_news(run, plan->losses.items[i]);
-	if (is_news)
-		cmd_notify(run->context, "This deploy removes or overwrites what users or other tools have set:");
-	for (size_t i = 0; is_news && i < plan->losses.count; i++)
-		cmd_notify(run->context, "  %s", plan->losses.items[i]);
-}
-
 /* As `scale` does. */
 static void add_removal(struct deploy_run *run, const struct deploy_plan *plan, struct strv *points)
 {
@@ -49,7 +37,6 @@ int deploy_confirm_round(struct deploy_run *run, struct deploy_round *round, str
 	const int64_t timeout_ms = global_timeout_ms(run->context->global, ANSWER_TIMEOUT_MS);
 	_cleanup_strv_ struct strv points = STRV_INIT;
 
-	deploy_print_losses(run, &round->plan);
 	for (size_t i = 0; i < round->plan.losses.count; i++)
 		strv_add(&points, round->plan.losses.items[i]);
 	add_removal(run, &round->plan, &points);

@@ -59,7 +59,18 @@ static void warn(struct deploy_run *run, const struct deploy_plan *plan)
 		notify_former(run, plan);
 	for (size_t i = 0; i < plan->warnings.count; i++)
 		cmd_notify(run->context, "Warning: %s", plan->warnings.items[i]);
-	deploy_print_losses(run, plan);
+}
+
+static void print_losses(struct deploy_run *run, const struct deploy_plan *plan)
+{
+	bool is_news = false;
+
+	for (size_t i = 0; i < plan->losses.count; i++)
+		is_news |= deploy_is_news(run, plan->losses.items[i]);
+	if (is_news)
+		cmd_notify(run->context, "This deploy removes or overwrites what users or other tools have set:");
+	for (size_t i = 0; is_news && i < plan->losses.count; i++)
+		cmd_notify(run->context, "  %s", plan->losses.items[i]);
 }
 
 /* The API server tests the changes of all objects before the first one is applied, unless nothing may be sent. */
@@ -95,5 +106,6 @@ int deploy_plan_round(struct deploy_run *run, struct deploy_round *round, struct
 	warn(run, plan);
 	if (try_plan(run, round, err) < 0 || deploy_plan_schedule(run, plan, err) < 0)
 		return -1;
+	print_losses(run, plan);
 	return deploy_plan_volumes(run, plan, &round->volumes, err);
 }

@@ -160,27 +160,25 @@ static int give_back(struct deploy_run *run, struct deploy_plan *plan, struct er
 	return apply_send(run->cluster->client, set, &options, err) < 0 ? -1 : deploy_record(run, plan, err);
 }
 
-/* Only the options that are needed: the cluster has the others. */
+/* Only the options that are needed: the cluster has the others. A file goes with all options that overrule it. */
 char *deploy_resume_arguments(const struct deploy_run *run)
 {
 	const struct deploy_options *options = run->options;
-	bool names_image = options->is_upgrade || options->rollback || options->via_versions;
-	_cleanup_free_ char *words = names_image ? deploy_image_arguments(options, options->image) : xstrdup("deploy");
-	_cleanup_free_ char *size = options->replicas ? xasprintf(" --replicas %" PRId64, options->replicas) : NULL;
-	_cleanup_strv_ struct strv volumes = STRV_INIT;
-	_cleanup_free_ char *volume_words = NULL;
+	const struct strv *typed = &run->context->words->typed;
+	_cleanup_free_ char *file = options->values_path ? shell_quote(options->values_path) : NULL;
+	const bool names_image = !file && (options->is_upgrade || options->rollback || options->via_versions);
+	_cleanup_free_ char *verb = names_image ? deploy_image_arguments(options, options->image) : xstrdup("deploy");
+	struct buf words = BUF_TEXT;
 
-	if (options->storage_size && !run->volumes_done) {
-		strv_add(&volumes, "--storage-size");
-		strv_add(&volumes, options->storage_size);
-	}
-	if (options->storage_class && !run->volumes_done) {
-		strv_add(&volumes, "--storage-class");
-		strv_add(&volumes, options->storage_class);
-	}
-	volume_words = shell_quote_all(&volumes);
-	return xasprintf("%s%s%s%s", words, options->via_versions ? " --via-versions" : "", size ? size : "",
-	                 volume_words);
+	buf_addf(&words, "%s%s", verb, options->via_versions ? " --via-versions" : "");
+	if (file)
+		buf_addf(&words, " --values %s%s", file, options->no_tls ? " --no-tls" : "");
+	else if (options->replicas)
+		buf_addf(&words, " --replicas %" PRId64, options->replicas);
+	for (size_t i = 0; i < typed->count; i++)
+		if (file || (!run->volumes_done && str_starts_with(typed->items[i], "--storage-")))
+			buf_addf(&words, " %s", typed->items[i]);
+	return buf_detach(&words);
 }
 
 int deploy_hint_to_go_on(const struct deploy_run *run, struct err *err)

@@ -125,6 +125,8 @@ static void notify_next(const struct deploy_run *run, const struct deploy_plan *
 /* After the last round has applied its objects and replaced the servers. */
 static int finish(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
+	struct schedule_options schedule = run->options->schedule;
+
 	if (deploy_scale(run, &round->plan, err) < 0)
 		return -1;
 	/* With files the change goes on: Kubernetes replaces the servers. */
@@ -132,7 +134,8 @@ static int finish(struct deploy_run *run, struct deploy_round *round, struct err
 		cluster_unlock(run->cluster);
 	if (wait_for_plan(run, round, err) < 0)
 		return -1;
-	if (run->options->schedule.is_of_file && schedule_run(run->context, &run->options->schedule, err) < 0)
+	schedule.overwrites = run->overwrites_schedule;
+	if (schedule.is_of_file && schedule_run(run->context, &schedule, err) < 0)
 		return err_wrap(err, "the servers are deployed, but not the schedule for snapshots");
 	deploy_print_addresses(run, &round->plan);
 	deploy_warn_access(run, &round->plan);
@@ -229,6 +232,19 @@ static int deploy_with_owner_warning(struct deploy_run *run, int *ret_exit_code,
 	return 0;
 }
 
+/* Errors speak of options. */
+static void hint_keys(const struct deploy_options *options, struct err *err)
+{
+	for (const struct option *option = deploy_option_table; option->name; option++) {
+		_cleanup_free_ char *word = xasprintf("--%s", option->name);
+		_cleanup_free_ char *text = option->key ? xasprintf("%s is \"%s\"", word, option->key) : NULL;
+
+		if (text && json_get(options->file.keys, option->key) &&
+		    (strstr(err->message, word) || (err->hint && strstr(err->hint, word))))
+			err_add_hint(err, "in the values file", text);
+	}
+}
+
 int deploy_run(const struct cmd_context *context, const struct deploy_options *options, const char *set_name,
                int *ret_exit_code, struct err *err)
 {
@@ -255,6 +271,8 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 		deploy_options_request(&run, now_s);
 		status = deploy_with_owner_warning(&run, ret_exit_code, err);
 	}
+	if (status < 0)
+		hint_keys(options, err);
 	upgrade_release(&run.upgrade);
 	strv_release(&run.steps);
 	strv_release(&run.agreed);

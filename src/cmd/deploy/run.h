@@ -51,6 +51,7 @@ struct deploy_run {
 	struct strv steps;     /* of --via-versions: StatefulSets and images */
 	bool has_begun;        /* the first of several changes (volumes, TLS, --via-versions) */
 	bool applied;          /* unchanged objects are not printed again */
+	bool overwrites_schedule; /* the user has agreed to that */
 	bool saved;            /* the snapshot */
 	bool volumes_done;     /* the servers have them */
 };
@@ -171,9 +172,6 @@ int deploy_print_all_problems(struct deploy_run *run, struct err *failure, struc
 
 /* Prints each new line as a warning, and empties the list. */
 void deploy_warn(struct deploy_run *run, struct strv *lines);
-
-/* Lists the plan's losses (consul/deploy/deploy.h) on context->messages, if one is new. */
-void deploy_print_losses(struct deploy_run *run, const struct deploy_plan *plan);
 
 /* Asks, unless --yes or earlier answers cover all points. An error as in cmd/common/confirm.h. */
 int deploy_confirm_round(struct deploy_run *run, struct deploy_round *round, struct err *err)

@@ -1,4 +1,5 @@
 /* The schedule for snapshots that a values file has. */
+#include "consul/manifest/merge.h"
 #include "run.h"
 #include "util/mem.h"
 
@@ -15,6 +16,9 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 	}
 	if (options->remove || !present)
 		return;
+	if (options->keep > 0 && options->keep < json_int_at(present, "keep", 0))
+		strv_addf(&plan->losses, SCHEDULE_KEY ".keep: the next job deletes all snapshots but the newest %lld",
+		          (long long)options->keep);
 	cJSON_ArrayForEach (item, json_get(run->options->file.keys, SCHEDULE_KEY)) {
 		const cJSON *live = json_get(present, item->string);
 		_cleanup_free_ char *text = !live                  ? NULL
@@ -29,6 +33,38 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 	}
 }
 
+/* The jobs are as the file says: edits of that are losses, and additions stay. */
+static void compare(struct deploy_run *run, const struct apply_object *object, struct deploy_plan *plan)
+{
+	struct merge merge = {
+		.before = object->json, .overwrites = true, .losses = &plan->losses, .kept = &plan->kept
+	};
+
+	if (object->live && !object->create_only)
+		cJSON_Delete(merge_user_fields(&merge, object->resource, object->json, object->live));
+	plan->takes_over |= merge.takes_over;
+	run->overwrites_schedule |= merge.takes_over || run->options->force_conflicts;
+}
+
+/* A schedule that is not in the file keeps its address and its token. */
+static void warn_of_jobs(struct deploy_run *run, const struct deploy_plan *plan)
+{
+	_cleanup_err_ struct err ignored = ERR_INIT;
+	_cleanup_json_ cJSON *present = NULL;
+	_cleanup_free_ char *command = NULL;
+	bool matters = false;
+
+	for (size_t i = 0; i < plan->changes.count; i++)
+		matters |=
+		    str_starts_with(plan->changes.items[i], "tls:") || str_starts_with(plan->changes.items[i], "acls:");
+	if (!matters || !deploy_is_news(run, SCHEDULE_KEY) ||
+	    schedule_read(run->cluster, deploy_deadline_ms(run), &present, &ignored) < 0 || !present)
+		return;
+	command = printed_command(cluster_target(run->cluster), "snapshot schedule");
+	cmd_notify(run->context, "Warning: the jobs for snapshots do not follow this change. Afterwards run: %s",
+	           command);
+}
+
 int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
 	const struct deploy_options *options = run->options;
@@ -37,6 +73,8 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 	_cleanup_json_ cJSON *present = NULL;
 	int status;
 
+	if (!options->schedule.is_of_file)
+		warn_of_jobs(run, plan);
 	if (!options->schedule.is_of_file || run->applied)
 		return 0;
 	if (schedule_read(run->cluster, deploy_deadline_ms(run), &present, err) < 0)
@@ -53,6 +91,7 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 	for (size_t i = 0; status == 0 && i < objects.count; i++) {
 		struct apply_object *object = &objects.items[i];
 
+		compare(run, object, plan);
 		if (deploy_only_shows(options) && options->mode != DEPLOY_PREFLIGHT) {
 			*apply_list_add(&plan->objects, NULL) = *object;
 			*object = (struct apply_object){ 0 };

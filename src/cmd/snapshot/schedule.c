@@ -257,7 +257,9 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 		                                 [CMD_DRY_RUN_CLIENT] = APPLY_ON_CLIENT,
 		                                 [CMD_DRY_RUN_SERVER] = APPLY_ON_SERVER };
 	enum cmd_dry_run dry_run = run->options->dry_run;
-	const struct apply_options options = { .mode = modes[dry_run], .deadline_ms = run->deadline_ms };
+	const struct apply_options options = { .mode = modes[dry_run],
+		                               .force_conflicts = run->options->overwrites,
+		                               .deadline_ms = run->deadline_ms };
 	struct kube_client *client = run->cluster->client;
 
 	if (dry_run != CMD_DRY_RUN_CLIENT &&

@@ -18,8 +18,6 @@ static cJSON *definition_of(const struct deploy_request *request, const struct d
 	const enum manifest_acls acls = deploy_wanted_acls(request, existing);
 	const char *size = json_string_at(deploy_live_claim(existing->set), "spec.resources.requests.storage");
 	const char *domain = domain_of(request, existing), *policy = acls == MANIFEST_ACLS_DENY ? "deny" : "allow";
-	const bool mesh =
-	    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES;
 
 	if (!size || !manifest_same_quantity(size, settings.storage_size))
 		size = settings.storage_size;
@@ -33,7 +31,7 @@ static cJSON *definition_of(const struct deploy_request *request, const struct d
 		"tls", json_bool(deploy_wanted_tls(request, existing) != MANIFEST_TLS_OFF),
 		"acls", json_bool(acls != MANIFEST_ACLS_OFF),
 		"aclDefaultPolicy", json_string(acls == MANIFEST_ACLS_OFF ? NULL : policy),
-		"mesh", json_bool(mesh),
+		"mesh", json_bool(settings.mesh),
 		"storageSize", json_string(size),
 		"storageClass", json_string(settings.storage_class),
 		"clusterDomain", json_string(domain),

@@ -141,13 +141,6 @@ static void set_acls(const struct deploy_request *request, const struct deploy_e
 	plan->sets_up_acls = settings->acls && (!existing->set || existing->bootstrap.there || request->reset_acls);
 }
 
-static void set_mesh(const struct deploy_request *request, const struct deploy_existing *existing,
-                     struct manifest_settings *settings, struct deploy_plan *plan)
-{
-	settings->mesh = plan->mesh =
-	    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES;
-}
-
 /* ------------------------------------------------------------------------------------------ planning */
 
 struct manifest_settings deploy_resolve(const struct deploy_request *request, const struct deploy_existing *existing)
@@ -169,6 +162,8 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.storage_class = or_else(request->storage_class, json_string_at(claim, "spec.storageClassName")),
 		.extra = request->extra ? request->extra : existing->extra,
 		.values = existing->values,
+		.mesh =
+		    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES,
 		.shared_config = existing->set && !existing->annotated ? existing->shared : NULL,
 		.replicas = replicas,
 		/* Without servers nothing was ever frozen: a ConfigMap alone is left over. */
@@ -330,7 +325,6 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 	deploy_take_values(request, existing, &settings, &values, plan);
 	set_tls(request, existing, &settings, plan);
 	set_acls(request, existing, &settings, plan);
-	set_mesh(request, existing, &settings, plan);
 	warn_strategy(existing->set, plan);
 	status = existing->set ? user_config_check_backend(existing->extra, settings.extra, err)
 	                       : manifest_check_volume(&settings, err);

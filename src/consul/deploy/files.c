@@ -73,6 +73,10 @@ static int add_object(cJSON *json, char *source, const char *namespace_name, str
 	object->source = source;
 	if (cJSON_IsObject(json))
 		drop_added(json);
+	if (cJSON_IsObject(json) && !json_get(json, "apiVersion") && !json_get(json, "kind")) {
+		err_set(err, ERR_INVALID, "%s: apiVersion is missing", source);
+		return err_hint(err, "-f takes Kubernetes objects; give a values file with --values");
+	}
 	if (apply_check(json, namespace_name, err) < 0 || check_replicas(json, err) < 0)
 		return err_wrap(err, "%s", source);
 	manifest_complete(json);

@@ -63,7 +63,7 @@ static int plan_back(struct kube_client *client, const struct deploy_request *re
 	settings.tls = settings.tls_wanted = plan->tls = manifest_tls_of(settings.server_config);
 	settings.acls = plan->acls_after = manifest_acls_of(settings.server_config);
 	plan->acls = settings.acls != MANIFEST_ACLS_OFF;
-	settings.mesh = plan->mesh = manifest_mesh_of(settings.server_config);
+	settings.mesh = manifest_mesh_of(settings.server_config);
 	settings.going_back_to = plan->going_back_to;
 	if (check_modes(request, existing, &settings, err) < 0 ||
 	    user_config_check_backend(existing->extra, extra, err) < 0)

@@ -119,7 +119,6 @@ static struct manifest_settings present_settings(const struct deploy_request *re
 
 	settings.tls = settings.tls_wanted = manifest_tls_of(existing->config);
 	settings.acls = manifest_acls_of(existing->config);
-	settings.mesh = manifest_mesh_of(existing->config);
 	settings.license_secret = manifest_license_secret_of(existing->set);
 	settings.probe = manifest_earlier_probe(existing->set);
 	settings.names_recovery = names_recovery(existing->set);

@@ -271,7 +271,7 @@ static void lose(struct merge *merge, const struct field *field)
 
 static void keep(struct merge *merge, const struct field *field, const cJSON *value)
 {
-	static const char *const bookkeeping[] = { "status", "finalizers",
+	static const char *const bookkeeping[] = { "status", "finalizers", "namespace",
 		                                   "kubectl.kubernetes.io/last-applied-configuration", NULL };
 
 	if (merge->kept && !str_is_one_of(field->name, bookkeeping))
