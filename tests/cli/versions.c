@@ -397,6 +397,30 @@ Test(versions, an_interrupted_upgrade_goes_on_with_the_same_command)
 	walk_end(&walk);
 }
 
+Test(versions, the_command_to_go_on_has_the_file_and_the_options_beside_it)
+{
+	struct walk walk = { 0 };
+	_cleanup_free_ char *kubeconfig = NULL, *snapshot = NULL;
+	struct running *running;
+	struct run_result result;
+
+	walk_begin(&walk, "1.8.7");
+	kubeconfig = cluster_kubeconfig(walk.scene.cluster);
+	snapshot = xasprintf("%s/before.snap", walk.directory);
+	running = run_start(&(struct run_options){
+	    .argv = RUN_ARGV("deploy", "--values", "-", "--image", "1.14.11", "--via-versions", "--snapshot", snapshot),
+	    .kubeconfig = kubeconfig,
+	    .input = "replicas: 3",
+	    .timeout_ms = 4 * RUN_TIMEOUT_MS });
+	cr_assert(run_wait_output(running, "upgrade: Consul 1.10.12 to 1.12.9", 1, 4 * RUN_TIMEOUT_MS));
+	run_signal(running, SIGINT);
+	run_finish(running, &result);
+	cli_assert_says(&result,
+	                "from here: kubectl consul deploy --via-versions --values '-' --image=1.14.11 -n consul");
+	run_result_release(&result);
+	walk_end(&walk);
+}
+
 Test(versions, a_lost_api_server_prints_the_command_to_continue)
 {
 	struct walk walk = { .lost_after = SERVERS + 1 };
