@@ -11,7 +11,7 @@ import re
 
 TOKEN = re.compile(r'/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\])*"|\'(?:\\.|[^\'\\])*\'|\s+|\w+|.', re.S)
 ESCAPES = {"n": "\n", "t": "\t", "r": "\r"}
-FORMATS = {"PRId64": "d", "PRIu64": "u"}
+FORMATS = {"PRId64": "d", "PRIu64": "u", "MANIFEST_ANNOTATION_OLD_KEY": "kubectl-consul/old-gossip-key"}
 
 NAME = "consul"
 CONTEXT = "--context right"
