@@ -36,14 +36,17 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 /* The jobs are as the file says: edits of that are losses, and additions stay. */
 static void compare(struct deploy_run *run, const struct apply_object *object, struct deploy_plan *plan)
 {
-	struct merge merge = {
+	struct merge additions = {
 		.before = object->json, .overwrites = true, .losses = &plan->losses, .kept = &plan->kept
 	};
+	struct merge edits = { .before = object->live, .losses = &plan->losses };
 
-	if (object->live && !object->create_only)
-		cJSON_Delete(merge_user_fields(&merge, object->resource, object->json, object->live));
-	plan->takes_over |= merge.takes_over;
-	run->overwrites_schedule |= merge.takes_over || run->options->force_conflicts;
+	if (!object->live || object->create_only)
+		return;
+	cJSON_Delete(merge_user_fields(&additions, object->resource, object->json, object->live));
+	cJSON_Delete(merge_user_fields(&edits, object->resource, object->json, object->live));
+	plan->takes_over |= edits.takes_over;
+	run->overwrites_schedule |= edits.takes_over || run->options->force_conflicts;
 }
 
 /* A schedule that is not in the file keeps its address and its token. */
