@@ -12,19 +12,6 @@
 #define STEP_MS   ((int64_t)60 * 1000)
 #define OBJECT_MS ((int64_t)250)
 
-static const char *dry_run_words(enum cmd_dry_run dry_run)
-{
-	switch (dry_run) {
-	case CMD_DRY_RUN_CLIENT:
-		return " (dry run)";
-	case CMD_DRY_RUN_SERVER:
-		return " (server dry run)";
-	case CMD_DRY_RUN_NONE:
-		break;
-	}
-	return "";
-}
-
 int64_t deploy_step_ms(const struct deploy_run *run)
 {
 	return global_timeout_ms(run->context->global, STEP_MS + OBJECT_MS * (int64_t)run->inputs.objects.count);
@@ -54,6 +41,9 @@ struct folded {
 
 static void print_change(const struct deploy_run *run, const struct apply_object *object, struct folded *folded)
 {
+	static const char *const words[] = {
+		[CMD_DRY_RUN_NONE] = "", [CMD_DRY_RUN_CLIENT] = " (dry run)", [CMD_DRY_RUN_SERVER] = " (server dry run)"
+	};
 	const struct cmd_context *context = run->context;
 	enum cmd_dry_run dry_run = run->options->dry_run;
 	_cleanup_free_ char *shown = str_visible(object->resource, 0);
@@ -63,7 +53,7 @@ static void print_change(const struct deploy_run *run, const struct apply_object
 	if (context->output_term.is_tty && dry_run == CMD_DRY_RUN_NONE && object->change != APPLY_CONFIGURED)
 		++*(object->change == APPLY_CREATED ? &folded->created : &folded->unchanged);
 	else
-		fprintf(context->output, "%s %s%s\n", shown, apply_change_name(object->change), dry_run_words(dry_run));
+		fprintf(context->output, "%s %s%s\n", shown, apply_change_name(object->change), words[dry_run]);
 }
 
 static void print_folded(const struct deploy_run *run, const struct folded *folded)

@@ -94,7 +94,7 @@ static int plan_license(struct deploy_run *run, struct deploy_plan *plan, struct
 static int list_old(struct deploy_run *run, const char *set_name, bool changes, const char *next, struct strv *names,
                     struct err *err)
 {
-	struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	int status = deploy_observe(run, set_name, &state, err);
 
 	for (size_t i = 0; status == 0 && i < state.server_count; i++) {
@@ -104,7 +104,6 @@ static int list_old(struct deploy_run *run, const char *set_name, bool changes, 
 		if (server->has_pod && (!newest || !str_equal(server->pod.revision, newest)))
 			strv_take(names, str_visible(server->name, 0));
 	}
-	cluster_state_release(&state);
 	return status;
 }
 

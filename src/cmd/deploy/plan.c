@@ -49,7 +49,7 @@ static void notify_former(const struct deploy_run *run, const struct deploy_plan
 		    run->request.name);
 }
 
-/* The plan after an adoption is the first with the user's options. A change of volumes has an adoption of its own. */
+/* The plan after an adoption is the first with the user's options. A change of volumes adopts pods, too. */
 static void warn(struct deploy_run *run, const struct deploy_plan *plan)
 {
 	if (strv_contains(&run->said, "warnings") ||

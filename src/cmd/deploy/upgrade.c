@@ -60,19 +60,6 @@ bool deploy_can_go_back(struct deploy_run *run, const struct deploy_plan *plan)
 	return can;
 }
 
-static int refuse_unknown_steps(const struct upgrade *upgrade, const char *image, struct err *err)
-{
-	err_set(err, ERR_REFUSED, "--via-versions: the steps to \"%s\" are not known", image);
-	return err_hint(err, "%s", upgrade->warning ? upgrade->warning : "no server reports its version");
-}
-
-/* Otherwise deploy would repeat the same step for ever. */
-static int refuse_same_step(const struct upgrade *upgrade, const char *image, struct err *err)
-{
-	err_set(err, ERR_FAILED, "all servers run the image \"%s\", and still report Consul %s", image, upgrade->from);
-	return err_hint(err, "check which version your registry has under this tag");
-}
-
 /* --via-versions: the set gets the image of the next step. */
 static int take_step(struct deploy_run *run, struct deploy_plan *plan, struct apply_object *set,
                      const struct upgrade *upgrade, struct err *err)
@@ -80,11 +67,17 @@ static int take_step(struct deploy_run *run, struct deploy_plan *plan, struct ap
 	const char *step = upgrade->images.count > 0 ? upgrade->images.items[0] : NULL;
 	_cleanup_free_ char *key = NULL;
 
-	if (!step)
-		return refuse_unknown_steps(upgrade, image_of(set->json), err);
+	if (!step) {
+		err_set(err, ERR_REFUSED, "--via-versions: the steps to \"%s\" are not known", image_of(set->json));
+		return err_hint(err, "%s", upgrade->warning ? upgrade->warning : "no server reports its version");
+	}
 	key = xasprintf("%s %s", set->resource, step);
-	if (run->has_begun && strv_contains(&run->steps, key))
-		return refuse_same_step(upgrade, step, err);
+	/* Otherwise deploy would repeat the same step for ever. */
+	if (run->has_begun && strv_contains(&run->steps, key)) {
+		err_set(err, ERR_FAILED, "all servers run the image \"%s\", and still report Consul %s", step,
+		        upgrade->from);
+		return err_hint(err, "check which version your registry has under this tag");
+	}
 	strv_add(&run->steps, key);
 	if (upgrade->images.count > 1) {
 		plan->unfinished = true;

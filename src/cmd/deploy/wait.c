@@ -81,12 +81,6 @@ static int observe_set(struct set_wait *wait, struct observation *ret_observatio
 
 /* ------------------------------------------------------------------------------------------ showing */
 
-static void show(struct set_wait *wait, const char *block, const char *summary)
-{
-	live_show(&wait->live, block, summary);
-	poller_wait(&wait->poller, summary);
-}
-
 static void show_progress(struct set_wait *wait, const struct deploy_progress *progress)
 {
 	_cleanup_free_ char *passed = clock_format_age((clock_monotonic_ms() - wait->started_ms) / 1000);
@@ -103,7 +97,8 @@ static void show_progress(struct set_wait *wait, const struct deploy_progress *p
 		buf_addf(&block, " (%s of %s)\n", passed, allowed);
 	for (size_t i = 0; i < progress->waiting_count; i++)
 		buf_addf(&block, "  %s: %s\n", progress->waiting[i].server, progress->waiting[i].reason);
-	show(wait, buf_text(&block), progress->summary);
+	live_show(&wait->live, buf_text(&block), progress->summary);
+	poller_wait(&wait->poller, progress->summary);
 }
 
 static void show_failure(struct set_wait *wait, const struct err *failure)
@@ -112,7 +107,8 @@ static void show_failure(struct set_wait *wait, const struct err *failure)
 	_cleanup_free_ char *line = str_visible(text, 0);
 	_cleanup_free_ char *block = xasprintf("%s\n", line);
 
-	show(wait, block, line);
+	live_show(&wait->live, block, line);
+	poller_wait(&wait->poller, line);
 }
 
 static void print_health(struct set_wait *wait, const struct observation *observation)

@@ -75,26 +75,6 @@ static int no_namespace(const struct deploy_request *request, struct err *err)
 	                    request->namespace_name);
 }
 
-static int take_config(struct kube_call *call, cJSON **ret_config, struct err *err)
-{
-	if (!was_found(call, err))
-		return err_is_set(err) ? -1 : 0;
-	return expect_config(call->json, ret_config, err);
-}
-
-/* The newest template has the configuration; for templates of earlier versions it is in the ConfigMap. */
-static int take_configuration(struct deploy_existing *existing, struct err *err)
-{
-	const cJSON *template = json_at(existing->set, "spec.template");
-
-	if (manifest_configuration(template, &existing->config, &existing->extra, err) < 0)
-		return -1;
-	existing->annotated = existing->config != NULL;
-	if (!existing->annotated && existing->set)
-		existing->config = cJSON_Duplicate(existing->shared, true);
-	return 0;
-}
-
 int deploy_take_set(const struct deploy_request *request, struct deploy_existing *existing, struct err *err)
 {
 	const cJSON *annotations = json_at(existing->set, "metadata.annotations");
@@ -102,8 +82,13 @@ int deploy_take_set(const struct deploy_request *request, struct deploy_existing
 	if (!existing->cluster_domain)
 		existing->cluster_domain =
 		    xstrdup_null(cJSON_GetStringValue(json_get(annotations, DEPLOY_ANNOTATION_DOMAIN)));
-	if (take_configuration(existing, err) < 0)
+	if (manifest_configuration(json_at(existing->set, "spec.template"), &existing->config, &existing->extra, err) <
+	    0)
 		return err_wrap(err, "statefulset.apps/%s", request->name);
+	/* The newest template has the configuration; for templates of earlier versions it is in the ConfigMap. */
+	existing->annotated = existing->config != NULL;
+	if (!existing->annotated && existing->set)
+		existing->config = cJSON_Duplicate(existing->shared, true);
 	if (values_stored(annotations, &existing->values, err) == 0)
 		return 0;
 	err_wrap(err, "statefulset.apps/%s", request->name);
@@ -198,7 +183,8 @@ static int take_existing(struct kube_call **calls, const struct deploy_request *
 		existing->set = TAKE(calls[READ_SET]->json);
 	else if (err_is_set(err))
 		return err_wrap(err, "statefulset.apps/%s", request->name);
-	if (take_config(calls[READ_CONFIG], &existing->shared, err) < 0)
+	if (was_found(calls[READ_CONFIG], err) ? expect_config(calls[READ_CONFIG]->json, &existing->shared, err) < 0
+	                                       : err_is_set(err))
 		return err_wrap(err, "configmap/%s-server", request->name);
 	if (take_secrets(calls, request->name, existing, err) < 0)
 		return -1;

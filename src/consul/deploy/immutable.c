@@ -23,15 +23,6 @@ int deploy_refuse_scaling(struct command_target target, int64_t wanted, int64_t 
 	return printed_hint(err, target, "to change it: kubectl consul scale %" PRId64 " {set}", wanted);
 }
 
-static int refuse_fixed(const struct deploy_request *request, const char *option, const char *live, const char *why,
-                        struct err *err)
-{
-	_cleanup_free_ char *shown = str_visible(live, 64);
-
-	err_set(err, ERR_REFUSED, "statefulset.apps/%s has --%s \"%s\"; %s", request->name, option, shown, why);
-	return err_hint(err, "omit --%s to keep it", option);
-}
-
 int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *err)
 {
 	const cJSON *manager = json_get(json_at(live, "metadata.labels"), "app.kubernetes.io/managed-by");
@@ -48,13 +39,6 @@ int deploy_refuse_other_cluster(const char *resource, const char *cluster, struc
 
 	err_set(err, ERR_REFUSED, "%s belongs to another cluster in this namespace, \"%s\"", resource, shown);
 	return err_hint(err, "choose another name with --name, or another namespace with -n");
-}
-
-static int check_set(const struct deploy_request *request, const cJSON *set, struct err *err)
-{
-	_cleanup_free_ char *resource = xasprintf("statefulset.apps/%s", request->name);
-
-	return manifest_is_ours(set) ? 0 : deploy_refuse_foreign(resource, set, err);
 }
 
 /* Servers keep their first key in their data: new servers could not join with another one. */
@@ -99,8 +83,12 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 {
 	_cleanup_free_ char *shown = str_visible(datacenter, 64);
 
-	if (existing->state == DEPLOY_LIVE)
-		return refuse_fixed(request, "datacenter", datacenter, "a Consul datacenter cannot be renamed", err);
+	if (existing->state == DEPLOY_LIVE) {
+		err_set(err, ERR_REFUSED,
+		        "statefulset.apps/%s has --datacenter \"%s\"; a Consul datacenter cannot be renamed",
+		        request->name, shown);
+		return err_hint(err, "omit --datacenter to keep it");
+	}
 	err_set(err, ERR_REFUSED,
 	        "the data of cluster \"%s\" is of datacenter \"%s\"; a Consul datacenter cannot be renamed",
 	        request->name, shown);
@@ -208,7 +196,7 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
                              const char *datacenter, struct err *err)
 {
 	_cleanup_free_ char *name = xasprintf("server.%s.consul", datacenter);
-	struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
 	int status;
 
 	if (!existing->bundle || !existing->certificate) {
@@ -220,7 +208,6 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 		if (status == 0 && !certificate_has_name(&certificate, name))
 			status = err_set(err, ERR_INVALID, "its certificate is not valid for %s", name);
 	}
-	certificate_release(&certificate);
 	if (status == 0)
 		return 0;
 	err->kind = ERR_REFUSED;
@@ -259,6 +246,7 @@ int deploy_check_license(const struct deploy_existing *existing, const struct ma
 
 int deploy_check_existing(const struct deploy_request *request, const struct deploy_existing *existing, struct err *err)
 {
+	_cleanup_free_ char *resource = xasprintf("statefulset.apps/%s", request->name);
 	const char *datacenter = json_string_at(existing->config, "datacenter");
 	bool has_acls = existing->set ? manifest_acls_of(existing->config) != MANIFEST_ACLS_OFF
 	                              : request->acls != DEPLOY_ACLS_AS_IS && request->acls != DEPLOY_ACLS_OFF;
@@ -270,8 +258,8 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 		return refuse_reset(request, err);
 	if (!existing->set)
 		return 0;
-	if (check_set(request, existing->set, err) < 0)
-		return -1;
+	if (!manifest_is_ours(existing->set))
+		return deploy_refuse_foreign(resource, existing->set, err);
 	if (request->datacenter && datacenter && !str_equal(request->datacenter, datacenter))
 		return refuse_datacenter(request, existing, datacenter, err);
 	if (!existing->config)

@@ -10,11 +10,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-static int no_set(const char *name, struct err *err)
-{
-	return err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s does not exist: there is nothing to go back to", name);
-}
-
 /* Servers of both templates have to understand each other while they are replaced. */
 static int check_modes(const struct deploy_request *request, const struct deploy_existing *existing,
                        const struct manifest_settings *settings, struct err *err)
@@ -112,7 +107,8 @@ int deploy_plan_rollback(struct kube_client *client, const struct deploy_request
 	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
 
 	if (status == 0 && !existing.set)
-		status = no_set(request->name, err);
+		status = err_set(err, ERR_NOT_FOUND,
+		                 "statefulset.apps/%s does not exist: there is nothing to go back to", request->name);
 	if (status == 0)
 		status = deploy_check_existing(request, &existing, err);
 	if (status == 0)
