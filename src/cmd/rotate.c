@@ -5,13 +5,17 @@
 #include "cmd/deploy/wait.h"
 #include "cmd/rotate.h"
 #include "consul/manifest/manifest.h"
+#include "consul/model/certificate.h"
+#include "consul/model/client_copy.h"
 #include "consul/model/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/owner_advice.h"
 #include "consul/security/rotate_certs.h"
 #include "consul/security/rotate_gossip_key.h"
+#include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -36,6 +40,9 @@ static const struct option rotate_option_table[] = {
 	OPTION(struct rotation, cluster_domain, OPTION_STRING, "cluster-domain", .value_name = "DOMAIN",
 	       .help = "Another DNS domain of the Kubernetes cluster, for the names in the servers' certificate. By "
 	               "default the certificate keeps all its names."),
+	OPTION(struct rotation, pauses, OPTION_FLAG, "pause",
+	       .help = "Stop `rotate ca` when the servers trust both CAs, so that clients can get the new one. Run it "
+	               "again without this option to finish."),
 	CHANGE_OPTION_DRY_RUN(struct rotation, dry_run),
 	{ 0 },
 };
@@ -48,6 +55,7 @@ struct rotate_run {
 	char *key_in_use; /* secret */
 	struct term_live live;
 	struct progress progress;
+	struct renew_result renewed;
 	bool has_changed; /* the present rotation has told of a change */
 	bool would_write; /* in a dry run: it has passed its checks */
 	int64_t deadline_ms;
@@ -104,7 +112,7 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 	if (mark(run, annotation, true, err) < 0)
 		return -1;
 	if (rotate(run, &state, err) == 0)
-		return mark(run, annotation, false, err);
+		return run->renewed.is_paused ? 0 : mark(run, annotation, false, err);
 	if (!was_marked && !run->has_changed && err->kind != ERR_INTERRUPTED && !err_is_transient(err))
 		(void)mark(run, annotation, false, &second);
 	return -1;
@@ -119,10 +127,12 @@ static int run_certificates(struct rotate_run *run, const struct cluster_state *
 		.authority = own,
 		.key_in_use = run->key_in_use,
 		.new_authority = run->rotation->authority || own,
+		.pauses = run->rotation->pauses,
 	};
 
 	request.datacenter = datacenter_of(state);
-	return rotate_certs(cluster->client, state, &cluster->access, &request, &run->progress, run->deadline_ms, err);
+	return rotate_certs(cluster->client, state, &cluster->access, &request, &run->progress, run->deadline_ms,
+	                    &run->renewed, err);
 }
 
 static int run_gossip_key(struct rotate_run *run, const struct cluster_state *state, struct err *err)
@@ -133,22 +143,93 @@ static int run_gossip_key(struct rotate_run *run, const struct cluster_state *st
 }
 
 /* The same command, with its files. */
-static int hint_to_go_on(const struct rotate_run *run, struct err *err)
+static char *words_to_go_on(const struct rotation *rotation, bool pauses)
 {
-	const struct rotation *rotation = run->rotation;
-	_cleanup_buf_ struct buf words = BUF_TEXT;
+	struct buf words = BUF_TEXT;
 
-	if (err->hint)
-		return -1;
-	buf_addf(&words, "rotate%s%s%s", rotation->certificates ? " certs" : "", rotation->authority ? " ca" : "",
-	         rotation->gossip_key ? " gossip-key" : "");
+	buf_addf(&words, "rotate%s%s%s%s", rotation->certificates ? " certs" : "", rotation->authority ? " ca" : "",
+	         rotation->gossip_key ? " gossip-key" : "", pauses ? " --pause" : "");
 	connect_add_option(&words, "tls-ca-cert", rotation->files.certificate);
 	connect_add_option(&words, "tls-ca-key", rotation->files.key);
 	connect_add_option(&words, "tls-ca-key-in-use", rotation->key_in_use_path);
 	connect_add_option(&words, "cluster-domain", rotation->cluster_domain);
+	return buf_detach(&words);
+}
+
+static int hint_to_go_on(const struct rotate_run *run, struct err *err)
+{
+	_cleanup_free_ char *words = words_to_go_on(run->rotation, run->rotation->pauses);
+
+	if (err->hint)
+		return -1;
 	return printed_hint_command(err, cluster_target(run->cluster),
 	                            "no server was restarted, and the cluster keeps working; to go on from here",
-	                            buf_text(&words));
+	                            words);
+}
+
+/* Whether the Secret has a copy that lacks a certificate of bundle. NULL is one that no copy has yet. */
+static bool needs_bundle(const cJSON *secret, const char *bundle)
+{
+	_cleanup_free_ char *copy = NULL;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	bool has_all = false;
+
+	return secret_text(secret, MANIFEST_KEY_AUTHORITY, &copy, &unreadable) < 0 ||
+	       (copy && (!bundle || certificate_is_part(bundle, copy, &has_all, &unreadable) < 0 || !has_all));
+}
+
+static void print_copy(const struct rotate_run *run, const cJSON *secret)
+{
+	const char *kind = json_string_at(secret, "metadata.labels|" CLIENT_LABEL_KIND);
+	const char *name = json_string_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_NAME);
+	const char *namespace_name = json_string_at(secret, "metadata.namespace");
+	_cleanup_free_ char *word = shell_quote(name ? name : ""), *command = NULL, *line = NULL, *shown = NULL;
+
+	/* Any user who may write a Secret can choose these texts. */
+	if (!(str_equal(kind, "app") && name && *name != '-') && !(str_equal(kind, "prometheus") && !name))
+		return;
+	command = printed_text(cluster_target(run->cluster), "kubectl consul client %s%s%s --to-namespace %s {set}",
+	                       kind, name ? " " : "", name ? word : "", namespace_name);
+	line = xasprintf("secret/%s in namespace %s %s the new CA: %s", json_string_at(secret, "metadata.name"),
+	                 namespace_name, run->would_write ? "would need" : "needs", command);
+	shown = str_visible(line, 0);
+	fprintf(run->context->output, "%s\n", shown);
+}
+
+/* Names the Secrets that `client` has written. Fails only when interrupted. */
+static int print_copies(const struct rotate_run *run, struct err *err)
+{
+	const struct consul_cluster *cluster = run->cluster;
+	_cleanup_free_ char *selector = xasprintf(CLIENT_LABEL_CLUSTER "=%s," CLIENT_LABEL_CLUSTER_NAMESPACE "=%s",
+	                                          cluster->name, cluster->namespace_name);
+	_cleanup_free_ char *path = kube_selector_path(KUBE_SECRETS, NULL, selector), *command = NULL;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_json_secret_ cJSON *list = NULL;
+	const cJSON *secret;
+
+	if (kube_client_get(cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &list, &failure) < 0) {
+		if (failure.kind == ERR_INTERRUPTED)
+			return err_move(err, &failure);
+		command = printed_text(cluster_target(cluster), "kubectl get secrets -A -l %s {admin}", selector);
+		cmd_notify(run->context, "Warning: not checked which Secrets of applications need the new CA: %s",
+		           failure.kind == ERR_FORBIDDEN ? "you may not list Secrets in all namespaces"
+		                                         : failure.message);
+		cmd_notify(run->context, "To list them: %s", command);
+	}
+	cJSON_ArrayForEach (secret, json_get(list, "items"))
+		if (needs_bundle(secret, run->renewed.bundle))
+			print_copy(run, secret);
+	fflush(run->context->output);
+	return 0;
+}
+
+static void print_pause(const struct rotate_run *run)
+{
+	_cleanup_free_ char *words = words_to_go_on(run->rotation, false);
+	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), words);
+
+	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
+	fprintf(run->context->output, "when all clients have loaded both, finish: %s\n", command);
 }
 
 static int rotate(const struct cmd_context *context, struct rotate_run *run, struct err *err)
@@ -184,13 +265,16 @@ static int try_one(struct rotate_run *run, rotate_one *one, const char *what, st
 static int dry_run(struct rotate_run *run, struct err *err)
 {
 	const struct rotation *rotation = run->rotation;
-	const char *certs = rotation->authority || rotation->files.certificate
+	const bool changes = rotation->authority || rotation->files.certificate;
+	const char *certs = rotation->pauses ? "the servers would trust the new CA beside the old one"
+	                    : changes
 	                        ? "the servers would trust the new CA beside the old one, get a certificate of it, and "
 	                          "then stop trusting the old one"
 	                        : "the servers would get a new certificate, and reload it one at a time";
 
 	run->progress.would_write = &run->would_write;
 	if (((rotation->certificates || rotation->authority) && try_one(run, run_certificates, certs, err) < 0) ||
+	    (rotation->authority && print_copies(run, err) < 0) ||
 	    (rotation->gossip_key &&
 	     try_one(run, run_gossip_key, "all agents would install and use a new gossip key, and remove the old one",
 	             err) < 0))
@@ -236,6 +320,7 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 	};
 	const struct deploy_wait_options wait = { .deadline_ms = run.deadline_ms };
 	const bool is_dry = rotation->dry_run != CHANGE_DRY_RUN_NONE;
+	_cleanup_err_ struct err second = ERR_INIT;
 	int status = key_files_read_authority(&rotation->files, clock_wall_s(), &run.authority, err);
 
 	if (status == 0 && rotation->key_in_use_path)
@@ -250,9 +335,17 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 		cluster_unlock(run.cluster);
 		live_end(&run.live, run.cluster);
 	}
+	/* Also if the gossip key has failed after that: the next run will not know of the new CA. */
+	if (run.renewed.bundle && err->kind != ERR_INTERRUPTED && print_copies(&run, &second) < 0 && status == 0)
+		status = err_move(err, &second);
+	if (run.renewed.is_paused)
+		print_pause(&run);
 	key_pair_release(&run.authority);
 	free_secret(run.key_in_use);
-	return status < 0 || is_dry ? status : deploy_wait(context, run.cluster, &wait, ret_exit_code, err);
+	free(run.renewed.bundle);
+	return status < 0 || is_dry || run.renewed.is_paused
+	           ? status
+	           : deploy_wait(context, run.cluster, &wait, ret_exit_code, err);
 }
 
 static int run_rotate(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -267,6 +360,8 @@ static int run_rotate(const struct cmd_context *context, int *ret_exit_code, str
 	rotation.certificates = strv_contains(operands, "certs");
 	rotation.authority = strv_contains(operands, "ca");
 	rotation.gossip_key = strv_contains(operands, "gossip-key");
+	if (rotation.pauses && (!rotation.authority || rotation.gossip_key))
+		return err_set(err, ERR_USAGE, "--pause is for `rotate ca` alone");
 	for (const struct option *option = rotate_option_table; option->name; option++)
 		if (!rotation.certificates && !rotation.authority && !str_equal(option->name, "dry-run") &&
 		    option_was_given(context->words, option->name))

@@ -87,6 +87,7 @@ struct deploy_plan {
 	bool blind;                /* of deploy_plan_as_new */
 	bool unfinished;           /* after this plan, plan the same request again */
 	enum manifest_tls tls;     /* after this plan */
+	bool publishes;            /* with TLS, objects contains the ConfigMap NAME-ca */
 	bool acls;
 	enum manifest_acls acls_before; /* of the running servers */
 	enum manifest_acls acls_after;

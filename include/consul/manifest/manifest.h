@@ -9,6 +9,7 @@
  *   Secret               NAME-acl            agent.json, agent-1.11.json, probe: the servers' own tokens (ACLs)
  *   Secret               NAME-acl-bootstrap  token: the management token; no pod has it       (ACLs)
  *   Secret               NAME-license        license: of Consul Enterprise, if it is given as a file
+ *   ConfigMap            NAME-ca             ca.crt of NAME-tls, for clients; no pod has it   (TLS)
  *   ConfigMap            NAME-server         server.json, bootstrap_expect
  *   Service              NAME                headless, unready pods included: how servers find each other
  *   Service              NAME-client         HTTP API and DNS on ready servers (= voters): for clients
@@ -115,6 +116,7 @@ struct manifest_settings {
 	const char *storage_size;  /* a quantity, "10Gi" */
 	const char *storage_class; /* NULL: the cluster's default; "": none, volumes are made by hand */
 	struct manifest_secrets secrets;
+	const char *bundle; /* ca.crt of NAME-tls, for the ConfigMap NAME-ca; NULL: that is left out */
 	const cJSON *server_config; /* instead of the configuration of the other settings; NULL: not replaced */
 	const cJSON *shared_config; /* also in the ConfigMap, for pods of a template without annotations; NULL: none */
 	const cJSON *extra; /* the user's own settings, of consul/manifest/user_config.h; NULL: none */

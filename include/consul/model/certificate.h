@@ -68,4 +68,7 @@ int certificate_chain(const char *leaf_pem, const char *bundle_pem, struct certi
 int certificate_bundle(const char *first, const char *second, char **ret_archive, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Whether all certificates of part are in bundle. Fails as certificate_bundle. */
+int certificate_is_part(const char *part, const char *bundle, bool *ret, struct err *err) __attribute__((warn_unused_result));
+
 #endif

@@ -11,6 +11,7 @@
  * An authority that has expired gets only turn 3.
  * Secret NAME-ca has the authority in use (tls.crt, tls.key), and the next one during such a change (next.crt,
  * next.key). The two Secrets show the state of a change: after an interruption the next run continues.
+ * The ConfigMap NAME-ca, if deploy has made it, gets ca.crt before the next step.
  *
  * ACL: agent:write (reload). Servers reload one at a time; if one does not present the new certificate, the run stops.
  */
@@ -35,16 +36,23 @@ struct renew_request {
 	const struct key_pair *authority;   /* the user's, with key; NULL: that of the Secret, or a new one */
 	const char *key_in_use;             /* secret; of the authority in use, if its Secret has no key */
 	bool new_authority;                 /* replace the authority in use by authority, or (NULL) by a new one */
+	bool pauses;                        /* stop when all servers have finished turn 1 */
+};
+
+struct renew_result {
+	char *bundle;   /* owned: ca.crt at the end, if the run has worked on a change of the authority; else NULL */
+	bool is_paused; /* that change has not ended */
 };
 
 /*
  * Renews the certificates. state must be recent. ERR_REFUSED: a server is missing, TLS is off, deploy did not create
  * the Secret, or the key of the authority in use is missing (the user keeps it) and was not given. ERR_TIMEOUT: a
  * server still presents the old certificate; run it again to continue. Errors of progress are passed on.
+ * ret_result may be NULL.
  */
 int rotate_certs(struct kube_client *client, const struct cluster_state *state, const struct access *access,
 		 const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
-		 struct err *err) __attribute__((warn_unused_result));
+		 struct renew_result *ret_result, struct err *err) __attribute__((warn_unused_result));
 
 /* ---------------------------------------------------------------------------------------------- next */
 
@@ -108,6 +116,9 @@ struct renew_ops {
 
 	/* Changes a Secret. ERR_CONFLICT: another user changed it since it was read. */
 	int (*write)(void *context, const struct renew_step *step, struct err *err);
+
+	/* Gives clients the authorities. May be NULL. */
+	int (*publish)(void *context, const char *bundle, struct err *err);
 
 	/* The certificate that the server presents; NULL: it has no HTTPS. */
 	int (*present)(void *context, size_t server, char **ret_pem, struct err *err);

@@ -95,7 +95,8 @@ void deploy_print_addresses(const struct deploy_run *run, const struct deploy_pl
 	        tls ? "https" : "http", name, namespace_name, tls ? PORT_HTTPS : PORT_HTTP, PORT_DNS,
 	        plan->acls ? ", if ACLs allow" : "");
 	if (plan->tls != MANIFEST_TLS_OFF)
-		fprintf(context->output, "%-8s secret/%s-tls, key %s\n", "CA", name, MANIFEST_KEY_AUTHORITY);
+		fprintf(context->output, "%-8s %s/%s-%s, key %s\n", "CA", plan->publishes ? "configmap" : "secret",
+		        name, plan->publishes ? "ca" : "tls", MANIFEST_KEY_AUTHORITY);
 	if (plan->acls)
 		fprintf(context->output, "%-8s secret/%s-acl-bootstrap, key %s\n", "token", name, MANIFEST_KEY_TOKEN);
 	fprintf(context->output, "%-8s %s\n%-8s %s\n", "browser", ui, "clients", clients);

@@ -94,6 +94,10 @@ static void set_tls(const struct deploy_request *request, const struct deploy_ex
 		strv_add(
 		    &plan->warnings,
 		    "RPC and the HTTP API of this cluster are not encrypted; --tls turns TLS on, one server at a time");
+	if (existing->unpublished && wanted != MANIFEST_TLS_OFF)
+		strv_addf(&plan->warnings, "deploy does not write the CA certificate to configmap/%s-ca: %s",
+		          request->name, existing->unpublished);
+	plan->publishes = !existing->unpublished && (existing->tls.known || !existing->set);
 	if (exists && wanted == MANIFEST_TLS_ON && live < MANIFEST_TLS_SPOKEN)
 		strv_add(&plan->warnings,
 		         "in the end plain HTTP is refused: clients need HTTPS on port 8501 and the CA certificate");
@@ -164,6 +168,7 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.values = existing->values,
 		.mesh =
 		    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES,
+		.bundle = existing->unpublished ? NULL : existing->bundle,
 		.shared_config = existing->set && !existing->annotated ? existing->shared : NULL,
 		.replicas = replicas,
 		/* Without servers nothing was ever frozen: a ConfigMap alone is left over. */

@@ -4,6 +4,7 @@
 #include "consul/manifest/values.h"
 #include "consul/model/bootstrap_expect.h"
 #include "consul/model/certificate.h"
+#include "consul/model/client_copy.h"
 #include "consul/model/labels.h"
 #include "existing.h"
 #include "kube/objects/secret.h"
@@ -15,6 +16,7 @@ enum {
 	READ_NAMESPACE,
 	READ_SET,
 	READ_CONFIG,
+	READ_PUBLISHED,
 	READ_GOSSIP,
 	READ_AUTHORITY,
 	READ_TLS,
@@ -29,6 +31,7 @@ static const struct {
 } reads[READS] = {
 	[READ_SET] = { KUBE_STATEFULSETS, "" },
 	[READ_CONFIG] = { KUBE_CONFIGMAPS, "-server" },
+	[READ_PUBLISHED] = { KUBE_CONFIGMAPS, AUTHORITY_CONFIGMAP_SUFFIX },
 	[READ_GOSSIP] = { KUBE_SECRETS, "-gossip" },
 	[READ_AUTHORITY] = { KUBE_SECRETS, "-ca" },
 	[READ_TLS] = { KUBE_SECRETS, "-tls" },
@@ -188,6 +191,11 @@ static int take_existing(struct kube_call **calls, const struct deploy_request *
 		return err_wrap(err, "configmap/%s-server", request->name);
 	if (take_secrets(calls, request->name, existing, err) < 0)
 		return -1;
+	/* Users of earlier releases have made such a ConfigMap themselves, or have a Role without it. */
+	if (calls[READ_PUBLISHED]->err.kind == ERR_FORBIDDEN)
+		existing->unpublished = "you may not get it";
+	else if (calls[READ_PUBLISHED]->json && !manifest_is_ours(calls[READ_PUBLISHED]->json))
+		existing->unpublished = "it was not created by kubectl consul";
 	take_names(request, existing);
 	existing->state = existing->set ? DEPLOY_LIVE : DEPLOY_NEW;
 	return deploy_take_set(request, existing, err);

@@ -53,6 +53,7 @@ struct deploy_existing {
 	struct deploy_secret bootstrap;
 	struct key_pair authority_pair; /* what NAME-ca holds */
 	char *bundle, *certificate;     /* what NAME-tls does: ca.crt, tls.crt */
+	const char *unpublished;        /* static: why deploy leaves the ConfigMap NAME-ca alone; NULL: it does not */
 	char *certified_datacenter, *certified_domain; /* in the names of that certificate */
 	char *cluster_domain; /* of the request, else of the certificate, else of an earlier request; NULL: the default */
 

@@ -99,6 +99,7 @@ static int make_certificates(const struct deploy_request *request, const struct 
 		return err_wrap(err, "cannot create the servers' certificate");
 	settings->secrets.authority = &secrets->authority;
 	settings->secrets.server = &secrets->server;
+	settings->bundle = existing->unpublished ? NULL : secrets->authority.certificate;
 	secrets->any = true;
 	return 0;
 }

@@ -204,8 +204,12 @@ void deploy_merge(const struct deploy_request *request, const struct deploy_exis
 	for (size_t i = 0; i < plan->objects.count; i++) {
 		struct apply_object *object = &plan->objects.items[i];
 		const cJSON *live = !object->live && object == deploy_plan_set(plan) ? existing->set : object->live;
+		const char *bundle = json_string_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
 
-		if (live && !object->create_only)
+		/* The ConfigMap NAME-ca follows the Secret, also after an edit. */
+		if (live && bundle)
+			plan->takes_over |= !str_equal(bundle, json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY));
+		else if (live && !object->create_only)
 			merge(&versions, request, object->resource, &object->json, live, plan);
 	}
 	release_versions(&versions);

@@ -1,6 +1,7 @@
 #include "consul/manifest/manifest.h"
 
 #include "consul/manifest/values.h"
+#include "consul/model/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "util/json.h"
@@ -79,6 +80,17 @@ static cJSON *tls_secret(const struct manifest_settings *settings)
 		MANIFEST_KEY_CERTIFICATE, json_string(secrets->server->certificate),
 		MANIFEST_KEY_KEY, json_string(secrets->server->key),
 		NULL));
+}
+
+static cJSON *authority_config_map(const struct manifest_settings *settings)
+{
+	if (settings->tls == MANIFEST_TLS_OFF || !settings->bundle)
+		return NULL;
+	return json_object("apiVersion", json_string("v1"),
+			   "kind", json_string("ConfigMap"),
+			   "metadata", manifest_metadata(settings, AUTHORITY_CONFIGMAP_SUFFIX),
+			   "data", json_object(MANIFEST_KEY_AUTHORITY, json_string(settings->bundle), NULL),
+			   NULL);
 }
 
 static char *agent_text(const struct manifest_tokens *tokens, const char *recovery_name)
@@ -232,6 +244,7 @@ cJSON *manifest_render(const struct manifest_settings *settings)
 				    acl_secret(settings),
 				    bootstrap_secret(settings),
 				    license_secret(settings),
+				    authority_config_map(settings),
 				    config_map(settings),
 				    headless_service(settings),
 				    client_service(settings),

@@ -299,3 +299,13 @@ int certificate_bundle(const char *first, const char *second, char **ret_archive
 	*ret_archive = buf_detach(&text);
 	return 0;
 }
+
+int certificate_is_part(const char *part, const char *bundle, bool *ret, struct err *err)
+{
+	_cleanup_free_ char *plain = NULL, *both = NULL;
+
+	if (certificate_bundle(bundle, NULL, &plain, err) < 0 || certificate_bundle(bundle, part, &both, err) < 0)
+		return -1;
+	*ret = str_equal(plain, both);
+	return 0;
+}

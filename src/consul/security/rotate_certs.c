@@ -5,6 +5,7 @@
 
 #include "consul/agent/http.h"
 #include "consul/model/certificate.h"
+#include "consul/model/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/security/ca.h"
 #include "kube/objects/secret.h"
@@ -60,17 +61,6 @@ static void facts_release(struct facts *facts)
 	certificate_release(&facts->given);
 }
 
-/* Whether all certificates of part are in bundle. */
-static int is_part(const char *part, const char *bundle, bool *ret, struct err *err)
-{
-	_cleanup_free_ char *plain = NULL, *both = NULL;
-
-	if (certificate_bundle(bundle, NULL, &plain, err) < 0 || certificate_bundle(bundle, part, &both, err) < 0)
-		return -1;
-	*ret = str_equal(plain, both);
-	return 0;
-}
-
 /* Verified for the time when it was issued: it may have expired since. */
 static bool is_signed_by(const struct certificate *certificate, const char *pem, const char *authority)
 {
@@ -84,7 +74,7 @@ static int read_next(const struct renew_state *state, struct facts *facts, struc
 	if (!state->next.certificate)
 		return 0;
 	if (certificate_read(state->next.certificate, &facts->next, err) < 0 ||
-	    is_part(state->next.certificate, state->bundle, &facts->trusts_next, err) < 0)
+	    certificate_is_part(state->next.certificate, state->bundle, &facts->trusts_next, err) < 0)
 		return err_wrap(err, "the next authority");
 	facts->by_next = is_signed_by(&facts->server, state->certificate, state->next.certificate);
 	return 0;
@@ -102,7 +92,7 @@ static int read_facts(const struct renew_state *state, const struct renew_order 
 	facts->changes_domain = request->cluster_domain &&
 	                        !(facts->domain && certificate_same_domain(facts->domain, request->cluster_domain));
 	if (certificate_read(state->authority.certificate, &facts->authority, err) < 0 ||
-	    is_part(state->authority.certificate, state->bundle, &facts->trusts_authority, err) < 0)
+	    certificate_is_part(state->authority.certificate, state->bundle, &facts->trusts_authority, err) < 0)
 		return err_wrap(err, "the authority in use");
 	facts->has_expired = facts->authority.not_after <= order->now_s;
 	if (request->authority && certificate_read(request->authority->certificate, &facts->given, err) < 0)
@@ -247,6 +237,10 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 		step->authority.key = xstrdup_null(state->next.key);
 		return 0;
 	}
+	if (request->pauses) {
+		step->kind = RENEW_DONE;
+		return 0;
+	}
 	if (find_key(&state->next, &facts->next, facts, request, "the next authority", &signer, err) < 0)
 		return facts->by_next ? -1 : hint_to_give_up(order, err);
 	if (!facts->by_next)
@@ -310,6 +304,15 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 	return make(RENEW_CERTIFICATE, state->bundle, NULL, &signer, order, facts, step, err);
 }
 
+static int check_pause(const struct renew_order *order, const struct facts *facts, struct err *err)
+{
+	if (!order->request->pauses || !(facts->has_expired || facts->by_next))
+		return 0;
+	err_set(err, ERR_REFUSED, "the change cannot pause after its first step: %s",
+	        facts->by_next ? "it is past that step" : "the authority in use has expired, and is replaced at once");
+	return err_hint(err, "omit --pause");
+}
+
 int renew_next(const struct renew_state *state, const struct renew_order *order, struct renew_step *ret_step,
                struct err *err)
 {
@@ -317,6 +320,7 @@ int renew_next(const struct renew_state *state, const struct renew_order *order,
 	_cleanup_(facts_release) struct facts facts = { 0 };
 
 	if (read_facts(state, order, &facts, err) < 0 || check_key_in_use(state, order, err) < 0 ||
+	    check_pause(order, &facts, err) < 0 ||
 	    (state->next.certificate ? go_on : begin)(state, order, &facts, &step, err) < 0)
 		return -1;
 	*ret_step = step;
@@ -477,6 +481,9 @@ static int do_one(const struct run *run, const struct renew_state *state, const 
 
 	if (renew_next(state, run->order, &step, err) < 0)
 		return -1;
+	if (run->ops->publish && (progress_before_write(run->progress, err) < 0 ||
+	                          run->ops->publish(run->ops->context, state->bundle, err) < 0))
+		return -1;
 	*ret_done = step.kind == RENEW_DONE;
 	if (step.kind == RENEW_SETTLE && settle(run, fingerprint, err) < 0)
 		return -1;
@@ -516,6 +523,9 @@ struct kube_ops {
 	char *tls_name, *ca_name;
 	cJSON *tls, *ca; /* the Secrets as they were last read */
 	bool slow;       /* RBAC does not allow patching pods */
+	const struct progress *progress;
+	bool skips_config_map; /* it is another tool's, or may not be read */
+	struct renew_result result;
 };
 
 static int64_t in_ms(int64_t milliseconds)
@@ -570,6 +580,9 @@ static int ops_read(void *context, struct renew_state *ret_state, struct err *er
 	if (secret_text(ops->ca, "tls.key", &ret_state->authority.key, err) < 0 ||
 	    secret_text(ops->ca, "next.crt", &ret_state->next.certificate, err) < 0)
 		return -1;
+	ops->result.is_paused = ret_state->next.certificate != NULL;
+	if (ops->result.is_paused || ops->result.bundle)
+		replace_string(&ops->result.bundle, xstrdup(ret_state->bundle));
 	return secret_text(ops->ca, "next.key", &ret_state->next.key, err);
 }
 
@@ -601,6 +614,39 @@ static int ops_write(void *context, const struct renew_step *step, struct err *e
 	if (step->kind == RENEW_ADOPT)
 		return change_secret(ops, &ops->ca, adopted, ARRAY_SIZE(adopted), err);
 	return change_secret(ops, &ops->tls, tls, ARRAY_SIZE(tls), err);
+}
+
+/* A cluster of an earlier release has no ConfigMap until its next deploy. */
+static int ops_publish(void *context, const char *bundle, struct err *err)
+{
+	struct kube_ops *ops = context;
+	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, ops->state->set.name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, ops->state->namespace_name, name);
+	const struct kube_patch patch = { .path = path,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .deadline_ms = in_ms(REQUEST_MS) };
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_json_ cJSON *live = NULL;
+
+	if (ops->skips_config_map || !ops->result.bundle)
+		return 0;
+	if (kube_client_get(ops->client, path, patch.deadline_ms, &live, &failure) < 0 &&
+	    failure.kind != ERR_NOT_FOUND && failure.kind != ERR_FORBIDDEN)
+		return err_move(err, &failure);
+	ops->skips_config_map = !manifest_is_ours(live);
+	if (ops->skips_config_map)
+		progress_notify(ops->progress, "configmap/%s is not updated: %s", name,
+		                live                            ? "it was not created by kubectl consul"
+		                : failure.kind == ERR_FORBIDDEN ? "you may not get it"
+		                                                : "it does not exist; the next deploy creates it");
+	if (ops->skips_config_map || str_equal(json_string_at(live, "data|" MANIFEST_KEY_AUTHORITY), bundle))
+		return 0;
+	if (kube_patch(ops->client, &patch,
+	               json_object("data", json_object(MANIFEST_KEY_AUTHORITY, json_string(bundle), NULL), NULL), NULL,
+	               err) < 0)
+		return err_wrap(err, "cannot update configmap/%s", name);
+	progress_notify(ops->progress, "configmap/%s has the same authorities, for clients", name);
+	return 0;
 }
 
 /* ----------------------------------------------------------------------------------------- servers */
@@ -683,11 +729,12 @@ static int take_servers(struct kube_ops *ops, struct err *err)
 
 int rotate_certs(struct kube_client *client, const struct cluster_state *state, const struct access *access,
                  const struct renew_request *request, const struct progress *progress, int64_t deadline_ms,
-                 struct err *err)
+                 struct renew_result *ret_result, struct err *err)
 {
 	struct kube_ops context = { .client = client,
 		                    .state = state,
 		                    .access = access,
+		                    .progress = progress,
 		                    .tls_name = xasprintf("%s-tls", state->set.name),
 		                    .ca_name = xasprintf("%s-ca", state->set.name) };
 	struct renew_order order = { .request = request,
@@ -698,6 +745,7 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 		                 .server_name = ops_server_name,
 		                 .read = ops_read,
 		                 .write = ops_write,
+		                 .publish = ops_publish,
 		                 .present = ops_present,
 		                 .reload = ops_reload,
 		                 .hurry = ops_hurry,
@@ -708,6 +756,10 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 	ops.count = context.count;
 	if (status == 0)
 		status = renew_run(&ops, &order, progress, deadline_ms, err);
+	if (status == 0 && ret_result)
+		*ret_result = context.result;
+	else
+		free(context.result.bundle);
 	json_free_secret(context.tls);
 	json_free_secret(context.ca);
 	free(context.servers);
