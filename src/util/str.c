@@ -315,6 +315,13 @@ void strv_add_once(struct strv *list, const char *text)
 		strv_add(list, text);
 }
 
+void strv_add_except(struct strv *list, const struct strv *from, const struct strv *except)
+{
+	for (size_t i = 0; i < from->count; i++)
+		if (!strv_contains(except, from->items[i]))
+			strv_add(list, from->items[i]);
+}
+
 static int compare_items(const void *a, const void *b)
 {
 	return strcmp(*(char *const *)a, *(char *const *)b);

@@ -72,6 +72,12 @@ struct deploy_recreate {
 	bool adopts;        /* its pods run: the plan changes none of them, and the next one follows at once */
 };
 
+/* Other names for the servers' certificate, which the values ask for. Owned. */
+struct deploy_renewal {
+	struct strv added, dropped;
+	bool is_due; /* renew it before the apply, so that an interrupted run still finds what has changed */
+};
+
 /* The objects to apply, and the StatefulSets to wait for. */
 struct deploy_plan {
 	struct apply_list objects; /* located, in order, with their live versions */
@@ -95,6 +101,7 @@ struct deploy_plan {
 	int64_t stopped_s;         /* when uninstall ended the servers that come back; 0: unknown */
 	int64_t rejoin_age_max_s;  /* of the settings: see user_config_rejoin_age_max_s */
 	struct deploy_recreate former;
+	struct deploy_renewal renewal;
 	char *going_back_to;       /* the ControllerRevision of deploy_plan_rollback */
 };
 

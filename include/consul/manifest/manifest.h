@@ -216,6 +216,9 @@ const char *manifest_earlier_probe(const cJSON *set);
 
 /* --------------------------------------------------------------------- between the manifest files */
 
+/* A DNS name, also with "*." first, or an IP address, as a certificate has it; a new string. NULL: it is neither. */
+char *manifest_certificate_name(const char *text) __attribute__((warn_unused_result));
+
 cJSON *manifest_metadata(const struct manifest_settings *settings, const char *suffix)
     __attribute__((warn_unused_result));
 cJSON *manifest_selector_labels(const struct manifest_settings *settings) __attribute__((warn_unused_result));

@@ -29,6 +29,8 @@
 /* Largest values as JSON: Kubernetes takes at most 256 KiB of annotations for one object. */
 #define VALUES_TEXT_MAX ((size_t)128 * 1024)
 
+#define VALUES_NAMES "certificateNames"
+
 /* Options whose keys may stand in the file. One without a table ends a list. */
 struct values_options {
 	const struct option *table;
@@ -61,6 +63,9 @@ void values_add(const cJSON *values, const char *name, cJSON *object);
  * values have. HCL stays text unless settings of both must be joined. New; NULL: there are no settings.
  */
 cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live) __attribute__((warn_unused_result));
+
+/* Adds VALUES_NAMES of values (NULL: none), each once, and as struct certificate has them. */
+void values_certificate_names(const cJSON *values, struct strv *names);
 
 /* Adds what before has and values have not, as paths: "resources.limits". */
 void values_list_removed(const cJSON *before, const cJSON *values, struct strv *paths);

@@ -36,6 +36,7 @@ struct renew_request {
 	const struct key_pair *authority;   /* the user's, with key; NULL: that of the Secret, or a new one */
 	const char *key_in_use;             /* secret; of the authority in use, if its Secret has no key */
 	bool new_authority;                 /* replace the authority in use by authority, or (NULL) by a new one */
+	const struct strv *added, *dropped; /* names and addresses that change; both NULL: none */
 	bool pauses;                        /* stop when all servers have finished turn 1 */
 };
 

@@ -199,6 +199,10 @@ int deploy_show_difference(struct deploy_run *run, struct deploy_round *round, b
  */
 int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
 
+/* certificate.c: carries out the plan's renewal, if it is due. */
+int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* --------------------------------------------------------------- values.c: what users have set */
 
 /* Reads and checks a values file (consul/manifest/values.h); "-" is standard input. Errors name option and file. */

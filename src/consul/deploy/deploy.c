@@ -9,6 +9,7 @@
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"
 #include "consul/manifest/user_config.h"
+#include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "consul/model/user.h"
 #include "existing.h"
@@ -26,6 +27,8 @@ void deploy_plan_release(struct deploy_plan *plan)
 	strv_release(&plan->losses);
 	strv_release(&plan->kept);
 	strv_release(&plan->changes);
+	strv_release(&plan->renewal.added);
+	strv_release(&plan->renewal.dropped);
 	cJSON_Delete(plan->definition);
 	free(plan->former.summary);
 	free(plan->former.image);
@@ -330,6 +333,7 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 	deploy_take_values(request, existing, &settings, &values, plan);
 	set_tls(request, existing, &settings, plan);
 	set_acls(request, existing, &settings, plan);
+	deploy_plan_renewal(existing, &settings, plan);
 	warn_strategy(existing->set, plan);
 	status = existing->set ? user_config_check_backend(existing->extra, settings.extra, err)
 	                       : manifest_check_volume(&settings, err);
@@ -398,7 +402,10 @@ static int plan_former(struct kube_client *client, const struct deploy_request *
 		                                  .name = request->name,
 		                                  .authority = request->authority,
 		                                  .now_s = request->now_s };
-	bool adopts = existing->state == DEPLOY_ORPHANED, waits = adopts || request->needs_servers;
+	const cJSON *names = json_get(existing->values, VALUES_NAMES);
+	/* Only servers that run get a certificate without some names, and only the former values tell which. */
+	bool renames = request->values && names && !cJSON_Compare(names, json_get(request->values, VALUES_NAMES), true);
+	bool adopts = existing->state == DEPLOY_ORPHANED, waits = adopts || request->needs_servers || renames;
 
 	plan->former = (struct deploy_recreate){
 		.summary = summary_of(request, existing),

@@ -48,6 +48,7 @@ void deploy_existing_release(struct deploy_existing *existing)
 	cJSON_Delete(existing->values);
 	free(existing->bundle);
 	free(existing->certificate);
+	strv_release(&existing->certified_names);
 	free(existing->certified_datacenter);
 	free(existing->certified_domain);
 	free(existing->cluster_domain);
@@ -167,6 +168,7 @@ static void take_names(const struct deploy_request *request, struct deploy_exist
 	}
 	existing->cluster_domain =
 	    xstrdup_null(request->cluster_domain ? request->cluster_domain : existing->certified_domain);
+	strv_add_except(&existing->certified_names, &certificate.names, &existing->certified_names);
 	certificate_release(&certificate);
 }
 

@@ -54,6 +54,7 @@ struct deploy_existing {
 	struct key_pair authority_pair; /* what NAME-ca holds */
 	char *bundle, *certificate;     /* what NAME-tls does: ca.crt, tls.crt */
 	const char *unpublished;        /* static: why deploy leaves the ConfigMap NAME-ca alone; NULL: it does not */
+	struct strv certified_names;
 	char *certified_datacenter, *certified_domain; /* in the names of that certificate */
 	char *cluster_domain; /* of the request, else of the certificate, else of an earlier request; NULL: the default */
 
@@ -193,5 +194,9 @@ int deploy_make_secrets(const struct deploy_request *request, const struct deplo
                         struct manifest_settings *settings, struct deploy_secrets *ret, struct err *err)
     __attribute__((warn_unused_result));
 void deploy_secrets_release(struct deploy_secrets *secrets);
+
+/* Plans what the values of settings change in the names of a certificate that exists. The plan's TLS mode is set. */
+void deploy_plan_renewal(const struct deploy_existing *existing, const struct manifest_settings *settings,
+                         struct deploy_plan *plan);
 
 #endif

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "consul/agent/gossip_keys.h"
+#include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "existing.h"
 #include "kube/objects/secret.h"
@@ -64,7 +65,7 @@ static int make_authority(const struct deploy_request *request, const struct dep
 static int issue(const struct deploy_request *request, const struct manifest_settings *settings, const char *domain,
                  const struct key_pair *signer, struct key_pair *ret_server, struct err *err)
 {
-	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
+	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT, more = STRV_INIT;
 	_cleanup_free_ char *common_name = xasprintf("server.%s.consul", settings->datacenter);
 	struct certificate_request wanted = {
 		.common_name = common_name,
@@ -75,6 +76,8 @@ static int issue(const struct deploy_request *request, const struct manifest_set
 
 	certificate_server_names(settings->datacenter, request->name, request->namespace_name, domain, &names,
 	                         &addresses);
+	values_certificate_names(settings->values, &more);
+	certificate_keep_names(&more, NULL, &names, &addresses);
 	return certificate_issue(signer, &wanted, request->now_s, ret_server, err);
 }
 
@@ -102,6 +105,37 @@ static int make_certificates(const struct deploy_request *request, const struct 
 	settings->bundle = existing->unpublished ? NULL : secrets->authority.certificate;
 	secrets->any = true;
 	return 0;
+}
+
+void deploy_plan_renewal(const struct deploy_existing *existing, const struct manifest_settings *settings,
+                         struct deploy_plan *plan)
+{
+	_cleanup_strv_ struct strv before = STRV_INIT, wanted = STRV_INIT;
+	const bool has_servers =
+	    existing->state == DEPLOY_LIVE && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF;
+	struct deploy_renewal *renewal = &plan->renewal;
+	_cleanup_free_ char *list = NULL;
+
+	if (settings->tls_wanted == MANIFEST_TLS_OFF || (existing->tls.known ? !existing->tls.there : !existing->set))
+		return;
+	values_certificate_names(existing->values, &before);
+	values_certificate_names(settings->values, &wanted);
+	strv_add_except(&renewal->dropped, &before, &wanted);
+	for (size_t i = 0; i < wanted.count; i++) {
+		const bool is_missing =
+		    existing->tls.known && !strv_contains(&existing->certified_names, wanted.items[i]);
+
+		/* After an interrupt the Secret may have a name that not all servers present. */
+		if (is_missing || (has_servers && !strv_contains(&before, wanted.items[i])))
+			strv_add(&renewal->added, wanted.items[i]);
+	}
+	if (renewal->added.count + renewal->dropped.count == 0)
+		return;
+	list = strv_join(&renewal->added, ", ", " and ");
+	strv_addf(&plan->changes, "secret/%s-tls: a new certificate%s%s", settings->name, *list ? ", also for " : "",
+	          list);
+	renewal->is_due = has_servers;
+	plan->unfinished |= !has_servers && renewal->added.count > 0;
 }
 
 /* -------------------------------------------------------------------------------------------- ACLs */

@@ -1,6 +1,7 @@
 /* What include/consul/manifest/manifest.h takes as settings: names, quantities, image references. */
 #include "consul/manifest/manifest.h"
 
+#include <arpa/inet.h>
 #include <inttypes.h>
 
 #include "consul/manifest/image_reference.h"
@@ -57,6 +58,19 @@ static bool is_subdomain(const char *text)
 			return true;
 		text += length + 1;
 	}
+}
+
+char *manifest_certificate_name(const char *text)
+{
+	const int family = strchr(text, ':') ? AF_INET6 : AF_INET;
+	char address[INET6_ADDRSTRLEN];
+	struct in6_addr bytes;
+
+	if (inet_pton(family, text, &bytes) == 1 && inet_ntop(family, &bytes, address, sizeof(address)))
+		return xstrdup(address);
+	if (text[strspn(text, "0123456789.")] == '\0' || !is_subdomain(str_starts_with(text, "*.") ? text + 2 : text))
+		return NULL;
+	return xstrdup(text);
 }
 
 /* As Consul takes it, but for upper case, which it would fold. */

@@ -379,6 +379,20 @@ static void check_own(const cJSON *values, struct strv *problems)
 	check_secrets(values, problems);
 }
 
+static void check_names(const cJSON *values, struct strv *problems)
+{
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, json_get(values, VALUES_NAMES)) {
+		_cleanup_free_ char *name = manifest_certificate_name(item->valuestring);
+		_cleanup_free_ char *shown = str_visible(item->valuestring, 128);
+
+		if (!name)
+			strv_addf(problems,
+			          VALUES_NAMES ": \"%s\" is neither a DNS name in lower case nor an IP address", shown);
+	}
+}
+
 static void check_config(const cJSON *values, struct strv *problems)
 {
 	static const char option[] = "--set-config: ";
@@ -450,6 +464,7 @@ static int check(const cJSON *values, struct err *err)
 	_cleanup_free_ char *text = NULL;
 
 	check_own(values, &problems);
+	check_names(values, &problems);
 	check_config(values, &problems);
 	if (problems.count > 0)
 		return fail(&problems, err);
@@ -525,6 +540,18 @@ int values_stored(const cJSON *annotations, cJSON **ret_values, struct err *err)
 		return err_set(err, ERR_INVALID, "annotation " MANIFEST_ANNOTATION_VALUES ": not a JSON object");
 	*ret_values = TAKE(values);
 	return 0;
+}
+
+void values_certificate_names(const cJSON *values, struct strv *names)
+{
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, json_get(values, VALUES_NAMES)) {
+		_cleanup_free_ char *name = cJSON_IsString(item) ? manifest_certificate_name(item->valuestring) : NULL;
+
+		if (name)
+			strv_add_once(names, name);
+	}
 }
 
 /* -------------------------------------------------------------- the JSON schema, from the same table */

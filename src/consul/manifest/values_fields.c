@@ -5,6 +5,8 @@
 
 #include <stddef.h>
 
+#include "consul/manifest/values.h"
+
 #define TEXT(name_)                                                                                                    \
 	{                                                                                                              \
 		.name = (name_), .kind = VALUES_TEXT                                                                   \
@@ -445,6 +447,10 @@ const struct values_field values_fields[] = {
 	  .kind = VALUES_OBJECT,
 	  .fields = service,
 	  .help = "The Service for clients, NAME-client: its type, annotations, and load balancer." },
+	{ .name = VALUES_NAMES,
+	  .kind = VALUES_TEXT,
+	  .is_list = true,
+	  .help = "More DNS names and IP addresses for the servers' certificate, such as a load balancer's." },
 	{ .name = "config",
 	  .kind = VALUES_SETTINGS,
 	  .is_of_pods = true,

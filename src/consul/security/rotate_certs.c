@@ -140,7 +140,7 @@ static int check_key_in_use(const struct renew_state *state, const struct renew_
 static int issue(const struct key_pair *authority, const struct renew_order *order, const struct facts *facts,
                  struct key_pair *ret, struct err *err)
 {
-	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
+	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT, kept = STRV_INIT;
 	_cleanup_free_ char *common_name = xasprintf("server.%s.consul", order->request->datacenter);
 	struct certificate_request request = {
 		.common_name = common_name, .names = &names, .addresses = &addresses, .days = CERTIFICATE_SERVER_DAYS
@@ -149,7 +149,12 @@ static int issue(const struct key_pair *authority, const struct renew_order *ord
 	certificate_server_names(order->request->datacenter, order->name, order->namespace_name,
 	                         facts->changes_domain ? order->request->cluster_domain : facts->domain, &names,
 	                         &addresses);
-	certificate_keep_names(&facts->server.names, facts->changes_domain ? facts->domain : NULL, &names, &addresses);
+	if (order->request->added) {
+		strv_add_except(&kept, &facts->server.names, order->request->dropped);
+		certificate_keep_names(order->request->added, NULL, &names, &addresses);
+	}
+	certificate_keep_names(order->request->added ? &kept : &facts->server.names,
+	                       facts->changes_domain ? facts->domain : NULL, &names, &addresses);
 	return certificate_issue(authority, &request, order->now_s, ret, err);
 }
 
@@ -214,6 +219,13 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 	const struct renew_request *request = order->request;
 	struct key_pair signer;
 
+	/* It may be paused for clients that do not have the next authority yet. */
+	if (request->added) {
+		err_set(err, ERR_REFUSED, "a change of the authority is under way");
+		return printed_hint_command(
+		    err, (struct command_target){ order->connection, order->namespace_name, order->name },
+		    "when all clients have the new authority, finish it", "rotate ca");
+	}
 	if (facts->given.known && !is_same(&facts->given, &facts->next) && !is_same(&facts->given, &facts->authority)) {
 		err_set(err, ERR_REFUSED, "a change to another authority (%s, fingerprint %.16s) is under way",
 		        facts->next.subject, facts->next.fingerprint);
@@ -282,8 +294,8 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 
 	if (check_fit(state, order, facts, err) < 0)
 		return -1;
-	if (!facts->changes_domain &&
-	    (order->begun || (!request->new_authority && !order->settled && is_fresh(facts, order)))) {
+	if (!facts->changes_domain && (order->begun || (!request->new_authority && !request->added && !order->settled &&
+	                                                is_fresh(facts, order)))) {
 		step->kind = order->settled ? RENEW_DONE : RENEW_SETTLE;
 		return 0;
 	}
