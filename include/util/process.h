@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "util/err.h"
 #include "util/loop.h"
@@ -20,6 +21,7 @@ struct process_options {
 	const char *const *argv;        /* ended by NULL; the first is a path if it contains a '/', else a program in PATH */
 	const char *const *environment; /* "NAME=value", ended by NULL: added to ours; NULL: none */
 	bool takes_input;               /* it can read our standard input; else it gets an empty one */
+	bool shares_output;             /* it writes to our standard output, and nothing is read */
 	size_t output_max;              /* it is killed if it writes more */
 };
 
@@ -43,6 +45,8 @@ typedef void process_done(void *context, const struct process_end *end);
  */
 int process_start(struct loop *loop, const struct process_options *options, process_done *done, void *context,
 		  struct process **ret_process, struct err *err) __attribute__((warn_unused_result));
+
+pid_t process_id(const struct process *process); /* -1: it has ended */
 
 /* The path that process_start would run for a name without a '/'; a new string. Errors as there. */
 int process_find(const char *name, char **ret_path, struct err *err) __attribute__((warn_unused_result));

@@ -1,16 +1,20 @@
-/* `kubectl consul exec`: Consul's own command in a server's container. */
+/* `kubectl consul exec`: Consul's own command in a server's container, or a program on the user's machine. */
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cmd/cli/interrupt.h"
 #include "cmd/cmd.h"
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
+#include "cmd/common/forward.h"
 #include "consul/agent/cli.h"
 #include "util/clock.h"
 #include "util/mem.h"
+#include "util/process.h"
 #include "util/str.h"
+#include "util/system.h"
 
 /* Most bytes of standard input. Snapshots are larger: this command does not restore them. */
 #define KEY_FILE_MAX ((size_t)16 * 1024 * 1024)
@@ -19,6 +23,7 @@
 struct exec_options {
 	const char *pod;
 	bool stdin_wanted;
+	bool is_local;
 };
 
 static const struct option exec_option_table[] = {
@@ -26,6 +31,9 @@ static const struct option exec_option_table[] = {
 	       .help = "Run it in this server. In the leader unless given."),
 	OPTION(struct exec_options, stdin_wanted, OPTION_FLAG, "stdin", .letter = 'i',
 	       .help = "Pass standard input to the command, up to its end. An argument \"-\" does so, too."),
+	OPTION(struct exec_options, is_local, OPTION_FLAG, "local",
+	       .help = "The arguments are a program on your machine, such as consul or terraform. It gets a tunnel to "
+	               "a server, and Consul's environment variables."),
 	{ 0 },
 };
 
@@ -109,6 +117,83 @@ static int run_in(const struct cmd_context *context, struct consul_cluster *clus
 	return status;
 }
 
+/* ------------------------------------------------------------------------------------------ --local */
+
+struct local {
+	int ended[2]; /* a pipe: closing it interrupts whatever waits on the loop */
+	int exit_code;
+};
+
+static void on_end(void *context, const struct process_end *end)
+{
+	struct local *local = context;
+
+	interrupt_pass_on(-1);
+	local->exit_code = end->signal ? 128 + end->signal : end->exit_code;
+	close(local->ended[1]);
+}
+
+/* They replace what the user has set for other clusters. Consul takes an empty variable as one that is not set. */
+static void add_variables(const struct forward *forward, struct strv *variables)
+{
+	_cleanup_free_ char *address = forward_address(forward);
+	const char *token = access_token(&forward->cluster->access);
+
+	strv_addf(variables, "CONSUL_HTTP_ADDR=%s", address);
+	strv_addf(variables, "CONSUL_HTTP_SSL=%s", forward->endpoint.https ? "true" : "false");
+	/* As in our own tunnels: this one ends at the pod's loopback. */
+	if (forward->endpoint.https)
+		strv_add(variables, "CONSUL_HTTP_SSL_VERIFY=false");
+	if (token) {
+		strv_addf(variables, "CONSUL_HTTP_TOKEN=%s", token);
+		strv_add(variables, "CONSUL_HTTP_TOKEN_FILE=");
+	}
+}
+
+static int run_program(struct forward *forward, int *ret_exit_code, struct err *err)
+{
+	_cleanup_(strv_release_secret) struct strv variables = STRV_INIT;
+	struct process_options options = { .argv = (const char *const *)forward->context->words->operands.items,
+		                           .takes_input = true,
+		                           .shares_output = true };
+	struct loop *loop = kube_client_loop(forward->cluster->client);
+	struct process *process = NULL;
+	struct local local = { 0 };
+	int status;
+
+	add_variables(forward, &variables);
+	options.environment = (const char *const *)variables.items;
+	if (system_pipe(local.ended) < 0)
+		return err_set(err, ERR_FAILED, "cannot create a pipe: %s", strerror(errno));
+	interrupt_hold();
+	status = process_start(loop, &options, on_end, &local, &process, err);
+	interrupt_pass_on(process ? process_id(process) : -1);
+	if (status == 0) {
+		loop_set_interrupt(loop, local.ended[0]);
+		forward_serve(forward, err);
+		loop_set_interrupt(loop, -1);
+		err_release(err);
+	} else {
+		close(local.ended[1]);
+	}
+	process_free(process);
+	close(local.ended[0]);
+	*ret_exit_code = local.exit_code;
+	return status < 0 ? err_wrap(err, "cannot run \"%s\"", options.argv[0]) : 0;
+}
+
+static int run_local(const struct cmd_context *context, const char *pod, int *ret_exit_code, struct err *err)
+{
+	_cleanup_(forward_release) struct forward forward = { .context = context, .pod = pod };
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_agent_call_ struct agent_call call = { .path = AGENT_ANY_PATH };
+	const struct server *server;
+
+	if (forward_choose(&forward, &call, &state, &server, err) < 0 || forward_open(&forward, 0, err) < 0)
+		return -1;
+	return run_program(&forward, ret_exit_code, err);
+}
+
 static int run_exec(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct exec_options *options = context->options;
@@ -118,6 +203,8 @@ static int run_exec(const struct cmd_context *context, int *ret_exit_code, struc
 	bool has_input = options->stdin_wanted || reads_input(&context->words->operands);
 	const struct server *server;
 
+	if (options->is_local)
+		return run_local(context, options->pod, ret_exit_code, err);
 	if ((has_input && read_input(context, &input, err) < 0) || connect_open(context, &cluster, err) < 0 ||
 	    choose_server_for_user(context, options->pod, &state, &server, err) < 0)
 		return -1;
@@ -127,8 +214,8 @@ static int run_exec(const struct cmd_context *context, int *ret_exit_code, struc
 const struct command cmd_exec = {
 	.name = "exec",
 	.group = "Consul",
-	.summary = "Run Consul's own command in a server",
-	.also = "kv cli consul run",
+	.summary = "Run Consul's own command in a server, or a local program",
+	.also = "kv cli consul run terraform",
 	.operands = "[--] ARGUMENT...",
 	.passes_operands = true,
 	.operands_min = 1,

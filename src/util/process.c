@@ -138,7 +138,8 @@ static int spawn(const char *program, const struct process_options *options, int
 	posix_spawn_file_actions_init(&files);
 	if (!options->takes_input)
 		posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-	posix_spawn_file_actions_adddup2(&files, output_fd, STDOUT_FILENO);
+	if (!options->shares_output)
+		posix_spawn_file_actions_adddup2(&files, output_fd, STDOUT_FILENO);
 	number = posix_spawn(ret_pid, program, &files, &attributes, argv.items, environment.items);
 	posix_spawn_file_actions_destroy(&files);
 	posix_spawnattr_destroy(&attributes);
@@ -170,7 +171,7 @@ static void finish(struct process *process, int status)
 	process->done(process->context, &end);
 }
 
-/* Standard output is closed, so the process ends now or soon. */
+/* The pipe is closed: the process ends now or soon, or with shares_output it never had the pipe. */
 static void reap(void *context)
 {
 	struct process *process = context;
@@ -252,6 +253,11 @@ int process_start(struct loop *loop, const struct process_options *options, proc
 	loop_watch(loop, process->fd, LOOP_READ, on_output, process);
 	*ret_process = process;
 	return 0;
+}
+
+pid_t process_id(const struct process *process)
+{
+	return process->pid;
 }
 
 void process_free(struct process *process)

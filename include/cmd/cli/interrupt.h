@@ -8,9 +8,19 @@
 #ifndef CMD_CLI_INTERRUPT_H
 #define CMD_CLI_INTERRUPT_H
 
+#include <sys/types.h>
+
 #include "util/err.h"
 
 /* Call once. ret_fd stays open until the process ends. */
 int interrupt_install(int *ret_fd, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * For a program that runs in our place, and decides what these signals and SIGQUIT mean. interrupt_hold delays them while it
+ * starts. After interrupt_pass_on they go to pid, except those of the terminal's keys, which it gets itself; with pid -1 they
+ * do nothing.
+ */
+void interrupt_hold(void);
+void interrupt_pass_on(pid_t pid);
 
 #endif

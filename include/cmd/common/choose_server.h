@@ -9,7 +9,8 @@
 #include "util/err.h"
 
 /*
- * Observes the cluster of connect_open, and gives the server named pod (NULL: the leader, else the first that answers),
+ * Observes the cluster of connect_open, and gives the server named pod (NULL: the leader, else the first that answers;
+ * one whose pod is being deleted comes last),
  * borrowed from ret_state (CLUSTER_STATE_INIT), which the caller releases in either case. ERR_NOT_FOUND: there is no such
  * pod; ERR_UNAVAILABLE: no server answers, and why. Blocks, at the latest for --timeout, else 15 s.
  */

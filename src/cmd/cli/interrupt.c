@@ -12,6 +12,8 @@
 static const int signals[] = { SIGINT, SIGTERM, SIGHUP };
 static bool is_handled[ARRAY_SIZE(signals)]; /* false: it was ignored, and stays so */
 static int write_end = -1;
+static const int passed_on[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
+static volatile sig_atomic_t receiver;
 
 /*
  * The first signal restores the default actions: the second one ends the process. Not so SIGHUP, which comes twice when
@@ -52,4 +54,44 @@ int interrupt_install(int *ret_fd, struct err *err)
 			(void)sigaction(signals[i], &action, NULL);
 	*ret_fd = ends[0];
 	return 0;
+}
+
+/* A second SIGINT would make Terraform stop without saving its state. */
+static void pass_on(int signal_number, siginfo_t *info, void *unused)
+{
+	const bool is_of_key =
+	    (signal_number == SIGINT || signal_number == SIGQUIT) && info->si_pid == 0 && info->si_code != SI_USER;
+	int saved_errno = errno;
+
+	(void)unused;
+	if (receiver > 0 && !is_of_key)
+		kill(receiver, signal_number);
+	errno = saved_errno;
+}
+
+static void mask(int how)
+{
+	sigset_t set;
+
+	sigemptyset(&set);
+	for (size_t i = 0; i < ARRAY_SIZE(passed_on); i++)
+		sigaddset(&set, passed_on[i]);
+	sigprocmask(how, &set, NULL);
+}
+
+void interrupt_hold(void)
+{
+	mask(SIG_BLOCK);
+}
+
+void interrupt_pass_on(pid_t pid)
+{
+	struct sigaction action = { .sa_sigaction = pass_on, .sa_flags = SA_RESTART | SA_SIGINFO }, before;
+
+	receiver = pid;
+	sigemptyset(&action.sa_mask);
+	for (size_t i = 0; i < ARRAY_SIZE(passed_on); i++)
+		if (sigaction(passed_on[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
+			(void)sigaction(passed_on[i], &action, NULL);
+	mask(SIG_UNBLOCK);
 }

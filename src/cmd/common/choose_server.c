@@ -19,9 +19,9 @@ static const struct server *find_answering(const struct cluster_state *state)
 
 		if (!is_running(server) || !server->view.self_known)
 			continue;
-		if (server->view.self.role == RAFT_LEADER)
+		if (server->view.self.role == RAFT_LEADER && !server->pod.deleting)
 			return server;
-		found = found ? found : server;
+		found = found && !found->pod.deleting ? found : server;
 	}
 	return found;
 }
@@ -29,7 +29,8 @@ static const struct server *find_answering(const struct cluster_state *state)
 static const struct server *find_refusing(const struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count; i++)
-		if (is_running(&state->servers[i]) && permission_error_first(&state->servers[i].view))
+		if (is_running(&state->servers[i]) && !state->servers[i].pod.deleting &&
+		    permission_error_first(&state->servers[i].view))
 			return &state->servers[i];
 	return NULL;
 }
