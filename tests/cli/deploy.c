@@ -79,6 +79,7 @@ Test(deploy, says_what_was_created_and_what_to_run_next)
 	                                "secret/consul-gossip created\n"
 	                                "secret/consul-ca created\n"
 	                                "secret/consul-tls created\n"
+	                                "configmap/consul-ca created\n"
 	                                "configmap/consul-server created\n"
 	                                "service/consul created\n"
 	                                "service/consul-client created\n"
@@ -86,7 +87,7 @@ Test(deploy, says_what_was_created_and_what_to_run_next)
 	                                "statefulset.apps/consul created\n");
 	cli_assert_says(&result, "To wait for the servers: kubectl consul health --wait -n consul");
 	cli_assert_says(&result, "Warning: not fully checked whether new pods can start: cannot list nodes");
-	cr_assert_eq(real_writes(server), 9);
+	cr_assert_eq(real_writes(server), 10);
 	run_result_release(&result);
 	apiserver_stop(server);
 }
@@ -382,10 +383,10 @@ Test(deploy, what_was_done_before_a_failure_is_printed)
 	cr_assert_eq(result.exit_code, 1);
 	cr_assert_str_eq(result.output,
 	                 "serviceaccount/consul created\nsecret/consul-gossip created\nsecret/consul-ca created\n"
-	                 "secret/consul-tls created\nconfigmap/consul-server created\n");
+	                 "secret/consul-tls created\nconfigmap/consul-ca created\nconfigmap/consul-server created\n");
 	cr_assert(str_starts_with(result.error_output,
 	                          "Error from server (Forbidden): service/consul: services is forbidden"));
-	cr_assert_eq(real_writes(server), 6);
+	cr_assert_eq(real_writes(server), 7);
 	run_result_release(&result);
 	apiserver_stop(server);
 }

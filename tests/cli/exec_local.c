@@ -10,7 +10,7 @@
 #include "util/str.h"
 
 #define TOKEN          "8a3c0f6e-1111-2222-3333-444455556666"
-#define LOCAL(script_) RUN_ARGV("exec", "--local", "--", "sh", "-c", script_)
+#define LOCAL(script_) RUN_ARGV("exec", "--local", "--", "sh", "-c", (script_))
 
 #define ASK                                                                                                            \
 	"python3 -c 'import sys, urllib.request as r; r.urlopen(sys.argv[1])' \"$CONSUL_HTTP_ADDR/v1/status/leader\" " \
@@ -109,14 +109,14 @@ Test(exec_local, a_signal_reaches_the_program_which_still_has_the_tunnel)
 /* The program has left our process group, so it could get Ctrl-C only from us. SIGTERM comes after that. */
 Test(exec_local, ctrl_c_is_not_sent_a_second_time)
 {
+	static const char program[] = "import os, signal as s; s.signal(s.SIGINT, s.SIG_DFL); os.setsid(); "
+	                              "print('ready', flush=True); s.pause()";
 	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3 });
 	_cleanup_free_ char *kubeconfig = cluster_kubeconfig(cluster);
-	struct running *running = run_start(&(struct run_options){
-	    .argv = RUN_ARGV("exec", "--local", "--", "python3", "-c",
-	                     "import os, signal as s; s.signal(s.SIGINT, s.SIG_DFL); os.setsid(); "
-	                     "print('ready', flush=True); s.pause()"),
-	    .kubeconfig = kubeconfig,
-	    .terminal = true });
+	struct running *running =
+	    run_start(&(struct run_options){ .argv = RUN_ARGV("exec", "--local", "--", "python3", "-c", program),
+	                                     .kubeconfig = kubeconfig,
+	                                     .terminal = true });
 	struct run_result result;
 
 	cr_assert(run_wait_output(running, "ready", 1, PATIENCE_LONG_MS));

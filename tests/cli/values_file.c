@@ -4,7 +4,9 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "consul/model/certificate.h"
 #include "kept.h"
+#include "kube/objects/secret.h"
 #include "util/buf.h"
 #include "util/file.h"
 #include "util/json.h"
@@ -41,8 +43,11 @@ static char *objects_of(const char *const *words, const char *file)
 	cli_assert_says(&result, "there is no kubeconfig, so these are the objects of a new cluster");
 	list = cJSON_Parse(result.output);
 	run_result_release(&result);
-	cJSON_ArrayForEach (item, json_get(list, "items"))
+	cJSON_ArrayForEach (item, json_get(list, "items")) {
 		json_set(item, "stringData", NULL);
+		if (json_at(item, "data|ca.crt"))
+			json_set(item, "data", NULL);
+	}
 	return json_text(list);
 }
 
@@ -188,5 +193,80 @@ Test(values_file, only_a_dry_run_on_the_client_needs_no_namespace)
 	kept_start(&kept);
 	expect_run(&kept, RUN_ARGV(PRINT, "-n", "other"), "", 0, "there is no such namespace");
 	expect_run(&kept, RUN_ARGV("deploy", "-o", "json", "-n", "other"), "", 1, "not found");
+	kept_end(&kept);
+}
+
+/* ------------------------------------------------------------------------------- what clients trust */
+
+#define CA_MAP     "/api/v1/namespaces/consul/configmaps/consul-ca"
+#define TLS_SECRET "/api/v1/namespaces/consul/secrets/consul-tls"
+#define APPLY      RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight")
+
+/* New string. */
+static char *of_tls_secret(const struct kept *kept, const char *key)
+{
+	struct err err = ERR_INIT;
+	char *text = NULL;
+
+	cr_assert(secret_text(json_get(kept->objects, TLS_SECRET), key, &text, &err) == 0 && text);
+	return text;
+}
+
+Test(values_file, the_authority_is_in_a_config_map_also_for_an_earlier_cluster)
+{
+	struct kept kept = { .lists = true };
+	_cleanup_free_ char *authority = NULL;
+
+	kept_start(&kept);
+	expect_run(&kept, APPLY, "", 0, "configmap/consul-ca created");
+	authority = of_tls_secret(&kept, "ca.crt");
+	cr_expect_str_eq(json_string_at(json_get(kept.objects, CA_MAP), "data|ca.crt"), authority);
+	cr_expect_eq(cJSON_GetArraySize(json_get(json_get(kept.objects, CA_MAP), "data")), 1);
+	json_set(kept.objects, CA_MAP, NULL);
+	expect_run(&kept, RUN_ARGV("diff", "--values", "-"), "", 1, "no server is restarted");
+	expect_run(&kept, APPLY, "", 0, "configmap/consul-ca created");
+	cr_expect_str_eq(json_string_at(json_get(kept.objects, CA_MAP), "data|ca.crt"), authority);
+	kept_end(&kept);
+}
+
+Test(values_file, a_config_map_of_the_user_with_that_name_stays)
+{
+	struct kept kept = { .lists = true };
+
+	kept_start(&kept);
+	json_set(kept.objects, CA_MAP,
+	         cJSON_Parse("{\"metadata\":{\"name\":\"consul-ca\"},\"data\":{\"ca.crt\":\"mine\"}}"));
+	expect_run(&kept, APPLY, "", 0, "configmap/consul-ca: it was not created by kubectl consul");
+	cr_expect_str_eq(json_string_at(json_get(kept.objects, CA_MAP), "data|ca.crt"), "mine");
+	kept_end(&kept);
+}
+
+Test(values_file, more_names_for_the_certificate)
+{
+	static const char *const wrong[] = { "a b",        "\"\"",        "https://a.example", "1.2.3",
+		                             "10.0.0.0/8", "a.*.example", "A.example" };
+	static const char file[] = "certificateNames: [lb.example, 203.0.113.7, \"2001:DB8:0::1\"]";
+	const char *const *diff = RUN_ARGV("diff", "--values", "-");
+	struct certificate certificate = CERTIFICATE_INIT;
+	struct kept kept = { .lists = true };
+	struct err err = ERR_INIT;
+	_cleanup_free_ char *pem = NULL;
+
+	kept_start(&kept);
+	expect_run(&kept, APPLY, file, 0, "created");
+	pem = of_tls_secret(&kept, "tls.crt");
+	cr_assert_eq(certificate_read(pem, &certificate, &err), 0);
+	cr_expect(certificate_has_name(&certificate, "lb.example") && certificate_has_name(&certificate, "localhost"));
+	cr_expect(strv_contains(&certificate.names, "203.0.113.7") && strv_contains(&certificate.names, "2001:db8::1"));
+	expect_run(&kept, diff, file, 0, "no object would change");
+	expect_run(&kept, diff, "certificateNames: [lb.example, b.example]", 1,
+	           "a new certificate, also for b.example");
+	expect_run(&kept, diff, "{}", 1, "secret/consul-tls: a new certificate");
+	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+		_cleanup_free_ char *typed = xasprintf("certificateNames: [%s]", wrong[i]);
+
+		expect_run(&kept, diff, typed, 2, "is neither a DNS name in lower case nor an IP address");
+	}
+	certificate_release(&certificate);
 	kept_end(&kept);
 }

@@ -113,6 +113,7 @@ Test(verbs, options_that_would_do_nothing_are_refused)
 		{ { "upgrade", "1.14", "--rollback" }, "error: VERSION and --rollback cannot be combined" },
 		{ { "upgrade", "1.14", "--via-versions", "--force" },
 		  "error: --via-versions and --force cannot be combined" },
+		{ { "rotate", "certs", "--pause" }, "error: --pause is for `rotate ca` alone" },
 		{ { "rotate", "token" }, "error: cannot rotate \"token\"" },
 		{ { "rotate", "gossip-key", "--cluster-domain", "x" },
 		  "error: --cluster-domain is for `rotate certs`" },

@@ -18,11 +18,11 @@ cluster=registry datacenter=north domain=corp.example
 # Each changes what is wanted, and runs its commands. $step is its number.
 
 steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip failover reap recover restore schedule
-	client uninstall orphan delete replace storage
+	names paused_ca local client uninstall orphan delete replace storage
 	raced_uninstall raced_claim raced_replace raced_scale raced_restore)
 
 # What is wanted. The pod template depends on the first three; $earlier has them as in the template before.
-image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 size=3 mebibytes=300
+image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 balancer=0 size=3 mebibytes=300
 
 new_template() { earlier="$image $rack $edit"; }
 # With a higher raft_multiplier a busy machine has fewer elections.
@@ -32,7 +32,7 @@ settings() {
 }
 values() {
 	echo "{resources: {requests: {cpu: 120m, memory: 96Mi}}, podLabels: {tier: gold}, labels: {team: t$team},
-		service: {type: NodePort}}" >"$scratch/values.yaml"
+		service: {type: NodePort}, certificateNames: [lb$balancer.example.com, 203.0.113.7]}" >"$scratch/values.yaml"
 	echo "$scratch/values.yaml"
 }
 set_variable() { new_template && edit=$step && kube set env "statefulset/$cluster" -c consul "EDIT=$edit"; }
@@ -56,6 +56,17 @@ step_replace() { random "$size" && run replace "$cluster-$random" --yes; }
 step_storage() { mebibytes=$((mebibytes + 10)) && run deploy --storage-size "${mebibytes}Mi" --yes; }
 step_certs() { no_restart run deploy --rotate-certs; }
 step_ca() { no_restart run rotate ca; }
+step_names() {
+	names=${names/lb$balancer.example/lb$step.example} balancer=$step
+	no_restart run deploy --values "$(values)" --yes
+}
+step_paused_ca() { no_restart run rotate ca --pause && no_restart run deploy && has_authorities 2 && step_ca; }
+# Not interrupted: the exit code would be the program's.
+step_local() {
+	# shellcheck disable=SC2016 # the program's variables
+	"$KUBECTL_CONSUL" exec "${target[@]}" --local -- sh -c 'echo "X-Consul-Token: $CONSUL_HTTP_TOKEN" |
+		curl -fsS --noproxy "*" -H @- "$CONSUL_HTTP_ADDR/v1/kv/steps/0?raw"' | grep -x 0
+}
 step_gossip() { no_restart run rotate gossip-key; }
 step_failover() { run failover --leader --yes; }
 step_reap() { no_restart run reap --yes; }
@@ -244,9 +255,11 @@ look() {
 	kube get pods,statefulsets,services -l "$servers" -o json >"$scratch/objects"
 	addresses=$(jq -r '.items[] | select(.kind == "Pod") | .status.podIP' "$scratch/objects")
 	first=${addresses%%$'\n'*}
-	secret_of "$cluster-tls" 'ca\.crt' >"$scratch/ca.crt"
+	published >"$scratch/ca.crt"
 }
-is_as_wanted() { look && diff <(wanted_facts) <(facts 2>&1); }
+published() { kube get configmap "$cluster-ca" -o 'jsonpath={.data.ca\.crt}'; }
+has_authorities() { [ "$(published | grep -c BEGIN)" = "$1" ]; }
+is_as_wanted() { look && has_authorities 1 && diff <(wanted_facts) <(facts 2>&1); }
 has_keys() { has_steps "$first" && [ "$(bulk_sum "$first")" = "$bulk" ]; }
 
 health_agrees() {
@@ -321,6 +334,7 @@ move_in() {
 	echo "X-Consul-Token: $(secret_of "$cluster-acl-bootstrap" token)" >"$scratch/header"
 	look
 	names=$(certificate_names "$first")
+	[[ $names == *lb0.example.com*203.0.113.7* ]] || return
 	write_keys
 }
 

@@ -29,11 +29,12 @@ static void expect_refused(struct fixture *fixture, const struct deploy_request 
 
 Test(deploy, a_new_cluster_is_made_in_order)
 {
-	static const char *const order[] = { "serviceaccount/consul",   "secret/consul-gossip",
-		                             "secret/consul-ca",        "secret/consul-tls",
-		                             "configmap/consul-server", "service/consul",
-		                             "service/consul-client",   "poddisruptionbudget.policy/consul",
-		                             "statefulset.apps/consul" };
+	static const char *const order[] = {
+		"serviceaccount/consul",  "secret/consul-gossip",  "secret/consul-ca",
+		"secret/consul-tls",      "configmap/consul-ca",   "configmap/consul-server",
+		"service/consul",         "service/consul-client", "poddisruptionbudget.policy/consul",
+		"statefulset.apps/consul"
+	};
 	struct fixture fixture;
 
 	fixture_start(&fixture);
@@ -411,7 +412,7 @@ Test(deploy, a_field_of_another_manager_is_an_error_that_names_both)
 	struct fixture fixture;
 
 	fixture_start(&fixture);
-	fixture.store.refuse_path = "/configmaps/";
+	fixture.store.refuse_path = "/configmaps/consul-server";
 	fixture.store.refuse_method = "PATCH";
 	fixture.store.refusal = (struct http_answer){
 		.status = 409,
@@ -438,12 +439,12 @@ Test(deploy, only_when_asked_to_a_field_is_taken_over)
 
 	fixture_start(&fixture);
 	fixture_deploy(&fixture, &usual);
-	request = apiserver_find(fixture.server, "PATCH", "*/configmaps/*", 0);
+	request = apiserver_find(fixture.server, "PATCH", "*/configmaps/consul-server", 0);
 	cr_assert_null(strstr(request->query, "force"));
 	cr_assert_not_null(strstr(request->query, "fieldManager=kubectl-consul"));
 	cr_assert_eq(fixture_plan(&fixture, &usual), 0);
 	cr_assert_eq(fixture_apply(&fixture, APPLY_FOR_REAL, true), 0);
-	request = apiserver_find(fixture.server, "PATCH", "*/configmaps/*", 1);
+	request = apiserver_find(fixture.server, "PATCH", "*/configmaps/consul-server", 1);
 	cr_assert_not_null(strstr(request->query, "force=true"));
 	fixture_stop(&fixture);
 }

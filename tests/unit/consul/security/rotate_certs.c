@@ -450,3 +450,67 @@ Test(renew, the_names_stay_until_another_domain_is_given)
 	cr_expect(strstr(changed, ".svc.other.example ") && !strstr(changed, "corp.example"), "%s", changed);
 	fake_stop(&fake);
 }
+
+/* -------------------------------------------------------------------------------------- pauses and names */
+
+static const struct renew_request pausing = { .datacenter = "dc1", .new_authority = true, .pauses = true };
+
+Test(renew, a_pause_comes_when_all_trust_both_and_use_the_old_authority)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	const struct strv none = STRV_INIT;
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	expect_fine(&fake, &pausing);
+	expect_fine(&fake, &pausing);
+	expect_refused(&fake, &(struct renew_request){ .datacenter = "dc1", .added = &none, .dropped = &none },
+	               ERR_REFUSED, "under way");
+	cr_expect_eq(fake.writes, 2);
+	for (size_t i = 0; i < FAKE_SERVERS; i++) {
+		bool trusts_next = false;
+
+		cr_assert_eq(
+		    certificate_is_part(fake.secrets.next.certificate, fake.loaded[i].bundle, &trusts_next, &err), 0);
+		cr_expect(trusts_next);
+		cr_expect_eq(certificate_verify(fake.loaded[i].certificate, fake_authority.certificate, FAKE_NOW, &err),
+		             0);
+	}
+	expect_fine(&fake, &another);
+	expect_settled(&fake);
+	cr_expect_eq(fake.writes, 5);
+	fake_stop(&fake);
+}
+
+Test(renew, there_is_no_pause_after_the_second_turn)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	expect_fine(&fake, &pausing);
+	fake.stuck = 1;
+	expect_refused(&fake, &another, ERR_TIMEOUT, "does not present");
+	expect_refused(&fake, &pausing, ERR_REFUSED, "it is past that step");
+	fake_stop(&fake);
+}
+
+Test(renew, names_are_added_and_dropped_and_a_new_authority_keeps_them)
+{
+	_cleanup_strv_ struct strv first = STRV_INIT, none = STRV_INIT, dropped = STRV_INIT;
+	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct fake fake;
+
+	strv_split(&first, "a.example b.example 203.0.113.7", ' ');
+	strv_split(&dropped, "a.example localhost", ' ');
+	fake_start(&fake, 365);
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .added = &first, .dropped = &none });
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .added = &none, .dropped = &dropped });
+	expect_fine(&fake, &another);
+	expect_settled(&fake);
+	cr_assert_eq(certificate_read(fake.secrets.certificate, &certificate, &err), 0);
+	cr_expect(certificate_has_name(&certificate, "b.example") && strv_contains(&certificate.names, "203.0.113.7"));
+	cr_expect(certificate_has_name(&certificate, "localhost"), "the servers' own names stay");
+	cr_expect_not(certificate_has_name(&certificate, "a.example"));
+	fake_stop(&fake);
+}
