@@ -22,6 +22,10 @@ bool str_ends_with(const char *text, const char *suffix) __attribute__((nonnull)
 /* Whether text is in the list, which ends with NULL. */
 bool str_is_one_of(const char *text, const char *const *list);
 
+/* Whether text contains one of the words, which end with NULL. */
+bool str_has_any(const char *text, const char *const *words);
+bool str_has_any_nocase(const char *text, const char *const *words);
+
 /* The last place of the character in the first length bytes; NULL: none. */
 const char *str_last(const char *text, size_t length, char character) __attribute__((nonnull));
 

@@ -131,13 +131,10 @@ char *agent_message(const struct agent_call *call)
 int agent_refused(const struct agent_call *call, const struct server *server, const char *what, const char *right,
                   struct err *err)
 {
-	static const char *const denials[] = { "Permission denied", "ACL not found", "denied by ACLs" };
+	static const char *const denials[] = { "Permission denied", "ACL not found", "denied by ACLs", NULL };
 	_cleanup_free_ char *words = agent_message(call);
-	bool is_denied = call->http_status == 403;
 
-	for (size_t i = 0; i < ARRAY_SIZE(denials); i++)
-		is_denied |= strstr(words, denials[i]) != NULL;
-	if (!is_denied)
+	if (call->http_status != 403 && !str_has_any(words, denials))
 		return err_set(err, ERR_FAILED, "Consul on %s did not %s: it answered %ld: %s", server->name, what,
 		               call->http_status, words);
 	err_set(err, ERR_FORBIDDEN, "Consul on %s refuses to %s: %s", server->name, what, words);

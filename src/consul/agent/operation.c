@@ -412,15 +412,13 @@ static int take_failure(struct attempt *attempt, int exit_code, const char *word
  */
 static bool was_not_started(const struct err *cause)
 {
-	static const char *const words[] = { "executable file",         "no such file or directory",
-		                             "OCI runtime exec failed", "container not found",
-		                             "is in CONTAINER_",        "container is not running",
-		                             "stopped container",       "error dialing backend" };
+	static const char *const words[] = {
+		"executable file",     "no such file or directory", "OCI runtime exec failed",
+		"container not found", "is in CONTAINER_",          "container is not running",
+		"stopped container",   "error dialing backend",     NULL
+	};
 
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (strcasestr(cause->message, words[i]))
-			return true;
-	return false;
+	return str_has_any_nocase(cause->message, words);
 }
 
 /*

@@ -22,14 +22,6 @@ enum failure {
 	FAILURE_SILENT
 };
 
-static bool has_any(const char *text, const char *const *words)
-{
-	for (; *words; words++)
-		if (strcasestr(text, *words))
-			return true;
-	return false;
-}
-
 static enum failure failure_of(const struct err *err)
 {
 	static const char *const tls_words[] = { "HTTP request to an HTTPS server",
@@ -55,9 +47,9 @@ static enum failure failure_of(const struct err *err)
 		return FAILURE_ACL;
 	if (err->kind == ERR_FORBIDDEN)
 		return FAILURE_EXEC_DENIED;
-	if (has_any(message, certificate_words))
+	if (str_has_any_nocase(message, certificate_words))
 		return FAILURE_CERTIFICATE;
-	return has_any(message, tls_words) ? FAILURE_TLS : FAILURE_SILENT;
+	return str_has_any_nocase(message, tls_words) ? FAILURE_TLS : FAILURE_SILENT;
 }
 
 /* Of a server that runs but answered nothing at all; else FAILURE_NONE. */

@@ -473,12 +473,9 @@ static void take_ports(const struct kube_container *container, const struct agen
 /* Consul's default is the loopback address. There may be several addresses, and templates. */
 static bool is_on_loopback(const char *address)
 {
-	static const char *const words[] = { "127.", "localhost", "0.0.0.0", "::", "GetAllInterfaces" };
+	static const char *const words[] = { "127.", "localhost", "0.0.0.0", "::", "GetAllInterfaces", NULL };
 
-	for (size_t i = 0; address && i < ARRAY_SIZE(words); i++)
-		if (strstr(address, words[i]))
-			return true;
-	return str_is_empty(address);
+	return str_is_empty(address) || str_has_any(address, words);
 }
 
 static void take_address(const struct agent_config *config, struct agent_settings *settings)

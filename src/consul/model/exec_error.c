@@ -42,12 +42,9 @@ static int fail_as_missing(struct command_target target, const struct server *se
 static bool has_no_container(const struct err *err)
 {
 	static const char *const words[] = { "container not found", "CONTAINER_EXITED", "stopped container",
-		                             "container is not running" };
+		                             "container is not running", NULL };
 
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (strstr(err->message, words[i]))
-			return true;
-	return false;
+	return str_has_any(err->message, words);
 }
 
 int exec_error_set(struct command_target target, const struct server *server, const char *what, struct err *cause,

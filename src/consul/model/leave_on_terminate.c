@@ -7,12 +7,11 @@
 
 static bool has_token(const struct kube_container *container, const char *command)
 {
-	static const char *const names[] = { "CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE" };
+	static const char *const names[] = { "CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", NULL };
 
 	for (size_t i = 0; i < container->env_count; i++)
-		for (size_t k = 0; k < ARRAY_SIZE(names); k++)
-			if (str_equal(container->env[i].name, names[k]))
-				return true;
+		if (str_is_one_of(container->env[i].name, names))
+			return true;
 	return strstr(command, "-token") || strstr(command, "CONSUL_HTTP_TOKEN");
 }
 

@@ -9,14 +9,9 @@
 bool permission_error_is_acl(const struct err *err)
 {
 	static const char *const words[] = { "Consul refuses", "Permission denied", "ACL not found",
-		                             "no member is listed" };
+		                             "no member is listed", NULL };
 
-	if (err->kind != ERR_FORBIDDEN || !err->message)
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (strcasestr(err->message, words[i]))
-			return true;
-	return false;
+	return err->kind == ERR_FORBIDDEN && err->message && str_has_any_nocase(err->message, words);
 }
 
 bool permission_error_is_in_output(const char *text)

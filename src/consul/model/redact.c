@@ -71,10 +71,7 @@ static bool name_has_secret(const char *name)
 	char folded[NAME_BYTES];
 
 	fold(name, strlen(name), folded);
-	for (const char *const *word = secret_words; *word; word++)
-		if (strstr(folded, *word))
-			return true;
-	return false;
+	return str_has_any(folded, secret_words);
 }
 
 /* ---------------------------------------------------------------------------------------------- values */

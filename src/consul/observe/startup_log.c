@@ -94,14 +94,6 @@ struct reading {
 	size_t goroutines; /* how many traces began; the first one has the cause */
 };
 
-static bool has_any(const char *line, const char *const *words)
-{
-	for (; *words; words++)
-		if (strstr(line, *words))
-			return true;
-	return false;
-}
-
 static bool begins_with_any(const char *line, const char *const *words)
 {
 	for (; *words; words++)
@@ -151,7 +143,7 @@ static bool take_pattern(struct data_dir *dir, const char *line)
 static void read_trace(struct reading *reading, const char *line)
 {
 	reading->goroutines += str_starts_with(line, "goroutine ");
-	if (reading->goroutines == 1 && reading->dir->startup_error == STARTUP_OTHER && has_any(line, stores))
+	if (reading->goroutines == 1 && reading->dir->startup_error == STARTUP_OTHER && str_has_any(line, stores))
 		reading->dir->startup_error = STARTUP_CORRUPT;
 }
 
@@ -215,7 +207,7 @@ static void read_line(struct reading *reading, const char *line)
 		reading->goroutines = 2; /* the first goroutine is not the cause */
 	} else if (strstr(line, "Consul agent running!")) {
 		begin_running(reading);
-	} else if (!take_pattern(dir, line) && !reading->has_run && has_any(line, log_errors) &&
+	} else if (!take_pattern(dir, line) && !reading->has_run && str_has_any(line, log_errors) &&
 	           (dir->startup_error == STARTUP_FINE || dir->startup_error == STARTUP_OTHER)) {
 		take_message(dir, STARTUP_OTHER, line);
 	}

@@ -67,12 +67,10 @@ static bool passes(long http_status, const char *text)
 		                             "Raft leader not found in server lookup mapping",
 		                             "leadership lost",
 		                             "leadership transfer in progress",
-		                             "not the leader" };
+		                             "not the leader",
+		                             NULL };
 
-	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (strstr(text, words[i]))
-			return true;
-	return http_status == 429 || http_status == 503;
+	return str_has_any(text, words) || http_status == 429 || http_status == 503;
 }
 
 static enum acl_response read_refusal(long http_status, const char *text)
