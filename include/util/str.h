@@ -90,7 +90,8 @@ bool strv_contains(const struct strv *list, const char *text);
 /* Adds text unless the list has it already. */
 void strv_add_once(struct strv *list, const char *text) __attribute__((nonnull));
 
-/* Adds the strings of from that except does not have. */
+/* Adds the strings of from: all, or those that except does not have. */
+void strv_add_all(struct strv *list, const struct strv *from);
 void strv_add_except(struct strv *list, const struct strv *from, const struct strv *except);
 
 /* Sorts by strcmp; keeps duplicates. */

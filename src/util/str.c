@@ -338,6 +338,11 @@ void strv_add_except(struct strv *list, const struct strv *from, const struct st
 			strv_add(list, from->items[i]);
 }
 
+void strv_add_all(struct strv *list, const struct strv *from)
+{
+	strv_add_except(list, from, &(struct strv)STRV_INIT);
+}
+
 static int compare_items(const void *a, const void *b)
 {
 	return strcmp(*(char *const *)a, *(char *const *)b);

@@ -131,8 +131,7 @@ int health_all_observe(const struct consul_cluster *like, struct health_all *ret
 	struct found_clusters found = FOUND_CLUSTERS_INIT;
 	int status = discover_all(like->client, like->deadline_ms, &found, err);
 
-	for (size_t i = 0; i < found.unread.count; i++)
-		strv_add(&ret_all->unread, found.unread.items[i]);
+	strv_add_all(&ret_all->unread, &found.unread);
 	if (status == 0)
 		status = observe_clusters(like, &found, ret_all, err);
 	if (ret_all->count > 1)

@@ -45,8 +45,7 @@ struct pod_command cli_command(const struct server *server, const char *token, c
 	agent_cli_environment(&server->agent, server->pod.ip, &environment);
 	if (environment.count > 0)
 		strv_add(&command.words, "env");
-	for (size_t i = 0; i < environment.count; i++)
-		strv_add(&command.words, environment.items[i]);
+	strv_add_all(&command.words, &environment);
 	strv_add(&command.words, "consul");
 	for (; *arguments; arguments++)
 		strv_add(&command.words, *arguments);

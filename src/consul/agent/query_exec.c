@@ -207,8 +207,7 @@ static void add_command(const struct query_exec *query, const struct query_quest
 {
 	if (query->environment.count > 0)
 		strv_add(argv, "env");
-	for (size_t i = 0; i < query->environment.count; i++)
-		strv_add(argv, query->environment.items[i]);
+	strv_add_all(argv, &query->environment);
 	for (const char *const *word = question->command; *word; word++)
 		strv_add(argv, *word);
 }
@@ -270,8 +269,7 @@ struct query_exec *query_exec_start(struct kube_client *client, const struct que
 	query->input = (struct buf){ .max = BUF_TEXT_MAX, .secret = true };
 	if (token)
 		strv_add(&query->argv, "token");
-	for (size_t i = 0; i < query->environment.count; i++)
-		strv_add(&query->argv, query->environment.items[i]);
+	strv_add_all(&query->argv, &query->environment);
 	if (token) {
 		buf_adds(&query->input, token);
 		buf_addc(&query->input, '\n');

@@ -168,7 +168,7 @@ static void take_names(const struct deploy_request *request, struct deploy_exist
 	}
 	existing->cluster_domain =
 	    xstrdup_null(request->cluster_domain ? request->cluster_domain : existing->certified_domain);
-	strv_add_except(&existing->certified_names, &certificate.names, &existing->certified_names);
+	strv_add_all(&existing->certified_names, &certificate.names);
 	certificate_release(&certificate);
 }
 

@@ -88,8 +88,7 @@ int discover_missing(const cJSON *list, struct strv *ret_names, struct err *err)
 
 	if (list_candidates(list, NULL, &candidates, err) < 0)
 		return err_wrap(err, "looking for Consul servers");
-	for (size_t i = 0; i < candidates.missing.count; i++)
-		strv_add(ret_names, candidates.missing.items[i]);
+	strv_add_all(ret_names, &candidates.missing);
 	return 0;
 }
 

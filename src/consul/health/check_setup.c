@@ -302,8 +302,7 @@ static void check_budgets_overlap(struct diagnosis *diagnosis)
 	if (state->at_limit.count == 0 || state->rivals.count == 0)
 		return;
 	strv_add(&budgets, state->budget.name);
-	for (size_t i = 0; i < state->rivals.count; i++)
-		strv_add(&budgets, state->rivals.items[i]);
+	strv_add_all(&budgets, &state->rivals);
 	pods = list_names(&state->at_limit);
 	list = list_names(&budgets);
 	rival = shell_quote(state->rivals.items[0]);

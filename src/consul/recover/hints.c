@@ -219,8 +219,7 @@ void recovery_note(struct recovery_planner *planner)
 
 	for (size_t i = 0; i < planner->objections.count; i++)
 		strv_addf(&recovery->notes, "--force ignores this: %s", planner->objections.items[i]);
-	for (size_t i = 0; i < planner->doubts.count; i++)
-		strv_add(&recovery->notes, planner->doubts.items[i]);
+	strv_add_all(&recovery->notes, &planner->doubts);
 	if (lost > 0)
 		losses = xasprintf("; data that only the lost voters had (%" PRId64 " of %" PRId64 ") is lost", lost,
 		                   quorum->voters);

@@ -193,12 +193,6 @@ static int resolve_token(const struct kubeconfig_user *user, struct kube_config 
 
 /* ------------------------------------------------------------------------------------- impersonation */
 
-static void copy_strings(const struct strv *from, struct strv *to)
-{
-	for (size_t i = 0; i < from->count; i++)
-		strv_add(to, from->items[i]);
-}
-
 static int read_extra_flags(const struct strv *flags, struct impersonation *as, struct err *err)
 {
 	for (size_t i = 0; i < flags->count; i++) {
@@ -221,14 +215,14 @@ static int resolve_impersonation(const struct kube_config_inputs *inputs, const 
 {
 	as->user = xstrdup_null(either(inputs->as, user->as.user));
 	as->uid = xstrdup_null(either(inputs->as_uid, user->as.uid));
-	copy_strings(inputs->as_groups && inputs->as_groups->count > 0 ? inputs->as_groups : &user->as.groups,
-	             &as->groups);
+	strv_add_all(&as->groups,
+	             inputs->as_groups && inputs->as_groups->count > 0 ? inputs->as_groups : &user->as.groups);
 	if (inputs->as_user_extra && inputs->as_user_extra->count > 0) {
 		if (read_extra_flags(inputs->as_user_extra, as, err) < 0)
 			return -1;
 	} else {
-		copy_strings(&user->as.user_config_keys, &as->user_config_keys);
-		copy_strings(&user->as.extra_values, &as->extra_values);
+		strv_add_all(&as->user_config_keys, &user->as.user_config_keys);
+		strv_add_all(&as->extra_values, &user->as.extra_values);
 	}
 	if (!as->user && (as->uid || as->groups.count > 0 || as->extra_values.count > 0))
 		return err_set(err, ERR_CONFIG,

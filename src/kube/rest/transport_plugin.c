@@ -170,10 +170,8 @@ static int run(struct kube_transport *transport, struct err *err)
 		return label(err);
 	}
 	strv_add(&argv, exec->command);
-	for (size_t i = 0; i < exec->arguments.count; i++)
-		strv_add(&argv, exec->arguments.items[i]);
-	for (size_t i = 0; i < exec->environment.count; i++)
-		strv_add(&environment, exec->environment.items[i]);
+	strv_add_all(&argv, &exec->arguments);
+	strv_add_all(&environment, &exec->environment);
 	strv_addf(&environment, EXEC_CREDENTIAL_INFO "=%s", info);
 	options.argv = (const char *const *)argv.items;
 	options.environment = (const char *const *)environment.items;
