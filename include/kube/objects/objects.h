@@ -157,7 +157,6 @@ struct kube_statefulset {
 	char *managed_by;      /* label app.kubernetes.io/managed-by */
 	char *label_app;       /* label app */
 	char *label_name;      /* label app.kubernetes.io/name */
-	char *label_chart;     /* label helm.sh/chart, or chart */
 	char *label_component; /* label component */
 	char *selector;        /* spec.selector as a label selector string ("a=b,c=d"), matchLabels only */
 	bool selector_exact;   /* false when matchExpressions were left out of selector */
@@ -206,8 +205,6 @@ struct kube_budget {
 	char *name;
 	char *min_available; /* number or percentage as text; NULL: not set */
 	char *max_unavailable;
-	int64_t disruptions_allowed;
-	int64_t expected_pods;
 	cJSON *selector; /* owned; NULL: it selects nothing */
 };
 

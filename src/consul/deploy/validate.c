@@ -169,11 +169,6 @@ static cJSON *check_volume(const struct validate_files *files)
 		NULL);
 }
 
-static cJSON *mount(const char *name, const char *path)
-{
-	return json_object("name", json_string(name), "mountPath", json_string(path), NULL);
-}
-
 static cJSON *copy(const cJSON *from, const char *key)
 {
 	const cJSON *value = json_get(from, key);
@@ -192,7 +187,7 @@ static cJSON *container(const cJSON *set, bool has_config)
 			   "resources", copy(of_server, "resources"),
 			   "securityContext", copy(of_server, "securityContext"),
 			   "terminationMessagePolicy", json_string("FallbackToLogsOnError"),
-			   "volumeMounts", json_array(has_config ? mount("check", CHECK_DIRECTORY) : NULL, mount("tmp", "/tmp")),
+			   "volumeMounts", json_array(has_config ? pod_mount("check", CHECK_DIRECTORY, false) : NULL, pod_mount("tmp", "/tmp", false)),
 			   NULL);
 }
 

@@ -483,21 +483,9 @@ static int find_token(void *context, struct err *err)
 	return 0;
 }
 
-/* The server that reports itself as leader, whether the others agree or not. */
-static const struct server *find_leader(const struct cluster_state *state)
-{
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct agent_view *view = &state->servers[i].view;
-
-		if (view->self_known && view->self.role == RAFT_LEADER)
-			return &state->servers[i];
-	}
-	return NULL;
-}
-
 static int query_autopilot(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
-	const struct server *leader = find_leader(state);
+	const struct server *leader = cluster_state_claimed_leader(state);
 
 	if (leader)
 		return autopilot_read(run->client, leader, run->options->access, run->options->deadline_ms,
@@ -707,7 +695,7 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	if (run->schedules)
 		cronjob_read(run->schedules->json, state->set.name, &state->schedule);
 	if (options->wants & OBSERVE_AUTOPILOT)
-		expect_read(state, run->config, find_leader(state), &state->expect);
+		expect_read(state, run->config, cluster_state_claimed_leader(state), &state->expect);
 	return pv_node_find(run->client, state, options->deadline_ms, err);
 }
 

@@ -40,8 +40,6 @@ struct state_bin {
 	uint64_t counts[SNAPSHOT_KINDS];
 };
 
-#define STATE_BIN_INIT { 0 }
-
 void state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length);
 
 /* After the last piece: whether all of it could be read. */

@@ -625,8 +625,6 @@ void kube_claim_release(struct kube_claim *claim)
 
 static const struct json_field budget_fields[] = {
 	JSON_FIELD(struct kube_budget, name, JSON_STRING, "metadata.name", true),
-	JSON_FIELD(struct kube_budget, disruptions_allowed, JSON_INT, "status.disruptionsAllowed", false),
-	JSON_FIELD(struct kube_budget, expected_pods, JSON_INT, "status.expectedPods", false),
 	JSON_FIELD(struct kube_budget, min_available, JSON_TEXT, "spec.minAvailable", false),
 	JSON_FIELD(struct kube_budget, max_unavailable, JSON_TEXT, "spec.maxUnavailable", false),
 	{ 0 },
@@ -769,8 +767,6 @@ static const struct json_field fields[] = {
 	JSON_FIELD(struct kube_statefulset, label_app, JSON_STRING, "metadata.labels|app", false),
 	JSON_FIELD(struct kube_statefulset, label_name, JSON_STRING, "metadata.labels|app.kubernetes.io/name", false),
 	JSON_FIELD(struct kube_statefulset, label_component, JSON_STRING, "metadata.labels|component", false),
-	JSON_FIELD(struct kube_statefulset, label_chart, JSON_STRING, "metadata.labels|chart", false),
-	JSON_FIELD(struct kube_statefulset, label_chart, JSON_STRING, "metadata.labels|helm.sh/chart", false),
 	{ 0 },
 };
 

@@ -212,7 +212,6 @@ Test(objects, a_statefulset_of_the_api_server)
 	cr_expect(set.selector_exact);
 	cr_expect_str_eq(set.label_app, "consul");
 	cr_expect_str_eq(set.label_component, "server");
-	cr_expect_str_eq(set.label_chart, "consul-helm");
 	cr_expect_str_eq(set.managed_by, "Helm");
 	cr_expect_null(set.label_name);
 	cr_expect_eq(set.replicas, 3);
@@ -289,7 +288,6 @@ Test(objects, a_small_statefulset)
 	cr_expect_eq(set.grace_seconds, 30);
 	cr_expect_str_eq(set.pod_management, "OrderedReady");
 	cr_expect_str_eq(set.update_strategy, "RollingUpdate");
-	cr_expect_str_eq(set.label_chart, "consul-0.1");
 	cr_expect_str_eq(set.selector, "a=b");
 	cr_expect_not(set.selector_exact);
 	kube_statefulset_release(&set);
@@ -365,8 +363,6 @@ Test(objects, budgets)
 	cr_assert_eq(kube_budget_decode(json, &budget, &err), 0, "%s", err.message);
 	cr_expect_str_eq(budget.max_unavailable, "1");
 	cr_expect_str_eq(budget.min_available, "50%");
-	cr_expect_eq(budget.disruptions_allowed, 1);
-	cr_expect_eq(budget.expected_pods, 3);
 	cr_expect(kube_selector_matches(budget.selector, labels));
 	kube_budget_release(&budget);
 }
