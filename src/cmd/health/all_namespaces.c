@@ -5,7 +5,6 @@
 #include "cmd/screen/health.h"
 #include "consul/discovery/all_namespaces.h"
 #include "consul/health/output_json.h"
-#include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/table.h"

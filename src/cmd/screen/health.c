@@ -6,7 +6,6 @@
 #include "cmd/cmd.h"
 #include "consul/model/encryption.h"
 #include "util/clock.h"
-#include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 #include "util/table.h"

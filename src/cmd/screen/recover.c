@@ -4,7 +4,6 @@
 
 #include "cmd/screen/change.h"
 #include "consul/health/assess.h"
-#include "consul/health/diagnosis.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"

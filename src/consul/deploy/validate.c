@@ -12,7 +12,6 @@
 #include "consul/run/poller.h"
 #include "kube/objects/objects.h"
 #include "kube/objects/sidecar.h"
-#include "kube/objects/template.h"
 #include "kube/rest/resource.h"
 #include "util/buf.h"
 #include "util/clock.h"

@@ -3,7 +3,6 @@
 
 #include "consul/health/remedy.h"
 #include "consul/model/not_ready_reason.h"
-#include "util/format.h"
 #include "util/mem.h"
 
 /* These have nothing to do with how a pod is made. */

@@ -5,7 +5,6 @@
 #include "consul/model/data_volume.h"
 #include "consul/model/log_patterns.h"
 #include "consul/model/redact.h"
-#include "util/clock.h"
 #include "util/mem.h"
 
 #define OF_ENDS "pod-crashing pod-restarted"

@@ -5,7 +5,6 @@
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "kube/objects/sidecar.h"
-#include "kube/objects/template.h"
 #include "util/json.h"
 #include "util/str.h"
 

@@ -1,6 +1,5 @@
 #include "consul/model/agent_command.h"
 
-#include "consul/model/agent_files.h"
 #include "consul/model/shell_parse.h"
 #include "util/buf.h"
 #include "util/json.h"

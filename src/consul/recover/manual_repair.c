@@ -8,7 +8,6 @@
 #include "consul/model/data_volume.h"
 #include "consul/model/user.h"
 #include "kube/objects/sidecar.h"
-#include "kube/objects/template.h"
 #include "planner.h"
 #include "util/format.h"
 #include "util/json.h"
