@@ -53,6 +53,7 @@ struct deploy_options {
 	bool acls;
 	int acl_default_policy; /* the index into its choices */
 	bool mesh;
+	bool metrics;
 	int print_client; /* enum clients_kind, if the option was given */
 	bool reset_acls;
 	bool preflight;
@@ -78,6 +79,7 @@ struct deploy_options {
 	bool is_diff;    /* the verb: it refuses what deploy would, and its exit code says whether anything differs */
 	enum tristate wants_tls;
 	enum tristate wants_mesh;
+	enum tristate wants_metrics;
 	enum deploy_acls wants_acls;
 	struct values_file file;          /* owned; other members borrow from it */
 	struct schedule_options schedule; /* counts if is_of_file is set */

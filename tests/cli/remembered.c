@@ -178,6 +178,7 @@ static const struct setting {
 	{ "acls", "--acls", "\\\"acl\\\":{\\\"enabled\\\":true", "" },
 	{ "acl-default-policy", "--acl-default-policy allow", "\\\"default_policy\\\":\\\"allow\\\"", "--acls" },
 	{ "mesh", "--mesh", "\\\"connect\\\":{\\\"enabled\\\":true", "" },
+	{ "metrics", "--metrics", "prometheus_retention_time", "" },
 	{ "storage-size", "--storage-size 7Gi", "\"storage\": \"7Gi\"", "" },
 	{ "storage-class", "--storage-class fast", "\"storageClassName\": \"fast\"", "" },
 	{ "tls", "--tls", "\"kubectl-consul/tls\": \"on\"", "--no-tls" },

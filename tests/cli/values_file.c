@@ -129,6 +129,7 @@ Test(values_file, a_key_does_what_its_option_does_and_the_option_wins)
 		{ "acls: true", "--acls", "acls: false" },
 		{ "aclDefaultPolicy: allow", "--acl-default-policy=allow", "acls: false" },
 		{ "mesh: true", "--mesh", "mesh: false" },
+		{ "metrics: true", "--metrics", "metrics: false" },
 		{ "storageSize: 3Gi", "--storage-size=3Gi", "storageSize: 4Gi" },
 		{ "storageClass: fast", "--storage-class=fast", "storageClass: slow" },
 		{ "clusterDomain: corp.example", "--cluster-domain=corp.example", "clusterDomain: other.example" },
@@ -148,7 +149,7 @@ Test(values_file, a_key_does_what_its_option_does_and_the_option_wins)
 Test(values_file, the_printed_file_has_every_key_that_is_an_option)
 {
 	static const char file[] =
-	    "replicas: 5\nimage: a/b:1.16.6\ndatacenter: north\ntls: false\nacls: false\nmesh: true\n"
+	    "replicas: 5\nimage: a/b:1.16.6\ndatacenter: north\ntls: false\nacls: false\nmesh: true\nmetrics: true\n"
 	    "storageSize: 3Gi\nstorageClass: fast\nclusterDomain: corp.example\n"
 	    "licenseSecret: ours\nlabels:\n  a: b\n";
 	struct kept kept = { .lists = true };
@@ -268,5 +269,25 @@ Test(values_file, more_names_for_the_certificate)
 		expect_run(&kept, diff, typed, 2, "is neither a DNS name in lower case nor an IP address");
 	}
 	certificate_release(&certificate);
+	kept_end(&kept);
+}
+
+Test(values_file, the_address_of_the_service_is_set_once)
+{
+	struct kept kept = { .lists = true };
+	size_t patches;
+
+	kept_start(&kept);
+	expect_run(&kept, RUN_ARGV("deploy", "--values", "-"), "service: {clusterIP: None}", 1,
+	           "must be an IP address");
+	expect_run(&kept, RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight"),
+	           "service: {clusterIP: 10.96.0.53}", 0, "service/consul-client created");
+	cr_expect_str_eq(json_string_at(json_get(kept.objects, "/api/v1/namespaces/consul/services/consul-client"),
+	                                "spec.clusterIP"),
+	                 "10.96.0.53");
+	patches = kept_patches(&kept);
+	expect_run(&kept, RUN_ARGV("deploy", "--values", "-"), "service: {clusterIP: 10.96.0.54}", 4,
+	           "cannot be changed to 10.96.0.54");
+	cr_expect_eq(kept_patches(&kept), patches);
 	kept_end(&kept);
 }

@@ -52,6 +52,7 @@ struct deploy_request {
 	enum tristate tls;     /* TRISTATE_UNSET turns it on for a new cluster */
 	enum deploy_acls acls;
 	enum tristate mesh;    /* TRISTATE_UNSET leaves it off in a new cluster */
+	enum tristate metrics; /* the same */
 	bool reset_acls;       /* the management token was lost: create another, with its Secret */
 	const char *license;        /* of Consul Enterprise: secret */
 	const char *license_secret; /* or a Secret that has it */

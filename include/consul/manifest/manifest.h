@@ -129,6 +129,7 @@ struct manifest_settings {
 	const char *going_back_to;    /* a revision's name; NULL: no rollback */
 	enum manifest_acls acls;
 	bool mesh; /* service mesh: Consul's own authority for services and client agents, and the gRPC ports */
+	bool metrics; /* for Prometheus */
 	bool spreads; /* the pods have topologySpreadConstraints: those of clusters made by earlier versions do not */
 	bool platform_ids; /* the platform gives the pods their user and groups, as OpenShift does */
 	const cJSON *values; /* of consul/manifest/values.h; NULL: none. Without effect on extra */

@@ -38,6 +38,9 @@ const struct option deploy_option_table[] = {
 	DEPLOY_OPTION(mesh, OPTION_FLAG, "mesh", .key = "mesh",
 	              .help = "Enable the service mesh: Consul's CA for services and client agents, and the gRPC ports "
 	                      "for consul-dataplane. In a running cluster all servers restart, one at a time."),
+	DEPLOY_OPTION(metrics, OPTION_FLAG, "metrics", .key = "metrics",
+	              .help = "Let the servers offer metrics for Prometheus: see `kubectl consul explain monitoring`. "
+	                      "In a running cluster all servers restart, one at a time."),
 	DEPLOY_OPTION(
 	    storage_size, OPTION_STRING, "storage-size", .key = "storageSize", .value_name = "SIZE",
 	    .help =
@@ -219,9 +222,9 @@ static int check_pairs(const struct cmd_context *context, struct err *err)
 
 /* Options for the built-in objects. */
 static const char *const built_in[] = {
-	"replicas",   "image",        "storage-size",   "storage-class", "datacenter",     "set-config",
-	"tls",        "no-tls",       "acls",           "reset-acls",    "cluster-domain", "tls-ca-cert",
-	"tls-ca-key", "license-file", "license-secret", "values",        "mesh",           "acl-default-policy"
+	"replicas",       "image",  "storage-size", "storage-class",      "datacenter",  "set-config", "tls",
+	"no-tls",         "acls",   "reset-acls",   "cluster-domain",     "tls-ca-cert", "tls-ca-key", "license-file",
+	"license-secret", "values", "mesh",         "acl-default-policy", "metrics"
 };
 /* Options that do one thing only. */
 static const char *const alone[] = { "rollback",    "rotate-certs",  "rotate-ca",   "rotate-gossip-key",
@@ -294,13 +297,11 @@ static enum deploy_acls wanted_acls(const struct cmd_context *context)
 	return options->acls ? DEPLOY_ACLS_ON : DEPLOY_ACLS_OFF;
 }
 
-static enum tristate wanted_mesh(const struct cmd_context *context)
+static enum tristate wanted_flag(const struct cmd_context *context, const char *name)
 {
-	const struct deploy_options *options = context->options;
-
-	if (!option_was_given(context->words, "mesh"))
+	if (!option_was_given(context->words, name))
 		return TRISTATE_UNSET;
-	return options->mesh ? DEPLOY_YES : DEPLOY_NO;
+	return is_on(context, name) ? DEPLOY_YES : DEPLOY_NO;
 }
 
 static enum deploy_mode mode_of(const struct cmd_context *context)
@@ -388,7 +389,8 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 	}
 	ret_options->mode = mode_of(&whole);
 	ret_options->wants_tls = tls_wanted(&whole);
-	ret_options->wants_mesh = wanted_mesh(&whole);
+	ret_options->wants_mesh = wanted_flag(&whole, "mesh");
+	ret_options->wants_metrics = wanted_flag(&whole, "metrics");
 	ret_options->wants_acls = wanted_acls(&whole);
 	return check(&whole, err);
 }
@@ -485,6 +487,7 @@ void deploy_options_request(struct deploy_run *run, int64_t now_s)
 		.tls = options->wants_tls,
 		.acls = options->wants_acls,
 		.mesh = options->wants_mesh,
+		.metrics = options->wants_metrics,
 		.reset_acls = options->reset_acls,
 		.license = inputs->license,
 		.license_secret = options->license_secret,

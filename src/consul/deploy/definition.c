@@ -32,6 +32,7 @@ static cJSON *definition_of(const struct deploy_request *request, const struct d
 		"acls", json_bool(acls != MANIFEST_ACLS_OFF),
 		"aclDefaultPolicy", json_string(acls == MANIFEST_ACLS_OFF ? NULL : policy),
 		"mesh", json_bool(settings.mesh),
+		"metrics", json_bool(settings.metrics),
 		"storageSize", json_string(size),
 		"storageClass", json_string(settings.storage_class),
 		"clusterDomain", json_string(domain),
@@ -91,6 +92,7 @@ static void add_weakening(const char *key, const char *before, const char *after
 		{ "tls", "true", "RPC and the HTTP API are no longer encrypted" },
 		{ "aclDefaultPolicy", "deny", "requests without a token may read and write" },
 		{ "mesh", "true", "services get no more certificates" },
+		{ "metrics", "true", "Prometheus gets no more metrics" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)

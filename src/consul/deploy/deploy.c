@@ -11,6 +11,7 @@
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
+#include "consul/model/parse.h"
 #include "consul/model/user.h"
 #include "existing.h"
 #include "util/buf.h"
@@ -159,6 +160,8 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 	int64_t wanted = request->replicas ? request->replicas : MANIFEST_REPLICAS;
 	int64_t replicas = existing->set ? json_int_at(existing->set, "spec.replicas", 1) : wanted;
 	int64_t expect = json_int_at(existing->shared, "bootstrap_expect", replicas);
+	/* In the ConfigMap of an earlier release, telemetry is the user's own. */
+	bool has_metrics = existing->annotated && json_at(existing->config, "telemetry.prometheus_retention_time");
 
 	return (struct manifest_settings){
 		.namespace_name = request->namespace_name,
@@ -180,6 +183,7 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.platform_ids =
 		    existing->assigns_ids &&
 		    json_int_at(existing->set, "spec.template.spec.securityContext.runAsUser", 0) != CONSUL_USER,
+		.metrics = request->metrics == TRISTATE_UNSET ? has_metrics : request->metrics == DEPLOY_YES,
 		.spreads = !existing->set || json_at(existing->set, "spec.template.spec.topologySpreadConstraints"),
 	};
 }
@@ -321,6 +325,26 @@ static void warn_strategy(const cJSON *live, struct deploy_plan *plan)
 	kube_statefulset_release(&set);
 }
 
+/* Kubernetes would refuse the Service, when other objects are changed already. */
+static int check_address(const struct deploy_request *request, const struct apply_list *list, struct err *err)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		const struct apply_object *object = &list->items[i];
+		const char *wanted = json_string_at(object->json, "spec.clusterIP");
+		const char *live = json_string_at(object->live, "spec.clusterIP");
+
+		if (!wanted || !live || !parse_is_ip(wanted) || !parse_is_ip(live) || str_equal(wanted, live))
+			continue;
+		err_set(err, ERR_REFUSED, "%s has the clusterIP %s, which cannot be changed to %s", object->resource,
+		        live, wanted);
+		return printed_hint(err, deploy_target(request),
+		                    "write that address in the values; or deploy again after this command, which cuts "
+		                    "off its clients until then: kubectl delete service %s-client {namespace}",
+		                    request->name);
+	}
+	return 0;
+}
+
 static int plan_existing(struct kube_client *client, const struct deploy_request *request,
                          const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
                          struct err *err)
@@ -352,6 +376,8 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 		deploy_add_objects(&settings, existing, &plan->objects);
 		status = deploy_locate(client, &settings, deadline_ms, plan, err);
 	}
+	if (status == 0)
+		status = check_address(request, &plan->objects, err);
 	if (status == 0 && !plan->blind)
 		deploy_merge(request, existing, &settings, plan);
 	deploy_values_release(&values);

@@ -281,7 +281,7 @@ static int refuse_unknown(const struct deploy_request *request, const struct dep
 	        what, unknown->count == 1 ? "is" : "are");
 	return printed_hint(err, deploy_target(request),
 	                    "give the options that it had, at least: %s\n"
-	                    "also --mesh, --set-config and --values, if it had them\n"
+	                    "also --mesh, --metrics, --set-config and --values, if it had them\n"
 	                    "if you do not need the data: kubectl consul uninstall --delete-data {set}",
 	                    words);
 }

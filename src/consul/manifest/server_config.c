@@ -111,6 +111,10 @@ static cJSON *new_config(const struct manifest_settings *settings)
 		json_set(config, "acl", acls(settings->acls));
 	if (settings->mesh && settings->tls == MANIFEST_TLS_ON)
 		json_set(config, "auto_encrypt", json_object("allow_tls", json_bool(true), NULL));
+	/* Without disable_hostname the name of each gauge has the server's name in it. */
+	if (settings->metrics)
+		json_set(config, "telemetry", json_object("prometheus_retention_time", json_string("5m"),
+							  "disable_hostname", json_bool(true), NULL));
 	return config;
 }
 

@@ -8,6 +8,7 @@
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
+#include "consul/model/parse.h"
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -376,6 +377,8 @@ static void check_own(const cJSON *values, struct strv *problems)
 	check_labels(json_get(values, "podAnnotations"), "podAnnotations", problems);
 	check_labels(json_at(values, "service.labels"), "service.labels", problems);
 	check_labels(json_at(values, "service.annotations"), "service.annotations", problems);
+	if (json_string_at(values, "service.clusterIP") && !parse_is_ip(json_string_at(values, "service.clusterIP")))
+		strv_add(problems, "service.clusterIP: must be an IP address");
 	check_secrets(values, problems);
 }
 

@@ -353,6 +353,7 @@ static const char *const traffic_policies[] = { "Cluster", "Local", NULL };
 
 static const struct values_field service[] = {
 	CHOICE("type", service_types),
+	TEXT("clusterIP"),
 	TEXTS("annotations"),
 	TEXTS("labels"),
 	TEXT("loadBalancerClass"),
