@@ -1,8 +1,6 @@
 /* `options`: the options of every command. */
 #include "cmd/cmd.h"
 
-#include "util/mem.h"
-
 static int run_options(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;

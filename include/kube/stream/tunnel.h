@@ -111,6 +111,7 @@ struct kube_tunnel_call {
 void kube_tunnel_call_release(struct kube_tunnel_call *call);
 
 typedef void kube_tunnel_done(void *context, struct kube_tunnel_call *call);
+kube_tunnel_done kube_tunnel_count_down; /* context is a size_t, as for loop_run_all */
 
 /* Queues the request; done is called once, from loop_run, at deadline_ms at the latest. */
 void kube_tunnel_start(struct kube_tunnel *tunnel, struct kube_tunnel_call *call, int64_t deadline_ms,

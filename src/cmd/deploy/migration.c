@@ -7,7 +7,6 @@
 #include "run.h"
 #include "util/clock.h"
 #include "util/json.h"
-#include "util/mem.h"
 
 #define ORDER_TIMEOUT_MS ((int64_t)15 * 1000)
 

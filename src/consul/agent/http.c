@@ -74,14 +74,6 @@ static struct kube_tunnel_call request_of(const struct agent_call *call)
 	};
 }
 
-static void count_down(void *context, struct kube_tunnel_call *call)
-{
-	size_t *left = context;
-
-	(void)call;
-	(*left)--;
-}
-
 int agent_call_all(struct kube_client *client, const struct access *access, struct agent_call *calls, size_t count,
                    int64_t deadline_ms, struct err *err)
 {
@@ -100,7 +92,7 @@ int agent_call_all(struct kube_client *client, const struct access *access, stru
 		server = calls[i].server;
 		transfers[i].call = request_of(&calls[i]);
 		left++;
-		kube_tunnel_start(tunnel, &transfers[i].call, deadline_ms, count_down, &left);
+		kube_tunnel_start(tunnel, &transfers[i].call, deadline_ms, kube_tunnel_count_down, &left);
 	}
 	status = left > 0 ? loop_run_all(kube_client_loop(client), &left, err) : 0;
 	for (size_t i = 0; i < count; i++) {

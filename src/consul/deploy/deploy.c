@@ -172,8 +172,6 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.storage_class = or_else(request->storage_class, json_string_at(claim, "spec.storageClassName")),
 		.extra = request->extra ? request->extra : existing->extra,
 		.values = existing->values,
-		.mesh =
-		    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES,
 		.bundle = existing->unpublished ? NULL : existing->bundle,
 		.shared_config = existing->set && !existing->annotated ? existing->shared : NULL,
 		.replicas = replicas,
@@ -183,6 +181,8 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.platform_ids =
 		    existing->assigns_ids &&
 		    json_int_at(existing->set, "spec.template.spec.securityContext.runAsUser", 0) != CONSUL_USER,
+		.mesh =
+		    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES,
 		.metrics = request->metrics == TRISTATE_UNSET ? has_metrics : request->metrics == DEPLOY_YES,
 		.spreads = !existing->set || json_at(existing->set, "spec.template.spec.topologySpreadConstraints"),
 	};

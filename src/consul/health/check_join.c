@@ -1,8 +1,6 @@
 /* Findings 31x: why servers that run do not find each other. */
 #include "consul/health/remedy.h"
 
-#include "util/mem.h"
-
 /* As the server itself reports it, else as its own member list has it. */
 static const char *node_id_of(const struct server_info *info)
 {

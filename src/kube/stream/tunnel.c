@@ -479,7 +479,7 @@ void kube_tunnel_start(struct kube_tunnel *tunnel, struct kube_tunnel_call *call
 	act_soon(tunnel);
 }
 
-static void count_down(void *context, struct kube_tunnel_call *call)
+void kube_tunnel_count_down(void *context, struct kube_tunnel_call *call)
 {
 	size_t *left = context;
 
@@ -491,7 +491,7 @@ int kube_tunnel_perform(struct kube_tunnel *tunnel, struct kube_tunnel_call *cal
 {
 	size_t left = 1;
 
-	kube_tunnel_start(tunnel, call, deadline_ms, count_down, &left);
+	kube_tunnel_start(tunnel, call, deadline_ms, kube_tunnel_count_down, &left);
 	if (loop_run_all(tunnel->pool->loop, &left, err) < 0)
 		return -1;
 	return err_move(err, &call->err);
