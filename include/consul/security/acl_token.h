@@ -1,0 +1,47 @@
+/*
+ * consul/security/acl_token.h - ACL tokens and policies of clients, in any cluster that has ACLs.
+ *
+ * All functions block, and need a management token in access: ERR_FORBIDDEN. Source: Consul's api-docs acl/tokens.
+ */
+#ifndef CONSUL_SECURITY_ACL_TOKEN_H
+#define CONSUL_SECURITY_ACL_TOKEN_H
+
+#include "consul/run/progress.h"
+#include "util/str.h"
+
+/* Who is asked. Borrowed. */
+struct acl_caller {
+	struct kube_client *client;
+	const struct server *server;
+	const struct access *access;
+	int64_t deadline_ms;
+	struct lease_check lease;
+};
+
+/* What a token may do: that of a policy, or else of a service identity. A policy that exists keeps its rules. */
+struct acl_grant {
+	const char *policy;
+	const char *rules;
+	const char *service;
+};
+
+/* Creates the token with this secret, unless it exists. */
+int acl_token_create(const struct acl_caller *caller, const struct acl_grant *grant, const char *description,
+		     const char *token, struct err *err) __attribute__((warn_unused_result));
+
+/* *ret_accessor: the public id of the token, a new string; NULL: Consul does not know the token. */
+int acl_token_find(const struct acl_caller *caller, const char *token, char **ret_accessor, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Adds the public ids of all tokens with this description. */
+int acl_token_list(const struct acl_caller *caller, const char *description, struct strv *accessors, struct err *err)
+	__attribute__((warn_unused_result));
+
+int acl_token_delete(const struct acl_caller *caller, const char *accessor, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Gives the policy of grant to the token of requests without one, or takes it away. All else that this token has stays. */
+int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *grant, bool has, bool dry_run, bool *ret_had,
+		      struct err *err) __attribute__((warn_unused_result));
+
+#endif

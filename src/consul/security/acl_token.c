@@ -1,0 +1,184 @@
+/* The ACL tokens of clients, and that of scheduled snapshots (consul/security/acl.h). */
+#include "consul/security/acl_token.h"
+
+#include "acl_setup.h"
+#include "consul/agent/http.h"
+#include "consul/model/labels.h"
+#include "kube/objects/secret.h"
+#include "util/json.h"
+#include "util/mem.h"
+
+#define MANAGES        "acl = \"write\""
+#define ANONYMOUS_PATH "/v1/acl/token/00000000-0000-0000-0000-000000000002"
+
+/* Fails unless the answer is a success or allowed. */
+static int ask(const struct acl_caller *caller, struct agent_call *call, enum acl_response allowed, const char *what,
+               struct err *err)
+{
+	enum acl_response word;
+	int64_t index;
+
+	if (call->method != KUBE_GET && lease_check(&caller->lease, err) < 0)
+		return -1;
+	if (agent_call(caller->client, caller->server, caller->access, call, caller->deadline_ms, err) < 0)
+		return -1;
+	word = acl_read(call->http_status, buf_text(&call->answer), &index);
+	return word == ACL_RESPONSE_FINE || word == allowed ? 0
+	                                                    : agent_refused(call, caller->server, what, MANAGES, err);
+}
+
+/* Asks with token, unless that is NULL. *ret_json stays NULL if Consul does not know that token. */
+static int get(const struct acl_caller *caller, const char *path, const char *token, cJSON **ret_json, struct err *err)
+{
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = path, .token = token);
+	_cleanup_err_ struct err cause = ERR_INIT;
+
+	if (ask(caller, &call, token ? ACL_RESPONSE_UNKNOWN_TOKEN : ACL_RESPONSE_FINE, "read ACL tokens", err) < 0)
+		return -1;
+	/* The error shows no part of the answer. */
+	if (call.http_status == 200 && json_parse(buf_text(&call.answer), call.answer.len, ret_json, &cause) < 0)
+		return err_set(err, ERR_PROTOCOL, "the answer of %s to %s is not JSON", caller->server->name, path);
+	return 0;
+}
+
+static int put(const struct acl_caller *caller, const char *path, cJSON *json, const char *what, struct err *err)
+{
+	_cleanup_secret_ char *body = json_text_take(json);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = path, .body = body);
+
+	return ask(caller, &call, ACL_RESPONSE_TAKEN, what, err);
+}
+
+static int create_policy(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
+{
+	return put(caller, "/v1/acl/policy",
+	           json_object("Name", json_string(grant->policy), "Description", json_string("made by kubectl-consul"),
+	                       "Rules", json_string(grant->rules), NULL),
+	           "create an ACL policy", err);
+}
+
+int acl_token_create(const struct acl_caller *caller, const struct acl_grant *grant, const char *description,
+                     const char *token, struct err *err)
+{
+	cJSON *body;
+
+	if (grant->policy && create_policy(caller, grant, err) < 0)
+		return -1;
+	body = json_object("SecretID", json_string(token), "Description", json_string(description), NULL);
+	if (grant->policy)
+		json_set(body, "Policies", json_array(json_object("Name", json_string(grant->policy), NULL)));
+	else
+		json_set(body, "ServiceIdentities",
+		         json_array(json_object("ServiceName", json_string(grant->service), NULL)));
+	return put(caller, "/v1/acl/token", body, "create an ACL token", err);
+}
+
+int acl_token_find(const struct acl_caller *caller, const char *token, char **ret_accessor, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *self = NULL;
+
+	if (get(caller, "/v1/acl/token/self", token, &self, err) < 0)
+		return -1;
+	*ret_accessor = xstrdup_null(json_string_at(self, "AccessorID"));
+	return 0;
+}
+
+int acl_token_list(const struct acl_caller *caller, const char *description, struct strv *accessors, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *tokens = NULL;
+	const cJSON *token;
+
+	if (get(caller, "/v1/acl/tokens", NULL, &tokens, err) < 0)
+		return -1;
+	cJSON_ArrayForEach (token, tokens)
+		if (str_equal(json_string_at(token, "Description"), description) && json_string_at(token, "AccessorID"))
+			strv_add(accessors, json_string_at(token, "AccessorID"));
+	return 0;
+}
+
+int acl_token_delete(const struct acl_caller *caller, const char *accessor, struct err *err)
+{
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_DELETE);
+	_cleanup_buf_ struct buf path = BUF_TEXT;
+
+	buf_adds(&path, "/v1/acl/token/");
+	buf_add_url(&path, accessor);
+	call.path = buf_text(&path);
+	return ask(caller, &call, ACL_RESPONSE_UNKNOWN_TOKEN, "delete an ACL token", err);
+}
+
+/* ------------------------------------------------------------------------------------ the anonymous token */
+
+int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *grant, bool has, bool dry_run,
+                      bool *ret_had, struct err *err)
+{
+	_cleanup_json_ cJSON *token = NULL;
+	const cJSON *link;
+	cJSON *links;
+
+	if (get(caller, ANONYMOUS_PATH, NULL, &token, err) < 0)
+		return -1;
+	if (!cJSON_IsObject(token))
+		return err_set(err, ERR_PROTOCOL, "the answer of %s is no ACL token", caller->server->name);
+	*ret_had = false;
+	links = json_array(has ? json_object("Name", json_string(grant->policy), NULL) : NULL);
+	cJSON_ArrayForEach (link, json_get(token, "Policies"))
+		if (str_equal(json_string_at(link, "Name"), grant->policy))
+			*ret_had = true;
+		else
+			cJSON_AddItemToArray(links, cJSON_Duplicate(link, true));
+	json_set(token, "Policies", links);
+	if (dry_run || has == *ret_had)
+		return 0;
+	if (has && create_policy(caller, grant, err) < 0)
+		return -1;
+	return put(caller, ANONYMOUS_PATH, TAKE(token), "change the anonymous token", err);
+}
+
+/* ------------------------------------------------------------------------------------ scheduled snapshots */
+
+/* Both stay NULL if there is no such Secret. The token is freed by free_secret. */
+static int find_scheduled(const struct acl_caller *caller, const struct cluster_state *state, char **ret_token,
+                          char **ret_accessor, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
+	_cleanup_json_secret_ cJSON *secret = NULL;
+
+	if (secret_read(caller->client, state->namespace_name, name, caller->deadline_ms, &secret, err) < 0) {
+		if (err->kind != ERR_NOT_FOUND)
+			return -1;
+		err_release(err);
+		return 0;
+	}
+	if (secret_text(secret, MANIFEST_KEY_TOKEN, ret_token, err) < 0)
+		return -1;
+	return *ret_token ? acl_token_find(caller, *ret_token, ret_accessor, err) : 0;
+}
+
+int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
+                       const struct access *access, const struct lease_check *lease, int64_t deadline_ms,
+                       struct err *err)
+{
+	static const struct acl_grant grant = { .policy = "kubectl-consul-snapshot", .rules = MANAGES };
+	const struct acl_caller caller = { client, leader, access, deadline_ms, *lease };
+	_cleanup_free_ char *accessor = NULL;
+	_cleanup_secret_ char *token = NULL;
+
+	if (find_scheduled(&caller, state, &token, &accessor, err) < 0)
+		return -1;
+	if (!token || accessor)
+		return 0;
+	return acl_token_create(&caller, &grant, "scheduled snapshots, made by kubectl-consul", token, err);
+}
+
+int snapshot_token_remove(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
+                          const struct access *access, int64_t deadline_ms, struct err *err)
+{
+	const struct acl_caller caller = { client, leader, access, deadline_ms, { 0 } };
+	_cleanup_free_ char *accessor = NULL;
+	_cleanup_secret_ char *token = NULL;
+
+	if (find_scheduled(&caller, state, &token, &accessor, err) < 0)
+		return -1;
+	return accessor ? acl_token_delete(&caller, accessor, err) : 0;
+}
