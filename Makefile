@@ -161,7 +161,15 @@ PAGES         := $(sort $(wildcard src/manual/*.md))
 $(BUILD)/manual.c: src/manual src/manual/pages.awk $(PAGES)
 	$(call say,PAGES,$@)
 	$(Q)mkdir -p $(@D)
-	$(Q)awk -f src/manual/pages.awk $(PAGES) > $@
+	$(Q)awk -v table=manual_pages -f src/manual/pages.awk $(PAGES) > $@
+
+# What `client` prints.
+CLIENT_TEXTS  := $(sort $(wildcard src/cmd/client/texts/*))
+
+$(BUILD)/client_texts.c: src/cmd/client/texts src/manual/pages.awk $(CLIENT_TEXTS)
+	$(call say,PAGES,$@)
+	$(Q)mkdir -p $(@D)
+	$(Q)awk -v table=client_texts -f src/manual/pages.awk $(CLIENT_TEXTS) > $@
 
 # The texts of findings, words and commands, as tables.
 REFERENCE     := $(addprefix $(BUILD)/reference/,findings glossary commands)
@@ -171,12 +179,12 @@ $(REFERENCE:%=%.c): $(BUILD)/reference/%.c: src/manual/reference/%.md src/manual
 	$(Q)mkdir -p $(@D)
 	$(Q)awk -v table=$* -f src/manual/entries.awk $< > $@
 
-$(BUILD)/manual.o $(REFERENCE:%=%.o): %.o: %.c $(BUILD)/flags
+$(BUILD)/manual.o $(BUILD)/client_texts.o $(REFERENCE:%=%.o): %.o: %.c $(BUILD)/flags
 	$(call say,CC,$<)
 	$(Q)$(COMPILE) -c -o $@ $<
 
 $(call lib,consul): $(BUILD)/reference/findings.o $(BUILD)/reference/glossary.o
-$(call lib,cmd): $(BUILD)/reference/commands.o $(BUILD)/manual.o
+$(call lib,cmd): $(BUILD)/reference/commands.o $(BUILD)/manual.o $(BUILD)/client_texts.o
 
 $(BUILD)/%.o: %.c $(BUILD)/flags
 	$(call say,CC,$<)

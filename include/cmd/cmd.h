@@ -133,6 +133,9 @@ extern const struct option cmd_help_option_table[];
 int cmd_dispatch(struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* The run of a group. */
+int cmd_run_group(const struct cmd_context *context, int *ret_exit_code, struct err *err);
+
 /* The command of this name, or NULL. */
 const struct command *cmd_find(const struct program *program, const char *name);
 

@@ -86,6 +86,7 @@ struct deploy_options {
 };
 
 extern const struct option deploy_option_table[];
+extern const char *const deploy_client_choices[]; /* by enum clients_kind */
 
 /* The options that have a key in the values file. */
 extern const struct values_options deploy_file_options[];

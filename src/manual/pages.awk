@@ -1,13 +1,13 @@
-# The pages as C, for include/cmd/cli/manual.h: awk -f pages.awk PAGE.md...
+# The pages as C, for include/cmd/cli/manual.h: awk -v table=NAME -f pages.awk FILE...
 BEGIN {
 	print "#include \"cmd/cli/manual.h\""
 	print "#pragma GCC diagnostic ignored \"-Woverlength-strings\""
-	print "const struct manual_page manual_pages[] = {"
+	print "const struct manual_page " table "[] = {"
 }
 FNR == 1 {
 	name = FILENAME
 	sub(/.*\//, "", name)
-	sub(/\.md$/, "", name)
+	sub(/\.[a-z]+$/, "", name)
 	printf "%s\t{ \"%s\",\n", (NR > 1 ? "\t},\n" : ""), name
 }
 {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Client agents join a cluster with TLS and ACLs, by what `deploy --print-client agent` prints, and register a service: with a
+# Client agents join a cluster with TLS and ACLs, by what `client agent` prints, and register a service: with a
 # certificate of their own; and (E2E_LONG) with the service mesh on, with those that the servers give them. Then the servers have
 # what consul-dataplane and HashiCorp's chart are told of.
 # shellcheck source=tests/e2e/lib.sh
@@ -16,7 +16,7 @@ registers() { consul_in "$(agent_pod)" services register -name "$1" -port 80; }
 in_catalog() { consul_in consul-1 catalog services | grep -x "$1"; }
 
 join_agents() { # HOW SERVICE
-	plugin deploy -n "$namespace" --print-client agent
+	plugin client agent -n "$namespace"
 	expect "$1: the manifest" 0 '^kind: DaemonSet$' '^# A Consul client agent on each node'
 	check "$1: has no secret" eval '! grep -E "PRIVATE KEY|[0-9a-f]{8}-[0-9a-f]{4}-" "$scratch/out"'
 	check "$1: is applied" kubectl apply -f "$scratch/out"
@@ -46,6 +46,11 @@ plugin deploy -n "$namespace" --print-client helm
 expect 'the values for the chart' 0 "consul.$namespace.svc" 'grpcPort: 8503' 'tlsServerName: server.dc1.consul'
 plugin deploy -n "$namespace" --print-client dataplane
 expect 'the settings for consul-dataplane' 0 'DP_CONSUL_GRPC_PORT' 'name: consul-dataplane'
+for kind in agent dataplane helm; do
+	plugin client "$kind" -n "$namespace"
+	check "client $kind is deploy --print-client $kind" diff "$scratch/out" \
+		<("$KUBECTL_CONSUL" deploy -n "$namespace" --print-client "$kind" || echo failed)
+done
 if [ -z "${E2E_KUBECONFIG:-}" ]; then
 	secret_of consul-tls 'ca\.crt' >"$scratch/ca.crt"
 	address=$(kubectl -n "$namespace" get pod consul-0 -o jsonpath='{.status.podIP}')

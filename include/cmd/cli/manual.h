@@ -16,8 +16,9 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 
-#include "util/buf.h"
+#include "util/template.h"
 #include "util/term.h"
 
 struct manual_page {
@@ -27,6 +28,10 @@ struct manual_page {
 
 /* By name, ended by a row whose name is NULL. Made by src/manual/pages.awk. */
 extern const struct manual_page manual_pages[];
+
+/* The files of src/cmd/client/texts, likewise; and one of them with its gaps filled (util/template.h). */
+extern const struct manual_page client_texts[];
+void manual_print_text(FILE *output, const char *name, const cJSON *values, const char *indent);
 
 /* In any case; NULL when there is none. */
 const struct manual_page *manual_find(const char *name);

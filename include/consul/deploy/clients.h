@@ -1,5 +1,5 @@
 /*
- * consul/deploy/clients.h - `deploy --print-client`: what clients of a running cluster need, as text.
+ * consul/deploy/clients.h - `client agent|dataplane|helm`: what these clients of a running cluster need, as text.
  */
 #ifndef CONSUL_DEPLOY_CLIENTS_H
 #define CONSUL_DEPLOY_CLIENTS_H
@@ -19,7 +19,8 @@ enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
  * The YAML of this kind for the cluster of request (consul/manifest/clients.h), without secrets. Creates the Secret that it
  * refers to (consul/security/client_credentials.h), and changes no server. Of request these count: namespace_name, name,
  * authority (where the user keeps the key), now_s. ERR_NOT_FOUND: there is no such cluster. ERR_REFUSED: deploy did not
- * make it, the mesh is off, or the authority's key is missing. Blocks.
+ * make it, the mesh is off, or the authority's key is missing. A dry run (progress->would_write) only says whether a Secret
+ * is needed. Blocks.
  */
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
 		 const struct cluster_state *state, struct access *access, const struct progress *progress,

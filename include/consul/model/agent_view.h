@@ -83,6 +83,7 @@ struct self {
 	char *cert_files[TLS_PORTS]; /* paths in the container; NULL: none, or not known */
 	char *ca_files[TLS_PORTS];   /* the same; a file or a directory */
 	bool has_mesh;               /* the service mesh is on; it has its own authority */
+	bool has_metrics;            /* for Prometheus, named "consul_…" without the name of the host */
 	int64_t connections_max;     /* http_max_conns_per_client; 0: none, or not known */
 	char *primary_datacenter;    /* NULL: not known */
 	int64_t datacenters;         /* that it knows, also lost ones */

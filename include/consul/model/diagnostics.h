@@ -154,6 +154,8 @@ struct service_view {
 	size_t port_count;
 };
 
+enum { DNS_SERVFAIL = 2, DNS_NXDOMAIN = 3 };
+
 /* Whether clients are served. */
 struct client_access {
 	struct service_view *services;

@@ -259,3 +259,11 @@ int cmd_dispatch(struct cmd_context *context, char *const *words, int *ret_exit_
 	context->title = context->program->name;
 	return result;
 }
+
+int cmd_run_group(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	(void)ret_exit_code;
+	(void)err;
+	cmd_print_help(context, context->command);
+	return 0;
+}

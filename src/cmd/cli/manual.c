@@ -13,6 +13,16 @@
 /* Stands for a blank at which no line may end: one column wide, and in no page. */
 #define HELD_BLANK '\x7f'
 
+void manual_print_text(FILE *output, const char *name, const cJSON *values, const char *indent)
+{
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	for (const struct manual_page *text = client_texts; text->name; text++)
+		if (str_equal(text->name, name))
+			template_fill(text->text, values, indent, &out);
+	fputs(buf_text(&out), output);
+}
+
 const struct manual_page *manual_find(const char *name)
 {
 	for (const struct manual_page *page = manual_pages; page->name; page++)

@@ -1,55 +1,36 @@
-/* How clients reach the cluster: --print-client, and the last lines of a deploy. */
-#include <stdlib.h>
-
+/* How clients reach the cluster: `client agent|dataplane|helm`, and the last lines of a deploy. */
 #include "consul/deploy/clients.h"
+#include "cmd/cli/manual.h"
 #include "cmd/common/live_progress.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
+#include "consul/observe/client_access.h"
 #include "run.h"
 #include "util/mem.h"
-
-static void print_note(FILE *output, enum clients_kind kind, const char *name)
-{
-	switch (kind) {
-	case CLIENTS_AGENT:
-		fprintf(
-		    output,
-		    "# A Consul client agent on each node. Pods reach the one on their node at http://%s-agent:8500.\n",
-		    name);
-		return;
-	case CLIENTS_DATAPLANE:
-		fprintf(
-		    output,
-		    "# For the pod template of a service in the mesh of %s, with the image of consul-dataplane.\n# Add "
-		    "DP_PROXY_SERVICE_ID and DP_SERVICE_NODE_NAME: the service's proxy, as registered in Consul.\n",
-		    name);
-		return;
-	case CLIENTS_HELM:
-		fprintf(
-		    output,
-		    "# Values for the chart hashicorp/consul, with the servers of %s. Install it in their namespace.\n",
-		    name);
-		return;
-	}
-}
 
 int deploy_print_client(struct deploy_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
-	const struct progress progress = plain_progress(context, run->cluster);
+	struct progress progress = plain_progress(context, run->cluster);
+	bool has_secret = false;
 	const char *name = run->request.name;
 	enum clients_kind kind = (enum clients_kind)run->options->print_client;
 	struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_json_ cJSON *values = json_object("name", json_string(name), NULL);
 	_cleanup_free_ char *text = NULL;
 	int status = deploy_observe(run, name, &state, err);
 
+	progress.would_write = run->options->dry_run != CMD_DRY_RUN_NONE ? &has_secret : NULL;
 	if (status == 0)
 		status = clients_text(run->cluster->client, &run->request, kind, &state, &run->cluster->access,
 		                      &progress, deploy_deadline_ms(run), &text, err);
 	if (status == 0) {
-		print_note(context->output, kind, name);
+		manual_print_text(context->output, deploy_client_choices[kind], values, "");
 		fputs(text, context->output);
 	}
+	if (status == 0 && has_secret)
+		cmd_notify(context, "dry run: secret/%s-%s, which this refers to, was not read, created or renewed",
+		           name, deploy_client_choices[kind]);
 	cluster_state_release(&state);
 	return status;
 }
@@ -79,26 +60,45 @@ void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *
 		add_access(run, plan, plan->sets.items[0]);
 }
 
+/* Under ACLs that deny, the leader is asked: `client dns` may have run. */
+static void print_dns(const struct deploy_run *run, const struct deploy_plan *plan, const char *name)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	const struct client_access *seen = &state.diagnostics.clients;
+	_cleanup_free_ char *command = printed_command(cluster_target(deploy_cluster(run, name)), "client dns");
+	_cleanup_err_ struct err ignored = ERR_INIT;
+	const char *text = "; for CoreDNS";
+
+	if (plan->acls_after == MANIFEST_ACLS_DENY) {
+		if (deploy_observe(run, name, &state, &ignored) < 0 ||
+		    client_access_ask_dns(run->cluster->client, &state, deploy_deadline_ms(run), &ignored) < 0 ||
+		    !seen->dns_name || (seen->dns_code != 0 && seen->dns_code != DNS_NXDOMAIN))
+			text = ", not checked; under ACLs it needs";
+		else if (seen->dns_code != 0)
+			text = ", answers nothing until";
+	}
+	fprintf(run->context->output, "%-8s port %d%s: %s\n", "DNS", PORT_DNS, text, command);
+}
+
 void deploy_print_addresses(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	const struct cmd_context *context = run->context;
 	const char *namespace_name = run->cluster->namespace_name, *name;
 	bool tls = plan->tls == MANIFEST_TLS_ON;
-	_cleanup_free_ char *ui = NULL, *clients = NULL;
+	_cleanup_free_ char *ui = NULL;
 
 	if (run->options->files.count > 0 || plan->sets.count == 0)
 		return;
 	name = plan->sets.items[0];
 	ui = printed_command(cluster_target(deploy_cluster(run, name)), "ui");
-	clients = printed_command(cluster_target(deploy_cluster(run, name)), "deploy --print-client agent");
-	fprintf(context->output, "\n%-8s %s://%s-client.%s.svc:%d  (DNS: port %d%s)\n", "address",
-	        tls ? "https" : "http", name, namespace_name, tls ? PORT_HTTPS : PORT_HTTP, PORT_DNS,
-	        plan->acls ? ", if ACLs allow" : "");
+	fprintf(context->output, "\n%-8s %s://%s-client.%s.svc:%d\n", "address", tls ? "https" : "http", name,
+	        namespace_name, tls ? PORT_HTTPS : PORT_HTTP);
+	print_dns(run, plan, name);
 	if (plan->tls != MANIFEST_TLS_OFF)
 		fprintf(context->output, "%-8s %s/%s-%s, key %s\n", "CA", plan->publishes ? "configmap" : "secret",
 		        name, plan->publishes ? "ca" : "tls", MANIFEST_KEY_AUTHORITY);
 	if (plan->acls)
 		fprintf(context->output, "%-8s secret/%s-acl-bootstrap, key %s\n", "token", name, MANIFEST_KEY_TOKEN);
-	fprintf(context->output, "%-8s %s\n%-8s %s\n", "browser", ui, "clients", clients);
+	fprintf(context->output, "%-8s %s\n%-8s %s\n", "browser", ui, "clients", "kubectl consul client --help");
 	fflush(context->output);
 }

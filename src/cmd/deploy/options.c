@@ -16,7 +16,7 @@
 static const char *const deploy_output_choices[] = { "yaml", "json", "name", NULL };
 static const char *const show_choices[] = { "false", "true", "all", NULL };
 static const char *const policy_choices[] = { "allow", "deny", NULL };
-static const char *const client_choices[] = { "agent", "dataplane", "helm", NULL };
+const char *const deploy_client_choices[] = { "agent", "dataplane", "helm", NULL };
 
 #define DEPLOY_OPTION(...) OPTION(struct deploy_options, __VA_ARGS__)
 
@@ -60,10 +60,8 @@ const struct option deploy_option_table[] = {
 	              .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
 	              .help = "Only print the objects, as yaml, json, or name. For a new cluster this includes its "
 	                      "keys and tokens. Existing Secrets are left out."),
-	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = client_choices,
-	              .help = "Only print what clients of the running cluster need: the manifest of client agents, the "
-	                      "settings of consul-dataplane, or the values of HashiCorp's Helm chart. Creates their "
-	                      "ACL token and certificate, in a Secret. No server restarts."),
+	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = deploy_client_choices,
+	              .help = "The same as the command `client` with this kind."),
 	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
 	              .help = "Wait until all servers are voting, then show their health. Without --timeout, it goes "
 	                      "on while the servers make progress. Running servers are only replaced with --wait."),

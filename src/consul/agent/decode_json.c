@@ -297,8 +297,13 @@ static void fill_network(const cJSON *config, struct agent_network *network)
 
 static void fill_diagnostics(const cJSON *json, struct self *self)
 {
-	const cJSON *config = json_get(json, "DebugConfig");
+	const cJSON *config = json_get(json, "DebugConfig"), *telemetry = json_get(config, "Telemetry");
+	const char *retention = json_string_at(telemetry, "PrometheusOpts.Expiration");
 
+	/* Before Consul 1.9. */
+	retention = retention ? retention : json_string_at(telemetry, "PrometheusRetentionTime");
+	self->has_metrics = parse_duration_ms(retention) > 0 && json_bool_at(telemetry, "DisableHostname", false) &&
+	                    str_equal(json_string_at(telemetry, "MetricsPrefix"), "consul");
 	fill_files(config, self);
 	fill_network(config, &self->network);
 	self->has_mesh = json_bool_at(config, "ConnectEnabled", false);

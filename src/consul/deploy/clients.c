@@ -116,7 +116,9 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 			status = refuse_without_mesh(request, err);
 	}
 	/* The chart creates its tokens itself. */
-	if (status == 0 && kind != CLIENTS_HELM)
+	if (status == 0 && kind != CLIENTS_HELM && progress->would_write)
+		*progress->would_write = keys.acls || keys.authority;
+	else if (status == 0 && kind != CLIENTS_HELM)
 		status = client_credentials_make(client, state, access, &keys, progress, deadline_ms, err);
 	if (status == 0)
 		*ret_text = text_of(&settings, existing.set, kind);

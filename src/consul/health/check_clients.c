@@ -6,12 +6,7 @@
 #include "consul/health/remedy.h"
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
-#include "util/format.h"
 #include "util/mem.h"
-
-#define ANONYMOUS_TOKEN "00000000-0000-0000-0000-000000000002"
-
-enum { DNS_SERVFAIL = 2, DNS_NXDOMAIN = 3 };
 
 /* ------------------------------------------------------------------------------------------- Services */
 
@@ -151,11 +146,7 @@ static void check_dns(struct diagnosis *diagnosis)
 		return;
 	finding_set_cause(finding, "ACLs deny by default, and DNS has no token that may read services and nodes; the "
 	                           "next command lets every client read them, also by HTTP");
-	finding_set_command(
-	    finding,
-	    "kubectl consul exec {set} -- acl policy create -name dns -rules 'node_prefix \"\" {policy=\"read\"} "
-	    "service_prefix \"\" {policy=\"read\"}' && kubectl consul exec {set} -- acl token update "
-	    "-id " ANONYMOUS_TOKEN " -policy-name dns -merge-policies");
+	finding_set_command(finding, "kubectl consul client dns {set}");
 }
 
 const struct diagnosis_check client_checks[] = { { .cluster = check_services }, { .cluster = check_dns }, { 0 } };

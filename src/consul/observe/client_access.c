@@ -120,6 +120,9 @@ int client_access_ask_dns(struct kube_client *client, struct cluster_state *stat
 	_cleanup_free_ char *name = NULL;
 	int64_t port;
 
+	replace_string(&clients->dns_name, NULL);
+	replace_string(&clients->dns_server, NULL);
+	err_release(&clients->dns_err);
 	if (!network || !network->dns_address || !network->dns_domain)
 		return 0;
 	free(parse_split_address(network->dns_address, &port));

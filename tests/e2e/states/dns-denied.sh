@@ -3,7 +3,7 @@
 # ACLs deny by default, and the anonymous token may read nothing. Consul's DNS answers NXDOMAIN for every service.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'CON602' 'NXDOMAIN' 'acl token update')
+says=(0 'CON602' 'NXDOMAIN' 'client dns')
 
 options=(--deep)
 

@@ -349,5 +349,5 @@ Test(evidence, acls_are_blamed_for_dns_only_if_they_deny)
 	cr_expect_null(find("dns-fails")->cause);
 	state.servers[0].view.self.acls_enabled = 1;
 	state.servers[0].view.self.acls_allow = 0;
-	cr_expect(strstr(find("dns-fails")->command, "acl token update"));
+	cr_expect(strstr(find("dns-fails")->command, "kubectl consul client dns"));
 }

@@ -1,0 +1,63 @@
+/* `kubectl consul client`: the group, and the kinds whose core is deploy's. The other kinds are in src/cmd/client. */
+#include "client/run.h"
+#include "cmd/deploy.h"
+
+static const struct option agent_option_table[] = {
+	CLIENT_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
+	              .complete = COMPLETE_FILE,
+	              .help = "Certificate (PEM) of your own CA, if the cluster does not have its key."),
+	CLIENT_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
+	              .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored."),
+	CLIENT_OPTION_DRY_RUN,
+	{ 0 },
+};
+
+static const struct option plain_option_table[] = { CLIENT_OPTION_DRY_RUN, { 0 } };
+
+static int run_as_deploy(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	const struct client_options *options = context->options;
+	struct deploy_options deploy = {
+		.mode = DEPLOY_PRINT_CLIENT,
+		.authority = options->authority,
+		.dry_run = options->dry_run ? CMD_DRY_RUN_CLIENT : CMD_DRY_RUN_NONE,
+	};
+
+	while (!str_ends_with(context->command->name, deploy_client_choices[deploy.print_client]))
+		deploy.print_client++;
+	return deploy_run(context, &deploy, context->global->name, ret_exit_code, err);
+}
+
+const struct command cmd_client = {
+	.name = "client",
+	.is_group = true,
+	.group = "Consul",
+	.summary = "Connect applications, DNS, Prometheus and client agents",
+	.also = "clients connect token",
+	.operands = "KIND",
+	.run = cmd_run_group,
+};
+
+const struct command cmd_client_agent = {
+	.name = "client agent",
+	.summary = "Print the manifest of a client agent on each node",
+	.options = agent_option_table,
+	.options_size = sizeof(struct client_options),
+	.run = run_as_deploy,
+};
+
+const struct command cmd_client_dataplane = {
+	.name = "client dataplane",
+	.summary = "Print the settings of consul-dataplane",
+	.options = plain_option_table,
+	.options_size = sizeof(struct client_options),
+	.run = run_as_deploy,
+};
+
+const struct command cmd_client_helm = {
+	.name = "client helm",
+	.summary = "Print values for HashiCorp's chart, with these servers",
+	.options = plain_option_table,
+	.options_size = sizeof(struct client_options),
+	.run = run_as_deploy,
+};

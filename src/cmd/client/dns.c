@@ -1,0 +1,119 @@
+/* `kubectl consul client dns`: lets Consul's DNS answer under ACLs, and prints the block for CoreDNS. */
+#include "consul/model/encryption.h"
+#include "consul/model/parse.h"
+#include "consul/observe/client_access.h"
+#include "kube/rest/resource.h"
+#include "run.h"
+#include "util/json.h"
+
+#define CHART_SUFFIX "-server"
+#define RIGHTS                                                                                                         \
+	"Every program that reaches the servers may read all services and nodes, with their addresses, tags and "      \
+	"health checks, by DNS and by HTTP. This policy gives no right on keys, and none to write."
+
+static const struct acl_grant grant = {
+	.policy = "kubectl-consul-dns",
+	.rules = "node_prefix \"\" { policy = \"read\" }\nservice_prefix \"\" { policy = \"read\" }",
+};
+
+static const struct option dns_option_table[] = {
+	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Take the rights away again that this command has given."),
+	CLIENT_OPTION_DRY_RUN,
+	{ 0 },
+};
+
+/* In the Service of `deploy`, or of HashiCorp's chart. CoreDNS forwards only to addresses. */
+static int find_address(struct client_run *run, struct err *err)
+{
+	const char *set = run->state.set.name, *ip;
+	int stem = (int)(strlen(set) - (str_ends_with(set, CHART_SUFFIX) ? strlen(CHART_SUFFIX) : 0));
+	_cleanup_free_ char *name =
+	    statefulset_is_ours(&run->state.set) ? xasprintf("%s-client", set) : xasprintf("%.*s-dns", stem, set);
+	_cleanup_free_ char *path = kube_object_path(KUBE_SERVICES, run->state.namespace_name, name);
+	_cleanup_json_ cJSON *service = NULL;
+	int64_t port;
+
+	if (kube_client_get(run->caller.client, path, run->caller.deadline_ms, &service, err) < 0 &&
+	    err->kind != ERR_NOT_FOUND)
+		return err_wrap(err, "service/%s", name);
+	err_release(err);
+	ip = json_string_at(service, "spec.clusterIP");
+	port = json_int_at(json_named(json_at(service, "spec.ports"), "dns-udp"), "port", 0);
+	if (!ip || !parse_is_ip(ip) || port <= 0) {
+		cmd_notify(run->context, "Warning: no block for CoreDNS: no service/%s has an IP and a port dns-udp.",
+		           name);
+		return 0;
+	}
+	json_set(run->values, "service", json_string(name));
+	json_set(run->values, "ip", json_stringf(strchr(ip, ':') ? "[%s]" : "%s", ip));
+	json_set(run->values, "port", json_int(port));
+	json_set(run->values, "domain", json_string(run->self->network.dns_domain));
+	json_set(run->values, "ours", statefulset_is_ours(&run->state.set) ? json_string(ip) : NULL);
+	return 0;
+}
+
+/* Only opens what is closed: the servers may have a token for DNS. If ACLs allow by default, it prepares for deny. */
+static int set_policy(struct client_run *run, struct err *err)
+{
+	static const char *const changes[2][2] = { { "is not a policy of", "removed from" },
+		                                   { "added to", "is already a policy of" } };
+	const struct client_access *seen = &run->state.diagnostics.clients;
+	const bool wanted = !run->options->remove;
+	bool had = false, is_open;
+
+	if (client_access_ask_dns(run->caller.client, &run->state, run->caller.deadline_ms, err) < 0)
+		return -1;
+	is_open = wanted && run->self->acls_allow != 1 && seen->dns_name && seen->dns_code == 0;
+	if (acl_anonymous_set(&run->caller, &grant, wanted, run->secret.dry_run || is_open, &had, err) < 0)
+		return -1;
+	if (is_open && !had) {
+		cmd_notify(run->context, "DNS finds %s already, so the ACLs stay. No other name was tried.",
+		           seen->dns_name);
+		return 0;
+	}
+	cmd_notify(run->context, "ACL policy %s %s the anonymous token%s", grant.policy, changes[wanted][had],
+	           run->secret.dry_run ? " (dry run)" : "");
+	if (wanted)
+		client_tell_rights(run, RIGHTS);
+	return 0;
+}
+
+static int tell_answer(struct client_run *run, struct err *err)
+{
+	const struct client_access *seen = &run->state.diagnostics.clients;
+
+	if (client_access_ask_dns(run->caller.client, &run->state, run->caller.deadline_ms, err) < 0)
+		return -1;
+	if (!seen->dns_name)
+		cmd_notify(run->context, "Not checked: whether DNS answers. The leader could not be asked.");
+	else if (seen->dns_code != 0 && !run->options->remove)
+		cmd_notify(run->context, "Warning: DNS does not find %s; the servers may use another token for it.",
+		           seen->dns_name);
+	else if (seen->dns_code == 0 && run->options->remove)
+		cmd_notify(run->context, "DNS still finds %s, by other rights.", seen->dns_name);
+	return 0;
+}
+
+static int run_dns(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	_cleanup_(client_release) struct client_run run = { .context = context };
+
+	(void)ret_exit_code;
+	if (client_open(&run, err) < 0 || (!run.options->remove && find_address(&run, err) < 0))
+		return -1;
+	if (!run.self->acls_enabled)
+		client_tell_rights(&run, "");
+	else if (set_policy(&run, err) < 0 || (!run.secret.dry_run && tell_answer(&run, err) < 0))
+		return -1;
+	if (json_get(run.values, "ip"))
+		manual_print_text(context->output, "dns", run.values, "");
+	return 0;
+}
+
+const struct command cmd_client_dns = {
+	.name = "client dns",
+	.summary = "Let DNS answer under ACLs, and print the block for CoreDNS",
+	.options = dns_option_table,
+	.options_size = sizeof(struct client_options),
+	.run = run_dns,
+};

@@ -1,0 +1,134 @@
+/* `kubectl consul client prometheus`: a token for metrics, what scrapes the servers, and the alert rules. */
+#include <inttypes.h>
+
+#include "consul/model/encryption.h"
+#include "consul/model/labels.h"
+#include "consul/model/parse.h"
+#include "run.h"
+#include "util/json.h"
+
+enum format { FORMAT_OPERATOR, FORMAT_SCRAPE_CONFIG, FORMAT_RULES };
+static const char *const format_choices[] = { "operator", "scrape-config", "rules", NULL };
+
+/* The first Consul that is known to have all metrics of the rules: 1.M. The fewest servers that tolerate a failure. */
+enum { RULES_MINOR = 14, TOLERANT_SIZE = 3 };
+
+static const struct option prometheus_option_table[] = {
+	CLIENT_OPTION(
+	    namespace_name, OPTION_STRING, "to-namespace", .value_name = "NAMESPACE", .complete = COMPLETE_NAMESPACE,
+	    .help = "Namespace of the Secret, the PodMonitor and the PrometheusRule; without the operator, that of "
+	            "Prometheus. Default: that of the servers."),
+	CLIENT_OPTION(format, OPTION_CHOICE, "format", .choices = format_choices, .default_text = "operator",
+	              .help = "What to print: a PodMonitor and a PrometheusRule (operator), a part of prometheus.yml "
+	                      "(scrape-config), or a rules file (rules), for which nothing is created."),
+	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke its tokens, and delete the Secret."),
+	CLIENT_OPTION_DRY_RUN,
+	{ 0 },
+};
+
+static int check_servers(const struct client_run *run, struct err *err)
+{
+	if (!run->self->has_metrics) {
+		err_set(err, ERR_REFUSED, "%s does not offer the metrics that the rules need",
+		        run->caller.server->name);
+		if (statefulset_is_ours(&run->state.set))
+			return printed_hint_command(err, cluster_target(run->cluster),
+			                            "turn them on (all servers restart, one at a time)",
+			                            "deploy --metrics");
+		return err_hint(err,
+		                "add this to the servers' settings, in HashiCorp's chart to server.extraConfig: "
+		                "{\"telemetry\":{\"prometheus_retention_time\":\"5m\",\"disable_hostname\":true}}");
+	}
+	if (parse_version_minor(run->self->version) < RULES_MINOR)
+		cmd_notify(run->context,
+		           "Warning: the rules are for Consul 1.%d and newer. With these servers they may fire "
+		           "wrongly, or never.",
+		           RULES_MINOR);
+	if (run->state.other_count > 0)
+		cmd_notify(run->context,
+		           "Warning: only the servers of %s are scraped, and the rules take them for the whole "
+		           "cluster.",
+		           run->state.set.name);
+	return 0;
+}
+
+/* Which pods are scraped, and at which port. */
+static int add_targets(struct client_run *run, struct err *err)
+{
+	const struct kube_container *container = run->caller.server->container;
+	const char *selector = run->state.set.selector;
+	_cleanup_strv_ struct strv pairs = STRV_INIT;
+	cJSON *labels = cJSON_AddObjectToObject(run->values, "labels");
+
+	for (size_t i = 0; i < container->port_count; i++)
+		if (container->ports[i].number == run->port)
+			json_set(run->values, "port", json_string(container->ports[i].name));
+	if (!json_get(run->values, "port") || str_is_empty(selector) || !run->state.set.selector_exact)
+		return err_set(err, ERR_REFUSED,
+		               "%s needs a name for its container's port %" PRId64
+		               ", and a selector with only matchLabels",
+		               run->state.set.name, run->port);
+	json_set(run->values, "selector", json_string(selector));
+	strv_split(&pairs, selector, ',');
+	for (size_t i = 0; i < pairs.count; i++) {
+		size_t length = strcspn(pairs.items[i], "=");
+		_cleanup_free_ char *key = xstrndup(pairs.items[i], length);
+
+		json_set(labels, key, json_string(pairs.items[i] + length + (pairs.items[i][length] == '=')));
+	}
+	return 0;
+}
+
+static int connect_prometheus(struct client_run *run, struct err *err)
+{
+	const struct command_target plain = { NULL, run->state.namespace_name, run->state.set.name };
+	_cleanup_free_ char *health = printed_command(plain, "health");
+	_cleanup_json_ cJSON *texts = cJSON_CreateObject();
+	bool changed = false;
+
+	json_set(run->values, "job", json_stringf("%s/%s", run->state.namespace_name, run->state.set.name));
+	json_set(run->values, "health", json_string(health));
+	json_set(run->values, "tolerant", cluster_state_size(&run->state) >= TOLERANT_SIZE ? json_bool(true) : NULL);
+	json_set(run->values, "secret", json_string(run->secret.name));
+	if (check_servers(run, err) < 0)
+		return -1;
+	if (run->options->format != FORMAT_RULES) {
+		if (add_targets(run, err) < 0 || client_add_authority(run, texts, err) < 0 ||
+		    client_secret_write(&run->secret, texts, &changed, err) < 0)
+			return -1;
+		client_tell_rights(run, "The token may read the agents' metrics, settings and logs: Consul has no "
+		                        "right for metrics alone.");
+	}
+	manual_print_text(run->context->output, format_choices[run->options->format], run->values, "");
+	if (run->options->format == FORMAT_OPERATOR)
+		manual_print_text(run->context->output, format_choices[FORMAT_RULES], run->values, "  ");
+	return 0;
+}
+
+static int run_prometheus(const struct cmd_context *context, int *ret_exit_code, struct err *err)
+{
+	_cleanup_(client_release) struct client_run run = { .context = context };
+	_cleanup_free_ char *name = NULL;
+
+	(void)ret_exit_code;
+	if (client_open(&run, err) < 0)
+		return -1;
+	/* One Prometheus may watch the clusters of several namespaces. */
+	name = str_equal(run.state.namespace_name, run.state.set.name)
+	           ? xasprintf("%s-prometheus", run.state.set.name)
+	           : xasprintf("%s-%s-prometheus", run.state.namespace_name, run.state.set.name);
+	run.secret.kind = "prometheus";
+	run.secret.name = name;
+	run.secret.token_key = MANIFEST_KEY_TOKEN;
+	run.secret.grant.policy = "kubectl-consul-prometheus";
+	run.secret.grant.rules = "agent_prefix \"\" { policy = \"read\" }";
+	return run.options->remove ? client_secret_remove(&run.secret, err) : connect_prometheus(&run, err);
+}
+
+const struct command cmd_client_prometheus = {
+	.name = "client prometheus",
+	.summary = "Let Prometheus scrape the servers, and print alert rules",
+	.options = prometheus_option_table,
+	.options_size = sizeof(struct client_options),
+	.run = run_prometheus,
+};

@@ -1,0 +1,117 @@
+#include "run.h"
+
+#include "cmd/common/choose_server.h"
+#include "cmd/common/live_progress.h"
+#include "consul/agent/pod_command.h"
+#include "consul/model/encryption.h"
+#include "consul/model/labels.h"
+#include "kube/objects/secret.h"
+#include "util/clock.h"
+
+#define TIMEOUT_MS ((int64_t)60 * 1000)
+
+int client_open(struct client_run *run, struct err *err)
+{
+	const struct cmd_context *context = run->context;
+	const struct server *leader = NULL;
+
+	run->options = context->options;
+	run->state = (struct cluster_state)CLUSTER_STATE_INIT;
+	if (connect_open(context, &run->cluster, err) < 0 ||
+	    choose_server(context, NULL, &run->state, &leader, err) < 0)
+		return -1;
+	run->self = &leader->view.self;
+	if (run->self->role != RAFT_LEADER) {
+		err_set(err, ERR_UNAVAILABLE, "none of the servers that answer is the leader");
+		return printed_hint_command(err, cluster_target(run->cluster), "to see why", "health");
+	}
+	if (run->self->acls_enabled < 0 || !run->self->datacenter || !run->self->network.dns_domain) {
+		err_set(err, ERR_REFUSED, "%s has not told its settings", leader->name);
+		return err_hint(err, "this command needs pods/portforward, and does not work with --via exec");
+	}
+	run->caller = (struct acl_caller){
+		.client = run->cluster->client,
+		.server = leader,
+		.access = &run->cluster->access,
+		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS),
+	};
+	run->progress = plain_progress(context, run->cluster);
+	run->secret = (struct client_secret){
+		.caller = &run->caller,
+		.state = &run->state,
+		.progress = &run->progress,
+		.namespace_name =
+		    run->options->namespace_name ? run->options->namespace_name : run->state.namespace_name,
+		.has_token = run->self->acls_enabled,
+		.dry_run = run->options->dry_run != CHANGE_DRY_RUN_NONE,
+	};
+	run->port = run->self->https_port > 0 ? run->self->https_port : agent_endpoint_of(&leader->agent).port;
+	run->values = json_object("namespace", json_string(run->state.namespace_name), "secret_namespace",
+	                          json_string(run->secret.namespace_name), NULL);
+	json_set(run->values, "token", run->self->acls_enabled ? json_bool(true) : NULL);
+	json_set(run->values, "scheme", json_string(run->self->https_port > 0 ? "https" : "http"));
+	return 0;
+}
+
+void client_release(struct client_run *run)
+{
+	cluster_state_release(&run->state);
+	cJSON_Delete(run->values);
+}
+
+/* Other clusters keep the authority in a Secret, a ConfigMap or Vault: the leader has it in a file. */
+static int read_authority(const struct client_run *run, struct buf *pem, struct err *err)
+{
+	const struct acl_caller *caller = &run->caller;
+	const char *path = run->self->ca_files[CERT_USE_HTTPS];
+	_cleanup_pod_command_ struct pod_command cat = pod_program(caller->server, "cat", "--", path, NULL);
+	_cleanup_free_ char *name = xasprintf("%s-tls", run->state.set.name);
+	_cleanup_json_secret_ cJSON *secret = NULL;
+
+	if (statefulset_is_ours(&run->state.set) && strv_contains(&run->state.set.secrets, name)) {
+		if (secret_read(caller->client, run->state.namespace_name, name, caller->deadline_ms, &secret, err) < 0)
+			return -1;
+		return secret_bytes(secret, MANIFEST_KEY_AUTHORITY, pem, err) < 0 ? err_wrap(err, "secret/%s", name)
+		                                                                  : 0;
+	}
+	if (!path)
+		return err_set(err, ERR_REFUSED, "%s has no ca_file", caller->server->name);
+	if (pod_run(caller->client, &cat, caller->deadline_ms, err) < 0)
+		return -1;
+	if (cat.exit_code != 0 || buf_add(pem, buf_text(&cat.output), cat.output.len) < 0)
+		return err_set(err, ERR_FAILED, "pod %s: %s", caller->server->name, cat.last_error);
+	return 0;
+}
+
+int client_add_authority(struct client_run *run, cJSON *texts, struct err *err)
+{
+	const char *domain = run->self->network.dns_domain;
+	_cleanup_buf_ struct buf pem = SECRET_BUF;
+	_cleanup_free_ char *bundle = NULL;
+
+	if (run->self->https_port <= 0)
+		return 0;
+	if (run->caller.server->agent.wants_certificate)
+		return err_set(err, ERR_REFUSED,
+		               "the servers want a client certificate for HTTPS, and this command makes none");
+	/* The file may have a private key, too: only certificates are taken. */
+	if (read_authority(run, &pem, err) < 0 || certificate_bundle(buf_text(&pem), NULL, &bundle, err) < 0)
+		return err_wrap(err, "cannot read the servers' certificate authority");
+	json_set(texts, MANIFEST_KEY_AUTHORITY, json_string(bundle));
+	json_set(run->values, "tls", json_bool(true));
+	json_set(run->values, "server_name",
+	         json_stringf("server.%s.%.*s", run->self->datacenter, (int)strlen(domain) - str_ends_with(domain, "."),
+	                      domain));
+	return 0;
+}
+
+void client_tell_rights(const struct client_run *run, const char *rights)
+{
+	if (!run->self->acls_enabled)
+		cmd_notify(run->context,
+		           "ACLs are off: there is no token, and every client may read and write everything.");
+	else if (run->self->acls_allow == 1)
+		cmd_notify(run->context, "The ACLs allow by default. When they deny: %s", rights);
+	else
+		cmd_notify(run->context, "%s", rights);
+}

@@ -1,0 +1,54 @@
+/*
+ * run.h - what the kinds of `client` share. They work on any cluster, and change none of its Kubernetes objects. What the
+ * user is to apply goes to standard output, from a file in texts/ (util/template.h); all else to standard error.
+ */
+#ifndef CMD_CLIENT_RUN_H
+#define CMD_CLIENT_RUN_H
+
+#include "cmd/cli/manual.h"
+#include "cmd/common/change.h"
+#include "cmd/common/key_files.h"
+#include "consul/security/client_secret.h"
+
+struct client_options {
+	const char *namespace_name;
+	struct authority_files authority;
+	int format;
+	bool remove;
+	enum change_dry_run dry_run;
+};
+
+#define CLIENT_OPTION(...) OPTION(struct client_options, __VA_ARGS__)
+#define CLIENT_OPTION_DRY_RUN                                                                                          \
+	CLIENT_OPTION(dry_run, OPTION_CHOICE, "dry-run", .choices = change_dry_run_choices, .default_text = "none",    \
+	              .bare_text = "client",                                                                           \
+	              .help = "Must be \"none\" or \"client\". --dry-run alone means client: print the same, and "     \
+	                      "change nothing. The permissions to write are not checked.")
+
+struct client_run {
+	const struct cmd_context *context;
+	const struct client_options *options;
+	struct consul_cluster *cluster;
+	struct cluster_state state;
+	const struct self *self;  /* of the leader */
+	struct acl_caller caller; /* the same */
+	struct progress progress;
+	struct client_secret secret; /* a kind sets what is its own */
+	int64_t port; /* of the HTTP API, for other pods */
+	cJSON *values; /* for the texts */
+};
+
+/* Finds the leader: ERR_UNAVAILABLE. run starts with context, and is released in any case. */
+int client_open(struct client_run *run, struct err *err) __attribute__((warn_unused_result));
+void client_release(struct client_run *run);
+
+/*
+ * If the servers have HTTPS: adds their authority to texts as "ca.crt", and "tls" and "server_name" to the values. ERR_REFUSED:
+ * they want a client certificate. RBAC: get on the Secret NAME-tls of `deploy`; for other clusters pods/exec.
+ */
+int client_add_authority(struct client_run *run, cJSON *texts, struct err *err) __attribute__((warn_unused_result));
+
+/* Says what a token may do: rights, unless the ACLs allow more. */
+void client_tell_rights(const struct client_run *run, const char *rights);
+
+#endif

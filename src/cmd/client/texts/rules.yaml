@@ -1,0 +1,55 @@
+groups:
+- name: "@job@"
+  rules:
+  - alert: ConsulNoLeader
+    expr: absent(consul_server_isLeader{job="@job@"} == 1)
+    for: 2m
+    labels: {severity: critical, job: "@job@"}
+    annotations:
+      summary: No Consul server that Prometheus reaches is the leader.
+      description: "To see why: @health@"
+%if tolerant
+  - alert: ConsulNoFailureTolerated
+    expr: >-
+      max by (job) (consul_autopilot_failure_tolerance{job="@job@"}
+      and on (instance) consul_server_isLeader{job="@job@"} == 1) == 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Consul loses its quorum if one more server fails.
+      description: "To see why: @health@"
+%end
+  - alert: ConsulRepeatedElections
+    expr: >-
+      round(sum by (job) (increase(consul_raft_state_leader{job="@job@"}[10m])))
+      >= 4
+    labels: {severity: warning}
+    annotations:
+      summary: Consul has elected a leader 4 times or more in 10 minutes.
+      description: "To see why: @health@"
+  - alert: ConsulSlowCommits
+    expr: >-
+      sum by (job) (rate(consul_raft_commitTime_sum{job="@job@"}[5m]))
+      / sum by (job) (rate(consul_raft_commitTime_count{job="@job@"}[5m]))
+      > 500
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Consul needs more than 500 ms for a write, on average.
+      description: "To see why: @health@ --deep"
+  - alert: ConsulServerDown
+    expr: up{job="@job@"} == 0
+    for: 3m
+    labels: {severity: warning}
+    annotations:
+      summary: Prometheus cannot scrape the Consul server {{ $labels.instance }}.
+      description: "To see why: @health@"
+  - alert: ConsulCertificateExpires
+    # Without TLS the value is 0. Consul updates it once in an hour.
+    expr: >-
+      min by (job) (consul_agent_tls_cert_expiry{job="@job@"} != 0)
+      < 30 * 86400
+    labels: {severity: warning}
+    annotations:
+      summary: The certificate of a Consul server has less than 30 days left.
+      description: "To see what to do: @health@"

@@ -1,0 +1,160 @@
+#include "consul/security/client_secret.h"
+
+#include "consul/model/client_copy.h"
+#include "consul/model/labels.h"
+#include "kube/apply/apply.h"
+#include "kube/objects/delete.h"
+#include "kube/objects/secret.h"
+#include "util/base64.h"
+#include "util/random.h"
+
+/* What exists. */
+struct found {
+	struct apply_list list; /* the Secret */
+	char *description;
+	struct strv accessors; /* of the tokens with that description */
+};
+
+static void found_release(struct found *found)
+{
+	apply_list_release(&found->list);
+	free(found->description);
+	strv_release(&found->accessors);
+}
+
+static cJSON *empty_secret(const struct client_secret *secret)
+{
+	/* clang-format off */
+	return json_object(
+		"apiVersion", json_string("v1"),
+		"kind", json_string("Secret"),
+		"metadata", json_object(
+			"name", json_string(secret->name),
+			"namespace", json_string(secret->namespace_name),
+			"labels", json_object(CLIENT_LABEL_CLUSTER, json_string(secret->state->set.name),
+					      CLIENT_LABEL_CLUSTER_NAMESPACE, json_string(secret->state->namespace_name),
+					      CLIENT_LABEL_KIND, json_string(secret->kind),
+					      NULL),
+			"annotations", secret->grant.service ?
+				json_object(CLIENT_ANNOTATION_NAME, json_string(secret->grant.service), NULL) : NULL,
+			NULL),
+		NULL);
+	/* clang-format on */
+}
+
+static int find(const struct client_secret *secret, struct found *found, struct err *err)
+{
+	const struct acl_caller *caller = secret->caller;
+	const char *name = secret->grant.service;
+	const struct apply_object *object;
+
+	apply_list_add(&found->list, empty_secret(secret));
+	found->description = xasprintf("%s%s%s in namespace %s, made by kubectl-consul", secret->kind, name ? " " : "",
+	                               name ? name : "", secret->namespace_name);
+	if (apply_locate(caller->client, MANIFEST_MANAGED_BY, &found->list, secret->namespace_name, caller->deadline_ms,
+	                 err) < 0 ||
+	    apply_read(caller->client, &found->list, caller->deadline_ms, err) < 0)
+		return -1;
+	object = &found->list.items[0];
+	if (object->live && !apply_is_part(object->json, object->live)) {
+		err_set(err, ERR_REFUSED, "%s in namespace %s was not made for this client of %s/%s", object->resource,
+		        secret->namespace_name, secret->state->namespace_name, secret->state->set.name);
+		return err_hint(
+		    err, "choose another namespace with --to-namespace, or delete that Secret if it is not used");
+	}
+	return secret->has_token ? acl_token_list(caller, found->description, &found->accessors, err) : 0;
+}
+
+/* The token in the Secret if it is still this client's, else a new one. */
+static int choose_token(const struct client_secret *secret, const struct found *found, char **ret_token,
+                        bool *ret_is_new, struct err *err)
+{
+	const cJSON *live = found->list.items[0].live;
+	_cleanup_err_ struct err unusable = ERR_INIT;
+	_cleanup_secret_ char *present = NULL;
+	_cleanup_free_ char *accessor = NULL;
+
+	if (live && secret_text(live, secret->token_key, &present, &unusable) == 0 && present &&
+	    access_check_token(present, &unusable) == 0 && acl_token_find(secret->caller, present, &accessor, err) < 0)
+		return -1;
+	*ret_is_new = !accessor || !strv_contains(&found->accessors, accessor);
+	if (*ret_is_new)
+		return random_uuid(ret_token, err);
+	*ret_token = TAKE(present);
+	return 0;
+}
+
+static void add_text(cJSON *data, const char *key, const char *text)
+{
+	_cleanup_secret_ char *encoded = base64_encode(text, strlen(text));
+
+	json_set(data, key, json_string(encoded));
+}
+
+static void report(const struct client_secret *secret, const char *what, const char *change, bool is_secret)
+{
+	progress_notify(secret->progress, "%s %s%s%s%s", what, change, is_secret ? " in namespace " : "",
+	                is_secret ? secret->namespace_name : "", secret->dry_run ? " (dry run)" : "");
+}
+
+/* The Secret first: a token that Consul knows and that was not saved would be lost. */
+int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, struct err *err)
+{
+	const struct apply_options options = { .mode = secret->dry_run ? APPLY_ON_CLIENT : APPLY_FOR_REAL,
+		                               .force_conflicts = true,
+		                               .deadline_ms = secret->caller->deadline_ms };
+	_cleanup_(found_release) struct found found = { 0 };
+	_cleanup_secret_ char *token = NULL;
+	struct apply_object *object;
+	bool is_new = false;
+	const cJSON *text;
+	cJSON *data;
+
+	if (find(secret, &found, err) < 0 ||
+	    (secret->has_token && choose_token(secret, &found, &token, &is_new, err) < 0))
+		return -1;
+	object = &found.list.items[0];
+	data = cJSON_AddObjectToObject(object->json, "data");
+	cJSON_ArrayForEach (text, texts)
+		add_text(data, text->string, text->valuestring);
+	if (token)
+		add_text(data, secret->token_key, token);
+	if (apply_send(secret->caller->client, object, &options, err) < 0) {
+		if (err->kind == ERR_NOT_FOUND)
+			replace_string(&err->hint, xstrdup("create the namespace, or change --to-namespace"));
+		return -1;
+	}
+	report(secret, object->resource, apply_change_name(object->change), true);
+	*ret_changed = object->change == APPLY_CONFIGURED && !secret->dry_run;
+	if (is_new && !secret->dry_run &&
+	    acl_token_create(secret->caller, &secret->grant, found.description, token, err) < 0)
+		return err_wrap(err, "the token in %s may not work, until this command has succeeded",
+		                object->resource);
+	if (is_new)
+		report(secret, "ACL token", "created", false);
+	return 0;
+}
+
+int client_secret_remove(const struct client_secret *secret, struct err *err)
+{
+	const struct acl_caller *caller = secret->caller;
+	_cleanup_(found_release) struct found found = { 0 };
+	const struct apply_object *object;
+	bool deleted = true;
+	const char *uid;
+
+	if (find(secret, &found, err) < 0)
+		return -1;
+	for (size_t i = 0; i < found.accessors.count; i++) {
+		if (!secret->dry_run && acl_token_delete(caller, found.accessors.items[i], err) < 0)
+			return -1;
+		report(secret, "ACL token", "revoked", false);
+	}
+	object = &found.list.items[0];
+	uid = json_string_at(object->live, "metadata.uid");
+	if (uid && !secret->dry_run &&
+	    kube_delete_as_seen(caller->client, object->path, uid, NULL, caller->deadline_ms, &deleted, err) < 0)
+		return err_wrap(err, "cannot delete %s", object->resource);
+	report(secret, object->resource, uid && deleted ? "deleted" : "not found", true);
+	return 0;
+}

@@ -1,0 +1,231 @@
+/* `client`: what it writes to Kubernetes and to Consul, and what it leaves. tests/e2e/client_kinds.sh has real clients.
+ */
+#include "cli.h"
+#include "kept.h"
+
+#include <string.h>
+
+#include <criterion/criterion.h>
+
+#include "kube/objects/secret.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+#include "util/yaml.h"
+
+#define SECRET_PATH "/api/v1/namespaces/shop/secrets/consul-app-web"
+#define APP         "client", "app", "web", "--to-namespace", "shop"
+#define OURS        "{\"AccessorID\":\"ours\",\"Description\":\"app web in namespace shop, made by kubectl-consul\"}"
+#define THEIRS      "{\"AccessorID\":\"theirs\",\"Description\":\"app web in namespace bank, made by kubectl-consul\"}"
+#define METRICS     "\"MetricsPrefix\":\"consul\",\"PrometheusOpts\":{\"Expiration\":\"5m0s\"},\"DisableHostname\":"
+
+/* Three servers with ACLs and without TLS. The rows' answers may be changed between runs. */
+struct scene {
+	struct kept kept;
+	struct cluster *cluster;
+	char *self;
+	const char *token_self; /* NULL: Consul does not know the token */
+	struct apiserver_route routes[10];
+};
+
+static void answer_token(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct scene *scene = context;
+
+	(void)request;
+	answer->status = scene->token_self ? 200 : 403;
+	answer->body = scene->token_self ? scene->token_self : "ACL not found";
+}
+
+static void begin(struct scene *scene, const char *telemetry)
+{
+	*scene = (struct scene){
+		.kept = { .objects = cJSON_CreateObject(), .lists = true },
+		.self = xasprintf(
+		    "{\"Config\":{\"Datacenter\":\"dc1\",\"NodeName\":\"consul-0\",\"Server\":true,\"Version\":\"1.14."
+		    "11\"},"
+		    "\"DebugConfig\":{\"ACLsEnabled\":true,\"ACLDefaultPolicy\":\"deny\",\"DNSDomain\":\"consul.\","
+		    "\"Telemetry\":{%s}},\"Stats\":{\"raft\":{\"state\":\"Leader\"}}}",
+		    telemetry),
+	};
+	const struct apiserver_route routes[ARRAY_SIZE(scene->routes)] = {
+		{ .pod = "consul-0", .path = "/v1/agent/self", .answer.body = scene->self },
+		{ .pod = "*", .path = "/v1/acl/token/self", .make = answer_token, .context = scene },
+		{ .pod = "*", .path = "/v1/acl/tokens", .answer.body = "[" OURS "," THEIRS "]" },
+		{ .pod = "*",
+		  .method = "GET",
+		  .path = "/v1/acl/token/*2",
+		  .answer.body = "{\"Description\":\"kept\",\"Policies\":[{\"ID\":\"1\",\"Name\":\"theirs\"}]}" },
+		{ .pod = "*", .path = "/v1/acl/*", .answer.body = "{}" },
+		{ .path = "*/services/consul-dns",
+		  .answer.body =
+		      "{\"spec\":{\"clusterIP\":\"fd00::a\",\"ports\":[{\"name\":\"dns-udp\",\"port\":53}]}}" },
+		{ .path = "/api/v1/namespaces/shop/*", .make = kept_answer, .context = &scene->kept },
+		{ .path = "/api/v1/namespaces/shop/*",
+		  .answer = { .status = 404, .body = "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}" } },
+	};
+
+	memcpy(scene->routes, routes, sizeof(routes));
+	scene->cluster = cluster_start(&(struct cluster_options){ .count = 3, .api.routes = scene->routes });
+}
+
+static void end(struct scene *scene)
+{
+	cluster_stop(scene->cluster);
+	cJSON_Delete(scene->kept.objects);
+	free(scene->self);
+}
+
+/* Returns standard output. */
+static char *run(struct scene *scene, const char *const *words, int exit_code, const char *text)
+{
+	struct run_result result;
+	char *output;
+
+	cli_run_on(scene->cluster, words, &result);
+	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
+	cli_assert_says(&result, text);
+	output = xstrdup(result.output);
+	run_result_release(&result);
+	return output;
+}
+
+static size_t count(struct scene *scene, const char *method, const char *path)
+{
+	return apiserver_count(cluster_api(scene->cluster), method, path);
+}
+
+static const char *body_of(struct scene *scene, const char *path)
+{
+	const struct apiserver_request *request = apiserver_find(cluster_api(scene->cluster), "PUT", path, 0);
+
+	cr_assert_not_null(request, "%s", path);
+	return request->body;
+}
+
+static char *key_of(const struct scene *scene, const char *key)
+{
+	_cleanup_err_ struct err err = ERR_INIT;
+	char *text = NULL;
+
+	cr_assert_eq(secret_text(json_get(scene->kept.objects, SECRET_PATH), key, &text, &err), 0);
+	cr_assert_not_null(text, "%s", key);
+	return text;
+}
+
+Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
+{
+	static const char *const others[] = { NULL, THEIRS };
+	_cleanup_free_ char *first = NULL, *second = NULL, *address = NULL, *output = NULL;
+	struct scene scene;
+
+	begin(&scene, "");
+	output = run(&scene, RUN_ARGV(APP), 0, "secret/consul-app-web created in namespace shop");
+	first = key_of(&scene, "CONSUL_HTTP_TOKEN");
+	address = key_of(&scene, "CONSUL_HTTP_ADDR");
+	cr_expect_str_eq(address, "http://consul.consul.svc:8500");
+	cr_expect(strstr(output, "envFrom") && !strstr(output, "volumes") && !strstr(output, first), "%s", output);
+	cr_expect(strstr(body_of(&scene, "/v1/acl/token"), first));
+	cr_expect(strstr(body_of(&scene, "/v1/acl/token"), "\"ServiceIdentities\":[{\"ServiceName\":\"web\"}]"));
+	cr_expect_null(strstr(body_of(&scene, "/v1/acl/token"), "Policies"));
+
+	scene.token_self = OURS;
+	free(run(&scene, RUN_ARGV(APP), 0, "may register this service"));
+	second = key_of(&scene, "CONSUL_HTTP_TOKEN");
+	cr_expect_str_eq(first, second);
+	cr_expect_eq(count(&scene, "PUT", "*"), 1);
+
+	for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+		scene.token_self = others[i];
+		free(run(&scene, RUN_ARGV(APP), 0, "ACL token created"));
+		replace_string(&first, TAKE(second));
+		second = key_of(&scene, "CONSUL_HTTP_TOKEN");
+		cr_expect_str_neq(first, second);
+	}
+	free(run(&scene, RUN_ARGV(APP, "--remove"), 0, "secret/consul-app-web deleted"));
+	cr_expect_eq(count(&scene, "DELETE", "/v1/acl/token/ours"), 1);
+	cr_expect_eq(count(&scene, "DELETE", "/v1/*"), 1);
+	cr_expect_null(json_get(scene.kept.objects, SECRET_PATH));
+	end(&scene);
+}
+
+Test(client, a_dry_run_and_a_refusal_write_nothing)
+{
+	static const char *const names[] = { "Web", "web-", "a/b", "a\"b", "" };
+	struct scene scene;
+
+	begin(&scene, METRICS "true");
+	free(run(&scene, RUN_ARGV(APP, "--dry-run"), 0, "ACL token created (dry run)"));
+	free(run(&scene, RUN_ARGV(APP, "--dry-run", "--remove"), 0, "ACL token revoked (dry run)"));
+	free(run(&scene, RUN_ARGV("client", "dns", "--dry-run"), 0, "added to the anonymous token (dry run)"));
+	free(run(&scene, RUN_ARGV("client", "prometheus", "--to-namespace", "shop", "--dry-run"), 0, "PodMonitor"));
+	free(run(&scene, RUN_ARGV("client", "prometheus", "--format", "rules"), 0, "ConsulNoLeader"));
+	for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+		free(run(&scene, RUN_ARGV("client", "app", names[i]), 1, "cannot be the name of a service"));
+	json_set(scene.kept.objects, SECRET_PATH, json_object("kind", json_string("Secret"), NULL));
+	free(run(&scene, RUN_ARGV(APP), 4, "was not made for this client"));
+	free(run(&scene, RUN_ARGV(APP, "--remove"), 4, "was not made for this client"));
+	cr_expect_eq(count(&scene, "PUT", "*") + count(&scene, "PATCH", "*") + count(&scene, "DELETE", "*"), 0);
+	end(&scene);
+}
+
+Test(client, dns_adds_to_what_the_anonymous_token_has)
+{
+	struct scene scene;
+
+	begin(&scene, "");
+	free(run(&scene, RUN_ARGV("client", "dns", "--remove"), 0, "is not a policy of the anonymous token"));
+	cr_expect_eq(count(&scene, "PUT", "*"), 0);
+	free(run(&scene, RUN_ARGV("client", "dns"), 0, "forward . [fd00::a]:53"));
+	cr_expect_str_eq(body_of(&scene, "/v1/acl/token/*"),
+	                 "{\"Description\":\"kept\",\"Policies\":[{\"Name\":\"kubectl-consul-dns\"},{\"ID\":\"1\","
+	                 "\"Name\":\"theirs\"}]}");
+	cr_expect_null(strstr(body_of(&scene, "/v1/acl/policy"), "write"));
+	end(&scene);
+}
+
+Test(client, the_operator_gets_the_same_rules_as_a_plain_prometheus)
+{
+	_cleanup_free_ char *objects = NULL, *rules = NULL;
+	_cleanup_json_ cJSON *documents = NULL, *file = NULL;
+	_cleanup_err_ struct err err = ERR_INIT;
+	const cJSON *endpoint;
+	struct scene scene;
+
+	begin(&scene, METRICS "true");
+	objects = run(&scene, RUN_ARGV("client", "prometheus", "--to-namespace", "shop"), 0, "ACL token created");
+	rules =
+	    run(&scene, RUN_ARGV("client", "prometheus", "--format", "rules"), 0, "kubectl consul health -n consul");
+	cr_assert_eq(yaml_parse(objects, strlen(objects), &documents, &err), 0, "%s", err.message);
+	cr_assert_eq(yaml_parse_first(rules, strlen(rules), &file, &err), 0, "%s", err.message);
+	cr_expect(cJSON_Compare(json_get(cJSON_GetArrayItem(documents, 1), "spec"), file, true));
+	cr_expect_eq(cJSON_GetArraySize(json_get(json_named(json_get(file, "groups"), "consul/consul"), "rules")), 6);
+	endpoint = cJSON_GetArrayItem(json_at(documents->child, "spec.podMetricsEndpoints"), 0);
+	cr_expect_str_eq(json_string_at(endpoint, "port"), "http");
+	cr_expect_str_eq(json_string_at(endpoint, "authorization.credentials.name"), "consul-prometheus");
+	cr_expect_null(json_get(endpoint, "tlsConfig"));
+	cr_expect_not_null(json_get(scene.kept.objects, "/api/v1/namespaces/shop/secrets/consul-prometheus"));
+	end(&scene);
+}
+
+Test(client, metrics_with_the_name_of_the_host_do_not_serve)
+{
+	static const char *const settings[] = { "", METRICS "false" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
+		struct scene scene;
+
+		begin(&scene, settings[i]);
+		free(run(&scene, RUN_ARGV("client", "prometheus"), 4, "\"disable_hostname\":true"));
+		end(&scene);
+	}
+}
+
+Test(client, without_a_leader_nothing_is_given)
+{
+	struct run_result result;
+
+	cli_run_with(&(struct cluster_options){ .count = 3, .leader = NO_LEADER }, RUN_ARGV(APP), &result);
+	cli_assert_error(&result, 1, "error: none of the servers that answer is the leader");
+	run_result_release(&result);
+}
