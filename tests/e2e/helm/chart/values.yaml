@@ -6,6 +6,9 @@ server:
   logLevel: info     # a setting to change
   resources: {}
 token: ""            # turns ACLs on; kept in the Secret RELEASE-consul-bootstrap-acl-token
+dns:
+  enabled: false     # the Service RELEASE-consul-dns
+telemetry: false     # as server.extraConfig would
 ui:
   enabled: true      # Consul 1.8 does not know the setting
 global:

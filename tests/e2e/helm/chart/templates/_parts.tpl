@@ -17,6 +17,9 @@
     "defaults" (dict "verify_outgoing" true "ca_file" "/consul/tls/ca/tls.crt"
         "cert_file" "/consul/tls/server/tls.crt" "key_file" "/consul/tls/server/tls.key"))) -}}
 {{- end -}}
+{{- if .Values.telemetry -}}
+{{- $s = set $s "telemetry" (dict "prometheus_retention_time" "5m" "disable_hostname" true) -}}
+{{- end -}}
 {{- if .Values.token -}}
 {{- $s = set $s "acl" (dict "enabled" true "default_policy" "deny" "down_policy" "extend-cache"
     "tokens" (dict "master" .Values.token)) -}}

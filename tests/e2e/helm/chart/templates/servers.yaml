@@ -16,6 +16,15 @@ spec:
   publishNotReadyAddresses: true
   selector: {{ $labels }}
   ports: [{name: http, port: 8500}]
+{{- if .Values.dns.enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: {{ .Release.Name }}-consul-dns}
+spec:
+  selector: {{ $labels }}
+  ports: [{name: dns-tcp, port: 53, targetPort: 8600}, {name: dns-udp, port: 53, protocol: UDP, targetPort: 8600}]
+{{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,0 +1,113 @@
+# For `promtool test rules`, beside the rules.yml of the cluster "consul" in the namespace "shop".
+rule_files: [rules.yml]
+evaluation_interval: 1m
+tests:
+- name: healthy and idle, without TLS, beside another cluster in trouble
+  input_series:
+  - &leads {series: 'consul_server_isLeader{job="shop/consul",instance="a"}', values: 1x30}
+  - &follows {series: 'consul_server_isLeader{job="shop/consul",instance="b"}', values: 0x30}
+  - {series: 'up{job="shop/consul",instance="a"}', values: 1x30}
+  - {series: 'consul_autopilot_failure_tolerance{job="shop/consul",instance="a"}', values: 1x30}
+  - {series: 'consul_autopilot_failure_tolerance{job="shop/consul",instance="b"}', values: 0x30}
+  - {series: 'consul_raft_state_leader{job="shop/consul",instance="a"}', values: 9x30}
+  - {series: 'consul_raft_commitTime_sum{job="shop/consul",instance="a"}', values: 9000x30}
+  - {series: 'consul_raft_commitTime_count{job="shop/consul",instance="a"}', values: 1x30}
+  - {series: 'consul_agent_tls_cert_expiry{job="shop/consul",instance="a"}', values: 0x30}
+  - {series: 'up{job="other/consul",instance="a"}', values: 0x30}
+  - {series: 'consul_agent_tls_cert_expiry{job="other/consul",instance="a"}', values: 5x30}
+  promql_expr_test:
+  - &silent {expr: 'count_over_time(ALERTS{alertstate="firing"}[30m])', eval_time: 30m, exp_samples: []}
+
+- name: a restart, with two minutes for each server, and values just below the limits
+  input_series:
+  - {series: 'up{job="shop/consul",instance="a"}', values: 1x8 0 0 1x20}
+  - {series: 'up{job="shop/consul",instance="b"}', values: 1x4 0 0 1x24}
+  - {series: 'consul_server_isLeader{job="shop/consul",instance="a"}', values: 1x8 stale _ 0x20}
+  - {series: 'consul_server_isLeader{job="shop/consul",instance="b"}', values: 0x9 1x20}
+  - {series: 'consul_autopilot_failure_tolerance{job="shop/consul",instance="a"}', values: 1x2 0x8 1x20}
+  - {series: 'consul_autopilot_failure_tolerance{job="shop/consul",instance="b"}', values: 1x2 0x8 1x20}
+  - {series: 'consul_raft_state_leader{job="shop/consul",instance="a"}', values: 7x8 stale _ 0x20}
+  - {series: 'consul_raft_state_leader{job="shop/consul",instance="b"}', values: 0x9 1 2 3x18}
+  - {series: 'consul_raft_commitTime_sum{job="shop/consul",instance="a"}', values: 0+4900x30}
+  - {series: 'consul_raft_commitTime_count{job="shop/consul",instance="a"}', values: 0+10x30}
+  - {series: 'consul_agent_tls_cert_expiry{job="shop/consul",instance="a"}', values: 2600000x30}
+  promql_expr_test: [*silent]
+
+- name: no leader
+  input_series: [*follows]
+  alert_rule_test:
+  - {alertname: ConsulNoLeader, eval_time: 1m}
+  - &no-leader
+    alertname: ConsulNoLeader
+    eval_time: 2m
+    exp_alerts:
+    - exp_labels: {job: shop/consul, severity: critical}
+      exp_annotations:
+        summary: No Consul server that Prometheus reaches is the leader.
+        description: &health 'To see why: kubectl consul health -n shop'
+
+- name: no server is left
+  alert_rule_test: [*no-leader]
+
+- name: no failure is tolerated
+  input_series:
+  - *leads
+  - {series: 'consul_autopilot_failure_tolerance{job="shop/consul",instance="a"}', values: 0x30}
+  - {series: 'consul_autopilot_failure_tolerance{job="shop/consul",instance="b"}', values: 1x30}
+  alert_rule_test:
+  - alertname: ConsulNoFailureTolerated
+    eval_time: 10m
+    exp_alerts:
+    - exp_labels: &warning {job: shop/consul, severity: warning}
+      exp_annotations: {summary: Consul loses its quorum if one more server fails., description: *health}
+
+- name: repeated elections
+  input_series:
+  - {series: 'consul_raft_state_leader{job="shop/consul",instance="a"}', values: 0x10 1 1 2x20}
+  - {series: 'consul_raft_state_leader{job="shop/consul",instance="b"}', values: 0x11 1 1 2x20}
+  alert_rule_test:
+  - alertname: ConsulRepeatedElections
+    eval_time: 15m
+    exp_alerts:
+    - exp_labels: *warning
+      exp_annotations: {summary: Consul has elected a leader 4 times or more in 10 minutes., description: *health}
+  - {alertname: ConsulRepeatedElections, eval_time: 30m}
+
+- name: slow commits
+  input_series:
+  - {series: 'consul_raft_commitTime_sum{job="shop/consul",instance="a"}', values: 0+5100x30}
+  - {series: 'consul_raft_commitTime_count{job="shop/consul",instance="a"}', values: 0+10x30}
+  alert_rule_test:
+  - {alertname: ConsulSlowCommits, eval_time: 9m}
+  - alertname: ConsulSlowCommits
+    eval_time: 12m
+    exp_alerts:
+    - exp_labels: *warning
+      exp_annotations:
+        summary: Consul needs more than 500 ms for a write, on average.
+        description: 'To see why: kubectl consul health -n shop --deep'
+
+- name: a server is down
+  input_series:
+  - {series: 'up{job="shop/consul",instance="a"}', values: 1x30}
+  - {series: 'up{job="shop/consul",instance="b"}', values: 0x30}
+  alert_rule_test:
+  - alertname: ConsulServerDown
+    eval_time: 3m
+    exp_alerts:
+    - exp_labels: {job: shop/consul, instance: b, severity: warning}
+      exp_annotations: {summary: Prometheus cannot scrape the Consul server b., description: *health}
+
+- name: a certificate ends, and has ended
+  input_series:
+  - {series: 'consul_agent_tls_cert_expiry{job="shop/consul",instance="a"}', values: 2500000x10 -60x10}
+  - {series: 'consul_agent_tls_cert_expiry{job="shop/consul",instance="b"}', values: 9000000x20}
+  alert_rule_test:
+  - alertname: ConsulCertificateExpires
+    eval_time: 5m
+    exp_alerts: &expires
+    - exp_labels: *warning
+      exp_annotations:
+        summary: The certificate of a Consul server has less than 30 days left.
+        description: 'To see what to do: kubectl consul health -n shop'
+  - {alertname: ConsulCertificateExpires, eval_time: 15m, exp_alerts: *expires}
