@@ -18,11 +18,13 @@ cluster=registry datacenter=north domain=corp.example
 # Each changes what is wanted, and runs its commands. $step is its number.
 
 steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip failover reap recover restore schedule
-	names paused_ca local client uninstall orphan delete replace storage
+	names paused_ca local client app prometheus dns
+	uninstall orphan delete replace storage
 	raced_uninstall raced_claim raced_replace raced_scale raced_restore)
 
 # What is wanted. The pod template depends on the first three; $earlier has them as in the template before.
 image=$E2E_IMAGE rack=0 edit='' earlier='' team=0 balancer=0 size=3 mebibytes=300
+app='' prometheus='' dns=false # the Secrets of clients, and whether DNS may answer
 
 new_template() { earlier="$image $rack $edit"; }
 # With a higher raft_multiplier a busy machine has fewer elections.
@@ -55,7 +57,7 @@ step_restart() { random "$size" && run restart "$cluster-$random" --yes; }
 step_replace() { random "$size" && run replace "$cluster-$random" --yes; }
 step_storage() { mebibytes=$((mebibytes + 10)) && run deploy --storage-size "${mebibytes}Mi" --yes; }
 step_certs() { no_restart run deploy --rotate-certs; }
-step_ca() { no_restart run rotate ca; }
+step_ca() { no_restart run rotate ca && renew_copies; }
 step_names() {
 	names=${names/lb$balancer.example/lb$step.example} balancer=$step
 	no_restart run deploy --values "$(values)" --yes
@@ -72,8 +74,21 @@ step_failover() { run failover --leader --yes; }
 step_reap() { no_restart run reap --yes; }
 step_schedule() { no_restart run snapshot schedule --keep "$step" --storage-size 200Mi; }
 step_client() { no_restart run deploy --print-client agent; }
+step_app() { app=$cluster-app-web && no_restart run client app web --to-namespace "$users"; }
+step_prometheus() { prometheus=$namespace-$cluster-prometheus && no_restart run client prometheus --to-namespace "$users"; }
+step_dns() {
+	if $dns; then dns=false && run client dns --remove; else dns=true && run client dns; fi
+}
 step_orphan() { kube delete statefulset "$cluster" --cascade=orphan && no_restart run deploy; }
 step_restore() { run snapshot save "$scratch/$step.snap" --overwrite && run snapshot restore "$scratch/$step.snap" --yes; }
+
+# Runs the commands that `rotate ca` has printed.
+renew_copies() {
+	local words
+	while read -r words; do
+		eval "\"\$KUBECTL_CONSUL\" $words" </dev/null || return
+	done < <(sed -n 's/.* needs the new CA: kubectl consul //p' <<<"$out")
+}
 
 # The same image by its other name.
 step_upgrade() {
@@ -262,6 +277,18 @@ has_authorities() { [ "$(published | grep -c BEGIN)" = "$1" ]; }
 is_as_wanted() { look && has_authorities 1 && diff <(wanted_facts) <(facts 2>&1); }
 has_keys() { has_steps "$first" && [ "$(bulk_sum "$first")" = "$bulk" ]; }
 
+# as_client SECRET TOKEN_KEY PATH: with only the authority and the token of that Secret.
+as_client() {
+	local host=$cluster-client.$namespace.svc
+	curl -fsS -m 120 --resolve "$host:8501:$first" --cacert <(namespace=$users secret_of "$1" 'ca\.crt') \
+		-H @<(echo "X-Consul-Token: $(namespace=$users secret_of "$1" "$2")") "https://$host:8501/v1/$3"
+}
+serves_clients() {
+	[ -z "$app" ] || as_client "$app" CONSUL_HTTP_TOKEN acl/token/self | jq -e '.ServiceIdentities[0].ServiceName == "web"' || return
+	[ -z "$prometheus" ] || as_client "$prometheus" token 'agent/metrics?format=prometheus' | grep -c '^consul_autopilot_healthy' || return
+	anonymous "$first" catalog/service/consul | jq -e "(length > 0) == $dns"
+}
+
 health_agrees() {
 	local raft
 	raft=$(api "$first" operator/raft/configuration |
@@ -277,6 +304,7 @@ all_is_true() { # LABEL
 	[ "$failures" -eq 0 ] || return
 	check "$1: health agrees with Consul" slowly 600 health_agrees
 	check "$1: all keys are there" slowly 120 has_keys
+	check "$1: clients have what they were given" slowly 120 serves_clients
 }
 
 # ---------------------------------------------------------------------------------------------- the cluster
@@ -314,6 +342,8 @@ write_keys() {
 }
 
 move_in() {
+	new_namespace walk-users
+	users=$namespace
 	new_namespace walk
 	target
 	write_kubeconfig
@@ -326,8 +356,8 @@ move_in() {
 	else
 		echo 'skipped: the sidecar, because this Kubernetes has no MutatingAdmissionPolicy' >>"$scratch/notes"
 	fi
-	run deploy --image "$image" --datacenter "$datacenter" --cluster-domain "$domain" --acls --mesh --storage-size 300Mi \
-		--set-config "$(settings)" --values "$(values)" || return
+	run deploy --image "$image" --datacenter "$datacenter" --cluster-domain "$domain" --acls --mesh --metrics \
+		--storage-size 300Mi --set-config "$(settings)" --values "$(values)" || return
 	kube patch statefulset "$cluster" -p "{\"spec\":{\"persistentVolumeClaimRetentionPolicy\":{\"whenDeleted\":\"$retention\"}}}"
 	# Only an edit of the pod template leaves a trace when kubectl deletes the StatefulSet: deploy has to see this one.
 	run deploy || return
