@@ -78,12 +78,12 @@ static const char *datacenter_of(const struct cluster_state *state)
 }
 
 /* An annotation of the StatefulSet, for `health`. A rotation does not need it: fails only when interrupted. */
-static int mark(const struct rotate_run *run, const char *annotation, bool is_set, struct err *err)
+static int mark(const struct rotate_run *run, const char *annotation, const char *value, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
 	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, cluster->name);
 	const struct kube_patch patch = { .path = path, .deadline_ms = clock_monotonic_ms() + MARK_MS };
-	cJSON *annotations = json_object(annotation, is_set ? json_string("true") : cJSON_CreateNull(), NULL);
+	cJSON *annotations = json_object(annotation, value ? json_string(value) : cJSON_CreateNull(), NULL);
 	cJSON *body = json_object("metadata", json_object("annotations", annotations, NULL), NULL);
 	_cleanup_err_ struct err failure = ERR_INIT;
 
@@ -109,12 +109,15 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 		return rotate(run, &state, err);
 	was_marked = of_certificates ? state.rotates_certs : state.rotates_gossip_key;
 	run->has_changed = false;
-	if (mark(run, annotation, true, err) < 0)
+	if (mark(run, annotation, "true", err) < 0)
 		return -1;
 	if (rotate(run, &state, err) == 0)
-		return run->renewed.is_paused ? 0 : mark(run, annotation, false, err);
-	if (!was_marked && !run->has_changed && err->kind != ERR_INTERRUPTED && !err_is_transient(err))
-		(void)mark(run, annotation, false, &second);
+		return mark(run, annotation,
+		            of_certificates && run->renewed.is_paused ? MANIFEST_ROTATION_PAUSED : NULL, err);
+	if (!run->has_changed && of_certificates && state.pauses_authority)
+		(void)mark(run, annotation, MANIFEST_ROTATION_PAUSED, &second);
+	else if (!was_marked && !run->has_changed && err->kind != ERR_INTERRUPTED && !err_is_transient(err))
+		(void)mark(run, annotation, NULL, &second);
 	return -1;
 }
 
@@ -130,6 +133,11 @@ static int run_certificates(struct rotate_run *run, const struct cluster_state *
 		.pauses = run->rotation->pauses,
 	};
 
+	if (state->pauses_authority && !request.new_authority) {
+		err_set(err, ERR_REFUSED, "a change of the CA is paused, and a new certificate would finish it");
+		return printed_hint_command(err, cluster_target(cluster), "when all clients have both CAs",
+		                            "rotate ca");
+	}
 	request.datacenter = datacenter_of(state);
 	return rotate_certs(cluster->client, state, &cluster->access, &request, &run->progress, run->deadline_ms,
 	                    &run->renewed, err);

@@ -151,7 +151,7 @@ Test(client, an_application_keeps_its_token_while_consul_knows_it_as_its_own)
 
 Test(client, a_dry_run_and_a_refusal_write_nothing)
 {
-	static const char *const names[] = { "Web", "web-", "a/b", "a\"b", "" };
+	static const char *const names[] = { "Web", "web-", "a/b", "a\"b", "", "consul" };
 	struct scene scene;
 
 	begin(&scene, METRICS "true");
@@ -165,7 +165,9 @@ Test(client, a_dry_run_and_a_refusal_write_nothing)
 	json_set(scene.kept.objects, SECRET_PATH, json_object("kind", json_string("Secret"), NULL));
 	free(run(&scene, RUN_ARGV(APP), 4, "was not made for this client"));
 	free(run(&scene, RUN_ARGV(APP, "--remove"), 4, "was not made for this client"));
-	cr_expect_eq(count(&scene, "PUT", "*") + count(&scene, "PATCH", "*") + count(&scene, "DELETE", "*"), 0);
+	cr_expect_eq(count(&scene, "PUT", "*") + count(&scene, "DELETE", "*"), 0);
+	for (size_t i = 0; i < count(&scene, "PATCH", "*"); i++)
+		cr_expect(strstr(apiserver_find(cluster_api(scene.cluster), "PATCH", "*", i)->query, "dryRun=All"));
 	end(&scene);
 }
 

@@ -70,8 +70,12 @@ ours rotate ca --pause
 expect 'rotate ca pauses' 0 "client app early --to-namespace $namespace -n $namespace" 'finish: kubectl consul rotate ca -n'
 check 'the ConfigMap has both authorities' publishes 2
 check 'a client with only the old one still works' verifies "$scratch/early.crt" second.example.com 0
+ours rotate certs
+expect 'a renewal does not end the pause' 4 'is paused' 'rotate ca -n'
 ours health
-expect 'health tells of the pause' 0 CON531
+expect 'health tells of the pause' 0 CON531 'only when all clients have both CAs' 'rotate ca -n'
+ours deploy --values "$(values 'certificateNames: [third.example.com]')" --dry-run
+expect 'a dry run with other names refuses' 4 'a change of the authority is under way'
 ours deploy --values "$(values 'certificateNames: [third.example.com]')" --yes
 expect 'other names do not end the pause' 4 'a change of the authority is under way'
 ours deploy

@@ -117,6 +117,7 @@ struct cluster_state {
 	struct schedule_state schedule;   /* only with OBSERVE_SCHEDULE */
 	struct start_blockers blockers;       /* missing objects with OBSERVE_NEEDS; all after foresee (consul/startcheck/startcheck.h) */
 	bool rotates_certs;               /* `rotate` has begun that and not finished it: a mark on the StatefulSet */
+	bool pauses_authority;            /* that is `rotate ca --pause` */
 	bool rotates_gossip_key;
 	struct token_state token;
 	struct diagnostics diagnostics;

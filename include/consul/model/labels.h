@@ -51,6 +51,7 @@
 
 /* On the StatefulSet while `rotate` has not finished: `health` sees them there without a right on Secrets. */
 #define MANIFEST_ANNOTATION_ROTATES_CERTS      "kubectl-consul/rotating-certs"
+#define MANIFEST_ROTATION_PAUSED               "paused" /* a value of that annotation */
 #define MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY "kubectl-consul/rotating-gossip-key"
 
 /* On the claim of a server that was scaled away: the gossip key has changed since. */

@@ -44,4 +44,8 @@ int acl_token_delete(const struct acl_caller *caller, const char *accessor, stru
 int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *grant, bool has, bool dry_run, bool *ret_had,
 		      struct err *err) __attribute__((warn_unused_result));
 
+/* ERR_REFUSED if a policy of that name has other rules. */
+int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

@@ -26,6 +26,8 @@ static int check_name(const char *name, struct err *err)
 	_cleanup_free_ char *shown = str_visible(name, SERVICE_NAME_MAX);
 	size_t length = strlen(name);
 
+	if (str_equal(name, "consul"))
+		return err_set(err, ERR_USAGE, "\"consul\" cannot be the name of a service: it is that of the servers");
 	if (length > 0 && length <= SERVICE_NAME_MAX && strspn(name, ALPHANUMERIC "-_") == length &&
 	    strchr(ALPHANUMERIC, name[0]) && strchr(ALPHANUMERIC, name[length - 1]))
 		return 0;

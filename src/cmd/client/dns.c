@@ -61,7 +61,8 @@ static int set_policy(struct client_run *run, struct err *err)
 	const bool wanted = !run->options->remove;
 	bool had = false, is_open;
 
-	if (client_access_ask_dns(run->caller.client, &run->state, run->caller.deadline_ms, err) < 0)
+	if ((wanted && acl_policy_check(&run->caller, &grant, err) < 0) ||
+	    client_access_ask_dns(run->caller.client, &run->state, run->caller.deadline_ms, err) < 0)
 		return -1;
 	is_open = wanted && run->self->acls_allow != 1 && seen->dns_name && seen->dns_code == 0;
 	if (acl_anonymous_set(&run->caller, &grant, wanted, run->secret.dry_run || is_open, &had, err) < 0)

@@ -29,11 +29,14 @@ static const struct option prometheus_option_table[] = {
 static int check_servers(const struct client_run *run, struct err *err)
 {
 	if (!run->self->has_metrics) {
-		err_set(err, ERR_REFUSED, "%s does not offer the metrics that the rules need",
+		err_set(err, ERR_REFUSED,
+		        "%s does not offer the metrics that the rules need: in its telemetry, "
+		        "prometheus_retention_time must be set, disable_hostname true, and metrics_prefix \"consul\"",
 		        run->caller.server->name);
 		if (statefulset_is_ours(&run->state.set))
 			return printed_hint_command(err, cluster_target(run->cluster),
-			                            "turn them on (all servers restart, one at a time)",
+			                            "unless your own settings say otherwise, this sets them (all "
+			                            "servers restart, one at a time)",
 			                            "deploy --metrics");
 		return err_hint(err,
 		                "add this to the servers' settings, in HashiCorp's chart to server.extraConfig: "

@@ -9,7 +9,8 @@
 
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 {
-	const struct progress progress = plain_progress(run->context, run->cluster);
+	struct progress progress = plain_progress(run->context, run->cluster);
+	bool would_write = false;
 	const int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, RENEW_TIMEOUT_MS);
 	const struct renew_request request = { .datacenter = json_string_at(plan->definition, "datacenter"),
 		                               .authority = run->request.authority,
@@ -19,9 +20,14 @@ int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *p
 
 	if (!plan->renewal.is_due)
 		return 0;
-	if (deploy_observe(run, run->request.name, &state, err) < 0 ||
-	    rotate_certs(run->cluster->client, &state, &run->cluster->access, &request, &progress, deadline_ms, NULL,
-	                 err) < 0)
+	progress.would_write = deploy_only_shows(run->options) ? &would_write : NULL;
+	if ((deploy_observe(run, run->request.name, &state, err) < 0 ||
+	     rotate_certs(run->cluster->client, &state, &run->cluster->access, &request, &progress, deadline_ms, NULL,
+	                  err) < 0) &&
+	    !would_write)
 		return err_wrap(err, "cannot change the names of the certificate");
+	err_release(err);
+	if (would_write)
+		fprintf(run->context->output, "secret/%s-tls gets a new certificate (dry run)\n", run->request.name);
 	return 0;
 }

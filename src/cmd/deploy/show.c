@@ -60,7 +60,7 @@ static int show_dry_run(struct deploy_run *run, struct deploy_round *round, stru
 	const struct goal rollout = { .kind = GOAL_ROLLOUT };
 
 	deploy_print_upgrade_path(run);
-	if (deploy_apply(run, &round->plan, false, err) < 0)
+	if (deploy_renew_certificate(run, &round->plan, err) < 0 || deploy_apply(run, &round->plan, false, err) < 0)
 		return -1;
 	deploy_warn(run, &run->unchecked);
 	if (round->restarts && deploy_change(run, &rollout, "deploy", err) < 0)

@@ -45,7 +45,10 @@ static void add_rotation(struct diagnosis *diagnosis, const char *what, const ch
 static void check_rotations(struct diagnosis *diagnosis)
 {
 	/* `rotate certs` also finishes a change of the CA, and never begins another one. */
-	if (diagnosis->state->rotates_certs)
+	if (diagnosis->state->pauses_authority)
+		add_rotation(diagnosis, "the CA", "it was paused; finish it only when all clients have both CAs",
+		             "rotate ca");
+	else if (diagnosis->state->rotates_certs)
 		add_rotation(diagnosis, "the certificates",
 		             "until it ends, the old certificate or CA may still be in use", "rotate certs");
 	if (diagnosis->state->rotates_gossip_key)

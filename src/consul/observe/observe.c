@@ -127,13 +127,15 @@ static void start_all(struct observe_run *run)
 
 static int take_set(struct observe_run *run, struct cluster_state *state, struct err *err)
 {
+	const char *rotation;
 	struct kube_call *call = run->set;
 
 	if (err_is_set(&call->err))
 		return err_move(err, &call->err);
 	owner_read(call->json, &state->owner);
-	state->rotates_certs =
-	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_CERTS) != NULL;
+	rotation = json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_CERTS);
+	state->rotates_certs = rotation != NULL;
+	state->pauses_authority = str_equal(rotation, MANIFEST_ROTATION_PAUSED);
 	state->rotates_gossip_key =
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
 	run->needs.client = run->client;

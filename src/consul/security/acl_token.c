@@ -9,6 +9,7 @@
 #include "util/mem.h"
 
 #define MANAGES        "acl = \"write\""
+#define POLICY_PATH    "/v1/acl/policy/name/"
 #define ANONYMOUS_PATH "/v1/acl/token/00000000-0000-0000-0000-000000000002"
 
 /* Fails unless the answer is a success or allowed. */
@@ -27,13 +28,14 @@ static int ask(const struct acl_caller *caller, struct agent_call *call, enum ac
 	                                                    : agent_refused(call, caller->server, what, MANAGES, err);
 }
 
-/* Asks with token, unless that is NULL. *ret_json stays NULL if Consul does not know that token. */
+/* Asks with token, unless that is NULL. *ret_json stays NULL if Consul does not know that token, or that policy. */
 static int get(const struct acl_caller *caller, const char *path, const char *token, cJSON **ret_json, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = path, .token = token);
 	_cleanup_err_ struct err cause = ERR_INIT;
+	const bool may_lack = token || str_starts_with(path, POLICY_PATH);
 
-	if (ask(caller, &call, token ? ACL_RESPONSE_UNKNOWN_TOKEN : ACL_RESPONSE_FINE, "read ACL tokens", err) < 0)
+	if (ask(caller, &call, may_lack ? ACL_RESPONSE_UNKNOWN_TOKEN : ACL_RESPONSE_FINE, "read ACL tokens", err) < 0)
 		return -1;
 	/* The error shows no part of the answer. */
 	if (call.http_status == 200 && json_parse(buf_text(&call.answer), call.answer.len, ret_json, &cause) < 0)
@@ -55,6 +57,19 @@ static int create_policy(const struct acl_caller *caller, const struct acl_grant
 	           json_object("Name", json_string(grant->policy), "Description", json_string("made by kubectl-consul"),
 	                       "Rules", json_string(grant->rules), NULL),
 	           "create an ACL policy", err);
+}
+
+int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
+{
+	_cleanup_free_ char *path = xasprintf(POLICY_PATH "%s", grant->policy);
+	_cleanup_json_ cJSON *policy = NULL;
+
+	if (get(caller, path, NULL, &policy, err) < 0)
+		return -1;
+	if (!json_get(policy, "Rules") || str_equal(json_string_at(policy, "Rules"), grant->rules))
+		return 0;
+	err_set(err, ERR_REFUSED, "the ACL policy %s exists, with other rules than this command gives", grant->policy);
+	return err_hint(err, "rename or delete that policy, and run this command again");
 }
 
 int acl_token_create(const struct acl_caller *caller, const struct acl_grant *grant, const char *description,

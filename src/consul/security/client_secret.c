@@ -91,6 +91,18 @@ static void add_text(cJSON *data, const char *key, const char *text)
 	json_set(data, key, json_string(encoded));
 }
 
+static bool is_edited(const cJSON *live, const char *key)
+{
+	_cleanup_free_ char *field = xasprintf("f:%s", key);
+	const cJSON *entry;
+
+	cJSON_ArrayForEach (entry, json_at(live, "metadata.managedFields"))
+		if (!str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY) &&
+		    json_get(json_at(entry, "fieldsV1.f:data"), field))
+			return true;
+	return false;
+}
+
 static void report(const struct client_secret *secret, const char *what, const char *change, bool is_secret)
 {
 	progress_notify(secret->progress, "%s %s%s%s%s", what, change, is_secret ? " in namespace " : "",
@@ -100,8 +112,7 @@ static void report(const struct client_secret *secret, const char *what, const c
 /* The Secret first: a token that Consul knows and that was not saved would be lost. */
 int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, struct err *err)
 {
-	const struct apply_options options = { .mode = secret->dry_run ? APPLY_ON_CLIENT : APPLY_FOR_REAL,
-		                               .force_conflicts = true,
+	const struct apply_options options = { .mode = secret->dry_run ? APPLY_ON_SERVER : APPLY_FOR_REAL,
 		                               .deadline_ms = secret->caller->deadline_ms };
 	_cleanup_(found_release) struct found found = { 0 };
 	_cleanup_secret_ char *token = NULL;
@@ -111,17 +122,24 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 	cJSON *data;
 
 	if (find(secret, &found, err) < 0 ||
+	    (secret->has_token && secret->grant.policy && acl_policy_check(secret->caller, &secret->grant, err) < 0) ||
 	    (secret->has_token && choose_token(secret, &found, &token, &is_new, err) < 0))
 		return -1;
 	object = &found.list.items[0];
 	data = cJSON_AddObjectToObject(object->json, "data");
 	cJSON_ArrayForEach (text, texts)
-		add_text(data, text->string, text->valuestring);
+		if (str_equal(text->string, MANIFEST_KEY_AUTHORITY) || !is_edited(object->live, text->string))
+			add_text(data, text->string, text->valuestring);
+		else
+			report(secret, text->string, "was edited, and stays as it is", false);
 	if (token)
 		add_text(data, secret->token_key, token);
 	if (apply_send(secret->caller->client, object, &options, err) < 0) {
 		if (err->kind == ERR_NOT_FOUND)
 			replace_string(&err->hint, xstrdup("create the namespace, or change --to-namespace"));
+		if (err->kind == ERR_CONFLICT)
+			replace_string(&err->hint,
+			               xstrdup("that key was edited: remove it from the Secret, and run this again"));
 		return -1;
 	}
 	report(secret, object->resource, apply_change_name(object->change), true);
@@ -132,6 +150,10 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 		                object->resource);
 	if (is_new)
 		report(secret, "ACL token", "created", false);
+	if (is_new && found.accessors.count > 0)
+		progress_notify(secret->progress,
+		                "Warning: earlier tokens of this client are still valid (%zu); --remove revokes all",
+		                found.accessors.count);
 	return 0;
 }
 
