@@ -270,30 +270,26 @@ static void show_failure(struct watch_run *run, const struct err *failure)
 static int watch_once(struct watch_run *run, int64_t deadline_ms, struct err *err)
 {
 	struct health *health = run->health;
-	struct check check = CHECK_INIT;
-	struct err failure = ERR_INIT;
+	_cleanup_(check_release) struct check check = CHECK_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
 	int64_t timeout_ms = health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS;
 	int status = check_cluster(health, timeout_ms, deadline_ms, &check, &failure);
 
 	/* The end of the time has cut this check short: the one before it says more. */
 	if (run->has_checked && clock_monotonic_ms() >= deadline_ms - INTERVAL_MS / 10 &&
-	    (status == 0 ? check.verdict != VERDICT_HEALTHY : failure.kind == ERR_TIMEOUT)) {
-		err_release(&failure);
-		status = 0;
-	} else if (status == 0) {
+	    (status == 0 ? check.verdict != VERDICT_HEALTHY : failure.kind == ERR_TIMEOUT))
+		return 0;
+	if (status == 0) {
 		run->has_checked = true;
 		run->exit_code = exit_code_of(health, check.verdict);
 		run->healthy = check.verdict == VERDICT_HEALTHY;
-		status = show_check(run, &check, err);
-	} else if (err_is_transient(&failure) || (failure.kind == ERR_NOT_FOUND && health->options->wait)) {
-		show_failure(run, &failure);
-		err_release(&failure);
-		status = 0;
-	} else {
-		status = err_move(err, &failure);
+		return show_check(run, &check, err);
 	}
-	check_release(&check);
-	return status;
+	if (err_is_transient(&failure) || (failure.kind == ERR_NOT_FOUND && health->options->wait)) {
+		show_failure(run, &failure);
+		return 0;
+	}
+	return err_move(err, &failure);
 }
 
 static int watch(struct health *health, int64_t deadline_ms, int *ret_exit_code, struct err *err)
@@ -326,17 +322,14 @@ static int check_once(struct health *health, int *ret_exit_code, struct err *err
 	int64_t timeout_ms =
 	    global_timeout_ms(context->global, health->options->all ? ALL_TIMEOUT_MS : CHECK_TIMEOUT_MS);
 	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, timeout_ms + DIAGNOSTICS_MS);
-	struct check check = CHECK_INIT;
-	int status = check_cluster(health, timeout_ms, deadline_ms, &check, err);
+	_cleanup_(check_release) struct check check = CHECK_INIT;
 
-	if (status == 0) {
-		if (!health->options->all)
-			connect_notify_found(context, &check.state);
-		*ret_exit_code = exit_code_of(health, check.verdict);
-		status = print_check(health, &check, false, err);
-	}
-	check_release(&check);
-	return status;
+	if (check_cluster(health, timeout_ms, deadline_ms, &check, err) < 0)
+		return -1;
+	if (!health->options->all)
+		connect_notify_found(context, &check.state);
+	*ret_exit_code = exit_code_of(health, check.verdict);
+	return print_check(health, &check, false, err);
 }
 
 static int check_repeatedly(struct health *health, int *ret_exit_code, struct err *err)
@@ -389,13 +382,12 @@ static int run_health(const struct cmd_context *context, int *ret_exit_code, str
 	struct health health = { .context = context, .options = options, .output = HEALTH_OUTPUT_INIT };
 	int status = read_output(context, &health.output, err);
 
-	if (status == 0) {
+	if (status == 0)
 		status = connect_open(context, &health.cluster, err);
-		if (status == 0 && (options->watch || options->wait))
-			status = check_repeatedly(&health, ret_exit_code, err);
-		else if (status == 0)
-			status = check_once(&health, ret_exit_code, err);
-	}
+	if (status == 0 && (options->watch || options->wait))
+		status = check_repeatedly(&health, ret_exit_code, err);
+	else if (status == 0)
+		status = check_once(&health, ret_exit_code, err);
 	health_output_release(&health.output);
 	return status;
 }

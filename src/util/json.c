@@ -182,15 +182,12 @@ cJSON *json_error(const struct err *err)
 cJSON *json_stringf(const char *format, ...)
 {
 	va_list arguments;
-	char *text;
-	cJSON *json;
+	_cleanup_free_ char *text = NULL;
 
 	va_start(arguments, format);
 	text = xvasprintf(format, arguments);
 	va_end(arguments);
-	json = cJSON_CreateString(text);
-	free(text);
-	return json;
+	return cJSON_CreateString(text);
 }
 
 cJSON *json_int(int64_t value)

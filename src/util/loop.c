@@ -253,10 +253,9 @@ static bool never(void *context)
 
 int loop_sleep(struct loop *loop, int64_t milliseconds, struct err *err)
 {
-	struct err ended = ERR_INIT;
+	_cleanup_err_ struct err ended = ERR_INIT;
 
 	if (loop_run(loop, never, NULL, clock_monotonic_ms() + milliseconds, &ended) < 0 && ended.kind != ERR_TIMEOUT)
 		return err_move(err, &ended);
-	err_release(&ended);
 	return 0;
 }

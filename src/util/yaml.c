@@ -402,7 +402,7 @@ static int read_pair(struct reader *reader, const yaml_event_t *key_event, cJSON
 {
 	_cleanup_free_ char *key = NULL;
 	yaml_event_t event;
-	cJSON *value = NULL;
+	_cleanup_json_ cJSON *value = NULL;
 	int result;
 
 	if (!is_merge_key(key_event) && read_key(reader, key_event, &key) < 0)
@@ -412,13 +412,12 @@ static int read_pair(struct reader *reader, const yaml_event_t *key_event, cJSON
 		return -1;
 	result = read_node(reader, &event, depth + 1, &value);
 	yaml_event_delete(&event);
-	if (result == 0 && key) {
-		cJSON_AddItemToObject(map, key, value);
-	} else if (result == 0) {
-		result = merge(reader, key_event, map, value);
-		cJSON_Delete(value);
-	}
-	return result;
+	if (result < 0)
+		return -1;
+	if (!key)
+		return merge(reader, key_event, map, value);
+	cJSON_AddItemToObject(map, key, TAKE(value));
+	return 0;
 }
 
 /* As in kubectl, the last of several equal keys counts. */
@@ -513,28 +512,20 @@ static int read_node(struct reader *reader, yaml_event_t *event, size_t depth, c
 static int read_document(struct reader *reader, cJSON *documents)
 {
 	yaml_event_t event;
-	cJSON *document = NULL;
-	int result = next_event(reader, &event);
+	_cleanup_json_ cJSON *document = NULL;
+	int result;
 
-	if (result < 0)
+	if (next_event(reader, &event) < 0)
 		return -1;
 	result = read_node(reader, &event, 1, &document);
 	yaml_event_delete(&event);
 	clear_anchors(reader);
-	if (result == 0) {
-		/* Its end: what follows may not belong to a document. */
-		result = next_event(reader, &event);
-		if (result == 0)
-			yaml_event_delete(&event);
-	}
-	if (result < 0) {
-		cJSON_Delete(document);
+	/* Its end: what follows may not belong to a document. */
+	if (result < 0 || next_event(reader, &event) < 0)
 		return -1;
-	}
-	if (cJSON_IsNull(document))
-		cJSON_Delete(document);
-	else
-		cJSON_AddItemToArray(documents, document);
+	yaml_event_delete(&event);
+	if (!cJSON_IsNull(document))
+		cJSON_AddItemToArray(documents, TAKE(document));
 	return 0;
 }
 
@@ -569,7 +560,7 @@ static bool parse_json(const char *text, size_t length, size_t max_documents, cJ
 {
 	struct json_limits limits = { .documents = max_documents, .values = YAML_NODES_MAX, .depth = YAML_DEPTH_MAX };
 	size_t space = 0;
-	struct err failure = ERR_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
 
 	while (space < length && text[space] && strchr(" \t\r\n", text[space]))
 		space++;
@@ -579,7 +570,6 @@ static bool parse_json(const char *text, size_t length, size_t max_documents, cJ
 		return true;
 	if (failure.kind == ERR_TOO_LARGE)
 		return err_move(err, &failure) < 0;
-	err_release(&failure);
 	return false;
 }
 

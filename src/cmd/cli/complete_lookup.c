@@ -36,7 +36,7 @@ static void add_from_kubeconfig(const struct lookup *lookup)
 	const struct cmd_environment *environment = lookup->context->environment;
 	struct completion *completion = lookup->completion;
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct kubeconfig config = KUBECONFIG_INIT;
+	_cleanup_kubeconfig_ struct kubeconfig config = KUBECONFIG_INIT;
 	int status = kubeconfig_load(&config, lookup->context->global->kubeconfig, environment->kubeconfig,
 	                             environment->home, &err);
 
@@ -47,7 +47,6 @@ static void add_from_kubeconfig(const struct lookup *lookup)
 		complete_add(completion, config.clusters[i].name, config.clusters[i].server);
 	for (size_t i = 0; status == 0 && completion->kind == COMPLETE_USER && i < config.user_count; i++)
 		complete_add(completion, config.users[i].name, NULL);
-	kubeconfig_release(&config);
 }
 
 /* --------------------------------------------------------------------------------------- API server */
@@ -138,8 +137,8 @@ static void add_servers(const struct cluster_state *state, struct completion *co
 static void add_remains(struct cluster_state *state, struct completion *completion)
 {
 	const struct goal goal = { .kind = GOAL_REAP, .prune = true };
-	struct steps steps = STEPS_INIT;
-	struct decision last = DECISION_INIT;
+	_cleanup_(steps_release) struct steps steps = STEPS_INIT;
+	_cleanup_(decision_release) struct decision last = DECISION_INIT;
 
 	plan_forward(state, &goal, &steps, &last);
 	for (size_t i = 0; i < steps.count; i++)
@@ -147,21 +146,19 @@ static void add_remains(struct cluster_state *state, struct completion *completi
 			complete_add(completion, steps.items[i].subject, steps.items[i].text);
 	if (steps.count == 0 && last.kind == DECISION_DONE)
 		complete_hint(completion, "There is nothing to reap.");
-	steps_release(&steps);
-	decision_release(&last);
 }
 
 static void add_observed(struct lookup *lookup)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct cluster_state state = CLUSTER_STATE_INIT;
-	int status = cluster_observe(lookup->cluster, 0, lookup->deadline_ms - clock_monotonic_ms(), &state, &err);
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-	if (status == 0 && lookup->completion->kind == COMPLETE_SERVER)
+	if (cluster_observe(lookup->cluster, 0, lookup->deadline_ms - clock_monotonic_ms(), &state, &err) < 0)
+		return;
+	if (lookup->completion->kind == COMPLETE_SERVER)
 		add_servers(&state, lookup->completion);
-	else if (status == 0)
+	else
 		add_remains(&state, lookup->completion);
-	cluster_state_release(&state);
 }
 
 /* Without standard input: nothing can ask the user. */

@@ -23,8 +23,7 @@ int key_files_read_text(const char *option, const char *path, bool secret, char 
 int key_files_read_authority(const struct authority_files *files, int64_t now_s, struct key_pair *ret, struct err *err)
 {
 	_cleanup_free_ char *certificate = NULL, *certificate_name = NULL, *key_name = NULL;
-	char *key = NULL;
-	int status;
+	_cleanup_secret_ char *key = NULL;
 
 	if (!files->certificate && !files->key)
 		return 0;
@@ -32,11 +31,8 @@ int key_files_read_authority(const struct authority_files *files, int64_t now_s,
 		return err_set(err, ERR_USAGE, "--tls-ca-cert and --tls-ca-key must be used together");
 	certificate_name = xasprintf("--tls-ca-cert %s", files->certificate);
 	key_name = xasprintf("--tls-ca-key %s", files->key);
-	status = key_files_read_text("tls-ca-cert", files->certificate, false, &certificate, err);
-	if (status == 0)
-		status = key_files_read_text("tls-ca-key", files->key, true, &key, err);
-	if (status == 0)
-		status = certificate_read_authority(certificate, certificate_name, key, key_name, now_s, ret, err);
-	free_secret(key);
-	return status;
+	if (key_files_read_text("tls-ca-cert", files->certificate, false, &certificate, err) < 0 ||
+	    key_files_read_text("tls-ca-key", files->key, true, &key, err) < 0)
+		return -1;
+	return certificate_read_authority(certificate, certificate_name, key, key_name, now_s, ret, err);
 }

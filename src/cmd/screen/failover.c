@@ -41,7 +41,7 @@ static void add_rounds(struct buf *text, const char *pod, bool named, int64_t ro
 void failover_screen_plan(const struct cluster_state *state, const char *pod, bool named, int64_t rounds,
                           const struct term *term, struct buf *out)
 {
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	const struct quorum *quorum = &assessment.quorum;
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 	bool leads;
@@ -60,7 +60,6 @@ void failover_screen_plan(const struct cluster_state *state, const char *pod, bo
 		         assessment.leader_name ? assessment.leader_name : "the leader");
 	add_rounds(&text, pod, named, rounds);
 	change_screen_line(out, term, buf_text(&text), "    ");
-	assessment_release(&assessment);
 }
 
 /* --------------------------------------------------------------------------------------------------- during */

@@ -87,13 +87,11 @@ static int create_pod(struct fetch_run *run, const cJSON *cron_job, struct err *
 	_cleanup_free_ char *path = kube_list_path(KUBE_PODS, run->cluster->namespace_name, NULL);
 	_cleanup_json_ cJSON *json = schedule_reader(cron_job);
 	_cleanup_free_ char *body = json_text(json);
-	struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
-	int status = kube_client_do(run->cluster->client, &call, run->deadline_ms, err);
+	_cleanup_(kube_call_release) struct kube_call call = { .method = KUBE_POST, .path = path, .body = body };
 
-	if (status == 0)
-		status = take_pod(run, call.json, err);
-	kube_call_release(&call);
-	return status < 0 ? err_wrap(err, "cannot create a pod that mounts the claim") : 0;
+	if (kube_client_do(run->cluster->client, &call, run->deadline_ms, err) < 0 || take_pod(run, call.json, err) < 0)
+		return err_wrap(err, "cannot create a pod that mounts the claim");
+	return 0;
 }
 
 static char *pod_path(const struct fetch_run *run)

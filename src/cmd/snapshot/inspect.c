@@ -40,19 +40,19 @@ static void print_json(const struct cmd_context *context, const struct snapshot_
 static int run_inspect(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct inspect_options *options = context->options;
-	struct snapshot_file file = SNAPSHOT_FILE_INIT;
+	_cleanup_(snapshot_file_release) struct snapshot_file file = SNAPSHOT_FILE_INIT;
 	_cleanup_buf_ struct buf text = BUF_TEXT;
-	int status = snapshot_file_read(context, context->words->operands.items[0], false, &file, err);
 
 	(void)ret_exit_code;
-	if (status == 0 && options->output == INSPECT_JSON) {
+	if (snapshot_file_read(context, context->words->operands.items[0], false, &file, err) < 0)
+		return -1;
+	if (options->output == INSPECT_JSON) {
 		print_json(context, &file.info);
-	} else if (status == 0) {
+	} else {
 		snapshot_file_describe(&file.info, clock_wall_s(), &text);
 		fprintf(context->output, "%s is complete\n\n%s", file.shown, buf_text(&text));
 	}
-	snapshot_file_release(&file);
-	return status;
+	return 0;
 }
 
 const struct command cmd_snapshot_inspect = {

@@ -86,29 +86,24 @@ static int run_save(const struct cmd_context *context, int *ret_exit_code, struc
 {
 	const struct save_options *options = context->options;
 	const struct strv *operands = &context->words->operands;
-	struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	struct save_run run = { 0 };
 	_cleanup_free_ char *path = operands->count > 0 ? xstrdup(operands->items[0]) : NULL;
-	int status;
 
 	(void)ret_exit_code;
 	if (path && snapshot_file_check_output(context, path, err) < 0)
 		return -1;
-	status = connect_open(context, &run.cluster, err);
-	if (status == 0)
-		status = choose_server(context, NULL, &state, &run.server, err);
-	if (status == 0 && snapshot_source(&state))
+	if (connect_open(context, &run.cluster, err) < 0 || choose_server(context, NULL, &state, &run.server, err) < 0)
+		return -1;
+	if (snapshot_source(&state))
 		run.server = snapshot_source(&state);
-	if (status == 0 && run.server->view.self.role != RAFT_LEADER)
+	if (run.server->view.self.role != RAFT_LEADER)
 		cmd_notify(context,
 		           "Warning: no server is the leader. The snapshot has what %s knows, which may be old.",
 		           run.server->name);
-	if (status == 0 && !path)
+	if (!path)
 		path = default_name(&state);
-	if (status == 0)
-		status = save(context, &run, &state, path, options->overwrite, err);
-	cluster_state_release(&state);
-	return status;
+	return save(context, &run, &state, path, options->overwrite, err);
 }
 
 const struct command cmd_snapshot_save = {

@@ -330,23 +330,21 @@ static int make(struct schedule_run *run, struct err *err)
 		                                   .https = run->https,
 		                                   .acls = access_is_secured(&run->state.set) };
 	const bool is_real = options->dry_run == CMD_DRY_RUN_NONE;
-	struct apply_list list = APPLY_LIST_INIT;
+	_cleanup_(apply_list_release) struct apply_list list = APPLY_LIST_INIT;
 	_cleanup_json_ cJSON *present = NULL;
-	int status = schedule_read(cluster, run->deadline_ms, &present, err);
 
-	if (status == 0)
-		status = schedule_plan(cluster, options, present, servers, run->deadline_ms, &list, err);
-	if (status == 0)
-		status = apply(run, &list, err);
-	if (status == 0 && servers.acls && is_real)
-		status = snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access,
-		                            &(struct lease_check){ 0 }, run->deadline_ms, err);
-	if (status == 0 && is_real && (!options->is_of_file || has_changed(&list)))
-		status =
-		    warn_of_size(run, options->keep > 0 ? options->keep : json_int_at(present, "keep", SCHEDULE_KEEP),
-		                 claim_bytes(&list), err);
-	apply_list_release(&list);
-	return status;
+	if (schedule_read(cluster, run->deadline_ms, &present, err) < 0 ||
+	    schedule_plan(cluster, options, present, servers, run->deadline_ms, &list, err) < 0 ||
+	    apply(run, &list, err) < 0)
+		return -1;
+	if (servers.acls && is_real &&
+	    snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access, &(struct lease_check){ 0 },
+	                       run->deadline_ms, err) < 0)
+		return -1;
+	if (!is_real || (options->is_of_file && !has_changed(&list)))
+		return 0;
+	return warn_of_size(run, options->keep > 0 ? options->keep : json_int_at(present, "keep", SCHEDULE_KEEP),
+	                    claim_bytes(&list), err);
 }
 
 /* ------------------------------------------------------------------------------------------------ running */

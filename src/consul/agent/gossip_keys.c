@@ -60,17 +60,14 @@ int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, st
 {
 	struct keyring ring = KEYRING_INIT;
 	_cleanup_err_ struct err cause = ERR_INIT;
-	cJSON *json = NULL;
+	_cleanup_json_ cJSON *json = NULL;
 	const cJSON *pool;
 
-	if (json_parse(text, length, &json, &cause) < 0 || !cJSON_IsArray(json)) {
-		cJSON_Delete(json);
+	if (json_parse(text, length, &json, &cause) < 0 || !cJSON_IsArray(json))
 		return err_set(err, ERR_PROTOCOL, "the list of gossip keys cannot be read");
-	}
 	cJSON_ArrayForEach (pool, json)
 		add_pool(&ring, pool);
 	wipe_names(json);
-	cJSON_Delete(json);
 	if (ring.entry_count == 0) {
 		keyring_release(&ring);
 		return err_set(err, ERR_PROTOCOL, "the list of gossip keys is empty");

@@ -51,15 +51,14 @@ static cJSON *present_definition(const struct deploy_request *request, const str
 int deploy_read_definition(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                            cJSON **ret_definition, struct err *err)
 {
-	struct deploy_existing existing = DEPLOY_EXISTING_INIT;
-	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
 
-	if (status == 0 && !existing.set)
-		status = err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s was deleted during this run", request->name);
-	if (status == 0)
-		*ret_definition = present_definition(request, &existing);
-	deploy_existing_release(&existing);
-	return status;
+	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0)
+		return -1;
+	if (!existing.set)
+		return err_set(err, ERR_NOT_FOUND, "statefulset.apps/%s was deleted during this run", request->name);
+	*ret_definition = present_definition(request, &existing);
+	return 0;
 }
 
 static char *text_of(const cJSON *value)

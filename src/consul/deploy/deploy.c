@@ -350,8 +350,8 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
                          struct err *err)
 {
 	struct manifest_settings settings = deploy_resolve(request, existing);
-	struct deploy_secrets secrets = DEPLOY_SECRETS_INIT;
-	struct deploy_values values = { 0 };
+	_cleanup_(deploy_secrets_release) struct deploy_secrets secrets = DEPLOY_SECRETS_INIT;
+	_cleanup_(deploy_values_release) struct deploy_values values = { 0 };
 	int status;
 
 	deploy_take_values(request, existing, &settings, &values, plan);
@@ -361,28 +361,24 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 	warn_strategy(existing->set, plan);
 	status = existing->set ? user_config_check_backend(existing->extra, settings.extra, err)
 	                       : manifest_check_volume(&settings, err);
-	if (status == 0)
-		status = deploy_make_secrets(request, existing, &settings, &secrets, err);
-	if (status == 0) {
-		/* New tokens must be registered with Consul. */
-		plan->sets_up_acls |= settings.secrets.tokens != NULL;
-		plan->new_secrets = secrets.any;
-		plan->exists = existing->state == DEPLOY_LIVE;
-		plan->stopped_s = existing->stopped_s;
-		plan->rejoin_age_max_s = user_config_rejoin_age_max_s(settings.extra);
-		deploy_set_names(request, existing, &settings);
-		if (!existing->set)
-			manifest_warn_replicas(settings.replicas, &plan->warnings);
-		deploy_add_objects(&settings, existing, &plan->objects);
-		status = deploy_locate(client, &settings, deadline_ms, plan, err);
-	}
-	if (status == 0)
-		status = check_address(request, &plan->objects, err);
-	if (status == 0 && !plan->blind)
+	if (status < 0 || deploy_make_secrets(request, existing, &settings, &secrets, err) < 0)
+		return -1;
+	/* New tokens must be registered with Consul. */
+	plan->sets_up_acls |= settings.secrets.tokens != NULL;
+	plan->new_secrets = secrets.any;
+	plan->exists = existing->state == DEPLOY_LIVE;
+	plan->stopped_s = existing->stopped_s;
+	plan->rejoin_age_max_s = user_config_rejoin_age_max_s(settings.extra);
+	deploy_set_names(request, existing, &settings);
+	if (!existing->set)
+		manifest_warn_replicas(settings.replicas, &plan->warnings);
+	deploy_add_objects(&settings, existing, &plan->objects);
+	if (deploy_locate(client, &settings, deadline_ms, plan, err) < 0 ||
+	    check_address(request, &plan->objects, err) < 0)
+		return -1;
+	if (!plan->blind)
 		deploy_merge(request, existing, &settings, plan);
-	deploy_values_release(&values);
-	deploy_secrets_release(&secrets);
-	return status;
+	return 0;
 }
 
 /* ----------------------------------------------------------------------- a cluster that comes back */
@@ -461,27 +457,22 @@ static char *wanted_image(const struct deploy_request *request, const struct dep
 int deploy_plan(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                 struct deploy_plan *ret_plan, struct err *err)
 {
-	struct deploy_existing existing = DEPLOY_EXISTING_INIT;
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
 	struct deploy_request full = *request;
-	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
 	_cleanup_free_ char *image = NULL;
 
-	if (status == 0 && !existing.set)
-		status = deploy_read_former(client, request, deadline_ms, &existing, err);
+	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0 ||
+	    (!existing.set && deploy_read_former(client, request, deadline_ms, &existing, err) < 0))
+		return -1;
 	image = wanted_image(request, &existing);
 	full.image = image;
-	if (status == 0 && !existing.set)
-		status = deploy_complete_request(&existing, &full, ret_plan, err);
-	if (status == 0)
-		status = deploy_check_existing(&full, &existing, err);
-	if (status == 0)
-		deploy_define(&full, &existing, ret_plan);
-	if (status == 0 && existing.set && existing.state != DEPLOY_LIVE)
-		status = plan_former(client, &full, &existing, deadline_ms, ret_plan, err);
-	else if (status == 0)
-		status = plan_existing(client, &full, &existing, deadline_ms, ret_plan, err);
-	deploy_existing_release(&existing);
-	return status;
+	if ((!existing.set && deploy_complete_request(&existing, &full, ret_plan, err) < 0) ||
+	    deploy_check_existing(&full, &existing, err) < 0)
+		return -1;
+	deploy_define(&full, &existing, ret_plan);
+	if (existing.set && existing.state != DEPLOY_LIVE)
+		return plan_former(client, &full, &existing, deadline_ms, ret_plan, err);
+	return plan_existing(client, &full, &existing, deadline_ms, ret_plan, err);
 }
 
 int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,

@@ -197,19 +197,15 @@ int deploy_check_certificate(const struct deploy_request *request, const struct 
 {
 	_cleanup_free_ char *name = xasprintf("server.%s.consul", datacenter);
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
-	int status;
 
 	if (!existing->bundle || !existing->certificate) {
-		status = err_set(err, ERR_INVALID, "it lacks " MANIFEST_KEY_AUTHORITY " or " MANIFEST_KEY_CERTIFICATE);
-	} else {
-		status = certificate_verify(existing->certificate, existing->bundle, request->now_s, err);
-		if (status == 0)
-			status = certificate_read(existing->certificate, &certificate, err);
-		if (status == 0 && !certificate_has_name(&certificate, name))
-			status = err_set(err, ERR_INVALID, "its certificate is not valid for %s", name);
+		err_set(err, ERR_INVALID, "it lacks " MANIFEST_KEY_AUTHORITY " or " MANIFEST_KEY_CERTIFICATE);
+	} else if (certificate_verify(existing->certificate, existing->bundle, request->now_s, err) == 0 &&
+	           certificate_read(existing->certificate, &certificate, err) == 0) {
+		if (certificate_has_name(&certificate, name))
+			return 0;
+		err_set(err, ERR_INVALID, "its certificate is not valid for %s", name);
 	}
-	if (status == 0)
-		return 0;
 	err->kind = ERR_REFUSED;
 	err_wrap(err, "secret/%s-tls exists already, but the servers cannot use it", request->name);
 	return printed_hint(

@@ -6,6 +6,7 @@
 #include "consul/model/labels.h"
 #include "consul/observe/not_ready_reason.h"
 #include "util/buf.h"
+#include "util/json.h"
 #include "util/mem.h"
 
 /* If the servers do not answer, a ready pod that deploy created is a voter: its probe checks that. */
@@ -143,7 +144,7 @@ static bool needs_events(const struct deploy_progress *progress)
 int deploy_explain(struct kube_client *client, const struct cluster_state *state, struct deploy_progress *progress,
                    int64_t deadline_ms, struct err *err)
 {
-	cJSON *events = NULL;
+	_cleanup_json_ cJSON *events = NULL;
 
 	if (!needs_events(progress))
 		return 0;
@@ -158,7 +159,6 @@ int deploy_explain(struct kube_client *client, const struct cluster_state *state
 			not_ready_add_event(events, state, server, &why);
 		take_reason(waiting, &why);
 	}
-	cJSON_Delete(events);
 	judge_stuck(progress);
 	replace_string(&progress->summary, make_summary(progress));
 	return 0;

@@ -183,7 +183,7 @@ int deploy_update_license(struct kube_client *client, const struct deploy_reques
 	const struct secret_change change = { MANIFEST_KEY_LICENSE, request->license };
 	_cleanup_free_ char *name = xasprintf("%s-license", request->name);
 	_cleanup_json_secret_ cJSON *secret = NULL;
-	char *present = NULL;
+	_cleanup_secret_ char *present = NULL;
 	int status;
 
 	if (secret_read(client, request->namespace_name, name, deadline_ms, &secret, err) < 0) {
@@ -195,8 +195,7 @@ int deploy_update_license(struct kube_client *client, const struct deploy_reques
 	status = secret_text(secret, MANIFEST_KEY_LICENSE, &present, err);
 	*ret_changed = status == 0 && !str_equal(present, request->license);
 	if (*ret_changed && !as_test)
-		status = secret_patch(client, MANIFEST_MANAGED_BY, &secret, &change, 1, false, deadline_ms, err);
-	free_secret(present);
+		return secret_patch(client, MANIFEST_MANAGED_BY, &secret, &change, 1, false, deadline_ms, err);
 	return status;
 }
 

@@ -219,10 +219,9 @@ void deploy_merge(const struct deploy_request *request, const struct deploy_exis
 static bool stays(const struct deploy_request *request, const struct deploy_existing *existing,
                   const struct manifest_settings *settings)
 {
-	struct deploy_plan ignored = DEPLOY_PLAN_INIT;
-	struct versions versions = { 0 };
-	cJSON *set = manifest_statefulset(settings);
-	bool same;
+	_cleanup_(deploy_plan_release) struct deploy_plan ignored = DEPLOY_PLAN_INIT;
+	_cleanup_(release_versions) struct versions versions = { 0 };
+	_cleanup_json_ cJSON *set = manifest_statefulset(settings);
 
 	values_add(settings->values, settings->name, set);
 	manifest_keep_immutable(set, existing->set);
@@ -230,11 +229,7 @@ static bool stays(const struct deploy_request *request, const struct deploy_exis
 		make_versions(request, existing, settings, &versions);
 		merge(&versions, request, "", &set, existing->set, &ignored);
 	}
-	same = !merge_replaces_pods(set, existing->set);
-	release_versions(&versions);
-	cJSON_Delete(set);
-	deploy_plan_release(&ignored);
-	return same;
+	return !merge_replaces_pods(set, existing->set);
 }
 
 void deploy_set_names(const struct deploy_request *request, const struct deploy_existing *existing,

@@ -362,7 +362,7 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 static cJSON *merge_map(struct merge *merge, const struct field *field)
 {
 	const cJSON *const versions[] = { field->wanted, field->live };
-	cJSON *merged = cJSON_CreateObject();
+	_cleanup_json_ cJSON *merged = cJSON_CreateObject();
 	const cJSON *item;
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
@@ -376,17 +376,14 @@ static cJSON *merge_map(struct merge *merge, const struct field *field)
 			if (value)
 				cJSON_AddItemToObject(merged, item->string, value);
 		}
-	if (merged->child || field->wanted)
-		return merged;
-	cJSON_Delete(merged);
-	return NULL;
+	return merged->child || field->wanted ? TAKE(merged) : NULL;
 }
 
 /* In the live order: another one is another pod template. */
 static cJSON *merge_list(struct merge *merge, const struct field *field, const struct list *list)
 {
 	const cJSON *const versions[] = { field->live, field->wanted };
-	cJSON *merged = cJSON_CreateArray();
+	_cleanup_json_ cJSON *merged = cJSON_CreateArray();
 	const cJSON *item;
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
@@ -397,10 +394,7 @@ static cJSON *merge_list(struct merge *merge, const struct field *field, const s
 			if (value)
 				cJSON_AddItemToArray(merged, value);
 		}
-	if (merged->child || field->wanted)
-		return merged;
-	cJSON_Delete(merged);
-	return NULL;
+	return merged->child || field->wanted ? TAKE(merged) : NULL;
 }
 
 /* What to send of a field. New; NULL: nothing. */
@@ -460,7 +454,7 @@ static cJSON *predict(const struct field *field);
 static cJSON *predict_parts(const struct field *field, const struct list *list)
 {
 	const cJSON *const versions[] = { field->live, field->wanted };
-	cJSON *parts = list ? cJSON_CreateArray() : cJSON_CreateObject();
+	_cleanup_json_ cJSON *parts = list ? cJSON_CreateArray() : cJSON_CreateObject();
 	const cJSON *item;
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
@@ -477,10 +471,7 @@ static cJSON *predict_parts(const struct field *field, const struct list *list)
 			else if (value)
 				cJSON_AddItemToObject(parts, item->string, value);
 		}
-	if (parts->child || field->wanted || !field->live->child)
-		return parts;
-	cJSON_Delete(parts);
-	return NULL;
+	return parts->child || field->wanted || !field->live->child ? TAKE(parts) : NULL;
 }
 
 /* An apply removes what only we have set and do not send any more. */

@@ -103,12 +103,12 @@ static int check_keys(struct kube_client *client, const struct access *access, s
                       int64_t deadline_ms, struct err *err)
 {
 	const struct server *cluster = find_cluster(state);
-	struct keyring ring = KEYRING_INIT;
+	_cleanup_(keyring_release) struct keyring ring = KEYRING_INIT;
 	int status = 0;
 
 	for (size_t i = 0; cluster && i < state->server_count && status == 0; i++) {
 		struct server *server = &state->servers[i];
-		struct keyring own = KEYRING_INIT;
+		_cleanup_(keyring_release) struct keyring own = KEYRING_INIT;
 
 		if (server == cluster || !server->view.members_known || server_sees_alive(cluster, server) ||
 		    server_sees_alive(server, cluster))
@@ -118,9 +118,7 @@ static int check_keys(struct kube_client *client, const struct access *access, s
 		if (status == 0 && ring.entry_count > 0)
 			status = join_failure_read_ring(client, access, server, deadline_ms, &own, err);
 		server->other_key = share_no_key(&ring, &own);
-		keyring_release(&own);
 	}
-	keyring_release(&ring);
 	return status;
 }
 

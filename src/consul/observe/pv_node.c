@@ -29,15 +29,12 @@ static bool add_expression(struct buf *selector, const cJSON *expression)
 char *pv_node_selector(const cJSON *volume)
 {
 	const cJSON *terms = json_at(volume, "spec.nodeAffinity.required.nodeSelectorTerms"), *expression;
-	struct buf selector = BUF_TEXT;
+	_cleanup_buf_ struct buf selector = BUF_TEXT;
 	bool is_clear = cJSON_GetArraySize(terms) == 1;
 
 	cJSON_ArrayForEach (expression, json_get(terms ? terms->child : NULL, "matchExpressions"))
 		is_clear = is_clear && add_expression(&selector, expression);
-	if (is_clear && selector.len > 0)
-		return buf_detach(&selector);
-	buf_release(&selector);
-	return NULL;
+	return is_clear && selector.len > 0 ? buf_detach(&selector) : NULL;
 }
 
 static void take_nodes(const cJSON *nodes, struct kube_claim *claim)

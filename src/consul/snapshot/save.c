@@ -293,7 +293,7 @@ static int save_once(struct kube_client *client, const struct server *server, co
                      const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
                      struct err *err)
 {
-	struct private_file file = PRIVATE_FILE_INIT;
+	_cleanup_(private_file_release) struct private_file file = PRIVATE_FILE_INIT;
 	struct save_run run = { .client = client,
 		                .server = server,
 		                .access = access,
@@ -316,7 +316,6 @@ static int save_once(struct kube_client *client, const struct server *server, co
 	if (status < 0)
 		snapshot_explain_end(run.bytes, ended_ms - run.began_ms, err);
 	snapshot_check_free(run.check);
-	private_file_release(&file);
 	return status;
 }
 
@@ -362,7 +361,7 @@ int snapshot_copy(struct kube_client *client, const struct kube_pod *pod, const 
                   struct snapshot_info *ret_info, struct err *err)
 {
 	const struct server place = { .name = pod->name, .pod = *pod, .container = container };
-	struct private_file file = PRIVATE_FILE_INIT;
+	_cleanup_(private_file_release) struct private_file file = PRIVATE_FILE_INIT;
 	struct save_run run = {
 		.client = client, .server = &place, .deadline_ms = deadline_ms, .target = target, .file = &file
 	};
@@ -377,6 +376,5 @@ int snapshot_copy(struct kube_client *client, const struct kube_pod *pod, const 
 	if (status == 0)
 		status = finish(&run, ret_info, err);
 	snapshot_check_free(run.check);
-	private_file_release(&file);
 	return status;
 }

@@ -209,8 +209,8 @@ static int locate(struct kube_client *client, struct apply_object *object, const
 /* policy/v1 came with Kubernetes 1.21, v1beta1 went with 1.25; what is in a file may be the other one. */
 static int fix_budget_version(struct kube_client *client, struct apply_list *list, int64_t deadline_ms, struct err *err)
 {
-	struct err failure = ERR_INIT;
-	cJSON *resources = NULL;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_json_ cJSON *resources = NULL;
 	bool has_budgets = false;
 	const char *version = "policy/v1";
 
@@ -221,10 +221,8 @@ static int fix_budget_version(struct kube_client *client, struct apply_list *lis
 	if (kube_client_get(client, "/apis/policy/v1", deadline_ms, &resources, &failure) < 0) {
 		if (failure.kind != ERR_NOT_FOUND)
 			return err_move(err, &failure);
-		err_release(&failure);
 		version = "policy/v1beta1";
 	}
-	cJSON_Delete(resources);
 	for (size_t i = 0; i < list->count; i++)
 		if (str_equal(json_string_at(list->items[i].json, "kind"), "PodDisruptionBudget"))
 			json_set(list->items[i].json, "apiVersion", json_string(version));
@@ -687,7 +685,7 @@ static int try_without_strategy(struct kube_client *client, struct apply_object 
 static int apply(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                  struct err *err)
 {
-	struct err failure = ERR_INIT, second = ERR_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT, second = ERR_INIT;
 	cJSON *after = NULL;
 	int status;
 
@@ -697,12 +695,8 @@ static int apply(struct kube_client *client, struct apply_object *object, const 
 		status = -1;
 	else
 		status = patch_object(client, object, options, &after, &failure);
-	if (status < 0 && is_wrongly_invalid(object, &failure)) {
+	if (status < 0 && is_wrongly_invalid(object, &failure))
 		status = create(client, object, options, &after, &second);
-		if (status == 0)
-			err_release(&failure);
-		err_release(&second);
-	}
 	if (status < 0) {
 		if (is_field_conflict(&failure))
 			err_hint(&failure, "another tool has set these fields; --force-conflicts overwrites them");

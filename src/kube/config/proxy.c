@@ -316,9 +316,8 @@ static int from_variable(const char *name, const char *url, struct kube_proxy *p
 static int from_environment(const char *server, const struct kube_proxy_environment *environment,
                             struct kube_proxy *proxy, struct err *err)
 {
-	struct server_address address = { 0 };
+	_cleanup_(server_address_release) struct server_address address = { 0 };
 	const char *url;
-	int status = 0;
 
 	if (str_is_empty(environment->https_proxy) && str_is_empty(environment->http_proxy))
 		return 0;
@@ -326,9 +325,8 @@ static int from_environment(const char *server, const struct kube_proxy_environm
 		return -1;
 	url = address.https ? environment->https_proxy : environment->http_proxy;
 	if (!str_is_empty(url) && !is_exempt(&address, environment->no_proxy))
-		status = from_variable(address.https ? "HTTPS_PROXY" : "HTTP_PROXY", url, proxy, err);
-	server_address_release(&address);
-	return status;
+		return from_variable(address.https ? "HTTPS_PROXY" : "HTTP_PROXY", url, proxy, err);
+	return 0;
 }
 
 int kube_proxy_choose(const char *server, const char *proxy_url, const char *cluster,

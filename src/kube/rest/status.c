@@ -300,14 +300,11 @@ static int set_generic(long http_status, const char *body, size_t length, struct
 static cJSON *parse_status(const char *body, size_t length)
 {
 	_cleanup_err_ struct err ignored = ERR_INIT;
-	cJSON *json = NULL;
+	_cleanup_json_ cJSON *json = NULL;
 
 	if (length == 0 || json_parse(body, length, &json, &ignored) < 0)
 		return NULL;
-	if (str_equal(json_string_at(json, "kind"), "Status"))
-		return json;
-	cJSON_Delete(json);
-	return NULL;
+	return str_equal(json_string_at(json, "kind"), "Status") ? TAKE(json) : NULL;
 }
 
 int kube_status_error(const struct connection_flags *connection, long http_status, const char *body, size_t length,

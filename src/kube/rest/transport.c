@@ -304,8 +304,7 @@ static int append_authorization(struct curl_slist **list, const char *scheme, co
 static int append_basic(struct curl_slist **list, const struct kube_config *config, struct err *err)
 {
 	_cleanup_buf_ struct buf pair = { .max = TOKEN_MAX, .secret = true };
-	char *encoded;
-	int status;
+	_cleanup_secret_ char *encoded = NULL;
 
 	if (strlen(config->username) + strlen(config->password) >= TOKEN_MAX / 2)
 		return err_set(err, ERR_CONFIG, "the username and password cannot be sent: they are too long");
@@ -313,9 +312,7 @@ static int append_basic(struct curl_slist **list, const struct kube_config *conf
 	buf_addc(&pair, ':');
 	buf_adds(&pair, config->password);
 	encoded = base64_encode(buf_text(&pair), pair.len);
-	status = append_authorization(list, "Basic ", encoded, err);
-	free_secret(encoded);
-	return status;
+	return append_authorization(list, "Basic ", encoded, err);
 }
 
 static int append_credentials(struct kube_transport *transport, struct curl_slist **list, struct err *err)
