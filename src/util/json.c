@@ -475,13 +475,11 @@ static cJSON *parse_value(const char *text, size_t length, const char **ret_end)
 int json_parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
 {
 	const char *stop = NULL, *end = text + length;
-	cJSON *json = parse_value(text, length, &stop);
+	_cleanup_json_ cJSON *json = parse_value(text, length, &stop);
 
-	if (!json || skip_space(stop, end) != end) {
-		cJSON_Delete(json);
+	if (!json || skip_space(stop, end) != end)
 		return fail(text, length, stop, err);
-	}
-	*ret_json = json;
+	*ret_json = TAKE(json);
 	return 0;
 }
 

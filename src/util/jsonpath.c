@@ -206,15 +206,13 @@ static int parse_number(struct parser *parser, struct err *err)
 static void parse_word(struct parser *parser)
 {
 	size_t length = strcspn(parser->at, TERMINATORS);
-	char *word = xstrndup(parser->at, length);
+	_cleanup_free_ char *word = xstrndup(parser->at, length);
 
 	parser->at += length;
-	if (str_equal_nocase(word, "true") || str_equal_nocase(word, "false")) {
+	if (str_equal_nocase(word, "true") || str_equal_nocase(word, "false"))
 		add_node(parser->list, JSONPATH_LITERAL)->literal = json_bool(str_equal_nocase(word, "true"));
-		free(word);
-		return;
-	}
-	add_node(parser->list, JSONPATH_IDENTIFIER)->text = word;
+	else
+		add_node(parser->list, JSONPATH_IDENTIFIER)->text = TAKE(word);
 }
 
 /* --------------------------------------------------------------------------------------------- paths */

@@ -313,7 +313,7 @@ static int read_scalar(struct reader *reader, const yaml_event_t *event, cJSON *
 	const char *text = (const char *)event->data.scalar.value, *tag = (const char *)event->data.scalar.tag;
 	const char *type = tag && str_starts_with(tag, TAG_PREFIX) ? tag + strlen(TAG_PREFIX) : NULL;
 	bool is_plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && !str_equal(tag, "!");
-	cJSON *value;
+	_cleanup_json_ cJSON *value = NULL;
 
 	if (memchr(text, '\0', event->data.scalar.length))
 		return fail_at(reader, &event->start_mark, "a string contains a NUL character", "");
@@ -324,12 +324,10 @@ static int read_scalar(struct reader *reader, const yaml_event_t *event, cJSON *
 	value = yaml_plain(text);
 	if (!value)
 		return fail_at(reader, &event->start_mark, "unsupported value: ", text);
-	if (type && !fits_tag(value, type)) {
-		cJSON_Delete(value);
+	if (type && !fits_tag(value, type))
 		return fail_at(reader, &event->start_mark, "value does not fit its tag or the tag is not supported: !!",
 		               type);
-	}
-	*ret_node = value;
+	*ret_node = TAKE(value);
 	return 0;
 }
 
@@ -430,9 +428,8 @@ static int read_mapping(struct reader *reader, cJSON *map, size_t depth)
 	while (!done && result == 0) {
 		yaml_event_t event;
 
-		result = next_event(reader, &event);
-		if (result < 0)
-			break;
+		if (next_event(reader, &event) < 0)
+			return -1;
 		done = event.type == YAML_MAPPING_END_EVENT;
 		if (!done)
 			result = read_pair(reader, &event, map, lines, depth);
@@ -452,9 +449,8 @@ static int read_sequence(struct reader *reader, cJSON *list, size_t depth)
 		cJSON *value = NULL;
 		yaml_event_t event;
 
-		result = next_event(reader, &event);
-		if (result < 0)
-			break;
+		if (next_event(reader, &event) < 0)
+			return -1;
 		done = event.type == YAML_SEQUENCE_END_EVENT;
 		if (!done)
 			result = read_node(reader, &event, depth + 1, &value);

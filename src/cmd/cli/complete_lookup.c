@@ -293,7 +293,7 @@ static void look_up(struct cmd_context *context, struct completion *completion)
 
 int complete_main(struct cmd_context *context, char *const *words)
 {
-	struct completion completion = COMPLETION_INIT;
+	_cleanup_(completion_release) struct completion completion = COMPLETION_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	give_up_after(COMPLETE_GIVE_UP_MS);
@@ -307,6 +307,5 @@ int complete_main(struct cmd_context *context, char *const *words)
 	complete_render(&completion, &out);
 	fputs(buf_text(&out), context->output);
 	fflush(context->output);
-	completion_release(&completion);
 	return 0;
 }

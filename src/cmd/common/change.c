@@ -293,16 +293,14 @@ static void notify_left(const struct change_run *run, const struct reconcile_res
 
 static int observe_first(struct change_run *run, struct cluster_state *ret_state, struct err *err)
 {
-	struct change_output output = { .run = run };
+	_cleanup_(change_output_release) struct change_output output = { .run = run };
 	struct reconcile_options options = options_of(&output);
-	int status;
 
 	change_notify_observing(&output);
-	status = reconcile_preview(&run->ops, &options, ret_state, err);
-	if (status == 0)
-		term_live_clear(&run->live);
-	change_output_release(&output);
-	return status;
+	if (reconcile_preview(&run->ops, &options, ret_state, err) < 0)
+		return -1;
+	term_live_clear(&run->live);
+	return 0;
 }
 
 /* A server was added that does not start: the way back to the servers that the run began with. */
@@ -320,8 +318,8 @@ static void hint_to_scale_back(const struct change_run *run, const struct reconc
 
 int change_reconcile(struct change_run *run, struct err *err)
 {
-	struct change_output output = { .run = run };
-	struct reconcile_result result = RECONCILE_RESULT_INIT;
+	_cleanup_(change_output_release) struct change_output output = { .run = run };
+	_cleanup_(reconcile_result_release) struct reconcile_result result = RECONCILE_RESULT_INIT;
 	struct reconcile_options options;
 	int status;
 
@@ -342,8 +340,6 @@ int change_reconcile(struct change_run *run, struct err *err)
 	} else {
 		term_live_clear(&run->live);
 	}
-	reconcile_result_release(&result);
-	change_output_release(&output);
 	return status;
 }
 

@@ -6,13 +6,11 @@
 
 int key_files_read_text(const char *option, const char *path, bool secret, char **ret_text, struct err *err)
 {
-	struct buf text = { .max = KEY_FILE_MAX, .secret = secret };
+	_cleanup_buf_ struct buf text = { .max = KEY_FILE_MAX, .secret = secret };
 	_cleanup_err_ struct err binary = ERR_INIT;
 
-	if (file_read(path, &text, err) < 0) {
-		buf_release(&text);
+	if (file_read(path, &text, err) < 0)
 		return err_wrap(err, "--%s", option);
-	}
 	/* A certificate that is not a text has another error. */
 	if (encoding_to_utf8(&text, &binary) < 0)
 		err_release(&binary);

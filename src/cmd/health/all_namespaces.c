@@ -127,7 +127,7 @@ static int observe_clusters(const struct consul_cluster *like, const struct foun
 
 int health_all_observe(const struct consul_cluster *like, struct health_all *ret_all, struct err *err)
 {
-	struct found_clusters found = FOUND_CLUSTERS_INIT;
+	_cleanup_(found_clusters_release) struct found_clusters found = FOUND_CLUSTERS_INIT;
 	int status = discover_all(like->client, like->deadline_ms, &found, err);
 
 	strv_add_all(&ret_all->unread, &found.unread);
@@ -135,7 +135,6 @@ int health_all_observe(const struct consul_cluster *like, struct health_all *ret
 		status = observe_clusters(like, &found, ret_all, err);
 	if (ret_all->count > 1)
 		qsort(ret_all->items, ret_all->count, sizeof(struct health_one *), compare);
-	found_clusters_release(&found);
 	return status;
 }
 

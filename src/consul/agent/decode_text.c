@@ -342,16 +342,14 @@ static int read_configured_peer(const char **at, const struct self *self, struct
 {
 	_cleanup_free_ char *suffrage = take_between(at, "{Suffrage:", " ");
 	_cleanup_free_ char *id = suffrage ? take_between(at, "ID:", " ") : NULL;
-	char *address = id ? take_between(at, "Address:", "}") : NULL;
+	_cleanup_free_ char *address = id ? take_between(at, "Address:", "}") : NULL;
 
-	if (str_is_empty(address)) {
-		free(address);
+	if (str_is_empty(address))
 		return -1;
-	}
 	ret->id = parse_text_or_null(id);
-	ret->address = address;
 	ret->voter = str_equal(suffrage, "Voter");
 	ret->leader = str_equal(address, self->leader_address);
+	ret->address = TAKE(address);
 	return 0;
 }
 

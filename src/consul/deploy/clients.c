@@ -97,24 +97,23 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
                  const struct cluster_state *state, struct access *access, const struct progress *progress,
                  int64_t deadline_ms, char **ret_text, struct err *err)
 {
-	struct deploy_existing existing = DEPLOY_EXISTING_INIT;
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
 	struct manifest_settings settings = { 0 };
 	struct client_credentials_request keys = { .now_s = request->now_s };
-	int status = deploy_read_existing(client, request, deadline_ms, &existing, err);
+	int status = 0;
 
-	if (status == 0)
-		status = check_cluster(request, &existing, err);
-	if (status == 0) {
-		settings = live_settings(request, &existing);
-		keys.kind = kind == CLIENTS_AGENT ? CLIENT_CREDENTIALS_AGENT : CLIENT_CREDENTIALS_DATAPLANE;
-		keys.datacenter = settings.datacenter;
-		keys.acls = settings.acls != MANIFEST_ACLS_OFF;
-		keys.bundle = existing.bundle;
-		if (kind == CLIENTS_AGENT)
-			status = find_authority(request, &existing, &settings, &keys.authority, err);
-		else if (!settings.mesh)
-			status = refuse_without_mesh(request, err);
-	}
+	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0 ||
+	    check_cluster(request, &existing, err) < 0)
+		return -1;
+	settings = live_settings(request, &existing);
+	keys.kind = kind == CLIENTS_AGENT ? CLIENT_CREDENTIALS_AGENT : CLIENT_CREDENTIALS_DATAPLANE;
+	keys.datacenter = settings.datacenter;
+	keys.acls = settings.acls != MANIFEST_ACLS_OFF;
+	keys.bundle = existing.bundle;
+	if (kind == CLIENTS_AGENT)
+		status = find_authority(request, &existing, &settings, &keys.authority, err);
+	else if (!settings.mesh)
+		status = refuse_without_mesh(request, err);
 	/* The chart creates its tokens itself. */
 	if (status == 0 && kind != CLIENTS_HELM && progress->would_write)
 		*progress->would_write = keys.acls || keys.authority;
@@ -122,6 +121,5 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 		status = client_credentials_make(client, state, access, &keys, progress, deadline_ms, err);
 	if (status == 0)
 		*ret_text = text_of(&settings, existing.set, kind);
-	deploy_existing_release(&existing);
 	return status;
 }

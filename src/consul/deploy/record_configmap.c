@@ -20,15 +20,13 @@ static cJSON *managers_of(const cJSON *set)
 	const cJSON *entry;
 
 	cJSON_ArrayForEach (entry, json_at(set, "metadata.managedFields")) {
-		cJSON *fields = json_object("f:metadata", copy_at(entry, "fieldsV1.f:metadata"), "f:spec",
-		                            copy_at(entry, "fieldsV1.f:spec"), NULL);
+		_cleanup_json_ cJSON *fields = json_object("f:metadata", copy_at(entry, "fieldsV1.f:metadata"),
+		                                           "f:spec", copy_at(entry, "fieldsV1.f:spec"), NULL);
 
-		if (!fields->child) {
-			cJSON_Delete(fields);
+		if (!fields->child)
 			continue;
-		}
 		cJSON_AddItemToArray(managers, json_object("manager", json_string(MANIFEST_MANAGED_BY), "operation",
-		                                           json_string("Apply"), "fieldsV1", fields, NULL));
+		                                           json_string("Apply"), "fieldsV1", TAKE(fields), NULL));
 	}
 	return managers;
 }

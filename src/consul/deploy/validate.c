@@ -498,7 +498,7 @@ int validate_in_pod(struct kube_client *client, const struct validate_pod_option
 	_cleanup_free_ char *collection = kube_list_path(KUBE_PODS, options->namespace_name, NULL);
 	_cleanup_free_ char *uuid = NULL, *name = NULL, *body = NULL;
 	_cleanup_json_ cJSON *pod = NULL;
-	struct err refusal = ERR_INIT;
+	_cleanup_err_ struct err refusal = ERR_INIT;
 
 	if (random_uuid(&uuid, err) < 0 || delete_old(client, collection, options->set_name, err) < 0)
 		return -1;
@@ -506,17 +506,14 @@ int validate_in_pod(struct kube_client *client, const struct validate_pod_option
 	pod = validate_pod(options, name);
 	body = json_text(pod);
 	*ret_path = xasprintf("%s/%s", collection, name);
-	if (create(client, collection, body, &refusal, err) < 0) {
-		err_release(&refusal);
+	if (create(client, collection, body, &refusal, err) < 0)
 		return -1;
-	}
 	if (err_is_set(&refusal)) {
 		ret_validation->outcome = VALIDATE_UNKNOWN;
 		ret_validation->words = str_visible(refusal.message, 0);
 		/* After a lost answer the pod may exist. */
 		if (!err_is_transient(&refusal))
 			replace_string(ret_path, NULL);
-		err_release(&refusal);
 		return 0;
 	}
 	return wait_for_pod(client, options, *ret_path, ret_validation, err);

@@ -127,7 +127,7 @@ static int check_storage(const struct manifest_settings *settings, struct err *e
 
 int manifest_check(const struct manifest_settings *settings, struct err *err)
 {
-	struct err problem = ERR_INIT;
+	_cleanup_err_ struct err problem = ERR_INIT;
 
 	if (check_names(settings, err) < 0)
 		return -1;
@@ -135,11 +135,8 @@ int manifest_check(const struct manifest_settings *settings, struct err *err)
 		return err_set(err, ERR_USAGE,
 		               "invalid value \"%" PRId64 "\" for --replicas: use 1 to %d servers, usually 3 or 5",
 		               settings->replicas, MANIFEST_REPLICAS_MAX);
-	if (image_reference_check(settings->image, &problem) < 0) {
-		bad(err, "image", settings->image, problem.message);
-		err_release(&problem);
-		return -1;
-	}
+	if (image_reference_check(settings->image, &problem) < 0)
+		return bad(err, "image", settings->image, problem.message);
 	if (settings->license_secret && !is_subdomain(settings->license_secret))
 		return bad(err, "license-secret", settings->license_secret,
 		           "use lower case letters, digits, '-' and '.'");

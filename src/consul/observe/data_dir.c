@@ -79,7 +79,7 @@ static int take_flag(const char **text, const char *end, const char *key, bool *
 /* Lower case, as in Consul; NULL: Consul would not accept it. */
 static char *node_id_of(const char *text)
 {
-	char *id;
+	_cleanup_free_ char *id = NULL;
 
 	if (strlen(text) != NODE_ID_LENGTH)
 		return NULL;
@@ -87,13 +87,11 @@ static char *node_id_of(const char *text)
 	for (size_t i = 0; i < NODE_ID_LENGTH; i++) {
 		bool is_dash = i == 8 || i == 13 || i == 18 || i == 23;
 
-		if (is_dash ? id[i] != '-' : !isxdigit((unsigned char)id[i])) {
-			free(id);
+		if (is_dash ? id[i] != '-' : !isxdigit((unsigned char)id[i]))
 			return NULL;
-		}
 		id[i] = (char)tolower((unsigned char)id[i]);
 	}
-	return id;
+	return TAKE(id);
 }
 
 int data_dir_decode(const char *text, size_t length, struct data_dir *ret_dirs, struct err *err)

@@ -379,13 +379,12 @@ void check_owner(const struct preflight_input *input, struct preflight_check *ch
 
 static void judge_image(const char *container, const char *image, struct preflight_check *check)
 {
-	struct err problem = ERR_INIT;
+	_cleanup_err_ struct err problem = ERR_INIT;
 
 	if (image_reference_check(image, &problem) < 0) {
 		check_say(check, PREFLIGHT_PROBLEM, "container \"%s\": \"%s\" is not an image name", container,
 		          image ? image : "");
 		check_hint(check, PREFLIGHT_PROBLEM, "%s, such as " MANIFEST_IMAGE, problem.message);
-		err_release(&problem);
 		return;
 	}
 	if (image_reference_floats(image)) {

@@ -313,7 +313,7 @@ static void add_documents(const struct preflight_input *input, const char *kind,
 static char *role_text(const struct preflight_input *input, bool wished, bool of_cluster)
 {
 	const struct rights *rights = &input->rights;
-	cJSON *rules = cJSON_CreateArray();
+	_cleanup_json_ cJSON *rules = cJSON_CreateArray();
 	_cleanup_strv_ struct strv done = STRV_INIT;
 	_cleanup_free_ char *command = NULL;
 	struct buf out = BUF_TEXT;
@@ -327,13 +327,11 @@ static char *role_text(const struct preflight_input *input, bool wished, bool of
 		strv_add(&done, title);
 		add_rule(rules, right, verbs_of(rights, right, wished, of_cluster));
 	}
-	if (cJSON_GetArraySize(rules) == 0) {
-		cJSON_Delete(rules);
+	if (cJSON_GetArraySize(rules) == 0)
 		return NULL;
-	}
 	command = printed_text(input->target, "kubectl apply -f - {admin} <<'EOF'\n");
 	buf_adds(&out, command);
-	add_documents(input, of_cluster ? "ClusterRole" : "Role", rules, &out);
+	add_documents(input, of_cluster ? "ClusterRole" : "Role", TAKE(rules), &out);
 	buf_adds(&out, "EOF");
 	return buf_detach(&out);
 }

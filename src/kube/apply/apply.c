@@ -574,7 +574,7 @@ static int create(struct kube_client *client, struct apply_object *object, const
 static int create_once(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                        struct err *err)
 {
-	struct err failure = ERR_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
 	cJSON *after = NULL;
 
 	object->change = APPLY_UNCHANGED;
@@ -589,7 +589,6 @@ static int create_once(struct kube_client *client, struct apply_object *object, 
 			         "another user is deploying at the same time: run the same command again to continue");
 			return err_move(err, &failure);
 		}
-		err_release(&failure);
 		return 0;
 	}
 	object->change = APPLY_CREATED;

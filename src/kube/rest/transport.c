@@ -250,7 +250,7 @@ CURL *kube_transport_easy(struct kube_transport *transport)
 static int read_token_file(const char *path, char **ret_token, struct err *err)
 {
 	_cleanup_buf_ struct buf content = { .max = TOKEN_MAX, .secret = true };
-	char *token;
+	_cleanup_free_ char *token = NULL;
 
 	if (file_read(path, &content, err) < 0)
 		return err_wrap(err, "failed to read token file");
@@ -258,11 +258,9 @@ static int read_token_file(const char *path, char **ret_token, struct err *err)
 		return err_set(err, ERR_CONFIG, "the token in file \"%s\" cannot be sent: it contains a NUL character",
 		               path);
 	token = str_trim(buf_text(&content), content.len);
-	if (!*token) {
-		free(token);
+	if (!*token)
 		return err_set(err, ERR_CONFIG, "read empty token from file \"%s\"", path);
-	}
-	*ret_token = token;
+	*ret_token = TAKE(token);
 	return 0;
 }
 

@@ -11,7 +11,7 @@
  */
 static char *quoted_string(const char **at)
 {
-	struct buf text = BUF_TEXT;
+	_cleanup_buf_ struct buf text = BUF_TEXT;
 	const char *next = *at;
 
 	if (*next != '"')
@@ -21,10 +21,8 @@ static char *quoted_string(const char **at)
 			next++;
 		buf_addc(&text, *next);
 	}
-	if (*next != '"') {
-		buf_release(&text);
+	if (*next != '"')
 		return NULL;
-	}
 	*at = next + 1;
 	return buf_detach(&text);
 }
