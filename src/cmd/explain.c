@@ -38,16 +38,14 @@ struct selection {
 
 static enum term_style severity_style(enum severity severity)
 {
-	switch (severity) {
-	case SEVERITY_CRITICAL:
-		return TERM_RED;
-	case SEVERITY_DEGRADED:
-	case SEVERITY_WARNING:
-		return TERM_YELLOW;
-	case SEVERITY_INFO:
-		break;
-	}
-	return TERM_PLAIN;
+	static const enum term_style styles[] = {
+		[SEVERITY_INFO] = TERM_PLAIN,
+		[SEVERITY_WARNING] = TERM_YELLOW,
+		[SEVERITY_DEGRADED] = TERM_YELLOW,
+		[SEVERITY_CRITICAL] = TERM_RED,
+	};
+
+	return styles[severity];
 }
 
 static int unknown_subject(const struct cmd_context *context, const char *word, struct err *err)

@@ -81,20 +81,13 @@ static int invalid(const struct option *option, const char *value, const char *w
 /* The boolean values of Go. */
 static int store_flag(const struct option *option, const char *value, bool *member, struct err *err)
 {
-	static const char *const yes[] = { "true", "True", "TRUE", "t", "T", "1" };
-	static const char *const no[] = { "false", "False", "FALSE", "f", "F", "0" };
+	static const char *const yes[] = { "true", "True", "TRUE", "t", "T", "1", NULL };
+	static const char *const no[] = { "false", "False", "FALSE", "f", "F", "0", NULL };
 
-	for (size_t i = 0; i < ARRAY_SIZE(yes); i++) {
-		if (str_equal(value, yes[i])) {
-			*member = true;
-			return 0;
-		}
-		if (str_equal(value, no[i])) {
-			*member = false;
-			return 0;
-		}
-	}
-	return invalid(option, value, "must be true or false", err);
+	if (!str_is_one_of(value, yes) && !str_is_one_of(value, no))
+		return invalid(option, value, "must be true or false", err);
+	*member = str_is_one_of(value, yes);
+	return 0;
 }
 
 static int store_int(const struct option *option, const char *value, int64_t *member, struct err *err)

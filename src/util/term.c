@@ -68,29 +68,13 @@ size_t term_prose_width(const struct term *term)
 
 const char *term_style(const struct term *term, enum term_style style)
 {
-	if (!term->color)
-		return "";
-	switch (style) {
-	case TERM_PLAIN:
-		return "";
-	case TERM_BOLD:
-		return "\033[1m";
-	case TERM_DIM:
-		return "\033[2m";
-	case TERM_RED:
-		return "\033[31m";
-	case TERM_GREEN:
-		return "\033[32m";
-	case TERM_YELLOW:
-		return "\033[33m";
-	case TERM_BLUE:
-		return "\033[34m";
-	case TERM_MAGENTA:
-		return "\033[35m";
-	case TERM_CYAN:
-		return "\033[36m";
-	}
-	return "";
+	static const char *const sequences[] = {
+		[TERM_PLAIN] = "",        [TERM_BOLD] = "\033[1m",     [TERM_DIM] = "\033[2m",
+		[TERM_RED] = "\033[31m",  [TERM_GREEN] = "\033[32m",   [TERM_YELLOW] = "\033[33m",
+		[TERM_BLUE] = "\033[34m", [TERM_MAGENTA] = "\033[35m", [TERM_CYAN] = "\033[36m",
+	};
+
+	return term->color ? sequences[style] : "";
 }
 
 const char *term_reset(const struct term *term)

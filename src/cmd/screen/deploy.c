@@ -17,16 +17,14 @@ static const char hint_indent[] = "           ";
 
 static enum term_style outcome_style(enum preflight_outcome outcome)
 {
-	switch (outcome) {
-	case PREFLIGHT_FINE:
-		return TERM_GREEN;
-	case PREFLIGHT_NOTE:
-	case PREFLIGHT_UNKNOWN:
-		return TERM_YELLOW;
-	case PREFLIGHT_PROBLEM:
-		break;
-	}
-	return TERM_RED;
+	static const enum term_style styles[] = {
+		[PREFLIGHT_FINE] = TERM_GREEN,
+		[PREFLIGHT_NOTE] = TERM_YELLOW,
+		[PREFLIGHT_UNKNOWN] = TERM_YELLOW,
+		[PREFLIGHT_PROBLEM] = TERM_RED,
+	};
+
+	return styles[outcome];
 }
 
 /* text behind prefix, which takes so many columns; wrapped at width (0: not), its further lines after indent. */

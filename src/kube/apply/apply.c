@@ -442,17 +442,14 @@ void apply_list_release(struct apply_list *list)
 
 const char *apply_change_name(enum apply_change change)
 {
-	switch (change) {
-	case APPLY_CREATED:
-		return "created";
-	case APPLY_CONFIGURED:
-		return "configured";
-	case APPLY_UNCHANGED:
-		return "unchanged";
-	case APPLY_NOT_DONE:
-		break;
-	}
-	return "not applied";
+	static const char *const names[] = {
+		[APPLY_NOT_DONE] = "not applied",
+		[APPLY_CREATED] = "created",
+		[APPLY_CONFIGURED] = "configured",
+		[APPLY_UNCHANGED] = "unchanged",
+	};
+
+	return names[change];
 }
 
 /* --------------------------------------------------------------------------------------- comparing */
