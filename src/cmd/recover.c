@@ -1,5 +1,4 @@
 /* `kubectl consul recover`: continues a cluster that has lost its quorum for good with the servers that are left. */
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "cmd/cmd.h"

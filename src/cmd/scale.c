@@ -37,12 +37,6 @@ static const struct option scale_option_table[] = {
 	{ 0 },
 };
 
-static int wrong_number(const char *text, struct err *err)
-{
-	return err_set(err, ERR_USAGE, "invalid number of servers \"%s\": must be a whole number from 1 to %d", text,
-	               MANIFEST_REPLICAS_MAX);
-}
-
 /* N, or --replicas=N. */
 static int read_number(const struct cmd_context *context, int64_t *ret_number, struct err *err)
 {
@@ -55,7 +49,8 @@ static int read_number(const struct cmd_context *context, int64_t *ret_number, s
 		return err_set(err, ERR_USAGE, "the number of servers is required: %s N", context->title);
 	if (operands->count > 0 &&
 	    (str_to_int64(operands->items[0], &number) < 0 || number < 1 || number > MANIFEST_REPLICAS_MAX))
-		return wrong_number(operands->items[0], err);
+		return err_set(err, ERR_USAGE, "invalid number of servers \"%s\": must be a whole number from 1 to %d",
+		               operands->items[0], MANIFEST_REPLICAS_MAX);
 	if (has_option && number != options->replicas)
 		return err_set(err, ERR_USAGE, "%" PRId64 " and --replicas=%" PRId64 " cannot be combined", number,
 		               options->replicas);

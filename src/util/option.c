@@ -107,13 +107,6 @@ static int store_int(const struct option *option, const char *value, int64_t *me
 	return 0;
 }
 
-static int store_duration(const char *value, int64_t *member, struct err *err)
-{
-	if (clock_parse_timeout(value, member, err) < 0)
-		return err_label(err, "error");
-	return 0;
-}
-
 /* The error of the table: text, with the value instead of '$'. */
 static int wrong_choice(const char *text, const char *value, struct err *err)
 {
@@ -157,7 +150,7 @@ static int store(const struct option *option, void *target, const char *value, s
 	case OPTION_INT:
 		return store_int(option, value, member, err);
 	case OPTION_DURATION:
-		return store_duration(value, member, err);
+		return clock_parse_timeout(value, member, err) < 0 ? err_label(err, "error") : 0;
 	case OPTION_CHOICE:
 		return store_choice(option, value, member, err);
 	case OPTION_LIST:

@@ -754,11 +754,6 @@ static yaml_scalar_style_t style_of(const char *text)
 	return YAML_PLAIN_SCALAR_STYLE;
 }
 
-static void emit_string(yaml_emitter_t *emitter, const char *text)
-{
-	emit_scalar(emitter, text, style_of(text));
-}
-
 /* A plain << would be a merge key. */
 static void emit_key(yaml_emitter_t *emitter, const char *text)
 {
@@ -808,7 +803,7 @@ static void emit_node(yaml_emitter_t *emitter, const cJSON *json)
 			emit_node(emitter, child);
 		emit(emitter, &event, yaml_sequence_end_event_initialize(&event));
 	} else if (cJSON_IsString(json)) {
-		emit_string(emitter, json->valuestring);
+		emit_scalar(emitter, json->valuestring, style_of(json->valuestring));
 	} else if (cJSON_IsNumber(json)) {
 		emit_number(emitter, json);
 	} else if (cJSON_IsBool(json)) {

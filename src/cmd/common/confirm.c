@@ -21,11 +21,6 @@ bool confirm_is_possible(const struct cmd_context *context)
 	return context->messages_term.is_tty && cmd_environment_term(context->environment, context->input_fd).is_tty;
 }
 
-static bool is_yes(const char *answer)
-{
-	return str_equal_nocase(answer, "y") || str_equal_nocase(answer, "yes");
-}
-
 static bool is_blank(char byte)
 {
 	return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
@@ -104,7 +99,7 @@ int confirm(const struct cmd_context *context, int64_t deadline_ms, struct err *
 		fputc('\n', context->messages); /* the user did not press Return */
 	if (status < 0)
 		return -1;
-	if (!ended && is_yes(answer))
+	if (!ended && (str_equal_nocase(answer, "y") || str_equal_nocase(answer, "yes")))
 		return 0;
 	err_set(err, ERR_FAILED, NOT_CHANGED);
 	return err_label(err, "%s", "");

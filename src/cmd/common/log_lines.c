@@ -11,11 +11,6 @@
 /* Consul writes no longer ones; a panic's are shorter. */
 #define LINE_SHOWN ((size_t)16 * 1024)
 
-static bool is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
 /* ".123456789" in nanoseconds; 0 where there is none. */
 static int32_t read_fraction(const char *time)
 {
@@ -23,7 +18,7 @@ static int32_t read_fraction(const char *time)
 	int32_t number = 0;
 
 	for (int i = 0; i < FRACTION_DIGITS; i++) {
-		bool has_digit = at && is_digit(at[1]);
+		bool has_digit = at && at[1] >= '0' && at[1] <= '9';
 
 		number = number * 10 + (has_digit ? at[1] - '0' : 0);
 		at = has_digit ? at + 1 : NULL;

@@ -1,7 +1,6 @@
 #include "cmd/screen/health.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "cmd/cmd.h"
 #include "consul/model/encryption.h"

@@ -1,7 +1,5 @@
 #include "consul/agent/http.h"
 
-#include <string.h>
-
 #include "util/mem.h"
 #include "util/str.h"
 

@@ -1,6 +1,5 @@
 /* What a cluster is, and what a request changes, by the keys of a values file. */
 #include "existing.h"
-#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "consul/deploy/upgrade.h"
 #include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/diff.h"
 #include "consul/manifest/merge.h"

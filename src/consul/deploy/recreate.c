@@ -1,6 +1,4 @@
 /* A cluster whose StatefulSet is gone, from what is left of it. */
-#include <inttypes.h>
-
 #include "consul/deploy/record_configmap.h"
 #include "consul/manifest/manifest.h"
 #include "consul/model/labels.h"

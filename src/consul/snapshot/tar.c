@@ -138,11 +138,6 @@ static int take_records(struct tar *tar, struct err *err)
 
 /* ----------------------------------------------------------------------------------------- headers */
 
-static int fail_for_type(const char *name, struct err *err)
-{
-	return err_set(err, ERR_INVALID, "its tar contains \"%s\", which is not a plain file", name);
-}
-
 static int begin_file(struct tar *tar, uint64_t size, struct err *err)
 {
 	_cleanup_free_ char *name = tar->next_name ? TAKE(tar->next_name) : read_name(tar->block);
@@ -150,7 +145,7 @@ static int begin_file(struct tar *tar, uint64_t size, struct err *err)
 	tar->kind = TAR_FILE;
 	if (tar->block[TYPE_AT] != '0' && tar->block[TYPE_AT] != '\0' &&
 	    !(tar->has_directories && tar->block[TYPE_AT] == '5'))
-		return fail_for_type(name, err);
+		return err_set(err, ERR_INVALID, "its tar contains \"%s\", which is not a plain file", name);
 	if (tar->has_next_size)
 		size = tar->next_size;
 	tar->has_next_size = false;

@@ -615,11 +615,6 @@ static bool is_field_conflict(const struct err *err)
 	return err->kind == ERR_CONFLICT && strstr(err->message, "Apply failed with ");
 }
 
-static bool has_replicas(const struct apply_object *object)
-{
-	return json_at(object->live, "spec.replicas") && json_at(object->json, "spec.replicas");
-}
-
 /*
  * Sends the number of replicas that was read, with the resource version as a precondition: a scale between the two must
  * not be undone. (Fields set through the scale subresource are not always a conflict.) After a conflict the object is
@@ -658,7 +653,7 @@ static bool is_wrongly_invalid(const struct apply_object *object, const struct e
 static int patch_object(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                         cJSON **ret_after, struct err *err)
 {
-	if (has_replicas(object))
+	if (json_at(object->live, "spec.replicas") && json_at(object->json, "spec.replicas"))
 		return patch_as_read(client, object, options, ret_after, err);
 	return patch(client, object, options, ret_after, err);
 }

@@ -183,13 +183,6 @@ static int refusal(struct kube_request *request, struct err *err)
 	return -1;
 }
 
-static int too_large(struct kube_request *request, struct err *err)
-{
-	return err_set(err, ERR_TOO_LARGE, "%s %s: the answer is larger than %zu MiB, or its headers than %zu KiB",
-	               kube_method_name(request->call->method), request->call->path, KUBE_BODY_MAX / 1024 / 1024,
-	               KUBE_HEADER_MAX / 1024);
-}
-
 static int outcome(struct kube_request *request, CURLcode code, struct err *err)
 {
 	const long status = request->call->http_status;
@@ -199,7 +192,10 @@ static int outcome(struct kube_request *request, CURLcode code, struct err *err)
 		return err_set(err, ERR_FAILED, "%s %s: this program has run out of memory",
 		               kube_method_name(request->call->method), request->call->path);
 	if (request->is_too_large || code == CURLE_OUT_OF_MEMORY || (int)code == LIBCURL_TOO_LARGE)
-		return too_large(request, err);
+		return err_set(err, ERR_TOO_LARGE,
+		               "%s %s: the answer is larger than %zu MiB, or its headers than %zu KiB",
+		               kube_method_name(request->call->method), request->call->path,
+		               KUBE_BODY_MAX / 1024 / 1024, KUBE_HEADER_MAX / 1024);
 	if (code != CURLE_OK)
 		return kube_transport_easy_error(request->client->transport, request->easy, code, request->detail, err);
 	return status >= 200 && status < 300 ? decode(request, err) : refusal(request, err);
