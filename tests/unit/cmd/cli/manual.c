@@ -12,7 +12,7 @@
 #include "consul/model/shell_parse.h"
 #include "util/str.h"
 
-#define COMMANDS_MAX 32
+#define COMMANDS_MAX 64
 #define PAGES_DIR    "src/manual"
 
 static const struct manual_page sample = {
@@ -190,6 +190,7 @@ static void expect_command(const char *place, char *const *words, bool mentioned
 	int exit_code;
 
 	for (size_t i = 0; cmd_commands[i]; i++) {
+		cr_assert_lt(i, COMMANDS_MAX);
 		copies[i] = *cmd_commands[i];
 		copies[i].run = do_nothing;
 		copies[i].fail = NULL;
