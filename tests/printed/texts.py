@@ -60,7 +60,7 @@ ARGUMENTS = {
     "kubectl describe %s {namespace}": [("resourcequotas",), ("limitranges",), ("storageclasses",)],
     "kubectl describe networkpolicy%s": [(" " + NAME,)],
     "kubectl delete pod%s {namespace}": [(" " + NAME,)],
-    "kubectl consul client %s%s%s --to-namespace": [("app", " ", NAME, NAME), ("prometheus", "", "", NAME)],
+    "kubectl consul client %s%s%s --to-namespace": [("app", " ", "web", NAME), ("prometheus", "", "", NAME)],
     "kubectl consul explain %s": [("acl-denied",)],
     "kubectl consul snapshot %s {set}": [("save", NAME), ("restore", NAME)],
     "echo %s | kubectl create": [("'%s'" % json.dumps({**BUDGET, "metadata": {"name": NAME}}),)],
