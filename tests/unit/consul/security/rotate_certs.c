@@ -12,7 +12,8 @@ static const struct renew_request another = { .datacenter = "dc1",
 	                                      .cluster_domain = "cluster.local",
 	                                      .new_authority = true };
 
-TestSuite(renew, .init = fake_make_authorities, .fini = fake_release_authorities, .timeout = 1200);
+/* These need minutes of CPU when sanitized. Criterion leaks if time limits differ, so that of tests/run ends a hang. */
+TestSuite(renew, .init = fake_make_authorities, .fini = fake_release_authorities);
 
 static void expect_fine(struct fake *fake, const struct renew_request *request)
 {
