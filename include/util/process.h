@@ -21,7 +21,7 @@ struct process_options {
 	const char *const *argv;        /* ended by NULL; the first is a path if it contains a '/', else a program in PATH */
 	const char *const *environment; /* "NAME=value", ended by NULL: added to ours; NULL: none */
 	bool takes_input;               /* it can read our standard input; else it gets an empty one */
-	bool shares_output;             /* it writes to our standard output, and nothing is read */
+	bool shares_output;             /* its output goes to our standard output; we do not read it */
 	size_t output_max;              /* it is killed if it writes more */
 };
 

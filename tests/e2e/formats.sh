@@ -143,7 +143,7 @@ left() { # OPTION...: those that only the user can know after the release's unin
 	expect "$form: it asks before it may forget a setting" 1 'give --set-config' 'nothing was changed'
 	deploy_again --image "$E2E_IMAGE" --yes "$@"
 	expect "$form: with the options it deploys" 0 'HEALTHY'
-	# Nothing is left that had the earlier probe.
+	# Without a pod or a record, the cluster gets today's probe.
 	ignored='.spec.containers[0].readinessProbe.exec.command'
 	[ "$release" != 3058987 ] || ignored+=', .spec.topologySpreadConstraints, .metadata.annotations["kubectl-consul/server"],
 		(.spec.volumes[]? | select(.name == "config"))'

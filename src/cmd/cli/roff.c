@@ -19,7 +19,7 @@ struct meaning {
 static const struct meaning exit_codes[] = {
 	{ "0", "Done, or nothing to do. Of health: the cluster is HEALTHY." },
 	{ "1", "An error, which standard error explains, or an answer that was not yes. Of diff: something differs." },
-	{ "2", "Of health: CRITICAL, there is no quorum or no leader; or nothing is known. Of diff: an error." },
+	{ "2", "Of health: CRITICAL, there is no quorum or no leader; or no server answered. Of diff: an error." },
 	{ "3", "Of health: DEGRADED, there is a quorum, but something is broken or missing." },
 	{ "4", "Refused by a safety rule; nothing was changed by the step that was refused." },
 	{ "124", "Not done within --timeout." },

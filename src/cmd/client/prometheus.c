@@ -20,7 +20,7 @@ static const struct option prometheus_option_table[] = {
 	            "Prometheus. Default: that of the servers."),
 	CLIENT_OPTION(format, OPTION_CHOICE, "format", .choices = format_choices, .default_text = "operator",
 	              .help = "What to print: a PodMonitor and a PrometheusRule (operator), a part of prometheus.yml "
-	                      "(scrape-config), or a rules file (rules), for which nothing is created."),
+	                      "(scrape-config), or a rules file (rules), which needs no Secret."),
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke its tokens, and delete the Secret."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },

@@ -306,8 +306,8 @@ static const struct server_info *find_sealed(const struct planner *planner)
 }
 
 /*
- * With OrderedReady Kubernetes creates no pod until those below it are ready, for which a quorum must write. So there
- * is no exception: one such server beside a healthy quorum goes by the usual rules.
+ * With OrderedReady Kubernetes creates no pod until those below it are ready, for which a quorum must write. So a
+ * sealed server is then replaced by the usual rules, which need a healthy quorum.
  */
 static bool refuses_in_order(struct planner *planner, const struct server_info *sealed)
 {
