@@ -69,7 +69,7 @@ static int find_authority(const struct deploy_request *request, const struct dep
 	           : refuse_without_key(request, err);
 }
 
-static char *documents(cJSON *objects)
+static char *documents(const cJSON *objects)
 {
 	struct buf out = BUF_TEXT;
 	const cJSON *object;
@@ -79,18 +79,16 @@ static char *documents(cJSON *objects)
 
 		buf_addf(&out, "---\n%s", text);
 	}
-	cJSON_Delete(objects);
 	return buf_detach(&out);
 }
 
 static char *text_of(const struct manifest_settings *settings, const cJSON *set, enum clients_kind kind)
 {
-	_cleanup_json_ cJSON *json = NULL;
+	_cleanup_json_ cJSON *json = kind == CLIENTS_AGENT  ? clients_agent(settings, set)
+	                             : kind == CLIENTS_HELM ? clients_helm(settings)
+	                                                    : clients_dataplane(settings);
 
-	if (kind == CLIENTS_AGENT)
-		return documents(clients_agent(settings, set));
-	json = kind == CLIENTS_HELM ? clients_helm(settings) : clients_dataplane(settings);
-	return yaml_text(json);
+	return kind == CLIENTS_AGENT ? documents(json) : yaml_text(json);
 }
 
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,

@@ -310,7 +310,7 @@ static char *foreign_strategy(const struct kube_statefulset *set)
 
 static void warn_strategy(const cJSON *live, struct deploy_plan *plan)
 {
-	struct kube_statefulset set = KUBE_STATEFULSET_INIT;
+	_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	_cleanup_free_ char *foreign = NULL;
 
@@ -321,7 +321,6 @@ static void warn_strategy(const cJSON *live, struct deploy_plan *plan)
 		          "the updateStrategy of statefulset.apps/%s has %s: deploy resets it, so that every server is "
 		          "updated, one at a time",
 		          set.name, foreign);
-	kube_statefulset_release(&set);
 }
 
 /* Kubernetes would refuse the Service, when other objects are changed already. */
@@ -582,11 +581,10 @@ char *deploy_plan_yaml(const struct deploy_plan *plan)
 	struct buf out = { .max = BUF_TEXT_MAX, .secret = true };
 
 	for (size_t i = 0; i < plan->objects.count; i++) {
-		char *text = yaml_text(plan->objects.items[i].json);
+		_cleanup_secret_ char *text = yaml_text(plan->objects.items[i].json);
 
 		if (is_shown(&plan->objects.items[i]))
 			buf_addf(&out, "---\n%s", text);
-		free_secret(text);
 	}
 	return buf_detach(&out);
 }

@@ -158,7 +158,7 @@ static int take_secrets(struct kube_call **calls, const char *name, struct deplo
 /* A certificate that cannot be read has no names. */
 static void take_names(const struct deploy_request *request, struct deploy_existing *existing)
 {
-	struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
 	_cleanup_err_ struct err ignored = ERR_INIT;
 
 	if (existing->certificate && certificate_read(existing->certificate, &certificate, &ignored) == 0) {
@@ -169,7 +169,6 @@ static void take_names(const struct deploy_request *request, struct deploy_exist
 	existing->cluster_domain =
 	    xstrdup_null(request->cluster_domain ? request->cluster_domain : existing->certified_domain);
 	strv_add_all(&existing->certified_names, &certificate.names);
-	certificate_release(&certificate);
 }
 
 /* ----------------------------------------------------------------------------------------- reading */

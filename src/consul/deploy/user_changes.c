@@ -196,7 +196,7 @@ static void merge(const struct versions *versions, const struct deploy_request *
 void deploy_merge(const struct deploy_request *request, const struct deploy_existing *existing,
                   const struct manifest_settings *settings, struct deploy_plan *plan)
 {
-	struct versions versions;
+	_cleanup_(release_versions) struct versions versions = { 0 };
 
 	if (!existing->set || !existing->annotated)
 		return;
@@ -212,7 +212,6 @@ void deploy_merge(const struct deploy_request *request, const struct deploy_exis
 		else if (live && !object->create_only)
 			merge(&versions, request, object->resource, &object->json, live, plan);
 	}
-	release_versions(&versions);
 }
 
 /* Whether the servers' template would stay as it is. */

@@ -204,7 +204,7 @@ void drill_check(const struct cluster_state *state, const char *pod, const char 
 void drill_begin(const struct cluster_state *state, const char *pod, struct drill *ret_drill)
 {
 	const struct server *target = cluster_state_server_by_name(state, pod);
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	assert(target);
 	assess(state, &assessment);
@@ -220,7 +220,6 @@ void drill_begin(const struct cluster_state *state, const char *pod, struct dril
 			ret_drill->term = state->servers[i].view.self.term;
 	for (size_t i = 0; i < DRILL_MARKS; i++)
 		ret_drill->marks[i].expected = ret_drill->led || (i != DRILL_LEADER_LOST && i != DRILL_NEW_LEADER);
-	assessment_release(&assessment);
 }
 
 /* --------------------------------------------------------------------------------------- what a state shows */

@@ -58,8 +58,7 @@ static int choose(void *context, bool *ret_over, struct err *err)
 {
 	struct drill_run *run = context;
 	int64_t now_ms = poller_now(&run->poller);
-	struct decision decision = DECISION_INIT;
-	int status = 0;
+	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
 
 	drill_check(&run->state, run->options->pod, &run->pod, &decision);
 	*ret_over = run->pod != NULL;
@@ -67,9 +66,8 @@ static int choose(void *context, bool *ret_over, struct err *err)
 	    now_ms < run->options->deadline_ms)
 		poller_wait(&run->poller, decision.text);
 	else if (decision.kind == DECISION_REFUSE)
-		status = decision_refusal(&decision, err);
-	decision_release(&decision);
-	return status;
+		return decision_refusal(&decision, err);
+	return 0;
 }
 
 /* Rule 8 for the server that was chosen. */

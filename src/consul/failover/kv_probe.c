@@ -389,10 +389,9 @@ int kv_probe_start(struct kube_client *client, const struct cluster_state *state
 	probe->prefix = new_prefix();
 	take_targets(probe, state, victim);
 	if (probe->target_count == 0) {
-		err_set(err, ERR_UNREACHABLE, "no server%s%s can be reached", victim ? " other than " : "",
-		        victim ? victim : "");
 		kv_probe_free(probe);
-		return -1;
+		return err_set(err, ERR_UNREACHABLE, "no server%s%s can be reached", victim ? " other than " : "",
+		               victim ? victim : "");
 	}
 	stream_init(probe, &probe->writes, client, access_token(access));
 	stream_init(probe, &probe->reads, client, access_token(access));

@@ -33,7 +33,7 @@ static int compare_to_name(const void *name, const void *info)
 static void count_alive(const struct diagnosis *diagnosis)
 {
 	struct assessment *assessment = diagnosis->assessment;
-	const struct server_info **by_name = xcalloc(assessment->server_count + 1, sizeof(*by_name));
+	_cleanup_free_ const struct server_info **by_name = xcalloc(assessment->server_count + 1, sizeof(*by_name));
 	size_t named = 0;
 	int64_t asked = 0;
 
@@ -55,7 +55,6 @@ static void count_alive(const struct diagnosis *diagnosis)
 	}
 	for (size_t i = 0; i < assessment->server_count; i++)
 		assessment->servers[i].asked = asked;
-	free(by_name);
 }
 
 /* ------------------------------------------------------------------------------------------- summary */

@@ -358,7 +358,7 @@ static void compare_one(struct comparison *comparison, const struct member *here
 static void compare_view(struct comparison *comparison, const struct member **reference, size_t reference_count)
 {
 	size_t count, i = 0, k = 0;
-	const struct member **list = sorted_servers(&comparison->viewer->server->view, &count);
+	_cleanup_free_ const struct member **list = sorted_servers(&comparison->viewer->server->view, &count);
 
 	while (i < count || k < reference_count) {
 		int order = i == count ? 1 : k == reference_count ? -1 : strcmp(list[i]->name, reference[k]->name);
@@ -367,14 +367,13 @@ static void compare_view(struct comparison *comparison, const struct member **re
 		i += order <= 0;
 		k += order >= 0;
 	}
-	free(list);
 }
 
 static void check_views_disagree(struct diagnosis *diagnosis)
 {
 	struct comparison comparison = { .diagnosis = diagnosis };
 	_cleanup_free_ char *list = NULL;
-	const struct member **reference;
+	_cleanup_free_ const struct member **reference = NULL;
 	size_t reference_count;
 
 	diagnosis->assessment->views_agree = true;
@@ -389,7 +388,6 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 		comparison.viewer = info;
 		compare_view(&comparison, reference, reference_count);
 	}
-	free(reference);
 	if (comparison.differences.count > 0) {
 		struct finding *finding;
 

@@ -43,7 +43,7 @@ static void list_differences(const struct diagnosis *diagnosis, const struct ser
                              const struct peer *const *counting, struct strv *ret_differences)
 {
 	size_t count = info->server->view.peer_count, counting_count = diagnosis->peers_of->view.peer_count;
-	const struct peer **list = sorted_peers(&info->server->view);
+	_cleanup_free_ const struct peer **list = sorted_peers(&info->server->view);
 	size_t i = 0, k = 0;
 
 	while (i < count || k < counting_count) {
@@ -54,7 +54,6 @@ static void list_differences(const struct diagnosis *diagnosis, const struct ser
 		i += order <= 0;
 		k += order >= 0;
 	}
-	free(list);
 }
 
 static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *info, const struct strv *differences)
@@ -74,7 +73,7 @@ static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *
 
 static void check_peers_disagree(struct diagnosis *diagnosis)
 {
-	const struct peer **counting;
+	_cleanup_free_ const struct peer **counting = NULL;
 
 	if (!diagnosis->peers_of || (diagnosis->leaders_disagree && diagnosis_find_stranger(diagnosis)))
 		return;
@@ -90,7 +89,6 @@ static void check_peers_disagree(struct diagnosis *diagnosis)
 		if (differences.count > 0)
 			add_peers_disagree(diagnosis, info, &differences);
 	}
-	free(counting);
 }
 
 static void check_raft_unknown(struct diagnosis *diagnosis)

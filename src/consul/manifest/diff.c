@@ -62,7 +62,7 @@ static int compare_keys(const void *a, const void *b)
 static void sort_keys(cJSON *json)
 {
 	size_t count = json ? (size_t)cJSON_GetArraySize(json) : 0;
-	cJSON **children = xcalloc(count + 1, sizeof(cJSON *));
+	_cleanup_free_ cJSON **children = xcalloc(count + 1, sizeof(cJSON *));
 
 	for (size_t i = 0; i < count; i++) {
 		children[i] = cJSON_DetachItemViaPointer(json, json->child);
@@ -73,7 +73,6 @@ static void sort_keys(cJSON *json)
 	/* An item keeps its key; in a list, too, it is just put at the end. */
 	for (size_t i = 0; i < count; i++)
 		cJSON_AddItemToArray(json, children[i]);
-	free(children);
 }
 
 /* ----------------------------------------------------------------------------------------- Secrets */
@@ -88,13 +87,12 @@ static void fold_string_data(cJSON *secret)
 	if (!data)
 		data = cJSON_AddObjectToObject(secret, "data");
 	cJSON_ArrayForEach (value, strings) {
-		char *encoded = NULL;
+		_cleanup_secret_ char *encoded = NULL;
 
 		if (!value->valuestring)
 			continue;
 		encoded = base64_encode(value->valuestring, strlen(value->valuestring));
 		json_set(data, value->string, json_string(encoded));
-		free_secret(encoded);
 	}
 	json_free_secret(cJSON_DetachItemViaPointer(secret, strings));
 }

@@ -425,25 +425,18 @@ static cJSON *merge_field(struct merge *merge, const struct field *field)
 
 cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON *wanted, const cJSON *live)
 {
-	struct owners owners = { 0 };
-	cJSON *merged;
+	_cleanup_(release_owners) struct owners owners = { 0 };
 
-	if (read_owners(live, &owners)) {
-		struct field object = { .name = resource,
-			                .before = merge->before,
-			                .wanted = wanted,
-			                .plain = merge->plain,
-			                .live = live,
-			                .ours = owners.ours,
-			                .others = owners.others,
-			                .created = owners.created };
-
-		merged = merge_field(merge, &object);
-	} else {
-		merged = cJSON_Duplicate(wanted, true);
-	}
-	release_owners(&owners);
-	return merged;
+	if (!read_owners(live, &owners))
+		return cJSON_Duplicate(wanted, true);
+	return merge_field(merge, &(struct field){ .name = resource,
+	                                           .before = merge->before,
+	                                           .wanted = wanted,
+	                                           .plain = merge->plain,
+	                                           .live = live,
+	                                           .ours = owners.ours,
+	                                           .others = owners.others,
+	                                           .created = owners.created });
 }
 
 /* ------------------------------------------------------------------------------ what an apply makes */
@@ -495,14 +488,11 @@ static cJSON *predict(const struct field *field)
 
 cJSON *merge_predict(const cJSON *wanted, const cJSON *live)
 {
-	struct owners owners = { 0 };
-	cJSON *result;
+	_cleanup_(release_owners) struct owners owners = { 0 };
 
 	(void)read_owners(live, &owners);
-	result = predict(&(struct field){
+	return predict(&(struct field){
 	    .wanted = wanted, .live = live, .ours = owners.ours, .others = owners.others, .created = owners.created });
-	release_owners(&owners);
-	return result;
 }
 
 bool merge_replaces_pods(const cJSON *set, const cJSON *live)

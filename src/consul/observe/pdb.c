@@ -39,10 +39,8 @@ static int decode(const struct pdb_input *input, struct candidates *candidates, 
 		*budget = (struct kube_budget)KUBE_BUDGET_INIT;
 		if (kube_budget_decode(item, budget, err) < 0)
 			return -1;
-		if (input->old_policy && budget->selector && !budget->selector->child) {
-			cJSON_Delete(budget->selector);
-			budget->selector = NULL;
-		}
+		if (input->old_policy && budget->selector && !budget->selector->child)
+			cJSON_Delete(TAKE(budget->selector));
 	}
 	return 0;
 }
@@ -124,7 +122,7 @@ static void choose(struct candidates *candidates, const char *set_name, struct p
 void pdb_find(const struct pdb_input *input, struct cluster_state *state)
 {
 	struct pdb_state *pdb = &state->budget;
-	struct candidates candidates = { 0 };
+	_cleanup_(candidates_release) struct candidates candidates = { 0 };
 
 	pdb->known = decode(input, &candidates, &pdb->err) == 0;
 	if (pdb->known) {
@@ -132,5 +130,4 @@ void pdb_find(const struct pdb_input *input, struct cluster_state *state)
 		choose(&candidates, state->set.name, pdb);
 		strv_sort(&pdb->at_limit);
 	}
-	candidates_release(&candidates);
 }

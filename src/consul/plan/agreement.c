@@ -355,7 +355,7 @@ static bool is_rolling(struct planner *planner)
 /* A voter is dead: the next failure could cost the quorum. */
 static bool refuse_dead(struct planner *planner, const struct server_info *info)
 {
-	struct not_ready not_ready = NOT_READY_INIT;
+	_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
 	const struct err *err = agent_view_first_err(&info->server->view);
 
 	if (info->running && !info->answered) {
@@ -367,7 +367,6 @@ static bool refuse_dead(struct planner *planner, const struct server_info *info)
 		not_ready_explain(info->server, true, true, &not_ready);
 		plan_refuse(planner, RULE_QUORUM, true, info, "%s is a voter but is not alive: %s", info->server->name,
 		            not_ready.reason);
-		not_ready_release(&not_ready);
 	}
 	plan_hint_health(planner, "all remaining servers must be healthy first");
 	return true;

@@ -231,7 +231,7 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 void plan_notes(const struct cluster_state *state, const struct goal *goal, struct strv *list)
 {
 	struct diagnosis diagnosis;
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	diagnosis_begin(&diagnosis, state, &assessment);
 	switch (goal->kind) {
@@ -260,5 +260,4 @@ void plan_notes(const struct cluster_state *state, const struct goal *goal, stru
 	if (!goal->servers || goal->servers->count == 0)
 		note_failed_strangers(&diagnosis, list);
 	diagnosis_release(&diagnosis);
-	assessment_release(&assessment);
 }

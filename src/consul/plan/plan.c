@@ -105,7 +105,7 @@ bool plan_wait_for(struct planner *planner, const struct server_info *info)
 {
 	const struct server_info *before =
 	    info->wanted && !info->server->has_pod ? server_waits_for(&planner->diagnosis, info) : NULL;
-	struct not_ready not_ready = NOT_READY_INIT;
+	_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
 
 	if (before)
 		return plan_wait(planner, info, "%s: Kubernetes will create its pod when %s is ready (OrderedReady)",
@@ -120,7 +120,6 @@ bool plan_wait_for(struct planner *planner, const struct server_info *info)
 	}
 	planner->decision->needs_events = not_ready.needs_events || info->server->pod.deleting;
 	planner->decision->broken = not_ready.broken;
-	not_ready_release(&not_ready);
 	return true;
 }
 

@@ -238,7 +238,7 @@ static void say_of_existing(const struct preflight_input *input, const struct le
 static void judge_leftovers(const struct preflight_input *input, const struct apply_object *set, const cJSON *claims,
                             struct preflight_check *check)
 {
-	struct leftovers leftovers = { .set = set };
+	_cleanup_(leftovers_release) struct leftovers leftovers = { .set = set };
 
 	collect_leftovers(input, claims, &leftovers);
 	if (leftovers.servers > 0 && set->live)
@@ -253,7 +253,6 @@ static void judge_leftovers(const struct preflight_input *input, const struct ap
 		check_say(check, PREFLIGHT_NOTE, "still being deleted: %s", names);
 		check_hint(check, PREFLIGHT_NOTE, "their servers start after that");
 	}
-	leftovers_release(&leftovers);
 }
 
 void check_leftover_claims(const struct preflight_input *input, struct preflight_check *check)

@@ -267,10 +267,9 @@ static cJSON *subject(const char *user)
 
 static void add_document(struct buf *out, cJSON *json)
 {
-	char *text = yaml_text(json);
+	_cleanup_free_ char *text = yaml_text(json);
 
 	buf_adds(out, text);
-	free(text);
 	cJSON_Delete(json);
 }
 

@@ -235,7 +235,7 @@ static int crash_all(const struct recovery_run *run, const struct recovery_obser
                      struct err *err)
 {
 	const struct cluster_ops *ops = run->ops;
-	struct crash_order *orders = xcalloc(seen->recovery.count + 1, sizeof(*orders));
+	_cleanup_free_ struct crash_order *orders = xcalloc(seen->recovery.count + 1, sizeof(*orders));
 	size_t count = make_orders(&seen->recovery, false, orders);
 	_cleanup_free_ char *names = list_of(orders, count);
 	_cleanup_free_ char *text = xasprintf("write raft/peers.json on %s, and kill %s process%s", names,
@@ -254,7 +254,6 @@ static int crash_all(const struct recovery_run *run, const struct recovery_obser
 	}
 	for (size_t i = 0; i < count; i++)
 		err_release(&orders[i].err);
-	free(orders);
 	return status;
 }
 
@@ -262,30 +261,24 @@ static int remove_files(const struct recovery_run *run, const struct recovery_ob
                         struct err *err)
 {
 	const struct cluster_ops *ops = run->ops;
-	struct crash_order *orders = xcalloc(seen->recovery.count + 1, sizeof(*orders));
+	_cleanup_free_ struct crash_order *orders = xcalloc(seen->recovery.count + 1, sizeof(*orders));
 	size_t count = make_orders(&seen->recovery, true, orders);
 	_cleanup_free_ char *names = list_of(orders, count);
 	_cleanup_free_ char *text = xasprintf("remove the raft/peers.json that waits on %s", names);
 	int64_t begun_ms = poller_now(&run->poller);
-	int status = 0;
 
-	if (count > 0)
-		notify(run, &(struct reconcile_event){ .kind = RECONCILE_STEP, .number = 1, .text = text });
-	for (size_t i = 0; status == 0 && i < count; i++) {
-		status = ops->check_lease(ops->context, err);
-		if (status < 0)
-			break;
+	if (count == 0)
+		return 0;
+	notify(run, &(struct reconcile_event){ .kind = RECONCILE_STEP, .number = 1, .text = text });
+	for (size_t i = 0; i < count; i++) {
+		if (ops->check_lease(ops->context, err) < 0)
+			return -1;
 		*ret_begun = true;
-		status = ops->remove_peers(ops->context, &seen->state, &orders[i], err);
-		if (status < 0)
-			err_wrap(err, "%s", orders[i].pod);
+		if (ops->remove_peers(ops->context, &seen->state, &orders[i], err) < 0)
+			return err_wrap(err, "%s", orders[i].pod);
 	}
-	for (size_t i = 0; i < count; i++)
-		err_release(&orders[i].err);
-	free(orders);
-	if (status == 0 && count > 0)
-		notify_done(run, begun_ms, text);
-	return status;
+	notify_done(run, begun_ms, text);
+	return 0;
 }
 
 /* An earlier order was lost, or carried out in part: repeats what is still missing. */
@@ -328,16 +321,13 @@ static char *no_leader(const struct recovery *recovery, const struct cluster_sta
 {
 	for (size_t i = 0; i < recovery->count; i++) {
 		const struct server *server = cluster_state_server_by_name(now, recovery->servers[i].name);
-		struct not_ready not_ready = NOT_READY_INIT;
-		char *text;
+		_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
 
 		if (!recovery_gets_peers(recovery, &recovery->servers[i]) || !server ||
 		    (server->container && server->container->running))
 			continue;
 		not_ready_explain(server, true, true, &not_ready);
-		text = xasprintf("no leader yet; %s: %s", server->name, not_ready.reason);
-		not_ready_release(&not_ready);
-		return text;
+		return xasprintf("no leader yet; %s: %s", server->name, not_ready.reason);
 	}
 	return xasprintf("no leader yet: %s", summary);
 }
@@ -345,7 +335,7 @@ static char *no_leader(const struct recovery *recovery, const struct cluster_sta
 /* What is missing; NULL: nothing. New string. */
 static char *missing(const struct recovery *recovery, const struct recovery_observation *now)
 {
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	char *text = NULL;
 
 	assess(&now->state, &assessment);
@@ -354,7 +344,6 @@ static char *missing(const struct recovery *recovery, const struct recovery_obse
 	for (size_t i = 0; !text && i < recovery->count; i++)
 		if (recovery_gets_peers(recovery, &recovery->servers[i]))
 			text = missing_of(&recovery->servers[i], &now->state, now->dirs, &assessment);
-	assessment_release(&assessment);
 	return text;
 }
 

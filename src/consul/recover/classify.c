@@ -315,7 +315,7 @@ static enum recovery_role judge_absent(struct recovery_planner *planner, const s
 {
 	const struct data_dir *dir = data_dir_of(planner, server);
 	const struct log_pattern *pattern = dir->exit_message ? log_pattern_of(dir->exit_message) : NULL;
-	struct not_ready not_ready = NOT_READY_INIT;
+	_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
 	enum recovery_role role;
 
 	if (server->has_pod && is_broken(server, dir, why))
@@ -324,7 +324,6 @@ static enum recovery_role judge_absent(struct recovery_planner *planner, const s
 		not_ready_explain(server, false, false, &not_ready);
 		buf_addf(why, "%s%s%s; ", not_ready.reason, dir->exit_message ? ": " : "",
 		         dir->exit_message ? dir->exit_message : "");
-		not_ready_release(&not_ready);
 		if (pattern && pattern->cause)
 			buf_addf(why, "%s; ", pattern->cause);
 	} else {
@@ -629,8 +628,8 @@ void recovery_match_peers(struct recovery_planner *planner)
 {
 	const struct agent_view *view = planner->peers;
 	size_t places = planner->recovery->count, count = 0;
-	const struct peer **nameless;
-	bool *is_predecessor_known;
+	_cleanup_free_ const struct peer **nameless = NULL;
+	_cleanup_free_ bool *is_predecessor_known = NULL;
 
 	if (!view)
 		return;
@@ -652,6 +651,4 @@ void recovery_match_peers(struct recovery_planner *planner)
 		place_nameless(planner, nameless, count, is_predecessor_known);
 	else
 		add_leftover_claims(planner, false);
-	free(is_predecessor_known);
-	free(nameless);
 }

@@ -19,7 +19,6 @@
 /* The server to repair. Owns its strings. */
 struct repair_target {
 	const struct recovery_server *row;
-	const char *container; /* NULL: not known */
 	const char *image;
 	char *claim;
 	char *data_dir;
@@ -115,10 +114,9 @@ static cJSON *helper_pod(const struct repair_target *target)
  */
 static void add_block(struct strv *commands, const struct repair_target *target, const char *guard, const char *steps)
 {
-	cJSON *pod = helper_pod(target);
+	_cleanup_json_ cJSON *pod = helper_pod(target);
 	_cleanup_free_ char *manifest = yaml_text(pod);
 
-	cJSON_Delete(pod);
 	strv_take(commands, printed_text(target->target,
 	                                 "%skubectl apply {namespace} -f - <<'END' &&\n%sEND\nkubectl wait pod/%s "
 	                                 "{namespace} --for=condition=Ready --timeout=2m &&\n%s",
@@ -188,29 +186,24 @@ static void go_back(struct recovery_planner *planner, const struct recovery_serv
 static void add_commands(struct recovery_planner *planner, const struct recovery_server *row)
 {
 	struct strv *commands = &planner->recovery->commands;
-	struct repair_target target;
+	_cleanup_(repair_target_release) struct repair_target target = { 0 };
 
-	if (data_too_new(row->dir->startup_error)) {
+	if (data_too_new(row->dir->startup_error))
 		go_back(planner, row);
-		return;
-	}
-	if (repair_target_begin(planner, row, &target)) {
-		if (row->dir->startup_error == STARTUP_TOO_OLD)
-			remove_file(commands, &target, "was away for too long: remove the file that says so",
-			            "server_metadata.json");
-		else if (row->dir->startup_error == STARTUP_BAD_PEERS)
-			remove_file(commands, &target, "starts without this file", "raft/peers.json");
-		else if (row->dir->startup_error == STARTUP_BAD_METADATA)
-			remove_file(commands, &target, "starts without this file", "server_metadata.json");
-		else
-			start_empty(commands, &target);
-	} else {
+	else if (!repair_target_begin(planner, row, &target))
 		strv_take(commands,
 		          printed_text(target.target,
 		                       "# %s: find the volume with its data: kubectl describe pod %s {namespace}",
 		                       row->name, target.pod));
-	}
-	repair_target_release(&target);
+	else if (row->dir->startup_error == STARTUP_TOO_OLD)
+		remove_file(commands, &target, "was away for too long: remove the file that says so",
+		            "server_metadata.json");
+	else if (row->dir->startup_error == STARTUP_BAD_PEERS)
+		remove_file(commands, &target, "starts without this file", "raft/peers.json");
+	else if (row->dir->startup_error == STARTUP_BAD_METADATA)
+		remove_file(commands, &target, "starts without this file", "server_metadata.json");
+	else
+		start_empty(commands, &target);
 }
 
 /* `replace` needs all other servers as live voters. False: the user has to do it by hand. */

@@ -161,15 +161,6 @@ static int ops_delete_claim(void *context, const struct cluster_state *seen, con
 	return err_wrap(err, "cannot delete persistentvolumeclaim/%s", name);
 }
 
-static int explain_delete_pod(const struct cluster_state *seen, const char *name, struct err *err)
-{
-	if (err->kind == ERR_FORBIDDEN)
-		printed_hint(
-		    err, cluster_state_target(seen),
-		    "a Role must allow \"delete\" on \"pods\"; check: kubectl auth can-i delete pods {namespace}");
-	return err_wrap(err, "cannot delete pod/%s", name);
-}
-
 static int ops_delete_pod(void *context, const struct cluster_state *seen, const char *name, struct err *err)
 {
 	const struct consul_cluster *cluster = begin_change(context);
@@ -182,9 +173,13 @@ static int ops_delete_pod(void *context, const struct cluster_state *seen, const
 		               name);
 	/* Only if it is unchanged: a container that has just started is not stopped. */
 	if (kube_delete_as_seen(cluster->client, path, server->pod.uid, server->pod.resource_version,
-	                        cluster_deadline(cluster, CHANGE_MS), &deleted, err) < 0)
-		return explain_delete_pod(seen, name, err);
-	return 0;
+	                        cluster_deadline(cluster, CHANGE_MS), &deleted, err) == 0)
+		return 0;
+	if (err->kind == ERR_FORBIDDEN)
+		printed_hint(
+		    err, cluster_state_target(seen),
+		    "a Role must allow \"delete\" on \"pods\"; check: kubectl auth can-i delete pods {namespace}");
+	return err_wrap(err, "cannot delete pod/%s", name);
 }
 
 static int ops_explain(void *context, const struct cluster_state *seen, struct decision *decision, struct err *err)
@@ -242,7 +237,7 @@ static int ops_send(void *context, const struct cluster_state *seen, const struc
 	_cleanup_free_ char *number = xasprintf("%" PRId64, step->number);
 	bool leaves = step->kind == STEP_LEAVE;
 	struct operation order = { .kind = order_of(step) };
-	struct err problem = ERR_INIT;
+	_cleanup_err_ struct err problem = ERR_INIT;
 
 	if (!server || !server->has_pod)
 		return err_set(err, ERR_UNREACHABLE, "no pod %s can take the order",
@@ -254,10 +249,7 @@ static int ops_send(void *context, const struct cluster_state *seen, const struc
 	if (operation_send(cluster->client, server, &order, &cluster->access,
 	                   cluster_deadline(cluster, leaves ? LEAVE_MS : CHANGE_MS), &problem) == 0)
 		return 0;
-	if (!leaves || problem.kind != ERR_TIMEOUT)
-		return err_move(err, &problem);
-	err_release(&problem);
-	return 0;
+	return leaves && problem.kind == ERR_TIMEOUT ? 0 : err_move(err, &problem);
 }
 
 /* ----------------------------------------------------------------------------------- its containers */

@@ -116,13 +116,12 @@ static uint64_t lag_of(const struct cluster_state *state, const struct server *s
 static int measure(struct run *run, const struct server *server, struct err *err)
 {
 	const struct cluster_state *state = &run->result->last;
-	struct data_dir *all = xcalloc(state->server_count, sizeof(*all));
+	_cleanup_free_ struct data_dir *all = xcalloc(state->server_count, sizeof(*all));
 	int status = run->ops->inspect(run->ops->context, state, all, err);
 	uint64_t bytes = all[server - state->servers].raft_bytes;
 
 	for (size_t i = 0; i < state->server_count; i++)
 		data_dir_release(&all[i]);
-	free(all);
 	run->watch.measured_ms = run_now(run);
 	if (bytes > run->watch.most_bytes) {
 		run->watch.most_bytes = bytes;
@@ -654,8 +653,7 @@ static int make_plan(struct run *run, struct decision *decision, struct err *err
 static int pursue_goal(void *context, bool *ret_over, struct err *err)
 {
 	struct run *run = context;
-	struct decision decision = DECISION_INIT;
-	int status = 0;
+	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
 
 	if (check_identity(run, err) < 0 || check_held(run, err) < 0 ||
 	    (run->goal.kind == GOAL_SCALE && check_replicas(run, err) < 0))
@@ -671,25 +669,21 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 		*ret_over = true;
 		break;
 	case DECISION_STEP:
-		status = take_step(run, &decision.step, step_limit_ms(run), err);
-		break;
+		return take_step(run, &decision.step, step_limit_ms(run), err);
 	case DECISION_WAIT:
 		finish_if_shown(run);
-		status = wait_for(run, &decision, err);
-		break;
+		return wait_for(run, &decision, err);
 	case DECISION_REFUSE:
-		status = wait_to_pass(run, &decision, err);
-		break;
+		return wait_to_pass(run, &decision, err);
 	}
-	decision_release(&decision);
-	return status;
+	return 0;
 }
 
 /* A poller_act_fn: over when the goal can be planned, or when what forbids it does not pass. */
 static int find_plannable_state(void *context, bool *ret_over, struct err *err)
 {
 	struct run *run = context;
-	struct decision decision = DECISION_INIT;
+	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
 
 	(void)err;
 	plan_next(&run->result->last, &run->goal, &decision);
@@ -697,7 +691,6 @@ static int find_plannable_state(void *context, bool *ret_over, struct err *err)
 	            run_now(run) - run->since_ms >= RECONCILE_GRACE_MS;
 	if (!*ret_over)
 		poller_wait(&run->poller, decision.text);
-	decision_release(&decision);
 	return 0;
 }
 

@@ -713,42 +713,31 @@ int acl_restore(struct kube_client *client, const struct cluster_state *state, s
 
 static int create_client(struct acl_setup *setup, const char *token, struct err *err)
 {
-	_cleanup_free_ char *policy = NULL;
-	char *body;
-	int status;
+	_cleanup_free_ char *policy = acl_policy_body(setup->which);
+	_cleanup_secret_ char *body = acl_token_body(setup->which, token);
 
 	if (setup->acls.missing) {
 		err_move(err, &setup->missing);
 		err_wrap(err, "creating an ACL token for clients needs a management token");
 		return err_hint(err, "give yours with --token-file");
 	}
-	policy = acl_policy_body(setup->which);
-	if (put(setup, "/v1/acl/policy", policy, "create an ACL policy", err) < 0)
+	if (put(setup, "/v1/acl/policy", policy, "create an ACL policy", err) < 0 ||
+	    put(setup, "/v1/acl/token", body, "create an ACL token", err) < 0)
 		return -1;
-	body = acl_token_body(setup->which, token);
-	status = put(setup, "/v1/acl/token", body, "create an ACL token", err);
-	free_secret(body);
-	if (status == 0)
-		progress_notify(&setup->progress, "ACL token created, with policy %s", acl_policy_name(setup->which));
-	return status;
+	progress_notify(&setup->progress, "ACL token created, with policy %s", acl_policy_name(setup->which));
+	return 0;
 }
 
 int acl_add_client(struct kube_client *client, const struct cluster_state *state, struct access *access, int which,
                    const char *token, const struct progress *progress, int64_t deadline_ms, struct err *err)
 {
-	struct acl_setup setup = setup_of(client, state, access, progress, deadline_ms);
+	_cleanup_(setup_release) struct acl_setup setup = setup_of(client, state, access, progress, deadline_ms);
 	enum acl_known known = ACL_NOT_ASKED;
-	int status = read_management(&setup, err);
 
 	setup.which = which;
-	if (status == 0)
-		status = find_leader(&setup, err);
-	if (status == 0)
-		status = ask_known(&setup, token, "read an ACL token", &known, err);
-	if (status == 0 && known == ACL_NO)
-		status = create_client(&setup, token, err);
-	if (status == 0)
-		status = update_policies(&setup, err);
-	setup_release(&setup);
-	return status;
+	if (read_management(&setup, err) < 0 || find_leader(&setup, err) < 0 ||
+	    ask_known(&setup, token, "read an ACL token", &known, err) < 0 ||
+	    (known == ACL_NO && create_client(&setup, token, err) < 0))
+		return -1;
+	return update_policies(&setup, err);
 }

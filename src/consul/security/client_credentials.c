@@ -95,38 +95,31 @@ static char *token_in(enum client_credentials_kind kind, const char *text)
 static int store_token(struct making *making, struct err *err)
 {
 	const char *key = kinds[making->request->kind].token_key;
-	struct secret_change kept = { key, NULL };
-	char *text = NULL;
-	int status = secret_text(making->secret, key, &text, err);
+	_cleanup_secret_ char *present = NULL, *text = NULL;
 
-	if (status == 0)
-		making->token = token_in(making->request->kind, text);
-	free_secret(text);
-	if (status < 0 || making->token)
-		return status;
+	if (secret_text(making->secret, key, &present, err) < 0)
+		return -1;
+	making->token = token_in(making->request->kind, present);
+	if (making->token)
+		return 0;
 	if (random_uuid(&making->token, err) < 0)
 		return -1;
 	text = making->request->kind == CLIENT_CREDENTIALS_AGENT
 	           ? xasprintf("{\"acl\":{\"tokens\":{\"agent\":\"%s\"}}}", making->token)
 	           : xstrdup(making->token);
-	kept.text = text;
-	status = change(making, &kept, 1, err);
-	free_secret(text);
-	return status;
+	return change(making, &(struct secret_change){ key, text }, 1, err);
 }
 
 /* -------------------------------------------------------------------------------------- the certificate */
 
 static bool is_good(const struct client_credentials_request *request, const char *pem)
 {
-	struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
 	_cleanup_err_ struct err reason = ERR_INIT;
-	bool good = pem && certificate_verify(pem, request->bundle, request->now_s, &reason) == 0 &&
-	            certificate_read(pem, &certificate, &reason) == 0 &&
-	            certificate_days_left(&certificate, request->now_s) >= DAYS_LEFT_MIN;
 
-	certificate_release(&certificate);
-	return good;
+	return pem && certificate_verify(pem, request->bundle, request->now_s, &reason) == 0 &&
+	       certificate_read(pem, &certificate, &reason) == 0 &&
+	       certificate_days_left(&certificate, request->now_s) >= DAYS_LEFT_MIN;
 }
 
 static int issue(const struct client_credentials_request *request, struct key_pair *ret_pair, struct err *err)
@@ -146,25 +139,22 @@ static int issue(const struct client_credentials_request *request, struct key_pa
 
 static int store_certificate(struct making *making, struct err *err)
 {
-	struct key_pair pair = KEY_PAIR_INIT;
-	char *present = NULL;
-	int status = secret_text(making->secret, MANIFEST_KEY_CERTIFICATE, &present, err);
-	bool good = status == 0 && is_good(making->request, present);
+	_cleanup_(key_pair_release) struct key_pair pair = KEY_PAIR_INIT;
+	struct secret_change changes[] = { { MANIFEST_KEY_CERTIFICATE, NULL }, { MANIFEST_KEY_KEY, NULL } };
+	_cleanup_secret_ char *present = NULL;
 
-	free_secret(present);
-	if (status < 0 || good)
-		return status;
-	status = issue(making->request, &pair, err);
-	if (status == 0) {
-		const struct secret_change changes[] = { { MANIFEST_KEY_CERTIFICATE, pair.certificate },
-			                                 { MANIFEST_KEY_KEY, pair.key } };
-
-		status = change(making, changes, ARRAY_SIZE(changes), err);
-	}
-	key_pair_release(&pair);
-	if (status == 0)
-		progress_notify(making->progress, "secret/%s has a new certificate", making->name);
-	return status;
+	if (secret_text(making->secret, MANIFEST_KEY_CERTIFICATE, &present, err) < 0)
+		return -1;
+	if (is_good(making->request, present))
+		return 0;
+	if (issue(making->request, &pair, err) < 0)
+		return -1;
+	changes[0].text = pair.certificate;
+	changes[1].text = pair.key;
+	if (change(making, changes, ARRAY_SIZE(changes), err) < 0)
+		return -1;
+	progress_notify(making->progress, "secret/%s has a new certificate", making->name);
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------------ all */
