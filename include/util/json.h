@@ -35,6 +35,9 @@ DEFINE_POINTER_CLEANUP(cJSON *, cJSON_Delete)
 int json_parse(const char *text, size_t length, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result, nonnull));
 
+/* The same if the reason does not matter; NULL: text is not JSON. */
+cJSON *json_parse_or_null(const char *text, size_t length) __attribute__((warn_unused_result, nonnull));
+
 struct json_limits {
 	size_t documents;
 	size_t values; /* in all documents, with those inside them */

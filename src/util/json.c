@@ -483,6 +483,14 @@ int json_parse(const char *text, size_t length, cJSON **ret_json, struct err *er
 	return 0;
 }
 
+cJSON *json_parse_or_null(const char *text, size_t length)
+{
+	_cleanup_err_ struct err ignored = ERR_INIT;
+	cJSON *json = NULL;
+
+	return json_parse(text, length, &json, &ignored) == 0 ? json : NULL;
+}
+
 /* ------------------------------------------------------------------------------------- equal keys */
 
 struct key {

@@ -59,11 +59,10 @@ static void wipe_names(cJSON *json)
 int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, struct err *err)
 {
 	struct keyring ring = KEYRING_INIT;
-	_cleanup_err_ struct err cause = ERR_INIT;
-	_cleanup_json_ cJSON *json = NULL;
+	_cleanup_json_ cJSON *json = json_parse_or_null(text, length);
 	const cJSON *pool;
 
-	if (json_parse(text, length, &json, &cause) < 0 || !cJSON_IsArray(json))
+	if (!cJSON_IsArray(json))
 		return err_set(err, ERR_PROTOCOL, "the list of gossip keys cannot be read");
 	cJSON_ArrayForEach (pool, json)
 		add_pool(&ring, pool);
@@ -78,12 +77,9 @@ int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, st
 
 int keyring_decode_gossip(const char *text, char **ret_key, struct err *err)
 {
-	_cleanup_json_secret_ cJSON *json = NULL;
-	_cleanup_err_ struct err cause = ERR_INIT;
-	const char *key = NULL;
+	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, strlen(text));
+	const char *key = json_string_at(json, "encrypt");
 
-	if (json_parse(text, strlen(text), &json, &cause) == 0)
-		key = json_string_at(json, "encrypt");
 	if (str_is_empty(key))
 		return err_set(err, ERR_INVALID, "its key \"gossip.json\" has no gossip key");
 	*ret_key = xstrdup(key);

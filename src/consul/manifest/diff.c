@@ -146,15 +146,10 @@ static bool is_secret(const cJSON *object)
 static char *pretty(const cJSON *value)
 {
 	const char *text = cJSON_IsString(value) ? value->valuestring : "";
-	_cleanup_err_ struct err err = ERR_INIT;
-	_cleanup_json_ cJSON *json = NULL;
 	const char *begin = text + strspn(text, " \t\r\n");
+	_cleanup_json_ cJSON *json = *begin == '{' || *begin == '[' ? json_parse_or_null(text, strlen(text)) : NULL;
 
-	if (*begin != '{' && *begin != '[')
-		return NULL;
-	if (json_parse(text, strlen(text), &json, &err) < 0 || !json->child)
-		return NULL;
-	return json_text_pretty(json);
+	return json && json->child ? json_text_pretty(json) : NULL;
 }
 
 static void expand_strings(cJSON *left, cJSON *right)

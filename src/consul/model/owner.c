@@ -90,11 +90,8 @@ static int64_t replicas_last_applied(const cJSON *object)
 {
 	const char *text =
 	    json_string_at(object, "metadata.annotations|kubectl.kubernetes.io/last-applied-configuration");
-	_cleanup_err_ struct err invalid = ERR_INIT;
-	_cleanup_json_ cJSON *applied = NULL;
+	_cleanup_json_ cJSON *applied = text ? json_parse_or_null(text, strlen(text)) : NULL;
 
-	if (!text || json_parse(text, strlen(text), &applied, &invalid) < 0)
-		return -1;
 	return json_int_at(applied, "spec.replicas", -1);
 }
 

@@ -168,12 +168,7 @@ int diagnostics_ask_connection_limit(struct kube_client *client, const struct ac
 
 static cJSON *json_of(const struct agent_call *call)
 {
-	_cleanup_err_ struct err unreadable = ERR_INIT;
-	cJSON *json = NULL;
-
-	if (call->http_status != 200 || json_parse(buf_text(&call->answer), call->answer.len, &json, &unreadable) < 0)
-		return NULL;
-	return json;
+	return call->http_status == 200 ? json_parse_or_null(buf_text(&call->answer), call->answer.len) : NULL;
 }
 
 static void take_status(const struct agent_call calls[2], struct status_view *status)

@@ -128,12 +128,9 @@ cJSON *partition_override_patch(const cJSON *set)
 static cJSON *read_note(const cJSON *set)
 {
 	const char *text = json_string_at(set, "metadata.annotations|" OWNER_ANNOTATION_HELD);
-	_cleanup_err_ struct err invalid = ERR_INIT;
-	cJSON *note = NULL;
+	cJSON *note = text ? json_parse_or_null(text, strlen(text)) : NULL;
 
-	if (text && json_parse(text, strlen(text), &note, &invalid) < 0)
-		return cJSON_CreateObject();
-	return note;
+	return text && !note ? cJSON_CreateObject() : note;
 }
 
 /* An upgrade without a partition leaves OnDelete as it is: then the release knows better than the annotation. */

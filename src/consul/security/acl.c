@@ -123,14 +123,10 @@ static char *usable(const char *token)
 /* The recovery token in "agent.json", freed by free_secret; NULL: there is none. */
 static char *acl_decode_recovery(const char *text)
 {
-	_cleanup_json_secret_ cJSON *json = NULL;
-	_cleanup_err_ struct err cause = ERR_INIT;
-	char *token;
-
-	if (json_parse(text, strlen(text), &json, &cause) < 0)
-		return NULL;
+	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, strlen(text));
 	/* The newer name wins, as in Consul. */
-	token = usable(json_string_at(json, "acl.tokens." KEY_RECOVERY));
+	char *token = usable(json_string_at(json, "acl.tokens." KEY_RECOVERY));
+
 	return token ? token : usable(json_string_at(json, "acl.tokens." KEY_MASTER));
 }
 

@@ -105,16 +105,14 @@ enum acl_response acl_read(long http_status, const char *text, int64_t *ret_rese
 
 int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, char **ret_path, struct err *err)
 {
-	_cleanup_json_secret_ cJSON *json = NULL;
+	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, length);
+	const char *token = json_string_at(json, "SecretID"), *accessor = json_string_at(json, "AccessorID");
 	_cleanup_err_ struct err cause = ERR_INIT;
 	struct buf path = BUF_TEXT;
-	const char *token, *accessor;
 
 	/* The error shows no part of the answer. */
-	if (json_parse(text, length, &json, &cause) < 0)
+	if (!json)
 		return err_set(err, ERR_PROTOCOL, "the answer to bootstrapping is not JSON");
-	token = json_string_at(json, "SecretID");
-	accessor = json_string_at(json, "AccessorID");
 	if (!token || !accessor || access_check_token(token, &cause) < 0)
 		return err_set(err, ERR_PROTOCOL, "the answer to bootstrapping has no token");
 	buf_adds(&path, "/v1/acl/token/");
@@ -154,12 +152,11 @@ bool acl_policy_has_changed(int which)
 
 char *acl_policy_update(int which, const char *text, size_t length, char **ret_path)
 {
-	_cleanup_json_ cJSON *policy = NULL;
-	_cleanup_err_ struct err unreadable = ERR_INIT;
+	_cleanup_json_ cJSON *policy = json_parse_or_null(text, length);
 	struct buf path = BUF_TEXT;
 
-	if (!rows[which].former || json_parse(text, length, &policy, &unreadable) < 0 ||
-	    !str_equal(json_string_at(policy, "Rules"), rows[which].former) || !json_string_at(policy, "ID"))
+	if (!rows[which].former || !str_equal(json_string_at(policy, "Rules"), rows[which].former) ||
+	    !json_string_at(policy, "ID"))
 		return NULL;
 	buf_adds(&path, "/v1/acl/policy/");
 	buf_add_url(&path, json_string_at(policy, "ID"));
@@ -202,10 +199,9 @@ static int take_token(const char *token, const char *key, char **ret_token, stru
 
 int acl_decode_agent(const char *text, char **ret_token, struct err *err)
 {
-	_cleanup_json_secret_ cJSON *json = NULL;
-	_cleanup_err_ struct err cause = ERR_INIT;
+	_cleanup_json_secret_ cJSON *json = json_parse_or_null(text, strlen(text));
 
-	if (json_parse(text, strlen(text), &json, &cause) < 0)
+	if (!json)
 		return err_set(err, ERR_INVALID, "its key \"agent.json\" is not JSON");
 	return take_token(json_string_at(json, "acl.tokens.agent"), "agent.json", ret_token, err);
 }
