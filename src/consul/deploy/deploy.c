@@ -56,23 +56,14 @@ int deploy_check(const struct deploy_request *request, struct err *err)
 enum manifest_tls deploy_wanted_tls(const struct deploy_request *request, const struct deploy_existing *existing)
 {
 	const enum manifest_tls live = manifest_tls_of(existing->config);
-	const cJSON *annotations = json_at(existing->set, "metadata.annotations");
-	const cJSON *kept = json_get(annotations, MANIFEST_ANNOTATION_TLS);
-	enum manifest_tls otherwise = live == MANIFEST_TLS_OFF ? MANIFEST_TLS_OFF : MANIFEST_TLS_ON, wanted;
+	const char *kept = json_string_at(existing->set, "metadata.annotations|" MANIFEST_ANNOTATION_TLS);
 
-	switch (request->tls) {
-	case DEPLOY_YES:
-		return MANIFEST_TLS_ON;
-	case DEPLOY_NO:
-		return MANIFEST_TLS_OFF;
-	case TRISTATE_UNSET:
-		break;
-	}
+	if (request->tls != TRISTATE_UNSET)
+		return request->tls == DEPLOY_YES ? MANIFEST_TLS_ON : MANIFEST_TLS_OFF;
 	if (!existing->set)
 		return MANIFEST_TLS_ON;
-	wanted = manifest_tls_named(cJSON_IsString(kept) ? kept->valuestring : NULL, otherwise);
 	/* Only --rollback leaves servers between two modes, which is not a goal. */
-	return wanted == MANIFEST_TLS_OFF ? MANIFEST_TLS_OFF : MANIFEST_TLS_ON;
+	return manifest_tls_named(kept, live) == MANIFEST_TLS_OFF ? MANIFEST_TLS_OFF : MANIFEST_TLS_ON;
 }
 
 /* Whether the servers may have different templates, so that no further change may begin. */
@@ -252,9 +243,7 @@ void deploy_add_objects(const struct manifest_settings *settings, const struct d
 /* The cluster that an object belongs to; NULL: unknown. */
 static const char *instance_of(const cJSON *object)
 {
-	const cJSON *instance = json_get(json_at(object, "metadata.labels"), "app.kubernetes.io/instance");
-
-	return cJSON_IsString(instance) ? instance->valuestring : NULL;
+	return json_string_at(object, "metadata.labels|app.kubernetes.io/instance");
 }
 
 /* Another tool may have created the ServiceAccount. (deploy_check_existing checks the Secrets.) */
@@ -531,9 +520,8 @@ static int plan_file_set(struct apply_object *object, struct command_target targ
 		strv_add(&plan->sets, name);
 	if (!object->live || !cJSON_IsObject(spec))
 		return 0;
-	if (json_get(spec, "template") &&
-	    json_get(json_at(object->live, "metadata.annotations"), MANIFEST_ANNOTATION_VALUES) &&
-	    !json_get(json_at(object->json, "metadata.annotations"), MANIFEST_ANNOTATION_VALUES))
+	if (json_get(spec, "template") && json_at(object->live, "metadata.annotations|" MANIFEST_ANNOTATION_VALUES) &&
+	    !json_at(object->json, "metadata.annotations|" MANIFEST_ANNOTATION_VALUES))
 		strv_addf(&plan->losses, "%s: the values that `deploy --values` has set", object->resource);
 	apply_take_defaults(object->json, object->live);
 	object->is_part = !json_get(spec, "template");
@@ -592,12 +580,12 @@ char *deploy_plan_yaml(const struct deploy_plan *plan)
 char *deploy_plan_json(const struct deploy_plan *plan)
 {
 	cJSON *items = cJSON_CreateArray();
-	_cleanup_json_ cJSON *list = NULL;
+	_cleanup_json_ cJSON *list =
+	    json_object("apiVersion", json_string("v1"), "kind", json_string("List"), "items", items, NULL);
 
 	/* References: the list borrows the objects. */
 	for (size_t i = 0; i < plan->objects.count; i++)
 		if (is_shown(&plan->objects.items[i]))
 			cJSON_AddItemReferenceToArray(items, plan->objects.items[i].json);
-	list = json_object("apiVersion", json_string("v1"), "kind", json_string("List"), "items", items, NULL);
 	return json_text_pretty(list);
 }

@@ -65,7 +65,7 @@ struct kv_probe {
 
 /* ------------------------------------------------------------------------------------------ counts */
 
-static void note_gap(struct kv_probe_count *count, int64_t now_ms)
+void kv_probe_count_end(struct kv_probe_count *count, int64_t now_ms)
 {
 	if (count->last_served_ms >= 0 && now_ms - count->last_served_ms > count->longest_gap_ms)
 		count->longest_gap_ms = now_ms - count->last_served_ms;
@@ -75,7 +75,7 @@ void kv_probe_count_served(struct kv_probe_count *count, int64_t now_ms)
 {
 	count->tried++;
 	count->served++;
-	note_gap(count, now_ms);
+	kv_probe_count_end(count, now_ms);
 	count->last_served_ms = now_ms;
 }
 
@@ -87,11 +87,6 @@ void kv_probe_count_failed(struct kv_probe_count *count, struct err *err)
 		err_release(err);
 	else
 		err_move(&count->first_err, err);
-}
-
-void kv_probe_count_end(struct kv_probe_count *count, int64_t now_ms)
-{
-	note_gap(count, now_ms);
 }
 
 void kv_probe_count_release(struct kv_probe_count *count)
@@ -413,11 +408,6 @@ static bool is_quiet(void *context)
 	return ((const struct kv_probe *)context)->busy_count == 0;
 }
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-	return a < b ? a : b;
-}
-
 /*
  * Tries one server after the other until one carries it out, or until deadline_ms. *ret_lane has its answer; 404, no
  * such key, is an answer, too.
@@ -433,7 +423,7 @@ static int order(struct kv_probe *probe, enum kube_method method, const char *qu
 
 		if (lane) {
 			send_request(lane, PROBE_ORDER, method, xasprintf(KV_PATH "%s%s", probe->prefix, query), NULL,
-			             earlier(deadline_ms, clock_monotonic_ms() + ORDER_MS));
+			             clock_sooner(deadline_ms, ORDER_MS));
 			/* The request ends by itself at its deadline. */
 			if (loop_run(probe->loop, is_quiet, probe, CLOCK_NEVER, err) < 0)
 				return -1;

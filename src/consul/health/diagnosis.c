@@ -132,10 +132,8 @@ char *diagnosis_age(const struct diagnosis *diagnosis, int64_t at)
 
 bool diagnosis_has(const struct diagnosis *diagnosis, enum severity severity)
 {
-	const struct findings *findings = &diagnosis->assessment->findings;
-
-	for (size_t i = 0; i < findings->count; i++)
-		if (findings->items[i].kind->severity >= severity)
+	FOR_EACH_FINDING (finding, diagnosis)
+		if (finding->kind->severity >= severity)
 			return true;
 	return false;
 }
@@ -205,8 +203,7 @@ bool server_has_former_entry(const struct server_info *info)
 
 bool server_has_lost(const struct server_info *info, const struct server *other)
 {
-	const char *address = other->pod.ip;
-	const struct member *member = address ? agent_view_member_by_address(&info->server->view, address) : NULL;
+	const struct member *member = agent_view_member_by_address(&info->server->view, other->pod.ip);
 
 	return member && member->status == MEMBER_FAILED;
 }
@@ -214,7 +211,7 @@ bool server_has_lost(const struct server_info *info, const struct server *other)
 const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info)
 {
 	const char *address = info->server->pod.ip;
-	const struct member *own = address ? agent_view_member_by_address(&info->server->view, address) : NULL;
+	const struct member *own = agent_view_member_by_address(&info->server->view, address);
 
 	if (!info->running || info->server->pod.deleting || !own || own->status != MEMBER_ALIVE)
 		return NULL;

@@ -132,9 +132,7 @@ void remedy_reap(const struct diagnosis *diagnosis, const struct strv *names, st
 	bool all_ours = true;
 
 	for (size_t i = 0; i < names->count; i++) {
-		_cleanup_free_ char *word = shell_quote(names->items[i]);
-
-		strv_add(&words, word);
+		strv_take(&words, shell_quote(names->items[i]));
 		all_ours &= is_of_this_set(diagnosis, names->items[i]);
 	}
 	if (diagnosis->state->set.workload != KUBE_STATEFULSET && force_leave(diagnosis, &words, finding))

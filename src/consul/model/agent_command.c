@@ -138,17 +138,17 @@ static void read_environment(const struct kube_container *container, const cJSON
 
 /* ------------------------------------------------------------------------------------------- images */
 
-/* "consul" of "docker.io/hashicorp/consul:1.8.7@sha256:…" */
-static char *last_part(const char *image)
+static const char *base_name(const char *path)
 {
-	const char *slash = strrchr(image, '/'), *name = slash ? slash + 1 : image;
+	const char *slash = strrchr(path, '/');
 
-	return xstrndup(name, strcspn(name, ":@"));
+	return slash ? slash + 1 : path;
 }
 
+/* By the "consul" of "docker.io/hashicorp/consul:1.8.7@sha256:…" */
 bool agent_command_is_official(const char *image)
 {
-	_cleanup_free_ char *name = image ? last_part(image) : NULL;
+	_cleanup_free_ char *name = image ? xstrndup(base_name(image), strcspn(base_name(image), ":@")) : NULL;
 
 	return !str_is_empty(name) && !strstr(image, "bitnami") &&
 	       (str_equal(name, "consul") || str_equal(name, "consul-enterprise"));
@@ -184,13 +184,6 @@ static bool has_flag_of_consul(char *const *words)
 }
 
 /* ------------------------------------------------------------------------------------------ commands */
-
-static const char *base_name(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash ? slash + 1 : path;
-}
 
 static bool is_assignment(const char *word)
 {

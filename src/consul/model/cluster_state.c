@@ -141,8 +141,7 @@ bool server_is_running(const struct server *server)
 
 bool server_sees_alive(const struct server *viewer, const struct server *server)
 {
-	const struct member *member =
-	    server->pod.ip ? agent_view_member_by_address(&viewer->view, server->pod.ip) : NULL;
+	const struct member *member = agent_view_member_by_address(&viewer->view, server->pod.ip);
 
 	return member && member->status == MEMBER_ALIVE;
 }

@@ -5,10 +5,7 @@
 
 bool manifest_is_ours(const cJSON *object)
 {
-	const cJSON *labels = json_at(object, "metadata.labels");
-	const cJSON *managed_by = json_get(labels, "app.kubernetes.io/managed-by");
-
-	return cJSON_IsString(managed_by) && str_equal(managed_by->valuestring, MANIFEST_MANAGED_BY);
+	return str_equal(json_string_at(object, "metadata.labels|app.kubernetes.io/managed-by"), MANIFEST_MANAGED_BY);
 }
 
 cJSON *manifest_selector_of(const char *name)

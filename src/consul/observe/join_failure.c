@@ -36,12 +36,9 @@ static bool may_miss_names(const struct cluster_state *state)
 
 static bool hides_unready(const cJSON *service)
 {
-	const cJSON *annotations = json_at(service, "metadata.annotations");
-
 	return cJSON_IsObject(json_get(service, "spec")) &&
 	       !json_bool_at(service, "spec.publishNotReadyAddresses", false) &&
-	       !str_equal(cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(annotations, TOLERATE_ANNOTATION)),
-	                  "true");
+	       !str_equal(json_string_at(service, "metadata.annotations|" TOLERATE_ANNOTATION), "true");
 }
 
 static int check_service(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)

@@ -295,17 +295,15 @@ static char *manager_of(const cJSON *live)
 /* Other field managers of the pod template. (The annotation of `kubectl rollout restart` does no harm.) */
 static void add_managers(const cJSON *live, struct strv *managers)
 {
-	static const char *const expected[] = { MANIFEST_MANAGED_BY, "kubectl-rollout", "kube-controller-manager" };
+	static const char *const expected[] = { MANIFEST_MANAGED_BY, "kubectl-rollout", "kube-controller-manager",
+		                                NULL };
 	const cJSON *entry;
 
 	cJSON_ArrayForEach (entry, json_at(live, "metadata.managedFields")) {
 		const char *manager = json_string_at(entry, "manager");
-		bool is_expected = !manager || strv_contains(managers, manager);
 
-		for (size_t i = 0; i < ARRAY_SIZE(expected); i++)
-			is_expected = is_expected || str_equal(manager, expected[i]);
-		if (!is_expected && json_at(entry, "fieldsV1.f:spec.f:template"))
-			strv_add(managers, manager);
+		if (manager && !str_is_one_of(manager, expected) && json_at(entry, "fieldsV1.f:spec.f:template"))
+			strv_add_once(managers, manager);
 	}
 }
 

@@ -534,8 +534,7 @@ static size_t add_leftover_claims(struct recovery_planner *planner, bool must_be
 			    &planner->doubts,
 			    "%s was scaled away, but its claim %s exists: if it has a voter's data, that data is lost",
 			    name, state->claims[i].name);
-			if (!strv_contains(&planner->scaled_away, name))
-				strv_add(&planner->scaled_away, name);
+			strv_add_once(&planner->scaled_away, name);
 			continue;
 		}
 		row = recovery_add(planner, ROLE_RETURNS, name);

@@ -9,24 +9,28 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-static void add_hint(struct recovery_planner *planner, char *hint)
+/* With the marks of kube/config/printed_command.h. Each hint is added once. */
+__attribute__((format(printf, 2, 3))) static void add_hint(struct recovery_planner *planner, const char *format, ...)
 {
-	if (strv_contains(&planner->hints, hint))
-		free(hint);
-	else
-		strv_take(&planner->hints, hint);
+	_cleanup_free_ char *hint = NULL;
+	va_list arguments;
+
+	va_start(arguments, format);
+	hint = printed_vtext(cluster_state_target(planner->state), format, arguments);
+	va_end(arguments);
+	strv_add_once(&planner->hints, hint);
 }
 
 void recovery_hint_led(struct recovery_planner *planner, int64_t live_voters)
 {
 	int64_t replicas = planner->state->set.replicas;
 	bool usual = replicas >= 3 && replicas % 2 == 1;
-	_cleanup_free_ char *scale = xasprintf("scale %" PRId64 "%s", replicas, usual ? "" : " --force");
-	_cleanup_free_ char *command = printed_command(cluster_state_target(planner->state), scale);
 
 	if (live_voters < replicas)
 		planner->recovery->hint =
-		    xasprintf("complete the cluster to %" PRId64 " voters: %s", replicas, command);
+		    printed_text(cluster_state_target(planner->state),
+		                 "complete the cluster to %" PRId64 " voters: kubectl consul scale %" PRId64 "%s {set}",
+		                 replicas, replicas, usual ? "" : " --force");
 }
 
 void recovery_hint_none(struct recovery_planner *planner)
@@ -62,7 +66,7 @@ void recovery_hint_scale_back(struct recovery_planner *planner)
 			strv_add(&pods, row->name);
 	}
 	command = remedy_scale_back(planner->state, &pods);
-	add_hint(planner, xasprintf("start the servers that were scaled away: %s", command));
+	add_hint(planner, "start the servers that were scaled away: %s", command);
 }
 
 /* The permission that is missing to list claims. */
@@ -71,41 +75,33 @@ static void hint_claims(struct recovery_planner *planner)
 	const struct cluster_state *state = planner->state;
 
 	if (!state->claims_known && state->claims_err.hint)
-		add_hint(planner, xstrdup(state->claims_err.hint));
+		add_hint(planner, "%s", state->claims_err.hint);
 }
 
 void recovery_hint_wait(struct recovery_planner *planner)
 {
-	_cleanup_free_ char *command = printed_command(cluster_state_target(planner->state), "health --wait");
-
-	add_hint(planner, xasprintf("wait until the cluster is healthy: %s", command));
+	add_hint(planner, "wait until the cluster is healthy: kubectl consul health --wait {set}");
 }
 
 void recovery_hint_health(struct recovery_planner *planner)
 {
-	add_hint(planner, printed_text(cluster_state_target(planner->state),
-	                               "that needs no recovery; to see the way: kubectl consul health {set}"));
+	add_hint(planner, "that needs no recovery; to see the way: kubectl consul health {set}");
 }
 
 void recovery_hint_broken(struct recovery_planner *planner, const struct recovery_server *row)
 {
-	_cleanup_free_ char *again = printed_command(cluster_state_target(planner->state), "recover");
-
 	if (row->dir->startup_error != STARTUP_CORRUPT)
-		add_hint(planner, xasprintf("the data of %s is intact: repair it with the commands above", row->name));
+		add_hint(planner, "the data of %s is intact: repair it with the commands above", row->name);
 	else if (!planner->best)
-		add_hint(
-		    planner,
-		    printed_text(cluster_state_target(planner->state),
-		                 "the data of %s cannot be repaired: start it without data%s; when the cluster has a "
-		                 "leader, restore a snapshot: kubectl consul snapshot restore FILE {set}",
-		                 row->name,
-		                 planner->state->set.claim_templates.count == 1 ? " with the commands above" : ""));
+		add_hint(planner,
+		         "the data of %s cannot be repaired: start it without data%s; when the cluster has a "
+		         "leader, restore a snapshot: kubectl consul snapshot restore FILE {set}",
+		         row->name, planner->state->set.claim_templates.count == 1 ? " with the commands above" : "");
 	else
-		add_hint(
-		    planner,
-		    xasprintf("the commands above save a copy of the data of %s, and start it without data; then: %s",
-		              row->name, again));
+		add_hint(planner,
+		         "the commands above save a copy of the data of %s, and start it without data; then: "
+		         "kubectl consul recover {set}",
+		         row->name);
 }
 
 /* Kubernetes cannot start it. */
@@ -117,19 +113,6 @@ static bool is_stuck(const struct server *server)
 }
 
 /* The cluster may not heal by itself: too few servers may return, or the token is refused. */
-static void hint_come_back(struct recovery_planner *planner, const struct recovery_server *row)
-{
-	_cleanup_free_ char *health = printed_command(cluster_state_target(planner->state), "health");
-	_cleanup_free_ char *watch = printed_command(cluster_state_target(planner->state), "health --watch");
-	_cleanup_free_ char *recover = printed_command(cluster_state_target(planner->state), "recover");
-
-	if (row->server && server_is_running(row->server) && permission_error_first(&row->server->view))
-		add_hint(planner, xasprintf("find out what the ACL token lacks: %s", health));
-	else
-		add_hint(planner,
-		         xasprintf("watch whether the servers return: %s; then try again: %s", watch, recover));
-}
-
 void recovery_hint_return(struct recovery_planner *planner, const struct recovery_server *row)
 {
 	const struct cluster_state *state = planner->state;
@@ -139,10 +122,12 @@ void recovery_hint_return(struct recovery_planner *planner, const struct recover
 	if (cluster_state_set_of_name(state, row->name) && !cluster_state_wants_name(state, row->name))
 		recovery_hint_scale_back(planner);
 	else if (row->server && is_stuck(row->server))
-		add_hint(planner, printed_text(cluster_state_target(planner->state),
-		                               "details: kubectl describe pod %s {namespace}", name));
+		add_hint(planner, "details: kubectl describe pod %s {namespace}", name);
+	else if (row->server && server_is_running(row->server) && permission_error_first(&row->server->view))
+		add_hint(planner, "find out what the ACL token lacks: kubectl consul health {set}");
 	else
-		hint_come_back(planner, row);
+		add_hint(planner, "watch whether the servers return: kubectl consul health --watch {set}; "
+		                  "then try again: kubectl consul recover {set}");
 }
 
 /* ----------------------------------------------------------------------------------------------- notes */

@@ -179,8 +179,7 @@ static void go_back(struct recovery_planner *planner, const struct recovery_serv
 	_cleanup_free_ char *command = data_too_new_command(planner->state, row->server);
 
 	strv_addf(commands, "# %s needs the newer image that wrote its data; do not delete the data", row->name);
-	if (!strv_contains(commands, command))
-		strv_add(commands, command);
+	strv_add_once(commands, command);
 }
 
 static void add_commands(struct recovery_planner *planner, const struct recovery_server *row)

@@ -309,9 +309,8 @@ static void note_gone(struct run *run)
 {
 	const struct step *pending = run->result->pending;
 
-	if (pending && pending->node && step_shows(&run->result->last, pending) &&
-	    !strv_contains(&run->gone, pending->node))
-		strv_add(&run->gone, pending->node);
+	if (pending && pending->node && step_shows(&run->result->last, pending))
+		strv_add_once(&run->gone, pending->node);
 }
 
 /* The plan has no more use for the pending step: it has had its effect, or is dropped. */

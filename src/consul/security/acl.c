@@ -63,11 +63,10 @@ static int read_server_tokens(struct acl_setup *setup, struct err *err)
 	_cleanup_free_ char *name = xasprintf("%s-acl", setup->state->set.name);
 
 	if (secret_read(setup->client, setup->state->namespace_name, name, setup->deadline_ms, &setup->servers, err) <
-	    0) {
-		_cleanup_free_ char *command = printed_command(cluster_state_target(setup->state), "deploy");
-
-		return err->kind == ERR_NOT_FOUND ? err_hint(err, "create it again: %s", command) : -1;
-	}
+	    0)
+		return err->kind == ERR_NOT_FOUND ? printed_hint(err, cluster_state_target(setup->state),
+		                                                 "create it again: kubectl consul deploy {set}")
+		                                  : -1;
 	if (read_token(setup->servers, MANIFEST_AGENT_FILE, acl_decode_agent, &setup->tokens[ACL_AGENT], err) < 0 ||
 	    read_token(setup->servers, MANIFEST_KEY_PROBE, acl_decode_probe, &setup->tokens[ACL_PROBE], err) < 0)
 		return err_wrap(err, "secret/%s", name);

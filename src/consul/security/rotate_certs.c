@@ -725,11 +725,11 @@ static int take_servers(struct kube_ops *ops, struct err *err)
 		if (!cluster_state_wants_ordinal(state, server->ordinal))
 			continue;
 		if (!server->has_pod || !server->container || !agent_view_answered(&server->view)) {
-			_cleanup_free_ char *health = printed_command(cluster_state_target(state), "health");
-
 			err_set(err, ERR_REFUSED,
 			        "%s does not answer: certificates are renewed only while all servers do", server->name);
-			return err_hint(err, "wait until `%s` says HEALTHY, then run this again", health);
+			return printed_hint(
+			    err, cluster_state_target(state),
+			    "wait until `kubectl consul health {set}` says HEALTHY, then run this again");
 		}
 		ops->servers[ops->count++] = server;
 		wanted++;

@@ -198,12 +198,10 @@ int keyring_check(const struct cluster_state *state, struct err *err)
 		const struct server *server = &state->servers[i];
 
 		if ((server->has_pod || cluster_state_wants_ordinal(state, server->ordinal)) &&
-		    check_server(state, server, err) < 0) {
-			_cleanup_free_ char *health = printed_command(cluster_state_target(state), "health");
-
-			return err_hint(
-			    err, "all servers must be alive while the key changes; `%s` shows what is wrong", health);
-		}
+		    check_server(state, server, err) < 0)
+			return printed_hint(err, cluster_state_target(state),
+			                    "all servers must be alive while the key changes; "
+			                    "`kubectl consul health {set}` shows what is wrong");
 	}
 	return 0;
 }
@@ -372,16 +370,16 @@ static int check_complete(const struct rotation *rotation, struct err *err)
 	for (size_t i = 0; i < rotation->ring.pool_count; i++) {
 		const struct keyring_pool *pool = &rotation->ring.pools[i];
 		int64_t wanted = pool->is_wan ? rotation->state->set.replicas : rotation->alive;
-		_cleanup_free_ char *health = NULL;
 
 		if (pool->nodes >= wanted)
 			continue;
-		health = printed_command(cluster_state_target(rotation->state), "health");
 		err_set(err, ERR_REFUSED,
 		        "only %" PRId64 " of %" PRId64
 		        " agents in the %s gossip answer %s: no further steps until all do",
 		        pool->nodes, wanted, pool->is_wan ? "WAN" : "LAN", rotation->server->name);
-		return err_hint(err, "wait until `%s` says HEALTHY, then run this again to continue", health);
+		return printed_hint(
+		    err, cluster_state_target(rotation->state),
+		    "wait until `kubectl consul health {set}` says HEALTHY, then run this again to continue");
 	}
 	return 0;
 }
@@ -534,14 +532,14 @@ static void notify_leftovers(const struct rotation *rotation)
 {
 	const struct cluster_state *state = rotation->state;
 	_cleanup_strv_ struct strv claims = STRV_INIT;
-	_cleanup_free_ char *names = NULL, *words = NULL, *command = NULL;
+	_cleanup_free_ char *names = NULL, *command = NULL;
 
 	keyring_leftovers(state, &claims);
 	if (claims.count == 0)
 		return;
 	names = strv_join(&claims, ", ", " and ");
-	words = xasprintf("scale %" PRId64 " --delete-claims", state->set.replicas);
-	command = printed_command(cluster_state_target(state), words);
+	command = printed_text(cluster_state_target(state), "kubectl consul scale %" PRId64 " --delete-claims {set}",
+	                       state->set.replicas);
 	progress_notify(rotation->progress,
 	                "the data in %s has the old key: a server that starts with it cannot join; `%s` deletes it",
 	                names, command);
