@@ -117,9 +117,6 @@ void remedy_node_id(const struct diagnosis *diagnosis, const struct server_info 
 /* Copies the gossip keys from the server whose member list counts (it must be known), and restarts the pod. */
 void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* The API server and the proxy that kubectl and this program use. */
-void remedy_config(struct finding *finding);
-
 /* A command of this program that needs a StatefulSet. words: "recover", "deploy --tls". */
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding);
 

@@ -202,12 +202,6 @@ static int64_t flag_at(const cJSON *json, const char *path, const char *other, c
 	return -1;
 }
 
-/* Up to Consul 0.9 the settings are in Config, later in DebugConfig. */
-static int64_t leave_on_terminate(const cJSON *json)
-{
-	return flag_at(json, "DebugConfig.LeaveOnTerm", "Config.LeaveOnTerm", "Config.LeaveOnTerminate");
-}
-
 /* verify_incoming is for RPC and HTTPS, verify_incoming_rpc for RPC alone. */
 static int64_t verifies_incoming(const cJSON *json)
 {
@@ -335,7 +329,9 @@ static void fill_self(const cJSON *json, struct self *self)
 	self->last_contact_ms = parse_duration_ms(json_string_at(json, "Stats.raft.last_contact"));
 	self->gossip_known = json_string_at(json, "Stats.serf_lan.encrypted") != NULL;
 	self->gossip_encrypted = str_equal(json_string_at(json, "Stats.serf_lan.encrypted"), "true");
-	self->leave_on_terminate = leave_on_terminate(json);
+	/* Up to Consul 0.9 the settings are in Config, later in DebugConfig. */
+	self->leave_on_terminate =
+	    flag_at(json, "DebugConfig.LeaveOnTerm", "Config.LeaveOnTerm", "Config.LeaveOnTerminate");
 	self->data_dir = parse_text_or_null(data_dir ? data_dir : json_string_at(json, "Config.DataDir"));
 	self->https_port = json_int_at(json, "DebugConfig.HTTPSPort", 0);
 	if (self->https_port < 0 || self->https_port > UINT16_MAX)

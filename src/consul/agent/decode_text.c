@@ -23,11 +23,6 @@ struct columns {
 	struct strv cells;          /* of the current row, as many as headers */
 };
 
-#define COLUMNS_INIT                                                                                                   \
-	{                                                                                                              \
-		0                                                                                                      \
-	}
-
 /* The next line as a string, without its end, tabs as spaces; NULL at the end of the text. */
 static char *take_line(struct columns *columns)
 {
@@ -244,7 +239,7 @@ static int read_members(struct columns *table, struct agent_view *view, struct e
 int decode_members_text(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	static const char *const names[] = { "Node", "Address", "Status", NULL };
-	_cleanup_(columns_release) struct columns table = COLUMNS_INIT;
+	_cleanup_(columns_release) struct columns table = { 0 };
 
 	agent_view_clear_members(view);
 	if (is_blank(text, length))
@@ -307,7 +302,7 @@ static int read_peers(struct columns *table, struct agent_view *view, struct err
 int decode_raft_text(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	static const char *const names[] = { "Address", "State", "Voter", NULL };
-	_cleanup_(columns_release) struct columns table = COLUMNS_INIT;
+	_cleanup_(columns_release) struct columns table = { 0 };
 	_cleanup_(agent_view_release) struct agent_view read = AGENT_VIEW_INIT;
 
 	if (view->peers_source != PEERS_SELF)
@@ -404,32 +399,27 @@ static void info_release(struct info *info)
 	free(info->configuration);
 }
 
-static void apply_counter(const char *value, uint64_t *ret)
-{
-	if (str_to_uint64(value, ret) < 0)
-		*ret = 0;
-}
-
 static void apply_raft(struct info *info, const char *key, const char *value)
 {
 	struct self *self = &info->view->self;
+	const struct {
+		const char *key;
+		uint64_t *number;
+	} counters[] = {
+		{ "term", &self->term },
+		{ "last_log_index", &info->log_index },
+		{ "last_log_term", &info->log_term },
+		{ "last_snapshot_index", &info->snapshot_index },
+		{ "last_snapshot_term", &info->snapshot_term },
+		{ "commit_index", &self->commit_index },
+		{ "applied_index", &self->applied_index },
+	};
 
+	for (size_t i = 0; i < ARRAY_SIZE(counters); i++)
+		if (str_equal(key, counters[i].key) && str_to_uint64(value, counters[i].number) < 0)
+			*counters[i].number = 0;
 	if (str_equal(key, "state"))
 		self->role = parse_raft_role(value);
-	else if (str_equal(key, "term"))
-		apply_counter(value, &self->term);
-	else if (str_equal(key, "last_log_index"))
-		apply_counter(value, &info->log_index);
-	else if (str_equal(key, "last_log_term"))
-		apply_counter(value, &info->log_term);
-	else if (str_equal(key, "last_snapshot_index"))
-		apply_counter(value, &info->snapshot_index);
-	else if (str_equal(key, "last_snapshot_term"))
-		apply_counter(value, &info->snapshot_term);
-	else if (str_equal(key, "commit_index"))
-		apply_counter(value, &self->commit_index);
-	else if (str_equal(key, "applied_index"))
-		apply_counter(value, &self->applied_index);
 	else if (str_equal(key, "last_contact"))
 		self->last_contact_ms = parse_duration_ms(value);
 	else if (str_equal(key, "latest_configuration"))

@@ -267,13 +267,11 @@ struct query_exec *query_exec_start(struct kube_client *client, const struct que
 	strv_take(&query->argv, query_exec_script());
 	strv_add(&query->argv, query->boundary);
 	query->input = (struct buf){ .max = BUF_TEXT_MAX, .secret = true };
-	if (token)
-		strv_add(&query->argv, "token");
-	strv_add_all(&query->argv, &query->environment);
 	if (token) {
-		buf_adds(&query->input, token);
-		buf_addc(&query->input, '\n');
+		strv_add(&query->argv, "token");
+		buf_addf(&query->input, "%s\n", token);
 	}
+	strv_add_all(&query->argv, &query->environment);
 	start_one(query, &query->exec, (const char *const *)query->argv.items, on_script_done, query);
 	return query;
 }

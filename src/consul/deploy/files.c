@@ -20,12 +20,6 @@ static char *source_name(const char *path, size_t document, size_t item)
 	return xasprintf("%s, document %zu", shown, document);
 }
 
-static void drop(cJSON *object, const char *const *keys, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		json_set(object, keys[i], NULL);
-}
-
 /* What Kubernetes and kubectl have added to an exported object. An apply with it is refused, or is for another object.
  */
 static void drop_added(cJSON *json)
@@ -34,17 +28,16 @@ static void drop_added(cJSON *json)
 		                                 "deletionTimestamp", "generation",
 		                                 "managedFields",     "resourceVersion",
 		                                 "selfLink",          "uid" };
-	static const char *const by_kubectl[] = { "kubectl.kubernetes.io/last-applied-configuration" };
 	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(json, "metadata");
 	cJSON *annotations = cJSON_GetObjectItemCaseSensitive(metadata, "annotations");
 	bool is_exported = json_get(metadata, "uid") || json_get(metadata, "managedFields");
 
 	if (is_exported)
 		json_set(json, "status", NULL);
-	if (metadata)
-		drop(metadata, by_server, ARRAY_SIZE(by_server));
+	for (size_t i = 0; metadata && i < ARRAY_SIZE(by_server); i++)
+		json_set(metadata, by_server[i], NULL);
 	if (annotations)
-		drop(annotations, by_kubectl, ARRAY_SIZE(by_kubectl));
+		json_set(annotations, "kubectl.kubernetes.io/last-applied-configuration", NULL);
 	if (cJSON_IsNull(json_get(metadata, "namespace")))
 		json_set(metadata, "namespace", NULL);
 }

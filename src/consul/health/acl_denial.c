@@ -77,14 +77,10 @@ static char *name_token(const struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *secret = access_secret(&diagnosis->state->set, &diagnosis->state->owner);
 
-	switch (diagnosis->state->token.source) {
-	case TOKEN_GIVEN:
+	if (diagnosis->state->token.source == TOKEN_GIVEN)
 		return xstrdup("the given token");
-	case TOKEN_FOUND:
+	if (diagnosis->state->token.source == TOKEN_FOUND)
 		return xasprintf("the token of secret/%s", secret);
-	case TOKEN_NONE:
-		break;
-	}
 	return xstrdup("the container's own token");
 }
 

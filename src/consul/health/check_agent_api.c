@@ -134,7 +134,8 @@ static void check_proxy(struct diagnosis *diagnosis)
 	else
 		finding_guess(finding, "a proxy or load balancer in front of the API server closes the connection "
 		                       "instead of upgrading it to a WebSocket");
-	remedy_config(finding);
+	/* It shows the API server and the proxy that kubectl and this program use. */
+	finding_set_lookup(finding, "kubectl config view --minify {context}");
 }
 
 /* The user that Kubernetes refuses, as its error names them: user "jane". New string. */

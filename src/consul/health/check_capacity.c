@@ -202,18 +202,19 @@ static void check_cpu(struct diagnosis *diagnosis)
 	remedy_cpu(diagnosis, group.infos[0], finding);
 }
 
-static void check_storage(struct diagnosis *diagnosis)
+static void check_repeated_errors(struct diagnosis *diagnosis)
 {
 	symptom_report(diagnosis, LOG_ERROR_STORAGE, "storage-errors", "raft cannot use the data volume of");
-}
-
-static void check_files(struct diagnosis *diagnosis)
-{
 	symptom_report(diagnosis, LOG_ERROR_FILES, "out-of-files", "too many files are open on");
 }
 
 const struct diagnosis_check capacity_checks[] = {
-	{ .cluster = check_full },    { .cluster = check_sealed }, { .cluster = check_checksums },
-	{ .cluster = check_filling }, { .cluster = check_memory }, { .cluster = check_cpu },
-	{ .cluster = check_storage }, { .cluster = check_files },  { 0 },
+	{ .cluster = check_full },
+	{ .cluster = check_sealed },
+	{ .cluster = check_checksums },
+	{ .cluster = check_filling },
+	{ .cluster = check_memory },
+	{ .cluster = check_cpu },
+	{ .cluster = check_repeated_errors },
+	{ 0 },
 };

@@ -90,13 +90,9 @@ static void check_elections(struct diagnosis *diagnosis)
 	remedy_explain(finding);
 }
 
-static void check_gossip(struct diagnosis *diagnosis)
+static void check_repeated_errors(struct diagnosis *diagnosis)
 {
 	symptom_report(diagnosis, LOG_ERROR_GOSSIP, "gossip-errors", "gossip does not get through on");
-}
-
-static void check_tls(struct diagnosis *diagnosis)
-{
 	symptom_report(diagnosis, LOG_ERROR_TLS, "tls-errors", "TLS connections fail on");
 }
 
@@ -166,8 +162,11 @@ static void check_clients(struct diagnosis *diagnosis)
 }
 
 const struct diagnosis_check commit_checks[] = {
-	{ .cluster = check_stalled },     { .cluster = check_elections },
-	{ .cluster = check_gossip },      { .cluster = check_tls },
-	{ .cluster = check_datacenters }, { .cluster = check_replication },
-	{ .cluster = check_clients },     { 0 },
+	{ .cluster = check_stalled },
+	{ .cluster = check_elections },
+	{ .cluster = check_repeated_errors },
+	{ .cluster = check_datacenters },
+	{ .cluster = check_replication },
+	{ .cluster = check_clients },
+	{ 0 },
 };

@@ -6,34 +6,14 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-typedef bool is_kind(const struct data_volume *home);
-
-static bool is_on_no_volume(const struct data_volume *home)
-{
-	return home->kind == DATA_VOLUME_CONTAINER;
-}
-
-static bool is_of_the_pod(const struct data_volume *home)
-{
-	return home->kind == DATA_VOLUME_POD;
-}
-
-static bool is_unknown(const struct data_volume *home)
-{
-	return home->kind == DATA_VOLUME_UNKNOWN;
-}
-
-static bool is_being_deleted(const struct data_volume *home)
-{
-	return home->kind == DATA_VOLUME_VOLUME && home->claim_deleting;
-}
-
-static void add_servers(struct diagnosis *diagnosis, is_kind *is, struct group *group)
+/* The servers with their data in such a place. A lasting volume counts only while its claim is being deleted. */
+static void add_servers(struct diagnosis *diagnosis, enum data_volume_kind kind, struct group *group)
 {
 	FOR_EACH_SERVER (info, diagnosis) {
 		struct data_volume home = data_volume_of(diagnosis->state, info->server);
 
-		if (info->wanted && info->server->has_pod && info->server->container && is(&home))
+		if (info->wanted && info->server->has_pod && info->server->container && home.kind == kind &&
+		    (kind != DATA_VOLUME_VOLUME || home.claim_deleting))
 			group_add(group, info);
 	}
 }
@@ -44,7 +24,7 @@ static void check_no_volume(struct diagnosis *diagnosis)
 	_cleanup_free_ char *data_dir = NULL;
 	struct finding *finding;
 
-	add_servers(diagnosis, is_on_no_volume, &group);
+	add_servers(diagnosis, DATA_VOLUME_CONTAINER, &group);
 	if (group.count == 0)
 		return;
 	data_dir = data_volume_path(group.infos[0]->server);
@@ -63,7 +43,7 @@ static void check_pod_volume(struct diagnosis *diagnosis)
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
-	add_servers(diagnosis, is_of_the_pod, &group);
+	add_servers(diagnosis, DATA_VOLUME_POD, &group);
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, "data-in-pod", NULL,
@@ -79,7 +59,7 @@ static void check_unknown(struct diagnosis *diagnosis)
 	_cleanup_free_ char *data_dir = NULL;
 	struct finding *finding;
 
-	add_servers(diagnosis, is_unknown, &group);
+	add_servers(diagnosis, DATA_VOLUME_UNKNOWN, &group);
 	if (group.count == 0)
 		return;
 	data_dir = data_volume_path(group.infos[0]->server);
@@ -97,7 +77,7 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 	_cleanup_free_ char *claims = NULL;
 	struct finding *finding;
 
-	add_servers(diagnosis, is_being_deleted, &group);
+	add_servers(diagnosis, DATA_VOLUME_VOLUME, &group);
 	if (group.count == 0)
 		return;
 	for (size_t i = 0; i < group.count; i++)

@@ -25,15 +25,6 @@ static int64_t days_left(const struct diagnosis *diagnosis, const struct certifi
 	return certificate_days_left(certificate, diagnosis->state->taken_at);
 }
 
-static char *format_date(int64_t wall_s)
-{
-	char *text = clock_format_rfc3339(wall_s);
-
-	if (strlen(text) > DATE_LENGTH)
-		text[DATE_LENGTH] = '\0';
-	return text;
-}
-
 static bool authority_ends(const struct diagnosis *diagnosis)
 {
 	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
@@ -79,13 +70,13 @@ static void check_certificate_expired(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
 	const struct certificate *first = find_ending(diagnosis, INT64_MIN, 0, &group);
-	_cleanup_free_ char *date = first ? format_date(first->not_after) : NULL;
+	_cleanup_free_ char *date = first ? clock_format_rfc3339(first->not_after) : NULL;
 	struct finding *finding;
 
 	if (!first)
 		return;
-	finding = diagnosis_add(diagnosis, "certificate-expired", NULL, "the certificate of %s expired on %s",
-	                        group_names(&group), date);
+	finding = diagnosis_add(diagnosis, "certificate-expired", NULL, "the certificate of %s expired on %.*s",
+	                        group_names(&group), DATE_LENGTH, date);
 	group_mark(&group, finding, false);
 	finding_set_cause(finding, "the certificate was not replaced in time: clients and servers refuse new "
 	                           "connections with it");
@@ -124,7 +115,7 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
 	const struct certificate *first = find_ending(diagnosis, 0, CERTIFICATE_WARN_DAYS, &group);
-	_cleanup_free_ char *date = first ? format_date(first->not_after) : NULL;
+	_cleanup_free_ char *date = first ? clock_format_rfc3339(first->not_after) : NULL;
 	struct finding *finding;
 	int64_t days;
 
@@ -132,8 +123,8 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 		return;
 	days = days_left(diagnosis, first);
 	finding = diagnosis_add(diagnosis, "certificate-expires", NULL,
-	                        "the certificate of %s expires in %" PRId64 " day%s, on %s", group_names(&group), days,
-	                        PLURAL(days), date);
+	                        "the certificate of %s expires in %" PRId64 " day%s, on %.*s", group_names(&group),
+	                        days, PLURAL(days), DATE_LENGTH, date);
 	finding_set_cause(finding, "after that day the servers refuse each other");
 	advise_rotation(diagnosis, finding);
 }

@@ -110,15 +110,6 @@ static bool leader_is_confirmed(const struct diagnosis *diagnosis, const struct 
 	return !opinions->self_told || (opinions->contact_ms >= 0 && opinions->contact_ms <= LAST_CONTACT_MAX_MS);
 }
 
-static struct opinions collect_opinions(struct diagnosis *diagnosis)
-{
-	struct opinions opinions = { .contact_ms = -1 };
-
-	FOR_EACH_SERVER (info, diagnosis)
-		add_opinion(diagnosis, &info->server->view, &opinions);
-	return opinions;
-}
-
 /* ---------------------------------------------------------------------------------- whose view counts */
 
 /* The term only breaks ties: a server that is cut off raises its term with each failed election. */
@@ -481,12 +472,13 @@ static void fill_statuses(struct diagnosis *diagnosis)
 
 void diagnosis_begin(struct diagnosis *diagnosis, const struct cluster_state *state, struct assessment *assessment)
 {
-	struct opinions opinions;
+	struct opinions opinions = { .contact_ms = -1 };
 
 	*diagnosis = (struct diagnosis){ .state = state, .assessment = assessment };
 	diagnosis->set_word = shell_quote(state->set.name ? state->set.name : PRINTED_DEFAULT_SET);
 	begin_servers(diagnosis);
-	opinions = collect_opinions(diagnosis);
+	FOR_EACH_SERVER (info, diagnosis)
+		add_opinion(diagnosis, &info->server->view, &opinions);
 	if (opinions.address && !diagnosis->leaders_disagree && leader_is_confirmed(diagnosis, &opinions))
 		diagnosis->leader_address = opinions.address;
 	diagnosis->members_of = choose_view(diagnosis, has_members);

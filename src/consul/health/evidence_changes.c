@@ -19,6 +19,7 @@ struct comparison {
 	struct diagnosis *diagnosis;
 	struct finding *finding;
 	struct group broken, sound;
+	int64_t changed_at; /* of the ConfigMap or Secret that is compared */
 };
 
 /* Every update takes servers away for a moment. */
@@ -39,12 +40,12 @@ static bool has_lasted(const struct diagnosis *diagnosis, const struct server_in
 }
 
 static size_t count_if(const struct comparison *comparison, const struct group *group,
-                       bool (*has)(const struct comparison *, const struct server *, int64_t), int64_t at)
+                       bool (*has)(const struct comparison *, const struct server *))
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < group->count; i++)
-		count += has(comparison, group->infos[i]->server, at);
+		count += has(comparison, group->infos[i]->server);
 	return count;
 }
 
@@ -60,15 +61,13 @@ static char *when_and_who(const struct diagnosis *diagnosis, const struct object
 /* ------------------------------------------------------------------------------------- the pod template */
 
 /* A pod that does not exist would get it, too. */
-static bool has_newest(const struct comparison *comparison, const struct server *server, int64_t unused)
+static bool has_newest(const struct comparison *comparison, const struct server *server)
 {
-	(void)unused;
 	return !server->other && !cluster_state_has_old_pod(comparison->diagnosis->state, server);
 }
 
-static bool is_held(const struct comparison *comparison, const struct server *server, int64_t unused)
+static bool is_held(const struct comparison *comparison, const struct server *server)
 {
-	(void)unused;
 	return cluster_state_is_held(comparison->diagnosis->state, server);
 }
 
@@ -96,7 +95,7 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 	else
 		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE, "the pod template was changed%s: %s", made,
 		                     differences);
-	if (sound->count > 0 && count_if(comparison, sound, is_held, 0) == 0)
+	if (sound->count > 0 && count_if(comparison, sound, is_held) == 0)
 		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
 		                     "%s would get that template in a new pod, and may then fail, too",
 		                     group_names(sound));
@@ -110,8 +109,8 @@ static void compare_templates(struct comparison *comparison)
 {
 	const struct diagnosis *diagnosis = comparison->diagnosis;
 	const struct template_change *change = &diagnosis->state->diagnostics.investigation.template_change;
-	size_t broken = count_if(comparison, &comparison->broken, has_newest, 0);
-	size_t sound = count_if(comparison, &comparison->sound, has_newest, 0);
+	size_t broken = count_if(comparison, &comparison->broken, has_newest);
+	size_t sound = count_if(comparison, &comparison->sound, has_newest);
 	_cleanup_free_ char *made = when_and_who(diagnosis, &change->made), *differences = differences_text(change);
 	bool is_recent = diagnosis->state->taken_at - change->made.at <= RECENT_CHANGE_S;
 
@@ -133,11 +132,11 @@ static void compare_templates(struct comparison *comparison)
 /* ------------------------------------------------------------------------------- ConfigMaps and Secrets */
 
 /* Consul reads its configuration when it starts. */
-static bool has_started_since(const struct comparison *comparison, const struct server *server, int64_t at)
+static bool has_started_since(const struct comparison *comparison, const struct server *server)
 {
 	const struct kube_container *container = server->container;
+	int64_t at = comparison->changed_at;
 
-	(void)comparison;
 	if (container && container->running)
 		return container->started_at >= at;
 	return !container || server->pod.created_at >= at || container->last_finished_at >= at;
@@ -149,9 +148,10 @@ static void compare_object(struct comparison *comparison, const struct object_ch
 	struct group *broken = &comparison->broken, *sound = &comparison->sound;
 	_cleanup_free_ char *made = when_and_who(diagnosis, change);
 
+	comparison->changed_at = change->at;
 	if (change->at <= diagnosis->state->set.created_at + JOIN_S / 3 ||
-	    count_if(comparison, broken, has_started_since, change->at) < broken->count ||
-	    count_if(comparison, sound, has_started_since, change->at) > 0 ||
+	    count_if(comparison, broken, has_started_since) < broken->count ||
+	    count_if(comparison, sound, has_started_since) > 0 ||
 	    (sound->count == 0 && diagnosis->state->taken_at - change->at > RECENT_CHANGE_S))
 		return;
 	if (sound->count > 0)
@@ -168,9 +168,8 @@ static void compare_object(struct comparison *comparison, const struct object_ch
 
 /* ------------------------------------------------------------------------------------------- the others */
 
-static bool is_on_same_node(const struct comparison *comparison, const struct server *server, int64_t unused)
+static bool is_on_same_node(const struct comparison *comparison, const struct server *server)
 {
-	(void)unused;
 	return server->pod.node && str_equal(server->pod.node, comparison->broken.infos[0]->server->pod.node);
 }
 
@@ -178,9 +177,8 @@ static void compare_nodes(struct comparison *comparison)
 {
 	const struct group *broken = &comparison->broken, *sound = &comparison->sound;
 
-	if (broken->count > 1 && sound->count > 0 &&
-	    count_if(comparison, broken, is_on_same_node, 0) == broken->count &&
-	    count_if(comparison, sound, is_on_same_node, 0) == 0)
+	if (broken->count > 1 && sound->count > 0 && count_if(comparison, broken, is_on_same_node) == broken->count &&
+	    count_if(comparison, sound, is_on_same_node) == 0)
 		finding_add_evidence(comparison->finding, EVIDENCE_STATE, "only %s run on node %s",
 		                     group_names(&comparison->broken), broken->infos[0]->server->pod.node);
 }

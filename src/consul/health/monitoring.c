@@ -141,19 +141,20 @@ static double value_of_server(const struct metrics *metrics, const struct server
 
 /* ------------------------------------------------------------------------------------------- samples */
 
-/* Without control characters, because users also read metrics on a terminal. */
+/* Without control characters, because users also read metrics on a terminal. NULL adds no label. */
 static void add_label(struct buf *out, const char *name, const char *value)
 {
-	_cleanup_free_ char *visible = str_visible(value, 0);
+	_cleanup_free_ char *visible = value ? str_visible(value, 0) : NULL;
 
+	if (!visible)
+		return;
 	if (out->len > 0 && out->data[out->len - 1] != '{')
 		buf_addc(out, ',');
 	buf_addf(out, "%s=\"", name);
 	for (const char *at = visible; *at; at++) {
 		if (*at == '"' || *at == '\\')
-			buf_addf(out, "\\%c", *at);
-		else
-			buf_addc(out, *at);
+			buf_addc(out, '\\');
+		buf_addc(out, *at);
 	}
 	buf_addc(out, '"');
 }
@@ -200,13 +201,11 @@ static void add_family(const struct metrics *metrics, const struct family *famil
 
 static void verdict_samples(const struct metrics *metrics, const struct family *family)
 {
-	static const enum verdict verdicts[] = { VERDICT_HEALTHY, VERDICT_DEGRADED, VERDICT_CRITICAL, VERDICT_UNKNOWN };
-
-	for (size_t i = 0; i < ARRAY_SIZE(verdicts); i++) {
+	for (enum verdict verdict = VERDICT_HEALTHY; verdict <= VERDICT_UNKNOWN; verdict++) {
 		_cleanup_buf_ struct buf labels = BUF_TEXT;
 
-		add_label(&labels, family->name, verdict_name(verdicts[i]));
-		add_sample(metrics, family->name, "", &labels, metrics->assessment->verdict == verdicts[i]);
+		add_label(&labels, family->name, verdict_name(verdict));
+		add_sample(metrics, family->name, "", &labels, metrics->assessment->verdict == verdict);
 	}
 }
 
@@ -252,12 +251,6 @@ static void encryption_samples(const struct metrics *metrics, const struct famil
 	}
 }
 
-static void add_label_if(struct buf *labels, const char *name, const char *value)
-{
-	if (value)
-		add_label(labels, name, value);
-}
-
 static void server_samples(const struct metrics *metrics, const struct family *family)
 {
 	for (size_t i = 0; i < metrics->assessment->server_count; i++) {
@@ -265,9 +258,9 @@ static void server_samples(const struct metrics *metrics, const struct family *f
 		_cleanup_buf_ struct buf labels = BUF_TEXT;
 
 		add_label(&labels, "server", status->server->name);
-		add_label_if(&labels, "version", status->version);
-		add_label_if(&labels, "node", status->server->pod.node);
-		add_label_if(&labels, "pod_ip", status->server->pod.ip);
+		add_label(&labels, "version", status->version);
+		add_label(&labels, "node", status->server->pod.node);
+		add_label(&labels, "pod_ip", status->server->pod.ip);
 		add_sample(metrics, family->name, "", &labels, 1);
 	}
 }

@@ -319,11 +319,6 @@ void remedy_keyring(const struct diagnosis *diagnosis, const struct server_info 
 	                    source, source_container, pack, info->word, container, directory, info->word);
 }
 
-void remedy_config(struct finding *finding)
-{
-	finding_set_lookup(finding, "kubectl config view --minify {context}");
-}
-
 void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct finding *finding)
 {
 	if (!explains_instead(diagnosis, finding))

@@ -503,13 +503,10 @@ static void take_cli(const struct agent_command *command, const struct agent_con
 
 /* -------------------------------------------------------------------------------------- one container */
 
-static char *known(char *value)
+/* Takes the value, unless only the container knows it. */
+static char *take_known(char **value)
 {
-	if (value && agent_command_is_open(value)) {
-		free(value);
-		return NULL;
-	}
-	return value;
+	return *value && !agent_command_is_open(*value) ? TAKE(*value) : NULL;
 }
 
 static enum agent_kind kind_of(const struct agent_config *config, bool is_complete)
@@ -525,10 +522,10 @@ static void take_settings(struct agent_config *config, struct agent_settings *re
 	ret->has_mesh = config->mesh == 1;
 	ret->wants_certificate =
 	    config->verify_incoming_https >= 0 ? config->verify_incoming_https == 1 : config->verify_incoming == 1;
-	ret->ca_file = known(TAKE(config->ca_file));
-	ret->cert_file = known(TAKE(config->cert_file));
-	ret->key_file = known(TAKE(config->key_file));
-	ret->data_dir = known(TAKE(config->data_dir));
+	ret->ca_file = take_known(&config->ca_file);
+	ret->cert_file = take_known(&config->cert_file);
+	ret->key_file = take_known(&config->key_file);
+	ret->data_dir = take_known(&config->data_dir);
 	ret->leave_on_terminate = config->leave_on_terminate;
 	ret->expect = config->expect == AGENT_CONFIG_OPEN ? -1 : config->expect;
 	ret->expect_place = TAKE(config->expect_place);

@@ -11,6 +11,7 @@
 #include "util/mem.h"
 
 /* clang-format off */
+#define ENDS_START(error_, first_, second_) { .words = { first_, second_ }, .startup_error = (error_) }
 #define LOGS_ERROR(kind_, first_, second_, ...) { .words = { first_, second_ }, .log_error = (kind_), .cause = __VA_ARGS__ }
 #define ROUTINE(first_, second_)                { .words = { first_, second_ }, .meaning = LOG_ROUTINE }
 #define CONSEQUENCE(words_)                     { .words = { words_, "" }, .meaning = LOG_CONSEQUENCE }
@@ -23,35 +24,32 @@
 
 static const struct log_pattern signs[] = {
 	/* Certain signs of why a server does not start. */
-	{ .words = { "Unrecognized msg type", "" }, .startup_error = STARTUP_NEWER },
-	{ .words = { "is a Consul Enterprise log entry", "" }, .startup_error = STARTUP_ENTERPRISE },
-	{ .words = { "failed to restore snapshot", "invalid config entry kind" }, .startup_error = STARTUP_NEWER },
-	{ .words = { "panic: failed to decode request", "invalid config entry kind" }, .startup_error = STARTUP_NEWER },
-	{ .words = { "refusing to rejoin cluster", "server_rejoin_age_max" }, .startup_error = STARTUP_TOO_OLD },
-	{ .words = { "error reading server metadata", "" }, .startup_error = STARTUP_BAD_METADATA },
-	{ .words = { "recovery failed to parse peers.json", "" }, .startup_error = STARTUP_BAD_PEERS },
-	{ .words = { "recovery failed: refused to recover cluster with no initial state", "" },
-	  .startup_error = STARTUP_BAD_PEERS },
-	{ .words = { "failed to delete peers.json", "" }, .startup_error = STARTUP_BAD_PEERS },
-	{ .words = { "panic: log not found", "" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "panic: failed to read segment index", "" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", ".wal: file exists" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "WAL is corrupt" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "unsealed segment is not at tail" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", ".wal: no such file or directory" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "fail to open write-ahead-log", "uses an unknown codec" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "invalid database" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "file size too small" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "version mismatch" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "checksum error" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "failed to load any existing snapshots" },
-	  .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "failed to restore any of the available snapshots" },
-	  .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "failed to load current term" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "failed to find last log" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "failed to get last log at index" }, .startup_error = STARTUP_CORRUPT },
-	{ .words = { "Failed to start Raft: ", "failed to get log at index" }, .startup_error = STARTUP_CORRUPT },
+	ENDS_START(STARTUP_NEWER, "Unrecognized msg type", ""),
+	ENDS_START(STARTUP_ENTERPRISE, "is a Consul Enterprise log entry", ""),
+	ENDS_START(STARTUP_NEWER, "failed to restore snapshot", "invalid config entry kind"),
+	ENDS_START(STARTUP_NEWER, "panic: failed to decode request", "invalid config entry kind"),
+	ENDS_START(STARTUP_TOO_OLD, "refusing to rejoin cluster", "server_rejoin_age_max"),
+	ENDS_START(STARTUP_BAD_METADATA, "error reading server metadata", ""),
+	ENDS_START(STARTUP_BAD_PEERS, "recovery failed to parse peers.json", ""),
+	ENDS_START(STARTUP_BAD_PEERS, "recovery failed: refused to recover cluster with no initial state", ""),
+	ENDS_START(STARTUP_BAD_PEERS, "failed to delete peers.json", ""),
+	ENDS_START(STARTUP_CORRUPT, "panic: log not found", ""),
+	ENDS_START(STARTUP_CORRUPT, "panic: failed to read segment index", ""),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", ".wal: file exists"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "WAL is corrupt"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "unsealed segment is not at tail"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", ".wal: no such file or directory"),
+	ENDS_START(STARTUP_CORRUPT, "fail to open write-ahead-log", "uses an unknown codec"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "invalid database"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "file size too small"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "version mismatch"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "checksum error"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to load any existing snapshots"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to restore any of the available snapshots"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to load current term"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to find last log"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to get last log at index"),
+	ENDS_START(STARTUP_CORRUPT, "Failed to start Raft: ", "failed to get log at index"),
 
 	/* Not the words alone: other servers quote them from the leader's answers. */
 	LOGS_ERROR(LOG_ERROR_SEALED, "failed to commit logs", "segment is sealed", NO_SEGMENT),

@@ -471,8 +471,7 @@ void redact_in_strings(struct redactor *redactor, cJSON *json)
 
 /* ------------------------------------------------------------------------------------------ step one */
 
-#define WORD   LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "+/=_-"
-#define SPACES " \t\r\n"
+#define WORD LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ" DIGITS "+/=_-"
 
 enum {
 	VALUE_MIN = 8,   /* shorter values of unknown meaning are too common to be hidden everywhere */

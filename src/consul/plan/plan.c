@@ -371,7 +371,6 @@ void plan_forward(struct cluster_state *state, const struct goal *goal, struct s
 		if (ret_last->kind == DECISION_REFUSE && ret_last->is_transient && !ret_last->broken &&
 		    ret_steps->count == 0 && awaited && str_equal(awaited, ret_last->subject)) {
 			decision_release(ret_last);
-			*ret_last = (struct decision)DECISION_INIT;
 			ret_last->kind = DECISION_WAIT;
 			ret_last->text = TAKE(ret_steps->waits_for);
 			ret_last->subject = TAKE(awaited);

@@ -251,8 +251,6 @@ void check_namespace(const struct preflight_input *input, struct preflight_check
 	}
 }
 
-/* ------------------------------------------------------------------------------------------ owner and image */
-
 /* ------------------------------------------------------------------------------------------- owner */
 
 /* Labels and annotations that tools add to the objects they manage. */

@@ -22,8 +22,10 @@ struct kind {
 	enum kube_resource resource;
 	enum step step;
 	/* Either the names of its objects, which must exist, or which objects of the list belong to the cluster. */
-	void (*find_names)(const struct collect_run *run, struct strv *names);
+	void (*find_names)(const struct collect_run *run, const struct kind *kind, struct strv *names);
 	bool (*belongs)(const struct collect_run *run, const cJSON *object);
+	enum kube_workload workload; /* for find_workloads */
+	const char *paths[5];        /* for find_references: where the servers' objects name this kind */
 };
 
 enum { KIND_SETS, KIND_DEPLOYMENTS, KIND_DAEMONSETS, KIND_PODS, KIND_CLAIMS, KIND_SECRETS, KIND_EVENTS, KINDS = 14 };
@@ -38,34 +40,20 @@ struct collect_run {
 
 /* --------------------------------------------------------------------------------------- which objects */
 
-static void add_workloads(const struct collect_run *run, enum kube_workload workload, struct strv *names)
+static void find_workloads(const struct collect_run *run, const struct kind *kind, struct strv *names)
 {
 	const struct cluster_state *state = run->state;
 
-	if (state->set.workload == workload)
+	if (state->set.workload == kind->workload)
 		strv_add(names, run->name);
 	for (size_t i = 0; i < state->other_count; i++)
-		if (state->others[i].workload == workload)
+		if (state->others[i].workload == kind->workload)
 			strv_add(names, state->others[i].name);
 }
 
-static void find_sets(const struct collect_run *run, struct strv *names)
+static void find_pods(const struct collect_run *run, const struct kind *kind, struct strv *names)
 {
-	add_workloads(run, KUBE_STATEFULSET, names);
-}
-
-static void find_deployments(const struct collect_run *run, struct strv *names)
-{
-	add_workloads(run, KUBE_DEPLOYMENT, names);
-}
-
-static void find_daemonsets(const struct collect_run *run, struct strv *names)
-{
-	add_workloads(run, KUBE_DAEMONSET, names);
-}
-
-static void find_pods(const struct collect_run *run, struct strv *names)
-{
+	(void)kind;
 	for (size_t i = 0; i < run->state->server_count; i++)
 		if (run->state->servers[i].has_pod)
 			strv_add(names, run->state->servers[i].name);
@@ -81,35 +69,10 @@ static void find_strings(const cJSON *json, const char *const *paths, struct str
 		find_strings(item, paths, names);
 }
 
-static void find_references(const struct collect_run *run, const char *const *paths, struct strv *names)
+static void find_references(const struct collect_run *run, const struct kind *kind, struct strv *names)
 {
-	for (int kind = KIND_SETS; kind <= KIND_CLAIMS; kind++)
-		find_strings(run->objects[kind], paths, names);
-}
-
-static void find_config_maps(const struct collect_run *run, struct strv *names)
-{
-	static const char *const paths[] = { "configMap.name", "configMapKeyRef.name", "configMapRef.name", NULL };
-
-	find_references(run, paths, names);
-}
-
-static void find_secrets(const struct collect_run *run, struct strv *names)
-{
-	static const char *const paths[] = { "secret.secretName", "secret.name", "secretKeyRef.name", "secretRef.name",
-		                             NULL };
-
-	find_references(run, paths, names);
-}
-
-static void find_nodes(const struct collect_run *run, struct strv *names)
-{
-	find_references(run, (const char *const[]){ "spec.nodeName", NULL }, names);
-}
-
-static void find_volumes(const struct collect_run *run, struct strv *names)
-{
-	find_references(run, (const char *const[]){ "spec.volumeName", NULL }, names);
+	for (int i = KIND_SETS; i <= KIND_CLAIMS; i++)
+		find_strings(run->objects[i], kind->paths, names);
 }
 
 static bool is_claim(const struct collect_run *run, const cJSON *object)
@@ -183,17 +146,19 @@ static bool is_event(const struct collect_run *run, const cJSON *object)
 
 /* clang-format off */
 static const struct kind kinds[] = {
-	[KIND_SETS] =        { KUBE_STATEFULSETS, STEP_OWN, .find_names = find_sets },
-	[KIND_DEPLOYMENTS] = { KUBE_DEPLOYMENTS, STEP_OWN, .find_names = find_deployments },
-	[KIND_DAEMONSETS] =  { KUBE_DAEMONSETS, STEP_OWN, .find_names = find_daemonsets },
+	[KIND_SETS] =        { KUBE_STATEFULSETS, STEP_OWN, .find_names = find_workloads, .workload = KUBE_STATEFULSET },
+	[KIND_DEPLOYMENTS] = { KUBE_DEPLOYMENTS, STEP_OWN, .find_names = find_workloads, .workload = KUBE_DEPLOYMENT },
+	[KIND_DAEMONSETS] =  { KUBE_DAEMONSETS, STEP_OWN, .find_names = find_workloads, .workload = KUBE_DAEMONSET },
 	[KIND_PODS] =        { KUBE_PODS, STEP_OWN, .find_names = find_pods },
 	[KIND_CLAIMS] =      { KUBE_CLAIMS, STEP_OWN, .belongs = is_claim },
-	[KIND_SECRETS] =     { KUBE_SECRETS, STEP_NAMED, .find_names = find_secrets },
+	[KIND_SECRETS] =     { KUBE_SECRETS, STEP_NAMED, .find_names = find_references,
+		.paths = { "secret.secretName", "secret.name", "secretKeyRef.name", "secretRef.name" } },
 	[KIND_EVENTS] =      { KUBE_EVENTS, STEP_EVENTS, .belongs = is_event },
-	{ KUBE_CONFIGMAPS, STEP_NAMED, .find_names = find_config_maps },
+	{ KUBE_CONFIGMAPS, STEP_NAMED, .find_names = find_references,
+		.paths = { "configMap.name", "configMapKeyRef.name", "configMapRef.name" } },
 	{ KUBE_SERVICES, STEP_NAMED, .belongs = is_service },
-	{ KUBE_NODES, STEP_NAMED, .find_names = find_nodes },
-	{ KUBE_VOLUMES, STEP_NAMED, .find_names = find_volumes },
+	{ KUBE_NODES, STEP_NAMED, .find_names = find_references, .paths = { "spec.nodeName" } },
+	{ KUBE_VOLUMES, STEP_NAMED, .find_names = find_references, .paths = { "spec.volumeName" } },
 	{ KUBE_BUDGETS, STEP_NAMED, .belongs = is_budget },
 	{ KUBE_NETWORK_POLICIES, STEP_NAMED, .belongs = is_network_policy },
 	{ KUBE_CRONJOBS, STEP_NAMED, .belongs = is_schedule },
@@ -233,7 +198,7 @@ static void add_requests(const struct collect_run *run, struct requests *request
 		add_request(run, requests, index, NULL);
 		return;
 	}
-	kinds[index].find_names(run, &names);
+	kinds[index].find_names(run, &kinds[index], &names);
 	for (size_t i = 0; i < names.count; i++)
 		add_request(run, requests, index, names.items[i]);
 }

@@ -73,21 +73,6 @@ static bool passes(long http_status, const char *text)
 	return str_has_any(text, words) || http_status == 429 || http_status == 503;
 }
 
-static enum acl_response read_refusal(long http_status, const char *text)
-{
-	if (strstr(text, "ACL support disabled"))
-		return ACL_RESPONSE_OFF;
-	if (passes(http_status, text))
-		return ACL_RESPONSE_NOT_YET;
-	if (strstr(text, "already in use") || strstr(text, "already exists"))
-		return ACL_RESPONSE_TAKEN;
-	if (strstr(text, "ACL not found"))
-		return ACL_RESPONSE_UNKNOWN_TOKEN;
-	if (http_status == 403)
-		return ACL_RESPONSE_DENIED;
-	return http_status == 404 ? ACL_RESPONSE_TOO_OLD : ACL_RESPONSE_OTHER;
-}
-
 /* Reads the message, since status 500 can mean anything. The messages are those of 1.8.7 to 1.22. */
 enum acl_response acl_read(long http_status, const char *text, int64_t *ret_reset_index)
 {
@@ -100,7 +85,17 @@ enum acl_response acl_read(long http_status, const char *text, int64_t *ret_rese
 		*ret_reset_index = index;
 		return ACL_RESPONSE_BOOTSTRAPPED;
 	}
-	return read_refusal(http_status, text);
+	if (strstr(text, "ACL support disabled"))
+		return ACL_RESPONSE_OFF;
+	if (passes(http_status, text))
+		return ACL_RESPONSE_NOT_YET;
+	if (strstr(text, "already in use") || strstr(text, "already exists"))
+		return ACL_RESPONSE_TAKEN;
+	if (strstr(text, "ACL not found"))
+		return ACL_RESPONSE_UNKNOWN_TOKEN;
+	if (http_status == 403)
+		return ACL_RESPONSE_DENIED;
+	return http_status == 404 ? ACL_RESPONSE_TOO_OLD : ACL_RESPONSE_OTHER;
 }
 
 int acl_decode_bootstrap(const char *text, size_t length, char **ret_token, char **ret_path, struct err *err)

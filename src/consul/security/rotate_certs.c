@@ -479,13 +479,6 @@ static int read_state(const struct run *run, struct renew_state *state, char **r
 	return observe_once(run, *ret_fingerprint, &run->order->settled, err);
 }
 
-static int write_one(const struct run *run, const struct renew_step *step, struct err *err)
-{
-	if (progress_before_write(run->progress, err) < 0)
-		return -1;
-	return run->ops->write(run->ops->context, step, err);
-}
-
 static int do_one(const struct run *run, const struct renew_state *state, const char *fingerprint, bool *ret_done,
                   struct err *err)
 {
@@ -499,7 +492,8 @@ static int do_one(const struct run *run, const struct renew_state *state, const 
 	*ret_done = step.kind == RENEW_DONE;
 	if (step.kind == RENEW_SETTLE && settle(run, fingerprint, err) < 0)
 		return -1;
-	if (step.kind != RENEW_SETTLE && step.kind != RENEW_DONE && write_one(run, &step, err) < 0)
+	if (step.kind != RENEW_SETTLE && step.kind != RENEW_DONE &&
+	    (progress_before_write(run->progress, err) < 0 || run->ops->write(run->ops->context, &step, err) < 0))
 		return -1;
 	notify_step(run, step.kind);
 	run->order->begun = true;
@@ -716,7 +710,6 @@ static int64_t ops_now_s(void *context)
 static int take_servers(struct kube_ops *ops, struct err *err)
 {
 	const struct cluster_state *state = ops->state;
-	int64_t wanted = 0;
 
 	ops->servers = xcalloc(state->server_count + 1, sizeof(*ops->servers));
 	for (size_t i = 0; i < state->server_count; i++) {
@@ -732,9 +725,8 @@ static int take_servers(struct kube_ops *ops, struct err *err)
 			    "wait until `kubectl consul health {set}` says HEALTHY, then run this again");
 		}
 		ops->servers[ops->count++] = server;
-		wanted++;
 	}
-	if (wanted == 0 || wanted < state->set.replicas)
+	if (ops->count == 0 || (int64_t)ops->count < state->set.replicas)
 		return err_set(err, ERR_REFUSED, "statefulset.apps/%s does not have all its servers", state->set.name);
 	return 0;
 }

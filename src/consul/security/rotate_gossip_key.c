@@ -19,11 +19,6 @@
 #define RING_PATH "/v1/operator/keyring"
 #define KEY_NEXT  "next"
 
-static char *keyring_body(const char *key)
-{
-	return json_text_take(json_object("Key", json_string(key), NULL));
-}
-
 char *keyring_gossip_file(const char *key)
 {
 	return json_text_take(json_object("encrypt", json_string(key), NULL));
@@ -331,7 +326,7 @@ static int change_secret(struct rotation *rotation, const struct secret_change *
 static int request(struct rotation *rotation, enum kube_method method, const char *key, const char *what,
                    struct agent_call *call, struct err *err)
 {
-	_cleanup_secret_ char *body = key ? keyring_body(key) : NULL;
+	_cleanup_secret_ char *body = key ? json_text_take(json_object("Key", json_string(key), NULL)) : NULL;
 
 	call->method = method;
 	call->path = RING_PATH;
