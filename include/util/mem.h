@@ -34,6 +34,13 @@
 
 #define ARRAY_SIZE(array) (sizeof(array) / sizeof((array)[0]))
 
+/*
+ * Declares item, a pointer to each element in turn: `ARRAY_FOR_EACH (server, state->servers, state->server_count)`.
+ * array may be NULL if count is 0. Both are evaluated for each element, and the loop must not move the array.
+ */
+#define ARRAY_FOR_EACH(item, array, count)                                                         \
+	for (__typeof__(*(array)) *item = (array); (count) > 0 && (item) < (array) + (count); (item)++)
+
 void *xmalloc(size_t size) __attribute__((malloc, warn_unused_result, returns_nonnull));
 void *xcalloc(size_t count, size_t size) __attribute__((malloc, warn_unused_result, returns_nonnull));
 

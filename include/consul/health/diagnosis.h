@@ -69,14 +69,11 @@ struct diagnosis {
 };
 
 #define FOR_EACH_SERVER(info_, diagnosis_) \
-	for (struct server_info *info_ = (diagnosis_)->infos; \
-	     info_ < (diagnosis_)->infos + (diagnosis_)->state->server_count; info_++)
+	ARRAY_FOR_EACH (info_, (diagnosis_)->infos, (diagnosis_)->state->server_count)
 
 /* In the order in which they were added. The loop must add none. */
 #define FOR_EACH_FINDING(finding_, diagnosis_) \
-	for (struct finding *finding_ = (diagnosis_)->assessment->findings.items; \
-	     (finding_) && (finding_) < (diagnosis_)->assessment->findings.items + (diagnosis_)->assessment->findings.count; \
-	     (finding_)++)
+	ARRAY_FOR_EACH (finding_, (diagnosis_)->assessment->findings.items, (diagnosis_)->assessment->findings.count)
 
 /* ------------------------------------------------------------------------------------------ checks */
 

@@ -345,7 +345,7 @@ static void start_waiting(struct rounds *all)
 
 	for (size_t i = 0; i < all->count; i++)
 		busy += count_busy(&all->items[i]);
-	for (struct round *round = all->items; round < all->items + all->count; round++)
+	ARRAY_FOR_EACH (round, all->items, all->count)
 		for (size_t i = 0; i < round->count && busy < AT_ONCE; i++) {
 			if (round->askings[i].state != IS_WAITING || (round->via == VIA_EXEC && !round->has_token))
 				continue;
@@ -391,8 +391,7 @@ static bool is_failed_for_most(const struct query_run *run)
 	const struct round *round = run->round;
 	size_t saying = 0;
 
-	for (size_t i = 0; i < round->count; i++) {
-		const struct query_run *other = &round->askings[i];
+	ARRAY_FOR_EACH (other, round->askings, round->count) {
 		const struct member *member;
 
 		if (other->state != IS_DONE || !other->target->view->members_known)
@@ -465,8 +464,7 @@ static bool are_answers_old(const struct round *round)
 static void tick(struct round *round)
 {
 	round->ticks++;
-	for (size_t i = 0; i < round->count; i++) {
-		struct query_run *run = &round->askings[i];
+	ARRAY_FOR_EACH (run, round->askings, round->count) {
 		const char *why = run->state == IS_ASKED ? why_given_up(run) : NULL;
 
 		if (why)
@@ -526,9 +524,7 @@ static int give_token(struct round *round, const struct query_group *group, stru
 /* interrupted: NULL if all are done. */
 static void end_round(struct round *round, const struct err *interrupted)
 {
-	for (size_t i = 0; i < round->count; i++) {
-		struct query_run *run = &round->askings[i];
-
+	ARRAY_FOR_EACH (run, round->askings, round->count) {
 		stop(run);
 		agent_view_release(&run->old_view);
 		if (interrupted && run->state != IS_DONE)

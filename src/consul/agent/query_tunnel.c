@@ -161,7 +161,7 @@ static void finish(struct query_tunnel *query)
 /* The other answers have to suffice. */
 static void give_up_the_rest(struct query_tunnel *query, const char *why)
 {
-	for (struct question_call *asked = query->calls; asked < query->calls + QUERY_QUESTIONS; asked++) {
+	ARRAY_FOR_EACH (asked, query->calls, QUERY_QUESTIONS) {
 		if (!asked->answered)
 			err_set(query_question_err(asked->question, query->target->view), ERR_UNAVAILABLE,
 			        "Consul does not answer %s %s", asked->question->path, why);

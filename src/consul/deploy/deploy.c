@@ -249,8 +249,7 @@ static const char *instance_of(const cJSON *object)
 /* Another tool may have created the ServiceAccount. (deploy_check_existing checks the Secrets.) */
 static int check_owners(const struct apply_list *list, struct err *err)
 {
-	for (size_t i = 0; i < list->count; i++) {
-		const struct apply_object *object = &list->items[i];
+	ARRAY_FOR_EACH (object, list->items, list->count) {
 		const char *instance = instance_of(object->live);
 
 		if (!object->live || is_kind(object, "ServiceAccount") || is_kind(object, "Secret"))
@@ -315,8 +314,7 @@ static void warn_strategy(const cJSON *live, struct deploy_plan *plan)
 /* Kubernetes would refuse the Service, when other objects are changed already. */
 static int check_address(const struct deploy_request *request, const struct apply_list *list, struct err *err)
 {
-	for (size_t i = 0; i < list->count; i++) {
-		const struct apply_object *object = &list->items[i];
+	ARRAY_FOR_EACH (object, list->items, list->count) {
 		const char *wanted = json_string_at(object->json, "spec.clusterIP");
 		const char *live = json_string_at(object->live, "spec.clusterIP");
 
@@ -546,13 +544,10 @@ int deploy_plan_files(struct kube_client *client, const char *namespace_name, in
 	if (apply_locate(client, MANIFEST_MANAGED_BY, &plan->objects, namespace_name, deadline_ms, err) < 0 ||
 	    apply_read(client, &plan->objects, deadline_ms, err) < 0)
 		return -1;
-	for (size_t i = 0; i < plan->objects.count; i++) {
-		struct apply_object *object = &plan->objects.items[i];
-
+	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count)
 		if (is_kind(object, "StatefulSet") &&
 		    plan_file_set(object, kube_client_target(client, namespace_name, NULL), plan, err) < 0)
 			return err_wrap(err, "%s", object->source);
-	}
 	return 0;
 }
 

@@ -48,9 +48,7 @@ static bool is_rolled_out(const struct kube_statefulset *set)
 
 static void judge_stuck(struct deploy_progress *progress)
 {
-	for (size_t i = 0; i < progress->waiting_count; i++) {
-		struct deploy_waiting *waiting = &progress->waiting[i];
-
+	ARRAY_FOR_EACH (waiting, progress->waiting, progress->waiting_count) {
 		waiting->stuck = waiting->broken && !(waiting->old && progress->moving);
 		progress->stuck |= waiting->stuck;
 	}
@@ -96,8 +94,7 @@ void deploy_progress(const struct cluster_state *state, const struct assessment 
 	bool has_leader = assessment->leader_name || !assessment->quorum.known, replacing = false;
 
 	ret_progress->wanted = state->set.replicas;
-	for (size_t i = 0; i < assessment->server_count; i++) {
-		const struct server_status *status = &assessment->servers[i];
+	ARRAY_FOR_EACH (status, assessment->servers, assessment->server_count) {
 		const struct kube_pod *pod = &status->server->pod;
 		bool voter = status->server->has_pod && !pod->deleting && votes(state, assessment, status);
 		bool newest = status->server->has_pod && kube_statefulset_is_newest(&state->set, pod);
@@ -150,8 +147,7 @@ int deploy_explain(struct kube_client *client, const struct cluster_state *state
 		return 0;
 	if (not_ready_read_events(client, state, deadline_ms, &events, err) < 0)
 		return -1;
-	for (size_t i = 0; i < progress->waiting_count; i++) {
-		struct deploy_waiting *waiting = &progress->waiting[i];
+	ARRAY_FOR_EACH (waiting, progress->waiting, progress->waiting_count) {
 		const struct server *server = cluster_state_server_by_name(state, waiting->server);
 		struct not_ready why = { waiting->reason, waiting->broken, waiting->needs_events };
 

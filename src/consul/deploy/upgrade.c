@@ -69,8 +69,7 @@ static void add_version(const struct upgrade_version *version, struct running *r
 /* If a live server does not answer, its version is in the other servers' member lists. */
 static void read_versions(const struct assessment *assessment, const char *new_image, struct running *running)
 {
-	for (size_t i = 0; i < assessment->server_count; i++) {
-		const struct server_status *status = &assessment->servers[i];
+	ARRAY_FOR_EACH (status, assessment->servers, assessment->server_count) {
 		const struct server *server = status->server;
 		struct upgrade_version version;
 

@@ -201,8 +201,7 @@ void deploy_merge(const struct deploy_request *request, const struct deploy_exis
 	if (!existing->set || !existing->annotated)
 		return;
 	make_versions(request, existing, settings, &versions);
-	for (size_t i = 0; i < plan->objects.count; i++) {
-		struct apply_object *object = &plan->objects.items[i];
+	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count) {
 		const cJSON *live = !object->live && object == deploy_plan_set(plan) ? existing->set : object->live;
 		const char *bundle = json_string_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
 

@@ -37,12 +37,9 @@ static bool misses_member(const struct cluster_state *state, const struct agent_
 
 static bool misses_peer(const struct cluster_state *state, const struct agent_view *view)
 {
-	for (size_t i = 0; i < view->peer_count; i++) {
-		const struct peer *peer = &view->peers[i];
-
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count)
 		if (!(peer->name && cluster_state_set_of_name(state, peer->name)) && !has_pod_at(state, peer->address))
 			return true;
-	}
 	return false;
 }
 
@@ -247,9 +244,7 @@ static void drop(struct cluster_state *state, size_t index)
 	struct kube_statefulset *set = &state->others[index];
 	size_t kept = 0;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (server->other == set) {
 			cluster_state_server_release(server);
 			continue;

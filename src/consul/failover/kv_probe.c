@@ -329,8 +329,7 @@ void kv_probe_free(struct kv_probe *probe)
 static void take_targets(struct kv_probe *probe, const struct cluster_state *state, const char *victim)
 {
 	probe->targets = xcalloc(state->server_count, sizeof(*probe->targets));
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		struct target *target = &probe->targets[probe->target_count];
 
 		if (!server->has_pod || !server->container || (victim && str_equal(server->name, victim)))

@@ -45,11 +45,11 @@ static void count_alive(const struct diagnosis *diagnosis)
 		const struct agent_view *view = &viewer->server->view;
 
 		asked += view->members_known;
-		for (size_t i = 0; i < view->member_count; i++) {
+		ARRAY_FOR_EACH (member, view->members, view->member_count) {
 			const struct server_info *const *found =
-			    bsearch(view->members[i].name, by_name, named, sizeof(*by_name), compare_to_name);
+			    bsearch(member->name, by_name, named, sizeof(*by_name), compare_to_name);
 
-			if (found && view->members[i].is_server && view->members[i].status == MEMBER_ALIVE)
+			if (found && member->is_server && member->status == MEMBER_ALIVE)
 				assessment->servers[*found - diagnosis->infos].seen_alive_by++;
 		}
 	}

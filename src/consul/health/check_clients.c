@@ -110,8 +110,7 @@ static void check_services(struct diagnosis *diagnosis)
 		                        state->set.service_name);
 		remedy_own_object(diagnosis, finding);
 	}
-	for (const struct service_view *service = clients->services;
-	     service && service < clients->services + clients->service_count; service++) {
+	ARRAY_FOR_EACH (service, clients->services, clients->service_count) {
 		if (service->selects_servers && example)
 			check_ports(diagnosis, service, example);
 		if (service->selects_servers)

@@ -29,9 +29,9 @@ static bool authority_ends(const struct diagnosis *diagnosis)
 {
 	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
 
-	for (size_t i = 0; i < certs->count; i++)
-		if (!certs->items[i].is_leaf && (certs->items[i].uses & 1u << CERT_USE_RPC) &&
-		    days_left(diagnosis, &certs->items[i].certificate) < CERTIFICATE_WARN_DAYS)
+	ARRAY_FOR_EACH (cert, certs->items, certs->count)
+		if (!cert->is_leaf && (cert->uses & 1u << CERT_USE_RPC) &&
+		    days_left(diagnosis, &cert->certificate) < CERTIFICATE_WARN_DAYS)
 			return true;
 	return false;
 }

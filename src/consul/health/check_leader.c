@@ -40,9 +40,7 @@ static enum volume volume_of(const struct diagnosis *diagnosis, const char *pod,
 
 	if (!state->claims_known || !set)
 		return VOLUME_UNKNOWN;
-	for (size_t i = 0; i < state->claim_count; i++) {
-		const struct kube_claim *claim = &state->claims[i];
-
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count) {
 		if (!str_equal(cluster_state_claim_pod(state, claim->name), pod))
 			continue;
 		return claim_age_is_newer(claim->created_at, heard_at) ? VOLUME_NEW : VOLUME_OLD;

@@ -32,13 +32,10 @@ static bool is_stuck(const struct diagnosis *diagnosis, const struct server_info
 
 	if (!view->members_known || !server_has_settled(diagnosis, info))
 		return false;
-	for (size_t i = 0; i < view->member_count; i++) {
-		const struct member *member = &view->members[i];
-
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
 		if (member->is_server && !str_equal(member->address, info->server->pod.ip) &&
 		    (member->status == MEMBER_ALIVE || is_pods_address(diagnosis, member->address)))
 			return false;
-	}
 	return true;
 }
 

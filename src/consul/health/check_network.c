@@ -9,10 +9,8 @@
 #include "util/mem.h"
 
 #define FOR_EACH_TEST(test_, diagnosis_)                                                                               \
-	for (const struct connection_test *test_ = (diagnosis_)->state->diagnostics.investigation.tests;               \
-	     (test_) && (test_) < (diagnosis_)->state->diagnostics.investigation.tests +                               \
-	                              (diagnosis_)->state->diagnostics.investigation.test_count;                       \
-	     (test_)++)
+	ARRAY_FOR_EACH (test_, (diagnosis_)->state->diagnostics.investigation.tests,                                   \
+	                (diagnosis_)->state->diagnostics.investigation.test_count)
 
 /* ---------------------------------------------------------------------------------------- connections */
 

@@ -188,13 +188,10 @@ static const struct kube_claim *claim_in_the_way(const struct diagnosis *diagnos
 	const struct cluster_state *state = diagnosis->state;
 	const struct kube_claim *found = NULL;
 
-	for (size_t i = 0; i < state->claim_count; i++) {
-		const struct kube_claim *claim = &state->claims[i];
-
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count)
 		if (strv_contains(&info->server->pod.claims, claim->name) &&
 		    (!found || claim->node_state > found->node_state))
 			found = claim;
-	}
 	return found;
 }
 

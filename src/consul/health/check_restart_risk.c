@@ -16,8 +16,7 @@ static void check_objects(struct diagnosis *diagnosis)
 {
 	const struct start_blockers *blockers = &diagnosis->state->blockers;
 
-	for (size_t i = 0; i < blockers->count; i++) {
-		const struct start_blocker *blocker = &blockers->items[i];
+	ARRAY_FOR_EACH (blocker, blockers->items, blockers->count) {
 		struct finding *finding;
 
 		if (!blocker->object)

@@ -132,12 +132,9 @@ static const struct server *choose_view(const struct diagnosis *diagnosis,
 		if (leader && is_fit(&leader->server->view))
 			return leader->server;
 	}
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (is_fit(&server->view) && (!best || has_longer_log(&server->view, &best->view)))
 			best = server;
-	}
 	return best;
 }
 

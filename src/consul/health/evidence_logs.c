@@ -69,8 +69,7 @@ static void collect(struct diagnosis *diagnosis, struct quotes *quotes)
 	FOR_EACH_SERVER (info, diagnosis) {
 		const struct recent_log *log = &info->server->diagnostics.log;
 
-		for (const struct log_group *group = log->groups; group && group < log->groups + log->group_count;
-		     group++) {
+		ARRAY_FOR_EACH (group, log->groups, log->group_count) {
 			struct quote *quote = log_group_is_recent(group, now_s) ? quote_of(quotes, group) : NULL;
 
 			if (!quote)
@@ -257,7 +256,7 @@ void evidence_of_logs(struct diagnosis *diagnosis)
 	struct quotes quotes = { 0 };
 
 	collect(diagnosis, &quotes);
-	for (struct quote *quote = quotes.items; quote && quote < quotes.items + quotes.count; quote++) {
+	ARRAY_FOR_EACH (quote, quotes.items, quotes.count) {
 		const struct log_group *group = quote->latest;
 		bool stands_alone = group->meaning == LOG_OF_CLIENT || (group->sign && group->sign->cure);
 		struct finding *finding = stands_alone ? NULL : finding_for(diagnosis, quote);

@@ -63,15 +63,15 @@ bool finding_is_standing(const struct finding *finding)
 
 void findings_release(struct findings *findings)
 {
-	for (size_t i = 0; i < findings->count; i++) {
-		for (size_t k = 0; k < findings->items[i].evidence_count; k++)
-			free(findings->items[i].evidence[k].text);
-		free(findings->items[i].evidence);
-		strv_release(&findings->items[i].servers);
-		free(findings->items[i].server);
-		free(findings->items[i].message);
-		free(findings->items[i].cause);
-		free(findings->items[i].command);
+	ARRAY_FOR_EACH (finding, findings->items, findings->count) {
+		for (size_t k = 0; k < finding->evidence_count; k++)
+			free(finding->evidence[k].text);
+		free(finding->evidence);
+		strv_release(&finding->servers);
+		free(finding->server);
+		free(finding->message);
+		free(finding->cause);
+		free(finding->command);
 	}
 	free(findings->items);
 	*findings = (struct findings){ 0 };

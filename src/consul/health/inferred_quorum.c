@@ -120,8 +120,7 @@ static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
 	struct quorum quorum = { .known = true, .voters = (int64_t)led->peers.count };
 	int64_t live_voters = 0;
 
-	for (size_t i = 0; i < assessment->server_count; i++) {
-		struct server_status *status = &assessment->servers[i];
+	ARRAY_FOR_EACH (status, assessment->servers, assessment->server_count) {
 		const struct server *server = status->server;
 
 		status->peer = status->voter = has_peer(led, server->pod.ip);

@@ -253,8 +253,7 @@ static void encryption_samples(const struct metrics *metrics, const struct famil
 
 static void server_samples(const struct metrics *metrics, const struct family *family)
 {
-	for (size_t i = 0; i < metrics->assessment->server_count; i++) {
-		const struct server_status *status = &metrics->assessment->servers[i];
+	ARRAY_FOR_EACH (status, metrics->assessment->servers, metrics->assessment->server_count) {
 		_cleanup_buf_ struct buf labels = BUF_TEXT;
 
 		add_label(&labels, "server", status->server->name);
@@ -267,9 +266,7 @@ static void server_samples(const struct metrics *metrics, const struct family *f
 
 static void log_error_samples(const struct metrics *metrics, const struct family *family)
 {
-	for (size_t i = 0; i < metrics->state->server_count; i++) {
-		const struct server *server = &metrics->state->servers[i];
-
+	ARRAY_FOR_EACH (server, metrics->state->servers, metrics->state->server_count) {
 		for (enum log_error_kind kind = LOG_ERROR_FULL;
 		     server->diagnostics.log.known && kind < LOG_ERROR_ELECTION; kind++) {
 			_cleanup_buf_ struct buf labels = BUF_TEXT;
@@ -291,10 +288,9 @@ static void authority_samples(const struct metrics *metrics, const struct family
 		_cleanup_buf_ struct buf labels = BUF_TEXT;
 		int64_t end = INT64_MAX;
 
-		for (size_t i = 0; i < certs->count; i++)
-			if (!certs->items[i].is_leaf && (certs->items[i].uses & 1u << use) &&
-			    certs->items[i].certificate.not_after < end)
-				end = certs->items[i].certificate.not_after;
+		ARRAY_FOR_EACH (cert, certs->items, certs->count)
+			if (!cert->is_leaf && (cert->uses & 1u << use) && cert->certificate.not_after < end)
+				end = cert->certificate.not_after;
 		add_label(&labels, "use", cert_use_name(use));
 		add_sample(metrics, family->name, "", &labels, when(end < INT64_MAX, end));
 	}
@@ -435,9 +431,7 @@ static void add_servers(struct buf *out, const struct cluster_state *state, cons
 	bool lag_known = false;
 	uint64_t lag = 0;
 
-	for (size_t i = 0; i < assessment->server_count; i++) {
-		const struct server_status *status = &assessment->servers[i];
-
+	ARRAY_FOR_EACH (status, assessment->servers, assessment->server_count) {
 		answered += agent_view_answered(&status->server->view);
 		lag_known |= status->lag_known;
 		if (status->lag_known && status->lag > lag)

@@ -22,12 +22,9 @@ const struct server *snapshot_source(const struct cluster_state *state)
 {
 	const struct server *best = NULL;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (has_data(server) && (!best || has_more(&server->view.self, &best->view.self)))
 			best = server;
-	}
 	return best;
 }
 

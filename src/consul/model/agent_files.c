@@ -129,8 +129,7 @@ void agent_files_find(const struct agent_volumes *where, const char *path, struc
 	const struct kube_mount *top = kube_container_mount(where->container, clean);
 
 	ret->in_image = !top;
-	for (size_t i = 0; i < where->container->mount_count; i++) {
-		const struct kube_mount *mount = &where->container->mounts[i];
+	ARRAY_FOR_EACH (mount, where->container->mounts, where->container->mount_count) {
 		_cleanup_free_ char *mounted = clean_path(mount->path);
 
 		if (mount == top || is_read(mounted, clean))

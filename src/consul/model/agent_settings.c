@@ -383,8 +383,7 @@ static bool is_loopback(const char *host)
 /* "$(POD_IP)", a variable that Kubernetes sets. */
 static bool is_pod_address(const struct kube_container *container, const char *host)
 {
-	for (size_t i = 0; i < container->env_count; i++) {
-		const struct kube_env *env = &container->env[i];
+	ARRAY_FOR_EACH (env, container->env, container->env_count) {
 		_cleanup_free_ char *reference = xasprintf("$(%s)", env->name);
 
 		if (str_equal(env->field, "status.podIP") && str_equal(host, reference))

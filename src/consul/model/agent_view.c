@@ -295,10 +295,10 @@ const struct peer *agent_view_peer_by_ip(const struct agent_view *view, const ch
 
 bool agent_view_shares_peer(const struct agent_view *a, const struct agent_view *b)
 {
-	for (size_t i = 0; i < a->peer_count; i++)
+	ARRAY_FOR_EACH (peer, a->peers, a->peer_count)
 		for (size_t k = 0; k < b->peer_count; k++)
-			if (str_equal(a->peers[i].address, b->peers[k].address) ||
-			    (a->peers[i].id && str_equal(a->peers[i].id, b->peers[k].id)))
+			if (str_equal(peer->address, b->peers[k].address) ||
+			    (peer->id && str_equal(peer->id, b->peers[k].id)))
 				return true;
 	return false;
 }

@@ -12,9 +12,7 @@ static bool clock_is_behind(const struct cluster_state *state)
 {
 	int64_t latest = 0;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		latest = later(latest, server->pod.created_at);
 		if (server->container)
 			latest = later(latest, server->container->started_at);
@@ -40,8 +38,7 @@ int64_t claim_age_heard_at(const struct cluster_state *state)
 
 	if (clock_is_behind(state))
 		return CLAIM_AGE_UNKNOWN;
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct self *self = &server->view.self;
 		int64_t at;
 

@@ -191,9 +191,8 @@ bool cluster_state_is_held(const struct cluster_state *state, const struct serve
 
 bool cluster_state_has_held_update(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < state->server_count; i++)
-		if (cluster_state_is_held(state, &state->servers[i]) &&
-		    cluster_state_has_old_pod(state, &state->servers[i]))
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (cluster_state_is_held(state, server) && cluster_state_has_old_pod(state, server))
 			return true;
 	return state->owner.is_rolling && str_equal(state->set.update_strategy, "OnDelete");
 }
@@ -202,9 +201,8 @@ bool cluster_state_is_rolling(const struct cluster_state *state)
 {
 	if (str_equal(state->set.update_strategy, "OnDelete"))
 		return false;
-	for (size_t i = 0; i < state->server_count; i++)
-		if (!state->servers[i].other && cluster_state_has_old_pod(state, &state->servers[i]) &&
-		    !cluster_state_is_held(state, &state->servers[i]))
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (!server->other && cluster_state_has_old_pod(state, server) && !cluster_state_is_held(state, server))
 			return true;
 	return false;
 }

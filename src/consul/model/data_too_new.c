@@ -29,8 +29,7 @@ static const char *newest_image(const struct cluster_state *state, const struct 
 	const char *newest = NULL;
 	int64_t newest_minor = -1;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *other = &state->servers[i];
+	ARRAY_FOR_EACH (other, state->servers, state->server_count) {
 		const char *version = other->view.self_known ? other->view.self.version : NULL;
 		int64_t minor = version ? parse_version_minor(version) : -1;
 

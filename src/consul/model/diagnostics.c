@@ -102,9 +102,7 @@ void server_diagnostics_release(struct server_diagnostics *diagnostics)
 
 static void client_access_release(struct client_access *clients)
 {
-	for (size_t i = 0; i < clients->service_count; i++) {
-		struct service_view *service = &clients->services[i];
-
+	ARRAY_FOR_EACH (service, clients->services, clients->service_count) {
 		for (size_t k = 0; k < service->port_count; k++)
 			free(service->ports[k].target_name);
 		free(service->ports);

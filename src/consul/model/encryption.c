@@ -76,9 +76,7 @@ void encryption_of(const struct cluster_state *state, struct encryption *ret)
 	int64_t nearest = INT64_MAX;
 
 	*ret = (struct encryption){ 0 };
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		add(&ret->gossip, gossip_of(server));
 		add(&ret->rpc, encryption_rpc(server));
 		add(&ret->https, https_of(server));

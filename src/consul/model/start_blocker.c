@@ -48,11 +48,11 @@ void start_blockers_unchecked(const struct start_blockers *blockers, const struc
 
 void start_blockers_release(struct start_blockers *blockers)
 {
-	for (size_t i = 0; i < blockers->count; i++) {
-		free(blockers->items[i].server);
-		free(blockers->items[i].object);
-		free(blockers->items[i].text);
-		free(blockers->items[i].hint);
+	ARRAY_FOR_EACH (blocker, blockers->items, blockers->count) {
+		free(blocker->server);
+		free(blocker->object);
+		free(blocker->text);
+		free(blocker->hint);
 	}
 	free(blockers->items);
 	strv_release(&blockers->not_allowed);

@@ -50,8 +50,7 @@ void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair
 	if ((pair->uses & both) != both || !first || strstr(first + 1, begin) ||
 	    certificate_fingerprint(leaf_pem, &fingerprint, &unreadable) < 0)
 		return;
-	for (size_t i = 0; i < state->server_count; i++) {
-		struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct certificate *loaded = &server->view.certificate;
 		_cleanup_err_ struct err refusal = ERR_INIT;
 
@@ -149,9 +148,7 @@ static size_t pairs_of(const struct cluster_state *state, struct tls_pair ret_pa
 {
 	const struct server *best = NULL;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (server->other || !server->has_pod || cluster_state_has_old_pod(state, server))
 			continue;
 		if (!best || (server->view.self.data_dir && !best->view.self.data_dir))

@@ -59,9 +59,9 @@ static const cJSON *revision_before(const cJSON *items, const cJSON *newest, con
 {
 	const cJSON *item, *before = NULL;
 
-	for (size_t i = 0; i < state->server_count; i++)
-		if (!state->servers[i].other && cluster_state_has_old_pod(state, &state->servers[i]))
-			return kube_find_named(items, state->servers[i].pod.revision);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (!server->other && cluster_state_has_old_pod(state, server))
+			return kube_find_named(items, server->pod.revision);
 	cJSON_ArrayForEach (item, items)
 		if (item != newest && is_of_set(item, &state->set) &&
 		    json_int_at(item, "revision", 0) > json_int_at(before, "revision", 0))

@@ -96,9 +96,7 @@ static bool was_cut_short(const struct consul_cluster *cluster, int64_t begun_ms
 
 	if (cluster->deadline_ms <= 0 || clock_monotonic_ms() + SLACK_MS < cluster->deadline_ms)
 		return false;
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		answered += agent_view_answered(&server->view);
 		late += diagnostics_can_read(server) && server->view.self_err.kind == ERR_TIMEOUT;
 	}

@@ -49,8 +49,8 @@ static bool can_try(const struct cluster_state *state, const struct server *serv
 
 static bool are_apart(const struct cluster_state *state)
 {
-	for (const struct server *server = state->servers; server < state->servers + state->server_count; server++)
-		for (const struct server *other = state->servers; other < state->servers + state->server_count; other++)
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		ARRAY_FOR_EACH (other, state->servers, state->server_count)
 			if (other != server && can_try(state, server) && can_try(state, other) &&
 			    (!server_sees_alive(server, other) ||
 			     (server->view.self_known && !server->view.self.leader_address)))
@@ -100,10 +100,10 @@ static struct pod_command prepare(const struct cluster_state *state, const struc
 			add_connections(trial, server, &state->servers[i]);
 	for (size_t i = 0; i < names->count && i < NAMES_MAX; i++)
 		add_test(trial, server, NULL, names->items[i]);
-	for (size_t i = 0; i < trial->count; i++) {
-		strv_add(&command.words, trial->tests[i].to ? "connect" : "lookup");
-		strv_add(&command.words, trial->tests[i].host);
-		strv_addf(&command.words, "%" PRId64, trial->tests[i].port);
+	ARRAY_FOR_EACH (test, trial->tests, trial->count) {
+		strv_add(&command.words, test->to ? "connect" : "lookup");
+		strv_add(&command.words, test->host);
+		strv_addf(&command.words, "%" PRId64, test->port);
 	}
 	return command;
 }

@@ -142,8 +142,7 @@ int diagnostics_ask_connection_limit(struct kube_client *client, const struct ac
 	if (find_connection_limit(client, access, state, deadline_ms, err) < 0)
 		return -1;
 	by_exec.via = VIA_EXEC;
-	for (size_t i = 0; i < state->server_count; i++) {
-		struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		struct exec_retry *retry = &retries[count];
 
 		if (!any_plane(&server->view, may_be_at_limit) || access->via == VIA_TUNNEL || !server->pod.ip)
@@ -218,8 +217,7 @@ bool diagnostics_may_stall(const struct cluster_state *state)
 		return false;
 	for (size_t i = 0; i < leader->view.peer_count; i++)
 		voters += leader->view.peers[i].voter;
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct peer *peer = agent_view_peer_by_ip(&leader->view, server->pod.ip);
 		const struct self *self = &server->view.self;
 

@@ -24,9 +24,7 @@ static bool may_miss_names(const struct cluster_state *state)
 {
 	bool is_unready = false;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (knows_leader(server))
 			return false;
 		is_unready |= server->container && server->container->running && !server->pod.ready;
@@ -59,9 +57,7 @@ static const struct server *find_cluster(const struct cluster_state *state)
 {
 	const struct server *found = NULL;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!server->view.members_known)
 			continue;
 		if (knows_leader(server))

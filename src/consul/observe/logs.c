@@ -54,9 +54,7 @@ static int64_t settled_at(const struct cluster_state *state)
 {
 	int64_t latest = 0;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!diagnostics_can_read(server) || server->pod.deleting)
 			return INT64_MAX;
 		if (server->container->started_at > latest)
@@ -96,7 +94,7 @@ static void list_agents(const struct cluster_state *state, const cJSON *pods, st
 	cJSON_ArrayForEach (pod, items)
 		if (json_string_at(pod, "status.podIP") && runs_agent(pod))
 			strv_add(ret_addresses, json_string_at(pod, "status.podIP"));
-	for (const struct server *server = state->servers; server < state->servers + state->server_count; server++) {
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (server->pod.ip)
 			strv_add(ret_addresses, server->pod.ip);
 		for (size_t i = 0; !has_members && i < server->view.member_count; i++)

@@ -52,9 +52,7 @@ static void count_pod(struct candidates *candidates, const char *name, bool is_s
 	struct candidate *first = NULL;
 	bool at_connection_limit = false;
 
-	for (size_t i = 0; i < candidates->count; i++) {
-		struct candidate *candidate = &candidates->items[i];
-
+	ARRAY_FOR_EACH (candidate, candidates->items, candidates->count) {
 		if (!kube_selector_matches(candidate->budget.selector, labels))
 			continue;
 		candidate->servers += is_server;
@@ -99,14 +97,12 @@ static void choose(struct candidates *candidates, const char *set_name, struct p
 {
 	struct candidate *best = NULL;
 
-	for (size_t i = 0; i < candidates->count; i++)
-		if (candidates->items[i].servers > 0 && (!best || is_better(&candidates->items[i], best, set_name)))
-			best = &candidates->items[i];
+	ARRAY_FOR_EACH (candidate, candidates->items, candidates->count)
+		if (candidate->servers > 0 && (!best || is_better(candidate, best, set_name)))
+			best = candidate;
 	if (!best)
 		return;
-	for (size_t i = 0; i < candidates->count; i++) {
-		const struct candidate *rival = &candidates->items[i];
-
+	ARRAY_FOR_EACH (rival, candidates->items, candidates->count) {
 		if (!rival->crowds || rival == best)
 			continue;
 		if (pdb->rivals.count == 0)

@@ -27,8 +27,7 @@ void pod_references_start(struct pod_references *reading, const char *namespace_
 {
 	kube_needs_of(json_get(template, "spec"), &reading->needs);
 	reading->batch = KUBE_BATCH(reading->client, deadline_ms);
-	for (size_t i = 0; i < reading->needs.count; i++) {
-		const struct kube_need *need = &reading->needs.items[i];
+	ARRAY_FOR_EACH (need, reading->needs.items, reading->needs.count) {
 		const struct kube_call request = { .wants_own_metadata = !reading->with_keys || need->keys.count == 0 };
 
 		if (!is_provided(reading, need))
@@ -73,8 +72,7 @@ int pod_references_finish(struct pod_references *reading, struct cluster_state *
 
 	if (kube_batch_wait(&reading->batch, err) < 0)
 		return -1;
-	for (size_t i = 0; i < reading->needs.count; i++) {
-		const struct kube_need *need = &reading->needs.items[i];
+	ARRAY_FOR_EACH (need, reading->needs.items, reading->needs.count) {
 		const struct kube_call *call = is_provided(reading, need) ? NULL : reading->batch.calls[next++];
 		_cleanup_free_ char *right = xasprintf("get %ss", need->kind);
 

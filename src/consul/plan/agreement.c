@@ -34,11 +34,11 @@ static bool same_peers(const struct agent_view *a, const struct agent_view *b)
 		return true;
 	if (a->peer_count != b->peer_count)
 		return false;
-	for (size_t i = 0; i < a->peer_count; i++) {
-		const struct peer *other = peer_at(b, a->peers[i].address);
+	ARRAY_FOR_EACH (peer, a->peers, a->peer_count) {
+		const struct peer *other = peer_at(b, peer->address);
 
-		if (!other || other->voter != a->peers[i].voter ||
-		    (has_id(other) && has_id(&a->peers[i]) && !str_equal_nocase(other->id, a->peers[i].id)))
+		if (!other || other->voter != peer->voter ||
+		    (has_id(other) && has_id(peer) && !str_equal_nocase(other->id, peer->id)))
 			return false;
 	}
 	return true;
@@ -88,10 +88,9 @@ struct silence {
 
 static struct silence find_silence(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
 	struct silence silence = { 0 };
 
-	FOR_EACH_SERVER (info, diagnosis) {
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		const struct err *err = agent_view_first_err(&info->server->view);
 
 		if (info->answered || !info->running)
@@ -257,11 +256,9 @@ static bool is_change_pending(const struct cluster_state *state)
 /* Kubernetes may be unable to make the change (a quota, an admission controller): the missing pod tells why. */
 static bool has_not_begun(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
 	if (!is_change_pending(planner->state))
 		return false;
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->wanted && !info->server->has_pod && !(info->peer && info->peer->voter))
 			return plan_wait_for(planner, info);
 	return plan_wait(planner, NULL, "waiting for Kubernetes to notice the last change");
@@ -270,9 +267,7 @@ static bool has_not_begun(struct planner *planner)
 /* With OrderedReady Kubernetes stops a pod only while all below it are ready. */
 static bool wait_to_be_stopped(struct planner *planner, const struct server_info *info)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (below, diagnosis)
+	FOR_EACH_SERVER (below, &planner->diagnosis)
 		if (below->server->other == info->server->other && below->wanted && !below->server->pod.ready &&
 		    !str_equal(cluster_state_set_of(planner->state, info->server)->pod_management, "Parallel"))
 			return plan_wait(planner, below, "%s: Kubernetes will stop it when %s is ready (OrderedReady)",
@@ -286,11 +281,9 @@ static bool wait_to_be_stopped(struct planner *planner, const struct server_info
  */
 static bool is_held_up_by_old(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
 	if (planner->goal->kind != GOAL_ROLLOUT || str_equal(planner->state->set.pod_management, "Parallel"))
 		return false;
-	FOR_EACH_SERVER (below, diagnosis)
+	FOR_EACH_SERVER (below, &planner->diagnosis)
 		if (below->wanted && !below->server->other && !below->server->pod.ready &&
 		    goal_replaces(planner->goal, planner->state, below->server) &&
 		    !(below->live && below->peer && below->peer->voter))
@@ -330,9 +323,7 @@ static bool refuse_unfinished(struct planner *planner, const struct server_info 
 /* Kubernetes replaces the pods with an old template: that is another change. */
 static bool is_rolling(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis) {
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		const struct kube_statefulset *set = cluster_state_set_of(planner->state, info->server);
 		_cleanup_free_ char *set_word = NULL;
 

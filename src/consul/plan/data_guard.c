@@ -156,27 +156,21 @@ static bool others_have_it(const struct cluster_state *state, const struct step 
 
 	if (!after->known || after->live_voters <= 0 || after->live_voters < after->quorum)
 		return false;
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *other = &state->servers[i];
-
+	ARRAY_FOR_EACH (other, state->servers, state->server_count)
 		if (other != server && other->view.peers_known && other->view.peer_count > 0 &&
 		    is_of_one_cluster(state, server, other))
 			return true;
-	}
 	return false;
 }
 
 /* The servers whose replicas the step takes away. */
 static int check_replicas(const struct cluster_state *state, const struct step *step, struct err *err)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (cluster_state_wants_ordinal(state, server->ordinal) &&
 		    !cluster_state_would_want(state, server->ordinal, step->number) &&
 		    !others_have_it(state, step, server) && data_guard_pod(state, server, err) < 0)
 			return -1;
-	}
 	return 0;
 }
 

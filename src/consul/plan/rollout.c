@@ -66,11 +66,9 @@ static bool is_hopeless(const struct server_info *info)
 /* With OrderedReady Kubernetes creates no pod while a lower one is down, and that one waits to be replaced. */
 static bool is_held_up(const struct planner *planner, const struct server_info *info)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
 	if (info->server->has_pod || str_equal(planner->state->set.pod_management, "Parallel"))
 		return false;
-	FOR_EACH_SERVER (below, diagnosis)
+	FOR_EACH_SERVER (below, &planner->diagnosis)
 		if (below->server->ordinal < info->server->ordinal && is_old(planner, below) && stays_down(below))
 			return true;
 	return false;
@@ -112,9 +110,7 @@ static bool restart_dead(struct planner *planner, const struct server_info *info
 /* All servers that have been replaced must be healthy; dead servers with old pods are replaced next. */
 static bool are_new_ones_unsettled(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->wanted && !is_old(planner, info) && !is_held_up(planner, info) &&
 		    plan_is_server_unsettled(planner, info))
 			return true;
@@ -142,10 +138,9 @@ static bool replaces(struct planner *planner, const struct server_info *info)
  */
 static const struct server_info *find_next(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
 	const struct server_info *leader = NULL, *follower = NULL, *idle = NULL;
 
-	FOR_EACH_SERVER (info, diagnosis) {
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		if (!is_old(planner, info))
 			continue;
 		if (stays_down(info))
@@ -194,9 +189,7 @@ static bool waits_for_pod(struct planner *planner, const struct server_info *inf
 
 static bool waits_for_pods(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->wanted && waits_for_pod(planner, info))
 			return true;
 	return false;
@@ -205,9 +198,7 @@ static bool waits_for_pods(struct planner *planner)
 /* A server votes again although its pod is being deleted, and the quorum needs its vote. */
 static bool saves_quorum(struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info->wanted && info->server->pod.deleting && !is_alone(planner) &&
 		    plan_saves_quorum(planner, info))
 			return true;
@@ -216,12 +207,11 @@ static bool saves_quorum(struct planner *planner)
 
 static const struct server_info *find_hopeless(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
 	const struct kube_statefulset *set = &planner->state->set;
 
 	if (!is_ours_to_roll(planner) || set->observed_generation < set->generation || set->claim_templates.count == 0)
 		return NULL;
-	FOR_EACH_SERVER (info, diagnosis) {
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		/* Kubernetes creates it when the pods below it are ready: they come first. */
 		if (info->wanted && !info->server->has_pod)
 			return NULL;
@@ -238,10 +228,9 @@ static const struct server_info *find_hopeless(const struct planner *planner)
  */
 static bool may_be_passing(const struct planner *planner)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
 	const struct quorum *quorum = &planner->assessment.quorum;
 
-	FOR_EACH_SERVER (info, diagnosis) {
+	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		const struct agent_view *view = &info->server->view;
 
 		if (info->running && (!view->self_known || view->self.leader_address))

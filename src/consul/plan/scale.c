@@ -82,8 +82,7 @@ static bool deletes_claims(struct planner *planner)
 		return false;
 	if (plan_lacks_claims(planner))
 		return true;
-	for (size_t i = 0; i < state->claim_count; i++) {
-		const struct kube_claim *claim = &state->claims[i];
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count) {
 		int64_t ordinal = cluster_state_claim_ordinal(state, claim->name);
 		_cleanup_free_ char *server = NULL;
 

@@ -4,10 +4,6 @@
 
 #include "consul/model/data_volume.h"
 
-#define FOR_EACH_BLOCKER(blocker_, state_)                                                                             \
-	for (const struct start_blocker *blocker_ = (state_)->blockers.items;                                          \
-	     blocker_ && blocker_ < (state_)->blockers.items + (state_)->blockers.count; blocker_++)
-
 static bool grows(const struct cluster_state *state, const struct goal *goal)
 {
 	return goal->kind == GOAL_SCALE && goal->replicas > state->set.replicas;
@@ -62,8 +58,7 @@ int start_guard_guard_step(const struct cluster_state *state, const struct goal 
 
 	if (!start_guard_concerns_step(state, goal, step))
 		return 0;
-	FOR_EACH_BLOCKER(blocker, state)
-	{
+	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
 		if (blocker->is_transient || !stands_in_way(state, blocker, goal, server))
 			continue;
 		if (server)
@@ -82,8 +77,7 @@ int start_guard_guard_crash(const struct cluster_state *state, const struct serv
 	/* The blockers are those of the set's newest template. */
 	if (server->other || cluster_state_has_old_pod(state, server))
 		return 0;
-	FOR_EACH_BLOCKER(blocker, state)
-	{
+	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
 		if (blocker->kind != BLOCKER_CONTAINER)
 			continue;
 		err_set(err, ERR_REFUSED, "%s would not come back: %s, and its container needs it to start (rule: %s)",
@@ -98,8 +92,7 @@ void start_guard_notes(const struct cluster_state *state, const struct goal *goa
 {
 	if (!start_guard_concerns_goal(state, goal))
 		return;
-	FOR_EACH_BLOCKER(blocker, state)
-	{
+	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
 		const struct server *server = cluster_state_server_by_name(state, blocker->server);
 		bool matters = goal->kind == GOAL_ROLLOUT ? server && goal_replaces(goal, state, server)
 		                                          : stands_in_way(state, blocker, goal, NULL);
@@ -115,8 +108,7 @@ void start_guard_notes(const struct cluster_state *state, const struct goal *goa
 
 void start_guard_crash_notes(const struct cluster_state *state, struct strv *list)
 {
-	FOR_EACH_BLOCKER(blocker, state)
-	{
+	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
 		if (blocker->kind != BLOCKER_POD)
 			continue;
 		strv_addf(list, "servers restart in their pods, but no pod that is deleted would come back: %s",

@@ -31,9 +31,7 @@ struct stop_target plan_judge_stop(const struct planner *planner, const struct s
 /* The next leader: the live voter with the lowest ordinal. */
 static const char *find_heir(const struct planner *planner, const struct server_info *except)
 {
-	const struct diagnosis *diagnosis = &planner->diagnosis;
-
-	FOR_EACH_SERVER (info, diagnosis)
+	FOR_EACH_SERVER (info, &planner->diagnosis)
 		if (info != except && info->live && info->peer && info->peer->voter && !str_is_empty(info->peer->id) &&
 		    !str_equal(info->peer->id, info->peer->address))
 			return info->peer->id;

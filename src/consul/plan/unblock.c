@@ -58,25 +58,19 @@ static bool is_known_to_a_server(const struct cluster_state *state, const struct
 /* A running server with unknown peers may have any server as a peer. */
 static bool all_running_report_peers(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (server->has_pod && (!server->container || server->container->running) && !server->view.peers_known)
 			return false;
-	}
 	return true;
 }
 
 /* Pods that never ran need not wait for each other. */
 static bool a_server_is_stopping(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (cluster_state_wants_ordinal(state, server->ordinal) && server->pod.deleting &&
 		    !pod_never_ran(server))
 			return true;
-	}
 	return false;
 }
 
@@ -117,12 +111,9 @@ static bool is_ours(const struct cluster_state *state, const char *ip)
 
 static bool has_strangers(const struct cluster_state *state, const struct agent_view *view)
 {
-	for (size_t i = 0; i < view->member_count; i++) {
-		const struct member *member = &view->members[i];
-
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
 		if (member->is_server && member->status == MEMBER_ALIVE && !is_ours(state, member->address))
 			return true;
-	}
 	return false;
 }
 
@@ -138,9 +129,8 @@ static bool is_blank(const struct cluster_state *state, const struct server *ser
 
 static bool share_a_member(const struct agent_view *a, const struct agent_view *b)
 {
-	for (size_t i = 0; i < a->member_count; i++)
-		if (agent_view_member_by_name(b, a->members[i].name) ||
-		    agent_view_member_by_address(b, a->members[i].address))
+	ARRAY_FOR_EACH (member, a->members, a->member_count)
+		if (agent_view_member_by_name(b, member->name) || agent_view_member_by_address(b, member->address))
 			return true;
 	return false;
 }

@@ -76,8 +76,7 @@ int volumes_plan(const struct cluster_state *state, const struct volume_spec *te
 	ret_plan->template_changes = volumes_differ(template, wanted);
 	if (!state->claims_known)
 		return judge_without_servers(&state->claims_err, ret_plan->template_changes, err);
-	for (size_t i = 0; i < state->claim_count; i++) {
-		const struct kube_claim *claim = &state->claims[i];
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count) {
 		bool moves = wanted->class && claim->storage_class && !str_equal(wanted->class, claim->storage_class);
 		bool is_small = is_less(claim->requested, wanted->size);
 
@@ -96,10 +95,9 @@ int volumes_plan(const struct cluster_state *state, const struct volume_spec *te
 			strv_add(&ret_plan->growing, claim->name);
 		}
 	}
-	for (size_t i = 0; i < state->server_count; i++)
-		if (cluster_state_wants_ordinal(state, state->servers[i].ordinal) &&
-		    symptom_is_sealed(state, &state->servers[i]))
-			strv_add(&ret_plan->sealed, state->servers[i].name);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (cluster_state_wants_ordinal(state, server->ordinal) && symptom_is_sealed(state, server))
+			strv_add(&ret_plan->sealed, server->name);
 	ret_plan->has_former_id = volumes_plan_is_empty(ret_plan) && has_former_id(state);
 	return 0;
 }

@@ -111,13 +111,10 @@ static bool makes_new(const struct preflight_input *input, const struct apply_ob
 	_cleanup_free_ char *name = xasprintf("%s%s", preflight_name(set), suffix);
 	const struct apply_list *objects = input->request->objects;
 
-	for (size_t i = 0; i < objects->count; i++) {
-		const struct apply_object *object = &objects->items[i];
-
+	ARRAY_FOR_EACH (object, objects->items, objects->count)
 		if (preflight_is_kind(object, "Secret") && object->create_only && !object->live &&
 		    str_equal(json_string_at(object->json, "metadata.name"), name))
 			return rights_may_get(input, "secrets", name);
-	}
 	return false;
 }
 

@@ -354,12 +354,12 @@ void check_owner(const struct preflight_input *input, struct preflight_check *ch
 	_cleanup_free_ char *joined = NULL;
 	size_t live = 0;
 
-	for (size_t i = 0; i < objects->count; i++) {
-		if (is_hidden(input, &objects->items[i]))
-			strv_add(&hidden, objects->items[i].resource);
-		live += objects->items[i].live != NULL;
-		if (objects->items[i].live)
-			judge_owner(&objects->items[i], check);
+	ARRAY_FOR_EACH (object, objects->items, objects->count) {
+		if (is_hidden(input, object))
+			strv_add(&hidden, object->resource);
+		live += object->live != NULL;
+		if (object->live)
+			judge_owner(object, check);
 	}
 	if (hidden.count > 0) {
 		joined = strv_join(&hidden, ", ", " and ");

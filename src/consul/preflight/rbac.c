@@ -148,8 +148,7 @@ static void collect(const struct preflight_request *request, struct rights *righ
 	when |= (request->restarts ? RESTARTS : 0u) | (request->scales ? SCALES : 0u) | (request->exists ? EXISTS : 0u);
 	for (size_t i = 0; i < request->objects->count; i++)
 		add_object(request, &request->objects->items[i], rights);
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		const struct row *row = &rows[i];
+	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
 		struct right right = { .group = row->group,
 			               .resource = row->resource,
 			               .of_cluster = row->flags & OF_CLUSTER,
@@ -168,8 +167,7 @@ static void collect(const struct preflight_request *request, struct rights *righ
 void rights_request(struct preflight_input *input)
 {
 	collect(input->request, &input->rights);
-	for (size_t i = 0; i < input->rights.count; i++) {
-		struct right *right = &input->rights.items[i];
+	ARRAY_FOR_EACH (right, input->rights.items, input->rights.count) {
 		struct kube_access access = { right->verb, right->group, right->resource,
 			                      right->of_cluster ? NULL : input->request->namespace_name, right->name };
 
@@ -195,9 +193,7 @@ static cJSON *verbs_of(const struct rights *rights, const struct right *of, bool
 	cJSON *verbs = cJSON_CreateArray();
 
 	for (size_t i = 0; i < ARRAY_SIZE(verb_order); i++)
-		for (size_t k = 0; k < rights->count; k++) {
-			const struct right *right = &rights->items[k];
-
+		ARRAY_FOR_EACH (right, rights->items, rights->count) {
 			if (!is_in_role(right, wished, of_cluster) || !str_equal(right->verb, verb_order[i]) ||
 			    !str_equal(right->group, of->group) || !str_equal(right->resource, of->resource))
 				continue;
@@ -317,8 +313,7 @@ static char *role_text(const struct preflight_input *input, bool wished, bool of
 	_cleanup_free_ char *command = NULL;
 	struct buf out = BUF_TEXT;
 
-	for (size_t i = 0; i < rights->count; i++) {
-		const struct right *right = &rights->items[i];
+	ARRAY_FOR_EACH (right, rights->items, rights->count) {
 		_cleanup_free_ char *title = xasprintf("%s/%s", right->group, right->resource);
 
 		if (!is_in_role(right, wished, of_cluster) || strv_contains(&done, title))
@@ -358,13 +353,10 @@ static bool right_counts(const struct preflight_input *input, const struct right
 static bool get_has(const struct preflight_input *input, const char *resource, const char *name,
                     enum right_answer answer)
 {
-	for (size_t i = 0; i < input->rights.count; i++) {
-		const struct right *right = &input->rights.items[i];
-
+	ARRAY_FOR_EACH (right, input->rights.items, input->rights.count)
 		if (answer_of(right) == answer && str_equal(right->verb, "get") &&
 		    str_equal(right->resource, resource) && str_equal(right->name, name))
 			return true;
-	}
 	return false;
 }
 
@@ -384,8 +376,7 @@ static void add_shown(const struct preflight_input *input, bool (*is_meant)(cons
 	const struct rights *rights = &input->rights;
 	_cleanup_strv_ struct strv done = STRV_INIT;
 
-	for (size_t i = 0; i < rights->count; i++) {
-		const struct right *first = &rights->items[i];
+	ARRAY_FOR_EACH (first, rights->items, rights->count) {
 		_cleanup_free_ char *title =
 		    xasprintf("%s%s%s", first->resource, *first->group ? "." : "", first->group);
 		_cleanup_strv_ struct strv verbs = STRV_INIT;
@@ -418,13 +409,10 @@ static char *missing_verbs(const struct preflight_input *input, const char *reso
 {
 	_cleanup_strv_ struct strv verbs = STRV_INIT;
 
-	for (size_t i = 0; i < input->rights.count; i++) {
-		const struct right *right = &input->rights.items[i];
-
+	ARRAY_FOR_EACH (right, input->rights.items, input->rights.count)
 		if (right->weight == PERMISSION_TRANSPORT && str_equal(right->resource, resource) &&
 		    right_counts(input, right) && answer_of(right) == PERMISSION_MISSING)
 			strv_add(&verbs, right->verb);
-	}
 	return strv_join(&verbs, ", ", ", ");
 }
 
@@ -446,13 +434,10 @@ static void add_missing_way(const struct preflight_input *input, struct strv *mi
 
 static bool misses_of_cluster(const struct preflight_input *input, bool of_cluster, enum right_weight weight)
 {
-	for (size_t i = 0; i < input->rights.count; i++) {
-		const struct right *right = &input->rights.items[i];
-
+	ARRAY_FOR_EACH (right, input->rights.items, input->rights.count)
 		if (right->of_cluster == of_cluster && right->weight == weight &&
 		    answer_of(right) == PERMISSION_MISSING)
 			return true;
-	}
 	return false;
 }
 
@@ -480,12 +465,9 @@ static void say_wished(const struct preflight_input *input, struct preflight_che
 	add_shown(input, is_wished, &shown);
 	if (shown.count == 0)
 		return;
-	for (size_t i = 0; i < input->rights.count; i++) {
-		const struct right *right = &input->rights.items[i];
-
+	ARRAY_FOR_EACH (right, input->rights.items, input->rights.count)
 		if (is_wished(right))
 			strv_add_once(&losses, right->loss);
-	}
 	joined = strv_join(&shown, "; ", "; ");
 	loss = strv_join(&losses, "; ", "; ");
 	check_say(check, PREFLIGHT_NOTE, "all required permissions are granted, but these are missing: %s", joined);
@@ -506,9 +488,7 @@ static void say_fine(const struct preflight_input *input, struct preflight_check
 /* The first review of a needed right that has no answer. */
 static void say_unanswered(const struct preflight_input *input, struct preflight_check *check)
 {
-	for (size_t i = 0; i < input->rights.count; i++) {
-		const struct right *right = &input->rights.items[i];
-
+	ARRAY_FOR_EACH (right, input->rights.items, input->rights.count) {
 		if (right->weight == PERMISSION_OPTIONAL || !right_counts(input, right) ||
 		    answer_of(right) != PERMISSION_UNKNOWN)
 			continue;

@@ -168,12 +168,12 @@ void check_storage_class(const struct preflight_input *input, struct preflight_c
 	const struct apply_list *objects = input->request->objects;
 	const cJSON *template;
 
-	for (size_t i = 0; i < objects->count; i++) {
-		if (!preflight_is_kind(&objects->items[i], "StatefulSet"))
+	ARRAY_FOR_EACH (object, objects->items, objects->count) {
+		if (!preflight_is_kind(object, "StatefulSet"))
 			continue;
-		cJSON_ArrayForEach (template, json_at(objects->items[i].json, "spec.volumeClaimTemplates")) {
+		cJSON_ArrayForEach (template, json_at(object->json, "spec.volumeClaimTemplates")) {
 			const char *name = json_string_at(template, "metadata.name");
-			struct wanted wanted = { .set = &objects->items[i],
+			struct wanted wanted = { .set = object,
 				                 .template = template,
 				                 .name = name ? name : "",
 				                 .class = json_string_at(template, "spec.storageClassName") };
@@ -233,8 +233,7 @@ int trials_run(struct kube_batch *batch, const char *namespace_name, const struc
 {
 	struct kube_dry_run run = { .batch = batch, .namespace_name = namespace_name };
 
-	for (size_t i = 0; i < objects->count; i++) {
-		const struct apply_object *object = &objects->items[i];
+	ARRAY_FOR_EACH (object, objects->items, objects->count) {
 		struct trial trial = { .object = object, .new_account = new_account(objects, object) };
 
 		if (!cJSON_IsObject(json_get(preflight_template(object), "spec")))
@@ -317,8 +316,7 @@ void check_pod_security(const struct preflight_input *input, struct preflight_ch
 	const struct err *untested = NULL;
 	bool all_answered = true;
 
-	for (size_t i = 0; i < input->trials.count; i++) {
-		const struct trial *trial = &input->trials.items[i];
+	ARRAY_FOR_EACH (trial, input->trials.items, input->trials.count) {
 		const struct err *err = &trial->test.call->err;
 
 		all_answered &= !err_is_set(err);

@@ -200,14 +200,11 @@ static size_t make_orders(const struct recovery *recovery, bool removing, struct
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
 		if (removing ? recovery_loses_file(recovery, row) : recovery_gets_peers(recovery, row))
 			orders[count++] = (struct crash_order){ .pod = row->server->name,
 				                                .data_dir = row->dir->path,
 				                                .peers_json = removing ? NULL : recovery->peers_json };
-	}
 	return count;
 }
 
@@ -319,12 +316,11 @@ static char *missing_of(const struct recovery_server *row, const struct cluster_
 /* "no leader yet", and why a server that is needed does not run. New string. */
 static char *no_leader(const struct recovery *recovery, const struct cluster_state *now, const char *summary)
 {
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct server *server = cluster_state_server_by_name(now, recovery->servers[i].name);
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
+		const struct server *server = cluster_state_server_by_name(now, row->name);
 		_cleanup_(not_ready_release) struct not_ready not_ready = NOT_READY_INIT;
 
-		if (!recovery_gets_peers(recovery, &recovery->servers[i]) || !server ||
-		    (server->container && server->container->running))
+		if (!recovery_gets_peers(recovery, row) || !server || (server->container && server->container->running))
 			continue;
 		not_ready_explain(server, true, true, &not_ready);
 		return xasprintf("no leader yet; %s: %s", server->name, not_ready.reason);

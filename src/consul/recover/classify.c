@@ -91,8 +91,7 @@ void recovery_choose_best(struct recovery_planner *planner)
 {
 	const struct cluster_state *state = planner->state;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct agent_view *view = &server->view;
 
 		if (!reports_itself(server) || !(view->self_known || view->status.known) || !view->peers_known ||
@@ -503,11 +502,11 @@ static bool may_still_vote(const struct recovery_planner *planner, const char *n
 	const struct agent_view *view = planner->peers;
 	size_t voters = 0, remaining = 0;
 
-	for (size_t i = 0; i < view->peer_count; i++) {
-		const struct recovery_server *row = row_of_id(planner, view->peers[i].id);
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count) {
+		const struct recovery_server *row = row_of_id(planner, peer->id);
 
-		voters += view->peers[i].voter;
-		remaining += view->peers[i].voter && row && row->role == ROLE_REMAINS;
+		voters += peer->voter;
+		remaining += peer->voter && row && row->role == ROLE_REMAINS;
 	}
 	return (!view->self_known || view->self.commit_index < view->self.last_log_index) &&
 	       (agent_view_member_by_name(view, name) || 2 * remaining == voters);
@@ -634,8 +633,7 @@ void recovery_match_peers(struct recovery_planner *planner)
 		return;
 	nameless = xcalloc(view->peer_count + 1, sizeof(*nameless));
 	is_predecessor_known = xcalloc(places + view->peer_count + 1, sizeof(bool));
-	for (size_t i = 0; i < view->peer_count; i++) {
-		const struct peer *peer = &view->peers[i];
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count) {
 		const struct member *member = member_of(planner->state, peer);
 		const char *node = peer->name ? peer->name : member ? member->name : NULL;
 

@@ -58,13 +58,10 @@ void recovery_hint_scale_back(struct recovery_planner *planner)
 
 	for (size_t i = 0; recovery_may_have_restarted(planner) && i < planner->scaled_away.count; i++)
 		strv_add(&pods, planner->scaled_away.items[i]);
-	for (size_t i = 0; i < planner->recovery->count; i++) {
-		const struct recovery_server *row = &planner->recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, planner->recovery->servers, planner->recovery->count)
 		if ((row->role == ROLE_RETURNS && (row->peer || row->server)) ||
 		    (row->role == ROLE_REMAINS && !cluster_state_wants(planner->state, row->server)))
 			strv_add(&pods, row->name);
-	}
 	command = remedy_scale_back(planner->state, &pods);
 	add_hint(planner, "start the servers that were scaled away: %s", command);
 }

@@ -213,13 +213,10 @@ static bool add_replace(struct recovery_planner *planner)
 	_cleanup_free_ char *words = NULL;
 	int64_t size = cluster_state_size(planner->state);
 
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
 		if (row->role == ROLE_BROKEN && row->dir->startup_error == STARTUP_CORRUPT &&
 		    row->server->ordinal >= 0 && data_volume_claim(planner->state, row->server))
 			strv_add(&pods, row->name);
-	}
 	if (pods.count == 0 || size < 3 || planner->led_voters + (int64_t)pods.count < size)
 		return false;
 	words = shell_quote_all(&pods);
@@ -237,8 +234,7 @@ void recovery_add_commands(struct recovery_planner *planner)
 	if (planner->led_voters > 0 && add_replace(planner))
 		return;
 	for (int whole = 1; whole >= 0; whole--)
-		for (size_t i = 0; i < recovery->count; i++)
-			if (recovery->servers[i].role == ROLE_BROKEN &&
-			    whole == (recovery->servers[i].dir->startup_error != STARTUP_CORRUPT))
-				add_commands(planner, &recovery->servers[i]);
+		ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
+			if (row->role == ROLE_BROKEN && whole == (row->dir->startup_error != STARTUP_CORRUPT))
+				add_commands(planner, row);
 }

@@ -163,9 +163,7 @@ static bool refuse_without_data(struct recovery_planner *planner)
 		recovery_hint_none(planner);
 		return refuse(planner, false, ERR_REFUSED, "the StatefulSet is scaled to 0: no server runs");
 	}
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		strv_addf(&places, "%s: %s", row->name, row->why);
 		nobody_told = nobody_told && row->role == ROLE_RETURNS && server_is_running(row->server);
 		all_empty = all_empty && row->role == ROLE_EMPTY;
@@ -206,9 +204,7 @@ static bool refuse_unwritable(struct recovery_planner *planner)
 		return refuse(planner, false, ERR_REFUSED,
 		              "%s uses a raft protocol before 3, which needs another form of peers.json",
 		              planner->best->name);
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		if (row->role != ROLE_REMAINS)
 			continue;
 		recovery->hint = xstrdup_null(row->dir->err.hint);
@@ -232,8 +228,7 @@ static bool refuse_to_erase(struct recovery_planner *planner)
 {
 	struct recovery *recovery = planner->recovery;
 
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		_cleanup_err_ struct err err = ERR_INIT;
 
 		if (!recovery_gets_peers(recovery, row) || data_guard_crash(planner->state, row->server, &err) == 0)
@@ -269,12 +264,9 @@ static bool refuse_second_leader(struct recovery_planner *planner)
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	_cleanup_free_ char *names = NULL, *command = NULL;
 
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
 		if (row->role == ROLE_RETURNS && row->voter && is_being_replaced(planner, row->server))
 			strv_add(&pods, row->name);
-	}
 	if ((int64_t)pods.count < recovery->quorum.quorum)
 		return false;
 	names = list_names(&pods);
@@ -394,12 +386,11 @@ static bool is_earlier_set(const struct recovery_planner *planner, const struct 
 
 	if (!row->log_known || !recovery->best->log_known || !recovery_is_ahead(recovery->best, row))
 		return false;
-	for (size_t i = 0; i < view->peer_count; i++) {
-		bool answers = recovery_peer(planner->peers, view->peers[i].id) != NULL;
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count) {
+		bool answers = recovery_peer(planner->peers, peer->id) != NULL;
 
 		for (size_t k = 0; !answers && k < recovery->count; k++)
-			answers =
-			    recovery->servers[k].log_known && str_equal(recovery->servers[k].id, view->peers[i].id);
+			answers = recovery->servers[k].log_known && str_equal(recovery->servers[k].id, peer->id);
 		if (!answers)
 			return false;
 	}
@@ -485,16 +476,16 @@ static char *peers_json(const struct recovery *recovery)
 /* A server that is the leader, or that has heard one a moment ago. */
 static const struct server *find_led(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct self *self = &state->servers[i].view.self;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const struct self *self = &server->view.self;
 
-		if (!server_is_running(&state->servers[i]))
+		if (!server_is_running(server))
 			continue;
-		if (state->servers[i].view.status.leader_address)
-			return &state->servers[i];
+		if (server->view.status.leader_address)
+			return server;
 		if (self->role == RAFT_LEADER || (self->leader_address && self->last_contact_ms >= 0 &&
 		                                  self->last_contact_ms <= LAST_CONTACT_MAX_MS))
-			return &state->servers[i];
+			return server;
 	}
 	return NULL;
 }
@@ -546,8 +537,7 @@ static bool stands_without(const struct recovery_planner *planner, const struct 
 
 	for (size_t i = 0; i < view->peer_count; i++)
 		voters += view->peers[i].voter;
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct peer *peer = recovery_peer(view, recovery_id(planner, server));
 
 		stay += peer && peer->voter && server_is_running(server) && server->view.self_known &&
@@ -560,9 +550,8 @@ static char *peers_of(const struct agent_view *view)
 {
 	cJSON *peers = cJSON_CreateArray();
 
-	for (size_t i = 0; i < view->peer_count; i++)
-		cJSON_AddItemToArray(
-		    peers, recovery_peer_json(view->peers[i].id, view->peers[i].address, view->peers[i].voter));
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count)
+		cJSON_AddItemToArray(peers, recovery_peer_json(peer->id, peer->address, peer->voter));
 	return json_text_take(peers);
 }
 
@@ -686,10 +675,9 @@ static bool refuse_unwanted(struct recovery_planner *planner)
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	_cleanup_free_ char *names = NULL, *command = NULL;
 
-	for (size_t i = 0; i < recovery->count; i++)
-		if (recovery->servers[i].role == ROLE_REMAINS &&
-		    !cluster_state_wants(state, recovery->servers[i].server))
-			strv_add(&pods, recovery->servers[i].name);
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
+		if (row->role == ROLE_REMAINS && !cluster_state_wants(state, row->server))
+			strv_add(&pods, row->name);
 	if (pods.count == 0)
 		return false;
 	names = list_names(&pods);
@@ -809,12 +797,9 @@ static char *pods_of(const struct recovery *recovery)
 {
 	struct buf names = BUF_TEXT;
 
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
 		if (recovery_gets_peers(recovery, row) || recovery_loses_file(recovery, row))
 			buf_addf(&names, "%s %s\n", row->name, row->server->pod.uid ? row->server->pod.uid : "");
-	}
 	return buf_detach(&names);
 }
 
@@ -828,11 +813,11 @@ bool recovery_equal(const struct recovery *a, const struct recovery *b)
 
 void recovery_release(struct recovery *recovery)
 {
-	for (size_t i = 0; i < recovery->count; i++) {
-		free(recovery->servers[i].name);
-		free(recovery->servers[i].id);
-		free(recovery->servers[i].address);
-		free(recovery->servers[i].why);
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
+		free(row->name);
+		free(row->id);
+		free(row->address);
+		free(row->why);
 	}
 	free(recovery->servers);
 	free(recovery->text);

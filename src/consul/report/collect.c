@@ -544,7 +544,7 @@ static int visit_all(struct servers_run *run, const struct server *servers, size
 		strv_release(&logs[i].names);
 	}
 	agent_calls_release(calls, ARRAY_SIZE(calls));
-	for (const struct server *server = servers; server < servers + count; server++)
+	ARRAY_FOR_EACH (server, servers, count)
 		for (size_t i = 0; i < ARRAY_SIZE(questions) && status == 0; i++)
 			if (is_asked(server, VIA_EXEC) && questions[i].command[0])
 				status = ask_by_exec(run, server, &questions[i], err);

@@ -268,9 +268,9 @@ static const struct server *server_at(const struct cluster_state *state, const c
 {
 	_cleanup_free_ char *plain = xstrndup(address + (*address == '"'), strcspn(address + (*address == '"'), "\""));
 
-	for (size_t i = 0; i < state->server_count; i++)
-		if (state->servers[i].has_pod && parse_address_is(plain, state->servers[i].pod.ip))
-			return &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->has_pod && parse_address_is(plain, server->pod.ip))
+			return server;
 	return NULL;
 }
 

@@ -712,9 +712,7 @@ static int take_servers(struct kube_ops *ops, struct err *err)
 	const struct cluster_state *state = ops->state;
 
 	ops->servers = xcalloc(state->server_count + 1, sizeof(*ops->servers));
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!cluster_state_wants_ordinal(state, server->ordinal))
 			continue;
 		if (!server->has_pod || !server->container || !agent_view_answered(&server->view)) {

@@ -43,9 +43,9 @@ struct keyring_step {
 
 static const struct keyring_entry *entry_of(const struct keyring *ring, size_t pool, const char *key)
 {
-	for (size_t i = 0; i < ring->entry_count; i++)
-		if (ring->entries[i].pool == pool && str_equal(ring->entries[i].key, key))
-			return &ring->entries[i];
+	ARRAY_FOR_EACH (entry, ring->entries, ring->entry_count)
+		if (entry->pool == pool && str_equal(entry->key, key))
+			return entry;
 	return NULL;
 }
 
@@ -130,28 +130,22 @@ static struct keyring_step keyring_next(const struct keyring *ring, const char *
 
 static int check_encrypted(const struct cluster_state *state, struct err *err)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (server->view.self_known && server->view.self.gossip_known && !server->view.self.gossip_encrypted)
 			return err_set(err, ERR_REFUSED, "%s does not encrypt gossip: there is no key to change",
 			               server->name);
-	}
 	return 0;
 }
 
 /* All agents that viewer knows, clients too, must be alive or have left. */
 static int check_members(const struct server *viewer, struct err *err)
 {
-	for (size_t i = 0; i < viewer->view.member_count; i++) {
-		const struct member *member = &viewer->view.members[i];
-
+	ARRAY_FOR_EACH (member, viewer->view.members, viewer->view.member_count)
 		if (member->status != MEMBER_ALIVE && member->status != MEMBER_LEFT)
 			return err_set(
 			    err, ERR_REFUSED,
 			    "%s is %s in the gossip of %s: it would return with only the old key, and could not join",
 			    member->name, member_status_name(member->status), viewer->name);
-	}
 	return 0;
 }
 
@@ -176,12 +170,9 @@ static int check_server(const struct cluster_state *state, const struct server *
 		return check_silent(server, err);
 	if (check_members(server, err) < 0)
 		return -1;
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *other = &state->servers[i];
-
+	ARRAY_FOR_EACH (other, state->servers, state->server_count)
 		if (cluster_state_wants_ordinal(state, other->ordinal) && !server_sees_alive(server, other))
 			return err_set(err, ERR_REFUSED, "%s does not see %s alive", server->name, other->name);
-	}
 	return 0;
 }
 
@@ -189,15 +180,12 @@ int keyring_check(const struct cluster_state *state, struct err *err)
 {
 	if (check_encrypted(state, err) < 0)
 		return -1;
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if ((server->has_pod || cluster_state_wants_ordinal(state, server->ordinal)) &&
 		    check_server(state, server, err) < 0)
 			return printed_hint(err, cluster_state_target(state),
 			                    "all servers must be alive while the key changes; "
 			                    "`kubectl consul health {set}` shows what is wrong");
-	}
 	return 0;
 }
 
@@ -362,8 +350,7 @@ static int observe_once(struct rotation *rotation, struct err *err)
 /* An agent that does not answer now would keep only the old key. */
 static int check_complete(const struct rotation *rotation, struct err *err)
 {
-	for (size_t i = 0; i < rotation->ring.pool_count; i++) {
-		const struct keyring_pool *pool = &rotation->ring.pools[i];
+	ARRAY_FOR_EACH (pool, rotation->ring.pools, rotation->ring.pool_count) {
 		int64_t wanted = pool->is_wan ? rotation->state->set.replicas : rotation->alive;
 
 		if (pool->nodes >= wanted)
@@ -542,9 +529,9 @@ static void notify_leftovers(const struct rotation *rotation)
 
 static const struct server *first_that_answers(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < state->server_count; i++)
-		if (state->servers[i].has_pod && state->servers[i].container && state->servers[i].view.members_known)
-			return &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->has_pod && server->container && server->view.members_known)
+			return server;
 	return NULL;
 }
 
