@@ -100,11 +100,11 @@ bool plan_wait(struct planner *planner, const struct server_info *info, const ch
 bool plan_refuse(struct planner *planner, enum rule rule, bool is_transient, const struct server_info *info,
 		 const char *format, ...) __attribute__((format(printf, 5, 6)));
 
-/* Sets the plan's hint; with the marks of kube/config/printed_command.h. */
-void plan_hint(struct planner *planner, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Sets the plan's hint; with the marks of kube/config/printed_command.h. Returns true. */
+bool plan_hint(struct planner *planner, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* "WHAT; details: kubectl consul health …" as the plan's hint. */
-void plan_hint_health(struct planner *planner, const char *what);
+/* "WHAT; details: kubectl consul health …" as the plan's hint. Returns true. */
+bool plan_hint_health(struct planner *planner, const char *what);
 
 /* Waits for a server, for the reason that its pod gives; refuses if waiting will hardly help. */
 bool plan_wait_for(struct planner *planner, const struct server_info *info);

@@ -149,8 +149,7 @@ static bool refuse_disagreement(struct planner *planner)
 			continue;
 		plan_refuse(planner, RULE_AGREEMENT, true, info, "not all servers list %s as alive",
 		            info->server->name);
-		plan_hint_health(planner, "the servers must agree first");
-		return true;
+		return plan_hint_health(planner, "the servers must agree first");
 	}
 	return false;
 }

@@ -111,8 +111,7 @@ static bool refuse_silence(struct planner *planner, const struct silence *silenc
 
 	plan_refuse(planner, RULE_UNKNOWN, silence->is_transient, NULL, "%s%s%s", what, why ? ": " : "",
 	            why ? why : "");
-	plan_hint_health(planner, "the servers must answer first");
-	return true;
+	return plan_hint_health(planner, "the servers must answer first");
 }
 
 /* Fewer voters than the quorum are known to be alive. */
@@ -140,8 +139,7 @@ static bool refuse_lost_quorum(struct planner *planner)
 		return refuse_silence(planner, &silence, text);
 	}
 	plan_refuse(planner, RULE_QUORUM, true, NULL, "%s", text);
-	plan_hint_health(planner, "a quorum of the voters must be alive first");
-	return true;
+	return plan_hint_health(planner, "a quorum of the voters must be alive first");
 }
 
 /* Followers name a dead leader until their timers end. A live one reaches them several times a second. */
@@ -177,8 +175,7 @@ static bool has_no_leader(struct planner *planner)
 	plan_refuse(planner, RULE_AGREEMENT, true, NULL,
 	            diagnosis->leaders_disagree ? "the servers do not name the same leader"
 	                                        : "there is no leader that all servers agree on");
-	plan_hint_health(planner, "the servers must agree first");
-	return true;
+	return plan_hint_health(planner, "the servers must agree first");
 }
 
 /* Servers learn tokens from a leader, and deploy sets up that of its Secret: only a missing or weak token stays. */
@@ -199,8 +196,7 @@ static bool lacks_token(struct planner *planner)
 	plan_refuse(planner, RULE_NONE,
 	            planner->state->token.source == TOKEN_FOUND || acl_denial_is_unknown_token(diagnosis), NULL,
 	            "Consul's ACLs hide the state of the servers: %s", cause);
-	plan_hint(planner, "details: kubectl consul health {set}");
-	return true;
+	return plan_hint(planner, "details: kubectl consul health {set}");
 }
 
 static bool knows_too_little(struct planner *planner)
@@ -225,11 +221,11 @@ bool plan_check_agreement(struct planner *planner)
 
 	if (planner->state->set.replicas == 0 && planner->state->server_count == 0) {
 		plan_refuse(planner, RULE_AGREEMENT, false, NULL, "the StatefulSet is scaled to 0: no server runs");
-		plan_hint(planner,
-		          "start all servers again: kubectl scale statefulset %s {namespace} --replicas=N, with the N "
-		          "it had before",
-		          diagnosis->set_word);
-		return true;
+		return plan_hint(
+		    planner,
+		    "start all servers again: kubectl scale statefulset %s {namespace} --replicas=N, with the N "
+		    "it had before",
+		    diagnosis->set_word);
 	}
 	if (knows_too_little(planner))
 		return true;
@@ -238,8 +234,7 @@ bool plan_check_agreement(struct planner *planner)
 		return false;
 	plan_refuse(planner, RULE_AGREEMENT, true, dissenter, "%s and %s do not have the same raft peers",
 	            dissenter->server->name, diagnosis->peers_of->name);
-	plan_hint_health(planner, "the servers must agree first");
-	return true;
+	return plan_hint_health(planner, "the servers must agree first");
 }
 
 /* -------------------------------------------------------------------------------------- movement */
@@ -316,8 +311,7 @@ static bool refuse_unfinished(struct planner *planner, const struct server_info 
 {
 	plan_refuse(planner, RULE_ONE_CHANGE, false, info, "a deploy was interrupted: it has not replaced %s yet",
 	            info->server->name);
-	plan_hint(planner, "continue it first: kubectl consul deploy {set}");
-	return true;
+	return plan_hint(planner, "continue it first: kubectl consul deploy {set}");
 }
 
 /* Kubernetes replaces the pods with an old template: that is another change. */
@@ -337,8 +331,8 @@ static bool is_rolling(struct planner *planner)
 		plan_refuse(planner, RULE_ONE_CHANGE, false, info,
 		            "a rolling update is in progress: Kubernetes has not replaced %s yet", info->server->name);
 		set_word = shell_quote(set->name);
-		plan_hint(planner, "wait for its end: kubectl rollout status statefulset/%s {namespace}", set_word);
-		return true;
+		return plan_hint(planner, "wait for its end: kubectl rollout status statefulset/%s {namespace}",
+		                 set_word);
 	}
 	return false;
 }
@@ -359,8 +353,7 @@ static bool refuse_dead(struct planner *planner, const struct server_info *info)
 		plan_refuse(planner, RULE_QUORUM, true, info, "%s is a voter but is not alive: %s", info->server->name,
 		            not_ready.reason);
 	}
-	plan_hint_health(planner, "all remaining servers must be healthy first");
-	return true;
+	return plan_hint_health(planner, "all remaining servers must be healthy first");
 }
 
 /* The server answers, but not all questions. */
@@ -415,8 +408,7 @@ static bool refuse_not_storing(struct planner *planner, const struct server_info
 	            symptom_is_sealed(planner->state, info->server)
 	                ? "stores nothing until it restarts"
 	                : "lacks committed entries, and was not seen to store any");
-	plan_hint_health(planner, "all remaining servers must be able to write first");
-	return true;
+	return plan_hint_health(planner, "all remaining servers must be able to write first");
 }
 
 /* A live voter, or a server that has no vote on purpose: whether all servers see it as stable. */

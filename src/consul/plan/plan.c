@@ -123,7 +123,7 @@ bool plan_wait_for(struct planner *planner, const struct server_info *info)
 	return true;
 }
 
-void plan_hint(struct planner *planner, const char *format, ...)
+bool plan_hint(struct planner *planner, const char *format, ...)
 {
 	va_list arguments;
 
@@ -131,11 +131,12 @@ void plan_hint(struct planner *planner, const char *format, ...)
 	replace_string(&planner->decision->hint,
 	               printed_vtext(cluster_state_target(planner->state), format, arguments));
 	va_end(arguments);
+	return true;
 }
 
-void plan_hint_health(struct planner *planner, const char *what)
+bool plan_hint_health(struct planner *planner, const char *what)
 {
-	plan_hint(planner, "%s; details: kubectl consul health {set}", what);
+	return plan_hint(planner, "%s; details: kubectl consul health {set}", what);
 }
 
 /* Before Kubernetes 1.27 a pod that was created while its old claim still existed never gets a new one. */

@@ -308,8 +308,7 @@ static bool refuses_in_order(struct planner *planner, const struct server_info *
 	plan_refuse(planner, RULE_COMES_BACK, false, sealed,
 	            "%s must restart, but with OrderedReady Kubernetes may not create a deleted pod again",
 	            group_names(&all));
-	plan_hint(planner, "restart the containers in their pods instead: kubectl consul explain store-sealed");
-	return true;
+	return plan_hint(planner, "restart the containers in their pods instead: kubectl consul explain store-sealed");
 }
 
 /* The second exception to rule 5. The next one follows when this one runs: without it there may be no quorum. */
@@ -328,8 +327,7 @@ static bool restarts_sealed(struct planner *planner)
 		            "a restart does not cure %s yet: its volume has no room for the %d MiB that its "
 		            "write-ahead log needs",
 		            sealed->server->name, WAL_SEGMENT_MIB);
-		plan_hint_health(planner, "enlarge the volume first");
-		return true;
+		return plan_hint_health(planner, "enlarge the volume first");
 	}
 	if (!str_equal(set->pod_management, "Parallel") && cluster_state_size(planner->state) > 1)
 		return refuses_in_order(planner, sealed);
@@ -394,12 +392,11 @@ static bool is_out_of_reach(struct planner *planner, const struct server_info *i
 	node = shell_quote(info->server->pod.node);
 	plan_refuse(planner, RULE_COULD_RETURN, false, info, "%s may still run: its node %s is NotReady",
 	            info->server->name, info->server->pod.node);
-	plan_hint(
+	return plan_hint(
 	    planner,
 	    "if the node will never return, make sure that it is off, and delete it first: kubectl delete node %s "
 	    "{context}\nKubernetes then takes about a minute to remove the pod",
 	    node);
-	return true;
 }
 
 /* The server would be down until the claim is gone. One that is down already has nothing to lose. */
@@ -414,11 +411,10 @@ static bool is_claim_held(struct planner *planner, const struct server_info *inf
 	plan_refuse(planner, RULE_COMES_BACK, false, info,
 	            "%s gets no new volume while another controller holds claim %s: it has the finalizer %s",
 	            info->server->name, claim->name, claim->finalizer);
-	plan_hint(planner,
-	          "wait until that controller is done; details: kubectl describe pvc %s {namespace}\n"
-	          "if you are sure that it lets the claim go, add --skip-preflight",
-	          claim->name);
-	return true;
+	return plan_hint(planner,
+	                 "wait until that controller is done; details: kubectl describe pvc %s {namespace}\n"
+	                 "if you are sure that it lets the claim go, add --skip-preflight",
+	                 claim->name);
 }
 
 bool plan_replaces_volumes(struct planner *planner)

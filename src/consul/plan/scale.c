@@ -42,11 +42,10 @@ bool plan_deletes_claim(struct planner *planner, const struct kube_claim *claim,
 	if (claim->mounted_by) {
 		plan_refuse(planner, RULE_IN_USE, false, NULL, "pod %s still mounts claim %s", claim->mounted_by,
 		            claim->name);
-		plan_hint(
+		return plan_hint(
 		    planner,
 		    "a finished pod holds it, too; if that pod has done its work: kubectl delete pod %s {namespace}",
 		    claim->mounted_by);
-		return true;
 	}
 	step = plan_step(planner, STEP_DELETE_CLAIM, server, "delete claim %s (%s old)", claim->name, age);
 	step->object = xstrdup(claim->name);
@@ -64,11 +63,11 @@ static bool delete_claim(struct planner *planner, const struct kube_claim *claim
 		    planner, RULE_COULD_RETURN, false, NULL,
 		    "cannot tell whether a pod mounts claim %s: the namespace has too many pods to list at once",
 		    claim->name);
-		plan_hint(planner,
-		          "kubectl describe persistentvolumeclaim %s {namespace} shows which pods mount it; if none "
-		          "does, delete it with kubectl",
-		          claim->name);
-		return true;
+		return plan_hint(
+		    planner,
+		    "kubectl describe persistentvolumeclaim %s {namespace} shows which pods mount it; if none "
+		    "does, delete it with kubectl",
+		    claim->name);
 	}
 	return may_be_of_a_voter(planner, claim) || plan_deletes_claim(planner, claim, server);
 }
@@ -152,12 +151,12 @@ static bool refuses_old_key(struct planner *planner)
 		    planner, RULE_COMES_BACK, false, NULL,
 		    "%s could not join: `rotate` has marked claim %s as having the gossip key from before a rotation",
 		    cluster_state_claim_pod(state, claim->name), claim->name);
-		plan_hint(planner,
-		          "--delete-claims starts the server without the old data\n"
-		          "if you have repaired its keyring: kubectl annotate pvc %s " MANIFEST_ANNOTATION_OLD_KEY
-		          "- {namespace}",
-		          claim->name);
-		return true;
+		return plan_hint(
+		    planner,
+		    "--delete-claims starts the server without the old data\n"
+		    "if you have repaired its keyring: kubectl annotate pvc %s " MANIFEST_ANNOTATION_OLD_KEY
+		    "- {namespace}",
+		    claim->name);
 	}
 	return false;
 }
@@ -253,8 +252,7 @@ static bool scales_up(struct planner *planner)
 		            "with %s there would be %" PRId64 " voters: only %" PRId64
 		            " are known to be alive, fewer than the quorum of %" PRId64 "",
 		            server, after.voters, after.live_voters, after.quorum);
-		plan_hint_health(planner, "dead voters must be removed first");
-		return true;
+		return plan_hint_health(planner, "dead voters must be removed first");
 	}
 	return settles_expect(planner, server) || prepares_claims(planner, ordinal, server) ||
 	       set_replicas(planner, set->replicas + 1, server, "joins", 1, 1);

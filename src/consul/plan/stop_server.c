@@ -90,8 +90,7 @@ static bool refuse_to_kill(struct planner *planner, const struct stop_target *ta
 	    planner, RULE_QUORUM, is_transient, target->info,
 	    "%s %s, and stopping it would leave %" PRId64 " of %" PRId64 " voters, fewer than the quorum of %" PRId64,
 	    target->info->server->name, why, quorum->live_voters - target->voter, quorum->voters, quorum->quorum);
-	plan_hint_health(planner, "the server must run and be able to leave");
-	return true;
+	return plan_hint_health(planner, "the server must run and be able to leave");
 }
 
 /* A ready pod is a voter: perhaps in another peer set than that of the servers that answer. */
@@ -100,8 +99,7 @@ static bool refuse_unknown(struct planner *planner, const struct server_info *in
 	plan_refuse(planner, RULE_UNKNOWN, true, info,
 	            "%s is ready but does not answer, and the other servers do not have it as a raft peer",
 	            info->server->name);
-	plan_hint_health(planner, "the server must answer first");
-	return true;
+	return plan_hint_health(planner, "the server must answer first");
 }
 
 bool plan_stop_server(struct planner *planner, const struct stop_target *target, plan_end *end)

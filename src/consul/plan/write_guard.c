@@ -32,8 +32,7 @@ static bool refuses_writes(struct planner *planner, const struct server_info *ta
 		            target->server->name, group_names(&full));
 	else
 		return false;
-	plan_hint_health(planner, "a quorum of the voters must be able to write first");
-	return true;
+	return plan_hint_health(planner, "a quorum of the voters must be able to write first");
 }
 
 static bool refuses_certificates(struct planner *planner)
@@ -51,8 +50,7 @@ static bool refuses_certificates(struct planner *planner)
 		            group_names(&untrusted));
 	else
 		return false;
-	plan_hint_health(planner, "all servers must load valid certificates first");
-	return true;
+	return plan_hint_health(planner, "all servers must load valid certificates first");
 }
 
 bool plan_check_writes(struct planner *planner, const struct server_info *target)
