@@ -127,10 +127,12 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, str
 			      ...) __attribute__((format(printf, 4, 5)));
 
 /* A cause is something that was seen, or follows from it for certain. All else is a guess. */
-void finding_set_cause(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void finding_guess(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+#define finding_set_cause(finding, ...) finding_put_cause(finding, CAUSE_SEEN, __VA_ARGS__)
+#define finding_guess(finding, ...)     finding_put_cause(finding, CAUSE_GUESS, __VA_ARGS__)
 /* A guess that blames the network between the servers: it goes if their connections succeed. */
-void finding_guess_network(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+#define finding_guess_network(finding, ...) finding_put_cause(finding, CAUSE_GUESS_NETWORK, __VA_ARGS__)
 void finding_drop_guess(struct finding *finding);
 
 void finding_add_evidence(struct finding *finding, enum evidence_source source, const char *format, ...)
@@ -139,8 +141,10 @@ void finding_add_evidence(struct finding *finding, enum evidence_source source, 
 bool finding_take_as_cause(struct finding *finding);
 
 /* With the marks of kube/config/printed_command.h. A lookup is not known to cure: better advice replaces it. */
-void finding_set_command(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void finding_set_lookup(struct finding *finding, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void finding_put_command(struct finding *finding, bool is_lookup, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+#define finding_set_command(finding, ...) finding_put_command(finding, false, __VA_ARGS__)
+#define finding_set_lookup(finding, ...)  finding_put_command(finding, true, __VA_ARGS__)
 bool finding_has_cure(const struct finding *finding);
 
 /* "40s" since then. New string. */

@@ -37,43 +37,21 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, str
 	return finding;
 }
 
-static void set_cause(struct finding *finding, enum cause_basis basis, char *cause)
+void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
 {
-	replace_string(&finding->cause, cause);
+	va_list arguments;
+
+	va_start(arguments, format);
+	replace_string(&finding->cause, xvasprintf(format, arguments));
+	va_end(arguments);
 	finding->basis = basis;
-}
-
-void finding_set_cause(struct finding *finding, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	set_cause(finding, CAUSE_SEEN, xvasprintf(format, arguments));
-	va_end(arguments);
-}
-
-void finding_guess(struct finding *finding, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	set_cause(finding, CAUSE_GUESS, xvasprintf(format, arguments));
-	va_end(arguments);
-}
-
-void finding_guess_network(struct finding *finding, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	set_cause(finding, CAUSE_GUESS_NETWORK, xvasprintf(format, arguments));
-	va_end(arguments);
 }
 
 void finding_drop_guess(struct finding *finding)
 {
 	if (finding->basis != CAUSE_SEEN)
-		set_cause(finding, CAUSE_SEEN, NULL);
+		replace_string(&finding->cause, NULL);
+	finding->basis = CAUSE_SEEN;
 }
 
 void finding_add_evidence(struct finding *finding, enum evidence_source source, const char *format, ...)
@@ -91,32 +69,18 @@ bool finding_take_as_cause(struct finding *finding)
 	assert(finding->evidence_count > 0);
 	if (finding->cause && finding->basis == CAUSE_SEEN)
 		return false;
-	set_cause(finding, CAUSE_SEEN, xstrdup(finding->evidence[finding->evidence_count - 1].text));
+	finding_set_cause(finding, "%s", finding->evidence[finding->evidence_count - 1].text);
 	return true;
 }
 
-static void set_command(struct finding *finding, bool is_lookup, char *command)
+void finding_put_command(struct finding *finding, bool is_lookup, const char *format, ...)
 {
-	replace_string(&finding->command, command);
+	va_list arguments;
+
+	va_start(arguments, format);
+	replace_string(&finding->command, printed_vtext(finding->target, format, arguments));
+	va_end(arguments);
 	finding->is_lookup = is_lookup;
-}
-
-void finding_set_command(struct finding *finding, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	set_command(finding, false, printed_vtext(finding->target, format, arguments));
-	va_end(arguments);
-}
-
-void finding_set_lookup(struct finding *finding, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	set_command(finding, true, printed_vtext(finding->target, format, arguments));
-	va_end(arguments);
 }
 
 bool finding_has_cure(const struct finding *finding)

@@ -109,8 +109,7 @@ static void add_quote(const struct diagnosis *diagnosis, struct quote *quote, st
 
 static void take_sign(const struct diagnosis *diagnosis, const struct log_pattern *sign, struct finding *finding)
 {
-	finding_set_cause(finding, "%s", sign->cause);
-	finding->basis = sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN;
+	finding_put_cause(finding, sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", sign->cause);
 	if (sign->cure && statefulset_is_ours(&diagnosis->state->set))
 		remedy_plugin(diagnosis, sign->cure, finding);
 	else

@@ -138,8 +138,7 @@ void symptom_report(struct diagnosis *diagnosis, enum log_error_kind log_error, 
 	finding = diagnosis_add(diagnosis, kind, group_single(&group), "%s %s: %" PRId64 " times in the log, last: %s",
 	                        what, group_names(&group), most->count, most->words);
 	group_mark(&group, finding, false);
-	finding_set_cause(finding, "%s", most->sign->cause);
-	finding->basis = most->sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN;
+	finding_put_cause(finding, most->sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", most->sign->cause);
 	finding->log_error = log_error;
 	remedy_explain(finding);
 }
