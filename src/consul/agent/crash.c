@@ -166,12 +166,11 @@ int crash(struct kube_client *client, const struct cluster_state *seen, struct c
 			take_outcome(seen, &orders[i], &commands[i]);
 		pod_command_release(&commands[i]);
 	}
-	for (size_t i = 0; i < count && status == 0; i++) {
-		if (!err_is_set(&orders[i].err))
-			continue;
-		err_copy(err, &orders[i].err);
-		status = -1;
-	}
+	for (size_t i = 0; i < count && status == 0; i++)
+		if (err_is_set(&orders[i].err)) {
+			err_copy(err, &orders[i].err);
+			status = -1;
+		}
 	return status;
 }
 

@@ -296,9 +296,7 @@ static void stream_init(struct kv_probe *probe, struct stream *stream, struct ku
 
 static void stream_release(const struct kv_probe *probe, struct stream *stream)
 {
-	for (size_t i = 0; stream->lanes && i < probe->lane_count; i++) {
-		struct lane *lane = &stream->lanes[i];
-
+	ARRAY_FOR_EACH (lane, stream->lanes, stream->lanes ? probe->lane_count : 0) {
 		kube_tunnel_free(lane->tunnel);
 		kube_tunnel_call_release(&lane->call);
 		free(lane->path);

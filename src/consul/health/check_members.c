@@ -280,12 +280,11 @@ static void check_elsewhere(struct diagnosis *diagnosis)
 	else
 		finding_set_cause(finding, "a server on a machine, or in another StatefulSet or namespace, joined this "
 		                           "cluster");
-	for (size_t i = 0; i < diagnosis->members_of->view.member_count; i++) {
-		if (!is_other(diagnosis, i, statuses))
-			continue;
-		remedy_find_address(diagnosis->members_of->view.members[i].address, finding);
-		return;
-	}
+	for (size_t i = 0; i < diagnosis->members_of->view.member_count; i++)
+		if (is_other(diagnosis, i, statuses)) {
+			remedy_find_address(diagnosis->members_of->view.members[i].address, finding);
+			return;
+		}
 }
 
 /* ------------------------------------------------------------------------------- views compared */

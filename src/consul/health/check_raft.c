@@ -140,10 +140,7 @@ static void reap_peer(const struct diagnosis *diagnosis, const struct peer *peer
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	if (peer->name)
-		strv_add(&names, peer->name);
-	else
-		strv_add(&names, str_is_empty(peer->id) ? peer->address : peer->id);
+	strv_add(&names, peer->name ? peer->name : str_is_empty(peer->id) ? peer->address : peer->id);
 	remedy_reap(diagnosis, &names, finding);
 }
 
@@ -156,12 +153,11 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 		return;
 	for (size_t i = 0; view && i < view->peer_count; i++) {
 		const struct peer *peer = &view->peers[i];
-		const struct server_info *former;
+		const struct server_info *former = former_place(diagnosis, peer);
 		struct finding *finding;
 
 		if (diagnosis->peer_taken[i] || is_told_by_member(diagnosis, peer))
 			continue;
-		former = former_place(diagnosis, peer);
 		finding = diagnosis_add(diagnosis, "dead-peer", NULL, "raft peer %s%s%s%s belongs to no server%s",
 		                        peer->address, peer->name ? " (" : "", peer->name ? peer->name : "",
 		                        peer->name ? ")" : "", peer->voter ? ", and counts as a dead voter" : "");

@@ -94,14 +94,13 @@ static bool read_template(const struct cluster_state *state, struct expect_state
 
 static bool read_tags(const struct server *leader, struct expect_state *expect)
 {
-	for (size_t i = 0; leader && i < leader->view.member_count; i++) {
-		const struct member *member = &leader->view.members[i];
-
+	if (!leader)
+		return false;
+	ARRAY_FOR_EACH (member, leader->view.members, leader->view.member_count)
 		if (member->is_server && member->status == MEMBER_ALIVE && member->expect == 1) {
 			expect->expect = 1;
 			return true;
 		}
-	}
 	return false;
 }
 

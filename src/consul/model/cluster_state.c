@@ -125,12 +125,9 @@ bool cluster_state_wants_ordinal(const struct cluster_state *state, int64_t ordi
 
 const struct server *cluster_state_claimed_leader(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct agent_view *view = &state->servers[i].view;
-
-		if (view->self_known && view->self.role == RAFT_LEADER)
-			return &state->servers[i];
-	}
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->view.self_known && server->view.self.role == RAFT_LEADER)
+			return server;
 	return NULL;
 }
 

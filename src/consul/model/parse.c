@@ -37,13 +37,12 @@ static bool read_number(const char **text, double *ret_number)
 
 static bool read_unit(const char **text, double *ret_ns)
 {
-	for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-		if (!str_starts_with(*text, units[i].name))
-			continue;
-		*text += strlen(units[i].name);
-		*ret_ns = units[i].ns;
-		return true;
-	}
+	for (size_t i = 0; i < ARRAY_SIZE(units); i++)
+		if (str_starts_with(*text, units[i].name)) {
+			*text += strlen(units[i].name);
+			*ret_ns = units[i].ns;
+			return true;
+		}
 	return false;
 }
 

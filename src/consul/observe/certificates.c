@@ -11,12 +11,11 @@ static size_t add_pair(struct tls_pair *pairs, size_t count, struct tls_pair add
 {
 	if (!added.leaf && !added.authorities)
 		return count;
-	for (size_t i = 0; i < count; i++) {
-		if (!str_equal(pairs[i].leaf, added.leaf) || !str_equal(pairs[i].authorities, added.authorities))
-			continue;
-		pairs[i].uses |= added.uses;
-		return count;
-	}
+	for (size_t i = 0; i < count; i++)
+		if (str_equal(pairs[i].leaf, added.leaf) && str_equal(pairs[i].authorities, added.authorities)) {
+			pairs[i].uses |= added.uses;
+			return count;
+		}
 	pairs[count] = added;
 	return count + 1;
 }

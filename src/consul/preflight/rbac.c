@@ -83,14 +83,11 @@ static bool is_same(const struct right *a, const struct right *b)
 /* Each right once, with its heavier weight. is_new: no search is needed. */
 static void add(struct rights *rights, const struct right *wanted, bool is_new)
 {
-	for (size_t i = 0; !is_new && i < rights->count; i++) {
-		struct right *right = &rights->items[i];
-
+	ARRAY_FOR_EACH (right, rights->items, is_new ? 0 : rights->count)
 		if (is_same(right, wanted)) {
 			right->weight = wanted->weight < right->weight ? wanted->weight : right->weight;
 			return;
 		}
-	}
 	*ARRAY_PUSH(rights->items, rights->count) = *wanted;
 }
 

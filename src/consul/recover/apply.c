@@ -99,12 +99,10 @@ static char *undone_by(const struct recovery *recovery)
 {
 	struct buf text = BUF_TEXT;
 
-	for (size_t i = 0; recovery->kind == RECOVERY_TIDY && i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
-		if (recovery_gets_peers(recovery, row) || recovery_loses_file(recovery, row))
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
+		if (recovery->kind == RECOVERY_TIDY &&
+		    (recovery_gets_peers(recovery, row) || recovery_loses_file(recovery, row)))
 			buf_addf(&text, "%s %s\n", row->name, row->differs ? recovery->peers_json : "");
-	}
 	return buf_detach(&text);
 }
 

@@ -404,13 +404,10 @@ static bool is_member_of(const struct member *member, const struct peer *peer)
 /* The member that some server still lists; NULL: none does. */
 static const struct member *member_of(const struct cluster_state *state, const struct peer *peer)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct agent_view *view = &state->servers[i].view;
-
-		for (size_t k = 0; k < view->member_count; k++)
-			if (is_member_of(&view->members[k], peer))
-				return &view->members[k];
-	}
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		ARRAY_FOR_EACH (member, server->view.members, server->view.member_count)
+			if (is_member_of(member, peer))
+				return member;
 	return NULL;
 }
 
@@ -426,14 +423,9 @@ static struct recovery_server *row_of_id(const struct recovery_planner *planner,
 
 static struct recovery_server *row_of_node(const struct recovery_planner *planner, const char *node)
 {
-	struct recovery *recovery = planner->recovery;
-
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct server *server = recovery->servers[i].server;
-
-		if (server && (str_equal(server->name, node) || str_equal(server->view.self.name, node)))
-			return &recovery->servers[i];
-	}
+	ARRAY_FOR_EACH (row, planner->recovery->servers, planner->recovery->count)
+		if (row->server && (str_equal(row->server->name, node) || str_equal(row->server->view.self.name, node)))
+			return row;
 	return NULL;
 }
 

@@ -21,13 +21,10 @@ static bool is_nameless(const struct peer *peer)
 /* The peer with this address, as a server with a token reports it; NULL: none does. */
 static const struct peer *reported_peer(const struct cluster_state *state, const char *address)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct agent_view *view = &state->servers[i].view;
-
-		for (size_t k = 0; view->self_known && k < view->peer_count; k++)
-			if (str_equal(view->peers[k].address, address) && view->peers[k].id)
-				return &view->peers[k];
-	}
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		ARRAY_FOR_EACH (peer, server->view.peers, server->view.peer_count)
+			if (server->view.self_known && str_equal(peer->address, address) && peer->id)
+				return peer;
 	return NULL;
 }
 

@@ -84,13 +84,10 @@ static void finish_rows(struct recovery_planner *planner)
 		if (planner->best && recovery->servers[i].server == planner->best)
 			best = &recovery->servers[i];
 	recovery->best = best;
-	for (size_t i = 0; best && i < recovery->count; i++) {
-		struct recovery_server *row = &recovery->servers[i];
-
-		if (row->log_known && best->log_known && row->last_term == best->last_term &&
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
+		if (best && row->log_known && best->log_known && row->last_term == best->last_term &&
 		    row->last_index < best->last_index)
 			row->behind = best->last_index - row->last_index;
-	}
 }
 
 /* ------------------------------------------------------------------------------------ two clusters */
@@ -288,11 +285,9 @@ static void count_quorum(struct recovery_planner *planner)
 	quorum->known = true;
 	for (size_t i = 0; i < planner->peers->peer_count; i++)
 		quorum->voters += planner->peers->peers[i].voter;
-	for (size_t i = 0; i < recovery->count; i++) {
-		bool survives = recovery->servers[i].role == ROLE_REMAINS;
-
-		quorum->live_voters += survives && recovery->servers[i].voter;
-		recovery->remaining += survives;
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
+		quorum->live_voters += row->role == ROLE_REMAINS && row->voter;
+		recovery->remaining += row->role == ROLE_REMAINS;
 	}
 	quorum->quorum = quorum->voters / 2 + 1;
 }

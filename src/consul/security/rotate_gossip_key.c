@@ -193,12 +193,11 @@ int64_t keyring_alive(const struct cluster_state *state)
 {
 	int64_t most = 0;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct agent_view *view = &state->servers[i].view;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		int64_t alive = 0;
 
-		for (size_t m = 0; m < view->member_count; m++)
-			alive += view->members[m].status == MEMBER_ALIVE;
+		ARRAY_FOR_EACH (member, server->view.members, server->view.member_count)
+			alive += member->status == MEMBER_ALIVE;
 		if (alive > most)
 			most = alive;
 	}
