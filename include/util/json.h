@@ -63,6 +63,7 @@ const cJSON *json_at(const cJSON *obj, const char *path);
 const char *json_string_at(const cJSON *obj, const char *path);                /* NULL: not a string */
 bool json_bool_at(const cJSON *obj, const char *path, bool otherwise);
 int64_t json_int_at(const cJSON *obj, const char *path, int64_t otherwise);    /* otherwise: not an integer */
+cJSON *json_member(cJSON *obj, const char *key);                               /* json_get, to change it */
 const cJSON *json_named(const cJSON *list, const char *name);                  /* the item whose "name" is name */
 
 /* --------------------------------------------------------------------------------- field tables

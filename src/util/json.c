@@ -22,6 +22,11 @@ __attribute__((constructor)) static void set_allocator(void)
 	cJSON_InitHooks(&hooks);
 }
 
+cJSON *json_member(cJSON *obj, const char *key)
+{
+	return cJSON_GetObjectItemCaseSensitive(obj, key);
+}
+
 const cJSON *json_get(const cJSON *obj, const char *key)
 {
 	return cJSON_IsObject(obj) ? cJSON_GetObjectItemCaseSensitive(obj, key) : NULL;

@@ -9,7 +9,6 @@
 #ifndef CONSUL_AGENT_OPERATION_H
 #define CONSUL_AGENT_OPERATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "consul/agent/access.h"

@@ -9,7 +9,6 @@
 #ifndef CONSUL_DISCOVERY_ALL_NAMESPACES_H
 #define CONSUL_DISCOVERY_ALL_NAMESPACES_H
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "kube/rest/client.h"

@@ -25,7 +25,6 @@
 
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"
-#include "util/str.h"
 
 /* ------------------------------------------------------------------------------------------ limits */
 

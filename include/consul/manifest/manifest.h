@@ -222,7 +222,6 @@ char *manifest_certificate_name(const char *text) __attribute__((warn_unused_res
 
 cJSON *manifest_metadata(const struct manifest_settings *settings, const char *suffix)
     __attribute__((warn_unused_result));
-cJSON *manifest_selector_labels(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 cJSON *manifest_statefulset(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 cJSON *manifest_secret(const struct manifest_settings *settings, const char *suffix, cJSON *string_data)
     __attribute__((warn_unused_result));

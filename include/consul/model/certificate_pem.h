@@ -6,7 +6,6 @@
 #ifndef CONSUL_CERTIFICATE_PEM_H
 #define CONSUL_CERTIFICATE_PEM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <openssl/bio.h>

@@ -10,7 +10,6 @@
 #include <stdint.h>
 
 #include "consul/model/cluster_state.h"
-#include "util/str.h"
 
 /* PARTLY: on some servers, or in one direction. */
 enum encrypted { ENCRYPTED_UNKNOWN, ENCRYPTED_NONE, ENCRYPTED_PARTLY, ENCRYPTED_FULLY };

@@ -19,7 +19,6 @@
 #include "kube/apply/apply.h"
 #include "kube/rest/client.h"
 #include "util/err.h"
-#include "util/str.h"
 
 /* From best to worst; the worst finding is the outcome of a check. */
 enum preflight_outcome {

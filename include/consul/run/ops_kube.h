@@ -15,8 +15,6 @@
 #ifndef CONSUL_RUN_OPS_KUBE_H
 #define CONSUL_RUN_OPS_KUBE_H
 
-#include <stdint.h>
-
 #include "consul/observe/cluster.h"
 #include "consul/run/ops.h"
 

@@ -125,12 +125,6 @@ static bool has_crashed(const struct pod_command *command)
 	return !err_is_set(&command->err) || (kind != ERR_TIMEOUT && kind != ERR_INTERRUPTED);
 }
 
-static void take_outcome(const struct cluster_state *seen, struct crash_order *order, struct pod_command *command)
-{
-	if (!has_crashed(command) && err_move(&order->err, &command->err) == 0)
-		take_exit(cluster_state_target(seen), order, command, &order->err);
-}
-
 /* -------------------------------------------------------------------------------------------- exec */
 
 /* The server of an order; NULL with err if exec is not possible. */
@@ -162,8 +156,8 @@ int crash(struct kube_client *client, const struct cluster_state *seen, struct c
 	}
 	status = pod_run_all(client, commands, count, deadline_ms, err);
 	for (size_t i = 0; i < count; i++) {
-		if (commands[i].server)
-			take_outcome(seen, &orders[i], &commands[i]);
+		if (commands[i].server && !has_crashed(&commands[i]) && err_move(&orders[i].err, &commands[i].err) == 0)
+			take_exit(cluster_state_target(seen), &orders[i], &commands[i], &orders[i].err);
 		pod_command_release(&commands[i]);
 	}
 	for (size_t i = 0; i < count && status == 0; i++)

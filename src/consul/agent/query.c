@@ -363,15 +363,10 @@ static bool is_over(const struct round *round, int since, int ticks)
 	return round->ticks - since >= (slow > ticks ? slow : ticks);
 }
 
-static bool is_on_lost_node(const struct query_run *run)
-{
-	return run->target->pod->node_lost;
-}
-
 static bool waits_for_sound_node(const struct round *round)
 {
 	for (size_t i = 0; i < round->count; i++)
-		if (round->askings[i].state != IS_DONE && !is_on_lost_node(&round->askings[i]))
+		if (round->askings[i].state != IS_DONE && !round->askings[i].target->pod->node_lost)
 			return true;
 	return false;
 }
@@ -409,7 +404,7 @@ static const char *why_given_up(const struct query_run *run)
 {
 	const struct round *round = run->round;
 
-	if (is_on_lost_node(run) && !waits_for_sound_node(round) &&
+	if (run->target->pod->node_lost && !waits_for_sound_node(round) &&
 	    is_over(round, run->started, count_answers(round) > 0 ? LOST_TICKS : ALL_LOST_TICKS))
 		return "Kubernetes reports its node as NotReady";
 	if (is_over(round, run->started, FAILED_TICKS) && is_failed_for_most(run))

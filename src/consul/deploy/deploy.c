@@ -205,11 +205,10 @@ static void add_kept_secrets(const struct manifest_settings *settings, const str
 
 static void add_domain(cJSON *set, const char *domain)
 {
-	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(set, "metadata");
+	cJSON *metadata = json_member(set, "metadata");
 
 	if (domain && !certificate_same_domain(domain, CERTIFICATE_DOMAIN))
-		json_set(cJSON_GetObjectItemCaseSensitive(metadata, "annotations"), DEPLOY_ANNOTATION_DOMAIN,
-		         json_string(domain));
+		json_set(json_member(metadata, "annotations"), DEPLOY_ANNOTATION_DOMAIN, json_string(domain));
 }
 
 void deploy_add_objects(const struct manifest_settings *settings, const struct deploy_existing *existing,
@@ -381,15 +380,6 @@ static char *summary_of(const struct deploy_request *request, const struct deplo
 	return str_visible(text, 0);
 }
 
-static void warn_former(const struct deploy_request *request, const struct deploy_existing *existing,
-                        struct deploy_plan *plan)
-{
-	if (existing->known_by_pod && !request->values)
-		strv_add(&plan->losses,
-		         "values and edits of the pod template, if the cluster had any (give --values FILE, or "
-		         "allow list on controllerrevisions)");
-}
-
 static bool has_other_volumes(const struct deploy_request *request, const struct deploy_data *data)
 {
 	return (request->storage_size && data->size && !manifest_same_quantity(request->storage_size, data->size)) ||
@@ -420,7 +410,10 @@ static int plan_former(struct kube_client *client, const struct deploy_request *
 		.wanted_image = xstrdup_null(request->image),
 		.adopts = adopts,
 	};
-	warn_former(request, existing, plan);
+	if (existing->known_by_pod && !request->values)
+		strv_add(&plan->losses,
+		         "values and edits of the pod template, if the cluster had any (give --values FILE, or "
+		         "allow list on controllerrevisions)");
 	if (plan_existing(client, waits ? &as_it_was : request, existing, deadline_ms, plan, err) < 0)
 		return -1;
 	if (existing->has_old_pods)
@@ -510,7 +503,7 @@ bool deploy_would_restart(const struct deploy_plan *plan)
 static int plan_file_set(struct apply_object *object, struct command_target target, struct deploy_plan *plan,
                          struct err *err)
 {
-	cJSON *spec = cJSON_GetObjectItemCaseSensitive(object->json, "spec");
+	cJSON *spec = json_member(object->json, "spec");
 	const char *name = json_string_at(object->json, "metadata.name");
 	int64_t wanted = json_int_at(spec, "replicas", 0), live = json_int_at(object->live, "spec.replicas", 1);
 

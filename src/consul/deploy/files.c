@@ -28,8 +28,8 @@ static void drop_added(cJSON *json)
 		                                 "deletionTimestamp", "generation",
 		                                 "managedFields",     "resourceVersion",
 		                                 "selfLink",          "uid" };
-	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(json, "metadata");
-	cJSON *annotations = cJSON_GetObjectItemCaseSensitive(metadata, "annotations");
+	cJSON *metadata = json_member(json, "metadata");
+	cJSON *annotations = json_member(metadata, "annotations");
 	bool is_exported = json_get(metadata, "uid") || json_get(metadata, "managedFields");
 
 	if (is_exported)
@@ -45,7 +45,7 @@ static void drop_added(cJSON *json)
 /* null is the same as no number. A text would be read as 0. */
 static int check_replicas(cJSON *json, struct err *err)
 {
-	cJSON *spec = cJSON_GetObjectItemCaseSensitive(json, "spec");
+	cJSON *spec = json_member(json, "spec");
 	const cJSON *replicas = json_get(spec, "replicas");
 	_cleanup_free_ char *shown = NULL;
 
@@ -93,7 +93,7 @@ static int add_document(cJSON *json, const char *path, size_t number, const char
 
 	if (!is_list(json))
 		return add_object(json, source_name(path, number, 0), namespace_name, list, err);
-	items = cJSON_GetObjectItemCaseSensitive(json, "items");
+	items = json_member(json, "items");
 	while (status == 0 && (item = cJSON_DetachItemFromArray(items, 0)))
 		status = add_object(item, source_name(path, number, ++count), namespace_name, list, err);
 	cJSON_Delete(json);

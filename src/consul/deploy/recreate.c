@@ -22,11 +22,6 @@ struct left {
 	const cJSON *pods; /* the list */
 };
 
-static cJSON *member(cJSON *object, const char *key)
-{
-	return cJSON_GetObjectItemCaseSensitive(object, key);
-}
-
 /* ------------------------------------------------------------------------------------ what is left */
 
 static int64_t ordinal_of(const char *base, const cJSON *object)
@@ -112,7 +107,7 @@ static cJSON *plain_set(const struct deploy_request *request, const struct deplo
 	};
 	cJSON *set = manifest_statefulset(&settings);
 
-	json_set(member(set, "metadata"), "annotations", NULL);
+	json_set(json_member(set, "metadata"), "annotations", NULL);
 	return set;
 }
 
@@ -126,14 +121,14 @@ static void take_metadata(cJSON *metadata, const cJSON *revision)
 	json_set(metadata, "annotations", cJSON_Duplicate(annotations, true));
 	cJSON_ArrayForEach (label, json_get(values, "labels"))
 		if (label->string)
-			json_set(member(metadata, "labels"), label->string, cJSON_Duplicate(label, true));
+			json_set(json_member(metadata, "labels"), label->string, cJSON_Duplicate(label, true));
 }
 
 /* Other tools may have changed the template after the record was written. */
 static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 {
 	cJSON *template = cJSON_Duplicate(json_at(revision, "data.spec.template"), true);
-	cJSON *metadata = member(set, "metadata");
+	cJSON *metadata = json_member(set, "metadata");
 
 	json_set(template, "$patch", NULL);
 	if (!is_recorded)
@@ -143,15 +138,15 @@ static void take_revision(cJSON *set, const cJSON *revision, bool is_recorded)
 		json_set(metadata, "managedFields",
 		         cJSON_Parse("[{\"manager\":\"" MANIFEST_MANAGED_BY "\",\"operation\":\"Apply\",\"fieldsV1\":"
 		                     "{\"f:metadata\":{\"f:labels\":{},\"f:annotations\":{}},\"f:spec\":{}}}]"));
-	json_set(member(set, "spec"), "template", template);
+	json_set(json_member(set, "spec"), "template", template);
 }
 
 /* Only the image and Consul's configuration: the rest of a pod is mixed with what Kubernetes and injectors add. */
 static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 {
 	static const char *const keys[] = { MANIFEST_ANNOTATION_SERVER, MANIFEST_ANNOTATION_SETTINGS };
-	cJSON *template = member(member(set, "spec"), "template"),
-	      *annotations = member(member(template, "metadata"), "annotations");
+	cJSON *template = json_member(json_member(set, "spec"), "template"),
+	      *annotations = json_member(json_member(template, "metadata"), "annotations");
 	const char *image = json_string_at(json_named(json_at(pod, "spec.containers"), "consul"), "image");
 
 	for (size_t i = 0; annotations && i < ARRAY_SIZE(keys); i++)
@@ -161,7 +156,7 @@ static void take_pod(cJSON *set, const cJSON *pod, bool is_recorded)
 		manifest_set_image(set, image);
 	/* They name the Secret of the license. */
 	if (!is_recorded)
-		json_set(member(template, "spec"), "volumes", cJSON_Duplicate(json_at(pod, "spec.volumes"), true));
+		json_set(json_member(template, "spec"), "volumes", cJSON_Duplicate(json_at(pod, "spec.volumes"), true));
 }
 
 /* Never fewer than there are pods, which Kubernetes would delete. */
@@ -181,8 +176,9 @@ static int64_t former_replicas(const cJSON *set, const struct left *left, const 
 /* This is the moment at which a claim template can change. */
 static void take_volumes(cJSON *set, const struct deploy_request *request)
 {
-	cJSON *spec = member(cJSON_GetArrayItem(member(member(set, "spec"), "volumeClaimTemplates"), 0), "spec");
-	cJSON *requests = member(member(spec, "resources"), "requests");
+	cJSON *spec =
+	    json_member(cJSON_GetArrayItem(json_member(json_member(set, "spec"), "volumeClaimTemplates"), 0), "spec");
+	cJSON *requests = json_member(json_member(spec, "resources"), "requests");
 
 	if (requests && request->storage_size)
 		json_set(requests, "storage", json_string(request->storage_size));
@@ -208,7 +204,7 @@ static void take_left(const struct left *left, const struct deploy_request *requ
 		take_revision(set, left->revision, is_recorded);
 	else if (left->pod)
 		take_pod(set, left->pod, is_recorded);
-	json_set(member(set, "spec"), "replicas", json_int(former_replicas(set, left, existing)));
+	json_set(json_member(set, "spec"), "replicas", json_int(former_replicas(set, left, existing)));
 	take_volumes(set, request);
 	existing->set = set;
 	existing->state = left->pod ? DEPLOY_ORPHANED : DEPLOY_STOPPED;

@@ -69,7 +69,7 @@ static int plan_back(struct kube_client *client, const struct deploy_request *re
 		return -1;
 	deploy_merge(request, existing, &settings, plan);
 	strv_release(&plan->losses); /* the user asks for exactly the earlier template */
-	spec = cJSON_GetObjectItemCaseSensitive(deploy_plan_set(plan)->json, "spec");
+	spec = json_member(deploy_plan_set(plan)->json, "spec");
 	json_set(spec, "template", cJSON_Duplicate(earlier->template, true));
 	return 0;
 }

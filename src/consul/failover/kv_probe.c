@@ -151,13 +151,6 @@ static int take_outcome(struct lane *lane, struct err *err)
 	return 0;
 }
 
-static void note_acknowledged(struct kv_probe *probe, uint64_t number)
-{
-	if (!probe->first_acknowledged)
-		probe->first_acknowledged = number;
-	probe->acknowledged[number] = true;
-}
-
 static bool has_served(const struct kv_probe *probe)
 {
 	return probe->writes.count.served > 0 && probe->reads.count.served > 0;
@@ -187,8 +180,11 @@ static void on_done(void *context, struct kube_tunnel_call *call)
 		kv_probe_count_failed(&stream->count, &err);
 	} else {
 		kv_probe_count_served(&stream->count, clock_monotonic_ms());
-		if (lane->purpose == PROBE_WRITE)
-			note_acknowledged(probe, lane->number);
+		if (lane->purpose == PROBE_WRITE) {
+			probe->acknowledged[lane->number] = true;
+			if (!probe->first_acknowledged)
+				probe->first_acknowledged = lane->number;
+		}
 	}
 	kube_tunnel_call_release(call);
 }

@@ -59,16 +59,6 @@ static void count_alive(const struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------------- summary */
 
-static void add_tolerance(const struct assessment *assessment, struct strv *parts)
-{
-	int64_t tolerance = assessment->quorum.tolerance;
-
-	if (tolerance == 0)
-		strv_add(parts, "tolerates no failure");
-	else
-		strv_addf(parts, "tolerates %" PRId64 " failure%s", tolerance, PLURAL(tolerance));
-}
-
 /* "2/3 voters": live ones, of the servers wanted, or of the peer set if it has more. */
 static void add_voters(const struct diagnosis *diagnosis, struct strv *parts)
 {
@@ -110,8 +100,10 @@ static char *make_summary(const struct diagnosis *diagnosis)
 		strv_addf(&parts, "quorum of %" PRId64 " lost", quorum->quorum);
 	else if (diagnosis_is_stalled(diagnosis))
 		strv_add(&parts, "writes do not commit");
+	else if (quorum->known && assessment->leader_name && quorum->tolerance == 0)
+		strv_add(&parts, "tolerates no failure");
 	else if (quorum->known && assessment->leader_name)
-		add_tolerance(assessment, &parts);
+		strv_addf(&parts, "tolerates %" PRId64 " failure%s", quorum->tolerance, PLURAL(quorum->tolerance));
 	return strv_join(&parts, SEPARATOR, SEPARATOR);
 }
 

@@ -322,25 +322,6 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 
 /* ---------------------------------------------------------------------------- answers that are incomplete */
 
-/* The err of a plane that is not known; NULL when it is known, or when there is no err. */
-static const struct err *missing_plane(const struct agent_view *view, size_t plane, const char **ret_name)
-{
-	const struct {
-		const char *name;
-		bool known;
-		const struct err *err;
-	} planes[] = {
-		{ "its own state", view->self_known, &view->self_err },
-		{ "its members", view->members_known, &view->members_err },
-		{ "its raft peers", view->peers_known, &view->peers_err },
-	};
-
-	*ret_name = planes[plane].name;
-	return !planes[plane].known && err_is_set(planes[plane].err) ? planes[plane].err : NULL;
-}
-
-enum { PLANES = 3, RAFT_PLANE = 2 };
-
 /*
  * A server without a leader does not know the token, nor does one that has had a leader for a moment only. If it
  * reported everything in another way, nothing is missing.
@@ -380,17 +361,25 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 static bool check_incomplete(struct diagnosis *diagnosis, struct server_info *info)
 {
 	const struct agent_view *view = &info->server->view;
-
-	for (size_t plane = 0; info->answered && plane < PLANES; plane++) {
+	const struct {
 		const char *name;
-		const struct err *err = missing_plane(view, plane, &name);
+		bool known;
+		const struct err *err;
+	} planes[] = {
+		{ "its own state", view->self_known, &view->self_err },
+		{ "its members", view->members_known, &view->members_err },
+		{ "its raft peers", view->peers_known, &view->peers_err },
+	};
+
+	for (size_t i = 0; info->answered && i < ARRAY_SIZE(planes); i++) {
+		const struct err *err = planes[i].err;
 		struct finding *finding;
 
-		if (!err || failure_of(err) == FAILURE_ACL ||
-		    (plane == RAFT_PLANE && (!diagnosis->peers_of || !diagnosis->leader_address)))
+		if (planes[i].known || !err_is_set(err) || failure_of(err) == FAILURE_ACL ||
+		    (err == &view->peers_err && (!diagnosis->peers_of || !diagnosis->leader_address)))
 			continue;
 		finding = diagnosis_add(diagnosis, "answer-incomplete", info, "%s did not report %s: %s",
-		                        server_name(info), name, err->message);
+		                        server_name(info), planes[i].name, err->message);
 		remedy_health(view->via == VIA_EXEC ? "--via tunnel" : "--via exec", finding);
 	}
 	return false;

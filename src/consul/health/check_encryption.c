@@ -2,7 +2,6 @@
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "consul/health/remedy.h"
 #include "consul/model/certificate.h"

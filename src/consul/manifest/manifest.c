@@ -10,11 +10,6 @@
 /* Builders are laid out as the YAML they become. */
 /* clang-format off */
 
-cJSON *manifest_selector_labels(const struct manifest_settings *settings)
-{
-	return manifest_selector_of(settings->name);
-}
-
 cJSON *manifest_metadata(const struct manifest_settings *settings, const char *suffix)
 {
 	return manifest_metadata_of(settings->namespace_name, settings->name, suffix);
@@ -189,7 +184,7 @@ static cJSON *headless_service(const struct manifest_settings *settings)
 		"spec", json_object(
 			"clusterIP", json_string("None"),
 			"publishNotReadyAddresses", json_bool(true),
-			"selector", manifest_selector_labels(settings),
+			"selector", manifest_selector_of(settings->name),
 			"ports", json_array(service_port("server", PORT_SERVER, "TCP"),
 					    service_port("serf-lan-tcp", PORT_SERF_LAN, "TCP"),
 					    service_port("serf-lan-udp", PORT_SERF_LAN, "UDP"),
@@ -211,7 +206,7 @@ static cJSON *client_service(const struct manifest_settings *settings)
 		"metadata", manifest_metadata(settings, "-client"),
 		"spec", json_object(
 			"type", json_string("ClusterIP"),
-			"selector", manifest_selector_labels(settings),
+			"selector", manifest_selector_of(settings->name),
 			"ports", json_array(http_port(settings),
 					    https_port(settings),
 					    grpc_port(settings),
@@ -230,7 +225,7 @@ static cJSON *disruption_budget(const struct manifest_settings *settings)
 		"metadata", manifest_metadata(settings, ""),
 		"spec", json_object(
 			"maxUnavailable", json_int(1),
-			"selector", json_object("matchLabels", manifest_selector_labels(settings), NULL),
+			"selector", json_object("matchLabels", manifest_selector_of(settings->name), NULL),
 			NULL),
 		NULL);
 }

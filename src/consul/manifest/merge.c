@@ -36,7 +36,7 @@ static void add_owner(cJSON **tree, const cJSON *fields)
 	if (!*tree)
 		*tree = cJSON_CreateObject();
 	cJSON_ArrayForEach (item, fields) {
-		cJSON *present = cJSON_GetObjectItemCaseSensitive(*tree, item->string);
+		cJSON *present = json_member(*tree, item->string);
 
 		if (present)
 			add_owner(&present, item);

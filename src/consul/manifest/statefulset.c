@@ -221,7 +221,7 @@ static cJSON *apart(const struct manifest_settings *settings, const char *topolo
 		"weight", json_int(weight),
 		"podAffinityTerm", json_object(
 			"topologyKey", json_string(topology),
-			"labelSelector", json_object("matchLabels", manifest_selector_labels(settings), NULL),
+			"labelSelector", json_object("matchLabels", manifest_selector_of(settings->name), NULL),
 			NULL),
 		NULL);
 }
@@ -244,7 +244,7 @@ static cJSON *spread_over(const struct manifest_settings *settings, const char *
 	return json_object("maxSkew", json_int(1),
 			   "topologyKey", json_string(topology),
 			   "whenUnsatisfiable", json_string("ScheduleAnyway"),
-			   "labelSelector", json_object("matchLabels", manifest_selector_labels(settings), NULL),
+			   "labelSelector", json_object("matchLabels", manifest_selector_of(settings->name), NULL),
 			   NULL);
 }
 
@@ -292,7 +292,7 @@ static cJSON *pod_template(const struct manifest_settings *settings)
 cJSON *manifest_statefulset(const struct manifest_settings *settings)
 {
 	cJSON *metadata = manifest_metadata(settings, "");
-	cJSON *claim_metadata = json_object("name", json_string("data"), "labels", manifest_selector_labels(settings), NULL);
+	cJSON *claim_metadata = json_object("name", json_string("data"), "labels", manifest_selector_of(settings->name), NULL);
 
 	json_set(metadata, "annotations", json_object(
 		MANIFEST_ANNOTATION_TLS, json_string(manifest_tls_name(settings->tls_wanted)),
@@ -307,7 +307,7 @@ cJSON *manifest_statefulset(const struct manifest_settings *settings)
 			"replicas", json_int(settings->replicas),
 			"podManagementPolicy", json_string("Parallel"),
 			"updateStrategy", json_object("type", json_string("RollingUpdate"), NULL),
-			"selector", json_object("matchLabels", manifest_selector_labels(settings), NULL),
+			"selector", json_object("matchLabels", manifest_selector_of(settings->name), NULL),
 			"template", pod_template(settings),
 			"volumeClaimTemplates", json_array(pod_claim(claim_metadata, settings->storage_class, settings->storage_size)),
 			NULL),
@@ -324,7 +324,7 @@ void manifest_keep_immutable(cJSON *set, const cJSON *live)
 {
 	static const char *const immutable[] = { "serviceName", "podManagementPolicy", "selector",
 		                                 "volumeClaimTemplates" };
-	cJSON *spec = cJSON_GetObjectItemCaseSensitive(set, "spec");
+	cJSON *spec = json_member(set, "spec");
 	const cJSON *live_spec = json_get(live, "spec");
 
 	for (size_t i = 0; i < ARRAY_SIZE(immutable); i++)
@@ -336,12 +336,12 @@ void manifest_keep_immutable(cJSON *set, const cJSON *live)
 void manifest_set_rolling(cJSON *set, bool rolling)
 {
 	cJSON *strategy = json_object("type", json_string(rolling ? "RollingUpdate" : "OnDelete"), NULL);
-	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(set, "metadata");
-	cJSON *annotations = cJSON_GetObjectItemCaseSensitive(metadata, "annotations");
+	cJSON *metadata = json_member(set, "metadata");
+	cJSON *annotations = json_member(metadata, "annotations");
 
 	if (!rolling)
 		cJSON_AddItemToObject(strategy, "rollingUpdate", cJSON_CreateNull());
-	json_set(cJSON_GetObjectItemCaseSensitive(set, "spec"), "updateStrategy", strategy);
+	json_set(json_member(set, "spec"), "updateStrategy", strategy);
 	if (rolling && annotations) {
 		json_set(annotations, MANIFEST_ANNOTATION_BACK, NULL);
 		json_set(annotations, MANIFEST_ANNOTATION_MIGRATION, NULL);
@@ -459,11 +459,11 @@ void manifest_set_image(cJSON *set, const char *image)
 {
 	static const char *const lists[] = { "initContainers", "containers" };
 	_cleanup_free_ char *old = xstrdup_null(json_string_at(manifest_consul_container(set), "image"));
-	cJSON *template = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set, "spec"), "template");
-	cJSON *spec = cJSON_GetObjectItemCaseSensitive(template, "spec"), *container;
+	cJSON *template = json_member(json_member(set, "spec"), "template");
+	cJSON *spec = json_member(template, "spec"), *container;
 
 	for (size_t i = 0; old && i < ARRAY_SIZE(lists); i++)
-		cJSON_ArrayForEach (container, cJSON_GetObjectItemCaseSensitive(spec, lists[i]))
+		cJSON_ArrayForEach (container, json_member(spec, lists[i]))
 			if (str_equal(json_string_at(container, "image"), old))
 				json_set(container, "image", json_string(image));
 }

@@ -655,15 +655,10 @@ char *values_schema(const struct values_options *options)
 
 /* ------------------------------------ what values do to the objects, and how they replace each other */
 
-static cJSON *member(cJSON *object, const char *key)
-{
-	return cJSON_GetObjectItemCaseSensitive(object, key);
-}
-
 /* The object or list under key, which is made if there is none. */
 static cJSON *part(cJSON *object, const char *key, cJSON *empty)
 {
-	cJSON *present = member(object, key);
+	cJSON *present = json_member(object, key);
 
 	if (!present) {
 		json_set(object, key, empty);
@@ -712,8 +707,8 @@ static void select_servers(cJSON *constraints, const cJSON *selector)
 
 static void add_to_pods(const cJSON *values, cJSON *set)
 {
-	cJSON *template = member(member(set, "spec"), "template"), *spec = member(template, "spec");
-	cJSON *metadata = member(template, "metadata"), *container = member(spec, "containers")->child;
+	cJSON *template = json_member(json_member(set, "spec"), "template"), *spec = json_member(template, "spec");
+	cJSON *metadata = json_member(template, "metadata"), *container = json_member(spec, "containers")->child;
 
 	add_entries(metadata, "labels", json_get(values, "podLabels"));
 	add_entries(metadata, "annotations", json_get(values, "podAnnotations"));
@@ -723,7 +718,7 @@ static void add_to_pods(const cJSON *values, cJSON *set)
 	replace(spec, "nodeSelector", json_get(values, "nodeSelector"));
 	replace(spec, "tolerations", json_get(values, "tolerations"));
 	replace(spec, "topologySpreadConstraints", json_get(values, "topologySpreadConstraints"));
-	select_servers(member(spec, "topologySpreadConstraints"), json_at(set, "spec.selector"));
+	select_servers(json_member(spec, "topologySpreadConstraints"), json_at(set, "spec.selector"));
 	replace(spec, "imagePullSecrets", json_get(values, "imagePullSecrets"));
 	replace(spec, "priorityClassName", json_get(values, "priorityClassName"));
 	add_items(spec, "volumes", json_get(values, "volumes"));
@@ -735,7 +730,7 @@ static void add_to_pods(const cJSON *values, cJSON *set)
 
 static void add_to_service(const cJSON *service, cJSON *object)
 {
-	cJSON *metadata = member(object, "metadata"), *spec = member(object, "spec");
+	cJSON *metadata = json_member(object, "metadata"), *spec = json_member(object, "spec");
 	const cJSON *item;
 
 	cJSON_ArrayForEach (item, service) {
@@ -750,7 +745,7 @@ void values_add(const cJSON *values, const char *name, cJSON *object)
 {
 	_cleanup_free_ char *client = xasprintf("%s-client", name);
 	const char *kind = json_string_at(object, "kind");
-	cJSON *metadata = member(object, "metadata");
+	cJSON *metadata = json_member(object, "metadata");
 
 	if (!values)
 		return;
@@ -778,7 +773,7 @@ static void take_back(cJSON *target, const cJSON *before, const cJSON *now)
 	const cJSON *item;
 
 	cJSON_ArrayForEach (item, before) {
-		cJSON *present = member(target, item->string);
+		cJSON *present = json_member(target, item->string);
 		const cJSON *kept = json_get(now, item->string);
 
 		if (cJSON_IsObject(item) && cJSON_IsObject(present))
@@ -793,7 +788,7 @@ static void add_deep(cJSON *target, const cJSON *more)
 	const cJSON *item;
 
 	cJSON_ArrayForEach (item, more) {
-		cJSON *present = member(target, item->string);
+		cJSON *present = json_member(target, item->string);
 
 		if (cJSON_IsObject(item) && cJSON_IsObject(present))
 			add_deep(present, item);

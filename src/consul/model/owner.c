@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "util/err.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -675,7 +675,7 @@ static void redact_command(struct redactor *redactor, cJSON *list)
 static void redact_named_values(struct redactor *redactor, cJSON *list)
 {
 	for (cJSON *item = list->child; item; item = item->next) {
-		cJSON *value = cJSON_GetObjectItemCaseSensitive(item, "value");
+		cJSON *value = json_member(item, "value");
 		const char *name = json_string_at(item, "name");
 
 		if (value)
@@ -694,12 +694,12 @@ static void redact_secret_labels(struct redactor *redactor, cJSON *labels)
 static void drop_last_applied(struct redactor *redactor, cJSON *annotations)
 {
 	static const char key[] = "kubectl.kubernetes.io/last-applied-configuration";
-	cJSON *item = cJSON_GetObjectItemCaseSensitive(annotations, key);
+	cJSON *item = json_member(annotations, key);
 	_cleanup_json_secret_ cJSON *object = cJSON_IsString(item) ? cJSON_Parse(item->valuestring) : NULL;
 
 	if (!object)
 		return;
-	json_set(cJSON_GetObjectItemCaseSensitive(object, "metadata"), "annotations", NULL);
+	json_set(json_member(object, "metadata"), "annotations", NULL);
 	redact_in_object(redactor, object);
 	set_string(item, xstrdup(HIDDEN));
 }

@@ -11,7 +11,6 @@
 #include <cjson/cJSON.h>
 
 #include "consul/model/cluster_state.h"
-#include "util/err.h"
 
 /* What was read: Lists as the API server sent them. */
 struct pdb_input {

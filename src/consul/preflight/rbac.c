@@ -1,5 +1,4 @@
 /* The permissions that a deploy needs, and the Role that grants them. */
-#include <stdlib.h>
 
 #include "input.h"
 #include "util/buf.h"
@@ -206,7 +205,7 @@ static void add_rule(cJSON *rules, const struct right *right, cJSON *verbs)
 	cJSON *rule;
 
 	cJSON_ArrayForEach (rule, rules) {
-		cJSON *resources = cJSON_GetObjectItemCaseSensitive(rule, "resources");
+		cJSON *resources = json_member(rule, "resources");
 		const cJSON *group = cJSON_GetArrayItem(json_get(rule, "apiGroups"), 0), *item;
 
 		if (!str_equal(cJSON_GetStringValue(group), right->group))

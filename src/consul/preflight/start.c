@@ -219,7 +219,7 @@ static cJSON *pod_of(const struct trial *trial)
 	bool changes_live = object->live && (object->source || manifest_is_ours(object->live));
 	cJSON *pod = kube_template_pod(preflight_template(object), changes_live ? object->live : object->json,
 	                               "kubectl-consul-preflight");
-	cJSON *spec = cJSON_GetObjectItemCaseSensitive(pod, "spec");
+	cJSON *spec = json_member(pod, "spec");
 
 	if (trial->new_account) {
 		json_set(spec, "serviceAccountName", NULL);

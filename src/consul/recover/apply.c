@@ -380,16 +380,6 @@ static int recover(struct recovery_run *run, const struct recovery_observation *
 	return 0;
 }
 
-static int carry_out(struct recovery_run *run, const struct recovery_observation *seen, bool *ret_begun,
-                     struct err *err)
-{
-	const struct recovery *recovery = &seen->recovery;
-
-	if (recovery->kind == RECOVERY_TIDY && remove_files(run, seen, ret_begun, err) < 0)
-		return -1;
-	return recovery->peers_json ? recover(run, seen, ret_begun, err) : 0;
-}
-
 /* The user has agreed to the plan that was shown, and to no other. */
 static int check_agreed(const struct recovery *agreed, const struct recovery *now, struct err *err)
 {
@@ -415,8 +405,10 @@ int recovery_apply(const struct cluster_ops *ops, const struct recovery_apply_op
 		status = check_agreed(agreed, &seen.recovery, err);
 	if (status == 0)
 		status = check_start(ops, &seen, err);
-	if (status == 0)
-		status = carry_out(&run, &seen, ret_begun, err);
+	if (status == 0 && seen.recovery.kind == RECOVERY_TIDY)
+		status = remove_files(&run, &seen, ret_begun, err);
+	if (status == 0 && seen.recovery.peers_json)
+		status = recover(&run, &seen, ret_begun, err);
 	free(run.undone);
 	recovery_observation_release(&run.now);
 	recovery_observation_release(&seen);

@@ -241,14 +241,6 @@ static enum recovery_role judge_speaker(struct recovery_planner *planner, const 
 	return ROLE_STRANGER;
 }
 
-static void add_silence(const struct server *server, struct buf *why)
-{
-	const struct err *err = agent_view_first_err(&server->view);
-
-	if (err && err->message)
-		buf_addf(why, ": %s", err->message);
-}
-
 bool recovery_is_broken(const struct recovery_planner *planner, const struct server *server)
 {
 	enum startup_error startup_error = data_dir_of(planner, server)->startup_error;
@@ -275,6 +267,7 @@ static bool is_broken(const struct server *server, const struct data_dir *dir, s
 static enum recovery_role judge_silent(struct recovery_planner *planner, const struct server *server, struct buf *why)
 {
 	const struct data_dir *dir = data_dir_of(planner, server);
+	const struct err *silence = agent_view_first_err(&server->view);
 	enum recovery_role role;
 
 	if (is_broken(server, dir, why))
@@ -296,7 +289,8 @@ static enum recovery_role judge_silent(struct recovery_planner *planner, const s
 		buf_addf(why, "has data, but is not a raft peer of %s", planner->best->name);
 		role = ROLE_STRANGER;
 	}
-	add_silence(server, why);
+	if (silence && silence->message)
+		buf_addf(why, ": %s", silence->message);
 	return role;
 }
 
@@ -388,8 +382,6 @@ void recovery_classify_servers(struct recovery_planner *planner)
 }
 
 /* -------------------------------------------------------------- raft peers that belong to no running server */
-
-/* -------------------------------------------------------------------------------------- peers by name */
 
 /* Compares ids; addresses only if the member list has no ids, since addresses are used again. */
 static bool is_member_of(const struct member *member, const struct peer *peer)

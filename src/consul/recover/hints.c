@@ -66,15 +66,6 @@ void recovery_hint_scale_back(struct recovery_planner *planner)
 	add_hint(planner, "start the servers that were scaled away: %s", command);
 }
 
-/* The permission that is missing to list claims. */
-static void hint_claims(struct recovery_planner *planner)
-{
-	const struct cluster_state *state = planner->state;
-
-	if (!state->claims_known && state->claims_err.hint)
-		add_hint(planner, "%s", state->claims_err.hint);
-}
-
 void recovery_hint_wait(struct recovery_planner *planner)
 {
 	add_hint(planner, "wait until the cluster is healthy: kubectl consul health --wait {set}");
@@ -115,7 +106,9 @@ void recovery_hint_return(struct recovery_planner *planner, const struct recover
 	const struct cluster_state *state = planner->state;
 	_cleanup_free_ char *name = shell_quote(row->name);
 
-	hint_claims(planner);
+	/* The permission that is missing to list claims. */
+	if (!state->claims_known && state->claims_err.hint)
+		add_hint(planner, "%s", state->claims_err.hint);
 	if (cluster_state_set_of_name(state, row->name) && !cluster_state_wants_name(state, row->name))
 		recovery_hint_scale_back(planner);
 	else if (row->server && is_stuck(row->server))

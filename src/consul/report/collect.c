@@ -214,7 +214,7 @@ static void keep(struct collect_run *run, size_t index, const cJSON *object)
 		if (item->string)
 			json_set(copy, item->string, cJSON_Duplicate(item, true));
 	/* Of a node: the programs of other users. */
-	cJSON_DeleteItemFromObjectCaseSensitive(cJSON_GetObjectItemCaseSensitive(copy, "status"), "images");
+	cJSON_DeleteItemFromObjectCaseSensitive(json_member(copy, "status"), "images");
 	if (index != KIND_EVENTS)
 		redactor_add_name(&run->archive->redactor, json_string_at(copy, "metadata.name"));
 	cJSON_AddItemToArray(run->objects[index], copy);

@@ -29,8 +29,8 @@ static char *key_of(const cJSON *entry)
 /* Sets a field of the entry's spec; NULL removes it. Kubernetes drops an entry without fields. */
 static void set_field(cJSON *entry, const char *field, cJSON *value)
 {
-	cJSON *fields = cJSON_GetObjectItemCaseSensitive(entry, "fieldsV1");
-	cJSON *spec = cJSON_GetObjectItemCaseSensitive(fields, "f:spec");
+	cJSON *fields = json_member(entry, "fieldsV1");
+	cJSON *spec = json_member(fields, "f:spec");
 
 	if (!cJSON_IsObject(spec)) {
 		cJSON_Delete(value);

@@ -131,7 +131,7 @@ static char *acl_decode_recovery(const char *text)
 
 static cJSON *tokens_of(cJSON *json)
 {
-	return cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(json, "acl"), "tokens");
+	return json_member(json_member(json, "acl"), "tokens");
 }
 
 /* "agent.json" with this recovery token; text must have passed acl_decode_agent. Freed by free_secret. */

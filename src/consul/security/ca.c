@@ -1,7 +1,6 @@
 #include "consul/security/ca.h"
 
 #include <assert.h>
-#include <stdio.h>
 
 #include <openssl/bn.h>
 #include <openssl/err.h>

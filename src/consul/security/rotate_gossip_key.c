@@ -335,14 +335,12 @@ static int request(struct rotation *rotation, enum kube_method method, const cha
 static int observe_once(struct rotation *rotation, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
-	struct keyring ring = KEYRING_INIT;
 
 	if (request(rotation, KUBE_GET, NULL, "list the gossip keys", &call, err) < 0)
 		return -1;
-	if (keyring_decode(buf_text(&call.answer), call.answer.len, &ring, err) < 0)
-		return err_wrap(err, "Consul on %s", rotation->server->name);
 	keyring_release(&rotation->ring);
-	rotation->ring = ring;
+	if (keyring_decode(buf_text(&call.answer), call.answer.len, &rotation->ring, err) < 0)
+		return err_wrap(err, "Consul on %s", rotation->server->name);
 	return 0;
 }
 

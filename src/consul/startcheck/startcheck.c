@@ -141,13 +141,6 @@ static void check_growth(const struct start_input *input, struct cluster_state *
 	                 "add nodes, or change the pod template, first; details: kubectl describe nodes {context}");
 }
 
-static void check_nodes(const struct start_input *input, struct cluster_state *state)
-{
-	for (size_t i = 0; i < state->server_count; i++)
-		check_server(input, &state->servers[i], state);
-	check_growth(input, state);
-}
-
 /* -------------------------------------------------------------------------------------------- quotas */
 
 /* A pod that has ended takes nothing. */
@@ -299,8 +292,11 @@ static void judge(const struct start_facts *facts, struct start_input *input, st
 	if (input->pods)
 		check_quotas(input, quotas, state);
 	check_admission(input, state);
-	if (cJSON_GetArraySize(input->nodes) > 0)
-		check_nodes(input, state);
+	if (cJSON_GetArraySize(input->nodes) == 0)
+		return;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		check_server(input, server, state);
+	check_growth(input, state);
 }
 
 /* A lost answer is no missing permission. Nodes are left out: a large cluster may never list them in time. */

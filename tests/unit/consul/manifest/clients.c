@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "consul/model/labels.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -193,7 +194,7 @@ Test(clients, agents_have_the_ids_of_the_servers)
 Test(clients, agents_are_no_servers_for_any_selector)
 {
 	struct manifest_settings settings = secured(false);
-	_cleanup_json_ cJSON *objects = clients_agent(&settings, NULL), *selector = manifest_selector_labels(&settings);
+	_cleanup_json_ cJSON *objects = clients_agent(&settings, NULL), *selector = manifest_selector_of(settings.name);
 	const cJSON *labels = json_at(cJSON_GetArrayItem(objects, 2), "spec.template.metadata.labels"), *label;
 	bool selected = true;
 
