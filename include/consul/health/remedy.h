@@ -46,7 +46,7 @@ void remedy_memory(const struct diagnosis *diagnosis, const struct server_info *
 /* Gives the servers twice the CPU limit, and a whole CPU at least. */
 void remedy_cpu(const struct diagnosis *diagnosis, const struct server_info *info, struct finding *finding);
 
-/* Goes back to investigation.template_change.from; group: the servers that the newest template has broken. */
+/* Goes back to investigation.template_change.from_number; group: the servers that the newest template has broken. */
 void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
 /* Deletes the pods of these broken servers, so that they get the newest template; nothing if that may lose data. */

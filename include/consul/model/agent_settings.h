@@ -56,14 +56,13 @@ struct agent_settings {
 	char *key_file;
 
 	char *data_dir;      /* NULL: not known */
-	int64_t leave_on_terminate; /* 1, 0, or -1 when not set */
 	int64_t expect;      /* bootstrap_expect; 0: not set; -1: set, but only the container knows the value */
 	char *expect_place;  /* where it is set: "server.json in configmap/registry"; NULL: not set */
 
 	struct strv missing; /* ConfigMaps with configuration that were not read */
 };
 
-#define AGENT_SETTINGS_INIT { .leave_on_terminate = -1 }
+#define AGENT_SETTINGS_INIT { 0 }
 
 /* Fills an AGENT_SETTINGS_INIT. If several containers run agents, the server's counts. */
 void agent_settings_read(const struct agent_source *source, struct agent_settings *ret);

@@ -23,7 +23,6 @@ struct certificate {
 	char *subject;     /* one line, fit to be shown: "CN=server.dc1.consul" */
 	char *issuer;
 	char *fingerprint; /* SHA-256, lower-case hex */
-	bool is_authority;
 	struct strv names; /* DNS names and addresses */
 	char *pem;         /* the text that certificate_read was given; else NULL */
 };

@@ -33,8 +33,7 @@ struct object_change {
 
 /* From the revision that old pods have, or else the one before, to the StatefulSet's newest. */
 struct template_change {
-	char *from; /* the ControllerRevision; NULL: there is none, or it could not be read */
-	int64_t from_number;
+	int64_t from_number; /* of the ControllerRevision; 0: there is none, or it could not be read */
 	struct object_change made;
 	struct strv differences; /* "securityContext.runAsUser 0 -> 100" */
 };

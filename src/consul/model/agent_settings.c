@@ -37,7 +37,6 @@ struct agent_config {
 	char *data_dir;
 	int64_t expect;     /* bootstrap is the same as 1 */
 	char *expect_place; /* "-bootstrap-expect=3", "server.json in configmap/registry" */
-	int64_t leave_on_terminate;
 	int64_t mesh;
 
 	struct strv missing; /* ConfigMaps that may have more, and were not read */
@@ -46,7 +45,7 @@ struct agent_config {
 
 #define AGENT_CONFIG_INIT                                                                                              \
 	{                                                                                                              \
-		.server = -1, .verify_incoming = -1, .verify_incoming_https = -1, .leave_on_terminate = -1             \
+		.server = -1, .verify_incoming = -1, .verify_incoming_https = -1                                       \
 	}
 
 /* Bitnami's image has its data there; earlier versions in a directory below it. */
@@ -154,7 +153,6 @@ static void take_config(const cJSON *config, const char *place, struct agent_con
 	take_bool(config, "verify_incoming_https", &ret->verify_incoming_https);
 	take_bool(config, "tls.https.verify_incoming", &ret->verify_incoming_https);
 	take_text(config, "data_dir", &ret->data_dir);
-	take_bool(config, "leave_on_terminate", &ret->leave_on_terminate);
 	take_bool(config, "connect.enabled", &ret->mesh);
 	for (size_t i = 0; i < 3; i++) {
 		static const char *const names[] = { "ca_file", "cert_file", "key_file" };
@@ -525,7 +523,6 @@ static void take_settings(struct agent_config *config, struct agent_settings *re
 	ret->cert_file = take_known(&config->cert_file);
 	ret->key_file = take_known(&config->key_file);
 	ret->data_dir = take_known(&config->data_dir);
-	ret->leave_on_terminate = config->leave_on_terminate;
 	ret->expect = config->expect == AGENT_CONFIG_OPEN ? -1 : config->expect;
 	ret->expect_place = TAKE(config->expect_place);
 	ret->missing = config->missing;

@@ -121,7 +121,6 @@ static int describe(X509 *certificate, struct certificate *ret, struct err *err)
 	read.subject = name_text(X509_get_subject_name(certificate));
 	read.issuer = name_text(X509_get_issuer_name(certificate));
 	read.fingerprint = fingerprint(certificate);
-	read.is_authority = X509_check_ca(certificate) == 1;
 	read_names(certificate, &read.names);
 	ERR_clear_error();
 	*ret = read;

@@ -163,7 +163,6 @@ void investigation_release(struct investigation *investigation)
 	}
 	free(investigation->events);
 	err_release(&investigation->events_err);
-	free(investigation->template_change.from);
 	object_change_release(&investigation->template_change.made);
 	strv_release(&investigation->template_change.differences);
 	for (size_t i = 0; i < investigation->change_count; i++)

@@ -90,7 +90,6 @@ void changes_take_template(const cJSON *set, const cJSON *revisions, struct clus
 
 	if (!before)
 		return;
-	change->from = xstrdup_null(json_string_at(before, "metadata.name"));
 	change->from_number = json_int_at(before, "revision", 0);
 	change->made.at = applied_at(items, newest, &state->set);
 	/* A manager's time is that of its last change to any field, and one that only removes fields has no entry. */

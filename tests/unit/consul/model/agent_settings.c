@@ -45,8 +45,6 @@ static char *as_line(const struct agent_settings *settings)
 		buf_adds(&line, " in-memory");
 	if (settings->expect_place)
 		buf_addf(&line, " expect=%d(%s)", (int)settings->expect, settings->expect_place);
-	if (settings->leave_on_terminate >= 0)
-		buf_addf(&line, " leaves=%d", (int)settings->leave_on_terminate);
 	for (size_t i = 0; i < settings->missing.count; i++)
 		buf_addf(&line, " missing=%s", settings->missing.items[i]);
 	return buf_detach(&line);
@@ -104,7 +102,7 @@ Test(agent_settings, flags_and_environment_show_the_kind_of_agent)
 		         "\"leave_on_terminate\": true}'}]"),
 		  NULL,
 		  "server consul http=0 https=8501 data=/consul/data "
-		  "expect=3(CONSUL_LOCAL_CONFIG) leaves=1" },
+		  "expect=3(CONSUL_LOCAL_CONFIG)" },
 		{ CONSUL("args: [agent, -server, --data-dir, /data, -bootstrap], env: [{name: CONSUL_HTTP_ADDR, "
 		         "value: 'https://localhost:8501'}]"),
 		  NULL, "server consul http=0 https=8501 prefers-https data=/data expect=1(-bootstrap)" },

@@ -224,7 +224,7 @@ Test(certificate_read, what_a_certificate_says)
 	cr_assert_eq(certificate_read(leaf.certificate, &read, &err), 0);
 	cr_assert_eq(certificate_read(authority.certificate, &of_authority, &err), 0);
 	cr_assert_eq(certificate_read(client->certificate, &of_client, &err), 0);
-	cr_expect(read.known && !read.is_authority && of_authority.is_authority);
+	cr_expect(read.known && of_authority.known);
 	cr_expect_str_eq(read.subject, "CN=server.dc1.consul");
 	cr_expect_str_eq(read.issuer, "CN=consul.demo CA");
 	cr_expect_eq(strlen(read.fingerprint), 64);
