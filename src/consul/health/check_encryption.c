@@ -206,7 +206,6 @@ static void add_unencrypted(struct diagnosis *diagnosis, const struct encryption
 
 static void add_unverified(struct diagnosis *diagnosis)
 {
-	const struct kube_statefulset *set = &diagnosis->state->set;
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
@@ -218,7 +217,7 @@ static void add_unverified(struct diagnosis *diagnosis)
 	}
 	finding = diagnosis_add(diagnosis, "rpc-unverified", NULL, "unencrypted or unverified RPC is possible on %s",
 	                        group_names(&group));
-	if (encryption_has_our_certificates(set)) {
+	if (encryption_has_our_certificates(&diagnosis->state->set)) {
 		finding_guess(finding, "a deploy is turning TLS on or off, or was interrupted");
 		remedy_plugin(diagnosis, "deploy", finding);
 	} else {

@@ -82,7 +82,6 @@ static void match_claims(const struct diagnosis *diagnosis, size_t nameless, str
 static void sort_peers(const struct diagnosis *diagnosis, struct loss *loss)
 {
 	const struct agent_view *view = &diagnosis->peers_of->view;
-	const struct cluster_state *state = diagnosis->state;
 	size_t nameless = 0;
 
 	for (size_t i = 0; i < view->peer_count; i++) {
@@ -94,7 +93,7 @@ static void sort_peers(const struct diagnosis *diagnosis, struct loss *loss)
 			continue;
 		strv_add(&loss->dead, name ? name : peer->address);
 		nameless += !name;
-		if (name && !cluster_state_wants_name(state, name) &&
+		if (name && !cluster_state_wants_name(diagnosis->state, name) &&
 		    volume_of(diagnosis, name, loss->heard_at) == VOLUME_OLD)
 			strv_add(&loss->scaled, name);
 	}

@@ -47,7 +47,6 @@ static void check_at_once(struct diagnosis *diagnosis)
 
 static void check_held_back(struct diagnosis *diagnosis)
 {
-	const struct kube_statefulset *set = &diagnosis->state->set;
 	_cleanup_group_ struct group group = GROUP_INIT;
 	struct finding *finding;
 
@@ -60,7 +59,7 @@ static void check_held_back(struct diagnosis *diagnosis)
 	                        group_names(&group));
 	finding_set_cause(
 	    finding, "its updateStrategy has the partition %" PRId64 ": Kubernetes updates no pod with a lower ordinal",
-	    set->partition);
+	    diagnosis->state->set.partition);
 	/* Without the partition Kubernetes would stop the next server as soon as the last one is ready, before it
 	 * votes. */
 	if (cluster_state_has_held_update(diagnosis->state))

@@ -100,7 +100,6 @@ static bool is_stuck(const struct server *server)
 	return server->pod.unscheduled_message || (kind != NOT_READY_STARTING && kind != NOT_READY_CRASHED);
 }
 
-/* The cluster may not heal by itself: too few servers may return, or the token is refused. */
 void recovery_hint_return(struct recovery_planner *planner, const struct recovery_server *row)
 {
 	const struct cluster_state *state = planner->state;
@@ -113,6 +112,7 @@ void recovery_hint_return(struct recovery_planner *planner, const struct recover
 		recovery_hint_scale_back(planner);
 	else if (row->server && is_stuck(row->server))
 		add_hint(planner, "details: kubectl describe pod %s {namespace}", name);
+	/* The cluster may not heal by itself: too few servers may return, or the token is refused. */
 	else if (row->server && server_is_running(row->server) && permission_error_first(&row->server->view))
 		add_hint(planner, "find out what the ACL token lacks: kubectl consul health {set}");
 	else

@@ -60,13 +60,14 @@ static int read_token(const cJSON *secret, const char *key, decode_token_fn *dec
 
 static int read_server_tokens(struct acl_setup *setup, struct err *err)
 {
-	_cleanup_free_ char *name = xasprintf("%s-acl", setup->state->set.name);
+	const struct cluster_state *state = setup->state;
+	_cleanup_free_ char *name = xasprintf("%s-acl", state->set.name);
 
-	if (secret_read(setup->client, setup->state->namespace_name, name, setup->deadline_ms, &setup->servers, err) <
-	    0)
-		return err->kind == ERR_NOT_FOUND ? printed_hint(err, cluster_state_target(setup->state),
-		                                                 "create it again: kubectl consul deploy {set}")
-		                                  : -1;
+	if (secret_read(setup->client, state->namespace_name, name, setup->deadline_ms, &setup->servers, err) < 0) {
+		if (err->kind == ERR_NOT_FOUND)
+			printed_hint(err, cluster_state_target(state), "create it again: kubectl consul deploy {set}");
+		return -1;
+	}
 	if (read_token(setup->servers, MANIFEST_AGENT_FILE, acl_decode_agent, &setup->tokens[ACL_AGENT], err) < 0 ||
 	    read_token(setup->servers, MANIFEST_KEY_PROBE, acl_decode_probe, &setup->tokens[ACL_PROBE], err) < 0)
 		return err_wrap(err, "secret/%s", name);

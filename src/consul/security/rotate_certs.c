@@ -269,8 +269,6 @@ static bool is_fresh(const struct facts *facts, const struct renew_order *order)
 static int check_fit(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
                      struct err *err)
 {
-	const struct renew_request *request = order->request;
-
 	if (!facts->trusts_authority) {
 		err_set(err, ERR_REFUSED, "ca.crt of secret/%s-tls does not contain the authority of secret/%s-ca",
 		        order->name, order->name);
@@ -280,7 +278,7 @@ static int check_fit(const struct renew_state *state, const struct renew_order *
 	if (!is_signed_by(&facts->server, state->certificate, state->authority.certificate))
 		return err_set(err, ERR_REFUSED, "the authority of secret/%s-ca did not sign tls.crt of secret/%s-tls",
 		               order->name, order->name);
-	if (!request->new_authority && facts->given.known && !is_same(&facts->given, &facts->authority))
+	if (!order->request->new_authority && facts->given.known && !is_same(&facts->given, &facts->authority))
 		return err_set(err, ERR_REFUSED, "the given authority (%s) is not the one in use (%s)",
 		               facts->given.subject, facts->authority.subject);
 	return 0;
