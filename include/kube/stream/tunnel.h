@@ -48,12 +48,9 @@ struct kube_tunnel_options {
 	const char *namespace_name;
 	const char *pod;
 	uint16_t port;
-	bool https;
-	const char *ca_pem;      /* https: authorities; NULL with verify false only */
-	const char *server_name; /* https: expected name, and SNI, e.g. server.dc1.consul */
-	bool verify;             /* https: verify the certificate */
-	const char *token;       /* secret; sent as X-Consul-Token when not NULL */
-	bool all_at_once;        /* up to seven requests run at the same time, also with https: saves round trips */
+	bool https;        /* the certificate is not verified */
+	const char *token; /* secret; sent as X-Consul-Token when not NULL */
+	bool all_at_once;  /* up to seven requests run at the same time, also with https: saves round trips */
 };
 
 /* Starts to open a tunnel; never blocks or fails: errors are in the requests. kube_tunnel_free closes it. */

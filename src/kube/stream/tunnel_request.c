@@ -210,26 +210,14 @@ static void set_method(struct tunnel_request *request)
 
 static void set_tls(const struct tunnel_request *request)
 {
-	const struct kube_tunnel_options *options = &request->tunnel->options;
 	const struct kube_tunnel_call *call = request->call;
 	CURL *easy = request->easy;
-	struct curl_blob blob = { .flags = CURL_BLOB_COPY };
 
-	curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, options->verify ? 1L : 0L);
-	curl->easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, options->verify ? 2L : 0L);
+	curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
+	curl->easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
 	curl->easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
 	curl->easy_setopt(easy, CURLOPT_CERTINFO, call->wants_certificate || call->handshake_port ? 1L : 0L);
 	curl->easy_setopt(easy, CURLOPT_CONNECT_ONLY, call->handshake_port ? 1L : 0L);
-	if (!options->verify || !options->ca_pem)
-		return;
-	_cleanup_free_ char *pem = xstrdup(options->ca_pem);
-
-	blob.data = pem;
-	blob.len = strlen(pem);
-	/* Trust only this authority: libcurl would add the system's. */
-	curl->easy_setopt(easy, CURLOPT_CAINFO, NULL);
-	curl->easy_setopt(easy, CURLOPT_CAPATH, NULL);
-	curl->easy_setopt(easy, CURLOPT_CAINFO_BLOB, &blob);
 }
 
 static bool has_tls(const struct tunnel_request *request)
@@ -239,10 +227,8 @@ static bool has_tls(const struct tunnel_request *request)
 
 static void set_url(struct tunnel_request *request)
 {
-	const struct kube_tunnel_options *options = &request->tunnel->options;
-	const char *host = has_tls(request) && options->server_name ? options->server_name : "127.0.0.1";
-	_cleanup_free_ char *url =
-	    xasprintf("%s://%s:%u%s", has_tls(request) ? "https" : "http", host, options->port, request->call->path);
+	_cleanup_free_ char *url = xasprintf("%s://127.0.0.1:%u%s", has_tls(request) ? "https" : "http",
+	                                     request->tunnel->options.port, request->call->path);
 
 	curl->easy_setopt(request->easy, CURLOPT_URL, url);
 	curl->easy_setopt(request->easy, CURLOPT_PATH_AS_IS, 1L);

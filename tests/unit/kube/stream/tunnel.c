@@ -287,39 +287,6 @@ Test(tunnel_tls, sends_long_bodies)
 
 /* --------------------------------------------------------------------------------- TLS in the tunnel */
 
-static void ask_https(const char *name, bool verify, bool other_ca, struct asked *asked)
-{
-	struct kube_tunnel_options options = {
-		.namespace_name = "ns",
-		.pod = "consul-0",
-		.port = 8501,
-		.https = true,
-		.server_name = name,
-		.verify = verify,
-		.ca_pem = other_ca ? pki_other_ca(apiserver_pki(world.server)) : pki_ca(apiserver_pki(world.server)),
-	};
-	struct kube_tunnel *tunnel = kube_tunnel_open(world.client, &options);
-	size_t left = 0;
-
-	asked_start(tunnel, asked, "/v1/agent/self", LONG_MS, &left);
-	asked_wait(&world, &left);
-	kube_tunnel_free(tunnel);
-}
-
-Test(tunnel_tls, https_inside)
-{
-	struct asked asked;
-
-	ask_https("server.dc1.consul", true, false, &asked);
-	asked_expect_answer(&asked, 200, "{\"Config\":{}}");
-	ask_https(NULL, false, true, &asked);
-	asked_expect_answer(&asked, 200, "{\"Config\":{}}");
-	ask_https("server.dc2.consul", true, false, &asked);
-	asked_expect_error(&asked, ERR_UNREACHABLE, "port 8501: TLS: ");
-	ask_https("server.dc1.consul", true, true, &asked);
-	asked_expect_error(&asked, ERR_UNREACHABLE, "port 8501: TLS: ");
-}
-
 /* They shake hands once. */
 Test(tunnel_tls, https_requests_share_a_connection)
 {
