@@ -32,17 +32,18 @@ int buf_add(struct buf *buf, const void *bytes, size_t count) __attribute__((war
 
 /* Appends our own text; asserts that it fits. */
 void buf_adds(struct buf *buf, const char *text);
+void buf_addn(struct buf *buf, const char *text, size_t length);
 void buf_addc(struct buf *buf, char character);
 void buf_addf(struct buf *buf, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Appends text as one URL component: everything except ALPHA DIGIT - . _ ~ is percent-encoded. */
 void buf_add_url(struct buf *buf, const char *text);
 
+/* Appends "?name=value" to a URL, or "&name=value" if it has a query; nothing if value is NULL. */
+void buf_add_query(struct buf *url, const char *name, const char *value);
+
 /* Appends a code point, at most U+10FFFF, as UTF-8. */
 void buf_add_utf8(struct buf *buf, uint32_t point);
-
-/* Removes count bytes from the front; count <= len (asserted). */
-void buf_consume(struct buf *buf, size_t count);
 
 /* Empties it and keeps the memory. */
 void buf_clear(struct buf *buf);

@@ -6,7 +6,6 @@
 #ifndef UTIL_CLOCK_H
 #define UTIL_CLOCK_H
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "util/err.h"

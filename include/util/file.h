@@ -28,6 +28,9 @@ int file_read(const char *path, struct buf *out, struct err *err) __attribute__(
  */
 int file_read_text(const char *path, struct buf *out, struct err *err) __attribute__((warn_unused_result, nonnull));
 
+/* Writes all bytes, and waits if fd is not ready: other processes may have made it non-blocking. -1 with errno. */
+int file_write_all(int fd, const void *bytes, size_t count) __attribute__((warn_unused_result));
+
 /* Fails with "stat PATH: reason" if the path does not exist or cannot be checked. */
 int file_stat(const char *path, struct err *err) __attribute__((warn_unused_result, nonnull));
 

@@ -68,6 +68,16 @@ char *xasprintf(const char *format, ...) __attribute__((malloc, warn_unused_resu
 char *xvasprintf(const char *format, va_list arguments)
 	__attribute__((malloc, warn_unused_result, returns_nonnull, format(printf, 1, 0)));
 
+/* In a function whose parameters end with `format, ...`: the text that they make; a new string. */
+#define FORMAT_ARGUMENTS(format)                                                                   \
+	__extension__({                                                                            \
+		va_list arguments_;                                                                \
+		va_start(arguments_, format);                                                      \
+		char *text_ = xvasprintf(format, arguments_);                                      \
+		va_end(arguments_);                                                                \
+		text_;                                                                             \
+	})
+
 /* Frees *target, and sets it to value, which is then owned by it. */
 void replace_string(char **target, char *value);
 

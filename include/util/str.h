@@ -46,6 +46,9 @@ char *str_trim(const char *text, size_t length) __attribute__((warn_unused_resul
 /* The same, and replaces white space in the text by single spaces. */
 char *str_one_line(const char *text, size_t length) __attribute__((warn_unused_result, nonnull));
 
+/* The first line of *text without its newline, as a new string; moves *text to the next one. */
+char *str_next_line(const char **text) __attribute__((warn_unused_result, nonnull));
+
 /* Converts a decimal integer; -1: text is something else, too large, or NULL. */
 int str_to_int64(const char *text, int64_t *ret_value) __attribute__((warn_unused_result));
 int str_to_uint64(const char *text, uint64_t *ret_value) __attribute__((warn_unused_result));

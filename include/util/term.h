@@ -72,6 +72,9 @@ void term_add_cut(struct buf *out, const struct term *term, const char *text, si
  */
 void term_add_wrapped(struct buf *out, const char *text, size_t width, const char *indent);
 
+/* Adds line and a newline: as it is if it fits the terminal, else wrapped between words. */
+void term_add_line(struct buf *out, const struct term *term, const char *line, const char *indent);
+
 /* A copy in the terminal's characters: without UTF-8, "—", "…" and lines of boxes become ASCII, others "?". */
 char *term_text(const struct term *term, const char *text) __attribute__((warn_unused_result));
 

@@ -1,7 +1,6 @@
 #include "util/buf.h"
 
 #include <assert.h>
-#include <stdarg.h>
 #include <string.h>
 
 #include "util/mem.h"
@@ -43,30 +42,28 @@ int buf_add(struct buf *buf, const void *bytes, size_t count)
 	return 0;
 }
 
-void buf_adds(struct buf *buf, const char *text)
+void buf_addn(struct buf *buf, const char *text, size_t length)
 {
-	int status = buf_add(buf, text, strlen(text));
+	int status = buf_add(buf, text, length);
 
 	assert(status == 0);
 	(void)status;
+}
+
+void buf_adds(struct buf *buf, const char *text)
+{
+	buf_addn(buf, text, strlen(text));
 }
 
 void buf_addc(struct buf *buf, char character)
 {
-	int status = buf_add(buf, &character, 1);
-
-	assert(status == 0);
-	(void)status;
+	buf_addn(buf, &character, 1);
 }
 
 void buf_addf(struct buf *buf, const char *format, ...)
 {
-	va_list arguments;
-	char *text;
+	char *text = FORMAT_ARGUMENTS(format);
 
-	va_start(arguments, format);
-	text = xvasprintf(format, arguments);
-	va_end(arguments);
 	buf_adds(buf, text);
 	if (buf->secret)
 		mem_wipe(text, strlen(text));
@@ -91,6 +88,14 @@ void buf_add_url(struct buf *buf, const char *text)
 	}
 }
 
+void buf_add_query(struct buf *url, const char *name, const char *value)
+{
+	if (!value)
+		return;
+	buf_addf(url, "%c%s=", strchr(buf_text(url), '?') ? '&' : '?', name);
+	buf_add_url(url, value);
+}
+
 void buf_add_utf8(struct buf *buf, uint32_t point)
 {
 	if (point < 0x80) {
@@ -106,15 +111,6 @@ void buf_add_utf8(struct buf *buf, uint32_t point)
 		buf_addc(buf, (char)(0x80 | (point >> 6 & 0x3f)));
 	}
 	buf_addc(buf, (char)(0x80 | (point & 0x3f)));
-}
-
-void buf_consume(struct buf *buf, size_t count)
-{
-	assert(count <= buf->len);
-	if (!buf->data)
-		return;
-	memmove(buf->data, buf->data + count, buf->len - count + 1);
-	buf->len -= count;
 }
 
 void buf_clear(struct buf *buf)

@@ -77,12 +77,9 @@ static int read_field(const struct field *field, const char *text, uint64_t *ret
 	*ret_bits = 0;
 	strv_split(&parts, text, ',');
 	for (size_t i = 0; i < parts.count; i++)
-		if (!read_part(field, parts.items[i], ret_bits)) {
-			_cleanup_free_ char *shown = str_visible(text, 0);
-
-			return err_set(err, ERR_INVALID, "\"%s\" is no %s%s", shown, field->what,
+		if (!read_part(field, parts.items[i], ret_bits))
+			return err_set(err, ERR_INVALID, "\"%s\" is no %s%s", text, field->what,
 			               field->names == day_names ? ": use 0 (Sunday) to 6, or SUN to SAT" : "");
-		}
 	return 0;
 }
 

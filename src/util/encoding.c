@@ -39,18 +39,6 @@ static unsigned unit_at(const unsigned char *at, bool big)
 	return big ? (unsigned)at[0] << 8 | at[1] : (unsigned)at[1] << 8 | at[0];
 }
 
-static void add_pair(struct buf *out, unsigned high, unsigned low)
-{
-	uint32_t point = 0x10000 + ((high - 0xd800u) << 10) + (low - 0xdc00u);
-	const unsigned char bytes[] = { (unsigned char)(0xf0 | point >> 18),
-		                        (unsigned char)(0x80 | (point >> 12 & 0x3f)),
-		                        (unsigned char)(0x80 | (point >> 6 & 0x3f)),
-		                        (unsigned char)(0x80 | (point & 0x3f)) };
-
-	for (size_t i = 0; i < sizeof(bytes); i++)
-		buf_addc(out, (char)bytes[i]);
-}
-
 static int convert_utf16(const struct buf *text, bool big, struct buf *out, struct err *err)
 {
 	const unsigned char *at = (const unsigned char *)text->data, *end = at + text->len;
@@ -59,7 +47,7 @@ static int convert_utf16(const struct buf *text, bool big, struct buf *out, stru
 		unsigned unit = unit_at(at, big), next = end - at >= 4 ? unit_at(at + 2, big) : 0;
 
 		if (unit >= 0xd800 && unit < 0xdc00 && next >= 0xdc00 && next < 0xe000) {
-			add_pair(out, unit, next);
+			buf_add_utf8(out, 0x10000 + ((unit - 0xd800u) << 10) + (next - 0xdc00u));
 			at += 2;
 		} else if (unit == 0 || (unit >= 0xd800 && unit < 0xe000)) {
 			break;

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,52 +13,36 @@
 #undef err_hint
 #undef err_label
 
-/* Callers need not check what names and texts from outside contain. */
-static char *printable(const char *format, va_list arguments) __attribute__((format(printf, 1, 0)));
-
-static char *printable(const char *format, va_list arguments)
+/* Callers need not check what names and texts from outside contain. Takes text over. */
+static char *printable(char *text)
 {
-	_cleanup_free_ char *text = xvasprintf(format, arguments);
-
-	return str_visible(text, 0);
+	replace_string(&text, str_visible(text, 0));
+	return text;
 }
 
 int err_set(struct err *err, enum err_kind kind, const char *format, ...)
 {
-	va_list arguments;
-
 	assert(kind != ERR_NONE);
 	assert(err->kind == ERR_NONE);
 	err->kind = kind;
-	va_start(arguments, format);
-	err->message = printable(format, arguments);
-	va_end(arguments);
+	err->message = printable(FORMAT_ARGUMENTS(format));
 	return -1;
 }
 
 int err_wrap(struct err *err, const char *format, ...)
 {
-	_cleanup_free_ char *context = NULL;
-	va_list arguments;
+	_cleanup_free_ char *context = printable(FORMAT_ARGUMENTS(format));
 
 	assert(err->kind != ERR_NONE);
-	va_start(arguments, format);
-	context = printable(format, arguments);
-	va_end(arguments);
 	replace_string(&err->message, xasprintf("%s: %s", context, err->message));
 	return -1;
 }
 
 int err_hint(struct err *err, const char *format, ...)
 {
-	va_list arguments;
-
 	assert(err->kind != ERR_NONE);
-	if (err->hint)
-		return -1;
-	va_start(arguments, format);
-	err->hint = xvasprintf(format, arguments);
-	va_end(arguments);
+	if (!err->hint)
+		err->hint = FORMAT_ARGUMENTS(format);
 	return -1;
 }
 
@@ -74,12 +57,8 @@ int err_add_hint(struct err *err, const char *label, const char *text)
 
 int err_label(struct err *err, const char *format, ...)
 {
-	va_list arguments;
-
 	assert(err->kind != ERR_NONE);
-	va_start(arguments, format);
-	replace_string(&err->label, printable(format, arguments));
-	va_end(arguments);
+	replace_string(&err->label, printable(FORMAT_ARGUMENTS(format)));
 	return -1;
 }
 

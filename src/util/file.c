@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -34,9 +35,7 @@ static int read_all(int fd, const char *path, struct buf *out, struct err *err)
 		if (count <= 0)
 			break;
 		if (buf_add(out, chunk, (size_t)count) < 0) {
-			_cleanup_free_ char *shown = str_visible(path, 0);
-
-			result = err_set(err, ERR_TOO_LARGE, "read %s: larger than %zu bytes", shown, out->max);
+			result = err_set(err, ERR_TOO_LARGE, "read %s: larger than %zu bytes", path, out->max);
 			break;
 		}
 	}
@@ -59,15 +58,27 @@ int file_read(const char *path, struct buf *out, struct err *err)
 
 int file_read_text(const char *path, struct buf *out, struct err *err)
 {
-	_cleanup_free_ char *shown = NULL;
-
 	if (file_read(path, out, err) < 0)
 		return -1;
 	if (encoding_to_utf8(out, err) == 0)
 		return 0;
 	err->kind = ERR_CONFIG;
-	shown = str_visible(path, 0);
-	return err_wrap(err, "read %s", shown);
+	return err_wrap(err, "read %s", path);
+}
+
+int file_write_all(int fd, const void *bytes, size_t count)
+{
+	for (size_t done = 0; done < count;) {
+		ssize_t written = write(fd, (const char *)bytes + done, count - done);
+
+		if (written >= 0)
+			done += (size_t)written;
+		else if (errno == EAGAIN)
+			(void)poll(&(struct pollfd){ .fd = fd, .events = POLLOUT }, 1, -1);
+		else if (errno != EINTR)
+			return -1;
+	}
+	return 0;
 }
 
 int file_stat(const char *path, struct err *err)
@@ -121,9 +132,7 @@ static int list(const char *directory, bool (*is_wanted)(int directory, const ch
 		if (!is_wanted(dirfd(stream), entry->d_name))
 			continue;
 		if (++count > FILE_LIST_MAX) {
-			_cleanup_free_ char *shown = str_visible(directory, 0);
-
-			result = err_set(err, ERR_TOO_LARGE, "read %s: more than %zu files", shown, FILE_LIST_MAX);
+			result = err_set(err, ERR_TOO_LARGE, "read %s: more than %zu files", directory, FILE_LIST_MAX);
 			break;
 		}
 		strv_add(names, entry->d_name);

@@ -110,15 +110,7 @@ size_t format_edit_distance(const char *a, const char *b)
 /* One of them contains the other. */
 static bool is_inside(const char *one, const char *other)
 {
-	size_t length = strlen(one);
-
-	for (; length > 0 && strlen(other) >= length; other++) {
-		_cleanup_free_ char *part = xstrndup(other, length);
-
-		if (str_equal_nocase(part, one))
-			return true;
-	}
-	return false;
+	return *one && strcasestr(other, one);
 }
 
 const char *format_nearest(const char *word, const struct strv *candidates)

@@ -389,27 +389,21 @@ static int read_value(struct reader *reader, cJSON **ret)
 
 /* -------------------------------------------------------------------------------------------- items */
 
-static int read_key(struct reader *reader, char **ret)
+static int add_key(struct reader *reader, struct strv *keys)
 {
 	const char *quote = encoding_curly_quote(reader->at, (size_t)(reader->end - reader->at));
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
-	if (quote) {
-		fail_at_quote(reader, quote);
-		return -1;
-	}
+	if (quote)
+		return fail_at_quote(reader, quote);
 	if (peek(reader) != '"') {
-		*ret = read_word(reader);
-		if (**ret)
-			return 0;
-		free(TAKE(*ret));
-		fail(reader, "a name is missing");
-		return -1;
+		strv_take(keys, read_word(reader));
+		return *keys->items[keys->count - 1] ? 0 : fail(reader, "a name is missing");
 	}
 	next(reader);
 	if (read_quoted(reader, &text) < 0)
 		return -1;
-	*ret = buf_detach(&text);
+	strv_take(keys, buf_detach(&text));
 	return 0;
 }
 
@@ -449,15 +443,10 @@ static int read_item(struct reader *reader, cJSON *object)
 	bool is_block;
 
 	do {
-		char *key = NULL;
-
 		if (keys.count == HCL_DEPTH_MAX)
 			return err_set(reader->err, ERR_TOO_LARGE, "line %zu: more than %d names", reader->line,
 			               HCL_DEPTH_MAX);
-		if (read_key(reader, &key) < 0)
-			return -1;
-		strv_take(&keys, key);
-		if (skip_space(reader) < 0)
+		if (add_key(reader, &keys) < 0 || skip_space(reader) < 0)
 			return -1;
 	} while (!peek(reader) || !strchr("={", peek(reader)));
 	is_block = peek(reader) == '{';

@@ -186,12 +186,8 @@ cJSON *json_error(const struct err *err)
 
 cJSON *json_stringf(const char *format, ...)
 {
-	va_list arguments;
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
 
-	va_start(arguments, format);
-	text = xvasprintf(format, arguments);
-	va_end(arguments);
 	return cJSON_CreateString(text);
 }
 
@@ -287,12 +283,6 @@ char *json_text_take(cJSON *json)
 	return text;
 }
 
-static void add_indent(struct buf *out, int depth)
-{
-	for (int i = 0; i < depth; i++)
-		buf_adds(out, "    ");
-}
-
 /* cJSON's format differs from kubectl's: it has tabs and arrays on one line. */
 static void add_pretty(struct buf *out, const cJSON *json, int depth)
 {
@@ -304,7 +294,7 @@ static void add_pretty(struct buf *out, const cJSON *json, int depth)
 	}
 	buf_adds(out, is_object ? "{\n" : "[\n");
 	for (const cJSON *child = json->child; child; child = child->next) {
-		add_indent(out, depth + 1);
+		buf_addf(out, "%*s", 4 * (depth + 1), "");
 		if (is_object) {
 			add_key(out, child->string);
 			buf_addc(out, ' ');
@@ -312,8 +302,7 @@ static void add_pretty(struct buf *out, const cJSON *json, int depth)
 		add_pretty(out, child, depth + 1);
 		buf_adds(out, child->next ? ",\n" : "\n");
 	}
-	add_indent(out, depth);
-	buf_adds(out, is_object ? "}" : "]");
+	buf_addf(out, "%*s%c", 4 * depth, "", is_object ? '}' : ']');
 }
 
 char *json_text_pretty(const cJSON *json)

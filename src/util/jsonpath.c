@@ -71,14 +71,6 @@ static void release_node(struct jsonpath_node *node)
 	cJSON_Delete(node->literal);
 }
 
-static int wrong(struct err *err, const char *format, const char *text)
-{
-	_cleanup_free_ char *visible = str_visible(text, 0);
-	_cleanup_free_ char *message = xasprintf("%s%s", format, visible);
-
-	return err_set(err, ERR_INVALID, "%s", message);
-}
-
 /* Parses a part of the template, such as a filter's left side, to another list. */
 static int parse_part(const struct parser *parser, const char *text, struct jsonpath_node *list, struct err *err)
 {
@@ -197,7 +189,7 @@ static int parse_number(struct parser *parser, struct err *err)
 	errno = 0;
 	number = strtod(text, &end);
 	if (errno || *end || end == text)
-		return wrong(err, "cannot parse number ", text);
+		return err_set(err, ERR_INVALID, "cannot parse number %s", text);
 	parser->at += length;
 	add_node(parser->list, JSONPATH_LITERAL)->literal = cJSON_CreateNumber(number);
 	return 0;
@@ -250,14 +242,11 @@ static int parse_recursive(struct parser *parser, struct err *err)
 }
 
 /* "-3", or "". */
-static int parse_index(const char *text, struct jsonpath_index *index, struct err *err)
+static bool parse_index(const char *text, struct jsonpath_index *index)
 {
-	if (!*text)
-		return 0;
-	if (str_to_int64(text, &index->value) < 0 || index->value > INT32_MAX || index->value < INT32_MIN)
-		return wrong(err, "invalid array index ", text);
-	index->known = true;
-	return 0;
+	index->known = *text != '\0';
+	return !*text ||
+	       (str_to_int64(text, &index->value) == 0 && index->value <= INT32_MAX && index->value >= INT32_MIN);
 }
 
 static int parse_slice(struct parser *parser, const char *text, struct err *err)
@@ -266,13 +255,9 @@ static int parse_slice(struct parser *parser, const char *text, struct err *err)
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 
 	strv_split(&parts, str_equal(text, "*") ? ":" : text, ':');
-	if (parts.count > ARRAY_SIZE(node->slice))
-		return wrong(err, "invalid array index ", text);
 	for (size_t i = 0; i < parts.count; i++)
-		if (parse_index(parts.items[i], &node->slice[i], err) < 0) {
-			err_release(err);
-			return wrong(err, "invalid array index ", text);
-		}
+		if (i == ARRAY_SIZE(node->slice) || !parse_index(parts.items[i], &node->slice[i]))
+			return err_set(err, ERR_INVALID, "invalid array index %s", text);
 	if (parts.count == 1)
 		node->slice[1] = (struct jsonpath_index){ true, true, node->slice[0].value + 1 };
 	return 0;
@@ -433,20 +418,15 @@ static int parse_template(const char *text, struct jsonpath_node *root, struct e
 
 int jsonpath_parse(const char *template, struct jsonpath **ret_path, struct err *err)
 {
-	struct jsonpath *path;
+	_cleanup_jsonpath_ struct jsonpath *path = xcalloc(1, sizeof(*path));
+	_cleanup_err_ struct err reason = ERR_INIT;
 
 	if (strlen(template) > JSONPATH_TEMPLATE_MAX)
 		return err_set(err, ERR_INVALID, "error parsing jsonpath: more than %zu bytes", JSONPATH_TEMPLATE_MAX);
-	path = xcalloc(1, sizeof(*path));
 	path->template = xstrdup(template);
-	if (parse_template(template, &path->root, err) < 0) {
-		_cleanup_err_ struct err reason = ERR_INIT;
-
-		err_move(&reason, err);
-		jsonpath_free(path);
+	if (parse_template(template, &path->root, &reason) < 0)
 		return err_set(err, ERR_INVALID, "error parsing jsonpath %s, %s", template, reason.message);
-	}
-	*ret_path = path;
+	*ret_path = TAKE(path);
 	return 0;
 }
 
@@ -550,10 +530,12 @@ static int add_children(struct printer *printer, const cJSON *value, struct valu
 	return 0;
 }
 
-static int walk_wildcard(struct printer *printer, const struct values *in, struct values *out, struct err *err)
+static int walk_each(struct printer *printer,
+                     int (*add)(struct printer *, const cJSON *, struct values *, struct err *),
+                     const struct values *in, struct values *out, struct err *err)
 {
 	for (size_t i = 0; i < in->count; i++)
-		if (add_children(printer, in->items[i], out, err) < 0)
+		if (add(printer, in->items[i], out, err) < 0)
 			return -1;
 	return 0;
 }
@@ -729,14 +711,12 @@ static int walk_filter(struct printer *printer, const struct jsonpath_node *node
 static int walk_identifier(struct printer *printer, const struct jsonpath_node *node, const struct values *in,
                            struct values *out, struct err *err)
 {
-	if (str_equal(node->text, "range")) {
-		printer->begins = true;
-	} else if (str_equal(node->text, "end")) {
-		/* The end of a range never gets here. */
+	/* The end of a range never gets here. */
+	if (str_equal(node->text, "end"))
 		return err_set(err, ERR_INVALID, "not in range, nothing to end");
-	} else {
+	if (!str_equal(node->text, "range"))
 		return err_set(err, ERR_INVALID, "unrecognized identifier %s", node->text);
-	}
+	printer->begins = true;
 	return add_all(printer, out, in, err);
 }
 
@@ -770,12 +750,9 @@ static int walk(struct printer *printer, const struct jsonpath_node *node, const
 	case JSONPATH_FIELD:
 		return walk_field(printer, node, in, out, err);
 	case JSONPATH_WILDCARD:
-		return walk_wildcard(printer, in, out, err);
+		return walk_each(printer, add_children, in, out, err);
 	case JSONPATH_RECURSIVE:
-		for (size_t i = 0; i < in->count; i++)
-			if (walk_recursive(printer, in->items[i], out, err) < 0)
-				return -1;
-		return 0;
+		return walk_each(printer, walk_recursive, in, out, err);
 	case JSONPATH_SLICE:
 		return walk_slice(printer, node, in, out, err);
 	case JSONPATH_UNION:
@@ -790,23 +767,15 @@ static int walk(struct printer *printer, const struct jsonpath_node *node, const
 
 /* ------------------------------------------------------------------------------------------- printing */
 
-static int print_value(struct printer *printer, const cJSON *value, struct err *err)
-{
-	_cleanup_free_ char *text = cJSON_IsString(value) ? NULL : json_text(value);
-	const char *shown = text ? text : value->valuestring;
-
-	if (buf_add(printer->out, shown, strlen(shown)) < 0)
-		return err_set(err, ERR_TOO_LARGE, "more than %zu bytes", printer->out->max);
-	return 0;
-}
-
 static int print_values(struct printer *printer, const struct values *values, struct err *err)
 {
 	for (size_t i = 0; i < values->count; i++) {
-		if (i > 0 && buf_add(printer->out, " ", 1) < 0)
+		const cJSON *value = values->items[i];
+		_cleanup_free_ char *text = cJSON_IsString(value) ? NULL : json_text(value);
+		const char *shown = text ? text : value->valuestring;
+
+		if ((i > 0 && buf_add(printer->out, " ", 1) < 0) || buf_add(printer->out, shown, strlen(shown)) < 0)
 			return err_set(err, ERR_TOO_LARGE, "more than %zu bytes", printer->out->max);
-		if (print_value(printer, values->items[i], err) < 0)
-			return -1;
 	}
 	return 0;
 }

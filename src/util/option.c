@@ -9,6 +9,20 @@
 
 #define TAB_WIDTH 8
 
+static const struct {
+	size_t size;              /* of the member */
+	const char *value_name;   /* in the help, unless the option has its own */
+	const char *zero;         /* the default, unless the option has one */
+	const char *open, *close; /* around a default, as kubectl shows it */
+} kinds[] = {
+	[OPTION_FLAG] = { sizeof(bool), NULL, "false", "", "" },
+	[OPTION_STRING] = { sizeof(const char *), "VALUE", "", "'", "'" },
+	[OPTION_INT] = { sizeof(int64_t), "N", "0", "", "" },
+	[OPTION_DURATION] = { sizeof(int64_t), "DURATION", "0s", "", "" },
+	[OPTION_CHOICE] = { sizeof(int), NULL, "", "'", "'" },
+	[OPTION_LIST] = { sizeof(struct strv), "VALUE", "", "[", "]" },
+};
+
 /* The state of the parser. */
 struct parser {
 	const struct option_set *sets;
@@ -50,24 +64,6 @@ static const struct option *find_in_sets(const struct option_set *sets, size_t s
 }
 
 /* -------------------------------------------------------------------------------- storing values */
-
-static size_t kind_size(enum option_kind kind)
-{
-	switch (kind) {
-	case OPTION_FLAG:
-		return sizeof(bool);
-	case OPTION_STRING:
-		return sizeof(const char *);
-	case OPTION_INT:
-	case OPTION_DURATION:
-		return sizeof(int64_t);
-	case OPTION_CHOICE:
-		return sizeof(int);
-	case OPTION_LIST:
-		return sizeof(struct strv);
-	}
-	return 0;
-}
 
 /* "invalid argument "abc" for "-r, --replicas" flag: WHY" */
 static int invalid(const struct option *option, const char *value, const char *why, struct err *err)
@@ -140,7 +136,7 @@ static int store(const struct option *option, void *target, const char *value, s
 {
 	void *member = (char *)target + option->offset;
 
-	assert(option->size == kind_size(option->kind));
+	assert(option->size == kinds[option->kind].size);
 	switch (option->kind) {
 	case OPTION_FLAG:
 		return store_flag(option, value, member, err);
@@ -194,18 +190,15 @@ static int parse_long(struct parser *parser, const char *word, struct err *err)
 {
 	size_t length = strcspn(word, "=");
 	_cleanup_free_ char *name = xstrndup(word, length);
-	_cleanup_free_ char *shown = str_visible(word, 0);
 	const struct option *option;
 	const char *value;
 	void *target;
 
 	if (length == 0 || *word == '-')
-		return err_set(err, ERR_USAGE, "bad flag syntax: --%s", shown);
+		return err_set(err, ERR_USAGE, "bad flag syntax: --%s", word);
 	option = find_in_sets(parser->sets, parser->set_count, name, 0, &target);
-	if (!option) {
-		replace_string(&shown, str_visible(name, 0));
-		return err_set(err, ERR_USAGE, "unknown flag: --%s", shown);
-	}
+	if (!option)
+		return err_set(err, ERR_USAGE, "unknown flag: --%s", name);
 	if (word[length] == '=')
 		value = word + length + 1;
 	else if (option_is_bare(option))
@@ -246,14 +239,6 @@ static int parse_letter(struct parser *parser, const char *letters, const char *
 	return option_give(option, target, value, parser->words, err);
 }
 
-static int parse_letters(struct parser *parser, const char *letters, struct err *err)
-{
-	while (*letters)
-		if (parse_letter(parser, letters, &letters, err) < 0)
-			return -1;
-	return 0;
-}
-
 static bool is_option(const char *word)
 {
 	return word[0] == '-' && word[1];
@@ -263,7 +248,10 @@ static int parse_option(struct parser *parser, const char *word, struct err *err
 {
 	if (word[1] == '-')
 		return parse_long(parser, word + 2, err);
-	return parse_letters(parser, word + 1, err);
+	for (const char *letters = word + 1; *letters;)
+		if (parse_letter(parser, letters, &letters, err) < 0)
+			return -1;
+	return 0;
 }
 
 /* As in kubectl, errors of the flag parser begin with "Error", those of a value with "error". */
@@ -353,48 +341,11 @@ char *option_value_text(const struct option *option)
 
 	if (option->kind == OPTION_FLAG)
 		return NULL;
-	if (option->value_name)
-		return xstrdup(option->value_name);
-	switch (option->kind) {
-	case OPTION_INT:
-		return xstrdup("N");
-	case OPTION_DURATION:
-		return xstrdup("DURATION");
-	case OPTION_CHOICE:
-		for (size_t i = 0; option->choices[i]; i++)
-			strv_add(&names, option->choices[i]);
-		return strv_join(&names, "|", "|");
-	case OPTION_FLAG:
-	case OPTION_STRING:
-	case OPTION_LIST:
-		break;
-	}
-	return xstrdup("VALUE");
-}
-
-/* The default in kubectl's format: strings in quotes, others as they are. */
-static void add_default(const struct option *option, struct buf *out)
-{
-	const char *text = option->default_text;
-
-	switch (option->kind) {
-	case OPTION_FLAG:
-		buf_adds(out, text ? text : "false");
-		return;
-	case OPTION_INT:
-		buf_adds(out, text ? text : "0");
-		return;
-	case OPTION_DURATION:
-		buf_adds(out, text ? text : "0s");
-		return;
-	case OPTION_LIST:
-		buf_addf(out, "[%s]", text ? text : "");
-		return;
-	case OPTION_STRING:
-	case OPTION_CHOICE:
-		buf_addf(out, "'%s'", text ? text : "");
-		return;
-	}
+	if (option->value_name || option->kind != OPTION_CHOICE)
+		return xstrdup(option->value_name ? option->value_name : kinds[option->kind].value_name);
+	for (size_t i = 0; option->choices[i]; i++)
+		strv_add(&names, option->choices[i]);
+	return strv_join(&names, "|", "|");
 }
 
 static void add_option(const struct option *option, size_t width, struct buf *out)
@@ -402,9 +353,8 @@ static void add_option(const struct option *option, size_t width, struct buf *ou
 	buf_adds(out, "    ");
 	if (option->letter)
 		buf_addf(out, "-%c, ", option->letter);
-	buf_addf(out, "--%s=", option->name);
-	add_default(option, out);
-	buf_adds(out, ":\n\t");
+	buf_addf(out, "--%s=%s%s%s:\n\t", option->name, kinds[option->kind].open,
+	         option->default_text ? option->default_text : kinds[option->kind].zero, kinds[option->kind].close);
 	term_add_wrapped(out, option->help, width > 2 * TAB_WIDTH ? width - TAB_WIDTH : 0, "\t");
 	buf_addc(out, '\n');
 }

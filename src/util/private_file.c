@@ -37,12 +37,9 @@ static int open_directory(struct private_file *file, const char *path, struct er
 	if (!*file->name || str_equal(file->name, ".") || str_equal(file->name, ".."))
 		return err_set(err, ERR_CONFIG, "\"%s\" is not a file name", file->shown);
 	file->directory = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (file->directory < 0) {
-		int number = errno;
-
+	if (file->directory < 0)
 		return err_set(err, ERR_CONFIG, "cannot write %s: directory %s: %s", file->shown, directory,
-		               strerror(number));
-	}
+		               strerror(errno));
 	return 0;
 }
 
@@ -153,12 +150,9 @@ static int give_name(struct private_file *file, struct err *err)
 {
 	if (file->replaces)
 		return replace(file, err);
-	if (linkat(file->directory, file->beside, file->directory, file->name, 0) < 0) {
-		if (errno == EEXIST)
-			return fail_as_existing(file, err);
-		return rename_without_links(file, err);
-	}
-	return 0;
+	if (linkat(file->directory, file->beside, file->directory, file->name, 0) == 0)
+		return 0;
+	return errno == EEXIST ? fail_as_existing(file, err) : rename_without_links(file, err);
 }
 
 int private_file_commit(struct private_file *file, struct err *err)

@@ -7,12 +7,12 @@
 #include <signal.h>
 #include <spawn.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "util/buf.h"
 #include "util/clock.h"
+#include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -82,9 +82,7 @@ static int make_pipe(int ends[2], struct err *err)
 
 static bool is_program(const char *path)
 {
-	struct stat status;
-
-	return stat(path, &status) == 0 && !S_ISDIR(status.st_mode) && access(path, X_OK) == 0;
+	return file_exists(path) && access(path, X_OK) == 0;
 }
 
 /* With a relative directory ("." or ""), a user who can write to the current directory could choose the program. */

@@ -1,7 +1,6 @@
 #include "util/str.h"
 
 #include <errno.h>
-#include <stdarg.h>
 
 #include "util/buf.h"
 
@@ -127,6 +126,15 @@ char *str_one_line(const char *text, size_t length)
 		gap = false;
 	}
 	return buf_detach(&line);
+}
+
+char *str_next_line(const char **text)
+{
+	size_t length = strcspn(*text, "\n");
+	char *line = xstrndup(*text, length);
+
+	*text += length + ((*text)[length] == '\n');
+	return line;
 }
 
 int str_to_uint64(const char *text, uint64_t *ret_value)
@@ -308,13 +316,7 @@ void strv_add(struct strv *list, const char *text)
 
 void strv_addf(struct strv *list, const char *format, ...)
 {
-	va_list arguments;
-	char *text;
-
-	va_start(arguments, format);
-	text = xvasprintf(format, arguments);
-	va_end(arguments);
-	strv_take(list, text);
+	strv_take(list, FORMAT_ARGUMENTS(format));
 }
 
 bool strv_contains(const struct strv *list, const char *text)

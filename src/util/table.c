@@ -1,7 +1,6 @@
 #include "util/table.h"
 
 #include <assert.h>
-#include <stdarg.h>
 
 #include "util/mem.h"
 #include "util/str.h"
@@ -21,7 +20,6 @@ struct table {
 	bool wide;
 	struct cell *cells; /* row by row */
 	size_t cell_count;
-	size_t capacity;
 };
 
 struct table *table_new(const struct table_column *columns, size_t column_count)
@@ -51,11 +49,7 @@ void table_set_wide(struct table *table, bool wide)
 
 void table_add_styled(struct table *table, enum term_style style, const char *text)
 {
-	if (table->cell_count == table->capacity) {
-		table->capacity = table->capacity ? table->capacity * 2 : table->column_count * 8;
-		table->cells = xreallocarray(table->cells, table->capacity, sizeof(*table->cells));
-	}
-	table->cells[table->cell_count++] = (struct cell){
+	*ARRAY_PUSH(table->cells, table->cell_count) = (struct cell){
 		.text = str_is_empty(text) ? xstrdup("<none>") : str_visible(text, CELL_MAX),
 		.style = style,
 	};
@@ -68,12 +62,8 @@ void table_add(struct table *table, const char *text)
 
 void table_addf(struct table *table, const char *format, ...)
 {
-	_cleanup_free_ char *text = NULL;
-	va_list arguments;
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
 
-	va_start(arguments, format);
-	text = xvasprintf(format, arguments);
-	va_end(arguments);
 	table_add_styled(table, TERM_PLAIN, text);
 }
 
@@ -167,12 +157,6 @@ static void fit_layout(const struct table *table, size_t width, struct layout *l
 
 /* -------------------------------------------------------------------------------------- printing */
 
-static void add_spaces(struct buf *out, size_t count)
-{
-	while (count-- > 0)
-		buf_addc(out, ' ');
-}
-
 /* Spaces are added only before text, so that none are at the end of a line. */
 struct line {
 	struct buf *out;
@@ -181,18 +165,17 @@ struct line {
 	size_t wanted; /* start of the next cell */
 };
 
-static void add_cell(struct line *line, const struct cell *cell, size_t width)
+static void add_cell(struct line *line, const char *content, enum term_style style, size_t width)
 {
-	_cleanup_free_ char *text = term_text(line->term, cell->text);
+	_cleanup_free_ char *text = term_text(line->term, content);
 	size_t limit = width, text_width = term_text_width(text);
 
 	if (line->term->width && line->wanted + width > line->term->width)
 		limit = line->term->width > line->wanted ? line->term->width - line->wanted : 0;
 	if (limit > 0 && text_width > 0) {
-		add_spaces(line->out, line->wanted - line->column);
-		buf_adds(line->out, term_style(line->term, cell->style));
+		buf_addf(line->out, "%*s%s", (int)(line->wanted - line->column), "", term_style(line->term, style));
 		term_add_cut(line->out, line->term, text, limit);
-		if (cell->style != TERM_PLAIN)
+		if (style != TERM_PLAIN)
 			buf_adds(line->out, term_reset(line->term));
 		line->column = line->wanted + (text_width < limit ? text_width : limit);
 	}
@@ -201,18 +184,15 @@ static void add_cell(struct line *line, const struct cell *cell, size_t width)
 
 static void add_header(const struct table *table, const struct layout *layout, struct line *line)
 {
-	for (size_t i = 0; i < table->column_count; i++) {
-		_cleanup_free_ char *title = xstrdup(table->columns[i].title);
-
+	for (size_t i = 0; i < table->column_count; i++)
 		if (layout[i].shown)
-			add_cell(line, &(struct cell){ .text = title, .style = TERM_PLAIN }, layout[i].width);
-	}
+			add_cell(line, table->columns[i].title, TERM_PLAIN, layout[i].width);
 	buf_addc(line->out, '\n');
 }
 
 void table_render(const struct table *table, const struct term *term, bool with_header, struct buf *out)
 {
-	struct layout *layout = xcalloc(table->column_count, sizeof(*layout));
+	_cleanup_free_ struct layout *layout = xcalloc(table->column_count, sizeof(*layout));
 	struct term endless = *term;
 
 	endless.width = 0;
@@ -224,12 +204,12 @@ void table_render(const struct table *table, const struct term *term, bool with_
 	if (with_header)
 		add_header(table, layout, &(struct line){ .out = out, .term = term });
 	for (size_t row = 0; row < table_row_count(table); row++) {
+		const struct cell *cells = &table->cells[row * table->column_count];
 		struct line line = { .out = out, .term = term };
 
 		for (size_t i = 0; i < table->column_count; i++)
 			if (layout[i].shown)
-				add_cell(&line, &table->cells[row * table->column_count + i], layout[i].width);
+				add_cell(&line, cells[i].text, cells[i].style, layout[i].width);
 		buf_addc(out, '\n');
 	}
-	free(layout);
 }

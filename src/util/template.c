@@ -35,10 +35,8 @@ void template_fill(const char *text, const cJSON *values, const char *indent, st
 	bool skips = false;
 
 	while (*text) {
-		size_t length = strcspn(text, "\n");
-		_cleanup_free_ char *line = xstrndup(text, length);
+		_cleanup_free_ char *line = str_next_line(&text);
 
-		text += length + (text[length] == '\n');
 		if (*line == '%') {
 			skips = str_starts_with(line, IF) && !json_get(values, line + strlen(IF));
 		} else if (!skips) {

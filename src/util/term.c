@@ -1,6 +1,5 @@
 #include "util/term.h"
 
-#include <assert.h>
 #include <stdint.h>
 #include <sys/ioctl.h>
 
@@ -197,14 +196,6 @@ size_t term_text_width(const char *text)
 	return total;
 }
 
-static void add_bytes(struct buf *out, const char *bytes, size_t count)
-{
-	int added = buf_add(out, bytes, count);
-
-	assert(added == 0); /* our own text: BUF_TEXT_MAX is enough */
-	(void)added;
-}
-
 void term_add_cut(struct buf *out, const struct term *term, const char *text, size_t width)
 {
 	const char *ellipsis = term->utf8 ? "…" : "~";
@@ -222,7 +213,7 @@ void term_add_cut(struct buf *out, const struct term *term, const char *text, si
 		}
 		/* After the cut only escape sequences are added, so that the style ends. */
 		if (!full || escape_length(text))
-			add_bytes(out, text, length);
+			buf_addn(out, text, length);
 		room -= full ? 0 : sign_width;
 		text += length;
 	}
@@ -236,7 +227,7 @@ static void add_wrapped_line(struct buf *out, const char *line, size_t length, s
 	bool after_word = false;
 
 	column = column < length ? column : length;
-	add_bytes(out, line, column);
+	buf_addn(out, line, column);
 	line += column;
 	while (line < end) {
 		size_t word_length = strcspn(line, " \n");
@@ -270,6 +261,15 @@ void term_add_wrapped(struct buf *out, const char *text, size_t width, const cha
 		if (*text && *text != '\n')
 			buf_adds(out, indent);
 	}
+}
+
+void term_add_line(struct buf *out, const struct term *term, const char *line, const char *indent)
+{
+	if (term->width > 0 && term_text_width(line) > term->width)
+		term_add_wrapped(out, line, term->width, indent);
+	else
+		buf_adds(out, line);
+	buf_addc(out, '\n');
 }
 
 static const char *ascii_form(uint32_t point)

@@ -1,10 +1,7 @@
 /* Lines that are redrawn in place. */
 #include "util/term.h"
 
-#include <errno.h>
-#include <poll.h>
-#include <unistd.h>
-
+#include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -26,23 +23,9 @@ void term_live_init(struct term_live *live, int fd, const struct term *term)
 	*live = (struct term_live){ .fd = fd, .term = *term };
 }
 
-/* Writes all bytes, and waits if the descriptor is not ready. */
 static void write_all(struct term_live *live, const char *bytes, size_t count)
 {
-	while (count > 0 && !live->failed) {
-		ssize_t written = write(live->fd, bytes, count);
-
-		if (written >= 0) {
-			bytes += written;
-			count -= (size_t)written;
-		} else if (errno == EAGAIN) {
-			struct pollfd wait = { .fd = live->fd, .events = POLLOUT };
-
-			(void)poll(&wait, 1, -1);
-		} else if (errno != EINTR) {
-			live->failed = true;
-		}
-	}
+	live->failed = live->failed || file_write_all(live->fd, bytes, count) < 0;
 }
 
 void term_live_refresh(struct term_live *live)
@@ -98,15 +81,9 @@ static char *fitted(const struct term_live *live, const char *text)
 	struct buf out = BUF_TEXT;
 
 	for (const char *at = shown; *at;) {
-		size_t length = strcspn(at, "\n");
-		_cleanup_free_ char *line = xstrndup(at, length);
+		_cleanup_free_ char *line = str_next_line(&at);
 
-		if (term_text_width(line) > live->term.width)
-			term_add_wrapped(&out, line, live->term.width, WRAP_INDENT);
-		else
-			buf_adds(&out, line);
-		buf_addc(&out, '\n');
-		at += length + (at[length] ? 1 : 0);
+		term_add_line(&out, &live->term, line, WRAP_INDENT);
 	}
 	return buf_detach(&out);
 }
@@ -128,11 +105,9 @@ static void add_block(struct drawing *drawing, const struct term_live *live, con
 	size_t kept = lines <= limit ? lines : limit - 1;
 
 	for (size_t i = 0; i < kept; i++) {
-		size_t length = strcspn(block, "\n");
-		_cleanup_free_ char *line = xstrndup(block, length);
+		_cleanup_free_ char *line = str_next_line(&block);
 
 		add_line(drawing, live, line);
-		block += length + 1;
 	}
 	if (kept < lines) {
 		_cleanup_free_ char *more = xasprintf(MORE_LINES, lines - kept);

@@ -214,6 +214,8 @@ static int fail_parser(struct reader *reader)
 	               parser->problem ? parser->problem : "cannot be read", explain(reader));
 }
 
+#define _cleanup_event_ _cleanup_(yaml_event_delete)
+
 static int next_event(struct reader *reader, yaml_event_t *event)
 {
 	if (!yaml_parser_parse(&reader->parser, event))
@@ -399,18 +401,13 @@ static int check_once(struct reader *reader, const char *key, const yaml_mark_t 
 static int read_pair(struct reader *reader, const yaml_event_t *key_event, cJSON *map, cJSON *lines, size_t depth)
 {
 	_cleanup_free_ char *key = NULL;
-	yaml_event_t event;
+	_cleanup_event_ yaml_event_t event = { 0 };
 	_cleanup_json_ cJSON *value = NULL;
-	int result;
 
 	if (!is_merge_key(key_event) && read_key(reader, key_event, &key) < 0)
 		return -1;
 	if ((key && lines && check_once(reader, key, &key_event->start_mark, lines) < 0) ||
-	    next_event(reader, &event) < 0)
-		return -1;
-	result = read_node(reader, &event, depth + 1, &value);
-	yaml_event_delete(&event);
-	if (result < 0)
+	    next_event(reader, &event) < 0 || read_node(reader, &event, depth + 1, &value) < 0)
 		return -1;
 	if (!key)
 		return merge(reader, key_event, map, value);
@@ -422,43 +419,35 @@ static int read_pair(struct reader *reader, const yaml_event_t *key_event, cJSON
 static int read_mapping(struct reader *reader, cJSON *map, size_t depth)
 {
 	_cleanup_json_ cJSON *lines = reader->refuses_twice ? cJSON_CreateObject() : NULL;
-	bool done = false;
-	int result = 0;
 
-	while (!done && result == 0) {
-		yaml_event_t event;
+	for (;;) {
+		_cleanup_event_ yaml_event_t event = { 0 };
 
 		if (next_event(reader, &event) < 0)
 			return -1;
-		done = event.type == YAML_MAPPING_END_EVENT;
-		if (!done)
-			result = read_pair(reader, &event, map, lines, depth);
-		yaml_event_delete(&event);
+		if (event.type == YAML_MAPPING_END_EVENT)
+			break;
+		if (read_pair(reader, &event, map, lines, depth) < 0)
+			return -1;
 	}
-	if (result == 0)
-		json_keep_last(map);
-	return result;
+	json_keep_last(map);
+	return 0;
 }
 
 static int read_sequence(struct reader *reader, cJSON *list, size_t depth)
 {
-	bool done = false;
-	int result = 0;
-
-	while (!done && result == 0) {
+	for (;;) {
+		_cleanup_event_ yaml_event_t event = { 0 };
 		cJSON *value = NULL;
-		yaml_event_t event;
 
 		if (next_event(reader, &event) < 0)
 			return -1;
-		done = event.type == YAML_SEQUENCE_END_EVENT;
-		if (!done)
-			result = read_node(reader, &event, depth + 1, &value);
-		if (value)
-			cJSON_AddItemToArray(list, value);
-		yaml_event_delete(&event);
+		if (event.type == YAML_SEQUENCE_END_EVENT)
+			return 0;
+		if (read_node(reader, &event, depth + 1, &value) < 0)
+			return -1;
+		cJSON_AddItemToArray(list, value);
 	}
-	return result;
 }
 
 static const yaml_char_t *anchor_of(const yaml_event_t *event)
@@ -507,19 +496,15 @@ static int read_node(struct reader *reader, yaml_event_t *event, size_t depth, c
 /* For kubectl an empty document is none, and `null` neither. */
 static int read_document(struct reader *reader, cJSON *documents)
 {
-	yaml_event_t event;
+	_cleanup_event_ yaml_event_t first = { 0 }, last = { 0 };
 	_cleanup_json_ cJSON *document = NULL;
-	int result;
 
-	if (next_event(reader, &event) < 0)
+	if (next_event(reader, &first) < 0 || read_node(reader, &first, 1, &document) < 0)
 		return -1;
-	result = read_node(reader, &event, 1, &document);
-	yaml_event_delete(&event);
 	clear_anchors(reader);
 	/* Its end: what follows may not belong to a document. */
-	if (result < 0 || next_event(reader, &event) < 0)
+	if (next_event(reader, &last) < 0)
 		return -1;
-	yaml_event_delete(&event);
 	if (!cJSON_IsNull(document))
 		cJSON_AddItemToArray(documents, TAKE(document));
 	return 0;

@@ -32,6 +32,7 @@
 
 #include "kube/rest/multi.h"
 #include "util/base64.h"
+#include "support/buf_consume.h"
 #include "util/buf.h"
 #include "util/clock.h"
 #include "util/file.h"

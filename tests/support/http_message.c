@@ -9,6 +9,7 @@
 #include <openssl/evp.h>
 #include <openssl/sha.h>
 
+#include "buf_consume.h"
 #include "util/mem.h"
 #include "util/str.h"
 

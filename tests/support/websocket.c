@@ -7,6 +7,7 @@
 
 #include <wslay/wslay.h>
 
+#include "buf_consume.h"
 #include "util/mem.h"
 
 #define ZEROS ((size_t)16 * 1024)

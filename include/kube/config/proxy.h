@@ -11,8 +11,6 @@
 #ifndef KUBE_PROXY_H
 #define KUBE_PROXY_H
 
-#include <stdint.h>
-
 #include "util/err.h"
 
 enum kube_proxy_kind {

@@ -10,7 +10,6 @@
 #ifndef KUBE_LEASE_H
 #define KUBE_LEASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "kube/rest/client.h"

@@ -15,7 +15,6 @@
 #ifndef KUBE_BATCH_H
 #define KUBE_BATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

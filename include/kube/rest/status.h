@@ -15,6 +15,9 @@
 /* "Bad Gateway"; NULL: no text for this status. */
 const char *kube_status_text(long http_status);
 
+/* The body, which may be NULL, as a Status, or NULL. Only its kind is checked: all fields may be missing. New. */
+struct cJSON *kube_status_parse(const char *body, size_t length) __attribute__((warn_unused_result));
+
 /*
  * Sets err from an answer whose HTTP status is not 2xx: the kind from the status code, the label "Error from server
  * (Reason)", the message from the Status object (with the causes, if it is Invalid) or, for other bodies (HTML of a

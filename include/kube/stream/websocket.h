@@ -33,7 +33,7 @@ struct kube_websocket;
  * call.
  */
 struct kube_websocket_events {
-	void (*on_open)(void *context);                                              /* the upgrade was accepted */
+	void (*on_open)(void *context);                       /* the upgrade was accepted; may be NULL */
 	void (*on_message)(void *context, const unsigned char *data, size_t length); /* one binary message, not empty */
 	void (*on_drained)(void *context);                    /* the queue is sent; may be NULL */
 	void (*on_end)(void *context, const struct err *err); /* err NULL: the server closed it normally */

@@ -129,16 +129,13 @@ static int look_up(struct kube_client *client, cJSON *apis, const char *api_vers
 	cJSON *list = NULL;
 	_cleanup_free_ char *shown_kind = str_visible(kind, 64);
 	_cleanup_free_ char *shown_version = str_visible(api_version, 64);
-	struct err failure = ERR_INIT;
 	const cJSON *item;
 
 	add_api(&path, api_version);
-	if (!json_get(apis, api_version) &&
-	    kube_client_get(client, buf_text(&path), deadline_ms, &list, &failure) < 0) {
-		if (failure.kind != ERR_NOT_FOUND)
-			return err_move(err, &failure);
-		err_release(&failure);
-	}
+	if (!json_get(apis, api_version) && kube_client_get(client, buf_text(&path), deadline_ms, &list, err) < 0 &&
+	    err->kind != ERR_NOT_FOUND)
+		return -1;
+	err_release(err);
 	if (list)
 		json_set(apis, api_version, list);
 	cJSON_ArrayForEach (item, json_get(json_get(apis, api_version), "resources")) {
@@ -469,12 +466,9 @@ static cJSON *without_bookkeeping(const cJSON *object)
 /* Apart from status, managed fields and versions. */
 static bool is_same(const cJSON *a, const cJSON *b)
 {
-	cJSON *left = without_bookkeeping(a), *right = without_bookkeeping(b);
-	bool same = cJSON_Compare(left, right, true);
+	_cleanup_json_secret_ cJSON *left = without_bookkeeping(a), *right = without_bookkeeping(b);
 
-	json_free_secret(left);
-	json_free_secret(right);
-	return same;
+	return cJSON_Compare(left, right, true);
 }
 
 /* The item of live that has item's name (ports, containers, volumes: their order is the server's); otherwise at. */
@@ -571,25 +565,20 @@ static int create(struct kube_client *client, struct apply_object *object, const
 static int create_once(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                        struct err *err)
 {
-	_cleanup_err_ struct err failure = ERR_INIT;
-	cJSON *after = NULL;
-
 	object->change = APPLY_UNCHANGED;
 	if (object->live)
 		return 0;
-	if (create(client, object, options, &after, &failure) < 0) {
-		/* It exists already: another user was faster, or it may not be read. */
-		if (failure.kind != ERR_CONFLICT)
-			return err_move(err, &failure);
-		if (object->must_be_new) {
-			err_hint(&failure,
-			         "another user is deploying at the same time: run the same command again to continue");
-			return err_move(err, &failure);
-		}
+	if (create(client, object, options, &object->result, err) == 0) {
+		object->change = APPLY_CREATED;
 		return 0;
 	}
-	object->change = APPLY_CREATED;
-	object->result = after;
+	if (err->kind != ERR_CONFLICT)
+		return -1;
+	/* It exists already: another user was faster, or it may not be read. */
+	if (object->must_be_new)
+		return err_hint(err,
+		                "another user is deploying at the same time: run the same command again to continue");
+	err_release(err);
 	return 0;
 }
 
@@ -625,19 +614,18 @@ static int patch_as_read(struct kube_client *client, struct apply_object *object
 {
 	cJSON *spec = cJSON_GetObjectItemCaseSensitive(object->json, "spec");
 	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(object->json, "metadata");
-	struct err failure = ERR_INIT;
-	int status = -1;
 
 	for (int tries = 1;; tries++) {
+		int status;
+
 		json_set(spec, "replicas", cJSON_Duplicate(json_at(object->live, "spec.replicas"), true));
 		json_set(metadata, "resourceVersion",
 		         json_string(json_string_at(object->live, "metadata.resourceVersion")));
-		status = patch(client, object, options, ret_after, &failure);
+		status = patch(client, object, options, ret_after, err);
 		json_set(metadata, "resourceVersion", NULL);
-		if (status == 0 || failure.kind != ERR_CONFLICT || is_field_conflict(&failure) ||
-		    tries == KUBE_UPDATE_TRIES)
-			return err_move(err, &failure);
-		err_release(&failure);
+		if (status == 0 || err->kind != ERR_CONFLICT || is_field_conflict(err) || tries == KUBE_UPDATE_TRIES)
+			return status;
+		err_release(err);
 		json_free_secret(TAKE(object->live));
 		if (kube_client_get(client, object->path, options->deadline_ms, &object->live, err) < 0)
 			return -1;
@@ -701,7 +689,7 @@ static int apply(struct kube_client *client, struct apply_object *object, const 
 int apply_send(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                struct err *err)
 {
-	int status = 0;
+	int status;
 
 	json_free_secret(TAKE(object->result));
 	if (options->mode == APPLY_ON_CLIENT) {
@@ -711,10 +699,7 @@ int apply_send(struct kube_client *client, struct apply_object *object, const st
 		object->change = !object->live ? APPLY_CREATED : same ? APPLY_UNCHANGED : APPLY_CONFIGURED;
 		return 0;
 	}
-	if (object->create_only)
-		status = create_once(client, object, options, err);
-	else
-		status = apply(client, object, options, err);
+	status = object->create_only ? create_once(client, object, options, err) : apply(client, object, options, err);
 	if (status == 0)
 		return 0;
 	if (err->kind == ERR_NOT_FOUND && str_starts_with(err->message, "namespaces "))

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "kube/config/kubeconfig.h"
 #include "util/buf.h"
@@ -259,8 +260,6 @@ static void forget_login(struct kube_config *config)
 	free(TAKE(config->exec));
 }
 
-/* -------------------------------------------------------------------------------- context and server */
-
 static bool in_cluster_possible(const struct kube_config_inputs *inputs)
 {
 	_cleanup_free_ char *token = NULL;
@@ -325,9 +324,7 @@ static int choose_cluster(const struct kube_config_inputs *inputs, const struct 
 	const char *name = flag ? flag : choice->context ? choice->context->cluster : NULL;
 
 	choice->cluster = kubeconfig_find_cluster(config, name);
-	if (choice->cluster)
-		return 0;
-	if (!name || (!flag && !str_is_empty(inputs->server)))
+	if (choice->cluster || !name || (!flag && !str_is_empty(inputs->server)))
 		return 0;
 	return missing_entry(choice, "cluster", flag, name, err);
 }
@@ -441,11 +438,8 @@ static int resolve_authorities(const struct kube_config_inputs *inputs, const st
 	if (cluster->insecure && (cluster->ca_pem || cluster->ca_file))
 		return err_set(err, ERR_CONFIG, "%s", contradiction);
 	config->insecure = cluster->insecure;
-	if (cluster->ca_pem)
-		config->ca_pem = xstrdup(cluster->ca_pem);
-	else if (cluster->ca_file)
-		return read_pem(cluster->ca_file, "certificate-authority", cluster->name, &config->ca_pem, err);
-	return 0;
+	return resolve_pem(NULL, cluster->ca_pem, cluster->ca_file, "certificate-authority", cluster->name,
+	                   &config->ca_pem, err);
 }
 
 /* ------------------------------------------------------------------------------------------- the URL */
@@ -453,16 +447,9 @@ static int resolve_authorities(const struct kube_config_inputs *inputs, const st
 /* Length of "https://" or "http://" at the start of text, 0 when there is none. */
 static size_t scheme_length(const char *text)
 {
-	static const char *const schemes[] = { "https://", "http://" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(schemes); i++) {
-		size_t length = strlen(schemes[i]);
-		_cleanup_free_ char *start = xstrndup(text, length);
-
-		if (str_equal_nocase(start, schemes[i]))
-			return length;
-	}
-	return 0;
+	if (strncasecmp(text, "https://", strlen("https://")) == 0)
+		return strlen("https://");
+	return strncasecmp(text, "http://", strlen("http://")) == 0 ? strlen("http://") : 0;
 }
 
 static int bad_url(const char *server, struct err *err)
@@ -529,8 +516,6 @@ static int resolve_in_cluster(const struct kube_config_inputs *inputs, struct ku
 		config->token_file = file_join(inputs->service_account_dir, "token");
 	return 0;
 }
-
-/* ------------------------------------------------------------------------------------------- together */
 
 static int resolve_server(const struct kube_config_inputs *inputs, const struct choice *choice,
                           struct kube_config *config, struct err *err)
@@ -625,15 +610,7 @@ void kube_config_release(struct kube_config *config)
 	free(config->proxy_ca_pem);
 	kube_proxy_release(&config->proxy);
 	free(config->tls_server_name);
-	free(config->client_cert_pem);
-	free_secret(config->client_key_pem);
-	free_secret(config->token);
-	free(config->token_file);
-	free(config->username);
-	free_secret(config->password);
-	if (config->exec)
-		exec_plugin_release(config->exec);
-	free(config->exec);
+	forget_login(config);
 	cJSON_Delete(config->exec_config);
 	free_secret(config->exec_proxy_url);
 	impersonation_release(&config->as);

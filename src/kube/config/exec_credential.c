@@ -27,17 +27,17 @@ static int wrong_type(const char *field, struct err *err)
 	return err_set(err, ERR_CONFIG, "user.exec.%s is not of the expected type", field);
 }
 
+/* Sets *ret_text unless value is absent, null or empty. False: it is not a string. */
+static bool copy_string(const cJSON *value, char **ret_text)
+{
+	if (!str_is_empty(cJSON_GetStringValue(value)))
+		*ret_text = xstrdup(value->valuestring);
+	return !value || cJSON_IsNull(value) || cJSON_IsString(value);
+}
+
 static int read_string(const cJSON *exec, const char *field, char **ret_text, struct err *err)
 {
-	const cJSON *value = json_get(exec, field);
-
-	if (!value || cJSON_IsNull(value))
-		return 0;
-	if (!cJSON_IsString(value))
-		return wrong_type(field, err);
-	if (*value->valuestring)
-		*ret_text = xstrdup(value->valuestring);
-	return 0;
+	return copy_string(json_get(exec, field), ret_text) ? 0 : wrong_type(field, err);
 }
 
 /* null is an empty string, as in Go. */
@@ -209,14 +209,8 @@ static int check_kind(const struct exec_plugin *plugin, const cJSON *json, struc
 
 static int read_secret(const cJSON *status, const char *field, char **ret_text, struct err *err)
 {
-	const cJSON *value = json_get(status, field);
-
-	if (!value || cJSON_IsNull(value))
-		return 0;
-	if (!cJSON_IsString(value))
+	if (!copy_string(json_get(status, field), ret_text))
 		return err_set(err, ERR_CONFIG, "decoding stdout: status.%s is not a string", field);
-	if (*value->valuestring)
-		*ret_text = xstrdup(value->valuestring);
 	return 0;
 }
 

@@ -29,14 +29,6 @@ static const struct {
 
 enum parsed { PARSED, IS_NO_URL, HAS_OTHER_SCHEME };
 
-static int hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c = (char)tolower((unsigned char)c);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* Percent-decoded; NULL: invalid. A new string, secret. */
 static char *decode(const char *text, size_t length)
 {
@@ -44,12 +36,13 @@ static char *decode(const char *text, size_t length)
 	size_t used = 0;
 
 	for (size_t i = 0; i < length; i++) {
-		int high, low, byte = (unsigned char)text[i];
+		long byte = (unsigned char)text[i];
 
 		if (text[i] == '%') {
-			high = i + 2 < length ? hex_digit(text[i + 1]) : -1;
-			low = high >= 0 ? hex_digit(text[i + 2]) : -1;
-			byte = low >= 0 ? high * 16 + low : 0;
+			bool is_hex = i + 2 < length && isxdigit((unsigned char)text[i + 1]) &&
+			              isxdigit((unsigned char)text[i + 2]);
+
+			byte = is_hex ? strtol((char[]){ text[i + 1], text[i + 2], '\0' }, NULL, 16) : 0;
 			i += 2;
 		}
 		if (byte == 0) {

@@ -530,14 +530,6 @@ int kube_lease_keep(struct kube_lease *lease, int64_t deadline_ms, struct err *e
 	               (long long)passed_ms / 1000, problem.message);
 }
 
-static cJSON *without_holder(const struct kube_lease *lease)
-{
-	cJSON *body = cJSON_Duplicate(lease->object, true);
-
-	json_set(cJSON_GetObjectItemCaseSensitive(body, "spec"), "holderIdentity", NULL);
-	return body;
-}
-
 /* Returns 0 if there is nothing to give back. */
 static int give_back(struct kube_lease *lease, int64_t deadline_ms, struct err *err)
 {
@@ -548,7 +540,8 @@ static int give_back(struct kube_lease *lease, int64_t deadline_ms, struct err *
 	lease->held = false;
 	if (!is_ours(lease))
 		return 0;
-	body = without_holder(lease);
+	body = cJSON_Duplicate(lease->object, true);
+	json_set(cJSON_GetObjectItemCaseSensitive(body, "spec"), "holderIdentity", NULL);
 	return exchange(lease, KUBE_PUT, body, deadline_ms, err);
 }
 

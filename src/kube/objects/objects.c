@@ -7,8 +7,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-#define NAME_SHOWN ((size_t)200)
-
 /* ----------------------------------------------------------------------------------- parts of objects */
 
 /* Puts 'KIND "NAME": ' in front of an error. Returns -1. */
@@ -59,6 +57,23 @@ static int add_strings(const cJSON *json, const char *path, const char *item_pat
 			return err_set(err, ERR_INVALID, "%s%s%s contains a value that is not a string", path,
 			               item_path ? "[]." : "", item_path ? item_path : "");
 	}
+	return 0;
+}
+
+/* Decodes the list at path into a new array of elements of that size; ret_items is the address of the pointer to it. */
+static int decode_list(const cJSON *json, const char *path, const struct json_field *table, size_t size,
+                       void *ret_items, size_t *ret_count, struct err *err)
+{
+	const cJSON *list, *item;
+	char *items;
+
+	if (list_at(json, path, &list, err) < 0)
+		return -1;
+	items = xcalloc((size_t)cJSON_GetArraySize(list), size);
+	memcpy(ret_items, &items, sizeof(items));
+	cJSON_ArrayForEach (item, list)
+		if (json_decode(item, table, items + size * (*ret_count)++, err) < 0)
+			return err_wrap(err, "%s", path);
 	return 0;
 }
 
@@ -179,20 +194,6 @@ static void release_volumes(struct kube_volume *volumes, size_t count)
 	free(volumes);
 }
 
-static int decode_mounts(const cJSON *json, struct kube_container *container, struct err *err)
-{
-	const cJSON *list, *item;
-
-	if (list_at(json, "volumeMounts", &list, err) < 0)
-		return -1;
-	container->mounts = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->mounts));
-	cJSON_ArrayForEach (item, list) {
-		if (json_decode(item, mount_fields, &container->mounts[container->mount_count++], err) < 0)
-			return err_wrap(err, "volumeMounts");
-	}
-	return 0;
-}
-
 /* The length of above without trailing slashes if path is that directory or in it, else 0. For "/" it is 1. */
 static size_t length_above(const char *above, const char *path)
 {
@@ -296,46 +297,21 @@ static int decode_env(const cJSON *json, struct kube_container *container, struc
 	return 0;
 }
 
-static int decode_env_from(const cJSON *json, struct kube_container *container, struct err *err)
-{
-	const cJSON *list, *item;
-
-	if (list_at(json, "envFrom", &list, err) < 0)
-		return -1;
-	container->env_from = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->env_from));
-	cJSON_ArrayForEach (item, list) {
-		if (json_decode(item, env_from_fields, &container->env_from[container->env_from_count++], err) < 0)
-			return err_wrap(err, "envFrom");
-	}
-	return 0;
-}
-
-static int decode_ports(const cJSON *json, struct kube_container *container, struct err *err)
-{
-	const cJSON *list, *item;
-
-	if (list_at(json, "ports", &list, err) < 0)
-		return -1;
-	container->ports = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->ports));
-	cJSON_ArrayForEach (item, list) {
-		if (json_decode(item, port_fields, &container->ports[container->port_count++], err) < 0)
-			return err_wrap(err, "ports");
-	}
-	return 0;
-}
-
 static int decode_spec(const cJSON *json, struct kube_container *container, struct err *err)
 {
 	container->always = str_equal(json_string_at(json, "restartPolicy"), "Always");
 	if (json_decode(json, spec_fields, container, err) < 0 ||
 	    add_strings(json, "command", NULL, &container->command, err) < 0 ||
 	    add_strings(json, "args", NULL, &container->args, err) < 0 || decode_env(json, container, err) < 0 ||
-	    decode_env_from(json, container, err) < 0)
+	    decode_list(json, "envFrom", env_from_fields, sizeof(*container->env_from), &container->env_from,
+	                &container->env_from_count, err) < 0)
 		return -1;
 	if (add_strings(json, "lifecycle.preStop.exec.command", NULL, &container->stop_command, err) < 0 ||
-	    decode_mounts(json, container, err) < 0)
+	    decode_list(json, "volumeMounts", mount_fields, sizeof(*container->mounts), &container->mounts,
+	                &container->mount_count, err) < 0)
 		return -1;
-	return decode_ports(json, container, err);
+	return decode_list(json, "ports", port_fields, sizeof(*container->ports), &container->ports,
+	                   &container->port_count, err);
 }
 
 /* Gives a waiting or terminated container a reason if the kubelet gave none. */
@@ -367,22 +343,17 @@ static int decode_containers(const cJSON *json, const char *path, const char *st
                              struct kube_container **ret_containers, size_t *ret_count, struct err *err)
 {
 	const cJSON *list, *statuses = NULL, *item;
-	struct kube_container *containers;
-	size_t position = 0;
 
 	if (list_at(json, path, &list, err) < 0 || (status_path && list_at(json, status_path, &statuses, err) < 0))
 		return -1;
-	containers = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*containers));
-	*ret_containers = containers;
+	*ret_containers = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(**ret_containers));
 	cJSON_ArrayForEach (item, list) {
-		struct kube_container *container = &containers[position];
+		struct kube_container *container = &(*ret_containers)[(*ret_count)++];
 
-		*ret_count = position + 1;
 		if (decode_spec(item, container, err) < 0)
-			return err_wrap(err, "%s[%zu]", path, position);
+			return err_wrap(err, "%s[%zu]", path, *ret_count - 1);
 		if (find_status(statuses, container, err) < 0)
 			return err_wrap(err, "%s of %s", status_path, container->name);
-		position++;
 	}
 	return 0;
 }

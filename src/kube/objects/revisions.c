@@ -1,7 +1,6 @@
 #include "kube/objects/revisions.h"
 
 #include <stdbool.h>
-#include <stdlib.h>
 
 #include "kube/objects/objects.h"
 #include "kube/rest/resource.h"
@@ -9,19 +8,6 @@
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-/* The ControllerRevisions of one set; owned. */
-struct revisions {
-	cJSON **items;
-	size_t count;
-};
-
-static void revisions_release(struct revisions *revisions)
-{
-	for (size_t i = 0; i < revisions->count; i++)
-		cJSON_Delete(revisions->items[i]);
-	free(revisions->items);
-}
 
 /* ------------------------------------------------------------------------------------------ listing */
 
@@ -36,15 +22,14 @@ static bool is_owned(const cJSON *revision, const char *uid)
 }
 
 /* Another set with the same labels has its revisions in this list, too. */
-static void take_items(cJSON *list, const char *uid, struct revisions *revisions)
+static void take_items(cJSON *list, const char *uid, cJSON *revisions)
 {
 	cJSON *items = list ? cJSON_GetObjectItemCaseSensitive(list, "items") : NULL, *next;
 
 	for (cJSON *item = items ? items->child : NULL; item; item = next) {
 		next = item->next;
-		if (!is_owned(item, uid) || !cJSON_IsObject(json_at(item, "data.spec.template")))
-			continue;
-		*ARRAY_PUSH(revisions->items, revisions->count) = cJSON_DetachItemViaPointer(items, item);
+		if (is_owned(item, uid) && cJSON_IsObject(json_at(item, "data.spec.template")))
+			cJSON_AddItemToArray(revisions, cJSON_DetachItemViaPointer(items, item));
 	}
 }
 
@@ -54,20 +39,14 @@ static char *page_path(const struct kube_statefulset *set, const char *token)
 	struct buf path = BUF_TEXT;
 
 	buf_addf(&path, "%s?limit=%d", list, KUBE_REVISIONS_PAGE);
-	if (!str_is_empty(set->selector)) {
-		buf_adds(&path, "&labelSelector=");
-		buf_add_url(&path, set->selector);
-	}
-	if (token) {
-		buf_adds(&path, "&continue=");
-		buf_add_url(&path, token);
-	}
+	buf_add_query(&path, "labelSelector", str_is_empty(set->selector) ? NULL : set->selector);
+	buf_add_query(&path, "continue", token);
 	return buf_detach(&path);
 }
 
 /* Reads one page, and sets *token for the next; NULL: there is none. */
 static int list_page(struct kube_client *client, const struct kube_statefulset *set, char **token, int64_t deadline_ms,
-                     struct revisions *revisions, struct err *err)
+                     cJSON *revisions, struct err *err)
 {
 	_cleanup_free_ char *path = page_path(set, *token);
 	_cleanup_json_ cJSON *list = NULL;
@@ -84,7 +63,7 @@ static int list_page(struct kube_client *client, const struct kube_statefulset *
 }
 
 static int list_all(struct kube_client *client, const struct kube_statefulset *set, int64_t deadline_ms,
-                    struct revisions *revisions, struct err *err)
+                    cJSON *revisions, struct err *err)
 {
 	static const char failed[] = "cannot list controllerrevisions of statefulset \"%s\"";
 	_cleanup_free_ char *token = NULL;
@@ -102,35 +81,27 @@ static int list_all(struct kube_client *client, const struct kube_statefulset *s
 
 /* ----------------------------------------------------------------------------------------- choosing */
 
-static const cJSON *find_name(const struct revisions *revisions, const char *name)
-{
-	for (size_t i = 0; name && i < revisions->count; i++)
-		if (str_equal(json_string_at(revisions->items[i], "metadata.name"), name))
-			return revisions->items[i];
-	return NULL;
-}
-
 static int64_t number_of(const cJSON *revision)
 {
 	return json_int_at(revision, "revision", -1);
 }
 
-static const cJSON *find_before(const struct revisions *revisions, const cJSON *newest)
+static const cJSON *find_before(const cJSON *revisions, const cJSON *newest)
 {
-	const cJSON *found = NULL;
+	const cJSON *found = NULL, *revision;
 
-	for (size_t i = 0; newest && i < revisions->count; i++)
-		if (number_of(revisions->items[i]) < number_of(newest) &&
-		    (!found || number_of(revisions->items[i]) > number_of(found)))
-			found = revisions->items[i];
+	cJSON_ArrayForEach (revision, revisions)
+		if (newest && number_of(revision) < number_of(newest) &&
+		    (!found || number_of(revision) > number_of(found)))
+			found = revision;
 	return found;
 }
 
 /* NULL: there is none. */
-static const cJSON *choose(const struct revisions *revisions, const struct kube_statefulset *set, int64_t of_current)
+static const cJSON *choose(const cJSON *revisions, const struct kube_statefulset *set, int64_t of_current)
 {
-	const cJSON *newest = find_name(revisions, set->update_revision);
-	const cJSON *current = find_name(revisions, set->current_revision);
+	const cJSON *newest = kube_find_named(revisions, set->update_revision);
+	const cJSON *current = kube_find_named(revisions, set->current_revision);
 
 	if (newest && newest == current && set->updated_replicas < set->status_replicas)
 		return newest;
@@ -172,7 +143,7 @@ int kube_revision_previous(struct kube_client *client, const cJSON *set, int64_t
                            cJSON **ret_annotations, char **ret_name, struct err *err)
 {
 	_cleanup_(kube_statefulset_release) struct kube_statefulset decoded = KUBE_STATEFULSET_INIT;
-	_cleanup_(revisions_release) struct revisions revisions = { 0 };
+	_cleanup_json_ cJSON *revisions = cJSON_CreateArray();
 	const cJSON *revision;
 
 	if (decode_set(set, &decoded, err) < 0)
@@ -182,9 +153,9 @@ int kube_revision_previous(struct kube_client *client, const cJSON *set, int64_t
 		        decoded.name);
 		return err_hint(err, "try again in a moment; if it stays so, check kube-controller-manager");
 	}
-	if (list_all(client, &decoded, deadline_ms, &revisions, err) < 0)
+	if (list_all(client, &decoded, deadline_ms, revisions, err) < 0)
 		return -1;
-	revision = choose(&revisions, &decoded, json_int_at(set, "status.currentReplicas", 0));
+	revision = choose(revisions, &decoded, json_int_at(set, "status.currentReplicas", 0));
 	if (!revision)
 		return err_set(err, ERR_NOT_FOUND, "statefulset \"%s\" has no earlier revision", decoded.name);
 	take_revision(revision, ret_template, ret_annotations);
@@ -196,12 +167,12 @@ int kube_revision_named(struct kube_client *client, const cJSON *set, const char
                         cJSON **ret_template, cJSON **ret_annotations, struct err *err)
 {
 	_cleanup_(kube_statefulset_release) struct kube_statefulset decoded = KUBE_STATEFULSET_INIT;
-	_cleanup_(revisions_release) struct revisions revisions = { 0 };
+	_cleanup_json_ cJSON *revisions = cJSON_CreateArray();
 	const cJSON *revision;
 
-	if (decode_set(set, &decoded, err) < 0 || list_all(client, &decoded, deadline_ms, &revisions, err) < 0)
+	if (decode_set(set, &decoded, err) < 0 || list_all(client, &decoded, deadline_ms, revisions, err) < 0)
 		return -1;
-	revision = find_name(&revisions, name);
+	revision = kube_find_named(revisions, name);
 	if (!revision)
 		return err_set(err, ERR_NOT_FOUND, "statefulset \"%s\" has no revision \"%s\"", decoded.name, name);
 	take_revision(revision, ret_template, ret_annotations);

@@ -1,18 +1,8 @@
 #include "kube/rest/patch.h"
 
-#include <string.h>
-
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
-
-static void add_parameter(struct buf *path, const char *name, const char *value)
-{
-	if (!value)
-		return;
-	buf_addf(path, "%c%s=", strchr(buf_text(path), '?') ? '&' : '?', name);
-	buf_add_url(path, value);
-}
 
 static char *path_of(const struct kube_patch *patch)
 {
@@ -21,9 +11,9 @@ static char *path_of(const struct kube_patch *patch)
 	buf_adds(&path, patch->path);
 	if (patch->subresource)
 		buf_addf(&path, "/%s", patch->subresource);
-	add_parameter(&path, "fieldManager", patch->manager);
-	add_parameter(&path, "force", patch->force ? "true" : NULL);
-	add_parameter(&path, "dryRun", patch->dry_run ? "All" : NULL);
+	buf_add_query(&path, "fieldManager", patch->manager);
+	buf_add_query(&path, "force", patch->force ? "true" : NULL);
+	buf_add_query(&path, "dryRun", patch->dry_run ? "All" : NULL);
 	return buf_detach(&path);
 }
 

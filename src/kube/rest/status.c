@@ -296,13 +296,12 @@ static int set_generic(long http_status, const char *body, size_t length, struct
 	return err_label(err, "Error from server (%s)", meaning->reason);
 }
 
-/* The body as a Status, or NULL. Only its kind is checked: all fields may be missing. */
-static cJSON *parse_status(const char *body, size_t length)
+cJSON *kube_status_parse(const char *body, size_t length)
 {
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	_cleanup_json_ cJSON *json = NULL;
 
-	if (length == 0 || json_parse(body, length, &json, &ignored) < 0)
+	if (!body || length == 0 || json_parse(body, length, &json, &ignored) < 0)
 		return NULL;
 	return str_equal(json_string_at(json, "kind"), "Status") ? TAKE(json) : NULL;
 }
@@ -310,7 +309,7 @@ static cJSON *parse_status(const char *body, size_t length)
 int kube_status_error(const struct connection_flags *connection, long http_status, const char *body, size_t length,
                       struct err *err)
 {
-	_cleanup_json_ cJSON *status = parse_status(body ? body : "", body ? length : 0);
+	_cleanup_json_ cJSON *status = kube_status_parse(body, length);
 
 	if (http_status == 401) {
 		err_set(err, ERR_UNAUTHORIZED, "You must be logged in to the server (Unauthorized)");
@@ -320,8 +319,7 @@ int kube_status_error(const struct connection_flags *connection, long http_statu
 		set_status(http_status, status, err);
 	else
 		set_generic(http_status, body, body ? length : 0, err);
-	hint(connection, http_status, status, err->message, err);
-	return -1;
+	return hint(connection, http_status, status, err->message, err);
 }
 
 /* ---------------------------------------------------------------------------------------- upgrades */
@@ -353,7 +351,7 @@ static char *path_part(const char *path, const char *mark, const char *ends)
  */
 static bool is_of_proxy(long http_status, const char *body, size_t length, const struct err *err)
 {
-	_cleanup_json_ cJSON *status = parse_status(body ? body : "", body ? length : 0);
+	_cleanup_json_ cJSON *status = kube_status_parse(body, length);
 	_cleanup_free_ char *text = xstrndup(body ? body : "", body ? length : 0);
 
 	if (strcasestr(err->message, "upgrade request required") || strstr(err->message, "missing upgrade headers"))
@@ -367,7 +365,7 @@ static bool is_of_proxy(long http_status, const char *body, size_t length, const
 static int set_of_proxy(const struct connection_flags *connection, long http_status, const char *body, size_t length,
                         struct err *err)
 {
-	_cleanup_json_ cJSON *status = parse_status(body ? body : "", body ? length : 0);
+	_cleanup_json_ cJSON *status = kube_status_parse(body, length);
 	_cleanup_free_ char *words = status ? xstrdup("") : body_words(body, body ? length : 0);
 
 	err_release(err);

@@ -274,12 +274,8 @@ static int refresh_token(struct kube_transport *transport, struct err *err)
 	if (transport->file_token && now_ms - transport->file_token_at_ms < TOKEN_FILE_AGE_MS)
 		return 0;
 	transport->file_token_at_ms = now_ms;
-	if (read_token_file(transport->config->token_file, &token, &problem) < 0) {
-		if (transport->file_token)
-			return 0;
-		err_move(err, &problem);
-		return -1;
-	}
+	if (read_token_file(transport->config->token_file, &token, &problem) < 0)
+		return transport->file_token ? 0 : err_move(err, &problem);
 	free_secret(transport->file_token);
 	transport->file_token = token;
 	return 0;

@@ -27,8 +27,10 @@ struct wording {
 	const char *words;
 };
 
-static int unable(struct err *err, const char *words)
+__attribute__((format(printf, 2, 3))) static int unable(struct err *err, const char *format, ...)
 {
+	_cleanup_free_ char *words = FORMAT_ARGUMENTS(format);
+
 	err_set(err, ERR_UNREACHABLE, "%s", words);
 	return err_label(err, "Unable to connect to the server");
 }
@@ -53,30 +55,25 @@ static int refused_error(const struct kube_transport *transport, struct err *err
 
 static int timeout_error(const struct kube_transport *transport, struct err *err)
 {
-	_cleanup_free_ char *words = xasprintf("dial tcp %s: i/o timeout", transport->address.authority);
-
-	unable(err, words);
+	unable(err, "dial tcp %s: i/o timeout", transport->address.authority);
 	return err_hint(err, "%s does not answer: check the address, the VPN and the firewall",
 	                transport->address.authority);
 }
 
 static int connect_error(const struct kube_transport *transport, long os_errno, struct err *err)
 {
-	_cleanup_free_ char *reason = err_reason((int)os_errno), *words = NULL;
+	_cleanup_free_ char *reason = err_reason((int)os_errno);
 
 	if (os_errno == 0 || os_errno == ECONNREFUSED)
 		return refused_error(transport, err);
 	if (os_errno == ETIMEDOUT)
 		return timeout_error(transport, err);
-	words = xasprintf("dial tcp %s: connect: %s", transport->address.authority, reason);
-	return unable(err, words);
+	return unable(err, "dial tcp %s: connect: %s", transport->address.authority, reason);
 }
 
 static int lookup_error(const struct kube_transport *transport, struct err *err)
 {
-	_cleanup_free_ char *words = xasprintf("dial tcp: lookup %s: no such host", transport->address.host);
-
-	unable(err, words);
+	unable(err, "dial tcp: lookup %s: no such host", transport->address.host);
 	return err_hint(err, "check the server's name, and the VPN if one is needed to resolve it");
 }
 
@@ -101,29 +98,24 @@ static int authority_error(const struct kube_transport *transport, struct err *e
 static int server_time_error(struct err *err)
 {
 	_cleanup_free_ char *now = clock_format_rfc3339(clock_wall_s());
-	_cleanup_free_ char *words =
-	    xasprintf(X509_PREFIX "certificate has expired or is not yet valid: current time %s", now);
 
-	unable(err, words);
+	unable(err, X509_PREFIX "certificate has expired or is not yet valid: current time %s", now);
 	return err_hint(err, "renew the API server's certificate, or correct the clock of this machine");
 }
 
 static int server_name_error(const struct kube_transport *transport, struct err *err)
 {
 	const char *wanted = transport->config->tls_server_name;
-	_cleanup_free_ char *words = NULL;
 
 	if (str_is_empty(wanted))
 		wanted = transport->address.host;
-	words = xasprintf(X509_PREFIX "certificate is not valid for %s", wanted);
-	unable(err, words);
+	unable(err, X509_PREFIX "certificate is not valid for %s", wanted);
 	return err_hint(err, "use a name that is in the certificate, or set it with --tls-server-name");
 }
 
 static int verify_error(const struct kube_transport *transport, const char *detail, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(detail, DETAIL_MAX);
-	_cleanup_free_ char *words = NULL;
 
 	if (strstr(detail, "certificate has expired") || strstr(detail, "not yet valid"))
 		return server_time_error(err);
@@ -132,8 +124,7 @@ static int verify_error(const struct kube_transport *transport, const char *deta
 	if (strstr(detail, "self-signed") || strstr(detail, "self signed") || strstr(detail, "issuer certificate") ||
 	    strstr(detail, "signature failure") || strstr(detail, "verify the first certificate"))
 		return authority_error(transport, err);
-	words = xasprintf("tls: failed to verify certificate: %s", shown);
-	return unable(err, words);
+	return unable(err, "tls: failed to verify certificate: %s", shown);
 }
 
 static const struct wording alerts[] = {
@@ -167,7 +158,7 @@ int kube_transport_hint(const struct kube_transport *transport, struct err *err)
 
 static int alert_error(const struct kube_transport *transport, const struct wording *alert, struct err *err)
 {
-	unable(err, alert->words);
+	unable(err, "%s", alert->words);
 	kube_transport_hint(transport, err);
 	if (strstr(alert->words, "certificate") && transport->config->client_cert_pem)
 		err_hint(err, "the server does not accept the client certificate of user \"%s\"",
@@ -204,38 +195,34 @@ static int other_error(const struct kube_transport *transport, const char *detai
 		return alert_error(transport, found, err);
 	found = find_wording(plain_answers, detail);
 	if (found) {
-		unable(err, found->words);
+		unable(err, "%s", found->words);
 		return err_hint(err, "%s does not use TLS: check the port", transport->address.authority);
 	}
 	found = find_wording(broken_connections, detail);
-	return unable(err, found ? found->words : shown);
+	return unable(err, "%s", found ? found->words : shown);
 }
 
 static int no_authorities_error(const char *detail, struct err *err)
 {
 	_cleanup_free_ char *shown = str_visible(detail, DETAIL_MAX);
 
-	unable(err, shown);
+	unable(err, "%s", shown);
 	return err_hint(err, "this machine has no certificate authorities: install ca-certificates, or use "
 	                     "--certificate-authority FILE");
 }
 
 /* ------------------------------------------------------------------------------------------- proxies */
 
-/* "proxyconnect tcp: WORDS": Go's message if the proxy cannot be reached. */
-static int proxyconnect(const char *words, struct err *err)
-{
-	err_set(err, ERR_UNREACHABLE, "proxyconnect tcp: %s", words);
-	return err_label(err, "Unable to connect to the server");
-}
+/* Begins Go's message if the proxy cannot be reached. */
+#define PROXY_PREFIX "proxyconnect tcp: "
 
 static int proxy_connect_error(const struct kube_proxy *proxy, long os_errno, struct err *err)
 {
-	_cleanup_free_ char *reason = err_reason(os_errno ? (int)os_errno : ECONNREFUSED), *words = NULL;
+	_cleanup_free_ char *reason = err_reason(os_errno ? (int)os_errno : ECONNREFUSED);
 
-	words = os_errno == ETIMEDOUT ? xasprintf("dial tcp %s: i/o timeout", proxy->address)
-	                              : xasprintf("dial tcp %s: connect: %s", proxy->address, reason);
-	return proxyconnect(words, err);
+	if (os_errno == ETIMEDOUT)
+		return unable(err, PROXY_PREFIX "dial tcp %s: i/o timeout", proxy->address);
+	return unable(err, PROXY_PREFIX "dial tcp %s: connect: %s", proxy->address, reason);
 }
 
 /* The proxy's answer to CONNECT was not 2xx. */
@@ -244,7 +231,7 @@ static int proxy_answer_error(const struct kube_proxy *proxy, long status, struc
 	_cleanup_free_ char *number = xasprintf("unknown status code %ld", status);
 	const char *text = kube_status_text(status);
 
-	unable(err, text ? text : number);
+	unable(err, "%s", text ? text : number);
 	if (status != 407)
 		return err_hint(err, "the proxy %s refuses this connection", proxy->shown);
 	return err_hint(err,
@@ -286,29 +273,24 @@ static int socks_error(const struct kube_transport *transport, CURLproxycode cod
 	_cleanup_free_ char *shown = str_visible(detail, DETAIL_MAX);
 	const char *words = socks_words(code);
 
-	err_set(err, ERR_UNREACHABLE, "socks connect tcp %s->%s:%u: %s", transport->config->proxy.address,
-	        transport->address.host, (unsigned)transport->address.port, words ? words : shown);
-	return err_label(err, "Unable to connect to the server");
+	return unable(err, "socks connect tcp %s->%s:%u: %s", transport->config->proxy.address, transport->address.host,
+	              (unsigned)transport->address.port, words ? words : shown);
 }
 
 static int proxy_tls_error(const struct kube_proxy *proxy, const char *detail, struct err *err)
 {
-	_cleanup_free_ char *shown = str_visible(detail, DETAIL_MAX), *words = NULL;
+	_cleanup_free_ char *shown = str_visible(detail, DETAIL_MAX);
 
 	if (strstr(detail, "wrong version number") || strstr(detail, "packet length too long")) {
-		proxyconnect("tls: first record does not look like a TLS handshake", err);
+		unable(err, PROXY_PREFIX "tls: first record does not look like a TLS handshake");
 		return err_hint(err, "the proxy %s does not use TLS: use http:// in its URL", proxy->shown);
 	}
-	if (strstr(detail, "subject name") || strstr(detail, "common name")) {
-		words =
-		    xasprintf("tls: failed to verify certificate: x509: certificate is not valid for %s", proxy->host);
-		proxyconnect(words, err);
-	} else if (strstr(detail, "self-signed") || strstr(detail, "self signed") || strstr(detail, "issuer")) {
-		proxyconnect("tls: failed to verify certificate: x509: certificate signed by unknown authority", err);
-	} else {
-		words = xasprintf("tls: %s", shown);
-		proxyconnect(words, err);
-	}
+	if (strstr(detail, "subject name") || strstr(detail, "common name"))
+		unable(err, PROXY_PREFIX X509_PREFIX "certificate is not valid for %s", proxy->host);
+	else if (strstr(detail, "self-signed") || strstr(detail, "self signed") || strstr(detail, "issuer"))
+		unable(err, PROXY_PREFIX X509_PREFIX UNKNOWN_AUTHORITY);
+	else
+		unable(err, PROXY_PREFIX "tls: %s", shown);
 	return err_hint(err,
 	                "the certificate of the proxy %s must be signed by one of this machine's authorities "
 	                "(SSL_CERT_FILE) or the cluster's (certificate-authority)",
@@ -325,26 +307,21 @@ static int explain_proxy_failure(const struct kube_transport *transport, const s
                                  struct err *err)
 {
 	const struct kube_proxy *proxy = &transport->config->proxy;
-	_cleanup_free_ char *words = NULL;
 
 	if (failure->connect_status != 0 && failure->connect_status / 100 != 2)
 		return proxy_answer_error(proxy, failure->connect_status, err);
-	if (failure->code == CURLE_COULDNT_RESOLVE_PROXY) {
-		words = xasprintf("dial tcp: lookup %s: no such host", proxy->host);
-		return proxyconnect(words, err);
-	}
+	if (failure->code == CURLE_COULDNT_RESOLVE_PROXY)
+		return unable(err, PROXY_PREFIX "dial tcp: lookup %s: no such host", proxy->host);
 	if (failure->code == CURLE_COULDNT_CONNECT)
 		return proxy_connect_error(proxy, failure->os_errno, err);
 	if (failure->code == CURLE_PROXY)
 		return socks_error(transport, failure->proxy_code, failure->detail, err);
 	if (proxy->kind == KUBE_PROXY_HTTPS && failure->connect_status == 0 && is_tls(failure->code))
 		return proxy_tls_error(proxy, failure->detail, err);
-	if (failure->code == CURLE_OPERATION_TIMEDOUT && failure->connect_status == 0) {
-		words = xasprintf("dial tcp %s: i/o timeout", proxy->address);
-		return proxyconnect(words, err);
-	}
+	if (failure->code == CURLE_OPERATION_TIMEDOUT && failure->connect_status == 0)
+		return proxy_connect_error(proxy, ETIMEDOUT, err);
 	if (strstr(failure->detail, "CONNECT aborted"))
-		return proxyconnect("EOF", err);
+		return unable(err, PROXY_PREFIX "EOF");
 	return 0;
 }
 

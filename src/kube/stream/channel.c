@@ -101,12 +101,10 @@ char *channel_path(const char *pod, const char *container, const char *const *ar
 {
 	struct buf path = BUF_TEXT;
 
-	buf_addf(&path, "%s/exec?container=", pod);
-	buf_add_url(&path, container);
-	for (; *argv; argv++) {
-		buf_adds(&path, "&command=");
-		buf_add_url(&path, *argv);
-	}
+	buf_addf(&path, "%s/exec", pod);
+	buf_add_query(&path, "container", container);
+	for (; *argv; argv++)
+		buf_add_query(&path, "command", *argv);
 	buf_addf(&path, "&%s", streams);
 	return buf_detach(&path);
 }

@@ -9,7 +9,6 @@
 #ifndef KUBE_CHANNEL_H
 #define KUBE_CHANNEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "util/err.h"

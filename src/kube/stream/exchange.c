@@ -25,11 +25,6 @@ static bool is_done(void *context)
 	return run->received == run->exchange->answer_length || err_is_set(&run->err);
 }
 
-static void on_open(void *context)
-{
-	(void)context;
-}
-
 static void on_message(void *context, const unsigned char *data, size_t length)
 {
 	struct exchange_run *run = context;
@@ -65,9 +60,7 @@ int kube_exchange(struct kube_client *client, const struct kube_exchange *exchan
                   struct err *err)
 {
 	static const char *const protocols[] = { "v4.channel.k8s.io", NULL };
-	static const struct kube_websocket_events events = { .on_open = on_open,
-		                                             .on_message = on_message,
-		                                             .on_end = on_end };
+	static const struct kube_websocket_events events = { .on_message = on_message, .on_end = on_end };
 	_cleanup_free_ char *pod = kube_object_path(KUBE_PODS, exchange->namespace_name, exchange->pod);
 	_cleanup_free_ char *path = xasprintf("%s/portforward?ports=%u", pod, exchange->port);
 	struct exchange_run run = { .exchange = exchange };

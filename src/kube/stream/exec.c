@@ -44,39 +44,37 @@ static void finish(struct run *run)
 	done(context, exec);
 }
 
-/* The server's errors already name the pod. */
-static void fail(struct run *run, struct err *err)
+/* Ends it with exec->err. The server's errors already name the pod. */
+static void fail(struct run *run)
 {
 	struct kube_exec *exec = run->exec;
 
-	if (!strstr(err->message, exec->pod))
-		err_wrap(err, "pod %s", exec->pod);
-	err_move(&exec->err, err);
+	if (!strstr(exec->err.message, exec->pod))
+		err_wrap(&exec->err, "pod %s", exec->pod);
 	finish(run);
 }
 
 static void on_deadline(void *context)
 {
 	struct run *run = context;
-	struct err err = ERR_INIT;
 
-	err_set(&err, ERR_TIMEOUT, "timed out waiting for %s", run->waits_for);
-	fail(run, &err);
+	err_set(&run->exec->err, ERR_TIMEOUT, "timed out waiting for %s", run->waits_for);
+	fail(run);
 }
 
 /* ------------------------------------------------------------------------------------------- events */
 
 /* Queues stdin up to a limit; on_drained continues. */
-static int send_input(struct run *run, struct err *err)
+static int send_input(struct run *run)
 {
-	const struct kube_exec *exec = run->exec;
+	struct kube_exec *exec = run->exec;
 
 	while (run->input_sent < exec->input_length && kube_websocket_queued(run->websocket) < INPUT_WAITING_MAX) {
 		size_t left = exec->input_length - run->input_sent;
 		size_t count = left < INPUT_PIECE ? left : INPUT_PIECE;
 
 		if (kube_websocket_send(run->websocket, CHANNEL_STDIN, (const char *)exec->input + run->input_sent,
-		                        count, err) < 0)
+		                        count, &exec->err) < 0)
 			return -1;
 		run->input_sent += count;
 	}
@@ -86,10 +84,9 @@ static int send_input(struct run *run, struct err *err)
 static void on_drained(void *context)
 {
 	struct run *run = context;
-	struct err err = ERR_INIT;
 
-	if (send_input(run, &err) < 0)
-		fail(run, &err);
+	if (send_input(run) < 0)
+		fail(run);
 }
 
 static void on_open(void *context)
@@ -101,30 +98,26 @@ static void on_open(void *context)
 
 static void take_output(struct run *run, struct buf *output, const char *name, const struct channel_event *event)
 {
-	struct err err = ERR_INIT;
-
 	if (buf_add(output, event->data, event->length) == 0)
 		return;
-	err_set(&err, ERR_TOO_LARGE, "the command's %s has more than %zu bytes", name, output->max);
-	fail(run, &err);
+	err_set(&run->exec->err, ERR_TOO_LARGE, "the command's %s has more than %zu bytes", name, output->max);
+	fail(run);
 }
 
 /* A sink's error stays as it is: it has nothing to do with the pod. */
 static void take_stdout(struct run *run, const struct channel_event *event)
 {
 	struct kube_exec *exec = run->exec;
-	struct err err = ERR_INIT;
 
 	if (!exec->sink) {
 		take_output(run, &exec->output, "output", event);
 		return;
 	}
-	if (exec->sink(exec->sink_context, event->data, event->length, &err) == 0) {
+	if (exec->sink(exec->sink_context, event->data, event->length, &exec->err) == 0) {
 		run->deadline_ms = clock_later(run->deadline_ms, exec->idle_ms);
 		loop_timer_set(run->deadline, run->deadline_ms);
 		return;
 	}
-	err_move(&exec->err, &err);
 	finish(run);
 }
 
@@ -132,10 +125,9 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 {
 	struct run *run = context;
 	struct channel_event event;
-	struct err err = ERR_INIT;
 
-	if (channel_decode(data, length, &event, &err) < 0) {
-		fail(run, &err);
+	if (channel_decode(data, length, &event, &run->exec->err) < 0) {
+		fail(run);
 		return;
 	}
 	switch (event.kind) {
@@ -157,13 +149,13 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 /* The exit status comes before the end; without it the result is unknown. */
 static void on_end(void *context, const struct err *cause)
 {
-	struct err err = ERR_INIT;
+	struct run *run = context;
 
 	if (cause)
-		err_copy(&err, cause);
+		err_copy(&run->exec->err, cause);
 	else
-		err_set(&err, ERR_PROTOCOL, "the stream ended without the command's exit status");
-	fail(context, &err);
+		err_set(&run->exec->err, ERR_PROTOCOL, "the stream ended without the command's exit status");
+	fail(run);
 }
 
 /* ----------------------------------------------------------------------------------------- exported */
@@ -192,7 +184,6 @@ void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t
 	    channel_path(pod, exec->container, exec->argv,
 	                 exec->input ? "stdin=true&stdout=true&stderr=true" : "stdout=true&stderr=true");
 	struct run *run = xcalloc(1, sizeof(*run));
-	struct err err = ERR_INIT;
 	int status;
 
 	assert(!exec->internal && !err_is_set(&exec->err) && exec->argv[0]);
@@ -207,7 +198,7 @@ void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t
 	loop_timer_set(run->deadline, deadline_ms);
 	run->websocket = kube_websocket_open(client, path, protocols, &events, run);
 	/* This is sent after the upgrade, and fits, because the queue is empty. */
-	status = send_input(run, &err);
+	status = send_input(run);
 	assert(status == 0);
 	(void)status;
 }

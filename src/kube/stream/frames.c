@@ -6,7 +6,6 @@
 #include <wslay/wslay.h>
 
 #include "util/mem.h"
-#include "util/str.h"
 
 /* Most bytes of a frame's head: 2, 8 for the length, 4 for the mask. */
 #define FRAME_HEAD_MAX 14
@@ -159,7 +158,6 @@ bool frames_closed(const struct frames *frames)
 
 int frames_end(const struct frames *frames, struct err *err)
 {
-	_cleanup_free_ char *shown = NULL;
 	unsigned code;
 
 	if (!frames_closed(frames))
@@ -167,8 +165,8 @@ int frames_end(const struct frames *frames, struct err *err)
 	code = wslay_event_get_status_code_received(frames->context);
 	if (code == WSLAY_CODE_NORMAL_CLOSURE || code == WSLAY_CODE_NO_STATUS_RCVD)
 		return 0;
-	shown = str_visible(frames->close_reason ? frames->close_reason : "no reason given", 0);
-	return err_set(err, ERR_FAILED, "the server closed the WebSocket with code %u: %s", code, shown);
+	return err_set(err, ERR_FAILED, "the server closed the WebSocket with code %u: %s", code,
+	               frames->close_reason ? frames->close_reason : "no reason given");
 }
 
 int frames_send(struct frames *frames, unsigned char first, const void *bytes, size_t count, struct err *err)

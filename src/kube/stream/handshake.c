@@ -111,19 +111,15 @@ static int read_status_line(struct handshake_answer *answer, const char *line, s
 /* Whether the comma-separated list contains token, in any case. */
 static bool has_token(const char *list, const char *token)
 {
-	size_t length = strlen(token);
+	_cleanup_strv_ struct strv parts = STRV_INIT;
 
-	while (*list) {
-		size_t part = strcspn(list, ",");
-		const char *start = list + strspn(list, " \t");
-		_cleanup_free_ char *word = NULL;
+	strv_split(&parts, list, ',');
+	for (size_t i = 0; i < parts.count; i++) {
+		char *word = parts.items[i] + strspn(parts.items[i], " \t");
 
-		if (start < list + part) {
-			word = xstrndup(start, strcspn(start, ", \t"));
-			if (strlen(word) == length && str_equal_nocase(word, token))
-				return true;
-		}
-		list += part + (list[part] == ',');
+		word[strcspn(word, " \t")] = '\0';
+		if (str_equal_nocase(word, token))
+			return true;
 	}
 	return false;
 }
@@ -327,10 +323,8 @@ static size_t feed_body(struct handshake_answer *answer, const char *bytes, size
 {
 	size_t used = answer->state == AT_FOREVER || answer->left > count ? count : (size_t)answer->left;
 	size_t room = answer->body.max - answer->body.len;
-	int status = buf_add(&answer->body, bytes, used < room ? used : room);
 
-	assert(status == 0);
-	(void)status;
+	buf_addn(&answer->body, bytes, used < room ? used : room);
 	if (used >= room)
 		answer->phase = HANDSHAKE_REFUSED;
 	if (answer->state == AT_FOREVER)

@@ -160,11 +160,6 @@ static void on_io(void *context, int fd, int events)
 
 /* ------------------------------------------------------------------------------------ the WebSocket */
 
-static void on_open(void *context)
-{
-	(void)context;
-}
-
 static void on_message(void *context, const unsigned char *data, size_t length)
 {
 	struct link *link = context;
@@ -216,9 +211,9 @@ static void on_end(void *context, const struct err *cause)
 static void on_connection(void *context, int listener, int events)
 {
 	static const char *const protocols[] = { "v4.channel.k8s.io", NULL };
-	static const struct kube_websocket_events websocket_events = {
-		.on_open = on_open, .on_message = on_message, .on_drained = on_drained, .on_end = on_end
-	};
+	static const struct kube_websocket_events websocket_events = { .on_message = on_message,
+		                                                       .on_drained = on_drained,
+		                                                       .on_end = on_end };
 	struct kube_local_port *forward = context;
 	struct sockaddr_in peer;
 	socklen_t size = sizeof(peer);

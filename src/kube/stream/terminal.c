@@ -1,7 +1,6 @@
 #include "kube/stream/terminal.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <stdbool.h>
 #include <string.h>
 #include <termios.h>
@@ -11,6 +10,7 @@
 #include "kube/rest/resource.h"
 #include "kube/stream/websocket.h"
 #include "util/clock.h"
+#include "util/file.h"
 #include "util/mem.h"
 #include "util/term.h"
 
@@ -28,11 +28,11 @@ struct session {
 	struct err err;
 };
 
-static void end_session(struct session *session, struct err *err)
+static bool has_ended(void *context)
 {
-	session->has_ended = true;
-	if (err)
-		err_move(&session->err, err);
+	const struct session *session = context;
+
+	return session->has_ended || err_is_set(&session->err);
 }
 
 /* --------------------------------------------------------------------------------------- to the command */
@@ -40,15 +40,14 @@ static void end_session(struct session *session, struct err *err)
 static void send_size(struct session *session)
 {
 	_cleanup_free_ char *text = NULL;
-	struct err err = ERR_INIT;
 	int columns = 0, rows = 0;
 
 	term_window(session->options->fd, &columns, &rows);
 	if (columns <= 0 || rows <= 0)
 		return;
 	text = xasprintf("{\"Width\":%d,\"Height\":%d}", columns, rows);
-	if (kube_websocket_send(session->websocket, CHANNEL_RESIZE, text, strlen(text), &err) < 0)
-		end_session(session, &err);
+	if (kube_websocket_send(session->websocket, CHANNEL_RESIZE, text, strlen(text), &session->err) < 0)
+		session->has_ended = true;
 }
 
 static void on_resized(void *context, int fd, int events)
@@ -65,41 +64,18 @@ static void on_typed(void *context, int fd, int events)
 {
 	struct session *session = context;
 	char bytes[PIECE];
-	struct err err = ERR_INIT;
 	ssize_t count = read(fd, bytes, sizeof(bytes));
 
 	(void)events;
 	if (count < 0 && (errno == EINTR || errno == EAGAIN))
 		return;
-	if (count <= 0) {
-		err_set(&err, ERR_FAILED, "the terminal was closed");
-		end_session(session, &err);
-	} else if (kube_websocket_send(session->websocket, CHANNEL_STDIN, bytes, (size_t)count, &err) < 0) {
-		end_session(session, &err);
-	}
+	if (count <= 0)
+		err_set(&session->err, ERR_FAILED, "the terminal was closed");
+	else if (kube_websocket_send(session->websocket, CHANNEL_STDIN, bytes, (size_t)count, &session->err) < 0)
+		session->has_ended = true;
 }
 
 /* -------------------------------------------------------------------------------------- from the command */
-
-/* The terminal may be non-blocking, because other processes share its flags: then wait. */
-static int write_all(int fd, const unsigned char *bytes, size_t length)
-{
-	while (length > 0) {
-		ssize_t count = write(fd, bytes, length);
-
-		if (count < 0 && errno == EAGAIN) {
-			struct pollfd writable = { .fd = fd, .events = POLLOUT };
-
-			poll(&writable, 1, -1);
-			continue;
-		}
-		if (count < 0 && errno != EINTR)
-			return -1;
-		bytes += count > 0 ? count : 0;
-		length -= count > 0 ? (size_t)count : 0;
-	}
-	return 0;
-}
 
 static void on_open(void *context)
 {
@@ -110,43 +86,31 @@ static void on_message(void *context, const unsigned char *data, size_t length)
 {
 	struct session *session = context;
 	struct channel_event event;
-	struct err err = ERR_INIT;
 
-	if (channel_decode(data, length, &event, &err) < 0) {
-		end_session(session, &err);
+	if (channel_decode(data, length, &event, &session->err) < 0)
 		return;
-	}
 	if (event.kind == CHANNEL_EXIT) {
 		session->exit_code = event.exit_code;
-		end_session(session, NULL);
-	} else if (event.kind != CHANNEL_NOTHING && write_all(session->options->fd, event.data, event.length) < 0) {
-		err_set(&err, ERR_FAILED, "cannot write to the terminal: %s", strerror(errno));
-		end_session(session, &err);
+		session->has_ended = true;
+	} else if (event.kind != CHANNEL_NOTHING &&
+	           file_write_all(session->options->fd, event.data, event.length) < 0) {
+		err_set(&session->err, ERR_FAILED, "cannot write to the terminal: %s", strerror(errno));
 	}
 }
 
 static void on_end(void *context, const struct err *cause)
 {
 	struct session *session = context;
-	struct err err = ERR_INIT;
 
-	if (session->has_ended)
+	if (has_ended(session))
 		return;
 	if (cause)
-		err_copy(&err, cause);
+		err_copy(&session->err, cause);
 	else
-		err_set(&err, ERR_PROTOCOL, "the connection ended");
-	end_session(session, &err);
+		err_set(&session->err, ERR_PROTOCOL, "the connection ended");
 }
 
 /* ------------------------------------------------------------------------------------------------ running */
-
-static bool has_ended(void *context)
-{
-	const struct session *session = context;
-
-	return session->has_ended;
-}
 
 /* The command gets each key, and echoes it. */
 static int make_raw(int fd, struct termios *ret_before, struct err *err)
@@ -197,7 +161,7 @@ int kube_terminal_run(struct kube_client *client, const struct kube_terminal_opt
 		return -1;
 	status = pump(client, &session, err);
 	tcsetattr(options->fd, TCSADRAIN, &before);
-	if (status == 0 && err_is_set(&session.err))
+	if (status == 0)
 		status = err_move(err, &session.err);
 	err_release(&session.err);
 	*ret_exit_code = session.exit_code;

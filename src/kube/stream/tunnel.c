@@ -413,11 +413,6 @@ struct kube_tunnel *kube_tunnel_open(struct kube_client *client, const struct ku
 	return tunnel;
 }
 
-void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count)
-{
-	websocket_pool_warm(websocket_pool(client), count, far_count);
-}
-
 bool kube_tunnel_is_far(struct kube_client *client)
 {
 	return websocket_pool(client)->is_far;

@@ -10,7 +10,6 @@
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/str.h"
 #include "websocket_pool.h"
 
 /* Most bytes that are read from one connection before the others get their turn. */
@@ -274,23 +273,15 @@ static void connect_anew(struct kube_websocket *websocket)
 	websocket->connection = connection_new(websocket->pool, on_connected, websocket);
 }
 
-static bool is_status(const struct buf *body)
-{
-	_cleanup_json_ cJSON *json = NULL;
-	_cleanup_err_ struct err ignored = ERR_INIT;
-
-	return body->len > 0 && json_parse(body->data, body->len, &json, &ignored) == 0 &&
-	       str_equal(json_string_at(json, "kind"), "Status");
-}
-
 /*
  * Whether the server refused the subprotocol: Kubernetes then answers 400 or 403 without a Status. After a 101, or a
  * gateway's 5xx, the command may run: these are never repeated.
  */
 static bool is_about_protocol(const struct handshake_answer *answer)
 {
-	return answer->phase == HANDSHAKE_REFUSED && (answer->status == 400 || answer->status == 403) &&
-	       !is_status(&answer->body);
+	_cleanup_json_ cJSON *status = kube_status_parse(answer->body.data, answer->body.len);
+
+	return answer->phase == HANDSHAKE_REFUSED && (answer->status == 400 || answer->status == 403) && !status;
 }
 
 /* False: the subprotocol is not the problem, or there is no other. */
@@ -342,10 +333,7 @@ static void end_as_frames_tell(struct kube_websocket *websocket)
 {
 	struct err err = ERR_INIT;
 
-	if (frames_end(websocket->frames, &err) < 0)
-		end(websocket, &err);
-	else
-		end(websocket, NULL);
+	end(websocket, frames_end(websocket->frames, &err) < 0 ? &err : NULL);
 }
 
 /*
@@ -386,7 +374,8 @@ static void take_answer(struct kube_websocket *websocket, const char *bytes, siz
 	} else if (answer->phase == HANDSHAKE_ACCEPTED) {
 		websocket->state = IS_OPEN;
 		loop_timer_set(websocket->ping, clock_monotonic_ms() + KUBE_WEBSOCKET_PING_MS);
-		websocket->events.on_open(websocket->context);
+		if (websocket->events.on_open)
+			websocket->events.on_open(websocket->context);
 		if (websocket->state == IS_OPEN && used < count)
 			take_frames(websocket, bytes + used, count - used);
 	}
@@ -396,13 +385,12 @@ static void on_end_of_stream(struct kube_websocket *websocket)
 {
 	struct err err = ERR_INIT;
 
-	if (websocket->state == IS_OPEN) {
+	if (websocket->state == IS_OPEN)
 		end_as_frames_tell(websocket);
-	} else if (handshake_answer_end(&websocket->answer, &err) < 0) {
+	else if (handshake_answer_end(&websocket->answer, &err) < 0)
 		end(websocket, &err);
-	} else {
+	else
 		on_refused(websocket);
-	}
 }
 
 static bool is_reading(const struct kube_websocket *websocket)
@@ -473,7 +461,7 @@ struct kube_websocket *kube_websocket_open(struct kube_client *client, const cha
 	struct kube_websocket_pool *pool = websocket_pool(client);
 	struct kube_websocket *websocket = xcalloc(1, sizeof(*websocket));
 
-	assert(protocols[0] && events->on_open && events->on_message && events->on_end);
+	assert(protocols[0] && events->on_message && events->on_end);
 	websocket->pool = pool;
 	websocket->events = *events;
 	websocket->context = context;

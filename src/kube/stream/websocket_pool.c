@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -327,8 +328,10 @@ struct kube_multi *websocket_pool_tunnel_multi(struct kube_websocket_pool *pool)
 
 /* -------------------------------------------------------------------------------- warm connections */
 
-void websocket_pool_warm(struct kube_websocket_pool *pool, size_t count, size_t far_count)
+void kube_tunnel_warm(struct kube_client *client, size_t count, size_t far_count)
 {
+	struct kube_websocket_pool *pool = websocket_pool(client);
+
 	if (pool->opened_count > 0 && pool->opened_count < far_count)
 		far_count = pool->opened_count;
 	pool->opened_count = 0;

@@ -39,9 +39,6 @@ struct kube_websocket_pool {
 /* The client's pool, created at the first call. */
 struct kube_websocket_pool *websocket_pool(struct kube_client *client);
 
-/* See kube_tunnel_warm. */
-void websocket_pool_warm(struct kube_websocket_pool *pool, size_t count, size_t far_count);
-
 /* The path of the server's URL, "" or "/prefix". */
 const char *websocket_pool_prefix(const struct kube_websocket_pool *pool);
 

@@ -1,6 +1,7 @@
 /* util/buf.h */
 #include <criterion/criterion.h>
 
+#include "support/buf_consume.h"
 #include "util/buf.h"
 #include "util/mem.h"
 #include "util/str.h"

@@ -1,5 +1,6 @@
 /* The scripted API server itself, talked to over plain sockets: what other tests stand on must not be wrong. */
 #include "support/apiserver.h"
+#include "support/buf_consume.h"
 #include "support/descriptors.h"
 
 #include <arpa/inet.h>

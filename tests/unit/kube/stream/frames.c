@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "support/buf_consume.h"
 #include "util/mem.h"
 
 #define MESSAGE_MAX ((size_t)1000)
