@@ -166,6 +166,8 @@ void cmd_error_text(const struct err *err, const struct term *term, struct buf *
 
 /* Adds a line, wrapped in the same way; the further lines begin with indent. */
 void cmd_add_line(struct buf *out, const struct term *term, const char *text, const char *indent);
+void cmd_add_linef(struct buf *out, const struct term *term, const char *indent, const char *format, ...)
+	__attribute__((format(printf, 4, 5)));
 
 /* Prints a line on context->messages; on a terminal it is wrapped as cmd_error_text does it. */
 void cmd_notify(const struct cmd_context *context, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -40,8 +40,6 @@ static void paths_release(struct paths *paths)
 	free(paths->link);
 }
 
-#define _cleanup_paths_ __attribute__((cleanup(paths_release)))
-
 /* The directory of PATH that name is started from: a new string, or NULL. An empty entry is the current directory. */
 static char *find_on_path(const char *path, const char *name)
 {
@@ -201,14 +199,13 @@ static int uninstall(const struct cmd_context *context, const struct paths *path
 static int run_completion(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const char *action = context->words->operands.items[0];
-	_cleanup_paths_ struct paths paths = { 0 };
+	_cleanup_(paths_release) struct paths paths = { 0 };
 
 	(void)ret_exit_code;
 	if (!str_equal(action, action_choices[0]) && !str_equal(action, action_choices[1])) {
-		_cleanup_free_ char *shown = str_visible(action, 0), *message = NULL;
+		_cleanup_free_ char *message = xasprintf("unknown command \"%s\" for \"%s\"", action, context->title);
 		_cleanup_strv_ struct strv suggestions = STRV_INIT;
 
-		message = xasprintf("unknown command \"%s\" for \"%s\"", shown, context->title);
 		cmd_suggest(action, action_choices, &suggestions);
 		if (str_equal(action, "bash") || str_equal(action, "zsh") || str_equal(action, "fish")) {
 			err_set(err, ERR_USAGE, "%s", message);

@@ -90,7 +90,7 @@ static int select_operands(const struct cmd_context *context, struct selection *
 	return 0;
 }
 
-static void add_findings(const struct selection *selection, const struct term *term, struct buf *out)
+static void add_findings(const struct term *term, struct buf *out)
 {
 	static const struct table_column columns[] = {
 		{ .title = "CODE" },
@@ -100,9 +100,7 @@ static void add_findings(const struct selection *selection, const struct term *t
 	};
 	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
 
-	for (size_t i = 0; i < selection->count; i++) {
-		const struct finding_kind *kind = selection->subjects[i].kind;
-
+	for (const struct finding_kind *kind = finding_kinds; kind->code; kind++) {
 		table_add_styled(table, TERM_BOLD, kind->code);
 		table_add(table, kind->name);
 		table_add_styled(table, severity_style(kind->severity), severity_name(kind->severity));
@@ -147,18 +145,17 @@ static void add_words(const struct cmd_context *context, struct buf *out)
 /* Wrapped, but for lines that are indented: those are there to be pasted. */
 static void add_explanation(const char *text, const struct term *term, struct buf *out)
 {
-	for (;;) {
-		size_t length = strcspn(text, "\n");
-		_cleanup_free_ char *line = xstrndup(text, length);
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	strv_split(&lines, text, '\n');
+	for (size_t i = 0; i < lines.count; i++) {
+		const char *line = lines.items[i];
 
 		if (*line == ' ')
 			buf_adds(out, line);
 		else
 			term_add_wrapped(out, line, term_prose_width(term), "");
 		buf_addc(out, '\n');
-		if (!text[length])
-			return;
-		text += length + 1;
 	}
 }
 
@@ -185,31 +182,28 @@ static void add_word(const struct glossary_word *word, const struct term *term, 
 	add_explanation(text, term, out);
 }
 
-static void add_subject(const struct subject *subject, const struct term *term, struct buf *out)
-{
-	if (subject->page)
-		manual_show(subject->page, term, out);
-	else if (subject->kind)
-		add_kind(subject->kind, term, out);
-	else
-		add_word(subject->word, term, out);
-}
-
 static void print_text(const struct cmd_context *context, const struct selection *selection)
 {
+	const struct term *term = &context->output_term;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	if (context->words->operands.count == 0) {
-		add_pages(&context->output_term, &out);
+		add_pages(term, &out);
 		buf_addc(&out, '\n');
-		add_findings(selection, &context->output_term, &out);
+		add_findings(term, &out);
 		add_words(context, &out);
-	} else {
-		for (size_t i = 0; i < selection->count; i++) {
-			if (i > 0)
-				buf_addc(&out, '\n');
-			add_subject(&selection->subjects[i], &context->output_term, &out);
-		}
+	}
+	for (size_t i = 0; context->words->operands.count > 0 && i < selection->count; i++) {
+		const struct subject *subject = &selection->subjects[i];
+
+		if (i > 0)
+			buf_addc(&out, '\n');
+		if (subject->page)
+			manual_show(subject->page, term, &out);
+		else if (subject->kind)
+			add_kind(subject->kind, term, &out);
+		else
+			add_word(subject->word, term, &out);
 	}
 	fputs(buf_text(&out), context->output);
 }

@@ -128,12 +128,11 @@ static void notify(void *context, const struct drill *drill, unsigned marks)
 		live_log(live, line);
 	}
 	for (size_t i = 0; i < DRILL_MARKS; i++) {
-		_cleanup_free_ char *line = NULL;
+		_cleanup_free_ char *line =
+		    marks & (1U << i) ? failover_screen_mark(drill, (enum drill_mark_kind)i) : NULL;
 
-		if (!(marks & (1U << i)))
-			continue;
-		line = failover_screen_mark(drill, (enum drill_mark_kind)i);
-		live_log(live, line);
+		if (line)
+			live_log(live, line);
 	}
 	if (!live->term.is_tty || live->term.dumb || drill_is_over(drill))
 		return;
@@ -191,15 +190,6 @@ static int stop_probe(struct failover *failover, bool interrupted, struct drill_
 
 /* ------------------------------------------------------------------------------------------------ the rounds */
 
-/* Fills drill, so that events are shown on context->messages. drill borrows failover. */
-static void failover_begin(struct failover *failover, const char *pod)
-{
-	failover->drill = (struct drill_options){
-		.pod = pod, .notify = notify, .wait = show_wait, .prepare = prepare, .context = failover
-	};
-	failover_begin_clock(failover);
-}
-
 static int run_round(struct failover *failover, struct err *err)
 {
 	struct drill_round *round = &failover->rounds[failover->count];
@@ -213,15 +203,6 @@ static int run_round(struct failover *failover, struct err *err)
 		status = err_move(err, &second);
 	failover->count += round->drill.victim != NULL;
 	return status;
-}
-
-/* Runs all rounds, while the Lease is held. Their results are in rounds, also after a failure. */
-static int failover_run(struct failover *failover, struct err *err)
-{
-	while ((int64_t)failover->count < failover->wanted)
-		if (run_round(failover, err) < 0)
-			return -1;
-	return 0;
 }
 
 /* ---------------------------------------------------------------------------------------------- the outcome */
@@ -338,8 +319,9 @@ static int carry_out(struct failover *failover, const struct cluster_state *firs
 	status = change_take_lease(&failover->base, err);
 	if (status == 0)
 		status = save(failover, first, err);
-	if (status == 0)
-		status = failover_run(failover, err);
+	/* The results of the rounds stay, also after a failure. */
+	while (status == 0 && (int64_t)failover->count < failover->wanted)
+		status = run_round(failover, err);
 	change_give_lease_back(&failover->base);
 	if (status < 0)
 		return notify_left(failover, first, err);
@@ -357,13 +339,9 @@ static void add_notes(const struct failover_options *options, const struct clust
 	if (warning)
 		strv_take(&notes, warning);
 	start_guard_crash_notes(state, &notes);
-	for (size_t i = 0; i < notes.count; i++) {
-		_cleanup_free_ char *line = xasprintf("note: %s", notes.items[i]);
-
-		change_screen_line(out, term, line, "      ");
-	}
 	if (!options->snapshot_path)
-		change_screen_line(out, term, "note: --snapshot FILE saves a snapshot of the data first", "      ");
+		strv_add(&notes, "--snapshot FILE saves a snapshot of the data first");
+	change_screen_notes(&notes, term, out);
 }
 
 /* The user must see the plan before the question, wherever standard output goes; JSON and YAML never contain it. */
@@ -405,8 +383,10 @@ static int observe_and_decide(struct failover *failover, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const char *pod = NULL;
-	int status = drill_observe(&failover->base.ops, &failover->drill, &state, &pod, err);
+	int status;
 
+	failover_begin_clock(failover);
+	status = drill_observe(&failover->base.ops, &failover->drill, &state, &pod, err);
 	term_live_clear(&failover->base.live);
 	if (status < 0)
 		return change_hint_health(&failover->base, err);
@@ -422,6 +402,11 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 	const struct change change = { .label = "failover",
 		                       .timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS) };
 	struct failover failover = { .base = CHANGE_RUN_INIT(context, &change),
+		                     .drill = { .pod = options->pod,
+		                                .notify = notify,
+		                                .wait = show_wait,
+		                                .prepare = prepare,
+		                                .context = &failover },
 		                     .wanted = options->rounds,
 		                     .probes = options->probe };
 	int status;
@@ -437,10 +422,8 @@ static int run_failover(const struct cmd_context *context, int *ret_exit_code, s
 	for (int64_t i = 0; i < options->rounds; i++)
 		failover.rounds[i] = (struct drill_round)DRILL_ROUND_INIT;
 	status = change_begin(&failover.base, err);
-	if (status == 0) {
-		failover_begin(&failover, options->pod);
+	if (status == 0)
 		status = observe_and_decide(&failover, err);
-	}
 	for (int64_t i = 0; i < options->rounds; i++)
 		drill_round_release(&failover.rounds[i]);
 	free(failover.rounds);

@@ -107,7 +107,6 @@ static void check_release(struct check *check)
 	assessment_release(&check->assessment);
 	cluster_state_release(&check->state);
 	health_all_release(&check->all);
-	*check = (struct check)CHECK_INIT;
 }
 
 static unsigned wants_of(const struct health *health)
@@ -349,8 +348,7 @@ static int check_repeatedly(struct health *health, int *ret_exit_code, struct er
 	if (!options->watch || err->kind != ERR_INTERRUPTED)
 		return -1;
 	/* Ctrl-C ends --watch normally. */
-	if (context->messages_term.is_tty)
-		fputc('\n', context->messages); /* after the ^C that the terminal shows */
+	cmd_end_line(context, err);
 	*ret_exit_code = err_exit_code(err);
 	err_release(err);
 	return 0;
@@ -380,14 +378,11 @@ static int run_health(const struct cmd_context *context, int *ret_exit_code, str
 {
 	const struct health_options *options = context->options;
 	struct health health = { .context = context, .options = options, .output = HEALTH_OUTPUT_INIT };
-	int status = read_output(context, &health.output, err);
+	int status = -1;
 
-	if (status == 0)
-		status = connect_open(context, &health.cluster, err);
-	if (status == 0 && (options->watch || options->wait))
-		status = check_repeatedly(&health, ret_exit_code, err);
-	else if (status == 0)
-		status = check_once(&health, ret_exit_code, err);
+	if (read_output(context, &health.output, err) == 0 && connect_open(context, &health.cluster, err) == 0)
+		status = options->watch || options->wait ? check_repeatedly(&health, ret_exit_code, err)
+		                                         : check_once(&health, ret_exit_code, err);
 	health_output_release(&health.output);
 	return status;
 }

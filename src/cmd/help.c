@@ -65,10 +65,9 @@ static void add_examples(const char *examples, struct buf *out)
 {
 	buf_adds(out, "Examples:\n");
 	while (*examples) {
-		size_t length = strcspn(examples, "\n");
+		_cleanup_free_ char *line = str_next_line(&examples);
 
-		buf_addf(out, "%s%.*s\n", length > 0 ? "  " : "", (int)length, examples);
-		examples += length + (examples[length] ? 1 : 0);
+		buf_addf(out, "%s%s\n", *line ? "  " : "", line);
 	}
 	buf_addc(out, '\n');
 }

@@ -179,11 +179,8 @@ static void take_log(struct logs *logs, size_t index, const struct kube_call *ca
 			fprintf(logs->context->messages, "%s: %s\n", source->pod, message);
 		return;
 	}
-	if (logs->options->errors) {
-		unfolded = log_unfold(text);
-		text = unfolded;
-	}
-	log_lines_add(lines, text, index, after);
+	unfolded = logs->options->errors ? log_unfold(text) : NULL;
+	log_lines_add(lines, unfolded ? unfolded : text, index, after);
 }
 
 /* No log can be read, and there is none to wait for. */
@@ -309,14 +306,13 @@ static int run(struct logs *logs, struct err *err)
 	if (connect_open(logs->context, &logs->cluster, err) < 0 || find_servers(logs, true, err) < 0)
 		return -1;
 	for (int64_t round = 1;; round++) {
-		struct log_lines lines = LOG_LINES_INIT;
-		int status = read_logs(logs, &lines, err);
+		_cleanup_(log_lines_release) struct log_lines lines = LOG_LINES_INIT;
 
-		if (status == 0)
-			show(logs, &lines);
-		log_lines_release(&lines);
-		if (status < 0 || !logs->options->follow || ferror(logs->context->output))
-			return status;
+		if (read_logs(logs, &lines, err) < 0)
+			return -1;
+		show(logs, &lines);
+		if (!logs->options->follow || ferror(logs->context->output))
+			return 0;
 		logs->is_following = true;
 		if (cluster_sleep(logs->cluster, INTERVAL_MS, err) < 0)
 			return -1;

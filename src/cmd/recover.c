@@ -1,5 +1,4 @@
 /* `kubectl consul recover`: continues a cluster that has lost its quorum for good with the servers that are left. */
-#include <unistd.h>
 
 #include "cmd/cmd.h"
 #include "cmd/common/change.h"
@@ -167,13 +166,6 @@ static int save_raft(struct recover_run *run, const char *directory, struct err 
 	return 0;
 }
 
-static int save(struct recover_run *run, struct err *err)
-{
-	if (!run->options->directory || run->observation.recovery.kind != RECOVERY_GO)
-		return 0;
-	return save_raft(run, run->options->directory, err);
-}
-
 /*
  * Without a leader the snapshot has the data of this one server. If that has restarted since, it has not applied its
  * log, and makes no snapshot: then its raft directory is the copy.
@@ -298,8 +290,8 @@ static int carry_out(struct recover_run *run, struct err *err)
 	change_begin_clock(base);
 	renew_clock(run);
 	status = change_take_lease(base, err);
-	if (status == 0)
-		status = save(run, err);
+	if (status == 0 && run->options->directory && run->observation.recovery.kind == RECOVERY_GO)
+		status = save_raft(run, run->options->directory, err);
 	if (status == 0)
 		status = save_snapshot(run, err);
 	renew_clock(run);

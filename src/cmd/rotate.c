@@ -255,7 +255,6 @@ static int rotate(const struct cmd_context *context, struct rotate_run *run, str
 static int try_one(struct rotate_run *run, rotate_one *one, const char *what, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_free_ char *line = NULL;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	run->would_write = false;
@@ -263,8 +262,7 @@ static int try_one(struct rotate_run *run, rotate_one *one, const char *what, st
 	    !run->would_write)
 		return -1;
 	err_release(err);
-	line = xasprintf("%s/%s: %s", state.namespace_name, state.set.name, what);
-	cmd_add_line(&out, &run->context->output_term, line, "  ");
+	cmd_add_linef(&out, &run->context->output_term, "  ", "%s/%s: %s", state.namespace_name, state.set.name, what);
 	fputs(buf_text(&out), run->context->output);
 	return 0;
 }

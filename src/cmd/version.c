@@ -81,17 +81,12 @@ static int run_version(const struct cmd_context *context, int *ret_exit_code, st
 
 	(void)ret_exit_code;
 	(void)err;
-	switch (options->output) {
-	case VERSION_LINE:
-		cmd_print_version(context);
-		break;
-	case VERSION_JSON:
+	if (options->output == VERSION_JSON)
 		print_json(context->output);
-		break;
-	case VERSION_YAML:
+	else if (options->output == VERSION_YAML)
 		print_yaml(context->output);
-		break;
-	}
+	else
+		cmd_print_version(context);
 	return 0;
 }
 

@@ -7,7 +7,6 @@
 #ifndef CMD_COMMON_LOG_LINES_H
 #define CMD_COMMON_LOG_LINES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -17,6 +17,13 @@
 /* A line of prose, wrapped between words if the terminal is narrower; further lines begin with indent. */
 void change_screen_line(struct buf *out, const struct term *term, const char *text, const char *indent);
 
+/* The same for a formatted text, whose further lines begin with four spaces. */
+void change_screen_linef(struct buf *out, const struct term *term, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* A line "note: …" for each. */
+void change_screen_notes(const struct strv *notes, const struct term *term, struct buf *out);
+
 /* "consul/consul  3/3 voters · leader consul-0 · tolerates 1 failure": the state before the plan. */
 void change_screen_head(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
 			struct buf *out);

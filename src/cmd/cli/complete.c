@@ -263,14 +263,8 @@ static void want_operand(const struct program *program, struct completion *compl
 static int find_name(const struct strv *before)
 {
 	const struct tables tables = tables_of(NULL);
-	char **words = xcalloc(before->count + 1, sizeof(*words));
-	int index;
 
-	for (size_t i = 0; i < before->count; i++)
-		words[i] = before->items[i];
-	index = option_first_operand(tables.sets, tables.count, words);
-	free(words);
-	return index;
+	return before->count > 0 ? option_first_operand(tables.sets, tables.count, before->items) : -1;
 }
 
 static void drop_word(struct strv *words, size_t index)

@@ -11,6 +11,7 @@
 #include "consul/health/assess.h"
 #include "consul/plan/plan.h"
 #include "kube/config/kubeconfig.h"
+#include "kube/rest/resource.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -51,74 +52,64 @@ static void add_from_kubeconfig(const struct lookup *lookup)
 
 /* --------------------------------------------------------------------------------------- API server */
 
-/* The items of the list at path; NULL when they cannot be had. Owned by call. */
-static const cJSON *get_items(struct lookup *lookup, const char *path, struct kube_call *call)
+/* The items of the list at path; NULL when they cannot be had. Borrowed from *ret_list. */
+static const cJSON *get_items(struct lookup *lookup, const char *path, cJSON **ret_list)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 	const cJSON *items = NULL;
 
-	*call = (struct kube_call){ .method = KUBE_GET, .path = path };
-	if (kube_client_try(lookup->cluster->client, call, lookup->deadline_ms, &err) < 0 || err_is_set(&call->err) ||
-	    kube_list_items(call->json, &items, &err) < 0)
+	if (kube_client_get(lookup->cluster->client, path, lookup->deadline_ms, ret_list, &err) < 0 ||
+	    kube_list_items(*ret_list, &items, &err) < 0)
 		return NULL;
 	return items;
 }
 
 static const char *storage_class_note(const cJSON *item)
 {
-	const cJSON *annotations = json_at(item, "metadata.annotations");
-	const cJSON *value = cJSON_GetObjectItemCaseSensitive(annotations, DEFAULT_CLASS);
-
-	return str_equal(cJSON_GetStringValue(value), "true") ? "the default class" : NULL;
+	return str_equal(json_string_at(item, "metadata.annotations|" DEFAULT_CLASS), "true") ? "the default class"
+	                                                                                      : NULL;
 }
 
 static void add_names(struct lookup *lookup, const char *path, const char *(*note)(const cJSON *item))
 {
-	struct kube_call call;
-	const cJSON *items = get_items(lookup, path, &call), *item;
+	_cleanup_json_ cJSON *list = NULL;
+	const cJSON *items = get_items(lookup, path, &list), *item;
 
 	cJSON_ArrayForEach (item, items) {
-		const char *name = cJSON_GetStringValue(json_at(item, "metadata.name"));
+		const char *name = json_string_at(item, "metadata.name");
 
 		if (name)
 			complete_add(lookup->completion, name, note ? note(item) : NULL);
 	}
-	kube_call_release(&call);
 }
 
 static void add_set(struct lookup *lookup, const cJSON *item)
 {
 	_cleanup_free_ char *description = NULL;
 	_cleanup_err_ struct err err = ERR_INIT;
-	struct kube_statefulset set = KUBE_STATEFULSET_INIT;
+	_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
 	if (kube_statefulset_decode(item, &set, &err) == 0 && discover_runs_servers(&set, NULL)) {
 		description = xasprintf("%lld server%s", (long long)set.replicas, PLURAL(set.replicas));
 		complete_add(lookup->completion, set.name, description);
 	}
-	kube_statefulset_release(&set);
 }
 
 static void add_sets(struct lookup *lookup)
 {
-	_cleanup_buf_ struct buf path = BUF_TEXT;
-	struct kube_call call;
-	const cJSON *items, *item;
+	_cleanup_free_ char *path = kube_list_path(KUBE_STATEFULSETS, lookup->cluster->namespace_name, "limit=500");
+	_cleanup_json_ cJSON *list = NULL;
+	const cJSON *items = get_items(lookup, path, &list), *item;
 
-	buf_adds(&path, "/apis/apps/v1/namespaces/");
-	buf_add_url(&path, lookup->cluster->namespace_name);
-	buf_adds(&path, "/statefulsets?limit=500");
-	items = get_items(lookup, buf_text(&path), &call);
 	cJSON_ArrayForEach (item, items)
 		add_set(lookup, item);
-	kube_call_release(&call);
 }
 
 /* ------------------------------------------------------------------------------------------ servers */
 
 static void add_servers(const struct cluster_state *state, struct completion *completion)
 {
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	assess(state, &assessment);
 	for (size_t i = 0; i < assessment.server_count; i++) {
@@ -130,7 +121,6 @@ static void add_servers(const struct cluster_state *state, struct completion *co
 			             : status->voter ? "follower"
 			                             : NULL);
 	}
-	assessment_release(&assessment);
 }
 
 /* What `reap --prune` would do something about, and what. */
@@ -187,8 +177,6 @@ static void add_candidates(struct cmd_context *context, struct completion *compl
 		                 .completion = completion,
 		                 .deadline_ms = clock_monotonic_ms() + COMPLETE_LOOKUP_MS };
 
-	if (completion->kind == COMPLETE_NOTHING)
-		return;
 	if (completion->kind == COMPLETE_CONTEXT || completion->kind == COMPLETE_CLUSTER ||
 	    completion->kind == COMPLETE_USER)
 		add_from_kubeconfig(&lookup);

@@ -222,16 +222,15 @@ static char **find_command(struct cmd_context *context, char *const *words, int 
 		return NULL;
 	}
 	context->command = group;
-	if (second >= 0) {
-		member = cmd_find_in(program, group, rest[second]);
-		if (!member) {
-			cmd_unknown_command(program, group, rest[second], err);
-			return NULL;
-		}
-		context->command = member;
-		return words_without(rest, (size_t)second);
+	if (second < 0)
+		return TAKE(rest);
+	member = cmd_find_in(program, group, rest[second]);
+	if (!member) {
+		cmd_unknown_command(program, group, rest[second], err);
+		return NULL;
 	}
-	return TAKE(rest);
+	context->command = member;
+	return words_without(rest, (size_t)second);
 }
 
 int cmd_dispatch(struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err)

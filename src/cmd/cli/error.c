@@ -1,8 +1,6 @@
 /* Errors and other lines for the user. */
 #include "cmd/cmd.h"
 
-#include <stdarg.h>
-
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -29,15 +27,18 @@ void cmd_add_line(struct buf *out, const struct term *term, const char *text, co
 	add_line(out, term, 0, text, indent);
 }
 
+void cmd_add_linef(struct buf *out, const struct term *term, const char *indent, const char *format, ...)
+{
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
+
+	add_line(out, term, 0, text, indent);
+}
+
 void cmd_notify(const struct cmd_context *context, const char *format, ...)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;
-	_cleanup_free_ char *text = NULL;
-	va_list arguments;
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
 
-	va_start(arguments, format);
-	text = xvasprintf(format, arguments);
-	va_end(arguments);
 	add_line(&out, &context->messages_term, 0, text, "  ");
 	fputs(buf_text(&out), context->messages);
 }

@@ -53,16 +53,14 @@ char *manual_linked(const struct manual_page *page, const char *before, const ch
 
 	while ((middle = strstr(text, "]("))) {
 		const char *open = str_last(text, (size_t)(middle - text), '['), *close = strchr(middle, ')');
-		_cleanup_free_ char *start = xstrndup(text, (size_t)(open - text));
-		_cleanup_free_ char *shown = xstrndup(open + 1, (size_t)(middle - open - 1));
 		_cleanup_free_ char *target = xstrndup(middle + 2, (size_t)(close - middle - 2));
 		bool is_page = !strchr(target, '/') && str_ends_with(target, ".md");
 
-		buf_adds(&out, start);
+		buf_addn(&out, text, (size_t)(open - text));
 		if (is_page)
 			buf_addf(&out, "%s%.*s%s", before, (int)(strlen(target) - strlen(".md")), target, after);
 		else
-			buf_adds(&out, shown);
+			buf_addn(&out, open + 1, (size_t)(middle - open - 1));
 		text = close + 1;
 	}
 	buf_adds(&out, text);
@@ -189,11 +187,6 @@ static void split_row(const char *line, size_t length, struct strv *cells)
 	}
 }
 
-static void add_blanks(struct buf *out, size_t count)
-{
-	buf_addf(out, "%*s", (int)count, "");
-}
-
 /* The widths of all columns but the last, and what is left for that one. */
 static void add_row(const struct strv *cells, const size_t *widths, size_t last_width, struct buf *out)
 {
@@ -202,15 +195,13 @@ static void add_row(const struct strv *cells, const size_t *widths, size_t last_
 	size_t start = 0;
 
 	for (size_t i = 0; i + 1 < cells->count; i++) {
-		buf_adds(out, cells->items[i]);
-		add_blanks(out, widths[i] + COLUMN_GAP - term_text_width(cells->items[i]));
+		buf_addf(out, "%s%*s", cells->items[i],
+		         (int)(widths[i] + COLUMN_GAP - term_text_width(cells->items[i])), "");
 		start += widths[i] + COLUMN_GAP;
 	}
 	term_add_wrapped(&last, cells->items[cells->count - 1], last_width, "");
-	for (text = buf_text(&last); text[strcspn(text, "\n")]; text += strcspn(text, "\n") + 1) {
-		buf_addf(out, "%.*s\n", (int)strcspn(text, "\n"), text);
-		add_blanks(out, start);
-	}
+	for (text = buf_text(&last); text[strcspn(text, "\n")]; text += strcspn(text, "\n") + 1)
+		buf_addf(out, "%.*s\n%*s", (int)strcspn(text, "\n"), text, (int)start, "");
 	buf_addf(out, "%s\n", text);
 }
 

@@ -1,5 +1,6 @@
 #include "cmd/cli/roff.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "cmd/cli/complete.h"
@@ -49,57 +50,27 @@ static const struct meaning files[] = {
 
 /* -------------------------------------------------------------------------------------------- text */
 
-/* The UTF-8 character at text; *ret_length is that of its bytes. Text is our own, and valid. */
-static unsigned decode(const char *text, size_t *ret_length)
-{
-	const unsigned char *bytes = (const unsigned char *)text;
-	size_t length = bytes[0] < 0x80 ? 1 : bytes[0] < 0xe0 ? 2 : bytes[0] < 0xf0 ? 3 : 4;
-	unsigned code = length == 1 ? bytes[0] : bytes[0] & (0xffU >> (length + 1));
-
-	for (size_t i = 1; i < length && bytes[i]; i++)
-		code = code << 6 | (bytes[i] & 0x3f);
-	*ret_length = length;
-	return code;
-}
-
 /* What roff would take for something else: ASCII that it sets as typographic characters, too. */
-static const char *escaped(char character)
-{
-	switch (character) {
-	case '\\':
-		return "\\e";
-	case '-':
-		return "\\-";
-	case '\'':
-		return "\\(aq";
-	case '`':
-		return "\\(ga";
-	case '^':
-		return "\\(ha";
-	case '~':
-		return "\\(ti";
-	case '"':
-		return "\\(dq";
-	default:
-		return NULL;
-	}
-}
+static const char *const escapes[0x80] = {
+	['\\'] = "\\e",  ['-'] = "\\-",   ['\''] = "\\(aq", ['`'] = "\\(ga",
+	['^'] = "\\(ha", ['~'] = "\\(ti", ['"'] = "\\(dq",
+};
 
 void man_text(const char *text, struct buf *out)
 {
 	bool word_begins = true; /* the word may come to the beginning of a line */
 
 	while (*text) {
-		const char *escape = escaped(*text);
-		size_t length;
-		unsigned code = decode(text, &length);
+		uint32_t code = 0;
+		size_t length = str_decode_utf8(text, &code);
 
+		assert(length > 0); /* the text is our own, and valid */
 		if (word_begins && *text == '.')
 			buf_adds(out, "\\&");
-		if (escape)
-			buf_adds(out, escape);
-		else if (code >= 0x80)
+		if (code >= ARRAY_SIZE(escapes))
 			buf_addf(out, "\\[u%04X]", code);
+		else if (escapes[code])
+			buf_adds(out, escapes[code]);
 		else
 			buf_addc(out, *text);
 		word_begins = *text == ' ' || *text == '\n';
@@ -131,17 +102,25 @@ static void add_paragraphs(const char *text, const char *between, struct buf *ou
 	bool first = true;
 
 	while (*text) {
-		size_t length = strcspn(text, "\n");
-		_cleanup_free_ char *line = xstrndup(text, length);
+		_cleanup_free_ char *line = str_next_line(&text);
 
-		if (length > 0 && !first)
+		if (!*line)
+			continue;
+		if (!first)
 			buf_addf(out, "%s\n", between);
-		if (length > 0) {
-			add_prose(line, out);
-			first = false;
-		}
-		text += length;
-		text += *text == '\n';
+		add_prose(line, out);
+		first = false;
+	}
+}
+
+/* For a part that roff does not fill. */
+static void add_unfilled(const char *text, struct buf *out)
+{
+	while (*text) {
+		_cleanup_free_ char *line = str_next_line(&text);
+
+		man_text(line, out);
+		buf_adds(out, *line ? "\n" : "\\&\n");
 	}
 }
 
@@ -234,14 +213,7 @@ static void add_examples(const struct program *program, struct buf *out)
 			continue;
 		buf_adds(out, first ? ".nf\n" : "\\&\n");
 		first = false;
-		for (const char *text = examples; *text; text += *text == '\n') {
-			size_t length = strcspn(text, "\n");
-			_cleanup_free_ char *line = xstrndup(text, length);
-
-			man_text(length > 0 ? line : "", out);
-			buf_adds(out, length > 0 ? "\n" : "\\&\n");
-			text += length;
-		}
+		add_unfilled(examples, out);
 	}
 	if (!first)
 		buf_adds(out, ".fi\n");
@@ -275,14 +247,7 @@ void man_page(const struct program *program, const char *version, const char *da
 static void add_lines(const char *text, struct buf *out)
 {
 	buf_adds(out, ".nf\n");
-	while (*text) {
-		size_t length = strcspn(text, "\n");
-		_cleanup_free_ char *line = xstrndup(text, length);
-
-		man_text(line, out);
-		buf_adds(out, length > 0 ? "\n" : "\\&\n");
-		text += length + 1;
-	}
+	add_unfilled(text, out);
 	buf_adds(out, ".fi\n");
 }
 

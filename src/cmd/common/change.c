@@ -67,7 +67,6 @@ static void preview_release(struct preview *preview)
 	strv_release(&preview->owner_notes);
 	assessment_release(&preview->assessment);
 	cluster_state_release(&preview->state);
-	*preview = (struct preview)PREVIEW_INIT;
 }
 
 int change_begin(struct change_run *run, struct err *err)
@@ -262,7 +261,7 @@ static void print_verdict(const struct cmd_context *context, const struct cluste
                           const struct term *term, bool with_findings)
 {
 	struct health_screen_options options = { .program = context->program->name };
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	assess(state, &assessment);
@@ -270,7 +269,6 @@ static void print_verdict(const struct cmd_context *context, const struct cluste
 	if (with_findings && assessment.verdict != VERDICT_HEALTHY)
 		health_screen_findings(&assessment, &options, term, &out);
 	fputs(buf_text(&out), file);
-	assessment_release(&assessment);
 }
 
 void change_print_outcome(const struct cmd_context *context, const struct cluster_state *state)
@@ -475,8 +473,8 @@ static int finish(struct change_run *run, const struct preview *agreed, int stat
 	    (owner->kind == OWNER_NONE && !owner->is_rolling && !goal->held_revision))
 		return status;
 	if (status < 0 && (goal->kind == GOAL_SCALE || err->kind == ERR_INTERRUPTED)) {
-		for (size_t i = 0; goal->kind == GOAL_SCALE && i < agreed->owner_notes.count; i++)
-			strv_add(notes, agreed->owner_notes.items[i]);
+		if (goal->kind == GOAL_SCALE)
+			strv_add_all(notes, &agreed->owner_notes);
 		return status;
 	}
 	run->cluster->deadline_ms = 0;

@@ -47,17 +47,16 @@ static int take_token(const struct cmd_context *context, struct connection *conn
 {
 	const char *option = context->global->token_file, *text = context->environment->consul_token;
 	const char *file = context->environment->consul_token_file;
-	int status = 0;
 
 	if (option)
-		status = read_token(option, &connection->token, err) < 0 ? err_wrap(err, "--token-file") : 0;
-	else if (!str_is_empty(text))
-		status = access_parse_token(text, strlen(text), &connection->token, err) < 0
-		             ? err_wrap(err, "CONSUL_HTTP_TOKEN")
-		             : 0;
-	else if (!str_is_empty(file))
-		status = read_token(file, &connection->token, err) < 0 ? err_wrap(err, "CONSUL_HTTP_TOKEN_FILE") : 0;
-	return status;
+		return read_token(option, &connection->token, err) < 0 ? err_wrap(err, "--token-file") : 0;
+	if (!str_is_empty(text))
+		return access_parse_token(text, strlen(text), &connection->token, err) < 0
+		           ? err_wrap(err, "CONSUL_HTTP_TOKEN")
+		           : 0;
+	if (!str_is_empty(file) && read_token(file, &connection->token, err) < 0)
+		return err_wrap(err, "CONSUL_HTTP_TOKEN_FILE");
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------- for printed commands */
@@ -208,7 +207,7 @@ struct consul_cluster *connect_set(const struct cmd_context *context, const char
 static void notify_workload(const struct cmd_context *context, const struct cluster_state *state)
 {
 	const struct kube_statefulset *set = &state->set;
-	_cleanup_free_ char *name = str_visible(set->name, 0);
+	const char *name = set->name;
 
 	if (option_was_given(context->words, "name"))
 		return;

@@ -92,11 +92,8 @@ void owner_print(const struct strv *lines, FILE *file, const struct term *term)
 {
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	for (size_t i = 0; i < lines->count; i++) {
-		_cleanup_free_ char *line = xasprintf("note: %s", lines->items[i]);
-
-		cmd_add_line(&out, term, line, "      ");
-	}
+	for (size_t i = 0; i < lines->count; i++)
+		cmd_add_linef(&out, term, "      ", "note: %s", lines->items[i]);
 	fputs(buf_text(&out), file);
 	fflush(file);
 }

@@ -13,11 +13,6 @@
 /* How many problems a preflight must find to be printed. */
 enum { ONE = 1, MORE_THAN_ONE = 2 };
 
-static int refuse(size_t problems, struct err *err)
-{
-	return err_set(err, ERR_REFUSED, "%zu problem%s found; nothing was changed", problems, PLURAL(problems));
-}
-
 void deploy_warn(struct deploy_run *run, struct strv *lines)
 {
 	for (size_t i = 0; i < lines->count; i++)
@@ -82,7 +77,7 @@ static int run_preflight(struct deploy_run *run, const struct deploy_plan *plan,
 	_cleanup_free_ char *way = upgrade_way(&run->upgrade);
 	_cleanup_free_ char *next =
 	    run->upgrade.refusal ? deploy_next_versions(cluster_target(run->cluster), options, &run->upgrade) : NULL;
-	struct preflight found = PREFLIGHT_INIT;
+	_cleanup_(preflight_release) struct preflight found = PREFLIGHT_INIT;
 	struct preflight_request request = {
 		.namespace_name = run->cluster->namespace_name,
 		.name = plan->sets.count > 0 ? plan->sets.items[0] : run->cluster->name,
@@ -109,11 +104,12 @@ static int run_preflight(struct deploy_run *run, const struct deploy_plan *plan,
 		if (all || problems >= at_least)
 			fputs(buf_text(&screen), all ? context->output : context->messages);
 		fflush(context->output);
-		status = problems >= at_least ? refuse(problems, err) : 0;
+		if (problems >= at_least)
+			status = err_set(err, ERR_REFUSED, "%zu problem%s found; nothing was changed", problems,
+			                 PLURAL(problems));
 	}
 	if (!has_plan)
 		start_blockers_unchecked(&found.start, NULL, &run->unchecked);
-	preflight_release(&found);
 	if (status < 0 || !has_plan || run->upgrade.refusal)
 		return status;
 	return deploy_check_start(run, plan, restarts, err);
@@ -122,8 +118,8 @@ static int run_preflight(struct deploy_run *run, const struct deploy_plan *plan,
 int deploy_print_all_problems(struct deploy_run *run, struct err *failure, struct err *err)
 {
 	const struct deploy_options *options = run->options;
-	struct deploy_plan plan = DEPLOY_PLAN_INIT;
-	struct err problems = ERR_INIT;
+	_cleanup_(deploy_plan_release) struct deploy_plan plan = DEPLOY_PLAN_INIT;
+	_cleanup_err_ struct err problems = ERR_INIT;
 	size_t at_least = failure->kind == ERR_FORBIDDEN ? ONE : MORE_THAN_ONE;
 	bool may_be_more =
 	    failure->kind == ERR_FORBIDDEN || failure->kind == ERR_NOT_FOUND || failure->kind == ERR_REFUSED;
@@ -136,8 +132,6 @@ int deploy_print_all_problems(struct deploy_run *run, struct err *failure, struc
 		err_release(failure);
 		err_move(failure, &problems);
 	}
-	err_release(&problems);
-	deploy_plan_release(&plan);
 	return err_move(err, failure);
 }
 

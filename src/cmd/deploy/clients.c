@@ -15,33 +15,33 @@ int deploy_print_client(struct deploy_run *run, struct err *err)
 	bool has_secret = false;
 	const char *name = run->request.name;
 	enum clients_kind kind = (enum clients_kind)run->options->print_client;
-	struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	_cleanup_json_ cJSON *values = json_object("name", json_string(name), NULL);
 	_cleanup_free_ char *text = NULL;
-	int status = deploy_observe(run, name, &state, err);
 
 	progress.would_write = run->options->dry_run != CMD_DRY_RUN_NONE ? &has_secret : NULL;
-	if (status == 0)
-		status = clients_text(run->cluster->client, &run->request, kind, &state, &run->cluster->access,
-		                      &progress, deploy_deadline_ms(run), &text, err);
-	if (status == 0) {
-		manual_print_text(context->output, deploy_client_choices[kind], values, "");
-		fputs(text, context->output);
-	}
-	if (status == 0 && has_secret)
+	if (deploy_observe(run, name, &state, err) < 0 ||
+	    clients_text(run->cluster->client, &run->request, kind, &state, &run->cluster->access, &progress,
+	                 deploy_deadline_ms(run), &text, err) < 0)
+		return -1;
+	manual_print_text(context->output, deploy_client_choices[kind], values, "");
+	fputs(text, context->output);
+	if (has_secret)
 		cmd_notify(context, "dry run: secret/%s-%s, which this refers to, was not read, created or renewed",
 		           name, deploy_client_choices[kind]);
-	cluster_state_release(&state);
-	return status;
+	return 0;
 }
 
-static void add_access(const struct deploy_run *run, const struct deploy_plan *plan, const char *name)
+void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	const struct cmd_context *context = run->context;
 	bool allows = plan->acls_after == MANIFEST_ACLS_ALLOW;
-	_cleanup_free_ char *command = printed_command(cluster_target(deploy_cluster(run, name)),
-	                                               allows ? "deploy --acl-default-policy deny" : "deploy --acls");
+	_cleanup_free_ char *command = NULL;
 
+	if (run->options->files.count > 0 || plan->sets.count == 0)
+		return;
+	command = printed_command(cluster_target(deploy_cluster(run, plan->sets.items[0])),
+	                          allows ? "deploy --acl-default-policy deny" : "deploy --acls");
 	if (allows)
 		cmd_notify(context,
 		           "Warning: requests without an ACL token may still read and write everything; when all "
@@ -52,12 +52,6 @@ static void add_access(const struct deploy_run *run, const struct deploy_plan *p
 		           "Warning: every program that reaches the servers may read and write everything, because "
 		           "ACLs are off; to turn them on: %s",
 		           command);
-}
-
-void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan)
-{
-	if (run->options->files.count == 0 && plan->sets.count > 0)
-		add_access(run, plan, plan->sets.items[0]);
 }
 
 /* Under ACLs that deny, the leader is asked: `client dns` may have run. */

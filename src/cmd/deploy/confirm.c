@@ -5,7 +5,6 @@
 
 #include "run.h"
 #include "util/clock.h"
-#include "util/mem.h"
 
 /* How long a question waits for its answer, when --timeout does not say. */
 #define ANSWER_TIMEOUT_MS ((int64_t)300 * 1000)
@@ -37,8 +36,7 @@ int deploy_confirm_round(struct deploy_run *run, struct deploy_round *round, str
 	const int64_t timeout_ms = global_timeout_ms(run->context->global, ANSWER_TIMEOUT_MS);
 	_cleanup_strv_ struct strv points = STRV_INIT;
 
-	for (size_t i = 0; i < round->plan.losses.count; i++)
-		strv_add(&points, round->plan.losses.items[i]);
+	strv_add_all(&points, &round->plan.losses);
 	add_removal(run, &round->plan, &points);
 	deploy_volume_points(&round->volumes, &points);
 	if (deploy_is_agreed(run, &points))

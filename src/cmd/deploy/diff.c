@@ -39,11 +39,8 @@ static void add_list(const struct deploy_run *run, const char *title, const stru
 	if (lines->count == 0)
 		return;
 	buf_addf(out, "%s\n", title);
-	for (size_t i = 0; i < lines->count; i++) {
-		_cleanup_free_ char *line = xasprintf("  %s", lines->items[i]);
-
-		cmd_add_line(out, &run->context->output_term, line, "    ");
-	}
+	for (size_t i = 0; i < lines->count; i++)
+		cmd_add_linef(out, &run->context->output_term, "    ", "  %s", lines->items[i]);
 }
 
 /* ---------------------------------------------------------------------------------------------- objects */
@@ -144,16 +141,15 @@ static void add_scaling(const struct deploy_run *run, const struct deploy_plan *
 {
 	const int64_t present = deploy_present_size(plan), wanted = run->options->replicas;
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL, *line = NULL;
+	_cleanup_free_ char *list = NULL;
 
 	for (int64_t ordinal = present; ordinal < wanted; ordinal++)
 		strv_addf(&names, "%s-%" PRId64, run->request.name, ordinal);
 	for (int64_t ordinal = present - 1; ordinal >= wanted; ordinal--)
 		strv_addf(&names, "%s-%" PRId64, run->request.name, ordinal);
 	list = strv_join(&names, ", ", " and ");
-	line = xasprintf("to be %s at the end, one at a time: %s%s", wanted > present ? "added" : "removed", list,
-	                 wanted > present ? "" : "; their claims stay");
-	cmd_add_line(out, &run->context->output_term, line, "  ");
+	cmd_add_linef(out, &run->context->output_term, "  ", "to be %s at the end, one at a time: %s%s",
+	              wanted > present ? "added" : "removed", list, wanted > present ? "" : "; their claims stay");
 }
 
 int deploy_show_difference(struct deploy_run *run, struct deploy_round *round, bool *ret_differs, struct err *err)

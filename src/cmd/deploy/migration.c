@@ -35,19 +35,18 @@ static bool is_enterprise(const struct server *server)
 static int find_leader(struct deploy_run *run, const char *set_name, struct cluster_state *ret_state,
                        const struct server **ret_leader, struct err *err)
 {
-	struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	if (deploy_observe(run, set_name, ret_state, err) < 0)
 		return -1;
 	assess(ret_state, &assessment);
 	*ret_leader = assessment.leader;
-	assessment_release(&assessment);
 	return 0;
 }
 
 static int migrates(struct deploy_run *run, const char *set_name, bool *ret_migrates, struct err *err)
 {
-	struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct server *leader = NULL;
 	int status = find_leader(run, set_name, &state, &leader, err);
 
@@ -55,7 +54,6 @@ static int migrates(struct deploy_run *run, const char *set_name, bool *ret_migr
 		status = autopilot_read(run->cluster->client, leader, &run->cluster->access,
 		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, &state.autopilot, err);
 	*ret_migrates = state.autopilot.known && state.autopilot.migrates;
-	cluster_state_release(&state);
 	return status;
 }
 
@@ -73,7 +71,7 @@ int deploy_mark_migration(struct deploy_run *run, struct apply_object *set, stru
 int deploy_switch_migration(struct deploy_run *run, const struct apply_object *set, bool on, struct err *err)
 {
 	const struct operation order = { OPERATION_STOP_MIGRATION, on ? "0" : "1" };
-	struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 	const struct server *leader = NULL;
 	int status;
 
@@ -85,7 +83,6 @@ int deploy_switch_migration(struct deploy_run *run, const struct apply_object *s
 	if (status == 0)
 		status = operation_send(run->cluster->client, leader, &order, &run->cluster->access,
 		                        clock_monotonic_ms() + ORDER_TIMEOUT_MS, err);
-	cluster_state_release(&state);
 	if (status == 0) {
 		cmd_notify(run->context, "Consul Enterprise's upgrade migration is %s",
 		           on ? "on again" : "off while servers are replaced");

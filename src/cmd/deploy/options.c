@@ -378,8 +378,7 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 	/* Where the file cannot be used, the error is about the options. */
 	if (ret_options->values_path && ret_options->files.count == 0 &&
 	    !first_given(context, alone, ARRAY_SIZE(alone))) {
-		for (size_t i = 0; i < context->words->given.count; i++)
-			strv_add(&words.given, context->words->given.items[i]);
+		strv_add_all(&words.given, &context->words->given);
 		if (take_file(context, ret_options, &words, err) < 0)
 			return -1;
 		whole.words = &words;
@@ -413,7 +412,6 @@ static int read_settings(const char *value, struct buf *text, struct err *err)
 static int read_extra(const char *value, cJSON **ret_extra, struct err *err)
 {
 	_cleanup_buf_ struct buf text = { .max = KEY_FILE_MAX };
-	_cleanup_free_ char *shown = is_settings(value) ? NULL : str_visible(value, 0);
 
 	if (read_settings(value, &text, err) < 0)
 		return err_wrap(err, "--set-config");
@@ -421,7 +419,7 @@ static int read_extra(const char *value, cJSON **ret_extra, struct err *err)
 		err_set(err, ERR_CONFIG, "it is empty; to remove the settings: --set-config '{}'");
 	else if (user_config_from_text(buf_text(&text), ret_extra, err) == 0)
 		return 0;
-	return err_wrap(err, shown ? "--set-config %s" : "--set-config", shown);
+	return is_settings(value) ? err_wrap(err, "--set-config") : err_wrap(err, "--set-config %s", value);
 }
 
 /* Without the white space around it, such as the end of the last line. */

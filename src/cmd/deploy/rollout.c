@@ -1,6 +1,5 @@
 /* Servers that run are replaced, or get more or fewer. */
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "cmd/common/change.h"
 #include "consul/health/assess.h"

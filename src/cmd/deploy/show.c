@@ -8,7 +8,7 @@ static void print_objects(const struct deploy_run *run, const struct deploy_plan
 {
 	const struct cmd_context *context = run->context;
 	bool json = run->options->output == DEPLOY_OUTPUT_JSON;
-	char *text;
+	_cleanup_secret_ char *text = NULL;
 
 	if (run->options->output == DEPLOY_OUTPUT_NAME) {
 		for (size_t i = 0; i < plan->objects.count; i++)
@@ -21,7 +21,6 @@ static void print_objects(const struct deploy_run *run, const struct deploy_plan
 	if (plan->sets_up_acls && !plan->exists)
 		cmd_notify(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
 	fputs(text, context->output);
-	free_secret(text);
 }
 
 static void print_no_problem(const struct deploy_run *run)

@@ -48,16 +48,13 @@ static int judge_if_possible(struct deploy_run *run, const char *set_name, const
 bool deploy_can_go_back(struct deploy_run *run, const struct deploy_plan *plan)
 {
 	const char *image = image_of(deploy_plan_set(plan)->live);
-	struct upgrade back = UPGRADE_INIT;
+	_cleanup_(upgrade_release) struct upgrade back = UPGRADE_INIT;
 	_cleanup_err_ struct err failure = ERR_INIT;
-	bool can;
 
 	if (!image)
 		return true;
 	/* A continued upgrade finds the new image in the StatefulSet: then the servers are of two minor versions. */
-	can = observe_and_judge(run, plan->sets.items[0], image, &back, &failure) == 0 && !back.refusal && !back.mixed;
-	upgrade_release(&back);
-	return can;
+	return observe_and_judge(run, plan->sets.items[0], image, &back, &failure) == 0 && !back.refusal && !back.mixed;
 }
 
 /* --via-versions: the set gets the image of the next step. */
@@ -183,8 +180,7 @@ int deploy_judge_image(struct deploy_run *run, struct deploy_plan *plan, struct 
 	if (run->options->via_versions && run->options->files.count == 0 && run->upgrade.images.count > 1 &&
 	    plan_step(run, plan, err) < 0)
 		return -1;
-	for (size_t i = 0; i < warnings.count; i++)
-		strv_add(&plan->warnings, warnings.items[i]);
+	strv_add_all(&plan->warnings, &warnings);
 	return 0;
 }
 

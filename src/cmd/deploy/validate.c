@@ -173,7 +173,7 @@ static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const
 		.waiting = show_waiting,
 		.context = &checking,
 	};
-	struct validation validation = VALIDATION_INIT;
+	_cleanup_(validation_release) struct validation validation = VALIDATION_INIT;
 	_cleanup_free_ char *path = NULL;
 	int status;
 
@@ -189,15 +189,14 @@ static int ask_pod(struct deploy_run *run, const struct deploy_plan *plan, const
 	term_live_clear(&checking.live);
 	live_end(&checking.live, cluster);
 	free(checking.line);
-	if (status == 0)
-		status = conclude(run, set, &validation, err);
-	if (status == 0 && validation.outcome == VALIDATE_UNKNOWN) {
+	if (status < 0 || conclude(run, set, &validation, err) < 0)
+		return -1;
+	if (validation.outcome == VALIDATE_UNKNOWN) {
 		cmd_notify(context, "Warning: Consul did not check the settings and the image first: %s",
 		           validation.words ? validation.words : "no reason was given");
 		strv_take(&run->validated, key_of(set));
 	}
-	validation_release(&validation);
-	return status;
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------------ both */

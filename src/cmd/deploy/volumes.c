@@ -62,11 +62,8 @@ static void notify_plan(const struct deploy_run *run, const struct deploy_volume
 
 	volumes_plan_lines(&volumes->plan, volumes->state.set.name, &volumes->wanted, &lines);
 	buf_adds(&out, "The volumes change first:\n");
-	for (size_t i = 0; i < lines.count; i++) {
-		_cleanup_free_ char *line = xasprintf("  %zu. %s", i + 1, lines.items[i]);
-
-		cmd_add_line(&out, term, line, "     ");
-	}
+	for (size_t i = 0; i < lines.count; i++)
+		cmd_add_linef(&out, term, "     ", "  %zu. %s", i + 1, lines.items[i]);
 	fputs(buf_text(&out), is_result ? context->output : context->messages);
 }
 

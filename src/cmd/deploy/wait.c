@@ -54,11 +54,6 @@ struct observation {
 	struct deploy_progress progress;
 };
 
-#define OBSERVATION_INIT                                                                                               \
-	{                                                                                                              \
-		.state = CLUSTER_STATE_INIT, .assessment = ASSESSMENT_INIT, .progress = DEPLOY_PROGRESS_INIT           \
-	}
-
 static void observation_release(struct observation *observation)
 {
 	deploy_progress_release(&observation->progress);
@@ -184,7 +179,7 @@ static int unblock(struct set_wait *wait, const struct observation *observation,
 		                                   .notify_context = wait };
 	_cleanup_(reconcile_result_release) struct reconcile_result result = RECONCILE_RESULT_INIT;
 	_cleanup_(decision_release) struct decision decision = DECISION_INIT;
-	_cleanup_free_ char *shown = NULL, *line = NULL;
+	_cleanup_free_ char *line = NULL;
 	const bool was_blocked = wait->was_blocked;
 	struct cluster_ops ops;
 
@@ -198,8 +193,7 @@ static int unblock(struct set_wait *wait, const struct observation *observation,
 		return 0;
 	if (err->kind == ERR_FORBIDDEN && wait->by_hand) {
 		wait->unblock.cannot_delete = true;
-		shown = str_visible(err->message, 0);
-		line = xasprintf("%s; to delete it: %s", shown, wait->by_hand);
+		line = xasprintf("%s; to delete it: %s", err->message, wait->by_hand);
 		live_log(&wait->live, line);
 	} else if (!err_is_transient(err)) {
 		return -1;
@@ -322,7 +316,9 @@ static int judge(struct set_wait *wait, const struct observation *observation, b
 /* A transient failure to observe, or to renew the Lease, is shown; the next turn tries again. */
 static int take_turn(struct set_wait *wait, bool *ret_over, int *ret_exit_code, struct err *err)
 {
-	_cleanup_(observation_release) struct observation observation = OBSERVATION_INIT;
+	_cleanup_(observation_release) struct observation observation = { .state = CLUSTER_STATE_INIT,
+		                                                          .assessment = ASSESSMENT_INIT,
+		                                                          .progress = DEPLOY_PROGRESS_INIT };
 
 	if (poller_next(&wait->poller, err) && observe_set(wait, &observation, err) == 0)
 		return judge(wait, &observation, ret_over, ret_exit_code, err);

@@ -91,8 +91,7 @@ static int add(struct health_all *all, struct health_one *one, const char *name,
 	} else {
 		assess(&one->state, &one->assessment);
 	}
-	all->items = xreallocarray(all->items, all->count + 1, sizeof(struct health_one *));
-	all->items[all->count++] = one;
+	*ARRAY_PUSH(all->items, all->count) = one;
 	return 0;
 }
 

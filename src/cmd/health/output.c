@@ -16,15 +16,15 @@ const char *const health_format_names[] = { "table",     "wide",   "name",      
 static int wrong_format(const char *text, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL, *shown = str_visible(text, 0);
+	_cleanup_free_ char *list = NULL;
 
 	for (size_t i = 0; health_format_names[i]; i++)
 		strv_addf(&names, "%.*s", (int)strcspn(health_format_names[i], "="), health_format_names[i]);
 	strv_sort(&names);
 	list = strv_join(&names, ",", ",");
 	return err_set(err, ERR_USAGE,
-	               "unable to match a printer suitable for the output format \"%s\", allowed formats are: %s",
-	               shown, list);
+	               "unable to match a printer suitable for the output format \"%s\", allowed formats are: %s", text,
+	               list);
 }
 
 static int parse_template(const char *template, struct health_output *output, struct err *err)
@@ -68,36 +68,6 @@ bool health_output_can_watch(const struct health_output *output)
 
 /* ------------------------------------------------------------------------------------------- printing */
 
-static void add_name(const struct kube_statefulset *set, struct buf *out)
-{
-	_cleanup_free_ char *visible = str_visible(set->name, 0);
-
-	buf_addf(out, "%s.apps/%s\n", kube_workload_word(set->workload), visible);
-}
-
-static void add_yaml(const cJSON *json, bool stream, struct buf *out)
-{
-	_cleanup_free_ char *text = yaml_text(json);
-
-	buf_addf(out, "%s%s", stream ? "---\n" : "", text);
-}
-
-static void add_json(const cJSON *json, bool stream, struct buf *out)
-{
-	_cleanup_free_ char *text = stream ? json_text(json) : json_text_pretty(json);
-
-	buf_addf(out, "%s%s", text, stream ? "\n" : "");
-}
-
-static void add_nagios(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
-                       struct buf *out)
-{
-	_cleanup_free_ char *line = health_nagios(state, assessment);
-	_cleanup_free_ char *shown = term_text(term, line);
-
-	buf_addf(out, "%s\n", shown);
-}
-
 /* Line breaks and tabs come from the template; other control characters come from the cluster, and are escaped. */
 static void add_harmless(const char *text, struct buf *out)
 {
@@ -135,12 +105,17 @@ bool health_output_is_object(const struct health_output *output)
 int health_output_add_object(const struct health_output *output, const cJSON *json, bool stream,
                              const struct term *term, struct buf *out, struct err *err)
 {
+	_cleanup_free_ char *text = NULL;
+
 	if (output->format == HEALTH_JSONPATH)
 		return add_path(output, json, term, out, err);
-	if (output->format == HEALTH_YAML)
-		add_yaml(json, stream, out);
-	else
-		add_json(json, stream, out);
+	if (output->format == HEALTH_YAML) {
+		text = yaml_text(json);
+		buf_addf(out, "%s%s", stream ? "---\n" : "", text);
+	} else {
+		text = stream ? json_text(json) : json_text_pretty(json);
+		buf_addf(out, "%s%s", text, stream ? "\n" : "");
+	}
 	return 0;
 }
 
@@ -148,25 +123,20 @@ int health_output_add(const struct health_output *output, const struct cluster_s
                       const struct assessment *assessment, bool stream, const struct term *term, struct buf *out,
                       struct err *err)
 {
-	_cleanup_json_ cJSON *json = NULL;
+	if (output->format == HEALTH_NAME) {
+		_cleanup_free_ char *name = str_visible(state->set.name, 0);
 
-	switch (output->format) {
-	case HEALTH_NAME:
-		add_name(&state->set, out);
-		return 0;
-	case HEALTH_NAGIOS:
-		add_nagios(state, assessment, term, out);
-		return 0;
-	case HEALTH_OPENMETRICS:
+		buf_addf(out, "%s.apps/%s\n", kube_workload_word(state->set.workload), name);
+	} else if (output->format == HEALTH_NAGIOS) {
+		_cleanup_free_ char *line = health_nagios(state, assessment), *shown = term_text(term, line);
+
+		buf_addf(out, "%s\n", shown);
+	} else if (output->format == HEALTH_OPENMETRICS) {
 		health_metrics(state, assessment, out);
-		return 0;
-	case HEALTH_JSON:
-	case HEALTH_YAML:
-	case HEALTH_JSONPATH:
-	case HEALTH_TABLE:
-	case HEALTH_WIDE:
-		break;
+	} else {
+		_cleanup_json_ cJSON *json = health_json(state, assessment);
+
+		return health_output_add_object(output, json, stream, term, out, err);
 	}
-	json = health_json(state, assessment);
-	return health_output_add_object(output, json, stream, term, out, err);
+	return 0;
 }

@@ -13,19 +13,29 @@ void change_screen_line(struct buf *out, const struct term *term, const char *te
 {
 	_cleanup_free_ char *fit = term_visible(term, text);
 
-	if (term->width > 0 && term_text_width(fit) > term->width)
-		term_add_wrapped(out, fit, term->width, indent);
-	else
-		buf_adds(out, fit);
-	buf_addc(out, '\n');
+	term_add_line(out, term, fit, indent);
+}
+
+void change_screen_linef(struct buf *out, const struct term *term, const char *format, ...)
+{
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
+
+	change_screen_line(out, term, text, "    ");
+}
+
+void change_screen_notes(const struct strv *notes, const struct term *term, struct buf *out)
+{
+	for (size_t i = 0; i < notes->count; i++) {
+		_cleanup_free_ char *line = xasprintf("note: %s", notes->items[i]);
+
+		change_screen_line(out, term, line, "      ");
+	}
 }
 
 void change_screen_head(const struct cluster_state *state, const struct assessment *assessment, const struct term *term,
                         struct buf *out)
 {
-	_cleanup_free_ char *line = xasprintf("%s/%s  %s", state->namespace_name, state->set.name, assessment->summary);
-
-	change_screen_line(out, term, line, "    ");
+	change_screen_linef(out, term, "%s/%s  %s", state->namespace_name, state->set.name, assessment->summary);
 }
 
 /* ------------------------------------------------------------------------------------- arithmetic */
@@ -140,36 +150,20 @@ static void add_table(const struct steps *steps, const struct term *term, struct
 	add_trimmed(out, buf_text(&text));
 }
 
-/* The wait or the refusal that ends the plan. */
-static void add_last(const struct steps *steps, const struct decision *last, const struct term *term, struct buf *out)
-{
-	_cleanup_free_ char *line = NULL;
-	const char *when = steps->count > 0 || steps->waits_for ? "then" : "now";
-
-	if (last->kind == DECISION_WAIT)
-		line = xasprintf("%s waiting: %s", when, last->text);
-	else if (last->kind == DECISION_REFUSE)
-		line = xasprintf("%s refused: %s", when, last->text);
-	if (line)
-		change_screen_line(out, term, line, "    ");
-}
-
 void change_screen_plan(const struct steps *steps, const struct decision *last, const struct strv *notes,
                         const struct term *term, struct buf *out)
 {
-	if (steps->waits_for) {
-		_cleanup_free_ char *line = xasprintf("now waiting: %s", steps->waits_for);
+	const char *when = steps->count > 0 || steps->waits_for ? "then" : "now";
 
-		change_screen_line(out, term, line, "    ");
-	}
+	if (steps->waits_for)
+		change_screen_linef(out, term, "now waiting: %s", steps->waits_for);
 	if (steps->count > 0)
 		add_table(steps, term, out);
-	add_last(steps, last, term, out);
-	for (size_t i = 0; i < notes->count; i++) {
-		_cleanup_free_ char *line = xasprintf("note: %s", notes->items[i]);
-
-		change_screen_line(out, term, line, "      ");
-	}
+	if (last->kind == DECISION_WAIT)
+		change_screen_linef(out, term, "%s waiting: %s", when, last->text);
+	else if (last->kind == DECISION_REFUSE)
+		change_screen_linef(out, term, "%s refused: %s", when, last->text);
+	change_screen_notes(notes, term, out);
 }
 
 /* ------------------------------------------------------------------------------------------- goal */
@@ -178,30 +172,27 @@ void change_screen_goal(const struct cluster_state *state, const struct goal *go
                         const struct term *term, struct buf *out)
 {
 	_cleanup_free_ char *name = xasprintf("%s/%s", state->namespace_name, state->set.name);
-	_cleanup_free_ char *line = NULL;
 	const char *end = nothing_to_do ? ": nothing to do" : "";
 
 	switch (goal->kind) {
 	case GOAL_SCALE:
 		if (goal->replicas == 1)
-			line = xasprintf("%s has 1 server, and it is voting%s", name, end);
+			change_screen_linef(out, term, "%s has 1 server, and it is voting%s", name, end);
 		else
-			line = xasprintf("%s has %" PRId64 " servers, all voting%s", name, goal->replicas, end);
+			change_screen_linef(out, term, "%s has %" PRId64 " servers, all voting%s", name, goal->replicas,
+			                    end);
 		break;
 	case GOAL_REAP:
-		if (nothing_to_do)
-			line = xasprintf("%s: nothing to reap", name);
-		else
-			line = xasprintf("%s: nothing is left to reap", name);
+		change_screen_linef(out, term, "%s: %s", name,
+		                    nothing_to_do ? "nothing to reap" : "nothing is left to reap");
 		break;
 	case GOAL_ROLLOUT:
-		line = xasprintf("%s: all servers %s%s", name,
-		                 goal->old_claims ? "have the data and vote" : "are updated and voting", end);
+		change_screen_linef(out, term, "%s: all servers %s%s", name,
+		                    goal->old_claims ? "have the data and vote" : "are updated and voting", end);
 		break;
 	case GOAL_UNBLOCK: /* deploy goes on waiting */
-		return;
+		break;
 	}
-	change_screen_line(out, term, line, "    ");
 }
 
 void change_screen_claims(const struct cluster_state *state, const struct term *term, struct buf *out)
@@ -252,11 +243,6 @@ static char *duration(int64_t milliseconds)
 	return clock_format_age(milliseconds / 1000);
 }
 
-static char *visible(struct buf *line)
-{
-	return str_visible(buf_text(line), 0);
-}
-
 static const char *step_text(const struct reconcile_event *event)
 {
 	return event->step ? event->step->text : event->text;
@@ -283,7 +269,7 @@ char *change_screen_event(const struct reconcile_event *event)
 		buf_adds(&line, event->text);
 		break;
 	}
-	return visible(&line);
+	return str_visible(buf_text(&line), 0);
 }
 
 char *change_screen_done(const struct reconcile_event *event)
@@ -292,15 +278,7 @@ char *change_screen_done(const struct reconcile_event *event)
 	_cleanup_buf_ struct buf line = BUF_TEXT;
 
 	buf_addf(&line, "step %" PRId64 " done in %s: %s", event->number, took, step_text(event));
-	return visible(&line);
-}
-
-/* Indented, and wrapped where the screen would cut it. */
-static void add_now(struct buf *out, const struct term *term, const char *text)
-{
-	_cleanup_free_ char *line = xasprintf("  %s", text);
-
-	change_screen_line(out, term, line, "    ");
+	return str_visible(buf_text(&line), 0);
 }
 
 void change_screen_now(const struct change_now *now, const struct term *term, struct buf *out)
@@ -315,9 +293,9 @@ void change_screen_now(const struct change_now *now, const struct term *term, st
 	else
 		buf_addf(out, "%s: %s of %s\n", title, passed, allowed);
 	if (now->step)
-		add_now(out, term, now->step);
+		change_screen_linef(out, term, "  %s", now->step);
 	if (now->waiting)
-		add_now(out, term, now->waiting);
+		change_screen_linef(out, term, "  %s", now->waiting);
 }
 
 /* ------------------------------------------------------------------------------------------- end */

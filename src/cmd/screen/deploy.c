@@ -121,11 +121,6 @@ static void begin_hunk(struct hunk *hunk, const char *line)
 	(void)sscanf(added ? added : "", "+%*u,%zu", &hunk->added);
 }
 
-static void count_down(size_t *count)
-{
-	*count -= *count > 0;
-}
-
 /* Only between hunks "--- " and "+++ " name the texts: within one, "-- " may be what is removed. */
 static enum term_style style_of(struct hunk *hunk, const char *line)
 {
@@ -137,10 +132,10 @@ static enum term_style style_of(struct hunk *hunk, const char *line)
 	}
 	if (!inside)
 		return str_starts_with(line, "--- ") || str_starts_with(line, "+++ ") ? TERM_BOLD : TERM_PLAIN;
-	if (*line == '-' || *line == ' ')
-		count_down(&hunk->removed);
-	if (*line == '+' || *line == ' ')
-		count_down(&hunk->added);
+	if (hunk->removed > 0 && (*line == '-' || *line == ' '))
+		hunk->removed--;
+	if (hunk->added > 0 && (*line == '+' || *line == ' '))
+		hunk->added--;
 	return *line == '-' ? TERM_RED : *line == '+' ? TERM_GREEN : TERM_PLAIN;
 }
 
@@ -149,12 +144,10 @@ void difference_screen_add(const char *text, const struct term *term, struct buf
 	struct hunk hunk = { 0 };
 
 	while (*text) {
-		size_t length = strcspn(text, "\n");
-		_cleanup_free_ char *line = xstrndup(text, length);
+		_cleanup_free_ char *line = str_next_line(&text);
 		_cleanup_free_ char *shown = term_visible(term, line);
 
 		term_add_styled(out, term, style_of(&hunk, line), shown);
 		buf_addc(out, '\n');
-		text += length + (text[length] == '\n');
 	}
 }

@@ -26,18 +26,6 @@ static char *seconds(int64_t milliseconds)
 
 /* -------------------------------------------------------------------------------------------------- before */
 
-static void add_rounds(struct buf *text, const char *pod, bool named, int64_t rounds)
-{
-	if (rounds > 1 && named)
-		buf_addf(text, " %" PRId64 " rounds, each when the cluster is healthy again: %s crashes in each.",
-		         rounds, pod);
-	else if (rounds > 1)
-		buf_addf(text,
-		         " %" PRId64
-		         " rounds, each when the cluster is healthy again: the leader at that time crashes.",
-		         rounds);
-}
-
 void failover_screen_plan(const struct cluster_state *state, const char *pod, bool named, int64_t rounds,
                           const struct term *term, struct buf *out)
 {
@@ -58,7 +46,9 @@ void failover_screen_plan(const struct cluster_state *state, const char *pod, bo
 	else
 		buf_addf(&text, "; %s stays the leader.",
 		         assessment.leader_name ? assessment.leader_name : "the leader");
-	add_rounds(&text, pod, named, rounds);
+	if (rounds > 1)
+		buf_addf(&text, " %" PRId64 " rounds, each when the cluster is healthy again: %s crashes%s.", rounds,
+		         named ? pod : "the leader at that time", named ? " in each" : "");
 	change_screen_line(out, term, buf_text(&text), "    ");
 }
 
@@ -82,25 +72,16 @@ char *failover_screen_mark(const struct drill *drill, enum drill_mark_kind kind)
 	return xasprintf("+%5.1f s  %s", (double)drill->marks[kind].at_ms / 1000, visible);
 }
 
-static char *missing_list(const struct drill *drill)
-{
-	_cleanup_strv_ struct strv missing = STRV_INIT;
-
-	drill_list_missing(drill, &missing);
-	return strv_join(&missing, "; ", "; ");
-}
-
 void failover_screen_now(const struct drill *drill, const struct term *term, struct buf *out)
 {
-	_cleanup_free_ char *passed = seconds(drill->since_ms), *list = NULL, *line = NULL;
+	_cleanup_free_ char *passed = seconds(drill->since_ms), *list = NULL;
 	_cleanup_strv_ struct strv missing = STRV_INIT;
 
 	for (size_t i = 0; i < DRILL_MARKS; i++)
 		if (drill->marks[i].expected && !drill->marks[i].happened)
 			strv_add(&missing, events[i]);
 	list = strv_join(&missing, "; ", "; ");
-	line = xasprintf("%s since the crash; still missing: %s", passed, list);
-	change_screen_line(out, term, line, "    ");
+	change_screen_linef(out, term, "%s since the crash; still missing: %s", passed, list);
 }
 
 /* ---------------------------------------------------------------------------------------------------- after */
@@ -189,16 +170,14 @@ static void add_times(struct table *table, const struct drill *drill)
 static void add_resolution(const struct drill_round *rounds, size_t count, const struct term *term, struct buf *out)
 {
 	int64_t observations = 0, longest_ms = 0;
-	_cleanup_free_ char *longest = NULL, *line = NULL;
 
 	for (size_t i = 0; i < count; i++) {
 		observations += rounds[i].drill.observations;
 		if (rounds[i].drill.longest_interval_ms > longest_ms)
 			longest_ms = rounds[i].drill.longest_interval_ms;
 	}
-	longest = seconds(longest_ms);
-	line = xasprintf("times are accurate to %s (%" PRId64 " observations)", longest, observations);
-	change_screen_line(out, term, line, "    ");
+	change_screen_linef(out, term, "times are accurate to %.1f s (%" PRId64 " observations)",
+	                    (double)longest_ms / 1000, observations);
 }
 
 char *failover_screen_probe(const struct kv_probe_result *probe)
@@ -242,29 +221,30 @@ void failover_screen_times(const struct drill_round *rounds, size_t count, bool 
 	add_resolution(rounds, count, term, out);
 	for (size_t i = 0; i < count; i++) {
 		_cleanup_free_ char *text = rounds[i].probed ? failover_screen_probe(&rounds[i].probe) : NULL;
-		_cleanup_free_ char *line = !text  ? NULL
-		                            : many ? xasprintf("round %zu: %s", i + 1, text)
-		                                   : xstrdup(text);
 
-		if (line)
-			change_screen_line(out, term, line, "    ");
+		if (text && many)
+			change_screen_linef(out, term, "round %zu: %s", i + 1, text);
+		else if (text)
+			change_screen_linef(out, term, "%s", text);
 	}
 }
 
 void failover_screen_left(const struct drill *drill, const struct term *term, struct buf *out)
 {
-	_cleanup_free_ char *missing = missing_list(drill), *ago = seconds(drill->since_ms), *line = NULL;
+	_cleanup_free_ char *missing = NULL, *ago = seconds(drill->since_ms);
+	_cleanup_strv_ struct strv marks = STRV_INIT;
 
 	if (!drill->victim)
 		return;
+	drill_list_missing(drill, &marks);
+	missing = strv_join(&marks, "; ", "; ");
 	if (drill->observations == 0)
-		line = xasprintf("%s may have crashed; the cluster was not observed after that", drill->victim);
+		change_screen_linef(out, term, "%s may have crashed; the cluster was not observed after that",
+		                    drill->victim);
 	else if (drill->in_doubt)
-		line = xasprintf("%s may have crashed: the answer was lost, and no crash shows", drill->victim);
-	else if (drill_is_over(drill))
-		return;
-	else
-		line = xasprintf("%s crashed %s before the last observation; not seen yet: %s", drill->victim, ago,
-		                 missing);
-	change_screen_line(out, term, line, "    ");
+		change_screen_linef(out, term, "%s may have crashed: the answer was lost, and no crash shows",
+		                    drill->victim);
+	else if (!drill_is_over(drill))
+		change_screen_linef(out, term, "%s crashed %s before the last observation; not seen yet: %s",
+		                    drill->victim, ago, missing);
 }

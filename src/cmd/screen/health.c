@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "cmd/cmd.h"
+#include "cmd/screen/change.h"
 #include "consul/model/encryption.h"
 #include "util/clock.h"
 #include "util/mem.h"
@@ -16,16 +17,6 @@ enum term_style health_screen_style(enum verdict verdict)
 	return verdict == VERDICT_DEGRADED ? TERM_YELLOW : TERM_RED;
 }
 
-/* Between words, if it does not fit. */
-static void add_line(struct buf *out, const struct term *term, const char *line)
-{
-	if (term->width > 0 && term_text_width(line) > term->width)
-		term_add_wrapped(out, line, term->width, "    ");
-	else
-		buf_adds(out, line);
-	buf_addc(out, '\n');
-}
-
 void health_screen_verdict(const struct cluster_state *state, const struct assessment *assessment,
                            const struct term *term, struct buf *out)
 {
@@ -36,7 +27,7 @@ void health_screen_verdict(const struct cluster_state *state, const struct asses
 
 	term_add_styled(&line, term, health_screen_style(assessment->verdict), verdict_name(assessment->verdict));
 	buf_addf(&line, "  %s  %s", shown_name, summary);
-	add_line(out, term, buf_text(&line));
+	term_add_line(out, term, buf_text(&line), "    ");
 }
 
 /* ------------------------------------------------------------------------------------- server table */
@@ -152,16 +143,15 @@ static void add_server_table(const struct cluster_state *state, const struct ass
 
 static void add_encryption(const struct cluster_state *state, const struct term *term, struct buf *out)
 {
-	_cleanup_free_ char *line = NULL, *fit = NULL;
+	_cleanup_free_ char *line = NULL;
 	struct encryption encryption;
 
 	encryption_of(state, &encryption);
 	line = encryption_line(&encryption);
 	if (!line)
 		return;
-	fit = term_visible(term, line);
 	buf_addc(out, '\n');
-	add_line(out, term, fit);
+	change_screen_line(out, term, line, "    ");
 }
 
 /* With the prompt below it. */
@@ -260,13 +250,6 @@ static void add_member_table(const struct agent_view *view, const struct health_
 		table_render(table, term, !options->no_headers, out);
 }
 
-static void add_disagreement(struct buf *out, const struct term *term, const char *line)
-{
-	_cleanup_free_ char *fit = term_visible(term, line);
-
-	add_line(out, term, fit);
-}
-
 /* One line for each member that differs between the server's list and the one that is shown. */
 static void add_differences(const struct server *server, const struct agent_view *list, const struct term *term,
                             struct buf *out)
@@ -276,26 +259,19 @@ static void add_differences(const struct server *server, const struct agent_view
 	for (size_t i = 0; i < list->member_count; i++) {
 		const struct member *member = &list->members[i];
 		const struct member *other = agent_view_member_by_name(view, member->name);
-		_cleanup_free_ char *line = NULL;
 
 		if (other ? other->status == member->status : member->status == MEMBER_LEFT)
 			continue; /* a server that joined later does not know it */
 		if (other)
-			line = xasprintf("%s disagrees: it has %s as %s", server->name, member->name,
-			                 member_status_name(other->status));
+			change_screen_linef(out, term, "%s disagrees: it has %s as %s", server->name, member->name,
+			                    member_status_name(other->status));
 		else
-			line = xasprintf("%s disagrees: it does not have %s", server->name, member->name);
-		add_disagreement(out, term, line);
+			change_screen_linef(out, term, "%s disagrees: it does not have %s", server->name, member->name);
 	}
-	for (size_t i = 0; i < view->member_count; i++) {
-		_cleanup_free_ char *line = NULL;
-
-		if (agent_view_member_by_name(list, view->members[i].name) || view->members[i].status == MEMBER_LEFT)
-			continue;
-		line = xasprintf("%s disagrees: it also has %s (%s)", server->name, view->members[i].name,
-		                 member_status_name(view->members[i].status));
-		add_disagreement(out, term, line);
-	}
+	for (size_t i = 0; i < view->member_count; i++)
+		if (!agent_view_member_by_name(list, view->members[i].name) && view->members[i].status != MEMBER_LEFT)
+			change_screen_linef(out, term, "%s disagrees: it also has %s (%s)", server->name,
+			                    view->members[i].name, member_status_name(view->members[i].status));
 }
 
 static void add_disagreements(const struct cluster_state *state, const struct server *source, const struct term *term,
@@ -311,10 +287,8 @@ static void add_disagreements(const struct cluster_state *state, const struct se
 			answered++;
 			add_differences(server, &source->view, term, &lines);
 		} else if (server->has_pod && err_is_set(&server->view.members_err)) {
-			_cleanup_free_ char *line =
-			    xasprintf("%s did not answer: %s", server->name, server->view.members_err.message);
-
-			add_disagreement(&lines, term, line);
+			change_screen_linef(&lines, term, "%s did not answer: %s", server->name,
+			                    server->view.members_err.message);
 		}
 	}
 	if (lines.len > 0)
@@ -342,14 +316,7 @@ void health_screen_members(const struct cluster_state *state, const struct asses
 
 int health_exit_code(enum verdict verdict)
 {
-	switch (verdict) {
-	case VERDICT_HEALTHY:
+	if (verdict == VERDICT_HEALTHY)
 		return CMD_EXIT_FINE;
-	case VERDICT_DEGRADED:
-		return CMD_EXIT_DEGRADED;
-	case VERDICT_CRITICAL:
-	case VERDICT_UNKNOWN:
-		break;
-	}
-	return CMD_EXIT_CRITICAL;
+	return verdict == VERDICT_DEGRADED ? CMD_EXIT_DEGRADED : CMD_EXIT_CRITICAL;
 }

@@ -37,22 +37,10 @@ static const char *pod_word(const struct recovery_server *row)
 	return server->pod.phase;
 }
 
-static enum term_style role_style(enum recovery_role role)
-{
-	switch (role) {
-	case ROLE_REMAINS:
-		return TERM_GREEN;
-	case ROLE_EMPTY:
-		return TERM_PLAIN;
-	case ROLE_RETURNS:
-	case ROLE_STRANGER:
-		return TERM_YELLOW;
-	case ROLE_BROKEN:
-	case ROLE_GONE:
-		break;
-	}
-	return TERM_RED;
-}
+static const enum term_style role_styles[] = {
+	[ROLE_REMAINS] = TERM_GREEN,   [ROLE_EMPTY] = TERM_PLAIN, [ROLE_RETURNS] = TERM_YELLOW,
+	[ROLE_STRANGER] = TERM_YELLOW, [ROLE_BROKEN] = TERM_RED,  [ROLE_GONE] = TERM_RED,
+};
 
 static void add_data(struct table *table, const struct data_dir *dir)
 {
@@ -68,9 +56,8 @@ static void add_log(struct table *table, const struct recovery *recovery, const 
 	const struct recovery_server *best = recovery->best;
 
 	if (!row->log_known) {
-		table_add(table, "?");
-		table_add(table, "?");
-		table_add(table, "?");
+		for (int column = 0; column < 3; column++)
+			table_add(table, row->role == ROLE_EMPTY ? "-" : "?");
 		return;
 	}
 	table_addf(table, "%" PRIu64, row->last_term);
@@ -87,45 +74,29 @@ static void add_row(struct table *table, const struct recovery *recovery, const 
 
 	table_add(table, row->name);
 	table_add(table, pod_word(row));
-	table_add_styled(table, role_style(row->role), role_name(row->role));
+	table_add_styled(table, role_styles[row->role], role_name(row->role));
 	table_add(table, row->voter ? "yes" : "no");
 	table_add(table, id);
-	if (row->role == ROLE_EMPTY && !row->log_known) {
-		table_add(table, "-");
-		table_add(table, "-");
-		table_add(table, "-");
-	} else {
-		add_log(table, recovery, row);
-	}
+	add_log(table, recovery, row);
 	add_data(table, row->dir);
-}
-
-static void add_head(const struct recovery_observation *observation, const struct term *term, struct buf *out)
-{
-	struct assessment assessment = ASSESSMENT_INIT;
-
-	assess(&observation->state, &assessment);
-	change_screen_head(&observation->state, &assessment, term, out);
-	assessment_release(&assessment);
 }
 
 void recover_screen_servers(const struct recovery_observation *observation, const struct term *term, struct buf *out)
 {
 	const struct recovery *recovery = &observation->recovery;
 	_cleanup_table_ struct table *table = table_new(server_columns, ARRAY_SIZE(server_columns));
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	if (recovery->count == 0)
 		return;
-	add_head(observation, term, out);
+	assess(&observation->state, &assessment);
+	change_screen_head(&observation->state, &assessment, term, out);
 	for (size_t i = 0; i < recovery->count; i++)
 		add_row(table, recovery, &recovery->servers[i]);
 	table_render(table, term, true, out);
 	buf_addc(out, '\n');
-	for (size_t i = 0; i < recovery->count; i++) {
-		_cleanup_free_ char *line = xasprintf("%s: %s", recovery->servers[i].name, recovery->servers[i].why);
-
-		change_screen_line(out, term, line, "    ");
-	}
+	for (size_t i = 0; i < recovery->count; i++)
+		change_screen_linef(out, term, "%s: %s", recovery->servers[i].name, recovery->servers[i].why);
 }
 
 /* ------------------------------------------------------------------------------------------------- plan */
@@ -208,11 +179,7 @@ void recover_screen_plan(const struct recovery_observation *observation, const c
 		add_tidying(recovery, term, out);
 	else
 		add_steps(observation, directory, term, out);
-	for (size_t i = 0; i < recovery->notes.count; i++) {
-		_cleanup_free_ char *line = xasprintf("note: %s", recovery->notes.items[i]);
-
-		change_screen_line(out, term, line, "      ");
-	}
+	change_screen_notes(&recovery->notes, term, out);
 }
 
 void recover_screen_commands(const struct recovery *recovery, const struct term *term, struct buf *out)
