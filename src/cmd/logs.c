@@ -84,9 +84,7 @@ static void add_sources(struct logs *logs, const struct cluster_state *state)
 {
 	const struct strv *pods = &logs->context->words->operands;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!server->container || find_source(logs, server->name) ||
 		    (pods->count > 0 && !strv_contains(pods, server->name)))
 			continue;

@@ -85,8 +85,7 @@ static int choose(const struct cmd_context *context, const struct cluster_state 
 		err_copy(err, &state->claims_err);
 		return err_wrap(err, "cannot list the servers' claims");
 	}
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		const struct kube_claim *claim = data_volume_claim(state, server);
 		const char *claim_name = data_volume_of(state, server).claim;
 

@@ -415,7 +415,7 @@ static bool is_collection(const cJSON *value)
 /* Lists and blocks with the same name make one list; other values replace each other. */
 static void add(cJSON *object, const char *key, cJSON *value)
 {
-	cJSON *there = cJSON_GetObjectItemCaseSensitive(object, key);
+	cJSON *there = json_member(object, key);
 
 	if (!is_collection(there) || !is_collection(value)) {
 		json_set(object, key, value);

@@ -46,6 +46,16 @@ char *printed_text(struct command_target target, const char *format, ...)
 char *printed_vtext(struct command_target target, const char *format, va_list arguments)
 	__attribute__((format(printf, 2, 0), warn_unused_result));
 
+/* printed_text in a function whose parameters end with `format, ...`, as FORMAT_ARGUMENTS (util/mem.h). */
+#define PRINTED_ARGUMENTS(target, format)                                                          \
+	__extension__({                                                                            \
+		va_list arguments_;                                                                \
+		va_start(arguments_, format);                                                      \
+		char *text_ = printed_vtext(target, format, arguments_);                           \
+		va_end(arguments_);                                                                \
+		text_;                                                                             \
+	})
+
 /* "kubectl consul WORDS {set}". words are quoted already: "scale 5 --force". A new string. */
 char *printed_command(struct command_target target, const char *words) __attribute__((warn_unused_result));
 

@@ -112,15 +112,12 @@ static void add_servers(const struct cluster_state *state, struct completion *co
 	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
 	assess(state, &assessment);
-	for (size_t i = 0; i < assessment.server_count; i++) {
-		const struct server_status *status = &assessment.servers[i];
-
+	ARRAY_FOR_EACH (status, assessment.servers, assessment.server_count)
 		if (status->server->has_pod)
 			complete_add(completion, status->server->name,
 			             status->leader  ? "leader"
 			             : status->voter ? "follower"
 			                             : NULL);
-	}
 }
 
 /* What `reap --prune` would do something about, and what. */

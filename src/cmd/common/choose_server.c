@@ -14,9 +14,7 @@ static const struct server *find_answering(const struct cluster_state *state)
 {
 	const struct server *found = NULL;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (!is_running(server) || !server->view.self_known)
 			continue;
 		if (server->view.self.role == RAFT_LEADER && !server->pod.deleting)

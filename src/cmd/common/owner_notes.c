@@ -43,9 +43,7 @@ static bool may_hold_again(const struct cluster_state *state)
 {
 	bool has_old = false, has_new = false;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (server->other || !cluster_state_wants(state, server))
 			continue;
 		if (!server->has_pod || server->pod.deleting)

@@ -50,9 +50,7 @@ static int add_objects(struct deploy_run *run, struct deploy_plan *plan, struct 
 {
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
-	for (size_t i = 0; i < plan->objects.count; i++) {
-		struct apply_object *object = &plan->objects.items[i];
-
+	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count) {
 		if (object->create_only && object->live)
 			continue;
 		if (deploy_test_object(run, plan, object, err) < 0)
@@ -63,8 +61,7 @@ static int add_objects(struct deploy_run *run, struct deploy_plan *plan, struct 
 		}
 		/* No apply changes that: the servers are added or removed after it. */
 		if (object == deploy_plan_set(plan) && deploy_scales(run, plan))
-			json_set(cJSON_GetObjectItemCaseSensitive(object->result, "spec"), "replicas",
-			         json_int(run->options->replicas));
+			json_set(json_member(object->result, "spec"), "replicas", json_int(run->options->replicas));
 		*ret_differs |= difference_add(object->resource, object->live, object->result, &text);
 	}
 	difference_screen_add(buf_text(&text), &run->context->output_term, out);

@@ -12,7 +12,7 @@
 
 static cJSON *annotations_of(const struct apply_object *set)
 {
-	return cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItemCaseSensitive(set->json, "metadata"), "annotations");
+	return json_member(json_member(set->json, "metadata"), "annotations");
 }
 
 static bool is_marked(const cJSON *set)

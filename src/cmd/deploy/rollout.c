@@ -32,9 +32,7 @@ static enum servers_status judge_servers(const struct cluster_state *state, stru
 	bool silent = false, committed = false;
 
 	assess(state, &assessment);
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		/* After a restart, nothing is committed before there is a leader: check the log. */
 		committed |= server->view.self_known &&
 		             (server->view.self.commit_index > 0 || server->view.self.last_log_index > 0);

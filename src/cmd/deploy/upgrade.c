@@ -169,8 +169,7 @@ int deploy_judge_image(struct deploy_run *run, struct deploy_plan *plan, struct 
 
 	upgrade_release(&run->upgrade);
 	judge_data(run, &plan->former, &warnings);
-	for (size_t i = 0; i < plan->objects.count; i++) {
-		struct apply_object *object = &plan->objects.items[i];
+	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count) {
 		const char *image = deploy_is_cluster(plan, object) ? image_of(object->json) : NULL;
 
 		if (image && !str_equal(image, image_of(object->live)) &&

@@ -68,13 +68,10 @@ static int conclude(struct deploy_run *run, const struct apply_object *set, cons
 
 static const struct server *find_server(const struct cluster_state *state, const char *image)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (server->container && server->container->running && !server->pod.deleting &&
 		    str_equal(server->container->image, image))
 			return server;
-	}
 	return NULL;
 }
 
@@ -215,8 +212,7 @@ int deploy_validate(struct deploy_run *run, const struct deploy_plan *plan, bool
 	/* Pods that are adopted run their image already, and must get their StatefulSet back. */
 	if (run->options->skip_preflight || plan->going_back_to || plan->former.adopts)
 		return 0;
-	for (size_t i = 0; i < plan->objects.count; i++) {
-		const struct apply_object *set = &plan->objects.items[i];
+	ARRAY_FOR_EACH (set, plan->objects.items, plan->objects.count) {
 		const char *waits_for;
 
 		if (!str_equal(json_string_at(set->json, "kind"), "StatefulSet") ||

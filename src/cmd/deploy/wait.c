@@ -149,12 +149,9 @@ static void note_by_hand(struct set_wait *wait, const struct observation *observ
 	_cleanup_free_ char *names = NULL;
 
 	unblock_stuck_pods(&observation->state, &pods);
-	for (size_t i = 0; i < observation->progress.waiting_count; i++) {
-		const struct deploy_waiting *server = &observation->progress.waiting[i];
-
-		if (server->old && server->broken && !strv_contains(&pods, server->server))
-			strv_add(&pods, server->server);
-	}
+	ARRAY_FOR_EACH (server, observation->progress.waiting, observation->progress.waiting_count)
+		if (server->old && server->broken)
+			strv_add_once(&pods, server->server);
 	names = strv_join(&pods, " ", " ");
 	replace_string(&wait->by_hand, pods.count == 0 ? NULL
 	                                               : printed_text(cluster_target(wait->cluster),

@@ -200,8 +200,7 @@ void change_screen_claims(const struct cluster_state *state, const struct term *
 	_cleanup_strv_ struct strv names = STRV_INIT, words = STRV_INIT;
 	_cleanup_free_ char *list = NULL, *arguments = NULL, *line = NULL, *command = NULL;
 
-	for (size_t i = 0; i < state->claim_count; i++) {
-		const struct kube_claim *claim = &state->claims[i];
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count) {
 		int64_t ordinal = cluster_state_claim_ordinal(state, claim->name);
 
 		if (claim->deleting || ordinal < 0 || cluster_state_wants_ordinal(state, ordinal))
@@ -303,8 +302,7 @@ void change_screen_now(const struct change_now *now, const struct term *term, st
 /* All wanted pods run, and there are no others. */
 static bool kubernetes_is_done(const struct cluster_state *state)
 {
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		bool wanted = cluster_state_wants(state, server);
 		bool runs = server->container && server->container->running && !server->pod.deleting;
 

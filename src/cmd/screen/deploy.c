@@ -88,9 +88,7 @@ void preflight_screen(const struct preflight *preflight, bool only_problems, con
 	for (size_t i = 0; i < preflight->count; i++)
 		if (preflight->items[i].outcome >= least)
 			add_check(&preflight->items[i], term, out);
-	for (size_t i = 0; i < preflight->count; i++) {
-		const struct preflight_check *check = &preflight->items[i];
-
+	ARRAY_FOR_EACH (check, preflight->items, preflight->count) {
 		if (check->outcome < least || (!check->hint && !check->paste))
 			continue;
 		buf_addc(out, '\n');

@@ -231,8 +231,7 @@ static void add_member_table(const struct agent_view *view, const struct health_
 {
 	_cleanup_table_ struct table *table = table_new(member_columns, ARRAY_SIZE(member_columns));
 
-	for (size_t i = 0; i < view->member_count; i++) {
-		const struct member *member = &view->members[i];
+	ARRAY_FOR_EACH (member, view->members, view->member_count) {
 		bool alive = member->status == MEMBER_ALIVE;
 
 		table_add(table, member->name);
@@ -256,8 +255,7 @@ static void add_differences(const struct server *server, const struct agent_view
 {
 	const struct agent_view *view = &server->view;
 
-	for (size_t i = 0; i < list->member_count; i++) {
-		const struct member *member = &list->members[i];
+	ARRAY_FOR_EACH (member, list->members, list->member_count) {
 		const struct member *other = agent_view_member_by_name(view, member->name);
 
 		if (other ? other->status == member->status : member->status == MEMBER_LEFT)
@@ -280,9 +278,7 @@ static void add_disagreements(const struct cluster_state *state, const struct se
 	_cleanup_buf_ struct buf lines = BUF_TEXT;
 	size_t answered = 0;
 
-	for (size_t i = 0; i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (server->view.members_known) {
 			answered++;
 			add_differences(server, &source->view, term, &lines);

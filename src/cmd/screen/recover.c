@@ -152,9 +152,7 @@ static void add_tidying(const struct recovery *recovery, const struct term *term
 {
 	int64_t number = 0;
 
-	for (size_t i = 0; i < recovery->count; i++) {
-		const struct recovery_server *row = &recovery->servers[i];
-
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count) {
 		if (recovery_loses_file(recovery, row))
 			add_step(out, term, &number,
 			         xasprintf("remove the raft/peers.json that waits on %s: it would undo the recovery "

@@ -2,7 +2,6 @@
 #include "consul/health/diagnosis.h"
 
 #include <assert.h>
-#include <stdarg.h>
 
 #include "consul/model/parse.h"
 #include "util/clock.h"
@@ -22,16 +21,13 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, str
 {
 	struct findings *findings = &diagnosis->assessment->findings;
 	struct finding *finding = ARRAY_PUSH(findings->items, findings->count);
-	va_list arguments;
 
 	finding->kind = finding_kind_find(kind);
 	finding->id = findings->count;
 	finding->target = cluster_state_target(diagnosis->state);
 	assert(finding->kind);
 	finding->server = info ? xstrdup(server_name(info)) : NULL;
-	va_start(arguments, format);
-	finding->message = xvasprintf(format, arguments);
-	va_end(arguments);
+	finding->message = FORMAT_ARGUMENTS(format);
 	if (info)
 		mark_server(info, finding);
 	return finding;
@@ -39,11 +35,7 @@ struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, str
 
 void finding_put_cause(struct finding *finding, enum cause_basis basis, const char *format, ...)
 {
-	va_list arguments;
-
-	va_start(arguments, format);
-	replace_string(&finding->cause, xvasprintf(format, arguments));
-	va_end(arguments);
+	replace_string(&finding->cause, FORMAT_ARGUMENTS(format));
 	finding->basis = basis;
 }
 
@@ -56,12 +48,7 @@ void finding_drop_guess(struct finding *finding)
 
 void finding_add_evidence(struct finding *finding, enum evidence_source source, const char *format, ...)
 {
-	va_list arguments;
-
-	va_start(arguments, format);
-	*ARRAY_PUSH(finding->evidence, finding->evidence_count) =
-	    (struct evidence){ source, xvasprintf(format, arguments) };
-	va_end(arguments);
+	*ARRAY_PUSH(finding->evidence, finding->evidence_count) = (struct evidence){ source, FORMAT_ARGUMENTS(format) };
 }
 
 bool finding_take_as_cause(struct finding *finding)
@@ -75,11 +62,7 @@ bool finding_take_as_cause(struct finding *finding)
 
 void finding_put_command(struct finding *finding, bool is_lookup, const char *format, ...)
 {
-	va_list arguments;
-
-	va_start(arguments, format);
-	replace_string(&finding->command, printed_vtext(finding->target, format, arguments));
-	va_end(arguments);
+	replace_string(&finding->command, PRINTED_ARGUMENTS(finding->target, format));
 	finding->is_lookup = is_lookup;
 }
 

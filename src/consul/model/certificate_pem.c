@@ -86,8 +86,7 @@ void certificate_add_pem(struct buf *out, X509 *certificate)
 	if (PEM_write_bio_X509(bio, certificate) != 1)
 		abort();
 	length = BIO_get_mem_data(bio, &text);
-	if (buf_add(out, text, (size_t)length) < 0)
-		abort();
+	buf_addn(out, text, (size_t)length);
 }
 
 /* The BIO's memory is wiped when it is freed, and when it grows. */

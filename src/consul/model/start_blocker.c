@@ -1,6 +1,5 @@
 #include "consul/model/start_blocker.h"
 
-#include <stdarg.h>
 #include <stdlib.h>
 
 #include "util/mem.h"
@@ -10,12 +9,8 @@
 struct start_blocker *start_blockers_add(struct start_blockers *blockers, enum start_blocker_kind kind,
                                          const char *format, ...)
 {
-	_cleanup_free_ char *text = NULL;
-	va_list arguments;
+	_cleanup_free_ char *text = FORMAT_ARGUMENTS(format);
 
-	va_start(arguments, format);
-	text = xvasprintf(format, arguments);
-	va_end(arguments);
 	*ARRAY_PUSH(blockers->items, blockers->count) =
 	    (struct start_blocker){ .kind = kind, .text = str_visible(text, 0) };
 	return &blockers->items[blockers->count - 1];

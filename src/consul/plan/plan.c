@@ -2,7 +2,6 @@
 #include "consul/plan/plan.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
 #include "consul/health/symptoms.h"
@@ -67,35 +66,26 @@ int decision_refusal(const struct decision *decision, struct err *err)
 
 /* --------------------------------------------------------------------------------------- deciding */
 
-static __attribute__((format(printf, 4, 0))) void set_text(struct planner *planner, enum decision_kind kind,
-                                                           const struct server_info *info, const char *format,
-                                                           va_list arguments)
+/* Takes text. */
+static void set_text(struct planner *planner, enum decision_kind kind, const struct server_info *info, char *text)
 {
 	struct decision *decision = planner->decision;
 
 	decision->kind = kind;
-	decision->text = xvasprintf(format, arguments);
+	decision->text = text;
 	decision->subject = info ? xstrdup(info->server->name) : NULL;
 }
 
 bool plan_wait(struct planner *planner, const struct server_info *info, const char *format, ...)
 {
-	va_list arguments;
-
-	va_start(arguments, format);
-	set_text(planner, DECISION_WAIT, info, format, arguments);
-	va_end(arguments);
+	set_text(planner, DECISION_WAIT, info, FORMAT_ARGUMENTS(format));
 	return true;
 }
 
 bool plan_refuse(struct planner *planner, enum rule rule, bool is_transient, const struct server_info *info,
                  const char *format, ...)
 {
-	va_list arguments;
-
-	va_start(arguments, format);
-	set_text(planner, DECISION_REFUSE, info, format, arguments);
-	va_end(arguments);
+	set_text(planner, DECISION_REFUSE, info, FORMAT_ARGUMENTS(format));
 	planner->decision->rule = rule;
 	planner->decision->is_transient = is_transient;
 	return true;
@@ -125,12 +115,7 @@ bool plan_wait_for(struct planner *planner, const struct server_info *info)
 
 bool plan_hint(struct planner *planner, const char *format, ...)
 {
-	va_list arguments;
-
-	va_start(arguments, format);
-	replace_string(&planner->decision->hint,
-	               printed_vtext(cluster_state_target(planner->state), format, arguments));
-	va_end(arguments);
+	replace_string(&planner->decision->hint, PRINTED_ARGUMENTS(cluster_state_target(planner->state), format));
 	return true;
 }
 
@@ -172,14 +157,11 @@ bool goal_replaces(const struct goal *goal, const struct cluster_state *state, c
 struct step *plan_step(struct planner *planner, enum step_kind kind, const char *subject, const char *format, ...)
 {
 	struct step *step = &planner->decision->step;
-	va_list arguments;
 
 	planner->decision->kind = DECISION_STEP;
 	*step = (struct step){ .kind = kind, .subject = xstrdup_null(subject) };
 	step->before = step->after = planner->assessment.quorum;
-	va_start(arguments, format);
-	step->text = xvasprintf(format, arguments);
-	va_end(arguments);
+	step->text = FORMAT_ARGUMENTS(format);
 	return step;
 }
 

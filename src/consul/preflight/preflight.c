@@ -2,7 +2,6 @@
 #include "consul/preflight/preflight.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
 #include "consul/manifest/image_reference.h"
@@ -147,8 +146,6 @@ static void join(char **target, const char *separator, char *text)
 
 void check_say(struct preflight_check *check, enum preflight_outcome outcome, const char *format, ...)
 {
-	va_list arguments;
-
 	if (outcome < check->outcome)
 		return;
 	if (outcome > check->outcome) {
@@ -157,19 +154,13 @@ void check_say(struct preflight_check *check, enum preflight_outcome outcome, co
 		replace_string(&check->paste, NULL);
 		check->outcome = outcome;
 	}
-	va_start(arguments, format);
-	join(&check->text, "; ", xvasprintf(format, arguments));
-	va_end(arguments);
+	join(&check->text, "; ", FORMAT_ARGUMENTS(format));
 }
 
 void check_hint(struct preflight_check *check, enum preflight_outcome outcome, const char *format, ...)
 {
-	_cleanup_free_ char *hint = NULL;
-	va_list arguments;
+	_cleanup_free_ char *hint = PRINTED_ARGUMENTS(check->target, format);
 
-	va_start(arguments, format);
-	hint = printed_vtext(check->target, format, arguments);
-	va_end(arguments);
 	if (outcome == check->outcome && !(check->hint && strstr(check->hint, hint)))
 		join(&check->hint, "\n", TAKE(hint));
 }

@@ -12,12 +12,8 @@
 /* With the marks of kube/config/printed_command.h. Each hint is added once. */
 __attribute__((format(printf, 2, 3))) static void add_hint(struct recovery_planner *planner, const char *format, ...)
 {
-	_cleanup_free_ char *hint = NULL;
-	va_list arguments;
+	_cleanup_free_ char *hint = PRINTED_ARGUMENTS(cluster_state_target(planner->state), format);
 
-	va_start(arguments, format);
-	hint = printed_vtext(cluster_state_target(planner->state), format, arguments);
-	va_end(arguments);
 	strv_add_once(&planner->hints, hint);
 }
 

@@ -2,7 +2,6 @@
 #include "consul/recover/recovery.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
@@ -31,11 +30,8 @@ __attribute__((format(printf, 4, 5))) static bool refuse(struct recovery_planner
                                                          enum err_kind kind, const char *format, ...)
 {
 	struct recovery *recovery = planner->recovery;
-	va_list arguments;
 
-	va_start(arguments, format);
-	recovery->text = xvasprintf(format, arguments);
-	va_end(arguments);
+	recovery->text = FORMAT_ARGUMENTS(format);
 	recovery->kind = RECOVERY_REFUSED;
 	recovery->is_transient = is_transient;
 	recovery->exit_is = kind;
@@ -46,11 +42,7 @@ __attribute__((format(printf, 4, 5))) static bool refuse(struct recovery_planner
 
 __attribute__((format(printf, 2, 3))) static void object(struct recovery_planner *planner, const char *format, ...)
 {
-	va_list arguments;
-
-	va_start(arguments, format);
-	strv_take(&planner->objections, xvasprintf(format, arguments));
-	va_end(arguments);
+	strv_take(&planner->objections, FORMAT_ARGUMENTS(format));
 }
 
 /* ------------------------------------------------------------------------------------------------ rows */

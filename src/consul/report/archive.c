@@ -63,13 +63,9 @@ void report_add(struct report_archive *archive, const char *server, const char *
 
 void report_miss(struct report_archive *archive, const struct err *why, const char *format, ...)
 {
-	_cleanup_free_ char *what = NULL, *line = NULL;
-	va_list arguments;
+	_cleanup_free_ char *what = FORMAT_ARGUMENTS(format);
+	_cleanup_free_ char *line = xasprintf("%s: %s", what, why->message);
 
-	va_start(arguments, format);
-	what = xvasprintf(format, arguments);
-	va_end(arguments);
-	line = xasprintf("%s: %s", what, why->message);
 	strv_take(&archive->missing, str_visible(line, 0));
 }
 

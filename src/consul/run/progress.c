@@ -1,19 +1,14 @@
 #include "consul/run/progress.h"
 
-#include <stdarg.h>
-
 #include "util/mem.h"
 
 void progress_notify(const struct progress *progress, const char *format, ...)
 {
 	_cleanup_free_ char *line = NULL;
-	va_list arguments;
 
 	if (!progress->notify)
 		return;
-	va_start(arguments, format);
-	line = xvasprintf(format, arguments);
-	va_end(arguments);
+	line = FORMAT_ARGUMENTS(format);
 	progress->notify(progress->context, line);
 }
 

@@ -166,7 +166,7 @@ static char *resource_name(const char *group, const char *kind, const char *name
 
 static void set_paths(struct apply_object *object, const char *plural, bool namespaced, const char *namespace_name)
 {
-	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(object->json, "metadata");
+	cJSON *metadata = json_member(object->json, "metadata");
 	_cleanup_buf_ struct buf path = BUF_TEXT;
 
 	add_api(&path, json_string_at(object->json, "apiVersion"));
@@ -247,9 +247,7 @@ int apply_locate(struct kube_client *client, const char *manager, struct apply_l
 
 	if (fix_budget_version(client, list, deadline_ms, err) < 0)
 		return -1;
-	for (size_t i = 0; i < list->count; i++) {
-		struct apply_object *object = &list->items[i];
-
+	ARRAY_FOR_EACH (object, list->items, list->count) {
 		object->manager = manager;
 		if (locate(client, object, namespace_name, apis, deadline_ms, err) < 0)
 			return object->source ? err_wrap(err, "%s", object->source) : -1;
@@ -304,11 +302,6 @@ int apply_read_what_may_be(struct kube_client *client, struct apply_list *list, 
  * down as ours, as client-go's csaupgrade does it; nothing else of the object changes, and the next apply removes them.
  */
 
-static cJSON *member(cJSON *object, const char *key)
-{
-	return cJSON_GetObjectItemCaseSensitive(object, key);
-}
-
 static bool is_ours(const cJSON *entry, const char *manager)
 {
 	return str_equal(json_string_at(entry, "manager"), manager) &&
@@ -360,10 +353,10 @@ static cJSON *own_spec(cJSON *managers, const char *manager)
 		                    cJSON_CreateObject(), NULL);
 		cJSON_AddItemToArray(managers, entry);
 	}
-	fields = member(entry, "fieldsV1");
-	if (!member(fields, "f:spec"))
+	fields = json_member(entry, "fieldsV1");
+	if (!json_member(fields, "f:spec"))
 		json_set(fields, "f:spec", cJSON_CreateObject());
-	return member(fields, "f:spec");
+	return json_member(fields, "f:spec");
 }
 
 /* The managers of live, with manager as the only owner of updateStrategy. New. */
@@ -372,7 +365,7 @@ static cJSON *managers_after(const cJSON *live, const char *manager)
 	cJSON *managers = cJSON_Duplicate(json_at(live, "metadata.managedFields"), true), *entry, *next;
 
 	for (entry = managers->child; entry; entry = next) {
-		cJSON *fields = member(entry, "fieldsV1"), *spec = member(fields, "f:spec");
+		cJSON *fields = json_member(entry, "fieldsV1"), *spec = json_member(fields, "f:spec");
 
 		next = entry->next;
 		if (!is_shared_by(entry, manager))
@@ -455,7 +448,7 @@ static cJSON *without_bookkeeping(const cJSON *object)
 {
 	static const char *const kept_by_server[] = { "managedFields", "resourceVersion", "generation" };
 	cJSON *copy = cJSON_Duplicate(object, true);
-	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(copy, "metadata");
+	cJSON *metadata = json_member(copy, "metadata");
 
 	json_set(copy, "status", NULL);
 	for (size_t i = 0; metadata && i < ARRAY_SIZE(kept_by_server); i++)
@@ -612,8 +605,8 @@ static bool is_field_conflict(const struct err *err)
 static int patch_as_read(struct kube_client *client, struct apply_object *object, const struct apply_options *options,
                          cJSON **ret_after, struct err *err)
 {
-	cJSON *spec = cJSON_GetObjectItemCaseSensitive(object->json, "spec");
-	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(object->json, "metadata");
+	cJSON *spec = json_member(object->json, "spec");
+	cJSON *metadata = json_member(object->json, "metadata");
 
 	for (int tries = 1;; tries++) {
 		int status;
@@ -650,13 +643,12 @@ static int patch_object(struct kube_client *client, struct apply_object *object,
 static int try_without_strategy(struct kube_client *client, struct apply_object *object,
                                 const struct apply_options *options, cJSON **ret_after, struct err *err)
 {
-	cJSON *spec = cJSON_GetObjectItemCaseSensitive(object->json, "spec");
+	cJSON *spec = json_member(object->json, "spec");
 	cJSON *strategy = cJSON_DetachItemFromObjectCaseSensitive(spec, "updateStrategy");
 	int status = patch_object(client, object, options, ret_after, err);
 
 	if (status == 0)
-		json_set(cJSON_GetObjectItemCaseSensitive(*ret_after, "spec"), "updateStrategy",
-		         cJSON_Duplicate(strategy, true));
+		json_set(json_member(*ret_after, "spec"), "updateStrategy", cJSON_Duplicate(strategy, true));
 	cJSON_AddItemToObject(spec, "updateStrategy", strategy);
 	return status;
 }
@@ -712,8 +704,7 @@ int apply_try_new(struct kube_client *client, struct apply_list *list, int64_t d
 {
 	const struct apply_options options = { .mode = APPLY_ON_SERVER, .deadline_ms = deadline_ms };
 
-	for (size_t i = 0; i < list->count; i++) {
-		struct apply_object *object = &list->items[i];
+	ARRAY_FOR_EACH (object, list->items, list->count) {
 		_cleanup_err_ struct err refusal = ERR_INIT;
 
 		if (!object->live && apply_send(client, object, &options, &refusal) < 0 &&

@@ -91,13 +91,7 @@ char *printed_vtext(struct command_target target, const char *format, va_list ar
 
 char *printed_text(struct command_target target, const char *format, ...)
 {
-	va_list arguments;
-	char *text;
-
-	va_start(arguments, format);
-	text = printed_vtext(target, format, arguments);
-	va_end(arguments);
-	return text;
+	return PRINTED_ARGUMENTS(target, format);
 }
 
 char *printed_command(struct command_target target, const char *words)
@@ -107,12 +101,8 @@ char *printed_command(struct command_target target, const char *words)
 
 int printed_hint(struct err *err, struct command_target target, const char *format, ...)
 {
-	_cleanup_free_ char *text = NULL;
-	va_list arguments;
+	_cleanup_free_ char *text = PRINTED_ARGUMENTS(target, format);
 
-	va_start(arguments, format);
-	text = printed_vtext(target, format, arguments);
-	va_end(arguments);
 	return err_hint(err, "%s", text);
 }
 

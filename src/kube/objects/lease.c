@@ -225,7 +225,7 @@ static cJSON *claimed(const struct kube_lease *lease)
 		transitions++;
 	if (!cJSON_IsObject(json_get(body, "spec")))
 		json_set(body, "spec", cJSON_CreateObject());
-	spec = cJSON_GetObjectItemCaseSensitive(body, "spec");
+	spec = json_member(body, "spec");
 	json_set(spec, "holderIdentity", json_string(lease->holder));
 	json_set(spec, "leaseDurationSeconds", json_int(lease->duration_s));
 	json_set(spec, "acquireTime", json_string(lease->acquired));
@@ -541,7 +541,7 @@ static int give_back(struct kube_lease *lease, int64_t deadline_ms, struct err *
 	if (!is_ours(lease))
 		return 0;
 	body = cJSON_Duplicate(lease->object, true);
-	json_set(cJSON_GetObjectItemCaseSensitive(body, "spec"), "holderIdentity", NULL);
+	json_set(json_member(body, "spec"), "holderIdentity", NULL);
 	return exchange(lease, KUBE_PUT, body, deadline_ms, err);
 }
 

@@ -535,12 +535,9 @@ void kube_pod_release(struct kube_pod *pod)
 
 const struct kube_container *kube_pod_blocker(const struct kube_pod *pod)
 {
-	for (size_t i = 0; i < pod->init_count; i++) {
-		const struct kube_container *container = &pod->init_containers[i];
-
+	ARRAY_FOR_EACH (container, pod->init_containers, pod->init_count)
 		if (container->always ? !container->started : !container->ready)
 			return container;
-	}
 	return NULL;
 }
 

@@ -24,7 +24,7 @@ static bool is_owned(const cJSON *revision, const char *uid)
 /* Another set with the same labels has its revisions in this list, too. */
 static void take_items(cJSON *list, const char *uid, cJSON *revisions)
 {
-	cJSON *items = list ? cJSON_GetObjectItemCaseSensitive(list, "items") : NULL, *next;
+	cJSON *items = list ? json_member(list, "items") : NULL, *next;
 
 	for (cJSON *item = items ? items->child : NULL; item; item = next) {
 		next = item->next;
@@ -113,7 +113,7 @@ static const cJSON *choose(const cJSON *revisions, const struct kube_statefulset
 static cJSON *template_of(const cJSON *revision)
 {
 	cJSON *template = cJSON_Duplicate(json_at(revision, "data.spec.template"), true);
-	cJSON *metadata = cJSON_GetObjectItemCaseSensitive(template, "metadata");
+	cJSON *metadata = json_member(template, "metadata");
 
 	/* Removes the patch directive, and an empty field that the API server adds. */
 	json_set(template, "$patch", NULL);

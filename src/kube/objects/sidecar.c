@@ -15,7 +15,7 @@ static const struct {
 cJSON *kube_without_sidecars(cJSON *metadata)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(marks); i++) {
-		cJSON *entries = cJSON_GetObjectItemCaseSensitive(metadata, marks[i].where);
+		cJSON *entries = json_member(metadata, marks[i].where);
 
 		if (!entries)
 			entries = cJSON_AddObjectToObject(metadata, marks[i].where);

@@ -14,7 +14,7 @@ static cJSON *copy_of(const cJSON *json)
 
 static void add_claims(const cJSON *set, const char *pod_name, cJSON *spec)
 {
-	cJSON *volumes = cJSON_GetObjectItemCaseSensitive(spec, "volumes");
+	cJSON *volumes = json_member(spec, "volumes");
 	const cJSON *claim;
 
 	if (!cJSON_IsArray(volumes)) {

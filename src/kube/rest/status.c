@@ -298,11 +298,8 @@ static int set_generic(long http_status, const char *body, size_t length, struct
 
 cJSON *kube_status_parse(const char *body, size_t length)
 {
-	_cleanup_err_ struct err ignored = ERR_INIT;
-	_cleanup_json_ cJSON *json = NULL;
+	_cleanup_json_ cJSON *json = body && length > 0 ? json_parse_or_null(body, length) : NULL;
 
-	if (!body || length == 0 || json_parse(body, length, &json, &ignored) < 0)
-		return NULL;
 	return str_equal(json_string_at(json, "kind"), "Status") ? TAKE(json) : NULL;
 }
 
