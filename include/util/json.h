@@ -66,6 +66,14 @@ int64_t json_int_at(const cJSON *obj, const char *path, int64_t otherwise);    /
 cJSON *json_member(cJSON *obj, const char *key);                               /* json_get, to change it */
 const cJSON *json_named(const cJSON *list, const char *name);                  /* the item whose "name" is name */
 
+static inline const cJSON *json_first(const cJSON *json)
+{
+	return json ? json->child : NULL;
+}
+
+/* Declares item: each value of an array or object in turn, to read it. json may be NULL. */
+#define JSON_FOR_EACH(item, json) for (const cJSON *item = json_first(json); (item); (item) = (item)->next)
+
 /* --------------------------------------------------------------------------------- field tables
  * Each row has the path of a value in the JSON, and the member of the struct that gets it:
  *

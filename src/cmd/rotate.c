@@ -213,7 +213,6 @@ static int print_copies(const struct rotate_run *run, struct err *err)
 	_cleanup_free_ char *path = kube_selector_path(KUBE_SECRETS, NULL, selector), *command = NULL;
 	_cleanup_err_ struct err failure = ERR_INIT;
 	_cleanup_json_secret_ cJSON *list = NULL;
-	const cJSON *secret;
 
 	if (kube_client_get(cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &list, &failure) < 0) {
 		if (failure.kind == ERR_INTERRUPTED)
@@ -224,7 +223,7 @@ static int print_copies(const struct rotate_run *run, struct err *err)
 		                                         : failure.message);
 		cmd_notify(run->context, "To list them: %s", command);
 	}
-	cJSON_ArrayForEach (secret, json_get(list, "items"))
+	JSON_FOR_EACH (secret, json_get(list, "items"))
 		if (needs_bundle(secret, run->renewed.bundle))
 			print_copy(run, secret);
 	fflush(run->context->output);

@@ -61,9 +61,7 @@ const char *json_string_at(const cJSON *obj, const char *path)
 
 const cJSON *json_named(const cJSON *list, const char *name)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, list)
+	JSON_FOR_EACH (item, list)
 		if (str_equal(json_string_at(item, "name"), name))
 			return item;
 	return NULL;

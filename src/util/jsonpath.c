@@ -520,11 +520,9 @@ static int walk_field(struct printer *printer, const struct jsonpath_node *node,
 
 static int add_children(struct printer *printer, const cJSON *value, struct values *out, struct err *err)
 {
-	const cJSON *child;
-
 	if (!cJSON_IsObject(value) && !cJSON_IsArray(value))
 		return 0;
-	cJSON_ArrayForEach (child, value)
+	JSON_FOR_EACH (child, value)
 		if (add_value(printer, out, child, err) < 0)
 			return -1;
 	return 0;
@@ -543,13 +541,11 @@ static int walk_each(struct printer *printer,
 /* All objects and arrays that are not empty, from outside to inside. */
 static int walk_recursive(struct printer *printer, const cJSON *value, struct values *out, struct err *err)
 {
-	const cJSON *child;
-
 	if ((!cJSON_IsObject(value) && !cJSON_IsArray(value)) || !value->child)
 		return 0;
 	if (add_value(printer, out, value, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (child, value)
+	JSON_FOR_EACH (child, value)
 		if (walk_recursive(printer, child, out, err) < 0)
 			return -1;
 	return 0;
@@ -568,7 +564,6 @@ static int slice_one(struct printer *printer, const struct jsonpath_index *slice
 	int64_t from = slice[0].known ? slice[0].value : 0;
 	int64_t to = slice[1].known ? slice[1].value : length;
 	int64_t step = slice[2].known ? slice[2].value : 1;
-	const cJSON *child;
 
 	from += from < 0 ? length : 0;
 	to += to < 0 || (to == 0 && slice[1].derived) ? length : 0;
@@ -581,7 +576,7 @@ static int slice_one(struct printer *printer, const struct jsonpath_index *slice
 		               (long long)from, (long long)to);
 	if (step <= 0)
 		return err_set(err, ERR_INVALID, "step must be > 0");
-	cJSON_ArrayForEach (child, array) {
+	JSON_FOR_EACH (child, array) {
 		if (at >= from && at < to && (at - from) % step == 0 && add_value(printer, out, child, err) < 0)
 			return -1;
 		at++;
@@ -690,12 +685,10 @@ static int walk_filter(struct printer *printer, const struct jsonpath_node *node
                        struct values *out, struct err *err)
 {
 	for (size_t i = 0; i < in->count; i++) {
-		const cJSON *element;
-
 		if (!cJSON_IsArray(in->items[i]))
 			return err_set(err, ERR_INVALID, "%s is not array or slice and cannot be filtered",
 			               type_name(in->items[i]));
-		cJSON_ArrayForEach (element, in->items[i]) {
+		JSON_FOR_EACH (element, in->items[i]) {
 			bool kept;
 
 			if (passes(printer, node, element, &kept, err) < 0 ||

@@ -73,9 +73,9 @@ static const char *storage_class_note(const cJSON *item)
 static void add_names(struct lookup *lookup, const char *path, const char *(*note)(const cJSON *item))
 {
 	_cleanup_json_ cJSON *list = NULL;
-	const cJSON *items = get_items(lookup, path, &list), *item;
+	const cJSON *items = get_items(lookup, path, &list);
 
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		const char *name = json_string_at(item, "metadata.name");
 
 		if (name)
@@ -99,9 +99,9 @@ static void add_sets(struct lookup *lookup)
 {
 	_cleanup_free_ char *path = kube_list_path(KUBE_STATEFULSETS, lookup->cluster->namespace_name, "limit=500");
 	_cleanup_json_ cJSON *list = NULL;
-	const cJSON *items = get_items(lookup, path, &list), *item;
+	const cJSON *items = get_items(lookup, path, &list);
 
-	cJSON_ArrayForEach (item, items)
+	JSON_FOR_EACH (item, items)
 		add_set(lookup, item);
 }
 

@@ -153,7 +153,6 @@ int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct 
 	_cleanup_json_ cJSON *list = NULL;
 	_cleanup_free_ char *path = NULL;
 	struct consul_cluster *cluster = NULL;
-	const cJSON *item;
 	bool has_told = false;
 
 	if (connect_open(context, &cluster, err) < 0)
@@ -161,7 +160,7 @@ int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct 
 	path = kube_list_path(KUBE_STATEFULSETS, cluster->namespace_name, NULL);
 	if (kube_get_optional(cluster->client, path, cluster_deadline(cluster, READ_MS), &list, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, json_get(list, "items")) {
+	JSON_FOR_EACH (item, json_get(list, "items")) {
 		if (!str_equal(json_string_at(item, "metadata.name"), cluster_name(cluster)))
 			continue;
 		if (manifest_is_ours(item))
@@ -170,7 +169,7 @@ int owner_before_deploy(const struct cmd_context *context, bool may_ask, struct 
 	}
 	if (option_was_given(context->words, "name"))
 		return 0;
-	cJSON_ArrayForEach (item, json_get(list, "items"))
+	JSON_FOR_EACH (item, json_get(list, "items"))
 		has_told |= notify_other_owner(context, cluster, item);
 	if (!has_told || !may_ask || !confirm_is_possible(context))
 		return 0;

@@ -126,9 +126,7 @@ static bool has_account(const struct deploy_plan *plan, const cJSON *set)
 
 static const char *secret_to_come(const struct deploy_plan *plan, const cJSON *references)
 {
-	const cJSON *reference;
-
-	cJSON_ArrayForEach (reference, references) {
+	JSON_FOR_EACH (reference, references) {
 		const struct apply_object *secret = find_planned(plan, "Secret", json_string_at(reference, "name"));
 
 		if (secret && !secret->live)

@@ -88,7 +88,6 @@ static int count_items(const cJSON *list, size_t max, const char *what, size_t *
 int decode_members_json(const char *text, size_t length, struct agent_view *view, struct err *err)
 {
 	_cleanup_json_ cJSON *json = NULL;
-	const cJSON *item;
 	size_t count;
 
 	agent_view_clear_members(view);
@@ -98,7 +97,7 @@ int decode_members_json(const char *text, size_t length, struct agent_view *view
 	if (count == 0)
 		return err_set(err, ERR_FORBIDDEN, DECODE_NO_MEMBERS);
 	view->members = xcalloc(count, sizeof(*view->members));
-	cJSON_ArrayForEach (item, json) {
+	JSON_FOR_EACH (item, json) {
 		size_t index = view->member_count++;
 
 		if (decode_member(item, &view->members[index], err) < 0) {
@@ -151,7 +150,7 @@ static int decode_peer(const cJSON *item, struct peer *ret, struct err *err)
 
 static int read_peers(const cJSON *json, struct agent_view *view, struct err *err)
 {
-	const cJSON *list = json_get(json, "Servers"), *item;
+	const cJSON *list = json_get(json, "Servers");
 	size_t count = 0;
 
 	if (count_items(list, DECODE_PEERS_MAX, "raft peers", &count, err) < 0)
@@ -159,7 +158,7 @@ static int read_peers(const cJSON *json, struct agent_view *view, struct err *er
 	if (count == 0)
 		return err_set(err, ERR_INVALID, "the raft configuration lists no server");
 	view->peers = xcalloc(count, sizeof(*view->peers));
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		size_t index = view->peer_count++;
 
 		if (decode_peer(item, &view->peers[index], err) < 0)
@@ -271,20 +270,20 @@ static const char *tcp_address(const cJSON *item)
 static void fill_network(const cJSON *config, struct agent_network *network)
 {
 	static const char *const lists[] = { "HTTPAddrs", "HTTPSAddrs", "GRPCAddrs", "GRPCTLSAddrs", "DNSAddrs" };
-	const cJSON *joins = json_get(config, "RetryJoinLAN"), *dns = json_get(config, "DNSAddrs"), *item;
+	const cJSON *joins = json_get(config, "RetryJoinLAN"), *dns = json_get(config, "DNSAddrs");
 
 	network->rpc_address = xstrdup_null(tcp_address(json_get(config, "RPCAdvertiseAddr")));
 	network->gossip_address = xstrdup_null(tcp_address(json_get(config, "SerfAdvertiseAddrLAN")));
 	network->dns_domain = parse_text_or_null(json_string_at(config, "DNSDomain"));
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
-		cJSON_ArrayForEach (item, json_get(config, lists[i]))
+		JSON_FOR_EACH (item, json_get(config, lists[i]))
 			if (tcp_address(item))
 				strv_add(&network->listens, tcp_address(item));
-	cJSON_ArrayForEach (item, dns)
+	JSON_FOR_EACH (item, dns)
 		if (tcp_address(item) &&
 		    (parse_address_is_loopback(tcp_address(item)) || parse_address_is_any(tcp_address(item))))
 			replace_string(&network->dns_address, xstrdup(tcp_address(item)));
-	cJSON_ArrayForEach (item, joins)
+	JSON_FOR_EACH (item, joins)
 		if (cJSON_IsString(item))
 			strv_add(&network->retry_join, item->valuestring);
 }
@@ -366,7 +365,7 @@ int decode_autopilot_json(const char *text, size_t length, struct agent_view *vi
 {
 	_cleanup_json_ cJSON *json = NULL;
 	struct autopilot_view *autopilot = &view->autopilot;
-	const cJSON *servers, *item;
+	const cJSON *servers;
 
 	autopilot_view_release(autopilot);
 	if (json_parse(text, length, &json, err) < 0)
@@ -375,7 +374,7 @@ int decode_autopilot_json(const char *text, size_t length, struct agent_view *vi
 	if (!cJSON_IsObject(servers) || !servers->child)
 		return err_set(err, ERR_INVALID, "not the state of autopilot: it has no Servers");
 	autopilot->servers = xcalloc((size_t)cJSON_GetArraySize(servers), sizeof(*autopilot->servers));
-	cJSON_ArrayForEach (item, servers) {
+	JSON_FOR_EACH (item, servers) {
 		struct autopilot_server *server = &autopilot->servers[autopilot->server_count++];
 
 		server->id = parse_text_or_null(item->string);

@@ -36,13 +36,11 @@ static void add_entry(struct keyring *ring, const cJSON *holders, const cJSON *p
 
 static void add_pool(struct keyring *ring, const cJSON *json)
 {
-	const cJSON *key;
-
 	*ARRAY_PUSH(ring->pools, ring->pool_count) = (struct keyring_pool){
 		.is_wan = json_bool_at(json, "WAN", false),
 		.nodes = json_int_at(json, "NumNodes", 0),
 	};
-	cJSON_ArrayForEach (key, json_get(json, "Keys"))
+	JSON_FOR_EACH (key, json_get(json, "Keys"))
 		add_entry(ring, key, json_get(json, "PrimaryKeys"));
 }
 
@@ -60,11 +58,10 @@ int keyring_decode(const char *text, size_t length, struct keyring *ret_ring, st
 {
 	struct keyring ring = KEYRING_INIT;
 	_cleanup_json_ cJSON *json = json_parse_or_null(text, length);
-	const cJSON *pool;
 
 	if (!cJSON_IsArray(json))
 		return err_set(err, ERR_PROTOCOL, "the list of gossip keys cannot be read");
-	cJSON_ArrayForEach (pool, json)
+	JSON_FOR_EACH (pool, json)
 		add_pool(&ring, pool);
 	wipe_names(json);
 	if (ring.entry_count == 0) {

@@ -72,9 +72,8 @@ static int find_authority(const struct deploy_request *request, const struct dep
 static char *documents(const cJSON *objects)
 {
 	struct buf out = BUF_TEXT;
-	const cJSON *object;
 
-	cJSON_ArrayForEach (object, objects) {
+	JSON_FOR_EACH (object, objects) {
 		_cleanup_free_ char *text = yaml_text(object);
 
 		buf_addf(&out, "---\n%s", text);

@@ -102,12 +102,11 @@ void deploy_define(const struct deploy_request *request, const struct deploy_exi
                    struct deploy_plan *plan)
 {
 	_cleanup_json_ cJSON *present = existing->set ? present_definition(request, existing) : NULL;
-	const cJSON *item;
 
 	plan->definition = definition_of(request, existing);
 	if (!present)
 		return;
-	cJSON_ArrayForEach (item, plan->definition) {
+	JSON_FOR_EACH (item, plan->definition) {
 		_cleanup_free_ char *before = text_of(json_get(present, item->string)), *after = text_of(item);
 		const int stages = count_stages(item->string, request, existing);
 

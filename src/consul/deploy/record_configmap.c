@@ -17,9 +17,8 @@ static cJSON *copy_at(const cJSON *object, const char *path)
 static cJSON *managers_of(const cJSON *set)
 {
 	cJSON *managers = cJSON_CreateArray();
-	const cJSON *entry;
 
-	cJSON_ArrayForEach (entry, json_at(set, "metadata.managedFields")) {
+	JSON_FOR_EACH (entry, json_at(set, "metadata.managedFields")) {
 		_cleanup_json_ cJSON *fields = json_object("f:metadata", copy_at(entry, "fieldsV1.f:metadata"),
 		                                           "f:spec", copy_at(entry, "fieldsV1.f:spec"), NULL);
 

@@ -42,9 +42,8 @@ static bool has_data(const cJSON *claim)
 static void take_claims(const cJSON *claims, const char *name, struct deploy_data *data)
 {
 	_cleanup_free_ char *base = xasprintf("data-%s", name);
-	const cJSON *claim;
 
-	cJSON_ArrayForEach (claim, json_get(claims, "items")) {
+	JSON_FOR_EACH (claim, json_get(claims, "items")) {
 		int64_t ordinal = ordinal_of(base, claim);
 
 		if (ordinal < data->servers || ordinal >= MANIFEST_REPLICAS_MAX || !has_data(claim))
@@ -65,14 +64,13 @@ static int64_t orphan_ordinal(const char *name, const cJSON *pod)
 static struct left find_left(const cJSON *record, const cJSON *pods, const cJSON *revisions, const char *name)
 {
 	struct left left = { .record = record, .pods = pods, .pod_ordinal = -1 };
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, json_get(left.pods, "items"))
+	JSON_FOR_EACH (item, json_get(left.pods, "items"))
 		if (orphan_ordinal(name, item) > left.pod_ordinal) {
 			left.pod = item;
 			left.pod_ordinal = orphan_ordinal(name, item);
 		}
-	cJSON_ArrayForEach (item, json_get(revisions, "items"))
+	JSON_FOR_EACH (item, json_get(revisions, "items"))
 		if (cJSON_IsObject(json_at(item, "data.spec.template.metadata")) &&
 		    json_int_at(item, "revision", 0) > json_int_at(left.revision, "revision", 0))
 			left.revision = item;
@@ -83,9 +81,8 @@ static struct left find_left(const cJSON *record, const cJSON *pods, const cJSON
 static bool has_old_pods(const struct left *left, const char *name)
 {
 	const char *newest = json_string_at(left->revision, "metadata.name");
-	const cJSON *pod;
 
-	cJSON_ArrayForEach (pod, json_get(left->pods, "items"))
+	JSON_FOR_EACH (pod, json_get(left->pods, "items"))
 		if (orphan_ordinal(name, pod) >= 0 &&
 		    (!newest || !str_equal(json_string_at(pod, "metadata.labels|controller-revision-hash"), newest)))
 			return true;
@@ -114,12 +111,12 @@ static cJSON *plain_set(const struct deploy_request *request, const struct deplo
 /* A revision has the annotations of its StatefulSet, but not the labels: those of the values would count as removed. */
 static void take_metadata(cJSON *metadata, const cJSON *revision)
 {
-	const cJSON *annotations = json_at(revision, "metadata.annotations"), *label;
+	const cJSON *annotations = json_at(revision, "metadata.annotations");
 	const char *text = cJSON_GetStringValue(json_get(annotations, MANIFEST_ANNOTATION_VALUES));
 	_cleanup_json_ cJSON *values = text ? cJSON_Parse(text) : NULL;
 
 	json_set(metadata, "annotations", cJSON_Duplicate(annotations, true));
-	cJSON_ArrayForEach (label, json_get(values, "labels"))
+	JSON_FOR_EACH (label, json_get(values, "labels"))
 		if (label->string)
 			json_set(json_member(metadata, "labels"), label->string, cJSON_Duplicate(label, true));
 }

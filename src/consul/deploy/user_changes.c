@@ -30,12 +30,11 @@ static cJSON *without_config(const cJSON *values)
 static void list_changed(const cJSON *before, const cJSON *values, struct strv *changes)
 {
 	_cleanup_json_ cJSON *then = without_config(before), *now = without_config(values);
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, now)
+	JSON_FOR_EACH (item, now)
 		if (!cJSON_Compare(item, json_get(then, item->string), true))
 			strv_addf(changes, "%s: %s", item->string, json_get(then, item->string) ? "changed" : "added");
-	cJSON_ArrayForEach (item, then)
+	JSON_FOR_EACH (item, then)
 		if (!json_get(now, item->string))
 			strv_addf(changes, "%s: removed", item->string);
 }
@@ -91,11 +90,9 @@ void deploy_take_values(const struct deploy_request *request, const struct deplo
 /* Whether the pods have the servers' tokens under the name that Consul 1.11 and later know. */
 static bool names_recovery(const cJSON *set)
 {
-	const cJSON *volume, *source, *item;
-
-	cJSON_ArrayForEach (volume, json_at(set, "spec.template.spec.volumes"))
-		cJSON_ArrayForEach (source, json_at(volume, "projected.sources"))
-			cJSON_ArrayForEach (item, json_at(source, "secret.items"))
+	JSON_FOR_EACH (volume, json_at(set, "spec.template.spec.volumes"))
+		JSON_FOR_EACH (source, json_at(volume, "projected.sources"))
+			JSON_FOR_EACH (item, json_at(source, "secret.items"))
 				if (str_equal(json_string_at(item, "key"), MANIFEST_AGENT_FILE_1_11))
 					return true;
 	return false;
@@ -142,9 +139,7 @@ static cJSON *render(const struct manifest_settings *settings, const struct depl
 
 static const cJSON *find(const cJSON *objects, const cJSON *wanted)
 {
-	const cJSON *object;
-
-	cJSON_ArrayForEach (object, objects)
+	JSON_FOR_EACH (object, objects)
 		if (str_equal(json_string_at(object, "kind"), json_string_at(wanted, "kind")) &&
 		    str_equal(json_string_at(object, "metadata.name"), json_string_at(wanted, "metadata.name")))
 			return object;

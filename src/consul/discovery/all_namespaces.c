@@ -15,9 +15,7 @@ void found_clusters_release(struct found_clusters *clusters)
 /* An object that cannot be decoded is no cluster that could be checked. */
 static void take_list(const cJSON *list, enum kube_workload workload, struct found_clusters *ret)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, json_get(list, "items")) {
+	JSON_FOR_EACH (item, json_get(list, "items")) {
 		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 		_cleanup_err_ struct err err = ERR_INIT;
 		const char *namespace_name = json_string_at(item, "metadata.namespace");
@@ -45,11 +43,10 @@ static int explain_missing(struct err *err)
 static int list_namespaces(struct kube_client *client, int64_t deadline_ms, struct strv *ret_names, struct err *err)
 {
 	_cleanup_json_ cJSON *list = NULL;
-	const cJSON *item;
 
 	if (kube_client_get(client, "/api/v1/namespaces", deadline_ms, &list, err) < 0)
 		return err->kind == ERR_FORBIDDEN ? explain_missing(err) : -1;
-	cJSON_ArrayForEach (item, json_get(list, "items"))
+	JSON_FOR_EACH (item, json_get(list, "items"))
 		if (json_string_at(item, "metadata.name"))
 			strv_add(ret_names, json_string_at(item, "metadata.name"));
 	return 0;

@@ -96,9 +96,7 @@ static bool lives_at(const struct member *member, const char *ip)
 
 static bool has_member_pod(const struct cluster_state *state, const cJSON *pods, const char *set_name)
 {
-	const cJSON *pod;
-
-	cJSON_ArrayForEach (pod, json_get(pods, "items")) {
+	JSON_FOR_EACH (pod, json_get(pods, "items")) {
 		const char *name = json_string_at(pod, "metadata.name"), *ip = json_string_at(pod, "status.podIP");
 
 		if (name && ip && kube_ordinal(set_name, name) >= 0 && any_member(state, lives_at, ip))
@@ -125,12 +123,12 @@ static int compare_sets(const void *a, const void *b)
 
 int siblings_find(const cJSON *sets, const cJSON *pods, struct cluster_state *state, struct err *err)
 {
-	const cJSON *items, *item;
+	const cJSON *items;
 
 	if (kube_list_items(sets, &items, err) < 0)
 		return -1;
 	state->others = xcalloc((size_t)cJSON_GetArraySize(items) + 1, sizeof(*state->others));
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
 		if (kube_statefulset_decode(item, &set, err) < 0) {
@@ -187,11 +185,11 @@ static int for_each_pod(const cJSON *pods, struct cluster_state *state,
                         void (*take)(const cJSON *json, const struct kube_pod *pod, struct cluster_state *state),
                         struct err *err)
 {
-	const cJSON *items, *item;
+	const cJSON *items;
 
 	if (kube_list_items(pods, &items, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
 
 		if (kube_pod_decode(item, &pod, err) < 0)

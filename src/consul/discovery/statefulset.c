@@ -4,6 +4,7 @@
 
 #include "consul/model/agent_settings.h"
 #include "consul/model/labels.h"
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -68,11 +69,11 @@ static void add_candidate(const struct kube_statefulset *set, const cJSON *confi
 
 static int list_candidates(const cJSON *list, const cJSON *config_maps, struct candidates *ret, struct err *err)
 {
-	const cJSON *items, *item;
+	const cJSON *items;
 
 	if (kube_list_items(list, &items, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
 		if (kube_statefulset_decode(item, &set, err) < 0)

@@ -39,11 +39,11 @@ static void sets_release(struct sets *sets)
 
 static int list_sets(const struct workload_input *input, struct sets *ret, struct err *err)
 {
-	const cJSON *items, *item;
+	const cJSON *items;
 
 	if (kube_list_items(input->sets, &items, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		_cleanup_(kube_statefulset_release) struct kube_statefulset set = KUBE_STATEFULSET_INIT;
 
 		if (kube_statefulset_decode(item, &set, err) < 0)
@@ -93,11 +93,11 @@ static void add_once(struct found *found, enum kube_workload kind, char *name)
 
 static int find_in_pods(const struct workload_input *input, struct found *ret, struct err *err)
 {
-	const cJSON *items, *item;
+	const cJSON *items;
 
 	if (kube_list_items(input->pods, &items, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;
 		enum kube_workload kind = KUBE_STATEFULSET;
 
@@ -123,9 +123,7 @@ static int find_in_pods(const struct workload_input *input, struct found *ret, s
 
 void workload_missing(const struct workload_input *input, struct strv *ret_names)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, json_get(input->pods, "items")) {
+	JSON_FOR_EACH (item, json_get(input->pods, "items")) {
 		_cleanup_agent_settings_ struct agent_settings agent = AGENT_SETTINGS_INIT;
 		_cleanup_err_ struct err ignored = ERR_INIT;
 		_cleanup_(kube_pod_release) struct kube_pod pod = KUBE_POD_INIT;

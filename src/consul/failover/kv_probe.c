@@ -438,12 +438,11 @@ static int count_lost(const struct kv_probe *probe, const char *text, size_t len
 	_cleanup_json_ cJSON *keys = NULL;
 	size_t prefix_length = strlen(probe->prefix);
 	int64_t found = 0;
-	const cJSON *key;
 	uint64_t number;
 
 	if (json_parse(text, length, &keys, err) < 0)
 		return err_wrap(err, "list of keys");
-	cJSON_ArrayForEach (key, keys)
+	JSON_FOR_EACH (key, keys)
 		if (cJSON_IsString(key) && str_starts_with(key->valuestring, probe->prefix) &&
 		    str_to_uint64(key->valuestring + prefix_length, &number) == 0 && number <= probe->last_number)
 			found += probe->acknowledged[number];

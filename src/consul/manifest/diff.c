@@ -101,9 +101,8 @@ static void fold_string_data(cJSON *secret)
 static cJSON *masked(const cJSON *data, const cJSON *before)
 {
 	cJSON *masks = data ? cJSON_CreateObject() : NULL;
-	const cJSON *value;
 
-	cJSON_ArrayForEach (value, data) {
+	JSON_FOR_EACH (value, data) {
 		const cJSON *other = child_of(before, value->string);
 		bool changed = other && !cJSON_Compare(other, value, true);
 

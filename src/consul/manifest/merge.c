@@ -31,11 +31,9 @@ struct field {
 
 static void add_owner(cJSON **tree, const cJSON *fields)
 {
-	const cJSON *item;
-
 	if (!*tree)
 		*tree = cJSON_CreateObject();
-	cJSON_ArrayForEach (item, fields) {
+	JSON_FOR_EACH (item, fields) {
 		cJSON *present = json_member(*tree, item->string);
 
 		if (present)
@@ -53,9 +51,7 @@ struct owners {
 /* False: Kubernetes does not say who set the fields. */
 static bool read_owners(const cJSON *live, struct owners *ret)
 {
-	const cJSON *entry;
-
-	cJSON_ArrayForEach (entry, json_at(live, "metadata.managedFields")) {
+	JSON_FOR_EACH (entry, json_at(live, "metadata.managedFields")) {
 		bool is_ours = str_equal(json_string_at(entry, "manager"), MANIFEST_MANAGED_BY);
 		bool is_applied = str_equal(json_string_at(entry, "operation"), "Apply");
 		const cJSON *fields = json_get(entry, "fieldsV1");
@@ -82,11 +78,9 @@ static const cJSON *owner_of_key(const cJSON *owner, const char *key)
 
 static const cJSON *owner_of_item(const cJSON *owner, const cJSON *item)
 {
-	const cJSON *node;
-
 	if (!owner || !owner->child)
 		return owner;
-	cJSON_ArrayForEach (node, owner) {
+	JSON_FOR_EACH (node, owner) {
 		_cleanup_json_ cJSON *keys = str_starts_with(node->string, "k:") ? cJSON_Parse(node->string + 2) : NULL;
 
 		if (keys && apply_is_part(keys, item))
@@ -98,13 +92,12 @@ static const cJSON *owner_of_item(const cJSON *owner, const cJSON *item)
 /* What an owner has set of a value. New. */
 static cJSON *owned_part(const cJSON *value, const cJSON *owner)
 {
-	const cJSON *item;
 	cJSON *part;
 
 	if (!owner->child || !(cJSON_IsObject(value) || cJSON_IsArray(value)))
 		return cJSON_Duplicate(value, true);
 	part = cJSON_IsObject(value) ? cJSON_CreateObject() : cJSON_CreateArray();
-	cJSON_ArrayForEach (item, value) {
+	JSON_FOR_EACH (item, value) {
 		const cJSON *below = item->string ? owner_of_key(owner, item->string) : owner_of_item(owner, item);
 
 		if (below && item->string)
@@ -148,9 +141,7 @@ static const struct list *list_of(const struct field *field)
 
 static const cJSON *same_item(const cJSON *items, const cJSON *item, const struct list *list)
 {
-	const cJSON *other;
-
-	cJSON_ArrayForEach (other, items) {
+	JSON_FOR_EACH (other, items) {
 		const cJSON *a = json_get(item, list->keys[0]), *b = json_get(other, list->keys[0]);
 		const char *second = list->keys[1];
 
@@ -363,10 +354,9 @@ static cJSON *merge_map(struct merge *merge, const struct field *field)
 {
 	const cJSON *const versions[] = { field->wanted, field->live };
 	_cleanup_json_ cJSON *merged = cJSON_CreateObject();
-	const cJSON *item;
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
-		cJSON_ArrayForEach (item, versions[i]) {
+		JSON_FOR_EACH (item, versions[i]) {
 			struct field below = field_of_key(field, item->string);
 			cJSON *value;
 
@@ -384,10 +374,9 @@ static cJSON *merge_list(struct merge *merge, const struct field *field, const s
 {
 	const cJSON *const versions[] = { field->live, field->wanted };
 	_cleanup_json_ cJSON *merged = cJSON_CreateArray();
-	const cJSON *item;
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
-		cJSON_ArrayForEach (item, versions[i]) {
+		JSON_FOR_EACH (item, versions[i]) {
 			struct field below = field_of_item(field, item, list);
 			cJSON *value = i > 0 && below.live ? NULL : merge_field(merge, &below);
 
@@ -448,10 +437,9 @@ static cJSON *predict_parts(const struct field *field, const struct list *list)
 {
 	const cJSON *const versions[] = { field->live, field->wanted };
 	_cleanup_json_ cJSON *parts = list ? cJSON_CreateArray() : cJSON_CreateObject();
-	const cJSON *item;
 
 	for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
-		cJSON_ArrayForEach (item, versions[i]) {
+		JSON_FOR_EACH (item, versions[i]) {
 			struct field below =
 			    list ? field_of_item(field, item, list) : field_of_key(field, item->string);
 			cJSON *value;

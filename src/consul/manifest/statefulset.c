@@ -385,12 +385,11 @@ void manifest_complete(cJSON *object)
 {
 	static const char *const lists[] = { "initContainers", "containers" };
 	const cJSON *spec = json_get(object, "spec");
-	const cJSON *container_object;
 
 	if (str_equal(json_string_at(object, "kind"), "Service"))
 		complete_ports(spec, "ports");
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
-		cJSON_ArrayForEach (container_object, json_get(json_at(spec, "template.spec"), lists[i]))
+		JSON_FOR_EACH (container_object, json_get(json_at(spec, "template.spec"), lists[i]))
 			complete_ports(container_object, "ports");
 	complete_claims(spec);
 }
@@ -406,9 +405,7 @@ static bool is_consul_image(const char *image)
 
 static bool mentions(const cJSON *list, const char *text)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, list)
+	JSON_FOR_EACH (item, list)
 		if (cJSON_IsString(item) && strstr(item->valuestring, text))
 			return true;
 	return false;
@@ -426,9 +423,9 @@ const cJSON *manifest_consul_container(const cJSON *set)
 
 static const char *probe_of(const cJSON *set)
 {
-	const cJSON *command = json_at(manifest_consul_container(set), "readinessProbe.exec.command"), *word;
+	const cJSON *command = json_at(manifest_consul_container(set), "readinessProbe.exec.command");
 
-	cJSON_ArrayForEach (word, command)
+	JSON_FOR_EACH (word, command)
 		if (cJSON_IsString(word) && str_starts_with(word->valuestring, PROBE_BEGINNING))
 			return word->valuestring;
 	return NULL;
@@ -477,9 +474,8 @@ const char *manifest_license_secret_of(const cJSON *set)
 bool manifest_runs_consul(const cJSON *set)
 {
 	const cJSON *containers = json_at(set, "spec.template.spec.containers");
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, containers) {
+	JSON_FOR_EACH (item, containers) {
 		bool is_consul =
 		    is_consul_image(json_string_at(item, "image")) || str_equal(json_string_at(item, "name"), "consul");
 

@@ -233,11 +233,9 @@ static bool holds_secret(const char *path, const cJSON *item)
  */
 static void check_added(const char *path, const cJSON *json, struct refusals *refusals)
 {
-	const cJSON *item;
-
 	if (path && holds_secret(path, json))
 		strv_addf(&refusals->secrets, "\"%s\"", path);
-	cJSON_ArrayForEach (item, json) {
+	JSON_FOR_EACH (item, json) {
 		_cleanup_free_ char *below = NULL;
 
 		if (path && item->string)

@@ -295,9 +295,7 @@ static void check_object(const struct values_field *of, cJSON *object, const cha
 
 static bool has_item(const cJSON *list, const char *key, const char *value)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, list)
+	JSON_FOR_EACH (item, list)
 		if (str_equal(json_string_at(item, key), value))
 			return true;
 	return false;
@@ -307,9 +305,8 @@ static bool has_item(const cJSON *list, const char *key, const char *value)
 static void check_items(const cJSON *values, const char *list, const char *key, const cJSON *own, struct strv *problems)
 {
 	_cleanup_strv_ struct strv seen = STRV_INIT;
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, json_get(values, list)) {
+	JSON_FOR_EACH (item, json_get(values, list)) {
 		const char *value = json_string_at(item, key);
 		_cleanup_free_ char *shown = str_visible(value ? value : "", 128);
 
@@ -324,9 +321,8 @@ static void check_items(const cJSON *values, const char *list, const char *key, 
 static void check_labels(const cJSON *labels, const char *path, struct strv *problems)
 {
 	_cleanup_json_ cJSON *own = manifest_labels_of("consul");
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, labels)
+	JSON_FOR_EACH (item, labels)
 		if (json_get(own, item->string) || str_starts_with(item->string, MANIFEST_ANNOTATION_PREFIX))
 			strv_addf(problems, "%s: \"%s\" is set by deploy", path, item->string);
 }
@@ -335,9 +331,8 @@ static void check_labels(const cJSON *labels, const char *path, struct strv *pro
 static void check_secrets(const cJSON *values, struct strv *problems)
 {
 	static const char *const ends[] = { "TOKEN", "SECRET", "PASSWORD", "LICENSE" };
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, json_get(values, "env")) {
+	JSON_FOR_EACH (item, json_get(values, "env")) {
 		const char *name = json_string_at(item, "name");
 
 		for (size_t i = 0; name && i < ARRAY_SIZE(ends); i++)
@@ -384,9 +379,7 @@ static void check_own(const cJSON *values, struct strv *problems)
 
 static void check_names(const cJSON *values, struct strv *problems)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, json_get(values, VALUES_NAMES)) {
+	JSON_FOR_EACH (item, json_get(values, VALUES_NAMES)) {
 		_cleanup_free_ char *name = manifest_certificate_name(item->valuestring);
 		_cleanup_free_ char *shown = str_visible(item->valuestring, 128);
 
@@ -547,9 +540,7 @@ int values_stored(const cJSON *annotations, cJSON **ret_values, struct err *err)
 
 void values_certificate_names(const cJSON *values, struct strv *names)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, json_get(values, VALUES_NAMES)) {
+	JSON_FOR_EACH (item, json_get(values, VALUES_NAMES)) {
 		_cleanup_free_ char *name = cJSON_IsString(item) ? manifest_certificate_name(item->valuestring) : NULL;
 
 		if (name)
@@ -672,18 +663,16 @@ static cJSON *part(cJSON *object, const char *key, cJSON *empty)
 static void add_entries(cJSON *object, const char *key, const cJSON *entries)
 {
 	cJSON *target = entries ? part(object, key, cJSON_CreateObject()) : NULL;
-	const cJSON *entry;
 
-	cJSON_ArrayForEach (entry, entries)
+	JSON_FOR_EACH (entry, entries)
 		json_set(target, entry->string, cJSON_IsNull(entry) ? NULL : cJSON_Duplicate(entry, true));
 }
 
 static void add_items(cJSON *object, const char *key, const cJSON *items)
 {
 	cJSON *target = items ? part(object, key, cJSON_CreateArray()) : NULL;
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, items)
+	JSON_FOR_EACH (item, items)
 		cJSON_AddItemToArray(target, cJSON_Duplicate(item, true));
 }
 
@@ -731,9 +720,8 @@ static void add_to_pods(const cJSON *values, cJSON *set)
 static void add_to_service(const cJSON *service, cJSON *object)
 {
 	cJSON *metadata = json_member(object, "metadata"), *spec = json_member(object, "spec");
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, service) {
+	JSON_FOR_EACH (item, service) {
 		if (str_equal(item->string, "annotations") || str_equal(item->string, "labels"))
 			add_entries(metadata, item->string, item);
 		else
@@ -770,9 +758,7 @@ void values_add(const cJSON *values, const char *name, cJSON *object)
 /* Removes from target what before has and now has not. */
 static void take_back(cJSON *target, const cJSON *before, const cJSON *now)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, before) {
+	JSON_FOR_EACH (item, before) {
 		cJSON *present = json_member(target, item->string);
 		const cJSON *kept = json_get(now, item->string);
 
@@ -785,9 +771,7 @@ static void take_back(cJSON *target, const cJSON *before, const cJSON *now)
 
 static void add_deep(cJSON *target, const cJSON *more)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, more) {
+	JSON_FOR_EACH (item, more) {
 		cJSON *present = json_member(target, item->string);
 
 		if (cJSON_IsObject(item) && cJSON_IsObject(present))
@@ -826,9 +810,8 @@ static const char *label_of(const cJSON *item)
 static bool has_same(const cJSON *list, const cJSON *item)
 {
 	const char *label = label_of(item);
-	const cJSON *other;
 
-	cJSON_ArrayForEach (other, list)
+	JSON_FOR_EACH (other, list)
 		if (label ? str_equal(label_of(other), label) : cJSON_Compare(other, item, true))
 			return true;
 	return false;
@@ -836,9 +819,7 @@ static bool has_same(const cJSON *list, const cJSON *item)
 
 static void list_removed(const char *path, const cJSON *before, const cJSON *now, struct strv *paths)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, before) {
+	JSON_FOR_EACH (item, before) {
 		const cJSON *kept = item->string ? json_get(now, item->string) : NULL;
 		_cleanup_free_ char *below = NULL;
 

@@ -95,11 +95,9 @@ static const cJSON *read_config_map(const cJSON *config_maps, const char *name, 
 
 static void read_env_from(const struct kube_env_from *from, const cJSON *config_maps, struct agent_command *command)
 {
-	const cJSON *value;
-
 	if (!from->config_map)
 		return;
-	cJSON_ArrayForEach (value, json_get(read_config_map(config_maps, from->config_map, command), "data")) {
+	JSON_FOR_EACH (value, json_get(read_config_map(config_maps, from->config_map, command), "data")) {
 		strv_addf(&command->names, "%s%s", from->prefix ? from->prefix : "", value->string);
 		strv_add(&command->values, cJSON_IsString(value) ? value->valuestring : "");
 	}

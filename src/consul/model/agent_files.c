@@ -95,13 +95,11 @@ static void add_key(struct finding_files *finding, const struct kube_mount *moun
 static void add_config_map(struct finding_files *finding, const struct kube_mount *mount,
                            const struct kube_config_files *from, const cJSON *data)
 {
-	const cJSON *text;
-
 	for (size_t i = 0; i < from->keys.count; i++)
 		add_key(finding, mount, from->config_map, from->paths.items[i], json_get(data, from->keys.items[i]));
 	if (from->keys.count > 0)
 		return;
-	cJSON_ArrayForEach (text, data)
+	JSON_FOR_EACH (text, data)
 		add_key(finding, mount, from->config_map, text->string, text);
 }
 

@@ -55,9 +55,7 @@ static void compare_parts(const char *path, struct value before, struct value af
 
 static void add_words(struct value list, struct strv *words)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, list.shown)
+	JSON_FOR_EACH (item, list.shown)
 		if (cJSON_IsString(item))
 			strv_split(words, item->valuestring, ' ');
 }

@@ -90,12 +90,11 @@ static char *words_of_json(const char *line)
 	const char *level = json_string_at(json, "@level"), *message = json_string_at(json, "@message");
 	const char *module = json_string_at(json, "@module");
 	_cleanup_strv_ struct strv parts = STRV_INIT;
-	const cJSON *item;
 
 	if (!message || (!str_equal(level, "warn") && !str_equal(level, "error")))
 		return NULL;
 	strv_addf(&parts, "%s%s%s:", module ? module : "", module ? ": " : "", message);
-	cJSON_ArrayForEach (item, json) {
+	JSON_FOR_EACH (item, json) {
 		_cleanup_free_ char *value = item->string && item->string[0] != '@' ? json_text(item) : NULL;
 
 		if (value)

@@ -218,9 +218,9 @@ typedef bool tells(const char *reason, const char *message);
 /* The newest event about the object with this uid that fits. */
 static const cJSON *newest_event(const cJSON *items, const char *uid, tells *fits, int64_t now_s)
 {
-	const cJSON *event, *newest = NULL;
+	const cJSON *newest = NULL;
 
-	cJSON_ArrayForEach (event, items) {
+	JSON_FOR_EACH (event, items) {
 		const char *reason = json_string_at(event, "reason"), *message = json_string_at(event, "message");
 
 		if (!uid || !reason || !message || !str_equal(json_string_at(event, "involvedObject.uid"), uid))

@@ -46,9 +46,7 @@ bool owner_is_manager(const struct owner *owner, const cJSON *entry)
 
 static bool has_manager(const cJSON *object, enum owner_kind kind)
 {
-	const cJSON *entry;
-
-	cJSON_ArrayForEach (entry, json_at(object, "metadata.managedFields"))
+	JSON_FOR_EACH (entry, json_at(object, "metadata.managedFields"))
 		if (is_manager(kind, entry))
 			return true;
 	return false;
@@ -70,9 +68,7 @@ static void read_marks(const cJSON *object, struct owner *owner)
 
 static void read_managers(const cJSON *object, struct owner *owner)
 {
-	const cJSON *entry;
-
-	cJSON_ArrayForEach (entry, json_at(object, "metadata.managedFields")) {
+	JSON_FOR_EACH (entry, json_at(object, "metadata.managedFields")) {
 		bool has_replicas = json_at(entry, "fieldsV1.f:spec.f:replicas") != NULL;
 
 		if (owner_is_manager(owner, entry)) {

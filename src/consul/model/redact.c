@@ -563,9 +563,7 @@ static void redact_settings(struct redactor *redactor, cJSON *item, const char *
 
 void redactor_read_secret(struct redactor *redactor, const cJSON *secret)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, json_get(secret, "data")) {
+	JSON_FOR_EACH (item, json_get(secret, "data")) {
 		_cleanup_buf_ struct buf bytes = { .max = BUF_TEXT_MAX, .secret = true };
 		_cleanup_err_ struct err invalid = ERR_INIT;
 		_cleanup_secret_ char *value = NULL;

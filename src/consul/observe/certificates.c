@@ -64,11 +64,11 @@ void tls_files_find_untrusted(struct cluster_state *state, const struct tls_pair
 /* The key that the source puts into the file of this name; NULL: none. */
 static const char *key_of(const cJSON *source, const char *file)
 {
-	const cJSON *items = json_get(source, "items"), *item;
+	const cJSON *items = json_get(source, "items");
 
 	if (cJSON_GetArraySize(items) == 0)
 		return strchr(file, '/') ? NULL : file;
-	cJSON_ArrayForEach (item, items)
+	JSON_FOR_EACH (item, items)
 		if (str_equal(json_string_at(item, "path"), file))
 			return json_string_at(item, "key");
 	return NULL;
@@ -91,7 +91,7 @@ size_t tls_files_sources(const struct kube_container *container, const cJSON *vo
                          struct tls_source ret_sources[static TLS_SOURCES_MAX])
 {
 	const struct kube_mount *mount = container ? kube_container_mount(container, path) : NULL;
-	const cJSON *volume = mount ? json_named(volumes, mount->volume) : NULL, *source;
+	const cJSON *volume = mount ? json_named(volumes, mount->volume) : NULL;
 	const cJSON *projected = json_at(volume, "projected.sources");
 	const char *file;
 	size_t count;
@@ -105,7 +105,7 @@ size_t tls_files_sources(const struct kube_container *container, const cJSON *vo
 	if (!*file)
 		return 0;
 	count = add_source(volume, file, ret_sources, 0);
-	cJSON_ArrayForEach (source, projected)
+	JSON_FOR_EACH (source, projected)
 		count = add_source(source, file, ret_sources, count);
 	return count;
 }

@@ -20,9 +20,9 @@ static int64_t time_at(const cJSON *json, const char *path)
 /* The latest entry of managedFields that has fields at this path; NULL: none. */
 static const cJSON *last_writer(const cJSON *object, const char *path)
 {
-	const cJSON *entries = json_at(object, "metadata.managedFields"), *entry, *last = NULL;
+	const cJSON *entries = json_at(object, "metadata.managedFields"), *last = NULL;
 
-	cJSON_ArrayForEach (entry, entries)
+	JSON_FOR_EACH (entry, entries)
 		if (json_at(entry, path) && time_at(entry, "time") > time_at(last, "time"))
 			last = entry;
 	return last;
@@ -57,12 +57,12 @@ static bool is_of_set(const cJSON *revision, const struct kube_statefulset *set)
 
 static const cJSON *revision_before(const cJSON *items, const cJSON *newest, const struct cluster_state *state)
 {
-	const cJSON *item, *before = NULL;
+	const cJSON *before = NULL;
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (!server->other && cluster_state_has_old_pod(state, server))
 			return kube_find_named(items, server->pod.revision);
-	cJSON_ArrayForEach (item, items)
+	JSON_FOR_EACH (item, items)
 		if (item != newest && is_of_set(item, &state->set) &&
 		    json_int_at(item, "revision", 0) > json_int_at(before, "revision", 0))
 			before = item;
@@ -73,9 +73,8 @@ static const cJSON *revision_before(const cJSON *items, const cJSON *newest, con
 static int64_t applied_at(const cJSON *items, const cJSON *newest, const struct kube_statefulset *set)
 {
 	int64_t at = time_at(newest, "metadata.creationTimestamp");
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, items)
+	JSON_FOR_EACH (item, items)
 		if (is_of_set(item, set) && time_at(item, "metadata.creationTimestamp") > at)
 			return 0;
 	return at;

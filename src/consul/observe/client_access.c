@@ -12,9 +12,9 @@
 
 static bool selects_any(const cJSON *selector, const cJSON *pods)
 {
-	const cJSON *items = json_get(pods, "items"), *pod;
+	const cJSON *items = json_get(pods, "items");
 
-	cJSON_ArrayForEach (pod, items)
+	JSON_FOR_EACH (pod, items)
 		if (kube_labels_match(selector, json_at(pod, "metadata.labels")))
 			return true;
 	return false;
@@ -23,31 +23,31 @@ static bool selects_any(const cJSON *selector, const cJSON *pods)
 /* It has one of Consul's ports, and Consul's name or one of the servers' labels. */
 static bool seems_meant(const cJSON *service, const cJSON *labels, const char *set_name)
 {
-	const cJSON *ports = json_at(service, "spec.ports"), *selector = json_at(service, "spec.selector"), *item;
+	const cJSON *ports = json_at(service, "spec.ports"), *selector = json_at(service, "spec.selector");
 	const char *name = json_string_at(service, "metadata.name");
 	bool has_port = false, is_related = name && (strstr(name, "consul") || str_starts_with(name, set_name));
 
-	cJSON_ArrayForEach (item, ports)
+	JSON_FOR_EACH (item, ports)
 		has_port |= port_is_consuls(json_int_at(item, "port", 0)) ||
 		            port_is_consuls(json_int_at(item, "targetPort", 0));
-	cJSON_ArrayForEach (item, selector)
+	JSON_FOR_EACH (item, selector)
 		is_related |= item->string && cJSON_Compare(item, json_get(labels, item->string), true);
 	return has_port && is_related;
 }
 
 static void take_service(const cJSON *json, bool selects_servers, struct service_view *ret_service)
 {
-	const cJSON *ports = json_at(json, "spec.ports"), *selector = json_at(json, "spec.selector"), *item;
+	const cJSON *ports = json_at(json, "spec.ports"), *selector = json_at(json, "spec.selector");
 	_cleanup_strv_ struct strv pairs = STRV_INIT;
 
-	cJSON_ArrayForEach (item, selector)
+	JSON_FOR_EACH (item, selector)
 		if (item->string && cJSON_IsString(item))
 			strv_addf(&pairs, "%s=%s", item->string, item->valuestring);
 	ret_service->name = xstrdup(json_string_at(json, "metadata.name"));
 	ret_service->selector = strv_join(&pairs, ",", ",");
 	ret_service->is_headless = str_equal(json_string_at(json, "spec.clusterIP"), "None");
 	ret_service->selects_servers = selects_servers;
-	cJSON_ArrayForEach (item, ports) {
+	JSON_FOR_EACH (item, ports) {
 		const char *protocol = json_string_at(item, "protocol"), *name = json_string_at(item, "targetPort");
 		int64_t port = json_int_at(item, "port", 0);
 
@@ -63,13 +63,13 @@ void client_access_take_services(const cJSON *services, const cJSON *pods, const
                                  struct cluster_state *state)
 {
 	struct client_access *clients = &state->diagnostics.clients;
-	const cJSON *items = json_get(services, "items"), *service;
+	const cJSON *items = json_get(services, "items");
 	const char *governing = state->set.service_name;
 
 	clients->lacks_governing = !str_is_empty(governing) && cJSON_IsArray(items) &&
 	                           !kube_find_named(items, governing) &&
 	                           str_is_empty(json_string_at(services, "metadata.continue"));
-	cJSON_ArrayForEach (service, items) {
+	JSON_FOR_EACH (service, items) {
 		const cJSON *selector = json_at(service, "spec.selector");
 		const char *name = json_string_at(service, "metadata.name");
 		bool selects_servers = kube_labels_match(selector, labels);

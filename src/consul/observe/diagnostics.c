@@ -173,13 +173,12 @@ static cJSON *json_of(const struct agent_call *call)
 static void take_status(const struct agent_call calls[2], struct status_view *status)
 {
 	_cleanup_json_ cJSON *leader = json_of(&calls[0]), *peers = json_of(&calls[1]);
-	const cJSON *peer;
 
 	if (!cJSON_IsString(leader) || !(cJSON_IsArray(peers) || cJSON_IsNull(peers)))
 		return;
 	status->known = true;
 	status->leader_address = parse_text_or_null(leader->valuestring);
-	cJSON_ArrayForEach (peer, peers)
+	JSON_FOR_EACH (peer, peers)
 		if (cJSON_IsString(peer))
 			strv_take(&status->peers, parse_text(peer->valuestring));
 }
@@ -403,13 +402,13 @@ static bool is_overdue(const char *pem, int64_t now_s)
 void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struct certificates *certs)
 {
 	_cleanup_json_ cJSON *json = NULL;
-	const cJSON *roots, *root;
+	const cJSON *roots;
 
 	if (json_parse(text, length, &json, &certs->mesh_err) < 0)
 		return;
 	roots = json_get(json, "Roots");
 	certs->mesh_lacks_root = roots && (cJSON_IsNull(roots) || (cJSON_IsArray(roots) && !roots->child));
-	cJSON_ArrayForEach (root, roots) {
+	JSON_FOR_EACH (root, roots) {
 		const cJSON *intermediates = json_get(root, "IntermediateCerts");
 		const char *signer =
 		    cJSON_GetStringValue(cJSON_GetArrayItem(intermediates, cJSON_GetArraySize(intermediates) - 1));

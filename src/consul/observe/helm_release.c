@@ -98,9 +98,9 @@ int helm_release_decode(const cJSON *secret, const char *set_name, struct owner 
 /* After an upgrade that was interrupted, several revisions have the status "deployed". */
 static const cJSON *newest_of(const cJSON *list)
 {
-	const cJSON *item, *newest = NULL;
+	const cJSON *newest = NULL;
 
-	cJSON_ArrayForEach (item, json_get(list, "items")) {
+	JSON_FOR_EACH (item, json_get(list, "items")) {
 		const char *name = json_string_at(item, "metadata.name");
 
 		if (name && (!newest || str_compare_natural(name, json_string_at(newest, "metadata.name")) > 0))

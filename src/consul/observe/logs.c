@@ -65,9 +65,7 @@ static int64_t settled_at(const struct cluster_state *state)
 
 static bool has_word(const cJSON *strings, const char *word)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, strings)
+	JSON_FOR_EACH (item, strings)
 		if (cJSON_IsString(item) && log_words_name(item->valuestring, word))
 			return true;
 	return false;
@@ -75,9 +73,9 @@ static bool has_word(const cJSON *strings, const char *word)
 
 static bool runs_agent(const cJSON *pod)
 {
-	const cJSON *containers = json_at(pod, "spec.containers"), *container;
+	const cJSON *containers = json_at(pod, "spec.containers");
 
-	cJSON_ArrayForEach (container, containers)
+	JSON_FOR_EACH (container, containers)
 		if (json_string_at(container, "image") && strstr(json_string_at(container, "image"), "consul") &&
 		    (has_word(json_get(container, "command"), "agent") ||
 		     has_word(json_get(container, "args"), "agent")))
@@ -88,10 +86,10 @@ static bool runs_agent(const cJSON *pod)
 /* Of the servers' pods, of the first list of members, and of pods with an agent, which may be unable to join. */
 static void list_agents(const struct cluster_state *state, const cJSON *pods, struct strv *ret_addresses)
 {
-	const cJSON *items = json_get(pods, "items"), *pod;
+	const cJSON *items = json_get(pods, "items");
 	bool has_members = false;
 
-	cJSON_ArrayForEach (pod, items)
+	JSON_FOR_EACH (pod, items)
 		if (json_string_at(pod, "status.podIP") && runs_agent(pod))
 			strv_add(ret_addresses, json_string_at(pod, "status.podIP"));
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {

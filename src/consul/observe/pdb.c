@@ -28,12 +28,12 @@ static void candidates_release(struct candidates *candidates)
 
 static int decode(const struct pdb_input *input, struct candidates *candidates, struct err *err)
 {
-	const cJSON *items, *item;
+	const cJSON *items;
 
 	if (kube_list_items(input->budgets, &items, err) < 0)
 		return -1;
 	candidates->items = xcalloc((size_t)cJSON_GetArraySize(items) + 1, sizeof(*candidates->items));
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		struct kube_budget *budget = &candidates->items[candidates->count++].budget;
 
 		*budget = (struct kube_budget)KUBE_BUDGET_INIT;
@@ -68,10 +68,9 @@ static void count_pod(struct candidates *candidates, const char *name, bool is_s
 static void count_pods(const struct pdb_input *input, const struct cluster_state *state, struct candidates *candidates,
                        struct pdb_state *pdb)
 {
-	const cJSON *pod;
 	bool any_server = false;
 
-	cJSON_ArrayForEach (pod, json_get(input->pods, "items")) {
+	JSON_FOR_EACH (pod, json_get(input->pods, "items")) {
 		const char *name = json_string_at(pod, "metadata.name");
 		const struct server *server = name ? cluster_state_server_by_name(state, name) : NULL;
 		bool is_server = server && server->has_pod;

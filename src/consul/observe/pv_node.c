@@ -10,13 +10,13 @@
 
 static bool add_expression(struct buf *selector, const cJSON *expression)
 {
-	const cJSON *values = json_get(expression, "values"), *value;
+	const cJSON *values = json_get(expression, "values");
 	const char *key = json_string_at(expression, "key"), *before = "";
 
 	if (!key || !str_equal(json_string_at(expression, "operator"), "In"))
 		return false;
 	buf_addf(selector, "%s%s in (", selector->len > 0 ? "," : "", key);
-	cJSON_ArrayForEach (value, values) {
+	JSON_FOR_EACH (value, values) {
 		const char *text = cJSON_GetStringValue(value);
 
 		buf_addf(selector, "%s%s", before, text ? text : "");
@@ -28,21 +28,19 @@ static bool add_expression(struct buf *selector, const cJSON *expression)
 
 char *pv_node_selector(const cJSON *volume)
 {
-	const cJSON *terms = json_at(volume, "spec.nodeAffinity.required.nodeSelectorTerms"), *expression;
+	const cJSON *terms = json_at(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
 	_cleanup_buf_ struct buf selector = BUF_TEXT;
 	bool is_clear = cJSON_GetArraySize(terms) == 1;
 
-	cJSON_ArrayForEach (expression, json_get(terms ? terms->child : NULL, "matchExpressions"))
+	JSON_FOR_EACH (expression, json_get(terms ? terms->child : NULL, "matchExpressions"))
 		is_clear = is_clear && add_expression(&selector, expression);
 	return is_clear && selector.len > 0 ? buf_detach(&selector) : NULL;
 }
 
 static void take_nodes(const cJSON *nodes, struct kube_claim *claim)
 {
-	const cJSON *node;
-
 	claim->node_state = KUBE_NODE_GONE;
-	cJSON_ArrayForEach (node, nodes) {
+	JSON_FOR_EACH (node, nodes) {
 		const char *name = json_string_at(node, "metadata.name");
 		bool is_cordoned = json_bool_at(node, "spec.unschedulable", false);
 

@@ -61,7 +61,7 @@ static bool take_claim(const struct preflight_input *input, const cJSON *claim, 
 
 static void collect_leftovers(const struct preflight_input *input, const cJSON *claims, struct leftovers *leftovers)
 {
-	const cJSON *pods = start_facts_list(&input->facts, START_PODS).items, *template;
+	const cJSON *pods = start_facts_list(&input->facts, START_PODS).items;
 	struct ordinals ordinals = preflight_ordinals(leftovers->set);
 
 	for (int64_t i = ordinals.start; i < ordinals.start + ordinals.count; i++) {
@@ -70,7 +70,7 @@ static void collect_leftovers(const struct preflight_input *input, const cJSON *
 
 		if (kube_find_named(pods, pod))
 			continue;
-		cJSON_ArrayForEach (template, json_at(leftovers->set->json, "spec.volumeClaimTemplates")) {
+		JSON_FOR_EACH (template, json_at(leftovers->set->json, "spec.volumeClaimTemplates")) {
 			_cleanup_free_ char *name = preflight_claim_name(leftovers->set, template, i);
 			const cJSON *claim = kube_find_named(claims, name);
 

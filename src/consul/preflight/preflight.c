@@ -262,9 +262,7 @@ static const struct {
 /* The tool that manages an object; NULL: unknown. New string. */
 static char *manager_of(const cJSON *live)
 {
-	const cJSON *owner;
-
-	cJSON_ArrayForEach (owner, json_at(live, "metadata.ownerReferences")) {
+	JSON_FOR_EACH (owner, json_at(live, "metadata.ownerReferences")) {
 		const char *kind = json_string_at(owner, "kind"), *name = json_string_at(owner, "name");
 
 		if (json_bool_at(owner, "controller", false) && kind && name)
@@ -286,9 +284,8 @@ static void add_managers(const cJSON *live, struct strv *managers)
 {
 	static const char *const expected[] = { MANIFEST_MANAGED_BY, "kubectl-rollout", "kube-controller-manager",
 		                                NULL };
-	const cJSON *entry;
 
-	cJSON_ArrayForEach (entry, json_at(live, "metadata.managedFields")) {
+	JSON_FOR_EACH (entry, json_at(live, "metadata.managedFields")) {
 		const char *manager = json_string_at(entry, "manager");
 
 		if (manager && !str_is_one_of(manager, expected) && json_at(entry, "fieldsV1.f:spec.f:template"))
@@ -387,12 +384,11 @@ void check_image(const struct preflight_input *input, struct preflight_check *ch
 {
 	static const char *const lists[] = { "initContainers", "containers" };
 	const struct apply_list *objects = input->request->objects;
-	const cJSON *container;
 
 	for (size_t i = 0; i < objects->count; i++)
 		for (size_t k = 0; k < ARRAY_SIZE(lists); k++)
-			cJSON_ArrayForEach (
-			    container, json_get(json_get(preflight_template(&objects->items[i]), "spec"), lists[k])) {
+			JSON_FOR_EACH (container,
+			               json_get(json_get(preflight_template(&objects->items[i]), "spec"), lists[k])) {
 				const char *name = json_string_at(container, "name");
 
 				judge_image(name ? name : "", json_string_at(container, "image"), check);

@@ -206,11 +206,11 @@ static void add_rule(cJSON *rules, const struct right *right, cJSON *verbs)
 
 	cJSON_ArrayForEach (rule, rules) {
 		cJSON *resources = json_member(rule, "resources");
-		const cJSON *group = cJSON_GetArrayItem(json_get(rule, "apiGroups"), 0), *item;
+		const cJSON *group = cJSON_GetArrayItem(json_get(rule, "apiGroups"), 0);
 
 		if (!str_equal(cJSON_GetStringValue(group), right->group))
 			continue;
-		cJSON_ArrayForEach (item, resources)
+		JSON_FOR_EACH (item, resources)
 			if (str_equal(cJSON_GetStringValue(item), right->resource)) {
 				cJSON_Delete(verbs);
 				return;

@@ -61,9 +61,8 @@ static int64_t count_unbound(const struct preflight_input *input, const struct w
 static char *class_names(const cJSON *classes, bool defaults_only)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	const cJSON *class;
 
-	cJSON_ArrayForEach (class, classes) {
+	JSON_FOR_EACH (class, classes) {
 		const char *name = json_string_at(class, "metadata.name");
 
 		if (name && (!defaults_only || kube_class_is_default(class)))
@@ -166,12 +165,11 @@ static void judge_class(const struct preflight_input *input, const struct wanted
 void check_storage_class(const struct preflight_input *input, struct preflight_check *check)
 {
 	const struct apply_list *objects = input->request->objects;
-	const cJSON *template;
 
 	ARRAY_FOR_EACH (object, objects->items, objects->count) {
 		if (!preflight_is_kind(object, "StatefulSet"))
 			continue;
-		cJSON_ArrayForEach (template, json_at(object->json, "spec.volumeClaimTemplates")) {
+		JSON_FOR_EACH (template, json_at(object->json, "spec.volumeClaimTemplates")) {
 			const char *name = json_string_at(template, "metadata.name");
 			struct wanted wanted = { .set = object,
 				                 .template = template,

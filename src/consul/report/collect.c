@@ -88,9 +88,7 @@ static bool is_claim(const struct collect_run *run, const cJSON *object)
 
 static bool has_labels(const cJSON *labels, const cJSON *wanted)
 {
-	const cJSON *label;
-
-	cJSON_ArrayForEach (label, wanted)
+	JSON_FOR_EACH (label, wanted)
 		if (!label->string || !cJSON_Compare(label, json_get(labels, label->string), true))
 			return false;
 	return true;
@@ -98,10 +96,8 @@ static bool has_labels(const cJSON *labels, const cJSON *wanted)
 
 static bool selects_servers(const struct collect_run *run, const cJSON *selector)
 {
-	const cJSON *object;
-
 	for (int kind = KIND_SETS; kind <= KIND_PODS; kind++)
-		cJSON_ArrayForEach (object, run->objects[kind])
+		JSON_FOR_EACH (object, run->objects[kind])
 			if (has_labels(json_at(object,
 			                       kind == KIND_PODS ? "metadata.labels" : "spec.template.metadata.labels"),
 			               selector))
@@ -222,8 +218,6 @@ static void keep(struct collect_run *run, size_t index, const cJSON *object)
 
 static void take(struct collect_run *run, size_t index, const char *title, const struct kube_call *call)
 {
-	const cJSON *item;
-
 	if (err_is_set(&call->err))
 		report_miss(run->archive, &call->err, "%s%s", title,
 		            index == KIND_SECRETS ? ", to hide its values in logs" : "");
@@ -232,7 +226,7 @@ static void take(struct collect_run *run, size_t index, const char *title, const
 	else if (kinds[index].find_names && call->json)
 		keep(run, index, call->json);
 	else
-		cJSON_ArrayForEach (item, json_get(call->json, "items"))
+		JSON_FOR_EACH (item, json_get(call->json, "items"))
 			if (json_string_at(item, "metadata.name") && kinds[index].belongs(run, item))
 				keep(run, index, item);
 }
@@ -279,9 +273,8 @@ static void add_events(struct report_archive *archive, const cJSON *events)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 	_cleanup_free_ char *text = NULL;
-	const cJSON *event;
 
-	cJSON_ArrayForEach (event, events) {
+	JSON_FOR_EACH (event, events) {
 		_cleanup_free_ char *message = without_script(text_at(event, "message", ""));
 		_cleanup_free_ char *line =
 		    xasprintf("%s %s %s/%s %s (x%" PRId64 "): %s",

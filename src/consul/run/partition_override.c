@@ -105,13 +105,12 @@ static cJSON *patch_of(const cJSON *set, cJSON *note, cJSON *entries, cJSON *str
 cJSON *partition_override_patch(const cJSON *set)
 {
 	_cleanup_free_ char *note = NULL;
-	const cJSON *entry;
 	cJSON *managers;
 
 	if (is_lifted(set))
 		return NULL;
 	managers = cJSON_CreateObject();
-	cJSON_ArrayForEach (entry, json_at(set, "metadata.managedFields")) {
+	JSON_FOR_EACH (entry, json_at(set, "metadata.managedFields")) {
 		_cleanup_free_ char *key = key_of(entry);
 		const cJSON *fields = json_at(entry, "fieldsV1.f:spec." STRATEGY);
 

@@ -127,13 +127,12 @@ const char *acl_policy_name(int which)
 int acl_decode_policies(const char *text, size_t length, bool has[ACL_TOKENS], struct err *err)
 {
 	_cleanup_json_ cJSON *list = NULL;
-	const cJSON *item;
 
 	if (json_parse(text, length, &list, err) < 0)
 		return err_wrap(err, "the list of ACL policies");
 	if (!cJSON_IsArray(list))
 		return err_set(err, ERR_PROTOCOL, "the answer is not a list of ACL policies");
-	cJSON_ArrayForEach (item, list)
+	JSON_FOR_EACH (item, list)
 		for (int i = 0; i < ACL_TOKENS; i++)
 			if (str_equal(json_string_at(item, "Name"), rows[i].name))
 				has[i] = true;

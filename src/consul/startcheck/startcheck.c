@@ -87,14 +87,13 @@ static void check_server(const struct start_input *input, const struct server *s
 	const char *why = own ? kube_node_refuses(own, spec) : NULL;
 	_cleanup_free_ char *word = NULL;
 	struct start_blocker *blocker;
-	const cJSON *node;
 	bool local, has_other = false;
 
 	if (!why)
 		return;
 	if (!state->claims_known && server->pod.claims.count > 0 && err_is_set(&state->claims_err))
 		pod_references_note_unchecked(&state->blockers, "list persistentvolumeclaims", &state->claims_err);
-	cJSON_ArrayForEach (node, input->nodes) {
+	JSON_FOR_EACH (node, input->nodes) {
 		if (kube_node_refuses(node, spec) || is_taken(input, state, server, node))
 			continue;
 		if (reaches_data(input, state, server, node))
@@ -196,13 +195,12 @@ static double check_replacing(const struct start_input *input, const struct kube
 static double claims_take(const struct start_input *input, const struct cluster_state *state, int64_t ordinal,
                           const char *resource)
 {
-	const cJSON *claim;
 	double amount = 0;
 
 	for (size_t i = 0; i < state->claim_count; i++)
 		if (cluster_state_claim_ordinal(state, state->claims[i].name) == ordinal)
 			return 0;
-	cJSON_ArrayForEach (claim, json_at(input->set, "spec.volumeClaimTemplates"))
+	JSON_FOR_EACH (claim, json_at(input->set, "spec.volumeClaimTemplates"))
 		amount += kube_claim_takes(claim, resource);
 	return state->claims_known ? amount : 0;
 }

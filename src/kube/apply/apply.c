@@ -129,7 +129,6 @@ static int look_up(struct kube_client *client, cJSON *apis, const char *api_vers
 	cJSON *list = NULL;
 	_cleanup_free_ char *shown_kind = str_visible(kind, 64);
 	_cleanup_free_ char *shown_version = str_visible(api_version, 64);
-	const cJSON *item;
 
 	add_api(&path, api_version);
 	if (!json_get(apis, api_version) && kube_client_get(client, buf_text(&path), deadline_ms, &list, err) < 0 &&
@@ -138,7 +137,7 @@ static int look_up(struct kube_client *client, cJSON *apis, const char *api_vers
 	err_release(err);
 	if (list)
 		json_set(apis, api_version, list);
-	cJSON_ArrayForEach (item, json_get(json_get(apis, api_version), "resources")) {
+	JSON_FOR_EACH (item, json_get(json_get(apis, api_version), "resources")) {
 		const char *name = json_string_at(item, "name");
 
 		if (name && !strchr(name, '/') && str_equal(json_string_at(item, "kind"), kind)) {
@@ -315,11 +314,9 @@ static bool is_shared_by(const cJSON *entry, const char *manager)
 
 bool apply_is_shared(const struct apply_object *object)
 {
-	const cJSON *entry;
-
 	if (!object->takes_strategy)
 		return false;
-	cJSON_ArrayForEach (entry, json_at(object->live, "metadata.managedFields"))
+	JSON_FOR_EACH (entry, json_at(object->live, "metadata.managedFields"))
 		if (is_shared_by(entry, object->manager))
 			return true;
 	return false;
@@ -329,9 +326,8 @@ bool apply_is_shared(const struct apply_object *object)
 static cJSON *whole_strategy(const cJSON *live)
 {
 	cJSON *rolling = cJSON_CreateObject();
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, json_at(live, "spec.updateStrategy.rollingUpdate")) {
+	JSON_FOR_EACH (item, json_at(live, "spec.updateStrategy.rollingUpdate")) {
 		_cleanup_free_ char *name = xasprintf("f:%s", item->string);
 
 		json_set(rolling, name, cJSON_CreateObject());
@@ -475,10 +471,10 @@ static const cJSON *counterpart(const cJSON *item, const cJSON *live, const cJSO
 
 bool apply_is_part(const cJSON *wanted, const cJSON *live)
 {
-	const cJSON *item, *other;
+	const cJSON *other;
 
 	if (cJSON_IsObject(wanted)) {
-		cJSON_ArrayForEach (item, wanted) {
+		JSON_FOR_EACH (item, wanted) {
 			other = json_get(live, item->string);
 			if (!other && cJSON_IsNull(item))
 				continue;
@@ -492,7 +488,7 @@ bool apply_is_part(const cJSON *wanted, const cJSON *live)
 	if (!cJSON_IsArray(live) || cJSON_GetArraySize(wanted) != cJSON_GetArraySize(live))
 		return false;
 	other = live->child;
-	cJSON_ArrayForEach (item, wanted) {
+	JSON_FOR_EACH (item, wanted) {
 		if (!apply_is_part(item, counterpart(item, live, other)))
 			return false;
 		other = other->next;

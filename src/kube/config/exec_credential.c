@@ -43,11 +43,11 @@ static int read_string(const cJSON *exec, const char *field, char **ret_text, st
 /* null is an empty string, as in Go. */
 static int read_arguments(const cJSON *exec, struct exec_plugin *plugin, struct err *err)
 {
-	const cJSON *list = json_get(exec, "args"), *item;
+	const cJSON *list = json_get(exec, "args");
 
 	if (list && !cJSON_IsArray(list) && !cJSON_IsNull(list))
 		return wrong_type("args", err);
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		if (!cJSON_IsString(item) && !cJSON_IsNull(item))
 			return wrong_type("args", err);
 		strv_add(&plugin->arguments, cJSON_IsNull(item) ? "" : item->valuestring);
@@ -57,11 +57,11 @@ static int read_arguments(const cJSON *exec, struct exec_plugin *plugin, struct 
 
 static int read_environment(const cJSON *exec, const char *user, struct exec_plugin *plugin, struct err *err)
 {
-	const cJSON *list = json_get(exec, "env"), *item;
+	const cJSON *list = json_get(exec, "env");
 
 	if (list && !cJSON_IsArray(list) && !cJSON_IsNull(list))
 		return wrong_type("env", err);
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		const char *name = json_string_at(item, "name");
 		const cJSON *value = json_get(item, "value");
 

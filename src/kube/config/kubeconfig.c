@@ -121,13 +121,11 @@ static void user_release(struct kubeconfig_user *user)
 
 static int decode_strings(const cJSON *list, const char *field, struct strv *strings, struct err *err)
 {
-	const cJSON *item;
-
 	if (!list || cJSON_IsNull(list))
 		return 0;
 	if (!cJSON_IsArray(list))
 		return wrong_type(field, err);
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		if (!cJSON_IsString(item))
 			return wrong_type(field, err);
 		strv_add(strings, item->valuestring);
@@ -138,11 +136,11 @@ static int decode_strings(const cJSON *list, const char *field, struct strv *str
 /* as-user-extra: a list of values for each key. */
 static int decode_extra(const cJSON *item, struct impersonation *as, struct err *err)
 {
-	const cJSON *extra = json_at(item, "user.as-user-extra"), *values;
+	const cJSON *extra = json_at(item, "user.as-user-extra");
 
 	if (extra && !cJSON_IsObject(extra) && !cJSON_IsNull(extra))
 		return wrong_type("user.as-user-extra", err);
-	cJSON_ArrayForEach (values, extra) {
+	JSON_FOR_EACH (values, extra) {
 		if (decode_strings(values, "user.as-user-extra", &as->extra_values, err) < 0)
 			return -1;
 		while (as->user_config_keys.count < as->extra_values.count)
@@ -233,9 +231,8 @@ static int add_context(struct kubeconfig *config, const char *path, const cJSON 
 static int refuse_repeated(const cJSON *items, const char *list, struct err *err)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		const char *name = json_string_at(item, "name");
 
 		if (name)
@@ -251,7 +248,7 @@ static int refuse_repeated(const cJSON *items, const char *list, struct err *err
 static int add_list(struct kubeconfig *config, const char *path, const cJSON *json, const char *list, add_entry_fn *add,
                     struct err *err)
 {
-	const cJSON *items = json_get(json, list), *item;
+	const cJSON *items = json_get(json, list);
 	size_t position = 0;
 
 	if (!items || cJSON_IsNull(items))
@@ -262,7 +259,7 @@ static int add_list(struct kubeconfig *config, const char *path, const cJSON *js
 		return err_set(err, ERR_TOO_LARGE, "more than %zu %s", KUBECONFIG_ENTRIES_MAX, list);
 	if (refuse_repeated(items, list, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, items) {
+	JSON_FOR_EACH (item, items) {
 		position++;
 		if (add(config, path, item, err) < 0)
 			return err_wrap(err, "entry %zu of %s", position, list);

@@ -62,7 +62,6 @@ static const char *command_of(const cJSON *entry)
 
 static int check_allowlist(const cJSON *list, struct err *err)
 {
-	const cJSON *entry;
 	size_t number = 0;
 
 	if (!cJSON_IsArray(list))
@@ -72,7 +71,7 @@ static int check_allowlist(const cJSON *list, struct err *err)
 		return err_set(err, ERR_CONFIG,
 		               "credential plugin policy set to \"Allowlist\", but allowlist is empty; use "
 		               "\"DenyAll\" policy instead");
-	cJSON_ArrayForEach (entry, list) {
+	JSON_FOR_EACH (entry, list) {
 		number++;
 		if (!command_of(entry))
 			return err_set(err, ERR_CONFIG,
@@ -114,9 +113,7 @@ static char *path_of(const char *command)
 
 static bool is_listed(const cJSON *list, const char *path)
 {
-	const cJSON *entry;
-
-	cJSON_ArrayForEach (entry, list) {
+	JSON_FOR_EACH (entry, list) {
 		const char *command = command_of(entry);
 		_cleanup_free_ char *listed = command ? path_of(command) : NULL;
 

@@ -44,11 +44,11 @@ static int list_at(const cJSON *json, const char *path, const cJSON **ret_list, 
 static int add_strings(const cJSON *json, const char *path, const char *item_path, struct strv *strings,
                        struct err *err)
 {
-	const cJSON *list = NULL, *item;
+	const cJSON *list = NULL;
 
 	if (list_at(json, path, &list, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		const cJSON *value = item_path ? json_at(item, item_path) : item;
 
 		if (cJSON_IsString(value))
@@ -64,14 +64,14 @@ static int add_strings(const cJSON *json, const char *path, const char *item_pat
 static int decode_list(const cJSON *json, const char *path, const struct json_field *table, size_t size,
                        void *ret_items, size_t *ret_count, struct err *err)
 {
-	const cJSON *list, *item;
+	const cJSON *list;
 	char *items;
 
 	if (list_at(json, path, &list, err) < 0)
 		return -1;
 	items = xcalloc((size_t)cJSON_GetArraySize(list), size);
 	memcpy(ret_items, &items, sizeof(items));
-	cJSON_ArrayForEach (item, list)
+	JSON_FOR_EACH (item, list)
 		if (json_decode(item, table, items + size * (*ret_count)++, err) < 0)
 			return err_wrap(err, "%s", path);
 	return 0;
@@ -135,13 +135,12 @@ static void add_config_files(const cJSON *source, struct kube_volume *volume)
 {
 	const char *name = json_string_at(source, "name");
 	struct kube_config_files *files;
-	const cJSON *item;
 
 	if (!name)
 		return;
 	files = ARRAY_PUSH(volume->config_files, volume->config_files_count);
 	*files = (struct kube_config_files){ .config_map = xstrdup(name) };
-	cJSON_ArrayForEach (item, json_get(source, "items")) {
+	JSON_FOR_EACH (item, json_get(source, "items")) {
 		const char *key = json_string_at(item, "key"), *path = json_string_at(item, "path");
 
 		if (key && path) {
@@ -153,10 +152,8 @@ static void add_config_files(const cJSON *source, struct kube_volume *volume)
 
 static void decode_config_files(const cJSON *json, struct kube_volume *volume)
 {
-	const cJSON *source;
-
 	add_config_files(json_get(json, "configMap"), volume);
-	cJSON_ArrayForEach (source, json_at(json, "projected.sources")) {
+	JSON_FOR_EACH (source, json_at(json, "projected.sources")) {
 		add_config_files(json_get(source, "configMap"), volume);
 		volume->has_secrets |= json_get(source, "secret") != NULL;
 	}
@@ -165,11 +162,11 @@ static void decode_config_files(const cJSON *json, struct kube_volume *volume)
 static int add_volumes(const cJSON *json, const char *path, struct kube_volume **volumes, size_t *count,
                        struct err *err)
 {
-	const cJSON *list, *item;
+	const cJSON *list;
 
 	if (list_at(json, path, &list, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		struct kube_volume *volume = ARRAY_PUSH(*volumes, *count);
 
 		volume->life = life_of(item);
@@ -281,12 +278,12 @@ static const struct json_field port_fields[] = {
 /* The API omits an empty value: without valueFrom it is "". */
 static int decode_env(const cJSON *json, struct kube_container *container, struct err *err)
 {
-	const cJSON *list, *item;
+	const cJSON *list;
 
 	if (list_at(json, "env", &list, err) < 0)
 		return -1;
 	container->env = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(*container->env));
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		struct kube_env *env = &container->env[container->env_count++];
 
 		if (json_decode(item, env_fields, env, err) < 0)
@@ -342,12 +339,12 @@ static int find_status(const cJSON *statuses, struct kube_container *container, 
 static int decode_containers(const cJSON *json, const char *path, const char *status_path,
                              struct kube_container **ret_containers, size_t *ret_count, struct err *err)
 {
-	const cJSON *list, *statuses = NULL, *item;
+	const cJSON *list, *statuses = NULL;
 
 	if (list_at(json, path, &list, err) < 0 || (status_path && list_at(json, status_path, &statuses, err) < 0))
 		return -1;
 	*ret_containers = xcalloc((size_t)cJSON_GetArraySize(list), sizeof(**ret_containers));
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		struct kube_container *container = &(*ret_containers)[(*ret_count)++];
 
 		if (decode_spec(item, container, err) < 0)
@@ -433,9 +430,7 @@ static const struct json_field owner_fields[] = {
 
 static const cJSON *find_controller(const cJSON *pod)
 {
-	const cJSON *owner;
-
-	cJSON_ArrayForEach (owner, json_at(pod, "metadata.ownerReferences"))
+	JSON_FOR_EACH (owner, json_at(pod, "metadata.ownerReferences"))
 		if (json_bool_at(owner, "controller", false))
 			return owner;
 	return NULL;
@@ -465,12 +460,12 @@ static bool has_gates(const cJSON *json)
 
 static int decode_conditions(const cJSON *json, struct kube_pod *pod, struct err *err)
 {
-	const cJSON *conditions = NULL, *condition;
+	const cJSON *conditions = NULL;
 	bool containers_ready = false;
 
 	if (list_at(json, "status.conditions", &conditions, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (condition, conditions) {
+	JSON_FOR_EACH (condition, conditions) {
 		const char *type = json_string_at(condition, "type"), *status = json_string_at(condition, "status");
 
 		if (str_equal(type, "Ready"))
@@ -569,11 +564,9 @@ static const struct json_field claim_fields[] = {
 
 int kube_claim_decode(const cJSON *json, struct kube_claim *ret, struct err *err)
 {
-	const cJSON *name;
-
 	if (check_kind(json, "PersistentVolumeClaim", err) < 0 || json_decode(json, claim_fields, ret, err) < 0)
 		return wrap_error(json, "persistentvolumeclaim", err);
-	cJSON_ArrayForEach (name, json_at(json, "metadata.finalizers"))
+	JSON_FOR_EACH (name, json_at(json, "metadata.finalizers"))
 		if (!ret->finalizer && cJSON_IsString(name) &&
 		    !str_equal(name->valuestring, "kubernetes.io/pvc-protection"))
 			ret->finalizer = xstrdup(name->valuestring);
@@ -741,14 +734,14 @@ static const struct json_field fields[] = {
 /* matchLabels as "a=b,c=d", sorted, so that the same selector is always the same text. */
 static int decode_selector(const cJSON *json, struct kube_statefulset *set, struct err *err)
 {
-	const cJSON *labels = json_at(json, "spec.selector.matchLabels"), *expressions, *label;
+	const cJSON *labels = json_at(json, "spec.selector.matchLabels"), *expressions;
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 
 	if (list_at(json, "spec.selector.matchExpressions", &expressions, err) < 0)
 		return -1;
 	if (labels && !cJSON_IsNull(labels) && !cJSON_IsObject(labels))
 		return err_set(err, ERR_INVALID, "spec.selector.matchLabels is not an object");
-	cJSON_ArrayForEach (label, labels) {
+	JSON_FOR_EACH (label, labels) {
 		if (!cJSON_IsString(label))
 			return err_set(err, ERR_INVALID,
 			               "spec.selector.matchLabels contains a value that is not a string");
@@ -773,12 +766,12 @@ static int check_numbers(const struct kube_statefulset *set, struct err *err)
 /* A projected volume has several sources. */
 static int decode_secrets(const cJSON *json, struct kube_statefulset *set, struct err *err)
 {
-	const cJSON *volumes, *volume;
+	const cJSON *volumes;
 
 	if (add_strings(json, "spec.template.spec.volumes", "secret.secretName", &set->secrets, err) < 0 ||
 	    list_at(json, "spec.template.spec.volumes", &volumes, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (volume, volumes)
+	JSON_FOR_EACH (volume, volumes)
 		if (add_strings(volume, "projected.sources", "secret.name", &set->secrets, err) < 0)
 			return -1;
 	return 0;
@@ -866,9 +859,7 @@ bool kube_statefulset_is_newest(const struct kube_statefulset *set, const struct
 
 const cJSON *kube_find_named(const cJSON *items, const char *name)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, items)
+	JSON_FOR_EACH (item, items)
 		if (name && str_equal(json_string_at(item, "metadata.name"), name))
 			return item;
 	return NULL;

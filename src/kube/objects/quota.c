@@ -68,17 +68,16 @@ static double container_takes(const cJSON *container, const char *side, const ch
 /* Init containers run one after the other, except sidecars, which run beside the containers. */
 static double containers_take(const cJSON *spec, const char *side, const char *name)
 {
-	const cJSON *container;
 	double running = 0, starting = 0;
 
-	cJSON_ArrayForEach (container, json_get(spec, "initContainers")) {
+	JSON_FOR_EACH (container, json_get(spec, "initContainers")) {
 		double amount = container_takes(container, side, name);
 
 		starting = fmax(starting, running + amount);
 		if (str_equal(json_string_at(container, "restartPolicy"), "Always"))
 			running += amount;
 	}
-	cJSON_ArrayForEach (container, json_get(spec, "containers"))
+	JSON_FOR_EACH (container, json_get(spec, "containers"))
 		running += container_takes(container, side, name);
 	return fmax(running, starting);
 }
@@ -109,13 +108,12 @@ double kube_claim_takes(const cJSON *claim, const char *resource)
 struct kube_limit *kube_limits_of(const cJSON *quotas, size_t *ret_count)
 {
 	struct kube_limit *limits = NULL;
-	const cJSON *quota, *hard;
 
 	*ret_count = 0;
-	cJSON_ArrayForEach (quota, quotas) {
+	JSON_FOR_EACH (quota, quotas) {
 		const cJSON *all_hard = json_at(quota, "status.hard"), *all_used = json_at(quota, "status.used");
 
-		cJSON_ArrayForEach (hard, all_hard) {
+		JSON_FOR_EACH (hard, all_hard) {
 			const char *resource = hard->string ? hard->string : "";
 			struct kube_limit limit = {
 				.quota = json_string_at(quota, "metadata.name"),

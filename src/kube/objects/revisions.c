@@ -13,9 +13,7 @@
 
 static bool is_owned(const cJSON *revision, const char *uid)
 {
-	const cJSON *owner;
-
-	cJSON_ArrayForEach (owner, json_at(revision, "metadata.ownerReferences"))
+	JSON_FOR_EACH (owner, json_at(revision, "metadata.ownerReferences"))
 		if (uid && str_equal(json_string_at(owner, "uid"), uid))
 			return true;
 	return false;
@@ -88,9 +86,9 @@ static int64_t number_of(const cJSON *revision)
 
 static const cJSON *find_before(const cJSON *revisions, const cJSON *newest)
 {
-	const cJSON *found = NULL, *revision;
+	const cJSON *found = NULL;
 
-	cJSON_ArrayForEach (revision, revisions)
+	JSON_FOR_EACH (revision, revisions)
 		if (newest && number_of(revision) < number_of(newest) &&
 		    (!found || number_of(revision) > number_of(found)))
 			found = revision;

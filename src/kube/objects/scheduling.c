@@ -27,11 +27,10 @@ static bool tolerates(const cJSON *toleration, const cJSON *taint)
 static bool keeps_away(const cJSON *taint, const cJSON *tolerations)
 {
 	const char *effect = json_string_at(taint, "effect");
-	const cJSON *toleration;
 
 	if (!str_equal(effect, "NoSchedule") && !str_equal(effect, "NoExecute"))
 		return false;
-	cJSON_ArrayForEach (toleration, tolerations)
+	JSON_FOR_EACH (toleration, tolerations)
 		if (tolerates(toleration, taint))
 			return false;
 	return true;
@@ -49,9 +48,9 @@ static bool meets_fields(const cJSON *node, const cJSON *expressions)
 /* One of the terms must be met, if there are any. */
 static bool meets_terms(const cJSON *node, const cJSON *terms)
 {
-	const cJSON *labels = json_at(node, "metadata.labels"), *term;
+	const cJSON *labels = json_at(node, "metadata.labels");
 
-	cJSON_ArrayForEach (term, terms)
+	JSON_FOR_EACH (term, terms)
 		if (kube_expressions_match(json_get(term, "matchExpressions"), labels) &&
 		    meets_fields(node, json_get(term, "matchFields")))
 			return true;
@@ -69,11 +68,11 @@ const char *kube_node_refuses(const cJSON *node, const cJSON *spec)
 {
 	_cleanup_json_ cJSON *cordon = json_object("key", json_string("node.kubernetes.io/unschedulable"), "effect",
 	                                           json_string("NoSchedule"), NULL);
-	const cJSON *tolerations = json_get(spec, "tolerations"), *taint;
+	const cJSON *tolerations = json_get(spec, "tolerations");
 
 	if (json_bool_at(node, "spec.unschedulable", false) && keeps_away(cordon, tolerations))
 		return "is cordoned";
-	cJSON_ArrayForEach (taint, json_at(node, "spec.taints"))
+	JSON_FOR_EACH (taint, json_at(node, "spec.taints"))
 		if (keeps_away(taint, tolerations))
 			return "has a taint that the pods do not tolerate";
 	if (!kube_labels_match(json_get(spec, "nodeSelector"), json_at(node, "metadata.labels")) ||
@@ -91,9 +90,7 @@ bool kube_node_reaches(const cJSON *node, const cJSON *volume)
 
 bool kube_nodes_may_grow(const cJSON *nodes)
 {
-	const cJSON *node;
-
-	cJSON_ArrayForEach (node, nodes) {
+	JSON_FOR_EACH (node, nodes) {
 		const char *id = json_string_at(node, "spec.providerID");
 
 		/* These distributions give every node an id, also without a provider. */
@@ -128,9 +125,7 @@ static const cJSON *anti_affinity(const cJSON *template)
 
 bool kube_nodes_exclude(const cJSON *node, const cJSON *other, const cJSON *template)
 {
-	const cJSON *term;
-
-	cJSON_ArrayForEach (term, anti_affinity(template)) {
+	JSON_FOR_EACH (term, anti_affinity(template)) {
 		const char *key = own_key(term, template), *place = key ? place_of(node, key) : NULL;
 
 		if (place && str_equal(place, place_of(other, key)))
@@ -142,9 +137,8 @@ bool kube_nodes_exclude(const cJSON *node, const cJSON *other, const cJSON *temp
 static int64_t count_places(const cJSON *nodes, const cJSON *template, const struct strv *held, const char *key)
 {
 	_cleanup_strv_ struct strv places = STRV_INIT;
-	const cJSON *node;
 
-	cJSON_ArrayForEach (node, nodes) {
+	JSON_FOR_EACH (node, nodes) {
 		const char *place = place_of(node, key);
 		bool is_held = held && strv_contains(held, json_string_at(node, "metadata.name"));
 
@@ -168,9 +162,8 @@ struct kube_capacity kube_capacity_for(const cJSON *nodes, const cJSON *template
 {
 	struct kube_capacity capacity = { .nodes = count_places(nodes, template, held, KUBE_HOSTNAME_KEY),
 		                          .pods = INT64_MAX };
-	const cJSON *term;
 
-	cJSON_ArrayForEach (term, anti_affinity(template)) {
+	JSON_FOR_EACH (term, anti_affinity(template)) {
 		const char *key = own_key(term, template);
 		int64_t places = key ? count_places(nodes, template, held, key) : 0;
 
@@ -180,7 +173,7 @@ struct kube_capacity kube_capacity_for(const cJSON *nodes, const cJSON *template
 	}
 	/* A constraint only keeps the places even. But while there are fewer than minDomains, each has maxSkew at most.
 	 */
-	cJSON_ArrayForEach (term, json_at(template, "spec.topologySpreadConstraints")) {
+	JSON_FOR_EACH (term, json_at(template, "spec.topologySpreadConstraints")) {
 		const char *key = own_key(term, template);
 		int64_t skew = json_int_at(term, "maxSkew", 1), places;
 

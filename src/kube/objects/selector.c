@@ -24,9 +24,7 @@ static const char *value_of(const cJSON *labels, const char *key)
 
 static bool is_among(const cJSON *values, const char *value)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, values)
+	JSON_FOR_EACH (item, values)
 		if (str_equal(cJSON_GetStringValue(item), value))
 			return true;
 	return false;
@@ -57,9 +55,7 @@ static bool expression_matches(const cJSON *expression, const cJSON *labels)
 
 bool kube_labels_match(const cJSON *wanted, const cJSON *labels)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, wanted) {
+	JSON_FOR_EACH (item, wanted) {
 		const char *value = value_of(labels, item->string);
 
 		if (!cJSON_IsString(item) || !value || !str_equal(value, item->valuestring))
@@ -70,9 +66,7 @@ bool kube_labels_match(const cJSON *wanted, const cJSON *labels)
 
 bool kube_expressions_match(const cJSON *expressions, const cJSON *labels)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, expressions)
+	JSON_FOR_EACH (item, expressions)
 		if (!expression_matches(item, labels))
 			return false;
 	return true;

@@ -20,11 +20,11 @@ bool kube_class_is_default(const cJSON *class)
 
 const cJSON *kube_default_class(const cJSON *classes, size_t *ret_count)
 {
-	const cJSON *class, *newest = NULL;
+	const cJSON *newest = NULL;
 	const char *made = "";
 
 	*ret_count = 0;
-	cJSON_ArrayForEach (class, classes) {
+	JSON_FOR_EACH (class, classes) {
 		const char *at = json_string_at(class, "metadata.creationTimestamp");
 
 		if (!kube_class_is_default(class))
@@ -46,10 +46,9 @@ bool kube_class_is_manual(const cJSON *class)
 
 int64_t kube_free_volumes(const cJSON *volumes, const char *class)
 {
-	const cJSON *volume;
 	int64_t count = 0;
 
-	cJSON_ArrayForEach (volume, volumes) {
+	JSON_FOR_EACH (volume, volumes) {
 		const char *own = json_string_at(volume, "spec.storageClassName");
 
 		count +=

@@ -15,13 +15,12 @@ static cJSON *copy_of(const cJSON *json)
 static void add_claims(const cJSON *set, const char *pod_name, cJSON *spec)
 {
 	cJSON *volumes = json_member(spec, "volumes");
-	const cJSON *claim;
 
 	if (!cJSON_IsArray(volumes)) {
 		volumes = cJSON_CreateArray();
 		json_set(spec, "volumes", volumes);
 	}
-	cJSON_ArrayForEach (claim, json_at(set, "spec.volumeClaimTemplates")) {
+	JSON_FOR_EACH (claim, json_at(set, "spec.volumeClaimTemplates")) {
 		const char *name = json_string_at(claim, "metadata.name");
 
 		if (name && !json_named(volumes, name))
@@ -76,7 +75,6 @@ static void add_reference(struct kube_needs *needs, const char *kind, const cJSO
 	const char *name = json_string_at(reference, json_get(reference, "secretName") ? "secretName" : "name");
 	const char *key = json_string_at(reference, "key");
 	struct kube_need *added;
-	const cJSON *item;
 
 	if (str_is_empty(name) || json_bool_at(reference, "optional", false))
 		return;
@@ -84,7 +82,7 @@ static void add_reference(struct kube_needs *needs, const char *kind, const cJSO
 	added->for_variables |= for_variables;
 	if (key)
 		strv_add_once(&added->keys, key);
-	cJSON_ArrayForEach (item, json_get(reference, "items"))
+	JSON_FOR_EACH (item, json_get(reference, "items"))
 		if ((key = json_string_at(item, "key")))
 			strv_add_once(&added->keys, key);
 }
@@ -97,14 +95,12 @@ static void add_files(struct kube_needs *needs, const cJSON *source)
 
 static void add_variables(struct kube_needs *needs, const cJSON *containers)
 {
-	const cJSON *container, *item;
-
-	cJSON_ArrayForEach (container, containers) {
-		cJSON_ArrayForEach (item, json_get(container, "env")) {
+	JSON_FOR_EACH (container, containers) {
+		JSON_FOR_EACH (item, json_get(container, "env")) {
 			add_reference(needs, "secret", json_at(item, "valueFrom.secretKeyRef"), true);
 			add_reference(needs, "configmap", json_at(item, "valueFrom.configMapKeyRef"), true);
 		}
-		cJSON_ArrayForEach (item, json_get(container, "envFrom")) {
+		JSON_FOR_EACH (item, json_get(container, "envFrom")) {
 			add_reference(needs, "secret", json_get(item, "secretRef"), true);
 			add_reference(needs, "configmap", json_get(item, "configMapRef"), true);
 		}
@@ -114,14 +110,13 @@ static void add_variables(struct kube_needs *needs, const cJSON *containers)
 void kube_needs_of(const cJSON *spec, struct kube_needs *needs)
 {
 	const char *account = json_string_at(spec, "serviceAccountName");
-	const cJSON *volume, *source;
 
 	/* Kubernetes creates the default account again by itself. */
 	if (!str_is_empty(account) && !str_equal(account, "default"))
 		need(needs, "serviceaccount", account);
-	cJSON_ArrayForEach (volume, json_get(spec, "volumes")) {
+	JSON_FOR_EACH (volume, json_get(spec, "volumes")) {
 		add_files(needs, volume);
-		cJSON_ArrayForEach (source, json_at(volume, "projected.sources"))
+		JSON_FOR_EACH (source, json_at(volume, "projected.sources"))
 			add_files(needs, source);
 	}
 	add_variables(needs, json_get(spec, "initContainers"));

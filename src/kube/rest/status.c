@@ -228,7 +228,7 @@ static int hint(const struct connection_flags *connection, long http_status, con
 /* A 422 with causes: 'The KIND "NAME" is invalid: FIELD: MESSAGE', several as "[…, …]". False without causes. */
 static bool set_invalid(const cJSON *status, struct err *err)
 {
-	const cJSON *causes = json_at(status, "details.causes"), *cause;
+	const cJSON *causes = json_at(status, "details.causes");
 	const char *kind = json_string_at(status, "details.kind"), *name = json_string_at(status, "details.name");
 	_cleanup_free_ char *shown_kind = str_visible(kind ? kind : "", WORD_SHOWN);
 	_cleanup_free_ char *shown_name = str_visible(name ? name : "", WORD_SHOWN);
@@ -237,7 +237,7 @@ static bool set_invalid(const cJSON *status, struct err *err)
 
 	if (!cJSON_IsArray(causes))
 		return false;
-	cJSON_ArrayForEach (cause, causes) {
+	JSON_FOR_EACH (cause, causes) {
 		const char *field = json_string_at(cause, "field"), *message = json_string_at(cause, "message");
 		_cleanup_free_ char *text =
 		    xasprintf("%s%s%s", field ? field : "", field ? ": " : "", message ? message : "");

@@ -18,10 +18,9 @@
 /* The exit code is only in the cause with the reason ExitCode; -1: there is none. */
 static int exit_code_of(const cJSON *status)
 {
-	const cJSON *cause;
 	int64_t code;
 
-	cJSON_ArrayForEach (cause, json_at(status, "details.causes")) {
+	JSON_FOR_EACH (cause, json_at(status, "details.causes")) {
 		if (!str_equal(json_string_at(cause, "reason"), "ExitCode"))
 			continue;
 		if (str_to_int64(json_string_at(cause, "message"), &code) < 0 || code < 1 || code > INT_MAX)
