@@ -55,7 +55,10 @@ struct manual_part {
 bool manual_next(const char **text, struct manual_part *ret_part);
 void manual_part_release(struct manual_part *part);
 
-/* The page's text with each link to a page as before, its name, after; of any other link its text is left. New string. */
+/*
+ * The page's text with each link to a page as before, its name, after: in brackets behind the link's text, or alone if it follows
+ * "see" or begins a cell. Of any other link its text is left. New string.
+ */
 char *manual_linked(const struct manual_page *page, const char *before, const char *after)
     __attribute__((warn_unused_result));
 

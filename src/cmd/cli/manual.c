@@ -55,12 +55,14 @@ char *manual_linked(const struct manual_page *page, const char *before, const ch
 		const char *open = str_last(text, (size_t)(middle - text), '['), *close = strchr(middle, ')');
 		_cleanup_free_ char *target = xstrndup(middle + 2, (size_t)(close - middle - 2));
 		bool is_page = !strchr(target, '/') && str_ends_with(target, ".md");
+		bool only_points = open - text > 3 && (open[-2] == '|' || strncasecmp(open - 4, "see", 3) == 0);
 
 		buf_addn(&out, text, (size_t)(open - text));
-		if (is_page)
-			buf_addf(&out, "%s%.*s%s", before, (int)(strlen(target) - strlen(".md")), target, after);
-		else
+		if (!is_page || !only_points)
 			buf_addn(&out, open + 1, (size_t)(middle - open - 1));
+		if (is_page)
+			buf_addf(&out, "%s%s%.*s%s%s", only_points ? "" : " (", before,
+			         (int)(strlen(target) - strlen(".md")), target, after, only_points ? "" : ")");
 		text = close + 1;
 	}
 	buf_adds(&out, text);
