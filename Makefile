@@ -171,6 +171,14 @@ $(BUILD)/client_texts.c: src/cmd/client/texts src/manual/pages.awk $(CLIENT_TEXT
 	$(Q)mkdir -p $(@D)
 	$(Q)awk -v table=client_texts -f src/manual/pages.awk $(CLIENT_TEXTS) > $@
 
+# What the pods for snapshots run.
+POD_SCRIPTS   := $(sort $(wildcard src/consul/manifest/scripts/*.sh))
+
+$(BUILD)/scripts.c: src/consul/manifest/scripts.awk $(POD_SCRIPTS)
+	$(call say,PAGES,$@)
+	$(Q)mkdir -p $(@D)
+	$(Q)awk -f $^ > $@
+
 # The texts of findings, words and commands, as tables.
 REFERENCE     := $(addprefix $(BUILD)/reference/,findings glossary commands)
 
@@ -179,11 +187,11 @@ $(REFERENCE:%=%.c): $(BUILD)/reference/%.c: src/manual/reference/%.md src/manual
 	$(Q)mkdir -p $(@D)
 	$(Q)awk -v table=$* -f src/manual/entries.awk $< > $@
 
-$(BUILD)/manual.o $(BUILD)/client_texts.o $(REFERENCE:%=%.o): %.o: %.c $(BUILD)/flags
+$(BUILD)/manual.o $(BUILD)/client_texts.o $(BUILD)/scripts.o $(REFERENCE:%=%.o): %.o: %.c $(BUILD)/flags
 	$(call say,CC,$<)
 	$(Q)$(COMPILE) -c -o $@ $<
 
-$(call lib,consul): $(BUILD)/reference/findings.o $(BUILD)/reference/glossary.o
+$(call lib,consul): $(BUILD)/reference/findings.o $(BUILD)/reference/glossary.o $(BUILD)/scripts.o
 $(call lib,cmd): $(BUILD)/reference/commands.o $(BUILD)/manual.o $(BUILD)/client_texts.o
 
 $(BUILD)/%.o: %.c $(BUILD)/flags

@@ -18,6 +18,9 @@ struct schedule_options {
 	int64_t keep;
 	const char *storage_size;
 	const char *storage_class;
+	struct snapshot_remote to;
+	bool verifies, says_verifies; /* the second: the first was given */
+	bool skips_try;
 	bool show;
 	bool remove;
 	enum cmd_dry_run dry_run;
@@ -27,6 +30,23 @@ struct schedule_options {
 
 extern const struct option schedule_option_table[];
 
+/* The rows for a struct snapshot_remote, but that of its path. */
+#define SCHEDULE_REMOTE_OPTIONS(type_, member_)                                                                        \
+	OPTION(type_, member_.secret, OPTION_STRING, "remote-secret", .key = "remoteSecret", .value_name = "NAME",     \
+	       .help = "Secret with rclone's settings: the key rclone.conf, or variables. Its keys are also files "    \
+		       "in /remote."),                                                                                 \
+	OPTION(type_, member_.account, OPTION_STRING, "service-account", .key = "serviceAccount", .value_name = "NAME",\
+	       .help = "ServiceAccount of the pods, such as one with a cloud's workload identity."),                   \
+	OPTION(type_, member_.image, OPTION_STRING, "rclone-image", .key = "rcloneImage", .value_name = "IMAGE",       \
+	       .help = "Image with rclone and sh. " RCLONE_IMAGE " unless given.")
+
+/* ERR_USAGE: the value of that option is no remote of rclone, or has a secret in it. NULL and "" are fine. Pure. */
+int schedule_check_remote(const char *path, const char *option, struct err *err) __attribute__((warn_unused_result));
+
+/* *ret_json is NULL if there is none, or only one of that name that the user has written. */
+int schedule_read_cron_job(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* ERR_USAGE. Pure. */
 int schedule_check_options(const struct schedule_options *options, struct err *err) __attribute__((warn_unused_result));
 
@@ -35,11 +55,14 @@ int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJS
 	__attribute__((warn_unused_result));
 
 /*
- * The objects, located and read. What options do not say stays as it is in present, the result of schedule_read. servers has
- * set, image, https and acls.
+ * The objects, located and read. What options do not say stays as it is. servers has set, image, acls, and the way to them.
  */
-int schedule_plan(const struct consul_cluster *cluster, const struct schedule_options *options, const cJSON *present,
+int schedule_plan(const struct consul_cluster *cluster, const struct schedule_options *options,
 		  struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Tries the remote and the servers from pods like the template's. Without a remote, missing rights are only a warning. */
+int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Does what options say. Needs a server that answers. */

@@ -83,6 +83,8 @@ Test(handle, every_command_finds_the_servers_without_their_name)
 		{ "snapshot", "save", "-" },
 		{ "snapshot", "restore", ARCHIVE, "--dry-run" },
 		{ "snapshot", "schedule", "--show" },
+		{ "snapshot", "verify", ARCHIVE },
+		{ "snapshot", "list" },
 		{ "snapshot", "fetch" },
 		{ "uninstall", "--dry-run" },
 	};

@@ -12,6 +12,9 @@
 /* The mode of files from Secrets: Consul's group may read them. */
 enum { MODE_GROUP_READ = 0440 };
 
+/* The platform gives each pod of this Namespace its user and group, as OpenShift does. NULL: false. */
+bool pod_ids_are_assigned(const cJSON *namespace_object);
+
 cJSON *pod_security(bool with_ids);  /* securityContext of the pod; with_ids: of Consul's user and group */
 cJSON *pod_container_security(void); /* securityContext of a container */
 cJSON *pod_mount(const char *volume, const char *path, bool read_only);

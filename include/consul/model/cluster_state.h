@@ -80,6 +80,15 @@ struct schedule_state {
 	bool suspended;
 	int64_t created_at;
 	int64_t saved_at;   /* when the last job succeeded; 0: none has yet */
+	char *remote;       /* to which the jobs copy; NULL: none */
+	bool jobs_known;    /* they could be listed */
+	int64_t copied_at;  /* when the last job for that remote succeeded; 0: none is seen */
+
+	/* The newest job that has ended or is in trouble. */
+	char *job;          /* NULL: none */
+	int64_t job_at;     /* when it was created */
+	bool job_fails;
+	char *job_words;    /* why; or the warnings of one that has succeeded. Fit to be shown; NULL: none are seen */
 };
 
 /* The ACL token for the questions to servers (consul/agent/access.h): none, the user's, or that of the Secret. */

@@ -25,7 +25,7 @@
 enum observe_wants {
 	OBSERVE_ANY_WORKLOAD = 1 << 0, /* servers of Deployments and DaemonSets count, too (consul/discovery/namespace.h) */
 	OBSERVE_AUTOPILOT = 1 << 1,    /* the leader's settings, and the bootstrap_expect of new servers (consul/model/bootstrap_expect.h) */
-	OBSERVE_SCHEDULE = 1 << 2,     /* the CronJob that saves snapshots */
+	OBSERVE_SCHEDULE = 1 << 2,     /* the CronJob that saves snapshots, and its jobs */
 	OBSERVE_LOGS = 1 << 3,         /* why containers ended (consul/observe/data_dir.h); only through cluster_observe */
 	OBSERVE_JOIN_FAILURE = 1 << 4, /* why servers do not find each other (consul/observe/join_failure.h); the same */
 	OBSERVE_RELEASE = 1 << 5,      /* Helm's release (consul/observe/helm_release.h); the same */
@@ -73,5 +73,9 @@ struct observed {
  * that error.
  */
 void observe_all(struct kube_client *client, struct observed *clusters, size_t count);
+
+/* The path of a StatefulSet, Deployment or DaemonSet. New string. */
+char *observe_workload_path(enum kube_workload workload, const char *namespace_name, const char *name)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -86,7 +86,8 @@ int acl_add_agent_file(struct kube_client *client, const char *namespace_name, c
  * The ACL token with which scheduled snapshots are saved (consul/manifest/cronjob.h).
  *
  * It is in the Secret NAME-snapshot before Consul knows it, like the servers' own tokens. Its policy
- * kubectl-consul-snapshot has the one rule that Consul wants for a snapshot, acl = "write": a snapshot has all tokens.
+ * kubectl-consul-snapshot has the rule that Consul wants for a snapshot, acl = "write": a snapshot has all tokens. With
+ * operator = "read" a job finds the leader.
  * Source: Consul's api-docs snapshot; agent/consul/snapshot_endpoint.go.
  */
 

@@ -34,4 +34,8 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 /* Deletes all tokens of this client, and then the Secret. */
 int client_secret_remove(const struct client_secret *secret, struct err *err) __attribute__((warn_unused_result));
 
+/* The authority of the servers' HTTPS; a new string. RBAC: get on the Secret NAME-tls of `deploy`; for other clusters pods/exec. */
+int client_read_authority(const struct acl_caller *caller, const struct cluster_state *state, char **ret_pem, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "consul/agent/access.h"
+#include "consul/agent/pod_command.h"
 #include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 #include "kube/rest/sink.h"
@@ -81,10 +82,9 @@ int snapshot_download(struct kube_client *client, const struct server *server, c
 		      const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
 		      struct err *err) __attribute__((warn_unused_result));
 
-/* Copies a snapshot that is a file in a container, and checks it. file is its path there. Needs cat in the image. */
-int snapshot_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
-		  const char *file, const struct snapshot_target *target, int64_t deadline_ms,
-		  struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
+/* Copies the snapshot that a command of a temporary pod prints (consul/snapshot/temporary_pod.h), and checks it. */
+int snapshot_copy(struct kube_client *client, struct pod_command *command, const struct snapshot_target *target,
+		  int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------------------------------------- pure */
 

@@ -11,8 +11,8 @@
 	each(client) each(client_app) each(client_dns) each(client_prometheus) each(client_agent) \
 	each(client_dataplane) each(client_helm) \
 	each(ui) each(exec) each(shell) each(logs) each(report) \
-	each(snapshot) each(snapshot_save) each(snapshot_inspect) each(snapshot_restore) each(snapshot_schedule) \
-	each(snapshot_fetch) \
+	each(snapshot) each(snapshot_save) each(snapshot_inspect) each(snapshot_verify) each(snapshot_restore) \
+	each(snapshot_schedule) each(snapshot_list) each(snapshot_fetch) \
 	each(explain) each(version) each(completion) each(options) each(help)
 /* clang-format on */
 

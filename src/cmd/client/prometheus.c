@@ -90,6 +90,7 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 	bool changed = false;
 
 	json_set(run->values, "job", json_stringf("%s/%s", run->state.namespace_name, run->state.set.name));
+	json_set(run->values, "set", json_string(run->state.set.name));
 	json_set(run->values, "health", json_string(health));
 	json_set(run->values, "tolerant", cluster_state_size(&run->state) >= TOLERANT_SIZE ? json_bool(true) : NULL);
 	json_set(run->values, "secret", json_string(run->secret.name));

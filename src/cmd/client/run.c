@@ -2,11 +2,10 @@
 
 #include "cmd/common/choose_server.h"
 #include "cmd/common/live_progress.h"
-#include "consul/agent/pod_command.h"
 #include "consul/model/encryption.h"
 #include "consul/model/labels.h"
-#include "kube/objects/secret.h"
 #include "util/clock.h"
+#include "util/json.h"
 
 #define TIMEOUT_MS ((int64_t)60 * 1000)
 
@@ -59,34 +58,9 @@ void client_release(struct client_run *run)
 	cJSON_Delete(run->values);
 }
 
-/* Other clusters keep the authority in a Secret, a ConfigMap or Vault: the leader has it in a file. */
-static int read_authority(const struct client_run *run, struct buf *pem, struct err *err)
-{
-	const struct acl_caller *caller = &run->caller;
-	const char *path = run->self->ca_files[CERT_USE_HTTPS];
-	_cleanup_pod_command_ struct pod_command cat = pod_program(caller->server, "cat", "--", path, NULL);
-	_cleanup_free_ char *name = xasprintf("%s-tls", run->state.set.name);
-	_cleanup_json_secret_ cJSON *secret = NULL;
-
-	if (statefulset_is_ours(&run->state.set) && strv_contains(&run->state.set.secrets, name)) {
-		if (secret_read(caller->client, run->state.namespace_name, name, caller->deadline_ms, &secret, err) < 0)
-			return -1;
-		return secret_bytes(secret, MANIFEST_KEY_AUTHORITY, pem, err) < 0 ? err_wrap(err, "secret/%s", name)
-		                                                                  : 0;
-	}
-	if (!path)
-		return err_set(err, ERR_REFUSED, "%s has no ca_file", caller->server->name);
-	if (pod_run(caller->client, &cat, caller->deadline_ms, err) < 0)
-		return -1;
-	if (cat.exit_code != 0 || buf_add(pem, buf_text(&cat.output), cat.output.len) < 0)
-		return err_set(err, ERR_FAILED, "pod %s: %s", caller->server->name, cat.last_error);
-	return 0;
-}
-
 int client_add_authority(struct client_run *run, cJSON *texts, struct err *err)
 {
 	const char *domain = run->self->network.dns_domain;
-	_cleanup_buf_ struct buf pem = SECRET_BUF;
 	_cleanup_free_ char *bundle = NULL;
 
 	if (run->self->https_port <= 0)
@@ -94,9 +68,8 @@ int client_add_authority(struct client_run *run, cJSON *texts, struct err *err)
 	if (run->caller.server->agent.wants_certificate)
 		return err_set(err, ERR_REFUSED,
 		               "the servers want a client certificate for HTTPS, and this command makes none");
-	/* The file may have a private key, too: only certificates are taken. */
-	if (read_authority(run, &pem, err) < 0 || certificate_bundle(buf_text(&pem), NULL, &bundle, err) < 0)
-		return err_wrap(err, "cannot read the servers' certificate authority");
+	if (client_read_authority(&run->caller, &run->state, &bundle, err) < 0)
+		return -1;
 	json_set(texts, MANIFEST_KEY_AUTHORITY, json_string(bundle));
 	json_set(run->values, "tls", json_bool(true));
 	json_set(run->values, "server_name",

@@ -44,7 +44,7 @@ void client_release(struct client_run *run);
 
 /*
  * If the servers have HTTPS: adds their authority to texts as "ca.crt", and "tls" and "server_name" to the values. ERR_REFUSED:
- * they want a client certificate. RBAC: get on the Secret NAME-tls of `deploy`; for other clusters pods/exec.
+ * they want a client certificate.
  */
 int client_add_authority(struct client_run *run, cJSON *texts, struct err *err) __attribute__((warn_unused_result));
 

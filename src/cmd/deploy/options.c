@@ -364,6 +364,7 @@ static int take_file(const struct cmd_context *context, struct deploy_options *o
 		if (text && option_give(option, &options->schedule, text, &of_schedule, err) < 0)
 			return -1;
 	}
+	options->schedule.says_verifies = option_was_given(&of_schedule, "verify");
 	return schedule_check_options(&options->schedule, err) < 0 ? err_wrap(err, "--values: " SCHEDULE_KEY) : 0;
 }
 

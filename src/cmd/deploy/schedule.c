@@ -19,6 +19,8 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 	if (options->keep > 0 && options->keep < json_int_at(present, "keep", 0))
 		strv_addf(&plan->losses, SCHEDULE_KEY ".keep: the next job deletes all snapshots but the newest %lld",
 		          (long long)options->keep);
+	if (options->to.path && !*options->to.path && json_get(present, "to"))
+		strv_add(&plan->losses, SCHEDULE_KEY ".to: no more snapshots are copied out of the cluster");
 	cJSON_ArrayForEach (item, json_get(run->options->file.keys, SCHEDULE_KEY)) {
 		const cJSON *live = json_get(present, item->string);
 		_cleanup_free_ char *text = !live                  ? NULL
@@ -27,7 +29,7 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 		_cleanup_free_ char *before = str_visible(text ? text : "(none)", 0),
 		                    *after = str_visible(item->valuestring, 0);
 
-		if (!str_equal(before, after) && !str_equal(item->string, "remove") &&
+		if (!str_equal(before, after) && (live || *after) && !str_equal(item->string, "remove") &&
 		    !(str_equal(item->string, "storageSize") && manifest_same_quantity(before, after)))
 			strv_addf(&plan->changes, SCHEDULE_KEY ".%s: %s -> %s", item->string, before, after);
 	}
@@ -49,7 +51,7 @@ static void compare(struct deploy_run *run, const struct apply_object *object, s
 	run->overwrites_schedule |= edits.takes_over || run->options->force_conflicts;
 }
 
-/* A schedule that is not in the file keeps its address and its token. */
+/* A schedule that is not in the file keeps its image, its address and its token. */
 static void warn_of_jobs(struct deploy_run *run, const struct deploy_plan *plan)
 {
 	_cleanup_err_ struct err ignored = ERR_INIT;
@@ -58,8 +60,9 @@ static void warn_of_jobs(struct deploy_run *run, const struct deploy_plan *plan)
 	bool matters = false;
 
 	for (size_t i = 0; i < plan->changes.count; i++)
-		matters |=
-		    str_starts_with(plan->changes.items[i], "tls:") || str_starts_with(plan->changes.items[i], "acls:");
+		matters |= str_starts_with(plan->changes.items[i], "image:") ||
+		           str_starts_with(plan->changes.items[i], "tls:") ||
+		           str_starts_with(plan->changes.items[i], "acls:");
 	if (!matters || !deploy_is_news(run, SCHEDULE_KEY) ||
 	    schedule_read(run->cluster, deploy_deadline_ms(run), &present, &ignored) < 0 || !present)
 		return;
@@ -85,7 +88,7 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 	list_changes(run, present, plan);
 	if (options->schedule.remove)
 		return 0;
-	status = schedule_plan(run->cluster, &options->schedule, present,
+	status = schedule_plan(run->cluster, &options->schedule,
 	                       (struct schedule_settings){ .set = set->result ? set->result : set->json,
 	                                                   .image = json_string_at(plan->definition, "image"),
 	                                                   .https = json_bool_at(plan->definition, "tls", false),

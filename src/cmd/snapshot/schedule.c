@@ -1,4 +1,4 @@
-/* `kubectl consul snapshot schedule`: a CronJob that saves snapshots to a claim, and keeps the newest. */
+/* `kubectl consul snapshot schedule`: a CronJob that saves snapshots to a claim or a remote, and keeps the newest. */
 #include "cmd/schedule.h"
 
 #include <inttypes.h>
@@ -6,10 +6,14 @@
 
 #include "cmd/common/choose_server.h"
 #include "cmd/common/connect.h"
+#include "consul/model/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/preflight/preflight.h"
 #include "consul/security/acl.h"
+#include "consul/security/client_secret.h"
+#include "consul/snapshot/job_access.h"
 #include "consul/snapshot/save.h"
+#include "consul/snapshot/stored.h"
 #include "kube/objects/delete.h"
 #include "kube/objects/quota.h"
 #include "kube/rest/resource.h"
@@ -31,11 +35,18 @@ const struct option schedule_option_table[] = {
 	               "\" unless given: each day at 3:00."),
 	OPTION(struct schedule_options, keep, OPTION_INT, "keep", .key = "keep", .min = 1, .max = SCHEDULE_KEEP_MAX,
 	       .help = "How many snapshots to keep. 7 unless given."),
+	OPTION(struct schedule_options, to.path, OPTION_STRING, "to", .key = "to", .value_name = "REMOTE",
+	       .help = "Copy each snapshot to this remote of rclone, such as s3:bucket/folder. '' ends that."),
+	SCHEDULE_REMOTE_OPTIONS(struct schedule_options, to),
+	OPTION(struct schedule_options, verifies, OPTION_FLAG, "verify", .key = "verify",
+	       .help =
+	           "Each job restores its snapshot into a throwaway server first. On unless --verify=false: it needs "
+	           "as much memory as a server."),
 	OPTION(struct schedule_options, storage_size, OPTION_STRING, "storage-size", .key = "storageSize",
 	       .value_name = "SIZE",
 	       .help =
 	           "Size of the claim, which must have room for one snapshot more than are kept. " SCHEDULE_STORAGE_SIZE
-	           " unless given."),
+	           " unless given. A new schedule with --to has no claim unless given; 0 ends the use of one."),
 	OPTION(struct schedule_options, storage_class, OPTION_STRING, "storage-class", .key = "storageClass",
 	       .value_name = "CLASS", .complete = COMPLETE_STORAGE_CLASS,
 	       .help = "StorageClass of the claim. The default class of the Kubernetes cluster unless given."),
@@ -43,6 +54,8 @@ const struct option schedule_option_table[] = {
 	       .help = "Show the present schedule, and change nothing."),
 	OPTION(struct schedule_options, remove, OPTION_FLAG, "remove", .key = "remove",
 	       .help = "Remove the schedule. The saved snapshots stay."),
+	OPTION(struct schedule_options, skips_try, OPTION_FLAG, "skip-preflight",
+	       .help = "Do not try the servers and the remote from a pod first."),
 	CMD_OPTION_DRY_RUN(struct schedule_options, dry_run),
 	{ 0 },
 };
@@ -54,8 +67,8 @@ struct schedule_run {
 	struct cluster_state state;
 	const struct server *server;
 	cJSON *live; /* the CronJob; NULL: there is none */
-	cJSON *set;  /* the StatefulSet */
-	bool https;
+	cJSON *set;  /* the servers' workload */
+	struct job_access access;
 	int64_t deadline_ms;
 };
 
@@ -63,7 +76,7 @@ struct schedule_run {
 
 static char *path_of(const struct consul_cluster *cluster, enum kube_resource resource, const char *suffix)
 {
-	_cleanup_free_ char *name = xasprintf("%s%s", cluster->name, suffix);
+	_cleanup_free_ char *name = xasprintf("%s%s", cluster_name(cluster), suffix);
 
 	return kube_object_path(resource, cluster->namespace_name, name);
 }
@@ -81,37 +94,65 @@ static int read_object(const struct consul_cluster *cluster, const char *path, i
 	return err_move(err, &failure);
 }
 
-static int read_cron_job(struct schedule_run *run, struct err *err)
+int schedule_read_cron_job(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run->cluster, KUBE_CRONJOBS, "-snapshot");
+	_cleanup_free_ char *path = path_of(cluster, KUBE_CRONJOBS, "-snapshot");
 
-	return read_object(run->cluster, path, run->deadline_ms, &run->live, err);
+	if (cluster->client && read_object(cluster, path, deadline_ms, ret_json, err) < 0)
+		return -1;
+	if (!manifest_is_ours(*ret_json))
+		cJSON_Delete(TAKE(*ret_json));
+	return 0;
 }
 
-static int read_set(struct schedule_run *run, struct err *err)
+static bool has_acls(const struct schedule_run *run)
 {
-	_cleanup_free_ char *path = path_of(run->cluster, KUBE_STATEFULSETS, "");
-
-	return kube_client_get(run->cluster->client, path, run->deadline_ms, &run->set, err);
+	return access_is_secured(&run->state.set) ||
+	       (!statefulset_is_ours(&run->state.set) && run->server->view.self.acls_enabled > 0);
 }
 
-/* The jobs use the Service of clients, and the authority in the Secret. */
-static int read_service(struct schedule_run *run, struct err *err)
+static int find_other_way(struct schedule_run *run, struct schedule_settings *servers, struct err *err)
+{
+	const struct acl_caller caller = {
+		run->cluster->client, run->server, &run->cluster->access, run->deadline_ms, { 0 }
+	};
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_free_ char *authority = NULL;
+
+	if (run->server->view.self.acls_enabled < 0 || !run->server->view.self.datacenter) {
+		err_set(err, ERR_REFUSED, "%s has not told its settings", run->server->name);
+		return err_hint(err, "this command needs pods/portforward, and with ACLs a management token");
+	}
+	if (cluster_observe(run->cluster, OBSERVE_ANY_WORKLOAD | OBSERVE_CLIENTS, CLUSTER_OBSERVE_MS, &state, err) <
+	        0 ||
+	    job_access_find(&state, run->server, run->set, &run->access, err) < 0 ||
+	    (run->access.lacks_authority && client_read_authority(&caller, &state, &authority, err) < 0))
+		return -1;
+	if (authority) {
+		job_access_add_authority(&run->access, authority);
+		cmd_notify(run->context,
+		           "The jobs get a copy of the servers' authority: run this again when that changes.");
+	}
+	servers->environment = run->access.environment;
+	servers->files = run->access.files;
+	return 0;
+}
+
+/* To servers of `deploy`, the jobs use the Service of clients, and the authority in the Secret. */
+static int find_way(struct schedule_run *run, struct schedule_settings *servers, struct err *err)
 {
 	_cleanup_free_ char *path = path_of(run->cluster, KUBE_SERVICES, "-client");
 	_cleanup_json_ cJSON *service = NULL;
-	const cJSON *port;
 
-	if (read_object(run->cluster, path, run->deadline_ms, &service, err) < 0)
+	if (cluster_read_workload(run->cluster, &run->state, run->deadline_ms, &run->set, err) < 0 ||
+	    (manifest_is_ours(run->set) && read_object(run->cluster, path, run->deadline_ms, &service, err) < 0))
 		return -1;
-	if (!str_equal(run->state.set.managed_by, MANIFEST_MANAGED_BY) || !manifest_is_ours(service)) {
-		err_set(err, ERR_REFUSED, "only clusters that `deploy` made can have a schedule, and %s/%s is none",
-		        run->state.namespace_name, run->state.set.name);
-		return printed_hint_command(err, cluster_target(run->cluster), "let your own scheduler run",
-		                            "snapshot save");
-	}
-	cJSON_ArrayForEach (port, json_at(service, "spec.ports"))
-		run->https |= str_equal(json_string_at(port, "name"), "https");
+	*servers = (struct schedule_settings){ .set = run->set,
+		                               .image = run->server->container->image,
+		                               .acls = has_acls(run) };
+	if (!manifest_is_ours(service))
+		return find_other_way(run, servers, err);
+	servers->https = json_named(json_at(service, "spec.ports"), "https");
 	return 0;
 }
 
@@ -135,15 +176,20 @@ static int show(struct schedule_run *run, struct err *err)
 	const cJSON *live = run->live;
 	const char *cron = json_string_at(live, "spec.schedule"), *set = run->state.set.name;
 	FILE *output = run->context->output;
+	const struct schedule_settings settings = snapshot_pod_settings(json_at(live, SCHEDULE_TEMPLATE));
 	_cleanup_free_ char *shown = str_visible(cron ? cron : "", 0);
+	_cleanup_free_ char *remote = settings.remote.path ? str_visible(settings.remote.path, 0) : NULL;
 
 	if (!live) {
 		err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", run->state.namespace_name, set);
 		return printed_hint_command(err, cluster_target(run->cluster), "to make one", "snapshot schedule");
 	}
 	fprintf(output, "schedule     %s%s\n", shown, json_bool_at(live, "spec.suspend", false) ? " (suspended)" : "");
-	fprintf(output, "keeps        %" PRId64 " in persistentvolumeclaim/%s-snapshots\n", schedule_keep_of(live),
-	        set);
+	if (settings.has_claim)
+		fprintf(output, "keeps        %" PRId64 " in persistentvolumeclaim/%s-snapshots\n", settings.keep, set);
+	if (remote)
+		fprintf(output, "keeps        %" PRId64 " in %s\n", settings.keep, remote);
+	fprintf(output, "verifies     %s\n", settings.verifies ? "yes" : "no");
 	print_age(output, run->state.taken_at, json_string_at(live, "status.lastSuccessfulTime"));
 	return 0;
 }
@@ -155,87 +201,139 @@ static int delete_object(struct schedule_run *run, enum kube_resource resource, 
 {
 	_cleanup_free_ char *path = path_of(run->cluster, resource, suffix);
 	_cleanup_json_secret_ cJSON *live = NULL;
+	const bool is_real = run->options->dry_run == CMD_DRY_RUN_NONE;
 	bool deleted = false;
 
 	if (read_object(run->cluster, path, run->deadline_ms, &live, err) < 0)
 		return -1;
-	if (!live)
+	if (!manifest_is_ours(live))
 		return 0;
-	if (kube_delete_as_seen(run->cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
-	                        run->deadline_ms, &deleted, err) < 0)
+	if (is_real && kube_delete_as_seen(run->cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
+	                                   run->deadline_ms, &deleted, err) < 0)
 		return err_wrap(err, "cannot delete %s/%s%s", shown, run->state.set.name, suffix);
-	fprintf(run->context->output, "%s/%s%s deleted\n", shown, run->state.set.name, suffix);
+	fprintf(run->context->output, "%s/%s%s deleted%s\n", shown, run->state.set.name, suffix,
+	        is_real ? "" : " (dry run)");
 	return 0;
 }
 
 /* The token first: without its Secret it would stay in Consul. */
 static int remove_schedule(struct schedule_run *run, struct err *err)
 {
+	const struct schedule_settings settings = snapshot_pod_settings(json_at(run->live, SCHEDULE_TEMPLATE));
 	struct consul_cluster *cluster = run->cluster;
+	_cleanup_free_ char *remote = settings.remote.path ? str_visible(settings.remote.path, 0) : NULL;
 
 	if (!run->live)
 		return run->options->is_of_file ? 0 : show(run, err);
-	if (access_is_secured(&run->state.set) && snapshot_token_remove(cluster->client, &run->state, run->server,
-	                                                                &cluster->access, run->deadline_ms, err) < 0)
+	if (run->options->dry_run == CMD_DRY_RUN_NONE && settings.acls &&
+	    snapshot_token_remove(cluster->client, &run->state, run->server, &cluster->access, run->deadline_ms, err) <
+	        0)
 		return -1;
 	if (delete_object(run, KUBE_CRONJOBS, "-snapshot", "cronjob.batch", err) < 0 ||
 	    delete_object(run, KUBE_SECRETS, "-snapshot", "secret", err) < 0)
 		return -1;
-	fprintf(run->context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
-	        run->state.set.name);
+	if (settings.has_claim)
+		fprintf(run->context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
+		        run->state.set.name);
+	if (remote)
+		fprintf(run->context->output, "The copied snapshots stay in %s.\n", remote);
 	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------------ making */
 
+/* What there is, as settings that borrow from the CronJob and the claim. Those are NULL if there is no schedule. */
+static int read_present(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_job, cJSON **ret_claim,
+                        struct schedule_settings *ret, struct err *err)
+{
+	_cleanup_free_ char *path = path_of(cluster, KUBE_CLAIMS, "-snapshots");
+
+	if (schedule_read_cron_job(cluster, deadline_ms, ret_job, err) < 0)
+		return -1;
+	*ret = snapshot_pod_settings(json_at(*ret_job, SCHEDULE_TEMPLATE));
+	if (ret->has_claim && read_object(cluster, path, deadline_ms, ret_claim, err) < 0)
+		return -1;
+	ret->cron = json_string_at(*ret_job, "spec.schedule");
+	ret->storage_size = json_string_at(*ret_claim, "spec.resources.requests.storage");
+	ret->storage_class = json_string_at(*ret_claim, "spec.storageClassName");
+	return 0;
+}
+
 int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_keys, struct err *err)
 {
-	_cleanup_free_ char *job_path = path_of(cluster, KUBE_CRONJOBS, "-snapshot");
-	_cleanup_free_ char *claim_path = path_of(cluster, KUBE_CLAIMS, "-snapshots");
 	_cleanup_json_ cJSON *job = NULL, *claim = NULL;
+	struct schedule_settings present;
 
-	if (cluster->client && read_object(cluster, job_path, deadline_ms, &job, err) < 0)
-		return -1;
-	if (!job)
-		return 0;
-	if (read_object(cluster, claim_path, deadline_ms, &claim, err) < 0)
+	if (read_present(cluster, deadline_ms, &job, &claim, &present, err) < 0)
 		return -1;
 	/* clang-format off */
-	*ret_keys = json_object(
-		"schedule", json_string(json_string_at(job, "spec.schedule")),
-		"keep", schedule_keep_of(job) > 0 ? json_int(schedule_keep_of(job)) : NULL,
-		"storageSize", json_string(json_string_at(claim, "spec.resources.requests.storage")),
-		"storageClass", json_string(json_string_at(claim, "spec.storageClassName")),
+	*ret_keys = !job ? NULL : json_object(
+		"schedule", json_string(present.cron),
+		"keep", present.keep > 0 ? json_int(present.keep) : NULL,
+		"to", json_string(present.remote.path),
+		"remoteSecret", json_string(present.remote.secret),
+		"serviceAccount", json_string(present.remote.account),
+		"rcloneImage", json_string(present.remote.image),
+		"verify", present.is_of_earlier_release ? NULL : json_bool(present.verifies),
+		"storageSize", json_string(present.storage_size),
+		"storageClass", json_string(present.storage_class),
 		NULL);
 	/* clang-format on */
 	return 0;
 }
 
-static const char *first_of(const char *given, const cJSON *present, const char *key, const char *otherwise)
+static const char *first_of(const char *given, const char *present, const char *otherwise)
 {
-	const char *live = json_string_at(present, key);
+	return given ? given : present ? present : otherwise;
+}
 
-	return given ? given : live ? live : otherwise;
+/* A file that does not name the rehearsal leaves a schedule of an earlier release without it. */
+static int merge(const struct schedule_options *options, const struct schedule_settings *present,
+                 struct schedule_settings *settings, struct err *err)
+{
+	const struct snapshot_remote *to = &options->to, *was = &present->remote;
+
+	settings->cron = first_of(options->cron, present->cron, SCHEDULE_CRON);
+	settings->keep = options->keep > 0 ? options->keep : present->keep > 0 ? present->keep : SCHEDULE_KEEP;
+	settings->verifies = options->says_verifies           ? options->verifies
+	                     : present->is_of_earlier_release ? !options->is_of_file
+	                                                      : present->verifies || !present->image;
+	settings->series = first_of(NULL, present->series, settings->series);
+	settings->remote = (struct snapshot_remote){ .path = first_of(to->path, was->path, ""),
+		                                     .secret = first_of(to->secret, was->secret, NULL),
+		                                     .account = first_of(to->account, was->account, NULL),
+		                                     .image = first_of(to->image, was->image, NULL) };
+	settings->storage_size = first_of(options->storage_size, present->storage_size, SCHEDULE_STORAGE_SIZE);
+	settings->storage_class = first_of(options->storage_class, present->storage_class, NULL);
+	settings->has_claim = options->storage_size
+	                          ? !str_equal(options->storage_size, "0")
+	                          : present->has_claim || options->storage_class || !*settings->remote.path;
+	if (*settings->remote.path)
+		return 0;
+	if (!str_is_empty(to->secret) || !str_is_empty(to->image))
+		return err_set(err, ERR_USAGE, "rclone's Secret and image need a remote (--to)");
+	return settings->has_claim ? 0 : err_set(err, ERR_USAGE, "a schedule without a claim needs a remote (--to)");
 }
 
 /* A Secret that exists keeps its token; a claim only changes if that is asked for. */
-int schedule_plan(const struct consul_cluster *cluster, const struct schedule_options *options, const cJSON *present,
+int schedule_plan(const struct consul_cluster *cluster, const struct schedule_options *options,
                   struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects,
                   struct err *err)
 {
-	struct schedule_settings settings = servers;
-	_cleanup_json_secret_ cJSON *objects = NULL;
-	_cleanup_secret_ char *token = NULL;
+	struct schedule_settings settings = servers, present;
+	_cleanup_json_secret_ cJSON *objects = NULL, *job = NULL, *claim = NULL;
+	_cleanup_secret_ char *token = NULL, *series = NULL;
 
-	if (settings.acls && random_uuid(&token, err) < 0)
+	if ((settings.acls && random_uuid(&token, err) < 0) || random_uuid(&series, err) < 0 ||
+	    read_present(cluster, deadline_ms, &job, &claim, &present, err) < 0)
 		return -1;
+	series[STORED_SERIES_LENGTH] = '\0';
 	settings.namespace_name = cluster->namespace_name;
 	settings.name = cluster->name;
 	settings.token = token;
-	settings.cron = first_of(options->cron, present, "schedule", SCHEDULE_CRON);
-	settings.keep = options->keep > 0 ? options->keep : json_int_at(present, "keep", SCHEDULE_KEEP);
-	settings.storage_size = first_of(options->storage_size, present, "storageSize", SCHEDULE_STORAGE_SIZE);
-	settings.storage_class = first_of(options->storage_class, present, "storageClass", NULL);
+	settings.series = series;
+	if (merge(options, &present, &settings, err) < 0)
+		return -1;
 	objects = schedule_render(&settings);
 	while (objects->child) {
 		cJSON *json = cJSON_DetachItemFromArray(objects, 0);
@@ -243,12 +341,50 @@ int schedule_plan(const struct consul_cluster *cluster, const struct schedule_op
 
 		apply_list_add(ret_objects, json)->create_only =
 		    str_equal(kind, "Secret") || (str_equal(kind, "PersistentVolumeClaim") && !options->storage_size &&
-		                                  !(present && options->storage_class));
+		                                  !(claim && options->storage_class));
 	}
 	if (apply_locate(cluster->client, MANIFEST_MANAGED_BY, ret_objects, cluster->namespace_name, deadline_ms, err) <
 	    0)
 		return -1;
 	return cluster->client ? apply_read(cluster->client, ret_objects, deadline_ms, err) : 0;
+}
+
+static const struct apply_object *object_of(const struct apply_list *list, const char *kind)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (str_equal(json_string_at(list->items[i].json, "kind"), kind))
+			return &list->items[i];
+	return NULL;
+}
+
+/* Before the first change. A file that is deployed again and again has its jobs tried only when they change. */
+static int check(struct schedule_run *run, struct apply_list *list, struct err *err)
+{
+	const struct schedule_options *options = run->options;
+	const struct apply_object *job = object_of(list, "CronJob");
+	const cJSON *template = json_at(job->json, SCHEDULE_TEMPLATE);
+	struct kube_client *client = run->cluster->client;
+
+	/* Beside servers of `deploy`, users may have made the claim themselves, for a volume of their choice. */
+	for (const struct apply_object *object = list->items; object < list->items + list->count; object++)
+		if (object->live && !manifest_is_ours(object->live) && (object == job || !manifest_is_ours(run->set))) {
+			err_set(err, ERR_REFUSED, "%s exists, and `snapshot schedule` has not made it",
+			        object->resource);
+			return err_hint(err, "a schedule needs that name: give that object another one, or delete it");
+		}
+	if (options->dry_run != CMD_DRY_RUN_CLIENT &&
+	    (apply_try_new(client, list, run->deadline_ms, err) < 0 ||
+	     preflight_pods(client, run->state.namespace_name, list, run->deadline_ms, err) < 0))
+		return -1;
+	if (options->dry_run != CMD_DRY_RUN_NONE && snapshot_pod_settings(template).remote.path)
+		cmd_notify(run->context, "A dry run does not try the remote.");
+	if (options->dry_run != CMD_DRY_RUN_NONE || options->skips_try ||
+	    (options->is_of_file && apply_is_part(template, json_at(job->live, SCHEDULE_TEMPLATE))))
+		return 0;
+	if (schedule_try(run->context, run->cluster, template, err) < 0)
+		return -1;
+	run->deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS);
+	return 0;
 }
 
 static int apply(struct schedule_run *run, struct apply_list *list, struct err *err)
@@ -260,14 +396,9 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 	const struct apply_options options = { .mode = modes[dry_run],
 		                               .force_conflicts = run->options->overwrites,
 		                               .deadline_ms = run->deadline_ms };
-	struct kube_client *client = run->cluster->client;
 
-	if (dry_run != CMD_DRY_RUN_CLIENT &&
-	    (apply_try_new(client, list, run->deadline_ms, err) < 0 ||
-	     preflight_pods(client, run->state.namespace_name, list, run->deadline_ms, err) < 0))
-		return -1;
 	for (size_t i = 0; i < list->count; i++) {
-		if (apply_send(client, &list->items[i], &options, err) < 0)
+		if (apply_send(run->cluster->client, &list->items[i], &options, err) < 0)
 			return -1;
 		fprintf(run->context->output, "%s %s%s\n", list->items[i].resource,
 		        apply_change_name(list->items[i].change), dry_run == CMD_DRY_RUN_NONE ? "" : " (dry run)");
@@ -276,17 +407,13 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 }
 
 /* The bytes that the claim has, or will have; negative: not known. */
-static double claim_bytes(const struct apply_list *list)
+static double claim_bytes(const struct apply_object *object)
 {
-	for (const struct apply_object *object = list->items; object < list->items + list->count; object++)
-		if (str_equal(json_string_at(object->json, "kind"), "PersistentVolumeClaim")) {
-			const cJSON *claim = object->create_only && object->live ? object->live : object->json;
-			double requested = kube_quantity(json_string_at(claim, "spec.resources.requests.storage"));
-			double capacity = kube_quantity(json_string_at(object->live, "status.capacity.storage"));
+	const cJSON *claim = object->create_only && object->live ? object->live : object->json;
+	double requested = kube_quantity(json_string_at(claim, "spec.resources.requests.storage"));
+	double capacity = kube_quantity(json_string_at(object->live, "status.capacity.storage"));
 
-			return capacity > requested ? capacity : requested;
-		}
-	return -1;
+	return capacity > requested ? capacity : requested;
 }
 
 /* Takes a snapshot only to count its bytes. If that fails, the jobs still warn. Fails only when interrupted. */
@@ -325,29 +452,46 @@ static int make(struct schedule_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
 	const struct schedule_options *options = run->options;
-	const struct schedule_settings servers = { .set = run->set,
-		                                   .image = run->server->container->image,
-		                                   .https = run->https,
-		                                   .acls = access_is_secured(&run->state.set) };
 	const bool is_real = options->dry_run == CMD_DRY_RUN_NONE;
 	_cleanup_(apply_list_release) struct apply_list list = APPLY_LIST_INIT;
-	_cleanup_json_ cJSON *present = NULL;
+	struct schedule_settings servers;
+	const struct apply_object *claim;
 
-	if (schedule_read(cluster, run->deadline_ms, &present, err) < 0 ||
-	    schedule_plan(cluster, options, present, servers, run->deadline_ms, &list, err) < 0 ||
+	if (find_way(run, &servers, err) < 0 ||
+	    schedule_plan(cluster, options, servers, run->deadline_ms, &list, err) < 0 || check(run, &list, err) < 0 ||
 	    apply(run, &list, err) < 0)
 		return -1;
 	if (servers.acls && is_real &&
 	    snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access, &(struct lease_check){ 0 },
 	                       run->deadline_ms, err) < 0)
-		return -1;
-	if (!is_real || (options->is_of_file && !has_changed(&list)))
+		return err_wrap(err, "the schedule exists, but its jobs have no ACL token yet");
+	claim = object_of(&list, "PersistentVolumeClaim");
+	if (!is_real || !claim || (options->is_of_file && !has_changed(&list)))
 		return 0;
-	return warn_of_size(run, options->keep > 0 ? options->keep : json_int_at(present, "keep", SCHEDULE_KEEP),
-	                    claim_bytes(&list), err);
+	return warn_of_size(run,
+	                    snapshot_pod_settings(json_at(object_of(&list, "CronJob")->json, SCHEDULE_TEMPLATE)).keep,
+	                    claim_bytes(claim), err);
 }
 
 /* ------------------------------------------------------------------------------------------------ running */
+
+/* A remote is "NAME:PATH", or a connection string such as ":s3,env_auth:PATH". All who may list pods can read it. */
+int schedule_check_remote(const char *path, const char *option, struct err *err)
+{
+	static const char *const secrets[] = { "secret_access_key=", "pass=",    "password=", "token=",       ",key=",
+		                               "key_pem=",           "sas_url=", "secret=",   "credentials=", NULL };
+
+	if (str_is_empty(path))
+		return 0;
+	if (str_has_any_nocase(path, secrets))
+		return err_set(err, ERR_USAGE, "%s: keep keys and passwords in the Secret of --remote-secret", option);
+	if (strchr("-/.", *path) || !strchr(path + 1, ':') || strchr(path, '$') || str_has_control(path) ||
+	    strstr(path, "://") == strchr(path, ':'))
+		return err_set(err, ERR_USAGE,
+		               "%s: \"%s\" is not a remote of rclone without \"$\", such as s3:bucket/folder", option,
+		               path);
+	return 0;
+}
 
 int schedule_check_options(const struct schedule_options *options, struct err *err)
 {
@@ -359,7 +503,7 @@ int schedule_check_options(const struct schedule_options *options, struct err *e
 		err->kind = ERR_USAGE;
 		return err_wrap(err, "--schedule");
 	}
-	return 0;
+	return schedule_check_remote(options->to.path, "--to", err);
 }
 
 static int run_steps(struct schedule_run *run, struct err *err)
@@ -370,13 +514,12 @@ static int run_steps(struct schedule_run *run, struct err *err)
 		return -1;
 	run->deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS);
 	if (connect_open(run->context, &run->cluster, err) < 0 ||
-	    choose_server(run->context, NULL, &run->state, &run->server, err) < 0 || read_cron_job(run, err) < 0)
+	    choose_server(run->context, NULL, &run->state, &run->server, err) < 0 ||
+	    schedule_read_cron_job(run->cluster, run->deadline_ms, &run->live, err) < 0)
 		return -1;
 	if (options->show)
 		return show(run, err);
-	if (options->remove)
-		return remove_schedule(run, err);
-	return read_service(run, err) < 0 || read_set(run, err) < 0 ? -1 : make(run, err);
+	return options->remove ? remove_schedule(run, err) : make(run, err);
 }
 
 int schedule_run(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
@@ -386,19 +529,23 @@ int schedule_run(const struct cmd_context *context, const struct schedule_option
 
 	cJSON_Delete(run.live);
 	cJSON_Delete(run.set);
+	job_access_release(&run.access);
 	cluster_state_release(&run.state);
 	return status;
 }
 
 static int run_schedule(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
+	struct schedule_options options = *(const struct schedule_options *)context->options;
+
 	(void)ret_exit_code;
-	return schedule_run(context, context->options, err);
+	options.says_verifies = option_was_given(context->words, "verify");
+	return schedule_run(context, &options, err);
 }
 
 const struct command cmd_snapshot_schedule = {
 	.name = "snapshot schedule",
-	.summary = "Save snapshots regularly, to a claim",
+	.summary = "Save snapshots regularly, to a claim or an object store",
 	.options = schedule_option_table,
 	.options_size = sizeof(struct schedule_options),
 	.run = run_schedule,

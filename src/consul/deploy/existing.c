@@ -1,6 +1,7 @@
 /* What exists of a cluster before it is deployed. */
 #include <stdlib.h>
 
+#include "consul/manifest/pod.h"
 #include "consul/manifest/values.h"
 #include "consul/model/bootstrap_expect.h"
 #include "consul/model/certificate.h"
@@ -181,8 +182,7 @@ static int take_existing(struct kube_call **calls, const struct deploy_request *
 	/* Users often may not read namespaces: then a later request shows whether it exists. */
 	if (calls[READ_NAMESPACE]->err.kind != ERR_FORBIDDEN && err_move(err, &calls[READ_NAMESPACE]->err) < 0)
 		return -1;
-	existing->assigns_ids =
-	    json_at(calls[READ_NAMESPACE]->json, "metadata.annotations|openshift.io/sa.scc.uid-range");
+	existing->assigns_ids = pod_ids_are_assigned(calls[READ_NAMESPACE]->json);
 	if (was_found(calls[READ_SET], err))
 		existing->set = TAKE(calls[READ_SET]->json);
 	else if (err_is_set(err))

@@ -496,30 +496,64 @@ static int64_t due_twice_since(const struct diagnosis *diagnosis)
 	return cron_previous(&cron, cron_previous(&cron, diagnosis->state->taken_at - SNAPSHOT_JOB_S));
 }
 
+/* A job that has succeeded has also copied its snapshot, unless the remote was added since: only the job itself tells.
+ */
+static char *schedule_message(const struct schedule_state *schedule, const char *age)
+{
+	if (schedule->copied_at > 0)
+		return xasprintf("the last snapshot was copied to %s %s ago", schedule->remote, age);
+	if (schedule->saved_at == 0)
+		return xasprintf("no snapshot job has completed since the schedule was made, %s ago", age);
+	if (!schedule->remote)
+		return xasprintf("the last scheduled snapshot was saved %s ago", age);
+	return xasprintf("the last scheduled snapshot was saved %s ago; %s %s", age,
+	                 schedule->jobs_known ? "no job is seen that has copied one to"
+	                                      : "the jobs could not be listed, so it was not checked that it is in",
+	                 schedule->remote);
+}
+
+static void quote_job(const struct schedule_state *schedule, struct finding *finding)
+{
+	_cleanup_free_ char *job = shell_quote(schedule->job);
+
+	finding_add_evidence(finding, EVIDENCE_LOG, "job/%s: %s", schedule->job, schedule->job_words);
+	finding_set_lookup(finding,
+	                   "kubectl logs {namespace} --all-containers --ignore-errors --tail 30 -l job-name=%s", job);
+}
+
 static void check_schedule(struct diagnosis *diagnosis)
 {
 	const struct schedule_state *schedule = &diagnosis->state->schedule;
-	int64_t since = schedule->saved_at > 0 ? schedule->saved_at : schedule->created_at;
+	int64_t last = schedule->copied_at > 0 ? schedule->copied_at : schedule->saved_at;
+	int64_t since = last > 0 ? last : schedule->created_at;
 	_cleanup_free_ char *age = clock_format_age(diagnosis->state->taken_at - since);
-	bool is_overdue = since < due_twice_since(diagnosis);
+	_cleanup_free_ char *message = schedule_message(schedule, age);
+	const bool is_overdue = since < due_twice_since(diagnosis), has_words = schedule->job && schedule->job_words;
 	struct finding *finding;
 
 	if (!schedule->exists)
 		return;
-	if (schedule->saved_at > 0)
-		finding = diagnosis_add(diagnosis, is_overdue ? "snapshots-overdue" : "snapshots-scheduled", NULL,
-		                        "the last scheduled snapshot was saved %s ago", age);
-	else
-		finding = diagnosis_add(diagnosis, is_overdue ? "snapshots-overdue" : "snapshots-scheduled", NULL,
-		                        "no snapshot job has completed since the schedule was made, %s ago", age);
+	if (has_words && !(is_overdue && schedule->job_fails))
+		quote_job(schedule,
+		          diagnosis_add(diagnosis, "snapshot-job", NULL, "the last job for a snapshot %s; %s",
+		                        schedule->job_fails ? "has not succeeded" : "has a warning", message));
+	if (has_words && !is_overdue)
+		return;
+	finding =
+	    diagnosis_add(diagnosis, is_overdue ? "snapshots-overdue" : "snapshots-scheduled", NULL, "%s", message);
 	if (!is_overdue)
 		return;
 	finding_set_cause(finding,
-	                  schedule->suspended ? "the CronJob is suspended (schedule \"%s\")"
-	                                      : "its jobs fail, do not start, or do not end (schedule \"%s\")",
+	                  schedule->suspended   ? "the CronJob is suspended (schedule \"%s\")"
+	                  : schedule->job_fails ? "its last job has not succeeded (schedule \"%s\")"
+	                                        : "its jobs fail, do not start, or do not end (schedule \"%s\")",
 	                  schedule->cron);
-	finding_set_command(finding, "kubectl get events {namespace} --field-selector involvedObject.name=%s-snapshot",
-	                    diagnosis->set_word);
+	if (has_words && schedule->job_fails)
+		quote_job(schedule, finding);
+	else
+		finding_set_command(finding,
+		                    "kubectl get events {namespace} --field-selector involvedObject.name=%s-snapshot",
+		                    diagnosis->set_word);
 }
 
 const struct diagnosis_check setup_checks[] = {

@@ -31,6 +31,8 @@ enum cluster_value {
 	FAILED_CLIENTS,
 	LOST_DATACENTERS,
 	REPLICATES,
+	SNAPSHOT_SAVED,
+	SNAPSHOT_COPIED,
 	CLUSTER_VALUES
 };
 
@@ -103,6 +105,8 @@ static double value_of_cluster(const struct metrics *metrics, enum cluster_value
 		[LOST_DATACENTERS] =
 		    when(assessment->members_of && !err_is_set(&federation->err), (int64_t)federation->lost.count),
 		[REPLICATES] = when(federation->replication_known, !federation->replication_fails),
+		[SNAPSHOT_SAVED] = when(state->schedule.saved_at > 0, state->schedule.saved_at),
+		[SNAPSHOT_COPIED] = when(state->schedule.copied_at > 0, state->schedule.copied_at),
 	};
 
 	return values[value];
@@ -325,6 +329,10 @@ static const struct family families[] = {
 	  .cluster_value = LOST_DATACENTERS },
 	{ "consul_acl_replication_works", "gauge", NULL, "Whether the last replication of ACLs has succeeded.",
 	  .cluster_value = REPLICATES },
+	{ "consul_snapshot_saved_timestamp_seconds", "gauge", "seconds", "When the last scheduled job for a snapshot succeeded.",
+	  .cluster_value = SNAPSHOT_SAVED },
+	{ "consul_snapshot_copied_timestamp_seconds", "gauge", "seconds", "When the last snapshot was copied to the remote.",
+	  .cluster_value = SNAPSHOT_COPIED },
 	{ "consul_authority_expiry_timestamp_seconds", "gauge", "seconds", "When the certificate authority expires.",
 	  .samples = authority_samples },
 	{ "consul_encrypted", "gauge", NULL, "1: fully encrypted; 0.5: on some servers, or in one direction; 0: not.",

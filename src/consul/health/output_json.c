@@ -323,13 +323,20 @@ static cJSON *replication_json(const struct federation *federation)
 			   NULL);
 }
 
-static cJSON *schedule_json(const struct schedule_state *schedule)
+static cJSON *schedule_json(const struct schedule_state *schedule, int64_t now_s)
 {
 	if (!schedule->exists)
 		return NULL;
 	return json_object("schedule", json_string(schedule->cron),
 			   "suspended", json_bool(schedule->suspended),
 			   "lastSavedAt", schedule->saved_at > 0 ? time_json(schedule->saved_at) : NULL,
+			   "remote", json_string(schedule->remote),
+			   "lastCopiedAt", schedule->copied_at > 0 ? time_json(schedule->copied_at) : NULL,
+			   "copyAgeSeconds", schedule->copied_at > 0 ? json_int(now_s > schedule->copied_at ? now_s - schedule->copied_at : 0) : NULL,
+			   "lastJob", schedule->job ? json_object("name", json_string(schedule->job),
+								  "succeeded", json_bool(!schedule->job_fails),
+								  "message", json_string(schedule->job_words),
+								  NULL) : NULL,
 			   NULL);
 }
 
@@ -414,7 +421,7 @@ cJSON *health_json(const struct cluster_state *state, const struct assessment *a
 			   "aclReplication", replication_json(&state->diagnostics.federation),
 			   "encryption", encryption_json(state),
 			   "certificates", certificates_json(state),
-			   "snapshots", schedule_json(&state->schedule),
+			   "snapshots", schedule_json(&state->schedule, state->taken_at),
 			   "servers", servers_json(state, assessment),
 			   "members", members_json(assessment),
 			   "membersFrom", members_of ? json_string(members_of->name) : NULL,

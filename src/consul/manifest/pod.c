@@ -3,6 +3,11 @@
 #include "consul/model/user.h"
 #include "util/json.h"
 
+bool pod_ids_are_assigned(const cJSON *namespace_object)
+{
+	return json_at(namespace_object, "metadata.annotations|openshift.io/sa.scc.uid-range");
+}
+
 /* Builders are laid out like the JSON they become. */
 /* clang-format off */
 cJSON *pod_security(bool with_ids)

@@ -234,6 +234,9 @@ void cluster_state_release(struct cluster_state *state)
 	err_release(&state->claims_err);
 	err_release(&state->autopilot.err);
 	free(state->schedule.cron);
+	free(state->schedule.remote);
+	free(state->schedule.job);
+	free(state->schedule.job_words);
 	start_blockers_release(&state->blockers);
 	expect_release(&state->expect);
 	owner_release(&state->owner);

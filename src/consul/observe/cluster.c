@@ -132,6 +132,14 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 	return read_usage(cluster, state, err);
 }
 
+int cluster_read_workload(const struct consul_cluster *cluster, const struct cluster_state *state, int64_t deadline_ms,
+                          cJSON **ret_json, struct err *err)
+{
+	_cleanup_free_ char *path = observe_workload_path(state->set.workload, state->namespace_name, state->set.name);
+
+	return kube_client_get(cluster->client, path, deadline_ms, ret_json, err);
+}
+
 int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 {
 	if (investigate(cluster->client, &cluster->access, state, cluster_deadline(cluster, INVESTIGATION_MS), err) < 0)

@@ -1,8 +1,14 @@
 #include "cronjob.h"
 
+#include "consul/manifest/cronjob.h"
+#include "consul/model/not_ready_reason.h"
+#include "consul/model/redact.h"
 #include "util/clock.h"
 #include "util/json.h"
 #include "util/mem.h"
+
+/* A pod may wait so long for a node, or for the volume of a new claim. */
+#define PENDING_S ((int64_t)5 * 60)
 
 static int64_t time_at(const cJSON *json, const char *path)
 {
@@ -12,18 +18,118 @@ static int64_t time_at(const cJSON *json, const char *path)
 	return text && clock_parse_rfc3339(text, &time) == 0 ? time : 0;
 }
 
-void cronjob_read(const cJSON *list, const char *set_name, struct schedule_state *ret_schedule)
+/* NULL unless it has this status. */
+static const cJSON *condition_of(const cJSON *object, const char *type, const char *status)
 {
-	_cleanup_free_ char *name = xasprintf("%s-snapshot", set_name);
-	const cJSON *item;
+	const cJSON *conditions = json_at(object, "status.conditions"), *item;
 
-	cJSON_ArrayForEach (item, json_get(list, "items"))
-		if (str_equal(json_string_at(item, "metadata.name"), name) && !ret_schedule->exists)
-			*ret_schedule = (struct schedule_state){
-				.exists = true,
-				.cron = xstrdup_null(json_string_at(item, "spec.schedule")),
-				.suspended = json_bool_at(item, "spec.suspend", false),
-				.created_at = time_at(item, "metadata.creationTimestamp"),
-				.saved_at = time_at(item, "status.lastSuccessfulTime"),
-			};
+	cJSON_ArrayForEach (item, conditions)
+		if (str_equal(json_string_at(item, "type"), type) && str_equal(json_string_at(item, "status"), status))
+			return item;
+	return NULL;
+}
+
+static bool is_owned_by(const cJSON *object, const cJSON *owner)
+{
+	return str_equal(json_string_at(cJSON_GetArrayItem(json_at(object, "metadata.ownerReferences"), 0), "uid"),
+	                 json_string_at(owner, "metadata.uid")) &&
+	       json_at(owner, "metadata.uid");
+}
+
+static const char *message_or_reason(const cJSON *json)
+{
+	const char *message = json_string_at(json, "message");
+
+	return str_is_empty(message) ? json_string_at(json, "reason") : message;
+}
+
+/* Why one of these containers has failed, or cannot start; NULL: none has. */
+static const char *container_trouble(const cJSON *statuses)
+{
+	const cJSON *status;
+
+	cJSON_ArrayForEach (status, statuses) {
+		const cJSON *ended = json_at(status, "state.terminated"), *waiting = json_at(status, "state.waiting");
+
+		if (str_equal(json_string_at(ended, "reason"), "OOMKilled"))
+			return "OOMKilled: the container has run out of memory";
+		if (json_int_at(ended, "exitCode", 0) != 0)
+			return message_or_reason(ended);
+		if (not_ready_kind_of(json_string_at(waiting, "reason")) != NOT_READY_STARTING)
+			return message_or_reason(waiting);
+	}
+	return NULL;
+}
+
+static const char *pod_trouble(const cJSON *pod, int64_t now_s)
+{
+	const char *words = json_string_at(pod, "status.message"); /* of an eviction */
+
+	if (!words)
+		words = container_trouble(json_at(pod, "status.initContainerStatuses"));
+	if (!words)
+		words = container_trouble(json_at(pod, "status.containerStatuses"));
+	if (!words && now_s - time_at(pod, "metadata.creationTimestamp") > PENDING_S)
+		words = message_or_reason(condition_of(pod, "PodScheduled", "False"));
+	return words;
+}
+
+static const char *pod_warnings(const cJSON *pod)
+{
+	return str_equal(json_string_at(pod, "status.phase"), "Succeeded")
+	           ? json_string_at(cJSON_GetArrayItem(json_at(pod, "status.containerStatuses"), 0),
+	                            "state.terminated.message")
+	           : NULL;
+}
+
+/* A job that only runs changes nothing: the one before it still counts. */
+static void take_job(const cJSON *job, const cJSON *pods, struct cluster_state *state)
+{
+	struct schedule_state *schedule = &state->schedule;
+	const bool is_complete = condition_of(job, "Complete", "True");
+	const char *words = is_complete ? NULL : message_or_reason(condition_of(job, "Failed", "True"));
+	int64_t job_at = time_at(job, "metadata.creationTimestamp"), pod_at = 0;
+	const cJSON *pod;
+
+	if (is_complete && schedule->remote && time_at(job, "status.completionTime") > schedule->copied_at &&
+	    str_equal(snapshot_pod_settings(json_at(job, "spec.template")).remote.path, schedule->remote))
+		schedule->copied_at = time_at(job, "status.completionTime");
+	cJSON_ArrayForEach (pod, json_get(pods, "items")) {
+		const char *said = is_complete ? pod_warnings(pod) : pod_trouble(pod, state->taken_at);
+
+		if (is_owned_by(pod, job) && !str_is_empty(said) &&
+		    time_at(pod, "metadata.creationTimestamp") >= pod_at) {
+			words = said;
+			pod_at = time_at(pod, "metadata.creationTimestamp");
+		}
+	}
+	if ((!is_complete && !words) || job_at < schedule->job_at)
+		return;
+	schedule->job_at = job_at;
+	schedule->job_fails = !is_complete;
+	replace_string(&schedule->job, xstrdup_null(json_string_at(job, "metadata.name")));
+	replace_string(&schedule->job_words, words ? redact_quote(words) : NULL);
+}
+
+void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state)
+{
+	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
+	const cJSON *item, *job;
+
+	cJSON_ArrayForEach (item, json_get(cron_jobs, "items")) {
+		if (!str_equal(json_string_at(item, "metadata.name"), name) || state->schedule.exists)
+			continue;
+		state->schedule = (struct schedule_state){
+			.exists = true,
+			.cron = xstrdup_null(json_string_at(item, "spec.schedule")),
+			.suspended = json_bool_at(item, "spec.suspend", false),
+			.created_at = time_at(item, "metadata.creationTimestamp"),
+			.saved_at = time_at(item, "status.lastSuccessfulTime"),
+			.remote = xstrdup_null(snapshot_pod_settings(json_at(item, SCHEDULE_TEMPLATE)).remote.path),
+			.jobs_known = jobs,
+		};
+		cJSON_ArrayForEach (job, json_get(jobs, "items"))
+			if (is_owned_by(job, item))
+				take_job(job, pods, state);
+	}
 }

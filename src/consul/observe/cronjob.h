@@ -1,6 +1,4 @@
-/*
- * cronjob.h - what the CronJob for snapshots says (consul/manifest/cronjob.h). Pure.
- */
+/* cronjob.h - reads the CronJob that saves a cluster's snapshots, and how its jobs have ended. Pure. */
 #ifndef CONSUL_OBSERVE_CRONJOB_H
 #define CONSUL_OBSERVE_CRONJOB_H
 
@@ -8,7 +6,7 @@
 
 #include "consul/model/cluster_state.h"
 
-/* Finds that of this cluster in a CronJobList (NULL: there is none). */
-void cronjob_read(const cJSON *list, const char *set_name, struct schedule_state *ret_schedule);
+/* Fills state->schedule from three lists, each of which may be NULL. */
+void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state);
 
 #endif

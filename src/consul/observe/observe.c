@@ -47,7 +47,7 @@
 /* Of several clusters: what is read after the servers were asked. */
 #define REST_MS ((int64_t)1000)
 
-/* The CronJobs for snapshots, of all clusters in the namespace. */
+/* The CronJobs for snapshots, their jobs and pods, of all clusters in the namespace. */
 #define SCHEDULES "labelSelector=app.kubernetes.io/component=snapshot"
 
 struct observe_run {
@@ -58,6 +58,7 @@ struct observe_run {
 	struct kube_batch batch;
 	struct kube_call *set, *pods, *claims, *budgets; /* of the batch */
 	struct kube_call *config, *schedules, *services; /* NULL: not wanted */
+	struct kube_call *jobs, *job_pods;               /* NULL: the namespace has no schedule */
 	bool old_policy;                                 /* budgets are of policy/v1beta1 */
 	struct kube_batch diagnostics;                   /* logs and certificates */
 	struct config_maps maps;
@@ -76,6 +77,10 @@ static void on_call_done(void *context, struct kube_call *call)
 {
 	struct observe_run *run = context;
 
+	if (call == run->schedules && cJSON_GetArraySize(json_get(call->json, "items")) > 0) {
+		run->jobs = start_list(run, KUBE_JOBS, SCHEDULES);
+		run->job_pods = start_list(run, KUBE_PODS, SCHEDULES);
+	}
 	if (call != run->budgets || call->err.kind != ERR_NOT_FOUND || run->old_policy)
 		return;
 	run->old_policy = true;
@@ -88,7 +93,7 @@ static int wait_for_set_and_pods(struct observe_run *run, struct err *err)
 	                                                           : kube_batch_wait_for(&run->batch, run->pods, err);
 }
 
-static void start_set(struct observe_run *run)
+char *observe_workload_path(enum kube_workload workload, const char *namespace_name, const char *name)
 {
 	static const enum kube_resource resources[] = {
 		[KUBE_STATEFULSET] = KUBE_STATEFULSETS,
@@ -96,8 +101,13 @@ static void start_set(struct observe_run *run)
 		[KUBE_DAEMONSET] = KUBE_DAEMONSETS,
 	};
 
-	run->set = kube_batch_get(&run->batch,
-	                          kube_object_path(resources[run->workload], run->options->namespace_name, run->name));
+	return kube_object_path(resources[workload], namespace_name, name);
+}
+
+static void start_set(struct observe_run *run)
+{
+	run->set =
+	    kube_batch_get(&run->batch, observe_workload_path(run->workload, run->options->namespace_name, run->name));
 }
 
 /* The ConfigMap of a cluster that deploy made. Whether this is one is known only with the StatefulSet. */
@@ -694,8 +704,8 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 	take_budget(run, state);
 	if (run->services)
 		take_services(run, state);
-	if (run->schedules)
-		cronjob_read(run->schedules->json, state->set.name, &state->schedule);
+	if (run->jobs)
+		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json, state);
 	if (options->wants & OBSERVE_AUTOPILOT)
 		expect_read(state, run->config, cluster_state_claimed_leader(state), &state->expect);
 	return pv_node_find(run->client, state, options->deadline_ms, err);

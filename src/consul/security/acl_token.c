@@ -170,16 +170,33 @@ static int find_scheduled(const struct acl_caller *caller, const struct cluster_
 	return *ret_token ? acl_token_find(caller, *ret_token, ret_accessor, err) : 0;
 }
 
+/* Earlier releases gave it only the first rule. One that the user has edited stays. */
+static int renew_policy(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
+{
+	_cleanup_free_ char *path = xasprintf(POLICY_PATH "%s", grant->policy);
+	_cleanup_json_ cJSON *policy = NULL;
+
+	if (get(caller, path, NULL, &policy, err) < 0)
+		return -1;
+	if (!str_equal(json_string_at(policy, "Rules"), MANAGES) || !json_string_at(policy, "ID"))
+		return 0;
+	replace_string(&path, xasprintf("/v1/acl/policy/%s", json_string_at(policy, "ID")));
+	json_set(policy, "Rules", json_string(grant->rules));
+	return put(caller, path, TAKE(policy), "change an ACL policy", err);
+}
+
 int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,
                        const struct access *access, const struct lease_check *lease, int64_t deadline_ms,
                        struct err *err)
 {
-	static const struct acl_grant grant = { .policy = "kubectl-consul-snapshot", .rules = MANAGES };
+	static const struct acl_grant grant = { .policy = "kubectl-consul-snapshot",
+		                                .rules = MANAGES "\noperator = \"read\"" };
 	const struct acl_caller caller = { client, leader, access, deadline_ms, *lease };
 	_cleanup_free_ char *accessor = NULL;
 	_cleanup_secret_ char *token = NULL;
 
-	if (find_scheduled(&caller, state, &token, &accessor, err) < 0)
+	if (find_scheduled(&caller, state, &token, &accessor, err) < 0 ||
+	    (token && renew_policy(&caller, &grant, err) < 0))
 		return -1;
 	if (!token || accessor)
 		return 0;

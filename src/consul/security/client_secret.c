@@ -1,6 +1,8 @@
 #include "consul/security/client_secret.h"
 
+#include "consul/agent/pod_command.h"
 #include "consul/model/client_copy.h"
+#include "consul/model/encryption.h"
 #include "consul/model/labels.h"
 #include "kube/apply/apply.h"
 #include "kube/objects/delete.h"
@@ -178,5 +180,40 @@ int client_secret_remove(const struct client_secret *secret, struct err *err)
 	    kube_delete_as_seen(caller->client, object->path, uid, NULL, caller->deadline_ms, &deleted, err) < 0)
 		return err_wrap(err, "cannot delete %s", object->resource);
 	report(secret, object->resource, uid && deleted ? "deleted" : "not found", true);
+	return 0;
+}
+
+/* Other clusters keep the authority in a Secret, a ConfigMap or Vault: the leader has it in a file. */
+static int read_authority(const struct acl_caller *caller, const struct cluster_state *state, struct buf *pem,
+                          struct err *err)
+{
+	const char *path = caller->server->view.self.ca_files[CERT_USE_HTTPS];
+	_cleanup_pod_command_ struct pod_command cat = pod_program(caller->server, "cat", "--", path, NULL);
+	_cleanup_free_ char *name = xasprintf("%s-tls", state->set.name);
+	_cleanup_json_secret_ cJSON *secret = NULL;
+
+	if (statefulset_is_ours(&state->set) && strv_contains(&state->set.secrets, name)) {
+		if (secret_read(caller->client, state->namespace_name, name, caller->deadline_ms, &secret, err) < 0)
+			return -1;
+		return secret_bytes(secret, MANIFEST_KEY_AUTHORITY, pem, err) < 0 ? err_wrap(err, "secret/%s", name)
+		                                                                  : 0;
+	}
+	if (!path)
+		return err_set(err, ERR_REFUSED, "%s has no ca_file", caller->server->name);
+	if (pod_run(caller->client, &cat, caller->deadline_ms, err) < 0)
+		return -1;
+	if (cat.exit_code != 0 || buf_add(pem, buf_text(&cat.output), cat.output.len) < 0)
+		return err_set(err, ERR_FAILED, "pod %s: %s", caller->server->name, cat.last_error);
+	return 0;
+}
+
+/* The file may have a private key, too: only certificates are taken. */
+int client_read_authority(const struct acl_caller *caller, const struct cluster_state *state, char **ret_pem,
+                          struct err *err)
+{
+	_cleanup_buf_ struct buf pem = SECRET_BUF;
+
+	if (read_authority(caller, state, &pem, err) < 0 || certificate_bundle(buf_text(&pem), NULL, ret_pem, err) < 0)
+		return err_wrap(err, "cannot read the servers' certificate authority");
 	return 0;
 }

@@ -9,6 +9,7 @@
 #include "consul/model/exec_error.h"
 #include "consul/model/permission_error.h"
 #include "consul/run/poller.h"
+#include "consul/snapshot/temporary_pod.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/private_file.h"
@@ -346,24 +347,12 @@ int snapshot_download(struct kube_client *client, const struct server *server, c
 
 /* ------------------------------------------------------------------------------- a file in a container */
 
-static int run_cat(struct save_run *run, const char *path, struct err *err)
+int snapshot_copy(struct kube_client *client, struct pod_command *command, const struct snapshot_target *target,
+                  int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err)
 {
-	_cleanup_pod_command_ struct pod_command command = pod_program(run->server, "cat", path, NULL);
-
-	if (run_command(run, &command, err) < 0)
-		return -1;
-	return command.exit_code == 0 ? 0
-	                              : err_set(err, ERR_FAILED, "pod %s: %s", run->server->name, command.last_error);
-}
-
-int snapshot_copy(struct kube_client *client, const struct kube_pod *pod, const struct kube_container *container,
-                  const char *path, const struct snapshot_target *target, int64_t deadline_ms,
-                  struct snapshot_info *ret_info, struct err *err)
-{
-	const struct server place = { .name = pod->name, .pod = *pod, .container = container };
 	_cleanup_(private_file_release) struct private_file file = PRIVATE_FILE_INIT;
 	struct save_run run = {
-		.client = client, .server = &place, .deadline_ms = deadline_ms, .target = target, .file = &file
+		.client = client, .server = command->server, .deadline_ms = deadline_ms, .target = target, .file = &file
 	};
 	int status;
 
@@ -372,9 +361,9 @@ int snapshot_copy(struct kube_client *client, const struct kube_pod *pod, const 
 	if (status == 0)
 		status = begin(&run, err);
 	if (status == 0)
-		status = run_cat(&run, path, err);
+		status = run_command(&run, command, err);
 	if (status == 0)
-		status = finish(&run, ret_info, err);
+		status = command->exit_code == 0 ? finish(&run, ret_info, err) : temporary_pod_fail(command, err);
 	snapshot_check_free(run.check);
 	return status;
 }

@@ -15,6 +15,7 @@ static const struct kube_resource_type types[] = {
 	[KUBE_DAEMONSETS] = { "/apis/apps/v1", "daemonsets", "DaemonSet", false },
 	[KUBE_DEPLOYMENTS] = { "/apis/apps/v1", "deployments", "Deployment", false },
 	[KUBE_EVENTS] = { "/api/v1", "events", "Event", false },
+	[KUBE_JOBS] = { "/apis/batch/v1", "jobs", "Job", false },
 	[KUBE_LEASES] = { "/apis/coordination.k8s.io/v1", "leases", "Lease", false },
 	[KUBE_NAMESPACES] = { "/api/v1", "namespaces", "Namespace", true },
 	[KUBE_NETWORK_POLICIES] = { "/apis/networking.k8s.io/v1", "networkpolicies", "NetworkPolicy", false },

@@ -53,3 +53,19 @@ groups:
     annotations:
       summary: The certificate of a Consul server has less than 30 days left.
       description: "To see what to do: @health@"
+  - alert: ConsulSnapshotTooOld
+    # From `health -o openmetrics`, or else from kube-state-metrics.
+    expr: >-
+      count(
+      kubectl_consul_finding{namespace="@namespace@",statefulset="@set@",
+      name="snapshots-overdue"}
+      or max(kube_cronjob_status_last_successful_time{namespace="@namespace@",
+      cronjob="@set@-snapshot"} or on () kube_cronjob_created{
+      namespace="@namespace@",cronjob="@set@-snapshot"})
+      < max(kube_cronjob_status_last_schedule_time{namespace="@namespace@",
+      cronjob="@set@-snapshot"}) < time() - 3600)
+    for: 1h
+    labels: {severity: warning, job: "@job@"}
+    annotations:
+      summary: A scheduled snapshot of Consul is overdue.
+      description: "To see why: @health@"

@@ -52,7 +52,7 @@ static const struct answer_case cases[] = {
 	{ .words = { "-n", "consul", "heal" }, .says = "health", .has = true },
 	{ .words = { "--namespace=consul", "heal" }, .says = "health", .has = true },
 	{ .words = { "help", "re" }, .says = "recover", .has = true, .lacks = "scale" },
-	{ .words = { "snap" }, .says = "snapshot\tSave, inspect, restore and schedule snapshots\n:4\n" },
+	{ .words = { "snap" }, .says = "snapshot\tSave, verify, restore and schedule snapshots\n:4\n" },
 	{ .words = { "snapshot", "sa" }, .says = "save\tSave Consul's data to a file\n:4\n" },
 	{ .words = { "-n", "consul", "snapshot", "-n", "x", "sa" }, .says = "save", .has = true },
 	{ .words = { "snapshot", "save", "" }, .says = ":0\n" },

@@ -4,6 +4,7 @@
 #include "unit/consul/sample.h"
 #include "util/json.h"
 #include "util/mem.h"
+#include "util/yaml.h"
 #include "consul/observe/cronjob.h"
 
 #define HOUR ((int64_t)3600)
@@ -35,22 +36,86 @@ Test(check_schedule, warns_when_two_snapshots_are_missing)
 	expect(NULL, 1000, 500, "HEALTHY snapshots-scheduled");
 }
 
-Test(check_schedule, reads_the_cron_job_of_the_cluster)
-{
-	_cleanup_json_ cJSON *list = cJSON_Parse(
-	    "{\"items\":[{\"metadata\":{\"name\":\"other-snapshot\"}},{\"metadata\":{\"name\":\"consul-snapshot\","
-	    "\"creationTimestamp\":\"2023-11-14T00:00:00Z\"},\"spec\":{\"schedule\":\"0 3 * * *\",\"suspend\":true},"
-	    "\"status\":{\"lastSuccessfulTime\":\"2023-11-14T03:00:09Z\"}}]}");
-	struct schedule_state state = { 0 }, none = { 0 };
+#define TEMPLATE(remote) "{spec: {containers: [{name: upload, env: [{name: REMOTE, value: '" remote "'}]}]}}"
+#define CRON_JOBS(last_success)                                                                                        \
+	"items: [{metadata: {name: other-snapshot}}, {metadata: {name: consul-snapshot, uid: c, creationTimestamp: "   \
+	"'2023-01-01T00:00:00Z'}, spec: {schedule: '0 3 * * *', jobTemplate: {spec: {template: " TEMPLATE(             \
+	    "s3:b") "}}}, "                                                                                            \
+	            "status: {lastSuccessfulTime: '" last_success "T03:00:09Z'}}]"
+#define JOB(name, day, remote, status)                                                                                 \
+	"{metadata: {name: " name ", uid: " name ", creationTimestamp: '" day                                          \
+	"T03:00:00Z', ownerReferences: [{uid: c}]}, "                                                                  \
+	"spec: {template: " TEMPLATE(remote) "}, status: {" status "}}"
+#define DONE(day, remote)                                                                                              \
+	JOB("done", day, remote, "completionTime: '" day "T03:00:09Z', conditions: [{type: Complete, status: 'True'}]")
+#define FAILED  JOB("failed", "2023-11-14", "s3:b", "conditions: [{type: Failed, status: 'True', message: too long}]")
+#define RUNNING JOB("running", "2023-11-14", "s3:b", "active: 1")
+#define POD(job, status)                                                                                               \
+	"items: [{metadata: {creationTimestamp: '2023-11-14T03:00:00Z', ownerReferences: [{uid: " job                  \
+	"}]}, status: {" status "}}]"
 
-	cronjob_read(list, "consul", &state);
-	cr_expect(state.exists && state.suspended);
-	cr_expect_str_eq(state.cron, "0 3 * * *");
-	cr_expect_eq(state.created_at, 1699920000);
-	cr_expect_eq(state.saved_at, 1699930809);
-	cronjob_read(list, "consul-b", &none);
-	cr_expect_not(none.exists);
-	cronjob_read(NULL, "consul", &none);
-	cr_expect_not(none.exists);
-	free(state.cron);
+static cJSON *parse(const char *text)
+{
+	struct err err = ERR_INIT;
+	cJSON *json = NULL;
+
+	cr_assert(!text || yaml_parse_first(text, strlen(text), &json, &err) == 0, "%s", err.message);
+	return json;
+}
+
+static void expect_jobs(const char *cron_jobs, const char *jobs, const char *pods, int64_t copied_at, const char *words,
+                        const char *judgement)
+{
+	_cleanup_json_ cJSON *cron_list = parse(cron_jobs), *job_list = parse(jobs), *pod_list = parse(pods);
+	struct cluster_state state;
+
+	sample_init(&state, 3);
+	cronjob_read(cron_list, job_list, pod_list, &state);
+	cr_expect_eq(state.schedule.copied_at, copied_at);
+	cr_expect(str_equal(state.schedule.job_words, words), "%s, not %s", state.schedule.job_words, words);
+	sample_expect(&state, judgement);
+}
+
+enum { TODAY = 1699930809, DAY = 86400 };
+
+Test(check_schedule, a_copy_counts_only_if_its_job_is_seen_to_have_used_that_remote)
+{
+	expect_jobs(CRON_JOBS("2023-11-14"), "items: [" DONE("2023-11-14", "s3:b") "]", NULL, TODAY, NULL,
+	            "HEALTHY snapshots-scheduled");
+	expect_jobs(CRON_JOBS("2023-11-14"), "items: [" DONE("2023-11-14", "s3:former") "]", NULL, 0, NULL,
+	            "HEALTHY snapshots-scheduled");
+	expect_jobs(CRON_JOBS("2023-11-14"), NULL, NULL, 0, NULL, "HEALTHY snapshots-scheduled");
+	expect_jobs("items: [{metadata: {name: other-snapshot}}]", NULL, NULL, 0, NULL, "HEALTHY");
+}
+
+Test(check_schedule, quotes_why_the_last_job_has_failed)
+{
+	const char *jobs = "items: [" FAILED ", " DONE("2023-11-13", "s3:b") "]";
+
+	expect_jobs(CRON_JOBS("2023-11-13"), jobs, NULL, TODAY - DAY, "too long", "HEALTHY snapshot-job");
+	expect_jobs(CRON_JOBS("2023-11-13"), jobs,
+	            POD("failed", "initContainerStatuses: [{state: {terminated: {exitCode: 1, message: \"no\\n\"}}}]"),
+	            TODAY - DAY, "no", "HEALTHY snapshot-job");
+	expect_jobs(CRON_JOBS("2023-11-11"), "items: [" FAILED ", " DONE("2023-11-11", "s3:b") "]", NULL,
+	            TODAY - 3 * DAY, "too long", "HEALTHY snapshots-overdue");
+}
+
+Test(check_schedule, a_job_that_runs_counts_only_if_its_pod_is_in_trouble)
+{
+	const char *jobs = "items: [" RUNNING ", " DONE("2023-11-13", "s3:b") "]";
+
+	expect_jobs(CRON_JOBS("2023-11-13"), jobs,
+	            POD("running", "containerStatuses: [{state: {waiting: {reason: PodInitializing}}}]"), TODAY - DAY,
+	            NULL, "HEALTHY snapshots-scheduled");
+	expect_jobs(CRON_JOBS("2023-11-13"), jobs,
+	            POD("running", "containerStatuses: [{state: {waiting: {reason: ImagePullBackOff}}}]"), TODAY - DAY,
+	            "ImagePullBackOff", "HEALTHY snapshot-job");
+}
+
+Test(check_schedule, quotes_the_warnings_of_a_job_that_has_succeeded)
+{
+	expect_jobs(
+	    CRON_JOBS("2023-11-14"), "items: [" DONE("2023-11-14", "s3:b") "]",
+	    POD("done", "phase: Succeeded, containerStatuses: [{state: {terminated: {message: 'warning: small'}}}]"),
+	    TODAY, "warning: small", "HEALTHY snapshot-job");
 }

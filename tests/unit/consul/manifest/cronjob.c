@@ -16,6 +16,8 @@ static struct schedule_settings plain = {
 	.image = "hashicorp/consul:1.14.11",
 	.cron = "0 3 * * *",
 	.keep = 5,
+	.series = "1a2b3c4d",
+	.has_claim = true,
 	.storage_size = "1Gi",
 };
 
@@ -74,8 +76,8 @@ Test(schedule, fits_pod_security_restricted)
 	cr_assert_str_eq(
 	    json_string_at(job, "spec.jobTemplate.spec.template.metadata.labels|app.kubernetes.io/component"),
 	    "snapshot", "the servers' Services must not select it");
-	cr_assert_eq(schedule_keep_of(job), 5);
-	cr_assert_eq(schedule_keep_of(NULL), 0);
+	cr_assert_eq(snapshot_pod_settings(json_at(job, SCHEDULE_TEMPLATE)).keep, 5);
+	cr_assert_eq(snapshot_pod_settings(NULL).keep, 0);
 }
 
 Test(schedule, mounts_what_the_cluster_needs)
@@ -109,12 +111,11 @@ Test(schedule, its_reader_needs_the_claim_only)
 
 	secured.https = secured.acls = true;
 	objects = schedule_render(&secured);
-	pod = schedule_reader(object_of(objects, "CronJob"));
+	pod = snapshot_pod_temporary(json_at(object_of(objects, "CronJob"), SCHEDULE_TEMPLATE), SNAPSHOT_POD_CLAIM);
 	text = json_text(pod);
 	cr_expect(strstr(text, "\"claimName\":\"consul-snapshots\""), "%s", text);
 	cr_expect(strstr(text, "\"runAsNonRoot\":true"), "%s", text);
 	cr_expect_null(strstr(text, "secretName"), "%s", text);
-	cr_expect_null(strstr(text, "CONSUL_"), "%s", text);
 }
 
 Test(schedule, its_pods_run_as_the_servers_do_and_without_a_sidecar)
@@ -129,7 +130,8 @@ Test(schedule, its_pods_run_as_the_servers_do_and_without_a_sidecar)
 	settings.set = servers;
 	objects = schedule_render(&settings);
 	pods[0] = json_at(object_of(objects, "CronJob"), "spec.jobTemplate.spec.template");
-	pods[1] = reader = schedule_reader(object_of(objects, "CronJob"));
+	pods[1] = reader =
+	    snapshot_pod_temporary(json_at(object_of(objects, "CronJob"), SCHEDULE_TEMPLATE), SNAPSHOT_POD_CLAIM);
 	for (size_t i = 0; i < ARRAY_SIZE(pods); i++) {
 		cr_expect_eq(json_int_at(pods[i], "spec.securityContext.runAsUser", 0), 1000680000);
 		cr_expect_str_eq(json_string_at(pods[i], "spec.serviceAccountName"), "consul");
@@ -138,54 +140,161 @@ Test(schedule, its_pods_run_as_the_servers_do_and_without_a_sidecar)
 	}
 }
 
+Test(schedule, only_the_upload_gets_the_remote_and_only_the_save_gets_the_token)
+{
+	struct schedule_settings settings = plain, read;
+	_cleanup_json_ cJSON *template = NULL;
+	_cleanup_free_ char *save = NULL, *upload = NULL;
+
+	settings.acls = settings.verifies = true;
+	settings.has_claim = false;
+	settings.remote = (struct snapshot_remote){ .path = "s3:bucket", .secret = "keys", .account = "backup" };
+	template = snapshot_pod_template(&settings);
+	save = json_text(cJSON_GetArrayItem(json_at(template, "spec.initContainers"), 0));
+	upload = json_text(cJSON_GetArrayItem(json_at(template, "spec.containers"), 0));
+	cr_expect(strstr(save, "/consul/token") && !strstr(save, "\"keys\"") && !strstr(save, "\"/remote\""));
+	cr_expect(strstr(upload, "\"keys\"") && !strstr(upload, "/consul/token"));
+	cr_expect(!strstr(save, "$$") && !strstr(upload, "$$"), "Kubernetes would change the script");
+	cr_expect_str_eq(json_string_at(template, "spec.serviceAccountName"), "backup");
+	read = snapshot_pod_settings(template);
+	cr_expect(read.verifies && !read.has_claim);
+	cr_expect_str_eq(read.series, "1a2b3c4d");
+	cr_expect_str_eq(read.remote.path, "s3:bucket");
+	cr_expect_str_eq(read.remote.secret, "keys");
+	cr_expect_str_eq(read.remote.account, "backup");
+	cr_expect_str_eq(read.remote.image, RCLONE_IMAGE);
+}
+
+Test(schedule, a_chart_that_selects_by_name_and_instance_does_not_select_its_pods)
+{
+	struct schedule_settings settings = plain;
+	_cleanup_json_ cJSON *theirs = cJSON_CreateObject(), *labels = NULL;
+
+	settings.set = theirs;
+	labels = snapshot_pod_labels(&settings);
+	cr_expect_str_neq(cJSON_GetStringValue(json_get(labels, "app.kubernetes.io/name")), "consul");
+}
+
 /*
- * Runs the job's script in a directory with the snapshots 1 to 4, where FIT files of 1 KiB fit. consul fails with
- * FAILURE, if that is set. Prints what is left; the new snapshot is "new".
+ * Runs the job's scripts with a claim and a remote that have the snapshots of the days 1 to 4. Those up to PROVED are
+ * verified, and those up to LARGE are large. FIT files of 1 KiB fit in the claim. consul answers at SERVES, or at the
+ * leader, and fails with FAILURE; rclone at the command BROKEN. Prints what is left; the new snapshot is that of day 9.
  */
 static const char scene[] =
-    "mkdir \"$HOME/snapshots\"; cd \"$HOME/snapshots\"; for n in 1 2 3 4; do echo >consul-$n.snap; done\n"
-    "cd() { :; }; date() { echo new; }; files() { ls | wc -l; }\n"
-    "df() { printf 'title\\ndisk 0 0 %s\\n' $((FIT - $(files))); }; du() { echo $(files); }\n"
+    "export TMPDIR=$HOME/tmp CLAIM=$HOME/claim MESSAGE_FILE=$HOME/message CLUSTER=consul SERIES=1a2b3c4d VERIFY=false\n"
+    "export REMOTE_SETTINGS=/none; far=$HOME/remote; mkdir $TMPDIR $CLAIM $far\n"
+    "for n in 1 2 3 4; do\n"
+    "  mark=; [ $n -gt ${PROVED:-0} ] || mark=.verified\n"
+    "  text=; [ $n -gt ${LARGE:-0} ] || text=large\n"
+    "  echo $text | tee $CLAIM/consul-2026-01-0${n}T030000Z$mark.snap "
+    ">$far/consul-2026-01-0${n}T030000Z-$SERIES$mark.snap\n"
+    "done\n"
+    "others='consul-2020-01-01T030000Z-99999999.snap consul-b-2020-01-01T030000Z-1a2b3c4d.snap consul-mine.snap'\n"
+    "(cd $far; touch $others consul-2026-01-05T030000Z-$SERIES.snap.0f1e.partial)\n"
+    "date() { echo 2026-01-09T030000Z; }; files() { ls $CLAIM | wc -l; }\n"
+    "df() { printf 'title\\ndisk 0 0 %s 1%% /\\n' $((FIT - $(files))); }\n"
+    "dd() { [ $(files) -lt $FIT ] && command dd \"$@\" || { echo 'dd: No space left on device'; false; }; }\n"
+    "export CONSUL_HTTP_ADDR=https://service:8501\n"
     "consul() {\n"
-    "  echo >.part\n"
-    "  [ -z \"$FAILURE\" ] || { echo \"$FAILURE\" >&2; return 1; }\n"
-    "  [ $(files) -lt $FIT ] || { echo 'Error writing: no space left on device' >&2; return 1; }\n"
+    "  [ $1 != operator ] || { printf 'a 1 10.0.0.1:8300 follower true\\nb 2 [fd00::2]:8300 leader true\\n'; return; "
     "}\n"
-    "(eval \"$0\"); echo \"exit $?:\" $(ls -A | sed 's/consul-//; s/.snap//')";
+    "  [ $4 = \"${SERVES:-https://[fd00::2]:8501}\" -a $CONSUL_TLS_SERVER_NAME = service ] || { echo \"no $4\"; return "
+    "1; }\n"
+    "  echo >$5; [ -z \"${FAILURE:-}\" ] || { echo \"$FAILURE\" >&2; return 1; }\n"
+    "}\n"
+    "rclone() {\n"
+    "  [ $1 != \"${BROKEN:-}\" ] || { echo '2026/01/09 03:00:00 NOTICE: no' >&2; return 1; }\n"
+    "  case $1 in copyto) cp $3 $far ;; lsf) (cd $far && stat -c '%s %n' *) ;; delete) (cd $far && xargs rm <$3) ;; "
+    "esac\n"
+    "}\n"
+    "(eval \"$0\"); code=$?\n"
+    "[ $code != 0 ] || [ -z \"$1\" ] || { (eval \"$1\"); code=$?; }\n"
+    "(cd $far; rm $others) || echo 'a file of others is gone'\n"
+    "days() { ls -A $1 | sed -E 's/^consul-2026-01-0(.)T.*(partial|snap)$/\\1/' | xargs; }\n"
+    "echo \"said: $(cat $MESSAGE_FILE)\"; echo \"exit $code: $(days $CLAIM)${1:+ / $(days $far)}\"";
 
-static void expect_job(const char *keep, const char *fit, const char *failure, const char *end)
+#define NO_ROOM "the claim has no room for a new snapshot beside those that must stay"
+
+static const char *script_of(const cJSON *template, const char *containers)
 {
-	_cleanup_json_secret_ cJSON *objects = schedule_render(&plain);
-	const cJSON *containers =
-	    json_at(object_of(objects, "CronJob"), "spec.jobTemplate.spec.template.spec.containers");
-	const cJSON *command = json_get(json_named(containers, SCHEDULE_CONTAINER), "command");
+	const cJSON *command = json_get(cJSON_GetArrayItem(json_at(template, containers), 0), "command");
+
+	return cJSON_GetStringValue(cJSON_GetArrayItem(command, 2));
+}
+
+static void expect_job(const char *remote, const char *const *environment, const char *said, const char *end)
+{
+	struct schedule_settings settings = plain;
+	_cleanup_json_ cJSON *template = NULL;
+	_cleanup_free_ char *wanted = xasprintf("said: %s\n%s\n", said, end);
+	const char *last;
 	struct run_result result;
 
-	run_program(
-	    &(struct run_options){ .program = "/bin/sh",
-	                           .argv = RUN_ARGV("-c", scene, cJSON_GetStringValue(cJSON_GetArrayItem(command, 2))),
-	                           .environment = RUN_ARGV("CLUSTER=consul", keep, fit, failure) },
-	    &result);
-	cr_expect(str_ends_with(result.output, end), "%s %s:\n%s%s", keep, fit, result.output, result.error_output);
-	cr_expect_eq(strstr(result.output, "warning") != NULL, strstr(end, " KiB") != NULL, "%s", result.output);
+	settings.remote.path = remote;
+	template = snapshot_pod_template(&settings);
+	last = script_of(template, "spec.containers");
+	run_program(&(struct run_options){ .program = "/bin/sh",
+	                                   .argv = remote ? RUN_ARGV("-c", scene,
+	                                                             script_of(template, "spec.initContainers"), last)
+	                                                  : RUN_ARGV("-c", scene, last, ""),
+	                                   .environment = environment },
+	            &result);
+	cr_expect(str_ends_with(result.output, wanted), "wanted %s\n%s%s", wanted, result.output, result.error_output);
+	cr_expect_null(strstr(result.output, "of others is gone"));
 	run_result_release(&result);
 }
 
 Test(schedule, a_job_keeps_the_newest)
 {
-	expect_job("KEEP=3", "FIT=9", "FAILURE=", "exit 0: 3 4 new\n");
+	expect_job(NULL, RUN_ARGV("KEEP=3", "FIT=9"), "", "exit 0: 3 4 9");
+	expect_job("s3:b", RUN_ARGV("KEEP=3", "FIT=9", "REMOTE=s3:b"), "", "exit 0: 3 4 9 / 3 4 9");
+}
+
+Test(schedule, a_job_asks_the_service_if_the_leader_cannot_be_reached)
+{
+	expect_job(NULL, RUN_ARGV("KEEP=1", "FIT=9", "SERVES=https://service:8501"), "", "exit 0: 9");
+	expect_job(NULL, RUN_ARGV("KEEP=1", "FIT=9", "SERVER_PORT=443", "SERVES=https://[fd00::2]:443"), "",
+	           "exit 0: 9");
+	expect_job(NULL, RUN_ARGV("KEEP=1", "FIT=9", "FAILURE=unexpected EOF"),
+	           "cannot save a snapshot: unexpected EOF", "exit 1: 1 2 3 4");
+}
+
+Test(schedule, the_newest_verified_snapshot_always_stays)
+{
+	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=9", "PROVED=2", "REMOTE=s3:b"), "", "exit 0: 2 9 / 2 9");
+	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=2", "PROVED=1"), NO_ROOM, "exit 1: 1 4");
 }
 
 Test(schedule, a_job_makes_room_but_keeps_the_last_snapshot)
 {
-	expect_job("KEEP=2", "FIT=4", "FAILURE=", "exit 0: 4 new\n");
-	expect_job("KEEP=7", "FIT=3", "FAILURE=", "room for 3 snapshots of 1 KiB, not for 7\nexit 0: 3 4 new\n");
-	expect_job("KEEP=7", "FIT=1", "FAILURE=", "too small for a new snapshot\nexit 1: 4\n");
+	expect_job(NULL, RUN_ARGV("KEEP=2", "FIT=4"), "", "exit 0: 4 9");
+	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=3"), "warning: the claim has room for 3 snapshots of 1 KiB, not for 7",
+	           "exit 0: 3 4 9");
+	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=1"), NO_ROOM, "exit 1: 4");
 }
 
 Test(schedule, other_failures_cost_no_snapshot)
 {
-	expect_job("KEEP=4", "FIT=9", "FAILURE=connection refused", "exit 1: 1 2 3 4\n");
-	expect_job("KEEP=4", "FIT=9", "FAILURE=Unexpected response code: 500 (no space left on device)",
-	           "exit 1: 1 2 3 4\n");
+	expect_job(NULL,
+	           RUN_ARGV("KEEP=1", "FIT=9", "SERVES=https://service:8501", "FAILURE=500 (no space left on device)"),
+	           "cannot save a snapshot: 500 (no space left on device)", "exit 1: 1 2 3 4");
+	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=9", "BROKEN=copyto", "REMOTE=s3:b"), "cannot upload: no",
+	           "exit 1: 1 2 3 4 9 / 1 2 3 4 5");
+}
+
+Test(schedule, a_full_claim_does_not_stop_the_upload)
+{
+	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=1", "REMOTE=s3:b"),
+	           "warning: the snapshot is not in the claim: " NO_ROOM, "exit 0: 4 / 9");
+}
+
+Test(schedule, the_last_snapshot_before_the_data_has_shrunk_stays)
+{
+	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=9", "LARGE=3", "REMOTE=s3:b"), "", "exit 0: 3 9 / 3 9");
+}
+
+Test(schedule, a_key_that_may_not_delete_is_a_warning)
+{
+	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=9", "BROKEN=delete", "REMOTE=s3:b"),
+	           "warning: cannot remove old snapshots from the remote: no", "exit 0: 9 / 1 2 3 4 5 9");
 }

@@ -1,0 +1,38 @@
+/*
+ * cmd/snapshot/places.h - the claim and the remote of a schedule, or a remote alone: what `list` and `fetch` read. Each is
+ * read through a temporary pod; no Consul server is needed.
+ */
+#ifndef CMD_SNAPSHOT_PLACES_H
+#define CMD_SNAPSHOT_PLACES_H
+
+#include "cmd/schedule.h"
+#include "consul/snapshot/stored.h"
+#include "consul/snapshot/temporary_pod.h"
+
+#define PLACES_OPTIONS(type_)                                                                                          \
+	OPTION(type_, from.path, OPTION_STRING, "from", .value_name = "REMOTE",                                        \
+	       .help = "Read only this remote of rclone, such as s3:bucket/folder. It needs no schedule."),            \
+	    SCHEDULE_REMOTE_OPTIONS(type_, from)
+
+/* Starts as zeros, and must not move. */
+struct places {
+	struct consul_cluster *cluster;
+	cJSON *template;                   /* of the pods */
+	struct schedule_settings settings; /* what it says; without series if the user has named a remote */
+	struct temporary_pod claim, remote;
+	struct stored_list list;
+	bool is_partial; /* one of two places could not be read, and the user was told */
+};
+
+/* Lists the snapshots. The pods stay until places_release, which is needed in any case. */
+int places_read(const struct cmd_context *context, const struct snapshot_remote *from, struct places *ret, struct err *err)
+	__attribute__((warn_unused_result));
+void places_release(struct places *places);
+
+/* Whether the platform chooses the user of a pod in the cluster's namespace. False if that cannot be read. */
+bool places_assigns_ids(const struct consul_cluster *cluster);
+
+/* The words of `snapshot COMMAND` for the same places, for printed_command. New string. */
+char *places_command(const char *command, const struct snapshot_remote *from) __attribute__((warn_unused_result));
+
+#endif

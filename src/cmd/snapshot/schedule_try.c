@@ -1,0 +1,59 @@
+/* Before a schedule is made: what its job would find at three in the morning. */
+#include "cmd/schedule.h"
+#include "consul/model/redact.h"
+#include "consul/snapshot/temporary_pod.h"
+#include "util/clock.h"
+
+/* For each pod: its node pulls the image first. */
+#define TRY_MS ((int64_t)5 * 60 * 1000)
+
+static int try_in_pod(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template,
+                      bool is_remote, struct err *err)
+{
+	_cleanup_temporary_pod_ struct temporary_pod pod = {
+		.cluster = cluster,
+		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TRY_MS),
+	};
+	_cleanup_free_ char *said = NULL;
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	if (temporary_pod_open(&pod, template, is_remote ? SNAPSHOT_POD_REMOTE : SNAPSHOT_POD_SERVERS, err) < 0 ||
+	    temporary_pod_run(&pod, is_remote ? "try_remote" : "try_servers", &said, err) < 0)
+		return -1;
+	strv_split(&lines, said, '\n');
+	for (size_t i = 0; i < lines.count; i++) {
+		_cleanup_free_ char *line = redact_quote(lines.items[i]);
+
+		if (str_starts_with(line, "warning: "))
+			cmd_notify(context, "W%s", line + 1);
+	}
+	return 0;
+}
+
+static int fail_try(const char *what, struct err *err)
+{
+	if (err->kind == ERR_INTERRUPTED)
+		return -1;
+	err_wrap(err, "the try of %s has failed", what);
+	if (strstr(err->message, "throwaway server"))
+		return err_add_hint(err, "the schedule was not changed; for jobs without the rehearsal",
+		                    "add --verify=false");
+	return err_add_hint(err, "the schedule was not changed; to make it all the same", "add --skip-preflight");
+}
+
+int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template,
+                 struct err *err)
+{
+	const char *remote = snapshot_pod_settings(template).remote.path;
+
+	if (remote)
+		cmd_notify(context, "Trying %s from a pod.", remote);
+	if (remote && try_in_pod(context, cluster, template, true, err) < 0)
+		return fail_try(remote, err);
+	if (try_in_pod(context, cluster, template, false, err) < 0 && err->kind != ERR_FORBIDDEN)
+		return fail_try("a job", err);
+	if (err_is_set(err))
+		cmd_notify(context, "Warning: it was not tried whether a job reaches the servers: %s", err->message);
+	err_release(err);
+	return 0;
+}

@@ -1,0 +1,286 @@
+#include "consul/manifest/snapshot_pod.h"
+
+#include "consul/manifest/manifest.h"
+#include "consul/manifest/pod.h"
+#include "consul/model/labels.h"
+#include "consul/model/ports.h"
+#include "kube/objects/sidecar.h"
+#include "util/json.h"
+#include "util/str.h"
+
+#define SAVE_CONTAINER   SNAPSHOT_POD_CONTAINER
+#define UPLOAD_CONTAINER "upload"
+#define TOKEN_DIRECTORY  "/consul/token"
+#define CLAIM_DIRECTORY  "/snapshots"
+#define REMOTE_DIRECTORY "/remote"
+
+/* The user has named the pod's ServiceAccount. */
+#define ANNOTATION_ACCOUNT MANIFEST_ANNOTATION_PREFIX "service-account"
+
+/* A temporary pod ends then, even if its user's connection still seems to be open. */
+enum { TEMPORARY_SECONDS = 24 * 3600 };
+
+static cJSON *copy_at(const cJSON *object, const char *path)
+{
+	return cJSON_Duplicate(json_at(object, path), true);
+}
+
+static const char *unless_empty(const char *text)
+{
+	return str_is_empty(text) ? NULL : text;
+}
+
+/* Charts select their servers by name and instance alone. */
+cJSON *snapshot_pod_labels(const struct schedule_settings *settings)
+{
+	cJSON *all = manifest_labels_of(settings->name);
+
+	json_set(all, "app.kubernetes.io/component", json_string(SCHEDULE_COMPONENT));
+	if (!manifest_is_ours(settings->set))
+		json_set(all, "app.kubernetes.io/name", json_string("consul-snapshot"));
+	return all;
+}
+
+/* Takes more. Returns list. */
+static cJSON *add_missing(cJSON *list, cJSON *more)
+{
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, more)
+		if (!json_named(list, json_string_at(item, "name")))
+			cJSON_AddItemToArray(list, cJSON_Duplicate(item, true));
+	cJSON_Delete(more);
+	return list;
+}
+
+/* Builders are laid out as the YAML they become. */
+/* clang-format off */
+
+static cJSON *shell_command(cJSON *script)
+{
+	return json_array(json_string("/bin/sh"), json_string("-c"), script);
+}
+
+static cJSON *common_environment(bool has_claim)
+{
+	return json_array(pod_env("TMPDIR", json_string("/tmp")),
+			  pod_env("MESSAGE_FILE", json_string("/dev/termination-log")),
+			  pod_env("CLAIM", has_claim ? json_string(CLAIM_DIRECTORY) : NULL));
+}
+
+static cJSON *way_to_servers(const struct schedule_settings *settings)
+{
+	if (settings->environment)
+		return cJSON_Duplicate(settings->environment, true);
+	return json_array(
+		pod_env("CONSUL_HTTP_ADDR", json_stringf("%s://%s-client.%s.svc:%d", settings->https ? "https" : "http",
+							  settings->name, settings->namespace_name,
+							  settings->https ? PORT_HTTPS : PORT_HTTP)),
+		pod_env("CONSUL_CACERT", settings->https
+			? json_string(SNAPSHOT_TLS_DIRECTORY "/" MANIFEST_KEY_AUTHORITY) : NULL));
+}
+
+/* Takes script, environment and mounts. */
+static cJSON *container(const struct schedule_settings *settings, const char *name, const char *image, cJSON *script,
+			cJSON *environment, cJSON *mounts)
+{
+	cJSON *of_job = json_array(pod_env("CLUSTER", json_string(settings->name)),
+				   pod_env("SERIES", str_is_empty(settings->remote.path) ? NULL : json_string(settings->series)),
+				   pod_env("KEEP", json_stringf("%lld", (long long)settings->keep)),
+				   json_object("name", json_string("JOB"),
+					       "valueFrom", json_object("fieldRef", json_object(
+							"apiVersion", json_string("v1"),
+							"fieldPath", json_string("metadata.labels['controller-uid']"),
+							NULL), NULL),
+					       NULL));
+
+	return json_object(
+		"name", json_string(name),
+		"image", json_string(image),
+		"command", shell_command(script),
+		"env", add_missing(add_missing(of_job, environment), common_environment(settings->has_claim)),
+		"securityContext", settings->set ? copy_at(manifest_consul_container(settings->set), "securityContext")
+						 : pod_container_security(),
+		"terminationMessagePolicy", json_string("FallbackToLogsOnError"),
+		"volumeMounts", add_missing(json_array(settings->has_claim ? pod_mount("snapshots", CLAIM_DIRECTORY, false) : NULL,
+						       pod_mount("tmp", "/tmp", false)),
+					    mounts),
+		NULL);
+}
+
+static cJSON *save_container(const struct schedule_settings *settings, bool stores)
+{
+	return container(
+		settings, SAVE_CONTAINER, settings->image,
+		json_stringf("%s%s%s%ssave\n%s", snapshot_script_common, snapshot_script_rehearsal, snapshot_script_save,
+			     stores ? snapshot_script_store : "", stores ? "store\n" : ""),
+		add_missing(way_to_servers(settings), json_array(
+			pod_env("CONSUL_HTTP_TOKEN_FILE", settings->acls ? json_string(TOKEN_DIRECTORY "/" MANIFEST_KEY_TOKEN) : NULL),
+			pod_env("VERIFY", json_string(settings->verifies ? "true" : "false")),
+			pod_env("REHEARSAL_PORT", json_stringf("%d", REHEARSAL_PORT)))),
+		json_array(settings->https || settings->files ? pod_mount("tls", SNAPSHOT_TLS_DIRECTORY, true) : NULL,
+			   settings->acls ? pod_mount("token", TOKEN_DIRECTORY, true) : NULL));
+}
+
+static cJSON *upload_container(const struct schedule_settings *settings)
+{
+	const struct snapshot_remote *remote = &settings->remote;
+	const char *secret = unless_empty(remote->secret);
+	cJSON *json = container(
+		settings, UPLOAD_CONTAINER, str_is_empty(remote->image) ? RCLONE_IMAGE : remote->image,
+		json_stringf("%s%s%sstore\n", snapshot_script_common, snapshot_script_remote, snapshot_script_store),
+		json_array(pod_env("REMOTE", json_string(remote->path)),
+			   pod_env("REMOTE_SETTINGS", json_string(REMOTE_DIRECTORY)),
+			   pod_env("HOME", json_string("/tmp"))),
+		json_array(secret ? pod_mount("remote", REMOTE_DIRECTORY, true) : NULL));
+
+	if (secret)
+		json_set(json, "envFrom", json_array(json_object("secretRef", json_object("name", json_string(secret), NULL), NULL)));
+	return json;
+}
+
+/* One key of a Secret. Without fsGroup, the pod's user is not in the file's group. */
+static cJSON *secret_volume(const struct schedule_settings *settings, const char *name, const char *suffix, const char *key)
+{
+	bool has_group = manifest_is_ours(settings->set) || json_at(settings->set, "spec.template.spec.securityContext.fsGroup");
+
+	return json_object(
+		"name", json_string(name),
+		"secret", json_object(
+			"secretName", json_stringf("%s%s", settings->name, suffix),
+			"defaultMode", has_group ? json_int(MODE_GROUP_READ) : NULL,
+			"items", json_array(pod_key_file(key, key)),
+			NULL),
+		NULL);
+}
+
+/* The remote's Secret is optional as a volume, so that a missing one shows in the pod's status, because of envFrom. */
+static cJSON *volumes(const struct schedule_settings *settings, const char *remote_secret)
+{
+	return json_array(
+		settings->has_claim ? json_object("name", json_string("snapshots"),
+						  "persistentVolumeClaim", json_object(
+							"claimName", json_stringf("%s-snapshots", settings->name), NULL),
+						  NULL) : NULL,
+		pod_empty_dir("tmp"),
+		settings->https ? secret_volume(settings, "tls", "-tls", MANIFEST_KEY_AUTHORITY) : NULL,
+		settings->files ? json_object("name", json_string("tls"),
+					      "projected", json_object("sources", cJSON_Duplicate(settings->files, true), NULL),
+					      NULL) : NULL,
+		settings->acls ? secret_volume(settings, "token", "-snapshot", MANIFEST_KEY_TOKEN) : NULL,
+		remote_secret ? json_object("name", json_string("remote"),
+					    "secret", json_object("secretName", json_string(remote_secret),
+								  "optional", json_bool(true), NULL),
+					    NULL) : NULL);
+}
+
+/* Azure gives a pod the identity of its ServiceAccount only if it has that label. */
+cJSON *snapshot_pod_template(const struct schedule_settings *settings)
+{
+	const bool uploads = !str_is_empty(settings->remote.path);
+	const char *account = unless_empty(settings->remote.account);
+	const cJSON *of_servers = json_at(settings->set, "spec.template.spec");
+	cJSON *labels = snapshot_pod_labels(settings);
+
+	json_set(labels, "azure.workload.identity/use", account ? json_string("true") : NULL);
+	return json_object(
+		"metadata", kube_without_sidecars(json_object(
+			"labels", labels,
+			"annotations", account ? json_object(ANNOTATION_ACCOUNT, json_string(account), NULL) : NULL,
+			NULL)),
+		"spec", json_object(
+			"restartPolicy", json_string("Never"),
+			"automountServiceAccountToken", json_bool(false),
+			"enableServiceLinks", json_bool(false),
+			"serviceAccountName", account ? json_string(account) : copy_at(of_servers, "serviceAccountName"),
+			"imagePullSecrets", copy_at(of_servers, "imagePullSecrets"),
+			"securityContext", of_servers ? copy_at(of_servers, "securityContext") : pod_security(!settings->assigns_ids),
+			"initContainers", uploads ? json_array(save_container(settings, false)) : NULL,
+			"containers", json_array(uploads ? upload_container(settings) : save_container(settings, true)),
+			"volumes", volumes(settings, uploads ? unless_empty(settings->remote.secret) : NULL),
+			NULL),
+		NULL);
+}
+
+/* clang-format on */
+
+/* ------------------------------------------------------------------------------------ from a template */
+
+static const cJSON *container_named(const cJSON *template, const char *name)
+{
+	const cJSON *found = json_named(json_at(template, "spec.containers"), name);
+
+	return found ? found : json_named(json_at(template, "spec.initContainers"), name);
+}
+
+static const char *variable(const cJSON *of_container, const char *name)
+{
+	return json_string_at(json_named(json_get(of_container, "env"), name), "value");
+}
+
+struct schedule_settings snapshot_pod_settings(const cJSON *template)
+{
+	const cJSON *save = container_named(template, SAVE_CONTAINER);
+	const cJSON *upload = container_named(template, UPLOAD_CONTAINER);
+	const cJSON *all = json_at(template, "spec.volumes");
+	struct schedule_settings settings = {
+		.image = json_string_at(save, "image"),
+		.verifies = str_equal(variable(save, "VERIFY"), "true"),
+		.is_of_earlier_release = save && !variable(save, "VERIFY"),
+		.series = variable(save, "SERIES"),
+		.has_claim = json_named(all, "snapshots"),
+		.acls = json_named(all, "token"),
+		.remote = { .path = variable(upload, "REMOTE"),
+		            .secret = json_string_at(json_named(all, "remote"), "secret.secretName"),
+		            .account = json_string_at(template, "metadata.annotations|" ANNOTATION_ACCOUNT),
+		            .image = json_string_at(upload, "image") },
+	};
+
+	if (str_to_int64(variable(save, "KEEP"), &settings.keep) < 0)
+		settings.keep = 0;
+	return settings;
+}
+
+/* Without the job's claim, token, and the files for other uses; volumes that users have added stay. */
+static cJSON *only_for(const cJSON *list, const char *volume)
+{
+	static const char *const of_job[] = { "snapshots", "tls", "token", "remote", NULL };
+	cJSON *kept = cJSON_CreateArray();
+	const cJSON *item;
+
+	cJSON_ArrayForEach (item, list) {
+		const char *name = json_string_at(item, "name");
+
+		if (str_equal(name, volume) || !str_is_one_of(name, of_job))
+			cJSON_AddItemToArray(kept, cJSON_Duplicate(item, true));
+	}
+	return kept;
+}
+
+cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
+{
+	static const struct {
+		const char *container, *volume, *script, *second_script;
+	} uses[] = {
+		[SNAPSHOT_POD_SERVERS] = { SAVE_CONTAINER, "tls", snapshot_script_rehearsal, snapshot_script_save },
+		[SNAPSHOT_POD_REHEARSAL] = { SAVE_CONTAINER, NULL, snapshot_script_rehearsal, "" },
+		[SNAPSHOT_POD_CLAIM] = { SAVE_CONTAINER, "snapshots", snapshot_script_store, "" },
+		[SNAPSHOT_POD_REMOTE] = { UPLOAD_CONTAINER, "remote", snapshot_script_remote, "" },
+	};
+	const cJSON *like = container_named(template, uses[use].container);
+	cJSON *spec = copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);
+	cJSON *scripts = json_stringf("%s%s%s%s", snapshot_script_common, snapshot_script_temporary, uses[use].script,
+	                              uses[use].second_script);
+	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), copy_at(like, "env"));
+
+	json_set(only, "name", json_string(SNAPSHOT_POD_CONTAINER));
+	json_set(only, "command", shell_command(json_string("eval \"$" SNAPSHOT_POD_SCRIPTS "\"; wait_while_held")));
+	json_set(only, "env", add_missing(environment, common_environment(use == SNAPSHOT_POD_CLAIM)));
+	json_set(only, "volumeMounts", only_for(json_get(like, "volumeMounts"), uses[use].volume));
+	json_set(spec, "initContainers", NULL);
+	json_set(spec, "containers", json_array(only));
+	json_set(spec, "volumes", only_for(json_at(template, "spec.volumes"), uses[use].volume));
+	json_set(spec, "activeDeadlineSeconds", json_int(TEMPORARY_SECONDS));
+	json_set(spec, "terminationGracePeriodSeconds", json_int(1));
+	return json_object("metadata", copy_at(template, "metadata"), "spec", spec, NULL);
+}

@@ -1,0 +1,66 @@
+#include "consul/snapshot/rehearsal.h"
+
+#include "consul/model/redact.h"
+#include "consul/snapshot/restore.h"
+#include "util/clock.h"
+
+#define EXPLAIN_MS ((int64_t)30 * 1000)
+
+static const struct access by_tunnel = { .via = VIA_TUNNEL };
+
+/* Consul ends with a panic if it cannot load the data: then the tunnel only breaks, and the log has the reason. */
+static int explain(struct temporary_pod *pod, struct err *err)
+{
+	_cleanup_err_ struct err unread = ERR_INIT;
+	_cleanup_free_ char *words = NULL, *quoted = NULL;
+
+	if (err->kind == ERR_INTERRUPTED)
+		return -1;
+	pod->deadline_ms = clock_monotonic_ms() + EXPLAIN_MS;
+	if (temporary_pod_run(pod, "last_words", &words, &unread) < 0) {
+		words = temporary_pod_end(pod);
+		return words ? err_wrap(err, "the temporary pod has ended (%s)", words) : -1;
+	}
+	if (!*words) {
+		/* agent_refused: Consul has answered. */
+		if (err->kind == ERR_FAILED && strstr(err->message, "restore the snapshot"))
+			err->kind = ERR_INVALID;
+		return -1;
+	}
+	quoted = redact_quote(words);
+	err_release(err);
+	return err_set(err, str_starts_with(words, "the server was killed") ? ERR_FAILED : ERR_INVALID, "%s", quoted);
+}
+
+int rehearsal_run(struct temporary_pod *pod, int fd, uint64_t size, struct rehearsal *ret, struct err *err)
+{
+	struct kube_client *client = pod->cluster->client;
+	const struct snapshot_target only_count = { .idle_ms = pod->cluster->idle_ms };
+	_cleanup_free_ char *memory = NULL, *removed = NULL;
+	int64_t began_ms, patience_ms;
+	uint64_t kib;
+	bool in_doubt;
+
+	if (temporary_pod_run(pod, "start_server", &ret->version, err) < 0)
+		return -1;
+	began_ms = clock_monotonic_ms();
+	patience_ms = only_count.idle_ms > 0 ? pod->deadline_ms - began_ms : 0;
+	if (restore_send(client, &pod->server, &by_tunnel, fd, size, pod->deadline_ms, patience_ms, &in_doubt, err) < 0)
+		return explain(pod, err);
+	ret->restore_ms = clock_monotonic_ms() - began_ms;
+	pod->deadline_ms = clock_later(pod->deadline_ms, patience_ms);
+	if (temporary_pod_run(pod, "peak_memory_kib", &memory, err) < 0 ||
+	    snapshot_download(client, &pod->server, &by_tunnel, &only_count, pod->deadline_ms, &ret->restored, err) < 0)
+		return explain(pod, err);
+	pod->deadline_ms = clock_later(pod->deadline_ms, patience_ms);
+	if (temporary_pod_run(pod, "removed_nodes", &removed, err) < 0)
+		return -1;
+	ret->peak_bytes = str_to_uint64(memory, &kib) == 0 ? kib * 1024 : 0;
+	ret->has_removed_nodes = *removed;
+	return 0;
+}
+
+void rehearsal_release(struct rehearsal *rehearsal)
+{
+	free(rehearsal->version);
+}

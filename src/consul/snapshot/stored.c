@@ -1,0 +1,84 @@
+#include "consul/snapshot/stored.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "util/clock.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define TIME_LENGTH (sizeof("2026-01-31T030000Z") - 1)
+
+static bool cut_suffix(char *text, const char *suffix)
+{
+	if (!str_ends_with(text, suffix))
+		return false;
+	text[strlen(text) - strlen(suffix)] = '\0';
+	return true;
+}
+
+/* From its end. A name has only the letters of Kubernetes' names and of the time, so it is safe as that of a local
+ * file. */
+static bool read_name(const char *name, struct stored_snapshot *ret)
+{
+	_cleanup_free_ char *rest = xstrdup(name), *time = NULL;
+	char *part;
+
+	if (name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-TZ")] || strchr(".-", *name) ||
+	    !cut_suffix(rest, ".snap"))
+		return false;
+	ret->is_verified = cut_suffix(rest, ".verified");
+	part = strrchr(rest, '-');
+	if (part && strlen(part + 1) == STORED_SERIES_LENGTH) {
+		memcpy(ret->series, part + 1, sizeof(ret->series));
+		*part = '\0';
+	}
+	if (strlen(rest) < TIME_LENGTH + 2)
+		return false;
+	part = rest + strlen(rest) - TIME_LENGTH;
+	time = xasprintf("%.13s:%.2s:%s", part, part + 13, part + 15);
+	if (part[-1] != '-' || clock_parse_rfc3339(time, &ret->saved_at) < 0)
+		return false;
+	ret->name = xstrdup(name);
+	ret->cluster = xstrndup(rest, (size_t)(part - rest) - 1);
+	return true;
+}
+
+static int compare(const void *a, const void *b)
+{
+	const struct stored_snapshot *left = a, *right = b;
+
+	if (left->saved_at != right->saved_at)
+		return left->saved_at < right->saved_at ? -1 : 1;
+	return str_equal(left->name, right->name) ? right->is_remote - left->is_remote
+	                                          : strcmp(left->name, right->name);
+}
+
+void stored_list_add(struct stored_list *list, const char *listing, bool is_remote)
+{
+	_cleanup_strv_ struct strv lines = STRV_INIT;
+
+	strv_split(&lines, listing, '\n');
+	for (size_t i = 0; i < lines.count; i++) {
+		struct stored_snapshot item = { .is_remote = is_remote };
+		char *space = strchr(lines.items[i], ' ');
+
+		if (!space)
+			continue;
+		*space = '\0';
+		if (str_to_uint64(lines.items[i], &item.bytes) == 0 && read_name(space + 1, &item))
+			*ARRAY_PUSH(list->items, list->count) = item;
+	}
+	if (list->count > 1)
+		qsort(list->items, list->count, sizeof(*list->items), compare);
+}
+
+void stored_list_release(struct stored_list *list)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		free(list->items[i].name);
+		free(list->items[i].cluster);
+	}
+	free(list->items);
+	*list = (struct stored_list){ 0 };
+}

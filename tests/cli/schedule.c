@@ -1,0 +1,126 @@
+/* `snapshot schedule` on servers that deploy did not make: what it writes. tests/e2e/backup*.sh run its jobs. */
+#include "cli.h"
+#include "kept.h"
+
+#include <criterion/criterion.h>
+
+#include "consul/manifest/cronjob.h"
+#include "util/json.h"
+#include "util/str.h"
+
+#define CRON_JOB  "/apis/batch/v1/namespaces/consul/cronjobs/consul-snapshot"
+#define CLAIM     "/api/v1/namespaces/consul/persistentvolumeclaims/consul-snapshots"
+#define SCHEDULE  "snapshot", "schedule", "--skip-preflight"
+#define NOT_FOUND "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}"
+#define FORBIDDEN "{\"kind\":\"Status\",\"reason\":\"Forbidden\",\"code\":403,\"message\":\"it is forbidden\"}"
+
+static struct kept kept;
+static struct cluster *cluster;
+
+static void begin(void)
+{
+	static const struct apiserver_route routes[] = {
+		{ .pod = "*",
+		  .path = "/v1/agent/self",
+		  .answer.body =
+		      "{\"Config\":{\"Datacenter\":\"dc1\",\"Server\":true,\"Version\":\"1.14.11\"},"
+		      "\"DebugConfig\":{\"ACLsEnabled\":false},\"Stats\":{\"raft\":{\"state\":\"Leader\"}}}" },
+		{ .method = "POST", .path = "*/jobs", .answer = { .status = 403, .body = FORBIDDEN } },
+		{ .method = "POST", .path = "*/pods", .answer = { .status = 403, .body = FORBIDDEN } },
+		{ .path = "*/services",
+		  .answer.body = "{\"items\":[{\"metadata\":{\"name\":\"consul\"},"
+		                 "\"spec\":{\"clusterIP\":\"None\",\"selector\":{\"app\":\"consul\"}}}]}" },
+		{ .path = "/apis/batch/*", .make = kept_answer, .context = &kept },
+		{ .path = CLAIM, .make = kept_answer, .context = &kept },
+		{ .path = CLAIM, .answer = { .status = 404, .body = NOT_FOUND } },
+		{ .method = "POST", .path = "*/persistentvolumeclaims", .make = kept_answer, .context = &kept },
+		{ 0 },
+	};
+
+	kept = (struct kept){ .objects = cJSON_CreateObject(), .lists = true };
+	cluster = cluster_start(&(struct cluster_options){ .count = 1, .api.routes = routes });
+}
+
+static void end(void)
+{
+	cluster_stop(cluster);
+	cJSON_Delete(kept.objects);
+}
+
+TestSuite(schedule, .init = begin, .fini = end);
+
+static void run(const char *const *words, int exit_code, const char *text)
+{
+	struct run_result result;
+
+	cli_run_on(cluster, words, &result);
+	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
+	cli_assert_says(&result, text);
+	run_result_release(&result);
+}
+
+static struct schedule_settings live(void)
+{
+	return snapshot_pod_settings(json_at(json_get(kept.objects, CRON_JOB), SCHEDULE_TEMPLATE));
+}
+
+Test(schedule, what_is_not_given_again_stays)
+{
+	_cleanup_free_ char *series = NULL;
+
+	run(RUN_ARGV(SCHEDULE, "--to", "s3:b", "--remote-secret", "keys", "--verify=false"), 0,
+	    "consul-snapshot created");
+	cr_expect_null(json_get(kept.objects, CLAIM));
+	series = xstrdup(live().series);
+	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "consul-snapshot configured");
+	cr_expect(live().keep == 3 && !live().verifies && !live().has_claim);
+	cr_expect_str_eq(live().series, series);
+	cr_expect_str_eq(live().remote.path, "s3:b");
+	cr_expect_str_eq(live().remote.secret, "keys");
+	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "3 in s3:b");
+	run(RUN_ARGV(SCHEDULE, "--to", ""), 0, "consul-snapshots created");
+	cr_expect(live().has_claim && !live().remote.path);
+	run(RUN_ARGV(SCHEDULE, "--storage-size", "0"), 1, "needs a remote");
+}
+
+Test(schedule, a_remote_that_cannot_be_tried_changes_nothing)
+{
+	run(RUN_ARGV("snapshot", "schedule", "--to", "s3:b"), 1, "--skip-preflight");
+	cr_expect_null(kept.objects->child);
+	run(RUN_ARGV("snapshot", "schedule"), 0, "Warning: it was not tried whether a job reaches the servers");
+	cr_expect(live().verifies);
+}
+
+Test(schedule, a_dry_run_removes_nothing)
+{
+	run(RUN_ARGV(SCHEDULE), 0, "created");
+	run(RUN_ARGV(SCHEDULE, "--remove", "--dry-run"), 0, "consul-snapshot deleted (dry run)");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "*"), 0);
+}
+
+Test(schedule, a_cron_job_of_the_user_is_not_touched)
+{
+	json_set(kept.objects, CRON_JOB, cJSON_Parse("{\"metadata\":{\"name\":\"consul-snapshot\",\"uid\":\"1\"}}"));
+	run(RUN_ARGV(SCHEDULE), 4, "has not made it");
+	run(RUN_ARGV(SCHEDULE, "--remove"), 1, "has no schedule");
+	cr_expect_eq(kept.version, 0);
+	cr_expect_not_null(json_get(kept.objects, CRON_JOB));
+}
+
+Test(schedule, refuses_what_is_no_remote_and_keys_on_the_command_line)
+{
+	static const char *const wrong[] = {
+		"bucket", "/mnt/a:b", "s3://bucket", "--config=x:", "s3:$(HOME)", "s3:a\nb"
+	};
+	struct run_result result;
+
+	for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
+		run(RUN_ARGV(SCHEDULE, "--to", wrong[i]), 1, "is not a remote of rclone");
+		run(RUN_ARGV("snapshot", "list", "--from", wrong[i]), 1, "is not a remote of rclone");
+	}
+	cli_run_on(cluster, RUN_ARGV(SCHEDULE, "--to", ":s3,secret_access_key=hunter2:b"), &result);
+	cli_assert_says(&result, "keep keys and passwords in the Secret");
+	cr_expect_null(strstr(result.error_output, "hunter2"));
+	run_result_release(&result);
+	cr_expect_null(kept.objects->child);
+}

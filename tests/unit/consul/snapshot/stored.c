@@ -1,0 +1,38 @@
+/* The names of stored snapshots. include/consul/snapshot/stored.h. */
+#include <criterion/criterion.h>
+
+#include "consul/snapshot/stored.h"
+
+Test(stored, reads_the_names_of_all_releases_and_sorts_them_by_time)
+{
+	struct stored_list list = { 0 };
+
+	stored_list_add(&list,
+	                "20 m-consul-server-2026-01-31T030001Z-1a2b3c4d.verified.snap\n"
+	                "10 zoo-2025-12-31T235959Z.snap\n",
+	                false);
+	stored_list_add(&list, "20 m-consul-server-2026-01-31T030001Z-1a2b3c4d.verified.snap", true);
+	cr_assert_eq(list.count, 3);
+	cr_expect_str_eq(list.items[0].cluster, "zoo");
+	cr_expect_str_eq(list.items[0].series, "");
+	cr_expect(list.items[0].saved_at == 1767225599 && list.items[0].bytes == 10 && !list.items[0].is_verified);
+	cr_expect_str_eq(list.items[1].cluster, "m-consul-server");
+	cr_expect_str_eq(list.items[1].series, "1a2b3c4d");
+	cr_expect(list.items[1].is_verified && list.items[1].is_remote && !list.items[2].is_remote);
+	stored_list_release(&list);
+}
+
+Test(stored, leaves_out_partial_files_and_those_of_others)
+{
+	struct stored_list list = { 0 };
+
+	stored_list_add(&list,
+	                "1 consul-2026-01-31T030000Z-1a2b3c4d.snap.0f1e2d3c.partial\n"
+	                "1 .part\n1 notes.txt\n1 consul.snap\n1 .snap\n1 \n\n1 -12345678.snap\n"
+	                "1 2026-01-31T030000Z.snap\n1 consul-2026-13-31T030000Z.snap\n"
+	                "1 ../consul-2026-01-31T030000Z.snap\n1 -rf-2026-01-31T030000Z.snap\n"
+	                "1 a b-2026-01-31T030000Z.snap\n-1 consul-2026-01-31T030000Z.snap\n",
+	                true);
+	cr_expect_eq(list.count, 0, "%s", list.count > 0 ? list.items[0].name : "");
+	stored_list_release(&list);
+}
