@@ -214,6 +214,11 @@ bench: $(filter-out %/health_floor,$(BENCH))
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(STATIC)/kubectl-consul HEALTH_FLOOR=$(CURDIR)/$(STATIC)/bench/health_floor \
 		BENCH_BIN=$(CURDIR)/$(BUILD)/bench tests/bench/run
 
+# A job for a snapshot beside the same by hand.
+.PHONY: bench-backup
+bench-backup: $(BINARY) $(BUILD)/bench/measure
+	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) BENCH_BIN=$(CURDIR)/$(BUILD)/bench E2E_LONG=1 tests/e2e/run tests/bench/backup
+
 # How long writes stop during changes: the tests on the cluster that measure it, one at a time, with their limits.
 TIMED         ?= $(shell grep -lE '^\s*(measured|check_time) ' tests/e2e/*.sh)
 

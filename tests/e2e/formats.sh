@@ -3,7 +3,7 @@
 # It judges, deploys again, scales and upgrades them, and brings them back when their StatefulSet is gone. Data, objects and
 # settings stay, and no server restarts without need. A release is built from its commit, once for all clones.
 #
-#   formats.sh [FORM...]   tls (the default); with E2E_LONG=1 also: acls no-tls left-1 left-2 today-3 left-3 roles
+#   formats.sh [FORM...]   tls (the default); with E2E_LONG=1 also: acls no-tls left-1 left-2 today-3 left-3 roles schedule
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
@@ -253,6 +253,33 @@ roles() {
 	check 'the keys are there, and a token is needed' eval 'until_true 120 has_keys && is_closed'
 }
 
+# ---------------------------------------------------------------------------------- the schedule of a release
+
+job_completes() { kube create job "$1" --from cronjob/consul-snapshot && kube wait --for=condition=complete --timeout=6m "job/$1"; }
+
+its_schedule() {
+	local form="the schedule of release $release"
+	new_namespace schedule
+	check "release $release deploys" release_deploys --acls --replicas 1 --yes
+	check "$form is made" "$released" snapshot schedule -n "$namespace" --storage-size 100Mi --keep 2
+	check "$form runs" job_completes first
+	plugin snapshot list -n "$namespace"
+	expect "$form: its snapshot is listed" 0 ' claim +no +consul '
+	git show "$release:src/manual/access.md" | sed -n '/^    apiVersion: rbac/,/^$/p' | kube create -f - >/dev/null
+	grant fetcher get:cronjobs.batch get,create,delete:pods get,create:pods/exec
+	may fetcher snapshot fetch "$scratch/old.snap"
+	plugin snapshot schedule -n "$namespace"
+	expect "$form is renewed" 0 'consul-snapshots unchanged' 'cronjob.batch/consul-snapshot configured'
+	read_token
+	check "$form: its token may find the leader now" grep 'operator = "read"' <(consul_in consul-0 acl policy read -name kubectl-consul-snapshot)
+	check "$form runs after that" job_completes second
+	plugin snapshot list -n "$namespace"
+	expect "$form: both snapshots are there" 0 ' claim +no +consul ' ' claim +yes +consul '
+	check "$form still keeps two" job_completes third
+	plugin snapshot list -n "$namespace" -o json
+	check "$form: the oldest has gone" jq -e '.items | length == 2 and all(.verified)' <<<"$out"
+}
+
 # --------------------------------------------------------------------------------------------------- all forms
 
 use_release() { # COMMIT: false if this clone cannot build it
@@ -273,7 +300,7 @@ fi
 
 echo '{resources: {requests: {cpu: 120m, memory: 96Mi}}, labels: {team: a}, service: {type: NodePort}}' >"$scratch/values.yaml"
 
-[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2 today-3 left-3 roles}
+[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2 today-3 left-3 roles schedule}
 for form; do
 	case $form in
 	tls) use_release 3058987; today ;;
@@ -283,6 +310,7 @@ for form; do
 	today-3) ! use_release 9fb4f92 || today --acls ;;
 	left-3) ! use_release 9fb4f92 || with_record --mesh --values "$scratch/values.yaml" ;;
 	roles) ! use_release d628472 || roles ;;
+	schedule) ! use_release 9fb4f92 || its_schedule ;;
 	*) not_ok "no form is named $form" ;;
 	esac
 	[ ${#namespaces[@]} -eq 0 ] || kubectl delete namespace "$namespace" --wait=false >/dev/null 2>&1

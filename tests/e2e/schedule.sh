@@ -25,6 +25,13 @@ check 'and one more' job third
 check 'the newest two are kept' test "$(kubectl -n "$namespace" logs job/third | grep -c '^-.*\.snap$')" = 2
 plugin snapshot fetch -n "$namespace" "$scratch/last.snap"
 expect 'fetch copies the newest one' 0 '^snapshot saved: .*last.snap$' '^keys +1$'
+plugin snapshot list -n "$namespace"
+expect 'list says that the jobs have verified them' 0 ' claim +yes +consul '
+plugin snapshot verify -n "$namespace" "$scratch/last.snap"
+expect 'verify restores it into a throwaway server' 0 'has restored' '^keys +1 +1$'
+tests/e2e/backup/spoil.py record <"$scratch/last.snap" >"$scratch/spoiled.snap"
+plugin snapshot verify -n "$namespace" "$scratch/spoiled.snap"
+expect "and fails with Consul's words for a file that it cannot load" 1 'cannot restore .*failed to restore snapshot'
 
 head -c 400000 /dev/urandom | base64 | head -c 400000 | "$KUBECTL_CONSUL" exec -n "$namespace" kv put large - >/dev/null
 plugin snapshot schedule -n "$namespace" --keep 1000

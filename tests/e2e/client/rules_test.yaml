@@ -111,3 +111,35 @@ tests:
         summary: The certificate of a Consul server has less than 30 days left.
         description: 'To see what to do: kubectl consul health -n shop'
   - {alertname: ConsulCertificateExpires, eval_time: 15m, exp_alerts: *expires}
+
+- name: a daily job that takes half an hour, beside an overdue one of another cluster
+  input_series:
+  - &created {series: 'kube_cronjob_created{namespace="shop",cronjob="consul-snapshot"}', values: -900000x150}
+  - &due {series: 'kube_cronjob_status_last_schedule_time{namespace="shop",cronjob="consul-snapshot"}', values: 0x150}
+  - {series: 'kube_cronjob_status_last_successful_time{namespace="shop",cronjob="consul-snapshot"}', values: -84600x30 1800x120}
+  - {series: 'kubectl_consul_finding{namespace="other",statefulset="consul",name="snapshots-overdue"}', values: 1x150}
+  promql_expr_test:
+  - {expr: 'count_over_time(ALERTS{alertname="ConsulSnapshotTooOld",alertstate="firing"}[150m])', eval_time: 150m, exp_samples: []}
+
+- name: the job that was due has not succeeded
+  input_series:
+  - *created
+  - *due
+  - {series: 'kube_cronjob_status_last_successful_time{namespace="shop",cronjob="consul-snapshot"}', values: -84600x150}
+  alert_rule_test:
+  - {alertname: ConsulSnapshotTooOld, eval_time: 55m}
+  - &overdue
+    alertname: ConsulSnapshotTooOld
+    eval_time: 65m
+    exp_alerts:
+    - exp_labels: *warning
+      exp_annotations: {summary: A scheduled snapshot of Consul is overdue., description: *health}
+
+- name: no job has ever succeeded
+  input_series: [*created, *due]
+  alert_rule_test: [*overdue]
+
+- name: health says that it is overdue
+  input_series:
+  - {series: 'kubectl_consul_finding{namespace="shop",statefulset="consul",name="snapshots-overdue",code="CON541"}', values: 1x150}
+  alert_rule_test: [*overdue]
