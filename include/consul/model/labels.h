@@ -70,4 +70,11 @@ cJSON *manifest_labels_of(const char *name) __attribute__((warn_unused_result));
 /* The labels that select the servers' pods of the cluster NAME. Owned by the caller. */
 cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result));
 
+/* In a CronJob: the template of its pods. Of those for snapshots: the container that has rclone. */
+#define SCHEDULE_TEMPLATE "spec.jobTemplate.spec.template"
+#define SCHEDULE_UPLOAD   "upload"
+
+/* The remote to which such a pod copies; NULL: none. Borrowed. */
+const char *manifest_remote_of(const cJSON *template);
+
 #endif

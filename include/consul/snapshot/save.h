@@ -82,7 +82,7 @@ int snapshot_download(struct kube_client *client, const struct server *server, c
 		      const struct snapshot_target *target, int64_t deadline_ms, struct snapshot_info *ret_info,
 		      struct err *err) __attribute__((warn_unused_result));
 
-/* Copies the snapshot that a command of a temporary pod prints (consul/snapshot/temporary_pod.h), and checks it. */
+/* Copies the snapshot that a command prints, and checks it. */
 int snapshot_copy(struct kube_client *client, struct pod_command *command, const struct snapshot_target *target,
 		  int64_t deadline_ms, struct snapshot_info *ret_info, struct err *err) __attribute__((warn_unused_result));
 

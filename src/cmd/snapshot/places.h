@@ -6,8 +6,8 @@
 #define CMD_SNAPSHOT_PLACES_H
 
 #include "cmd/schedule.h"
-#include "consul/snapshot/stored.h"
-#include "consul/snapshot/temporary_pod.h"
+#include "consul/backup/stored.h"
+#include "consul/backup/temporary_pod.h"
 
 #define PLACES_OPTIONS(type_)                                                                                          \
 	OPTION(type_, from.path, OPTION_STRING, "from", .value_name = "REMOTE",                                        \

@@ -1,7 +1,7 @@
 /* Before a schedule is made: what its job would find at three in the morning. */
 #include "cmd/schedule.h"
 #include "consul/model/redact.h"
-#include "consul/snapshot/temporary_pod.h"
+#include "consul/backup/temporary_pod.h"
 #include "util/clock.h"
 
 /* For each pod: its node pulls the image first. */

@@ -4,7 +4,7 @@
 #include "cmd/common/connect.h"
 #include "consul/manifest/manifest.h"
 #include "consul/run/reconcile.h"
-#include "consul/snapshot/rehearsal.h"
+#include "consul/backup/rehearsal.h"
 #include "file.h"
 #include "places.h"
 #include "util/clock.h"

@@ -9,7 +9,6 @@
 #include "util/str.h"
 
 #define SAVE_CONTAINER   SNAPSHOT_POD_CONTAINER
-#define UPLOAD_CONTAINER "upload"
 #define TOKEN_DIRECTORY  "/consul/token"
 #define CLAIM_DIRECTORY  "/snapshots"
 #define REMOTE_DIRECTORY "/remote"
@@ -127,7 +126,7 @@ static cJSON *upload_container(const struct schedule_settings *settings)
 	const struct snapshot_remote *remote = &settings->remote;
 	const char *secret = unless_empty(remote->secret);
 	cJSON *json = container(
-		settings, UPLOAD_CONTAINER, str_is_empty(remote->image) ? RCLONE_IMAGE : remote->image,
+		settings, SCHEDULE_UPLOAD, str_is_empty(remote->image) ? RCLONE_IMAGE : remote->image,
 		json_stringf("%s%s%sstore\n", snapshot_script_common, snapshot_script_remote, snapshot_script_store),
 		json_array(pod_env("REMOTE", json_string(remote->path)),
 			   pod_env("REMOTE_SETTINGS", json_string(REMOTE_DIRECTORY)),
@@ -221,7 +220,7 @@ static const char *variable(const cJSON *of_container, const char *name)
 struct schedule_settings snapshot_pod_settings(const cJSON *template)
 {
 	const cJSON *save = container_named(template, SAVE_CONTAINER);
-	const cJSON *upload = container_named(template, UPLOAD_CONTAINER);
+	const cJSON *upload = container_named(template, SCHEDULE_UPLOAD);
 	const cJSON *all = json_at(template, "spec.volumes");
 	struct schedule_settings settings = {
 		.image = json_string_at(save, "image"),
@@ -230,7 +229,7 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template)
 		.series = variable(save, "SERIES"),
 		.has_claim = json_named(all, "snapshots"),
 		.acls = json_named(all, "token"),
-		.remote = { .path = variable(upload, "REMOTE"),
+		.remote = { .path = manifest_remote_of(template),
 		            .secret = json_string_at(json_named(all, "remote"), "secret.secretName"),
 		            .account = json_string_at(template, "metadata.annotations|" ANNOTATION_ACCOUNT),
 		            .image = json_string_at(upload, "image") },
@@ -265,7 +264,7 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 		[SNAPSHOT_POD_SERVERS] = { SAVE_CONTAINER, "tls", snapshot_script_rehearsal, snapshot_script_save },
 		[SNAPSHOT_POD_REHEARSAL] = { SAVE_CONTAINER, NULL, snapshot_script_rehearsal, "" },
 		[SNAPSHOT_POD_CLAIM] = { SAVE_CONTAINER, "snapshots", snapshot_script_store, "" },
-		[SNAPSHOT_POD_REMOTE] = { UPLOAD_CONTAINER, "remote", snapshot_script_remote, "" },
+		[SNAPSHOT_POD_REMOTE] = { SCHEDULE_UPLOAD, "remote", snapshot_script_remote, "" },
 	};
 	const cJSON *like = container_named(template, uses[use].container);
 	cJSON *spec = copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);

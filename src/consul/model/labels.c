@@ -27,3 +27,10 @@ cJSON *manifest_metadata_of(const char *namespace_name, const char *name, const 
 	return json_object("name", json_stringf("%s%s", name, suffix), "namespace", json_string(namespace_name),
 	                   "labels", manifest_labels_of(name), NULL);
 }
+
+const char *manifest_remote_of(const cJSON *template)
+{
+	const cJSON *upload = json_named(json_at(template, "spec.containers"), SCHEDULE_UPLOAD);
+
+	return json_string_at(json_named(json_get(upload, "env"), "REMOTE"), "value");
+}

@@ -1,6 +1,6 @@
 #include "cronjob.h"
 
-#include "consul/manifest/cronjob.h"
+#include "consul/model/labels.h"
 #include "consul/model/not_ready_reason.h"
 #include "consul/model/redact.h"
 #include "util/clock.h"
@@ -92,7 +92,7 @@ static void take_job(const cJSON *job, const cJSON *pods, struct cluster_state *
 	const cJSON *pod;
 
 	if (is_complete && schedule->remote && time_at(job, "status.completionTime") > schedule->copied_at &&
-	    str_equal(snapshot_pod_settings(json_at(job, "spec.template")).remote.path, schedule->remote))
+	    str_equal(manifest_remote_of(json_at(job, "spec.template")), schedule->remote))
 		schedule->copied_at = time_at(job, "status.completionTime");
 	cJSON_ArrayForEach (pod, json_get(pods, "items")) {
 		const char *said = is_complete ? pod_warnings(pod) : pod_trouble(pod, state->taken_at);
@@ -125,7 +125,7 @@ void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, 
 			.suspended = json_bool_at(item, "spec.suspend", false),
 			.created_at = time_at(item, "metadata.creationTimestamp"),
 			.saved_at = time_at(item, "status.lastSuccessfulTime"),
-			.remote = xstrdup_null(snapshot_pod_settings(json_at(item, SCHEDULE_TEMPLATE)).remote.path),
+			.remote = xstrdup_null(manifest_remote_of(json_at(item, SCHEDULE_TEMPLATE))),
 			.jobs_known = jobs,
 		};
 		cJSON_ArrayForEach (job, json_get(jobs, "items"))

@@ -9,7 +9,6 @@
 #include "consul/model/exec_error.h"
 #include "consul/model/permission_error.h"
 #include "consul/run/poller.h"
-#include "consul/snapshot/temporary_pod.h"
 #include "util/clock.h"
 #include "util/mem.h"
 #include "util/private_file.h"
@@ -363,7 +362,8 @@ int snapshot_copy(struct kube_client *client, struct pod_command *command, const
 	if (status == 0)
 		status = run_command(&run, command, err);
 	if (status == 0)
-		status = command->exit_code == 0 ? finish(&run, ret_info, err) : temporary_pod_fail(command, err);
+		status = command->exit_code == 0 ? finish(&run, ret_info, err)
+		                                 : err_set(err, ERR_FAILED, "%s", command->last_error);
 	snapshot_check_free(run.check);
 	return status;
 }

@@ -39,7 +39,7 @@ list_remote() {
 	cat "$TMPDIR/listed"
 }
 
-read_remote() { remote cat "$folder$1" || fail "$(remote_words)"; } # NAME
+read_remote() { remote cat "$folder$1" || { remote_words >&2 && exit 1; }; } # NAME
 
 # Only files of this schedule: other clusters of the same name, or a lost one, may use the same folder.
 prune_remote() {

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The life of a temporary pod (consul/snapshot/temporary_pod.h): it ends when the connection of its user ends.
+# The life of a temporary pod (consul/backup/temporary_pod.h): it ends when the connection of its user ends.
 
 # The container's command.
 wait_while_held() {

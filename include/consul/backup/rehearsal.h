@@ -1,14 +1,14 @@
 /*
- * consul/snapshot/rehearsal.h - restores a snapshot into a throwaway server, and counts what that server has then.
+ * consul/backup/rehearsal.h - restores a snapshot into a throwaway server, and counts what that server has then.
  *
  * The file takes the way of a real restore, a tunnel. The count is that of a snapshot of the throwaway server, so both numbers
- * come from the same reader, and the server needs no ACLs. RBAC: as consul/snapshot/temporary_pod.h, and pods/portforward.
+ * come from the same reader, and the server needs no ACLs. RBAC: as consul/backup/temporary_pod.h, and pods/portforward.
  */
-#ifndef CONSUL_SNAPSHOT_REHEARSAL_H
-#define CONSUL_SNAPSHOT_REHEARSAL_H
+#ifndef CONSUL_BACKUP_REHEARSAL_H
+#define CONSUL_BACKUP_REHEARSAL_H
 
 #include "consul/snapshot/save.h"
-#include "consul/snapshot/temporary_pod.h"
+#include "consul/backup/temporary_pod.h"
 
 struct rehearsal {
 	char *version; /* "Consul v1.14.11"; owned */

@@ -1,10 +1,10 @@
 /*
- * consul/snapshot/job_access.h - how the jobs of a schedule reach servers that `deploy` did not make. Pure.
+ * consul/backup/job_access.h - how the jobs of a schedule reach servers that `deploy` did not make. Pure.
  *
  * The jobs mount the servers' own Secrets or ConfigMaps, only the keys that they need, so they follow a renewed certificate.
  */
-#ifndef CONSUL_SNAPSHOT_JOB_ACCESS_H
-#define CONSUL_SNAPSHOT_JOB_ACCESS_H
+#ifndef CONSUL_BACKUP_JOB_ACCESS_H
+#define CONSUL_BACKUP_JOB_ACCESS_H
 
 #include "consul/model/cluster_state.h"
 

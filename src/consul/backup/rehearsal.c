@@ -1,4 +1,4 @@
-#include "consul/snapshot/rehearsal.h"
+#include "consul/backup/rehearsal.h"
 
 #include "consul/model/redact.h"
 #include "consul/snapshot/restore.h"

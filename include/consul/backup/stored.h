@@ -1,5 +1,5 @@
 /*
- * consul/snapshot/stored.h - the snapshots that the jobs of a schedule have stored. Pure.
+ * consul/backup/stored.h - the snapshots that the jobs of a schedule have stored. Pure.
  *
  * All that is known of one is in its name, so a listing is enough:
  *
@@ -8,8 +8,8 @@
  * The cluster; when the job began; the series, which is that of one schedule, if that has a remote; and whether a
  * throwaway server has restored it.
  */
-#ifndef CONSUL_SNAPSHOT_STORED_H
-#define CONSUL_SNAPSHOT_STORED_H
+#ifndef CONSUL_BACKUP_STORED_H
+#define CONSUL_BACKUP_STORED_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
-/* The names of stored snapshots. include/consul/snapshot/stored.h. */
+/* The names of stored snapshots. include/consul/backup/stored.h. */
 #include <criterion/criterion.h>
 
-#include "consul/snapshot/stored.h"
+#include "consul/backup/stored.h"
 
 Test(stored, reads_the_names_of_all_releases_and_sorts_them_by_time)
 {

@@ -1,4 +1,4 @@
-#include "consul/snapshot/temporary_pod.h"
+#include "consul/backup/temporary_pod.h"
 
 #include "consul/model/not_ready_reason.h"
 #include "consul/model/redact.h"
@@ -172,7 +172,7 @@ struct pod_command temporary_pod_command(const struct temporary_pod *pod, const 
 	return pod_script(&pod->server, CALL, function, argument, NULL);
 }
 
-int temporary_pod_fail(const struct pod_command *command, struct err *err)
+static int fail_with_words(const struct pod_command *command, struct err *err)
 {
 	const char *said = buf_text(&command->error_output), *of_script = strstr(said, "error: ");
 	_cleanup_free_ char *words = redact_quote(of_script == said ? said + strlen("error: ") : said);
@@ -187,7 +187,7 @@ int temporary_pod_run(const struct temporary_pod *pod, const char *function, cha
 	if (pod_run(pod->cluster->client, &command, pod->deadline_ms, err) < 0)
 		return -1;
 	if (command.exit_code != 0)
-		return temporary_pod_fail(&command, err);
+		return fail_with_words(&command, err);
 	replace_string(ret_output, str_trim(buf_text(&command.output), command.output.len));
 	return 0;
 }

@@ -1,4 +1,4 @@
-#include "consul/snapshot/stored.h"
+#include "consul/backup/stored.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /*
- * consul/snapshot/temporary_pod.h - a pod that exists only for one run, in which the scripts for snapshots are called.
+ * consul/backup/temporary_pod.h - a pod that exists only for one run, in which the scripts for snapshots are called.
  *
  * An exec stays open for as long as the pod is needed. If this program is killed, that connection ends, so the pod ends, and
  * Kubernetes deletes it with its Job. A user who may not create Jobs gets a plain pod: it ends in the same way, and stays
@@ -7,8 +7,8 @@
  *
  * RBAC: create and delete on jobs (batch), and list on pods; or create, get and delete on pods. And pods/exec.
  */
-#ifndef CONSUL_SNAPSHOT_TEMPORARY_POD_H
-#define CONSUL_SNAPSHOT_TEMPORARY_POD_H
+#ifndef CONSUL_BACKUP_TEMPORARY_POD_H
+#define CONSUL_BACKUP_TEMPORARY_POD_H
 
 #include "consul/agent/pod_command.h"
 #include "consul/manifest/snapshot_pod.h"
@@ -32,10 +32,7 @@ int temporary_pod_open(struct temporary_pod *pod, const cJSON *template, enum sn
 /* Calls a shell function of that use. argument may be NULL. */
 struct pod_command temporary_pod_command(const struct temporary_pod *pod, const char *function, const char *argument);
 
-/* Sets err to the reason of a command that has ended with a code other than 0. Returns -1. */
-int temporary_pod_fail(const struct pod_command *command, struct err *err);
-
-/* All that for a function without arguments. *ret_output, a new string, is what it has printed. */
+/* Runs one without an argument. If it fails, err has its words. *ret_output, a new string, is what it has printed. */
 int temporary_pod_run(const struct temporary_pod *pod, const char *function, char **ret_output, struct err *err)
 	__attribute__((warn_unused_result));
 

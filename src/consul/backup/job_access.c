@@ -1,4 +1,4 @@
-#include "consul/snapshot/job_access.h"
+#include "consul/backup/job_access.h"
 
 #include <inttypes.h>
 
