@@ -17,9 +17,18 @@ put() { consul_in consul-0 kv put greeting "$1"; }
 has() { [ "$(consul_in consul-0 kv get greeting)" = "$1" ]; }
 restarts_of() { kubectl -n "$namespace" get pod "$1" -o jsonpath='{.status.containerStatuses[0].restartCount}'; }
 has_restarted() { [ "$(restarts_of "$1")" -gt 0 ]; }
-members() { consul_in consul-0 members | awk 'NR > 1 { print $1 }' | sort | xargs; }
-only_members() { [ "$(members)" = "$1" ]; }
 is_denied() { ! in_pod consul-0 consul kv put greeting anonymous; }
+
+all_list() { # NUMBER: each of the three servers lists the first NUMBER, and no others
+	local pod listed status=0
+	for pod in $(first_servers 3); do
+		listed=$(consul_in "$pod" members)
+		printf '%s lists:\n%s\n' "$pod" "$listed"
+		[ "$(awk 'NR > 1 { print $1 }' <<<"$listed" | sort | xargs)" = "$(first_servers "$1")" ] || status=1
+	done
+	return "$status"
+}
+all_come_to_list() { until_true 120 all_list "$1" || all_list "$1"; }
 
 # The kubelet may start it again before health has seen it.
 health_names() { # POD
@@ -47,9 +56,9 @@ step 'health --wait sees it come back' 0 HEALTHY '5/5 voters' -- health --wait -
 
 step 'scale 3' 0 '3/3 voters' -- scale 3 --yes --timeout 6m --delete-claims
 check 'raft has 3 voters again' exactly 3
-check 'gossip still lists the two that left' only_members "$(first_servers 5)"
+check 'gossip still lists the two that left' all_come_to_list 5
 step 'reap' 0 -- reap --prune --yes --timeout 6m
-check 'gossip lists only those three' until_true 120 only_members "$(first_servers 3)"
+check 'gossip lists only those three' all_come_to_list 3
 
 step 'snapshot save' 0 '^keys +1$' -- snapshot save "$scratch/consul.snap"
 check 'the key is changed' until_true 120 put changed

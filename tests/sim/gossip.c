@@ -69,7 +69,8 @@ static void merge(struct model *model, int to, int from)
 		/* An agent corrects false news about itself. */
 		if (node == to && news->number > agent->members[node].known.number && !agent->leaving)
 			gossip_tell(model, node, STATUS_ALIVE);
-		if (node == to || !is_newer(model, to, node, news))
+		/* An agent says nothing of a member that it has pruned. */
+		if (node == to || news->status == STATUS_NONE || !is_newer(model, to, node, news))
 			continue;
 		agent->members[node].known = *news;
 		raft_members_changed(model, to);
@@ -222,6 +223,9 @@ bool gossip_force_leave(struct model *model, int viewer, int node, bool prune)
 		entry->known = news;
 		raft_members_changed(model, viewer);
 	}
+	/* The others ignore a prune if their clocks are ahead. */
+	if (prune && random_chance(&model->random, 300))
+		return true;
 	if (model->now >= model->servers[viewer].isolated_until)
 		broadcast(model, node, news, NEWS_MIN_MS,
 		          entry->known.status == STATUS_ALIVE ? FAILURE_MAX_MS : NEWS_MAX_MS);

@@ -295,8 +295,8 @@ const char *rules_missing(const struct rules *rules)
 }
 
 /*
- * All remaining servers list a removed server as left, or not at all: users may run `consul members` on any of them.
- * Checked against the last observation.
+ * All remaining servers list a removed server as left, or not at all, as they must after a prune: users may run
+ * `consul members` on any of them. Checked against the last observation.
  */
 static void check_goodbyes(struct rules *rules)
 {
@@ -314,10 +314,10 @@ static void check_goodbyes(struct rules *rules)
 			enum status status = viewer->listed[gone];
 
 			if (rules_seen_wanted(rules, i, seen->replicas) && rules_seen_live(viewer) && !viewer->half &&
-			    viewer->leader_ip && status != STATUS_NONE && status != STATUS_LEFT)
+			    viewer->leader_ip && status != STATUS_NONE && (status != STATUS_LEFT || wish->prune))
 				rules_violation(rules, "9 wishes",
 				                "it says it is done, and server %d has %d, which is gone, as %s", i,
-				                gone, status == STATUS_FAILED ? "failed" : "alive");
+				                gone, status == STATUS_FAILED ? "failed" : "alive or left");
 		}
 	}
 }

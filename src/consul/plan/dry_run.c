@@ -68,12 +68,27 @@ static void copy_peers(struct agent_view *to, const struct agent_view *from)
 	to->peers_source = PEERS_RAFT;
 }
 
+/* Servers that are gone, and that only this server still lists, need their steps as well. */
+static void add_remains(const struct diagnosis *diagnosis, const struct agent_view *own, struct agent_view *to)
+{
+	for (size_t i = 0; i < own->member_count; i++) {
+		const struct member *member = &own->members[i];
+
+		if (member->is_server && (member->status == MEMBER_LEFT || member->status == MEMBER_FAILED) &&
+		    !plan_server(diagnosis, member->name) && !agent_view_member_by_name(to, member->name))
+			*ARRAY_PUSH(to->members, to->member_count) = copy_member(member);
+	}
+}
+
 /* From the planes that count now. */
 static void future_begin(const struct diagnosis *diagnosis, struct future *ret_future)
 {
 	*ret_future = (struct future){ .view = AGENT_VIEW_INIT, .leader = xstrdup_null(diagnosis->leader_address) };
 	if (diagnosis->members_of)
 		copy_members(&ret_future->view, &diagnosis->members_of->view);
+	FOR_EACH_SERVER (info, diagnosis)
+		if (info->wanted && info->live)
+			add_remains(diagnosis, &info->server->view, &ret_future->view);
 	if (diagnosis->peers_of) {
 		const struct agent_view *like = &diagnosis->peers_of->view;
 

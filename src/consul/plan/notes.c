@@ -196,11 +196,11 @@ static void note_data(const struct cluster_state *state, const struct goal *goal
 
 static bool is_known(const struct diagnosis *diagnosis, const char *name)
 {
-	const struct agent_view *members = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
 	const struct agent_view *peers = diagnosis->peers_of ? &diagnosis->peers_of->view : NULL;
 
-	if (plan_server(diagnosis, name) || (members && agent_view_member_by_name(members, name)))
-		return true;
+	FOR_EACH_SERVER (info, diagnosis)
+		if (str_equal(info->server->name, name) || agent_view_member_by_name(&info->server->view, name))
+			return true;
 	for (size_t i = 0; peers && i < peers->peer_count; i++)
 		if (str_equal(peers->peers[i].id, name) || str_equal(peers->peers[i].address, name))
 			return true;

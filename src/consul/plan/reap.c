@@ -276,6 +276,14 @@ static bool clean_member_of(struct planner *planner, const struct server_info *v
 		               xasprintf("force-leave %s on %s, which still sees it as failed", member->name, name));
 		return true;
 	}
+	if (member->status == MEMBER_LEFT && planner->goal->prune) {
+		struct step *step = plan_step(planner, STEP_PRUNE, member->name, "prune %s on %s, which still lists it",
+		                              member->name, name);
+
+		step->object = xstrdup(member->name);
+		step->through = xstrdup(name);
+		return true;
+	}
 	if (member->status == MEMBER_ALIVE || member->status == MEMBER_LEAVING)
 		return plan_wait(planner, NULL, "%s: removed, but %s still sees it as %s", member->name, name,
 		                 member_status_name(member->status));
@@ -284,7 +292,9 @@ static bool clean_member_of(struct planner *planner, const struct server_info *v
 
 /*
  * The leader knows first that a server has left. A server that noticed the failure before it heard of the leave keeps
- * the member as failed, for up to 72 hours if the leader has forgotten it by then.
+ * the member as failed, for up to 72 hours if the leader has forgotten it by then. Serf broadcasts a prune once, and a
+ * server ignores it if its own Lamport time for the member is as high, which each push/pull raises. A server always
+ * obeys the prune that it is told itself.
  */
 static bool clean_other_lists(struct planner *planner)
 {

@@ -21,7 +21,8 @@ bool step_equal(const struct step *a, const struct step *b)
 	if (a->kind == STEP_LEAVE || a->kind == STEP_JOIN)
 		return str_equal(a->through, b->through);
 	/* Several servers may need this order. */
-	if (a->kind == STEP_FORCE_LEAVE && a->through && b->through && !str_equal(a->through, b->through))
+	if ((a->kind == STEP_FORCE_LEAVE || a->kind == STEP_PRUNE) && a->through && b->through &&
+	    !str_equal(a->through, b->through))
 		return false;
 	if (a->kind == STEP_RESTART && !str_equal(a->uid, b->uid))
 		return false;
@@ -39,18 +40,13 @@ void steps_release(struct steps *steps)
 
 /* ------------------------------------------------------------------------------------------ effects */
 
-static const struct member *find_member(const struct diagnosis *diagnosis, const char *name)
-{
-	return diagnosis->members_of ? agent_view_member_by_name(&diagnosis->members_of->view, name) : NULL;
-}
-
 /* In the list of the server that got the order: the others may know earlier or later. */
-static bool shows_left(const struct diagnosis *diagnosis, const struct server_info *told, const char *name)
+static bool shows_removed(const struct diagnosis *diagnosis, const struct server_info *told, const struct step *step)
 {
 	const struct server *server = told && told->server->view.members_known ? told->server : diagnosis->members_of;
-	const struct member *member = server ? agent_view_member_by_name(&server->view, name) : NULL;
+	const struct member *member = server ? agent_view_member_by_name(&server->view, step->object) : NULL;
 
-	return server && (!member || member->status != MEMBER_FAILED);
+	return server && (!member || (step->kind == STEP_FORCE_LEAVE && member->status != MEMBER_FAILED));
 }
 
 static bool has_peer(const struct diagnosis *diagnosis, const char *id_or_address, bool as_voter)
@@ -85,7 +81,6 @@ static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 {
 	const struct cluster_state *state = diagnosis->state;
 	const struct server_info *info = step->through ? plan_server(diagnosis, step->through) : NULL;
-	const struct member *member = step->object ? find_member(diagnosis, step->object) : NULL;
 
 	switch (step->kind) {
 	case STEP_REPLICAS:
@@ -98,9 +93,8 @@ static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 	case STEP_REMOVE_PEER:
 		return diagnosis->peers_of && !has_peer(diagnosis, step->object, false);
 	case STEP_FORCE_LEAVE:
-		return shows_left(diagnosis, info, step->object);
 	case STEP_PRUNE:
-		return diagnosis->members_of && !member;
+		return shows_removed(diagnosis, info, step);
 	case STEP_MIN_QUORUM:
 		return state->autopilot.known && state->autopilot.min_quorum == step->number;
 	case STEP_EXPECT:

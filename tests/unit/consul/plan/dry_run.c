@@ -254,6 +254,25 @@ Test(plan_predict, a_dead_victim_of_another_name_is_cleaned_up)
 
 /* ------------------------------------------------------------------------------------------ reap */
 
+Test(plan_predict, members_that_only_a_follower_lists_are_all_reaped)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 5);
+	sample_scale(&snapshot, 3, MEMBER_LEFT);
+	for (size_t i = 0; i < 2; i++) {
+		const char *name = i == 0 ? "consul-3" : "consul-4";
+
+		sample_forget_peer(&snapshot, -1, name);
+		sample_forget_member(&snapshot, 0, name);
+	}
+	sample_forget_member(&snapshot, 1, "consul-4");
+	sample_see(&snapshot, 2, "consul-4", MEMBER_FAILED);
+	CHECK_FORWARD(&snapshot, PRUNE, "step prune consul-3 via consul-1: *", "step force-leave consul-4 *",
+	              "step prune consul-4 *", "done");
+	expect_end(&snapshot, PRUNE, 3);
+}
+
 Test(plan_predict, two_failed_are_reaped_one_after_the_other)
 {
 	struct cluster_state snapshot;

@@ -107,6 +107,30 @@ Test(plan_clean, all_servers_must_see_it_as_left)
 	plan_expect_reap(&snapshot, "consul-4", "step force-leave consul-4 via consul-2: *");
 }
 
+/* A server may miss or ignore the leader's prune, and Serf does not repeat it. */
+Test(plan_clean, all_servers_must_have_pruned_it)
+{
+	struct cluster_state snapshot;
+	const char *named = "step prune consul-4 via consul-2: prune consul-4 on consul-2, which still lists it; *";
+	struct strv servers = STRV_INIT;
+
+	scaled_barely(&snapshot, MEMBER_LEFT, false);
+	sample_forget_member(&snapshot, 0, "consul-3");
+	plan_check(&snapshot, PRUNE, "step prune consul-4 via consul-0: *");
+	sample_forget_member(&snapshot, 0, "consul-4");
+	plan_check(&snapshot, REAP, "done");
+	plan_check(&snapshot, PRUNE, "step prune consul-3 via consul-1: *");
+	sample_forget_member(&snapshot, -1, "consul-3");
+	sample_forget_member(&snapshot, 1, "consul-4");
+	plan_check(&snapshot, PRUNE, named);
+	strv_add(&servers, "consul-4");
+	plan_check(&snapshot, &(struct goal){ .kind = GOAL_REAP, .prune = true, .servers = &servers }, named);
+	plan_check_notes(&snapshot, &(struct goal){ .kind = GOAL_REAP, .prune = true, .servers = &servers }, "");
+	strv_release(&servers);
+	sample_forget_member(&snapshot, 2, "consul-4");
+	plan_expect(&snapshot, PRUNE, "done");
+}
+
 /* The list of a server that is cut off, or is stopping, does not count. */
 Test(plan_clean, only_the_lists_of_live_and_wanted_servers_count)
 {

@@ -27,6 +27,10 @@ Test(plan_step, a_step_is_repeated_when_it_is_the_same_order)
 	cr_expect(step_equal(&leave, &other));
 	other.kind = STEP_PRUNE;
 	cr_expect(!step_equal(&leave, &other));
+	leave.kind = STEP_PRUNE;
+	cr_expect(step_equal(&leave, &other));
+	replace_string(&other.through, xstrdup("consul-3"));
+	cr_expect(!step_equal(&leave, &other), "the same for a prune");
 	leave.kind = other.kind = STEP_RESTART;
 	leave.uid = xstrdup("uid-7");
 	other.uid = xstrdup("uid-7");
@@ -118,6 +122,12 @@ static void minimum_of_two(struct cluster_state *snapshot)
 	sample_set_min_quorum(snapshot, 2);
 }
 
+static void last_is_forgotten_by_the_leader(struct cluster_state *snapshot)
+{
+	last_leaves(snapshot);
+	sample_forget_member(snapshot, 0, "consul-4");
+}
+
 static void expect_one(struct cluster_state *snapshot)
 {
 	sample_set_expect(snapshot, 1, true);
@@ -174,6 +184,8 @@ Test(plan_step, its_effect_shows_or_does_not)
 		{ STEP_FORCE_LEAVE, 0, "consul-4", "consul-0", last_is_forgotten, true },
 		{ STEP_PRUNE, 0, "consul-4", "consul-0", last_leaves, false },
 		{ STEP_PRUNE, 0, "consul-4", "consul-0", last_is_forgotten, true },
+		{ STEP_PRUNE, 0, "consul-4", "consul-0", last_is_forgotten_by_the_leader, true },
+		{ STEP_PRUNE, 0, "consul-4", "consul-1", last_is_forgotten_by_the_leader, false },
 		{ STEP_REMOVE_PEER, 0, "id-4", "consul-0", NULL, false },
 		{ STEP_REMOVE_PEER, 0, "10.0.0.14:8300", "consul-0", NULL, false },
 		{ STEP_REMOVE_PEER, 0, "id-4", "consul-0", last_leaves, true },
