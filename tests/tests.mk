@@ -100,10 +100,12 @@ test: deps-test
 		$(STEPS) 'cluster & program' 'check-quick & tour'
 
 # Everything, before a release or the end of a large change: all tests on the compiled Kubernetes with the sanitized program,
-# mutants of the planner, fuzzing, the release for each platform, and bare roots of Debian.
+# mutants of the planner, fuzzing, the release for each platform, and bare roots of Debian. A busy lab takes nearly all CPU,
+# so only the compilers and the mutants run beside it. dist comes first: the first tests on the cluster need little CPU.
 test-all: export LAB_COMPILE := all
 test-all: deps-test
-	+$(Q)$(STEPS) check asan 'tour e2e VARIANT=asan E2E_LONG=1 -k & mutants, fuzz, deb-check, dist-check, debian' release-check
+	+$(Q)$(STEPS) check-quick 'asan & check-rest' 'tour e2e VARIANT=asan E2E_LONG=1 -k & dist, fuzz-programs, mutants' \
+		'debian & fuzz, deb-check, dist-check' release-check
 
 # What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
 # another make: this one has asked for the libraries before they were installed. What waits longest begins first.
@@ -177,8 +179,11 @@ $(BUILD)/replay-%: $(BUILD)/tests/fuzz/%.o $(BUILD)/tests/fuzz/replay/main.o $(C
 fuzz-replay: $(FUZZERS:%=$(BUILD)/replay-%)
 	$(Q)tests/run replay $^
 
-fuzz: deps-fuzz
+.PHONY: fuzz-programs
+fuzz-programs: deps-fuzz
 	$(Q)$(MAKE) --no-print-directory VARIANT=fuzz $(FUZZERS:%=build/fuzz/fuzz-%)
+
+fuzz: fuzz-programs
 	$(Q)tests/run fuzz $(FUZZ_SECONDS) $(FUZZERS:%=build/fuzz/fuzz-%)
 
 # -------------------------------------------------------------------------------- lab, demo, benchmark
