@@ -9,14 +9,15 @@
 #include "kube/objects/template.h"
 #include "kube/rest/batch.h"
 
-/* The caller sets the first three members, and zeros. */
+/* The caller sets the first four members, and zeros. */
 struct pod_references {
 	struct kube_client *client;
 	bool with_keys;              /* else only metadata is read, and no content of a Secret */
 	const struct strv *provided; /* not read: "secret/consul-tls"; may be NULL */
+	const struct kube_batch *beside; /* its calls are not repeated, and must end before finish; may be NULL */
 
 	struct kube_needs needs;
-	struct kube_batch batch; /* a call for each need that is not provided */
+	struct kube_batch batch; /* a call for each other need */
 };
 
 void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,

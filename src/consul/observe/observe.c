@@ -148,10 +148,6 @@ static int take_set(struct observe_run *run, struct cluster_state *state, struct
 	state->pauses_authority = str_equal(rotation, MANIFEST_ROTATION_PAUSED);
 	state->rotates_gossip_key =
 	    json_string_at(call->json, "metadata.annotations|" MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY) != NULL;
-	run->needs.client = run->client;
-	if (run->options->wants & OBSERVE_NEEDS)
-		pod_references_start(&run->needs, state->namespace_name, json_at(call->json, "spec.template"),
-		                     run->options->deadline_ms);
 	return kube_workload_decode(call->json, run->workload, &state->set, err);
 }
 
@@ -661,6 +657,10 @@ static int prepare(struct observe_run *run, struct cluster_state *state, struct 
 		return -1;
 	if (run->options->wants & OBSERVE_DIAGNOSTICS)
 		start_diagnostics(run, state);
+	run->needs = (struct pod_references){ .client = run->client, .beside = &run->diagnostics };
+	if (run->options->wants & OBSERVE_NEEDS)
+		pod_references_start(&run->needs, state->namespace_name, json_at(run->set->json, "spec.template"),
+		                     run->options->deadline_ms);
 	return 0;
 }
 

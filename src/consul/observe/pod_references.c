@@ -8,13 +8,6 @@ static char *object_of(const struct kube_need *need)
 	return xasprintf("%s/%s", need->kind, need->name);
 }
 
-static bool is_provided(const struct pod_references *reading, const struct kube_need *need)
-{
-	_cleanup_free_ char *object = object_of(need);
-
-	return reading->provided && strv_contains(reading->provided, object);
-}
-
 static enum kube_resource resource_of(const struct kube_need *need)
 {
 	if (str_equal(need->kind, "secret"))
@@ -22,18 +15,29 @@ static enum kube_resource resource_of(const struct kube_need *need)
 	return str_equal(need->kind, "configmap") ? KUBE_CONFIGMAPS : KUBE_SERVICE_ACCOUNTS;
 }
 
+/* Requests the object, unless that has been done. NULL: it is provided. */
+static const struct kube_call *call_of(struct pod_references *reading, const char *namespace_name,
+                                       const struct kube_need *need)
+{
+	_cleanup_free_ char *object = object_of(need);
+	_cleanup_free_ char *path = kube_object_path(resource_of(need), namespace_name, need->name);
+	const struct kube_call request = { .wants_own_metadata = !reading->with_keys || need->keys.count == 0 };
+	const struct kube_call *call = reading->beside ? kube_batch_find(reading->beside, path) : NULL;
+
+	if (reading->provided && strv_contains(reading->provided, object))
+		return NULL;
+	if (!call)
+		call = kube_batch_find(&reading->batch, path);
+	return call ? call : kube_batch_add(&reading->batch, TAKE(path), request);
+}
+
 void pod_references_start(struct pod_references *reading, const char *namespace_name, const cJSON *template,
                           int64_t deadline_ms)
 {
 	kube_needs_of(json_get(template, "spec"), &reading->needs);
 	reading->batch = KUBE_BATCH(reading->client, deadline_ms);
-	ARRAY_FOR_EACH (need, reading->needs.items, reading->needs.count) {
-		const struct kube_call request = { .wants_own_metadata = !reading->with_keys || need->keys.count == 0 };
-
-		if (!is_provided(reading, need))
-			kube_batch_add(&reading->batch, kube_object_path(resource_of(need), namespace_name, need->name),
-			               request);
-	}
+	ARRAY_FOR_EACH (need, reading->needs.items, reading->needs.count)
+		call_of(reading, namespace_name, need);
 }
 
 void pod_references_note_unchecked(struct start_blockers *blockers, const char *right, const struct err *why)
@@ -68,12 +72,10 @@ static void check_keys(const struct kube_need *need, const cJSON *json, struct c
 
 int pod_references_finish(struct pod_references *reading, struct cluster_state *state, struct err *err)
 {
-	size_t next = 0;
-
 	if (kube_batch_wait(&reading->batch, err) < 0)
 		return -1;
 	ARRAY_FOR_EACH (need, reading->needs.items, reading->needs.count) {
-		const struct kube_call *call = is_provided(reading, need) ? NULL : reading->batch.calls[next++];
+		const struct kube_call *call = call_of(reading, state->namespace_name, need);
 		_cleanup_free_ char *right = xasprintf("get %ss", need->kind);
 
 		if (!call)
@@ -82,7 +84,7 @@ int pod_references_finish(struct pod_references *reading, struct cluster_state *
 			add_missing(need, state);
 		else if (err_is_set(&call->err))
 			pod_references_note_unchecked(&state->blockers, right, &call->err);
-		else if (!call->wants_own_metadata)
+		else if (reading->with_keys)
 			check_keys(need, call->json, state);
 	}
 	return 0;
