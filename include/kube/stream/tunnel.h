@@ -51,6 +51,7 @@ struct kube_tunnel_options {
 	bool https;        /* the certificate is not verified */
 	const char *token; /* secret; sent as X-Consul-Token when not NULL */
 	bool all_at_once;  /* up to seven requests run at the same time, also with https: saves round trips */
+	bool in_turn;      /* else one at a time, also without https: saves connections in the pod */
 };
 
 /* Starts to open a tunnel; never blocks or fails: errors are in the requests. kube_tunnel_free closes it. */

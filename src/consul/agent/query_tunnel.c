@@ -85,6 +85,7 @@ static void open_tunnel(struct query_tunnel *query, struct agent_endpoint endpoi
 	struct kube_tunnel_options options = agent_tunnel_options(target->pod, endpoint, query->token);
 
 	options.all_at_once = target->in_one_trip;
+	options.in_turn = query->is_shortcut && !kube_tunnel_is_far(query->client);
 	query->endpoint = endpoint;
 	query->tunnel = kube_tunnel_open(query->client, &options);
 	ask_those(query, false);

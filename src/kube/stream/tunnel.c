@@ -13,7 +13,7 @@
 /* Most bytes of the kubelet's text in an error. */
 #define SHOWN_MAX 500
 
-/* Connections for plain requests, unless all_at_once. */
+/* Connections for plain requests, unless all_at_once or in_turn. */
 #define PLAIN_LANES 3
 
 /* Adds "pod consul-0 port 8500: " unless the message names the pod. */
@@ -298,7 +298,8 @@ static int add_lane(struct kube_tunnel *tunnel, uint16_t handshake_port, struct 
 static int add_lanes(struct kube_tunnel *tunnel, struct err *err)
 {
 	const struct kube_tunnel_options *options = &tunnel->options;
-	const size_t most = options->all_at_once ? TUNNEL_LANES_MAX - 1 : options->https ? 1 : PLAIN_LANES;
+	const bool has_one = options->https || options->in_turn;
+	const size_t most = options->all_at_once ? TUNNEL_LANES_MAX - 1 : has_one ? 1 : PLAIN_LANES;
 	uint16_t handshake_port = 0;
 
 	portforward_init(&tunnel->forward, options->port, 0);

@@ -107,10 +107,34 @@ Test(tunnel_tls, three_requests_in_one_websocket)
 	check_three("consul-0");
 }
 
+static bool is_one_asked(void *context)
+{
+	(void)context;
+	return apiserver_count(world.server, "GET", "/v1/nothing") > 0;
+}
+
 static bool are_three_asked(void *context)
 {
 	(void)context;
 	return apiserver_count(world.server, "GET", "/v1/nothing") == 3;
+}
+
+Test(tunnel, requests_in_turn_share_one_connection)
+{
+	const struct kube_tunnel_options options = {
+		.namespace_name = "ns", .pod = "consul-0", .port = 8500, .in_turn = true
+	};
+	struct kube_tunnel *tunnel = kube_tunnel_open(world.client, &options);
+	struct asked asked[3];
+	size_t left = 0;
+
+	for (size_t i = 0; i < 3; i++)
+		asked_start(tunnel, &asked[i], "/v1/nothing", 2 * LONG_MS, &left);
+	connected_wait(&world, is_one_asked, NULL);
+	cr_assert_str_eq(apiserver_find(world.server, "GET", "*/portforward", 0)->query, "ports=8500");
+	kube_tunnel_free(tunnel);
+	for (size_t i = 0; i < 3; i++)
+		kube_tunnel_call_release(&asked[i].call);
 }
 
 /* All are there although none is answered. */
