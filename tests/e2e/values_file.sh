@@ -31,7 +31,8 @@ change() {
 	with_file deploy --yes
 	[ "$code" != 3 ] || code=0
 	expect "$1: deploy" 0
-	shown=$(sed -nE 's,^\+\+\+ ([a-z]+)[a-z.]*(/.*) after$,\1\2,p' <<<"$said" | grep -v ^persistentvolumeclaim | sort)
+	shown=$(sed -nE 's,^\+\+\+ ([a-z]+)[a-z.]*(/.*) after$,\1\2,p; s,.*(secret/[a-z-]+): a new certificate.*,\1,p' <<<"$said" |
+		grep -v ^persistentvolumeclaim | sort)
 	[ -n "${3:-}" ] || check "$1: it has changed what diff said" \
 		diff <(grep . <<<"$shown") <(comm -13 <(echo "$objects") <(objects) | cut -d ' ' -f 1)
 	if [[ $said == *'no server is restarted'* && $said != *'are replaced; apart from them'* ]]; then
@@ -110,8 +111,10 @@ cluster() {
 	change snapshotSchedule '.snapshotSchedule = {storageSize: "100Mi"}'
 	change snapshotSchedule '.snapshotSchedule += {keep: 3, schedule: "0 4 * * *"}'
 	change mesh '.mesh = true'
+	change metrics '.metrics = true'
 	change clusterDomain '.clusterDomain = "corp.example"'
 	change tls '.tls = true' staged
+	change certificateNames '.certificateNames = ["consul.example.com", "203.0.113.7"]'
 	change acls '.acls = true' staged
 	change aclDefaultPolicy '.aclDefaultPolicy = "deny"'
 	kube create secret generic license --from-literal=license=none >/dev/null
