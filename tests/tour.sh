@@ -65,7 +65,7 @@ check 'the key is changed' until_true 120 put changed
 step 'snapshot restore' 0 '^snapshot restored' -- snapshot restore "$scratch/consul.snap" --yes
 check 'the key has its saved value' until_true 120 has hello
 
-check 'consul-1 has the whole log' until_true 120 same_log consul-1 "$(leader)"
+check 'consul-1 has the whole log' until_true 120 same_log consul-1 "$(answer_of leader)"
 lose consul-0 consul-2
 step 'recover' 0 HEALTHY -- recover --yes
 check 'raft has 3 voters after that' until_true 120 exactly 3

@@ -65,7 +65,7 @@ on_no_volume() {
 	joined() { in_pod registry-1 consul join "$(address registry-0)"; }
 	check 'on no volume: 2 servers find each other' until_true 180 joined
 	check 'and take a key' until_true 120 put
-	ours health
+	until_true 120 has_code 0
 	expect 'health warns that the data is on no volume' 0 CON114
 	ours failover --yes
 	expect 'failover crashes none of them' 4 'would lose its data'
@@ -90,7 +90,7 @@ is_led_and_kept() { [ "$(in_pod registry-0 consul kv get kept)" = "$namespace" ]
 in_the_pod() {
 	join=', -retry-join=registry, -retry-interval=2s'
 	begin in-the-pod 2 '[{name: data, mountPath: /consul/data}]' '[{name: data, emptyDir: {}}]' '[]'
-	ours health
+	until_true 120 has_code 0
 	expect 'health warns that the data goes with the pod' 0 CON115
 	lose_the_other
 	plugin_until 0 recover -n "$namespace" --name registry

@@ -18,7 +18,7 @@ plugin_until 0 health -n "$namespace" --members
 expect 'health --members' 0 'consul-0 .*alive .*server' 'cluster is healthy'
 plugin_until 0 health -n "$namespace" -o json
 expect 'health -o json' 0 '"apiVersion": "kubectl-consul/v1"' '"verdict": "HEALTHY"'
-plugin health -n "$namespace" --wait --timeout 30s
+plugin health -n "$namespace" --wait --timeout 6m
 expect 'health --wait of a healthy cluster' 0 'HEALTHY'
 
 plugin health -n "no-such-namespace-$$"

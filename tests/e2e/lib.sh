@@ -154,6 +154,11 @@ consul_in() { # POD ARGUMENT…: consul's own commands there; the token goes ove
 		'read -r CONSUL_HTTP_TOKEN && export CONSUL_HTTP_TOKEN && exec consul "$@"' sh "${@:2}" <<<"$token"
 }
 
+# answer_of COMMAND…: what it prints, once it succeeds. On a busy machine there may be an election at any moment, and Consul
+# answers few questions until it is over.
+keep_answer() { answer=$("$@") && [ -n "$answer" ]; }
+answer_of() { local answer; until_true 120 keep_answer "$@" && echo "$answer"; }
+
 # Raft's voters as the pod's server has them: their node names, sorted, on one line.
 voters() { consul_in "$1" operator raft list-peers 2>/dev/null | awk '$5 == "true" { print $1 }' | sort | xargs; }
 
@@ -203,14 +208,11 @@ crash_until_another_leads() {
 	return 1
 }
 
-# On a busy machine there may be an election at any moment, and Consul lists no peers until it is over.
-list_peers() { consul_in consul-0 operator raft list-peers >"$scratch/peers"; }
-
 # exactly NUMBER: peers are the first NUMBER servers, all voting, and no member is failed.
 exactly() {
 	local listed failed
-	until_true 120 list_peers
-	listed=$(awk 'NR > 1 { print $1 ($5 == "true" ? "" : "(no-vote)") }' "$scratch/peers" | sort | xargs)
+	listed=$(answer_of consul_in consul-0 operator raft list-peers |
+		awk 'NR > 1 { print $1 ($5 == "true" ? "" : "(no-vote)") }' | sort | xargs)
 	failed=$(members_that_are failed)
 	echo "peers: $listed; failed: $failed"
 	[ "$listed" = "$(first_servers "$1")" ] && [ -z "$failed" ]

@@ -13,7 +13,7 @@ deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
 measure_start
 measure_skip
 
-lost=$(leader)
+lost=$(answer_of leader)
 node=$(node_of "$lost")
 survivor=$(other_than "$lost")
 new_leader() { now=$(leader_of "$survivor") && [ -n "$now" ] && [ "$now" != "$lost" ]; }

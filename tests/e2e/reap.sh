@@ -8,7 +8,7 @@ new_namespace reap
 foreign_manifest | sed 's/replicas: 3/replicas: 5/' | kubectl -n "$namespace" apply -f - >/dev/null
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'five servers that somebody else set up' 0 'HEALTHY'
-in_pod consul-0 consul operator autopilot set-config -cleanup-dead-servers=false >/dev/null
+until_true 120 in_pod consul-0 consul operator autopilot set-config -cleanup-dead-servers=false
 
 plugin reap -n "$namespace" --yes
 expect 'reap where everybody is well has nothing to do' 0
@@ -18,7 +18,7 @@ kubectl -n "$namespace" scale statefulset consul --replicas=3 >/dev/null
 two_failed() { [ "$(members_that_are failed)" = 'consul-3 consul-4' ]; }
 two_gone() { two_failed && ! kubectl -n "$namespace" get pods -o name | grep -E 'consul-[34]'; }
 check 'two servers are failed, and their pods gone' until_true 180 two_gone
-all_peers() { [ "$(peers consul-0)" = "$(first_servers 5)" ]; }
+all_peers() { [ "$(answer_of peers consul-0)" = "$(first_servers 5)" ]; }
 check 'and still peers of raft' all_peers
 
 plugin_until 3 health -n "$namespace"
@@ -51,7 +51,7 @@ reap_meanwhile() {
 }
 check 'a server that restarts is failed, and reap runs meanwhile' until_true 300 reap_meanwhile
 expect 'reap has nothing to do about it' 0
-still_peer() { [ "$(peers consul-0)" = "$(first_servers 3)" ]; }
+still_peer() { [ "$(answer_of peers consul-0)" = "$(first_servers 3)" ]; }
 check 'and leaves it in raft' still_peer
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'it comes back by itself' 0 'HEALTHY'

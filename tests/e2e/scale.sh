@@ -9,8 +9,8 @@ source "$(dirname "$0")/lib.sh"
 what_is_there() {
 	kubectl -n "$namespace" get statefulset consul -o jsonpath='{.metadata.generation} {.spec.replicas} '
 	kubectl -n "$namespace" get pods,pvc -o jsonpath='{.items[*].metadata.uid}'
-	in_pod consul-0 consul operator autopilot get-config
-	in_pod consul-0 consul operator raft list-peers | awk '{ print $1, $2, $3, $5 }' | sort # who leads may change at any moment
+	answer_of consul_in consul-0 operator autopilot get-config
+	answer_of consul_in consul-0 operator raft list-peers | awk '{ print $1, $2, $3, $5 }' | sort # who leads may change at any moment
 }
 
 lease_is_held() { [ -n "$(kubectl -n "$namespace" get lease consul-kubectl-consul -o jsonpath='{.spec.holderIdentity}')" ]; }

@@ -6,7 +6,7 @@ source "$(dirname "$0")/lib.sh"
 
 value_on() { in_pod "$1" consul kv get -stale greeting; }
 everywhere() { [ "$(value_on consul-0) $(value_on consul-1) $(value_on consul-2)" = 'hello hello hello' ]; }
-same_cluster() { [ "$(voters consul-1)" = "$(first_servers 3)" ] && [ "$(voters consul-2)" = "$(first_servers 3)" ]; }
+same_cluster() { [ "$(answer_of voters consul-1), $(answer_of voters consul-2)" = "$(first_servers 3), $(first_servers 3)" ]; }
 # Its whole life, in its own words: what bootstraps or is elected leads, were it but for a moment.
 never_led() { ! kubectl -n "$namespace" logs "$1" | grep -iE 'bootstrap = true|entering leader state'; }
 expected_in_config() {
@@ -53,7 +53,8 @@ foreign_manifest | sed 's/replicas: 3/replicas: 1/; s/bootstrap-expect=3/bootstr
 plugin health -n "$namespace" --wait --timeout 6m
 expect 'one server that somebody else set up' 0 'HEALTHY'
 what_is_there() {
-	kubectl -n "$namespace" get statefulset,configmap,pvc -o jsonpath='{.items[*].metadata.resourceVersion} {.items[*].spec.replicas}'
+	# Kubernetes may write the status of the StatefulSet later than health sees its pod ready.
+	kubectl -n "$namespace" get statefulset,configmap,pvc -o json | jq '.items[] | del(.status, .metadata.resourceVersion)'
 }
 before=$(what_is_there)
 plugin scale 3 -n "$namespace" --yes

@@ -107,13 +107,13 @@ check 'a server whose certificate it signed' run_pod stranger \
 stranger_fails() { kubectl -n "$namespace" logs stranger | grep -iE 'x509|bad certificate|unknown authority'; }
 check 'is not trusted' until_true 120 stranger_fails
 stays_out() {
-	[ "$(voters consul-0)" = "$(first_servers 3)" ] || return 1
+	[ "$(answer_of voters consul-0)" = "$(first_servers 3)" ] || return 1
 	[ "$(in_pod stranger wget -q -O - http://127.0.0.1:8500/v1/status/leader)" = '""' ]
 }
 check 'and has neither a vote nor a leader' stays_out
 
 # Killed, it says no goodbye: reap has something to do, if autopilot does not do it before.
-consul_in consul-0 operator autopilot set-config -cleanup-dead-servers=false >/dev/null
+until_true 120 consul_in consul-0 operator autopilot set-config -cleanup-dead-servers=false
 kubectl -n "$namespace" delete pod stranger elsewhere --grace-period=0 --force >/dev/null 2>&1
 stranger_failed() { [ "$(members_that_are failed)" = stranger ]; }
 check 'it is killed' until_true 120 stranger_failed
