@@ -39,9 +39,7 @@ static const struct stored_snapshot *choose(const struct fetch_options *options,
 	_cleanup_free_ char *words = places_command("list", &options->from);
 	bool is_ambiguous = false;
 
-	for (size_t i = 0; i < places->list.count; i++) {
-		const struct stored_snapshot *item = &places->list.items[i];
-
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count) {
 		if (!is_wanted(options, saved_at, places, item))
 			continue;
 		newest = item;

@@ -30,8 +30,7 @@ static void print_json(const struct cmd_context *context, const struct places *p
 	                json_bool(!places->is_partial), "items", items, NULL);
 	_cleanup_free_ char *text = NULL;
 
-	for (size_t i = 0; i < places->list.count; i++) {
-		const struct stored_snapshot *item = &places->list.items[i];
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count) {
 		_cleanup_free_ char *time = clock_format_rfc3339(item->saved_at);
 
 		/* clang-format off */

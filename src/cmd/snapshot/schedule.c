@@ -366,7 +366,7 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 	struct kube_client *client = run->cluster->client;
 
 	/* Beside servers of `deploy`, users may have made the claim themselves, for a volume of their choice. */
-	for (const struct apply_object *object = list->items; object < list->items + list->count; object++)
+	ARRAY_FOR_EACH (object, list->items, list->count)
 		if (object->live && !manifest_is_ours(object->live) && (object == job || !manifest_is_ours(run->set))) {
 			err_set(err, ERR_REFUSED, "%s exists, and `snapshot schedule` has not made it",
 			        object->resource);

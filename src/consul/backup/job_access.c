@@ -18,7 +18,7 @@ static int64_t port_of(const struct service_view *service, const struct kube_con
 {
 	if (service->is_headless)
 		return number;
-	for (const struct service_port *port = service->ports; port < service->ports + service->port_count; port++) {
+	ARRAY_FOR_EACH (port, service->ports, service->port_count) {
 		bool leads_there = port->target == number;
 
 		for (size_t i = 0; port->target_name && i < container->port_count; i++)
@@ -37,8 +37,7 @@ static const struct service_view *find_service(const struct cluster_state *state
 	const struct client_access *clients = &state->diagnostics.clients;
 	const struct service_view *found = NULL;
 
-	for (const struct service_view *one = clients->services; one < clients->services + clients->service_count;
-	     one++)
+	ARRAY_FOR_EACH (one, clients->services, clients->service_count)
 		if (one->selects_servers && port_of(one, server->container, port) > 0 &&
 		    (!found || str_equal(one->name, state->set.service_name)))
 			found = one;
@@ -61,9 +60,7 @@ static const char *path_in(const struct kube_mount *mount, const char *file)
 
 static const char *key_of(const cJSON *source, const char *path)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, json_get(source, "items"))
+	JSON_FOR_EACH (item, json_get(source, "items"))
 		if (str_equal(json_string_at(item, "path"), path))
 			return json_string_at(item, "key");
 	return json_get(source, "items") ? NULL : path;

@@ -96,11 +96,10 @@ static int read_warning(const struct temporary_pod *pod, char **ret_words, struc
 	                                       pod->server.has_pod ? pod->server.name : name_of(pod));
 	_cleanup_free_ char *path = kube_list_path(KUBE_EVENTS, pod->cluster->namespace_name, query);
 	_cleanup_json_ cJSON *events = NULL;
-	const cJSON *event;
 
 	if (kube_get_optional(pod->cluster->client, path, clock_monotonic_ms() + REQUEST_MS, &events, err) < 0)
 		return -1;
-	cJSON_ArrayForEach (event, json_get(events, "items"))
+	JSON_FOR_EACH (event, json_get(events, "items"))
 		replace_string(ret_words, xstrdup_null(json_string_at(event, "message")));
 	return 0;
 }

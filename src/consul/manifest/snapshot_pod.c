@@ -43,9 +43,7 @@ cJSON *snapshot_pod_labels(const struct schedule_settings *settings)
 /* Takes more. Returns list. */
 static cJSON *add_missing(cJSON *list, cJSON *more)
 {
-	const cJSON *item;
-
-	cJSON_ArrayForEach (item, more)
+	JSON_FOR_EACH (item, more)
 		if (!json_named(list, json_string_at(item, "name")))
 			cJSON_AddItemToArray(list, cJSON_Duplicate(item, true));
 	cJSON_Delete(more);
@@ -245,9 +243,8 @@ static cJSON *only_for(const cJSON *list, const char *volume)
 {
 	static const char *const of_job[] = { "snapshots", "tls", "token", "remote", NULL };
 	cJSON *kept = cJSON_CreateArray();
-	const cJSON *item;
 
-	cJSON_ArrayForEach (item, list) {
+	JSON_FOR_EACH (item, list) {
 		const char *name = json_string_at(item, "name");
 
 		if (str_equal(name, volume) || !str_is_one_of(name, of_job))

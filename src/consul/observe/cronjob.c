@@ -21,9 +21,9 @@ static int64_t time_at(const cJSON *json, const char *path)
 /* NULL unless it has this status. */
 static const cJSON *condition_of(const cJSON *object, const char *type, const char *status)
 {
-	const cJSON *conditions = json_at(object, "status.conditions"), *item;
+	const cJSON *conditions = json_at(object, "status.conditions");
 
-	cJSON_ArrayForEach (item, conditions)
+	JSON_FOR_EACH (item, conditions)
 		if (str_equal(json_string_at(item, "type"), type) && str_equal(json_string_at(item, "status"), status))
 			return item;
 	return NULL;
@@ -46,9 +46,7 @@ static const char *message_or_reason(const cJSON *json)
 /* Why one of these containers has failed, or cannot start; NULL: none has. */
 static const char *container_trouble(const cJSON *statuses)
 {
-	const cJSON *status;
-
-	cJSON_ArrayForEach (status, statuses) {
+	JSON_FOR_EACH (status, statuses) {
 		const cJSON *ended = json_at(status, "state.terminated"), *waiting = json_at(status, "state.waiting");
 
 		if (str_equal(json_string_at(ended, "reason"), "OOMKilled"))
@@ -89,12 +87,11 @@ static void take_job(const cJSON *job, const cJSON *pods, struct cluster_state *
 	const bool is_complete = condition_of(job, "Complete", "True");
 	const char *words = is_complete ? NULL : message_or_reason(condition_of(job, "Failed", "True"));
 	int64_t job_at = time_at(job, "metadata.creationTimestamp"), pod_at = 0;
-	const cJSON *pod;
 
 	if (is_complete && schedule->remote && time_at(job, "status.completionTime") > schedule->copied_at &&
 	    str_equal(manifest_remote_of(json_at(job, "spec.template")), schedule->remote))
 		schedule->copied_at = time_at(job, "status.completionTime");
-	cJSON_ArrayForEach (pod, json_get(pods, "items")) {
+	JSON_FOR_EACH (pod, json_get(pods, "items")) {
 		const char *said = is_complete ? pod_warnings(pod) : pod_trouble(pod, state->taken_at);
 
 		if (is_owned_by(pod, job) && !str_is_empty(said) &&
@@ -114,9 +111,8 @@ static void take_job(const cJSON *job, const cJSON *pods, struct cluster_state *
 void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state)
 {
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
-	const cJSON *item, *job;
 
-	cJSON_ArrayForEach (item, json_get(cron_jobs, "items")) {
+	JSON_FOR_EACH (item, json_get(cron_jobs, "items")) {
 		if (!str_equal(json_string_at(item, "metadata.name"), name) || state->schedule.exists)
 			continue;
 		state->schedule = (struct schedule_state){
@@ -128,7 +124,7 @@ void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, 
 			.remote = xstrdup_null(manifest_remote_of(json_at(item, SCHEDULE_TEMPLATE))),
 			.jobs_known = jobs,
 		};
-		cJSON_ArrayForEach (job, json_get(jobs, "items"))
+		JSON_FOR_EACH (job, json_get(jobs, "items"))
 			if (is_owned_by(job, item))
 				take_job(job, pods, state);
 	}
