@@ -26,6 +26,21 @@ sum_of() { jq -c 'map([.key, .value]) | sort' | sha256sum; }
 
 snapshot() { plugin snapshot "$@" -n "$namespace" </dev/null; }
 snapshot save "$scratch/good.snap"
+has_own_files() { # in a server
+	local pod
+	for pod in "$servers-"{0,1,2}; do in_pod "$pod" ls /tmp | grep kubectl-consul && return; done
+}
+killed_while_saving() {
+	local leading pid seen=0
+	leading=$(answer_of leader_of "$servers-0")
+	"$KUBECTL_CONSUL" snapshot save -n "$namespace" --via exec - >/dev/null &
+	pid=$!
+	in_pod "$leading" timeout 20 sh -c 'until ls /tmp/kubectl-consul.*; do sleep 0.05; done' || seen=1
+	kill -KILL "$pid" && return "$seen"
+}
+check 'a save by exec is killed' until_true 300 killed_while_saving
+check 'and leaves no snapshot in the server' until_true 120 eval '! has_own_files'
+
 joins() { kubectl -n "$namespace" logs -l component=server --tail -1 | grep -c 'EventMemberJoin'; }
 joins_before=$(joins)
 snapshot verify "$scratch/good.snap"

@@ -61,4 +61,10 @@ int pod_run(struct kube_client *client, struct pod_command *command, int64_t dea
 int pod_run_all(struct kube_client *client, struct pod_command *commands, size_t count, int64_t deadline_ms,
 		struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * For a script that removes its files in a trap. If the connection ends, containerd 2.1 kills the command (SIGKILL), but
+ * not its children. Without the `exit` some shells would start no child.
+ */
+#define POD_SCRIPT_WITH_TRAP(script) "(" script "); exit"
+
 #endif

@@ -3,7 +3,7 @@
  *
  * pods/exec over a WebSocket (kube/stream/websocket.h), subprotocol v4.channel.k8s.io, v5 on refusal without a Status.
  * RBAC: get on pods/exec (create too from Kubernetes 1.35). The command line is part of the URL and appears in audit
- * logs: send secrets over stdin. Closing the connection does not end the process in the container.
+ * logs: send secrets over stdin. Closing the connection may kill the process in the container, or leave it running.
  *
  * stdin never ends, since v4 cannot close it alone: the command must stop reading by itself (`head -c N`, `read -r
  * line`).

@@ -112,7 +112,8 @@ static int check_pod(const struct temporary_pod *pod, bool is_last, struct err *
 	const char *reason = container ? container->waiting_reason : NULL;
 	_cleanup_free_ char *warning = NULL;
 
-	if (reason && not_ready_kind_of(reason) != NOT_READY_STARTING && (is_last || !str_equal(reason, "ErrImagePull")))
+	if (reason && not_ready_kind_of(reason) != NOT_READY_STARTING &&
+	    (is_last || !str_equal(reason, "ErrImagePull")))
 		return err_set(err, ERR_FAILED, "%s", container->waiting_message ? container->waiting_message : reason);
 	if (str_equal(server->pod.phase, "Failed") || (container && container->terminated_reason))
 		return err_set(err, ERR_FAILED, "pod %s has ended (%s); its image needs /bin/sh", server->name,

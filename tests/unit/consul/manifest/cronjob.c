@@ -298,3 +298,29 @@ Test(schedule, a_key_that_may_not_delete_is_a_warning)
 	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=9", "BROKEN=delete", "REMOTE=s3:b"),
 	           "warning: cannot remove old snapshots from the remote: no", "exit 0: 9 / 1 2 3 4 5 9");
 }
+
+/* $0 has the scripts, and $1 does what a container runtime does when the connection of an exec ends. */
+static const char held_pod[] = "export TMPDIR=$HOME; cd; mkfifo input\n"
+                               "sh -c \"$0 hold\" <input >/dev/null 2>&1 & holder=$!\n"
+                               "exec 3>input; until [ -s holder ]; do sleep 0.1; done\n"
+                               "eval \"$0\"; end=$1; sleep() { echo held; eval \"$end\"; wait $holder || true; }\n"
+                               "wait_while_held; echo ended";
+
+Test(schedule, a_temporary_pod_ends_with_its_connection_in_each_runtime)
+{
+	static const char *const ends[] = { "exec 3>&-", "kill -9 $holder" };
+	/* Without the endless empty lines. */
+	_cleanup_free_ char *scripts =
+	    xasprintf("%s%ssleep() { exit; }\n", snapshot_script_common, snapshot_script_temporary);
+
+	for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+		struct run_result result;
+
+		run_program(
+		    &(struct run_options){ .program = "/bin/sh", .argv = RUN_ARGV("-c", held_pod, scripts, ends[i]) },
+		    &result);
+		cr_expect_str_eq(result.output, "held\nended\n", "%s: %s%s", ends[i], result.output,
+		                 result.error_output);
+		run_result_release(&result);
+	}
+}
