@@ -101,7 +101,7 @@ bool remedy_replace(const struct diagnosis *diagnosis, const struct server_info 
 	return true;
 }
 
-/* Kubernetes does not replace pods while others are not ready. Those whose data would go with them are left to the
+/* Kubernetes may not replace pods while others are not ready. Those whose data would go with them are left to the
  * user. */
 static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_statefulset *set)
 {
@@ -117,9 +117,9 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 			strv_add(&pods, server_name(info));
 	}
 	words = shell_quote_all(&pods);
-	return pods.count > 0
-	           ? printed_text(cluster_state_target(diagnosis->state), " && kubectl delete pod%s {namespace}", words)
-	           : xstrdup("");
+	return pods.count > 0 ? printed_text(cluster_state_target(diagnosis->state),
+	                                     " && kubectl delete pod%s {namespace} --ignore-not-found", words)
+	                      : xstrdup("");
 }
 
 /* While the cluster works, a partition leaves the update to `restart`. False: there is no owner. */

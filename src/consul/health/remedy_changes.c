@@ -53,9 +53,9 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 		back = printed_text(finding->target,
 		                    "kubectl rollout undo statefulset/%s --to-revision=%" PRId64 " {namespace}",
 		                    diagnosis->set_word, change->from_number);
-	/* Kubernetes does not replace a pod that it is waiting for. */
+	/* Kubernetes may wait for these pods for ever; 1.37 replaces them at once if they start in parallel. */
 	if (*pods && !strstr(back, " explain "))
-		then = printed_text(finding->target, " && kubectl delete pod%s {namespace}", pods);
+		then = printed_text(finding->target, " && kubectl delete pod%s {namespace} --ignore-not-found", pods);
 	finding_set_command(finding, "%s%s", back, then ? then : "");
 }
 
