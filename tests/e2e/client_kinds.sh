@@ -50,7 +50,8 @@ check 'but no other' fails_with "$denied" app consul services register -name ban
 check 'writes no key' fails_with "$denied" app consul kv put private no
 check 'reads no key' fails_with "$denied" app consul kv get private
 check 'lists no token' fails_with "$denied" app consul acl token list
-check 'saves no snapshot' fails_with "$denied" app consul snapshot save /tmp/snap
+# Without -stale a follower asks the leader, and with TLS it often loses the refusal.
+check 'saves no snapshot' fails_with "$denied" app consul snapshot save -stale /tmp/snap
 check 'does not see raft' fails_with "$denied" app consul operator raft list-peers
 
 theirs create secret generic consul-app-mine --from-literal=mine=yes >/dev/null

@@ -14,7 +14,7 @@ theirs() { kubectl -n "$users" "$@"; }
 ip_of() { theirs get pod "$1" -o jsonpath='{.status.podIP}'; }
 is_ready() { theirs wait --for=condition=Ready "pod/$1" --timeout=5m; }
 client() { plugin client "$@" -n "$namespace"; }
-fails_with() { ! "${@:2}" >"$scratch/failed" 2>&1 && grep -E -- "$1" "$scratch/failed"; } # PATTERN COMMAND…
+fails_with() { ! "${@:2}" 2>&1 | tee "$scratch/failed" && grep -qE -- "$1" "$scratch/failed"; } # PATTERN COMMAND…
 
 start_app() { # FILE: with the part of a pod
 	theirs delete pod app --ignore-not-found --now &&

@@ -6,7 +6,7 @@
 says=(3 'cause Consul says: .*permission denied' 'only consul-2 has the pod template .* by kubectl-patch: securityContext.runAsUser 0 -> 100' 'next kubectl rollout undo')
 
 make_state() {
-	apply_foreign 'pod.securityContext = {runAsUser: 0} | container.command = ["consul"]' && until_true 300 all_vote &&
+	apply_foreign 'pod.securityContext = {runAsUser: 0} | container.command = ["consul"]' && until_true 300 is_settled consul &&
 		kube patch statefulset consul -p '{"spec": {"template": {"spec": {"securityContext": {"runAsUser": 100}}}}}'
 }
 

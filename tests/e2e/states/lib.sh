@@ -56,6 +56,13 @@ event_has() { grep -qE -- "$1" <<<"$(kube get events --field-selector type=Warni
 pod_is() { kube get pod "$1" -o json | jq -e "$2"; } # POD FILTER
 is_unschedulable() { pod_is "$1" 'any(.status.conditions[]; .reason == "Unschedulable")'; } # POD
 
+# Before a change that is to break one server. Kubernetes 1.37 replaces at once all pods that are not ready, and health takes
+# a change in the first 15 seconds for a part of the installation.
+is_settled() { # STATEFULSET
+	all_vote "$1-0" && kube get statefulset "$1" -o json |
+		jq -e '.status.availableReplicas == 3 and now - (.metadata.creationTimestamp | fromdate) > 16'
+}
+
 on_all() { "$1" consul-0 "${@:2}" && "$1" consul-1 "${@:2}" && "$1" consul-2 "${@:2}"; } # FUNCTION [ARGUMENT…]
 on_any() { "$1" consul-0 "${@:2}" || "$1" consul-1 "${@:2}" || "$1" consul-2 "${@:2}"; } # FUNCTION [ARGUMENT…]
 
@@ -70,7 +77,7 @@ choose_follower() { until_true 120 knows_follower; } # sets $follower
 # The container starts again, and the server does not leave. The end of the container may end the exec, too.
 interrupt() { in_pod "$1" kill -INT 1 || true; } # POD
 
-roll_back() { kube rollout undo statefulset/consul && kube delete pod consul-2; }
+roll_back() { kube rollout undo statefulset/consul && kube delete pod consul-2 --ignore-not-found; }
 
 put_secret() { kube patch secret "$1" -p "$(jq -n --arg key "$2" --arg value "$3" '{stringData: {($key): $value}}')"; } # NAME KEY VALUE
 

@@ -7,7 +7,7 @@ says=(3 'cause Consul says: .*invalid config key locality' 'configmap/[a-z-]+ wa
 
 make_state() {
 	sed "s#CONSUL_IMAGE#$E2E_IMAGE#" tests/lab/chart_official.yaml | kube apply -f - &&
-		until_true 300 all_vote shop-consul-server-0 &&
+		until_true 300 is_settled shop-consul-server &&
 		kube patch configmap shop-consul-server-config -p '{"data": {"locality.json": "{\"locality\": {\"region\": \"west\"}}"}}' &&
 		kube rollout restart statefulset/shop-consul-server &&
 		until_true 300 log_has shop-consul-server-2 'invalid config key'
