@@ -60,9 +60,8 @@ refused() { # KEY JQ PATTERN
 
 start() { # NAME JSON
 	new_namespace "$1"
-	kube create -f - >/dev/null <<<'{"kind": "Role",
-		"apiVersion": "rbac.authorization.k8s.io/v1", "metadata": {"name": "reader"},
-		"rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list"]}]}'
+	# Not "*": before Kubernetes 1.35, get on that allows exec and port-forward.
+	kube create role reader --verb get,list --resource "$(kubectl api-resources --namespaced --verbs list -o name | paste -sd,)" >/dev/null
 	kube create rolebinding reader --role=reader --user=reader >/dev/null
 	jq ". + {image: \"$E2E_IMAGE\", storageSize: \"300Mi\"}" <<<"$2" >"$file"
 	with_file diff

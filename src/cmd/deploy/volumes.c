@@ -67,6 +67,14 @@ static void notify_plan(const struct deploy_run *run, const struct deploy_volume
 	fputs(buf_text(&out), is_result ? context->output : context->messages);
 }
 
+static bool may_ask_servers(const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->view.self_err.kind == ERR_FORBIDDEN)
+			return false;
+	return true;
+}
+
 /* The engine's refusal, and what could not be checked, before the template has changed. */
 static int check_replacing(struct deploy_run *run, const struct deploy_volumes *volumes, struct err *err)
 {
@@ -78,6 +86,11 @@ static int check_replacing(struct deploy_run *run, const struct deploy_volumes *
 	struct reconcile_options options = { .goal = &goal, .deadline_ms = deploy_deadline_ms(run) };
 	struct cluster_ops ops;
 
+	if (run->is_predicted && !may_ask_servers(&volumes->state)) {
+		cmd_notify(run->context, "Warning: you may not ask the servers. Not checked: whether replacing "
+		                         "their volumes is safe for the quorum and the data.");
+		return 0;
+	}
 	goal.unchecked = run->options->skip_preflight || run->is_predicted;
 	goal.new_volumes = &volumes->state.blockers;
 	ops_kube(run->cluster, &ops);
