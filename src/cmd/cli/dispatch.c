@@ -216,17 +216,18 @@ static char **find_command(struct cmd_context *context, char *const *words, int 
 	const struct command *group = cmd_find_in(program, NULL, words[index]), *member;
 	_cleanup_free_ char **rest = words_without(words, (size_t)index);
 	int second = group && group->is_group ? find_name(rest) : -1;
+	const char *name = second < 0 ? NULL : rest[second];
 
 	if (!group) {
 		cmd_unknown_command(program, NULL, words[index], err);
 		return NULL;
 	}
 	context->command = group;
-	if (second < 0)
+	if (!name)
 		return TAKE(rest);
-	member = cmd_find_in(program, group, rest[second]);
+	member = cmd_find_in(program, group, name);
 	if (!member) {
-		cmd_unknown_command(program, group, rest[second], err);
+		cmd_unknown_command(program, group, name, err);
 		return NULL;
 	}
 	context->command = member;
