@@ -37,7 +37,8 @@ head -c 400000 /dev/urandom | base64 | head -c 400000 | "$KUBECTL_CONSUL" exec -
 plugin snapshot schedule -n "$namespace" --keep 1000
 expect 'it warns of snapshots that do not fit' 0 'Warning: the claim has 100.* MiB, but 1000 snapshots'
 
-plugin health -A
+is_among_all() { plugin health -A; grep -E "^HEALTHY +$namespace " <<<"$out"; }
+until_true 300 is_among_all
 expect 'health -A has a line for each cluster' "$code" "^HEALTHY +$namespace +consul "
 plugin health -A --as someone-without-rights
 expect 'without the right to search it says what is missing' 1 'list statefulsets \(apps\) and pods in all namespaces'
