@@ -108,7 +108,7 @@ static int report(const struct cmd_context *context, const struct snapshot_file 
 	const struct snapshot_info *saved = &file->info, *restored = &rehearsal->restored;
 	const bool is_counted = saved->counted && restored->counted;
 	_cleanup_free_ char *memory = rehearsal->peak_bytes > 0 ? size_text(rehearsal->peak_bytes) : xstrdup("?");
-	_cleanup_free_ char *version = str_visible(rehearsal->version, 0);
+	_cleanup_free_ char *version = str_visible(rehearsal->version ? rehearsal->version : "Consul", 0);
 	_cleanup_buf_ struct buf table = BUF_TEXT;
 	const bool lacks = is_counted && add_counts(context, saved, restored, &table);
 	/* Keys go with a node only if a session holds them. */

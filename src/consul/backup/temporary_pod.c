@@ -9,12 +9,12 @@
 
 #define INTERVAL_MS ((int64_t)250)
 #define REQUEST_MS  ((int64_t)5 * 1000)
-#define CALL        "eval \"$" SNAPSHOT_POD_SCRIPTS "\"; \"$@\""
 
 /* How long a Job stays after its pod has ended, so that a run can still read the reason. */
 enum { ENDED_SECONDS = 15 };
 
-static const char *const hold_words[] = { "sh", "-c", CALL, "sh", "hold", NULL };
+static const char call_script[] = "eval \"$" SNAPSHOT_POD_SCRIPTS "\"; \"$@\"";
+static const char *const hold_words[] = { "sh", "-c", call_script, "sh", "hold", NULL };
 
 /* ----------------------------------------------------------------------------------------- creating */
 
@@ -29,7 +29,8 @@ static int post(struct temporary_pod *pod, enum kube_resource resource, cJSON *o
 	json_set(object, "kind", json_string(kube_resource_type(resource)->kind));
 	json_set(cJSON_GetObjectItemCaseSensitive(object, "metadata"), "generateName",
 	         json_stringf("%s-snapshot-tmp-", cluster_name(cluster)));
-	call.body = body = json_text_take(object);
+	body = json_text_take(object);
+	call.body = body;
 	if (kube_client_do(cluster->client, &call, pod->deadline_ms, err) < 0)
 		return -1;
 	if (!json_string_at(call.json, "metadata.name"))
@@ -169,7 +170,7 @@ int temporary_pod_open(struct temporary_pod *pod, const cJSON *template, enum sn
 
 struct pod_command temporary_pod_command(const struct temporary_pod *pod, const char *function, const char *argument)
 {
-	return pod_script(&pod->server, CALL, function, argument, NULL);
+	return pod_script(&pod->server, call_script, function, argument, NULL);
 }
 
 static int fail_with_words(const struct pod_command *command, struct err *err)
