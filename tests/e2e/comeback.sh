@@ -28,6 +28,7 @@ is_unmarked() { [[ $(k get statefulset consul -o jsonpath='{.metadata.annotation
 # signalled SIGNAL PATTERN ARGUMENT…: the plugin gets the signal as soon as it prints that.
 signalled() {
 	local pid
+	rm -f "$scratch/signalled"
 	"$KUBECTL_CONSUL" "${@:3}" >"$scratch/signalled" 2>&1 &
 	pid=$!
 	told_or_ended() { grep -qE "$1" "$scratch/signalled" || ! kill -0 "$pid"; }

@@ -9,6 +9,7 @@ the_rest_is_long 'updates of a release'
 # Stops restart when its first server is back.
 interrupt_restart() {
 	local pid
+	rm -f "$scratch/restart"
 	"$KUBECTL_CONSUL" restart -n "$namespace" --yes >"$scratch/restart" 2>&1 &
 	pid=$!
 	until_true 600 grep -q 'step 2' "$scratch/restart"

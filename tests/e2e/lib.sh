@@ -333,7 +333,7 @@ writer_start() {
 	read_token
 	echo "$token" >"$scratch/token"
 	[ -z "$token" ] || set -- -t "$scratch/token" "$@"
-	rm -f "$scratch/list"
+	rm -f "$scratch/list" "$scratch/writer"
 	mkfifo "$scratch/list"
 	kubectl -n "$namespace" get endpoints consul -w -o \
 		jsonpath='{.subsets[*].addresses[*].ip} {.subsets[*].notReadyAddresses[*].ip}{"\n"}' >"$scratch/list" 2>/dev/null &

@@ -73,6 +73,7 @@ two_of_three() {
 # waits until its lease is over.
 killed_at() { # PATTERN
 	local pid
+	rm -f "$scratch/killed"
 	"$KUBECTL_CONSUL" recover --yes -n "$namespace" >"$scratch/killed" 2>&1 &
 	pid=$!
 	told_or_ended() { grep -qE "$1" "$scratch/killed" || ! kill -0 "$pid"; }

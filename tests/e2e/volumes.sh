@@ -17,6 +17,7 @@ all_have_key() { has_key consul-0 && has_key consul-1 && has_key consul-2; }
 # Ends the command with SIGKILL when it has printed this.
 killed_at() { # PATTERN ARGUMENT…
 	local pid
+	rm -f "$scratch/killed"
 	"$KUBECTL_CONSUL" "${@:2}" -n "$namespace" >"$scratch/killed" 2>&1 &
 	pid=$!
 	until grep -qE "$1" "$scratch/killed"; do kill -0 "$pid" || { cat "$scratch/killed" && return 1; }; sleep 0.02; done

@@ -79,6 +79,7 @@ every_command_finds() {
 	expect 'recover finds the servers' 4 'the cluster has a leader'
 	kc uninstall --yes
 	expect 'uninstall leaves them to Helm' 1 'helm uninstall'
+	rm -f "$scratch/ui"
 	"$KUBECTL_CONSUL" ui -n "$namespace" --no-browser >"$scratch/ui" 2>&1 &
 	local ui_pid=$!
 	check 'ui finds the servers' until_true 120 grep -q 'token in secret/m-consul-bootstrap-acl-token' "$scratch/ui"
