@@ -81,12 +81,13 @@ static char *make_summary(const struct diagnosis *diagnosis)
 {
 	const struct assessment *assessment = diagnosis->assessment;
 	const struct quorum *quorum = &assessment->quorum;
+	int64_t size = cluster_state_size(diagnosis->state);
 	_cleanup_strv_ struct strv parts = STRV_INIT;
 
 	if (diagnosis->state->set.replicas == 0 && diagnosis->state->server_count == 0)
 		return xstrdup("scaled to 0 servers");
 	if (diagnosis->answered == 0 && !diagnosis_has_only_status(diagnosis))
-		return xasprintf("none of %" PRId64 " servers answers", cluster_state_size(diagnosis->state));
+		return size < 2 ? xstrdup("no server answers") : xasprintf("none of %" PRId64 " servers answers", size);
 	add_voters(diagnosis, &parts);
 	if (diagnosis->leaders_disagree)
 		strv_add(&parts, "leaders disagree");

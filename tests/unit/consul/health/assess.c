@@ -402,6 +402,17 @@ Test(assess, a_refusal_by_all_servers_is_one_finding)
 	}
 }
 
+Test(assess, the_summary_of_one_silent_server_is_singular)
+{
+	_cleanup_(cluster_state_release) struct cluster_state snapshot;
+	_cleanup_(assessment_release) struct assessment assessment;
+
+	sample_init(&snapshot, 1);
+	sample_silence(&snapshot, 0, ERR_TIMEOUT, "timed out");
+	assess(&snapshot, &assessment);
+	cr_expect_str_eq(assessment.summary, "no server answers");
+}
+
 Test(assess, a_token_without_operator_read_is_a_warning)
 {
 	struct cluster_state snapshot;
