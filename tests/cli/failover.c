@@ -109,9 +109,11 @@ static void on_key(void *context, const struct apiserver_request *request, struc
 
 static void play_begin(struct play *play)
 {
-	play->execs[0] = (struct apiserver_exec){
-		.pod = "*", .command = "sh -c umask 022*", .make = on_crash, .context = play, .protocol = play->protocol
-	};
+	play->execs[0] = (struct apiserver_exec){ .pod = "*",
+		                                  .command = "sh -c *umask 022*",
+		                                  .make = on_crash,
+		                                  .context = play,
+		                                  .protocol = play->protocol };
 	play->routes[0] = (struct apiserver_route){
 		.method = "GET", .path = "/api/v1/namespaces/*/pods", .make = on_look, .context = play
 	};

@@ -118,7 +118,7 @@ static void on_look(void *context, const struct apiserver_request *request, stru
 static void play_begin(struct play *play)
 {
 	play->execs[0] =
-	    (struct apiserver_exec){ .pod = "*", .command = "sh -c umask 022*", .make = on_crash, .context = play };
+	    (struct apiserver_exec){ .pod = "*", .command = "sh -c *umask 022*", .make = on_crash, .context = play };
 	play->execs[1] =
 	    (struct apiserver_exec){ .pod = "*", .command = "sh -c cd *node-id*", .make = on_inspect, .context = play };
 	play->execs[2] =

@@ -62,9 +62,9 @@ int pod_run_all(struct kube_client *client, struct pod_command *commands, size_t
 		struct err *err) __attribute__((warn_unused_result));
 
 /*
- * For a script that removes its files in a trap. If the connection ends, containerd 2.1 kills the command (SIGKILL), but
- * not its children. Without the `exit` some shells would start no child.
+ * For a script that would leave a file behind if it were cut off. If the connection ends, containerd 2.1 kills the
+ * command (SIGKILL), but not its children. Without the `exit` some shells would start no child.
  */
-#define POD_SCRIPT_WITH_TRAP(script) "(" script "); exit"
+#define POD_SCRIPT_TO_ITS_END(script) "(" script "); exit"
 
 #endif

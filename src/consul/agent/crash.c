@@ -25,8 +25,8 @@ enum {
  * arguments has a space there. If containers share process ids, the cgroup tells which container a process belongs to.
  * If there are two (Go forks for a moment to start a check), both are killed.
  */
-static const char crash_script[] =
-    "umask 022\n"
+static const char crash_script[] = POD_SCRIPT_TO_ITS_END(
+    "umask 022; trap '' PIPE\n"
     "group() { g=; { while IFS= read -r l; do g=$g$l/; done <\"/proc/$1/cgroup\"; } 2>/dev/null; }\n"
     "lives() { s=; { read -r x x s x <\"/proc/$1/stat\"; } 2>/dev/null; case $s in ''|Z|X) return 1 ;; esac; }\n"
     "group $$; own=$g; pids=\n"
@@ -60,7 +60,7 @@ static const char crash_script[] =
     "sleep 0.1 2>/dev/null || sleep 1; n=$((n + 1))\n"
     "done\n"
     "[ ! \"$2\" ] || rm -f \"$f\"\n"
-    "exit 78\n";
+    "exit 78\n");
 
 static const char remove_script[] = "rm -f \"$1/raft/peers.json.tmp\" \"$1/raft/peers.json\"\n";
 

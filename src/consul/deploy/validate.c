@@ -380,7 +380,7 @@ void validate_read_pod(const cJSON *pod, struct validation *ret_validation)
  * Consul joins several files by other rules than the parts of one, so it gets two. stdin has the first as one line, and
  * then $2 bytes of the second, whose name is $1.
  */
-static const char validate_script[] = POD_SCRIPT_WITH_TRAP(
+static const char validate_script[] = POD_SCRIPT_TO_ITS_END(
     "d=$(mktemp -d) && trap 'rm -rf \"$d\"' EXIT && IFS= read -r server &&\n"
     "printf %s \"$server\" >\"$d/" MANIFEST_SERVER_FILE "\" && head -c \"$2\" >\"$d/$1\" && consul validate \"$d\"\n");
 

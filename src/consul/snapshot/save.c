@@ -30,20 +30,20 @@
  * before it reads the file, so that nothing is left in the container, however the reading ends.
  */
 static const char script[] =
-    POD_SCRIPT_WITH_TRAP("if [ \"$1\" = token ]; then\n"
-                         "IFS= read -r CONSUL_HTTP_TOKEN || exit\n"
-                         "export CONSUL_HTTP_TOKEN; unset CONSUL_HTTP_TOKEN_FILE; shift\n"
-                         "fi\n"
-                         "stale=; if [ \"$1\" = stale ]; then stale=-stale; shift; fi\n"
-                         "for e; do export \"$e\"; done\n"
-                         "umask 077\n"
-                         "d=$(mktemp -d \"${TMPDIR:-/tmp}/kubectl-consul.XXXXXX\") || exit 73\n"
-                         "trap 'rm -rf \"$d\"' EXIT\n"
-                         "trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM\n"
-                         "consul snapshot save $stale \"$d/snapshot\" >&2 || exit\n"
-                         "exec 3<\"$d/snapshot\" || exit\n"
-                         "rm -rf \"$d\"\n"
-                         "cat <&3\n");
+    POD_SCRIPT_TO_ITS_END("if [ \"$1\" = token ]; then\n"
+                          "IFS= read -r CONSUL_HTTP_TOKEN || exit\n"
+                          "export CONSUL_HTTP_TOKEN; unset CONSUL_HTTP_TOKEN_FILE; shift\n"
+                          "fi\n"
+                          "stale=; if [ \"$1\" = stale ]; then stale=-stale; shift; fi\n"
+                          "for e; do export \"$e\"; done\n"
+                          "umask 077\n"
+                          "d=$(mktemp -d \"${TMPDIR:-/tmp}/kubectl-consul.XXXXXX\") || exit 73\n"
+                          "trap 'rm -rf \"$d\"' EXIT\n"
+                          "trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 143' TERM\n"
+                          "consul snapshot save $stale \"$d/snapshot\" >&2 || exit\n"
+                          "exec 3<\"$d/snapshot\" || exit\n"
+                          "rm -rf \"$d\"\n"
+                          "cat <&3\n");
 
 struct save_run {
 	struct kube_client *client;

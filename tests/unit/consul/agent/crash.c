@@ -200,6 +200,32 @@ Test(crash, the_peers_file_is_written_before_the_signal)
 	}
 }
 
+/* Otherwise the file would wait, and replace the raft peers at some later start. */
+Test(crash, the_signal_follows_the_peers_file_if_the_connection_ends)
+{
+	static const char *const ends[] = {
+		"rm -r \"$D/proc/$$\"; command kill -KILL $$", /* the runtime kills the command */
+		"/bin/sh -c 'kill -PIPE $PPID'",               /* nobody reads its output */
+	};
+
+	shell_scene_run_scripts(&scene);
+	shell_scene_mkdir(&scene, "data/raft");
+	order.data_dir = scene.data_dir;
+	order.peers_json = PEERS;
+	for (size_t i = 0; shell_scene_shells[i]; i++) {
+		if (access(shell_scene_shells[i], X_OK) < 0)
+			continue;
+		scene.shell = shell_scene_shells[i];
+		for (size_t k = 0; k < ARRAY_SIZE(ends); k++) {
+			replace_string(&scene.prologue, xasprintf("mv() { command mv \"$@\"; %s; }\n", ends[k]));
+			shell_scene_write(&scene, "killed", "");
+			shell_scene_process(&scene, "1", "consul", "consul|agent|", NULL);
+			expect_crash();
+			expect_killed("-QUIT 1\n");
+		}
+	}
+}
+
 Test(crash, without_a_peers_file_nothing_is_killed)
 {
 	shell_scene_run_scripts(&scene);
