@@ -6,8 +6,10 @@
 
 says=(3 'CON204 .* seen .*(No path to datacenter|no path was found).* next kubectl consul explain acl-denied')
 
+# Without the service mesh: its CA may fail to start in a former secondary, which is another fault.
 apply_with_primary() { # DATACENTER [ACL-SETTINGS]
-	apply_foreign . -datacenter=west "-hcl=primary_datacenter = \"$1\"" "-hcl=acl { enabled = true default_policy = \"deny\" ${2:-} }"
+	apply_foreign . -datacenter=west "-hcl=primary_datacenter = \"$1\"" '-hcl=connect { enabled = false }' \
+		"-hcl=acl { enabled = true default_policy = \"deny\" ${2:-} }"
 }
 
 make_state() {
