@@ -124,7 +124,7 @@ for change in "-install=$new_key" "-use=$new_key" "-remove=$old_key"; do
 	in_pod registry-0 consul keyring "$change" >/dev/null
 done
 kubectl -n "$namespace" delete pvc data-registry-2 --wait=false >/dev/null
-kubectl -n "$namespace" delete pod registry-2 >/dev/null
+delete_pods registry-2
 mend 'a server with a former gossip key gets the one in use' gossip-key exec
 plugin health -n "$namespace" --wait --timeout 4m
 expect 'it has joined' 0 HEALTHY

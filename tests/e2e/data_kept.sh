@@ -47,7 +47,7 @@ begin() { # NAME NUMBER MOUNT VOLUMES CLAIMS
 }
 
 lose_the_other() {
-	kubectl -n "$namespace" delete pod registry-1 --grace-period=0 --force >/dev/null 2>&1
+	delete_pods registry-1 --grace-period=0 --force 2>/dev/null
 	check 'without the other server, health is CRITICAL' until_true 120 has_code 2
 }
 

@@ -67,7 +67,7 @@ for via in auto tunnel exec; do
 		'^CRITICAL' '1/[23] voters' 'CON401 1 voter is alive, 2 are needed' 'consul-0 .* (follower|candidate) .* yes ' 'consul-[12] .* yes '
 done
 set_settings "$settings" >/dev/null
-kubectl -n "$namespace" delete pod consul-1 consul-2 >/dev/null
+delete_pods consul-1 consul-2
 # Consul's servers can disagree about members for minutes after that.
 all_vote() {
 	plugin health -n "$namespace"

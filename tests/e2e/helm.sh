@@ -58,12 +58,12 @@ kc_until 0 health
 
 lose_two() {
 	kubectl -n "$namespace" delete pvc "data-$namespace-$servers-"{1,2,3} --ignore-not-found --wait=false >/dev/null
-	kubectl -n "$namespace" delete pod "$servers-"{1,2} --grace-period=1 >/dev/null
+	delete_pods "$servers-"{1,2} --grace-period=1
 	check 'two servers lose their data' until_true 300 now_says "$servers-1 and $servers-2 run without data" health
 	expect 'health advises recover' 2 '^CRITICAL' 'next +kubectl consul recover'
 	kc_until 0 recover
 	expect 'recover knows that they are empty' 0 "these servers have no data, and join by themselves: $servers-1 and $servers-2"
-	kubectl -n "$namespace" delete pod "$servers-0" --grace-period=1 >/dev/null
+	delete_pods "$servers-0" --grace-period=1
 }
 
 recovers() {

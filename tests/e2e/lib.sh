@@ -226,10 +226,23 @@ same_log() { # POD POD
 	index=$(last_index "$1") && [ -n "$index" ] && [ "$index" = "$(last_index "$2")" ]
 }
 
+none_terminates() { # pod/NAME…
+	local pods
+	pods=$(kubectl -n "$namespace" get "$@" --ignore-not-found -o json) && [[ $pods != *'"deletionTimestamp"'* ]]
+}
+
+# For pods that come back under their names: the wait of kubectl delete can then hang, and it has no deadline.
+delete_pods() { # ARGUMENT… of kubectl delete pod
+	local deleted deleted_pods
+	deleted=$(kubectl -n "$namespace" delete pod "$@" --wait=false -o name) || return
+	mapfile -t deleted_pods <<<"$deleted"
+	[ -z "$deleted" ] || until_true 300 none_terminates "${deleted_pods[@]}"
+}
+
 # Their claims, their data and their pods, at once.
 destroy() { # POD…
 	kubectl -n "$namespace" delete pvc "${@/#/data-}" --wait=false
-	kubectl -n "$namespace" delete pod "$@" --grace-period=0 --force
+	delete_pods "$@" --grace-period=0 --force
 } >/dev/null 2>&1
 
 node_id() { in_pod "$1" cat /consul/data/node-id; }

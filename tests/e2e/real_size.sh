@@ -17,7 +17,7 @@ has_restarted() { local at; at=$(started_at) && [ -n "$at" ] && [ "$at" != "$1" 
 lose_two() {
 	check 'consul-1 has the whole log' until_true 300 has_whole_log consul-1
 	kubectl -n "$namespace" delete pvc data-consul-0 data-consul-2 --wait=false >/dev/null
-	kubectl -n "$namespace" delete pod consul-0 consul-2 --grace-period=0 --force >/dev/null 2>&1
+	delete_pods consul-0 consul-2 --grace-period=0 --force 2>/dev/null
 	check 'two servers are back without data' until_true 600 finds_survivor
 }
 

@@ -91,7 +91,7 @@ is_called_damage() { # POD NAME SCRIPT
 	crash "$1" 2>/dev/null
 	check "$2 is called damage" until_true 240 says "CON120 $1 .* next kubectl consul replace $1"
 	on_node "$1" sh -c "rm -r $directory && mv $directory.whole $directory"
-	kube delete pod "$1" >/dev/null
+	delete_pods "$1"
 	until_true 240 exactly 3
 }
 

@@ -16,7 +16,7 @@ make_state() {
 	deploy_ours &&
 		add_policy Validating <<<"  validations: [{expression: '$rule', message: SecurityContext.FSGroup is forbidden}]" &&
 		until_true 120 is_forbidden &&
-		kube delete pod consul-2 &&
+		delete_pods consul-2 &&
 		until_true 180 event_has FailedCreate
 }
 

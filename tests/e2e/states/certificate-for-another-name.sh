@@ -13,7 +13,7 @@ make_state() {
 		wrong=$(reissued_certificate '1 year' consul.example.test) &&
 		put_certificate "$wrong" &&
 		choose_follower &&
-		kube delete pod "$follower" &&
+		delete_pods "$follower" &&
 		until_true 300 on_any log_has 'certificate is valid for'
 }
 

@@ -13,7 +13,7 @@ apply_joining() { # NAME
 is_alone() { [ "$(members_that_are alive)" = consul-0 ] && [ "$(voters consul-1)" = 'consul-1 consul-2' ]; }
 
 make_state() {
-	apply_joining consul-0.consul && until_true 300 all_vote && kube delete pod consul-0 && until_true 300 is_alone
+	apply_joining consul-0.consul && until_true 300 all_vote && delete_pods consul-0 && until_true 300 is_alone
 }
 
-cure() { apply_joining consul && kube delete pod consul-0; }
+cure() { apply_joining consul && delete_pods consul-0; }

@@ -42,7 +42,7 @@ apply_bare() { foreign_objects "$@" | kube apply -f -; } # FILTER [FLAG…]: wit
 apply_foreign() { apply_bare "$1" -bootstrap-expect=3 -retry-join="consul.$namespace.svc" "${@:2}"; } # FILTER [FLAG…]
 
 # A StatefulSet does not replace pods that are not ready.
-replace_pods() { kube delete pod -l app=consul; }
+replace_pods() { delete_pods -l app=consul; }
 remove_foreign() { kube delete statefulset consul --cascade=foreground && kube delete pvc --all; }
 
 # ------------------------------------------------------------------------------------------ what to wait for
@@ -77,7 +77,7 @@ choose_follower() { until_true 120 knows_follower; } # sets $follower
 # The container starts again, and the server does not leave. The end of the container may end the exec, too.
 interrupt() { in_pod "$1" kill -INT 1 || true; } # POD
 
-roll_back() { kube rollout undo statefulset/consul && kube delete pod consul-2 --ignore-not-found; }
+roll_back() { kube rollout undo statefulset/consul && delete_pods consul-2 --ignore-not-found; }
 
 put_secret() { kube patch secret "$1" -p "$(jq -n --arg key "$2" --arg value "$3" '{stringData: {($key): $value}}')"; } # NAME KEY VALUE
 

@@ -10,7 +10,7 @@ make_state() {
 	deploy_ours &&
 		kube get secret consul-gossip -o json | jq '.metadata |= {name, labels}' >"$scratch/secret.json" &&
 		kube delete secret consul-gossip &&
-		kube delete pod consul-2 &&
+		delete_pods consul-2 &&
 		until_true 180 event_has 'FailedMount.*consul-gossip.*not found'
 }
 

@@ -14,5 +14,5 @@ make_state() {
 }
 
 cure() {
-	kube patch configmap shop-consul-server-config -p '{"data": {"locality.json": null}}' && kube delete pod shop-consul-server-2
+	kube patch configmap shop-consul-server-config -p '{"data": {"locality.json": null}}' && delete_pods shop-consul-server-2
 }
