@@ -4,7 +4,8 @@
  *
  *     KUBECTL_CONSUL=… many COUNT DELAY_MS [ROUNDS]
  *
- * Prints the medians: wall milliseconds, the program's own CPU milliseconds, and its peak memory in KiB.
+ * Prints the medians: wall milliseconds, the program's own CPU milliseconds, those in which it neither ran nor waited
+ * for a core, and its peak memory in KiB.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@
 enum { ROUNDS = 5, ROUNDS_MAX = 100, DEADLINE_MS = 600000 };
 
 struct sample {
-	double wall_ms, cpu_ms, peak_kib;
+	double wall_ms, cpu_ms, asleep_ms, peak_kib;
 };
 
 static int compare_doubles(const void *a, const void *b)
@@ -94,6 +95,7 @@ static bool take_sample(const char *kubeconfig, struct sample *ret_sample)
 		        result.error_output);
 	*ret_sample = (struct sample){ .wall_ms = (double)result.wall_ms,
 		                       .cpu_ms = (double)result.cpu_ms,
+		                       .asleep_ms = (double)(result.wall_ms - result.cpu_ms - result.queued_ms),
 		                       .peak_kib = (double)result.max_rss_kib };
 	run_result_release(&result);
 	return good;
@@ -120,8 +122,9 @@ int main(int argc, char **argv)
 	waitpid(pid, NULL, 0);
 	if (!good)
 		return 1;
-	printf("%.0f %.0f %.0f\n", median(samples, rounds, offsetof(struct sample, wall_ms)),
+	printf("%.0f %.0f %.0f %.0f\n", median(samples, rounds, offsetof(struct sample, wall_ms)),
 	       median(samples, rounds, offsetof(struct sample, cpu_ms)),
+	       median(samples, rounds, offsetof(struct sample, asleep_ms)),
 	       median(samples, rounds, offsetof(struct sample, peak_kib)));
 	return 0;
 }

@@ -324,12 +324,29 @@ static int64_t timeval_ms(struct timeval time)
 	return (int64_t)time.tv_sec * 1000 + time.tv_usec / 1000;
 }
 
+/* The second number of schedstat, which stays until the process is reaped. */
+static int64_t read_queued_ms(pid_t pid)
+{
+	_cleanup_free_ char *path = xasprintf("/proc/%d/schedstat", (int)pid);
+	FILE *file = fopen(path, "re");
+	const char *nanoseconds;
+	char line[128];
+
+	if (!file)
+		return 0;
+	nanoseconds = fgets(line, sizeof(line), file) ? strchr(line, ' ') : NULL;
+	fclose(file);
+	return nanoseconds ? strtoll(nanoseconds, NULL, 10) / 1000000 : 0;
+}
+
 void run_finish(struct running *running, struct run_result *ret_result)
 {
 	struct rusage usage = { 0 };
+	int64_t queued_ms;
 	int status = 0;
 
 	wait_for_end(running);
+	queued_ms = read_queued_ms(running->pid);
 	require(wait4(running->pid, &status, 0, &usage) == running->pid, "wait4");
 	*ret_result = (struct run_result){
 		.output_length = running->output.len,
@@ -338,6 +355,7 @@ void run_finish(struct running *running, struct run_result *ret_result)
 		.timed_out = running->timed_out,
 		.wall_ms = clock_monotonic_ms() - running->started_ms,
 		.cpu_ms = timeval_ms(usage.ru_utime) + timeval_ms(usage.ru_stime),
+		.queued_ms = queued_ms,
 		.max_rss_kib = usage.ru_maxrss,
 	};
 	ret_result->output = buf_detach(&running->output);

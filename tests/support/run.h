@@ -44,6 +44,7 @@ struct run_result {
 	bool timed_out;
 	int64_t wall_ms;
 	int64_t cpu_ms;      /* user and system */
+	int64_t queued_ms;   /* ready to run, but without a core; 0 if the kernel does not tell */
 	int64_t max_rss_kib; /* Linux counts the caller's own memory at the fork as well: an upper bound */
 };
 
