@@ -205,7 +205,7 @@ Test(crash, the_signal_follows_the_peers_file_if_the_connection_ends)
 {
 	static const char *const ends[] = {
 		"rm -r \"$D/proc/$$\"; command kill -KILL $$", /* the runtime kills the command */
-		"/bin/sh -c 'kill -PIPE $PPID'",               /* nobody reads its output */
+		"/bin/sh -c 'kill -PIPE $PPID'",               /* its stdout is closed */
 	};
 
 	shell_scene_run_scripts(&scene);
