@@ -17,6 +17,7 @@
 #include "descriptors.h"
 #include "util/buf.h"
 #include "util/clock.h"
+#include "util/file.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -328,14 +329,10 @@ static int64_t timeval_ms(struct timeval time)
 static int64_t read_queued_ms(pid_t pid)
 {
 	_cleanup_free_ char *path = xasprintf("/proc/%d/schedstat", (int)pid);
-	FILE *file = fopen(path, "re");
-	const char *nanoseconds;
-	char line[128];
+	_cleanup_buf_ struct buf text = BUF_TEXT;
+	_cleanup_err_ struct err err = ERR_INIT;
+	const char *nanoseconds = file_read(path, &text, &err) < 0 ? NULL : strchr(buf_text(&text), ' ');
 
-	if (!file)
-		return 0;
-	nanoseconds = fgets(line, sizeof(line), file) ? strchr(line, ' ') : NULL;
-	fclose(file);
 	return nanoseconds ? strtoll(nanoseconds, NULL, 10) / 1000000 : 0;
 }
 
