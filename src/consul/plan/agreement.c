@@ -3,6 +3,7 @@
 
 #include "consul/health/acl_denial.h"
 #include "consul/health/symptoms.h"
+#include "consul/model/access.h"
 #include "consul/model/labels.h"
 #include "consul/model/not_ready_reason.h"
 #include "consul/model/parse.h"
@@ -86,6 +87,13 @@ struct silence {
 	bool is_transient;
 };
 
+/* Waiting gives no permission. But a server that has just started learns all tokens from its first leader. */
+static bool may_pass(const struct err *err)
+{
+	return !err || err->kind != ERR_FORBIDDEN ||
+	       (permission_error_is_acl(err) && access_is_unknown_token(err->message));
+}
+
 static struct silence find_silence(const struct planner *planner)
 {
 	struct silence silence = { 0 };
@@ -98,7 +106,7 @@ static struct silence find_silence(const struct planner *planner)
 		silence.count++;
 		if (!silence.err)
 			silence.err = err;
-		silence.is_transient |= !err || err->kind != ERR_FORBIDDEN;
+		silence.is_transient |= may_pass(err);
 	}
 	silence.is_transient |= silence.count == 0;
 	return silence;

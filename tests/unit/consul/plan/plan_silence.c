@@ -61,6 +61,19 @@ Test(plan_silence, a_missing_permission_is_not_waited_for)
 	            "refuse -: no server answers (a server that does not answer counts as dead) (may pass)" ASK_FIRST);
 }
 
+/* Its token is right: a server that has just started learns tokens from the next leader. */
+Test(plan_silence, a_voter_that_knows_no_token_yet_is_waited_for)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	sample_lose_pod(&snapshot, 2);
+	sample_silence(&snapshot, 1, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
+	plan_check(&snapshot, REAP, "refuse -: 1 of 3 voters *: ACL not found (*) (may pass)" ASK_FIRST);
+	sample_silence(&snapshot, 1, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: Permission denied");
+	expect_both(&snapshot, "refuse -: 1 of 3 voters *Permission denied (* counts as dead)" ASK_FIRST);
+}
+
 Test(plan_silence, a_quorum_that_may_not_be_asked_is_not_lost)
 {
 	struct cluster_state snapshot;
