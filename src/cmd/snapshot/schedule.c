@@ -1,6 +1,7 @@
 /* `kubectl consul snapshot schedule`: a CronJob that saves snapshots to a claim or a remote, and keeps the newest. */
 #include "cmd/schedule.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -357,11 +358,19 @@ static const struct apply_object *object_of(const struct apply_list *list, const
 	return NULL;
 }
 
+static const struct apply_object *cron_job_of(const struct apply_list *list)
+{
+	const struct apply_object *job = object_of(list, "CronJob");
+
+	assert(job);
+	return job;
+}
+
 /* Before the first change. A file that is deployed again and again has its jobs tried only when they change. */
 static int check(struct schedule_run *run, struct apply_list *list, struct err *err)
 {
 	const struct schedule_options *options = run->options;
-	const struct apply_object *job = object_of(list, "CronJob");
+	const struct apply_object *job = cron_job_of(list);
 	const cJSON *template = json_at(job->json, SCHEDULE_TEMPLATE);
 	struct kube_client *client = run->cluster->client;
 
@@ -468,8 +477,7 @@ static int make(struct schedule_run *run, struct err *err)
 	claim = object_of(&list, "PersistentVolumeClaim");
 	if (!is_real || !claim || (options->is_of_file && !has_changed(&list)))
 		return 0;
-	return warn_of_size(run,
-	                    snapshot_pod_settings(json_at(object_of(&list, "CronJob")->json, SCHEDULE_TEMPLATE)).keep,
+	return warn_of_size(run, snapshot_pod_settings(json_at(cron_job_of(&list)->json, SCHEDULE_TEMPLATE)).keep,
 	                    claim_bytes(claim), err);
 }
 

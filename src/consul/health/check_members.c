@@ -314,13 +314,11 @@ static const char *seen_as(const struct member *member)
 }
 
 /* Not if the server is gone, and one list still has it, while the other has forgotten it. */
-static bool is_worth_telling(const struct diagnosis *diagnosis, const struct member *here, const struct member *there)
+static bool is_worth_telling(const struct diagnosis *diagnosis, const char *name, const struct member *here,
+                             const struct member *there)
 {
-	const struct member *member = here ? here : there;
-
-	assert(member);
 	FOR_EACH_SERVER (info, diagnosis)
-		if (info->member && str_equal(info->member->name, member->name))
+		if (info->member && str_equal(info->member->name, name))
 			return !info->explained;
 	return (here && here->status == MEMBER_ALIVE) || (there && there->status == MEMBER_ALIVE);
 }
@@ -334,21 +332,21 @@ struct comparison {
 static void compare_one(struct comparison *comparison, const struct member *here, const struct member *there)
 {
 	const struct diagnosis *diagnosis = comparison->diagnosis;
-	const char *name;
+	const struct member *member = here ? here : there;
 
+	assert(member);
 	if (here && there && here->status == there->status && str_equal(here->address, there->address))
 		return;
 	diagnosis->assessment->views_agree = false;
-	if (comparison->viewer->explained || !is_worth_telling(diagnosis, here, there))
+	if (comparison->viewer->explained || !is_worth_telling(diagnosis, member->name, here, there))
 		return;
-	name = here ? here->name : there ? there->name : "";
 	if (here && there && here->status == there->status)
-		strv_addf(&comparison->differences, "%s sees %s at %s, %s at %s", server_name(comparison->viewer), name,
-		          here->address, diagnosis->members_of->name, there->address);
+		strv_addf(&comparison->differences, "%s sees %s at %s, %s at %s", server_name(comparison->viewer),
+		          member->name, here->address, diagnosis->members_of->name, there->address);
 	else
-		strv_addf(&comparison->differences, "%s sees %s %s%s, %s %s%s", server_name(comparison->viewer), name,
-		          here ? "as " : "", seen_as(here), diagnosis->members_of->name, there ? "as " : "",
-		          seen_as(there));
+		strv_addf(&comparison->differences, "%s sees %s %s%s, %s %s%s", server_name(comparison->viewer),
+		          member->name, here ? "as " : "", seen_as(here), diagnosis->members_of->name,
+		          there ? "as " : "", seen_as(there));
 }
 
 static void compare_view(struct comparison *comparison, const struct member **reference, size_t reference_count)
