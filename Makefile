@@ -115,6 +115,8 @@ ifneq ($(filter darwin-%,$(PLATFORM)),)
 OPTIMIZE      := $(filter-out $(SYSTEM_HARDEN),$(OPTIMIZE))
 LINK          := -Wl,-dead_strip -Wl,-S
 else
+# Nothing unwinds the stack, and the program has no symbols for a debugger. For arm64 gcc needs both flags.
+OPTIMIZE      += -fno-asynchronous-unwind-tables -fno-unwind-tables
 LIBS          += -lmimalloc
 LINK           = -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--gc-sections -Wl,--build-id=none -s -Wl,-Map=$@.map
 endif
