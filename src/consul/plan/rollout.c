@@ -1,9 +1,11 @@
 /* Replaces the pods of older revisions, or on old volumes, one after the other. */
 #include <inttypes.h>
 
+#include "consul/health/acl_denial.h"
 #include "consul/health/symptoms.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/not_ready_reason.h"
+#include "consul/model/permission_error.h"
 #include "consul/plan/planner.h"
 #include "consul/plan/volumes.h"
 #include "util/format.h"
@@ -51,14 +53,16 @@ static bool stays_down(const struct server_info *info)
 	                           !container->waiting_reason && container->restarts < CRASHES_MIN);
 }
 
-/* Nothing runs in its pod, and Kubernetes cannot start it. */
+/* Nothing runs in its pod, and Kubernetes cannot start it. The kubelet may say CrashLoopBackOff only minutes later. */
 static bool is_hopeless(const struct server_info *info)
 {
+	const struct kube_container *container = info->server->container;
 	struct not_ready not_ready = NOT_READY_INIT;
 	bool broken;
 
 	not_ready_explain(info->server, false, false, &not_ready);
-	broken = not_ready.broken || info->server->pod.unscheduled_message;
+	broken = not_ready.broken || info->server->pod.unscheduled_message ||
+	         (container && container->terminated_reason && container->restarts >= CRASHES_MIN);
 	not_ready_release(&not_ready);
 	return broken && stays_down(info) && !info->server->pod.deleting;
 }
@@ -229,10 +233,14 @@ static const struct server_info *find_hopeless(const struct planner *planner)
 static bool may_be_passing(const struct planner *planner)
 {
 	const struct quorum *quorum = &planner->assessment.quorum;
+	const bool tokens_need_leader = acl_denial_lacks_leader(&planner->diagnosis);
 
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		const struct agent_view *view = &info->server->view;
 
+		/* It has had no leader since its start, and will not say more until there is one. */
+		if (tokens_need_leader && permission_error_is_acl(&view->self_err))
+			continue;
 		if (info->running && (!view->self_known || view->self.leader_address))
 			return true;
 	}
@@ -244,7 +252,7 @@ static bool may_be_passing(const struct planner *planner)
  * always. A pod in which nothing can run is replaced if its data is on a claim. This is an exception to rule 5:
  * without it there would be no way back from a template with which no server starts.
  */
-static void recreate_token(struct planner *planner)
+static void replace_hopeless(struct planner *planner)
 {
 	struct decision distrust = *planner->decision;
 	const struct server_info *hopeless;
@@ -348,7 +356,7 @@ bool plan_rollout(struct planner *planner)
 	if (restarts_sealed(planner))
 		return true;
 	if (plan_check_agreement(planner)) {
-		recreate_token(planner);
+		replace_hopeless(planner);
 		return true;
 	}
 	if (plan_check_in_progress(planner) || saves_quorum(planner) || waits_for_pods(planner))

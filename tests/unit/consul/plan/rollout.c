@@ -513,11 +513,32 @@ Test(plan_rollout, a_server_that_cannot_start_is_replaced_without_a_leader)
 	init(&snapshot, 3);
 	for (size_t i = 0; i < 3; i++)
 		sample_stop(&snapshot, i, NULL);
+	plan_check(&snapshot, ROLLOUT,
+	           "step restart consul-0: *"); /* a crash loop that the kubelet has not named yet */
+	for (size_t i = 0; i < 3; i++)
+		snapshot.servers[i].pod.containers[0].restarts = 1;
 	plan_check(&snapshot, ROLLOUT, "refuse -: no server answers*");
 	replace_string(&snapshot.set.update_strategy, xstrdup("RollingUpdate"));
 	for (size_t i = 0; i < 3; i++)
 		sample_stop(&snapshot, i, "CrashLoopBackOff");
 	plan_expect(&snapshot, ROLLOUT, "refuse -: no server answers*");
+}
+
+/* consul-1 was replaced last, and has had no leader since. Only the vote of consul-0 can bring one. */
+Test(plan_rollout, a_server_that_knows_no_token_does_not_hold_up_the_cure)
+{
+	struct cluster_state snapshot;
+
+	init(&snapshot, 3);
+	sample_no_leader(&snapshot);
+	sample_renew(&snapshot, 1);
+	sample_renew(&snapshot, 2);
+	sample_forget_peer(&snapshot, -1, "consul-1");
+	sample_stop(&snapshot, 0, "CrashLoopBackOff");
+	sample_silence(&snapshot, 1, ERR_TIMEOUT, "timed out");
+	plan_check(&snapshot, ROLLOUT, "refuse -: 1 of 2 voters*");
+	sample_silence(&snapshot, 1, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: ACL not found");
+	plan_expect(&snapshot, ROLLOUT, "step restart consul-0: replace consul-0: it does not run; *");
 }
 
 /* With OrderedReady consul-1 has no pod before consul-0 is ready: to replace consul-2 would not help. */
