@@ -90,14 +90,18 @@ int process_find(const char *name, char **ret_path, struct err *err)
 {
 	_cleanup_strv_ struct strv directories = STRV_INIT;
 	const char *path = getenv("PATH");
+	_cleanup_free_ char *unusable = NULL;
 
 	strv_split(&directories, path ? path : "", ':');
 	for (size_t i = 0; !str_is_empty(path) && i < directories.count; i++) {
 		const char *directory = *directories.items[i] ? directories.items[i] : ".";
 		_cleanup_free_ char *file = xasprintf("%s/%s", directory, name), *shown = NULL;
 
-		if (!is_program(file))
+		if (!is_program(file)) {
+			if (!unusable && file_exists(file))
+				unusable = str_visible(file, SHOWN_MAX);
 			continue;
+		}
 		if (*directory == '/') {
 			*ret_path = TAKE(file);
 			return 0;
@@ -109,7 +113,7 @@ int process_find(const char *name, char **ret_path, struct err *err)
 		    "%s exists, but programs in relative directories of PATH are not run: use absolute paths in PATH",
 		    shown);
 	}
-	return fail_by_errno(ENOENT, err);
+	return unusable ? err_set(err, ERR_NOT_FOUND, "%s is not executable", unusable) : fail_by_errno(ENOENT, err);
 }
 
 /* Returns an error number, or 0. */

@@ -134,8 +134,10 @@ Test(process, a_failed_start_is_reported_at_once)
 		{ "no-such-program", ERR_NOT_FOUND, "no such file or directory" },
 		{ "/no/such/program", ERR_NOT_FOUND, "no such file or directory" },
 		{ "/etc/passwd", ERR_FAILED, "permission denied" },
+		{ "passwd", ERR_NOT_FOUND, "/etc/passwd is not executable" },
 	};
 
+	setenv("PATH", "/etc", 1);
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		const char *const argv[] = { rows[i].name, NULL };
 		_cleanup_err_ struct err err = ERR_INIT;
