@@ -132,8 +132,9 @@ check 'unless it is told' cmp "$scratch/which.snap" "$scratch/consul.snap"
 snapshot restore "$scratch/consul.snap" --yes
 expect 'the snapshot is restored' 0 '^snapshot restored'
 token=$reader
-check 'every key is back, and an old token reads it' \
-	test "$(consul_in consul-0 kv export data/ | sum_of)" = "$(sum_of <"$scratch/keys.json")"
+# Fails if kubectl exec has cut the JSON off.
+exported_sum() { consul_in consul-0 kv export data/ >"$scratch/exported" && sum_of <"$scratch/exported"; }
+check 'every key is back, and an old token reads it' test "$(answer_of exported_sum)" = "$(sum_of <"$scratch/keys.json")"
 cannot_write() { ! consul_in consul-0 kv put data/0 changed; }
 check 'with only its old rights' cannot_write
 token=$management_token

@@ -141,6 +141,10 @@ in_pod() { # POD COMMAND…
 	kubectl -n "$namespace" exec "$1" -- "${@:2}"
 }
 
+# kubectl exec loses the end of a long output if its reader is slow, and may still exit with 0.
+copy_once() { in_pod "$1" cat "$2" >"$3" && [ "$(in_pod "$1" sh -c 'sha256sum <"$0"' "$2")" = "$(sha256sum <"$3")" ]; }
+copy_from_pod() { until_true 600 copy_once "$@"; } # POD PATH FILE
+
 # Whoever knows the Secret may do everything: $token is the management token from now on, none where there is no Secret.
 secret_of() { kubectl -n "$namespace" get secret "$1" -o "jsonpath={.data.$2}" 2>/dev/null | base64 -d; } # NAME KEY
 read_token() { token=$(secret_of consul-acl-bootstrap token); }

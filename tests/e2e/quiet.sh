@@ -67,7 +67,8 @@ logs_nothing_for_health() {
 try() { # IMAGE
 	image=$1 version=${1##*:}
 	new_namespace "quiet-${version//./-}"
-	E2E_IMAGE=$image check "$version, deploy" deploy_ours --acls
+	# Consul's default. With that of deploy, a leader warns when a busy machine holds a follower up for half a second.
+	E2E_IMAGE=$image check "$version, deploy" deploy_ours --acls --set-config 'performance { raft_multiplier = 5 }'
 	check "$version, health leaves no error in the logs" until_true 120 logs_nothing_for_health
 	"$KUBECTL_CONSUL" deploy -n "$namespace" --print-client agent 2>/dev/null | kubectl apply -f - >/dev/null
 	check "$version, client agents" kubectl -n "$namespace" rollout status daemonset consul-agent --timeout=300s

@@ -110,7 +110,7 @@ check 'and not the former' is_named second.example.com 60
 # ----------------------------------------------------------------------------------------------- exec --local
 
 mkdir "$scratch/bin"
-in_pod consul-0 cat /bin/consul >"$scratch/bin/consul" && chmod +x "$scratch/bin/consul"
+copy_from_pod consul-0 /bin/consul "$scratch/bin/consul" && chmod +x "$scratch/bin/consul"
 locally() { PATH=$scratch/bin:$PATH CONSUL_HTTP_ADDR=127.0.0.1:1 CONSUL_HTTP_SSL=true "$KUBECTL_CONSUL" exec -n "$namespace" --local -- "$@"; }
 check 'the local consul writes a key' locally consul kv put greeting hello
 check 'and reads it' test "$(locally consul kv get greeting)" = hello

@@ -48,7 +48,7 @@ the_rest_is_long '--via-versions'
 
 # ----------------------------------------------------------------------------------------------- all steps
 
-in_pod consul-0 cat /bin/consul >"$scratch/consul"
+copy_from_pod consul-0 /bin/consul "$scratch/consul"
 kubectl delete namespace "$namespace" --wait=false >/dev/null
 
 # The version is a text with a line end in the program: another one of the same length takes its place.
