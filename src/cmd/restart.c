@@ -78,6 +78,8 @@ static int check_version(const struct cmd_context *context, struct consul_cluste
 	if (!upgrade.refusal || options->force) {
 		if (upgrade.refusal || upgrade.warning)
 			cmd_notify(context, "Warning: %s", upgrade.refusal ? upgrade.refusal : upgrade.warning);
+		if (upgrade.risk)
+			cmd_notify(context, "Warning: %s", upgrade.risk);
 		return 0;
 	}
 	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err) < 0)

@@ -6,25 +6,19 @@ source "$(dirname "$0")/helm/lib.sh"
 
 the_rest_is_long 'updates of a release'
 
-# Stops restart when its first server is back.
-interrupt_restart() {
-	local pid
-	rm -f "$scratch/restart"
-	"$KUBECTL_CONSUL" restart -n "$namespace" --yes >"$scratch/restart" 2>&1 &
-	pid=$!
-	until_true 600 grep -q 'step 2' "$scratch/restart"
-	kill "$pid"
-	wait "$pid"
-}
+first_is_back() { grep -q 'step 2' "$scratch/restart"; }
 
 all_run() { [ "$(consul_in "$servers-0" members | awk 'NR > 1 { print $5 }' | sort -u)" = "$1" ]; } # VERSION
 
 # The versions in between cannot be built here.
 upgrade() {
-	local step
+	local step failed=$failures
 	kc upgrade "$E2E_IMAGE" --force
 	way=$err
-	for step in 1 2 3; do check "Helm $major: upgrade, step $step" paste "$(step_of "$step")"; done
+	for step in 1 2 3; do
+		check "Helm $major: upgrade, step $step" paste "$(step_of "$step")"
+		[ "$failures" = "$failed" ] || { kc health && show_last && exit 1; }
+	done
 	check "Helm $major: all servers run the new version" all_run "${E2E_IMAGE##*:}"
 	kc health --deep
 	expect "Helm $major: healthy right after it" 0
@@ -45,7 +39,7 @@ update() {
 	check "Helm $major holds back a setting" set_values server.logLevel=warn
 	before=$(as_owned)
 	kc health --wait --timeout 6m # the server that did not start has the new ConfigMap now
-	interrupt_restart
+	interrupt_restart first_is_back
 	check "Helm $major: health says that restart was interrupted" until_true 300 now_says 'CON545 .*has not reached' health
 	kc_until 0 restart --dry-run
 	check "Helm $major: restart leaves out the updated server" test "$(grep -c ' replace ' <<<"$out")" -lt 3

@@ -16,11 +16,12 @@
 #include "consul/health/assess.h"
 #include "util/str.h"
 
-/* Owned, but for advice. */
+/* Owned, but for advice and risk. */
 struct upgrade {
 	char *image;          /* NULL: nothing was judged */
 	char *refusal;        /* why one step to the image is not supported, a sentence; NULL: it is */
 	const char *advice;   /* with a refusal without known steps: what to do instead. Static */
+	const char *risk;     /* with a refusal: what may happen with --force; NULL: nothing more to say. Static */
 	char *warning;        /* another risk, a sentence; NULL: none */
 	struct strv images;   /* of all steps, the given image last; empty: no steps are known */
 	struct strv versions; /* of the same steps */

@@ -19,7 +19,7 @@ char *data_too_new_text(const struct server *server, enum startup_error startup_
 /*
  * The command that gives the servers their previous image, for a shell; server has a container. If deploy made the cluster, it
  * restores the previous pod template. Otherwise it sets the image of a server that runs a newer version, or restores that
- * template if there is none. New string.
+ * template if there is none. If the template already has that image, it only replaces the pod. New string.
  */
 char *data_too_new_command(const struct cluster_state *state, const struct server *server)
 	__attribute__((warn_unused_result));

@@ -102,6 +102,8 @@ static void add_warnings(const struct deploy_options *options, struct upgrade *u
 	if (upgrade->refusal && (options->force || only_shows)) {
 		strv_addf(warnings, "%s%s", upgrade->refusal,
 		          options->force ? " (--force: it is deployed anyway)" : ": deploy refuses this");
+		if (options->force && upgrade->risk)
+			strv_add(warnings, upgrade->risk);
 		replace_string(&upgrade->refusal, NULL);
 		strv_release(&upgrade->images);
 		strv_release(&upgrade->versions);

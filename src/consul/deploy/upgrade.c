@@ -97,6 +97,9 @@ static void refuse(enum upgrade_verdict verdict, const struct running *running, 
 		break;
 	case UPGRADE_TOO_FAR:
 		upgrade->refusal = xasprintf("Consul %s cannot be upgraded to %s in one step", oldest, to);
+		if (running->count > 1)
+			upgrade->risk = "if a newer server becomes the leader too early, the older ones may crash, and "
+			                "writes may stop until they are replaced";
 		break;
 	case UPGRADE_TOO_OLD:
 		upgrade->refusal = xasprintf("no supported upgrade from Consul %s to %s is known", oldest, to);

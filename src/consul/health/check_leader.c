@@ -192,7 +192,7 @@ static void explain_loss(const struct diagnosis *diagnosis, const struct loss *l
 		              diagnosis->assessment->leader_name);
 		remedy_list_pods(finding);
 	} else if (too_old) {
-		finding_set_cause(finding, "this Consul cannot read the servers' data, which is whole: go back to the "
+		finding_set_cause(finding, "this Consul cannot read the servers' data, which is whole: run the "
 		                           "image that wrote it");
 		remedy_newer_image(diagnosis, too_old, finding);
 	} else if (killed) {

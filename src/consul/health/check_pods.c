@@ -392,7 +392,7 @@ static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
 	struct finding *finding =
 	    diagnosis_add(diagnosis, "version-too-old", info, "%s does not start: %s", server_name(info), text);
 
-	finding_set_cause(finding, "keep the data, and go back to the image that wrote it; Consul says: %s",
+	finding_set_cause(finding, "keep the data, and run the image that wrote it; Consul says: %s",
 	                  server->exit_message);
 	remedy_newer_image(diagnosis, info, finding);
 	info->explained = true;

@@ -1,5 +1,6 @@
 #include "consul/model/data_too_new.h"
 
+#include "consul/model/data_volume.h"
 #include "consul/model/encryption.h"
 #include "consul/model/owner_advice.h"
 #include "consul/model/parse.h"
@@ -42,6 +43,26 @@ static const char *newest_image(const struct cluster_state *state, const struct 
 	return newest;
 }
 
+/* In an upgrade, a newer leader may write the data before the pod is replaced. The template is right then. */
+static bool awaits_template(const struct cluster_state *state, const struct server *server, const char *newest)
+{
+	const char *wanted = state->agent.container ? state->agent.container->image : NULL;
+
+	return wanted && cluster_state_set_of(state, server) == &state->set &&
+	       !str_equal(wanted, server->container->image) && (!newest || str_equal(wanted, newest));
+}
+
+/* Below a partition a deleted pod gets its former template again. */
+static char *renew_pod(const struct cluster_state *state, const struct server *server)
+{
+	const struct data_volume home = data_volume_of(state, server);
+	_cleanup_free_ char *pod = shell_quote(server->name);
+
+	if (state->set.partition == 0 && data_volume_outlives_pod(&home))
+		return printed_text(cluster_state_target(state), "kubectl delete pod %s {namespace}", pod);
+	return printed_text(cluster_state_target(state), "kubectl consul restart --force {set}");
+}
+
 char *data_too_new_command(const struct cluster_state *state, const struct server *server)
 {
 	const char *image = newest_image(state, server);
@@ -50,6 +71,8 @@ char *data_too_new_command(const struct cluster_state *state, const struct serve
 	_cleanup_free_ char *container = shell_quote(server->container->name);
 	const char *kind = kube_workload_word(state->set.workload);
 
+	if (awaits_template(state, server, image))
+		return renew_pod(state, server);
 	if (statefulset_is_ours(&state->set))
 		return printed_text(cluster_state_target(state), "kubectl consul upgrade --rollback {set}");
 	if (state->owner.kind != OWNER_NONE)

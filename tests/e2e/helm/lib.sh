@@ -47,6 +47,17 @@ follow_advice() {
 	[ -n "$advice" ] && eval "$advice"
 }
 
+# Its output stays in $scratch/restart.
+interrupt_restart() { # CONDITION [OPTION…]
+	local pid
+	rm -f "$scratch/restart"
+	"$KUBECTL_CONSUL" restart -n "$namespace" --yes "${@:2}" >"$scratch/restart" 2>&1 &
+	pid=$!
+	until_true 600 "$1"
+	kill "$pid"
+	wait "$pid"
+}
+
 set_json() { kubectl -n "$namespace" get statefulset "$servers" -o json --show-managed-fields; }
 
 # All that the owner has written to the StatefulSet, and who manages it.

@@ -221,6 +221,29 @@ Test(assess, a_consul_too_old_for_its_data_goes_back_to_the_newer_image)
 	sample_expect(&snapshot, "DEGRADED version-too-old(consul-2)");
 }
 
+/* An upgrade: a rollback would crash the other servers, too. */
+Test(assess, a_consul_too_old_for_its_leader_gets_the_new_template)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	sample_stop(&snapshot, 2, "CrashLoopBackOff");
+	replace_string(&snapshot.servers[2].pod.containers[0].image, xstrdup("consul:1.8.7"));
+	replace_string(&snapshot.set.managed_by, xstrdup("kubectl-consul"));
+	snapshot.servers[2].startup_error = STARTUP_NEWER;
+	snapshot.servers[2].exit_message = xstrdup("panic: failed to apply request");
+	snapshot.agent.container = snapshot.servers[0].container;
+	expect_too_old(&snapshot, "kubectl delete pod consul-2 -n ns");
+	snapshot.set.partition = 3;
+	expect_too_old(&snapshot, "kubectl consul restart --force -n ns");
+	snapshot.set.partition = 0;
+	sample_keep_data(&snapshot, 2, DATA_VOLUME_POD);
+	expect_too_old(&snapshot, "kubectl consul restart --force -n ns");
+	snapshot.agent.container = snapshot.servers[2].container;
+	expect_too_old(&snapshot, "kubectl consul upgrade --rollback -n ns");
+	cluster_state_release(&snapshot);
+}
+
 Test(assess, unusable_data_is_the_cause)
 {
 	static const struct {

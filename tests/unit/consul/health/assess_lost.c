@@ -76,8 +76,7 @@ Test(assess_lost, a_downgrade_of_the_majority_goes_back_to_the_newer_image)
 	sample_no_leader(&snapshot);
 	stop_too_old(&snapshot, 1);
 	stop_too_old(&snapshot, 2);
-	expect_lost(&snapshot,
-	            "this Consul cannot read the servers' data, which is whole: go back to the image that wrote it",
+	expect_lost(&snapshot, "this Consul cannot read the servers' data, which is whole: run the image that wrote it",
 	            "kubectl rollout undo statefulset/consul -n ns");
 	sample_init(&snapshot, 5);
 	sample_no_leader(&snapshot);
