@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Between the user and the API server: a load balancer that closes idle connections, and a login that takes its time.
+# Between the user and the API server: a load balancer that closes idle connections, a slow reader, and a slow login.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
-the_rest_is_long 'an idle load balancer and a slow login'
+the_rest_is_long 'an idle load balancer, a slow reader and a slow login'
 
 new_namespace slow-ways
 deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
@@ -16,6 +16,14 @@ plugin exec -n "$namespace" --server "https://127.0.0.1:$port" --tls-server-name
 	lock idle 'sleep 30; echo still here'
 expect 'a command that is silent for longer than the balancer waits is not cut off' 0 '^still here$'
 kill "$balancer_pid"
+
+# The server has closed long before the reader has all.
+count_slowly() {
+	python3 -c 'import sys, time
+print(sum(time.sleep(0.1) or len(part) for part in iter(lambda: sys.stdin.buffer.read(65536), b"")))'
+}
+long_output() { "$KUBECTL_CONSUL" exec -n "$namespace" lock long 'head -c 16000000 /dev/zero' | count_slowly | grep -x 16000000; }
+check 'a slow reader gets all of a long output' long_output
 
 # The first token lasts 15 s. The second login takes 30 s, longer than a request or the Lease may.
 kubectl -n "$namespace" create serviceaccount operator >/dev/null

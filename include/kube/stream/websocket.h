@@ -9,6 +9,8 @@
  * since the command may have run.
  *
  * Load balancers close connections that carry no data. So an open WebSocket sends pings, as often as kubectl does.
+ * But not while data arrives: the server may have closed already, and then a ping resets the connection, and the data that a
+ * slow reader has not taken yet is lost.
  */
 #ifndef KUBE_WEBSOCKET_H
 #define KUBE_WEBSOCKET_H

@@ -199,6 +199,11 @@ static void flush_and_watch(struct kube_websocket *websocket)
 	watch(websocket);
 }
 
+static void ping_later(struct kube_websocket *websocket)
+{
+	loop_timer_set(websocket->ping, clock_monotonic_ms() + KUBE_WEBSOCKET_PING_MS);
+}
+
 static void on_ping(void *context)
 {
 	struct kube_websocket *websocket = context;
@@ -206,7 +211,7 @@ static void on_ping(void *context)
 	if (!has_output(websocket))
 		frames_ping(websocket->frames);
 	watch(websocket);
-	loop_timer_set(websocket->ping, clock_monotonic_ms() + KUBE_WEBSOCKET_PING_MS);
+	ping_later(websocket);
 }
 
 /* ----------------------------------------------------------------------------------------- upgrade */
@@ -359,6 +364,8 @@ static void take_frames(struct kube_websocket *websocket, const char *bytes, siz
 		end(websocket, &err);
 	else if (websocket->state == IS_OPEN && frames_closed(websocket->frames))
 		on_closed(websocket);
+	else if (websocket->state == IS_OPEN)
+		ping_later(websocket);
 }
 
 static void take_answer(struct kube_websocket *websocket, const char *bytes, size_t count)
@@ -373,7 +380,7 @@ static void take_answer(struct kube_websocket *websocket, const char *bytes, siz
 		on_refused(websocket);
 	} else if (answer->phase == HANDSHAKE_ACCEPTED) {
 		websocket->state = IS_OPEN;
-		loop_timer_set(websocket->ping, clock_monotonic_ms() + KUBE_WEBSOCKET_PING_MS);
+		ping_later(websocket);
 		if (websocket->events.on_open)
 			websocket->events.on_open(websocket->context);
 		if (websocket->state == IS_OPEN && used < count)
