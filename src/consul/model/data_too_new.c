@@ -48,7 +48,7 @@ static bool awaits_template(const struct cluster_state *state, const struct serv
 {
 	const char *wanted = state->agent.container ? state->agent.container->image : NULL;
 
-	return wanted && cluster_state_set_of(state, server) == &state->set &&
+	return wanted && !server->other && cluster_state_has_old_pod(state, server) &&
 	       !str_equal(wanted, server->container->image) && (!newest || str_equal(wanted, newest));
 }
 

@@ -233,6 +233,9 @@ Test(assess, a_consul_too_old_for_its_leader_gets_the_new_template)
 	snapshot.servers[2].startup_error = STARTUP_NEWER;
 	snapshot.servers[2].exit_message = xstrdup("panic: failed to apply request");
 	snapshot.agent.container = snapshot.servers[0].container;
+	/* A pod of the newest revision has its image from a webhook, and so would the next one. */
+	expect_too_old(&snapshot, "kubectl consul upgrade --rollback -n ns");
+	sample_roll(&snapshot, 2);
 	expect_too_old(&snapshot, "kubectl delete pod consul-2 -n ns");
 	snapshot.set.partition = 3;
 	expect_too_old(&snapshot, "kubectl consul restart --force -n ns");
