@@ -17,8 +17,8 @@
 #include "util/system.h"
 
 /* Most bytes of standard input. Snapshots are larger: this command does not restore them. */
-#define KEY_FILE_MAX ((size_t)16 * 1024 * 1024)
-#define PIECE        ((size_t)64 * 1024)
+#define INPUT_MAX ((size_t)16 * 1024 * 1024)
+#define PIECE     ((size_t)64 * 1024)
 
 struct exec_options {
 	const char *pod;
@@ -77,7 +77,7 @@ static int read_input(const struct cmd_context *context, struct buf *input, stru
 			break;
 		if (buf_add(input, piece, (size_t)count) < 0)
 			return err_set(err, ERR_TOO_LARGE, "standard input has more than %zu MiB",
-			               KEY_FILE_MAX / 1024 / 1024);
+			               INPUT_MAX / 1024 / 1024);
 	}
 	mem_wipe(piece, PIECE);
 	return 0;
@@ -121,6 +121,7 @@ static int run_in(const struct cmd_context *context, struct consul_cluster *clus
 
 struct local {
 	int ended[2]; /* a pipe: closing it interrupts whatever waits on the loop */
+	bool has_ended;
 	int exit_code;
 };
 
@@ -129,6 +130,7 @@ static void on_end(void *context, const struct process_end *end)
 	struct local *local = context;
 
 	interrupt_pass_on(-1);
+	local->has_ended = true;
 	local->exit_code = end->signal ? 128 + end->signal : end->exit_code;
 	close(local->ended[1]);
 }
@@ -150,6 +152,20 @@ static void add_variables(const struct forward *forward, struct strv *variables)
 	}
 }
 
+/* Ctrl-C during a login ends forward_serve, too. The program may need the tunnel after that, to save its work. */
+static void serve_until_end(struct forward *forward, const struct local *local)
+{
+	struct loop *loop = kube_client_loop(forward->cluster->client);
+
+	loop_set_interrupt(loop, local->ended[0]);
+	while (!local->has_ended) {
+		_cleanup_err_ struct err interruption = ERR_INIT;
+
+		forward_serve(forward, &interruption);
+	}
+	loop_set_interrupt(loop, -1);
+}
+
 static int run_program(struct forward *forward, int *ret_exit_code, struct err *err)
 {
 	_cleanup_(strv_release_secret) struct strv variables = STRV_INIT;
@@ -168,14 +184,10 @@ static int run_program(struct forward *forward, int *ret_exit_code, struct err *
 	interrupt_hold();
 	status = process_start(loop, &options, on_end, &local, &process, err);
 	interrupt_pass_on(process ? process_id(process) : -1);
-	if (status == 0) {
-		loop_set_interrupt(loop, local.ended[0]);
-		forward_serve(forward, err);
-		loop_set_interrupt(loop, -1);
-		err_release(err);
-	} else {
+	if (status == 0)
+		serve_until_end(forward, &local);
+	else
 		close(local.ended[1]);
-	}
 	process_free(process);
 	close(local.ended[0]);
 	*ret_exit_code = local.exit_code;
@@ -199,7 +211,7 @@ static int run_exec(const struct cmd_context *context, int *ret_exit_code, struc
 	const struct exec_options *options = context->options;
 	struct consul_cluster *cluster = NULL;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_buf_ struct buf input = { .max = KEY_FILE_MAX, .secret = true };
+	_cleanup_buf_ struct buf input = { .max = INPUT_MAX, .secret = true };
 	bool has_input = options->stdin_wanted || reads_input(&context->words->operands);
 	const struct server *server;
 

@@ -6,6 +6,7 @@
 
 #include <criterion/criterion.h>
 
+#include "plugin.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -125,6 +126,37 @@ Test(exec_local, ctrl_c_is_not_sent_a_second_time)
 	run_signal(running, SIGTERM);
 	run_finish(running, &result);
 	cr_expect_eq(result.exit_code, 128 + SIGTERM, "%d: %s", result.exit_code, result.output);
+	run_result_release(&result);
+	cluster_stop(cluster);
+}
+
+/*
+ * The token is revoked while the program runs, and each new login ends as after Ctrl-C. The program waits for more
+ * logins than the search for another server makes.
+ */
+Test(exec_local, an_interrupted_login_does_not_end_the_program)
+{
+	static const struct apiserver_route revoked[] = {
+		{ .path = "*",
+		  .answer = { .status = 401, .body = STATUS_FAILURE(401, "Unauthorized", "Unauthorized") } },
+		{ 0 },
+	};
+	struct cluster *cluster = plugin_cluster(NULL);
+	_cleanup_free_ char *user = plugin_user(
+	    &(struct plugin){ .script = "if [ -e ~/logins ]; then echo >>~/logins; kill -INT $$; fi; " PLUGIN_GIVE });
+	_cleanup_free_ char *kubeconfig = plugin_kubeconfig(cluster, user);
+	struct running *running = run_start(&(struct run_options){
+	    .argv = LOCAL(": >~/logins; echo ready; read -r line; while " ASK "; do :; done; : >~/logins; "
+	                  "while [ $(wc -l <~/logins) -lt 6 ]; do sleep 0.1; done; exit 7"),
+	    .kubeconfig = kubeconfig,
+	    .terminal = true });
+	struct run_result result;
+
+	cr_assert(run_wait_output(running, "ready", 1, PATIENCE_LONG_MS));
+	apiserver_add(cluster_api(cluster), revoked, NULL, NULL);
+	run_type(running, "\n");
+	run_finish(running, &result);
+	cr_expect_eq(result.exit_code, 7, "%d: %s", result.exit_code, result.output);
 	run_result_release(&result);
 	cluster_stop(cluster);
 }

@@ -39,7 +39,10 @@ int forward_open(struct forward *forward, uint16_t local_port, struct err *err) 
 /* "http://127.0.0.1:41234"; a new string. */
 char *forward_address(const struct forward *forward) __attribute__((warn_unused_result));
 
-/* Serves the port until the loop is interrupted, which err then says. Changes of the server go to context->messages. */
+/*
+ * Serves the port until the loop or a login is interrupted, which err then says. It may be called again. Changes of the server
+ * go to context->messages.
+ */
 void forward_serve(struct forward *forward, struct err *err);
 
 void forward_release(struct forward *forward);
