@@ -32,13 +32,22 @@ int deploy_print_client(struct deploy_run *run, struct err *err)
 	return 0;
 }
 
+const char *deploy_access_finding(const struct deploy_run *run, const struct deploy_plan *plan)
+{
+	if (run->options->files.count > 0 || plan->sets.count == 0)
+		return NULL;
+	if (plan->acls_after == MANIFEST_ACLS_ALLOW)
+		return "acls-allow";
+	return plan->acls_after == MANIFEST_ACLS_OFF ? "acls-off" : NULL;
+}
+
 void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	const struct cmd_context *context = run->context;
 	bool allows = plan->acls_after == MANIFEST_ACLS_ALLOW;
 	_cleanup_free_ char *command = NULL;
 
-	if (run->options->files.count > 0 || plan->sets.count == 0)
+	if (!deploy_access_finding(run, plan))
 		return;
 	command = printed_command(cluster_target(deploy_cluster(run, plan->sets.items[0])),
 	                          allows ? "deploy --acl-default-policy deny" : "deploy --acls");
@@ -47,7 +56,7 @@ void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *
 		           "Warning: requests without an ACL token may still read and write everything; when all "
 		           "clients have tokens: %s",
 		           command);
-	else if (plan->acls_after == MANIFEST_ACLS_OFF)
+	else
 		cmd_notify(context,
 		           "Warning: every program that reaches the servers may read and write everything, because "
 		           "ACLs are off; to turn them on: %s",

@@ -101,6 +101,7 @@ static int wait_for_plan(struct deploy_run *run, struct deploy_round *round, str
 			.acls = plan->sets_up_acls,
 			.reset_acls = run->options->reset_acls,
 			.exists = plan->exists,
+			.omitted = deploy_access_finding(run, plan),
 		};
 		int exit_code = 0;
 

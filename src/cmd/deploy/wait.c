@@ -30,6 +30,7 @@ struct set_wait {
 	const struct cmd_context *context;
 	struct consul_cluster *cluster;
 	const char *name;
+	const char *omitted;
 	bool acls;         /* still to be set up */
 	bool acls_changed; /* since the last observation */
 	bool reset_acls;
@@ -109,7 +110,7 @@ static void show_failure(struct set_wait *wait, const struct err *failure)
 static void print_health(struct set_wait *wait, const struct observation *observation)
 {
 	const struct cmd_context *context = wait->context;
-	struct health_screen_options options = { .program = context->program->name };
+	struct health_screen_options options = { .program = context->program->name, .omitted = wait->omitted };
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	term_live_clear(&wait->live);
@@ -360,6 +361,7 @@ int deploy_wait(const struct cmd_context *context, struct consul_cluster *cluste
 		.acls = options->acls,
 		.reset_acls = options->reset_acls,
 		.existed = options->exists,
+		.omitted = options->omitted,
 		.started_ms = clock_monotonic_ms(),
 		.poller = poller_on(cluster, INTERVAL_MS, clock_later(options->deadline_ms, cluster->idle_ms)),
 		.stuck_since_ms = CLOCK_NEVER,

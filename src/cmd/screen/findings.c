@@ -218,6 +218,8 @@ static void choose_forms(struct findings_screen *screen, bool is_outage, size_t 
 
 		if (finding->cause_id)
 			screen->forms[i] = FORM_UNDER_OTHER;
+		else if (str_equal(finding->kind->name, screen->options->omitted))
+			screen->forms[i] = FORM_NONE;
 		else if (screen->options->wide || severity >= SEVERITY_DEGRADED)
 			screen->forms[i] = FORM_FULL;
 		else if (screen->options->only_faults && (severity == SEVERITY_INFO || finding_is_standing(finding)))
@@ -231,6 +233,14 @@ static void choose_forms(struct findings_screen *screen, bool is_outage, size_t 
 	}
 }
 
+static bool shows_any(const struct findings_screen *screen)
+{
+	for (size_t i = 0; i < screen->findings->count; i++)
+		if (screen->forms[i] != FORM_NONE)
+			return true;
+	return false;
+}
+
 void health_screen_some_findings(const struct assessment *assessment, size_t warnings_in_full,
                                  const struct health_screen_options *options, const struct term *term, struct buf *out)
 {
@@ -240,7 +250,7 @@ void health_screen_some_findings(const struct assessment *assessment, size_t war
 	const struct finding *first = NULL;
 
 	choose_forms(&screen, assessment->verdict != VERDICT_HEALTHY, warnings_in_full);
-	if (findings->count > 0 && !options->only_faults)
+	if (shows_any(&screen) && !options->only_faults)
 		buf_addc(out, '\n');
 	/* The worst come first, and so does the cause of the worst. */
 	for (size_t i = 0; i < findings->count; i++) {
