@@ -23,8 +23,9 @@
 
 #define SECOND_RELEASE "tests/cli/fixtures/d628472/"
 #define THIRD_RELEASE  "tests/cli/fixtures/9fb4f92/"
+#define FOURTH_RELEASE "tests/cli/fixtures/584a66e/"
 
-static const char *const releases[] = { CLI_RELEASED, SECOND_RELEASE, THIRD_RELEASE };
+static const char *const releases[] = { CLI_RELEASED, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE };
 
 static const char object[] = "apiVersion: v1\n"
                              "kind: ConfigMap\n"
@@ -73,6 +74,25 @@ static const struct apiserver_route of_servers[] = {
 	{ .path = "*/log",
 	  .answer = { .content_type = "text/plain", .body = "2026-01-01T00:00:00Z [ERROR] agent: a line\n" } },
 	{ .pod = "*", .path = "/v1/catalog/nodes", .answer = { .body = "[]" } },
+	{ 0 },
+};
+
+/* For client: the leader's settings, the Service, and a namespace without Secrets. */
+static const struct apiserver_route for_clients[] = {
+	{ .pod = "consul-0",
+	  .path = "/v1/agent/self",
+	  .answer.body =
+	      "{\"Config\":{\"Datacenter\":\"dc1\",\"NodeName\":\"consul-0\",\"Server\":true,\"Version\":\"1.14.11\"},"
+	      "\"DebugConfig\":{\"ACLsEnabled\":false,\"DNSDomain\":\"consul.\",\"Telemetry\":{\"MetricsPrefix\":"
+	      "\"consul\","
+	      "\"PrometheusOpts\":{\"Expiration\":\"5m0s\"},\"DisableHostname\":true}},"
+	      "\"Stats\":{\"raft\":{\"state\":\"Leader\"}}}" },
+	{ .path = "*/services/consul-dns",
+	  .answer.body = "{\"spec\":{\"clusterIP\":\"10.0.0.53\",\"ports\":[{\"name\":\"dns-udp\",\"port\":53}]}}" },
+	{ .method = "GET",
+	  .path = "*/shop/secrets/*",
+	  .answer = { .status = 404, .body = STATUS_FAILURE(404, "NotFound", "not found") } },
+	{ .path = "*/namespaces/shop*", .answer.body = "{}" },
 	{ 0 },
 };
 
@@ -160,12 +180,13 @@ static void run_line(const struct world *world, const char *line)
 			strv_addf(&words, "%s%s", world->directory, parts.items[i] + strlen("DIR"));
 		else
 			strv_add(&words, parts.items[i]);
-	run_program(&(struct run_options){ .argv = (const char *const *)words.items,
-	                                   .kubeconfig = str_is_one_of(parts.items[0], RUN_ARGV("deploy", "uninstall"))
-	                                                     ? world->kept.kubeconfig
-	                                                     : world->kubeconfig,
-	                                   .terminal = str_equal(parts.items[0], "shell") },
-	            &result);
+	run_program(
+	    &(struct run_options){ .argv = (const char *const *)words.items,
+	                           .kubeconfig = str_is_one_of(parts.items[0], RUN_ARGV("deploy", "diff", "uninstall"))
+	                                             ? world->kept.kubeconfig
+	                                             : world->kubeconfig,
+	                           .terminal = str_equal(parts.items[0], "shell") },
+	    &result);
 	if (!str_equal(parts.items[0], "shell"))
 		cli_assert_harmless(&result);
 	cr_expect(result.exit_code == exit_code && !cli_says(&result, "--help' for usage"), "%s\nexit code %d: %s%s",
@@ -177,12 +198,13 @@ static void run_line(const struct world *world, const char *line)
 
 /* ------------------------------------------------------------------------------------------- tests */
 
-static void run_lines(const char *release)
+static void run_lines(const char *release, const struct apiserver_route *more_routes)
 {
 	struct world world;
 	struct strv lines;
 
 	world_start(&world);
+	apiserver_add(cluster_api(world.cluster), more_routes, NULL, NULL);
 	read_lines(release, "runs", &lines);
 	for (size_t i = 0; i < lines.count; i++)
 		run_line(&world, lines.items[i]);
@@ -192,17 +214,22 @@ static void run_lines(const char *release)
 
 Test(released_programs, every_command_line_of_the_first_release_ends_as_it_did, .timeout = 300)
 {
-	run_lines(CLI_RELEASED);
+	run_lines(CLI_RELEASED, NULL);
 }
 
 Test(released_programs, every_command_line_of_the_second_release_ends_as_it_did, .timeout = 300)
 {
-	run_lines(SECOND_RELEASE);
+	run_lines(SECOND_RELEASE, NULL);
 }
 
 Test(released_programs, every_command_line_of_the_third_release_ends_as_it_did, .timeout = 300)
 {
-	run_lines(THIRD_RELEASE);
+	run_lines(THIRD_RELEASE, NULL);
+}
+
+Test(released_programs, every_command_line_of_the_fourth_release_ends_as_it_did, .timeout = 300)
+{
+	run_lines(FOURTH_RELEASE, for_clients);
 }
 
 /* usage: "snapshot save", or "snapshot save --overwrite". A line has an option as a word, or before "=". */
@@ -271,5 +298,6 @@ Test(released_programs, health_has_the_members_that_it_had)
 	             &result);
 	cli_assert_valid(&result, "json-and-more", SECOND_RELEASE "health.schema.json");
 	cli_assert_valid(&result, "json-and-more", THIRD_RELEASE "health.schema.json");
+	cli_assert_valid(&result, "json-and-more", FOURTH_RELEASE "health.schema.json");
 	run_result_release(&result);
 }

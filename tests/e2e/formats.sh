@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Today's program on clusters that earlier releases made: 3058987 (format 1), d628472 (format 2) and 9fb4f92 (format 3).
+# Today's program on clusters that earlier releases made: 3058987 (format 1), d628472 (2), 9fb4f92 (3) and 584a66e (4).
 # It judges, deploys again, scales and upgrades them, and brings them back when their StatefulSet is gone. Data, objects and
 # settings stay, and no server restarts without need. A release is built from its commit, once for all clones.
 #
 #   formats.sh [FORM...]   tls (the default); with E2E_LONG=1 also: acls no-tls left-1 left-2 today-3 left-3 roles schedule
+#                          today-4 left-4 clients-4 remote-4
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
@@ -45,7 +46,7 @@ write_keys() {
 	local i
 	for i in 1 2 3; do consul_in consul-0 kv put "released/$i" "value-$i" || return; done
 }
-has_keys() { [ "$(consul_in consul-1 kv get -recurse released/ | sort | xargs)" = "$keys" ]; }
+has_keys() { [ "$(consul_in "${1:-consul-1}" kv get -recurse released/ | sort | xargs)" = "$keys" ]; } # [POD]
 
 # ------------------------------------------------------------------------------------------ one form of cluster
 
@@ -152,7 +153,7 @@ left() { # OPTION...: those that only the user can know after the release's unin
 	check "$form: the datacenter is the same" grep -q ' north ' <(consul_in consul-0 members)
 }
 
-# Format 3 has the record, so deploy needs no option.
+# From format 3 on there is a record, so deploy needs no option.
 with_record() { # OPTION...
 	local form="release $release, with its record"
 	new_namespace "left-$release"
@@ -280,6 +281,84 @@ its_schedule() {
 	check "$form: the oldest has gone" jq -e '.items | length == 2 and all(.verified)' <<<"$out"
 }
 
+# Without rclone this ends the file, so it is the last form.
+its_remote() {
+	local form="the remote of release $release" first
+	# shellcheck source=tests/e2e/backup/lib.sh
+	source tests/e2e/backup/lib.sh
+	new_namespace remote
+	check "release $release deploys" release_deploys --acls --replicas 1 --yes
+	read_token
+	check "$form: keys are written" write_keys
+	write_secret right
+	check "$form is scheduled" "$released" snapshot schedule -n "$namespace" --to "$remote" --remote-secret backup --keep 2 \
+		--schedule '0 0 1 1 *' --rclone-image "$rclone_image"
+	check "$form gets a snapshot" job_completes first
+	first=$(in_bucket | grep -v notes.txt)
+
+	plugin snapshot fetch -n "$namespace" --from "$remote" --remote-secret backup "$scratch/remote.snap"
+	check "$form: that file is fetched" cmp "$scratch/remote.snap" <(bucket cat "$remote/$first")
+	check "$form: the keys are deleted" consul_in consul-0 kv delete -recurse released/
+	plugin snapshot restore -n "$namespace" "$scratch/remote.snap" --yes
+	check "$form: its snapshot restores them" until_true 120 has_keys consul-0
+
+	plugin snapshot schedule -n "$namespace"
+	expect "$form: the schedule is renewed" 0
+	check "$form gets another snapshot" job_completes second
+	plugin snapshot list -n "$namespace" -o json
+	check "$form: both are verified, and of one series" \
+		jq -e '.items | length == 2 and all(.verified) and (map(.series) | unique | length == 1)' <<<"$out"
+	check "$form gets a third" job_completes third
+	check "$form: the oldest has gone" test -z "$(in_bucket | grep -xF "$first")"
+	check "$form: two stay, and the other file" test "$(in_bucket | wc -l)" = 3
+}
+
+# ----------------------------------------------------------------------------------- the clients of a release
+
+in_app() { in_pod app consul "$@"; }
+start_app() { # FILE: with the part of a pod
+	kube run app --image "$E2E_IMAGE" --dry-run=client -o yaml --command -- sleep 7200 |
+		kubectl patch --local -f - -o yaml -p "spec:"$'\n'"$(sed 's/^/  /' "$1")" | kube create -f - &&
+		kube wait --for=condition=Ready pod/app --timeout=5m
+}
+clients_work() {
+	in_app services register -name web && grep -x web <(in_pod consul-0 consul catalog services) &&
+		token=$(secret_of consul-prometheus token) consul_in consul-0 info &&
+		grep 'alive .*client' <(consul_in consul-0 members)
+}
+is_revoked() { [[ $(in_app acl token read -self 2>&1) == *'ACL not found'* ]]; }
+
+# Each prints to $scratch/KIND.
+connect_clients() { # PROGRAM
+	"$1" client app web -n "$namespace" >"$scratch/app" && "$1" client prometheus -n "$namespace" >"$scratch/prometheus" &&
+		"$1" client dns -n "$namespace" >"$scratch/dns"
+}
+release_starts_agents() {
+	"$released" client agent -n "$namespace" | kubectl apply -f - && kube rollout status daemonset consul-agent --timeout=5m
+}
+
+its_clients() {
+	local form="the clients of release $release"
+	new_namespace its-clients
+	check "release $release deploys" release_deploys --acls --metrics
+	read_token
+	check "$form: agents run" release_starts_agents
+	check "$form get their Secrets" connect_clients "$released"
+	check "$form: an application runs" start_app "$scratch/app"
+	check "$form work" until_true 120 clients_work
+	objects=$(objects) servers=$(first_three)
+
+	check "$form are connected again" connect_clients "$KUBECTL_CONSUL"
+	check "$form: no server has restarted" no_restart
+	deploy_again "${upgrade[@]}"
+	expect "$form: deploy ${upgrade[0]}" 0 'HEALTHY'
+	check "$form keep their addresses, tokens and CA" objects_stay
+	check "$form still work" until_true 120 clients_work
+	plugin client app web -n "$namespace" --remove
+	expect "$form: the application is removed" 0 'secret/consul-app-web deleted'
+	check "$form: its token is revoked" until_true 120 is_revoked
+}
+
 # --------------------------------------------------------------------------------------------------- all forms
 
 use_release() { # COMMIT: false if this clone cannot build it
@@ -300,7 +379,7 @@ fi
 
 echo '{resources: {requests: {cpu: 120m, memory: 96Mi}}, labels: {team: a}, service: {type: NodePort}}' >"$scratch/values.yaml"
 
-[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2 today-3 left-3 roles schedule}
+[ $# -gt 0 ] || set -- tls ${E2E_LONG:+acls no-tls left-1 left-2 today-3 left-3 roles schedule today-4 left-4 clients-4 remote-4}
 for form; do
 	case $form in
 	tls) use_release 3058987; today ;;
@@ -311,6 +390,10 @@ for form; do
 	left-3) ! use_release 9fb4f92 || with_record --mesh --values "$scratch/values.yaml" ;;
 	roles) ! use_release d628472 || roles ;;
 	schedule) ! use_release 9fb4f92 || its_schedule ;;
+	today-4) ! use_release 584a66e || today --acls ;;
+	left-4) ! use_release 584a66e || with_record --mesh --metrics --values "$scratch/values.yaml" ;;
+	clients-4) ! use_release 584a66e || its_clients ;;
+	remote-4) ! use_release 584a66e || its_remote ;;
 	*) not_ok "no form is named $form" ;;
 	esac
 	[ ${#namespaces[@]} -eq 0 ] || kubectl delete namespace "$namespace" --wait=false >/dev/null 2>&1
