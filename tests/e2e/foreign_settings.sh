@@ -39,7 +39,8 @@ new_namespace settings
 kubectl -n "$namespace" create configmap registry >/dev/null \
 	--from-literal=server.hcl=$'server = true\nbootstrap_expect = 1\nports { http = 18500, dns = -1 }'
 set_of registry '{containers: [{name: client, image: IMAGE, args: [agent, -node=client, -serf-lan-port=9301,
-  -retry-join=127.0.0.1]}, {name: agent, image: IMAGE, args: [agent], volumeMounts: [{name: config, mountPath:
+  -retry-join=127.0.0.1]}, {name: agent, image: IMAGE, args: [agent],
+  env: [{name: CONSUL_DISABLE_PERM_MGMT, value: "true"}], volumeMounts: [{name: config, mountPath:
   /consul/config}, {name: data, mountPath: /consul/data}]}], volumes: [{name: config, configMap: {name: registry}},
   {name: data, emptyDir: {}}]}'
 first=$namespace

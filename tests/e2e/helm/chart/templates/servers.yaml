@@ -69,6 +69,7 @@ spec:
       - name: consul
         image: {{ required "set server.image" .Values.server.image }}
         env:
+        - {name: CONSUL_DISABLE_PERM_MGMT, value: "true"}
         - {name: OWN_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
         {{- if $tls }}
         - {name: CONSUL_HTTP_ADDR, value: "https://localhost:8501"}
