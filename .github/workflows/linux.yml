@@ -30,7 +30,7 @@ jobs:
       - run: make deps-test
       - run: make -j5 -Otarget -k check
 
-  # The runner has Docker, kind and kubectl. Its user is not root, so make e2e takes kind.
+  # The runner has Docker, kind, kubectl and conda. Its user is not root, so make e2e takes kind.
   kind:
     strategy:
       fail-fast: false
@@ -40,7 +40,16 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          fetch-depth: 0 # the tests build released commits
       - run: make deps-test
+      - name: Install Helm 3 and 4
+        run: |
+          for major in 3 4; do
+            "$CONDA/bin/conda" create --quiet --yes --prefix "$RUNNER_TEMP/helm$major" \
+              --override-channels --channel conda-forge "kubernetes-helm=$major"
+            echo "HELM$major=$RUNNER_TEMP/helm$major/bin/helm" >>"$GITHUB_ENV"
+          done
       - run: make -j5 e2e
         env:
           E2E_IMAGE: docker.io/hashicorp/consul:${{ matrix.consul }}

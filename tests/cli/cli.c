@@ -119,8 +119,8 @@ void cli_assert_valid(const struct run_result *result, const char *kind, const c
 {
 	struct run_result verdict;
 
-	run_program(&(struct run_options){ .program = "tests/validate",
-	                                   .argv = RUN_ARGV(kind, schema),
+	run_program(&(struct run_options){ .program = "tests/python",
+	                                   .argv = RUN_ARGV("tests/validate", kind, schema),
 	                                   .input = result->output },
 	            &verdict);
 	cr_assert_eq(verdict.exit_code, 0, "%.*s\n%.*s", SHOWN, verdict.error_output, SHOWN, result->output);

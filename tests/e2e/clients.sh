@@ -5,7 +5,7 @@
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
-nodes() { kubectl get nodes --no-headers | wc -l; }
+nodes() { kubectl get nodes -l '!node-role.kubernetes.io/control-plane' --no-headers | wc -l; }
 agents_are_ready() {
 	[ "$(kubectl -n "$namespace" get daemonset consul-agent -o jsonpath='{.status.numberReady}')" = "$(nodes)" ]
 }

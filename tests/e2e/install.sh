@@ -43,8 +43,8 @@ pack_release() {
 install_as_krew() {
 	local release=$scratch/release
 	pack_release
-	src/packaging/krew/check "$release/plugin.yaml" "$release"/*.tar.gz &&
-		src/packaging/krew/check --install "$scratch/home/.krew" "$release/plugin.yaml" "$release"/*.tar.gz
+	tests/python src/packaging/krew/check "$release/plugin.yaml" "$release"/*.tar.gz &&
+		tests/python src/packaging/krew/check --install "$scratch/home/.krew" "$release/plugin.yaml" "$release"/*.tar.gz
 }
 
 # krew must not look for another index, or for a newer krew. Nor may it lie where it installs: it takes that for the layout of

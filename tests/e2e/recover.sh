@@ -19,7 +19,10 @@ nothing_waits() { # POD…: no peers.json that a later start would take
 	local pod
 	for pod in "$@"; do in_pod "$pod" test ! -e /consul/data/raft/peers.json || return 1; done
 }
-saved_whole() { [ "$(tar -tf "$1" | grep -cE '(^|/)(raft/raft.db|node-id)$')" -eq 2 ]; } # FILE
+saved_whole() { # FILE: has the node id, and raft's log in either store
+	local names
+	names=$(tar -tf "$1") && grep -E '(^|/)node-id$' <<<"$names" && grep -E '(^|/)raft/(raft|wal/wal-meta)\.db$' <<<"$names"
+}
 show_output() { sed 's/^/#   /' "$scratch/out"; }
 
 recovered() { # FOLDER NUMBER SERVERS
