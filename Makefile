@@ -32,6 +32,7 @@ Build
   make lab-down     stop that cluster, and delete its data
 Test
   make test         before a commit: the quick tests, and a tour on a cluster
+  make tour         only that tour; compiles Kubernetes if it must
   make unit, cli    one kind of them; ONLY='scale/*' chooses tests
   make check        all tests that need no cluster
   make e2e          tests on a cluster; FILES=tests/e2e/scale.sh, E2E_LONG=1

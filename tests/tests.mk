@@ -25,7 +25,7 @@ $(SUPPORT): $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support/*.c))
 	$(Q)rm -f $@ && $(AR) rcs $@ $^
 
 define suite
-$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c) tests/support/no_libgit2.c) $(3)
+$(BUILD)/suites/$(1): $(patsubst %.c,$(BUILD)/%.o,$(wildcard $(2)/*.c $(2)/*/*.c) $(addprefix tests/support/,no_libgit2.c shuffle.c)) $(3)
 	$$(call say,LINK,$$@)
 	$(Q)mkdir -p $$(@D)
 	$(Q)$$(CC) $$(OPTIMIZE) $$(LINK) $$(LDFLAGS) -o $$@ $$(filter %.o,$$^) $(3) $$(TEST_LIBS)
@@ -40,7 +40,7 @@ $(BUILD)/suites/unit-cmd: $(BUILD)/tests/unit/consul/sample.o # the states that 
 $(eval $(call suite,cli,tests/cli,$(SUPPORT) $(CMD)))
 
 unit: $(UNIT)
-	$(Q)ONLY='$(ONLY)' tests/run suites $(UNIT)
+	$(Q)ONLY='$(ONLY)' tests/run suites $$(tests/run shuffled $(UNIT))
 
 cli: $(BINARY) $(BUILD)/suites/cli
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) ONLY='$(ONLY)' tests/run suites $(BUILD)/suites/cli
@@ -67,7 +67,8 @@ kubectl-cases: $(BINARY) $(BUILD)/suites/kubectl
 completion: $(BINARY) $(BUILD)/suites/cli
 	+$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) VARIANT=$(VARIANT) CC="$(CC)" tests/run completion $(BUILD)/suites/cli
 
-# No test depends on how fast the machine is: the suites above RUNS times, LANES at a time, beside busy processes.
+# No test depends on the order, or on how fast the machine is: the suites above RUNS times, LANES at a time, beside busy
+# processes.
 RUNS          ?= 20
 LANES         ?= 1
 
@@ -93,7 +94,8 @@ mutants: $(BUILD)/sim
 # no cluster runs beside them. The two sides must not build the same files.
 STEPS         := BEGAN=$(shell date +%s) tests/run steps '$(MAKE) --no-print-directory'
 
-# Before a commit. It installs what is missing, and says what this machine cannot run. The cluster is the demo's.
+# Before a commit. It installs what is missing, and says what this machine cannot run. The cluster is the demo's,
+# but nothing of it is compiled.
 test: export LAB_COMPILE := none
 test: deps-test
 	+$(Q)REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
@@ -114,7 +116,7 @@ CHECK_REST    := kubectl-cases completion sim fuzz-replay krew release-refusals 
 
 .PHONY: check-quick check-rest
 check-quick: deps-test
-	$(Q)$(MAKE) $(JOBS) -k $(CHECK_QUICK) sim SEEDS=300
+	$(Q)$(MAKE) $(JOBS) -k $$(tests/run shuffled $(CHECK_QUICK) sim) SEEDS=300
 
 check-rest: deps-test
 	$(Q)$(MAKE) $(JOBS) -k $(CHECK_REST)
@@ -141,8 +143,9 @@ $(BUILD)/e2e/%: $(BUILD)/tests/e2e/%.o $(KUBE)
 e2e: $(BINARY) $(E2E_TOOLS)
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) E2E_BIN=$(CURDIR)/$(BUILD)/e2e E2E_LONG=$(E2E_LONG) tests/run e2e $(FILES)
 
-# The main commands, one after the other on one cluster.
+# The main commands, one after the other on one cluster. Unlike `make test`, it compiles Kubernetes if it must.
 .PHONY: tour cluster
+tour: export LAB_COMPILE := $(or $(LAB_COMPILE),missing)
 tour: $(BINARY)
 	$(Q)KUBECTL_CONSUL=$(CURDIR)/$(BINARY) tests/run tour
 

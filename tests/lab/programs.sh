@@ -1,7 +1,14 @@
 # shellcheck shell=bash
-# Where Kubernetes, containerd and Consul come from. LAB_COMPILE says which of them build.sh must
-# compile: none, consul or all. Packages stand in for the others. A compiled program in the cache
-# always goes first.
+# Where Kubernetes, containerd and Consul come from. LAB_COMPILE says what build.sh compiles:
+#   none      nothing
+#   missing   Kubernetes, if no package of it can be had
+#   consul    that, and Consul
+#   all       all three
+# Packages stand in for the others. A compiled program in the cache always goes first.
+
+readonly KUBERNETES_BUILD_TIME='about 10 minutes on two cores'
+
+programs_compile_consul() { [[ $LAB_COMPILE == consul || $LAB_COMPILE == all ]]; }
 
 programs_conda() { type -P micromamba || type -P mamba || type -P conda; }
 
@@ -23,29 +30,53 @@ programs_to_compile() {
   if [[ $LAB_COMPILE == all ]]; then
     [[ -d $CONTAINERD_BIN ]] || echo containerd
     [[ -d $KUBERNETES_BIN ]] || echo kubernetes
-  elif [[ ! -d $(programs_kubernetes) ]] && ! programs_conda >/dev/null; then
+  elif [[ $LAB_COMPILE != none && ! -d $(programs_kubernetes) ]] && ! programs_conda >/dev/null; then
     echo kubernetes
   fi
-  [[ $LAB_COMPILE == none || -d $CONSUL_BIN ]] || echo consul
+  if programs_compile_consul && [[ ! -d $CONSUL_BIN ]]; then echo consul; fi
+}
+
+# Prints why not, and fails, if Kubernetes would have to be compiled although it may not.
+programs_provide_kubernetes() { # [COMMAND]: what the user can run to compile it
+  local why='there is no micromamba, mamba or conda to fetch Kubernetes'
+  [[ $LAB_COMPILE == none && ! -d $(programs_kubernetes) ]] || return 0
+  if programs_conda >/dev/null; then
+    why="Kubernetes could not be fetched (see $LAB_CACHE/conda.log)"
+    with_lock "$LAB_CACHE/lock" 1800 programs_fetch_kubernetes || true
+  fi
+  [[ ! -d $(programs_kubernetes) ]] || return 0
+  echo "the lab cannot run here: $why"
+  echo "to compile it once, in $KUBERNETES_BUILD_TIME: ${1:-make lab-up}"
+  return 1
+}
+
+programs_announce_build() {
+  step "Kubernetes will be compiled, once: $KUBERNETES_BUILD_TIME"
+  [[ $LAB_COMPILE == all ]] || programs_conda >/dev/null ||
+    step "to avoid that, press Ctrl-C, and put micromamba, mamba or conda on PATH"
 }
 
 programs_fill_cache() {
   local modules module
   mapfile -t modules < <(programs_to_compile)
-  [[ $LAB_COMPILE == all || ${modules[0]:-} != kubernetes ]] ||
-    step "with micromamba, mamba or conda on PATH, Kubernetes need not be compiled"
+  [[ ${modules[*]} != *kubernetes* ]] || programs_announce_build
   build_fetch_modules "${modules[@]}"
   deps_runtime
   deps_old_consul
   for module in "${modules[@]}"; do "build_$module"; done
   [[ -d $CONTAINERD_BIN ]] || deps_unpack "$CONTAINERD_PACKAGE" containerd/trixie
-  [[ -d $(programs_kubernetes) ]] || programs_fetch_kubernetes || build_kubernetes
+  if ! programs_fetch_kubernetes; then
+    [[ $LAB_COMPILE != none ]] || fail "Kubernetes is not in the cache, and LAB_COMPILE is none"
+    programs_announce_build
+    build_kubernetes
+  fi
 }
 
 # The programs need only the C library, so they are taken out of conda's environment. The
 # user's own environments and package cache stay as they are.
 programs_fetch_kubernetes() {
   local conda work log=$LAB_CACHE/conda.log
+  [[ ! -d $(programs_kubernetes) ]] || return 0
   conda=$(programs_conda) || return 1
   step "fetching Kubernetes $KUBERNETES_PACKAGE_VERSION from conda-forge, with ${conda##*/}"
   mkdir -p "${KUBERNETES_PACKAGE%/*}"
@@ -64,10 +95,10 @@ programs_fetch_kubernetes() {
 programs_consuls() {
   local binary=${LAB_CONSUL:-} own='' version
   local -a others=("$CONSUL_OLD_VERSION $CONSUL_OLD_ROOT/usr/bin/consul")
-  if [[ $LAB_COMPILE != none || -d $CONSUL_BIN ]]; then
+  if programs_compile_consul || [[ -d $CONSUL_BIN ]]; then
     others=("$CONSUL_VERSION $CONSUL_BIN/consul" "${others[@]}")
   fi
-  [[ -n $binary || $LAB_COMPILE != none ]] || binary=$(programs_consul_on_path "${others[0]%% *}") || true
+  [[ -n $binary ]] || programs_compile_consul || binary=$(programs_consul_on_path "${others[0]%% *}") || true
   if [[ -n $binary ]]; then
     own=$(programs_consul_version "$binary") || return 1
     echo "$own $(readlink -f "$binary")"
