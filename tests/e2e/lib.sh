@@ -442,5 +442,21 @@ finish() {
 	[ "$code" -eq 0 ] || exit "$code"
 	[ "$failures" -eq 0 ] || exit 1
 }
+
+# At the deadline: where the file was, and the output that check and plugin were holding back. Standard output may lead to
+# their files at this moment.
+stopped() {
+	local i file
+	trap : INT TERM
+	{
+		for ((i = 1; i < ${#FUNCNAME[@]} - 1; i++)); do
+			echo "# stopped in ${FUNCNAME[i]}, called at ${BASH_SOURCE[i + 1]}:${BASH_LINENO[i]}"
+		done
+		for file in check out err; do
+			[ ! -s "$scratch/$file" ] || tail -n 8 "$scratch/$file" | awk -v file="$file" '{ print "# last " file ": " $0 }'
+		done
+	} >>"${E2E_LOG:-/dev/null}"
+	exit 130
+}
 trap finish EXIT
-trap 'exit 130' INT TERM
+trap stopped INT TERM
