@@ -120,11 +120,16 @@ def discovery(path):
 
 class Api(http.server.ThreadingHTTPServer):
     daemon_threads = True
+    request_queue_size = 64  # kubectl asks for all groups at once
 
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.begin()
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        threading.Thread(target=self.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
 
     def begin(self, log=None):
         """The next command begins with all objects there; log: the plugin is answered, and a server ended with this."""
@@ -138,6 +143,7 @@ class Api(http.server.ThreadingHTTPServer):
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True  # else each body waits for the acknowledgement of its headers
 
     def log_message(self, *_):
         pass
