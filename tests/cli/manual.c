@@ -1,6 +1,7 @@
 /*
  * The manual and the README show what the program prints. A block that begins with "$ kubectl consul" is what that
- * command prints about a scripted cluster, on a terminal. `make screens` writes these blocks.
+ * command prints about a scripted cluster, on a terminal. `make screens` writes these blocks. Those of the tutorial
+ * are of a real cluster: tests/e2e/tutorial.sh checks them.
  */
 #include "cli.h"
 
@@ -58,7 +59,7 @@ static const struct screen screens[] = {
 	{ "src/manual/failover.md",
 	  "failover -n consul --dry-run",
 	  { TLS, .servers = well, .count = 3, .api.routes = checks } },
-	{ "src/manual/upgrade.md",
+	{ "src/manual/restart.md",
 	  "restart -n consul --dry-run",
 	  { TLS, .servers = well, .count = 3, .api.routes = checks } },
 };
@@ -189,6 +190,8 @@ Test(manual, its_screens_are_what_the_program_prints)
 		_cleanup_buf_ struct buf text = BUF_TEXT, today = BUF_TEXT;
 		_cleanup_err_ struct err err = ERR_INIT;
 
+		if (str_ends_with(page, "/tutorial.md"))
+			continue;
 		cr_assert_eq(file_read(page, &text, &err), 0, "%s", page);
 		made += make_page(page, buf_text(&text), &today);
 		difference = find_difference(buf_text(&text), buf_text(&today));
