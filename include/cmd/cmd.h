@@ -72,6 +72,7 @@ struct cmd_context {
 
 struct command {
 	const char *name;     /* "health"; "snapshot save" of the group "snapshot" */
+	const char *alias;    /* another word that runs it, and is not in help or completion; NULL: none */
 	bool is_group;        /* the next word completes the name; without one, run prints the help */
 	const char *group;    /* heading in the overview, "Cluster"; NULL: not listed there */
 	const char *summary;  /* one line, no full stop */

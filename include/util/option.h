@@ -48,7 +48,7 @@ struct option {
 	const char *wrong_choice;  /* error for another value, which replaces '$'; NULL: a general one */
 	int64_t min, max;          /* of OPTION_INT; both 0: no limits */
 	int complete;              /* for completion: what a value is, in the enum of the table's owner; 0: unknown */
-	bool hidden;               /* not in the help */
+	bool hidden;               /* not in help and completion; it needs no text */
 	const char *heading;       /* in help, above this row and those after it; NULL: no other one */
 	const char *key;           /* the same setting in a file; NULL: there is none */
 	const char *help;          /* one paragraph */

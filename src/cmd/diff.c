@@ -12,7 +12,7 @@ static const struct option diff_option_table[] = {
 	DIFF_OPTION(image, OPTION_STRING, "image", .value_name = "IMAGE",
 	            .help = "Container image of the servers, instead of that in the file."),
 	DIFF_OPTION(via_versions, OPTION_FLAG, "via-versions",
-	            .help = "Show an upgrade in several steps, as `deploy --via-versions` takes them."),
+	            .help = "Show an upgrade in several steps, as `upgrade --via-versions` takes them."),
 	DIFF_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
 	            .help = "Show what `deploy --force-conflicts` would overwrite."),
 	DIFF_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight", .help = "Do not check for problems first."),

@@ -425,19 +425,10 @@ static int fail_health(const struct cmd_context *context, char *const *words, in
 
 const struct command cmd_health = {
 	.name = "health",
+	.alias = "status",
 	.group = "Cluster",
 	.summary = "Check every server, and say what is wrong and what to do",
 	.also = "members list get check info",
-	.options = health_option_table,
-	.options_size = sizeof(struct health_options),
-	.run = run_health,
-	.fail = fail_health,
-};
-
-const struct command cmd_status = {
-	.name = "status",
-	.group = "Cluster",
-	.summary = "The same as health",
 	.options = health_option_table,
 	.options_size = sizeof(struct health_options),
 	.run = run_health,

@@ -38,12 +38,10 @@ static void add_commands(const struct program *program, size_t width, struct buf
 		if (!command->group)
 			continue;
 		if (!str_equal(group, command->group))
-			buf_addf(out, "%s:\n", command->group);
+			buf_addf(out, "\n%s:\n", command->group);
 		group = command->group;
 		term_add_wrapped(&lines, padded, width, indent);
 		buf_addf(out, "  %-*s %s\n", NAME_WIDTH, command->name, buf_text(&lines) + strlen(indent));
-		if (!program->commands[i + 1] || !str_equal(program->commands[i + 1]->group, group))
-			buf_addc(out, '\n');
 	}
 }
 
@@ -53,9 +51,9 @@ void cmd_print_overview(const struct cmd_context *context)
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	term_add_wrapped(&out, program->description, term_prose_width(&context->output_term), "");
-	buf_adds(&out, "\n\n");
+	buf_addc(&out, '\n');
 	add_commands(program, term_prose_width(&context->output_term), &out);
-	buf_addf(&out, "Usage:\n  %s COMMAND [options]\n\n", program->name);
+	buf_addf(&out, "\nUsage:\n  %s COMMAND [options]\n\n", program->name);
 	buf_addf(&out, "Use \"%s COMMAND --help\" for more information about a given command.\n", program->name);
 	add_global_pointer(context, &out);
 	print(context, &out);

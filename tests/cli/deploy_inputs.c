@@ -458,3 +458,21 @@ Test(deploy_inputs, servers_are_not_removed_without_a_question)
 	run_result_release(&result);
 	kept_end(&kept);
 }
+
+Test(deploy_inputs, a_values_file_after_f_names_the_right_option)
+{
+	static const char *const more[] = { NULL, "--acls", "--name=registry" };
+	struct kept kept = { 0 };
+
+	kept_start(&kept);
+	for (size_t i = 0; i < ARRAY_SIZE(more); i++) {
+		struct run_result result;
+
+		run_with_file(&kept, "-f", "replicas: 5\n", 0, more[i], &result);
+		cr_expect_eq(result.exit_code, 1);
+		cli_assert_says(&result, "give a values file with --values");
+		run_result_release(&result);
+	}
+	cr_expect_eq(apiserver_count(kept.server, "PATCH", "*"), 0);
+	kept_end(&kept);
+}

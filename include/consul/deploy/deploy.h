@@ -29,6 +29,9 @@
 /* Most bytes of one file given by -f. */
 #define DEPLOY_FILE_MAX ((size_t)16 * 1024 * 1024)
 
+/* In Helm, -f takes a values file. */
+#define DEPLOY_FILES_HINT "-f takes Kubernetes objects; give a values file with --values"
+
 enum tristate { TRISTATE_UNSET, DEPLOY_YES, DEPLOY_NO };
 
 /* ON: with the default policy deny in a new cluster; in a running one with allow, so that no client is refused. OFF:

@@ -41,7 +41,7 @@ char *cmd_program_name(const char *argv0)
 const struct command *cmd_find(const struct program *program, const char *name)
 {
 	for (size_t i = 0; program->commands[i]; i++)
-		if (str_equal(program->commands[i]->name, name))
+		if (str_equal(program->commands[i]->name, name) || str_equal(program->commands[i]->alias, name))
 			return program->commands[i];
 	return NULL;
 }
@@ -58,9 +58,13 @@ const char *cmd_word_in(const struct command *group, const struct command *comma
 
 const struct command *cmd_find_in(const struct program *program, const struct command *group, const char *word)
 {
-	for (size_t i = 0; program->commands[i]; i++)
-		if (str_equal(cmd_word_in(group, program->commands[i]), word))
-			return program->commands[i];
+	for (size_t i = 0; program->commands[i]; i++) {
+		const struct command *command = program->commands[i];
+		const char *name = cmd_word_in(group, command);
+
+		if (name && (str_equal(name, word) || str_equal(command->alias, word)))
+			return command;
+	}
 	return NULL;
 }
 

@@ -39,8 +39,8 @@ const struct option deploy_option_table[] = {
 	              .help = "Enable the service mesh: Consul's CA for services and client agents, and the gRPC ports "
 	                      "for consul-dataplane. In a running cluster all servers restart, one at a time."),
 	DEPLOY_OPTION(metrics, OPTION_FLAG, "metrics", .key = "metrics",
-	              .help = "Let the servers offer metrics for Prometheus: see `kubectl consul explain monitoring`. "
-	                      "In a running cluster all servers restart, one at a time."),
+	              .help = "Enable metrics for Prometheus: see `kubectl consul explain monitoring`. In a running "
+	                      "cluster all servers restart, one at a time."),
 	DEPLOY_OPTION(
 	    storage_size, OPTION_STRING, "storage-size", .key = "storageSize", .value_name = "SIZE",
 	    .help =
@@ -53,22 +53,17 @@ const struct option deploy_option_table[] = {
 	DEPLOY_OPTION(
 	    preflight, OPTION_FLAG, "preflight",
 	    .help = "Only check for problems. Change nothing. A new image is checked in a pod, which is then deleted."),
-	DEPLOY_OPTION(diff, OPTION_FLAG, "diff",
-	              .help = "Only show what would change, and which servers would be replaced."),
 	CMD_OPTION_DRY_RUN(struct deploy_options, dry_run),
 	DEPLOY_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = deploy_output_choices,
 	              .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
 	              .help = "Only print the objects, as yaml, json, or name. For a new cluster this includes its "
 	                      "keys and tokens. Existing Secrets are left out."),
-	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = deploy_client_choices,
-	              .help = "The same as the command `client` with this kind."),
 	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
 	              .help = "Wait until all servers are voting, then show their health. Without --timeout, it goes "
 	                      "on while the servers make progress. Running servers are only replaced with --wait."),
 	DEPLOY_OPTION(snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Save a snapshot of Consul's data to this new file before an existing cluster is "
-	                      "changed. It contains all secrets of the cluster. With --via-versions the default is "
-	                      "NAMESPACE-NAME-VERSION-TIME.snap in the current directory."),
+	                      "changed. It contains all secrets of the cluster."),
 
 	DEPLOY_OPTION(tls, OPTION_FLAG, "tls", .key = "tls", .heading = "TLS, keys and tokens",
 	              .help = "Encrypt RPC and the HTTP API: the default for a new cluster. In a running cluster all "
@@ -89,15 +84,16 @@ const struct option deploy_option_table[] = {
 	              .help = "Certificate (PEM) of your own CA, which signs the servers' certificate. By default "
 	                      "deploy creates a CA."),
 	DEPLOY_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored."),
+	              .help = "Unencrypted private key (PEM) of that CA. It signs, and is not stored."),
 	DEPLOY_OPTION(cluster_domain, OPTION_STRING, "cluster-domain", .key = "clusterDomain", .value_name = "DOMAIN",
 	              .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate. "
 	                      "Default: " CERTIFICATE_DOMAIN " for a new cluster. `rotate certs` changes it later."),
 
-	DEPLOY_OPTION(files, OPTION_LIST, "filename", .heading = "Configuration and your own files", .letter = 'f',
-	              .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "Apply the objects in this file or directory instead of the built-in ones, and wait for "
-	                      "their Consul servers. YAML or JSON, - for standard input. May be given several times."),
+	DEPLOY_OPTION(
+	    files, OPTION_LIST, "filename", .heading = "Configuration and your own files", .letter = 'f',
+	    .value_name = "FILE", .complete = COMPLETE_FILE,
+	    .help = "Apply the Kubernetes objects in this file or directory instead of the built-in ones, and "
+	            "wait for their Consul servers. YAML or JSON, - for standard input. May be given several times."),
 	DEPLOY_OPTION(recursive, OPTION_FLAG, "recursive", .letter = 'R',
 	              .help = "Also read the directories inside the directories of -f."),
 	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
@@ -120,34 +116,23 @@ const struct option deploy_option_table[] = {
 	              .help = "File with the license of Consul Enterprise. It is stored in the Secret NAME-license. To "
 	                      "renew the license, give the new file: no server restarts."),
 	DEPLOY_OPTION(license_secret, OPTION_STRING, "license-secret", .key = "licenseSecret", .value_name = "NAME",
-	              .help =
-	                  "Your own Secret with the license of Consul Enterprise under the key \"" MANIFEST_KEY_LICENSE
-	                  "\"."),
+	              .help = "Your own Secret that has this license under the key \"" MANIFEST_KEY_LICENSE "\"."),
 	DEPLOY_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
 	              .help = "Overwrite fields that another tool has set to other values. The number of servers is "
 	                      "never overwritten."),
 	DEPLOY_OPTION(skip_preflight, OPTION_FLAG, "skip-preflight",
 	              .help = "Do not check for problems first, for example if nodes are added later."),
 
-	DEPLOY_OPTION(rollback, OPTION_FLAG, "rollback", .heading = "The same as the commands `upgrade` and `rotate`",
-	              .help = "Go back to the previous pod template and its configuration."),
-	DEPLOY_OPTION(via_versions, OPTION_FLAG, "via-versions",
-	              .help =
-	                  "If Consul cannot be upgraded to the image in one step, take all steps: one rolling upgrade "
-	                  "after the other, each within --timeout. A snapshot of Consul's data is saved first."),
-	DEPLOY_OPTION(force, OPTION_FLAG, "force",
-	              .help = "Deploy the image even if Consul does not support this upgrade or downgrade."),
-	DEPLOY_OPTION(
-	    rotate_certs, OPTION_FLAG, "rotate-certs",
-	    .help = "Only renew the servers' certificate. With --tls-ca-cert, change to that CA. No server restarts."),
-	DEPLOY_OPTION(rotate_authority, OPTION_FLAG, "rotate-ca",
-	              .help = "Only create a new CA and a certificate by it. No server restarts."),
-	DEPLOY_OPTION(rotate_gossip_key, OPTION_FLAG, "rotate-gossip-key",
-	              .help = "Only change the gossip key. No server restarts."),
-	DEPLOY_OPTION(key_in_use_path, OPTION_STRING, "tls-ca-key-in-use", .value_name = "FILE",
-	              .complete = COMPLETE_FILE,
-	              .help = "To change from your own CA to another one: the private key of the current CA. It is "
-	                      "used to sign, and not stored."),
+	/* Other commands do these jobs: src/manual/compatibility.md lists them. */
+	DEPLOY_OPTION(diff, OPTION_FLAG, "diff", .hidden = true),
+	DEPLOY_OPTION(print_client, OPTION_CHOICE, "print-client", .choices = deploy_client_choices, .hidden = true),
+	DEPLOY_OPTION(rollback, OPTION_FLAG, "rollback", .hidden = true),
+	DEPLOY_OPTION(via_versions, OPTION_FLAG, "via-versions", .hidden = true),
+	DEPLOY_OPTION(force, OPTION_FLAG, "force", .hidden = true),
+	DEPLOY_OPTION(rotate_certs, OPTION_FLAG, "rotate-certs", .hidden = true),
+	DEPLOY_OPTION(rotate_authority, OPTION_FLAG, "rotate-ca", .hidden = true),
+	DEPLOY_OPTION(rotate_gossip_key, OPTION_FLAG, "rotate-gossip-key", .hidden = true),
+	DEPLOY_OPTION(key_in_use_path, OPTION_STRING, "tls-ca-key-in-use", .complete = COMPLETE_FILE, .hidden = true),
 	{ 0 },
 };
 
@@ -264,8 +249,10 @@ static int check(const struct cmd_context *context, struct err *err)
 		given = first_given(context, alone, ARRAY_SIZE(alone));
 	if (!given && option_was_given(context->words, "name"))
 		given = "name";
-	if (options->files.count > 0 && given)
-		return err_set(err, ERR_USAGE, "--%s cannot be used with -f: set it in the files", given);
+	if (options->files.count > 0 && given) {
+		err_set(err, ERR_USAGE, "--%s cannot be used with -f: set it in the files", given);
+		return options->values_path ? -1 : err_hint(err, DEPLOY_FILES_HINT);
+	}
 	if (check_pairs(context, err) < 0)
 		return -1;
 	if (!options->authority.certificate != !options->authority.key)

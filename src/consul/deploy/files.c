@@ -68,7 +68,7 @@ static int add_object(cJSON *json, char *source, const char *namespace_name, str
 		drop_added(json);
 	if (cJSON_IsObject(json) && !json_get(json, "apiVersion") && !json_get(json, "kind")) {
 		err_set(err, ERR_INVALID, "%s: apiVersion is missing", source);
-		return err_hint(err, "-f takes Kubernetes objects; give a values file with --values");
+		return err_hint(err, DEPLOY_FILES_HINT);
 	}
 	if (apply_check(json, namespace_name, err) < 0 || check_replicas(json, err) < 0)
 		return err_wrap(err, "%s", source);

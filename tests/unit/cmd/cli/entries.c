@@ -80,7 +80,7 @@ Test(entries, a_malformed_one_is_an_error_with_its_line)
 Test(entries, each_command_has_its_help_and_each_help_its_command)
 {
 	static const char *const without_help[] = { "options", "help", NULL };
-	static const char *const without_description[] = { "options", "help", "status", "version", NULL };
+	static const char *const without_description[] = { "options", "help", "version", NULL };
 	const struct program program = { .commands = cmd_commands, .help_texts = cmd_help_texts };
 
 	for (size_t i = 0; cmd_commands[i]; i++) {

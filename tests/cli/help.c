@@ -1,0 +1,59 @@
+/* Help and completion show one way for each job. That the other ways work: released_programs.c. */
+#include "cli.h"
+
+#include <string.h>
+
+#include <criterion/criterion.h>
+
+#include "cmd/cli/manual.h"
+#include "cmd/deploy.h"
+#include "plugin.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+static char *output_of(const char *const *words)
+{
+	struct run_result result;
+	char *output;
+
+	run_program(&(struct run_options){ .argv = words }, &result);
+	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
+	output = xstrdup(result.output);
+	run_result_release(&result);
+	return output;
+}
+
+Test(help, hidden_options_of_deploy_are_only_in_the_manual)
+{
+	_cleanup_free_ char *help = output_of(RUN_ARGV("deploy", "--help"));
+	_cleanup_free_ char *completion = output_of(RUN_ARGV("__complete", "deploy", "--"));
+
+	cr_expect_leq(plugin_count(help, "\n"), 160);
+	for (const struct option *option = deploy_option_table; option->name; option++) {
+		_cleanup_free_ char *in_help = xasprintf(" --%s=", option->name);
+		_cleanup_free_ char *in_completion = xasprintf("--%s\t", option->name);
+		_cleanup_free_ char *in_table = xasprintf("\n| `deploy --%s", option->name);
+
+		cr_expect_eq(!strstr(help, in_help), option->hidden, "%s", option->name);
+		cr_expect_eq(!strstr(completion, in_completion), option->hidden, "%s", option->name);
+		cr_expect(!option->hidden || strstr(manual_find("compatibility")->text, in_table), "%s", option->name);
+	}
+}
+
+Test(help, status_is_not_offered_and_has_the_help_of_health)
+{
+	_cleanup_free_ char *overview = output_of(RUN_ARGV("--help"));
+	_cleanup_free_ char *completion = output_of(RUN_ARGV("__complete", "s"));
+	_cleanup_free_ char *help = output_of(RUN_ARGV("help", "status"));
+
+	cr_expect(strstr(overview, "  scale ") && !strstr(overview, "status"), "%s", overview);
+	cr_expect(strstr(completion, "scale\t") && !strstr(completion, "status"), "%s", completion);
+	cr_expect(strstr(help, " health [options]"), "%s", help);
+}
+
+Test(help, a_group_of_commands_has_no_empty_line)
+{
+	_cleanup_free_ char *overview = output_of(RUN_ARGV("--help"));
+
+	cr_expect(strstr(overview, "\n\nConsul:\n  client ") && !strstr(overview, "\n\n "), "%s", overview);
+}
