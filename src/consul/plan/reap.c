@@ -202,13 +202,13 @@ static bool has_live_leftover(struct planner *planner)
 	return false;
 }
 
-/* A wanted server without a known peer: a nameless peer may be this server. */
+/* A server that is wanted or still has a pod, without a known peer: a nameless peer may be this server. */
 static const struct server_info *find_peerless(const struct planner *planner)
 {
 	const struct diagnosis *diagnosis = &planner->diagnosis;
 
 	FOR_EACH_SERVER (info, diagnosis)
-		if (info->wanted && (!info->peer || !info->answered))
+		if ((info->wanted && !info->answered) || ((info->wanted || info->server->has_pod) && !info->peer))
 			return info;
 	return NULL;
 }

@@ -340,6 +340,22 @@ Test(plan_clean, a_stale_peer_may_be_a_server_that_is_missing)
 	plan_expect(&snapshot, SCALE(3), "refuse consul-1: consul-1 is a voter but does not answer*");
 }
 
+/* After all servers have restarted, gossip does not know the name of the one that was scaled away. */
+Test(plan_clean, a_stale_peer_may_be_an_unwanted_server_whose_pod_exists)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 4);
+	sample_set_replicas(&snapshot, 3);
+	sample_stop(&snapshot, 3, "ContainerCreating");
+	sample_forget_member(&snapshot, -1, "consul-3");
+	sample_forget_peer(&snapshot, -1, "consul-3");
+	sample_add_peer(&snapshot, NULL, "10.0.0.77", true);
+	plan_check(&snapshot, REAP, "refuse consul-3: peer 10.0.0.77:8300 (unknown) may belong to consul-3*");
+	sample_lose_pod(&snapshot, 3);
+	plan_expect(&snapshot, REAP, "step remove-peer 10.0.0.77:8300 *");
+}
+
 Test(plan_clean, a_peer_of_a_wanted_name_or_of_another_set_is_not_removed)
 {
 	struct cluster_state snapshot;
