@@ -84,7 +84,7 @@ $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 	$(Q)$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS) -o $@ $^ $(LIBS)
 
 sim: $(BUILD)/sim
-	$(Q)$(if $(SEED),$< --seed $(SEED) -v,tests/run sim $< $(SEEDS))
+	$(Q)$(if $(SEED),$< --seed $(SEED) -v,tests/run sim $< $(SEEDS) && tests/run script sim-rare tests/sim/rare $<)
 
 # Each way to break a rule that we could think of must be noticed. ONLY: names of tests/sim/mutants.
 mutants: $(BUILD)/sim

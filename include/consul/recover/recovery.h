@@ -127,7 +127,7 @@ bool recovery_loses_file(const struct recovery *recovery, const struct recovery_
 /* a has newer data than b, and so does not vote for b. Both logs must be known. */
 bool recovery_is_ahead(const struct recovery_server *a, const struct recovery_server *b);
 
-/* The best one, or a remaining voter whose log is not known. */
+/* The best one, or a remaining server whose log is not known and that stands for election. */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row);
 
 #endif

@@ -418,9 +418,25 @@ static void object_to_row(struct recovery_planner *planner, const struct recover
 
 /* ---------------------------------------------------------------------------------------- peers.json */
 
+static bool has_unknown_log(const struct recovery *recovery, const struct recovery_server *row)
+{
+	return row != recovery->best && row->role == ROLE_REMAINS && !row->log_known;
+}
+
+/*
+ * A non-voter may have entries that the remaining voters lack. If its log is the only unknown one, it and the best are
+ * the two voters, and the newer log wins. With more unknown logs, non-voters that are far behind could outvote the
+ * best.
+ */
 bool recovery_may_be_newest(const struct recovery *recovery, const struct recovery_server *row)
 {
-	return row == recovery->best || (row->role == ROLE_REMAINS && row->voter && !row->log_known);
+	size_t unknown = 0;
+
+	if (!has_unknown_log(recovery, row))
+		return row == recovery->best;
+	ARRAY_FOR_EACH (other, recovery->servers, recovery->count)
+		unknown += has_unknown_log(recovery, other);
+	return row->voter || unknown == 1;
 }
 
 /*

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "recovery_scene.h"
+#include "util/json.h"
 #include "util/buf.h"
 #include "util/mem.h"
 
@@ -96,6 +97,44 @@ Test(recovery, equal_logs_vote_and_non_voters_do_not)
 	                 "{\"id\":\"id-2\",\"address\":\"10.0.0.12:8300\",\"non_voter\":true}]");
 	cr_expect_eq(scene.recovery.quorum.voters, 6);
 	recovery_scene_end(&scene);
+}
+
+/* consul-0 and consul-1 have the same log. consul-2 and consul-3 are non-voters, of which so many hide their log. */
+static void expect_votes(size_t unknown, const char *votes, const char *note)
+{
+	_cleanup_json_ cJSON *peers = NULL;
+	const cJSON *peer;
+	struct recovery_scene scene;
+	char found[] = "????";
+
+	recovery_scene_begin(&scene, 7);
+	for (size_t i = 4; i < 7; i++)
+		recovery_scene_empty(&scene, i);
+	for (size_t i = 0; i < 4; i++) {
+		scene.snapshot.servers[i].view.peers[2].voter = false;
+		scene.snapshot.servers[i].view.peers[3].voter = false;
+	}
+	for (size_t i = 0; i < unknown; i++)
+		recovery_scene_silence(&scene, 2 + i);
+	scene.options.force = true;
+	free(recovery_scene_judge(&scene));
+	peers = cJSON_Parse(scene.recovery.peers_json);
+	cJSON_ArrayForEach (peer, peers)
+		found[json_string_at(peer, "id")[strlen("id-")] - '0'] =
+		    cJSON_IsTrue(json_get(peer, "non_voter")) ? '-' : 'v';
+	cr_expect_str_eq(found, votes);
+	cr_expect(recovery_scene_is_noted(&scene, note));
+	recovery_scene_end(&scene);
+}
+
+Test(recovery, a_non_voter_with_an_unknown_log_may_be_elected)
+{
+	expect_votes(1, "v-v-", "the data of consul-0 or consul-2, whichever is elected");
+}
+
+Test(recovery, two_such_non_voters_do_not_outvote_the_best)
+{
+	expect_votes(2, "vv--", "the data of consul-0, including");
 }
 
 /* Its agent refuses the token, but its data directory can be read. */
