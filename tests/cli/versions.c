@@ -449,7 +449,7 @@ Test(versions, acls_are_turned_on_only_where_servers_with_and_without_them_work_
 		{ "1.14.11",
 		  { "--acls", "--dry-run" },
 		  0,
-		  { "ACLs are turned on in three steps, without an outage",
+		  { "ACLs are turned on in three steps. To continue",
 		    "kubectl consul deploy --acl-default-policy deny -n consul" } },
 		{ "1.14.11",
 		  { "--acl-default-policy", "deny", "--dry-run" },

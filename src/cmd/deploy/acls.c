@@ -31,7 +31,7 @@ static void notify_steps(const struct deploy_run *run, const struct deploy_plan 
 	}
 	if (plan->acls_before != MANIFEST_ACLS_OFF)
 		return;
-	cmd_notify(context, "ACLs are turned on in three steps, without an outage. To continue after an interruption, "
+	cmd_notify(context, "ACLs are turned on in three steps. To continue after an interruption, "
 	                    "run the same command again.");
 	cmd_notify(context,
 	           "1. All servers restart, one at a time. They check tokens, and allow requests without one.");
