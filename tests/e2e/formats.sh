@@ -323,7 +323,7 @@ start_app() { # FILE: with the part of a pod
 }
 clients_work() {
 	in_app services register -name web && grep -x web <(in_pod consul-0 consul catalog services) &&
-		token=$(secret_of consul-prometheus token) consul_in consul-0 info &&
+		token=$(secret_of "$namespace-consul-prometheus" token) consul_in consul-0 info &&
 		grep 'alive .*client' <(consul_in consul-0 members)
 }
 is_revoked() { [[ $(in_app acl token read -self 2>&1) == *'ACL not found'* ]]; }
