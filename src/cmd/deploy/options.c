@@ -90,7 +90,7 @@ const struct option deploy_option_table[] = {
 	                      "Default: " CERTIFICATE_DOMAIN " for a new cluster. `rotate certs` changes it later."),
 
 	DEPLOY_OPTION(
-	    files, OPTION_LIST, "filename", .heading = "Configuration and your own files", .letter = 'f',
+	    files, OPTION_LIST, "filename", .heading = "Your own files, and other options", .letter = 'f',
 	    .value_name = "FILE", .complete = COMPLETE_FILE,
 	    .help = "Apply the Kubernetes objects in this file or directory instead of the built-in ones, and "
 	            "wait for their Consul servers. YAML or JSON, - for standard input. May be given several times."),
