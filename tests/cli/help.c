@@ -11,12 +11,14 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-static char *output_of(const char *const *words)
+#define COMPLETER "kubectl_complete-consul"
+
+static char *output_of(const char *name, const char *const *words)
 {
 	struct run_result result;
 	char *output;
 
-	run_program(&(struct run_options){ .argv = words }, &result);
+	run_program(&(struct run_options){ .name = name, .argv = words }, &result);
 	cr_assert_eq(result.exit_code, 0, "%s", result.error_output);
 	output = xstrdup(result.output);
 	run_result_release(&result);
@@ -25,8 +27,8 @@ static char *output_of(const char *const *words)
 
 Test(help, hidden_options_of_deploy_are_only_in_the_manual)
 {
-	_cleanup_free_ char *help = output_of(RUN_ARGV("deploy", "--help"));
-	_cleanup_free_ char *completion = output_of(RUN_ARGV("__complete", "deploy", "--"));
+	_cleanup_free_ char *help = output_of(NULL, RUN_ARGV("deploy", "--help"));
+	_cleanup_free_ char *completion = output_of(COMPLETER, RUN_ARGV("deploy", "--"));
 
 	cr_expect_leq(plugin_count(help, "\n"), 160);
 	for (const struct option *option = deploy_option_table; option->name; option++) {
@@ -42,9 +44,9 @@ Test(help, hidden_options_of_deploy_are_only_in_the_manual)
 
 Test(help, status_is_not_offered_and_has_the_help_of_health)
 {
-	_cleanup_free_ char *overview = output_of(RUN_ARGV("--help"));
-	_cleanup_free_ char *completion = output_of(RUN_ARGV("__complete", "s"));
-	_cleanup_free_ char *help = output_of(RUN_ARGV("help", "status"));
+	_cleanup_free_ char *overview = output_of(NULL, RUN_ARGV("--help"));
+	_cleanup_free_ char *completion = output_of(COMPLETER, RUN_ARGV("s"));
+	_cleanup_free_ char *help = output_of(NULL, RUN_ARGV("help", "status"));
 
 	cr_expect(strstr(overview, "  scale ") && !strstr(overview, "status"), "%s", overview);
 	cr_expect(strstr(completion, "scale\t") && !strstr(completion, "status"), "%s", completion);
@@ -53,7 +55,7 @@ Test(help, status_is_not_offered_and_has_the_help_of_health)
 
 Test(help, a_group_of_commands_has_no_empty_line)
 {
-	_cleanup_free_ char *overview = output_of(RUN_ARGV("--help"));
+	_cleanup_free_ char *overview = output_of(NULL, RUN_ARGV("--help"));
 
 	cr_expect(strstr(overview, "\n\nConsul:\n  client ") && !strstr(overview, "\n\n "), "%s", overview);
 }

@@ -249,10 +249,9 @@ static int check(const struct cmd_context *context, struct err *err)
 		given = first_given(context, alone, ARRAY_SIZE(alone));
 	if (!given && option_was_given(context->words, "name"))
 		given = "name";
-	if (options->files.count > 0 && given) {
-		err_set(err, ERR_USAGE, "--%s cannot be used with -f: set it in the files", given);
-		return options->values_path ? -1 : err_hint(err, DEPLOY_FILES_HINT);
-	}
+	if (options->files.count > 0 && given)
+		return err_set(err, ERR_USAGE, "--%s cannot be used with -f: set it in the files%s", given,
+		               options->values_path ? "" : ". " DEPLOY_FILES_HINT);
 	if (check_pairs(context, err) < 0)
 		return -1;
 	if (!options->authority.certificate != !options->authority.key)
