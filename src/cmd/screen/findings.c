@@ -208,6 +208,17 @@ static void add_counted(const struct findings_screen *screen, enum form form, co
 	add_wrapped(screen, fit, "    ");
 }
 
+static bool is_left_out(const struct health_screen_options *options, const struct finding *finding)
+{
+	enum severity severity = finding->kind->severity;
+
+	if (str_equal(finding->kind->name, options->omitted))
+		return true;
+	if (!options->only_faults || options->wide || severity >= SEVERITY_DEGRADED)
+		return false;
+	return severity == SEVERITY_INFO || finding_is_standing(finding);
+}
+
 static void choose_forms(struct findings_screen *screen, bool is_outage, size_t warnings_in_full)
 {
 	size_t warnings = 0;
@@ -218,12 +229,10 @@ static void choose_forms(struct findings_screen *screen, bool is_outage, size_t 
 
 		if (finding->cause_id)
 			screen->forms[i] = FORM_UNDER_OTHER;
-		else if (str_equal(finding->kind->name, screen->options->omitted))
+		else if (is_left_out(screen->options, finding))
 			screen->forms[i] = FORM_NONE;
 		else if (screen->options->wide || severity >= SEVERITY_DEGRADED)
 			screen->forms[i] = FORM_FULL;
-		else if (screen->options->only_faults && (severity == SEVERITY_INFO || finding_is_standing(finding)))
-			screen->forms[i] = FORM_NONE;
 		else if (severity == SEVERITY_INFO)
 			screen->forms[i] = FORM_NOTE;
 		else if (is_outage && finding_is_standing(finding))
