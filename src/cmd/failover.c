@@ -345,7 +345,8 @@ static void add_notes(const struct failover_options *options, const struct clust
 }
 
 /* The user must see the plan before the question, wherever standard output goes; JSON and YAML never contain it. */
-static void print_plan(const struct failover *failover, const struct cluster_state *state, const char *pod)
+static void print_plan(const struct failover *failover, const struct cluster_state *state, const char *pod,
+                       const struct strv *losses)
 {
 	const struct cmd_context *context = failover->base.context;
 	const struct failover_options *options = context->options;
@@ -356,15 +357,21 @@ static void print_plan(const struct failover *failover, const struct cluster_sta
 	failover_screen_plan(state, pod, options->pod != NULL, options->rounds,
 	                     aside ? &context->messages_term : &context->output_term, &out);
 	add_notes(options, state, aside ? &context->messages_term : &context->output_term, &out);
+	change_screen_notes(losses, aside ? &context->messages_term : &context->output_term, &out);
 	fputs(buf_text(&out), aside ? context->messages : context->output);
 	fflush(aside ? context->messages : context->output);
 }
 
-static int decide(struct failover *failover, const struct cluster_state *state, const char *pod, struct err *err)
+static int decide(struct failover *failover, struct cluster_state *state, const char *pod, struct err *err)
 {
 	const struct failover_options *options = failover->base.context->options;
+	const bool hits_any = options->rounds > 1 && !options->pod;
+	_cleanup_strv_ struct strv pods = STRV_INIT, losses = STRV_INIT;
 
-	print_plan(failover, state, pod);
+	strv_add(&pods, pod);
+	if (change_note_applications(&failover->base, state, hits_any ? NULL : &pods, AGENT_CRASHES, &losses, err) < 0)
+		return -1;
+	print_plan(failover, state, pod, &losses);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE) {
 		fputs("dry run: no server was crashed\n", prints_object(failover->base.context)
 		                                              ? failover->base.context->messages

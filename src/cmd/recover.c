@@ -313,6 +313,26 @@ static int carry_out(struct recover_run *run, struct err *err)
 
 /* --------------------------------------------------------------------------------------------- the plan */
 
+/* The registrations of a server without its data are lost already: the catalog only still lists them. */
+static int note_applications(struct recover_run *run, struct err *err)
+{
+	struct recovery *recovery = &run->observation.recovery;
+	_cleanup_strv_ struct strv restarted = STRV_INIT, lost = STRV_INIT;
+	_cleanup_free_ char *names = NULL;
+
+	if (recovery->kind != RECOVERY_GO)
+		return 0;
+	ARRAY_FOR_EACH (row, recovery->servers, recovery->count)
+		if (row->server || row->peer)
+			strv_add_once(row->role == ROLE_REMAINS ? &restarted : &lost, row->name);
+	names = list_names(&lost);
+	if (lost.count > 0)
+		strv_addf(&recovery->notes, "services and sessions that applications had with %s are not recovered",
+		          names);
+	return change_note_applications(&run->base, &run->observation.state, &restarted, AGENT_CRASHES,
+	                                &recovery->notes, err);
+}
+
 static void print_plan(const struct recover_run *run)
 {
 	const struct recovery *recovery = &run->observation.recovery;
@@ -357,6 +377,8 @@ static int observe_and_decide(struct recover_run *run, struct err *err)
 		return -1;
 	}
 	connect_notify_found(base->context, &run->observation.state);
+	if (note_applications(run, err) < 0)
+		return -1;
 	print_plan(run);
 	if (run->observation.recovery.kind == RECOVERY_REFUSED)
 		return recovery_refusal(&run->observation.recovery, err);

@@ -339,6 +339,8 @@ static void print_plan(const struct uninstall *uninstall)
 
 	print_objects(uninstall, true, "To be deleted:");
 	print_objects(uninstall, false, "Kept, for the next deploy:");
+	if (uninstall->set)
+		fputs("Applications can no longer look up services or read keys, and lose their locks.\n", output);
 	print_fate_of_data(uninstall);
 	if (options->keys && !options->data && has_claims(uninstall))
 		fprintf(output, "Without its Secrets the data that is kept is hard to use again.\n");

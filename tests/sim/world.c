@@ -353,6 +353,8 @@ static enum order order_of(const struct sim_world *sim, const struct step *step,
 	case STEP_RESTART:
 		*ret_subject = view_ordinal(step->object);
 		return ORDER_RESTART;
+	case STEP_REGISTER: /* the model has no applications */
+		break;
 	}
 	return ORDER_NONE;
 }

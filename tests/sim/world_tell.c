@@ -101,6 +101,7 @@ static int carry_out(struct sim_world *sim, const struct step *step, int through
 		return 0; /* gossip of the model denies a wrong goodbye by itself, a little later */
 	case STEP_REPLICAS:
 	case STEP_EXPECT:
+	case STEP_REGISTER:
 	case STEP_DELETE_CLAIM:
 	case STEP_RESTART:
 		break;

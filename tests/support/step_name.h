@@ -12,6 +12,7 @@ static inline const char *step_kind_name(enum step_kind kind)
 		[STEP_PRUNE] = "prune",           [STEP_REMOVE_PEER] = "remove-peer",
 		[STEP_MIN_QUORUM] = "min-quorum", [STEP_DELETE_CLAIM] = "delete-claim",
 		[STEP_EXPECT] = "expect",         [STEP_JOIN] = "join",
+		[STEP_REGISTER] = "register",
 		[STEP_RESTART] = "restart",
 	};
 

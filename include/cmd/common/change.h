@@ -21,7 +21,7 @@
 
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
-#include "consul/plan/plan.h"
+#include "consul/plan/applications.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/reconcile.h"
 #include "util/err.h"
@@ -67,6 +67,8 @@ struct change_run {
 	bool saved;             /* change->snapshot_path was written */
 	bool has_changed;       /* the plan that the user has agreed to no longer holds: it is shown again */
 	int64_t replicas;       /* before the first step; 0: not known */
+	struct strv copied;     /* servers whose registrations the plan copies */
+	struct strv services;   /* that return, by the plan (consul/plan/applications.h) */
 	int64_t started_ms;     /* of the current part: before or after the question */
 	int64_t deadline_ms;
 };
@@ -92,6 +94,10 @@ void change_give_lease_back(struct change_run *run);
 
 /* If the time was up before anything could begin, the hint is to look at the cluster's health. Returns -1. */
 int change_hint_health(const struct change_run *run, struct err *err);
+
+/* For a command that has no goal: reads the registrations of state, and adds what fate costs for these pods (NULL: all). */
+int change_note_applications(const struct change_run *run, struct cluster_state *state, const struct strv *pods,
+			     enum agent_fate fate, struct strv *notes, struct err *err) __attribute__((warn_unused_result));
 
 /* What the live block shows. */
 struct change_output {

@@ -41,6 +41,7 @@ struct agent_call {
 	/* out */
 	long http_status;  /* 0: no answer, or not all of it */
 	struct buf answer; /* secret */
+	bool is_filtered;  /* ACLs hide a part of the list. Consul says so from 1.11 on, and only to a request with a token */
 	char *certificate;
 	struct err err;    /* of agent_call_all: there is no complete answer */
 };
@@ -79,6 +80,10 @@ char *agent_message(const struct agent_call *call) __attribute__((warn_unused_re
  */
 int agent_refused(const struct agent_call *call, const struct server *server, const char *what, const char *right,
                   struct err *err);
+
+/* The JSON of a call that has ended. Fails with the call's own err, or as agent_refused. The caller owns *ret_json. */
+int agent_json(const struct agent_call *call, const char *what, const char *right, cJSON **ret_json, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * The certificate that the server's HTTPS port presents, leaf only, PEM; also where requests use plain HTTP. *ret_pem

@@ -26,6 +26,7 @@ enum operation_kind {
 	OPERATION_TRANSFER_LEADER,     /* the id of the next leader, or "": any other server; told to the leader */
 	OPERATION_MIN_QUORUM,          /* a decimal number: autopilot's min_quorum; its other settings stay */
 	OPERATION_STOP_MIGRATION,      /* "1" or "0": autopilot's DisableUpgradeMigration (Enterprise) */
+	OPERATION_RELOAD,              /* none: the agent reads its configuration and its registrations again */
 };
 
 struct operation {

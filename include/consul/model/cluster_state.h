@@ -13,6 +13,7 @@
 
 #include "consul/model/agent_settings.h"
 #include "consul/model/agent_view.h"
+#include "consul/model/applications.h"
 #include "consul/model/diagnostics.h"
 #include "consul/model/owner.h"
 #include "consul/model/start_blocker.h"
@@ -35,6 +36,7 @@ struct server {
 	char *exit_message;     /* the line of that log with the reason; NULL: none, or it was not read */
 	bool other_key;         /* it has none of the cluster's gossip keys, if that was checked (consul/observe/join_failure.h) */
 	struct server_diagnostics diagnostics;
+	struct registrations registrations; /* only for a plan (consul/observe/applications.h) */
 };
 
 struct pdb_state {
@@ -130,6 +132,7 @@ struct cluster_state {
 	bool rotates_gossip_key;
 	struct token_state token;
 	struct diagnostics diagnostics;
+	struct proxies proxies;   /* only with OBSERVE_PROXIES */
 	bool hides_unready;       /* the set's Service has no names for pods that are not ready, if that was checked */
 	int64_t taken_at;         /* seconds, by the API server's clock; if not known, by this machine's */
 };

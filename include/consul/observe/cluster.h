@@ -37,6 +37,7 @@ struct consul_cluster {
 	int64_t idle_ms;            /* a transfer of data goes on until it has stood still that long; 0: until its deadline */
 	bool is_changing;           /* the run has begun to stop or add servers */
 	bool has_failing_store;     /* in the run's last observation a voter stored nothing */
+	cJSON *registrations;       /* secret; the copies of consul/run/registration_files.h; NULL: none */
 };
 
 /* name may be NULL. Of like, which may be NULL, the way and the user's token count. Sends nothing. */

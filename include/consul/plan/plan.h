@@ -18,6 +18,7 @@
  * 9. No live server is stopped, and none is added, while writes do not commit, or would not without it.
  * 10. The same while a server that starts could not connect to the others: a certificate of RPC has expired.
  * 11. A voter counts only while it is seen to store what the leader commits.
+ * 12. A plan says what applications will lose, and loses nothing that can be kept: see consul/plan/applications.h.
  *
  * Scaling down starts with the highest ordinal, and only while all other servers are live voters. A leader first transfers
  * leadership, if this Consul can do that. A server that leaves on SIGTERM, and whose sudden failure the quorum would
@@ -120,6 +121,7 @@ enum step_kind {
 	STEP_DELETE_CLAIM,    /* object: name of the claim; uid: its present one */
 	STEP_EXPECT,          /* number: bootstrap_expect of servers that will join */
 	STEP_JOIN,            /* through: the server that joins again; object: the address to join */
+	STEP_REGISTER,        /* object, through: the server that gets the registrations of its former volume */
 	STEP_RESTART,         /* object: the pod that is deleted, so that Kubernetes recreates it; uid: its present one */
 };
 

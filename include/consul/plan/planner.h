@@ -35,6 +35,9 @@ bool plan_is_unsettled(struct planner *planner, const struct server_info *except
 /* Something is left of servers that are gone, or that the user named: makes them leave, removes them. */
 bool plan_reap(struct planner *planner);
 
+/* A server with a new volume gets the registrations of its former one. */
+bool plan_registers_again(struct planner *planner);
+
 /* Only raft peers that belong to no server: the former ids of servers that have a new volume. */
 bool plan_reap_peers(struct planner *planner);
 

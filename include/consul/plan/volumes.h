@@ -22,6 +22,7 @@ struct volumes_plan {
 	struct strv sealed;   /* no claims: servers that must restart when they have room, if their logs were read */
 	bool template_changes;
 	bool has_former_id;   /* raft has a peer that is no server's, as after a run that ended in its last step */
+	bool has_registrations; /* such a run has not given a server its services and checks back */
 };
 
 #define VOLUMES_PLAN_INIT { 0 }

@@ -26,6 +26,13 @@ struct cluster_ops {
 	/* Fills seen->blockers (consul/startcheck/startcheck.h). May be NULL. */
 	int (*check_start)(void *context, struct cluster_state *seen, struct err *err);
 
+	/* Fills the servers' registrations in seen, as far as the goal needs them. May be NULL, together with the next one. */
+	int (*read_registrations)(void *context, const struct goal *goal, struct cluster_state *seen, struct err *err);
+
+	/* See registration_files_save (consul/run/registration_files.h). */
+	int (*save_registrations)(void *context, const struct cluster_state *seen, const struct server *server,
+				  struct err *ret_unstored, struct err *err);
+
 	/* Checks the Lease: no other run may change this cluster. Called before every observation and every change. */
 	int (*check_lease)(void *context, struct err *err);
 

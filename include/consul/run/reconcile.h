@@ -47,6 +47,7 @@ struct reconcile_options {
 	int64_t step_ms;          /* the time limit of one step; 0: RECONCILE_STEP_MS, and more for slow stops and much data */
 	bool watches;             /* that limit counts from the last progress of a server that copies data; needs ops->inspect */
 	int64_t idle_ms;          /* such progress, and each server that is done, move the deadline that far ahead; 0: nothing does */
+	const struct strv *copied; /* servers that do not stop unless their registrations are copied; may be NULL */
 	reconcile_notify *notify; /* may be NULL */
 	void *notify_context;
 };

@@ -97,6 +97,7 @@ struct kube_tunnel_call {
 	/* out */
 	long http_status; /* 0: no answer, or not all of it */
 	struct buf body_out;
+	bool is_filtered; /* the answer has the header X-Consul-Results-Filtered-By-ACLs */
 	struct err err; /* set if there is no complete answer; a status of 500 is not an err */
 	/* The server's certificate, leaf only, PEM, verified or not. Only the first request on a connection gets it. */
 	char *certificate;

@@ -13,6 +13,7 @@
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/assess.h"
 #include "consul/model/log_groups.h"
+#include "consul/observe/applications.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"
 #include "util/clock.h"
@@ -49,6 +50,7 @@ struct preview {
 	struct cluster_state state;   /* the current state; after make_plan: the state after the plan */
 	struct assessment assessment; /* of the current state: valid until make_plan */
 	struct strv notes;
+	struct strv application_notes;
 	struct strv owner_notes;
 	struct steps steps;
 	struct decision last;
@@ -64,6 +66,7 @@ static void preview_release(struct preview *preview)
 	decision_release(&preview->last);
 	steps_release(&preview->steps);
 	strv_release(&preview->notes);
+	strv_release(&preview->application_notes);
 	strv_release(&preview->owner_notes);
 	assessment_release(&preview->assessment);
 	cluster_state_release(&preview->state);
@@ -88,6 +91,8 @@ void change_end(struct change_run *run)
 		return;
 	live_end(&run->live, run->cluster);
 	run->cluster->deadline_ms = 0;
+	strv_release(&run->copied);
+	strv_release(&run->services);
 	free(run->title);
 }
 
@@ -127,12 +132,41 @@ int change_hint_health(const struct change_run *run, struct err *err)
 	return printed_hint(err, cluster_target(run->cluster), "to see what is wrong: kubectl consul health {set}");
 }
 
+int change_note_applications(const struct change_run *run, struct cluster_state *state, const struct strv *pods,
+                             enum agent_fate fate, struct strv *notes, struct err *err)
+{
+	const struct consul_cluster *cluster = run->cluster;
+	_cleanup_free_ enum agent_fate *fates = xcalloc(state->server_count + 1, sizeof(*fates));
+
+	if (applications_read(cluster->client, &cluster->access, state, cluster_deadline(cluster, APPLICATIONS_MS),
+	                      err) < 0)
+		return -1;
+	for (size_t i = 0; i < state->server_count; i++)
+		fates[i] = !pods || strv_contains(pods, state->servers[i].name) ? fate : AGENT_STAYS;
+	applications_notes(state, fates, notes);
+	return 0;
+}
+
 static bool has_work(const struct preview *preview)
 {
 	return preview->steps.count > 0 || preview->steps.waits_for || preview->last.kind == DECISION_WAIT;
 }
 
-static void make_plan(const struct change_run *run, struct preview *preview)
+/* Keeps what the plan will announce for applications, to hold the run to it. */
+static int read_registrations(struct change_run *run, struct cluster_state *state, struct err *err)
+{
+	if (run->ops.read_registrations(run->ops.context, &run->change->goal, state, err) < 0)
+		return -1;
+	strv_release(&run->copied);
+	strv_release(&run->services);
+	applications_list(state, &run->change->goal, &run->services);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->registrations.can_copy)
+			strv_add(&run->copied, server->name);
+	return 0;
+}
+
+static int make_plan(struct change_run *run, struct preview *preview, struct err *err)
 {
 	/* The partition is not lifted yet; a dry run of deploy has not applied the new template. */
 	if (run->change->goal.held_revision)
@@ -140,8 +174,12 @@ static void make_plan(const struct change_run *run, struct preview *preview)
 	else if (run->change->dry_run && run->change->goal.kind == GOAL_ROLLOUT && !run->change->goal.created_before &&
 	         !run->change->goal.old_claims)
 		plan_predict_template(&preview->state);
+	if (read_registrations(run, &preview->state, err) < 0)
+		return -1;
 	plan_notes(&preview->state, &run->change->goal, &preview->notes);
+	applications_goal_notes(&preview->state, &run->change->goal, &preview->application_notes);
 	plan_forward(&preview->state, &run->change->goal, &preview->steps, &preview->last);
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------- showing */
@@ -157,6 +195,7 @@ static void print(const struct change_run *run, FILE *file, const struct term *t
 	else if (preview->last.kind == DECISION_DONE)
 		change_screen_goal(&preview->state, &run->change->goal, true, term, &out);
 	change_screen_plan(&preview->steps, &preview->last, &preview->notes, term, &out);
+	change_screen_notes(&preview->application_notes, term, &out);
 	fputs(buf_text(&out), file);
 	if (has_work(preview))
 		owner_print(&preview->owner_notes, file, term);
@@ -249,6 +288,7 @@ static struct reconcile_options options_of(struct change_output *output)
 	return (struct reconcile_options){
 		.goal = &output->run->change->goal,
 		.deadline_ms = output->run->deadline_ms,
+		.copied = &output->run->copied,
 		.notify = change_notify,
 		.notify_context = output,
 	};
@@ -341,6 +381,27 @@ int change_reconcile(struct change_run *run, struct err *err)
 	return status;
 }
 
+/* An application may have removed its service itself, so this is only a warning. */
+static int check_services(const struct change_run *run, struct cluster_state *state, struct err *err)
+{
+	const struct consul_cluster *cluster = run->cluster;
+	_cleanup_strv_ struct strv present = STRV_INIT, missing = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	if (run->services.count == 0)
+		return 0;
+	if (applications_read(cluster->client, &cluster->access, state, cluster_deadline(cluster, APPLICATIONS_MS),
+	                      err) < 0)
+		return -1;
+	applications_list(state, NULL, &present);
+	strv_add_except(&missing, &run->services, &present);
+	list = list_names(&missing);
+	if (missing.count > 0)
+		cmd_notify(run->context, "Warning: services that were registered before, and are not seen now: %s",
+		           list);
+	return 0;
+}
+
 static int report(struct change_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
@@ -349,7 +410,7 @@ static int report(struct change_run *run, struct err *err)
 
 	/* The result is reported even if the time is up. */
 	run->cluster->deadline_ms = 0;
-	if (run->ops.observe(run->ops.context, &state, err) < 0)
+	if (run->ops.observe(run->ops.context, &state, err) < 0 || check_services(run, &state, err) < 0)
 		return err_wrap(err, "%s is done, but the last check failed", run->change->label);
 	change_screen_goal(&state, &run->change->goal, false, &context->output_term, &out);
 	if (run->change->goal.kind == GOAL_SCALE)
@@ -399,19 +460,24 @@ static bool was_noted(const struct preview *agreed, const char *note)
 static int check_agreed(struct change_run *run, const struct preview *agreed, struct err *err)
 {
 	_cleanup_(preview_release) struct preview now = PREVIEW_INIT;
+	const size_t copied = run->copied.count;
 
 	if (observe_first(run, &now.state, err) < 0)
 		return -1;
 	run->has_changed =
 	    !str_equal(now.state.set.uid, agreed->state.set.uid) || now.state.set.replicas != run->replicas;
-	make_plan(run, &now);
-	run->has_changed |= now.last.kind == DECISION_REFUSE;
+	if (make_plan(run, &now, err) < 0)
+		return -1;
+	run->has_changed |= now.last.kind == DECISION_REFUSE || run->copied.count < copied;
 	/* A plan that ended in a wait could not show all steps. */
 	for (size_t i = 0; i < now.steps.count; i++)
 		if (agreed->last.kind != DECISION_WAIT || now.steps.items[i].kind == STEP_DELETE_CLAIM)
 			run->has_changed |= !was_agreed(agreed, &now.steps.items[i]);
 	for (size_t i = 0; i < now.notes.count; i++)
 		run->has_changed |= !was_noted(agreed, now.notes.items[i]);
+	/* Sessions and services come and go all the time: other names are no reason to ask again, but more notes are.
+	 */
+	run->has_changed |= now.application_notes.count > agreed->application_notes.count;
 	return 0;
 }
 
@@ -573,7 +639,8 @@ static int observe_and_decide(struct change_run *run, struct err *err)
 	    owner_notes(run->cluster, &preview.state, &run->change->goal, &preview.owner_notes, err) < 0)
 		return -1;
 	change_screen_head(&preview.state, &preview.assessment, &run->context->output_term, &head);
-	make_plan(run, &preview);
+	if (make_plan(run, &preview, err) < 0)
+		return -1;
 	if (has_work(&preview) && (!run->change->yes || run->change->dry_run) &&
 	    note_other(run, &preview.notes, err) < 0)
 		return -1;

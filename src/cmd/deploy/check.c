@@ -2,7 +2,9 @@
 #include <inttypes.h>
 
 #include "cmd/screen/deploy.h"
+#include "consul/plan/applications.h"
 #include "consul/plan/start_guard.h"
+#include "consul/run/ops_kube.h"
 #include "consul/preflight/preflight.h"
 #include "consul/startcheck/startcheck.h"
 #include "run.h"
@@ -19,6 +21,20 @@ void deploy_warn(struct deploy_run *run, struct strv *lines)
 		if (deploy_is_news(run, lines->items[i]))
 			cmd_notify(run->context, "Warning: %s", lines->items[i]);
 	strv_release(lines);
+}
+
+int deploy_warn_applications(struct deploy_run *run, struct cluster_state *state, const struct goal *goal,
+                             struct err *err)
+{
+	_cleanup_strv_ struct strv notes = STRV_INIT;
+	struct cluster_ops ops;
+
+	ops_kube(run->cluster, &ops);
+	if (ops.read_registrations(ops.context, goal, state, err) < 0)
+		return -1;
+	applications_goal_notes(state, goal, &notes);
+	deploy_warn(run, &notes);
+	return 0;
 }
 
 /* Follows the plan as far as it goes. Other refusals than rule 8 may pass, and are left to the run. */

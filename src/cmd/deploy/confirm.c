@@ -23,6 +23,18 @@ static void add_removal(struct deploy_run *run, const struct deploy_plan *plan, 
 		cmd_notify(run->context, "%s", points->items[points->count - 1]);
 }
 
+static int warn_of_removal(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+{
+	const struct goal goal = { .kind = GOAL_SCALE, .replicas = run->options->replicas };
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+
+	if (!goal.replicas || goal.replicas >= deploy_present_size(plan) || !confirm_is_possible(run->context))
+		return 0;
+	return deploy_observe(run, plan->sets.items[0], &state, err) < 0
+	           ? -1
+	           : deploy_warn_applications(run, &state, &goal, err);
+}
+
 bool deploy_is_agreed(const struct deploy_run *run, const struct strv *points)
 {
 	for (size_t i = 0; i < points->count; i++)
@@ -41,7 +53,8 @@ int deploy_confirm_round(struct deploy_run *run, struct deploy_round *round, str
 	deploy_volume_points(&round->volumes, &points);
 	if (deploy_is_agreed(run, &points))
 		return 0;
-	if (!run->options->yes && confirm(run->context, clock_monotonic_ms() + timeout_ms, err) < 0)
+	if (!run->options->yes && (warn_of_removal(run, &round->plan, err) < 0 ||
+	                           confirm(run->context, clock_monotonic_ms() + timeout_ms, err) < 0))
 		return -1;
 	round->is_stale = !run->options->yes;
 	for (size_t i = 0; i < points.count; i++)

@@ -173,6 +173,10 @@ int deploy_print_all_problems(struct deploy_run *run, struct err *failure, struc
 /* Prints each new line as a warning, and empties the list. */
 void deploy_warn(struct deploy_run *run, struct strv *lines);
 
+/* What the goal costs applications, before a question: the plan of the change comes only after it. */
+int deploy_warn_applications(struct deploy_run *run, struct cluster_state *state, const struct goal *goal, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Asks, unless --yes or earlier answers cover all points. An error as in cmd/common/confirm.h. */
 int deploy_confirm_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
 	__attribute__((warn_unused_result));

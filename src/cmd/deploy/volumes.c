@@ -7,6 +7,7 @@
 #include "consul/run/ops_kube.h"
 #include "consul/run/poller.h"
 #include "consul/run/reconcile.h"
+#include "consul/run/registration_files.h"
 #include "kube/objects/delete.h"
 #include "kube/rest/resource.h"
 #include "run.h"
@@ -98,6 +99,9 @@ static int check_replacing(struct deploy_run *run, const struct deploy_volumes *
 		return -1;
 	start_guard_notes(&state, &goal, &notes);
 	deploy_warn(run, &notes);
+	if ((!run->options->yes || deploy_only_shows(run->options)) &&
+	    deploy_warn_applications(run, &state, &goal, err) < 0)
+		return -1;
 	plan_forward(&state, &goal, &steps, &last);
 	return last.kind == DECISION_REFUSE ? decision_refusal(&last, err) : 0;
 }
@@ -138,11 +142,13 @@ int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, 
 	if (options->mode == DEPLOY_PRINT)
 		return volumes_differ(&template, &ret->wanted) ? refuse_to_print(run, err) : 0;
 	if (cluster_observe(run->cluster, OBSERVE_DIAGNOSTICS, CLUSTER_OBSERVE_MS, &ret->state, err) < 0 ||
+	    registration_files_find(run->cluster, &ret->state, err) < 0 ||
 	    volumes_plan(&ret->state, &template, &ret->wanted, &ret->plan, err) < 0 ||
 	    find_expandable(run, ret, err) < 0)
 		return -1;
 	/* A script that repeats its deploy is not stopped by a question for that: health names the peer. */
 	ret->plan.has_former_id &= options->yes || confirm_is_possible(run->context);
+	ret->plan.has_registrations &= options->yes || confirm_is_possible(run->context);
 	if (volumes_plan_is_empty(&ret->plan))
 		return 0;
 	if (!options->skip_preflight && !run->is_predicted &&
@@ -291,7 +297,8 @@ int deploy_change_volumes(struct deploy_run *run, struct deploy_volumes *volumes
 	if (volumes->plan.template_changes)
 		return delete_set(run, &volumes->state.set, err);
 	if (wait_for_growth(run, &volumes->plan.growing, err) < 0 ||
-	    ((uids.count > 0 || volumes->plan.has_former_id) && deploy_change(run, &goal, again, err) < 0) ||
+	    ((uids.count > 0 || volumes->plan.has_former_id || volumes->plan.has_registrations) &&
+	     deploy_change(run, &goal, again, err) < 0) ||
 	    restart_sealed(run, again, err) < 0 || check_claims(run, &volumes->wanted, err) < 0)
 		return -1;
 	run->volumes_done = true;

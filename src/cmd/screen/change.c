@@ -323,6 +323,8 @@ static const char *goes_on(const struct reconcile_result *result)
 		return "Kubernetes continues it";
 	case STEP_DELETE_CLAIM:
 		return "Kubernetes continues it";
+	case STEP_REGISTER:
+		return "the next run repeats it";
 	case STEP_TRANSFER_LEADER:
 	case STEP_LEAVE:
 	case STEP_FORCE_LEAVE:

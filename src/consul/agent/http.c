@@ -1,5 +1,6 @@
 #include "consul/agent/http.h"
 
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -97,6 +98,7 @@ int agent_call_all(struct kube_client *client, const struct access *access, stru
 		kube_tunnel_free(transfers[i].tunnel);
 		calls[i].http_status = transfers[i].call.http_status;
 		calls[i].answer = transfers[i].call.body_out;
+		calls[i].is_filtered = transfers[i].call.is_filtered;
 		calls[i].certificate = transfers[i].call.certificate;
 		if (err_is_set(&transfers[i].call.err))
 			err_move(&calls[i].err, &transfers[i].call.err);
@@ -129,6 +131,20 @@ int agent_refused(const struct agent_call *call, const struct server *server, co
 		               call->http_status, words);
 	err_set(err, ERR_FORBIDDEN, "Consul on %s refuses to %s: %s", server->name, what, words);
 	return err_hint(err, "the ACL token needs %s; give another one with --token-file", right);
+}
+
+int agent_json(const struct agent_call *call, const char *what, const char *right, cJSON **ret_json, struct err *err)
+{
+	if (err_is_set(&call->err)) {
+		err_copy(err, &call->err);
+		return -1;
+	}
+	if (call->http_status != 200)
+		return agent_refused(call, call->server, what, right, err);
+	*ret_json = json_parse_or_null(buf_text(&call->answer), call->answer.len);
+	return *ret_json
+	           ? 0
+	           : err_set(err, ERR_PROTOCOL, "the answer of %s to %s is not JSON", call->server->name, call->path);
 }
 
 int agent_certificate(struct kube_client *client, const struct server *server, int64_t deadline_ms, char **ret_pem,

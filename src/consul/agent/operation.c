@@ -67,6 +67,13 @@ static const struct operation_row rows[] = {
 	    .path = "/v1/agent/leave",
 	    .command = { "leave" },
 	},
+	[OPERATION_RELOAD] = {
+	    .what = "reload",
+	    .right = "agent:write",
+	    .method = KUBE_PUT,
+	    .path = "/v1/agent/reload",
+	    .command = { "reload" },
+	},
 	[OPERATION_FORCE_LEAVE] = {
 	    .what = "force-leave",
 	    .right = "operator:write",

@@ -169,6 +169,7 @@ void cluster_state_server_release(struct server *server)
 	agent_settings_release(&server->agent);
 	agent_view_release(&server->view);
 	server_diagnostics_release(&server->diagnostics);
+	registrations_release(&server->registrations);
 }
 
 bool cluster_state_has_old_pod(const struct cluster_state *state, const struct server *server)
@@ -242,5 +243,7 @@ void cluster_state_release(struct cluster_state *state)
 	owner_release(&state->owner);
 	err_release(&state->token.err);
 	diagnostics_release(&state->diagnostics);
+	strv_release(&state->proxies.names);
+	err_release(&state->proxies.err);
 	*state = (struct cluster_state)CLUSTER_STATE_INIT;
 }

@@ -1,6 +1,7 @@
 #include "consul/observe/cluster.h"
 
 #include "consul/agent/operation.h"
+#include "consul/observe/applications.h"
 #include "consul/observe/client_access.h"
 #include "consul/observe/data_dir.h"
 #include "consul/observe/diagnostics.h"
@@ -8,6 +9,7 @@
 #include "consul/observe/investigation.h"
 #include "consul/observe/join_failure.h"
 #include "util/clock.h"
+#include "util/json.h"
 #include "util/mem.h"
 
 /* For the causes of a problem, and for what the user waits for: without it a command only says less. */
@@ -37,6 +39,7 @@ void cluster_release(struct consul_cluster *cluster)
 {
 	cluster_unlock(cluster);
 	access_release(&cluster->access);
+	json_free_secret(cluster->registrations);
 	free(cluster->name);
 	*cluster = (struct consul_cluster){ 0 };
 }
@@ -77,6 +80,7 @@ static int read_diagnostics(struct consul_cluster *cluster, unsigned wants, stru
 		{ OBSERVE_COMMITS, DIAGNOSTICS_MS, diagnostics_watch_commits },
 		{ OBSERVE_STORES, DIAGNOSTICS_MS, diagnostics_watch_stores },
 		{ OBSERVE_DIAGNOSTICS, DIAGNOSTICS_MS, diagnostics_ask_federation },
+		{ OBSERVE_PROXIES, APPLICATIONS_MS, applications_read_proxies },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(readers); i++)

@@ -405,6 +405,7 @@ static void predict_in_cluster(const struct diagnosis *diagnosis, const struct s
 	case STEP_MIN_QUORUM:
 	case STEP_DELETE_CLAIM:
 	case STEP_EXPECT:
+	case STEP_REGISTER:
 		break;
 	}
 }
@@ -431,6 +432,7 @@ static void predict_successor(struct cluster_state *state, const struct step *st
 		agent_view_release(&server->view);
 		server->pod = (struct kube_pod)KUBE_POD_INIT;
 		server->view = (struct agent_view)AGENT_VIEW_INIT;
+		server->registrations.copy_waits |= server->registrations.can_copy;
 		server->diagnostics.stores_nothing = false;
 		server->diagnostics.log.of[LOG_ERROR_SEALED].count = 0;
 		state->diagnostics.stall = (struct stall){ 0 };
@@ -465,6 +467,9 @@ void plan_predict(struct cluster_state *state, const struct step *step)
 		state->expect.expect = step->number;
 	if (step->kind == STEP_DELETE_CLAIM)
 		predict_deleted_claim(state, step->object);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (step->kind == STEP_REGISTER && str_equal(server->name, step->object))
+			server->registrations.copy_waits = false;
 	predict(state, step, &future);
 	if (step->kind == STEP_REPLICAS)
 		predict_replicas(state, step, &future);

@@ -7,6 +7,7 @@
 #include "consul/model/data_volume.h"
 #include "consul/model/encryption.h"
 #include "consul/model/parse.h"
+#include "consul/plan/applications.h"
 #include "consul/plan/planner.h"
 #include "consul/plan/start_guard.h"
 #include "util/format.h"
@@ -179,13 +180,9 @@ static void note_data(const struct cluster_state *state, const struct goal *goal
 
 	if (warning && !goal->old_claims)
 		strv_add(list, warning);
-	for (size_t i = 0; goal->kind == GOAL_ROLLOUT && i < state->server_count; i++) {
-		const struct server *server = &state->servers[i];
-		struct data_volume home = data_volume_of(state, server);
-
-		if (goes(state, goal, server) && (goal->old_claims || !data_volume_outlives_pod(&home)))
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (goal_fate_of(goal, state, server) == AGENT_ERASED)
 			strv_add(&empty, server->name);
-	}
 	names = list_names(&empty);
 	if (empty.count > 0)
 		strv_addf(list, "%s restart%s without data and cop%s it from the leader", names,

@@ -310,6 +310,8 @@ static bool decides(struct planner *planner)
 		       (!(goal->servers && goal->servers->count > 0) && plan_check_in_progress(planner));
 	if (goal->kind == GOAL_UNBLOCK)
 		return plan_unblock(planner);
+	if (plan_registers_again(planner))
+		return true;
 	if (goal->kind == GOAL_ROLLOUT)
 		return goal->old_claims ? plan_replaces_volumes(planner) : plan_rollout(planner);
 	return is_wrong_size(planner) || plan_check_agreement(planner) || plan_check_in_progress(planner) ||

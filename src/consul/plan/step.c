@@ -101,6 +101,8 @@ static bool shows(const struct diagnosis *diagnosis, const struct step *step)
 		return state->expect.known && state->expect.expect == step->number;
 	case STEP_JOIN:
 		return info && !server_seen_left_by(diagnosis, info);
+	case STEP_REGISTER:
+		return !info || !info->server->registrations.copy_waits;
 	case STEP_RESTART:
 		return is_recreated(state, step);
 	case STEP_DELETE_CLAIM:

@@ -99,6 +99,8 @@ int volumes_plan(const struct cluster_state *state, const struct volume_spec *te
 		if (cluster_state_wants_ordinal(state, server->ordinal) && symptom_is_sealed(state, server))
 			strv_add(&ret_plan->sealed, server->name);
 	ret_plan->has_former_id = volumes_plan_is_empty(ret_plan) && has_former_id(state);
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		ret_plan->has_registrations |= server->registrations.copy_waits;
 	return 0;
 }
 
@@ -125,7 +127,8 @@ const char *volumes_plan_claim(const struct volumes_plan *plan)
 
 bool volumes_plan_is_empty(const struct volumes_plan *plan)
 {
-	return !plan->template_changes && !plan->has_former_id && plan->sealed.count == 0 && !volumes_plan_claim(plan);
+	return !plan->template_changes && !plan->has_former_id && !plan->has_registrations && plan->sealed.count == 0 &&
+	       !volumes_plan_claim(plan);
 }
 
 void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, const struct volume_spec *wanted,
@@ -156,6 +159,8 @@ void volumes_plan_lines(const struct volumes_plan *plan, const char *set_name, c
 	if (plan->has_former_id)
 		strv_add(lines,
 		         "remove a raft peer that belongs to no server; a server with a new volume has a new id");
+	if (plan->has_registrations)
+		strv_add(lines, "give a server the services and checks that an unfinished run has copied");
 	if (plan->unused.count > 0)
 		strv_addf(lines, "keep %s unchanged: no server uses %s", unused,
 		          plan->unused.count == 1 ? "it" : "them");

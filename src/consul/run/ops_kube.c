@@ -7,8 +7,11 @@
 #include "consul/health/symptoms.h"
 #include "consul/model/bootstrap_expect.h"
 #include "consul/model/labels.h"
+#include "consul/observe/applications.h"
 #include "consul/observe/data_dir.h"
 #include "consul/observe/not_ready_reason.h"
+#include "consul/plan/applications.h"
+#include "consul/run/registration_files.h"
 #include "consul/startcheck/gossip_key.h"
 #include "consul/startcheck/startcheck.h"
 #include "kube/objects/delete.h"
@@ -37,6 +40,7 @@ static int ops_observe(void *context, struct cluster_state *ret_state, struct er
 	                    OBSERVE_FOR_CHANGE | OBSERVE_STATUS | (is_deep ? OBSERVE_DIAGNOSTICS | OBSERVE_DEEP : 0),
 	                    OBSERVE_MS, ret_state, err) < 0)
 		return -1;
+	registration_files_mark(cluster, ret_state);
 	cluster->has_failing_store = false;
 	for (size_t i = 0; i < ret_state->server_count; i++)
 		cluster->has_failing_store |= symptom_stores_nothing(ret_state, &ret_state->servers[i]);
@@ -50,6 +54,34 @@ static int ops_check_start(void *context, struct cluster_state *seen, struct err
 	if (startcheck(cluster->client, NULL, cluster_deadline(cluster, 2 * OBSERVE_MS), seen, err) < 0)
 		return -1;
 	return startcheck_gossip_key(cluster, seen, err);
+}
+
+static int ops_read_registrations(void *context, const struct goal *goal, struct cluster_state *seen, struct err *err)
+{
+	struct consul_cluster *cluster = context;
+	bool stops_any = false;
+
+	ARRAY_FOR_EACH (server, seen->servers, seen->server_count)
+		stops_any |= goal_fate_of(goal, seen, server) != AGENT_STAYS;
+	if ((stops_any && applications_read(cluster->client, &cluster->access, seen,
+	                                    cluster_deadline(cluster, APPLICATIONS_MS), err) < 0) ||
+	    (goal->kind == GOAL_ROLLOUT && registration_files_find(cluster, seen, err) < 0))
+		return -1;
+	ARRAY_FOR_EACH (server, seen->servers, seen->server_count) {
+		const bool may_have =
+		    registrations_exist(&server->registrations) || err_is_set(&server->registrations.err);
+
+		if (may_have && goal_fate_of(goal, seen, server) == AGENT_ERASED &&
+		    registration_files_try(cluster, server, err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+static int ops_save_registrations(void *context, const struct cluster_state *seen, const struct server *server,
+                                  struct err *ret_unstored, struct err *err)
+{
+	return registration_files_save(context, seen, server, ret_unstored, err);
 }
 
 static const struct consul_cluster *begin_change(void *context)
@@ -221,6 +253,8 @@ static enum operation_kind order_of(const struct step *step)
 		return OPERATION_MIN_QUORUM;
 	case STEP_JOIN:
 		return OPERATION_JOIN;
+	case STEP_REGISTER:
+		return OPERATION_RELOAD;
 	case STEP_REPLICAS:
 	case STEP_DELETE_CLAIM:
 	case STEP_EXPECT:
@@ -242,6 +276,8 @@ static int ops_send(void *context, const struct cluster_state *seen, const struc
 	if (!server || !server->has_pod)
 		return err_set(err, ERR_UNREACHABLE, "no pod %s can take the order",
 		               step->through ? step->through : "(unknown)");
+	if (step->kind == STEP_REGISTER)
+		return registration_files_restore(context, seen, server, err);
 	if (step->kind == STEP_MIN_QUORUM)
 		order.argument = number;
 	else
@@ -296,6 +332,8 @@ void ops_kube(struct consul_cluster *cluster, struct cluster_ops *ret_ops)
 		.context = cluster,
 		.observe = ops_observe,
 		.check_start = ops_check_start,
+		.read_registrations = ops_read_registrations,
+		.save_registrations = ops_save_registrations,
 		.check_lease = ops_check_lease,
 		.set_replicas = ops_set_replicas,
 		.send = ops_send,

@@ -5,6 +5,7 @@
 
 #include "consul/health/diagnosis.h"
 #include "consul/model/owner_advice.h"
+#include "consul/plan/applications.h"
 #include "consul/plan/data_guard.h"
 #include "consul/plan/start_guard.h"
 #include "consul/run/poller.h"
@@ -47,6 +48,7 @@ struct run {
 	int64_t begun_ms;
 	int64_t ordered_ms; /* when it was last ordered */
 	bool conflicted;    /* then the object had changed, and the order was not carried out */
+	bool has_copied;    /* the registrations that it would erase */
 	struct strv noted;  /* errors of this step that the user has seen */
 
 	/* What the run waits for. */
@@ -277,6 +279,31 @@ int reconcile_crash(const struct cluster_ops *ops, const struct cluster_state *s
 	return ops->crash(ops->context, seen, orders, count, err);
 }
 
+/* Rule 12. It fails only for a server whose copy the plan has announced: of the others it has named the loss. */
+static int copy_registrations(struct run *run, struct err *err)
+{
+	const struct cluster_state *seen = &run->result->last;
+	const struct server *server = applications_erased_by(seen, &run->goal, run->result->pending);
+	const struct strv *announced = run->options->copied;
+	_cleanup_err_ struct err failure = ERR_INIT, unstored = ERR_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	if (!server || run->has_copied || !run->ops->save_registrations)
+		return 0;
+	if (run->ops->save_registrations(run->ops->context, seen, server, &unstored, &failure) < 0 &&
+	    (failure.kind == ERR_INTERRUPTED || (announced && strv_contains(announced, server->name)))) {
+		err_move(err, &failure);
+		return err_wrap(err, "cannot copy the services and checks of %s", server->name);
+	}
+	run->has_copied = true;
+	if (err_is_set(&unstored) && run->result->pending->kind == STEP_RESTART) {
+		text = xasprintf("the services and checks of %s are lost if this run is interrupted: %s", server->name,
+		                 unstored.message);
+		note_once(run, text);
+	}
+	return run->ops->check_lease(run->ops->context, err);
+}
+
 static int do_pending(struct run *run, struct err *err)
 {
 	_cleanup_err_ struct err failure = ERR_INIT;
@@ -284,6 +311,10 @@ static int do_pending(struct run *run, struct err *err)
 
 	if (run->ops->check_lease(run->ops->context, err) < 0)
 		return -1;
+	if (copy_registrations(run, &failure) < 0) {
+		run->ordered_ms = run_now(run);
+		return judge_failure(run, &failure, err);
+	}
 	/* The API server was slow: the state may be out of date. A leader that cannot commit makes every observation
 	 * slow. */
 	if (run_now(run) - run->observed_ms > STALE_MS && !run->result->pending->needs_no_quorum) {
@@ -341,7 +372,7 @@ static void finish_if_shown(struct run *run)
 	/* The other steps end only when their server or their claim has come or gone, which the plan waits for. */
 	bool alone = pending && (pending->kind == STEP_FORCE_LEAVE || pending->kind == STEP_PRUNE ||
 	                         pending->kind == STEP_REMOVE_PEER || pending->kind == STEP_MIN_QUORUM ||
-	                         pending->kind == STEP_JOIN);
+	                         pending->kind == STEP_JOIN || pending->kind == STEP_REGISTER);
 
 	if (alone && step_shows(&run->result->last, pending))
 		finish_step(run);
@@ -355,7 +386,7 @@ static void begin_step(struct run *run, struct step *step)
 	*pending = *step;
 	*step = (struct step)STEP_INIT;
 	run->result->pending = pending;
-	run->conflicted = false;
+	run->conflicted = run->has_copied = false;
 	strv_release(&run->noted);
 	run->begun_ms = run->since_ms = run_now(run);
 	replace_string(&run->subject, NULL);

@@ -42,6 +42,8 @@ static size_t on_header(char *line, size_t size, size_t count, void *context)
 		request->has_length = false;
 	else if (is_header(line, length, "Content-Length") || is_header(line, length, "Transfer-Encoding"))
 		request->has_length = true;
+	else if (is_header(line, length, "X-Consul-Results-Filtered-By-ACLs"))
+		request->call->is_filtered = true;
 	return length;
 }
 

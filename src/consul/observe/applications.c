@@ -1,0 +1,177 @@
+#include "consul/observe/applications.h"
+
+#include "consul/agent/acl_rights.h"
+#include "util/json.h"
+
+#define RIGHTS "read on all services, nodes and sessions"
+
+enum { NAME_SHOWN_BYTES = 80 };
+
+enum list { LIST_SERVICES, LIST_CHECKS, LIST_SESSIONS, LISTS };
+
+static const struct {
+	const char *what;
+	const char *own_path;  /* at the agent itself; NULL: only the servers' data has it */
+	const char *node_path; /* before the name of the node */
+} lists[LISTS] = {
+	[LIST_SERVICES] = { "list services", "/v1/agent/services", "/v1/catalog/node/" },
+	[LIST_CHECKS] = { "list checks", "/v1/agent/checks", "/v1/health/node/" },
+	[LIST_SESSIONS] = { "list sessions", NULL, "/v1/session/node/" },
+};
+
+/* The server to ask for the catalog. NULL, with reason: none can be asked. */
+static const struct server *find_source(const struct cluster_state *state, struct err *reason)
+{
+	const struct server *source = cluster_state_claimed_leader(state);
+
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->view.self_known && (!source || source->view.via != VIA_TUNNEL))
+			source = server;
+	if (source && source->view.via == VIA_TUNNEL)
+		return source;
+	err_set(reason, ERR_UNAVAILABLE, "no server answers by port-forward");
+	return NULL;
+}
+
+/* Consul answers with an empty list to a token without the right. Sets reason unless the token has all of them. */
+static int check_rights(struct kube_client *client, const struct access *access, const struct server *source,
+                        bool with_sessions, int64_t deadline_ms, struct err *reason, struct err *err)
+{
+	struct acl_right rights[] = { { "service", "", "read", false },
+		                      { "node", "", "read", false },
+		                      { "session", "", "read", false } };
+	const size_t count = ARRAY_SIZE(rights) - !with_sessions;
+	_cleanup_strv_ struct strv hidden = STRV_INIT;
+	_cleanup_free_ char *text = NULL;
+
+	if (source->view.self.acls_enabled != 1)
+		return 0;
+	if (acl_rights_ask(client, source, access, NULL, rights, count, deadline_ms, reason) < 0)
+		return reason->kind == ERR_INTERRUPTED ? err_move(err, reason) : 0;
+	for (size_t i = 0; i < count; i++)
+		if (!rights[i].is_granted)
+			strv_addf(&hidden, "%ss", rights[i].resource);
+	text = strv_join(&hidden, ", ", " and ");
+	if (hidden.count > 0)
+		err_set(reason, ERR_FORBIDDEN, "the ACL token may not read all %s", text);
+	return 0;
+}
+
+/* NULL if there is none. The first reason stays. */
+static cJSON *answer_of(const struct agent_call *call, const char *what, struct err *reason)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+	cJSON *json = NULL;
+
+	if (agent_json(call, what, RIGHTS, &json, &failure) == 0 && call->is_filtered)
+		err_set(&failure, ERR_FORBIDDEN, "ACLs hide some of them from the token");
+	if (!err_is_set(reason))
+		err_move(reason, &failure);
+	return json;
+}
+
+static void add_name(struct strv *names, const char *name, const char *except)
+{
+	_cleanup_free_ char *shown = name ? str_visible(name, NAME_SHOWN_BYTES) : NULL;
+
+	if (shown && !str_equal(name, except))
+		strv_add_once(names, shown);
+}
+
+/* ------------------------------------------------------------------------------------- registrations */
+
+static void take_lists(const struct agent_call calls[LISTS], struct server *server)
+{
+	struct registrations *own = &server->registrations;
+	_cleanup_json_ cJSON *services = answer_of(&calls[LIST_SERVICES], lists[LIST_SERVICES].what, &own->err);
+	_cleanup_json_ cJSON *checks = answer_of(&calls[LIST_CHECKS], lists[LIST_CHECKS].what, &own->err);
+	_cleanup_json_ cJSON *sessions = answer_of(&calls[LIST_SESSIONS], lists[LIST_SESSIONS].what, &own->err);
+	const bool is_catalog = calls[LIST_SERVICES].server != server;
+
+	JSON_FOR_EACH (service, is_catalog ? json_get(services, "Services") : services)
+		add_name(&own->services, json_string_at(service, "Service"), "consul");
+	JSON_FOR_EACH (check, checks)
+		if (str_is_empty(json_string_at(check, "ServiceID")))
+			add_name(&own->checks, json_string_at(check, "CheckID"), "serfHealth");
+	JSON_FOR_EACH (session, sessions) {
+		const char *name =
+		    json_string_at(session, str_is_empty(json_string_at(session, "Name")) ? "ID" : "Name");
+
+		strv_take(&own->sessions, str_visible(name ? name : "", NAME_SHOWN_BYTES));
+	}
+	if (is_catalog && cJSON_IsNull(services) && !err_is_set(&own->err))
+		err_set(&own->err, ERR_UNAVAILABLE,
+		        "the server does not answer, and the catalog has no node of its name");
+	strv_sort(&own->services);
+	strv_sort(&own->checks);
+	strv_sort(&own->sessions);
+}
+
+/* paths owns the path of the call. A stale read needs no leader. */
+static struct agent_call call_for(const struct server *server, const struct server *source, enum list list,
+                                  struct strv *paths)
+{
+	const bool answers = server->view.self_known && server->view.via == VIA_TUNNEL;
+	struct buf path = BUF_TEXT;
+
+	if (answers && lists[list].own_path) {
+		buf_adds(&path, lists[list].own_path);
+	} else {
+		buf_adds(&path, lists[list].node_path);
+		buf_add_url(&path, server->view.self.name ? server->view.self.name : server->name);
+		buf_adds(&path, "?stale");
+	}
+	strv_take(paths, buf_detach(&path));
+	return (struct agent_call)AGENT_CALL(.server = answers ? server : source,
+	                                     .path = paths->items[paths->count - 1]);
+}
+
+int applications_read(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                      int64_t deadline_ms, struct err *err)
+{
+	const size_t count = state->server_count * LISTS;
+	_cleanup_free_ struct agent_call *calls = xcalloc(count + 1, sizeof(*calls));
+	_cleanup_err_ struct err reason = ERR_INIT;
+	_cleanup_strv_ struct strv paths = STRV_INIT;
+	const struct server *source = find_source(state, &reason);
+	int status;
+
+	if (source && check_rights(client, access, source, true, deadline_ms, &reason, err) < 0)
+		return -1;
+	for (size_t i = 0; err_is_set(&reason) && i < state->server_count; i++)
+		err_copy(&state->servers[i].registrations.err, &reason);
+	if (!source)
+		return 0;
+	for (size_t i = 0; i < count; i++)
+		calls[i] = call_for(&state->servers[i / LISTS], source, (enum list)(i % LISTS), &paths);
+	status = agent_call_all(client, access, calls, count, deadline_ms, err);
+	for (size_t i = 0; status == 0 && i < state->server_count; i++)
+		take_lists(&calls[i * LISTS], &state->servers[i]);
+	agent_calls_release(calls, count);
+	return status;
+}
+
+/* ------------------------------------------------------------------------------------------- proxies */
+
+/* The public list of services has no kinds, and before Consul 1.14 no filter. */
+int applications_read_proxies(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                              int64_t deadline_ms, struct err *err)
+{
+	struct proxies *proxies = &state->proxies;
+	const struct server *source = find_source(state, &proxies->err);
+	_cleanup_agent_call_ struct agent_call call =
+	    AGENT_CALL(.server = source, .path = "/v1/internal/ui/services?stale");
+	_cleanup_json_ cJSON *services = NULL;
+
+	if (!source || !source->view.self.has_mesh)
+		return 0;
+	if (check_rights(client, access, source, false, deadline_ms, &proxies->err, err) < 0 ||
+	    agent_call_all(client, access, &call, 1, deadline_ms, err) < 0)
+		return -1;
+	services = answer_of(&call, lists[LIST_SERVICES].what, &proxies->err);
+	JSON_FOR_EACH (service, services)
+		if (!str_is_empty(json_string_at(service, "Kind")) && json_int_at(service, "InstanceCount", 1) > 0)
+			add_name(&proxies->names, json_string_at(service, "Name"), NULL);
+	strv_sort(&proxies->names);
+	return 0;
+}

@@ -1,0 +1,173 @@
+#include "consul/plan/applications.h"
+
+#include "consul/model/data_volume.h"
+#include "consul/plan/planner.h"
+#include "util/clock.h"
+#include "util/format.h"
+
+enum agent_fate goal_fate_of(const struct goal *goal, const struct cluster_state *state, const struct server *server)
+{
+	const struct data_volume home = data_volume_of(state, server);
+
+	if (goal->kind == GOAL_SCALE && cluster_state_wants_ordinal(state, server->ordinal) &&
+	    !cluster_state_would_want(state, server->ordinal, goal->replicas))
+		return AGENT_REMOVED;
+	if (goal->kind != GOAL_ROLLOUT || server->other || !goal_replaces(goal, state, server))
+		return AGENT_STAYS;
+	return goal->old_claims || !data_volume_outlives_pod(&home) ? AGENT_ERASED : AGENT_RESTARTS;
+}
+
+/* Registrations without a file are in the agent's configuration. */
+static bool returns(const struct server *server, enum agent_fate fate)
+{
+	return fate != AGENT_REMOVED && !(fate == AGENT_ERASED && err_is_set(&server->registrations.copy_err));
+}
+
+/* ----------------------------------------------------------------------------------------------- notes */
+
+/* Adds "the services a and b". */
+static void add_part(struct strv *parts, const char *noun, const struct strv *names)
+{
+	_cleanup_free_ char *list = list_names(names);
+
+	if (names->count > 0)
+		strv_addf(parts, "the %s%s %s", noun, PLURAL(names->count), list);
+}
+
+static void note_services(const struct server *server, enum agent_fate fate, struct strv *notes)
+{
+	const struct registrations *own = &server->registrations;
+	_cleanup_strv_ struct strv parts = STRV_INIT;
+	_cleanup_free_ char *what = NULL;
+
+	if (!registrations_exist(own))
+		return;
+	add_part(&parts, "service", &own->services);
+	add_part(&parts, "check", &own->checks);
+	what = strv_join(&parts, ", ", ", and ");
+	if (fate == AGENT_REMOVED)
+		strv_addf(notes, "%s has %s: lost, until registered with another agent", server->name, what);
+	else if (!returns(server, fate))
+		strv_addf(notes, "%s has %s: lost, until registered again; no copy can be made: %s", server->name, what,
+		          own->copy_err.message);
+	else if (fate == AGENT_ERASED && own->can_copy)
+		strv_addf(notes, "%s has %s: missing from lookups until copied to its new volume", server->name, what);
+	else
+		strv_addf(notes, "%s has %s: %s from lookups until the server is back", server->name, what,
+		          fate == AGENT_CRASHES ? "may be missing" : "missing");
+}
+
+/* A server that does not leave may be back before gossip finds that it has failed. */
+static void note_sessions(const struct server *server, enum agent_fate fate, struct strv *notes)
+{
+	const struct strv *sessions = &server->registrations.sessions;
+	const bool may_stay =
+	    fate == AGENT_CRASHES || (fate == AGENT_RESTARTS && server->view.self.leave_on_terminate != 1);
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	for (size_t i = 0; i < sessions->count; i++)
+		if (i == 0 || !str_equal(sessions->items[i], sessions->items[i - 1]))
+			strv_addf(&names, "\"%s\"", sessions->items[i]);
+	list = list_names(&names);
+	if (sessions->count > 0)
+		strv_addf(notes, "%s has %zu session%s (%s): %s, with any locks", server->name, sessions->count,
+		          PLURAL(sessions->count), list, may_stay ? "may be lost" : "lost");
+}
+
+/* One note for each reason. */
+static void note_unchecked(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes)
+{
+	_cleanup_strv_ struct strv reasons = STRV_INIT;
+
+	for (size_t i = 0; i < state->server_count; i++)
+		if (fates[i] != AGENT_STAYS && err_is_set(&state->servers[i].registrations.err))
+			strv_add_once(&reasons, state->servers[i].registrations.err.message);
+	for (size_t k = 0; k < reasons.count; k++) {
+		_cleanup_strv_ struct strv names = STRV_INIT;
+		_cleanup_free_ char *list = NULL;
+
+		for (size_t i = 0; i < state->server_count; i++)
+			if (fates[i] != AGENT_STAYS &&
+			    str_equal(state->servers[i].registrations.err.message, reasons.items[k]))
+				strv_add(&names, state->servers[i].name);
+		list = list_names(&names);
+		strv_addf(notes, "not checked which services and sessions depend on %s: %s", list, reasons.items[k]);
+	}
+}
+
+void applications_notes(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes)
+{
+	const size_t before = notes->count;
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		if (fates[i] == AGENT_STAYS)
+			continue;
+		note_services(&state->servers[i], fates[i], notes);
+		note_sessions(&state->servers[i], fates[i], notes);
+	}
+	if (notes->count > before)
+		strv_add(notes, "applications avoid that if they use a client agent: kubectl consul explain clients");
+	note_unchecked(state, fates, notes);
+}
+
+void applications_goal_notes(const struct cluster_state *state, const struct goal *goal, struct strv *notes)
+{
+	_cleanup_free_ enum agent_fate *fates = xcalloc(state->server_count + 1, sizeof(*fates));
+
+	for (size_t i = 0; i < state->server_count; i++) {
+		const struct server *server = &state->servers[i];
+		_cleanup_free_ char *age = clock_format_age(state->taken_at - server->registrations.copied_at);
+
+		fates[i] = goal_fate_of(goal, state, server);
+		if (server->registrations.copy_waits)
+			strv_addf(notes, "an unfinished run has copied the services and checks of %s, %s ago",
+			          server->name, age);
+	}
+	applications_notes(state, fates, notes);
+}
+
+void applications_list(const struct cluster_state *state, const struct goal *goal, struct strv *services)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
+		const enum agent_fate fate = goal ? goal_fate_of(goal, state, server) : AGENT_RESTARTS;
+		const struct strv *names = &server->registrations.services;
+
+		for (size_t i = 0; fate != AGENT_STAYS && returns(server, fate) && i < names->count; i++)
+			strv_addf(services, "%s on %s", names->items[i], server->name);
+	}
+}
+
+/* ----------------------------------------------------------------------------------------------- steps */
+
+const struct server *applications_erased_by(const struct cluster_state *state, const struct goal *goal,
+                                            const struct step *step)
+{
+	const struct server *server = step->subject ? cluster_state_server_by_name(state, step->subject) : NULL;
+
+	if (!server || (step->kind != STEP_LEAVE && step->kind != STEP_DELETE_CLAIM && step->kind != STEP_RESTART))
+		return NULL;
+	return goal_fate_of(goal, state, server) == AGENT_ERASED ? server : NULL;
+}
+
+/* The server need not vote yet, but only with a leader does it know the token for the reload. */
+bool plan_registers_again(struct planner *planner)
+{
+	const struct quorum *quorum = &planner->assessment.quorum;
+
+	if (!planner->assessment.leader || quorum->live_voters < quorum->quorum)
+		return false;
+	ARRAY_FOR_EACH (server, planner->state->servers, planner->state->server_count) {
+		struct step *step;
+
+		if (!server->registrations.copy_waits || !server_is_running(server) ||
+		    !server->view.self.leader_address)
+			continue;
+		step = plan_step(planner, STEP_REGISTER, server->name, "%s gets its services and checks back",
+		                 server->name);
+		step->object = xstrdup(server->name);
+		step->through = xstrdup(server->name);
+		return true;
+	}
+	return false;
+}
