@@ -55,6 +55,7 @@ struct deploy_options {
 	bool mesh;
 	bool metrics;
 	int print_client; /* enum clients_kind, if the option was given */
+	int keep_registrations; /* enum clients_keep */
 	bool reset_acls;
 	bool preflight;
 	bool skip_preflight;

@@ -1,6 +1,7 @@
 /* `kubectl consul client`: the group, and the kinds whose core is deploy's. The other kinds are in src/cmd/client. */
 #include "client/run.h"
 #include "cmd/deploy.h"
+#include "consul/deploy/clients.h"
 
 static const struct option agent_option_table[] = {
 	CLIENT_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
@@ -8,6 +9,10 @@ static const struct option agent_option_table[] = {
 	              .help = "Certificate (PEM) of your own CA, if the cluster does not have its key."),
 	CLIENT_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Private key (PEM, not encrypted) of that CA. It is used to sign, and not stored."),
+	CLIENT_OPTION(keeps_registrations, OPTION_FLAG, "keep-registrations",
+	              .help =
+	                  "Keep registered services and checks in a hostPath volume, so that they survive a rollout. "
+	                  "By default new agents do if the namespace allows it, and existing ones stay as they are."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
 };
@@ -23,6 +28,8 @@ static int run_as_deploy(const struct cmd_context *context, int *ret_exit_code, 
 		.dry_run = options->dry_run ? CMD_DRY_RUN_CLIENT : CMD_DRY_RUN_NONE,
 	};
 
+	if (option_was_given(context->words, "keep-registrations"))
+		deploy.keep_registrations = options->keeps_registrations ? CLIENTS_KEEP_YES : CLIENTS_KEEP_NO;
 	while (!str_ends_with(context->command->name, deploy_client_choices[deploy.print_client]))
 		deploy.print_client++;
 	return deploy_run(context, &deploy, context->global->name, ret_exit_code, err);

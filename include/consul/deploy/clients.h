@@ -15,15 +15,19 @@
 
 enum clients_kind { CLIENTS_AGENT, CLIENTS_DATAPLANE, CLIENTS_HELM };
 
+/* Whether client agents keep their registrations on the node. Auto: as the agents that exist do, else if such a pod is admitted. */
+enum clients_keep { CLIENTS_KEEP_AUTO, CLIENTS_KEEP_YES, CLIENTS_KEEP_NO };
+
 /*
  * The YAML of this kind for the cluster of request (consul/manifest/clients.h), without secrets. Creates the Secret that it
  * refers to (consul/security/client_credentials.h), and changes no server. Of request these count: namespace_name, name,
  * authority (where the user keeps the key), now_s. ERR_NOT_FOUND: there is no such cluster. ERR_REFUSED: deploy did not
  * make it, the mesh is off, or the authority's key is missing. A dry run (progress->would_write) only says whether a Secret
- * is needed. Blocks.
+ * is needed. Client agents that run load a renewed certificate (consul/security/client_agents.h). Blocks.
  */
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
-		 const struct cluster_state *state, struct access *access, const struct progress *progress,
-		 int64_t deadline_ms, char **ret_text, struct err *err) __attribute__((warn_unused_result));
+		 enum clients_keep keep, const struct cluster_state *state, struct access *access,
+		 const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

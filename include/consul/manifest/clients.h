@@ -29,6 +29,19 @@ bool clients_have_certificate(const struct manifest_settings *settings);
  */
 cJSON *clients_agent(const struct manifest_settings *settings, const cJSON *set) __attribute__((warn_unused_result));
 
+/* The name of a volume that only agents with clients_keep_registrations have. */
+#define CLIENTS_SERVICES_VOLUME "services"
+
+/* The directory of each node for the agents' registrations. New string. */
+char *clients_host_path(const struct manifest_settings *settings) __attribute__((warn_unused_result));
+
+/*
+ * Changes the DaemonSet of clients_agent: services and checks are kept in that directory, which an init container gives to the
+ * agent's user, as root. The rest of an agent's data still ends with its pod, since an old gossip key in it would keep the
+ * agent out. False, and nothing is changed: the pods name no user.
+ */
+bool clients_keep_registrations(const struct manifest_settings *settings, cJSON *daemon_set);
+
 /* A part of a pod template: the environment of the container consul-dataplane, and its volume. Needs mesh. */
 cJSON *clients_dataplane(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 

@@ -1,6 +1,6 @@
 /*
  * consul/model/client_copy.h - where clients get the certificate authority, and the marks of the objects that `client`
- * writes with a copy of it. `rotate ca` finds these objects by the label, and prints the command that renews each. Pure.
+ * writes with a copy of it. `rotate ca` and `snapshot restore` find these objects by their labels. Pure.
  */
 #ifndef CONSUL_MODEL_CLIENT_COPY_H
 #define CONSUL_MODEL_CLIENT_COPY_H
@@ -18,5 +18,12 @@
 /* `kubectl consul client KIND [NAME] --to-namespace NS` renews it, where NS is the Secret's namespace. */
 #define CLIENT_LABEL_KIND      "kubectl-consul/client-kind" /* "app", "prometheus" */
 #define CLIENT_ANNOTATION_NAME "kubectl-consul/client-name" /* missing if the kind takes no NAME */
+
+/* The application was led to the client agent on its node. Without it: to the servers. */
+#define CLIENT_ANNOTATION_THROUGH "kubectl-consul/client-through"
+#define CLIENT_THROUGH_AGENT      "agent"
+
+/* The pods of `client agent` have this app.kubernetes.io/name, and the cluster's name as their instance. */
+#define CLIENT_AGENT_NAME "consul-agent"
 
 #endif

@@ -54,6 +54,8 @@
 #define MANIFEST_ROTATION_PAUSED               "paused" /* a value of that annotation */
 #define MANIFEST_ANNOTATION_ROTATES_GOSSIP_KEY "kubectl-consul/rotating-gossip-key"
 
+/* On a pod: a change of it makes the kubelet update the files from Secrets at once, not up to 90 s later. */
+#define MANIFEST_ANNOTATION_HURRY "kubectl-consul/certificate"
 /* On the claim of a server that was scaled away: the gossip key has changed since. */
 #define MANIFEST_ANNOTATION_OLD_KEY "kubectl-consul/old-gossip-key"
 

@@ -33,6 +33,17 @@ int acl_token_create(const struct acl_caller *caller, const struct acl_grant *gr
 int acl_token_find(const struct acl_caller *caller, const char *token, char **ret_accessor, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* The token as Consul has it, freed by json_free_secret; NULL: Consul does not know it. */
+int acl_token_read(const struct acl_caller *caller, const char *token, cJSON **ret_json, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Gives the token with the SecretID of wanted all policies, roles and identities of wanted, which has the form of
+ * acl_token_read; what else it has stays. Creates it if it does not exist. Links go by name, and must exist.
+ */
+int acl_token_extend(const struct acl_caller *caller, const cJSON *wanted, bool *ret_changed, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* Adds the public ids of all tokens with this description. */
 int acl_token_list(const struct acl_caller *caller, const char *description, struct strv *accessors, struct err *err)
 	__attribute__((warn_unused_result));
@@ -44,7 +55,16 @@ int acl_token_delete(const struct acl_caller *caller, const char *accessor, stru
 int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *grant, bool has, bool dry_run, bool *ret_had,
 		      struct err *err) __attribute__((warn_unused_result));
 
-/* ERR_REFUSED if a policy of that name has other rules. */
+/* *ret_json stays NULL if there is no such policy. */
+int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **ret_json, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Creates a policy like this one of acl_policy_read, or that of grant, unless one has its name. */
+int acl_policy_copy(const struct acl_caller *caller, const cJSON *policy, struct err *err) __attribute__((warn_unused_result));
+int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* ERR_REFUSED if a policy of that name has other rules. A grant without rules is of the user's policy: ERR_NOT_FOUND. */
 int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 	__attribute__((warn_unused_result));
 

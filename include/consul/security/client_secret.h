@@ -20,6 +20,9 @@ struct client_secret {
 	const char *name;
 	const char *token_key;
 	struct acl_grant grant; /* its service, if any, is the name of the client */
+	const struct acl_grant *policies; /* that the token gets beside it; those without rules must exist */
+	size_t policy_count;
+	bool uses_agent; /* for CLIENT_ANNOTATION_THROUGH */
 	bool has_token; /* ACLs are on */
 	bool dry_run;
 };
@@ -27,9 +30,13 @@ struct client_secret {
 /*
  * Writes the keys of texts, an object of strings, and the token. A token that Consul does not know as this client's is
  * replaced, and never created again: it may have been revoked. *ret_changed: a Secret that existed has other content now.
+ * *ret_token is freed by free_secret, and stays NULL in a dry run.
  */
-int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, struct err *err)
-	__attribute__((warn_unused_result));
+int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, char **ret_token,
+			struct err *err) __attribute__((warn_unused_result));
+
+/* Whether a user or another tool has written this key of the Secret. Pure. */
+bool client_secret_is_edited(const cJSON *live, const char *key);
 
 /* Deletes all tokens of this client, and then the Secret. */
 int client_secret_remove(const struct client_secret *secret, struct err *err) __attribute__((warn_unused_result));

@@ -1,20 +1,32 @@
 /* `kubectl consul client app`: a Secret with Consul's variables for one service. */
-#include <inttypes.h>
+#include <zlib.h>
 
-#include "consul/model/encryption.h"
-#include "consul/model/labels.h"
 #include "run.h"
+#include "util/format.h"
 #include "util/json.h"
 
-#define MOUNT_PATH   "/etc/consul-ca"
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyz0123456789"
 
-enum { SERVICE_NAME_MAX = 63 };
+#define POLICY_LETTERS ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_"
+#define KEYS_POLICY    "kubectl-consul-keys-"
+
+enum { SERVICE_NAME_MAX = 63, PREFIX_IN_NAME_MAX = 60, PREFIXES_MAX = ACL_RIGHTS_MAX - 1 };
+
+static const char *const through_choices[] = { "auto", "agent", "servers", NULL };
 
 static const struct option app_option_table[] = {
 	CLIENT_OPTION(namespace_name, OPTION_STRING, "to-namespace", .value_name = "NAMESPACE",
 	              .complete = COMPLETE_NAMESPACE,
 	              .help = "Namespace of the application, which gets the Secret. Default: that of the servers."),
+	CLIENT_OPTION(
+	    key_prefixes, OPTION_LIST, "key-prefix", .value_name = "PREFIX",
+	    .help = "Let the token read, write and lock the keys that begin with this, such as web/. Can be repeated."),
+	CLIENT_OPTION(policies, OPTION_LIST, "policy", .value_name = "NAME",
+	              .help = "Attach this ACL policy, which must exist, to the token. Can be repeated."),
+	CLIENT_OPTION(through, OPTION_CHOICE, "through", .choices = through_choices, .default_text = "auto",
+	              .help =
+	                  "Where the address leads: to the client agent on the pod's node (agent), or to the servers. "
+	                  "With auto, a new Secret leads to the agents if they run, and an existing one stays."),
 	CLIENT_OPTION(remove, OPTION_FLAG, "remove", .help = "Revoke its tokens, and delete the Secret."),
 	CLIENT_OPTION_DRY_RUN,
 	{ 0 },
@@ -36,42 +48,144 @@ static int check_name(const char *name, struct err *err)
 	                SERVICE_NAME_MAX);
 }
 
-static int add_variables(struct client_run *run, cJSON *texts, struct err *err)
+static int check_options(const struct client_options *options, struct err *err)
 {
-	const struct kube_statefulset *set = &run->state.set;
-	const struct certificate *certificate = &run->caller.server->view.certificate;
-	_cleanup_free_ char *host = NULL;
+	const struct strv *prefixes = &options->key_prefixes, *policies = &options->policies;
 
-	if (str_is_empty(set->service_name))
-		return err_set(err, ERR_REFUSED, "%s names no Service: its address is not known", set->name);
-	if (client_add_authority(run, texts, err) < 0)
-		return -1;
-	host = statefulset_is_ours(set) ? xasprintf("%s-client.%s.svc", set->name, run->state.namespace_name)
-	                                : xasprintf("%s.%s.svc", set->service_name, run->state.namespace_name);
-	json_set(texts, "CONSUL_HTTP_ADDR",
-	         json_stringf("%s://%s:%" PRId64, json_string_at(run->values, "scheme"), host, run->port));
-	if (run->self->https_port <= 0)
-		return 0;
-	json_set(texts, "CONSUL_CACERT", json_string(MOUNT_PATH "/" MANIFEST_KEY_AUTHORITY));
-	if (!certificate_has_name(certificate, host))
-		json_set(texts, "CONSUL_TLS_SERVER_NAME", json_string(json_string_at(run->values, "server_name")));
+	if (options->remove && (prefixes->count > 0 || policies->count > 0 || options->through != THROUGH_AUTO))
+		return err_set(err, ERR_USAGE,
+		               "--remove revokes the whole token, and cannot be combined with --key-prefix, --policy "
+		               "or --through");
+	if (prefixes->count > PREFIXES_MAX)
+		return err_set(err, ERR_USAGE, "--key-prefix can be given at most %d times", PREFIXES_MAX);
+	for (size_t i = 0; i < prefixes->count; i++) {
+		const char *prefix = prefixes->items[i];
+
+		if (!*prefix || *prefix == '/' || str_ends_with(prefix, "*"))
+			return err_set(err, ERR_USAGE,
+			               "--key-prefix must be the beginning of keys, such as web/, without a / before "
+			               "it or a * after it");
+		/* HCL reads no escapes after "${". */
+		if (str_has_odd(prefix) || str_has_control(prefix) || strstr(prefix, "${"))
+			return err_set(err, ERR_USAGE, "--key-prefix cannot contain invisible characters or \"${\"");
+	}
+	for (size_t i = 0; i < policies->count; i++)
+		if (!*policies->items[i] || policies->items[i][strspn(policies->items[i], POLICY_LETTERS "/")])
+			return err_set(err, ERR_USAGE,
+			               "--policy must be the name of one ACL policy: letters, digits, - and _");
 	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------- rights */
+
+/*
+ * One policy for each prefix, so that its rules never change. A session belongs to the node of the agent that takes it,
+ * which may be any. texts owns the strings.
+ */
+static struct acl_grant grant_for_keys(const char *prefix, struct strv *texts)
+{
+	_cleanup_free_ char *quoted = json_text_take(json_string(prefix));
+	char *name = xasprintf(KEYS_POLICY "%.*s-%08lx", PREFIX_IN_NAME_MAX, prefix,
+	                       crc32_z(0, (const Bytef *)prefix, strlen(prefix)));
+	char *rules =
+	    xasprintf("key_prefix %s { policy = \"write\" }\nsession_prefix \"\" { policy = \"write\" }", quoted);
+
+	for (char *at = name; *(at += strspn(at, POLICY_LETTERS));)
+		*at = '_';
+	strv_take(texts, name);
+	strv_take(texts, rules);
+	return (struct acl_grant){ .policy = name, .rules = rules };
+}
+
+static int check_service_rights(const struct client_run *run, struct err *err)
+{
+	const char *service = run->secret.grant.service;
+	_cleanup_free_ char *proxy = xasprintf("%s-sidecar-proxy", service);
+	struct acl_right rights[] = {
+		{ "service", service, "write", false },
+		{ "service", proxy, "write", false },
+		{ "service", "", "read", false },
+		{ "node", "", "read", false },
+	};
+
+	return client_check_rights(
+	    run, "The token may register this service and its sidecar proxy, and read all services and nodes.", rights,
+	    ARRAY_SIZE(rights), err);
+}
+
+static int check_key_rights(const struct client_run *run, struct err *err)
+{
+	const struct strv *prefixes = &run->options->key_prefixes;
+	struct acl_right rights[ACL_RIGHTS_MAX] = { { "session", "", "write", false } };
+	_cleanup_free_ char *list = strv_join(prefixes, ", ", " or ");
+	_cleanup_free_ char *sentence = xasprintf(
+	    "The token may read, write and lock keys that begin with %s, and create and end sessions on all nodes.",
+	    list);
+
+	if (prefixes->count == 0 || !run->secret.has_token)
+		return 0;
+	for (size_t i = 0; i < prefixes->count; i++)
+		rights[i + 1] = (struct acl_right){ "key", prefixes->items[i], "write", false };
+	return client_check_rights(run, sentence, rights, prefixes->count + 1, err);
+}
+
+/* A rule for a single name does not show in the rights that were checked. */
+static int tell_policies(const struct client_run *run, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *token = NULL;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	if (run->token && acl_token_read(&run->caller, run->token, &token, err) < 0)
+		return -1;
+	for (int is_role = 0; is_role <= 1; is_role++)
+		JSON_FOR_EACH (link, json_get(token, is_role ? "Roles" : "Policies")) {
+			const char *name = json_string_at(link, "Name");
+
+			if (name && (run->options->key_prefixes.count == 0 || !str_starts_with(name, KEYS_POLICY)))
+				strv_addf(&names, "%s %s", is_role ? "role" : "policy", name);
+		}
+	list = list_names(&names);
+	if (names.count > 0)
+		cmd_notify(run->context, "The token also has %s, whose rules can add or deny rights.", list);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------ the command */
+
+static int write_secret(struct client_run *run, const cJSON *texts, bool *ret_changed, struct err *err)
+{
+	const struct client_options *options = run->options;
+	struct client_secret secret = run->secret;
+	_cleanup_free_ struct acl_grant *grants = NULL;
+	_cleanup_strv_ struct strv strings = STRV_INIT;
+
+	for (size_t i = 0; i < options->policies.count; i++)
+		*ARRAY_PUSH(grants, secret.policy_count) = (struct acl_grant){ .policy = options->policies.items[i] };
+	for (size_t i = 0; i < options->key_prefixes.count; i++)
+		*ARRAY_PUSH(grants, secret.policy_count) = grant_for_keys(options->key_prefixes.items[i], &strings);
+	secret.policies = grants;
+	if (grants && !secret.has_token)
+		cmd_notify(run->context,
+		           "Warning: --policy and --key-prefix have no effect; give them again when ACLs are on.");
+	return client_secret_write(&secret, texts, ret_changed, &run->token, err);
 }
 
 static int connect_app(struct client_run *run, struct err *err)
 {
 	_cleanup_json_ cJSON *texts = cJSON_CreateObject();
+	_cleanup_strv_ struct strv advice = STRV_INIT;
 	bool changed = false;
 
-	if (add_variables(run, texts, err) < 0 || client_secret_write(&run->secret, texts, &changed, err) < 0)
+	if (client_add_address(run, texts, &advice, err) < 0 || write_secret(run, texts, &changed, err) < 0 ||
+	    check_service_rights(run, err) < 0 || check_key_rights(run, err) < 0 || tell_policies(run, err) < 0)
 		return -1;
-	client_tell_rights(
-	    run, "The token may register this service and its sidecar proxy, and read all services and nodes.");
+	for (size_t i = 0; i < advice.count; i++)
+		cmd_notify(run->context, "%s", advice.items[i]);
 	if (changed)
 		cmd_notify(run->context,
 		           "Restart the pods that use the Secret: most programs read it only at their start.");
 	json_set(run->values, "secret", json_string(run->secret.name));
-	json_set(run->values, "path", json_string(MOUNT_PATH));
 	manual_print_text(run->context->output, "app", run->values, "");
 	return 0;
 }
@@ -83,7 +197,7 @@ static int run_app(const struct cmd_context *context, int *ret_exit_code, struct
 	_cleanup_free_ char *name = NULL;
 
 	(void)ret_exit_code;
-	if (check_name(service, err) < 0 || client_open(&run, err) < 0)
+	if (check_name(service, err) < 0 || check_options(context->options, err) < 0 || client_open(&run, err) < 0)
 		return -1;
 	name = xasprintf("%s-app-%s", run.state.set.name, service);
 	for (char *at = name; (at = strchr(at, '_'));)

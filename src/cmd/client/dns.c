@@ -6,7 +6,6 @@
 #include "run.h"
 #include "util/json.h"
 
-#define CHART_SUFFIX "-server"
 #define RIGHTS                                                                                                         \
 	"Every program that reaches the servers may read all services and nodes, with their addresses, tags and "      \
 	"health checks, by DNS and by HTTP. This policy gives no right on keys, and none to write."
@@ -22,21 +21,37 @@ static const struct option dns_option_table[] = {
 	{ 0 },
 };
 
-/* In the Service of `deploy`, or of HashiCorp's chart. CoreDNS forwards only to addresses. */
-static int find_address(struct client_run *run, struct err *err)
+/* *ret_service stays NULL if there is none. */
+static int read_service(const struct client_run *run, const char *name, cJSON **ret_service, struct err *err)
 {
-	const char *set = run->state.set.name, *ip;
-	int stem = (int)(strlen(set) - (str_ends_with(set, CHART_SUFFIX) ? strlen(CHART_SUFFIX) : 0));
-	_cleanup_free_ char *name =
-	    statefulset_is_ours(&run->state.set) ? xasprintf("%s-client", set) : xasprintf("%.*s-dns", stem, set);
 	_cleanup_free_ char *path = kube_object_path(KUBE_SERVICES, run->state.namespace_name, name);
-	_cleanup_json_ cJSON *service = NULL;
-	int64_t port;
 
-	if (kube_client_get(run->caller.client, path, run->caller.deadline_ms, &service, err) < 0 &&
+	if (kube_client_get(run->caller.client, path, run->caller.deadline_ms, ret_service, err) < 0 &&
 	    err->kind != ERR_NOT_FOUND)
 		return err_wrap(err, "service/%s", name);
 	err_release(err);
+	return 0;
+}
+
+/* In the Service of `deploy`, or of HashiCorp's chart with or without dns.proxy. CoreDNS forwards only to addresses. */
+static int find_address(struct client_run *run, struct err *err)
+{
+	const bool is_ours = statefulset_is_ours(&run->state.set);
+	_cleanup_free_ char *name =
+	    is_ours ? xasprintf("%s-client", run->state.set.name) : client_chart_name(run, "-dns");
+	_cleanup_free_ char *proxy = client_chart_name(run, "-dns-proxy");
+	_cleanup_json_ cJSON *service = NULL;
+	const char *ip;
+	int64_t port;
+
+	if (read_service(run, name, &service, err) < 0)
+		return -1;
+	if (!service && !is_ours) {
+		if (read_service(run, proxy, &service, err) < 0)
+			return -1;
+		if (service)
+			replace_string(&name, TAKE(proxy));
+	}
 	ip = json_string_at(service, "spec.clusterIP");
 	port = json_int_at(json_named(json_at(service, "spec.ports"), "dns-udp"), "port", 0);
 	if (!ip || !parse_is_ip(ip) || port <= 0) {
@@ -48,7 +63,7 @@ static int find_address(struct client_run *run, struct err *err)
 	json_set(run->values, "ip", json_stringf(strchr(ip, ':') ? "[%s]" : "%s", ip));
 	json_set(run->values, "port", json_int(port));
 	json_set(run->values, "domain", json_string(run->self->network.dns_domain));
-	json_set(run->values, "ours", statefulset_is_ours(&run->state.set) ? json_string(ip) : NULL);
+	json_set(run->values, "ours", is_ours ? json_string(ip) : NULL);
 	return 0;
 }
 

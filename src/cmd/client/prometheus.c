@@ -87,6 +87,7 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 	const struct command_target plain = { NULL, run->state.namespace_name, run->state.set.name };
 	_cleanup_free_ char *health = printed_command(plain, "health");
 	_cleanup_json_ cJSON *texts = cJSON_CreateObject();
+	struct acl_right right = { "agent", "", "read", false };
 	bool changed = false;
 
 	json_set(run->values, "job", json_stringf("%s/%s", run->state.namespace_name, run->state.set.name));
@@ -98,10 +99,12 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 		return -1;
 	if (run->options->format != FORMAT_RULES) {
 		if (add_targets(run, err) < 0 || client_add_authority(run, texts, err) < 0 ||
-		    client_secret_write(&run->secret, texts, &changed, err) < 0)
+		    client_secret_write(&run->secret, texts, &changed, &run->token, err) < 0 ||
+		    client_check_rights(run,
+		                        "The token may read the agents' metrics, settings and logs: Consul has no "
+		                        "right for metrics alone.",
+		                        &right, 1, err) < 0)
 			return -1;
-		client_tell_rights(run, "The token may read the agents' metrics, settings and logs: Consul has no "
-		                        "right for metrics alone.");
 	}
 	manual_print_text(run->context->output, format_choices[run->options->format], run->values, "");
 	if (run->options->format == FORMAT_OPERATOR)

@@ -7,7 +7,8 @@
 #include "util/clock.h"
 #include "util/json.h"
 
-#define TIMEOUT_MS ((int64_t)60 * 1000)
+#define CHART_SUFFIX "-server"
+#define TIMEOUT_MS   ((int64_t)60 * 1000)
 
 int client_open(struct client_run *run, struct err *err)
 {
@@ -55,6 +56,7 @@ int client_open(struct client_run *run, struct err *err)
 void client_release(struct client_run *run)
 {
 	cluster_state_release(&run->state);
+	free_secret(run->token);
 	cJSON_Delete(run->values);
 }
 
@@ -87,4 +89,45 @@ void client_tell_rights(const struct client_run *run, const char *rights)
 		cmd_notify(run->context, "The ACLs allow by default. When they deny: %s", rights);
 	else
 		cmd_notify(run->context, "%s", rights);
+}
+
+int client_check_rights(const struct client_run *run, const char *sentence, struct acl_right *rights, size_t count,
+                        struct err *err)
+{
+	const struct acl_caller *caller = &run->caller;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	bool has_all = true;
+
+	if (!run->self->acls_enabled) {
+		client_tell_rights(run, sentence);
+		return 0;
+	}
+	if (!run->token || acl_rights_ask(caller->client, caller->server, NULL, run->token, rights, count,
+	                                  caller->deadline_ms, &failure) < 0) {
+		if (failure.kind == ERR_INTERRUPTED)
+			return err_move(err, &failure);
+		client_tell_rights(run, sentence);
+		cmd_notify(run->context, "That was not checked: %s",
+		           run->token ? failure.message : "this is a dry run.");
+		return 0;
+	}
+	ARRAY_FOR_EACH (right, rights, count) {
+		has_all &= right->is_granted;
+		if (!right->is_granted)
+			cmd_notify(run->context,
+			           "Warning: Consul denies the token %s:%s for %s. The token may have been edited, or "
+			           "one of its policies denies that.",
+			           right->resource, right->access, *right->name ? right->name : "all names");
+	}
+	if (has_all)
+		client_tell_rights(run, sentence);
+	return 0;
+}
+
+char *client_chart_name(const struct client_run *run, const char *suffix)
+{
+	const char *set = run->state.set.name;
+
+	return xasprintf("%.*s%s", (int)(strlen(set) - (str_ends_with(set, CHART_SUFFIX) ? strlen(CHART_SUFFIX) : 0)),
+	                 set, suffix);
 }

@@ -8,12 +8,19 @@
 #include "cmd/cli/manual.h"
 #include "cmd/common/change.h"
 #include "cmd/common/key_files.h"
+#include "consul/agent/acl_rights.h"
 #include "consul/security/client_secret.h"
+
+enum client_through { THROUGH_AUTO, THROUGH_AGENT, THROUGH_SERVERS };
 
 struct client_options {
 	const char *namespace_name;
 	struct authority_files authority;
 	int format;
+	enum client_through through;
+	struct strv policies;
+	struct strv key_prefixes;
+	bool keeps_registrations;
 	bool remove;
 	enum change_dry_run dry_run;
 };
@@ -35,6 +42,7 @@ struct client_run {
 	struct progress progress;
 	struct client_secret secret; /* a kind sets what is its own */
 	int64_t port; /* of the HTTP API, for other pods */
+	char *token; /* secret; that of the Secret, once it is written */
 	cJSON *values; /* for the texts */
 };
 
@@ -50,5 +58,19 @@ int client_add_authority(struct client_run *run, cJSON *texts, struct err *err) 
 
 /* Says what a token may do: rights, unless the ACLs allow more. */
 void client_tell_rights(const struct client_run *run, const char *rights);
+
+/* The same for run->token, if Consul grants it all these rights; else what it denies, or that this was not checked. */
+int client_check_rights(const struct client_run *run, const char *sentence, struct acl_right *rights, size_t count,
+			struct err *err) __attribute__((warn_unused_result));
+
+/* The name of another object of HashiCorp's chart: "consul-dns" for the suffix "-dns". New string. */
+char *client_chart_name(const struct client_run *run, const char *suffix) __attribute__((warn_unused_result));
+
+/*
+ * app_address.c: chooses between the servers and the client agents, and adds the variables for that to texts, and to the
+ * values. Adds to advice what the user should know of that way.
+ */
+int client_add_address(struct client_run *run, cJSON *texts, struct strv *advice, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

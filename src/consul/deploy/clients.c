@@ -3,8 +3,11 @@
 #include "consul/manifest/clients.h"
 #include "consul/manifest/user_config.h"
 #include "consul/model/labels.h"
+#include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"
 #include "existing.h"
+#include "kube/objects/dry_run_pod.h"
+#include "kube/objects/template.h"
 #include "util/buf.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -81,23 +84,95 @@ static char *documents(const cJSON *objects)
 	return buf_detach(&out);
 }
 
-static char *text_of(const struct manifest_settings *settings, const cJSON *set, enum clients_kind kind)
+/* Adds the volumes to daemon_set. *ret_reason: why the agents cannot have them, a new string; else it stays NULL. */
+static int try_to_keep(struct kube_batch *batch, const struct manifest_settings *settings, enum clients_keep keep,
+                       cJSON *daemon_set, char **ret_reason, struct err *err)
 {
-	_cleanup_json_ cJSON *json = kind == CLIENTS_AGENT  ? clients_agent(settings, set)
-	                             : kind == CLIENTS_HELM ? clients_helm(settings)
-	                                                    : clients_dataplane(settings);
+	struct kube_dry_run run = { .batch = batch, .namespace_name = settings->namespace_name };
+	_cleanup_free_ char *name = xasprintf("%s-agent-check", settings->name);
+	struct kube_pod_test test;
 
-	return kind == CLIENTS_AGENT ? documents(json) : yaml_text(json);
+	if (!clients_keep_registrations(settings, daemon_set)) {
+		*ret_reason = xstrdup("the pods have no runAsUser who could own a hostPath volume");
+		return 0;
+	}
+	if (kube_dry_run_pod(&run, "DaemonSet",
+	                     kube_template_pod(json_at(daemon_set, "spec.template"), daemon_set, name), &test, err) < 0)
+		return -1;
+	if (test.admission == KUBE_ADMISSION_REFUSED)
+		*ret_reason = xasprintf("the namespace refuses an agent with a hostPath volume: %s", test.reason);
+	else if (test.admission == KUBE_ADMISSION_UNKNOWN && keep == CLIENTS_KEEP_AUTO)
+		*ret_reason = xasprintf("add --keep-registrations if the namespace allows a hostPath volume, which "
+		                        "could not be checked: %s",
+		                        test.reason);
+	return 0;
+}
+
+/* The agents that exist decide, since a change of their volumes would itself erase the registrations. */
+static int choose_volumes(struct kube_batch *batch, const struct manifest_settings *settings, enum clients_keep keep,
+                          cJSON *daemon_set, char **ret_reason, struct err *err)
+{
+	struct kube_call *live = kube_batch_get(batch, kube_object_path(KUBE_DAEMONSETS, settings->namespace_name,
+	                                                                json_string_at(daemon_set, "metadata.name")));
+
+	if (kube_batch_wait(batch, err) < 0)
+		return -1;
+	if (err_is_transient(&live->err))
+		return err_move(err, &live->err);
+	if (keep == CLIENTS_KEEP_NO)
+		*ret_reason = xstrdup("--keep-registrations=false was given");
+	else if (keep == CLIENTS_KEEP_YES || live->err.kind == ERR_NOT_FOUND ||
+	         json_named(json_at(live->json, "spec.template.spec.volumes"), CLIENTS_SERVICES_VOLUME))
+		return try_to_keep(batch, settings, err_is_set(&live->err) ? keep : CLIENTS_KEEP_YES, daemon_set,
+		                   ret_reason, err);
+	else
+		*ret_reason = xasprintf("%s; --keep-registrations adds a volume for them, with one more such rollout",
+		                        err_is_set(&live->err) ? "the DaemonSet cannot be read"
+		                                               : "the agents that run keep them in their pods");
+	return 0;
+}
+
+static int agents_text(struct kube_batch *batch, const struct manifest_settings *settings, const cJSON *set,
+                       enum clients_keep keep, const struct progress *progress, char **ret_text, struct err *err)
+{
+	_cleanup_json_ cJSON *plain = clients_agent(settings, set), *keeping = cJSON_Duplicate(plain, true);
+	_cleanup_free_ char *reason = NULL, *path = clients_host_path(settings);
+
+	if (choose_volumes(batch, settings, keep, cJSON_GetArrayItem(keeping, cJSON_GetArraySize(keeping) - 1), &reason,
+	                   err) < 0)
+		return -1;
+	if (reason && keep == CLIENTS_KEEP_YES)
+		return err_set(err, ERR_REFUSED, "--keep-registrations: %s", reason);
+	if (reason)
+		progress_notify(progress,
+		                "Warning: a rollout of the agents erases their registered services and checks, and "
+		                "ends their sessions: %s",
+		                reason);
+	else
+		progress_notify(progress,
+		                "Agents of this manifest keep registered services and checks in %s of their node. A "
+		                "rollout still ends their sessions.",
+		                path);
+	*ret_text = documents(reason ? plain : keeping);
+	return 0;
+}
+
+static char *mesh_text(const struct manifest_settings *settings, enum clients_kind kind)
+{
+	_cleanup_json_ cJSON *json = kind == CLIENTS_HELM ? clients_helm(settings) : clients_dataplane(settings);
+
+	return yaml_text(json);
 }
 
 int clients_text(struct kube_client *client, const struct deploy_request *request, enum clients_kind kind,
-                 const struct cluster_state *state, struct access *access, const struct progress *progress,
-                 int64_t deadline_ms, char **ret_text, struct err *err)
+                 enum clients_keep keep, const struct cluster_state *state, struct access *access,
+                 const struct progress *progress, int64_t deadline_ms, char **ret_text, struct err *err)
 {
 	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
 	struct manifest_settings settings = { 0 };
 	struct client_credentials_request keys = { .now_s = request->now_s };
-	int status = 0;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	_cleanup_free_ char *text = NULL;
 
 	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0 ||
 	    check_cluster(request, &existing, err) < 0)
@@ -107,16 +182,20 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 	keys.datacenter = settings.datacenter;
 	keys.acls = settings.acls != MANIFEST_ACLS_OFF;
 	keys.bundle = existing.bundle;
-	if (kind == CLIENTS_AGENT)
-		status = find_authority(request, &existing, &settings, &keys.authority, err);
-	else if (!settings.mesh)
-		status = refuse_without_mesh(request, err);
+	if (kind != CLIENTS_AGENT && !settings.mesh)
+		return refuse_without_mesh(request, err);
+	if (kind != CLIENTS_AGENT)
+		text = mesh_text(&settings, kind);
+	else if (find_authority(request, &existing, &settings, &keys.authority, err) < 0 ||
+	         agents_text(&batch, &settings, existing.set, keep, progress, &text, err) < 0)
+		return -1;
 	/* The chart creates its tokens itself. */
-	if (status == 0 && kind != CLIENTS_HELM && progress->would_write)
+	if (kind != CLIENTS_HELM && progress->would_write)
 		*progress->would_write = keys.acls || keys.authority;
-	else if (status == 0 && kind != CLIENTS_HELM)
-		status = client_credentials_make(client, state, access, &keys, progress, deadline_ms, err);
-	if (status == 0)
-		*ret_text = text_of(&settings, existing.set, kind);
-	return status;
+	else if (kind != CLIENTS_HELM &&
+	         (client_credentials_make(client, state, access, &keys, progress, deadline_ms, err) < 0 ||
+	          (keys.authority && client_agents_reload(client, state, keys.bundle, progress, err) < 0)))
+		return -1;
+	*ret_text = TAKE(text);
+	return 0;
 }

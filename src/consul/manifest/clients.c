@@ -1,6 +1,7 @@
 #include "consul/manifest/clients.h"
 
 #include "consul/manifest/pod.h"
+#include "consul/model/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "util/json.h"
@@ -24,7 +25,7 @@ bool clients_have_certificate(const struct manifest_settings *settings)
 
 static cJSON *agent_labels(const struct manifest_settings *settings)
 {
-	return json_object("app.kubernetes.io/name", json_string("consul-agent"),
+	return json_object("app.kubernetes.io/name", json_string(CLIENT_AGENT_NAME),
 			   "app.kubernetes.io/instance", json_string(settings->name),
 			   "app.kubernetes.io/component", json_string("client"),
 			   NULL);
@@ -222,6 +223,60 @@ static cJSON *agent_daemon_set(const struct manifest_settings *settings, const c
 cJSON *clients_agent(const struct manifest_settings *settings, const cJSON *set)
 {
 	return json_array(agent_config_map(settings), agent_service(settings), agent_daemon_set(settings, set));
+}
+
+char *clients_host_path(const struct manifest_settings *settings)
+{
+	return xasprintf("/var/lib/kubectl-consul/%s/%s", settings->namespace_name, settings->name);
+}
+
+/* The kubelet creates a hostPath for root, and fsGroup does not apply to it. */
+static cJSON *chown_container(const cJSON *agent, int64_t user)
+{
+	return json_object(
+		"name", json_string("own-registrations"),
+		"image", json_string(json_string_at(agent, "image")),
+		"command", json_array(json_string("chown"), json_string("-hR"), json_stringf("%lld", (long long)user)),
+		"resources", cJSON_Duplicate(json_get(agent, "resources"), true),
+		"securityContext", json_object(
+			"runAsUser", json_int(0),
+			"runAsNonRoot", json_bool(false),
+			"allowPrivilegeEscalation", json_bool(false),
+			"readOnlyRootFilesystem", json_bool(true),
+			"capabilities", json_object("drop", json_array(json_string("ALL")),
+						    "add", json_array(json_string("CHOWN"), json_string("DAC_OVERRIDE")),
+						    NULL),
+			NULL),
+		"volumeMounts", cJSON_CreateArray(),
+		NULL);
+}
+
+bool clients_keep_registrations(const struct manifest_settings *settings, cJSON *daemon_set)
+{
+	static const char *const folders[] = { CLIENTS_SERVICES_VOLUME, "checks" };
+	cJSON *spec = json_member(json_member(json_member(daemon_set, "spec"), "template"), "spec");
+	cJSON *agent = cJSON_GetArrayItem(json_member(spec, "containers"), 0), *init;
+	int64_t user = json_int_at(agent, "securityContext.runAsUser", json_int_at(spec, "securityContext.runAsUser", -1));
+	_cleanup_free_ char *host_path = clients_host_path(settings);
+
+	if (user < 0)
+		return false;
+	init = chown_container(agent, user);
+	for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
+		_cleanup_free_ char *path = xasprintf("/consul/data/%s", folders[i]);
+
+		cJSON_AddItemToArray(json_member(init, "command"), json_string(path));
+		cJSON_AddItemToArray(json_member(init, "volumeMounts"), pod_mount(folders[i], path, false));
+		cJSON_AddItemToArray(json_member(agent, "volumeMounts"), pod_mount(folders[i], path, false));
+		cJSON_AddItemToArray(json_member(spec, "volumes"), json_object(
+			"name", json_string(folders[i]),
+			"hostPath", json_object("path", json_stringf("%s/%s", host_path, folders[i]),
+						"type", json_string("DirectoryOrCreate"),
+						NULL),
+			NULL));
+	}
+	json_set(spec, "initContainers", json_array(init));
+	return true;
 }
 
 /* ------------------------------------------------------------------------------- consul-dataplane */

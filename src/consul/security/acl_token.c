@@ -51,7 +51,7 @@ static int put(const struct acl_caller *caller, const char *path, cJSON *json, c
 	return ask(caller, &call, ACL_RESPONSE_TAKEN, what, err);
 }
 
-static int create_policy(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
+int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 {
 	return put(caller, "/v1/acl/policy",
 	           json_object("Name", json_string(grant->policy), "Description", json_string("made by kubectl-consul"),
@@ -59,14 +59,43 @@ static int create_policy(const struct acl_caller *caller, const struct acl_grant
 	           "create an ACL policy", err);
 }
 
+/* The members of json with these names, which end with NULL. */
+static cJSON *copy_members(const cJSON *json, const char *const *names)
+{
+	cJSON *copy = cJSON_CreateObject();
+
+	for (; *names; names++)
+		json_set(copy, *names, cJSON_Duplicate(json_get(json, *names), true));
+	return copy;
+}
+
+int acl_policy_copy(const struct acl_caller *caller, const cJSON *policy, struct err *err)
+{
+	static const char *const members[] = { "Name", "Description", "Rules", "Datacenters", NULL };
+
+	return put(caller, "/v1/acl/policy", copy_members(policy, members), "create an ACL policy", err);
+}
+
+int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **ret_json, struct err *err)
+{
+	_cleanup_buf_ struct buf path = BUF_TEXT;
+
+	buf_adds(&path, POLICY_PATH);
+	buf_add_url(&path, name);
+	return get(caller, buf_text(&path), NULL, ret_json, err);
+}
+
 int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 {
-	_cleanup_free_ char *path = xasprintf(POLICY_PATH "%s", grant->policy);
 	_cleanup_json_ cJSON *policy = NULL;
 
-	if (get(caller, path, NULL, &policy, err) < 0)
+	if (acl_policy_read(caller, grant->policy, &policy, err) < 0)
 		return -1;
-	if (!json_get(policy, "Rules") || str_equal(json_string_at(policy, "Rules"), grant->rules))
+	if (!grant->rules && !policy) {
+		err_set(err, ERR_NOT_FOUND, "Consul has no ACL policy named %s", grant->policy);
+		return err_hint(err, "create it first, as this page shows: kubectl consul explain clients");
+	}
+	if (!grant->rules || !json_get(policy, "Rules") || str_equal(json_string_at(policy, "Rules"), grant->rules))
 		return 0;
 	err_set(err, ERR_REFUSED, "the ACL policy %s exists, with other rules than this command gives", grant->policy);
 	return err_hint(err, "rename or delete that policy, and run this command again");
@@ -77,7 +106,7 @@ int acl_token_create(const struct acl_caller *caller, const struct acl_grant *gr
 {
 	cJSON *body;
 
-	if (grant->policy && create_policy(caller, grant, err) < 0)
+	if (grant->policy && acl_policy_create(caller, grant, err) < 0)
 		return -1;
 	body = json_object("SecretID", json_string(token), "Description", json_string(description), NULL);
 	if (grant->policy)
@@ -88,11 +117,59 @@ int acl_token_create(const struct acl_caller *caller, const struct acl_grant *gr
 	return put(caller, "/v1/acl/token", body, "create an ACL token", err);
 }
 
+int acl_token_read(const struct acl_caller *caller, const char *token, cJSON **ret_json, struct err *err)
+{
+	return get(caller, "/v1/acl/token/self", token, ret_json, err);
+}
+
+/* The id of a policy or role may be another one by now. True: token lacked the link. */
+static bool add_link(cJSON *token, const char *kind, const cJSON *link)
+{
+	const char *name = json_string_at(link, "Name");
+
+	JSON_FOR_EACH (present, json_get(token, kind))
+		if (name ? str_equal(name, json_string_at(present, "Name")) : cJSON_Compare(link, present, true))
+			return false;
+	if (!cJSON_IsArray(json_get(token, kind)))
+		json_set(token, kind, cJSON_CreateArray());
+	cJSON_AddItemToArray(json_member(token, kind),
+	                     name ? json_object("Name", json_string(name), NULL) : cJSON_Duplicate(link, true));
+	return true;
+}
+
+int acl_token_extend(const struct acl_caller *caller, const cJSON *wanted, bool *ret_changed, struct err *err)
+{
+	static const char *const kinds[] = { "Policies", "Roles", "ServiceIdentities", "NodeIdentities",
+		                             "TemplatedPolicies" };
+	static const char *const members[] = {
+		"AccessorID", "SecretID", "Description", "Local", "ExpirationTime", NULL
+	};
+	_cleanup_json_secret_ cJSON *token = NULL;
+	_cleanup_buf_ struct buf path = BUF_TEXT;
+	const char *accessor;
+
+	if (acl_token_read(caller, json_string_at(wanted, "SecretID"), &token, err) < 0)
+		return -1;
+	accessor = json_string_at(token, "AccessorID");
+	*ret_changed = !accessor;
+	buf_adds(&path, accessor ? "/v1/acl/token/" : "/v1/acl/token");
+	if (accessor) {
+		buf_add_url(&path, accessor);
+	} else {
+		json_free_secret(token);
+		token = copy_members(wanted, members);
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
+		JSON_FOR_EACH (link, json_get(wanted, kinds[i]))
+			*ret_changed |= add_link(token, kinds[i], link);
+	return *ret_changed ? put(caller, buf_text(&path), TAKE(token), "write an ACL token", err) : 0;
+}
+
 int acl_token_find(const struct acl_caller *caller, const char *token, char **ret_accessor, struct err *err)
 {
 	_cleanup_json_secret_ cJSON *self = NULL;
 
-	if (get(caller, "/v1/acl/token/self", token, &self, err) < 0)
+	if (acl_token_read(caller, token, &self, err) < 0)
 		return -1;
 	*ret_accessor = xstrdup_null(json_string_at(self, "AccessorID"));
 	return 0;
@@ -145,7 +222,7 @@ int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *g
 	json_set(token, "Policies", links);
 	if (dry_run || has == *ret_had)
 		return 0;
-	if (has && create_policy(caller, grant, err) < 0)
+	if (has && acl_policy_create(caller, grant, err) < 0)
 		return -1;
 	return put(caller, ANONYMOUS_PATH, TAKE(token), "change the anonymous token", err);
 }
@@ -173,14 +250,14 @@ static int find_scheduled(const struct acl_caller *caller, const struct cluster_
 /* Earlier releases gave it only the first rule. One that the user has edited stays. */
 static int renew_policy(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 {
-	_cleanup_free_ char *path = xasprintf(POLICY_PATH "%s", grant->policy);
+	_cleanup_free_ char *path = NULL;
 	_cleanup_json_ cJSON *policy = NULL;
 
-	if (get(caller, path, NULL, &policy, err) < 0)
+	if (acl_policy_read(caller, grant->policy, &policy, err) < 0)
 		return -1;
 	if (!str_equal(json_string_at(policy, "Rules"), MANAGES) || !json_string_at(policy, "ID"))
 		return 0;
-	replace_string(&path, xasprintf("/v1/acl/policy/%s", json_string_at(policy, "ID")));
+	path = xasprintf("/v1/acl/policy/%s", json_string_at(policy, "ID"));
 	json_set(policy, "Rules", json_string(grant->rules));
 	return put(caller, path, TAKE(policy), "change an ACL policy", err);
 }

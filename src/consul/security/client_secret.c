@@ -93,7 +93,7 @@ static void add_text(cJSON *data, const char *key, const char *text)
 	json_set(data, key, json_string(encoded));
 }
 
-static bool is_edited(const cJSON *live, const char *key)
+bool client_secret_is_edited(const cJSON *live, const char *key)
 {
 	_cleanup_free_ char *field = xasprintf("f:%s", key);
 	const cJSON *entry;
@@ -111,39 +111,81 @@ static void report(const struct client_secret *secret, const char *what, const c
 	                is_secret ? secret->namespace_name : "", secret->dry_run ? " (dry run)" : "");
 }
 
-/* The Secret first: a token that Consul knows and that was not saved would be lost. */
-int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, struct err *err)
+static int check_policies(const struct client_secret *secret, struct err *err)
 {
-	const struct apply_options options = { .mode = secret->dry_run ? APPLY_ON_SERVER : APPLY_FOR_REAL,
-		                               .deadline_ms = secret->caller->deadline_ms };
-	_cleanup_(found_release) struct found found = { 0 };
-	_cleanup_secret_ char *token = NULL;
-	struct apply_object *object;
-	bool is_new = false;
-	const cJSON *text;
-	cJSON *data;
+	ARRAY_FOR_EACH (grant, secret->policies, secret->policy_count)
+		if (acl_policy_check(secret->caller, grant, err) < 0)
+			return -1;
+	return secret->grant.policy ? acl_policy_check(secret->caller, &secret->grant, err) : 0;
+}
 
-	if (find(secret, &found, err) < 0 ||
-	    (secret->has_token && secret->grant.policy && acl_policy_check(secret->caller, &secret->grant, err) < 0) ||
-	    (secret->has_token && choose_token(secret, &found, &token, &is_new, err) < 0))
-		return -1;
-	object = &found.list.items[0];
-	data = cJSON_AddObjectToObject(object->json, "data");
-	cJSON_ArrayForEach (text, texts)
-		if (str_equal(text->string, MANIFEST_KEY_AUTHORITY) || !is_edited(object->live, text->string))
+static int add_policies(const struct client_secret *secret, const char *token, struct err *err)
+{
+	ARRAY_FOR_EACH (grant, secret->policies, secret->policy_count) {
+		_cleanup_json_secret_ cJSON *wanted =
+		    json_object("SecretID", json_string(token), "Policies",
+		                json_array(json_object("Name", json_string(grant->policy), NULL)), NULL);
+		_cleanup_free_ char *what = xasprintf("ACL policy %s", grant->policy);
+		bool changed = true;
+
+		if (!secret->dry_run && ((grant->rules && acl_policy_create(secret->caller, grant, err) < 0) ||
+		                         acl_token_extend(secret->caller, wanted, &changed, err) < 0))
+			return -1;
+		if (changed)
+			report(secret, what, "attached", false);
+	}
+	return 0;
+}
+
+static int apply(const struct client_secret *secret, struct apply_object *object, const cJSON *texts, const char *token,
+                 struct err *err)
+{
+	/* What `rotate ca` has patched conflicts with an apply, although both have the same field manager. */
+	const struct apply_options options = {
+		.mode = secret->dry_run ? APPLY_ON_SERVER : APPLY_FOR_REAL,
+		.force_conflicts = object->live && !client_secret_is_edited(object->live, MANIFEST_KEY_AUTHORITY) &&
+		                   !client_secret_is_edited(object->live, secret->token_key),
+		.deadline_ms = secret->caller->deadline_ms,
+	};
+	cJSON *data = cJSON_AddObjectToObject(object->json, "data");
+
+	if (secret->uses_agent)
+		json_set(json_member(json_member(object->json, "metadata"), "annotations"), CLIENT_ANNOTATION_THROUGH,
+		         json_string(CLIENT_THROUGH_AGENT));
+	JSON_FOR_EACH (text, texts)
+		if (str_equal(text->string, MANIFEST_KEY_AUTHORITY) ||
+		    !client_secret_is_edited(object->live, text->string))
 			add_text(data, text->string, text->valuestring);
 		else
 			report(secret, text->string, "was edited, and stays as it is", false);
 	if (token)
 		add_text(data, secret->token_key, token);
-	if (apply_send(secret->caller->client, object, &options, err) < 0) {
-		if (err->kind == ERR_NOT_FOUND)
-			replace_string(&err->hint, xstrdup("create the namespace, or change --to-namespace"));
-		if (err->kind == ERR_CONFLICT)
-			replace_string(&err->hint,
-			               xstrdup("that key was edited: remove it from the Secret, and run this again"));
+	if (apply_send(secret->caller->client, object, &options, err) == 0)
+		return 0;
+	if (err->kind == ERR_NOT_FOUND)
+		replace_string(&err->hint, xstrdup("create the namespace, or change --to-namespace"));
+	if (err->kind == ERR_CONFLICT)
+		replace_string(&err->hint,
+		               xstrdup("that key was edited: remove it from the Secret, and run this again"));
+	return -1;
+}
+
+/* The Secret first: a token that Consul knows and that was not saved would be lost. */
+int client_secret_write(const struct client_secret *secret, const cJSON *texts, bool *ret_changed, char **ret_token,
+                        struct err *err)
+{
+	_cleanup_(found_release) struct found found = { 0 };
+	_cleanup_secret_ char *token = NULL;
+	struct apply_object *object;
+	bool is_new = false;
+
+	if (find(secret, &found, err) < 0 ||
+	    (secret->has_token &&
+	     (check_policies(secret, err) < 0 || choose_token(secret, &found, &token, &is_new, err) < 0)))
 		return -1;
-	}
+	object = &found.list.items[0];
+	if (apply(secret, object, texts, token, err) < 0)
+		return -1;
 	report(secret, object->resource, apply_change_name(object->change), true);
 	*ret_changed = object->change == APPLY_CONFIGURED && !secret->dry_run;
 	if (is_new && !secret->dry_run &&
@@ -156,6 +198,10 @@ int client_secret_write(const struct client_secret *secret, const cJSON *texts, 
 		progress_notify(secret->progress,
 		                "Warning: earlier tokens of this client are still valid (%zu); --remove revokes all",
 		                found.accessors.count);
+	if (token && add_policies(secret, token, err) < 0)
+		return -1;
+	if (!secret->dry_run)
+		*ret_token = TAKE(token);
 	return 0;
 }
 

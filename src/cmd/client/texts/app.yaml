@@ -4,6 +4,15 @@ containers:
   envFrom:
   - secretRef:
       name: "@secret@"
+%if node_address
+  env:
+  - name: HOST_IP
+    valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+  - name: CONSUL_HTTP_ADDR
+    value: "@node_address@"
+  - name: CONSUL_TLS_SERVER_NAME
+    value: ""
+%end
 %if tls
   volumeMounts:
   - name: consul-ca

@@ -1,0 +1,176 @@
+#include "consul/security/client_agents.h"
+
+#include "consul/model/client_copy.h"
+#include "consul/model/labels.h"
+#include "consul/run/poller.h"
+#include "kube/objects/secret.h"
+#include "kube/rest/patch.h"
+#include "kube/stream/exec.h"
+#include "util/clock.h"
+#include "util/format.h"
+
+#define REQUEST_MS ((int64_t)15 * 1000)
+#define AGAIN_MS   ((int64_t)2000)
+#define SPREADS_MS ((int64_t)180 * 1000)
+
+enum { EXECS_AT_ONCE = 20, EXIT_OLD_FILES = 3 };
+
+/* Its arguments are certificates, and no secrets. An agent that gets its certificate from the servers has no tls.crt.
+ */
+static const char reload_script[] = "cd /consul/tls && [ \"$(cat /proc/1/comm)\" = consul ] || exit 1\n"
+                                    "has() { [ \"$(cat \"$1\")\" = \"$(printf %s \"$2\")\" ]; }\n"
+                                    "has ca.crt \"$1\" && { [ ! -e tls.crt ] || has tls.crt \"$2\"; } || exit 3\n"
+                                    "kill -HUP 1";
+
+struct reload {
+	struct kube_client *client;
+	const struct cluster_state *state;
+	const char *bundle;
+	char *certificate;
+	struct strv waiting, hurried, failed; /* pods */
+	size_t done;
+	struct err reason; /* of the first failure */
+};
+
+static void reload_release(struct reload *reload)
+{
+	free(reload->certificate);
+	strv_release(&reload->waiting);
+	strv_release(&reload->hurried);
+	strv_release(&reload->failed);
+	err_release(&reload->reason);
+}
+
+/* An agent that does not run reads the files at its start. */
+static int find_agents(struct reload *reload, struct err *err)
+{
+	const struct cluster_state *state = reload->state;
+	const int64_t deadline_ms = clock_monotonic_ms() + REQUEST_MS;
+	_cleanup_free_ char *selector =
+	    xasprintf("app.kubernetes.io/name=" CLIENT_AGENT_NAME ",app.kubernetes.io/instance=%s", state->set.name);
+	_cleanup_free_ char *path = kube_selector_path(KUBE_PODS, state->namespace_name, selector);
+	_cleanup_free_ char *name = xasprintf("%s-agent", state->set.name);
+	_cleanup_json_secret_ cJSON *pods = NULL, *secret = NULL;
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (kube_client_get(reload->client, path, deadline_ms, &pods, err) < 0)
+		return -1;
+	JSON_FOR_EACH (pod, json_get(pods, "items"))
+		if (json_at(json_named(json_at(pod, "status.containerStatuses"), "consul"), "state.running") &&
+		    json_named(json_at(pod, "spec.volumes"), "tls") && !json_at(pod, "metadata.deletionTimestamp") &&
+		    json_string_at(pod, "metadata.name"))
+			strv_add(&reload->waiting, json_string_at(pod, "metadata.name"));
+	if (reload->waiting.count == 0)
+		return 0;
+	if (secret_read(reload->client, state->namespace_name, name, deadline_ms, &secret, &failure) < 0)
+		return failure.kind == ERR_NOT_FOUND ? 0 : err_move(err, &failure);
+	return secret_text(secret, MANIFEST_KEY_CERTIFICATE, &reload->certificate, err);
+}
+
+/* Without the permission it only takes longer. */
+static int hurry(struct reload *reload, const char *pod, struct err *err)
+{
+	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, reload->state->namespace_name, pod);
+	const struct kube_patch patch = { .path = path,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .deadline_ms = clock_monotonic_ms() + REQUEST_MS };
+	_cleanup_err_ struct err failure = ERR_INIT;
+	cJSON *annotations;
+
+	if (strv_contains(&reload->hurried, pod))
+		return 0;
+	strv_add(&reload->hurried, pod);
+	annotations = json_object(MANIFEST_ANNOTATION_HURRY, json_stringf("%lld", (long long)patch.deadline_ms), NULL);
+	if (kube_patch(reload->client, &patch,
+	               json_object("metadata", json_object("annotations", annotations, NULL), NULL), NULL,
+	               &failure) < 0 &&
+	    failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	return 0;
+}
+
+static int take_result(struct reload *reload, struct kube_exec *exec, bool is_last, struct err *err)
+{
+	if (exec->exit_code == 0 || exec->err.kind == ERR_NOT_FOUND) {
+		reload->done += exec->exit_code == 0;
+		return 0;
+	}
+	/* A node that is lost gets a second try, and no more. */
+	if (!is_last && (exec->exit_code == EXIT_OLD_FILES ||
+	                 (err_is_transient(&exec->err) && !strv_contains(&reload->hurried, exec->pod)))) {
+		strv_add(&reload->waiting, exec->pod);
+		return hurry(reload, exec->pod, err);
+	}
+	strv_add(&reload->failed, exec->pod);
+	if (!err_is_set(&reload->reason) && err_move(&reload->reason, &exec->err) == 0)
+		err_set(&reload->reason, ERR_FAILED, "pod %s %s", exec->pod,
+		        exec->exit_code == EXIT_OLD_FILES ? "still has the old files"
+		                                          : "could not send SIGHUP to Consul as process 1");
+	return 0;
+}
+
+static int try_all(struct reload *reload, bool is_last, struct err *err)
+{
+	const char *const argv[] = { "sh", "-c", reload_script, "sh", reload->bundle, reload->certificate, NULL };
+	_cleanup_strv_ struct strv pods = reload->waiting;
+	int status = 0;
+
+	reload->waiting = (struct strv)STRV_INIT;
+	for (size_t first = 0; status == 0 && first < pods.count; first += EXECS_AT_ONCE) {
+		const size_t count = pods.count - first < EXECS_AT_ONCE ? pods.count - first : EXECS_AT_ONCE;
+		struct kube_exec execs[EXECS_AT_ONCE];
+
+		for (size_t i = 0; i < count; i++) {
+			execs[i] = (struct kube_exec)KUBE_EXEC_INIT;
+			execs[i].namespace_name = reload->state->namespace_name;
+			execs[i].pod = pods.items[first + i];
+			execs[i].container = "consul";
+			execs[i].argv = argv;
+		}
+		status = kube_exec_perform(reload->client, execs, count, clock_monotonic_ms() + REQUEST_MS, err);
+		for (size_t i = 0; i < count; i++) {
+			if (status == 0)
+				status = take_result(reload, &execs[i], is_last, err);
+			kube_exec_release(&execs[i]);
+		}
+	}
+	return status;
+}
+
+static void report(const struct reload *reload, const struct progress *progress)
+{
+	const struct cluster_state *state = reload->state;
+	_cleanup_free_ char *names = reload->failed.count > 0 ? list_names(&reload->failed) : xstrdup("client agents");
+	_cleanup_free_ char *command = printed_text(
+	    cluster_state_target(state), "kubectl rollout restart daemonset %s-agent {namespace}", state->set.name);
+
+	if (reload->done > 0)
+		progress_notify(progress, "%zu client agent%s told to reload the certificates", reload->done,
+		                reload->done == 1 ? " was" : "s were");
+	if (!err_is_set(&reload->reason))
+		return;
+	progress_notify(progress, "Warning: %s may still use old certificates: %s", names, reload->reason.message);
+	progress_notify(
+	    progress,
+	    "A restart loads the new ones; it ends sessions, and erases services that are not kept on the node: %s",
+	    command);
+}
+
+int client_agents_reload(struct kube_client *client, const struct cluster_state *state, const char *bundle,
+                         const struct progress *progress, struct err *err)
+{
+	_cleanup_(reload_release) struct reload reload = { .client = client, .state = state, .bundle = bundle };
+	struct poller poller = poller_on_client(client, AGAIN_MS, clock_monotonic_ms() + SPREADS_MS);
+
+	poller.lease = progress->lease;
+	if (find_agents(&reload, &reload.reason) < 0) {
+		if (reload.reason.kind == ERR_INTERRUPTED)
+			return err_move(err, &reload.reason);
+		strv_release(&reload.waiting);
+	}
+	while (reload.waiting.count > 0)
+		if (!poller_next(&poller, err) || try_all(&reload, poller_is_last(&poller), err) < 0)
+			return -1;
+	report(&reload, progress);
+	return 0;
+}
