@@ -1,18 +1,17 @@
 /* `kubectl consul rotate`. */
+#include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/deploy/wait.h"
 #include "cmd/rotate.h"
 #include "consul/manifest/manifest.h"
-#include "consul/model/certificate.h"
-#include "consul/model/client_copy.h"
 #include "consul/model/encryption.h"
 #include "consul/model/labels.h"
 #include "consul/model/owner_advice.h"
+#include "consul/security/known_clients.h"
 #include "consul/security/rotate_certs.h"
 #include "consul/security/rotate_gossip_key.h"
-#include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -42,7 +41,7 @@ static const struct option rotate_option_table[] = {
 	               "default the certificate keeps all its names."),
 	OPTION(struct rotation, pauses, OPTION_FLAG, "pause",
 	       .help = "Stop `rotate ca` when the servers trust both CAs, so that clients can get the new one. Run it "
-	               "again without this option to finish."),
+	               "again without this option to finish. On a terminal this is the default if clients are known."),
 	CHANGE_OPTION_DRY_RUN(struct rotation, dry_run),
 	{ 0 },
 };
@@ -56,8 +55,13 @@ struct rotate_run {
 	struct term_live live;
 	struct progress progress;
 	struct renew_result renewed;
-	bool has_changed; /* the present rotation has told of a change */
-	bool would_write; /* in a dry run: it has passed its checks */
+	struct strv secrets;   /* of clients that trust the CA */
+	struct strv workloads; /* that have to load a new one */
+	bool prefers_pause;    /* for them */
+	bool was_paused;       /* by an earlier run */
+	bool cannot_mark;      /* so the next run will not know of a pause */
+	bool has_changed;      /* the present rotation has told of a change */
+	bool would_write;      /* in a dry run: it has passed its checks */
 	int64_t deadline_ms;
 };
 
@@ -78,7 +82,7 @@ static const char *datacenter_of(const struct cluster_state *state)
 }
 
 /* An annotation of the StatefulSet, for `health`. A rotation does not need it: fails only when interrupted. */
-static int mark(const struct rotate_run *run, const char *annotation, const char *value, struct err *err)
+static int mark(struct rotate_run *run, const char *annotation, const char *value, struct err *err)
 {
 	const struct consul_cluster *cluster = run->cluster;
 	_cleanup_free_ char *path = kube_object_path(KUBE_STATEFULSETS, cluster->namespace_name, cluster->name);
@@ -87,9 +91,8 @@ static int mark(const struct rotate_run *run, const char *annotation, const char
 	cJSON *body = json_object("metadata", json_object("annotations", annotations, NULL), NULL);
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (kube_patch(cluster->client, &patch, body, NULL, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
-		return err_move(err, &failure);
-	return 0;
+	run->cannot_mark |= kube_patch(cluster->client, &patch, body, NULL, &failure) < 0;
+	return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 }
 
 typedef int rotate_one(struct rotate_run *run, const struct cluster_state *state, struct err *err);
@@ -121,6 +124,30 @@ static int with_mark(struct rotate_run *run, rotate_one *rotate, bool of_certifi
 	return -1;
 }
 
+/* A script is never paused unasked: it would take the change for done. */
+static int find_clients(struct rotate_run *run, const struct cluster_state *state, struct err *err)
+{
+	const struct cmd_context *context = run->context;
+	_cleanup_(known_clients_release) struct known_clients clients = { 0 };
+
+	if (known_clients_read(run->cluster->client, state, &clients, err) < 0 ||
+	    known_clients_workloads(run->cluster->client, state, &clients, &run->workloads, err) < 0)
+		return -1;
+	for (size_t i = 0; i < clients.unchecked.count; i++)
+		cmd_notify(context, "Warning: %s", clients.unchecked.items[i]);
+	JSON_FOR_EACH (secret, clients.secrets)
+		if (known_client_trusts(secret))
+			strv_take(&run->secrets, known_client_name(secret));
+	run->was_paused = state->pauses_authority;
+	if (run->was_paused || run->rotation->pauses || run->secrets.count + run->workloads.count == 0)
+		return 0;
+	run->prefers_pause = confirm_is_possible(context) && !option_was_given(context->words, "pause");
+	if (!run->prefers_pause && run->rotation->authority)
+		cmd_notify(context, "Warning: clients that have loaded only the old CA cannot connect again until they "
+		                    "restart; with --pause they can restart first.");
+	return 0;
+}
+
 static int run_certificates(struct rotate_run *run, const struct cluster_state *state, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
@@ -138,6 +165,9 @@ static int run_certificates(struct rotate_run *run, const struct cluster_state *
 		return printed_hint_command(err, cluster_target(cluster), "when all clients have both CAs",
 		                            "rotate ca");
 	}
+	if (request.new_authority && find_clients(run, state, err) < 0)
+		return -1;
+	request.prefers_pause = run->prefers_pause;
 	request.datacenter = datacenter_of(state);
 	return rotate_certs(cluster->client, state, &cluster->access, &request, &run->progress, run->deadline_ms,
 	                    &run->renewed, err);
@@ -175,67 +205,33 @@ static int hint_to_go_on(const struct rotate_run *run, struct err *err)
 	                            words);
 }
 
-/* Whether the Secret has a copy that lacks a certificate of bundle. NULL is one that no copy has yet. */
-static bool needs_bundle(const cJSON *secret, const char *bundle)
+static void print_list(const struct rotate_run *run, const char *heading, const struct strv *lines)
 {
-	_cleanup_free_ char *copy = NULL;
-	_cleanup_err_ struct err unreadable = ERR_INIT;
-	bool has_all = false;
+	_cleanup_buf_ struct buf out = BUF_TEXT;
 
-	return secret_text(secret, MANIFEST_KEY_AUTHORITY, &copy, &unreadable) < 0 ||
-	       (copy && (!bundle || certificate_is_part(bundle, copy, &has_all, &unreadable) < 0 || !has_all));
-}
+	if (lines->count > 0)
+		cmd_add_line(&out, &run->context->output_term, heading, "");
+	for (size_t i = 0; i < lines->count; i++) {
+		_cleanup_free_ char *shown = str_visible(lines->items[i], 0);
 
-static void print_copy(const struct rotate_run *run, const cJSON *secret)
-{
-	const char *kind = json_string_at(secret, "metadata.labels|" CLIENT_LABEL_KIND);
-	const char *name = json_string_at(secret, "metadata.annotations|" CLIENT_ANNOTATION_NAME);
-	const char *namespace_name = json_string_at(secret, "metadata.namespace");
-	_cleanup_free_ char *word = shell_quote(name ? name : ""), *command = NULL, *line = NULL, *shown = NULL;
-
-	/* Any user who may write a Secret can choose these texts. */
-	if (!(str_equal(kind, "app") && name && *name != '-') && !(str_equal(kind, "prometheus") && !name))
-		return;
-	command = printed_text(cluster_target(run->cluster), "kubectl consul client %s%s%s --to-namespace %s {set}",
-	                       kind, name ? " " : "", name ? word : "", namespace_name);
-	line = xasprintf("secret/%s in namespace %s %s the new CA: %s", json_string_at(secret, "metadata.name"),
-	                 namespace_name, run->would_write ? "would need" : "needs", command);
-	shown = str_visible(line, 0);
-	fprintf(run->context->output, "%s\n", shown);
-}
-
-/* Names the Secrets that `client` has written. Fails only when interrupted. */
-static int print_copies(const struct rotate_run *run, struct err *err)
-{
-	const struct consul_cluster *cluster = run->cluster;
-	_cleanup_free_ char *selector = xasprintf(CLIENT_LABEL_CLUSTER "=%s," CLIENT_LABEL_CLUSTER_NAMESPACE "=%s",
-	                                          cluster->name, cluster->namespace_name);
-	_cleanup_free_ char *path = kube_selector_path(KUBE_SECRETS, NULL, selector), *command = NULL;
-	_cleanup_err_ struct err failure = ERR_INIT;
-	_cleanup_json_secret_ cJSON *list = NULL;
-
-	if (kube_client_get(cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &list, &failure) < 0) {
-		if (failure.kind == ERR_INTERRUPTED)
-			return err_move(err, &failure);
-		command = printed_text(cluster_target(cluster), "kubectl get secrets -A -l %s {admin}", selector);
-		cmd_notify(run->context, "Warning: not checked which Secrets of applications need the new CA: %s",
-		           failure.kind == ERR_FORBIDDEN ? "you may not list Secrets in all namespaces"
-		                                         : failure.message);
-		cmd_notify(run->context, "To list them: %s", command);
+		buf_addf(&out, "  %s\n", shown);
 	}
-	JSON_FOR_EACH (secret, json_get(list, "items"))
-		if (needs_bundle(secret, run->renewed.bundle))
-			print_copy(run, secret);
+	fputs(buf_text(&out), run->context->output);
 	fflush(run->context->output);
-	return 0;
 }
 
 static void print_pause(const struct rotate_run *run)
 {
-	_cleanup_free_ char *words = words_to_go_on(run->rotation, false);
-	_cleanup_free_ char *command = printed_command(cluster_target(run->cluster), words);
+	struct rotation rest = *run->rotation;
+	_cleanup_free_ char *words = NULL, *command = NULL;
 
+	rest.gossip_key = false;
+	words = words_to_go_on(&rest, false);
+	if (run->cannot_mark)
+		replace_string(&words, xasprintf("%s --pause=false", words));
+	command = printed_command(cluster_target(run->cluster), words);
 	fprintf(run->context->output, "paused: the servers trust both CAs, and still use the old one\n");
+	print_list(run, "restart these, unless they reload the CA themselves:", &run->workloads);
 	fprintf(run->context->output, "when all clients have loaded both, finish: %s\n", command);
 }
 
@@ -279,11 +275,17 @@ static int dry_run(struct rotate_run *run, struct err *err)
 
 	run->progress.would_write = &run->would_write;
 	if (((rotation->certificates || rotation->authority) && try_one(run, run_certificates, certs, err) < 0) ||
-	    (rotation->authority && print_copies(run, err) < 0) ||
 	    (rotation->gossip_key &&
 	     try_one(run, run_gossip_key, "all agents would install and use a new gossip key, and remove the old one",
 	             err) < 0))
 		return -1;
+	if (rotation->authority) {
+		print_list(run, "these would get both CAs first:", &run->secrets);
+		print_list(run, "these would need a restart, unless they reload the CA themselves:", &run->workloads);
+		if (run->prefers_pause)
+			fputs("on a terminal the change pauses for that, unless the CA has expired\n",
+			      run->context->output);
+	}
 	fputs("dry run: nothing was changed; the permissions to write were not checked\n", run->context->output);
 	return 0;
 }
@@ -325,7 +327,6 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 	};
 	const struct deploy_wait_options wait = { .deadline_ms = run.deadline_ms };
 	const bool is_dry = rotation->dry_run != CHANGE_DRY_RUN_NONE;
-	_cleanup_err_ struct err second = ERR_INIT;
 	int status = key_files_read_authority(&rotation->files, clock_wall_s(), &run.authority, err);
 
 	if (status == 0 && rotation->key_in_use_path)
@@ -341,10 +342,15 @@ int rotate_run(const struct cmd_context *context, const struct rotation *rotatio
 		live_end(&run.live, run.cluster);
 	}
 	/* Also if the gossip key has failed after that: the next run will not know of the new CA. */
-	if (run.renewed.bundle && err->kind != ERR_INTERRUPTED && print_copies(&run, &second) < 0 && status == 0)
-		status = err_move(err, &second);
 	if (run.renewed.is_paused)
 		print_pause(&run);
+	else if (run.renewed.bundle)
+		print_list(&run,
+		           run.was_paused ? "not checked whether these have restarted since the pause:"
+		                          : "restart these now, unless they reload the CA themselves:",
+		           &run.workloads);
+	strv_release(&run.secrets);
+	strv_release(&run.workloads);
 	key_pair_release(&run.authority);
 	free_secret(run.key_in_use);
 	free(run.renewed.bundle);

@@ -11,7 +11,8 @@
  * An authority that has expired gets only turn 3.
  * Secret NAME-ca has the authority in use (tls.crt, tls.key), and the next one during such a change (next.crt,
  * next.key). The two Secrets show the state of a change: after an interruption the next run continues.
- * The ConfigMap NAME-ca, if deploy has made it, gets ca.crt before the next step.
+ * The ConfigMap NAME-ca and the Secrets of consul/security/known_clients.h get ca.crt before the next step. Client agents get
+ * it, and a certificate by the new authority, when all servers trust that.
  *
  * ACL: agent:write (reload). Servers reload one at a time; if one does not present the new certificate, the run stops.
  */
@@ -38,6 +39,7 @@ struct renew_request {
 	bool new_authority;                 /* replace the authority in use by authority, or (NULL) by a new one */
 	const struct strv *added, *dropped; /* names and addresses that change; both NULL: none */
 	bool pauses;                        /* stop when all servers have finished turn 1 */
+	bool prefers_pause;                 /* the same, but no refusal if the change cannot stop there */
 };
 
 struct renew_result {

@@ -8,6 +8,9 @@
 #include "consul/model/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/security/ca.h"
+#include "consul/security/client_agents.h"
+#include "consul/security/client_credentials.h"
+#include "consul/security/known_clients.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/patch.h"
 #include "util/clock.h"
@@ -20,8 +23,6 @@
 #define REQUEST_MS ((int64_t)10000)
 /* A reload reads files, and may wait for a lock. After this time it is repeated; a Lease lasts 20 s. */
 #define RELOAD_MS ((int64_t)10000)
-/* Changing this annotation makes the kubelet update the pod's files at once. */
-#define HURRY_ANNOTATION "kubectl-consul/certificate"
 
 void renew_state_release(struct renew_state *state)
 {
@@ -249,7 +250,7 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 		step->authority.key = xstrdup_null(state->next.key);
 		return 0;
 	}
-	if (request->pauses) {
+	if (request->pauses || (request->prefers_pause && !facts->by_next)) {
 		step->kind = RENEW_DONE;
 		return 0;
 	}
@@ -529,6 +530,8 @@ struct kube_ops {
 	bool slow;       /* RBAC does not allow patching pods */
 	const struct progress *progress;
 	bool skips_config_map; /* it is another tool's, or may not be read */
+	const struct renew_order *order;
+	char *clients_have, *agents_have; /* the bundle that this run has last given them */
 	struct renew_result result;
 };
 
@@ -621,9 +624,8 @@ static int ops_write(void *context, const struct renew_step *step, struct err *e
 }
 
 /* A cluster of an earlier release has no ConfigMap until its next deploy. */
-static int ops_publish(void *context, const char *bundle, struct err *err)
+static int publish_config_map(struct kube_ops *ops, const char *bundle, struct err *err)
 {
-	struct kube_ops *ops = context;
 	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, ops->state->set.name);
 	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, ops->state->namespace_name, name);
 	const struct kube_patch patch = { .path = path,
@@ -651,6 +653,57 @@ static int ops_publish(void *context, const char *bundle, struct err *err)
 		return err_wrap(err, "cannot update configmap/%s", name);
 	progress_notify(ops->progress, "configmap/%s has the same authorities, for clients", name);
 	return 0;
+}
+
+/* Agents that get their certificates from the servers have none in their Secret. */
+static int renew_agents(const struct kube_ops *ops, const struct key_pair *next, struct err *err)
+{
+	const struct renew_request *request = ops->order->request;
+	const struct client_credentials_request keys = {
+		.kind = CLIENT_CREDENTIALS_AGENT,
+		.datacenter = request->datacenter,
+		.authority = next->key ? next : request->authority,
+		.bundle = next->certificate,
+		.now_s = ops->order->now_s,
+	};
+	_cleanup_free_ char *name = xasprintf("%s-agent", ops->state->set.name);
+	_cleanup_json_secret_ cJSON *secret = NULL;
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (secret_read(ops->client, ops->state->namespace_name, name, in_ms(REQUEST_MS), &secret, &failure) == 0 &&
+	    (!keys.authority || !json_at(secret, "data|" MANIFEST_KEY_CERTIFICATE) ||
+	     client_credentials_make(ops->client, ops->state, NULL, &keys, ops->progress, in_ms(REQUEST_MS),
+	                             &failure) == 0))
+		return 0;
+	if (failure.kind == ERR_FORBIDDEN)
+		progress_notify(ops->progress,
+		                "Warning: client agents, if there are any, get no certificate of the new CA: %s",
+		                failure.message);
+	return failure.kind == ERR_NOT_FOUND || failure.kind == ERR_FORBIDDEN ? 0 : err_move(err, &failure);
+}
+
+static int ops_publish(void *context, const char *bundle, struct err *err)
+{
+	struct kube_ops *ops = context;
+	_cleanup_(key_pair_release) struct key_pair next = KEY_PAIR_INIT;
+	bool has_next = false;
+
+	if (publish_config_map(ops, bundle, err) < 0 || secret_text(ops->ca, "next.crt", &next.certificate, err) < 0 ||
+	    secret_text(ops->ca, "next.key", &next.key, err) < 0 ||
+	    (next.certificate && certificate_is_part(next.certificate, bundle, &has_next, err) < 0))
+		return -1;
+	if (!has_next)
+		return 0;
+	if (!str_equal(ops->clients_have, bundle) &&
+	    known_clients_publish(ops->client, ops->state, bundle, ops->progress, err) < 0)
+		return -1;
+	replace_string(&ops->clients_have, xstrdup(bundle));
+	if (!ops->order->settled || str_equal(ops->agents_have, bundle))
+		return 0;
+	replace_string(&ops->agents_have, xstrdup(bundle));
+	return renew_agents(ops, &next, err) < 0
+	           ? -1
+	           : client_agents_reload(ops->client, ops->state, bundle, ops->progress, err);
 }
 
 /* ----------------------------------------------------------------------------------------- servers */
@@ -688,7 +741,7 @@ static int ops_hurry(void *context, size_t server, const char *fingerprint, stru
 
 	if (ops->slow)
 		return 0;
-	annotations = json_object(HURRY_ANNOTATION, json_string(fingerprint), NULL);
+	annotations = json_object(MANIFEST_ANNOTATION_HURRY, json_string(fingerprint), NULL);
 	if (kube_patch(ops->client, &patch,
 	               json_object("metadata", json_object("annotations", annotations, NULL), NULL), NULL,
 	               &failure) < 0)
@@ -754,6 +807,7 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 	int status = take_servers(&context, err);
 
 	ops.count = context.count;
+	context.order = &order;
 	if (status == 0)
 		status = renew_run(&ops, &order, progress, deadline_ms, err);
 	if (status == 0 && ret_result)
@@ -762,6 +816,8 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 		free(context.result.bundle);
 	json_free_secret(context.tls);
 	json_free_secret(context.ca);
+	free(context.clients_have);
+	free(context.agents_have);
 	free(context.servers);
 	free(context.tls_name);
 	free(context.ca_name);
