@@ -26,4 +26,7 @@
 /* The pods of `client agent` have this app.kubernetes.io/name, and the cluster's name as their instance. */
 #define CLIENT_AGENT_NAME "consul-agent"
 
+/* The ACL policy that `client dns` gives to the anonymous token. */
+#define CLIENT_DNS_POLICY "kubectl-consul-dns"
+
 #endif

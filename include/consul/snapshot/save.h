@@ -55,6 +55,13 @@ struct snapshot_info {
 	char datacenter[SNAPSHOT_DATACENTER_BYTES]; /* of its first node, as the file has it; empty: not known */
 };
 
+/* The names of its services, each once in a list. A service may be in both. */
+struct snapshot_services {
+	struct strv of_agents; /* on nodes with an agent, which removes from the catalog what it does not have itself */
+	struct strv external;
+	bool is_cut;           /* a name is too long, or there are too many */
+};
+
 /* Where a snapshot goes. All is borrowed. */
 struct snapshot_target {
 	const char *path;   /* a file; NULL: sink */
@@ -102,6 +109,8 @@ void snapshot_explain_end(uint64_t bytes, int64_t elapsed_ms, struct err *err);
  */
 struct snapshot_check;
 struct snapshot_check *snapshot_check_new(void);
+/* Before the first piece: fills services, which is borrowed, too. */
+void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_services *services);
 int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));
 /* After the last piece. */

@@ -1,4 +1,5 @@
 /* `kubectl consul client dns`: lets Consul's DNS answer under ACLs, and prints the block for CoreDNS. */
+#include "consul/model/client_copy.h"
 #include "consul/model/encryption.h"
 #include "consul/model/parse.h"
 #include "consul/observe/client_access.h"
@@ -11,7 +12,7 @@
 	"health checks, by DNS and by HTTP. This policy gives no right on keys, and none to write."
 
 static const struct acl_grant grant = {
-	.policy = "kubectl-consul-dns",
+	.policy = CLIENT_DNS_POLICY,
 	.rules = "node_prefix \"\" { policy = \"read\" }\nservice_prefix \"\" { policy = \"read\" }",
 };
 

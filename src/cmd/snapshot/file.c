@@ -99,6 +99,7 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
 		return fail(&reading, "read", err);
 	ret_file->fd = reading.fd;
 	reading.check = snapshot_check_new();
+	snapshot_check_list_services(reading.check, keep ? &ret_file->services : NULL);
 	status = keep ? keep_it(&reading, err) : 0;
 	if (status == 0)
 		status = read_all(&reading, err);
@@ -118,6 +119,8 @@ void snapshot_file_release(struct snapshot_file *file)
 		close(file->fd);
 	if (file->copy)
 		fclose(file->copy);
+	strv_release(&file->services.of_agents);
+	strv_release(&file->services.external);
 	free(file->shown);
 	*file = (struct snapshot_file)SNAPSHOT_FILE_INIT;
 }

@@ -12,7 +12,9 @@
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
 #include "consul/run/poller.h"
+#include "consul/security/client_tokens.h"
 #include "consul/snapshot/live_counts.h"
+#include "consul/snapshot/lost_services.h"
 #include "consul/snapshot/restore.h"
 #include "file.h"
 #include "util/clock.h"
@@ -24,6 +26,8 @@
 /* How long the cluster may take to be healthy again: readiness probes, and servers that register again. */
 #define HEALTHY_MS  ((int64_t)60 * 1000)
 #define INTERVAL_MS ((int64_t)1000)
+/* For the names of services: without them the plan only says less. */
+#define SERVICES_MS ((int64_t)30 * 1000)
 
 struct restore_options {
 	bool yes;
@@ -52,6 +56,7 @@ struct restore_run {
 	struct cluster_state state; /* before the restore */
 	const struct server *leader;
 	struct live_counts present;
+	struct client_tokens tokens;
 	bool lacks_token; /* Consul does not know the token of our Secret */
 	int64_t deadline_ms;
 };
@@ -90,6 +95,61 @@ static int read_present(struct restore_run *run, struct err *err)
 	return 0;
 }
 
+static struct acl_caller caller_of(const struct restore_run *run)
+{
+	return (struct acl_caller){ run->cluster->client, run->leader, &run->cluster->access, run->deadline_ms,
+		                    lease_check_of(run->cluster) };
+}
+
+static int read_tokens(struct restore_run *run, struct err *err)
+{
+	const struct acl_caller caller = caller_of(run);
+
+	client_tokens_release(&run->tokens);
+	if (run->leader->view.self.acls_enabled == 0 || run->lacks_token)
+		return 0;
+	return client_tokens_read(&caller, &run->state, &run->tokens, err);
+}
+
+static void note_tokens(const struct restore_run *run, struct strv *notes)
+{
+	_cleanup_strv_ struct strv kept = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	if (run->leader->view.self.acls_enabled == 0)
+		return;
+	ARRAY_FOR_EACH (token, run->tokens.items, run->tokens.count)
+		if (token->json)
+			strv_add(&kept, token->place);
+	list = list_names(&kept);
+	strv_add(notes, "ACL tokens that were revoked since the snapshot work again, and newer ones stop working.");
+	if (kept.count > 0)
+		strv_addf(notes, "The tokens of these clients are written again%s: %s.",
+		          access_is_secured(&run->state.set) ? "" : ", if the file has your own token", list);
+	for (size_t i = 0; i < run->tokens.unchecked.count; i++)
+		strv_addf(notes, "Warning: %s", run->tokens.unchecked.items[i]);
+}
+
+/* What applications will lose. */
+static int add_losses(struct restore_run *run, struct buf *out, struct err *err)
+{
+	struct acl_caller caller = caller_of(run);
+	_cleanup_strv_ struct strv notes = STRV_INIT;
+
+	caller.deadline_ms = clock_sooner(run->deadline_ms, SERVICES_MS);
+	run->file.services.is_cut |= !run->file.info.counted;
+	if (lost_services_find(&caller, &run->file.services, &notes, err) < 0 || read_tokens(run, err) < 0)
+		return -1;
+	if (run->present.counts[SNAPSHOT_SESSIONS] > 0)
+		strv_add(&notes, "Sessions and locks that are newer than the snapshot are lost.");
+	note_tokens(run, &notes);
+	if (notes.count > 0)
+		buf_addc(out, '\n');
+	for (size_t i = 0; i < notes.count; i++)
+		cmd_add_line(out, &run->context->output_term, notes.items[i], "  ");
+	return 0;
+}
+
 static void add_count(struct table *table, bool known, uint64_t count)
 {
 	if (known)
@@ -113,7 +173,7 @@ static void add_datacenter(const struct restore_run *run, struct buf *out)
 	cmd_add_line(out, &run->context->output_term, line, "");
 }
 
-static void print_plan(const struct restore_run *run)
+static int print_plan(struct restore_run *run, struct err *err)
 {
 	static const struct table_column columns[] = { { .title = "DATA" },
 		                                       { .title = "CLUSTER" },
@@ -142,6 +202,8 @@ static void print_plan(const struct restore_run *run)
 	         run->state.set.name, run->file.shown);
 	table_render(table, &run->context->output_term, true, &out);
 	add_datacenter(run, &out);
+	if (add_losses(run, &out, err) < 0)
+		return -1;
 	if (run->lacks_token)
 		buf_addf(&out,
 		         "\nConsul does not know the token in secret/%s-acl-bootstrap, as after an\n"
@@ -153,6 +215,7 @@ static void print_plan(const struct restore_run *run)
 		buf_adds(&out, "\nThe present data is lost then. --snapshot FILE saves a copy first.\n");
 	fputs(buf_text(&out), run->context->output);
 	fflush(run->context->output);
+	return 0;
 }
 
 /* ------------------------------------------------------------------------------------------- what is done */
@@ -194,6 +257,20 @@ static int send_file(struct restore_run *run, struct err *err)
 	return hint_to_go_on(run, err);
 }
 
+/* The clients' tokens also after a failure: the next run would not know their rights. */
+static int repair(struct restore_run *run, const struct progress *progress, struct err *err)
+{
+	const struct acl_caller caller = caller_of(run);
+	_cleanup_err_ struct err second = ERR_INIT;
+	int status = restore_repair(caller.client, &run->state, run->leader, &run->cluster->access, progress,
+	                            run->deadline_ms, err);
+
+	if (err->kind == ERR_INTERRUPTED ||
+	    client_tokens_repair(&caller, &run->tokens, progress, status < 0 ? &second : err) < 0)
+		return -1;
+	return status;
+}
+
 static int restore(struct restore_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
@@ -208,13 +285,13 @@ static int restore(struct restore_run *run, struct err *err)
 	    save_snapshot_of(run->leader, cluster, run->options->snapshot_path, run->deadline_ms, output, err) < 0)
 		return -1;
 	renew_clock(run);
-	if (cluster_check_lease(cluster, err) < 0 || send_file(run, err) < 0)
+	run->lacks_token = false;
+	if (read_tokens(run, err) < 0 || cluster_check_lease(cluster, err) < 0 || send_file(run, err) < 0)
 		return -1;
 	renew_clock(run);
 	fprintf(output, "snapshot restored: %s\n", run->file.shown);
 	fflush(output);
-	if (restore_repair(cluster->client, &run->state, run->leader, &cluster->access, &progress, run->deadline_ms,
-	                   err) == 0)
+	if (repair(run, &progress, err) == 0)
 		return 0;
 	err_wrap(err, "the data is restored, but does not fit the servers yet");
 	return hint_to_go_on(run, err);
@@ -251,7 +328,7 @@ static int agree_and_restore(struct restore_run *run, int64_t timeout_ms, struct
 		cluster_unlock(run->cluster);
 		if (status == 0 && !is_same) {
 			confirm_notify_change(run->context);
-			print_plan(run);
+			status = print_plan(run, err);
 		}
 	}
 	return status;
@@ -293,9 +370,8 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 	if (snapshot_file_read(context, context->words->operands.items[0], true, &run->file, err) < 0)
 		return -1;
 	run->deadline_ms = clock_monotonic_ms() + timeout_ms;
-	if (connect_open(context, &run->cluster, err) < 0 || read_present(run, err) < 0)
+	if (connect_open(context, &run->cluster, err) < 0 || read_present(run, err) < 0 || print_plan(run, err) < 0)
 		return -1;
-	print_plan(run);
 	if (options->dry_run != CHANGE_DRY_RUN_NONE)
 		return 0;
 	if (agree_and_restore(run, timeout_ms, err) < 0)
@@ -314,6 +390,7 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 	int status = run_steps(&run, ret_exit_code, err);
 
 	cluster_state_release(&run.state);
+	client_tokens_release(&run.tokens);
 	snapshot_file_release(&run.file);
 	return status;
 }

@@ -24,8 +24,12 @@ static int ask(const struct acl_caller *caller, struct agent_call *call, enum ac
 	if (agent_call(caller->client, caller->server, caller->access, call, caller->deadline_ms, err) < 0)
 		return -1;
 	word = acl_read(call->http_status, buf_text(&call->answer), &index);
-	return word == ACL_RESPONSE_FINE || word == allowed ? 0
-	                                                    : agent_refused(call, caller->server, what, MANAGES, err);
+	if (word == ACL_RESPONSE_FINE || word == allowed)
+		return 0;
+	agent_refused(call, caller->server, what, MANAGES, err);
+	if (word == ACL_RESPONSE_NOT_YET)
+		err->kind = ERR_UNAVAILABLE;
+	return -1;
 }
 
 /* Asks with token, unless that is NULL. *ret_json stays NULL if Consul does not know that token, or that policy. */

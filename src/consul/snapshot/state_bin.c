@@ -42,6 +42,70 @@ static const struct {
 	{ 19, SNAPSHOT_POLICIES }, { 22, SNAPSHOT_CONFIG },     { 23, SNAPSHOT_ROLES },
 };
 
+static bool is_named(const struct state_bin *state, const char *name)
+{
+	return state->name_length == strlen(name) && memcmp(state->name, name, state->name_length) == 0;
+}
+
+/* ---------------------------------------------------------------------------------------- services */
+
+enum { SERVICES_MAX = 10000 };
+
+static void add_service(struct snapshot_services *services, struct strv *list, const char *name)
+{
+	services->is_cut |= list->count == SERVICES_MAX;
+	if (!services->is_cut)
+		strv_add_once(list, name);
+}
+
+void state_bin_end_node(struct state_bin *state)
+{
+	struct snapshot_services *services = state->services;
+
+	for (size_t i = 0; i < state->node_services.count; i++)
+		add_service(services, state->node_has_agent ? &services->of_agents : &services->external,
+		            state->node_services.items[i]);
+	strv_release(&state->node_services);
+	state->node_has_agent = false;
+}
+
+/* A value of a registration begins. It is a name or value of the inner map if all that are nested deeper have ended. */
+static void begin_inner(struct state_bin *state, bool is_member, enum shape shape, uint64_t count)
+{
+	const bool fits = shape == SHAPE_PLAIN && count < sizeof(state->text);
+
+	if (state->inner_items == 0) {
+		if (is_member && shape == SHAPE_MAP && (is_named(state, "Service") || is_named(state, "Check")))
+			state->inner_items = 2 * count;
+		return;
+	}
+	if (state->values != state->inner_items)
+		return;
+	state->text_length = 0;
+	if (state->inner_items-- % 2 == 0) {
+		state->wants_value = false;
+		state->reads = fits ? STATE_BIN_INNER_NAME : STATE_BIN_NO_TEXT;
+	} else if (state->wants_value) {
+		state->reads = fits ? STATE_BIN_INNER_VALUE : STATE_BIN_NO_TEXT;
+		state->services->is_cut |= !fits && is_named(state, "Service");
+	}
+}
+
+/* The leader gives the check serfHealth to each node that is a member of gossip. */
+static void end_text(struct state_bin *state)
+{
+	const bool of_service = is_named(state, "Service");
+
+	state->text[state->text_length] = '\0';
+	if (state->reads == STATE_BIN_INNER_NAME)
+		state->wants_value = str_equal(state->text, of_service ? "Service" : "CheckID");
+	else if (of_service)
+		add_service(state->services, &state->node_services, state->text);
+	else
+		state->node_has_agent |= str_equal(state->text, "serfHealth");
+	state->reads = STATE_BIN_NO_TEXT;
+}
+
 /* ----------------------------------------------------------------------------------------- records */
 
 static void count_record(struct state_bin *state)
@@ -60,6 +124,8 @@ static void count_record(struct state_bin *state)
 static void end_record(struct state_bin *state)
 {
 	count_record(state);
+	if (!state->has_service && !state->has_check)
+		state_bin_end_node(state);
 	state->place = STATE_BIN_AT_TYPE;
 	state->in_record = true;
 	state->is_begun = state->has_service = state->has_check = false;
@@ -69,6 +135,8 @@ static void end_record(struct state_bin *state)
 static void go_on(struct state_bin *state)
 {
 	state->place = STATE_BIN_AT_HEAD;
+	if (state->reads != STATE_BIN_NO_TEXT)
+		end_text(state);
 	if (state->values > 0)
 		return;
 	if (--state->items == 0) {
@@ -79,11 +147,6 @@ static void go_on(struct state_bin *state)
 	state->is_name = !state->is_name;
 	if (state->is_name)
 		state->name_length = 0;
-}
-
-static bool is_named(const struct state_bin *state, const char *name)
-{
-	return state->name_length == strlen(name) && memcmp(state->name, name, state->name_length) == 0;
 }
 
 /* ------------------------------------------------------------------------------------------ values */
@@ -113,6 +176,8 @@ static void begin_value(struct state_bin *state, enum shape shape, uint64_t coun
 	state->at_datacenter = is_member && state->in_record && state->type == TYPE_REGISTER && !*state->datacenter &&
 	                       shape == SHAPE_PLAIN && count < sizeof(state->datacenter) &&
 	                       is_named(state, "Datacenter");
+	if (state->services && state->in_record && state->type == TYPE_REGISTER)
+		begin_inner(state, is_member, shape, count);
 	state->values--;
 	if (shape != SHAPE_PLAIN)
 		state->values += shape == SHAPE_MAP ? 2 * count : count;
@@ -173,6 +238,10 @@ static size_t take_payload(struct state_bin *state, const unsigned char *data, s
 		state->name_length += taken;
 	else if (state->at_datacenter)
 		memcpy(state->datacenter + strlen(state->datacenter), data, taken);
+	if (state->reads != STATE_BIN_NO_TEXT) {
+		memcpy(state->text + state->text_length, data, taken);
+		state->text_length += taken;
+	}
 	state->payload -= taken;
 	if (state->payload == 0)
 		go_on(state);

@@ -3,7 +3,7 @@
  *
  * state.bin is a header, then records until the end: one byte with the type, then one MessagePack value, most often a map.
  * Only lengths are read, and the names of a record's members. Values are skipped, so that no secret is kept: all but
- * the datacenter of the first node.
+ * the datacenter of the first node, and the names of services and checks. These follow the record of their node.
  *
  * Sources: Consul's agent/consul/fsm/snapshot_ce.go and agent/structs/structs.go (types are never renumbered); the
  * MessagePack specification.
@@ -38,9 +38,21 @@ struct state_bin {
 	bool at_datacenter;  /* the present value is the first one of that name */
 	char datacenter[SNAPSHOT_DATACENTER_BYTES];
 	uint64_t counts[SNAPSHOT_KINDS];
+
+	struct snapshot_services *services; /* borrowed; NULL: not wanted */
+	struct strv node_services;          /* of the present node */
+	bool node_has_agent;
+	uint64_t inner_items;               /* of the present Service or Check, still to come */
+	enum state_bin_text { STATE_BIN_NO_TEXT, STATE_BIN_INNER_NAME, STATE_BIN_INNER_VALUE } reads;
+	bool wants_value;                   /* of the last inner name */
+	char text[256];
+	size_t text_length;
 };
 
 void state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length);
+
+/* Adds the services of the present node to the lists. Needed after the last piece. */
+void state_bin_end_node(struct state_bin *state);
 
 /* After the last piece: whether all of it could be read. */
 bool state_bin_is_whole(const struct state_bin *state);

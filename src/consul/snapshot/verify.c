@@ -153,6 +153,11 @@ struct snapshot_check *snapshot_check_new(void)
 	return check;
 }
 
+void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_services *services)
+{
+	check->state.services = services;
+}
+
 void snapshot_check_free(struct snapshot_check *check)
 {
 	if (!check)
@@ -160,6 +165,7 @@ void snapshot_check_free(struct snapshot_check *check)
 	inflateEnd(&check->gzip);
 	EVP_MD_CTX_free(check->digest);
 	tar_release(&check->tar);
+	strv_release(&check->state.node_services);
 	for (size_t i = 0; i < check->entry_count; i++)
 		free(check->entries[i].name);
 	buf_release(&check->meta);
@@ -357,5 +363,6 @@ int snapshot_check_finish(struct snapshot_check *check, struct snapshot_info *re
 		return err_set(err, ERR_INVALID, "the archive has no " STATE);
 	if (check_sums(check, err) < 0)
 		return -1;
+	state_bin_end_node(&check->state);
 	return read_meta(check, state, ret_info, err);
 }

@@ -1,0 +1,226 @@
+#include "consul/security/client_tokens.h"
+
+#include "acl_setup.h"
+#include "consul/model/client_copy.h"
+#include "consul/model/labels.h"
+#include "consul/run/poller.h"
+#include "consul/security/known_clients.h"
+#include "kube/objects/secret.h"
+#include "util/clock.h"
+
+#define DESCRIPTION_END "made by kubectl-consul"
+#define AGAIN_MS        ((int64_t)1000)
+/* A restore may be followed by an election. */
+#define ELECTION_MS ((int64_t)20 * 1000)
+
+void client_tokens_release(struct client_tokens *tokens)
+{
+	ARRAY_FOR_EACH (token, tokens->items, tokens->count) {
+		free(token->place);
+		free(token->command);
+		free_secret(token->secret);
+		json_free_secret(token->json);
+	}
+	free(tokens->items);
+	cJSON_Delete(tokens->policies);
+	strv_release(&tokens->unchecked);
+	*tokens = (struct client_tokens){ 0 };
+}
+
+/* ---------------------------------------------------------------------------------------------- before */
+
+/* Freed by free_secret. NULL: the Secret has none that can be sent. */
+static char *token_in(const cJSON *secret)
+{
+	_cleanup_err_ struct err unusable = ERR_INIT;
+	_cleanup_secret_ char *text = NULL, *token = NULL;
+
+	if (json_at(secret, "data|" MANIFEST_AGENT_FILE))
+		return secret_text(secret, MANIFEST_AGENT_FILE, &text, &unusable) == 0 && text &&
+		               acl_decode_agent(text, &token, &unusable) == 0
+		           ? TAKE(token)
+		           : NULL;
+	if (secret_text(secret, json_at(secret, "data.CONSUL_HTTP_TOKEN") ? "CONSUL_HTTP_TOKEN" : MANIFEST_KEY_TOKEN,
+	                &token, &unusable) < 0)
+		return NULL;
+	return token && access_check_token(token, &unusable) == 0 ? TAKE(token) : NULL;
+}
+
+/* Takes command. */
+static void add_token(struct client_tokens *tokens, const cJSON *secret, char *command)
+{
+	char *token = token_in(secret);
+
+	if (token)
+		*ARRAY_PUSH(tokens->items, tokens->count) =
+		    (struct client_token){ .place = known_client_name(secret), .command = command, .secret = token };
+	else
+		free(command);
+}
+
+static int read_rights(const struct acl_caller *caller, struct client_tokens *tokens, struct client_token *token,
+                       struct err *err)
+{
+	_cleanup_json_secret_ cJSON *json = NULL;
+	const char *description;
+
+	if (acl_token_read(caller, token->secret, &json, err) < 0)
+		return -1;
+	description = json_string_at(json, "Description");
+	if (!description || !str_ends_with(description, DESCRIPTION_END))
+		return 0;
+	JSON_FOR_EACH (link, json_get(json, "Policies")) {
+		const char *name = json_string_at(link, "Name");
+		cJSON *policy = NULL;
+
+		if (!name || json_get(tokens->policies, name))
+			continue;
+		if (acl_policy_read(caller, name, &policy, err) < 0)
+			return -1;
+		json_set(tokens->policies, name, policy);
+	}
+	json_set(json, "SecretID", json_string(token->secret));
+	token->json = TAKE(json);
+	return 0;
+}
+
+/* Of the anonymous token's rights, only that policy is kept. */
+static int read_dns(const struct acl_caller *caller, const struct cluster_state *state, struct client_tokens *tokens,
+                    struct err *err)
+{
+	const struct acl_grant grant = { .policy = CLIENT_DNS_POLICY };
+	cJSON *policy = NULL;
+	bool has = false;
+
+	if (acl_policy_read(caller, grant.policy, &policy, err) < 0)
+		return -1;
+	json_set(tokens->policies, grant.policy, policy);
+	if (policy && acl_anonymous_set(caller, &grant, true, true, &has, err) < 0)
+		return -1;
+	if (has)
+		*ARRAY_PUSH(tokens->items, tokens->count) = (struct client_token){
+			.place = xstrdup("DNS"),
+			.command = printed_command(cluster_state_target(state), "client dns"),
+			.json = json_object("SecretID", json_string("anonymous"), "Policies",
+			                    json_array(json_object("Name", json_string(grant.policy), NULL)), NULL),
+		};
+	return 0;
+}
+
+/* Keeps err as a note, unless the run was interrupted. */
+static int note_unread(struct client_tokens *tokens, struct err *err)
+{
+	if (err->kind == ERR_INTERRUPTED)
+		return -1;
+	if (err->kind != ERR_NOT_FOUND)
+		strv_addf(&tokens->unchecked, "a token of clients may stop working: %s", err->message);
+	err_release(err);
+	return 0;
+}
+
+int client_tokens_read(const struct acl_caller *caller, const struct cluster_state *state,
+                       struct client_tokens *ret_tokens, struct err *err)
+{
+	static const struct {
+		const char *suffix, *command;
+	} beside[] = { { "agent", "client agent" },
+		       { "dataplane", "client dataplane" },
+		       { "snapshot", "snapshot schedule" } };
+	_cleanup_(known_clients_release) struct known_clients clients = { 0 };
+
+	ret_tokens->policies = cJSON_CreateObject();
+	if (known_clients_read(caller->client, state, &clients, err) < 0 && note_unread(ret_tokens, err) < 0)
+		return -1;
+	strv_add_all(&ret_tokens->unchecked, &clients.unchecked);
+	for (size_t i = 0; i < ARRAY_SIZE(beside); i++) {
+		_cleanup_free_ char *name = xasprintf("%s-%s", state->set.name, beside[i].suffix);
+		_cleanup_json_secret_ cJSON *secret = NULL;
+
+		if (secret_read(caller->client, state->namespace_name, name, caller->deadline_ms, &secret, err) < 0 &&
+		    note_unread(ret_tokens, err) < 0)
+			return -1;
+		if (manifest_is_ours(secret))
+			add_token(ret_tokens, secret, printed_command(cluster_state_target(state), beside[i].command));
+	}
+	JSON_FOR_EACH (secret, clients.secrets)
+		add_token(ret_tokens, secret, known_client_command(state, secret));
+	ARRAY_FOR_EACH (token, ret_tokens->items, ret_tokens->count) {
+		if (read_rights(caller, ret_tokens, token, err) == 0)
+			continue;
+		err_wrap(err, "%s", token->place);
+		if (note_unread(ret_tokens, err) < 0)
+			return -1;
+	}
+	return read_dns(caller, state, ret_tokens, err) < 0 ? note_unread(ret_tokens, err) : 0;
+}
+
+/* ----------------------------------------------------------------------------------------------- after */
+
+/* Roles come last and are not copied: the token works with its other rights even if the snapshot lacks one. */
+static int repair(const struct acl_caller *caller, const cJSON *policies, const struct client_token *token,
+                  const struct progress *progress, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *without_roles = cJSON_Duplicate(token->json, true);
+	bool changed = false;
+
+	JSON_FOR_EACH (link, json_get(token->json, "Policies")) {
+		const char *name = json_string_at(link, "Name");
+
+		if (name && json_get(policies, name) && acl_policy_copy(caller, json_get(policies, name), err) < 0)
+			return -1;
+	}
+	json_set(without_roles, "Roles", NULL);
+	if (acl_token_extend(caller, without_roles, &changed, err) < 0)
+		return -1;
+	if (changed)
+		progress_notify(progress, "ACL token of %s written again", token->place);
+	if (json_first(json_get(token->json, "Roles")) && acl_token_extend(caller, token->json, &changed, err) < 0)
+		return err_wrap(err, "cannot give it its roles");
+	return 0;
+}
+
+static int check_known(const struct acl_caller *caller, const struct client_token *token,
+                       const struct progress *progress, struct err *err)
+{
+	_cleanup_free_ char *accessor = NULL;
+
+	if (acl_token_find(caller, token->secret, &accessor, err) < 0)
+		return -1;
+	if (!accessor)
+		progress_notify(
+		    progress,
+		    "Warning: Consul does not know the token of %s. Run this with the options that it had: %s",
+		    token->place, token->command);
+	return 0;
+}
+
+int client_tokens_repair(const struct acl_caller *caller, const struct client_tokens *tokens,
+                         const struct progress *progress, struct err *err)
+{
+	struct poller poller =
+	    poller_on_client(caller->client, AGAIN_MS, clock_sooner(caller->deadline_ms, ELECTION_MS));
+
+	poller.lease = progress->lease;
+	for (size_t i = 0; i < tokens->count;) {
+		const struct client_token *token = &tokens->items[i];
+		_cleanup_err_ struct err failure = ERR_INIT;
+		int status;
+
+		if (!poller_next(&poller, err))
+			return -1;
+		status = token->json ? repair(caller, tokens->policies, token, progress, &failure)
+		                     : check_known(caller, token, progress, &failure);
+		if (failure.kind == ERR_INTERRUPTED)
+			return err_move(err, &failure);
+		if (status < 0 && poller_retries(&poller, &failure))
+			continue;
+		if (status < 0) {
+			progress_notify(progress, "Warning: the token of %s may not work as before: %s", token->place,
+			                failure.message);
+			progress_notify(progress, "To check or renew it: %s", token->command);
+		}
+		poller.at_once = true;
+		i++;
+	}
+	return 0;
+}

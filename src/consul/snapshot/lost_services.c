@@ -1,0 +1,84 @@
+#include "consul/snapshot/lost_services.h"
+
+#include "consul/agent/http.h"
+#include "util/format.h"
+#include "util/json.h"
+
+static int get(const struct acl_caller *caller, const char *path, cJSON **ret_json, struct err *err)
+{
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = path);
+
+	if (agent_call(caller->client, caller->server, caller->access, &call, caller->deadline_ms, err) < 0 ||
+	    agent_json(&call, "list services", "read on all services and nodes", ret_json, err) < 0)
+		return -1;
+	return call.is_filtered ? err_set(err, ERR_FORBIDDEN, "ACLs hide some of them from the token") : 0;
+}
+
+static int add_if_external(const struct acl_caller *caller, const char *name, struct strv *names, struct err *err)
+{
+	_cleanup_buf_ struct buf path = BUF_TEXT;
+	_cleanup_json_ cJSON *instances = NULL;
+
+	buf_adds(&path, "/v1/catalog/service/");
+	buf_add_url(&path, name);
+	if (get(caller, buf_text(&path), &instances, err) < 0)
+		return -1;
+	JSON_FOR_EACH (instance, instances)
+		if (!agent_view_member_by_name(&caller->server->view, json_string_at(instance, "Node")))
+			strv_add_once(names, name);
+	return 0;
+}
+
+static int compare(const struct acl_caller *caller, const struct snapshot_services *saved, struct strv *gone,
+                   struct strv *newer, struct err *err)
+{
+	_cleanup_json_ cJSON *present = NULL;
+
+	if (saved->is_cut)
+		return err_set(err, ERR_TOO_LARGE, "not all names in the file could be read");
+	if (get(caller, "/v1/catalog/services", &present, err) < 0)
+		return -1;
+	if (!json_get(present, "consul"))
+		return err_set(err, ERR_FORBIDDEN, "the catalog does not even show the service consul to this token");
+	for (size_t i = 0; i < saved->of_agents.count; i++)
+		if (!json_get(present, saved->of_agents.items[i]) &&
+		    !strv_contains(&saved->external, saved->of_agents.items[i]))
+			strv_add(gone, saved->of_agents.items[i]);
+	JSON_FOR_EACH (service, present)
+		if (!str_equal(service->string, "consul") && !strv_contains(&saved->of_agents, service->string) &&
+		    !strv_contains(&saved->external, service->string) &&
+		    add_if_external(caller, service->string, newer, err) < 0)
+			return -1;
+	return 0;
+}
+
+static void add_note(struct strv *notes, const char *before, struct strv *names, const char *after)
+{
+	_cleanup_free_ char *list = NULL;
+
+	strv_sort(names);
+	list = list_names(names);
+	if (names->count > 0)
+		strv_addf(notes, "%s: %s. %s", before, list, after);
+}
+
+int lost_services_find(const struct acl_caller *caller, const struct snapshot_services *saved, struct strv *notes,
+                       struct err *err)
+{
+	_cleanup_strv_ struct strv gone = STRV_INIT, newer = STRV_INIT, external = STRV_INIT;
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (compare(caller, saved, &gone, &newer, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	strv_add_all(&external, &saved->external);
+	add_note(notes, "Services of the file that do not come back", &gone,
+	         "They belong to agents, and no agent reports them now. Unless an agent returns with them, they must "
+	         "be registered again.");
+	add_note(notes, "Services that are lost", &newer,
+	         "They were registered without an agent, and the file does not have them.");
+	add_note(notes, "Services that get the instances and addresses of the file", &external,
+	         "No agent corrects them.");
+	if (err_is_set(&failure))
+		strv_addf(notes, "Not fully checked which services will be missing: %s", failure.message);
+	return 0;
+}
