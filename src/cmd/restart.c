@@ -4,6 +4,7 @@
 #include "cmd/common/connect.h"
 #include "consul/deploy/upgrade.h"
 #include "consul/model/owner_advice.h"
+#include "consul/observe/applications.h"
 #include "consul/observe/helm_release.h"
 #include "consul/run/poller.h"
 #include "util/clock.h"
@@ -66,20 +67,24 @@ static int check_version(const struct cmd_context *context, struct consul_cluste
 {
 	const struct restart_options *options = context->options;
 	const char *image = state->agent.container ? state->agent.container->image : NULL;
-	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
-	_cleanup_strv_ struct strv way = STRV_INIT;
+	_cleanup_strv_ struct strv way = STRV_INIT, warnings = STRV_INIT;
 	_cleanup_free_ char *hint = NULL;
 
 	if (!image || !runs_other_image(state, image))
 		return 0;
-	assess(state, &assessment);
-	upgrade_judge(&assessment, image, &upgrade);
+	if (applications_read_proxies(cluster->client, &cluster->access, state,
+	                              cluster_deadline(cluster, APPLICATIONS_MS), err) < 0)
+		return -1;
+	upgrade_judge(state, image, &upgrade);
 	if (!upgrade.refusal || options->force) {
-		if (upgrade.refusal || upgrade.warning)
-			cmd_notify(context, "Warning: %s", upgrade.refusal ? upgrade.refusal : upgrade.warning);
+		if (upgrade.refusal)
+			strv_add(&warnings, upgrade.refusal);
 		if (upgrade.risk)
-			cmd_notify(context, "Warning: %s", upgrade.risk);
+			strv_add(&warnings, upgrade.risk);
+		upgrade_warnings(&upgrade, &warnings);
+		for (size_t i = 0; i < warnings.count; i++)
+			cmd_notify(context, "Warning: %s", warnings.items[i]);
 		return 0;
 	}
 	if (helm_release_read(cluster->client, state, cluster_deadline(cluster, CLUSTER_OBSERVE_MS), err) < 0)

@@ -33,7 +33,8 @@ static const struct option upgrade_option_table[] = {
 	UPGRADE(force_conflicts, OPTION_FLAG, "force-conflicts",
 	        .help = "Overwrite fields that another tool has set to other values."),
 	UPGRADE(yes, OPTION_FLAG, "yes", .letter = 'y',
-	        .help = "Do not ask before settings of users and other tools are removed."),
+	        .help = "Do not ask before settings of users and other tools are removed, or before a step that "
+	                "proxies or the license must be ready for."),
 	{ 0 },
 };
 
@@ -67,6 +68,19 @@ static void print_line(const struct cmd_context *context, const char *label, con
 	fprintf(context->output, "%-8s %s\n", label, buf_text(&wrapped) + strspn(buf_text(&wrapped), " "));
 }
 
+static void add_chart(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
+{
+	struct upgrade_version from, next;
+
+	if (!state->owner.is_chart)
+		return;
+	if (upgrade->versions.count > 0 && upgrade_version_read(upgrade->from, &from) &&
+	    upgrade_version_read(upgrade->versions.items[0], &next) && !upgrade_version_same_line(&from, &next))
+		owner_advice_chart(upgrade->images.items[0], next.major, next.minor, lines);
+	else
+		strv_add(lines, "server.image then overrules global.image: remove it at the next upgrade of the chart");
+}
+
 /* The owner's steps to the next version on the way. */
 static void add_owners_way(const struct cluster_state *state, const struct upgrade *upgrade, struct strv *lines)
 {
@@ -76,11 +90,22 @@ static void add_owners_way(const struct cluster_state *state, const struct upgra
 		strv_addf(lines, "repeat these steps for each version: %s", way);
 	owner_advice_upgrade(state, upgrade->images.count > 0 ? upgrade->images.items[0] : upgrade->image, false,
 	                     lines);
+	add_chart(state, upgrade, lines);
 }
 
-static int refuse_owned(const struct cluster_state *state, const struct deploy_options *options, struct err *err)
+static void warn(const struct cmd_context *context, const struct upgrade *upgrade)
 {
-	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	_cleanup_strv_ struct strv warnings = STRV_INIT;
+
+	upgrade_warnings(upgrade, &warnings);
+	fflush(context->output);
+	for (size_t i = 0; i < warnings.count; i++)
+		cmd_notify(context, "Warning: %s", warnings.items[i]);
+}
+
+static int refuse_owned(const struct cmd_context *context, const struct cluster_state *state,
+                        const struct deploy_options *options, struct err *err)
+{
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_strv_ struct strv way = STRV_INIT;
 	const char *present = image_of(state);
@@ -90,12 +115,12 @@ static int refuse_owned(const struct cluster_state *state, const struct deploy_o
 		owner_advice_upgrade(state, "PREVIOUS-IMAGE", options->force, &way);
 		return owner_refuse(state, "a rollback", &way, err);
 	}
-	assess(state, &assessment);
-	upgrade_judge(&assessment, image, &upgrade);
+	upgrade_judge(state, image, &upgrade);
 	if (upgrade.refusal && upgrade.images.count == 0 && !options->force) {
 		err_set(err, ERR_REFUSED, "%s", upgrade.refusal);
 		return err_hint(err, "%s", upgrade.advice);
 	}
+	warn(context, &upgrade);
 	if (upgrade.refusal && options->force)
 		owner_advice_upgrade(state, image, true, &way);
 	else
@@ -120,7 +145,6 @@ static void print_owners_way(const struct cmd_context *context, const struct clu
 static int show(const struct cmd_context *context, const struct cluster_state *state, struct err *err)
 {
 	static const struct deploy_options plain = { 0 };
-	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 	_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_free_ char *versions = versions_of(state), *wanted = image_reference_tag(MANIFEST_IMAGE);
 	_cleanup_free_ char *image = NULL, *way = NULL, *next = NULL;
@@ -134,13 +158,11 @@ static int show(const struct cmd_context *context, const struct cluster_state *s
 	print_line(context, "image", present);
 	print_line(context, "default", wanted);
 	image = upgrade_image_for(wanted, present);
-	assess(state, &assessment);
-	upgrade_judge(&assessment, image, &upgrade);
+	upgrade_judge(state, image, &upgrade);
 	way = str_equal(upgrade.from, wanted) ? NULL : upgrade_way(&upgrade);
 	if (way)
 		print_line(context, "way", way);
-	else if (upgrade.warning)
-		cmd_notify(context, "Warning: %s", upgrade.warning);
+	warn(context, &upgrade);
 	if (way && owner_is_other(state))
 		print_owners_way(context, state, &upgrade);
 	if (way && statefulset_is_ours(&state->set)) {
@@ -174,13 +196,13 @@ static int run_upgrade(const struct cmd_context *context, int *ret_exit_code, st
 	struct consul_cluster *cluster = NULL;
 
 	if (read_options(context, &options, err) < 0 || connect_open(context, &cluster, err) < 0 ||
-	    cluster_observe(cluster, OBSERVE_RELEASE, CLUSTER_OBSERVE_MS, &state, err) < 0)
+	    cluster_observe(cluster, OBSERVE_RELEASE | OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
 	connect_notify_found(context, &state);
 	if (!options.image && !options.rollback)
 		return show(context, &state, err);
 	if (owner_is_other(&state))
-		return refuse_owned(&state, &options, err);
+		return refuse_owned(context, &state, &options, err);
 	owner_warn(context, &state.owner);
 	if (deploy_run(context, &options, cluster->name, ret_exit_code, err) < 0)
 		return -1;

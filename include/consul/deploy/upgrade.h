@@ -23,6 +23,8 @@ struct upgrade {
 	const char *advice;   /* with a refusal without known steps: what to do instead. Static */
 	const char *risk;     /* with a refusal: what may happen with --force; NULL: nothing more to say. Static */
 	char *warning;        /* another risk, a sentence; NULL: none */
+	struct strv before;   /* what the user must have done before the next step, which cannot be checked; sentences */
+	struct strv notes;    /* what the whole way costs applications, and what of that was not checked; the same */
 	struct strv images;   /* of all steps, the given image last; empty: no steps are known */
 	struct strv versions; /* of the same steps */
 	char *from;           /* the oldest version that the servers report; NULL: none */
@@ -32,8 +34,8 @@ struct upgrade {
 
 #define UPGRADE_INIT { .images = STRV_INIT, .versions = STRV_INIT }
 
-/* Judges image for the servers of the assessment. The caller releases ret_upgrade. */
-void upgrade_judge(const struct assessment *assessment, const char *image, struct upgrade *ret_upgrade);
+/* Judges image for the servers of a state with OBSERVE_PROXIES. The caller releases ret_upgrade. */
+void upgrade_judge(const struct cluster_state *state, const char *image, struct upgrade *ret_upgrade);
 
 /* The same for the data that servers of former_image have left, by the tags of both images. */
 void upgrade_judge_data(const char *former_image, const char *image, struct upgrade *ret_upgrade);
@@ -41,5 +43,8 @@ void upgrade_release(struct upgrade *upgrade);
 
 /* "Consul 1.8.7 to 1.10.12, then to 1.12.9 and 1.14.11"; NULL: no steps are known. New string. */
 char *upgrade_way(const struct upgrade *upgrade) __attribute__((warn_unused_result));
+
+/* Adds its warning, and the sentences of before and notes. */
+void upgrade_warnings(const struct upgrade *upgrade, struct strv *warnings);
 
 #endif

@@ -8,6 +8,7 @@
  *  - From 1.21 to 2.1 by way of 2.0; no page lets 1.22 pass over 2.0 either. [Upgrade Consul to v2.1.x]
  *  - Enterprise: from one long-term support release to the next (1.15, 1.18, 1.21); to 2.0 from 1.21.7 or later only.
  *    [Upgrade instructions; Upgrade Consul to v2.0.x]
+ *  - A server supports the proxies of the line before it, and may refuse older ones. [Envoy proxy configuration]
  *  - Within a line every fix release may follow any other. No version promises a way back to an earlier line, and none from
  *    Enterprise to Community: a server that meets an entry it does not know does not start. (Consul's fsm/fsm.go)
  *
@@ -52,10 +53,10 @@ struct upgrade_path {
 
 /*
  * From servers that run versions from oldest to newest (the same, unless an upgrade was stopped half way) to target. A
- * half-finished upgrade is finished first.
+ * half-finished upgrade is finished first. every_line: no step passes over a line.
  */
 void upgrade_path_find(const struct upgrade_version *oldest, const struct upgrade_version *newest,
-                       const struct upgrade_version *target, struct upgrade_path *ret_path);
+                       const struct upgrade_version *target, bool every_line, struct upgrade_path *ret_path);
 
 /* What speaks against a version that may follow from: a clause; NULL: nothing. Static. */
 const char *upgrade_warning(const struct upgrade_version *from, const struct upgrade_version *target);

@@ -50,6 +50,9 @@ void owner_advice_after_restart(const struct cluster_state *state, struct strv *
 /* The three steps to another image. force: `restart` would refuse its version. */
 void owner_advice_upgrade(const struct cluster_state *state, const char *image, bool force, struct strv *lines);
 
+/* The steps after these, if the image has another minor version: each has its own line of HashiCorp's chart. */
+void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct strv *lines);
+
 /* A command that goes back to this image; NULL: to the previous pod template. */
 char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 

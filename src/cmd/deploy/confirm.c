@@ -50,6 +50,8 @@ int deploy_confirm_round(struct deploy_run *run, struct deploy_round *round, str
 
 	strv_add_all(&points, &round->plan.losses);
 	add_removal(run, &round->plan, &points);
+	if (confirm_is_possible(run->context)) /* a script only gets the warning */
+		strv_add_all(&points, &run->upgrade.before);
 	deploy_volume_points(&round->volumes, &points);
 	if (deploy_is_agreed(run, &points))
 		return 0;

@@ -22,12 +22,10 @@ static int observe_and_judge(struct deploy_run *run, const char *set_name, const
                              struct upgrade *ret_upgrade, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
 
-	if (deploy_observe(run, set_name, &state, err) < 0)
+	if (cluster_observe(deploy_cluster(run, set_name), OBSERVE_PROXIES, CLUSTER_OBSERVE_MS, &state, err) < 0)
 		return -1;
-	assess(&state, &assessment);
-	upgrade_judge(&assessment, image, ret_upgrade);
+	upgrade_judge(&state, image, ret_upgrade);
 	return 0;
 }
 
@@ -75,6 +73,11 @@ static int take_step(struct deploy_run *run, struct deploy_plan *plan, struct ap
 		        upgrade->from);
 		return err_hint(err, "check which version your registry has under this tag");
 	}
+	if (run->has_begun && upgrade->before.count > 0) {
+		_cleanup_free_ char *reasons = strv_join(&upgrade->before, "; ", "; and ");
+
+		return err_set(err, ERR_REFUSED, "stopped at Consul %s: %s", upgrade->from, reasons);
+	}
 	strv_add(&run->steps, key);
 	if (upgrade->images.count > 1) {
 		plan->unfinished = true;
@@ -108,8 +111,7 @@ static void add_warnings(const struct deploy_options *options, struct upgrade *u
 		strv_release(&upgrade->images);
 		strv_release(&upgrade->versions);
 	}
-	if (upgrade->warning)
-		strv_add(warnings, upgrade->warning);
+	upgrade_warnings(upgrade, warnings);
 }
 
 static int judge_set(struct deploy_run *run, struct deploy_plan *plan, struct apply_object *set, struct strv *warnings,

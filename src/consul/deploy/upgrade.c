@@ -5,6 +5,7 @@
 
 #include "consul/deploy/upgrade_path.h"
 #include "consul/manifest/image_reference.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 /* What the servers run. */
@@ -17,6 +18,9 @@ struct running {
 	    *other_tag; /* an image whose tag names another version than its server reports; NULL: none. Borrowed */
 	char *other_version; /* the version that this server reports */
 	bool edition_untold; /* Enterprise runs from images whose names do not tell it */
+	bool has_mesh;
+	const struct proxies *proxies;    /* NULL: not read */
+	const struct agent_view *members; /* NULL: none are known */
 };
 
 void upgrade_release(struct upgrade *upgrade)
@@ -25,6 +29,8 @@ void upgrade_release(struct upgrade *upgrade)
 	free(upgrade->refusal);
 	free(upgrade->warning);
 	free(upgrade->from);
+	strv_release(&upgrade->before);
+	strv_release(&upgrade->notes);
 	strv_release(&upgrade->images);
 	strv_release(&upgrade->versions);
 	*upgrade = (struct upgrade)UPGRADE_INIT;
@@ -74,6 +80,9 @@ static void read_versions(const struct assessment *assessment, const char *new_i
 		struct upgrade_version version;
 
 		running->any |= server->container && server->container->running;
+		running->has_mesh |= server->view.self.has_mesh;
+		if (server->view.members_known)
+			running->members = &server->view;
 		if (!server->has_pod || (!server->view.self_known && status->member != MEMBER_ALIVE) ||
 		    !upgrade_version_read(status->version, &version))
 			continue;
@@ -152,29 +161,131 @@ static void add_steps(const struct upgrade_path *path, const char *image, struct
 	}
 }
 
+/* -------------------------------------------------------------------------------------- applications */
+
+static bool has_proxies(const struct running *running)
+{
+	return running->proxies && running->proxies->names.count > 0;
+}
+
+/* Whether the way arrives at this line, or passes it. */
+static bool reaches(const struct upgrade_version *from, const struct upgrade_version *to, int64_t major, int64_t minor)
+{
+	const struct upgrade_version first = { major, minor, 0, false };
+
+	return upgrade_version_compare(from, &first) < 0 && upgrade_version_compare(to, &first) >= 0;
+}
+
+/* Sources: Consul's "Upgrade Consul to v2.0.x" and "Upgrade Consul to v2.1.x". */
+static void note_versions(const struct running *running, const struct upgrade_version *next,
+                          const struct upgrade_version *target, struct upgrade *upgrade)
+{
+	if (target->enterprise && reaches(&running->newest, target, 2, 0))
+		strv_add(reaches(&running->newest, next, 2, 0) ? &upgrade->before : &upgrade->notes,
+		         "Consul Enterprise 2.0 does not start with a license from HashiCorp: change to one from IBM "
+		         "first, on 1.21.7 or later (your license was not checked)");
+	if (running->has_mesh && reaches(&running->oldest, target, 2, 1))
+		strv_add(&upgrade->notes, "with Consul 2.1, sidecars close long connections once; gateways with "
+		                          "TLS.Enabled and no certificate change to HTTPS; and API gateways "
+		                          "can answer 503 for services with a router, until the feature gate "
+		                          "api-gateway-upstream-routing is on");
+}
+
+static void note_proxies(const struct running *running, const struct upgrade_version *next, struct upgrade *upgrade)
+{
+	_cleanup_free_ char *names = NULL, *from = upgrade_version_text(&running->oldest),
+	                    *to = upgrade_version_text(next);
+
+	if (!running->proxies || upgrade_version_same_line(&running->oldest, next))
+		return;
+	names = list_names(&running->proxies->names);
+	if (has_proxies(running))
+		strv_addf(&upgrade->before,
+		          "the mesh's proxies (%s) must first run the Envoy or dataplane for Consul %s: %s may refuse "
+		          "older ones, and there is no way back (their versions were not checked)",
+		          names, from, to);
+	else if (err_is_set(&running->proxies->err))
+		strv_addf(
+		    &upgrade->notes,
+		    "not checked whether a service mesh has proxies, which allow only one minor version at a time: %s",
+		    running->proxies->err.message);
+}
+
+/* Client agents follow the servers after each step, so they may be one step behind. */
+static void note_agents(const struct running *running, const struct upgrade_version *target, struct upgrade *upgrade)
+{
+	_cleanup_strv_ struct strv versions = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *to = upgrade_version_text(target);
+	bool is_too_far = false;
+
+	for (size_t i = 0; running->members && i < running->members->member_count; i++) {
+		const struct member *member = &running->members->members[i];
+		struct upgrade_version version;
+		struct upgrade_path path;
+
+		if (member->is_server || member->status != MEMBER_ALIVE ||
+		    !upgrade_version_read(member->version, &version) ||
+		    !reaches(&version, target, target->major, target->minor))
+			continue;
+		upgrade_path_find(&version, &version, target, false, &path);
+		is_too_far |= path.verdict == UPGRADE_TOO_FAR || path.verdict == UPGRADE_TOO_OLD;
+		strv_add_once(&versions, member->version);
+	}
+	list = list_names(&versions);
+	if (is_too_far)
+		strv_addf(&upgrade->notes,
+		          "client agents run Consul %s, more than one supported step behind %s: upgrade them after "
+		          "each step of the servers",
+		          list, to);
+	else if (versions.count > 0)
+		strv_addf(&upgrade->notes, "client agents run Consul %s: upgrade them after the servers", list);
+}
+
+/* Without proxies the step would be allowed. */
+static void refuse_for_proxies(struct upgrade *upgrade)
+{
+	replace_string(&upgrade->refusal, xasprintf("%s while the service mesh has proxies", upgrade->refusal));
+	upgrade->risk = "the servers may refuse the proxies, which then get no new endpoints or certificates";
+}
+
+/* -------------------------------------------------------------------------------------------- judging */
+
 static void judge(const struct running *running, const char *image, struct upgrade *upgrade)
 {
 	struct upgrade_version target;
-	struct upgrade_path path;
+	struct upgrade_path path, shortest;
 
 	if (running->count == 0 || running->other_tag || !upgrade_image_version(image, &target)) {
 		/* Without a running server there is nothing to upgrade. */
 		if (running->any)
 			upgrade->warning = untold_warning(image, running);
+		if (has_proxies(running))
+			strv_add(&upgrade->notes,
+			         "the service mesh has proxies, which allow only one minor version at a time");
 		return;
 	}
 	target.enterprise |= running->edition_untold;
-	upgrade_path_find(&running->oldest, &running->newest, &target, &path);
+	upgrade_path_find(&running->oldest, &running->newest, &target, false, &shortest);
+	upgrade_path_find(&running->oldest, &running->newest, &target, has_proxies(running), &path);
 	add_steps(&path, image, upgrade);
 	refuse(path.verdict, running, &target, upgrade);
 	upgrade->warning = warning_of(&running->oldest, &target);
+	if (path.verdict != shortest.verdict)
+		refuse_for_proxies(upgrade);
+	if (path.count == 0)
+		return;
+	note_versions(running, &path.steps[0], &target, upgrade);
+	note_proxies(running, &path.steps[0], upgrade);
+	note_agents(running, &target, upgrade);
 }
 
-void upgrade_judge(const struct assessment *assessment, const char *image, struct upgrade *ret_upgrade)
+void upgrade_judge(const struct cluster_state *state, const char *image, struct upgrade *ret_upgrade)
 {
-	struct running running = { 0 };
+	_cleanup_(assessment_release) struct assessment assessment = ASSESSMENT_INIT;
+	struct running running = { .proxies = &state->proxies };
 
-	read_versions(assessment, image, &running);
+	assess(state, &assessment);
+	read_versions(&assessment, image, &running);
 	ret_upgrade->image = xstrdup(image);
 	if (running.count > 0) {
 		ret_upgrade->from = upgrade_version_text(&running.oldest);
@@ -209,4 +320,12 @@ char *upgrade_way(const struct upgrade *upgrade)
 	later = (struct strv){ .items = versions->items + 1, .count = versions->count - 1 };
 	list = strv_join(&later, ", ", " and ");
 	return xasprintf("Consul %s to %s, then to %s", upgrade->from, versions->items[0], list);
+}
+
+void upgrade_warnings(const struct upgrade *upgrade, struct strv *warnings)
+{
+	if (upgrade->warning)
+		strv_add(warnings, upgrade->warning);
+	strv_add_all(warnings, &upgrade->before);
+	strv_add_all(warnings, &upgrade->notes);
 }

@@ -49,7 +49,14 @@ static const struct {
 } bad[] = {
 	{ { 1, 10 }, 0, 11, true, "Consul documents the upgrade from 1.8 and 1.9 to 1.10.12 only" },
 	{ { 1, 13 }, 0, 0, true, "1.13.0 does not load data of older versions that has mesh proxies; 1.13.9 does" },
+	{ { 1, 15 },
+	  0,
+	  1,
+	  false,
+	  "1.15.0 and 1.15.1 can break a service mesh after 72 hours, when its certificates expire; 1.15.10 does not" },
 	{ { 1, 16 }, 0, 1, false, "1.16.0 and 1.16.1 cannot restore every snapshot of a service mesh; 1.16.6 can" },
+	{ { 1, 16 }, 5, 5, false, "1.16.5 can break terminating gateways; 1.16.6 does not" },
+	{ { 1, 17 }, 2, 2, false, "1.17.2 can break terminating gateways; 1.17.3 does not" },
 	{ { 1, 22 }, 4, 4, false, "1.22.4 cuts long answers off after 30 s, snapshots included; 1.22.7 does not" },
 };
 
@@ -102,7 +109,8 @@ static struct upgrade_version newest_of(struct line line, bool enterprise)
 }
 
 /* The next step from from to target, which is of a later line. */
-static struct upgrade_version step_from(const struct upgrade_version *from, const struct upgrade_version *target)
+static struct upgrade_version step_from(const struct upgrade_version *from, const struct upgrade_version *target,
+                                        bool every_line)
 {
 	size_t row = row_of(line_of(from));
 	struct line to = lines[row].to, long_term_to = lines[row].long_term_to, wanted = line_of(target);
@@ -112,18 +120,24 @@ static struct upgrade_version step_from(const struct upgrade_version *from, cons
 		return bridge;
 	if (target->enterprise && long_term_to.major && compare_lines(wanted, long_term_to) >= 0)
 		to = long_term_to;
+	if (target->enterprise && target->major > bridge.major && compare_lines(line_of(from), line_of(&bridge)) < 0 &&
+	    compare_lines(to, line_of(&bridge)) > 0)
+		to = line_of(&bridge);
+	if (every_line && row + 1 < ARRAY_SIZE(lines))
+		to = lines[row + 1].line;
 	if (!to.major || compare_lines(wanted, to) <= 0)
 		return *target;
 	return newest_of(to, target->enterprise);
 }
 
 static void find_steps(const struct upgrade_version *oldest, const struct upgrade_version *newest,
-                       const struct upgrade_version *target, struct upgrade_path *path)
+                       const struct upgrade_version *target, bool every_line, struct upgrade_path *path)
 {
 	struct upgrade_version at = *oldest;
 
 	do {
-		struct upgrade_version next = upgrade_version_same_line(&at, target) ? *target : step_from(&at, target);
+		struct upgrade_version next =
+		    upgrade_version_same_line(&at, target) ? *target : step_from(&at, target, every_line);
 
 		/* Servers that are further already do not go back for the others. */
 		if (compare_lines(line_of(&next), line_of(newest)) < 0)
@@ -135,7 +149,7 @@ static void find_steps(const struct upgrade_version *oldest, const struct upgrad
 }
 
 void upgrade_path_find(const struct upgrade_version *oldest, const struct upgrade_version *newest,
-                       const struct upgrade_version *target, struct upgrade_path *ret_path)
+                       const struct upgrade_version *target, bool every_line, struct upgrade_path *ret_path)
 {
 	*ret_path = (struct upgrade_path){ 0 };
 	if ((oldest->enterprise || newest->enterprise) && !target->enterprise) {
@@ -145,7 +159,7 @@ void upgrade_path_find(const struct upgrade_version *oldest, const struct upgrad
 	} else if (compare_lines(line_of(oldest), lines[0].line) < 0 && !upgrade_version_same_line(oldest, target)) {
 		ret_path->verdict = UPGRADE_TOO_OLD;
 	} else {
-		find_steps(oldest, newest, target, ret_path);
+		find_steps(oldest, newest, target, every_line, ret_path);
 		ret_path->verdict = ret_path->count > 1 ? UPGRADE_TOO_FAR : UPGRADE_ALLOWED;
 	}
 }

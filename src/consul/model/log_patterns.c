@@ -105,6 +105,9 @@ static const struct log_pattern signs[] = {
 	LOGS_ERROR(LOG_ERROR_NONE, "anti_entropy", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy"),
 	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy"),
 	LOGS_ERROR(LOG_ERROR_NONE, "Node info update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy"),
+	LOGS_ERROR(LOG_ERROR_NONE, "Envoy", "is too old and is not supported by Consul",
+	           "the servers refuse proxies of the service mesh, which get no configuration until they restart with "
+	           "a newer Envoy or dataplane"),
 
 	CONSEQUENCE("No cluster leader"),
 	CONSEQUENCE("No servers available"),

@@ -171,6 +171,27 @@ void owner_advice_upgrade(const struct cluster_state *state, const char *image, 
 	owner_advice_pause(&state->owner, lines);
 }
 
+/* " (1.7.x)"; "" where the number is not known. Source: "Consul on Kubernetes version compatibility". New string. */
+static char *chart_line(int64_t major, int64_t minor)
+{
+	enum { OF_CHART_1_0 = 14, OF_CHART_1_7 = 21 };
+
+	if (major == 1 && minor >= OF_CHART_1_0 && minor <= OF_CHART_1_7)
+		return xasprintf(" (1.%" PRId64 ".x)", minor - OF_CHART_1_0);
+	return xstrdup(major == 2 && minor == 0 ? " (2.0.x)" : "");
+}
+
+void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct strv *lines)
+{
+	_cleanup_free_ char *line = chart_line(major, minor);
+
+	strv_addf(lines,
+	          "4. change to the chart for Consul %" PRId64 ".%" PRId64
+	          "%s, with global.image=%s and without server.image; then restart the pods of the mesh, if any. How: "
+	          "kubectl consul explain helm",
+	          major, minor, line, image);
+}
+
 char *owner_advice_back(const struct cluster_state *state, const char *image)
 {
 	_cleanup_free_ char *values =

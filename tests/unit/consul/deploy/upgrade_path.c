@@ -38,7 +38,7 @@ static char *way(const char *oldest, const char *newest, const char *target)
 	struct upgrade_path path;
 	struct buf out = BUF_TEXT;
 
-	upgrade_path_find(&from, &until, &to, &path);
+	upgrade_path_find(&from, &until, &to, false, &path);
 	buf_adds(&out, verdict_name(path.verdict));
 	for (size_t i = 0; i < path.count; i++) {
 		_cleanup_free_ char *text = upgrade_version_text(&path.steps[i]);
@@ -129,10 +129,10 @@ Test(upgrade_path, every_step_of_a_way_may_be_taken_alone)
 			struct upgrade_version at = { 1, from, 0, enterprise }, target = { 2, 1, 0, enterprise };
 			struct upgrade_path path, one;
 
-			upgrade_path_find(&at, &at, &target, &path);
+			upgrade_path_find(&at, &at, &target, false, &path);
 			cr_assert_eq(path.verdict, UPGRADE_TOO_FAR);
 			for (size_t i = 0; i < path.count; i++) {
-				upgrade_path_find(&at, &at, &path.steps[i], &one);
+				upgrade_path_find(&at, &at, &path.steps[i], false, &one);
 				cr_expect_eq(one.verdict, UPGRADE_ALLOWED, "from 1.%d, step %zu", from, i);
 				cr_expect_null(upgrade_warning(&at, &path.steps[i]), "from 1.%d, step %zu", from, i);
 				at = path.steps[i];
