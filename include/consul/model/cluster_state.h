@@ -151,13 +151,30 @@ const struct server *cluster_state_claimed_leader(const struct cluster_state *st
 /* Consul's container runs, and its pod is not being deleted. */
 bool server_is_running(const struct server *server);
 
-/* viewer lists the address of server's pod as an alive member. */
+/*
+ * A server may advertise another address than its pod's, such as its node's, where a client agent may have the same one.
+ * These four are the way to find it in Consul's lists.
+ */
+
+/* What it advertises, without a port; the pod's address if it does not tell. NULL: it has none. */
+const char *server_address(const struct server *server);
+
+/* Whether address, with or without a port, is that one; if the server does not tell: that of its pod or node. */
+bool server_has_address(const struct server *server, const char *address);
+
+/* The entry of the running server: with its node id, and not at the address of a former pod. NULL: view has none. */
+const struct member *server_member_in(const struct agent_view *view, const struct server *server);
+
+/* Its raft peer: by node id, or by address where an id is not known. NULL: view has none. */
+const struct peer *server_peer_in(const struct agent_view *view, const struct server *server);
+
+/* viewer lists the running server as an alive member. */
 bool server_sees_alive(const struct server *viewer, const struct server *server);
 
 /* The claim of this name, which may be NULL; NULL when there is none. */
 const struct kube_claim *cluster_state_claim_by_name(const struct cluster_state *state, const char *name);
 
-/* Whether the raft peers of view have this server, by the address of its pod or by its name. */
+/* Whether the raft peers of view have this server, by its id, address or name. */
 bool cluster_state_is_peer(const struct agent_view *view, const struct server *server);
 
 /* The StatefulSet of a server's pod: set, or one of others. */

@@ -113,6 +113,7 @@ struct kube_pod {
 	char *phase;      /* "Running", "Pending", …; NULL when absent */
 	char *node;       /* NULL: not scheduled */
 	char *ip;         /* NULL: none yet */
+	char *host_ip; /* of its node; NULL: none yet */
 	char *owner_kind; /* of the controlling owner; NULL: none */
 	char *owner_name;
 	char *owner_uid;

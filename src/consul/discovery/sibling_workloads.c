@@ -15,7 +15,7 @@
 static bool has_pod_at(const struct cluster_state *state, const char *address)
 {
 	for (size_t i = 0; i < state->server_count; i++)
-		if (parse_address_is(address, state->servers[i].pod.ip))
+		if (server_has_address(&state->servers[i], address))
 			return true;
 	return false;
 }

@@ -5,7 +5,7 @@
 static const char *node_id_of(const struct server_info *info)
 {
 	const struct agent_view *view = &info->server->view;
-	const struct member *own = agent_view_member_by_address(view, info->server->pod.ip);
+	const struct member *own = server_member_in(view, info->server);
 	const char *id = view->self_known && view->self.id ? view->self.id : own ? own->id : NULL;
 
 	return str_is_empty(id) ? NULL : id;

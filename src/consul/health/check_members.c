@@ -11,13 +11,13 @@
 static void set_former_cause(struct finding *finding, const struct server_info *info)
 {
 	finding_set_cause(finding, "%s is its old address; it has not joined with its new one, %s, yet",
-	                  info->member->address, info->server->pod.ip);
+	                  info->member->address, server_address(info->server));
 }
 
-static bool is_pods_address(const struct diagnosis *diagnosis, const char *address)
+static bool is_servers_address(const struct diagnosis *diagnosis, const char *address)
 {
 	FOR_EACH_SERVER (info, diagnosis)
-		if (str_equal(info->server->pod.ip, address))
+		if (server_has_address(info->server, address))
 			return true;
 	return false;
 }
@@ -33,8 +33,8 @@ static bool is_stuck(const struct diagnosis *diagnosis, const struct server_info
 	if (!view->members_known || !server_has_settled(diagnosis, info))
 		return false;
 	ARRAY_FOR_EACH (member, view->members, view->member_count)
-		if (member->is_server && !str_equal(member->address, info->server->pod.ip) &&
-		    (member->status == MEMBER_ALIVE || is_pods_address(diagnosis, member->address)))
+		if (member->is_server && !server_has_address(info->server, member->address) &&
+		    (member->status == MEMBER_ALIVE || is_servers_address(diagnosis, member->address)))
 			return false;
 	return true;
 }

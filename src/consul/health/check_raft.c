@@ -245,7 +245,7 @@ static bool check_no_leader_known(struct diagnosis *diagnosis, struct server_inf
 
 static bool check_old_address(struct diagnosis *diagnosis, struct server_info *info)
 {
-	const char *ip = info->server->pod.ip;
+	const char *ip = server_address(info->server);
 	struct finding *finding;
 
 	if (!info->answered || !info->peer || info->live || !diagnosis_works(diagnosis))

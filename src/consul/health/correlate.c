@@ -276,7 +276,7 @@ static bool is_live(const struct server_info *info)
 		return false;
 	if (info->peer && peer_has_other_id(info->peer, self->id))
 		return false;
-	if (!info->peer || parse_address_is(info->peer->address, info->server->pod.ip))
+	if (!info->peer || server_has_address(info->server, info->peer->address))
 		return true;
 	return self->role == RAFT_LEADER ||
 	       (info->server->view.self_known && self->leader_address && self->last_contact_ms >= 0 &&

@@ -145,25 +145,24 @@ bool server_is_out_of_memory(const struct server_info *info)
 
 bool server_has_former_entry(const struct server_info *info)
 {
-	return info->member && info->server->pod.ip && !str_equal(info->member->address, info->server->pod.ip);
+	return info->member && info->server->pod.ip && !server_has_address(info->server, info->member->address);
 }
 
 bool server_has_lost(const struct server_info *info, const struct server *other)
 {
-	const struct member *member = agent_view_member_by_address(&info->server->view, other->pod.ip);
+	const struct member *member = server_member_in(&info->server->view, other);
 
 	return member && member->status == MEMBER_FAILED;
 }
 
 const struct server *server_seen_left_by(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	const char *address = info->server->pod.ip;
-	const struct member *own = agent_view_member_by_address(&info->server->view, address);
+	const struct member *own = server_member_in(&info->server->view, info->server);
 
 	if (!info->running || info->server->pod.deleting || !own || own->status != MEMBER_ALIVE)
 		return NULL;
 	FOR_EACH_SERVER (other, diagnosis) {
-		const struct member *member = agent_view_member_by_address(&other->server->view, address);
+		const struct member *member = server_member_in(&other->server->view, info->server);
 
 		if (member && str_equal(member->name, own->name) && !server_has_lost(info, other->server) &&
 		    (member->status == MEMBER_LEAVING || member->status == MEMBER_LEFT))

@@ -120,7 +120,7 @@ static void take_sign(const struct diagnosis *diagnosis, const struct log_patter
 
 static bool names_server(const char *words, const struct server_info *info)
 {
-	return log_words_name(words, server_name(info)) || log_words_name(words, info->server->pod.ip);
+	return log_words_name(words, server_name(info)) || log_words_name(words, server_address(info->server));
 }
 
 /* A server that does not run or has no pod, or the address of an earlier pod. */
@@ -141,7 +141,7 @@ static bool names_absent_server(const struct diagnosis *diagnosis, const char *w
 		if (!info->running && names_server(words, info))
 			return true;
 		for (size_t i = 0; i < ARRAY_SIZE(former); i++)
-			if (log_words_name(words, former[i]) && !str_equal(former[i], info->server->pod.ip) &&
+			if (log_words_name(words, former[i]) && !server_has_address(info->server, former[i]) &&
 			    !parse_address_is(info->server->view.self.network.gossip_address, former[i]))
 				return true;
 	}

@@ -106,10 +106,10 @@ static const struct status_view *find_led(struct diagnosis *diagnosis)
 	return led;
 }
 
-static bool has_peer(const struct status_view *status, const char *ip)
+static bool has_peer(const struct status_view *status, const struct server *server)
 {
 	for (size_t i = 0; i < status->peers.count; i++)
-		if (parse_address_is(status->peers.items[i], ip))
+		if (server_has_address(server, status->peers.items[i]))
 			return true;
 	return false;
 }
@@ -123,8 +123,8 @@ static void take_led(struct diagnosis *diagnosis, const struct status_view *led)
 	ARRAY_FOR_EACH (status, assessment->servers, assessment->server_count) {
 		const struct server *server = status->server;
 
-		status->peer = status->voter = has_peer(led, server->pod.ip);
-		status->leader = parse_address_is(led->leader_address, server->pod.ip);
+		status->peer = status->voter = has_peer(led, server);
+		status->leader = server_has_address(server, led->leader_address);
 		live_voters += status->voter && server->view.status.leader_address;
 		if (status->leader)
 			assessment->leader = server;

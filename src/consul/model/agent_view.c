@@ -293,6 +293,14 @@ const struct peer *agent_view_peer_by_ip(const struct agent_view *view, const ch
 	return NULL;
 }
 
+bool agent_view_has_client(const struct agent_view *view)
+{
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if (!member->is_server && member->status == MEMBER_ALIVE)
+			return true;
+	return false;
+}
+
 bool agent_view_shares_peer(const struct agent_view *a, const struct agent_view *b)
 {
 	ARRAY_FOR_EACH (peer, a->peers, a->peer_count)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "consul/model/parse.h"
 #include "util/str.h"
 
 struct command_target cluster_state_target(const struct cluster_state *state)
@@ -136,9 +137,67 @@ bool server_is_running(const struct server *server)
 	return server->has_pod && server->container && server->container->running && !server->pod.deleting;
 }
 
+/* In its own list. A loopback address would be that of every server. */
+static const struct member *own_entry(const struct server *server)
+{
+	const struct member *own =
+	    agent_view_member_by_name(&server->view, server->view.self.name ? server->view.self.name : server->name);
+
+	return own && own->address && !parse_address_is_loopback(own->address) ? own : NULL;
+}
+
+/* NULL: not known. */
+static const char *node_id_of(const struct server *server)
+{
+	const struct member *own = own_entry(server);
+
+	return server->view.self.id || !own ? server->view.self.id : own->id;
+}
+
+const char *server_address(const struct server *server)
+{
+	const struct member *own = own_entry(server);
+
+	return own ? own->address : server->pod.ip;
+}
+
+bool server_has_address(const struct server *server, const char *address)
+{
+	const struct member *own = own_entry(server);
+
+	if (own)
+		return parse_address_is(address, own->address);
+	return parse_address_is(address, server->pod.ip) || parse_address_is(address, server->pod.host_ip);
+}
+
+const struct member *server_member_in(const struct agent_view *view, const struct server *server)
+{
+	const char *id = node_id_of(server);
+
+	ARRAY_FOR_EACH (member, view->members, view->member_count)
+		if (member->is_server && (!id || !member->id || str_equal(member->id, id)) &&
+		    server_has_address(server, member->address))
+			return member;
+	return NULL;
+}
+
+/* With raft protocol 2 the id of a peer is its address. */
+const struct peer *server_peer_in(const struct agent_view *view, const struct server *server)
+{
+	const char *id = node_id_of(server);
+
+	ARRAY_FOR_EACH (peer, view->peers, view->peer_count) {
+		const bool has_ids = id && !str_is_empty(peer->id) && !str_equal(peer->id, peer->address);
+
+		if (has_ids ? str_equal(peer->id, id) : server_has_address(server, peer->address))
+			return peer;
+	}
+	return NULL;
+}
+
 bool server_sees_alive(const struct server *viewer, const struct server *server)
 {
-	const struct member *member = agent_view_member_by_address(&viewer->view, server->pod.ip);
+	const struct member *member = server_member_in(&viewer->view, server);
 
 	return member && member->status == MEMBER_ALIVE;
 }
@@ -153,7 +212,7 @@ const struct kube_claim *cluster_state_claim_by_name(const struct cluster_state 
 
 bool cluster_state_is_peer(const struct agent_view *view, const struct server *server)
 {
-	if (server->pod.ip && agent_view_peer_by_ip(view, server->pod.ip))
+	if (server_peer_in(view, server) || agent_view_peer_by_ip(view, server_address(server)))
 		return true;
 	for (size_t i = 0; i < view->peer_count; i++)
 		if (str_equal(view->peers[i].name, server->name))

@@ -81,7 +81,7 @@ static void add_test(struct trial *trial, const struct server *from, const struc
 static void add_connections(struct trial *trial, const struct server *from, const struct server *to)
 {
 	const struct agent_network *network = &to->view.self.network;
-	const struct member *own = to->pod.ip ? agent_view_member_by_address(&to->view, to->pod.ip) : NULL;
+	const struct member *own = server_member_in(&to->view, to);
 	_cleanup_free_ char *gossip = own ? xasprintf("[%s]:%" PRId64, own->address, own->port) : NULL;
 
 	if (network->rpc_address)

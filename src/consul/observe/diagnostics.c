@@ -217,7 +217,7 @@ bool diagnostics_may_stall(const struct cluster_state *state)
 	for (size_t i = 0; i < leader->view.peer_count; i++)
 		voters += leader->view.peers[i].voter;
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
-		const struct peer *peer = agent_view_peer_by_ip(&leader->view, server->pod.ip);
+		const struct peer *peer = server_peer_in(&leader->view, server);
 		const struct self *self = &server->view.self;
 
 		if (!peer || !peer->voter || self->last_log_term != leader->view.self.term)
@@ -268,7 +268,7 @@ int diagnostics_watch_commits(struct kube_client *client, const struct access *a
 
 bool diagnostics_is_behind(const struct cluster_state *state, const struct server *server)
 {
-	const struct peer *own = agent_view_peer_by_ip(&server->view, server->pod.ip);
+	const struct peer *own = server_peer_in(&server->view, server);
 
 	if (!own || !own->voter || !server->view.self.leader_address)
 		return false;

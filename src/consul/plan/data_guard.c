@@ -135,7 +135,7 @@ static bool is_younger(const struct cluster_state *state, const struct server *s
 /* A server that has left has given its place in raft back to the others. */
 static bool knows_it_left(const struct agent_view *view, const struct server *server)
 {
-	const struct member *member = agent_view_member_by_address(view, server->pod.ip);
+	const struct member *member = server_member_in(view, server);
 
 	return member && member->status == MEMBER_LEFT;
 }

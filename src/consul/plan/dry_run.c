@@ -159,7 +159,7 @@ static void future_send(const struct future *future, struct server *server)
 	copy_peers(view, &future->view);
 	replace_string(&view->self.leader_address, xstrdup_null(future->leader));
 	if (view->self_known)
-		view->self.role = parse_address_is(future->leader, server->pod.ip) ? RAFT_LEADER : RAFT_FOLLOWER;
+		view->self.role = server_has_address(server, future->leader) ? RAFT_LEADER : RAFT_FOLLOWER;
 }
 
 /* Every server that answers and is in raft learns it. */

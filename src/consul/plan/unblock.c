@@ -40,8 +40,7 @@ static bool is_live(const struct member *member)
 
 static bool is_live_member(const struct agent_view *view, const struct server *server)
 {
-	return is_live(agent_view_member_by_name(view, server->name)) ||
-	       (server->pod.ip && is_live(agent_view_member_by_address(view, server->pod.ip)));
+	return is_live(agent_view_member_by_name(view, server->name)) || is_live(server_member_in(view, server));
 }
 
 static bool is_known_to_a_server(const struct cluster_state *state, const struct server *server)
@@ -104,7 +103,7 @@ static bool runs(const struct server *server)
 static bool is_ours(const struct cluster_state *state, const char *ip)
 {
 	for (size_t i = 0; i < state->server_count; i++)
-		if (ip && str_equal(state->servers[i].pod.ip, ip))
+		if (server_has_address(&state->servers[i], ip))
 			return true;
 	return false;
 }

@@ -328,19 +328,10 @@ static enum recovery_role judge_absent(struct recovery_planner *planner, const s
 	return role;
 }
 
-/* The address that the server advertises, else its pod's. Raft's next leader would replace any other. */
-static const char *ip_of(const struct server *server)
-{
-	const char *node = server->view.self.name ? server->view.self.name : server->name;
-	const struct member *own = agent_view_member_by_name(&server->view, node);
-
-	return own && own->address ? own->address : server->pod.ip;
-}
-
 /* "10.0.0.7:8300", "[fd00::7]:8300": its address, with the port from raft. New string; NULL: it has none. */
 static char *address_of(const struct server *server, const struct peer *peer)
 {
-	const char *ip = ip_of(server);
+	const char *ip = server_address(server);
 	int64_t port = 0;
 
 	if (!ip)

@@ -66,8 +66,7 @@ static void find_itself(struct cluster_state *state, const struct server *server
 	const struct agent_view *view = &server->view;
 
 	for (size_t k = 0; id && view->status.known && !recovery_peer(view, id) && k < view->peer_count; k++)
-		if (is_nameless(&view->peers[k]) &&
-		    (has_moved || parse_address_is(view->peers[k].address, server->pod.ip)))
+		if (is_nameless(&view->peers[k]) && (has_moved || server_has_address(server, view->peers[k].address)))
 			name_peer(state, view->peers[k].address, id);
 }
 
@@ -75,7 +74,7 @@ static void find_itself(struct cluster_state *state, const struct server *server
 static const char *id_at(const struct cluster_state *state, const struct data_dir *dirs, const char *address)
 {
 	for (size_t i = 0; i < state->server_count; i++)
-		if (state->servers[i].view.peer_count > 0 && parse_address_is(address, state->servers[i].pod.ip))
+		if (state->servers[i].view.peer_count > 0 && server_has_address(&state->servers[i], address))
 			return dirs[i].node_id;
 	return NULL;
 }

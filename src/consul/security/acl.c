@@ -270,7 +270,7 @@ static const struct server *server_at(const struct cluster_state *state, const c
 	_cleanup_free_ char *plain = xstrndup(address + (*address == '"'), strcspn(address + (*address == '"'), "\""));
 
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		if (server->has_pod && parse_address_is(plain, server->pod.ip))
+		if (server->has_pod && server_has_address(server, plain))
 			return server;
 	return NULL;
 }

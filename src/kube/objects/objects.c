@@ -411,6 +411,7 @@ static const struct json_field pod_fields[] = {
 	JSON_FIELD(struct kube_pod, status_reason, JSON_STRING, "status.reason", false),
 	JSON_FIELD(struct kube_pod, node, JSON_STRING, "spec.nodeName", false),
 	JSON_FIELD(struct kube_pod, ip, JSON_STRING, "status.podIP", false),
+	JSON_FIELD(struct kube_pod, host_ip, JSON_STRING, "status.hostIP", false),
 	JSON_FIELD(struct kube_pod, created_at, JSON_TIME, "metadata.creationTimestamp", false),
 	JSON_FIELD(struct kube_pod, revision, JSON_STRING, "metadata.labels|controller-revision-hash", false),
 	JSON_FIELD(struct kube_pod, service_account, JSON_STRING, "spec.serviceAccountName", false),

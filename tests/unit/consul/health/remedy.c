@@ -329,6 +329,7 @@ Test(remedy, a_former_address_explains_why_a_server_failed_or_left)
 		sample_init(&snapshot, 3);
 		replace_string(&snapshot.servers[1].pod.ip, xstrdup("10.0.0.71"));
 		sample_see(&snapshot, -1, "consul-1", cases[i].status);
+		replace_string(&snapshot.servers[1].view.members[1].address, xstrdup("10.0.0.71"));
 		assess(&snapshot, &assessment);
 		cr_expect_str_eq(sample_finding(&assessment, cases[i].finding)->cause, cases[i].cause);
 		assessment_release(&assessment);
