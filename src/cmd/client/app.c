@@ -10,7 +10,7 @@
 #define POLICY_LETTERS ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_"
 #define KEYS_POLICY    "kubectl-consul-keys-"
 
-enum { SERVICE_NAME_MAX = 63, PREFIX_IN_NAME_MAX = 60, PREFIXES_MAX = ACL_RIGHTS_MAX - 1 };
+enum { SERVICE_NAME_MAX = 63, PREFIX_IN_NAME_MAX = 60, LOCK_RIGHTS = 2, PREFIXES_MAX = ACL_RIGHTS_MAX - LOCK_RIGHTS };
 
 static const char *const through_choices[] = { "auto", "agent", "servers", NULL };
 
@@ -80,15 +80,16 @@ static int check_options(const struct client_options *options, struct err *err)
 
 /*
  * One policy for each prefix, so that its rules never change. A session belongs to the node of the agent that takes it,
- * which may be any. texts owns the strings.
+ * which may be any. `consul lock` begins by asking the agent for its name. texts owns the strings.
  */
 static struct acl_grant grant_for_keys(const char *prefix, struct strv *texts)
 {
 	_cleanup_free_ char *quoted = json_text_take(json_string(prefix));
 	char *name = xasprintf(KEYS_POLICY "%.*s-%08lx", PREFIX_IN_NAME_MAX, prefix,
 	                       crc32_z(0, (const Bytef *)prefix, strlen(prefix)));
-	char *rules =
-	    xasprintf("key_prefix %s { policy = \"write\" }\nsession_prefix \"\" { policy = \"write\" }", quoted);
+	char *rules = xasprintf("key_prefix %s { policy = \"write\" }\nsession_prefix \"\" { policy = \"write\" "
+	                        "}\nagent_prefix \"\" { policy = \"read\" }",
+	                        quoted);
 
 	for (char *at = name; *(at += strspn(at, POLICY_LETTERS));)
 		*at = '_';
@@ -116,17 +117,18 @@ static int check_service_rights(const struct client_run *run, struct err *err)
 static int check_key_rights(const struct client_run *run, struct err *err)
 {
 	const struct strv *prefixes = &run->options->key_prefixes;
-	struct acl_right rights[ACL_RIGHTS_MAX] = { { "session", "", "write", false } };
+	struct acl_right rights[ACL_RIGHTS_MAX] = { { "session", "", "write", false }, { "agent", "", "read", false } };
 	_cleanup_free_ char *list = strv_join(prefixes, ", ", " or ");
-	_cleanup_free_ char *sentence = xasprintf(
-	    "The token may read, write and lock keys that begin with %s, and create and end sessions on all nodes.",
-	    list);
+	_cleanup_free_ char *sentence =
+	    xasprintf("The token may read, write and lock keys that begin with %s. For `consul lock` it may also "
+	              "create and end any session, and read the agents' settings, metrics and logs.",
+	              list);
 
 	if (prefixes->count == 0 || !run->secret.has_token)
 		return 0;
 	for (size_t i = 0; i < prefixes->count; i++)
-		rights[i + 1] = (struct acl_right){ "key", prefixes->items[i], "write", false };
-	return client_check_rights(run, sentence, rights, prefixes->count + 1, err);
+		rights[LOCK_RIGHTS + i] = (struct acl_right){ "key", prefixes->items[i], "write", false };
+	return client_check_rights(run, sentence, rights, LOCK_RIGHTS + prefixes->count, err);
 }
 
 /* A rule for a single name does not show in the rights that were checked. */

@@ -28,14 +28,6 @@ static char *address_on_node(const cJSON *daemon_set)
 	return http > 0 ? xasprintf("http://$(HOST_IP):%" PRId64, http) : NULL;
 }
 
-static bool has_live_agent(const struct agent_view *view)
-{
-	ARRAY_FOR_EACH (member, view->members, view->member_count)
-		if (!member->is_server && member->status == MEMBER_ALIVE)
-			return true;
-	return false;
-}
-
 /* What the choice depends on. */
 struct objects {
 	const struct kube_call *secret, *service, *agents;
@@ -55,7 +47,7 @@ static void advise_on_servers(const struct client_run *run, const struct objects
 	                 "depends on the one server that took it.");
 	if (has_agents)
 		strv_add(advice, "If the application registers or locks, run this again with --through agent.");
-	else if (has_live_agent(&run->caller.server->view))
+	else if (agent_view_has_client(&run->caller.server->view))
 		strv_addf(advice,
 		          "If the application registers or locks, give it the address of a client agent. Some run, but "
 		          "no way to them is known%s%s",
