@@ -326,6 +326,7 @@ static int note_applications(struct recover_run *run, struct err *err)
 		if (row->server || row->peer)
 			strv_add_once(row->role == ROLE_REMAINS ? &restarted : &lost, row->name);
 	names = list_names(&lost);
+	strv_add(&recovery->notes, "without a leader, applications may lose their locks");
 	if (lost.count > 0)
 		strv_addf(&recovery->notes, "services and sessions that applications had with %s are not recovered",
 		          names);

@@ -1,5 +1,5 @@
 /*
- * consul/security/client_agents.h - makes the running agents of `client agent` load new certificates. A restart would end
+ * consul/security/client_agents.h - keeps the running agents of `client agent` connected without a restart, which would end
  * the sessions of their applications.
  *
  * RBAC: list on pods, pods/exec, get on the Secret NAME-agent; optional: patch on pods.
@@ -16,5 +16,12 @@
  */
 int client_agents_reload(struct kube_client *client, const struct cluster_state *state, const char *bundle,
 			 const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * After all servers have left: makes the leader join the agents that it does not list. An agent uses retry_join only at its
+ * start, and a server that has left forgets all members. Warns and fails in the same way.
+ */
+int client_agents_join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

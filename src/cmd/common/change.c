@@ -16,6 +16,7 @@
 #include "consul/observe/applications.h"
 #include "consul/run/ops_kube.h"
 #include "consul/run/partition_override.h"
+#include "consul/security/client_agents.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -406,12 +407,15 @@ static int report(struct change_run *run, struct err *err)
 {
 	const struct cmd_context *context = run->context;
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	const struct progress progress = plain_progress(context, run->cluster);
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
 	/* The result is reported even if the time is up. */
 	run->cluster->deadline_ms = 0;
 	if (run->ops.observe(run->ops.context, &state, err) < 0 || check_services(run, &state, err) < 0)
 		return err_wrap(err, "%s is done, but the last check failed", run->change->label);
+	if (cluster_state_size(&state) == 1 && client_agents_join(run->cluster, &progress, err) < 0)
+		return -1;
 	change_screen_goal(&state, &run->change->goal, false, &context->output_term, &out);
 	if (run->change->goal.kind == GOAL_SCALE)
 		change_screen_claims(&state, &context->output_term, &out);

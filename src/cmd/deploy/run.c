@@ -1,7 +1,9 @@
 /* The order of a run: plan, check, confirm, lock, apply; in as many rounds as it takes. */
+#include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
 #include "cmd/deploy/wait.h"
 #include "consul/security/acl.h"
+#include "consul/security/client_agents.h"
 #include "kube/config/config.h"
 #include "run.h"
 #include "util/clock.h"
@@ -126,6 +128,7 @@ static void notify_next(const struct deploy_run *run, const struct deploy_plan *
 /* After the last round has applied its objects and replaced the servers. */
 static int finish(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
+	const struct progress progress = plain_progress(run->context, run->cluster);
 	struct schedule_options schedule = run->options->schedule;
 
 	if (deploy_scale(run, &round->plan, err) < 0)
@@ -133,7 +136,8 @@ static int finish(struct deploy_run *run, struct deploy_round *round, struct err
 	/* With files the change goes on: Kubernetes replaces the servers. */
 	if (run->options->files.count == 0)
 		cluster_unlock(run->cluster);
-	if (wait_for_plan(run, round, err) < 0)
+	if (wait_for_plan(run, round, err) < 0 ||
+	    (run->options->files.count == 0 && client_agents_join(run->cluster, &progress, err) < 0))
 		return -1;
 	schedule.overwrites = run->overwrites_schedule;
 	schedule.skips_try = run->options->skip_preflight;

@@ -124,7 +124,7 @@ static void note_tokens(const struct restore_run *run, struct strv *notes)
 	list = list_names(&kept);
 	strv_add(notes, "ACL tokens that were revoked since the snapshot work again, and newer ones stop working.");
 	if (kept.count > 0)
-		strv_addf(notes, "The tokens of these clients are written again%s: %s.",
+		strv_addf(notes, "The tokens of these clients are kept%s: %s.",
 		          access_is_secured(&run->state.set) ? "" : ", if the file has your own token", list);
 	for (size_t i = 0; i < run->tokens.unchecked.count; i++)
 		strv_addf(notes, "Warning: %s", run->tokens.unchecked.items[i]);

@@ -75,6 +75,13 @@ static void note_sessions(const struct server *server, enum agent_fate fate, str
 		          PLURAL(sessions->count), list, may_stay ? "may be lost" : "lost");
 }
 
+static void note_only_server(const struct cluster_state *state, const struct server *server, struct strv *notes)
+{
+	if (cluster_state_size(state) == 1 && agent_view_has_client(&server->view))
+		strv_add(notes, "applications at client agents have no server meanwhile, and may lose their locks; "
+		                "agents that `client agent` did not make may need a restart afterwards");
+}
+
 /* One note for each reason. */
 static void note_unchecked(const struct cluster_state *state, const enum agent_fate *fates, struct strv *notes)
 {
@@ -108,6 +115,8 @@ void applications_notes(const struct cluster_state *state, const enum agent_fate
 	}
 	if (notes->count > before)
 		strv_add(notes, "applications avoid that if they use a client agent: kubectl consul explain clients");
+	if (state->server_count > 0 && fates[0] != AGENT_STAYS)
+		note_only_server(state, &state->servers[0], notes);
 	note_unchecked(state, fates, notes);
 }
 

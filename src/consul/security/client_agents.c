@@ -1,5 +1,6 @@
 #include "consul/security/client_agents.h"
 
+#include "consul/agent/operation.h"
 #include "consul/model/client_copy.h"
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
@@ -13,7 +14,82 @@
 #define AGAIN_MS   ((int64_t)2000)
 #define SPREADS_MS ((int64_t)180 * 1000)
 
-enum { EXECS_AT_ONCE = 20, EXIT_OLD_FILES = 3 };
+enum { EXECS_AT_ONCE = 20, EXIT_OLD_FILES = 3, JOIN_TRIES = 3 };
+
+static int list_pods(struct kube_client *client, struct command_target target, cJSON **ret_list, struct err *err)
+{
+	_cleanup_free_ char *selector =
+	    xasprintf("app.kubernetes.io/name=" CLIENT_AGENT_NAME ",app.kubernetes.io/instance=%s", target.set_name);
+	_cleanup_free_ char *path = kube_selector_path(KUBE_PODS, target.namespace_name, selector);
+
+	return kube_client_get(client, path, clock_monotonic_ms() + REQUEST_MS, ret_list, err);
+}
+
+static bool is_running(const cJSON *pod)
+{
+	return json_at(json_named(json_at(pod, "status.containerStatuses"), "consul"), "state.running") &&
+	       !json_at(pod, "metadata.deletionTimestamp") && json_string_at(pod, "metadata.name") &&
+	       json_string_at(pod, "status.podIP");
+}
+
+static void advise_restart(struct command_target target, const struct progress *progress)
+{
+	_cleanup_free_ char *command =
+	    printed_text(target, "kubectl rollout restart daemonset %s-agent {namespace}", target.set_name);
+
+	progress_notify(
+	    progress,
+	    "To restart the agents, which ends sessions and erases services that are not kept on the node: %s",
+	    command);
+}
+
+/* ---------------------------------------------------------------------------------------------- gossip */
+
+/* The agents still know each other, so one of them is enough. */
+static int join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_json_ cJSON *pods = NULL;
+	const struct server *leader;
+	int tries = 0;
+
+	if (list_pods(cluster->client, cluster_target(cluster), &pods, err) < 0 ||
+	    (json_first(json_get(pods, "items")) && cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0))
+		return -1;
+	leader = cluster_state_claimed_leader(&state);
+	JSON_FOR_EACH (pod, json_get(pods, "items")) {
+		const struct operation order = { OPERATION_JOIN, json_string_at(pod, "status.podIP") };
+
+		if (!leader || !is_running(pod) || agent_view_member_by_address(&leader->view, order.argument) ||
+		    tries++ >= JOIN_TRIES)
+			continue;
+		err_release(err);
+		if (operation_send(cluster->client, leader, &order, &cluster->access,
+		                   cluster_deadline(cluster, REQUEST_MS), err) == 0) {
+			progress_notify(progress, "%s has joined the client agent %s, which it did not list",
+			                leader->name, json_string_at(pod, "metadata.name"));
+			return 0;
+		}
+		if (err->kind == ERR_INTERRUPTED)
+			break;
+	}
+	return err_is_set(err) ? -1 : 0;
+}
+
+int client_agents_join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (join(cluster, progress, &failure) == 0)
+		return 0;
+	if (failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	progress_notify(progress, "Warning: client agents may not know the servers: %s", failure.message);
+	advise_restart(cluster_target(cluster), progress);
+	return 0;
+}
+
+/* ---------------------------------------------------------------------------------------- certificates */
 
 /* Its arguments are certificates, and no secrets. An agent that gets its certificate from the servers has no tls.crt.
  */
@@ -46,19 +122,14 @@ static int find_agents(struct reload *reload, struct err *err)
 {
 	const struct cluster_state *state = reload->state;
 	const int64_t deadline_ms = clock_monotonic_ms() + REQUEST_MS;
-	_cleanup_free_ char *selector =
-	    xasprintf("app.kubernetes.io/name=" CLIENT_AGENT_NAME ",app.kubernetes.io/instance=%s", state->set.name);
-	_cleanup_free_ char *path = kube_selector_path(KUBE_PODS, state->namespace_name, selector);
 	_cleanup_free_ char *name = xasprintf("%s-agent", state->set.name);
 	_cleanup_json_secret_ cJSON *pods = NULL, *secret = NULL;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (kube_client_get(reload->client, path, deadline_ms, &pods, err) < 0)
+	if (list_pods(reload->client, cluster_state_target(state), &pods, err) < 0)
 		return -1;
 	JSON_FOR_EACH (pod, json_get(pods, "items"))
-		if (json_at(json_named(json_at(pod, "status.containerStatuses"), "consul"), "state.running") &&
-		    json_named(json_at(pod, "spec.volumes"), "tls") && !json_at(pod, "metadata.deletionTimestamp") &&
-		    json_string_at(pod, "metadata.name"))
+		if (is_running(pod) && json_named(json_at(pod, "spec.volumes"), "tls"))
 			strv_add(&reload->waiting, json_string_at(pod, "metadata.name"));
 	if (reload->waiting.count == 0)
 		return 0;
@@ -141,8 +212,6 @@ static void report(const struct reload *reload, const struct progress *progress)
 {
 	const struct cluster_state *state = reload->state;
 	_cleanup_free_ char *names = reload->failed.count > 0 ? list_names(&reload->failed) : xstrdup("client agents");
-	_cleanup_free_ char *command = printed_text(
-	    cluster_state_target(state), "kubectl rollout restart daemonset %s-agent {namespace}", state->set.name);
 
 	if (reload->done > 0)
 		progress_notify(progress, "%zu client agent%s told to reload the certificates", reload->done,
@@ -150,10 +219,7 @@ static void report(const struct reload *reload, const struct progress *progress)
 	if (!err_is_set(&reload->reason))
 		return;
 	progress_notify(progress, "Warning: %s may still use old certificates: %s", names, reload->reason.message);
-	progress_notify(
-	    progress,
-	    "A restart loads the new ones; it ends sessions, and erases services that are not kept on the node: %s",
-	    command);
+	advise_restart(cluster_state_target(state), progress);
 }
 
 int client_agents_reload(struct kube_client *client, const struct cluster_state *state, const char *bundle,
