@@ -25,7 +25,8 @@ struct scene {
 	struct cluster *cluster;
 	char *self;
 	const char *token_self; /* NULL: Consul does not know the token */
-	struct apiserver_route routes[10];
+	const char *agents;     /* the DaemonSet of a chart; NULL: none */
+	struct apiserver_route routes[12];
 };
 
 static void answer_token(void *context, const struct apiserver_request *request, struct http_answer *answer)
@@ -35,6 +36,15 @@ static void answer_token(void *context, const struct apiserver_request *request,
 	(void)request;
 	answer->status = scene->token_self ? 200 : 403;
 	answer->body = scene->token_self ? scene->token_self : "ACL not found";
+}
+
+static void answer_agents(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const struct scene *scene = context;
+
+	(void)request;
+	answer->status = scene->agents ? 200 : 404;
+	answer->body = scene->agents ? scene->agents : "{\"kind\":\"Status\",\"reason\":\"NotFound\",\"code\":404}";
 }
 
 static void begin(struct scene *scene, const char *telemetry)
@@ -57,7 +67,9 @@ static void begin(struct scene *scene, const char *telemetry)
 		  .path = "/v1/acl/token/*2",
 		  .answer.body = "{\"Description\":\"kept\",\"Policies\":[{\"ID\":\"1\",\"Name\":\"theirs\"}]}" },
 		{ .pod = "*", .path = "/v1/acl/*", .answer.body = "{}" },
-		{ .path = "*/services/consul-dns",
+		{ .path = "*/daemonsets/consul-client", .make = answer_agents, .context = scene },
+		{ .path = "*/services/consul", .answer.body = "{\"spec\":{\"publishNotReadyAddresses\":true}}" },
+		{ .path = "*/services/consul-dns-proxy",
 		  .answer.body =
 		      "{\"spec\":{\"clusterIP\":\"fd00::a\",\"ports\":[{\"name\":\"dns-udp\",\"port\":53}]}}" },
 		{ .path = "/api/v1/namespaces/shop/*", .make = kept_answer, .context = &scene->kept },
@@ -230,4 +242,42 @@ Test(client, without_a_leader_nothing_is_given)
 	cli_run_with(&(struct cluster_options){ .count = 3, .leader = NO_LEADER }, RUN_ARGV(APP), &result);
 	cli_assert_error(&result, 1, "error: none of the servers that answer is the leader");
 	run_result_release(&result);
+}
+
+/* The DaemonSet is written from the templates of HashiCorp's chart. */
+Test(client, only_a_new_secret_is_led_to_the_agents_unasked)
+{
+	_cleanup_free_ char *output = NULL;
+	struct scene scene;
+
+	begin(&scene, "");
+	free(run(&scene, RUN_ARGV(APP, "--through", "agent"), 4, "no way to client agents"));
+	free(run(&scene, RUN_ARGV(APP), 0, "also lists servers that are not ready"));
+	scene.agents = "{\"status\":{\"numberReady\":1},\"spec\":{\"template\":{\"spec\":{\"containers\":["
+	               "{\"name\":\"consul\",\"ports\":[{\"name\":\"http\",\"hostPort\":8500}]}]}}}}";
+	output = run(&scene, RUN_ARGV(APP), 0, "again with --through agent");
+	cr_expect_null(strstr(output, "HOST_IP"));
+	free(run(&scene, RUN_ARGV(APP, "--through", "agent"), 0, "http://$(HOST_IP):8500"));
+	free(run(&scene, RUN_ARGV(APP), 0, "http://$(HOST_IP):8500"));
+	free(run(&scene, RUN_ARGV("client", "app", "api", "--to-namespace", "shop"), 0, "http://$(HOST_IP):8500"));
+	end(&scene);
+}
+
+Test(client, a_key_prefix_stays_text_in_its_policy)
+{
+	static const char *const refused[] = { "", "/web", "web/*", "a\nb", "${a}" };
+	_cleanup_json_ cJSON *policy = NULL;
+	struct scene scene;
+
+	begin(&scene, "");
+	for (size_t i = 0; i < ARRAY_SIZE(refused); i++)
+		free(run(&scene, RUN_ARGV(APP, "--key-prefix", refused[i]), 1, "--key-prefix"));
+	free(run(&scene, RUN_ARGV(APP, "--key-prefix", "web/", "--dry-run"), 0, "That was not checked"));
+	cr_expect_eq(count(&scene, "PUT", "*"), 0);
+	scene.token_self = OURS;
+	free(run(&scene, RUN_ARGV(APP, "--key-prefix", "a\" {} acl = \"write"), 0, "attached"));
+	policy = cJSON_Parse(body_of(&scene, "/v1/acl/policy"));
+	cr_expect(str_starts_with(json_string_at(policy, "Rules"), "key_prefix \"a\\\" {} acl = \\\"write\" {"));
+	cr_expect(strstr(body_of(&scene, "/v1/acl/token/ours"), json_string_at(policy, "Name")));
+	end(&scene);
 }

@@ -140,13 +140,8 @@ healthy_again
 
 # ------------------------------------------------------------------------------------------------- another authority
 plugin rotate ca -n "$namespace" --timeout 12m
-expect 'rotate ca names both Secrets' 0 'client app web --to-namespace' 'client prometheus --to-namespace'
-grep -oP 'needs the new CA: kubectl consul \K.*' "$scratch/out" >"$scratch/commands"
-check 'the application does not trust the servers' fails_with 'unknown authority' app consul catalog services
-while read -ra words; do
-	plugin "${words[@]}" </dev/null
-	expect "the printed command: ${words[*]:0:2}" 0 'configured'
-done <"$scratch/commands"
+expect 'rotate ca updates both Secrets' 0 'consul-app-web .* has the same authorities' 'prometheus .* has the same authorities' \
+	'restart these now'
 check 'the token stays' test "$(their_key consul-app-web CONSUL_HTTP_TOKEN)" = "$web_token"
 check 'the application restarts' start_app "$scratch/app.yaml"
 check 'and registers again' app consul services register -name web -id second -address 192.0.2.8 -port 80

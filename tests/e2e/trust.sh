@@ -64,10 +64,10 @@ copy() { # NAME: as `client app` marks its Secrets
 }
 copy early >/dev/null
 ours rotate ca --pause --dry-run
-expect 'a dry run names the Secret' 0 'secret/early .* would need the new CA'
+expect 'a dry run names the Secret' 0 'would get both CAs' 'secret/early'
 check 'and changes nothing' publishes 1
 ours rotate ca --pause
-expect 'rotate ca pauses' 0 "client app early --to-namespace $namespace -n $namespace" 'finish: kubectl consul rotate ca -n'
+expect 'rotate ca pauses' 0 'secret/early .* has the same authorities' 'finish: kubectl consul rotate ca -n'
 check 'the ConfigMap has both authorities' publishes 2
 check 'a client with only the old one still works' verifies "$scratch/early.crt" second.example.com 0
 ours rotate certs
@@ -82,8 +82,8 @@ ours deploy
 check 'nor does a deploy' publishes 2
 copy late >/dev/null
 ours rotate ca
-expect 'rotate ca goes on' 0 'secret/early .* needs the new CA' HEALTHY
-check 'it does not name the Secret that has both' test "${out/secret\/late/}" = "$out"
+expect 'rotate ca goes on' 0 HEALTHY
+check 'a Secret that a user has written keeps both' diff <(secret_of early 'ca\.crt') "$scratch/late.crt"
 check 'the ConfigMap has only the new authority' publishes 1
 check 'a client with both works' verifies "$scratch/late.crt" second.example.com 0
 check 'one with only the old one does not' verifies "$scratch/early.crt" second.example.com 60

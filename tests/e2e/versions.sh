@@ -93,3 +93,16 @@ out=$(<"$scratch/steps")
 expect 'the same command goes on to the newest version' 0 '1/1 voters'
 check "$new runs" all_run "$new"
 check 'with the data' greets
+
+# ---------------------------------------------------------------------------------------------- with a proxy
+
+has_proxy() { consul_in consul-0 catalog services | grep -x edge; }
+plugin deploy -n "$namespace" --mesh
+consul_in consul-0 services register -kind mesh-gateway -name edge -port 8443 >/dev/null
+check 'a gateway is registered' until_true 120 has_proxy
+check 'an image for 1.15.10' image_that_reports 1.15.10
+plugin upgrade 1.16.6 -n "$namespace"
+expect 'then no version is skipped' 4 'while the service mesh has proxies' 'next step: .*:1\.15\.10 '
+plugin upgrade 1.16.6 -n "$namespace" --via-versions --snapshot "$scratch/mesh.snap"
+expect 'and --via-versions stops after each' 4 "stopped at Consul 1\.15\.10: the mesh's proxies \(edge\)" 'to go on from here'
+check '1.15.10 runs' all_run 1.15.10

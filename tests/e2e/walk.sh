@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The lived-in cluster: nothing in it is a default, and commands follow each other at random; some are interrupted and run
 # again. After each one, what is true counts, not what was printed: Consul and Kubernetes themselves are asked.
+# With E2E_LONG=1 it has two applications: "near" uses a client agent, "direct" the servers. They must still work, unless a plan
+# has named the loss.
 #
 #   walk.sh                    a short fixed walk; with E2E_LONG=1 twelve random steps, and their seed is printed
 #   SEED=7 [STEPS=12] walk.sh  the walk of this seed
@@ -10,6 +12,8 @@
 # A command joins the walk with a function step_NAME and its name in $steps.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/e2e/applications/lib.sh
+source "$(dirname "$0")/applications/lib.sh"
 [ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses"; exit 0; }
 
 cluster=registry datacenter=north domain=corp.example
@@ -18,7 +22,7 @@ cluster=registry datacenter=north domain=corp.example
 # Each changes what is wanted, and runs its commands. $step is its number.
 
 steps=(deploy settings values edit upgrade rollback scale restart certs ca gossip failover reap recover restore schedule
-	names paused_ca local client app prometheus dns
+	names paused_ca local client app prometheus dns agents
 	uninstall orphan delete replace storage
 	raced_uninstall raced_claim raced_replace raced_scale raced_restore)
 
@@ -57,7 +61,7 @@ step_restart() { random "$size" && run restart "$cluster-$random" --yes; }
 step_replace() { random "$size" && run replace "$cluster-$random" --yes; }
 step_storage() { mebibytes=$((mebibytes + 10)) && run deploy --storage-size "${mebibytes}Mi" --yes; }
 step_certs() { no_restart run deploy --rotate-certs; }
-step_ca() { no_restart run rotate ca && renew_copies; }
+step_ca() { no_restart run rotate ca; }
 step_names() {
 	names=${names/lb$balancer.example/lb$step.example} balancer=$step
 	no_restart run deploy --values "$(values)" --yes
@@ -79,16 +83,9 @@ step_prometheus() { prometheus=$namespace-$cluster-prometheus && no_restart run 
 step_dns() {
 	if $dns; then dns=false && run client dns --remove; else dns=true && run client dns; fi
 }
+step_agents() { agents_start 2>>"$scratch/said" && kube rollout restart "daemonset/$cluster-agent" && agents_rolled_out; }
 step_orphan() { kube delete statefulset "$cluster" --cascade=orphan && no_restart run deploy; }
 step_restore() { run snapshot save "$scratch/$step.snap" --overwrite && run snapshot restore "$scratch/$step.snap" --yes; }
-
-# Runs the commands that `rotate ca` has printed.
-renew_copies() {
-	local words
-	while read -r words; do
-		eval "\"\$KUBECTL_CONSUL\" $words" </dev/null || return
-	done < <(sed -n 's/.* needs the new CA: kubectl consul //p' <<<"$out")
-}
 
 # The same image by its other name.
 step_upgrade() {
@@ -137,6 +134,7 @@ points_to_recover() { ours health; [ "$code" = 2 ] && [[ $out == *'kubectl consu
 # raced CHANGE CODES PATTERN ARGUMENT…
 raced() {
 	interrupts='' answered "$1" "${@:4}" "${target[@]}" --timeout 30m || return
+	remember
 	[[ $2 == *$code* && $(tr -s ' \n' ' ' <<<"$out") == *$3* ]] || { echo "exit code $code: ${*:4}" && show_last && return 1; }
 }
 
@@ -162,7 +160,8 @@ servers=app.kubernetes.io/component=server,app.kubernetes.io/instance=$cluster
 
 kube() { kubectl -n "$namespace" "$@"; }
 target() { target=(--kubeconfig "$scratch/kubeconfig" --context lived-in -n "$namespace" --name "$cluster"); }
-ours() { plugin "$@" "${target[@]}"; }
+remember() { printf '%s\n' "$out" "$err" >>"$scratch/said"; }
+ours() { plugin "$@" "${target[@]}" && remember; }
 
 # until_true, for questions that cost much.
 slowly() {
@@ -183,6 +182,7 @@ interrupted() {
 	timeout --foreground --preserve-status -s INT "$((random / 10)).$((random % 10))5" \
 		env --default-signal=INT "$KUBECTL_CONSUL" "$@" "${target[@]}" --timeout 15m >"$scratch/out" 2>&1 || code=$?
 	out=$(<"$scratch/out") err=''
+	remember
 	echo "exit code $code with Ctrl-C: $*"
 	[ "$code" = 130 ]
 }
@@ -295,8 +295,46 @@ health_agrees() {
 		jq -r '"HEALTHY \(.Servers[] | select(.Leader).Node) \([.Servers[] | select(.Voter)] | length)/\(.Servers | length)"')
 	ours health -o json
 	diff <(echo "$raft") <(jq -r '"\(.verdict) \(.leader) \(.quorum.liveVoters)/\(.quorum.voters)"' <<<"$out") &&
-		[[ $raft == *" $size/$size" ]] && [ "$(api "$first" agent/members | jq 'map(select(.Status == 1)) | length')" = "$size" ] ||
+		[[ $raft == *" $size/$size" ]] && [ "$(api "$first" agent/members | jq 'map(select(.Status == 1 and .Tags.role == "consul")) | length')" = "$size" ] ||
 		{ echo "raft: $raft" && jq -c '.findings[]' <<<"$out" && return 1; }
+}
+
+apps=()
+declare -A lost_locks
+was_said() { tr -s ' \r\n' ' ' <"$scratch/said" | grep -oE "$1"; }
+works() { app_works "$1" mesh "$($dns && echo dns)"; }
+
+# Each loss that was named for it takes a restart of the application.
+follow_plans() {
+	was_said "has the services? [^:]*$1[^:]*: lost|rollout restart deployment/$1" ||
+		{ [ "$1" = direct ] && was_said 'sessions that applications had with [^:]* are not recovered'; } || return 0
+	echo "$1 restarts, as the plan has said" >>"$scratch/notes"
+	lost_locks[$1]=0
+	app_restart "$1"
+}
+
+# In the steps edit and delete, kubectl stops the servers, without a plan.
+keeps_lock() {
+	local before=${lost_locks[$1]:-0}
+	lost_locks[$1]=$(app_lost_locks "$1")
+	[ "${lost_locks[$1]}" != "$before" ] || return 0
+	echo "$1: $(app_log "$1" | grep '^lock lost' | tail -n 1 | cut -c 1-200)" >>"$scratch/notes"
+	[[ $next == delete* || $1$next == directedit* ]] || was_said "sessions? \([^)]*\"$1\"|lose their locks|locks that are newer" ||
+		{ [ "$1" = near ] && was_said 'A rollout still ends their sessions'; } || { grep -E '^note' "$scratch/said" && return 1; }
+}
+
+apps_are_served() { # LABEL
+	local name
+	for name in "${apps[@]}"; do
+		check "$1: $name works, or its loss was named" eval "follow_plans $name && slowly 300 works $name"
+		check "$1: $name has kept its lock, or that loss was named" keeps_lock "$name"
+	done
+	tell_notes
+}
+
+start_apps() {
+	apps=(direct near) dns=true
+	run client dns && app_start direct mesh && agents_start && app_start near mesh && slowly 300 works direct && slowly 300 works near
 }
 
 all_is_true() { # LABEL
@@ -305,6 +343,7 @@ all_is_true() { # LABEL
 	check "$1: health agrees with Consul" slowly 600 health_agrees
 	check "$1: all keys are there" slowly 120 has_keys
 	check "$1: clients have what they were given" slowly 120 serves_clients
+	apps_are_served "$1"
 }
 
 # ---------------------------------------------------------------------------------------------- the cluster
@@ -386,11 +425,13 @@ tell_notes() { [ ! -e "$scratch/notes" ] || { sed 's/^/#   /' "$scratch/notes" &
 step=0 interrupts=''
 check 'a cluster in which nothing is a default' move_in
 tell_notes
+if [ -n "${E2E_LONG:-}" ]; then check 'applications' start_apps; else echo '# skipped without E2E_LONG=1: applications'; fi
 check 'its printed file would change nothing' round_trip "${target[@]}"
 for next in "${walk[@]}"; do
 	[ "$failures" -eq 0 ] || exit 1
 	check "step $step is written down" slowly 300 write_step
 	step=$((step + 1)) interrupts=${next//[^!]/} began=$SECONDS
+	: >"$scratch/said"
 	check "$step $next" "step_${next%!}"
 	grep -s 'with Ctrl-C' "$scratch/check" | sed 's/^/#   /'
 	tell_notes

@@ -1,7 +1,7 @@
 /*
  * An archive of Consul's, in pieces. The first byte says how big they are (low bits) and what the rest is: bytes as
  * they come, a tar archive (packed, its checksums made right), or one file of an archive that is right otherwise:
- * meta.json, SHA256SUMS.
+ * meta.json; or SHA256SUMS and state.bin.
  */
 #include <stddef.h>
 #include <stdint.h>
@@ -19,8 +19,10 @@ static void check(const char *bytes, size_t length, size_t step)
 	struct snapshot_check *archive = snapshot_check_new();
 	struct snapshot_info info = { 0 };
 	struct err err = ERR_INIT;
+	struct snapshot_services services = { 0 };
 	int status = 0;
 
+	snapshot_check_list_services(archive, &services);
 	for (size_t at = 0; status == 0 && at < length; at += step)
 		status = snapshot_check_feed(archive, bytes + at, length - at < step ? length - at : step, &err);
 	if (status == 0)
@@ -29,6 +31,8 @@ static void check(const char *bytes, size_t length, size_t step)
 		abort();
 	err_release(&err);
 	snapshot_check_free(archive);
+	strv_release(&services.of_agents);
+	strv_release(&services.external);
 }
 
 static void check_tar(const struct buf *tar, size_t step)
@@ -57,7 +61,10 @@ static void check_files(const void *meta, size_t meta_length, const void *sums, 
 	struct buf tar = BUF_INIT(ARCHIVE_MAX);
 
 	archive_add(&tar, "meta.json", meta, meta_length);
-	archive_add(&tar, "state.bin", "state", 5);
+	if (meta == good_meta)
+		archive_add(&tar, "state.bin", sums, sums_length);
+	else
+		archive_add(&tar, "state.bin", "state", 5);
 	archive_add(&tar, "SHA256SUMS", sums, sums_length);
 	archive_end(&tar);
 	check_tar(&tar, step);

@@ -42,6 +42,7 @@ ARGUMENTS = {
     "kubectl describe %s %s": [("pod", NAME), ("statefulset", NAME)],
     "kubectl edit %s %s": [("statefulset", NAME)],
     "kubectl rollout status %s %s": [("statefulset", NAME), ("deployment", NAME)],
+    "kubectl rollout restart %s {namespace}": [("statefulset/" + NAME,)],
     "kubectl set image %s/%s": [("statefulset", NAME, NAME, NAME)],
     "kubectl rollout undo %s/%s": [("statefulset", NAME)],
     "kubectl %s poddisruptionbudget": [("edit", NAME), ("delete", NAME)],

@@ -359,6 +359,15 @@ int cluster_acl(const struct cluster_state *state, size_t index, const char *pat
 	return 403;
 }
 
+/* The scripted cluster has no applications. */
+static bool is_of_applications(const char *path)
+{
+	static const char *const parts[] = { "/v1/agent/services", "/v1/agent/checks", "/node/",
+		                             "/v1/internal/ui/services", NULL };
+
+	return str_has_any(path, parts);
+}
+
 int cluster_agent_answer(const struct cluster_state *state, size_t index, const char *path, struct buf *out)
 {
 	enum cluster_agent agent = state->servers[index].agent;
@@ -390,6 +399,12 @@ int cluster_agent_answer(const struct cluster_state *state, size_t index, const 
 		add_self(state, index, out);
 	else if (str_equal(path, "/v1/operator/raft/configuration"))
 		return add_raft(state, index, out);
+	else if (is_of_applications(path))
+		buf_adds(out, "[]");
+	else if (str_equal(path, "/v1/catalog/services"))
+		buf_adds(out, "{\"consul\":[]}");
+	else if (str_equal(path, "/v1/internal/acl/authorize"))
+		buf_adds(out, "[{\"Allow\":true},{\"Allow\":true},{\"Allow\":true},{\"Allow\":true}]");
 	else
 		return 404;
 	return 200;

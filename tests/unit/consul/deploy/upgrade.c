@@ -50,7 +50,6 @@ static bool has_part(const char *text, const char *part)
 static void try_row(const struct row *row)
 {
 	struct cluster_state snapshot;
-	struct assessment assessment = ASSESSMENT_INIT;
 	struct upgrade upgrade = UPGRADE_INIT;
 	_cleanup_free_ char *images = NULL;
 
@@ -60,15 +59,13 @@ static void try_row(const struct row *row)
 		           row->tag           ? row->tag
 		           : row->versions[i] ? row->versions[i]
 		                              : "1.8.7");
-	assess(&snapshot, &assessment);
-	upgrade_judge(&assessment, row->image, &upgrade);
+	upgrade_judge(&snapshot, row->image, &upgrade);
 	images = strv_join(&upgrade.images, " ", " ");
 	cr_expect(has_part(upgrade.refusal, row->refusal), "%s: %s", row->image, upgrade.refusal);
 	cr_expect(has_part(upgrade.warning, row->warning), "%s: %s", row->image, upgrade.warning);
 	cr_expect_str_eq(images, row->images, "%s: %s", row->image, images);
 	cr_expect_eq(upgrade.refusal && !*images, upgrade.advice != NULL);
 	upgrade_release(&upgrade);
-	assessment_release(&assessment);
 	cluster_state_release(&snapshot);
 }
 
@@ -164,4 +161,48 @@ Test(upgrade, the_steps_in_words)
 	cr_expect_str_eq(one, "Consul 1.8.7 to 1.10.12");
 	cr_expect_str_eq(three, "Consul 1.8.7 to 1.10.12, then to 1.12.9 and 1.14.11");
 	upgrade_release(&upgrade);
+}
+
+/* These versions cannot run here: the rows are written from HashiCorp's documentation. */
+Test(upgrade, proxies_agents_and_the_license)
+{
+	static const struct {
+		const char *from, *to;
+		bool has_proxy;
+		const char *agent, *way, *before, *note;
+	} rows[] = {
+		{ "1.19.2", "1.21.5", false, NULL, "1.21.5", NULL, NULL },
+		{ "1.19.2", "1.21.5", true, NULL, "1.20.6 1.21.5", "for Consul 1.19.2", NULL },
+		{ "1.20.5", "1.22.7", true, NULL, "1.21.5 1.22.7", "web-proxy", NULL },
+		{ "1.21.1", "2.0.4", true, NULL, "1.22.7 2.0.4", "not checked", NULL },
+		{ "1.21.1", "1.21.5", true, "1.21.1", "1.21.5", NULL, NULL },
+		{ "2.0.4", "2.1.0", true, NULL, "2.1.0", "web-proxy", "api-gateway-upstream-routing" },
+		{ "2.0.4", "2.1.0", false, NULL, "2.1.0", NULL, NULL },
+		{ "1.20.8-ent", "2.0.4-ent", false, NULL, "1.21.7+ent 2.0.4+ent", NULL, "IBM" },
+		{ "1.21.7-ent", "2.0.4-ent", false, NULL, "2.0.4+ent", "IBM", NULL },
+		{ "1.19.2", "1.21.5", false, "1.19.2", "1.21.5", NULL, "upgrade them after the servers" },
+		{ "1.19.2", "1.21.5", false, "1.17.3", "1.21.5", NULL, "1.17.3, more than one supported step behind" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+		_cleanup_(upgrade_release) struct upgrade upgrade = UPGRADE_INIT;
+		_cleanup_free_ char *image = xasprintf("hashicorp/consul:%s", rows[i].to), *way = NULL;
+
+		sample_init(&state, 1);
+		set_server(&state, 0, rows[i].from, rows[i].from);
+		sample_add_member(&state, "node", "10.0.1.1", MEMBER_ALIVE, false);
+		set_member(&state, "node", rows[i].agent);
+		state.servers[0].view.self.has_mesh = rows[i].has_proxy;
+		if (rows[i].has_proxy)
+			strv_add(&state.proxies.names, "web-proxy");
+		upgrade_judge(&state, image, &upgrade);
+		way = strv_join(&upgrade.versions, " ", " ");
+		cr_expect_str_eq(way, rows[i].way, "row %zu: %s", i, way);
+		cr_expect_eq(upgrade.refusal != NULL, upgrade.versions.count > 1, "row %zu", i);
+		cr_expect(has_part(upgrade.before.count > 0 ? upgrade.before.items[0] : NULL, rows[i].before),
+		          "row %zu", i);
+		cr_expect(has_part(upgrade.notes.count > 0 ? upgrade.notes.items[0] : NULL, rows[i].note), "row %zu",
+		          i);
+	}
 }

@@ -27,13 +27,14 @@ static void pack(const char *state, size_t length, struct buf *packed)
 	archive_gzip(packed, buf_text(&tar), tar.len, 0);
 }
 
-static struct snapshot_info inspect(const char *state, size_t length, size_t step)
+static struct snapshot_info inspect(const char *state, size_t length, size_t step, struct snapshot_services *services)
 {
 	struct snapshot_check *check = snapshot_check_new();
 	_cleanup_buf_ struct buf packed = BUF_INIT(ARCHIVE_MAX);
 	_cleanup_err_ struct err err = ERR_INIT;
 	struct snapshot_info info = { 0 };
 
+	snapshot_check_list_services(check, services);
 	pack(state, length, &packed);
 	for (size_t at = 0; at < packed.len; at += step)
 		cr_assert_eq(
@@ -102,7 +103,7 @@ Test(backup_content, is_counted)
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		for (size_t k = 0; k < ARRAY_SIZE(steps); k++) {
-			struct snapshot_info info = inspect(cases[i].data, cases[i].length, steps[k]);
+			struct snapshot_info info = inspect(cases[i].data, cases[i].length, steps[k], NULL);
 			uint64_t total = 0;
 
 			for (size_t kind = 0; kind < SNAPSHOT_KINDS; kind++)
@@ -120,7 +121,27 @@ Test(backup_content, that_cannot_be_read_is_not_known)
 	static const char cut[] = HEADER "\x02\x81\xa3Key\xa9";
 	static const char wrong[] = HEADER "\x02\x81\xc1Key\x02\x80";
 
-	cr_expect_not(inspect(cut, sizeof(cut) - 1, 1).counted);
-	cr_expect_not(inspect(wrong, sizeof(wrong) - 1, 1).counted);
-	cr_expect_not(inspect("", 0, 1).counted);
+	cr_expect_not(inspect(cut, sizeof(cut) - 1, 1, NULL).counted);
+	cr_expect_not(inspect(wrong, sizeof(wrong) - 1, 1, NULL).counted);
+	cr_expect_not(inspect("", 0, 1, NULL).counted);
+}
+
+#define NODE          "\000\201\244Node\241n"
+#define SERVICE(name) "\000\201\247Service\203\244Meta\201\247Service\242no\244Tags\220\247Service\243" name
+#define CHECK(id)     "\000\202\245Check\201\247CheckID\252" id "\247Service\300"
+
+Test(backup_content, services_belong_to_an_agent_if_their_node_has_its_check)
+{
+	static const char state[] = HEADER NODE SERVICE("web") SERVICE("api") SERVICE("web") CHECK("serfHealth")
+	    NODE SERVICE("sql") CHECK("otherCheck");
+	struct snapshot_services services = { 0 };
+	_cleanup_free_ char *of_agents = NULL, *external = NULL;
+
+	cr_expect(inspect(state, sizeof(state) - 1, 1, &services).counted);
+	of_agents = strv_join(&services.of_agents, " ", " ");
+	external = strv_join(&services.external, " ", " ");
+	cr_expect_str_eq(of_agents, "web api");
+	cr_expect_str_eq(external, "sql");
+	strv_release(&services.of_agents);
+	strv_release(&services.external);
 }
