@@ -18,7 +18,7 @@ int client_agents_reload(struct kube_client *client, const struct cluster_state 
 			 const struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * After all servers have left: makes the leader join the agents that it does not list. An agent uses retry_join only at its
+ * After all servers have left: makes them join the agents that they do not list. An agent uses retry_join only at its
  * start, and a server that has left forgets all members. Warns and fails in the same way.
  */
 int client_agents_join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)

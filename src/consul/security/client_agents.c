@@ -45,6 +45,21 @@ static void advise_restart(struct command_target target, const struct progress *
 
 /* ---------------------------------------------------------------------------------------------- gossip */
 
+/*
+ * The agent tells that the servers have left, at a later time of gossip's clock than their new start. Each server
+ * corrects that for itself by a join, with the clock that it has learned from the join before.
+ */
+static int join_all(const struct consul_cluster *cluster, const struct cluster_state *state,
+                    const struct operation *order, struct err *err)
+{
+	for (int pass = 0; pass < 2; pass++)
+		ARRAY_FOR_EACH (server, state->servers, state->server_count)
+			if (server->view.self_known && operation_send(cluster->client, server, order, &cluster->access,
+			                                              cluster_deadline(cluster, REQUEST_MS), err) < 0)
+				return -1;
+	return 0;
+}
+
 /* The agents still know each other, so one of them is enough. */
 static int join(struct consul_cluster *cluster, const struct progress *progress, struct err *err)
 {
@@ -64,10 +79,10 @@ static int join(struct consul_cluster *cluster, const struct progress *progress,
 		    tries++ >= JOIN_TRIES)
 			continue;
 		err_release(err);
-		if (operation_send(cluster->client, leader, &order, &cluster->access,
-		                   cluster_deadline(cluster, REQUEST_MS), err) == 0) {
-			progress_notify(progress, "%s has joined the client agent %s, which it did not list",
-			                leader->name, json_string_at(pod, "metadata.name"));
+		if (join_all(cluster, &state, &order, err) == 0) {
+			progress_notify(progress,
+			                "the servers have joined the client agent %s, which they did not list",
+			                json_string_at(pod, "metadata.name"));
 			return 0;
 		}
 		if (err->kind == ERR_INTERRUPTED)
