@@ -27,12 +27,18 @@ static int run_as_deploy(const struct cmd_context *context, int *ret_exit_code, 
 		.authority = options->authority,
 		.dry_run = options->dry_run ? CMD_DRY_RUN_CLIENT : CMD_DRY_RUN_NONE,
 	};
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	struct consul_cluster *cluster = NULL;
 
+	if (connect_open(context, &cluster, err) < 0 ||
+	    cluster_observe(cluster, 0, CLUSTER_OBSERVE_MS, &state, err) < 0)
+		return -1;
+	connect_notify_found(context, &state);
 	if (option_was_given(context->words, "keep-registrations"))
 		deploy.keep_registrations = options->keeps_registrations ? CLIENTS_KEEP_YES : CLIENTS_KEEP_NO;
 	while (!str_ends_with(context->command->name, deploy_client_choices[deploy.print_client]))
 		deploy.print_client++;
-	return deploy_run(context, &deploy, context->global->name, ret_exit_code, err);
+	return deploy_run(context, &deploy, cluster->name, ret_exit_code, err);
 }
 
 const struct command cmd_client = {

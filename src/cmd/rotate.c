@@ -55,7 +55,7 @@ struct rotate_run {
 	struct term_live live;
 	struct progress progress;
 	struct renew_result renewed;
-	struct strv secrets;   /* of clients that trust the CA */
+	struct strv secrets;   /* of clients that have the CA */
 	struct strv workloads; /* that have to load a new one */
 	bool prefers_pause;    /* for them */
 	bool was_paused;       /* by an earlier run */
@@ -129,17 +129,20 @@ static int find_clients(struct rotate_run *run, const struct cluster_state *stat
 {
 	const struct cmd_context *context = run->context;
 	_cleanup_(known_clients_release) struct known_clients clients = { 0 };
+	bool is_trusted = false;
 
 	if (known_clients_read(run->cluster->client, state, &clients, err) < 0 ||
 	    known_clients_workloads(run->cluster->client, state, &clients, &run->workloads, err) < 0)
 		return -1;
 	for (size_t i = 0; i < clients.unchecked.count; i++)
 		cmd_notify(context, "Warning: %s", clients.unchecked.items[i]);
-	JSON_FOR_EACH (secret, clients.secrets)
-		if (known_client_trusts(secret))
+	JSON_FOR_EACH (secret, clients.secrets) {
+		is_trusted |= known_client_trusts(secret);
+		if (json_at(secret, "data|" MANIFEST_KEY_AUTHORITY))
 			strv_take(&run->secrets, known_client_name(secret));
+	}
 	run->was_paused = state->pauses_authority;
-	if (run->was_paused || run->rotation->pauses || run->secrets.count + run->workloads.count == 0)
+	if (run->was_paused || run->rotation->pauses || (!is_trusted && run->workloads.count == 0))
 		return 0;
 	run->prefers_pause = confirm_is_possible(context) && !option_was_given(context->words, "pause");
 	if (!run->prefers_pause && run->rotation->authority)
@@ -280,7 +283,11 @@ static int dry_run(struct rotate_run *run, struct err *err)
 	             err) < 0))
 		return -1;
 	if (rotation->authority) {
-		print_list(run, "these would get both CAs first:", &run->secrets);
+		if (run->was_paused)
+			fputs("the first step is done already: the change is paused after it\n", run->context->output);
+		else
+			print_list(run, "these would get both CAs first:", &run->secrets);
+		fputs("agents of `client agent`, if any, would reload the new certificates\n", run->context->output);
 		print_list(run, "these would need a restart, unless they reload the CA themselves:", &run->workloads);
 		if (run->prefers_pause)
 			fputs("on a terminal the change pauses for that, unless the CA has expired\n",

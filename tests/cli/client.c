@@ -69,6 +69,7 @@ static void begin(struct scene *scene, const char *telemetry)
 		{ .pod = "*", .path = "/v1/acl/*", .answer.body = "{}" },
 		{ .path = "*/daemonsets/consul-client", .make = answer_agents, .context = scene },
 		{ .path = "*/services/consul", .answer.body = "{\"spec\":{\"publishNotReadyAddresses\":true}}" },
+		{ .path = "*/services/consul-dns", .answer.status = 404 },
 		{ .path = "*/services/consul-dns-proxy",
 		  .answer.body =
 		      "{\"spec\":{\"clusterIP\":\"fd00::a\",\"ports\":[{\"name\":\"dns-udp\",\"port\":53}]}}" },

@@ -58,7 +58,8 @@ ours client app revoked --to-namespace "$users" --remove
 "$KUBECTL_CONSUL" exec "${target[@]}" --local -- sh -c 'echo "X-Consul-Token: $CONSUL_HTTP_TOKEN" | curl -fsS --noproxy "*" -H @- \
 	-X PUT -d "$0" "$CONSUL_HTTP_ADDR/v1/catalog/register"' '{"Node": "vm", "Address": "192.0.2.1", "Service": {"Service": "billing"}}' >/dev/null
 ours snapshot restore "$scratch/early.snap" --yes
-expect 'a restore names what is lost' 0 'do not come back: former\.' 'are lost: billing\.' 'revoked since the snapshot work again' \
+expect 'a restore names what is lost' 0 'do not come back: former\.' 'are lost: billing\.' 'missing at first: [^.]*near' \
+	'revoked since the snapshot work again' \
 	'does not know the token of secret/forged'
 check 'both work after it, without a restart' both_work
 check 'a policy that the snapshot lacks counts again' as_app direct kv put shared/a 1

@@ -1,7 +1,7 @@
 /*
  * consul/observe/applications.h - reads what applications have at the servers (consul/model/applications.h).
  *
- * Both functions block, and fail only when interrupted: what could not be read, or is hidden by ACLs, has its err in the state.
+ * All functions block, and fail only when interrupted: what could not be read, or is hidden by ACLs, has its err in the state.
  * RBAC: as consul/agent/http.h. ACLs: read on all services, nodes and sessions.
  */
 #ifndef CONSUL_OBSERVE_APPLICATIONS_H
@@ -12,12 +12,17 @@
 /* The time for each function. */
 #define APPLICATIONS_MS ((int64_t)8000)
 
-/* The lists in each server's registrations. For a server that does not answer they are those of the catalog. */
-int applications_read(struct kube_client *client, const struct access *access, struct cluster_state *state,
+/* The lists in each server's registrations. With of_catalog, and for a server that does not answer: the catalog's. */
+int applications_read(struct kube_client *client, const struct access *access, bool of_catalog, struct cluster_state *state,
 		      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 /* state->proxies. */
 int applications_read_proxies(struct kube_client *client, const struct access *access, struct cluster_state *state,
 			      int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
+/* Consul answers with an empty list to a token without the right. Sets reason unless the token may read all services and nodes. */
+int applications_check_rights(struct kube_client *client, const struct access *access, const struct server *source,
+			      bool with_sessions, int64_t deadline_ms, struct err *reason, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

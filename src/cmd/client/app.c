@@ -135,16 +135,20 @@ static int check_key_rights(const struct client_run *run, struct err *err)
 static int tell_policies(const struct client_run *run, struct err *err)
 {
 	_cleanup_json_secret_ cJSON *token = NULL;
-	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_strv_ struct strv names = STRV_INIT, told = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
 	if (run->token && acl_token_read(&run->caller, run->token, &token, err) < 0)
 		return -1;
+	for (size_t i = 0; i < run->options->key_prefixes.count; i++)
+		(void)grant_for_keys(run->options->key_prefixes.items[i], &told);
+	for (size_t i = 0; run->secret.dry_run && run->secret.has_token && i < run->options->policies.count; i++)
+		strv_addf(&names, "policy %s", run->options->policies.items[i]);
 	for (int is_role = 0; is_role <= 1; is_role++)
 		JSON_FOR_EACH (link, json_get(token, is_role ? "Roles" : "Policies")) {
 			const char *name = json_string_at(link, "Name");
 
-			if (name && (run->options->key_prefixes.count == 0 || !str_starts_with(name, KEYS_POLICY)))
+			if (name && !strv_contains(&told, name))
 				strv_addf(&names, "%s %s", is_role ? "role" : "policy", name);
 		}
 	list = list_names(&names);
@@ -208,6 +212,9 @@ static int run_app(const struct cmd_context *context, int *ret_exit_code, struct
 	run.secret.name = name;
 	run.secret.token_key = "CONSUL_HTTP_TOKEN";
 	run.secret.grant.service = service;
+	if (run.options->remove && run.secret.has_token)
+		cmd_notify(context, "Without the token, running pods lose their access, and agents can no longer "
+		                    "update their services.");
 	return run.options->remove ? client_secret_remove(&run.secret, err) : connect_app(&run, err);
 }
 

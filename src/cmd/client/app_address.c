@@ -60,8 +60,10 @@ static void advise_on_servers(const struct client_run *run, const struct objects
 		strv_add(advice, "If the application registers or locks, run client agents (in HashiCorp's chart: "
 		                 "client.enabled), and then add --through agent.");
 	if (json_bool_at(object_of(objects->service), "spec.publishNotReadyAddresses", false))
-		strv_add(advice, "That Service also lists servers that are not ready: the application must repeat a "
-		                 "request that fails.");
+		strv_add(
+		    advice,
+		    "The Service at that address also lists servers that are not ready: the application must repeat a "
+		    "request that fails.");
 }
 
 static int choose(struct client_run *run, const struct objects *objects, cJSON *texts, struct strv *advice,
@@ -96,7 +98,7 @@ static int choose(struct client_run *run, const struct objects *objects, cJSON *
 	else
 		strv_addf(advice, "The %s to the client agent on the pod's node, which must have one.%s",
 		          is_ours ? "address leads" : "printed lines lead",
-		          has_agents ? "" : " No agent was seen to be ready.");
+		          has_agents ? "" : " No agent was seen to be ready; --through servers needs none.");
 	return 0;
 }
 

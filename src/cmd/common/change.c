@@ -139,8 +139,8 @@ int change_note_applications(const struct change_run *run, struct cluster_state 
 	const struct consul_cluster *cluster = run->cluster;
 	_cleanup_free_ enum agent_fate *fates = xcalloc(state->server_count + 1, sizeof(*fates));
 
-	if (applications_read(cluster->client, &cluster->access, state, cluster_deadline(cluster, APPLICATIONS_MS),
-	                      err) < 0)
+	if (applications_read(cluster->client, &cluster->access, false, state,
+	                      cluster_deadline(cluster, APPLICATIONS_MS), err) < 0)
 		return -1;
 	for (size_t i = 0; i < state->server_count; i++)
 		fates[i] = !pods || strv_contains(pods, state->servers[i].name) ? fate : AGENT_STAYS;
@@ -391,14 +391,16 @@ static int check_services(const struct change_run *run, struct cluster_state *st
 
 	if (run->services.count == 0)
 		return 0;
-	if (applications_read(cluster->client, &cluster->access, state, cluster_deadline(cluster, APPLICATIONS_MS),
-	                      err) < 0)
+	if (applications_read(cluster->client, &cluster->access, true, state,
+	                      cluster_deadline(cluster, APPLICATIONS_MS), err) < 0)
 		return -1;
 	applications_list(state, NULL, &present);
 	strv_add_except(&missing, &run->services, &present);
 	list = list_names(&missing);
 	if (missing.count > 0)
-		cmd_notify(run->context, "Warning: services that were registered before, and are not seen now: %s",
+		cmd_notify(run->context,
+		           "Warning: not seen in the catalog now: %s. An agent keeps trying, but needs the ACL token "
+		           "that has registered the service.",
 		           list);
 	return 0;
 }

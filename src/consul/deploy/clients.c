@@ -37,7 +37,8 @@ static int check_cluster(const struct deploy_request *request, const struct depl
 	}
 	if (!manifest_is_ours(existing->set) || !existing->config) {
 		err_set(err, ERR_REFUSED, "%s was not created by kubectl consul: its Secrets are not known", resource);
-		return err_hint(err, "see the documentation of the tool that created it");
+		return err_hint(err, "see the documentation of the tool that created it; HashiCorp's chart has "
+		                     "client.enabled for client agents");
 	}
 	return 0;
 }
@@ -84,23 +85,38 @@ static char *documents(const cJSON *objects)
 	return buf_detach(&out);
 }
 
+/* Pod Security lists each rule that a pod breaks. */
+enum { REFUSAL_SHOWN_BYTES = 100 };
+
+static int try_pod(struct kube_batch *batch, const cJSON *daemon_set, struct kube_pod_test *ret_test, struct err *err)
+{
+	struct kube_dry_run run = { .batch = batch,
+		                    .namespace_name = json_string_at(daemon_set, "metadata.namespace") };
+	_cleanup_free_ char *name = xasprintf("%s-check", json_string_at(daemon_set, "metadata.name"));
+
+	return kube_dry_run_pod(&run, "DaemonSet",
+	                        kube_template_pod(json_at(daemon_set, "spec.template"), daemon_set, name), ret_test,
+	                        err);
+}
+
 /* Adds the volumes to daemon_set. *ret_reason: why the agents cannot have them, a new string; else it stays NULL. */
 static int try_to_keep(struct kube_batch *batch, const struct manifest_settings *settings, enum clients_keep keep,
                        cJSON *daemon_set, char **ret_reason, struct err *err)
 {
-	struct kube_dry_run run = { .batch = batch, .namespace_name = settings->namespace_name };
-	_cleanup_free_ char *name = xasprintf("%s-agent-check", settings->name);
+	_cleanup_free_ char *refusal = NULL;
 	struct kube_pod_test test;
 
 	if (!clients_keep_registrations(settings, daemon_set)) {
 		*ret_reason = xstrdup("the pods have no runAsUser who could own a hostPath volume");
 		return 0;
 	}
-	if (kube_dry_run_pod(&run, "DaemonSet",
-	                     kube_template_pod(json_at(daemon_set, "spec.template"), daemon_set, name), &test, err) < 0)
+	if (try_pod(batch, daemon_set, &test, err) < 0)
 		return -1;
-	if (test.admission == KUBE_ADMISSION_REFUSED)
-		*ret_reason = xasprintf("the namespace refuses an agent with a hostPath volume: %s", test.reason);
+	/* A quota is asked last, and does not count volumes. */
+	if (test.admission == KUBE_ADMISSION_REFUSED && !strstr(test.reason, "failed quota"))
+		refusal = str_visible(test.reason, REFUSAL_SHOWN_BYTES);
+	if (refusal)
+		*ret_reason = xasprintf("a pod with the volume for them was refused: %s", refusal);
 	else if (test.admission == KUBE_ADMISSION_UNKNOWN && keep == CLIENTS_KEEP_AUTO)
 		*ret_reason = xasprintf("add --keep-registrations if the namespace allows a hostPath volume, which "
 		                        "could not be checked: %s",
@@ -126,7 +142,8 @@ static int choose_volumes(struct kube_batch *batch, const struct manifest_settin
 		return try_to_keep(batch, settings, err_is_set(&live->err) ? keep : CLIENTS_KEEP_YES, daemon_set,
 		                   ret_reason, err);
 	else
-		*ret_reason = xasprintf("%s; --keep-registrations adds a volume for them, with one more such rollout",
+		*ret_reason = xasprintf("%s; if the namespace allows a hostPath volume, --keep-registrations adds one, "
+		                        "with one more such rollout",
 		                        err_is_set(&live->err) ? "the DaemonSet cannot be read"
 		                                               : "the agents that run keep them in their pods");
 	return 0;
@@ -137,10 +154,15 @@ static int agents_text(struct kube_batch *batch, const struct manifest_settings 
 {
 	_cleanup_json_ cJSON *plain = clients_agent(settings, set), *keeping = cJSON_Duplicate(plain, true);
 	_cleanup_free_ char *reason = NULL, *path = clients_host_path(settings);
+	const int last = cJSON_GetArraySize(plain) - 1;
+	struct kube_pod_test test;
 
-	if (choose_volumes(batch, settings, keep, cJSON_GetArrayItem(keeping, cJSON_GetArraySize(keeping) - 1), &reason,
-	                   err) < 0)
+	if (choose_volumes(batch, settings, keep, cJSON_GetArrayItem(keeping, last), &reason, err) < 0 ||
+	    try_pod(batch, cJSON_GetArrayItem(reason ? plain : keeping, last), &test, err) < 0)
 		return -1;
+	if (test.admission == KUBE_ADMISSION_REFUSED || test.admission == KUBE_ADMISSION_NO_ROOM)
+		progress_notify(progress, "Warning: the namespace would refuse a new pod of this manifest: %s",
+		                test.reason);
 	if (reason && keep == CLIENTS_KEEP_YES)
 		return err_set(err, ERR_REFUSED, "--keep-registrations: %s", reason);
 	if (reason)

@@ -33,9 +33,8 @@ static const struct server *find_source(const struct cluster_state *state, struc
 	return NULL;
 }
 
-/* Consul answers with an empty list to a token without the right. Sets reason unless the token has all of them. */
-static int check_rights(struct kube_client *client, const struct access *access, const struct server *source,
-                        bool with_sessions, int64_t deadline_ms, struct err *reason, struct err *err)
+int applications_check_rights(struct kube_client *client, const struct access *access, const struct server *source,
+                              bool with_sessions, int64_t deadline_ms, struct err *reason, struct err *err)
 {
 	struct acl_right rights[] = { { "service", "", "read", false },
 		                      { "node", "", "read", false },
@@ -86,7 +85,7 @@ static void take_lists(const struct agent_call calls[LISTS], struct server *serv
 	_cleanup_json_ cJSON *services = answer_of(&calls[LIST_SERVICES], lists[LIST_SERVICES].what, &own->err);
 	_cleanup_json_ cJSON *checks = answer_of(&calls[LIST_CHECKS], lists[LIST_CHECKS].what, &own->err);
 	_cleanup_json_ cJSON *sessions = answer_of(&calls[LIST_SESSIONS], lists[LIST_SESSIONS].what, &own->err);
-	const bool is_catalog = calls[LIST_SERVICES].server != server;
+	const bool is_catalog = !str_equal(calls[LIST_SERVICES].path, lists[LIST_SERVICES].own_path);
 
 	JSON_FOR_EACH (service, is_catalog ? json_get(services, "Services") : services)
 		add_name(&own->services, json_string_at(service, "Service"), "consul");
@@ -109,9 +108,9 @@ static void take_lists(const struct agent_call calls[LISTS], struct server *serv
 
 /* paths owns the path of the call. A stale read needs no leader. */
 static struct agent_call call_for(const struct server *server, const struct server *source, enum list list,
-                                  struct strv *paths)
+                                  bool of_catalog, struct strv *paths)
 {
-	const bool answers = server->view.self_known && server->view.via == VIA_TUNNEL;
+	const bool answers = !of_catalog && server->view.self_known && server->view.via == VIA_TUNNEL;
 	struct buf path = BUF_TEXT;
 
 	if (answers && lists[list].own_path) {
@@ -126,8 +125,8 @@ static struct agent_call call_for(const struct server *server, const struct serv
 	                                     .path = paths->items[paths->count - 1]);
 }
 
-int applications_read(struct kube_client *client, const struct access *access, struct cluster_state *state,
-                      int64_t deadline_ms, struct err *err)
+int applications_read(struct kube_client *client, const struct access *access, bool of_catalog,
+                      struct cluster_state *state, int64_t deadline_ms, struct err *err)
 {
 	const size_t count = state->server_count * LISTS;
 	_cleanup_free_ struct agent_call *calls = xcalloc(count + 1, sizeof(*calls));
@@ -136,14 +135,14 @@ int applications_read(struct kube_client *client, const struct access *access, s
 	const struct server *source = find_source(state, &reason);
 	int status;
 
-	if (source && check_rights(client, access, source, true, deadline_ms, &reason, err) < 0)
+	if (source && applications_check_rights(client, access, source, true, deadline_ms, &reason, err) < 0)
 		return -1;
 	for (size_t i = 0; err_is_set(&reason) && i < state->server_count; i++)
 		err_copy(&state->servers[i].registrations.err, &reason);
 	if (!source)
 		return 0;
 	for (size_t i = 0; i < count; i++)
-		calls[i] = call_for(&state->servers[i / LISTS], source, (enum list)(i % LISTS), &paths);
+		calls[i] = call_for(&state->servers[i / LISTS], source, (enum list)(i % LISTS), of_catalog, &paths);
 	status = agent_call_all(client, access, calls, count, deadline_ms, err);
 	for (size_t i = 0; status == 0 && i < state->server_count; i++)
 		take_lists(&calls[i * LISTS], &state->servers[i]);
@@ -165,7 +164,7 @@ int applications_read_proxies(struct kube_client *client, const struct access *a
 
 	if (!source || !source->view.self.has_mesh)
 		return 0;
-	if (check_rights(client, access, source, false, deadline_ms, &proxies->err, err) < 0 ||
+	if (applications_check_rights(client, access, source, false, deadline_ms, &proxies->err, err) < 0 ||
 	    agent_call_all(client, access, &call, 1, deadline_ms, err) < 0)
 		return -1;
 	services = answer_of(&call, lists[LIST_SERVICES].what, &proxies->err);

@@ -51,10 +51,10 @@ static void note_services(const struct server *server, enum agent_fate fate, str
 		strv_addf(notes, "%s has %s: lost, until registered again; no copy can be made: %s", server->name, what,
 		          own->copy_err.message);
 	else if (fate == AGENT_ERASED && own->can_copy)
-		strv_addf(notes, "%s has %s: missing from lookups until copied to its new volume", server->name, what);
+		strv_addf(notes, "%s has %s: missing until copied to its new volume", server->name, what);
 	else
-		strv_addf(notes, "%s has %s: %s from lookups until the server is back", server->name, what,
-		          fate == AGENT_CRASHES ? "may be missing" : "missing");
+		strv_addf(notes, "%s has %s: %s until the server is back", server->name, what,
+		          fate == AGENT_CRASHES ? "may be missing from lookups" : "missing from lookups");
 }
 
 /* A server that does not leave may be back before gossip finds that it has failed. */

@@ -63,7 +63,7 @@ static int ops_read_registrations(void *context, const struct goal *goal, struct
 
 	ARRAY_FOR_EACH (server, seen->servers, seen->server_count)
 		stops_any |= goal_fate_of(goal, seen, server) != AGENT_STAYS;
-	if ((stops_any && applications_read(cluster->client, &cluster->access, seen,
+	if ((stops_any && applications_read(cluster->client, &cluster->access, false, seen,
 	                                    cluster_deadline(cluster, APPLICATIONS_MS), err) < 0) ||
 	    (goal->kind == GOAL_ROLLOUT && registration_files_find(cluster, seen, err) < 0))
 		return -1;

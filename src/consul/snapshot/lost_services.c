@@ -30,7 +30,7 @@ static int add_if_external(const struct acl_caller *caller, const char *name, st
 }
 
 static int compare(const struct acl_caller *caller, const struct snapshot_services *saved, struct strv *gone,
-                   struct strv *newer, struct err *err)
+                   struct strv *newer, struct strv *lost, struct err *err)
 {
 	_cleanup_json_ cJSON *present = NULL;
 
@@ -46,8 +46,10 @@ static int compare(const struct acl_caller *caller, const struct snapshot_servic
 			strv_add(gone, saved->of_agents.items[i]);
 	JSON_FOR_EACH (service, present)
 		if (!str_equal(service->string, "consul") && !strv_contains(&saved->of_agents, service->string) &&
-		    !strv_contains(&saved->external, service->string) &&
-		    add_if_external(caller, service->string, newer, err) < 0)
+		    !strv_contains(&saved->external, service->string))
+			strv_add(newer, service->string);
+	for (size_t i = 0; i < newer->count; i++)
+		if (add_if_external(caller, newer->items[i], lost, err) < 0)
 			return -1;
 	return 0;
 }
@@ -65,17 +67,22 @@ static void add_note(struct strv *notes, const char *before, struct strv *names,
 int lost_services_find(const struct acl_caller *caller, const struct snapshot_services *saved, struct strv *notes,
                        struct err *err)
 {
-	_cleanup_strv_ struct strv gone = STRV_INIT, newer = STRV_INIT, external = STRV_INIT;
+	_cleanup_strv_ struct strv gone = STRV_INIT, newer = STRV_INIT, lost = STRV_INIT, late = STRV_INIT,
+	                           external = STRV_INIT;
 	_cleanup_err_ struct err failure = ERR_INIT;
 
-	if (compare(caller, saved, &gone, &newer, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
+	if (compare(caller, saved, &gone, &newer, &lost, &failure) < 0 && failure.kind == ERR_INTERRUPTED)
 		return err_move(err, &failure);
 	strv_add_all(&external, &saved->external);
 	add_note(notes, "Services of the file that do not come back", &gone,
 	         "They belong to agents, and no agent reports them now. Unless an agent returns with them, they must "
 	         "be registered again.");
-	add_note(notes, "Services that are lost", &newer,
+	add_note(notes, "Services that are lost", &lost,
 	         "They were registered without an agent, and the file does not have them.");
+	strv_add_except(&late, &newer, &lost);
+	add_note(
+	    notes, "Services that are missing at first", &late,
+	    "Their agents register them again, which can take minutes, and fails if their ACL token no longer works.");
 	add_note(notes, "Services that get the instances and addresses of the file", &external,
 	         "No agent corrects them.");
 	if (err_is_set(&failure))
