@@ -100,6 +100,9 @@ void strv_add_except(struct strv *list, const struct strv *from, const struct st
 /* Sorts by strcmp; keeps duplicates. */
 void strv_sort(struct strv *list);
 
+/* strv_contains for a sorted list, in logarithmic time. False for NULL. */
+bool strv_search(const struct strv *list, const char *text);
+
 /* "a, b and c", with last_separator before the last string; a new string. */
 char *strv_join(const struct strv *list, const char *separator, const char *last_separator)
 	__attribute__((warn_unused_result));

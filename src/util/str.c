@@ -350,6 +350,11 @@ static int compare_items(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
+bool strv_search(const struct strv *list, const char *text)
+{
+	return text && list->count > 0 && bsearch(&text, list->items, list->count, sizeof(*list->items), compare_items);
+}
+
 void strv_sort(struct strv *list)
 {
 	if (list->count > 1)
