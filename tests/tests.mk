@@ -85,6 +85,7 @@ $(BUILD)/sim: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/sim/*.c)) $(CONSUL)
 
 sim: $(BUILD)/sim
 	$(Q)$(if $(SEED),$< --seed $(SEED) -v,tests/run sim $< $(SEEDS) && tests/run script sim-rare tests/sim/rare $<)
+	$(Q)$(if $(SEED),,tests/run script sim-catalog $< --catalog --seeds 6000)
 
 # Each way to break a rule that we could think of must be noticed. ONLY: names of tests/sim/mutants.
 mutants: $(BUILD)/sim

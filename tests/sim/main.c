@@ -3,6 +3,7 @@
  *
  *     sim [--seeds COUNT] [--from SEED] [-j WORKERS] [--stop]   so many seeds; --stop: until the first violation
  *     sim --seed SEED [-v]                                      one, exactly as before; -v tells all that happens
+ *     sim --catalog [--seeds COUNT] [--from SEED]               the same for what dead pods have left: catalog.h
  *
  * With --first replace, volumes or recovery each story begins with that goal.
  * Exit code 0: no rule was violated.
@@ -16,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "catalog.h"
 #include "story.h"
 #include "util/mem.h"
 #include "util/str.h"
@@ -25,6 +27,7 @@
 #define TOLD_MAX    10 /* violations in full, of each worker */
 
 struct options {
+	bool catalog; /* the seeds are those of catalog.h */
 	uint64_t from, seeds, workers;
 	int first;
 	bool one, verbose, stop;
@@ -52,6 +55,8 @@ static int parse(int argc, char **argv, struct options *options)
 
 		if (str_equal(argv[i], "-v"))
 			options->verbose = true;
+		else if (str_equal(argv[i], "--catalog"))
+			options->catalog = true;
 		else if (str_equal(argv[i], "--stop"))
 			options->stop = true;
 		else if (str_equal(argv[i], "--first") && i + 1 < argc && story_kind(argv[i + 1]) >= 0)
@@ -150,6 +155,8 @@ int main(int argc, char **argv)
 	if (parse(argc, argv, &options) < 0)
 		return usage();
 	setvbuf(stdout, NULL, _IOLBF, 0);
+	if (options.catalog)
+		return catalog_run_seeds(options.from, options.seeds);
 	if (!options.one)
 		return run_many(&options);
 	return story_run(options.from, options.first, options.verbose, &totals) ? 0 : 1;

@@ -36,7 +36,7 @@ try() { # NAME
 	# shellcheck disable=SC2086
 	$LINK -o "$place/sim" $objects "$place"/*.o $archives ${LIBS:-}
 	# Such goals are rare.
-	case $1 in replace-* | volumes-* | sealed-* | recovery-*) first=(--first "${1%%-*}") ;; esac
+	case $1 in replace-* | volumes-* | sealed-* | recovery-*) first=(--first "${1%%-*}") ;; catalog-*) first=(--catalog) ;; esac
 	if "$place/sim" "${first[@]}" --seeds "$seeds" --stop >"$place/log" 2>&1; then
 		echo "$patch is not noticed in $seeds seeds"
 		return 1

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "consul/model/catalog.h"
 #include "consul/model/certificate.h"
 #include "consul/model/investigation.h"
 #include "util/err.h"
@@ -174,6 +175,7 @@ struct diagnostics {
 	struct certificates certs;
 	struct federation federation;
 	struct client_access clients;
+	struct instance_counts instances; /* only with OBSERVE_CLIENTS and OBSERVE_DEEP */
 	struct investigation investigation;
 	bool is_deep; /* it was read with OBSERVE_DEEP */
 };

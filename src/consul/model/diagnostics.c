@@ -119,6 +119,7 @@ static void client_access_release(struct client_access *clients)
 void diagnostics_release(struct diagnostics *diagnostics)
 {
 	client_access_release(&diagnostics->clients);
+	instance_counts_release(&diagnostics->instances);
 	investigation_release(&diagnostics->investigation);
 	for (size_t i = 0; i < diagnostics->certs.count; i++) {
 		certificate_release(&diagnostics->certs.items[i].certificate);

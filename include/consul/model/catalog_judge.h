@@ -1,0 +1,32 @@
+/*
+ * consul/model/catalog_judge.h - whether each entry of consul/model/catalog.h is dead, alive or not known, and why. Pure.
+ *
+ * No living entry may ever be called dead. The pods must have been read after the catalog: a pod exists before its entries do.
+ * Nothing in an entry names its Kubernetes cluster, so a missing pod counts only with a sign that it was in this one.
+ */
+#ifndef CONSUL_MODEL_CATALOG_JUDGE_H
+#define CONSUL_MODEL_CATALOG_JUDGE_H
+
+#include "consul/model/catalog.h"
+#include "consul/model/pod_index.h"
+
+/* What only the user knows. It decides entries that are not known, and never one that is alive. */
+struct user_word {
+	bool is_only_cluster; /* no other Kubernetes cluster uses this datacenter */
+	struct strv ranges;   /* only pods of this cluster have these addresses */
+	struct strv methods;  /* only pods of this cluster log in with these */
+
+	/*
+	 * These are dead: an instance as NODE/ID, or by an id that is on one node only; a node without a live agent, with its
+	 * instances; the critical instances of a service; a token, by its accessor.
+	 */
+	struct strv names;
+};
+
+/* Sets each entry's reason. Adds to unused, which may be NULL, the names that have decided nothing. */
+void catalog_judge(struct catalog *catalog, const struct pod_index *index, const struct user_word *word, struct strv *unused);
+
+/* Whether an entry that the user has agreed to remove is, by a later read, unchanged and still dead. */
+bool catalog_is_still_dead(const struct catalog_entry *planned, const struct catalog_entry *now);
+
+#endif

@@ -1,0 +1,48 @@
+/*
+ * consul/model/pod_index.h - the pods and nodes of a Kubernetes cluster, as far as Consul's entries can name them. Pure.
+ *
+ * A pod lives until its phase is Succeeded or Failed: also while it is pending or being deleted.
+ */
+#ifndef CONSUL_MODEL_POD_INDEX_H
+#define CONSUL_MODEL_POD_INDEX_H
+
+#include <cjson/cJSON.h>
+
+#include "util/str.h"
+
+struct indexed_pod {
+	char *key; /* "NAMESPACE/NAME" */
+	char *uid;
+	char *node;
+	char *ip, *host_ip;
+	bool has_ended;
+};
+
+struct pod_index {
+	/* Only a list that was read to its end shows that something is gone. */
+	bool has_all_pods;
+	struct strv namespaces; /* whose pods it has, otherwise */
+	bool has_all_nodes;
+
+	struct indexed_pod *pods;
+	size_t count;
+	struct strv addresses; /* of living pods: "IP", and "IP NAME" */
+	struct strv nodes;     /* also those that only a living pod names: "NAME", "IP", and "NAME IP" */
+	char *starting;        /* the key of a living pod that has a node, and no address yet; NULL: none */
+};
+
+void pod_index_add_pod(struct pod_index *index, const cJSON *json);
+void pod_index_add_node(struct pod_index *index, const cJSON *json);
+
+/* After the last of these, and before the first question. */
+void pod_index_sort(struct pod_index *index);
+
+/* NULL: it has none. */
+const struct indexed_pod *pod_index_find(const struct pod_index *index, const char *namespace_name, const char *name);
+
+/* Whether addresses or nodes has this pair. False if either is NULL. */
+bool pod_index_has_pair(const struct strv *list, const char *first, const char *second);
+
+void pod_index_release(struct pod_index *index);
+
+#endif
