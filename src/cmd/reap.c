@@ -1,54 +1,133 @@
-/* `kubectl consul reap`: removes servers that are gone from gossip and raft. */
+/* `kubectl consul reap`: removes servers that are gone from gossip and raft; what dead pods have left is in reap/. */
 #include "cmd/cmd.h"
-#include "cmd/common/change.h"
+#include "cmd/common/snapshot_first.h"
 #include "consul/health/diagnosis.h"
 #include "consul/observe/observe.h"
+#include "reap/catalog.h"
+#include "util/cidr.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
 
 #define TIMEOUT_MS ((int64_t)5 * 60 * 1000)
 
-struct reap_options {
-	bool yes;
-	bool prune;
-	enum change_dry_run dry_run;
-};
+#define REAP_OPTION(...) OPTION(struct reap_options, __VA_ARGS__)
+
+static const char *const output_choices[] = { "table", "wide", "json", NULL };
 
 static const struct option reap_option_table[] = {
 	CHANGE_OPTION_YES(struct reap_options, yes),
-	OPTION(struct reap_options, prune, OPTION_FLAG, "prune",
-	       .help = "Also remove members that have left. Consul does that itself after 72 hours."),
+	REAP_OPTION(prune, OPTION_FLAG, "prune",
+	            .help = "Also remove members that have left. Consul does that itself after 72 hours."),
+	REAP_OPTION(services, OPTION_FLAG, "services",
+	            .help = "Instead of servers, remove the service instances of dead pods, their proxies, and the "
+	                    "empty virtual nodes of deleted nodes."),
+	REAP_OPTION(agents, OPTION_FLAG, "agents",
+	            .help = "Instead of servers, remove failed client agents whose pod and node are gone."),
+	REAP_OPTION(tokens, OPTION_FLAG, "tokens", .help = "Instead of servers, remove the login tokens of dead pods."),
+	REAP_OPTION(word.is_only_cluster, OPTION_FLAG, "only-cluster",
+	            .help = "You confirm that no other Kubernetes cluster uses this datacenter."),
+	REAP_OPTION(word.ranges, OPTION_LIST, "pod-cidr", .value_name = "RANGE",
+	            .help = "You confirm that only pods of this cluster have addresses in this range, such as "
+	                    "10.244.0.0/16. Can be repeated."),
+	REAP_OPTION(word.methods, OPTION_LIST, "auth-method", .value_name = "NAME",
+	            .help =
+	                "You confirm that only pods of this cluster log in with this auth method. Can be repeated."),
+	REAP_OPTION(word.names, OPTION_LIST, "dead", .value_name = "NAME",
+	            .help = "You confirm that this unknown entry is dead, as -o wide names it. A node includes its "
+	                    "unknown instances; a service means those with a critical check. Can be repeated."),
+	REAP_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices, .default_text = "table",
+	            .wrong_choice = CMD_WRONG_OUTPUT("json,table,wide"),
+	            .help = "Output format, with --services, --agents or --tokens. One of: (table, wide, json)."),
+	CHANGE_OPTION_SNAPSHOT(struct reap_options, snapshot_path),
 	CHANGE_OPTION_DRY_RUN(struct reap_options, dry_run),
 	{ 0 },
 };
+
+static bool is_for_catalog(const struct reap_options *options)
+{
+	return options->services || options->agents || options->tokens;
+}
+
+static int check_options(const struct cmd_context *context, struct err *err)
+{
+	static const char *const of_catalog[] = { "only-cluster", "pod-cidr", "auth-method", "dead", "output" };
+	const struct reap_options *options = context->options;
+	const struct strv *servers = &context->words->operands, *ranges = &options->word.ranges;
+
+	if (strv_contains(servers, ""))
+		return err_set(err, ERR_USAGE, "the name of a server must not be empty");
+	if (strv_contains(&options->word.names, "") || strv_contains(&options->word.methods, ""))
+		return err_set(err, ERR_USAGE, "the name for --dead or --auth-method must not be empty");
+	if (is_for_catalog(options) && (servers->count > 0 || options->prune))
+		return err_set(err, ERR_USAGE,
+		               "SERVER and --prune cannot be combined with --services, --agents or --tokens");
+	for (size_t i = 0; i < ARRAY_SIZE(of_catalog); i++)
+		if (!is_for_catalog(options) && option_was_given(context->words, of_catalog[i]))
+			return err_set(err, ERR_USAGE, "--%s needs --services, --agents or --tokens", of_catalog[i]);
+	for (size_t i = 0; i < ranges->count; i++)
+		if (!cidr_is_valid(ranges->items[i]))
+			return err_set(err, ERR_USAGE,
+			               "--pod-cidr \"%s\" is not one range of pod addresses, such as 10.244.0.0/16",
+			               ranges->items[i]);
+	return options->snapshot_path ? save_check_path(options->snapshot_path, err) : 0;
+}
+
+static void add_each(struct buf *words, const char *option, const struct strv *values)
+{
+	for (size_t i = 0; i < values->count; i++)
+		connect_add_option(words, option, values->items[i]);
+}
+
+/* The command that continues. */
+static char *words_of(const struct cmd_context *context)
+{
+	const struct reap_options *options = context->options;
+	_cleanup_free_ char *names = shell_quote_all(&context->words->operands);
+	struct buf words = BUF_TEXT;
+
+	buf_addf(&words, "reap%s%s%s%s%s%s", options->prune ? " --prune" : "", names,
+	         options->services ? " --services" : "", options->agents ? " --agents" : "",
+	         options->tokens ? " --tokens" : "", options->word.is_only_cluster ? " --only-cluster" : "");
+	add_each(&words, "pod-cidr", &options->word.ranges);
+	add_each(&words, "auth-method", &options->word.methods);
+	add_each(&words, "dead", &options->word.names);
+	if (is_for_catalog(options) && options->yes)
+		buf_adds(&words, " --yes");
+	return buf_detach(&words);
+}
 
 static int run_reap(const struct cmd_context *context, int *ret_exit_code, struct err *err)
 {
 	const struct reap_options *options = context->options;
 	const struct strv *servers = &context->words->operands;
-	_cleanup_free_ char *names = shell_quote_all(servers);
-	_cleanup_free_ char *again = xasprintf("reap%s%s", options->prune ? " --prune" : "", names);
+	_cleanup_free_ char *again = words_of(context);
 	struct change change = {
 		.goal = { .kind = GOAL_REAP, .prune = options->prune, .servers = servers->count > 0 ? servers : NULL },
 		.label = "reap",
 		.again = again,
+		.snapshot_path = options->snapshot_path,
 		.yes = options->yes,
 		.dry_run = options->dry_run != CHANGE_DRY_RUN_NONE,
 		.timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS),
 	};
 
 	(void)ret_exit_code;
-	for (size_t i = 0; i < servers->count; i++)
-		if (str_is_empty(servers->items[i]))
-			return err_set(err, ERR_USAGE, "the name of a server must not be empty");
-	return change_run(context, &change, err);
+	if (check_options(context, err) < 0)
+		return -1;
+	if (is_for_catalog(options))
+		return reap_catalog(context, &change, err);
+	if (change_run(context, &change, err) < 0)
+		return -1;
+	fflush(context->output);
+	cmd_notify(context, "For what dead pods have left, add --services, --agents or --tokens.");
+	return 0;
 }
 
 const struct command cmd_reap = {
 	.name = "reap",
 	.group = "Cluster",
-	.summary = "Remove servers that are gone from gossip and raft",
+	.summary = "Remove dead servers, or what dead pods have left",
 	.also = "force-leave prune clean",
 	.operands = "[SERVER...]",
 	.operands_max = OBSERVE_SERVERS_MAX,

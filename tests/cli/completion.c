@@ -107,7 +107,7 @@ struct answer_case {
 Test(completion, needs_no_cluster_where_the_tables_tell)
 {
 	static const struct answer_case cases[] = {
-		{ { "rea" }, "reap\tRemove servers that are gone from gossip and raft\n:4\n" },
+		{ { "rea" }, "reap\tRemove dead servers, or what dead pods have left\n:4\n" },
 		{ { "scale", "" },
 		  "1\ttolerates no failure\n3\ttolerates 1 failure\n5\ttolerates 2 failures\n7\ttolerates 3 "
 		  "failures\n:4\n" },

@@ -362,8 +362,8 @@ int cluster_acl(const struct cluster_state *state, size_t index, const char *pat
 /* The scripted cluster has no applications. */
 static bool is_of_applications(const char *path)
 {
-	static const char *const parts[] = { "/v1/agent/services", "/v1/agent/checks", "/node/",
-		                             "/v1/internal/ui/services", NULL };
+	static const char *const parts[] = { "/v1/agent/services", "/v1/agent/checks", "/node/", "/v1/internal/ui/",
+		                             NULL };
 
 	return str_has_any(path, parts);
 }

@@ -448,6 +448,8 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 	add_unread(list, "room on volumes and in memory", room, "you may not exec into the pods");
 	add_unread(list, "Services", &diagnostics->clients.services_err, "you may not list them");
 	add_unread(list, "Consul's DNS", &diagnostics->clients.dns_err, "you may not forward ports");
+	add_unread(list, diagnostics->instances.known ? "some service instances" : "service instances",
+	           &diagnostics->instances.err, NULL);
 	add_unread(list, "events", &diagnostics->investigation.events_err, "you may not list them");
 	add_unread(list, "changes of the pod template", &diagnostics->investigation.changes_err,
 	           "you may not list controllerrevisions");

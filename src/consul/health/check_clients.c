@@ -6,6 +6,7 @@
 #include "consul/health/remedy.h"
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
+#include "util/format.h"
 #include "util/mem.h"
 
 /* ------------------------------------------------------------------------------------------- Services */
@@ -148,4 +149,48 @@ static void check_dns(struct diagnosis *diagnosis)
 	finding_set_command(finding, "kubectl consul client dns {set}");
 }
 
-const struct diagnosis_check client_checks[] = { { .cluster = check_services }, { .cluster = check_dns }, { 0 } };
+/* ------------------------------------------------------------------------------------------ instances */
+
+static void check_dead_instances(struct diagnosis *diagnosis)
+{
+	const struct instance_counts *counts = &diagnosis->state->diagnostics.instances;
+	const size_t dead = counts->of[ENTRY_DEAD], passing = counts->dead_passing;
+	_cleanup_free_ char *names = list_names(&counts->dead_services);
+	struct finding *finding;
+
+	if (dead == 0)
+		return;
+	if (passing > 0)
+		finding = diagnosis_add(diagnosis, "dead-instances", NULL,
+		                        "lookups still return %zu of %zu dead service instance%s: %s", passing, dead,
+		                        PLURAL(dead), names);
+	else
+		finding = diagnosis_add(diagnosis, "dead-instances", NULL,
+		                        "the catalog has %zu dead service instance%s, none passing: %s", dead,
+		                        PLURAL(dead), names);
+	finding_set_cause(finding, "their pods are gone, have ended or were replaced, and were not deregistered");
+	finding_set_command(finding, "kubectl consul reap --services {set}");
+}
+
+static void check_doubtful_instances(struct diagnosis *diagnosis)
+{
+	const struct instance_counts *counts = &diagnosis->state->diagnostics.instances;
+	_cleanup_free_ char *names = list_names(&counts->doubtful_services);
+	struct finding *finding;
+
+	if (counts->doubtful == 0)
+		return;
+	finding =
+	    diagnosis_add(diagnosis, "doubtful-instances", NULL,
+	                  "%zu service instance%s may be dead, with a failing check or no pod in this cluster: %s",
+	                  counts->doubtful, PLURAL(counts->doubtful), names);
+	finding_set_command(finding, "kubectl consul reap --services --dry-run {set}");
+}
+
+const struct diagnosis_check client_checks[] = {
+	{ .cluster = check_services },
+	{ .cluster = check_dns },
+	{ .cluster = check_dead_instances },
+	{ .cluster = check_doubtful_instances },
+	{ 0 },
+};

@@ -44,19 +44,11 @@ const struct finding *findings_root(const struct findings *findings, const struc
 
 bool finding_is_standing(const struct finding *finding)
 {
-	static const char *const names[] = { "few-replicas",
-		                             "node-spread",
-		                             "budget-missing",
-		                             "budget-blocking",
-		                             "budget-permissive",
-		                             "budgets-overlap",
-		                             "gossip-unencrypted",
-		                             "rpc-unencrypted",
-		                             "stale-claims",
-		                             "updates-at-once",
-		                             "no-statefulset",
-		                             "dns-fails",
-		                             NULL };
+	static const char *const names[] = { "few-replicas",       "node-spread",        "budget-missing",
+		                             "budget-blocking",    "budget-permissive",  "budgets-overlap",
+		                             "gossip-unencrypted", "rpc-unencrypted",    "stale-claims",
+		                             "updates-at-once",    "no-statefulset",     "dns-fails",
+		                             "dead-instances",     "doubtful-instances", NULL };
 
 	return str_is_one_of(finding->kind->name, names);
 }

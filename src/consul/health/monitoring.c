@@ -232,6 +232,26 @@ static void finding_samples(const struct metrics *metrics, const struct family *
 	}
 }
 
+static void instance_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct instance_counts *counts = &metrics->state->diagnostics.instances;
+
+	for (enum entry_verdict verdict = 0; counts->known && verdict < ENTRY_VERDICTS; verdict++) {
+		_cleanup_buf_ struct buf labels = BUF_TEXT;
+
+		add_label(&labels, "state", entry_verdict_name(verdict));
+		add_sample(metrics, family->name, "", &labels, (double)counts->of[verdict]);
+	}
+}
+
+static void dead_passing_samples(const struct metrics *metrics, const struct family *family)
+{
+	const struct instance_counts *counts = &metrics->state->diagnostics.instances;
+
+	if (counts->known)
+		add_sample(metrics, family->name, "", NULL, (double)counts->dead_passing);
+}
+
 static void encryption_samples(const struct metrics *metrics, const struct family *family)
 {
 	struct encryption encryption;
@@ -325,6 +345,10 @@ static const struct family families[] = {
 	{ "consul_raft_recent_elections", "gauge", NULL, "Elections of the last five minutes, after the last start of a server.",
 	  .cluster_value = ELECTIONS },
 	{ "consul_failed_clients", "gauge", NULL, "Client agents that gossip has as failed.", .cluster_value = FAILED_CLIENTS },
+	{ "consul_service_instances", "gauge", NULL, "Service instances that the token sees, by whether their pods live.",
+	  .samples = instance_samples },
+	{ "consul_dead_passing_instances", "gauge", NULL, "Dead service instances that lookups still return.",
+	  .samples = dead_passing_samples },
 	{ "consul_lost_datacenters", "gauge", NULL, "Other datacenters without a live server.",
 	  .cluster_value = LOST_DATACENTERS },
 	{ "consul_acl_replication_works", "gauge", NULL, "Whether the last replication of ACLs has succeeded.",

@@ -396,6 +396,18 @@ static cJSON *workloads_json(const struct cluster_state *state)
 	return list;
 }
 
+static cJSON *instances_json(const struct instance_counts *counts)
+{
+	if (!counts->known)
+		return NULL;
+	return json_object("alive", json_int((int64_t)counts->of[ENTRY_ALIVE]),
+			   "dead", json_int((int64_t)counts->of[ENTRY_DEAD]),
+			   "deadPassing", json_int((int64_t)counts->dead_passing),
+			   "unknown", json_int((int64_t)counts->of[ENTRY_UNKNOWN]),
+			   "complete", json_bool(!err_is_set(&counts->err)),
+			   NULL);
+}
+
 cJSON *health_json(const struct cluster_state *state, const struct assessment *assessment)
 {
 	const struct server *members_of = assessment->members_of, *peers_of = assessment->peers_of;
@@ -417,6 +429,7 @@ cJSON *health_json(const struct cluster_state *state, const struct assessment *a
 			   "writesCommit", flag_json(symptom_writes_commit(state, assessment)),
 			   "recentElections", elections_json(state),
 			   "failedClients", failed_clients_json(assessment),
+			   "serviceInstances", instances_json(&state->diagnostics.instances),
 			   "lostDatacenters", lost_json(&state->diagnostics.federation.lost),
 			   "aclReplication", replication_json(&state->diagnostics.federation),
 			   "encryption", encryption_json(state),

@@ -2,6 +2,7 @@
 
 #include "consul/agent/operation.h"
 #include "consul/observe/applications.h"
+#include "consul/observe/catalog.h"
 #include "consul/observe/client_access.h"
 #include "consul/observe/data_dir.h"
 #include "consul/observe/diagnostics.h"
@@ -133,7 +134,12 @@ static int add_diagnostics(struct consul_cluster *cluster, unsigned wants, int64
 	if ((wants & OBSERVE_CLIENTS) && cluster->access.via != VIA_EXEC &&
 	    client_access_ask_dns(cluster->client, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
 		return -1;
-	return read_usage(cluster, state, err);
+	if (read_usage(cluster, state, err) < 0)
+		return -1;
+	if (!(wants & OBSERVE_CLIENTS))
+		return 0;
+	return catalog_count_instances(cluster->client, &cluster->access, state,
+	                               cluster_deadline(cluster, DIAGNOSTICS_MS), err);
 }
 
 int cluster_read_workload(const struct consul_cluster *cluster, const struct cluster_state *state, int64_t deadline_ms,

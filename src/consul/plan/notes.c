@@ -221,7 +221,8 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 		return;
 	command = remedy_forget_clients(diagnosis->state, &names);
 	strv_addf(list,
-	          "%zu client agent%s failed; reap removes only servers; to remove agents that will not return: %s",
+	          "%zu client agent%s failed; without --agents reap removes only servers; to remove agents that will "
+	          "not return: %s",
 	          names.count, names.count == 1 ? " has" : "s have", command);
 }
 

@@ -1,0 +1,342 @@
+#include "catalog.h"
+
+#include <stdlib.h>
+
+#include "cmd/common/choose_server.h"
+#include "cmd/common/confirm.h"
+#include "cmd/common/live_progress.h"
+#include "cmd/common/snapshot_first.h"
+#include "cmd/screen/catalog.h"
+#include "cmd/screen/change.h"
+#include "consul/health/output_json.h"
+#include "consul/observe/catalog.h"
+#include "consul/run/catalog_remove.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/json.h"
+
+/* After that time of removing, Consul and the pods are read again. */
+#define FRESH_MS ((int64_t)30 * 1000)
+/* Between two lines of progress, where there is no terminal. */
+#define LINE_EVERY_MS ((int64_t)5 * 1000)
+
+/* One read. */
+struct survey {
+	struct cluster_state state;
+	struct catalog catalog;
+	struct entry_list wanted; /* sorted by entry_compare */
+	struct strv unused;       /* names of --dead */
+};
+
+struct reap_run {
+	struct change_run base;
+	const struct reap_options *options;
+	struct survey plan; /* what the user agrees to; its entries get the outcomes */
+	struct err refusal; /* why the first entry could not be removed */
+	size_t planned, done;
+	int64_t told_ms;
+};
+
+static void survey_release(struct survey *survey)
+{
+	cluster_state_release(&survey->state);
+	catalog_release(&survey->catalog);
+	free(survey->wanted.items);
+	strv_release(&survey->unused);
+}
+
+/* --------------------------------------------------------------------------------------------- reading */
+
+static int compare_entries(const void *a, const void *b)
+{
+	return entry_compare(*(struct catalog_entry *const *)a, *(struct catalog_entry *const *)b);
+}
+
+/* The entry of the list that is the same as like; NULL: none. */
+static struct catalog_entry *find(const struct entry_list *list, const struct catalog_entry *like)
+{
+	struct catalog_entry **found =
+	    bsearch(&like, list->items, list->count, sizeof(struct catalog_entry *), compare_entries);
+
+	return found ? *found : NULL;
+}
+
+static int read_survey(struct reap_run *run, struct survey *survey, struct err *err)
+{
+	const struct reap_options *options = run->options;
+	const bool wants[ENTRY_KINDS] = { options->services, options->services, options->agents, options->tokens };
+	const struct catalog_request request = {
+		.client = run->base.cluster->client,
+		.access = &run->base.cluster->access,
+		.state = &survey->state,
+		.with_nodes = options->services || options->agents,
+		.with_tokens = options->tokens,
+		.word = &options->word,
+		.unused = &survey->unused,
+		.deadline_ms = run->base.deadline_ms,
+	};
+	const struct server *server = NULL;
+	int status;
+
+	if (choose_server(run->base.context, NULL, &survey->state, &server, err) < 0)
+		return -1;
+	if (run->base.live.term.is_tty)
+		live_show(&run->base.live, "reading Consul's entries, and the pods\n",
+		          "reading Consul's entries, and the pods");
+	status = catalog_read(&request, &survey->catalog, err);
+	term_live_clear(&run->base.live);
+	if (status < 0 && err->kind == ERR_TOO_LARGE) {
+		err->kind = ERR_REFUSED;
+		return err_hint(err, "for the limits, and ways around them: kubectl consul explain reap");
+	}
+	if (status < 0)
+		return err->kind == ERR_UNAVAILABLE
+		           ? printed_hint_command(err, cluster_target(run->base.cluster), "to see why", "health")
+		           : -1;
+	survey->wanted.items = xcalloc(survey->catalog.count + 1, sizeof(struct catalog_entry *));
+	ARRAY_FOR_EACH (entry, survey->catalog.entries, survey->catalog.count)
+		if (wants[entry->kind])
+			survey->wanted.items[survey->wanted.count++] = entry;
+	qsort(survey->wanted.items, survey->wanted.count, sizeof(struct catalog_entry *), compare_entries);
+	return 0;
+}
+
+/* -------------------------------------------------------------------------------------------- the plan */
+
+static bool is_out_of_reach(const struct catalog_entry *entry)
+{
+	return entry->kind == ENTRY_INSTANCE && entry->node->has_live_agent && !entry->node->agent_pod;
+}
+
+static void make_plan(struct reap_run *run, struct strv *notes)
+{
+	const struct survey *plan = &run->plan;
+	_cleanup_strv_ struct strv agents = STRV_INIT;
+	_cleanup_free_ char *agent_names = NULL, *unused = list_names(&plan->unused);
+	size_t with_agents = 0;
+
+	for (size_t i = 0; i < plan->wanted.count; i++) {
+		struct catalog_entry *entry = plan->wanted.items[i];
+
+		if (entry_verdict(entry) != ENTRY_DEAD)
+			continue;
+		if (is_out_of_reach(entry)) {
+			strv_add_once(&agents, entry->node->name);
+			continue;
+		}
+		entry->outcome = OUTCOME_PLANNED;
+		run->planned++;
+		with_agents += entry->kind == ENTRY_AGENT && !run->options->services ? entry->node->count : 0;
+	}
+	agent_names = list_names(&agents);
+	if (agents.count > 0)
+		strv_addf(notes,
+		          "dead instances stay at the agents of %s, whose pods were not found beside the servers: "
+		          "deregister them there",
+		          agent_names);
+	if (with_agents > 0)
+		strv_addf(notes, "Consul removes %zu dead service instance%s with these agents", with_agents,
+		          PLURAL(with_agents));
+	if (plan->unused.count > 0)
+		strv_addf(notes,
+		          "--dead decides nothing for %s: give the name of an unknown entry, as -o wide shows it",
+		          unused);
+	for (size_t i = 0; i < plan->catalog.unchecked.count; i++)
+		strv_addf(notes, "not checked: %s", plan->catalog.unchecked.items[i]);
+}
+
+/* The user must see the plan before the question, wherever standard output goes. */
+static void print_plan(const struct reap_run *run, const struct strv *notes)
+{
+	const struct cmd_context *context = run->base.context;
+	const struct change *change = run->base.change;
+	const bool asks = run->planned > 0 && !change->yes && !change->dry_run && confirm_is_possible(context);
+	const bool is_json = run->options->output == REAP_OUTPUT_JSON;
+	const bool aside = is_json || (asks && !context->output_term.is_tty);
+	const struct term *term = aside ? &context->messages_term : &context->output_term;
+	_cleanup_free_ char *counts = catalog_screen_counts(&run->plan.wanted, OUTCOME_PLANNED);
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	if (is_json && !asks)
+		return;
+	catalog_screen_plan(&run->plan.wanted, run->options->output == REAP_OUTPUT_WIDE, term, &out);
+	change_screen_notes(notes, term, &out);
+	change_screen_linef(&out, term, "%s/%s: %s%s", run->plan.state.namespace_name, run->plan.state.set.name,
+	                    run->planned > 0 ? "to be removed: " : "nothing to reap", counts);
+	if (change->dry_run)
+		buf_adds(&out, "dry run: nothing was changed\n");
+	fputs(buf_text(&out), aside ? context->messages : context->output);
+	fflush(aside ? context->messages : context->output);
+}
+
+/* A line for each entry: a tree of all of them would take more memory than everything else. */
+static void print_json(const struct reap_run *run, const struct strv *notes)
+{
+	const struct cluster_state *state = &run->plan.state;
+	const struct entry_list *list = &run->plan.wanted;
+	FILE *output = run->base.context->output;
+	cJSON *head = json_object(
+	    "apiVersion", json_string(OUTPUT_API_VERSION), "kind", json_string("Reap"), "metadata",
+	    json_object("namespace", json_string(state->namespace_name), "name", json_string(state->set.name), NULL),
+	    "notes", cJSON_CreateArray(), NULL);
+	_cleanup_free_ char *text = NULL;
+
+	for (size_t i = 0; i < notes->count; i++)
+		cJSON_AddItemToArray(json_member(head, "notes"), json_string(notes->items[i]));
+	text = json_text_take(head);
+	fprintf(output, "%.*s,\"entries\":[\n", (int)strlen(text) - 1, text);
+	for (size_t i = 0; i < list->count; i++) {
+		_cleanup_free_ char *line = json_text_take(catalog_screen_json(list->items[i]));
+
+		fprintf(output, "%s%s\n", line, i + 1 < list->count ? "," : "");
+	}
+	fputs("]}\n", output);
+}
+
+/* -------------------------------------------------------------------------------------------- removing */
+
+/* Proxies first: some are known to be dead only while their instance is listed. todo has room for all. */
+static size_t choose(struct reap_run *run, const struct survey *now, struct catalog_entry **todo)
+{
+	size_t count = 0;
+
+	for (int is_proxy = 1; is_proxy >= 0; is_proxy--)
+		for (size_t i = 0; i < run->plan.wanted.count; i++) {
+			struct catalog_entry *planned = run->plan.wanted.items[i], *entry;
+
+			if (planned->outcome != OUTCOME_PLANNED || (planned->destination != NULL) != is_proxy)
+				continue;
+			entry = find(&now->wanted, planned);
+			if (entry && catalog_is_still_dead(planned, entry) && !is_out_of_reach(entry)) {
+				entry->outcome = OUTCOME_PLANNED;
+				todo[count++] = entry;
+			} else {
+				planned->outcome = OUTCOME_CHANGED;
+				run->done++;
+			}
+		}
+	return count;
+}
+
+static void show_progress(struct reap_run *run)
+{
+	_cleanup_free_ char *line = xasprintf("%zu of %zu entries done", run->done, run->planned),
+	                    *block = xasprintf("%s\n", line);
+
+	if (!run->base.live.term.is_tty && clock_monotonic_ms() - run->told_ms < LINE_EVERY_MS)
+		return;
+	run->told_ms = clock_monotonic_ms();
+	live_show(&run->base.live, block, line);
+}
+
+/* Reads again, and removes for as long as that read is fresh. */
+static int remove_round(struct reap_run *run, struct err *err)
+{
+	_cleanup_(survey_release) struct survey now = { .state = CLUSTER_STATE_INIT };
+	_cleanup_free_ struct catalog_entry **todo = xcalloc(run->planned, sizeof(struct catalog_entry *));
+	size_t count, taken = 0;
+	int64_t until_ms;
+	int status = 0;
+
+	change_renew_clock(&run->base, 0);
+	if (read_survey(run, &now, err) < 0)
+		return -1;
+	if (!str_equal(now.state.set.uid, run->plan.state.set.uid))
+		return err_set(err, ERR_CONFLICT, "statefulset \"%s\" was deleted and recreated during this run",
+		               now.state.set.name);
+	count = choose(run, &now, todo);
+	until_ms = clock_monotonic_ms() + FRESH_MS;
+	for (size_t first = 0; status == 0 && first < count && clock_monotonic_ms() < until_ms; first += taken) {
+		status = catalog_remove_some(run->base.cluster, &now.state, todo + first, count - first, &taken,
+		                             &run->refusal, err);
+		for (size_t i = first; i < first + taken; i++) {
+			struct catalog_entry *planned = find(&run->plan.wanted, todo[i]);
+
+			if (planned)
+				planned->outcome = todo[i]->outcome;
+		}
+		run->done += taken;
+		if (status == 0)
+			show_progress(run);
+	}
+	return status;
+}
+
+static void print_outcome(const struct reap_run *run, enum entry_outcome outcome, const char *label)
+{
+	const struct cmd_context *context = run->base.context;
+	_cleanup_free_ char *counts = catalog_screen_counts(&run->plan.wanted, outcome);
+	_cleanup_buf_ struct buf out = BUF_TEXT;
+
+	if (*counts && run->options->output != REAP_OUTPUT_JSON)
+		change_screen_linef(&out, &context->output_term, "%s: %s", label, counts);
+	fputs(buf_text(&out), context->output);
+	fflush(context->output);
+}
+
+static int carry_out(struct reap_run *run, struct err *err)
+{
+	struct change_run *base = &run->base;
+	const struct cmd_context *context = base->context;
+	const char *path = base->change->snapshot_path;
+	int status;
+
+	change_begin_clock(base);
+	run->told_ms = base->started_ms;
+	if (change_take_lease(base, err) < 0 ||
+	    (path &&
+	     save_snapshot_of(cluster_state_claimed_leader(&run->plan.state), base->cluster, path, base->deadline_ms,
+	                      run->options->output == REAP_OUTPUT_JSON ? context->messages : context->output, err) < 0))
+		return -1;
+	do
+		status = remove_round(run, err);
+	while (status == 0 && run->done < run->planned);
+	term_live_clear(&base->live);
+	cmd_end_line(context, err);
+	print_outcome(run, OUTCOME_REMOVED, "removed");
+	print_outcome(run, OUTCOME_CHANGED, "skipped, because changed or gone since the plan");
+	print_outcome(run, OUTCOME_FAILED, "failed");
+	print_outcome(run, OUTCOME_PLANNED, "not known to be removed");
+	if (status == 0 && err_move(err, &run->refusal) == 0)
+		return 0;
+	if (status == 0)
+		err_wrap(err, "not all dead entries were removed");
+	return printed_hint_command(err, cluster_target(base->cluster), "to go on from here", base->change->again);
+}
+
+static int run_steps(struct reap_run *run, struct err *err)
+{
+	const struct change *change = run->base.change;
+	_cleanup_strv_ struct strv notes = STRV_INIT;
+	int status = 0;
+
+	if (change_begin(&run->base, err) < 0)
+		return -1;
+	change_begin_clock(&run->base);
+	if (read_survey(run, &run->plan, err) < 0)
+		return -1;
+	make_plan(run, &notes);
+	print_plan(run, &notes);
+	if (run->planned > 0 && !change->dry_run) {
+		if (!change->yes && confirm(run->base.context, clock_monotonic_ms() + change->timeout_ms, err) < 0)
+			return -1;
+		status = carry_out(run, err);
+		change_give_lease_back(&run->base);
+	}
+	if (run->options->output == REAP_OUTPUT_JSON)
+		print_json(run, &notes);
+	return status;
+}
+
+int reap_catalog(const struct cmd_context *context, const struct change *change, struct err *err)
+{
+	struct reap_run run = { .base = CHANGE_RUN_INIT(context, change),
+		                .options = context->options,
+		                .plan.state = CLUSTER_STATE_INIT };
+	int status = run_steps(&run, err);
+
+	survey_release(&run.plan);
+	err_release(&run.refusal);
+	change_end(&run.base);
+	return status;
+}

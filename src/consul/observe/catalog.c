@@ -1,0 +1,271 @@
+#include "consul/observe/catalog.h"
+
+#include "consul/observe/applications.h"
+#include "kube/rest/resource.h"
+#include "util/json_stream.h"
+
+/* A page of large pods takes some 30 MiB. */
+#define PAGE_QUERY "limit=250"
+
+/* ---------------------------------------------------------------------------------------------- Consul */
+
+static int read_list(const struct catalog_request *request, struct agent_call *call, struct json_stream *stream,
+                     const char *right, struct err *err)
+{
+	const struct server *leader = cluster_state_claimed_leader(request->state);
+
+	call->sink = json_stream_feed;
+	call->sink_context = stream;
+	if (agent_call(request->client, leader, request->access, call, request->deadline_ms, err) < 0)
+		return -1;
+	return call->http_status == 200 ? json_stream_finish(stream, err)
+	                                : agent_refused(call, leader, "send the list", right, err);
+}
+
+/* No public endpoint has all instances at once. */
+static int read_nodes(const struct catalog_request *request, const struct server *leader, struct catalog *catalog,
+                      struct err *err)
+{
+	_cleanup_(json_stream_release) struct json_stream stream =
+	    JSON_STREAM(.take_item = catalog_take_node, .take_part = catalog_take_part, .context = catalog);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = "/v1/internal/ui/nodes");
+	const char *version = leader->view.self.version;
+
+	if (!leader->view.members_known)
+		return err_set(err, ERR_UNAVAILABLE, "%s has not listed its members", leader->name);
+	if (read_list(request, &call, &stream, "read on all services and nodes", err) < 0)
+		return err_wrap(err, "cannot read the catalog");
+	if (call.is_filtered)
+		err_set(&catalog->hidden, ERR_FORBIDDEN, "ACLs hide them from the token");
+	else if (version && strstr(version, "+ent"))
+		err_set(&catalog->hidden, ERR_REFUSED,
+		        "of Consul Enterprise only the token's namespace and partition are read");
+	else if (applications_check_rights(request->client, request->access, leader, false, request->deadline_ms,
+	                                   &catalog->hidden, err) < 0)
+		return -1;
+	if (err_is_set(&catalog->hidden))
+		strv_addf(&catalog->unchecked, "other instances: %s", catalog->hidden.message);
+	catalog_take_members(catalog, &leader->view);
+	return 0;
+}
+
+/* The servers ask the API server of their own cluster at that host. A restored method may still have another cluster's
+ * CA. */
+static bool is_own_method(const cJSON *method, const char *authority)
+{
+	static const char *const hosts[] = { "https://kubernetes.default.svc", "https://kubernetes.default.svc:443",
+		                             NULL };
+	const char *host = json_string_at(method, "Config.Host"), *trusted = json_string_at(method, "Config.CACert");
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	bool is_same = false;
+
+	return str_equal(json_string_at(method, "Type"), "kubernetes") && host && str_is_one_of(host, hosts) &&
+	       trusted && authority && certificate_is_part(trusted, authority, &is_same, &unreadable) == 0 && is_same;
+}
+
+static int read_methods(const struct catalog_request *request, const struct server *leader, const struct strv *names,
+                        struct catalog *catalog, struct err *err)
+{
+	_cleanup_free_ char *root_path =
+	    kube_object_path(KUBE_CONFIGMAPS, request->state->namespace_name, "kube-root-ca.crt");
+	_cleanup_json_ cJSON *root = NULL;
+
+	if (kube_get_optional(request->client, root_path, request->deadline_ms, &root, err) < 0)
+		return -1;
+	if (!root)
+		strv_add(&catalog->unchecked,
+		         "which auth methods are this cluster's: configmap/kube-root-ca.crt cannot be read");
+	for (size_t i = 0; root && i < names->count; i++) {
+		_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET);
+		_cleanup_json_secret_ cJSON *method = NULL;
+		_cleanup_buf_ struct buf path = BUF_TEXT;
+
+		buf_adds(&path, "/v1/acl/auth-method/");
+		buf_add_url(&path, names->items[i]);
+		call.path = buf_text(&path);
+		if (agent_call(request->client, leader, request->access, &call, request->deadline_ms, err) < 0)
+			return -1;
+		method = json_parse_or_null(buf_text(&call.answer), call.answer.len);
+		if (is_own_method(method, json_string_at(root, "data|ca.crt")))
+			strv_add(&catalog->own_methods, names->items[i]);
+	}
+	return 0;
+}
+
+static int read_tokens(const struct catalog_request *request, const struct server *leader, struct catalog *catalog,
+                       struct err *err)
+{
+	_cleanup_(json_stream_release) struct json_stream stream =
+	    JSON_STREAM(.take_item = catalog_take_token, .context = catalog);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = "/v1/acl/tokens");
+	_cleanup_strv_ struct strv methods = STRV_INIT;
+
+	if (leader->view.self.acls_enabled == 0)
+		return 0;
+	if (read_list(request, &call, &stream, "acl = \"write\"", err) < 0)
+		return err_wrap(err, "cannot read the ACL tokens");
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
+		entry->is_shared &= leader->view.self.datacenters != 1;
+		if (entry->kind == ENTRY_TOKEN)
+			strv_add_once(&methods, entry->group);
+	}
+	return methods.count > 0 ? read_methods(request, leader, &methods, catalog, err) : 0;
+}
+
+/* ------------------------------------------------------------------------------------------ Kubernetes */
+
+/* All pages of a list are of the moment of its first one. */
+static int read_pages(const struct catalog_request *request, enum kube_resource resource, const char *namespace_name,
+                      struct pod_index *index, struct err *err)
+{
+	_cleanup_free_ char *first = kube_list_path(resource, namespace_name, PAGE_QUERY), *next = NULL;
+	int64_t count = resource == KUBE_PODS ? (int64_t)index->count : 0;
+
+	do {
+		_cleanup_buf_ struct buf path = BUF_TEXT;
+		_cleanup_json_ cJSON *page = NULL;
+
+		buf_adds(&path, first);
+		if (next)
+			buf_add_query(&path, "continue", next);
+		if (kube_client_get(request->client, buf_text(&path), request->deadline_ms, &page, err) < 0)
+			return -1;
+		if (!cJSON_IsArray(json_get(page, "items")))
+			return err_set(err, ERR_PROTOCOL, "the answer is not a list");
+		count += cJSON_GetArraySize(json_get(page, "items"));
+		if (json_int_at(page, "metadata.remainingItemCount", 0) > CATALOG_MAX - count)
+			return err_set(err, ERR_TOO_LARGE, "there are more than %d %s, which is the limit", CATALOG_MAX,
+			               kube_resource_type(resource)->plural);
+		JSON_FOR_EACH (item, json_get(page, "items"))
+			(resource == KUBE_PODS ? pod_index_add_pod : pod_index_add_node)(index, item);
+		replace_string(&next, xstrdup_null(json_string_at(page, "metadata.continue")));
+	} while (!str_is_empty(next));
+	return 0;
+}
+
+/* A list has failed with err. 0: the run goes on without it. */
+static int go_without(struct catalog *catalog, const char *what, struct err *err)
+{
+	_cleanup_free_ char *text = NULL;
+
+	if (err->kind == ERR_INTERRUPTED || err->kind == ERR_TOO_LARGE)
+		return -1;
+	text = xasprintf("%s: %s", what, err->kind == ERR_FORBIDDEN ? "you may not list them" : err->message);
+	strv_add_once(&catalog->unchecked, text);
+	err_release(err);
+	return 0;
+}
+
+static int read_pods(const struct catalog_request *request, struct catalog *catalog, struct pod_index *index,
+                     struct err *err)
+{
+	_cleanup_strv_ struct strv namespaces = STRV_INIT;
+
+	index->has_all_pods = read_pages(request, KUBE_PODS, NULL, index, err) == 0;
+	if (index->has_all_pods)
+		return 0;
+	if (err->kind != ERR_FORBIDDEN)
+		return go_without(catalog, "pods", err);
+	err_release(err);
+	pod_index_release(index);
+	strv_add(&catalog->unchecked, "pods in all namespaces: you may not list them");
+	strv_add(&namespaces, request->state->namespace_name);
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		if (entry->namespace_name)
+			strv_add_once(&namespaces, entry->namespace_name);
+	for (size_t i = 0; i < namespaces.count; i++) {
+		if (read_pages(request, KUBE_PODS, namespaces.items[i], index, err) == 0)
+			strv_add(&index->namespaces, namespaces.items[i]);
+		else if (go_without(catalog, "pods in some namespaces that entries name", err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+/* The agent gets our ACL token, so its pod must be in the servers' namespace. New string; NULL: none is. */
+static char *find_agent_pod(const struct cluster_state *state, const struct pod_index *index,
+                            const struct catalog_node *node)
+{
+	_cleanup_free_ char *prefix = xasprintf("%s/", state->namespace_name);
+
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (str_equal(server->view.self.name, node->name))
+			return xstrdup(server->name);
+	ARRAY_FOR_EACH (pod, index->pods, index->count) {
+		const char *name =
+		    !pod->has_ended && str_starts_with(pod->key, prefix) ? pod->key + strlen(prefix) : NULL;
+
+		if (name && (node->pod ? str_equal(name, node->pod) && str_equal(pod->host_ip, node->host_ip)
+		                       : str_equal(pod->ip, node->address)))
+			return xstrdup(name);
+	}
+	return NULL;
+}
+
+/* ------------------------------------------------------------------------------------------------ both */
+
+static void complete(const struct cluster_state *state, const struct pod_index *index, struct catalog *catalog)
+{
+	const struct catalog_node *last = NULL;
+	bool waits_for_pod = false;
+
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
+		waits_for_pod |= entry->reason == REASON_POD_STARTS;
+		if (entry->kind != ENTRY_INSTANCE || entry_verdict(entry) != ENTRY_DEAD ||
+		    !entry->node->has_live_agent || entry->node == last)
+			continue;
+		entry->node->agent_pod = find_agent_pod(state, index, entry->node);
+		last = entry->node;
+	}
+	if (waits_for_pod)
+		strv_addf(&catalog->unchecked, "the address of pod %s: its status has none yet", index->starting);
+}
+
+int catalog_read(const struct catalog_request *request, struct catalog *ret_catalog, struct err *err)
+{
+	const struct server *leader = cluster_state_claimed_leader(request->state);
+	_cleanup_(pod_index_release) struct pod_index index = { 0 };
+
+	if (!leader)
+		return err_set(err, ERR_UNAVAILABLE, "none of the servers that answer is the leader");
+	if (leader->view.via != VIA_TUNNEL)
+		return err_set(err, ERR_FORBIDDEN,
+		               "the catalog is read by port-forward, and %s has answered only by exec", leader->name);
+	if ((request->with_nodes && read_nodes(request, leader, ret_catalog, err) < 0) ||
+	    (request->with_tokens && read_tokens(request, leader, ret_catalog, err) < 0) ||
+	    (ret_catalog->count > 0 && read_pods(request, ret_catalog, &index, err) < 0))
+		return -1;
+	if (ret_catalog->count > ret_catalog->counts[ENTRY_TOKEN]) {
+		index.has_all_nodes = read_pages(request, KUBE_NODES, NULL, &index, err) == 0;
+		if (!index.has_all_nodes && go_without(ret_catalog, "Kubernetes' nodes", err) < 0)
+			return -1;
+	}
+	pod_index_sort(&index);
+	catalog_judge(ret_catalog, &index, request->word, request->unused);
+	complete(request->state, &index, ret_catalog);
+	return 0;
+}
+
+int catalog_count_instances(struct kube_client *client, const struct access *access, struct cluster_state *state,
+                            int64_t deadline_ms, struct err *err)
+{
+	static const struct user_word none = { 0 };
+	const struct catalog_request request = { .client = client,
+		                                 .access = access,
+		                                 .state = state,
+		                                 .with_nodes = true,
+		                                 .word = &none,
+		                                 .deadline_ms = deadline_ms };
+	struct instance_counts *counts = &state->diagnostics.instances;
+	_cleanup_(catalog_release) struct catalog catalog = { 0 };
+
+	/* A missing leader has its finding. */
+	if (!cluster_state_claimed_leader(state))
+		return 0;
+	if (catalog_read(&request, &catalog, &counts->err) < 0)
+		return counts->err.kind == ERR_INTERRUPTED ? err_move(err, &counts->err) : 0;
+	catalog_count(&catalog, counts);
+	if (catalog.unchecked.count > 0 && (err_is_set(&catalog.hidden) || counts->of[ENTRY_UNKNOWN] > 0))
+		err_set(&counts->err, ERR_FAILED, "%s", catalog.unchecked.items[0]);
+	return 0;
+}

@@ -1,0 +1,293 @@
+#include "consul/run/catalog_remove.h"
+
+#include "consul/agent/http.h"
+#include "consul/agent/operation.h"
+#include "kube/rest/resource.h"
+#include "util/cidr.h"
+#include "util/json.h"
+
+#define REQUEST_MS ((int64_t)60 * 1000)
+#define WRITES     "write on these services and nodes"
+
+/* Older versions of Consul take no more operations in one transaction. */
+enum { BATCH_MAX = 64 };
+
+struct batch {
+	const struct consul_cluster *cluster;
+	const struct cluster_state *state;
+	const struct server *leader;
+	struct catalog_entry **entries;
+	size_t count;
+	struct err *refusal;
+	struct agent_call calls[BATCH_MAX]; /* one for each entry */
+	struct strv paths;
+};
+
+static void batch_release(struct batch *batch)
+{
+	agent_calls_release(batch->calls, batch->count);
+	strv_release(&batch->paths);
+}
+
+static bool is_open(const struct catalog_entry *entry)
+{
+	return entry->outcome == OUTCOME_PLANNED;
+}
+
+static void fail_entry(const struct batch *batch, struct catalog_entry *entry, const struct err *reason)
+{
+	entry->outcome = OUTCOME_FAILED;
+	if (err_is_set(batch->refusal))
+		return;
+	err_copy(batch->refusal, reason);
+	err_wrap(batch->refusal, "%s", entry->id);
+}
+
+/* One request for each open entry, with its id after path. An entry whose answer is no success is closed. */
+static int call_each(struct batch *batch, const struct server *server, enum kube_method method, const char *path,
+                     const char *right, struct err *err)
+{
+	const struct consul_cluster *cluster = batch->cluster;
+
+	agent_calls_release(batch->calls, batch->count);
+	for (size_t i = 0; i < batch->count; i++) {
+		struct buf whole = BUF_TEXT;
+
+		buf_adds(&whole, path);
+		buf_add_url(&whole, batch->entries[i]->id);
+		strv_take(&batch->paths, buf_detach(&whole));
+		batch->calls[i] = (struct agent_call)AGENT_CALL(.server = server, .method = method,
+		                                                .path = is_open(batch->entries[i])
+		                                                            ? batch->paths.items[batch->paths.count - 1]
+		                                                            : NULL);
+	}
+	if (agent_call_all(cluster->client, &cluster->access, batch->calls, batch->count,
+	                   cluster_deadline(cluster, REQUEST_MS), err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch->count; i++) {
+		struct agent_call *call = &batch->calls[i];
+
+		if (!call->path || (call->http_status == 200 && method == KUBE_GET))
+			continue;
+		if (call->http_status == 200 || call->http_status == 404) {
+			batch->entries[i]->outcome = call->http_status == 200 ? OUTCOME_REMOVED : OUTCOME_CHANGED;
+			continue;
+		}
+		if (!err_is_set(&call->err))
+			agent_refused(call, server, "remove it", right, &call->err);
+		else if (server == batch->leader)
+			return err_move(err, &call->err);
+		fail_entry(batch, batch->entries[i], &call->err);
+	}
+	return 0;
+}
+
+static cJSON *answer_of(const struct batch *batch, size_t index)
+{
+	return json_parse_or_null(buf_text(&batch->calls[index].answer), batch->calls[index].answer.len);
+}
+
+/* ---------------------------------------------------------------------------------------- transactions */
+
+/* clang-format off */
+static cJSON *operation_for(const struct catalog_entry *entry)
+{
+	if (entry->kind == ENTRY_NODE)
+		return json_object("Node", json_object(
+			"Verb", json_string("delete-cas"),
+			"Node", json_object("Node", json_string(entry->id), "ModifyIndex", json_int(entry->index), NULL),
+			NULL), NULL);
+	return json_object("Service", json_object(
+		"Verb", json_string("delete-cas"),
+		"Node", json_string(entry->node->name),
+		"Service", json_object("ID", json_string(entry->id),
+				       "Service", json_string(entry->group),
+				       "ModifyIndex", json_int(entry->index),
+				       NULL),
+		NULL), NULL);
+}
+/* clang-format on */
+
+/* Closes the entries for which Consul has rolled the transaction back. False: it names none. */
+static bool take_errors(const struct batch *batch, const struct agent_call *call, struct catalog_entry **sent,
+                        size_t count)
+{
+	_cleanup_json_ cJSON *answer = json_parse_or_null(buf_text(&call->answer), call->answer.len);
+	bool has_any = false;
+
+	JSON_FOR_EACH (error, json_get(answer, "Errors")) {
+		const int64_t index = json_int_at(error, "OpIndex", -1);
+		const char *what = json_string_at(error, "What");
+		_cleanup_err_ struct err reason = ERR_INIT;
+
+		if (index < 0 || (size_t)index >= count || !what)
+			continue;
+		has_any = true;
+		err_set(&reason, ERR_FAILED, "%.*s", AGENT_SHOWN_BYTES, what);
+		if (strstr(what, "index is stale"))
+			sent[index]->outcome = OUTCOME_CHANGED;
+		else
+			fail_entry(batch, sent[index], &reason);
+	}
+	return has_any;
+}
+
+static int delete_unchanged(const struct batch *batch, struct err *err)
+{
+	const struct consul_cluster *cluster = batch->cluster;
+
+	for (;;) {
+		_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = "/v1/txn");
+		struct catalog_entry *sent[BATCH_MAX] = { 0 };
+		cJSON *operations = cJSON_CreateArray();
+		_cleanup_free_ char *body = NULL;
+		size_t count = 0;
+
+		for (size_t i = 0; i < batch->count; i++) {
+			if (!is_open(batch->entries[i]))
+				continue;
+			sent[count++] = batch->entries[i];
+			cJSON_AddItemToArray(operations, operation_for(batch->entries[i]));
+		}
+		call.body = body = json_text_take(operations);
+		if (count == 0)
+			return 0;
+		if (agent_call(cluster->client, batch->leader, &cluster->access, &call,
+		               cluster_deadline(cluster, REQUEST_MS), err) < 0)
+			return -1;
+		if (call.http_status != 200 && !take_errors(batch, &call, sent, count))
+			return agent_refused(&call, batch->leader, "remove entries", WRITES, err);
+		for (size_t i = 0; call.http_status == 200 && i < count; i++)
+			sent[i]->outcome = OUTCOME_REMOVED;
+	}
+}
+
+/* The index of a node does not change when it gets a service. */
+static int remove_nodes(struct batch *batch, struct err *err)
+{
+	if (call_each(batch, batch->leader, KUBE_GET, "/v1/catalog/node/", WRITES, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch->count; i++) {
+		_cleanup_json_ cJSON *node = answer_of(batch, i);
+		struct catalog_entry *entry = batch->entries[i];
+
+		entry->index = json_int_at(node, "Node.ModifyIndex", 0);
+		if (is_open(entry) &&
+		    (entry->index == 0 || batch->calls[i].is_filtered || json_first(json_get(node, "Services"))))
+			entry->outcome = OUTCOME_CHANGED;
+	}
+	return delete_unchanged(batch, err);
+}
+
+/* ---------------------------------------------------------------------------------------------- agents */
+
+static int read_client_agent(const struct consul_cluster *cluster, const char *pod, struct server *ret_agent,
+                             struct err *err)
+{
+	_cleanup_free_ char *path = kube_object_path(KUBE_PODS, cluster->namespace_name, pod);
+	_cleanup_json_ cJSON *json = NULL;
+
+	ret_agent->name = xstrdup(pod);
+	if (kube_client_get(cluster->client, path, cluster_deadline(cluster, REQUEST_MS), &json, err) < 0 ||
+	    kube_pod_decode(json, &ret_agent->pod, err) < 0)
+		return -1;
+	ret_agent->has_pod = true;
+	agent_settings_of_pod(&ret_agent->pod, NULL, &ret_agent->agent);
+	ret_agent->container = ret_agent->agent.container;
+	return 0;
+}
+
+static bool is_same_instance(const struct catalog_entry *entry, const cJSON *service)
+{
+	_cleanup_free_ char *address = cidr_canonical(json_string_at(service, "Address"));
+
+	return str_equal(json_string_at(service, "ID"), entry->id) &&
+	       str_equal(address ? address : entry->node->address, entry->address) &&
+	       (!entry->uid || str_equal(json_string_at(service, "Meta|pod-uid"), entry->uid));
+}
+
+static int remove_at_agent(struct batch *batch, struct err *err)
+{
+	const char *pod = batch->entries[0]->node->agent_pod;
+	_cleanup_(cluster_state_server_release) struct server client = { .pod = KUBE_POD_INIT,
+		                                                         .agent = AGENT_SETTINGS_INIT,
+		                                                         .view = AGENT_VIEW_INIT };
+	const struct server *agent = cluster_state_server_by_name(batch->state, pod);
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (!agent && read_client_agent(batch->cluster, pod, &client, &failure) < 0) {
+		for (size_t i = 0; i < batch->count; i++)
+			fail_entry(batch, batch->entries[i], &failure);
+		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
+	}
+	agent = agent ? agent : &client;
+	if (call_each(batch, agent, KUBE_GET, "/v1/agent/service/", WRITES, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch->count; i++) {
+		_cleanup_json_ cJSON *service = answer_of(batch, i);
+
+		if (is_open(batch->entries[i]) && !is_same_instance(batch->entries[i], service))
+			batch->entries[i]->outcome = OUTCOME_CHANGED;
+	}
+	return call_each(batch, agent, KUBE_PUT, "/v1/agent/service/deregister/", WRITES, err);
+}
+
+static int prune_agent(const struct batch *batch, struct err *err)
+{
+	const struct consul_cluster *cluster = batch->cluster;
+	struct catalog_entry *entry = batch->entries[0];
+	const struct operation prune = { OPERATION_PRUNE, entry->id };
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (operation_send(cluster->client, batch->leader, &prune, &cluster->access,
+	                   cluster_deadline(cluster, REQUEST_MS), &failure) == 0)
+		entry->outcome = OUTCOME_REMOVED;
+	else if (failure.kind == ERR_INTERRUPTED || err_is_transient(&failure))
+		return err_move(err, &failure);
+	else if (failure.kind == ERR_NOT_FOUND)
+		entry->outcome = OUTCOME_CHANGED;
+	else
+		fail_entry(batch, entry, &failure);
+	return 0;
+}
+
+/* ------------------------------------------------------------------------------------------------- all */
+
+static bool is_at_agent(const struct catalog_entry *entry)
+{
+	return entry->kind == ENTRY_INSTANCE && entry->node->has_live_agent;
+}
+
+/* An agent removes a sidecar with its service, so the two are not sent at the same time. */
+static bool go_together(const struct catalog_entry *first, const struct catalog_entry *other)
+{
+	if (first->kind != other->kind || first->kind == ENTRY_AGENT)
+		return false;
+	return is_at_agent(first) ? first->node == other->node && !first->destination == !other->destination
+	                          : !is_at_agent(other);
+}
+
+int catalog_remove_some(const struct consul_cluster *cluster, const struct cluster_state *state,
+                        struct catalog_entry **entries, size_t count, size_t *ret_taken, struct err *refusal,
+                        struct err *err)
+{
+	_cleanup_(batch_release) struct batch batch = { .cluster = cluster,
+		                                        .state = state,
+		                                        .leader = cluster_state_claimed_leader(state),
+		                                        .entries = entries,
+		                                        .count = 1,
+		                                        .refusal = refusal };
+
+	while (batch.count < count && batch.count < BATCH_MAX && go_together(entries[0], entries[batch.count]))
+		batch.count++;
+	*ret_taken = batch.count;
+	if (cluster_check_lease(cluster, err) < 0)
+		return -1;
+	if (entries[0]->kind == ENTRY_TOKEN)
+		return call_each(&batch, batch.leader, KUBE_DELETE, "/v1/acl/token/", "acl = \"write\"", err);
+	if (entries[0]->kind == ENTRY_AGENT)
+		return prune_agent(&batch, err);
+	if (entries[0]->kind == ENTRY_NODE)
+		return remove_nodes(&batch, err);
+	return is_at_agent(entries[0]) ? remove_at_agent(&batch, err) : delete_unchanged(&batch, err);
+}

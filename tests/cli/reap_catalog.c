@@ -1,0 +1,171 @@
+/* `reap --services` and `--tokens` when lists fail and entries change. tests/e2e/catalog.sh has a real Consul. */
+#include "cli.h"
+
+#include <criterion/criterion.h>
+
+#include "support/catalog.h"
+#include "support/cluster_changes.h"
+#include "util/json.h"
+#include "util/str.h"
+
+#define REAP "reap", "--services", "--tokens", "--only-cluster", "--yes"
+
+static struct catalog_script script;
+static struct cluster *cluster;
+static struct cluster_changes changes;
+static struct run_result result;
+
+static void end(void)
+{
+	run_result_release(&result);
+	cluster_stop(cluster);
+	cluster_changes_end(&changes);
+}
+
+TestSuite(reap_catalog, .fini = end);
+
+static void run(const struct apiserver_route *routes, const char *const *words, int exit_code, const char *text)
+{
+	script = (struct catalog_script){ .count = 300, .per_node = 30 };
+	cluster = catalog_start(&script, routes);
+	changes.cluster = cluster;
+	cluster_changes_begin(&changes);
+	cli_run_on(cluster, words, &result);
+	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
+	cli_assert_says(&result, text);
+	cr_expect(!strstr(result.output, CATALOG_SECRET) && !strstr(result.error_output, CATALOG_SECRET));
+}
+
+static size_t count_writes(void)
+{
+	return apiserver_count(cluster_api(cluster), "PUT", "/v1/*") +
+	       apiserver_count(cluster_api(cluster), "DELETE", "/v1/*");
+}
+
+Test(reap_catalog, only_the_entries_of_missing_pods_are_sent_with_their_index)
+{
+	const struct apiserver_request *request;
+	size_t sent = 0, lines = 0;
+
+	run(NULL, RUN_ARGV(REAP), 0, "tokens removed: 150 service instances and 150 login tokens");
+	for (size_t i = 0; (request = apiserver_find(cluster_api(cluster), "PUT", "/v1/txn", i)); i++) {
+		_cleanup_json_ cJSON *operations = cJSON_Parse(request->body);
+
+		JSON_FOR_EACH (operation, operations) {
+			const long number =
+			    strtol(json_string_at(operation, "Service.Service.ID") + strlen("web-"), NULL, 10);
+
+			cr_expect(number % 2 == 1 &&
+			          json_int_at(operation, "Service.Service.ModifyIndex", 0) == number + 1);
+			cr_expect_str_eq(json_string_at(operation, "Service.Verb"), "delete-cas");
+			sent++;
+		}
+	}
+	for (size_t i = 0; (request = apiserver_find(cluster_api(cluster), "DELETE", "/v1/acl/token/*", i));
+	     i++, sent++)
+		cr_expect(strchr("13579", request->path[strlen(request->path) - 1]));
+	cr_expect_eq(sent, 300);
+	for (const char *at = result.output; *at; at++)
+		lines += *at == '\n';
+	cr_expect_lt(lines, 24);
+}
+
+Test(reap_catalog, json_has_every_entry)
+{
+	_cleanup_json_ cJSON *json = NULL;
+
+	run(NULL, RUN_ARGV(REAP, "--dry-run", "-o", "json"), 0, "\"reason\":\"pod-gone\",\"outcome\":\"planned\"");
+	json = cJSON_Parse(result.output);
+	cr_expect_eq(cJSON_GetArraySize(json_get(json, "entries")), 300 + 10 + 300);
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, a_list_of_pods_that_is_cut_short_proves_nothing)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "/api/v1/pods", .query = "continue=", .answer.status = 410 }, { 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP), 0, "the pods could not be listed");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, a_list_of_tokens_that_is_cut_short_is_an_error_without_its_text)
+{
+	static const struct apiserver_route routes[] = {
+		{ .pod = "*", .path = "/v1/acl/tokens", .answer.body = "[{\"SecretID\":\"" CATALOG_SECRET }, { 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP), 1, "cannot read the ACL tokens");
+	cr_expect_eq(count_writes(), 0);
+}
+
+Test(reap_catalog, pods_that_are_back_at_the_second_read_keep_their_entries)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "/api/v1/pods", .answer.body = "{\"items\":[]}", .times = 1 }, { 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP), 0, "since the plan: 150 service instances, 10 virtual nodes and 150 login tokens");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "/v1/*"), 150);
+}
+
+Test(reap_catalog, a_changed_or_refused_entry_does_not_stop_the_others)
+{
+	static const struct apiserver_route routes[] = {
+		{ .pod = "*",
+		  .path = "/v1/txn",
+		  .times = 1,
+		  .answer = { .status = 409,
+		              .body = "{\"Errors\":[{\"OpIndex\":0,\"What\":\"index is "
+		                      "stale\"},{\"OpIndex\":1,\"What\":\"Permission denied\"}]}" } },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP), 1, "removed: 148 service instances");
+	cli_assert_says(&result, "failed: 1 service instance");
+	cli_assert_says(&result, "kubectl consul reap --services --tokens --only-cluster --yes");
+	cr_expect_null(strstr(apiserver_find(cluster_api(cluster), "PUT", "/v1/txn", 1)->body, "\"web-1-s0\""));
+}
+
+Test(reap_catalog, a_node_that_has_got_a_service_stays)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "/api/v1/pods", .answer.body = "{\"items\":[]}" },
+		{ .pod = "*",
+		  .path = "/v1/catalog/node/n0-*",
+		  .answer.body = "{\"Node\":{\"ModifyIndex\":1},\"Services\":{\"a\":{}}}" },
+		{ .pod = "*",
+		  .path = "/v1/catalog/node/*",
+		  .answer.body = "{\"Node\":{\"ModifyIndex\":1},\"Services\":{}}" },
+		{ 0 },
+	};
+	const char *body;
+
+	run(routes, RUN_ARGV(REAP), 0, "since the plan: 1 virtual node");
+	body = apiserver_find(cluster_api(cluster), "PUT", "/v1/txn", 5)->body;
+	cr_expect(strstr(body, "n1-virtual") && !strstr(body, "n0-virtual"), "%s", body);
+}
+
+Test(reap_catalog, too_many_pods_are_refused_at_the_first_page)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "/api/v1/pods",
+		  .answer.body = "{\"metadata\":{\"continue\":\"1\",\"remainingItemCount\":100001},\"items\":[]}" },
+		{ 0 }
+	};
+
+	run(routes, RUN_ARGV(REAP), 4, "more than 100000 pods");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/api/v1/pods"), 1);
+}
+
+Test(reap_catalog, plain_health_does_not_read_the_catalog)
+{
+	run(NULL, RUN_ARGV("health"), 0, "HEALTHY");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/internal/*"), 0);
+}
+
+Test(reap_catalog, deep_health_counts)
+{
+	run(NULL, RUN_ARGV("health", "--deep", "-o", "json"), 0, "\"deadPassing\": 150");
+}

@@ -1,0 +1,21 @@
+/*
+ * A scripted cluster with many service instances, login tokens and pods, written from the source of consul-k8s. Entry N names
+ * the pod shop/web-N; the pods with even numbers exist, and as many others. Pods are listed in pages.
+ */
+#ifndef TEST_CATALOG_H
+#define TEST_CATALOG_H
+
+#include "support/cluster.h"
+
+#define CATALOG_SECRET "5ec2e700-0000-4000-8000-"
+
+struct catalog_script {
+	size_t count;
+	size_t per_node; /* instances */
+	struct apiserver_route routes[12];
+};
+
+/* first has at most five routes, which take precedence; may be NULL. script must outlive the cluster. */
+struct cluster *catalog_start(struct catalog_script *script, const struct apiserver_route *first);
+
+#endif
