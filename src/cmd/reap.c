@@ -34,7 +34,8 @@ static const struct option reap_option_table[] = {
 	            .help =
 	                "You confirm that only pods of this cluster log in with this auth method. Can be repeated."),
 	REAP_OPTION(word.names, OPTION_LIST, "dead", .value_name = "NAME",
-	            .help = "You confirm that this unknown entry is dead, as -o wide names it. A node includes its "
+	            .help = "You confirm that this unknown entry is dead, as -o wide names it. A node without a live "
+	                    "agent includes its "
 	                    "unknown instances; a service means those with a critical check. Can be repeated."),
 	REAP_OPTION(output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices, .default_text = "table",
 	            .wrong_choice = CMD_WRONG_OUTPUT("json,table,wide"),

@@ -5,6 +5,8 @@
 
 #include "util/str.h"
 
+#define MAPPED "::ffff:"
+
 struct prefix {
 	int family;
 	unsigned char bytes[16];
@@ -13,6 +15,9 @@ struct prefix {
 
 static bool read_address(const char *text, struct prefix *ret)
 {
+	/* An IPv4 address, as a socket for IPv6 shows it. */
+	if (str_starts_with(text, MAPPED) && strchr(text, '.'))
+		text += strlen(MAPPED);
 	ret->family = strchr(text, ':') ? AF_INET6 : AF_INET;
 	ret->bits = ret->family == AF_INET6 ? 128 : 32;
 	return inet_pton(ret->family, text, ret->bytes) == 1;

@@ -106,7 +106,7 @@ Test(reap_catalog, pods_that_are_back_at_the_second_read_keep_their_entries)
 		{ .path = "/api/v1/pods", .answer.body = "{\"items\":[]}", .times = 1 }, { 0 }
 	};
 
-	run(routes, RUN_ARGV(REAP), 0, "since the plan: 150 service instances, 10 virtual nodes and 150 login tokens");
+	run(routes, RUN_ARGV(REAP), 0, "in the plan: 150 service instances, 10 virtual nodes and 150 login tokens");
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "DELETE", "/v1/*"), 150);
 }
 
@@ -124,7 +124,6 @@ Test(reap_catalog, a_changed_or_refused_entry_does_not_stop_the_others)
 
 	run(routes, RUN_ARGV(REAP), 1, "removed: 148 service instances");
 	cli_assert_says(&result, "failed: 1 service instance");
-	cli_assert_says(&result, "kubectl consul reap --services --tokens --only-cluster --yes");
 	cr_expect_null(strstr(apiserver_find(cluster_api(cluster), "PUT", "/v1/txn", 1)->body, "\"web-1-s0\""));
 }
 
@@ -142,7 +141,7 @@ Test(reap_catalog, a_node_that_has_got_a_service_stays)
 	};
 	const char *body;
 
-	run(routes, RUN_ARGV(REAP), 0, "since the plan: 1 virtual node");
+	run(routes, RUN_ARGV(REAP), 0, "in the plan: 1 virtual node");
 	body = apiserver_find(cluster_api(cluster), "PUT", "/v1/txn", 5)->body;
 	cr_expect(strstr(body, "n1-virtual") && !strstr(body, "n0-virtual"), "%s", body);
 }
@@ -168,4 +167,16 @@ Test(reap_catalog, plain_health_does_not_read_the_catalog)
 Test(reap_catalog, deep_health_counts)
 {
 	run(NULL, RUN_ARGV("health", "--deep", "-o", "json"), 0, "\"deadPassing\": 150");
+}
+
+Test(reap_catalog, a_run_that_ends_early_prints_the_command_that_goes_on)
+{
+	static const struct apiserver_route routes[] = {
+		{ .pod = "*", .path = "/v1/txn", .answer.body = "{}", .times = 1 },
+		{ .pod = "*", .path = "/v1/txn", .answer = { .status = 500, .body = "No cluster leader" } },
+		{ 0 },
+	};
+
+	run(routes, RUN_ARGV(REAP), 1, "not known to be removed: 86 service instances and 150 login tokens");
+	cli_assert_says(&result, "kubectl consul reap --services --tokens --only-cluster --yes");
 }

@@ -109,7 +109,7 @@ consul_in consul-0 acl policy create -name few -rules 'operator = "write" agent_
 	node_prefix "" { policy = "write" } service "other" { policy = "write" }' >/dev/null
 consul_in consul-0 acl token create -policy-name few -format json | jq -r .SecretID >"$scratch/few"
 reap --services --agents --only-cluster --yes --token-file "$scratch/few"
-expect 'to a limited token full nodes seem empty' 0 'ACLs hide them' 'nothing to reap'
+expect 'to a limited token full nodes seem empty' 0 'ACLs hide them' 'nothing will be removed'
 check 'and stay' left_are "$gone"
 
 kube create -f - >/dev/null <<<'{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": {"name": "all"},
@@ -127,7 +127,7 @@ check 'only what is known is gone' left_are gone-agent gone-at-agent gone-elsewh
 check 'the new pod has its token' eval "token=$(tail -n 1 "$scratch/secrets") at consul-0 acl/token/self"
 
 # A pod of another test that is starting leaves bare addresses undecided.
-reaps_rest() { reap --services --agents --tokens --pod-cidr 10.244.0.0/16 --dead orders --yes -o json -v 9 && left_are; }
+reaps_rest() { reap --services --agents --tokens --pod-cidr 10.244.0.0/16 --dead orders --yes -o json -v 9 && left_are ''; }
 check 'the rest goes on the word of the user' eval 'until_true 1200 reaps_rest || { show_last; left_are; }'
 check 'no agent has any that could come back' eval '! { at consul-0 agent/services; at keep-agent agent/services; } | grep gone-'
 check 'gossip has forgotten the agent' eval '! consul_in consul-0 members | grep gone-'
@@ -137,4 +137,7 @@ check 'DNS has the living addresses' diff <(in_pod consul-0 nslookup -type=a ord
 	<(printf '%s\n' "$(field keep-live .status.podIP)" 203.0.113.6 | sort)
 plugin health -n "$namespace" -o openmetrics
 expect 'the metrics count none' 0 'consul_service_instances.*state="dead"\} 0' 'consul_service_instances.*state="alive"\} 4'
+plugin snapshot restore -n "$namespace" "$scratch/before.snap" --yes
+reap --services --dead gone-at-agent --yes
+check 'after a restore, what only the catalog has goes, too' eval '[[ $code = 0 && $(entries gone-) != *gone-at-agent* ]]'
 kube delete pod keep-stopping --now >/dev/null

@@ -109,8 +109,12 @@ static bool fill_record(struct world *world, const struct owner *owner, struct r
 		snprintf(record->id, TEXT_MAX, "web-%d-%d-%d", owner->place, owner->address, record->style);
 		/* A proxy in another pod than its instance. */
 		if (owner->place == HERE && owner->has_reported && world->lists_all_pods && !record->is_critical &&
-		    below(world, 2))
-			snprintf(record->destination, TEXT_MAX, "web-0-%d-%d", below(world, ADDRESSES), BARE);
+		    !world->agents_have_failed && below(world, 2)) {
+			const int address = below(world, ADDRESSES);
+
+			snprintf(record->destination, TEXT_MAX, "web-0-%d-%d", address, BARE);
+			snprintf(record->id, TEXT_MAX, "web-0-%d-%d-sidecar-proxy", address, BARE);
+		}
 		return record->style != ON_HOST || world->lists_nodes;
 	}
 	record->node = (int)owner->place * HOSTS + owner->host;
@@ -347,7 +351,11 @@ static bool is_harmed(struct world *world, const struct catalog_entry *entry)
 
 	if (entry->kind == ENTRY_INSTANCE || entry->kind == ENTRY_TOKEN) {
 		const struct record *record = find_record(world, node, entry->id);
+		_cleanup_free_ char *id = xasprintf("%s-sidecar-proxy", entry->id);
+		const struct record *sidecar = find_record(world, node, id);
 
+		if (node == SERVER && sidecar && !sidecar->is_hidden && world->owners[sidecar->owner].lives)
+			return true;
 		return record && record->index == entry->index && world->owners[record->owner].lives;
 	}
 	ARRAY_FOR_EACH (record, world->records, (size_t)world->record_count)

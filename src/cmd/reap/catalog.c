@@ -20,6 +20,8 @@
 /* Between two lines of progress, where there is no terminal. */
 #define LINE_EVERY_MS ((int64_t)5 * 1000)
 
+enum { UUID_LENGTH = 36 };
+
 /* One read. */
 struct survey {
 	struct cluster_state state;
@@ -108,11 +110,22 @@ static bool is_out_of_reach(const struct catalog_entry *entry)
 	return entry->kind == ENTRY_INSTANCE && entry->node->has_live_agent && !entry->node->agent_pod;
 }
 
+/* The user may have given the secret of a token in place of its accessor. New string. */
+static char *names_text(const struct strv *names)
+{
+	_cleanup_strv_ struct strv shown = STRV_INIT;
+
+	for (size_t i = 0; i < names->count; i++)
+		strv_add(&shown, strspn(names->items[i], "0123456789abcdefABCDEF-") >= UUID_LENGTH ? "a UUID"
+		                                                                                   : names->items[i]);
+	return list_names(&shown);
+}
+
 static void make_plan(struct reap_run *run, struct strv *notes)
 {
 	const struct survey *plan = &run->plan;
 	_cleanup_strv_ struct strv agents = STRV_INIT;
-	_cleanup_free_ char *agent_names = NULL, *unused = list_names(&plan->unused);
+	_cleanup_free_ char *agent_names = NULL, *unused = names_text(&plan->unused);
 	size_t with_agents = 0;
 
 	for (size_t i = 0; i < plan->wanted.count; i++) {
@@ -162,7 +175,7 @@ static void print_plan(const struct reap_run *run, const struct strv *notes)
 	catalog_screen_plan(&run->plan.wanted, run->options->output == REAP_OUTPUT_WIDE, term, &out);
 	change_screen_notes(notes, term, &out);
 	change_screen_linef(&out, term, "%s/%s: %s%s", run->plan.state.namespace_name, run->plan.state.set.name,
-	                    run->planned > 0 ? "to be removed: " : "nothing to reap", counts);
+	                    run->planned > 0 ? "to be removed: " : "nothing will be removed", counts);
 	if (change->dry_run)
 		buf_adds(&out, "dry run: nothing was changed\n");
 	fputs(buf_text(&out), aside ? context->messages : context->output);
@@ -294,13 +307,13 @@ static int carry_out(struct reap_run *run, struct err *err)
 	term_live_clear(&base->live);
 	cmd_end_line(context, err);
 	print_outcome(run, OUTCOME_REMOVED, "removed");
-	print_outcome(run, OUTCOME_CHANGED, "skipped, because changed or gone since the plan");
+	print_outcome(run, OUTCOME_CHANGED, "skipped, because gone or not as in the plan");
 	print_outcome(run, OUTCOME_FAILED, "failed");
 	print_outcome(run, OUTCOME_PLANNED, "not known to be removed");
 	if (status == 0 && err_move(err, &run->refusal) == 0)
 		return 0;
 	if (status == 0)
-		err_wrap(err, "not all dead entries were removed");
+		return err_wrap(err, "not all dead entries were removed");
 	return printed_hint_command(err, cluster_target(base->cluster), "to go on from here", base->change->again);
 }
 

@@ -7,21 +7,21 @@
 /* clang-format off */
 static const struct reason_row reasons[REASONS] = {
 	[REASON_NOT_LISTED] = { ENTRY_UNKNOWN, "pods-not-listed", "the pods could not be listed", NULL },
-	[REASON_OTHER_CLUSTER] = { ENTRY_UNKNOWN, "other-cluster", "no such pod here, but it may be in another Kubernetes cluster",
+	[REASON_OTHER_CLUSTER] = { ENTRY_UNKNOWN, "other-cluster", "its pod is not here, but may be in another Kubernetes cluster",
 				   "--only-cluster, --pod-cidr RANGE or " BY_NAME },
-	[REASON_OTHER_METHOD] = { ENTRY_UNKNOWN, "other-method", "no such pod here, but the auth method may be another cluster's",
+	[REASON_OTHER_METHOD] = { ENTRY_UNKNOWN, "other-method", "its pod is not here, but the auth method may be another cluster's",
 				  "--auth-method NAME or --only-cluster" },
 	[REASON_NAMES_NO_POD] = { ENTRY_UNKNOWN, "names-no-pod", "the login has named no pod", BY_NAME },
-	[REASON_ONLY_ADDRESS] = { ENTRY_UNKNOWN, "only-address", "no pod has the address, but a machine outside may",
+	[REASON_ONLY_ADDRESS] = { ENTRY_UNKNOWN, "only-address", "the address is not known to be one of this cluster's pods",
 				  "--pod-cidr RANGE or " BY_NAME },
-	[REASON_POD_STARTS] = { ENTRY_UNKNOWN, "pod-starts", "a starting pod has not reported its address yet",
-				BY_NAME },
-	[REASON_CHECK_FAILS] = { ENTRY_UNKNOWN, "check-fails", "a check fails, but a pod has the address", "--dead SERVICE" },
+	[REASON_POD_STARTS] = { ENTRY_UNKNOWN, "pod-starts", "a starting pod has not reported its address yet: try again", NULL },
+	[REASON_CHECK_FAILS] = { ENTRY_UNKNOWN, "check-fails", "a check fails, but a running pod has the address", "--dead SERVICE" },
 	[REASON_HIDDEN] = { ENTRY_UNKNOWN, "hidden", "the node may have instances that are not listed", NULL },
 	[REASON_NODES_NOT_LISTED] = { ENTRY_UNKNOWN, "nodes-not-listed", "Kubernetes' nodes could not be listed", NULL },
 	[REASON_HAS_UNKNOWN] = { ENTRY_UNKNOWN, "has-unknown", "the node has instances that are not known to be dead", NULL },
 	[REASON_OTHER_NODE] = { ENTRY_UNKNOWN, "other-node", "no such node here, but it may be in another Kubernetes cluster",
 				"--only-cluster or " BY_NAME },
+	[REASON_PROXY_LIVES] = { ENTRY_UNKNOWN, "proxy-lives", "its sidecar proxy is alive, and would go with it", NULL },
 
 	[REASON_POD_EXISTS] = { ENTRY_ALIVE, "pod-exists", "the pod exists", NULL },
 	[REASON_ADDRESS_IN_USE] = { ENTRY_ALIVE, "address-in-use", "a pod has the address", NULL },
@@ -34,7 +34,7 @@ static const struct reason_row reasons[REASONS] = {
 	[REASON_POD_REPLACED] = { ENTRY_DEAD, "pod-replaced", "pod was replaced", NULL },
 	[REASON_ADDRESS_FREE] = { ENTRY_DEAD, "address-free", "no pod has the address", NULL },
 	[REASON_SERVICE_DEAD] = { ENTRY_DEAD, "service-dead", "proxy of a dead instance", NULL },
-	[REASON_NODE_GONE] = { ENTRY_DEAD, "node-gone", "node is gone", NULL },
+	[REASON_NODE_GONE] = { ENTRY_DEAD, "node-gone", "no node has its name", NULL },
 	[REASON_NAMED] = { ENTRY_DEAD, "named", "named by --dead", NULL },
 };
 /* clang-format on */

@@ -169,6 +169,16 @@ static void take_name(struct judge *judge, const char *name)
 
 /* ------------------------------------------------------------------------------------- what follows from it */
 
+/* An agent removes the sidecar of a service with it. */
+static void spare_sidecar(const struct judge *judge, struct catalog_entry *entry)
+{
+	_cleanup_free_ char *id = xasprintf("%s-sidecar-proxy", entry->id);
+	const struct catalog_entry *sidecar = catalog_instance(judge->catalog, entry->node, id);
+
+	if (sidecar && entry_verdict(sidecar) == ENTRY_ALIVE)
+		entry->reason = REASON_PROXY_LIVES;
+}
+
 static void judge_proxy(const struct judge *judge, struct catalog_entry *entry)
 {
 	const struct catalog_entry *instance = catalog_instance(judge->catalog, entry->node, entry->destination);
@@ -239,6 +249,9 @@ void catalog_judge(struct catalog *catalog, const struct pod_index *index, const
 	}
 	for (size_t i = 0; i < word->names.count; i++)
 		take_name(&judge, word->names.items[i]);
+	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count)
+		if (entry->kind == ENTRY_INSTANCE && entry->node->has_live_agent && entry_verdict(entry) == ENTRY_DEAD)
+			spare_sidecar(&judge, entry);
 	/* The entry of a node comes after its instances. */
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
 		if (entry->kind == ENTRY_INSTANCE)

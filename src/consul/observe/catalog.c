@@ -100,8 +100,10 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.path = "/v1/acl/tokens");
 	_cleanup_strv_ struct strv methods = STRV_INIT;
 
-	if (leader->view.self.acls_enabled == 0)
+	if (leader->view.self.acls_enabled == 0) {
+		strv_add(&catalog->unchecked, "tokens: ACLs are off");
 		return 0;
+	}
 	if (read_list(request, &call, &stream, "acl = \"write\"", err) < 0)
 		return err_wrap(err, "cannot read the ACL tokens");
 	ARRAY_FOR_EACH (entry, catalog->entries, catalog->count) {
@@ -109,6 +111,10 @@ static int read_tokens(const struct catalog_request *request, const struct serve
 		if (entry->kind == ENTRY_TOKEN)
 			strv_add_once(&methods, entry->group);
 	}
+	for (size_t i = 0; i < request->word->methods.count; i++)
+		if (!strv_contains(&methods, request->word->methods.items[i]))
+			strv_addf(&catalog->unchecked, "the auth method %s: no login token has it",
+			          request->word->methods.items[i]);
 	return methods.count > 0 ? read_methods(request, leader, &methods, catalog, err) : 0;
 }
 
@@ -195,8 +201,9 @@ static char *find_agent_pod(const struct cluster_state *state, const struct pod_
 		const char *name =
 		    !pod->has_ended && str_starts_with(pod->key, prefix) ? pod->key + strlen(prefix) : NULL;
 
-		if (name && (node->pod ? str_equal(name, node->pod) && str_equal(pod->host_ip, node->host_ip)
-		                       : str_equal(pod->ip, node->address)))
+		if (name &&
+		    (node->pod && node->host_ip ? str_equal(name, node->pod) && str_equal(pod->host_ip, node->host_ip)
+		                                : str_equal(pod->ip, node->address)))
 			return xstrdup(name);
 	}
 	return NULL;

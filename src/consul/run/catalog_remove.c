@@ -73,7 +73,10 @@ static int call_each(struct batch *batch, const struct server *server, enum kube
 			batch->entries[i]->outcome = call->http_status == 200 ? OUTCOME_REMOVED : OUTCOME_CHANGED;
 			continue;
 		}
-		if (!err_is_set(&call->err))
+		if (call->http_status / 100 == 3)
+			err_set(&call->err, ERR_FAILED,
+			        "Consul's API cannot take this id in a path, because of its slashes or dots");
+		else if (!err_is_set(&call->err))
 			agent_refused(call, server, "remove it", right, &call->err);
 		else if (server == batch->leader)
 			return err_move(err, &call->err);
@@ -206,6 +209,29 @@ static bool is_same_instance(const struct catalog_entry *entry, const cJSON *ser
 	       (!entry->uid || str_equal(json_string_at(service, "Meta|pod-uid"), entry->uid));
 }
 
+/* What the agent does not have, as after a restore, is only in the catalog. */
+static int deregister(struct batch *batch, const struct server *agent, struct err *err)
+{
+	bool is_missing[BATCH_MAX] = { 0 };
+
+	if (call_each(batch, agent, KUBE_GET, "/v1/agent/service/", WRITES, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch->count; i++) {
+		_cleanup_json_ cJSON *service = answer_of(batch, i);
+
+		is_missing[i] =
+		    batch->calls[i].http_status == 404 && strstr(buf_text(&batch->calls[i].answer), "unknown service");
+		if (is_open(batch->entries[i]) && !is_same_instance(batch->entries[i], service))
+			batch->entries[i]->outcome = OUTCOME_CHANGED;
+	}
+	if (call_each(batch, agent, KUBE_PUT, "/v1/agent/service/deregister/", WRITES, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch->count; i++)
+		if (is_missing[i])
+			batch->entries[i]->outcome = OUTCOME_PLANNED;
+	return delete_unchanged(batch, err);
+}
+
 static int remove_at_agent(struct batch *batch, struct err *err)
 {
 	const char *pod = batch->entries[0]->node->agent_pod;
@@ -220,16 +246,7 @@ static int remove_at_agent(struct batch *batch, struct err *err)
 			fail_entry(batch, batch->entries[i], &failure);
 		return failure.kind == ERR_INTERRUPTED ? err_move(err, &failure) : 0;
 	}
-	agent = agent ? agent : &client;
-	if (call_each(batch, agent, KUBE_GET, "/v1/agent/service/", WRITES, err) < 0)
-		return -1;
-	for (size_t i = 0; i < batch->count; i++) {
-		_cleanup_json_ cJSON *service = answer_of(batch, i);
-
-		if (is_open(batch->entries[i]) && !is_same_instance(batch->entries[i], service))
-			batch->entries[i]->outcome = OUTCOME_CHANGED;
-	}
-	return call_each(batch, agent, KUBE_PUT, "/v1/agent/service/deregister/", WRITES, err);
+	return deregister(batch, agent ? agent : &client, err);
 }
 
 static int prune_agent(const struct batch *batch, struct err *err)

@@ -7,6 +7,7 @@ Test(cidr, ranges_end_at_their_bit)
 {
 	cr_expect(cidr_contains("10.244.0.0/17", "10.244.127.255"));
 	cr_expect_not(cidr_contains("10.244.0.0/17", "10.244.128.0"));
+	cr_expect(cidr_contains("10.0.0.0/8", "::ffff:10.0.0.1"));
 	cr_expect(cidr_contains("fd00::/64", "FD00:0::1"));
 	cr_expect_not(cidr_contains("a00::/8", "10.0.0.1") || cidr_contains("10.0.0.0/8", "db.example"));
 }
