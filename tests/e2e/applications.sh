@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What applications see of planned changes, with TLS and ACLs. "near" uses a client agent, and "direct" the servers, each of
-# which has a service of one more application. Prints the table of the manual's benchmarks.
+# which has a service of one more application. Prints a line of figures for each change.
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/e2e/applications/lib.sh

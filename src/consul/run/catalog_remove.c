@@ -152,7 +152,8 @@ static int delete_unchanged(const struct batch *batch, struct err *err)
 			sent[count++] = batch->entries[i];
 			cJSON_AddItemToArray(operations, operation_for(batch->entries[i]));
 		}
-		call.body = body = json_text_take(operations);
+		body = json_text_take(operations);
+		call.body = body;
 		if (count == 0)
 			return 0;
 		if (agent_call(cluster->client, batch->leader, &cluster->access, &call,
