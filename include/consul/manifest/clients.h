@@ -38,7 +38,7 @@ char *clients_host_path(const struct manifest_settings *settings) __attribute__(
 /*
  * Changes the DaemonSet of clients_agent: services and checks are kept in that directory, which an init container gives to the
  * agent's user, as root. The rest of an agent's data still ends with its pod, since an old gossip key in it would keep the
- * agent out. False, and nothing is changed: the pods name no user.
+ * agent out. Returns false without a change if the pods have no runAsUser.
  */
 bool clients_keep_registrations(const struct manifest_settings *settings, cJSON *daemon_set);
 
