@@ -236,7 +236,9 @@ Test(completion, leaves_no_process_behind)
 	cr_assert_eq(mkfifo(path, 0600), 0);
 	pipe_end.fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	cr_assert_geq(pipe_end.fd, 0);
-	config = xasprintf("{current-context: c, clusters: [{name: a, cluster: {server: 'https://127.0.0.1:1'}}],"
+	/* Without the system's CAs: with the sanitizers, reading them takes all the time that a look-up has. */
+	config = xasprintf("{current-context: c, clusters: [{name: a, cluster: {server: 'https://127.0.0.1:1',"
+	                   " insecure-skip-tls-verify: true}}],"
 	                   " users: [{name: u, user: {exec: {apiVersion: client.authentication.k8s.io/v1, command: sh,"
 	                   " args: ['-c', 'exec 9>%s; echo >&9; sleep 300; echo'], interactiveMode: Never}}}],"
 	                   " contexts: [{name: c, context: {cluster: a, user: u}}]}",
