@@ -83,7 +83,7 @@ WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversio
                  -Wmissing-prototypes -Wwrite-strings -Wcast-qual -Wpointer-arith -Wundef -Wvla -Wswitch-enum \
                  -Wimplicit-fallthrough -Wnull-dereference -fno-common
 HARDENING     := -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong $(SYSTEM_HARDEN) -fPIE
-DEFINES       := -Iinclude -D_GNU_SOURCE
+DEFINES       := -Iinclude -I$(BUILD)/include -D_GNU_SOURCE
 CPPFLAGS      += $(DEFINES) $(PKG_CFLAGS)
 STD           := -std=c11 $(WARNINGS) -g
 TEST_INCLUDES := -Isrc -Itests
@@ -189,6 +189,13 @@ $(REFERENCE:%=%.c): $(BUILD)/reference/%.c: src/manual/reference/%.md src/manual
 	$(call say,PAGES,$@)
 	$(Q)mkdir -p $(@D)
 	$(Q)awk -v table=$* -f src/manual/entries.awk $< > $@
+
+# The kinds of findings as an enum. The header changes only with its content, and is there before any object is compiled.
+$(BUILD)/include/finding_ids.h: always
+	$(Q)mkdir -p $(@D)
+	$(Q)ids=$$(awk -v table=findings -v ids=1 -f src/manual/entries.awk src/manual/reference/findings.md) && \
+		{ echo "$$ids" | cmp -s - $@ || echo "$$ids" > $@; }
+$(BUILD)/flags: | $(BUILD)/include/finding_ids.h
 
 $(BUILD)/manual.o $(BUILD)/client_texts.o $(BUILD)/scripts.o $(REFERENCE:%=%.o): %.o: %.c $(BUILD)/flags
 	$(call say,CC,$<)

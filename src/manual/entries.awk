@@ -1,7 +1,9 @@
 # A file of reference/ as a table in C: awk -v table=findings|glossary|commands -f entries.awk FILE
+# With -v ids=1, the header with enum finding_id instead of the table.
 #
 #     # Heading       for readers of the file only, as is all text before the first entry
 #     ## Heading      begins an entry; the top of each file says what its headings are made of
+#     <!-- classes: A B -->  of a finding, in the line below its heading; "none" if it has no class
 #     a paragraph     its lines are joined, and the program wraps them; a line that ends in \ ends there
 #         code        indented by four spaces; kept as it is
 #     ### Examples    of a command: code up to the next entry, which help shows without the indent
@@ -29,12 +31,17 @@ function name(word) {
 	return quoted(word)
 }
 
+function constant(prefix, word) {
+	gsub(/-/, "_", word)
+	return prefix toupper(word)
+}
+
 # The members of a row that its heading gives.
 function members(heading,    title, words, count) {
 	title = quoted(substr(heading, index(heading, ": ") + 2))
 	count = split(substr(heading, 1, index(heading, ": ") - 1), words, /[ (),]+/)
 	if (table == "findings" && heading ~ /^CON[0-9][0-9][0-9] [a-z-]+ \((info|warning|degraded|critical)\): ./)
-		return name(words[1]) ", " name(words[2]) ", SEVERITY_" toupper(words[3]) ", " title
+		return constant("FINDING_", words[2]) ", " name(words[1]) ", " name(words[2]) ", SEVERITY_" toupper(words[3]) ", " title
 	if (table == "glossary" && heading ~ /^[a-z_-]+(, [a-z_-]+)?: ./)
 		return name(words[1]) ", " (count == 2 ? name(words[2]) : "NULL") ", " title
 	if (table == "commands" && heading ~ /^[a-z-]+( [a-z-]+)?$/)
@@ -47,7 +54,9 @@ function end_entry() {
 		fail(entry_line, "this entry has no example below its heading Examples")
 	if (part == "text" && text == "")
 		fail(entry_line, "this entry has no text")
-	if (part != "")
+	if (part != "" && ids)
+		print "\t" substr(row, 1, index(row, ","))
+	else if (part != "")
 		print "\t{ " row ", " quoted(text) (table == "commands" && part == "text" ? ", NULL" : "") " },"
 	part = text = ""
 }
@@ -65,10 +74,21 @@ BEGIN {
 	array["findings"] = "struct finding_kind finding_kinds"
 	array["glossary"] = "struct glossary_word glossary"
 	array["commands"] = "struct command_help cmd_help_texts"
-	print "#include <stddef.h>"
-	print "#include \"" header[table] "\""
-	print "#pragma GCC diagnostic ignored \"-Woverlength-strings\""
-	print "const " array[table] "[] = {"
+	if (ids) {
+		print "#pragma once\nenum finding_id {\n\tFINDING_NONE,"
+	} else {
+		print "#include <stddef.h>"
+		print "#include \"" header[table] "\""
+		print "#pragma GCC diagnostic ignored \"-Woverlength-strings\""
+		print "const " array[table] "[] = {"
+	}
+}
+table == "findings" && entry_line && NR == entry_line + 1 {
+	if ($0 !~ /^<!-- classes:( [a-z-]+)+ -->$/)
+		fail(NR, "this line must give the classes of the finding")
+	for (i = 3; i < NF; i++)
+		row = row (i == 3 ? ", " : " | ") constant("CLASS_", $i)
+	next
 }
 /^# / && part != "examples" {
 	end_entry()
@@ -113,5 +133,5 @@ END {
 	if (!entry_line)
 		fail(NR, "there is no entry")
 	end_entry()
-	print "\t{ 0 },\n};"
+	print (ids ? "};" : "\t{ 0 },\n};")
 }

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "cmd/cmd.h"
+#include "consul/health/finding.h"
 #include "cmd/common/connect.h"
 #include "util/err.h"
 
@@ -16,7 +17,7 @@ struct deploy_wait_options {
 	bool acls;           /* set up ACLs when there is a leader (consul/security/acl.h) */
 	bool reset_acls;     /* reset their bootstrap if its token was lost */
 	bool exists;         /* the cluster existed before: ACLs that cannot be set up are a warning */
-	const char *omitted; /* as in struct health_screen_options */
+	enum finding_id omitted; /* as in struct health_screen_options */
 };
 
 /*

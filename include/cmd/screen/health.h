@@ -15,7 +15,7 @@ struct health_screen_options {
 	bool wide;           /* more columns, notes, and every finding in full */
 	bool no_headers;
 	bool only_faults;    /* no notes and standing warnings: for the end of another command */
-	const char *omitted; /* the name of a finding that the command reports by itself; NULL: none */
+	enum finding_id omitted; /* a finding that the command reports by itself */
 	const char *program; /* "kubectl consul" */
 };
 

@@ -119,10 +119,10 @@ bool diagnosis_has_only_status(const struct diagnosis *diagnosis);
 void diagnosis_infer_from_status(struct diagnosis *diagnosis);
 
 /*
- * Adds a finding of the kind with this name (which must exist: asserted) about a server, or about the cluster if it is
- * NULL. The caller may add a cause and a command. The result is valid until the next finding is added.
+ * Adds a finding about a server, or about the cluster if info is NULL. The caller may add a cause and a command.
+ * The result is valid until the next finding is added.
  */
-struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct server_info *info, const char *format,
+struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind, struct server_info *info, const char *format,
 			      ...) __attribute__((format(printf, 4, 5)));
 
 /* A cause is something that was seen, or follows from it for certain. All else is a guess. */

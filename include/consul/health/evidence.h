@@ -26,7 +26,4 @@ struct finding *finding_root(const struct diagnosis *diagnosis, struct finding *
 /* The root of the first critical finding; NULL: there is none. */
 struct finding *finding_of_outage(const struct diagnosis *diagnosis);
 
-/* Whether its kind is one of the names, which have spaces between them. */
-bool finding_is(const struct finding *finding, const char *names);
-
 #endif

@@ -1,7 +1,7 @@
 /*
  * consul/health/finding.h - the kinds of findings: one table of codes with severity, meaning, cause and remedy.
  *
- * `health` prints findings, `explain` prints this table. The build makes the table from
+ * `health` prints findings, `explain` prints this table. The build makes the table and enum finding_id from
  * src/manual/reference/findings.md, so a new kind is one entry there. Codes are stable and never reused.
  */
 #ifndef CONSUL_FINDING_H
@@ -11,19 +11,41 @@
 #include <stddef.h>
 
 #include "consul/model/diagnostics.h"
+#include "finding_ids.h"
 #include "kube/config/printed_command.h"
 
 enum severity { SEVERITY_INFO, SEVERITY_WARNING, SEVERITY_DEGRADED, SEVERITY_CRITICAL };
 
+/* How a kind relates to others, and which evidence it gets (consul/health/evidence.h). */
+enum finding_class {
+	CLASS_NONE          = 0,
+	CLASS_NOT_RUNNING   = 1 << 0,  /* says why a server does not run: a cause of a lost quorum */
+	CLASS_KEEPS_APART   = 1 << 1,  /* keeps running servers from working together: a cause of the next two */
+	CLASS_APART         = 1 << 2,  /* a server is not fully a part of the cluster */
+	CLASS_OUTAGE        = 1 << 3,  /* the cluster has no working leader */
+	CLASS_OF_POD        = 1 << 4,  /* gets the pod's events, and the logs of its containers */
+	CLASS_OF_EXIT       = 1 << 5,  /* Consul's container has exited */
+	CLASS_SYMPTOM       = 1 << 6,  /* says only that servers do not work together: a known log line is its cause */
+	CLASS_MAY_QUOTE     = 1 << 7,  /* gets the servers' log lines unless its cause was seen, as a symptom does */
+	CLASS_ALWAYS_QUOTES = 1 << 8,  /* gets them also then */
+	CLASS_NOT_BY_CHANGE = 1 << 9,  /* no change of the pod template, a ConfigMap or a Secret can cause it */
+	CLASS_STANDING      = 1 << 10, /* about how the cluster is set up: it was as true before an outage */
+};
+
 struct finding_kind {
+	enum finding_id id;      /* FINDING_POD_MISSING */
 	const char *code;        /* "CON001" */
 	const char *name;        /* "pod-missing": for JSON and scripts */
 	enum severity severity;
 	const char *title;       /* one line */
+	unsigned int classes;    /* of enum finding_class */
 	const char *explanation; /* paragraphs: what it means, usual causes, what to do; indented lines are commands. Not wrapped */
 };
 
 extern const struct finding_kind finding_kinds[]; /* ended by a row whose code is NULL */
+
+/* Not for FINDING_NONE. */
+const struct finding_kind *finding_kind_of(enum finding_id id);
 
 /* By code (any case) or name; NULL when there is none. */
 const struct finding_kind *finding_kind_find(const char *code_or_name);
@@ -85,8 +107,10 @@ struct findings {
 /* The finding that this one follows from, over all steps; or itself. */
 const struct finding *findings_root(const struct findings *findings, const struct finding *finding);
 
-/* A warning about how the cluster is set up, which was as true before an outage. */
-bool finding_is_standing(const struct finding *finding);
+bool finding_is(const struct finding *finding, enum finding_id id);
+
+/* Whether its kind has one of these classes. */
+bool finding_has_class(const struct finding *finding, unsigned int classes);
 
 void findings_release(struct findings *findings);
 

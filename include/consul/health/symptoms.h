@@ -44,6 +44,6 @@ void symptom_group(const struct diagnosis *diagnosis, bool (*has)(const struct c
                    struct group *group);
 
 /* One finding for the servers that log this error again and again: "WHAT consul-0: …". */
-void symptom_report(struct diagnosis *diagnosis, enum log_error_kind log_error, const char *kind, const char *what);
+void symptom_report(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind, const char *what);
 
 #endif

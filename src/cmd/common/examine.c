@@ -11,7 +11,7 @@
 static bool is_wrong(const struct assessment *assessment)
 {
 	for (size_t i = 0; i < assessment->findings.count; i++)
-		if (str_equal(assessment->findings.items[i].kind->name, "pod-restarted"))
+		if (finding_is(&assessment->findings.items[i], FINDING_POD_RESTARTED))
 			return true;
 	return assessment->verdict != VERDICT_HEALTHY;
 }

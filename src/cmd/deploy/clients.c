@@ -32,13 +32,13 @@ int deploy_print_client(struct deploy_run *run, struct err *err)
 	return 0;
 }
 
-const char *deploy_access_finding(const struct deploy_run *run, const struct deploy_plan *plan)
+enum finding_id deploy_access_finding(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	if (run->options->files.count > 0 || plan->sets.count == 0)
-		return NULL;
+		return FINDING_NONE;
 	if (plan->acls_after == MANIFEST_ACLS_ALLOW)
-		return "acls-allow";
-	return plan->acls_after == MANIFEST_ACLS_OFF ? "acls-off" : NULL;
+		return FINDING_ACLS_ALLOW;
+	return plan->acls_after == MANIFEST_ACLS_OFF ? FINDING_ACLS_OFF : FINDING_NONE;
 }
 
 void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan)

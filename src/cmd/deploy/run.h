@@ -341,7 +341,7 @@ void deploy_print_addresses(const struct deploy_run *run, const struct deploy_pl
 /* Warns if requests need no token. */
 void deploy_warn_access(const struct deploy_run *run, const struct deploy_plan *plan);
 
-/* The name of the finding that says the same as that warning; NULL: there is no warning. */
-const char *deploy_access_finding(const struct deploy_run *run, const struct deploy_plan *plan);
+/* The finding that says the same as that warning; FINDING_NONE: there is no warning. */
+enum finding_id deploy_access_finding(const struct deploy_run *run, const struct deploy_plan *plan);
 
 #endif

@@ -30,7 +30,7 @@ struct set_wait {
 	const struct cmd_context *context;
 	struct consul_cluster *cluster;
 	const char *name;
-	const char *omitted;
+	enum finding_id omitted;
 	bool acls;         /* still to be set up */
 	bool acls_changed; /* since the last observation */
 	bool reset_acls;

@@ -212,11 +212,11 @@ static bool is_left_out(const struct health_screen_options *options, const struc
 {
 	enum severity severity = finding->kind->severity;
 
-	if (str_equal(finding->kind->name, options->omitted))
+	if (finding_is(finding, options->omitted))
 		return true;
 	if (!options->only_faults || options->wide || severity >= SEVERITY_DEGRADED)
 		return false;
-	return severity == SEVERITY_INFO || finding_is_standing(finding);
+	return severity == SEVERITY_INFO || finding_has_class(finding, CLASS_STANDING);
 }
 
 static void choose_forms(struct findings_screen *screen, bool is_outage, size_t warnings_in_full)
@@ -235,7 +235,7 @@ static void choose_forms(struct findings_screen *screen, bool is_outage, size_t 
 			screen->forms[i] = FORM_FULL;
 		else if (severity == SEVERITY_INFO)
 			screen->forms[i] = FORM_NOTE;
-		else if (is_outage && finding_is_standing(finding))
+		else if (is_outage && finding_has_class(finding, CLASS_STANDING))
 			screen->forms[i] = FORM_CODE;
 		else
 			screen->forms[i] = warnings++ < warnings_in_full ? FORM_FULL : FORM_TITLE;

@@ -2,17 +2,7 @@
 #include "consul/health/evidence.h"
 
 #include "consul/health/symptoms.h"
-#include "consul/model/log_groups.h"
 #include "util/mem.h"
-
-#define NOT_RUNNING                                                                                                    \
-	"pod-missing pod-unschedulable pod-image pod-not-starting pod-ended pod-crashing pod-terminating "             \
-	"version-too-old node-lost data-damaged away-too-long peers-file"
-#define KEPT_APART "cannot-connect settings-differ gossip-key node-id-shared service-hides-unready name-unresolved"
-#define OUTAGE     "quorum-lost no-leader leaders-disagree"
-#define APART                                                                                                          \
-	"member-failed member-left member-missing views-disagree peers-disagree not-in-raft not-voter "                \
-	"no-leader-known lag voter-unhealthy pod-not-ready redundancy-lost leader-unstable"
 
 /* With enough live voters, a server that is missing is no reason to have no leader. */
 static bool lacks_servers(const struct diagnosis *diagnosis)
@@ -40,27 +30,48 @@ static bool lacks_service(const struct diagnosis *diagnosis)
 	return diagnosis->state->diagnostics.clients.lacks_governing;
 }
 
-/* The first row that fits counts. */
-static const struct {
-	const char *effects, *causes;
-	bool (*holds)(const struct diagnosis *diagnosis); /* NULL: always */
-} rows[] = {
-	{ "name-unresolved", "service-no-servers", lacks_service },
-	{ "name-unresolved", "service-hides-unready", NULL },
-	{ "quorum-lost pods-waiting", NOT_RUNNING " agent-silent", NULL },
-	{ APART " " OUTAGE, KEPT_APART, NULL },
-	{ APART " " OUTAGE " tls-errors", "certificate-name", has_tls_errors },
-	{ "no-leader", NOT_RUNNING " pods-waiting member-missing", lacks_servers },
-	{ "store-sealed", "volume-full", NULL },
-	{ "writes-stalled no-leader no-leader-known leaders-disagree leader-unstable lag voter-unhealthy pod-not-ready",
-	  "store-sealed", NULL },
-	{ "writes-stalled no-leader leader-unstable lag", "volume-full storage-errors", NULL },
-	{ APART " " OUTAGE " tls-errors", "authority-expired certificate-expired", rpc_has_expired },
+/* The kinds that have one of the classes, and some more. */
+struct kinds {
+	unsigned int classes;
+	enum finding_id ids[8];
 };
 
-bool finding_is(const struct finding *finding, const char *names)
+/* The first row that fits counts. */
+static const struct {
+	struct kinds effects, causes;
+	bool (*holds)(const struct diagnosis *diagnosis); /* NULL: always */
+} rows[] = {
+	{ { .ids = { FINDING_NAME_UNRESOLVED } }, { .ids = { FINDING_SERVICE_NO_SERVERS } }, lacks_service },
+	{ { .ids = { FINDING_NAME_UNRESOLVED } }, { .ids = { FINDING_SERVICE_HIDES_UNREADY } }, NULL },
+	{ { .ids = { FINDING_QUORUM_LOST, FINDING_PODS_WAITING } },
+	  { CLASS_NOT_RUNNING, { FINDING_AGENT_SILENT } },
+	  NULL },
+	{ { .classes = CLASS_APART | CLASS_OUTAGE }, { .classes = CLASS_KEEPS_APART }, NULL },
+	{ { CLASS_APART | CLASS_OUTAGE, { FINDING_TLS_ERRORS } },
+	  { .ids = { FINDING_CERTIFICATE_NAME } },
+	  has_tls_errors },
+	{ { .ids = { FINDING_NO_LEADER } },
+	  { CLASS_NOT_RUNNING, { FINDING_PODS_WAITING, FINDING_MEMBER_MISSING } },
+	  lacks_servers },
+	{ { .ids = { FINDING_STORE_SEALED } }, { .ids = { FINDING_VOLUME_FULL } }, NULL },
+	{ { .ids = { FINDING_WRITES_STALLED, FINDING_NO_LEADER, FINDING_NO_LEADER_KNOWN, FINDING_LEADERS_DISAGREE,
+	             FINDING_LEADER_UNSTABLE, FINDING_LAG, FINDING_VOTER_UNHEALTHY, FINDING_POD_NOT_READY } },
+	  { .ids = { FINDING_STORE_SEALED } },
+	  NULL },
+	{ { .ids = { FINDING_WRITES_STALLED, FINDING_NO_LEADER, FINDING_LEADER_UNSTABLE, FINDING_LAG } },
+	  { .ids = { FINDING_VOLUME_FULL, FINDING_STORAGE_ERRORS } },
+	  NULL },
+	{ { CLASS_APART | CLASS_OUTAGE, { FINDING_TLS_ERRORS } },
+	  { .ids = { FINDING_AUTHORITY_EXPIRED, FINDING_CERTIFICATE_EXPIRED } },
+	  rpc_has_expired },
+};
+
+static bool is_one_of(const struct finding *finding, const struct kinds *kinds)
 {
-	return log_words_name(names, finding->kind->name);
+	for (size_t i = 0; i < ARRAY_SIZE(kinds->ids); i++)
+		if (finding_is(finding, kinds->ids[i]))
+			return true;
+	return finding_has_class(finding, kinds->classes);
 }
 
 /* A finding without servers is about all. */
@@ -69,7 +80,7 @@ static bool share_server(const struct finding *a, const struct finding *b)
 	for (size_t i = 0; i < a->servers.count; i++)
 		if (strv_contains(&b->servers, a->servers.items[i]))
 			return true;
-	return a->servers.count == 0 || b->servers.count == 0 || finding_is(a, "pods-waiting");
+	return a->servers.count == 0 || b->servers.count == 0 || finding_is(a, FINDING_PODS_WAITING);
 }
 
 /* It must not lose advice that the cause does not give. */
@@ -82,10 +93,10 @@ static bool can_follow(const struct finding *effect, const struct finding *cause
 static const struct finding *find_cause(const struct diagnosis *diagnosis, const struct finding *effect)
 {
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		if (!finding_is(effect, rows[i].effects) || (rows[i].holds && !rows[i].holds(diagnosis)))
+		if (!is_one_of(effect, &rows[i].effects) || (rows[i].holds && !rows[i].holds(diagnosis)))
 			continue;
 		FOR_EACH_FINDING (cause, diagnosis)
-			if (finding_is(cause, rows[i].causes) && can_follow(effect, cause))
+			if (is_one_of(cause, &rows[i].causes) && can_follow(effect, cause))
 				return cause;
 	}
 	return NULL;

@@ -68,7 +68,7 @@ static enum failure total_failure(const struct server_info *info)
  * One finding for all servers with this failure, since they have the same cause; with_error quotes the first one's
  * error, which is *ret_err. NULL: no server has it.
  */
-static struct finding *add_together(struct diagnosis *diagnosis, enum failure failure, const char *kind,
+static struct finding *add_together(struct diagnosis *diagnosis, enum failure failure, enum finding_id kind,
                                     const char *what, bool with_error, const struct err **ret_err)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
@@ -108,7 +108,7 @@ static void check_connection_limit(struct diagnosis *diagnosis)
 	}
 	if (group.count == 0)
 		return;
-	finding = diagnosis_add(diagnosis, "too-many-connections", group_single(&group),
+	finding = diagnosis_add(diagnosis, FINDING_TOO_MANY_CONNECTIONS, group_single(&group),
 	                        "%s refuse%s connections from the pod's loopback address", group_names(&group),
 	                        group.count == 1 ? "s" : "");
 	group_mark(&group, finding, false);
@@ -122,8 +122,8 @@ static void check_connection_limit(struct diagnosis *diagnosis)
 static void check_proxy(struct diagnosis *diagnosis)
 {
 	const struct err *err;
-	struct finding *finding =
-	    add_together(diagnosis, FAILURE_PROXY, "proxy-blocks", "exec and port-forward do not reach", false, &err);
+	struct finding *finding = add_together(diagnosis, FAILURE_PROXY, FINDING_PROXY_BLOCKS,
+	                                       "exec and port-forward do not reach", false, &err);
 	const char *words;
 
 	if (!finding)
@@ -151,7 +151,7 @@ static void check_exec_denied(struct diagnosis *diagnosis)
 	_cleanup_free_ char *user = NULL, *right = NULL;
 	const struct err *err;
 	struct finding *finding =
-	    add_together(diagnosis, FAILURE_EXEC_DENIED, "exec-denied", "you may not exec into", false, &err);
+	    add_together(diagnosis, FAILURE_EXEC_DENIED, FINDING_EXEC_DENIED, "you may not exec into", false, &err);
 
 	if (!finding)
 		return;
@@ -166,7 +166,7 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 {
 	_cleanup_free_ char *user = NULL, *forward = NULL, *exec = NULL;
 	const struct err *err;
-	struct finding *finding = add_together(diagnosis, FAILURE_FORWARD_DENIED, "portforward-denied",
+	struct finding *finding = add_together(diagnosis, FAILURE_FORWARD_DENIED, FINDING_PORTFORWARD_DENIED,
 	                                       "you may not forward ports to", false, &err);
 	const char *by_exec;
 
@@ -201,7 +201,7 @@ static void check_acl_denied(struct diagnosis *diagnosis)
 	_cleanup_free_ char *cause = NULL;
 	const struct err *err;
 	struct finding *finding =
-	    add_together(diagnosis, FAILURE_ACL, "acl-denied", "Consul's ACLs deny access to", true, &err);
+	    add_together(diagnosis, FAILURE_ACL, FINDING_ACL_DENIED, "Consul's ACLs deny access to", true, &err);
 
 	if (!finding)
 		return;
@@ -214,7 +214,7 @@ static void check_acl_denied(struct diagnosis *diagnosis)
 static void check_client_certificate(struct diagnosis *diagnosis)
 {
 	const struct err *err;
-	struct finding *finding = add_together(diagnosis, FAILURE_CERTIFICATE, "client-certificate",
+	struct finding *finding = add_together(diagnosis, FAILURE_CERTIFICATE, FINDING_CLIENT_CERTIFICATE,
 	                                       "a client certificate is required by", false, &err);
 
 	if (!finding)
@@ -229,7 +229,7 @@ static void check_client_certificate(struct diagnosis *diagnosis)
 static void check_other_agent(struct diagnosis *diagnosis)
 {
 	const struct err *err;
-	struct finding *finding = add_together(diagnosis, FAILURE_OTHER_AGENT, "other-agent",
+	struct finding *finding = add_together(diagnosis, FAILURE_OTHER_AGENT, FINDING_OTHER_AGENT,
 	                                       "a client agent answers in place of", false, &err);
 
 	if (!finding)
@@ -242,7 +242,7 @@ static void check_tls_mismatch(struct diagnosis *diagnosis)
 {
 	const struct err *err;
 	struct finding *finding =
-	    add_together(diagnosis, FAILURE_TLS, "tls-mismatch", "the HTTP connection fails to", true, &err);
+	    add_together(diagnosis, FAILURE_TLS, FINDING_TLS_MISMATCH, "the HTTP connection fails to", true, &err);
 
 	if (!finding)
 		return;
@@ -307,7 +307,7 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 
 	if (total_failure(info) != FAILURE_SILENT)
 		return false;
-	finding = diagnosis_add(diagnosis, "agent-silent", info, "%s %s%s", server_name(info),
+	finding = diagnosis_add(diagnosis, FINDING_AGENT_SILENT, info, "%s %s%s", server_name(info),
 	                        has_just_ended(err) ? "" : "runs but ", silence);
 	if (silent_guess(err))
 		finding_guess(finding, "%s", silent_guess(err));
@@ -346,7 +346,7 @@ static void check_acl_limited(struct diagnosis *diagnosis)
 			group_add(&group, info);
 	if (group.count == 0)
 		return;
-	finding = diagnosis_add(diagnosis, "acl-limited", NULL, "Consul's ACLs refuse some questions to %s: %s",
+	finding = diagnosis_add(diagnosis, FINDING_ACL_LIMITED, NULL, "Consul's ACLs refuse some questions to %s: %s",
 	                        group_names(&group), permission_error_first(&group.infos[0]->server->view)->message);
 	group_mark(&group, finding, false);
 	cause = acl_denial_cause(diagnosis);
@@ -378,7 +378,7 @@ static bool check_incomplete(struct diagnosis *diagnosis, struct server_info *in
 		if (planes[i].known || !err_is_set(err) || failure_of(err) == FAILURE_ACL ||
 		    (err == &view->peers_err && (!diagnosis->peers_of || !diagnosis->leader_address)))
 			continue;
-		finding = diagnosis_add(diagnosis, "answer-incomplete", info, "%s did not report %s: %s",
+		finding = diagnosis_add(diagnosis, FINDING_ANSWER_INCOMPLETE, info, "%s did not report %s: %s",
 		                        server_name(info), planes[i].name, err->message);
 		remedy_health(view->via == VIA_EXEC ? "--via tunnel" : "--via exec", finding);
 	}
@@ -403,9 +403,9 @@ static void check_raft_from_self(struct diagnosis *diagnosis)
 	}
 	if (group.count == 0 || !diagnosis->leader_address)
 		return;
-	finding =
-	    diagnosis_add(diagnosis, "raft-from-self", NULL, "the raft peers of %s come from the servers' own logs%s%s",
-	                  group_names(&group), err ? ": " : "", err ? err->message : "");
+	finding = diagnosis_add(diagnosis, FINDING_RAFT_FROM_SELF, NULL,
+	                        "the raft peers of %s come from the servers' own logs%s%s", group_names(&group),
+	                        err ? ": " : "", err ? err->message : "");
 	finding_guess(finding, "these servers have no leader, or this Consul has no such "
 	                       "command");
 }
@@ -473,7 +473,7 @@ static void check_not_checked(struct diagnosis *diagnosis)
 	if (names.count == 0)
 		return;
 	list = strv_join(&names, ", ", " and ");
-	remedy_explain(diagnosis_add(diagnosis, "not-checked", NULL, "not checked: %s", list));
+	remedy_explain(diagnosis_add(diagnosis, FINDING_NOT_CHECKED, NULL, "not checked: %s", list));
 }
 
 const struct diagnosis_check agent_api_checks[] = {

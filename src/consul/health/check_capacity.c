@@ -29,7 +29,7 @@ static void check_full(struct diagnosis *diagnosis)
 	symptom_group(diagnosis, symptom_is_full, &group);
 	if (group.count == 0)
 		return;
-	finding = diagnosis_add(diagnosis, "volume-full", group_single(&group), "the data volume%s of %s %s full",
+	finding = diagnosis_add(diagnosis, FINDING_VOLUME_FULL, group_single(&group), "the data volume%s of %s %s full",
 	                        PLURAL(group.count), group_names(&group), group.count == 1 ? "is" : "are");
 	group_mark(&group, finding, false);
 	for (size_t i = 0; i < group.count && !words; i++)
@@ -45,7 +45,7 @@ static void check_full(struct diagnosis *diagnosis)
 }
 
 /* The servers whose logs have this error, even once; NULL: there are none. */
-static struct finding *add_logged(struct diagnosis *diagnosis, enum log_error_kind log_error, const char *kind,
+static struct finding *add_logged(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind,
                                   const char *what, struct group *group)
 {
 	const struct log_error_count *said = NULL;
@@ -72,7 +72,7 @@ static void check_sealed(struct diagnosis *diagnosis)
 	_cleanup_group_ struct group sealed = GROUP_INIT, full = GROUP_INIT;
 	_cleanup_strv_ struct strv with_room = STRV_INIT;
 	struct finding *finding =
-	    add_logged(diagnosis, LOG_ERROR_SEALED, "store-sealed",
+	    add_logged(diagnosis, LOG_ERROR_SEALED, FINDING_STORE_SEALED,
 	               "raft stores nothing until Consul restarts with room on its volume", &sealed);
 	_cleanup_free_ char *words = NULL;
 
@@ -91,8 +91,8 @@ static void check_sealed(struct diagnosis *diagnosis)
 static void check_checksums(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
-	struct finding *finding =
-	    add_logged(diagnosis, LOG_ERROR_CHECKSUM, "log-damaged", "Consul's log verifier has found damage", &group);
+	struct finding *finding = add_logged(diagnosis, LOG_ERROR_CHECKSUM, FINDING_LOG_DAMAGED,
+	                                     "Consul's log verifier has found damage", &group);
 
 	if (group.count == 1)
 		(void)remedy_replace(diagnosis, group.infos[0], finding);
@@ -140,7 +140,7 @@ static void check_filling(struct diagnosis *diagnosis)
 	if (!fullest)
 		return;
 	finding =
-	    diagnosis_add(diagnosis, "volume-filling", group_single(&group),
+	    diagnosis_add(diagnosis, FINDING_VOLUME_FILLING, group_single(&group),
 	                  "the data volume%s of %s %s %" PRId64 " %% full: %s", PLURAL(group.count),
 	                  group_names(&group), group.count == 1 ? "is" : "are up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
@@ -162,7 +162,7 @@ static void check_memory(struct diagnosis *diagnosis)
 
 	if (!fullest)
 		return;
-	finding = diagnosis_add(diagnosis, "memory-near-limit", group_single(&group),
+	finding = diagnosis_add(diagnosis, FINDING_MEMORY_NEAR_LIMIT, group_single(&group),
 	                        "%s %s %" PRId64 " %% of the memory limit: %s", group_names(&group),
 	                        group.count == 1 ? "uses" : "use up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
@@ -189,9 +189,9 @@ static void check_cpu(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	server = group.infos[0]->server;
-	finding =
-	    diagnosis_add(diagnosis, "cpu-throttled", group_single(&group), "%s %s throttled: requests wait for CPU",
-	                  group_names(&group), group.count == 1 ? "is" : "are");
+	finding = diagnosis_add(diagnosis, FINDING_CPU_THROTTLED, group_single(&group),
+	                        "%s %s throttled: requests wait for CPU", group_names(&group),
+	                        group.count == 1 ? "is" : "are");
 	group_mark(&group, finding, false);
 	finding_add_evidence(finding, EVIDENCE_TEST,
 	                     "%s has reached its CPU limit%s%s in %" PRIu64 " of the last %" PRIu64 " periods",
@@ -204,8 +204,8 @@ static void check_cpu(struct diagnosis *diagnosis)
 
 static void check_repeated_errors(struct diagnosis *diagnosis)
 {
-	symptom_report(diagnosis, LOG_ERROR_STORAGE, "storage-errors", "raft cannot use the data volume of");
-	symptom_report(diagnosis, LOG_ERROR_FILES, "out-of-files", "too many files are open on");
+	symptom_report(diagnosis, LOG_ERROR_STORAGE, FINDING_STORAGE_ERRORS, "raft cannot use the data volume of");
+	symptom_report(diagnosis, LOG_ERROR_FILES, FINDING_OUT_OF_FILES, "too many files are open on");
 }
 
 const struct diagnosis_check capacity_checks[] = {

@@ -51,13 +51,14 @@ static void check_one(struct diagnosis *diagnosis, const struct cert_in_use *cer
 	name = cert_in_use_name(cert);
 	end = clock_format_rfc3339(cert->certificate.not_after);
 	if (days < 0)
-		finding = diagnosis_add(diagnosis, cert->is_leaf ? "certificate-expired" : "authority-expired", NULL,
-		                        "%s expired on %.*s: %s, %s", name, DATE_LENGTH, end, cert->certificate.subject,
-		                        cert->place);
+		finding = diagnosis_add(
+		    diagnosis, cert->is_leaf ? FINDING_CERTIFICATE_EXPIRED : FINDING_AUTHORITY_EXPIRED, NULL,
+		    "%s expired on %.*s: %s, %s", name, DATE_LENGTH, end, cert->certificate.subject, cert->place);
 	else
-		finding = diagnosis_add(diagnosis, cert->is_leaf ? "certificate-expires" : "authority-expires", NULL,
-		                        "%s expires in %" PRId64 " day%s, on %.*s: %s, %s", name, days, PLURAL(days),
-		                        DATE_LENGTH, end, cert->certificate.subject, cert->place);
+		finding =
+		    diagnosis_add(diagnosis, cert->is_leaf ? FINDING_CERTIFICATE_EXPIRES : FINDING_AUTHORITY_EXPIRES,
+		                  NULL, "%s expires in %" PRId64 " day%s, on %.*s: %s, %s", name, days, PLURAL(days),
+		                  DATE_LENGTH, end, cert->certificate.subject, cert->place);
 	finding_set_cause(finding, "%s", effect_of(cert, days < 0));
 	advise(diagnosis, cert, finding);
 }
@@ -81,7 +82,7 @@ static void check_untrusted(struct diagnosis *diagnosis)
 	symptom_group(diagnosis, symptom_cert_untrusted, &group);
 	if (group.count == 0 || expired)
 		return;
-	finding = diagnosis_add(diagnosis, "authority-not-loaded", group_single(&group),
+	finding = diagnosis_add(diagnosis, FINDING_AUTHORITY_NOT_LOADED, group_single(&group),
 	                        "%s still use%s a certificate that the new authority has not signed",
 	                        group_names(&group), group.count == 1 ? "s" : "");
 	group_mark(&group, finding, false);
@@ -100,7 +101,7 @@ static void check_mesh(struct diagnosis *diagnosis)
 		if (info->wanted && !server_has_settled(diagnosis, info))
 			return;
 	if (diagnosis->state->diagnostics.certs.mesh_lacks_root && diagnosis_works(diagnosis))
-		remedy_explain(diagnosis_add(diagnosis, "mesh-no-authority", NULL,
+		remedy_explain(diagnosis_add(diagnosis, FINDING_MESH_NO_AUTHORITY, NULL,
 		                             "the service mesh has no authority: no service gets a certificate"));
 }
 

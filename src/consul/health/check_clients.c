@@ -86,7 +86,7 @@ static void check_ports(struct diagnosis *diagnosis, const struct service_view *
 
 		if (!fault)
 			continue;
-		finding = diagnosis_add(diagnosis, "service-no-servers", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL,
 		                        "port %" PRId64 " of Service %s does not lead to the servers",
 		                        service->ports[i].port, service->name);
 		finding_set_cause(finding, "%s", fault);
@@ -106,7 +106,7 @@ static void check_services(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	if (clients->lacks_governing) {
-		finding = diagnosis_add(diagnosis, "service-no-servers", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL,
 		                        "Service %s, which gives the servers' pods their names, does not exist",
 		                        state->set.service_name);
 		remedy_own_object(diagnosis, finding);
@@ -116,8 +116,8 @@ static void check_services(struct diagnosis *diagnosis)
 			check_ports(diagnosis, service, example);
 		if (service->selects_servers)
 			continue;
-		finding =
-		    diagnosis_add(diagnosis, "service-no-servers", NULL, "Service %s has no endpoints", service->name);
+		finding = diagnosis_add(diagnosis, FINDING_SERVICE_NO_SERVERS, NULL, "Service %s has no endpoints",
+		                        service->name);
 		finding_set_cause(finding, "no pod has the labels %s; the servers have %s", service->selector,
 		                  state->set.selector);
 		advise_edit(diagnosis, service, finding);
@@ -134,8 +134,8 @@ static void check_dns(struct diagnosis *diagnosis)
 
 	if (!clients->dns_name || clients->dns_code == 0 || !leader || !diagnosis_works(diagnosis))
 		return;
-	finding = diagnosis_add(diagnosis, "dns-fails", NULL, "Consul's DNS does not find %s, which always exists",
-	                        clients->dns_name);
+	finding = diagnosis_add(diagnosis, FINDING_DNS_FAILS, NULL,
+	                        "Consul's DNS does not find %s, which always exists", clients->dns_name);
 	finding_add_evidence(finding, EVIDENCE_TEST, "%s answers %s; no other name was tried", clients->dns_server,
 	                     clients->dns_code == DNS_NXDOMAIN   ? "NXDOMAIN"
 	                     : clients->dns_code == DNS_SERVFAIL ? "SERVFAIL"
@@ -161,11 +161,11 @@ static void check_dead_instances(struct diagnosis *diagnosis)
 	if (dead == 0)
 		return;
 	if (passing > 0)
-		finding = diagnosis_add(diagnosis, "dead-instances", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_DEAD_INSTANCES, NULL,
 		                        "lookups still return %zu of %zu dead service instance%s: %s", passing, dead,
 		                        PLURAL(dead), names);
 	else
-		finding = diagnosis_add(diagnosis, "dead-instances", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_DEAD_INSTANCES, NULL,
 		                        "the catalog has %zu dead service instance%s, none passing: %s", dead,
 		                        PLURAL(dead), names);
 	finding_set_cause(finding, "their pods are gone, have ended or were replaced, and were not deregistered");
@@ -181,7 +181,7 @@ static void check_doubtful_instances(struct diagnosis *diagnosis)
 	if (counts->doubtful == 0)
 		return;
 	finding =
-	    diagnosis_add(diagnosis, "doubtful-instances", NULL,
+	    diagnosis_add(diagnosis, FINDING_DOUBTFUL_INSTANCES, NULL,
 	                  "%zu service instance%s may be dead, with a failing check or no pod in this cluster: %s",
 	                  counts->doubtful, PLURAL(counts->doubtful), names);
 	finding_set_command(finding, "kubectl consul reap --services --dry-run {set}");

@@ -54,7 +54,7 @@ static void check_stalled(struct diagnosis *diagnosis)
 	if (!diagnosis_is_stalled(diagnosis))
 		return;
 	waiting = leader->view.self.last_log_index - leader->view.self.commit_index;
-	explain_stall(diagnosis, diagnosis_add(diagnosis, "writes-stalled", NULL,
+	explain_stall(diagnosis, diagnosis_add(diagnosis, FINDING_WRITES_STALLED, NULL,
 	                                       "writes do not commit: %" PRIu64
 	                                       " log entr%s on %s, and none was committed in %" PRId64 " s",
 	                                       waiting, waiting == 1 ? "y waits" : "ies wait", leader->name,
@@ -79,8 +79,8 @@ static void check_elections(struct diagnosis *diagnosis)
 		return;
 	span = clock_format_age(now_s - elections->first_at);
 	last = clock_format_age(calm_s);
-	finding = diagnosis_add(diagnosis, "leader-unstable", NULL, "%" PRId64 " elections in %s, the last one %s ago",
-	                        elections->count, span, last);
+	finding = diagnosis_add(diagnosis, FINDING_LEADER_UNSTABLE, NULL,
+	                        "%" PRId64 " elections in %s, the last one %s ago", elections->count, span, last);
 	symptom_group(diagnosis, symptom_is_full, &full);
 	if (full.count > 0)
 		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
@@ -92,8 +92,8 @@ static void check_elections(struct diagnosis *diagnosis)
 
 static void check_repeated_errors(struct diagnosis *diagnosis)
 {
-	symptom_report(diagnosis, LOG_ERROR_GOSSIP, "gossip-errors", "gossip does not get through on");
-	symptom_report(diagnosis, LOG_ERROR_TLS, "tls-errors", "TLS connections fail on");
+	symptom_report(diagnosis, LOG_ERROR_GOSSIP, FINDING_GOSSIP_ERRORS, "gossip does not get through on");
+	symptom_report(diagnosis, LOG_ERROR_TLS, FINDING_TLS_ERRORS, "TLS connections fail on");
 }
 
 /* ---------------------------------------------------------------------------------------------- others */
@@ -111,8 +111,9 @@ static void check_datacenters(struct diagnosis *diagnosis)
 		if (!primary && info->server->view.self.primary_datacenter &&
 		    strv_contains(lost, info->server->view.self.primary_datacenter))
 			primary = info->server->view.self.primary_datacenter;
-	finding = diagnosis_add(diagnosis, "datacenter-lost", NULL, "datacenter%s %s %s lost: no server there is alive",
-	                        PLURAL(lost->count), list, lost->count == 1 ? "is" : "are");
+	finding =
+	    diagnosis_add(diagnosis, FINDING_DATACENTER_LOST, NULL, "datacenter%s %s %s lost: no server there is alive",
+	                  PLURAL(lost->count), list, lost->count == 1 ? "is" : "are");
 	finding_guess(finding, "the servers there are down, or port 8302 does not reach them%s%s%s",
 	              primary ? "; " : "", primary ? primary : "",
 	              primary ? " is the primary datacenter, which ACLs and config entries come from" : "");
@@ -131,7 +132,7 @@ static void check_replication(struct diagnosis *diagnosis)
 	    strv_contains(&federation->lost, leader->view.self.primary_datacenter))
 		return;
 	age = clock_format_age(diagnosis->state->taken_at - federation->replicated_at);
-	finding = diagnosis_add(diagnosis, "acl-replication", NULL, "ACL replication from %s fails%s%s%s",
+	finding = diagnosis_add(diagnosis, FINDING_ACL_REPLICATION, NULL, "ACL replication from %s fails%s%s%s",
 	                        leader->view.self.primary_datacenter,
 	                        federation->replicated_at > 0 ? "; its last success was " : ", and has never succeeded",
 	                        federation->replicated_at > 0 ? age : "", federation->replicated_at > 0 ? " ago" : "");
@@ -153,7 +154,7 @@ static void check_clients(struct diagnosis *diagnosis)
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	finding = diagnosis_add(diagnosis, "clients-failed", NULL, "%zu client agent%s failed: %s", names.count,
+	finding = diagnosis_add(diagnosis, FINDING_CLIENTS_FAILED, NULL, "%zu client agent%s failed: %s", names.count,
 	                        names.count == 1 ? " has" : "s have", list);
 	finding_guess(finding, "a node was lost or removed, and its agent did not leave; remove only agents that will "
 	                       "not return");

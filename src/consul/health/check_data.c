@@ -29,7 +29,7 @@ static void check_no_volume(struct diagnosis *diagnosis)
 		return;
 	data_dir = data_volume_path(group.infos[0]->server);
 	finding =
-	    diagnosis_add(diagnosis, "data-on-no-volume", NULL,
+	    diagnosis_add(diagnosis, FINDING_DATA_ON_NO_VOLUME, NULL,
 	                  "the data of %s is on no volume: it is erased when the container ends", group_names(&group));
 	if (group.infos[0]->server->agent.in_memory)
 		finding_set_cause(finding, "Consul runs with -dev, and keeps its data in memory");
@@ -46,7 +46,7 @@ static void check_pod_volume(struct diagnosis *diagnosis)
 	add_servers(diagnosis, DATA_VOLUME_POD, &group);
 	if (group.count == 0)
 		return;
-	finding = diagnosis_add(diagnosis, "data-in-pod", NULL,
+	finding = diagnosis_add(diagnosis, FINDING_DATA_IN_POD, NULL,
 	                        "the data of %s is erased when the pod is deleted or evicted", group_names(&group));
 	finding_set_cause(finding, "volume %s belongs to the pod, like an emptyDir",
 	                  data_volume_of(diagnosis->state, group.infos[0]->server).volume);
@@ -63,8 +63,8 @@ static void check_unknown(struct diagnosis *diagnosis)
 	if (group.count == 0)
 		return;
 	data_dir = data_volume_path(group.infos[0]->server);
-	finding = diagnosis_add(diagnosis, "data-volume-unknown", NULL, "the volume with the data of %s is not known",
-	                        group_names(&group));
+	finding = diagnosis_add(diagnosis, FINDING_DATA_VOLUME_UNKNOWN, NULL,
+	                        "the volume with the data of %s is not known", group_names(&group));
 	finding_set_cause(finding, "the server does not report its data directory, and no volume is mounted at %s",
 	                  data_dir);
 	remedy_explain(finding);
@@ -83,7 +83,7 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 	for (size_t i = 0; i < group.count; i++)
 		strv_add(&names, data_volume_of(diagnosis->state, group.infos[i]->server).claim);
 	claims = list_names(&names);
-	finding = diagnosis_add(diagnosis, "claim-being-deleted", NULL,
+	finding = diagnosis_add(diagnosis, FINDING_CLAIM_BEING_DELETED, NULL,
 	                        "the data of %s is erased when the pod is deleted: claim%s %s %s being deleted",
 	                        group_names(&group), PLURAL(names.count), claims, names.count == 1 ? "is" : "are");
 	finding_set_cause(finding, "the PersistentVolumeClaim%s deleted; Kubernetes keeps %s while the pod exists",

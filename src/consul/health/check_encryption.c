@@ -74,7 +74,7 @@ static void check_certificate_expired(struct diagnosis *diagnosis)
 
 	if (!first)
 		return;
-	finding = diagnosis_add(diagnosis, "certificate-expired", NULL, "the certificate of %s expired on %.*s",
+	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_EXPIRED, NULL, "the certificate of %s expired on %.*s",
 	                        group_names(&group), DATE_LENGTH, date);
 	group_mark(&group, finding, false);
 	finding_set_cause(finding, "the certificate was not replaced in time: clients and servers refuse new "
@@ -121,7 +121,7 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 	if (!first || is_rotating(diagnosis))
 		return;
 	days = days_left(diagnosis, first);
-	finding = diagnosis_add(diagnosis, "certificate-expires", NULL,
+	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_EXPIRES, NULL,
 	                        "the certificate of %s expires in %" PRId64 " day%s, on %.*s", group_names(&group),
 	                        days, PLURAL(days), DATE_LENGTH, date);
 	finding_set_cause(finding, "after that day the servers refuse each other");
@@ -144,8 +144,9 @@ static void check_certificates_differ(struct diagnosis *diagnosis)
 	FOR_EACH_SERVER (info, diagnosis)
 		if (certificate_of(info) && !str_equal(certificate_of(info)->fingerprint, newest->fingerprint))
 			group_add(&group, info);
-	finding = diagnosis_add(diagnosis, "certificates-differ", NULL, "%s %s not use the newest certificate yet",
-	                        group_names(&group), group.count == 1 ? "does" : "do");
+	finding =
+	    diagnosis_add(diagnosis, FINDING_CERTIFICATES_DIFFER, NULL, "%s %s not use the newest certificate yet",
+	                  group_names(&group), group.count == 1 ? "does" : "do");
 	finding_guess(finding, "a rotation of certificates is in progress, or was interrupted");
 	remedy_plugin(diagnosis, "rotate certs", finding);
 }
@@ -178,9 +179,9 @@ static void check_certificate_name(struct diagnosis *diagnosis)
 	}
 	if (group.count == 0)
 		return;
-	finding =
-	    diagnosis_add(diagnosis, "certificate-name", NULL, "the certificate of %s does not name server.%s.consul",
-	                  group_names(&group), group.infos[0]->server->view.self.datacenter);
+	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_NAME, NULL,
+	                        "the certificate of %s does not name server.%s.consul", group_names(&group),
+	                        group.infos[0]->server->view.self.datacenter);
 	group_mark(&group, finding, false);
 	finding_set_cause(finding, "verify_server_hostname is on: the other servers refuse this certificate");
 	advise_rotation(diagnosis, finding);
@@ -191,7 +192,7 @@ static void check_certificate_name(struct diagnosis *diagnosis)
 static void add_unencrypted(struct diagnosis *diagnosis, const struct encryption *encryption)
 {
 	struct finding *finding = diagnosis_add(
-	    diagnosis, "rpc-unencrypted", NULL, "%s",
+	    diagnosis, FINDING_RPC_UNENCRYPTED, NULL, "%s",
 	    encryption->https == ENCRYPTED_NONE ? "RPC and the HTTP API are not encrypted" : "RPC is not encrypted");
 
 	if (statefulset_is_ours(&diagnosis->state->set)) {
@@ -215,8 +216,8 @@ static void add_unverified(struct diagnosis *diagnosis)
 		if (rpc == ENCRYPTED_NONE || rpc == ENCRYPTED_PARTLY)
 			group_add(&group, info);
 	}
-	finding = diagnosis_add(diagnosis, "rpc-unverified", NULL, "unencrypted or unverified RPC is possible on %s",
-	                        group_names(&group));
+	finding = diagnosis_add(diagnosis, FINDING_RPC_UNVERIFIED, NULL,
+	                        "unencrypted or unverified RPC is possible on %s", group_names(&group));
 	if (encryption_has_our_certificates(&diagnosis->state->set)) {
 		finding_guess(finding, "a deploy is turning TLS on or off, or was interrupted");
 		remedy_plugin(diagnosis, "deploy", finding);

@@ -235,7 +235,7 @@ static void check_quorum_lost(struct diagnosis *diagnosis)
 		return;
 	find_loss(diagnosis, &loss);
 	list = list_names(&loss.dead);
-	finding = diagnosis_add(diagnosis, "quorum-lost", NULL,
+	finding = diagnosis_add(diagnosis, FINDING_QUORUM_LOST, NULL,
 	                        "%" PRId64 " voter%s alive, %" PRId64 " are needed; dead or silent: %s",
 	                        quorum->live_voters, quorum->live_voters == 1 ? " is" : "s are", quorum->quorum, list);
 	explain_loss(diagnosis, &loss, finding);
@@ -288,11 +288,11 @@ static void check_no_leader(struct diagnosis *diagnosis)
 	    !diagnosis_has_quorum(diagnosis) || acl_denial_hides_leader(diagnosis))
 		return;
 	if (diagnosis->assessment->quorum.known)
-		finding =
-		    diagnosis_add(diagnosis, "no-leader", NULL, "no leader, although enough voters are alive: %" PRId64,
-		                  diagnosis->assessment->quorum.live_voters);
+		finding = diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL,
+		                        "no leader, although enough voters are alive: %" PRId64,
+		                        diagnosis->assessment->quorum.live_voters);
 	else
-		finding = diagnosis_add(diagnosis, "no-leader", NULL, "no leader that the servers agree on");
+		finding = diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL, "no leader that the servers agree on");
 	symptom_group(diagnosis, symptom_is_full, &full);
 	if (full.count > 0) {
 		finding_set_cause(
@@ -349,7 +349,7 @@ static void check_leaders_disagree(struct diagnosis *diagnosis)
 			strv_addf(&names, "%s follows %s", server_name(info), address);
 	}
 	list = list_names(&names);
-	finding = diagnosis_add(diagnosis, "leaders-disagree", NULL, "%s", list);
+	finding = diagnosis_add(diagnosis, FINDING_LEADERS_DISAGREE, NULL, "%s", list);
 	stranger = diagnosis_find_stranger(diagnosis);
 	if (stranger)
 		finding_set_cause(finding, "%s clusters: the raft peers of %s and %s have nothing in common",

@@ -73,8 +73,9 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 	if (!info->answered || !info->member ||
 	    (info->member->status != MEMBER_FAILED && info->member->status != MEMBER_UNKNOWN))
 		return false;
-	finding = diagnosis_add(diagnosis, "member-failed", info, "%s answers, but %s has it as %s", server_name(info),
-	                        diagnosis->members_of->name, member_status_name(info->member->status));
+	finding =
+	    diagnosis_add(diagnosis, FINDING_MEMBER_FAILED, info, "%s answers, but %s has it as %s", server_name(info),
+	                  diagnosis->members_of->name, member_status_name(info->member->status));
 	if (is_former && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_former)
@@ -130,7 +131,7 @@ static bool check_left(struct diagnosis *diagnosis, struct server_info *info)
 	if (!info->answered || !info->member ||
 	    (info->member->status != MEMBER_LEFT && info->member->status != MEMBER_LEAVING))
 		return false;
-	finding = diagnosis_add(diagnosis, "member-left", info, "%s runs, but has left the cluster (%s)",
+	finding = diagnosis_add(diagnosis, FINDING_MEMBER_LEFT, info, "%s runs, but has left the cluster (%s)",
 	                        server_name(info), member_status_name(info->member->status));
 	if (explain_stuck(diagnosis, info, finding) || explain_return(diagnosis, info, finding) ||
 	    explain_left(diagnosis, info, finding))
@@ -152,8 +153,9 @@ static bool check_missing(struct diagnosis *diagnosis, struct server_info *info)
 
 	if (!info->answered || info->member || !diagnosis->members_of)
 		return false;
-	finding = diagnosis_add(diagnosis, "member-missing", info, "%s runs, but is not a member of the cluster of %s",
-	                        server_name(info), diagnosis->members_of->name);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_MEMBER_MISSING, info, "%s runs, but is not a member of the cluster of %s",
+	                  server_name(info), diagnosis->members_of->name);
 	if (!is_leader && explain_stuck(diagnosis, info, finding))
 		return true;
 	if (is_leader)
@@ -224,10 +226,10 @@ static void check_leftover_failed(struct diagnosis *diagnosis)
 	list = list_names(&names);
 	voting = list_failed_nodes(diagnosis, &nodes);
 	if (names.count == 1)
-		finding = diagnosis_add(diagnosis, "leftover-failed", NULL, "failed and without a pod: %s%s", list,
-		                        voting == 1 ? ", still a voter in raft" : "");
+		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL, "failed and without a pod: %s%s",
+		                        list, voting == 1 ? ", still a voter in raft" : "");
 	else
-		finding = diagnosis_add(diagnosis, "leftover-failed", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_LEFTOVER_FAILED, NULL,
 		                        "failed and without a pod: %s; %zu of them still %s in raft", list, voting,
 		                        voting == 1 ? "votes" : "vote");
 	finding_guess(finding, "the pod was removed without leaving the cluster, and autopilot has not removed the "
@@ -246,7 +248,8 @@ static void check_leftover_left(struct diagnosis *diagnosis)
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	finding = diagnosis_add(diagnosis, "leftover-left", NULL, "left the cluster, and is still listed: %s", list);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_LEFTOVER_LEFT, NULL, "left the cluster, and is still listed: %s", list);
 	finding_guess(finding, "after a scale-down; Consul forgets such servers after 72 hours");
 }
 
@@ -273,7 +276,7 @@ static void check_elsewhere(struct diagnosis *diagnosis)
 	if (names.count == 0)
 		return;
 	list = list_names(&names);
-	finding = diagnosis_add(diagnosis, "member-elsewhere", NULL, "live servers outside these pods: %s", list);
+	finding = diagnosis_add(diagnosis, FINDING_MEMBER_ELSEWHERE, NULL, "live servers outside these pods: %s", list);
 	if (are_of_this_set(diagnosis, statuses))
 		finding_guess(finding, "scaled away a moment ago; or a pod with that name in another namespace joined "
 		                       "this cluster");
@@ -386,7 +389,7 @@ static void check_views_disagree(struct diagnosis *diagnosis)
 		struct finding *finding;
 
 		list = list_names(&comparison.differences);
-		finding = diagnosis_add(diagnosis, "views-disagree", NULL, "%s", list);
+		finding = diagnosis_add(diagnosis, FINDING_VIEWS_DISAGREE, NULL, "%s", list);
 		finding_guess_network(finding,
 		                      "a change a few seconds ago; or the network blocks gossip (port 8301, TCP and "
 		                      "UDP) between some pods");

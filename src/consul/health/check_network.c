@@ -127,7 +127,7 @@ static void check_connections(struct diagnosis *diagnosis)
 	center = find_center(diagnosis, all.failed, &is_cut_off);
 	ports = list_names(&all.ports);
 	finding = diagnosis_add(
-	    diagnosis, "cannot-connect", center, "%s%sTCP connections %s fail now on port%s %s",
+	    diagnosis, FINDING_CANNOT_CONNECT, center, "%s%sTCP connections %s fail now on port%s %s",
 	    center && is_cut_off ? server_name(center) : "", center && is_cut_off ? " is cut off: " : "",
 	    center && is_cut_off ? "with the other servers" : "between servers", PLURAL(all.ports.count), ports);
 	guess_barrier(diagnosis, finding);
@@ -167,7 +167,7 @@ void evidence_of_connections(struct diagnosis *diagnosis)
 		bool blames_network = finding->basis == CAUSE_GUESS_NETWORK;
 
 		FOR_EACH_SERVER (info, diagnosis)
-			if ((blames_network || finding_is(finding, "cannot-connect")) && !finding->cause_id &&
+			if ((blames_network || finding_is(finding, FINDING_CANNOT_CONNECT)) && !finding->cause_id &&
 			    (finding->servers.count == 0 || strv_contains(&finding->servers, server_name(info))))
 				add_advertised(info, finding);
 		count_tests(diagnosis, finding->server, NULL, &tally);
@@ -219,7 +219,7 @@ static void check_names(struct diagnosis *diagnosis)
 	}
 	if (!test)
 		return;
-	finding = diagnosis_add(diagnosis, "name-unresolved", group_single(&group),
+	finding = diagnosis_add(diagnosis, FINDING_NAME_UNRESOLVED, group_single(&group),
 	                        "no name in retry_join resolves in %s", group_names(&group));
 	group_mark(&group, finding, false);
 	finding_add_evidence(finding, EVIDENCE_TEST, "the lookup of %s in %s gives %s", test->host, test->from,
@@ -268,7 +268,7 @@ static bool check_settings(struct diagnosis *diagnosis, struct server_info *info
 	if (other && other->view.self_known && info->server->view.self_known && other != info->server)
 		difference = difference_of(info->server, other);
 	if (difference)
-		remedy_explain(diagnosis_add(diagnosis, "settings-differ", info, "%s", difference));
+		remedy_explain(diagnosis_add(diagnosis, FINDING_SETTINGS_DIFFER, info, "%s", difference));
 	return false;
 }
 

@@ -17,11 +17,11 @@ static void add_other_number(struct diagnosis *diagnosis)
 	struct finding *finding;
 
 	if (owner->replicas_known)
-		finding = diagnosis_add(diagnosis, "owner-replicas", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_OWNER_REPLICAS, NULL,
 		                        "the StatefulSet has replicas: %" PRId64 ", but %s has %" PRId64, replicas,
 		                        owner->title, owner->replicas);
 	else
-		finding = diagnosis_add(diagnosis, "owner-replicas", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_OWNER_REPLICAS, NULL,
 		                        "%s has set replicas: %" PRId64 ", and the number of %s cannot be read",
 		                        owner->scaled_by, replicas, owner->title);
 	finding_set_cause(finding, "%s%s", owner->replicas_known ? "" : "if they differ, ", warning);
@@ -40,8 +40,8 @@ static void check_replicas(struct diagnosis *diagnosis)
 	}
 	if (owner->kind != OWNER_HELM || !owner->applies || !owner->scaled_by)
 		return;
-	finding = diagnosis_add(diagnosis, "owner-field-taken", NULL, "%s has set the replicas of %s", owner->scaled_by,
-	                        owner->title);
+	finding = diagnosis_add(diagnosis, FINDING_OWNER_FIELD_TAKEN, NULL, "%s has set the replicas of %s",
+	                        owner->scaled_by, owner->title);
 	finding_set_cause(finding,
 	                  "the numbers agree, but a `helm upgrade` to another one fails with a conflict; scale "
 	                  "gives the field back to Helm");
@@ -60,7 +60,7 @@ static void check_min_quorum(struct diagnosis *diagnosis)
 	    (state->owner.is_chart ? min_quorum == size / 2 + 1 : min_quorum <= size))
 		return;
 	finding =
-	    diagnosis_add(diagnosis, "min-quorum", NULL,
+	    diagnosis_add(diagnosis, FINDING_MIN_QUORUM, NULL,
 	                  "autopilot's min_quorum is %" PRId64 ", but the quorum of %" PRId64 " server%s is %" PRId64,
 	                  min_quorum, size, PLURAL(size), size / 2 + 1);
 	finding_set_cause(finding, "%s; scale corrects it, and restarts no server",
@@ -80,7 +80,7 @@ static void check_unfinished(struct diagnosis *diagnosis)
 		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
 			group_add(&group, info);
 	finding = diagnosis_add(
-	    diagnosis, "restart-unfinished", NULL, "a restart is in progress, or was interrupted%s%s",
+	    diagnosis, FINDING_RESTART_UNFINISHED, NULL, "a restart is in progress, or was interrupted%s%s",
 	    group.count > 0 ? ": the update has not reached " : "", group.count > 0 ? group_names(&group) : "");
 	finding_set_cause(finding, "it has lifted the partition of the StatefulSet, and puts it back at its end");
 	remedy_plugin(diagnosis, "restart", finding);

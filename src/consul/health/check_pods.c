@@ -28,7 +28,7 @@ static char *after_colon(const char *text)
  * WHAT (a new string; NULL: it does not have this trouble). Starts at *info, which then is the first of these
  * pods. NULL: no pod is left.
  */
-static struct finding *add_alike(struct diagnosis *diagnosis, const char *kind,
+static struct finding *add_alike(struct diagnosis *diagnosis, enum finding_id kind,
                                  char *(*what_of)(const struct server_info *info), struct server_info **info)
 {
 	struct server_info *end = diagnosis->infos + diagnosis->state->server_count;
@@ -67,7 +67,7 @@ static void check_missing(struct diagnosis *diagnosis)
 			group_add(&group, info);
 	if (group.count == 0)
 		return;
-	finding = diagnosis_add(diagnosis, "pod-missing", group_single(&group), "pod%s %s do%s not exist",
+	finding = diagnosis_add(diagnosis, FINDING_POD_MISSING, group_single(&group), "pod%s %s do%s not exist",
 	                        PLURAL(group.count), group_names(&group), group.count == 1 ? "es" : "");
 	group_mark(&group, finding, true);
 	if (set->observed_generation < set->generation)
@@ -93,8 +93,8 @@ static void check_waiting(struct diagnosis *diagnosis)
 	}
 	if (!first)
 		return;
-	finding = diagnosis_add(diagnosis, "pods-waiting", NULL, "no pod for %s until %s is ready", group_names(&group),
-	                        server_name(first));
+	finding = diagnosis_add(diagnosis, FINDING_PODS_WAITING, NULL, "no pod for %s until %s is ready",
+	                        group_names(&group), server_name(first));
 	group_mark(&group, finding, true);
 	if (first->running && !diagnosis->leader_address && server_has_settled(diagnosis, first)) {
 		finding_set_cause(finding,
@@ -126,7 +126,7 @@ static void check_node_lost(struct diagnosis *diagnosis)
 	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
-	while ((finding = add_alike(diagnosis, "node-lost", on_lost_node, &info))) {
+	while ((finding = add_alike(diagnosis, FINDING_NODE_LOST, on_lost_node, &info))) {
 		finding_guess(finding, "the node is off, or has no connection to the control plane; Kubernetes "
 		                       "replaces the pod only when the node is back, or deleted");
 		remedy_describe_node(info, finding);
@@ -142,7 +142,7 @@ static bool check_terminating(struct diagnosis *diagnosis, struct server_info *i
 
 	if (!info->server->has_pod || !pod->deleting)
 		return false;
-	finding = diagnosis_add(diagnosis, "pod-terminating", info, "pod %s is being deleted", server_name(info));
+	finding = diagnosis_add(diagnosis, FINDING_POD_TERMINATING, info, "pod %s is being deleted", server_name(info));
 	finding_guess(finding,
 	              "a rollout, a drain of node %s, or kubectl delete; the pod has up to %" PRId64 " s to stop",
 	              pod->node ? pod->node : "(none)", diagnosis->state->set.grace_seconds);
@@ -158,8 +158,8 @@ static bool check_ended(struct diagnosis *diagnosis, struct server_info *info)
 
 	if (!info->server->has_pod || (!str_equal(pod->phase, "Failed") && !str_equal(pod->phase, "Succeeded")))
 		return false;
-	finding = diagnosis_add(diagnosis, "pod-ended", info, "pod %s has ended (%s)%s", server_name(info), pod->phase,
-	                        reason);
+	finding = diagnosis_add(diagnosis, FINDING_POD_ENDED, info, "pod %s has ended (%s)%s", server_name(info),
+	                        pod->phase, reason);
 	finding_guess(finding, str_equal(pod->status_reason, "Evicted")
 	                           ? "its node ran out of memory or disk, and evicted it"
 	                           : "its node rejected it or shut down; Kubernetes should replace it");
@@ -249,7 +249,7 @@ static void check_unschedulable(struct diagnosis *diagnosis)
 	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
-	while ((finding = add_alike(diagnosis, "pod-unschedulable", unscheduled, &info))) {
+	while ((finding = add_alike(diagnosis, FINDING_POD_UNSCHEDULABLE, unscheduled, &info))) {
 		finding_guess(finding, "%s", unscheduled_cause(info->server->pod.unscheduled_message));
 		remedy_explain(finding);
 		if (is_tied_by_volume(diagnosis, info))
@@ -316,7 +316,7 @@ static void check_image(struct diagnosis *diagnosis)
 	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
-	while ((finding = add_alike(diagnosis, "pod-image", without_image, &info))) {
+	while ((finding = add_alike(diagnosis, FINDING_POD_IMAGE, without_image, &info))) {
 		const struct kube_container *container = info->server->container;
 		const char *words = image_words(diagnosis, container->image);
 		bool is_news = words && !str_starts_with(words, "Back-off");
@@ -390,7 +390,7 @@ static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
 	const struct server *server = info->server;
 	_cleanup_free_ char *text = data_too_new_text(server, server->startup_error);
 	struct finding *finding =
-	    diagnosis_add(diagnosis, "version-too-old", info, "%s does not start: %s", server_name(info), text);
+	    diagnosis_add(diagnosis, FINDING_VERSION_TOO_OLD, info, "%s does not start: %s", server_name(info), text);
 
 	finding_set_cause(finding, "keep the data, and run the image that wrote it; Consul says: %s",
 	                  server->exit_message);
@@ -401,12 +401,10 @@ static void add_too_old(struct diagnosis *diagnosis, struct server_info *info)
 /* True: the server's data keeps it from starting, and the finding says so. */
 static bool add_unusable(struct diagnosis *diagnosis, struct server_info *info)
 {
-	static const char *const kinds[] = {
-		[STARTUP_CORRUPT] = "data-damaged",
-		[STARTUP_TOO_OLD] = "away-too-long",
-		[STARTUP_BAD_PEERS] = "peers-file",
-		[STARTUP_BAD_METADATA] = "metadata-file",
-		[STARTUP_OTHER] = NULL,
+	static const enum finding_id kinds[] = {
+		[STARTUP_CORRUPT] = FINDING_DATA_DAMAGED, [STARTUP_TOO_OLD] = FINDING_AWAY_TOO_LONG,
+		[STARTUP_BAD_PEERS] = FINDING_PEERS_FILE, [STARTUP_BAD_METADATA] = FINDING_METADATA_FILE,
+		[STARTUP_OTHER] = FINDING_NONE,
 	};
 	const struct server *server = info->server;
 	struct finding *finding;
@@ -438,9 +436,10 @@ static bool check_crashing(struct diagnosis *diagnosis, struct server_info *info
 	if (add_unusable(diagnosis, info))
 		return true;
 	end = last_end(diagnosis, container);
-	finding = diagnosis_add(
-	    diagnosis, "pod-crashing", info, "container %s of pod %s is not running after %" PRId64 " restart%s: %s",
-	    container->name, server_name(info), container->restarts, PLURAL(container->restarts), end);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_POD_CRASHING, info,
+	                  "container %s of pod %s is not running after %" PRId64 " restart%s: %s", container->name,
+	                  server_name(info), container->restarts, PLURAL(container->restarts), end);
 	explain_end(diagnosis, info, container->was_terminated, finding);
 	return true;
 }
@@ -483,7 +482,7 @@ static void check_not_starting(struct diagnosis *diagnosis)
 	struct server_info *info = diagnosis->infos;
 	struct finding *finding;
 
-	while ((finding = add_alike(diagnosis, "pod-not-starting", not_starting, &info))) {
+	while ((finding = add_alike(diagnosis, FINDING_POD_NOT_STARTING, not_starting, &info))) {
 		if (strstr(not_starting_reason(info), "Config"))
 			finding_guess(finding, "a Secret, ConfigMap or key that the container needs does not exist");
 		else if (late_container(info) != info->server->container)
@@ -520,9 +519,9 @@ static void check_restarted(struct diagnosis *diagnosis)
 		if (add_unusable(diagnosis, info))
 			continue;
 		end = last_end(diagnosis, container);
-		finding =
-		    diagnosis_add(diagnosis, "pod-restarted", info, "%s restarted recently (%" PRId64 " in all): %s",
-		                  server_name(info), container->restarts, end);
+		finding = diagnosis_add(diagnosis, FINDING_POD_RESTARTED, info,
+		                        "%s restarted recently (%" PRId64 " in all): %s", server_name(info),
+		                        container->restarts, end);
 		explain_end(diagnosis, info, true, finding);
 	}
 }
@@ -534,9 +533,10 @@ static void check_going(struct diagnosis *diagnosis)
 
 		if (info->wanted || !info->server->has_pod)
 			continue;
-		diagnosis_add(diagnosis, "pod-going", info, "pod %s %s: the StatefulSet wants %" PRId64 " server%s",
-		              server_name(info), info->server->pod.deleting ? "is being removed" : "will be removed",
-		              replicas, PLURAL(replicas));
+		diagnosis_add(diagnosis, FINDING_POD_GOING, info,
+		              "pod %s %s: the StatefulSet wants %" PRId64 " server%s", server_name(info),
+		              info->server->pod.deleting ? "is being removed" : "will be removed", replicas,
+		              PLURAL(replicas));
 		info->explained = true;
 	}
 }

@@ -60,7 +60,7 @@ static void add_peers_disagree(struct diagnosis *diagnosis, struct server_info *
 {
 	_cleanup_free_ char *list = list_names(differences);
 	struct finding *finding =
-	    diagnosis_add(diagnosis, "peers-disagree", info, "the raft peers of %s and %s differ: %s",
+	    diagnosis_add(diagnosis, FINDING_PEERS_DISAGREE, info, "the raft peers of %s and %s differ: %s",
 	                  server_name(info), diagnosis->peers_of->name, list);
 
 	if (info->server->view.peer_count == 0)
@@ -102,7 +102,7 @@ static void check_raft_unknown(struct diagnosis *diagnosis)
 	FOR_EACH_SERVER (info, diagnosis)
 		if (!err && info->answered && err_is_set(&info->server->view.peers_err))
 			err = &info->server->view.peers_err;
-	finding = diagnosis_add(diagnosis, "raft-unknown", NULL, "%s%s%s",
+	finding = diagnosis_add(diagnosis, FINDING_RAFT_UNKNOWN, NULL, "%s%s%s",
 	                        diagnosis_has_only_status(diagnosis)
 	                            ? "the servers tell only their leader and their peers, which all count as voters"
 	                            : "no server reports the voters",
@@ -158,7 +158,7 @@ static void check_dead_peers(struct diagnosis *diagnosis)
 
 		if (diagnosis->peer_taken[i] || is_told_by_member(diagnosis, peer))
 			continue;
-		finding = diagnosis_add(diagnosis, "dead-peer", NULL, "raft peer %s%s%s%s belongs to no server%s",
+		finding = diagnosis_add(diagnosis, FINDING_DEAD_PEER, NULL, "raft peer %s%s%s%s belongs to no server%s",
 		                        peer->address, peer->name ? " (" : "", peer->name ? peer->name : "",
 		                        peer->name ? ")" : "", peer->voter ? ", and counts as a dead voter" : "");
 		if (former)
@@ -192,7 +192,8 @@ static bool check_not_in_raft(struct diagnosis *diagnosis, struct server_info *i
 
 	if (!info->answered || info->peer || !diagnosis->peers_of || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, "not-in-raft", info, "%s is alive, but not a raft peer", server_name(info));
+	finding =
+	    diagnosis_add(diagnosis, FINDING_NOT_IN_RAFT, info, "%s is alive, but not a raft peer", server_name(info));
 	if (info->server->view.self_known && !info->server->view.self.is_server)
 		finding_set_cause(finding, "its agent runs as a client, without -server");
 	else if (running_for(diagnosis, info) < STABILIZATION_S)
@@ -213,7 +214,8 @@ static bool check_not_voter(struct diagnosis *diagnosis, struct server_info *inf
 
 	if (!info->answered || !info->peer || info->peer->voter || info->reserve || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, "not-voter", info, "%s is a raft peer but does not vote", server_name(info));
+	finding =
+	    diagnosis_add(diagnosis, FINDING_NOT_VOTER, info, "%s is a raft peer but does not vote", server_name(info));
 	if (running_s < STABILIZATION_S) {
 		finding_set_cause(finding,
 		                  "it started %" PRId64 " s ago, and votes after 10 s of stability "
@@ -234,7 +236,7 @@ static bool check_no_leader_known(struct diagnosis *diagnosis, struct server_inf
 
 	if (!view->self_known || view->self.leader_address || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, "no-leader-known", info, "%s knows no leader (%s)", server_name(info),
+	finding = diagnosis_add(diagnosis, FINDING_NO_LEADER_KNOWN, info, "%s knows no leader (%s)", server_name(info),
 	                        raft_role_name(view->self.role));
 	finding_guess_network(finding, "%sit and %s do not reach each other's port 8300 (network)",
 	                      running_for(diagnosis, info) < STABILIZATION_S ? "it started a moment ago, or " : "",
@@ -250,7 +252,7 @@ static bool check_old_address(struct diagnosis *diagnosis, struct server_info *i
 
 	if (!info->answered || !info->peer || info->live || !diagnosis_works(diagnosis))
 		return false;
-	finding = diagnosis_add(diagnosis, "dead-peer", info, "raft has %s at %s, but its pod has %s",
+	finding = diagnosis_add(diagnosis, FINDING_DEAD_PEER, info, "raft has %s at %s, but its pod has %s",
 	                        server_name(info), info->peer->address, ip ? ip : "no address");
 	finding_guess(finding, "its pod was recreated; the leader replaces the address within a minute");
 	remedy_health("--wait", finding);
@@ -268,11 +270,12 @@ static bool check_lag(struct diagnosis *diagnosis, struct server_info *info)
 	if (!diagnosis_works(diagnosis) || (!is_behind && !is_late))
 		return false;
 	if (is_behind)
-		finding = diagnosis_add(diagnosis, "lag", info, "%s is %" PRIu64 " log entries behind %s",
+		finding = diagnosis_add(diagnosis, FINDING_LAG, info, "%s is %" PRIu64 " log entries behind %s",
 		                        server_name(info), status->lag, diagnosis->assessment->leader_name);
 	else
-		finding = diagnosis_add(diagnosis, "lag", info, "%s has not heard from the leader for %" PRId64 " s",
-		                        server_name(info), self->last_contact_ms / 1000);
+		finding =
+		    diagnosis_add(diagnosis, FINDING_LAG, info, "%s has not heard from the leader for %" PRId64 " s",
+		                  server_name(info), self->last_contact_ms / 1000);
 	finding_guess(finding, "after a start it catches up; otherwise its disk, CPU or network is too slow");
 	remedy_health("--deep", finding);
 	return false;
@@ -286,7 +289,8 @@ static bool check_unhealthy(struct diagnosis *diagnosis, struct server_info *inf
 	if (!info->unhealthy || info->worst >= SEVERITY_WARNING)
 		return false;
 	finding = diagnosis_add(
-	    diagnosis, "voter-unhealthy", info, "autopilot finds %s unhealthy at this moment%s", server_name(info),
+	    diagnosis, FINDING_VOTER_UNHEALTHY, info, "autopilot finds %s unhealthy at this moment%s",
+	    server_name(info),
 	    diagnosis->assessment->quorum.tolerance == 0 ? ", and without it the cluster tolerates no failure" : "");
 	finding_guess(finding, "it hears from the leader too late (last_contact_threshold), or its log is behind");
 	remedy_health("--deep", finding);
@@ -308,7 +312,7 @@ static void check_redundancy(struct diagnosis *diagnosis)
 	    cluster_state_size(diagnosis->state) < 3 || diagnosis_has(diagnosis, SEVERITY_DEGRADED))
 		return;
 	finding =
-	    diagnosis_add(diagnosis, "redundancy-lost", NULL,
+	    diagnosis_add(diagnosis, FINDING_REDUNDANCY_LOST, NULL,
 	                  "%" PRId64 " voters are alive and %" PRId64 " are needed: the next failure stops the cluster",
 	                  quorum->live_voters, quorum->quorum);
 	for (size_t i = 0; view && i < view->peer_count; i++)
@@ -328,7 +332,7 @@ static void check_even_voters(struct diagnosis *diagnosis)
 	if (!quorum->known || quorum->voters % 2 != 0 || quorum->voters < 4 ||
 	    diagnosis_has(diagnosis, SEVERITY_DEGRADED))
 		return;
-	finding = diagnosis_add(diagnosis, "even-voters", NULL,
+	finding = diagnosis_add(diagnosis, FINDING_EVEN_VOTERS, NULL,
 	                        "%" PRId64 " voters tolerate no more failures than %" PRId64 " would", quorum->voters,
 	                        quorum->voters - 1);
 	if (diagnosis->state->other_count > 0)

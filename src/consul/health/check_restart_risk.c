@@ -21,7 +21,7 @@ static void check_objects(struct diagnosis *diagnosis)
 
 		if (!blocker->object)
 			continue;
-		finding = diagnosis_add(diagnosis, "object-missing", NULL, "%s: no server can start in a new pod",
+		finding = diagnosis_add(diagnosis, FINDING_OBJECT_MISSING, NULL, "%s: no server can start in a new pod",
 		                        blocker->text);
 		finding_set_cause(finding, "the pod template needs the object; pods that run keep what they have read");
 		if (statefulset_is_ours(&diagnosis->state->set) &&
@@ -34,7 +34,7 @@ static void check_objects(struct diagnosis *diagnosis)
 
 static void add_rotation(struct diagnosis *diagnosis, const char *what, const char *cause, const char *words)
 {
-	struct finding *finding = diagnosis_add(diagnosis, "rotation-unfinished", NULL,
+	struct finding *finding = diagnosis_add(diagnosis, FINDING_ROTATION_UNFINISHED, NULL,
 	                                        "a rotation of %s is in progress, or was interrupted", what);
 
 	finding_set_cause(finding, "%s", cause);

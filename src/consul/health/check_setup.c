@@ -42,8 +42,8 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 	    diagnosis_has(diagnosis, SEVERITY_CRITICAL))
 		return false;
 	others = unready_containers(&server->pod, server->container);
-	finding = diagnosis_add(diagnosis, "pod-not-ready", info, "pod %s is not ready, although Consul in it answers",
-	                        server_name(info));
+	finding = diagnosis_add(diagnosis, FINDING_POD_NOT_READY, info,
+	                        "pod %s is not ready, although Consul in it answers", server_name(info));
 	if (server->pod.node_lost) {
 		finding_set_cause(finding,
 		                  "Kubernetes reports its node %s as NotReady: the node has just returned, or its "
@@ -70,12 +70,14 @@ static void check_few_replicas(struct diagnosis *diagnosis)
 	if (replicas >= 3)
 		return;
 	if (replicas < 1)
-		finding = diagnosis_add(diagnosis, "few-replicas", NULL, "the %s is scaled to %" PRId64 " servers",
-		                        kube_workload_kind(diagnosis->state->set.workload), replicas);
+		finding =
+		    diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL, "the %s is scaled to %" PRId64 " servers",
+		                  kube_workload_kind(diagnosis->state->set.workload), replicas);
 	else if (replicas == 1)
-		finding = diagnosis_add(diagnosis, "few-replicas", NULL, "a single server: any restart is an outage");
+		finding =
+		    diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL, "a single server: any restart is an outage");
 	else
-		finding = diagnosis_add(diagnosis, "few-replicas", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_FEW_REPLICAS, NULL,
 		                        "two servers need each other: any failure is an outage");
 	if (diagnosis->state->other_count == 0)
 		remedy_scale(diagnosis, 3, finding);
@@ -104,7 +106,7 @@ static void check_version_skew(struct diagnosis *diagnosis)
 		strv_addf(&groups, "%s on %s", versions.items[v], joined);
 	}
 	list = strv_join(&groups, "; ", "; ");
-	finding = diagnosis_add(diagnosis, "version-skew", NULL, "%s", list);
+	finding = diagnosis_add(diagnosis, FINDING_VERSION_SKEW, NULL, "%s", list);
 	finding_guess(finding, str_equal(diagnosis->state->set.update_strategy, "OnDelete")
 	                           ? "updateStrategy OnDelete: pods keep their version until they are deleted"
 	                           : "an upgrade is in progress, or was interrupted");
@@ -128,11 +130,11 @@ static void check_rollout(struct diagnosis *diagnosis)
 		if (info->wanted && !info->server->other && cluster_state_has_old_pod(diagnosis->state, info->server))
 			group_add(&group, info);
 	if (group.count > 0)
-		finding = diagnosis_add(diagnosis, "rollout-unfinished", NULL, "%s still %s the older revision",
+		finding = diagnosis_add(diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL, "%s still %s the older revision",
 		                        group_names(&group), group.count == 1 ? "has" : "have");
 	else
 		finding =
-		    diagnosis_add(diagnosis, "rollout-unfinished", NULL,
+		    diagnosis_add(diagnosis, FINDING_ROLLOUT_UNFINISHED, NULL,
 		                  "changes of the StatefulSet do not reach its pods: its updateStrategy is OnDelete");
 	finding_set_cause(finding, "a deploy is in progress, or was interrupted; deploy continues it, and "
 	                           "upgrade --rollback reverts it");
@@ -171,9 +173,10 @@ static void check_node_spread(struct diagnosis *diagnosis)
 	if (replicas < 3 || replicas - (int64_t)most >= replicas / 2 + 1)
 		return;
 	if ((int64_t)most == replicas)
-		finding = diagnosis_add(diagnosis, "node-spread", NULL, "all %zu servers run on node %s", most, node);
+		finding =
+		    diagnosis_add(diagnosis, FINDING_NODE_SPREAD, NULL, "all %zu servers run on node %s", most, node);
 	else
-		finding = diagnosis_add(diagnosis, "node-spread", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_NODE_SPREAD, NULL,
 		                        "%zu of %" PRId64 " servers run on node %s: without it there is no quorum",
 		                        most, replicas, node);
 	finding_guess(finding, "no required anti-affinity or topology spread, or too few nodes");
@@ -239,7 +242,8 @@ static void check_budget_missing(struct diagnosis *diagnosis)
 
 	if (!state->budget.known || state->budget.exists || cluster_state_size(state) < 3)
 		return;
-	finding = diagnosis_add(diagnosis, "budget-missing", NULL, "no PodDisruptionBudget protects the servers' pods");
+	finding =
+	    diagnosis_add(diagnosis, FINDING_BUDGET_MISSING, NULL, "no PodDisruptionBudget protects the servers' pods");
 	finding_set_cause(finding, "drains and node upgrades may stop several servers at once");
 	if (state->owner.is_chart &&
 	    remedy_owner(diagnosis, "server.disruptionBudget.enabled=true", "a budget", finding))
@@ -276,12 +280,12 @@ static void check_budget_size(struct diagnosis *diagnosis)
 	field = budget->max_unavailable ? "maxUnavailable" : "minAvailable";
 	value = budget->max_unavailable ? budget->max_unavailable : budget->min_available;
 	if (allows == 0) {
-		finding = diagnosis_add(diagnosis, "budget-blocking", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_BUDGET_BLOCKING, NULL,
 		                        "PodDisruptionBudget %s (%s %s) allows no eviction of a server", budget->name,
 		                        field, value);
 		finding_set_cause(finding, "with this %s all %" PRId64 " servers must be there", field, replicas);
 	} else if (allows > (replicas - 1) / 2) {
-		finding = diagnosis_add(diagnosis, "budget-permissive", NULL,
+		finding = diagnosis_add(diagnosis, FINDING_BUDGET_PERMISSIVE, NULL,
 		                        "PodDisruptionBudget %s (%s %s) allows the eviction of %" PRId64 " of %" PRId64
 		                        " servers at once",
 		                        budget->name, field, value, allows, replicas);
@@ -306,7 +310,7 @@ static void check_budgets_overlap(struct diagnosis *diagnosis)
 	pods = list_names(&state->at_limit);
 	list = list_names(&budgets);
 	rival = shell_quote(state->rivals.items[0]);
-	finding = diagnosis_add(diagnosis, "budgets-overlap", NULL, "%zu PodDisruptionBudgets select %s: %s",
+	finding = diagnosis_add(diagnosis, FINDING_BUDGETS_OVERLAP, NULL, "%zu PodDisruptionBudgets select %s: %s",
 	                        budgets.count, pods, list);
 	finding_set_cause(
 	    finding, "Kubernetes evicts no pod that two budgets select: every drain of %s fails%s%s%s",
@@ -332,8 +336,8 @@ static void check_gossip(struct diagnosis *diagnosis)
 	}
 	if (group.count == 0)
 		return;
-	finding =
-	    diagnosis_add(diagnosis, "gossip-unencrypted", NULL, "gossip is not encrypted on %s", group_names(&group));
+	finding = diagnosis_add(diagnosis, FINDING_GOSSIP_UNENCRYPTED, NULL, "gossip is not encrypted on %s",
+	                        group_names(&group));
 	finding_set_cause(finding, "no `encrypt` key in the servers' configuration");
 	remedy_explain(finding);
 }
@@ -353,9 +357,9 @@ static void check_acls(struct diagnosis *diagnosis)
 	if (!off && !allow)
 		return;
 	finding =
-	    off ? diagnosis_add(diagnosis, "acls-off", NULL,
+	    off ? diagnosis_add(diagnosis, FINDING_ACLS_OFF, NULL,
 	                        "every program that reaches the servers may read and write everything: ACLs are off")
-	        : diagnosis_add(diagnosis, "acls-allow", NULL,
+	        : diagnosis_add(diagnosis, FINDING_ACLS_ALLOW, NULL,
 	                        "every program that reaches the servers may read and write everything: the default "
 	                        "policy of ACLs is allow");
 	if (statefulset_is_ours(&diagnosis->state->set))
@@ -369,14 +373,15 @@ static void check_leave_on_terminate(struct diagnosis *diagnosis)
 {
 	static const struct {
 		enum stop_hook hook;
-		const char *kind, *message, *cause;
+		enum finding_id kind;
+		const char *message, *cause;
 	} rows[] = {
-		{ STOP_HOOK_NONE, "leave-on-terminate-off", "leave_on_terminate is off on",
+		{ STOP_HOOK_NONE, FINDING_LEAVE_ON_TERMINATE_OFF, "leave_on_terminate is off on",
 		  "Consul's default for servers: each planned restart causes one or two elections" },
-		{ STOP_HOOK_REFUSED, "leave-on-terminate-off", "the preStop hook cannot run `consul leave` on",
+		{ STOP_HOOK_REFUSED, FINDING_LEAVE_ON_TERMINATE_OFF, "the preStop hook cannot run `consul leave` on",
 		  "ACLs are on, and the container has no CONSUL_HTTP_TOKEN: each planned restart causes one or two "
 		  "elections" },
-		{ STOP_HOOK_LEAVES, "leave-by-hook", "a preStop hook runs `consul leave` on",
+		{ STOP_HOOK_LEAVES, FINDING_LEAVE_BY_HOOK, "a preStop hook runs `consul leave` on",
 		  "each planned stop is a clean leave, as with leave_on_terminate" },
 	};
 
@@ -434,7 +439,7 @@ static bool may_refuse_rejoin(const struct diagnosis *diagnosis)
 	return !any_known;
 }
 
-static void add_claims(struct diagnosis *diagnosis, const char *kind, const struct strv *names, const char *age)
+static void add_claims(struct diagnosis *diagnosis, enum finding_id kind, const struct strv *names, const char *age)
 {
 	_cleanup_free_ char *list = NULL;
 	_cleanup_free_ char *words = NULL;
@@ -478,8 +483,8 @@ static void check_claims(struct diagnosis *diagnosis)
 	}
 	young_age = clock_format_age(oldest_young);
 	old_age = clock_format_age(oldest_old);
-	add_claims(diagnosis, "leftover-claims", &young, young_age);
-	add_claims(diagnosis, "stale-claims", &old, old_age);
+	add_claims(diagnosis, FINDING_LEFTOVER_CLAIMS, &young, young_age);
+	add_claims(diagnosis, FINDING_STALE_CLAIMS, &old, old_age);
 }
 
 /* --------------------------------------------------------------------------------------- snapshots */
@@ -535,12 +540,12 @@ static void check_schedule(struct diagnosis *diagnosis)
 		return;
 	if (has_words && !(is_overdue && schedule->job_fails))
 		quote_job(schedule,
-		          diagnosis_add(diagnosis, "snapshot-job", NULL, "the last job for a snapshot %s; %s",
+		          diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "the last job for a snapshot %s; %s",
 		                        schedule->job_fails ? "has not succeeded" : "has a warning", message));
 	if (has_words && !is_overdue)
 		return;
-	finding =
-	    diagnosis_add(diagnosis, is_overdue ? "snapshots-overdue" : "snapshots-scheduled", NULL, "%s", message);
+	finding = diagnosis_add(diagnosis, is_overdue ? FINDING_SNAPSHOTS_OVERDUE : FINDING_SNAPSHOTS_SCHEDULED, NULL,
+	                        "%s", message);
 	if (!is_overdue)
 		return;
 	finding_set_cause(finding,

@@ -34,7 +34,7 @@ static void check_at_once(struct diagnosis *diagnosis)
 	if (set->workload != KUBE_STATEFULSET || size < 3 || at_once <= spare)
 		return;
 	finding = diagnosis_add(
-	    diagnosis, "updates-at-once", NULL,
+	    diagnosis, FINDING_UPDATES_AT_ONCE, NULL,
 	    "an update of the StatefulSet stops %" PRId64 " of %" PRId64 " servers at the same time: %s%s", at_once,
 	    size, recreates ? "updateStrategy Recreate" : "maxUnavailable ", recreates ? "" : set->max_unavailable);
 	finding_set_cause(finding,
@@ -55,8 +55,8 @@ static void check_held_back(struct diagnosis *diagnosis)
 			group_add(&group, info);
 	if (group.count == 0)
 		return;
-	finding = diagnosis_add(diagnosis, "updates-held-back", NULL, "updates of the StatefulSet do not reach %s",
-	                        group_names(&group));
+	finding = diagnosis_add(diagnosis, FINDING_UPDATES_HELD_BACK, NULL,
+	                        "updates of the StatefulSet do not reach %s", group_names(&group));
 	finding_set_cause(
 	    finding, "its updateStrategy has the partition %" PRId64 ": Kubernetes updates no pod with a lower ordinal",
 	    diagnosis->state->set.partition);

@@ -17,7 +17,7 @@ static void check_too_few_pods(struct diagnosis *diagnosis)
 		pods += !info->server->other;
 	if (set->workload == KUBE_STATEFULSET || pods >= set->replicas)
 		return;
-	finding = diagnosis_add(diagnosis, "pod-missing", NULL, "%s %s has %" PRId64 " of %" PRId64 " pods",
+	finding = diagnosis_add(diagnosis, FINDING_POD_MISSING, NULL, "%s %s has %" PRId64 " of %" PRId64 " pods",
 	                        kube_workload_kind(set->workload), set->name, pods, set->replicas);
 	finding_guess(finding, "deleted a moment ago; or Kubernetes cannot create them (quota, admission, Pod "
 	                       "Security): see the events");
@@ -31,8 +31,9 @@ static void check_no_statefulset(struct diagnosis *diagnosis)
 
 	if (set->workload == KUBE_STATEFULSET)
 		return;
-	finding = diagnosis_add(diagnosis, "no-statefulset", NULL, "the servers run in %s %s, not in a StatefulSet",
-	                        kube_workload_kind(set->workload), set->name);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_NO_STATEFULSET, NULL, "the servers run in %s %s, not in a StatefulSet",
+	                  kube_workload_kind(set->workload), set->name);
 	finding_set_cause(finding, "%s; the commands that change a cluster work with StatefulSets only",
 	                  set->workload == KUBE_DAEMONSET
 	                      ? "the number of nodes decides how many servers there are"
@@ -56,8 +57,9 @@ static void check_scaled_to_zero(struct diagnosis *diagnosis)
 	pod_list = list_names(&pods);
 	set_list = list_names(&sets);
 	command = remedy_scale_back(state, &pods);
-	finding = diagnosis_add(diagnosis, "scaled-to-zero", NULL, "%s %s scaled to 0, and the data of %s still exists",
-	                        set_list, sets.count == 1 ? "is" : "are", pod_list);
+	finding =
+	    diagnosis_add(diagnosis, FINDING_SCALED_TO_ZERO, NULL, "%s %s scaled to 0, and the data of %s still exists",
+	                  set_list, sets.count == 1 ? "is" : "are", pod_list);
 	finding_set_cause(finding, "after a scale-up %s with the existing claims",
 	                  pods.count == 1 ? "the server continues" : "the servers continue");
 	finding_set_command(finding, "%s", command);
@@ -91,7 +93,7 @@ static void check_several_sets(struct diagnosis *diagnosis)
 	for (size_t i = 0; i < state->other_count; i++)
 		strv_take(&sets, set_with_servers(diagnosis, &state->others[i], mixed));
 	list = list_names(&sets);
-	finding = diagnosis_add(diagnosis, "several-sets", NULL, "the cluster has its servers in %zu %s: %s",
+	finding = diagnosis_add(diagnosis, FINDING_SEVERAL_SETS, NULL, "the cluster has its servers in %zu %s: %s",
 	                        sets.count, mixed ? "workloads" : "StatefulSets", list);
 	if (state->set.workload == KUBE_STATEFULSET)
 		finding_set_cause(finding, "all voters count together; scale changes only StatefulSet %s",

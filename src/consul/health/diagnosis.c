@@ -16,16 +16,15 @@ static void mark_server(struct server_info *info, struct finding *finding)
 		info->worst = finding->kind->severity;
 }
 
-struct finding *diagnosis_add(struct diagnosis *diagnosis, const char *kind, struct server_info *info,
+struct finding *diagnosis_add(struct diagnosis *diagnosis, enum finding_id kind, struct server_info *info,
                               const char *format, ...)
 {
 	struct findings *findings = &diagnosis->assessment->findings;
 	struct finding *finding = ARRAY_PUSH(findings->items, findings->count);
 
-	finding->kind = finding_kind_find(kind);
+	finding->kind = finding_kind_of(kind);
 	finding->id = findings->count;
 	finding->target = cluster_state_target(diagnosis->state);
-	assert(finding->kind);
 	finding->server = info ? xstrdup(server_name(info)) : NULL;
 	finding->message = FORMAT_ARGUMENTS(format);
 	if (info)

@@ -5,11 +5,6 @@
 #include "consul/model/not_ready_reason.h"
 #include "util/mem.h"
 
-/* These have nothing to do with how a pod is made. */
-#define UNRELATED                                                                                                      \
-	"node-lost pod-terminating pods-waiting claim-being-deleted exec-denied portforward-denied acl-denied "        \
-	"proxy-blocks volume-full certificate-expired"
-
 /* If no server works, a change that is older than this is no suspect. */
 #define RECENT_CHANGE_S ((int64_t)3600)
 #define DIFFERENCES_MAX ((size_t)4)
@@ -101,7 +96,7 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 		                     group_names(sound));
 	/* What works on the other servers is more certain than any other cure. */
 	if (!finding_has_cure(comparison->finding) ||
-	    (sound->count > 0 && finding_is(comparison->finding, "pod-crashing")))
+	    (sound->count > 0 && finding_is(comparison->finding, FINDING_POD_CRASHING)))
 		remedy_roll_back(comparison->diagnosis, &comparison->broken, comparison->finding);
 }
 
@@ -211,7 +206,7 @@ void evidence_of_changes(struct diagnosis *diagnosis)
 		struct comparison comparison = { .diagnosis = diagnosis, .finding = finding };
 
 		if (!investigation->is_done || finding->cause_id || finding->kind->severity < SEVERITY_DEGRADED ||
-		    finding_is(finding, UNRELATED) ||
+		    finding_has_class(finding, CLASS_NOT_BY_CHANGE) ||
 		    (finding->servers.count == 0 && finding != finding_of_outage(diagnosis)))
 			continue;
 		sort_servers(&comparison);

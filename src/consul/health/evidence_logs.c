@@ -15,11 +15,6 @@
 #define QUOTES_MAX     ((size_t)6) /* of one finding */
 #define SAME_END_BYTES ((size_t)24)
 
-/* These say only that servers do not work together. */
-#define SYMPTOMS                                                                                                       \
-	"member-failed member-left member-missing views-disagree no-leader peers-disagree not-in-raft not-voter "      \
-	"no-leader-known writes-stalled leader-unstable"
-
 /* The lines with one pattern, of all servers. */
 struct quote {
 	const struct log_group *latest;
@@ -160,16 +155,11 @@ static bool is_among_servers(const struct diagnosis *diagnosis, const char *word
 /* The log may have its cause, or Consul's words for it; else NULL. */
 static struct finding *if_open(struct finding *finding)
 {
-	if (!finding || finding_is(finding, "cannot-connect name-unresolved settings-differ gossip-key node-id-shared "
-	                                    "service-hides-unready service-no-servers leaders-disagree "
-	                                    "mesh-no-authority acl-denied certificate-name"))
+	if (!finding || finding_has_class(finding, CLASS_ALWAYS_QUOTES))
 		return finding;
-	if (!finding_is(finding, SYMPTOMS " quorum-lost agent-silent pod-not-ready datacenter-lost acl-replication"))
+	if (!finding_has_class(finding, CLASS_SYMPTOM | CLASS_MAY_QUOTE))
 		return NULL;
-	return !finding->cause || finding->basis != CAUSE_SEEN || count_quotes(finding) > 0 ||
-	               finding_is(finding, "no-leader member-missing")
-	           ? finding
-	           : NULL;
+	return !finding->cause || finding->basis != CAUSE_SEEN || count_quotes(finding) > 0 ? finding : NULL;
 }
 
 /* Of a server that logs the line, else of one that it names, else of the whole cluster; NULL: none. */
@@ -184,7 +174,7 @@ static struct finding *finding_for(const struct diagnosis *diagnosis, const stru
 			finding = if_open(finding_root(diagnosis, finding_of_server(diagnosis, info)));
 	FOR_EACH_FINDING (general, diagnosis)
 		if (!finding && general->servers.count == 0 &&
-		    (general->kind->severity >= SEVERITY_DEGRADED || finding_is(general, "mesh-no-authority")))
+		    (general->kind->severity >= SEVERITY_DEGRADED || finding_is(general, FINDING_MESH_NO_AUTHORITY)))
 			finding = if_open(finding_root(diagnosis, general));
 	return finding;
 }
@@ -196,7 +186,7 @@ static void explain(struct diagnosis *diagnosis, struct quote *quote, struct fin
 	if (group->meaning == LOG_CONSEQUENCE && (finding->evidence_count > 0 || finding->cause))
 		return;
 	if (group->sign && group->sign->cause && count_quotes(finding) == 0 &&
-	    is_among_servers(diagnosis, group->words) && finding_is(finding, SYMPTOMS) &&
+	    is_among_servers(diagnosis, group->words) && finding_has_class(finding, CLASS_SYMPTOM) &&
 	    (!finding->cause || finding->basis != CAUSE_SEEN))
 		take_sign(diagnosis, group->sign, finding);
 	add_quote(diagnosis, quote, finding);
@@ -207,7 +197,7 @@ static void explain(struct diagnosis *diagnosis, struct quote *quote, struct fin
 /* One for each known cause, and one for the other lines. */
 static struct finding *own_finding(struct diagnosis *diagnosis, const struct log_group *group)
 {
-	const char *kind = group->meaning == LOG_OF_CLIENT ? "client-errors" : "log-errors";
+	const enum finding_id kind = group->meaning == LOG_OF_CLIENT ? FINDING_CLIENT_ERRORS : FINDING_LOG_ERRORS;
 	const char *cause = group->sign ? group->sign->cause : NULL;
 	struct finding *added;
 

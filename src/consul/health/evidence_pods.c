@@ -7,11 +7,6 @@
 #include "consul/model/redact.h"
 #include "util/mem.h"
 
-#define OF_ENDS "pod-crashing pod-restarted"
-#define OF_PODS                                                                                                        \
-	OF_ENDS " pod-missing pod-unschedulable pod-image pod-not-starting pod-ended pod-not-ready pod-terminating "   \
-	        "agent-silent"
-
 #define EVENTS_MAX 2 /* of one finding */
 
 /* What shows more of the things that an event names. */
@@ -37,13 +32,13 @@ static bool says_more(const struct server_event *event, const struct finding *fi
 	const struct kube_container *container = server->container;
 
 	if (is_about_probe(event))
-		return str_starts_with(event->message, "Readiness") ? finding_is(finding, "pod-not-ready")
-		                                                    : finding_is(finding, OF_ENDS " pod-not-ready");
+		return finding_is(finding, FINDING_POD_NOT_READY) ||
+		       (finding_has_class(finding, CLASS_OF_EXIT) && !str_starts_with(event->message, "Readiness"));
 	if (container && container->running && event->last_at <= container->started_at)
 		return false;
 	return !str_equal(event->reason, "BackOff") && !str_equal(event->reason, "FailedScheduling") &&
 	       !str_starts_with(event->message, "Error: ") && !strstr(finding->message, event->message) &&
-	       (!finding_is(finding, OF_ENDS) || str_equal(event->reason, "Failed") ||
+	       (!finding_has_class(finding, CLASS_OF_EXIT) || str_equal(event->reason, "Failed") ||
 	        str_equal(event->reason, "FailedPostStartHook"));
 }
 
@@ -90,13 +85,14 @@ static void add_last_words(const struct server *server, struct finding *finding)
 	const struct server_diagnostics *diagnostics = &server->diagnostics;
 	const struct kube_container *container = server->container;
 
-	if (server->exit_message && finding_is(finding, OF_ENDS)) {
+	if (server->exit_message && finding_has_class(finding, CLASS_OF_EXIT)) {
 		_cleanup_free_ char *words = redact_quote(server->exit_message);
 
 		finding_add_evidence(finding, EVIDENCE_LOG, "Consul says: %s", words);
 		(void)finding_take_as_cause(finding);
 	} else if (diagnostics->last_words && container && diagnostics->ended_container &&
-	           str_equal(diagnostics->ended_container, container->name) == finding_is(finding, OF_ENDS)) {
+	           str_equal(diagnostics->ended_container, container->name) ==
+	               finding_has_class(finding, CLASS_OF_EXIT)) {
 		finding_add_evidence(finding, EVIDENCE_LOG, "the last words of container %s: %s",
 		                     diagnostics->ended_container, diagnostics->last_words);
 	} else {
@@ -114,7 +110,7 @@ static void advise_on_data(const struct diagnosis *diagnosis, struct server_info
 	_cleanup_free_ char *path = data_volume_path(info->server), *directory = xasprintf("%s/", path);
 	_cleanup_group_ struct group group = GROUP_INIT;
 
-	if (!words || !finding_is(finding, "pod-crashing") || finding_has_cure(finding))
+	if (!words || !finding_is(finding, FINDING_POD_CRASHING) || finding_has_cure(finding))
 		return;
 	group_add(&group, info);
 	if (sign && sign->log_error == LOG_ERROR_FULL)
@@ -130,7 +126,7 @@ void evidence_of_pods(struct diagnosis *diagnosis)
 		const char *name = finding->servers.count > 0 ? finding->servers.items[0] : NULL;
 		const struct server *server = name ? cluster_state_server_by_name(diagnosis->state, name) : NULL;
 
-		if (!server || !finding_is(finding, OF_PODS) || finding->cause_id)
+		if (!server || !finding_has_class(finding, CLASS_OF_POD) || finding->cause_id)
 			continue;
 		add_last_words(server, finding);
 		add_events(diagnosis, server, finding);

@@ -1,8 +1,15 @@
 #include "consul/health/finding.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "util/str.h"
+
+const struct finding_kind *finding_kind_of(enum finding_id id)
+{
+	assert(id != FINDING_NONE);
+	return &finding_kinds[id - 1];
+}
 
 const struct finding_kind *finding_kind_find(const char *code_or_name)
 {
@@ -42,15 +49,14 @@ const struct finding *findings_root(const struct findings *findings, const struc
 	return finding;
 }
 
-bool finding_is_standing(const struct finding *finding)
+bool finding_is(const struct finding *finding, enum finding_id id)
 {
-	static const char *const names[] = { "few-replicas",       "node-spread",        "budget-missing",
-		                             "budget-blocking",    "budget-permissive",  "budgets-overlap",
-		                             "gossip-unencrypted", "rpc-unencrypted",    "stale-claims",
-		                             "updates-at-once",    "no-statefulset",     "dns-fails",
-		                             "dead-instances",     "doubtful-instances", NULL };
+	return finding->kind->id == id;
+}
 
-	return str_is_one_of(finding->kind->name, names);
+bool finding_has_class(const struct finding *finding, unsigned int classes)
+{
+	return finding->kind->classes & classes;
 }
 
 void findings_release(struct findings *findings)

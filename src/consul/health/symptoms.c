@@ -117,7 +117,7 @@ void symptom_group(const struct diagnosis *diagnosis, bool (*has)(const struct c
 			group_add(group, info);
 }
 
-void symptom_report(struct diagnosis *diagnosis, enum log_error_kind log_error, const char *kind, const char *what)
+void symptom_report(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind, const char *what)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
 	const struct log_error_count *most = NULL;

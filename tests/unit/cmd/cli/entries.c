@@ -44,9 +44,12 @@ static void expect_made(const char *table, const char *markdown, int exit_code, 
 
 Test(entries, become_rows)
 {
-	expect_made("findings", "# Top\n\nignored\n\n## CON001 a-b (info): A: \"b\"\n\none\ntwo\n\n    x\n    y\n\nz\n",
+	expect_made("findings",
+	            "# Top\n\nignored\n\n## CON001 a-b (info): A: \"b\"\n<!-- classes: c d-e -->\n"
+	            "\none\ntwo\n\n    x\n    y\n\nz\n",
 	            0,
-	            "{ \"CON001\", \"a-b\", SEVERITY_INFO, \"A: \\\"b\\\"\", \"one two\\n\\n    x\\n    y\\n\\nz\" },");
+	            "{ FINDING_A_B, \"CON001\", \"a-b\", SEVERITY_INFO, \"A: \\\"b\\\"\", CLASS_C | CLASS_D_E, "
+	            "\"one two\\n\\n    x\\n    y\\n\\nz\" },");
 	expect_made("glossary", "## a: A\n\none\\\ntwo\n\n# More\n\n## b, c: B\n\nx\n", 0,
 	            "{ \"a\", NULL, \"A\", \"one\\ntwo\" },\n\t{ \"b\", \"c\", \"B\", \"x\" },");
 	expect_made("commands", "## a b\n\nx\n\n## c\n\n### Examples\n\n    # y\n    z\n\n    w\n", 0,
@@ -61,8 +64,9 @@ Test(entries, a_malformed_one_is_an_error_with_its_line)
 		{ "findings", "# Top\n", ":1: there is no entry" },
 		{ "findings", "## CON001 a (bad): A\n\nx\n", ":1: this heading does not have the form" },
 		{ "findings", "## CON001 a (info):\n\nx\n", ":1: this heading does not have the form" },
-		{ "findings", "## CON001 a (info): A\nx\n## CON001 b (info): B\nx\n",
-		  ":3: CON001 has an entry already" },
+		{ "findings", "## CON001 a (info): A\n\nx\n", ":2: this line must give the classes" },
+		{ "findings", "## CON001 a (info): A\n<!-- classes: none -->\nx\n## CON001 b (info): B\nx\n",
+		  ":4: CON001 has an entry already" },
 		{ "glossary", "## a: A\nx\n## b, a: B\nx\n", ":3: a has an entry already" },
 		{ "glossary", "## a: A\n\n## b: B\nx\n", ":1: this entry has no text" },
 		{ "glossary", "## a: A\nx\n# More\ny\n", ":4: this text belongs to no entry" },
