@@ -36,11 +36,29 @@ enum err_kind {
 	ERR_INTERRUPTED,  /* the user pressed Ctrl-C */
 };
 
+/* What callers need to know beyond the kind. They never search the message for this program's own words. */
+enum err_cause {
+	ERR_CAUSE_OTHER,
+	ERR_CAUSE_NO_KUBECONFIG,
+	ERR_CAUSE_PROXY,             /* a proxy has answered in place of the API server; the detail says what */
+	ERR_CAUSE_UPGRADE_CLOSED,    /* the connection was closed in place of an answer to a WebSocket upgrade */
+	ERR_CAUSE_PORT_CLOSED,       /* nothing listens on the pod's port; the detail is its number */
+	ERR_CAUSE_NOT_STARTED,       /* the time for an exec ended before its command was started */
+	ERR_CAUSE_NO_CLI,            /* the container has no consul command */
+	ERR_CAUSE_UNKNOWN_CONTAINER, /* it is not known which container runs Consul */
+	ERR_CAUSE_ACL,               /* Consul's HTTP API has answered 403, or has hidden what was asked for */
+	ERR_CAUSE_TOO_MANY,          /* it has answered 429 */
+	ERR_CAUSE_AGENT_FAILED,      /* an agent has failed at an operation, or at its start */
+};
+
 struct err {
 	enum err_kind kind;
 	char *label;   /* the text before the first colon; NULL: "error"; "": none, and no colon */
 	char *message; /* one line, without a trailing newline */
 	char *hint;    /* what the user can do, or NULL */
+	enum err_cause cause;
+	char *detail;      /* of the cause, or NULL */
+	struct err *parts; /* the two errors that err_join has made this one of, or NULL */
 };
 
 #define ERR_INIT { 0 }
@@ -63,6 +81,16 @@ int err_add_hint(struct err *err, const char *label, const char *text) __attribu
 /* Sets the label, e.g. "Error from server (NotFound)". Returns -1. */
 int err_label(struct err *err, const char *format, ...) __attribute__((nonnull, format(printf, 2, 3)));
 
+/* Sets the cause; detail may be NULL. Returns -1. */
+int err_set_cause(struct err *err, enum err_cause cause, const char *detail);
+
+/* err or the first of its parts that has this cause; NULL: none has. */
+const struct err *err_with_cause(const struct err *err, enum err_cause cause) __attribute__((nonnull));
+
+/* Gives err this message, and copies of two errors as its parts. err may be one of them. Returns -1. */
+int err_join(struct err *err, const struct err *first, const struct err *second, const char *message)
+	__attribute__((nonnull));
+
 /* Moves from to the empty err to. Returns -1 if from is an error, else 0. */
 int err_move(struct err *to, struct err *from) __attribute__((nonnull));
 
@@ -81,6 +109,7 @@ static inline int err_failed(struct err *err, ...)
 #define err_wrap(...)  err_failed(__VA_ARGS__)
 #define err_hint(...)  err_failed(__VA_ARGS__)
 #define err_label(...) err_failed(__VA_ARGS__)
+#define err_set_cause(...) err_failed(__VA_ARGS__)
 #endif
 
 static inline bool err_is_set(const struct err *err)

@@ -12,6 +12,9 @@
 #undef err_wrap
 #undef err_hint
 #undef err_label
+#undef err_set_cause
+
+#define PARTS ((size_t)2)
 
 /* Callers need not check what names and texts from outside contain. Takes text over. */
 static char *printable(char *text)
@@ -62,6 +65,49 @@ int err_label(struct err *err, const char *format, ...)
 	return -1;
 }
 
+int err_set_cause(struct err *err, enum err_cause cause, const char *detail)
+{
+	assert(err->kind != ERR_NONE);
+	err->cause = cause;
+	replace_string(&err->detail, xstrdup_null(detail));
+	return -1;
+}
+
+const struct err *err_with_cause(const struct err *err, enum err_cause cause)
+{
+	const struct err *found = NULL;
+
+	for (size_t i = 0; err->parts && !found && i < PARTS; i++)
+		found = err_with_cause(&err->parts[i], cause);
+	return !found && err->cause == cause ? err : found;
+}
+
+static struct err *copy_parts(const struct err *first, const struct err *second)
+{
+	struct err *parts = xcalloc(PARTS, sizeof(*parts));
+
+	err_copy(&parts[0], first);
+	err_copy(&parts[1], second);
+	return parts;
+}
+
+static void free_parts(struct err *parts)
+{
+	for (size_t i = 0; parts && i < PARTS; i++)
+		err_release(&parts[i]);
+	free(parts);
+}
+
+int err_join(struct err *err, const struct err *first, const struct err *second, const char *message)
+{
+	struct err *parts = copy_parts(first, second);
+
+	free_parts(err->parts);
+	err->parts = parts;
+	replace_string(&err->message, str_visible(message, 0));
+	return err_set_cause(err, ERR_CAUSE_OTHER, NULL);
+}
+
 int err_move(struct err *to, struct err *from)
 {
 	assert(to->kind == ERR_NONE);
@@ -77,6 +123,9 @@ void err_copy(struct err *to, const struct err *from)
 	to->label = xstrdup_null(from->label);
 	to->message = xstrdup_null(from->message);
 	to->hint = xstrdup_null(from->hint);
+	to->cause = from->cause;
+	to->detail = xstrdup_null(from->detail);
+	to->parts = from->parts ? copy_parts(&from->parts[0], &from->parts[1]) : NULL;
 }
 
 bool err_is_transient(const struct err *err)
@@ -118,5 +167,7 @@ void err_release(struct err *err)
 	free(err->label);
 	free(err->message);
 	free(err->hint);
+	free(err->detail);
+	free_parts(err->parts);
 	*err = (struct err)ERR_INIT;
 }

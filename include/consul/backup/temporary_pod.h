@@ -32,8 +32,8 @@ int temporary_pod_open(struct temporary_pod *pod, const cJSON *template, enum sn
 /* Calls a shell function of that use. argument may be NULL. */
 struct pod_command temporary_pod_command(const struct temporary_pod *pod, const char *function, const char *argument);
 
-/* Runs one without an argument. If it fails, err has its words. *ret_output, a new string, is what it has printed. */
-int temporary_pod_run(const struct temporary_pod *pod, const char *function, char **ret_output, struct err *err)
+/* Runs a constant line of shell that may call them. If it fails, err has its words. *ret_output, a new string, is what it has printed. */
+int temporary_pod_run(const struct temporary_pod *pod, const char *line, char **ret_output, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Why the pod's container has ended, "OOMKilled"; NULL: it runs, or that is not known. New string. */

@@ -90,6 +90,7 @@ struct deploy_plan {
 	struct strv losses;        /* what others have set, and this plan removes or overwrites: ask the user first */
 	struct strv kept;          /* what differs from the request or the defaults, and stays */
 	struct strv changes;       /* by the keys of a values file, after all rounds: "replicas: 3 -> 5" */
+	struct strv changed_keys;  /* of the definition: "replicas" */
 	cJSON *definition;         /* after all rounds, as deploy_read_definition has it; NULL: it is not known */
 	bool takes_over;           /* some of it belongs to other field managers: force the apply */
 	bool new_secrets;          /* objects contains new keys or tokens */

@@ -93,6 +93,7 @@ struct finding {
 	size_t evidence_count;
 	char *command;   /* what to type next; NULL: nothing */
 	bool is_lookup;  /* that command is not known to cure anything */
+	bool shows_log;  /* that command prints the log of Consul's container */
 	struct command_target target;  /* that command leads there; borrowed from the state */
 	enum log_error_kind log_error; /* the lines that it reports */
 	size_t id;       /* from 1 */

@@ -216,4 +216,15 @@ bool agent_view_has_client(const struct agent_view *view);
 /* True when the peers of both have a server in common, by address or id. */
 bool agent_view_shares_peer(const struct agent_view *a, const struct agent_view *b);
 
+/* The cause of an error for this status of Consul's HTTP API. */
+enum err_cause agent_status_cause(long http_status);
+
+enum { PART_TUNNEL, PART_EXEC };
+
+/* Both ways to an agent have failed. err, one of the two, gets both messages and these parts, unless they say the same. */
+int agent_errors_join(struct err *err, const struct err *by_tunnel, const struct err *by_exec);
+
+/* The same in by_exec, which then has the tunnel's kind, and its hint if it has none. */
+int agent_errors_join_after_tunnel(struct err *by_exec, const struct err *by_tunnel);
+
 #endif

@@ -53,6 +53,9 @@ void owner_advice_upgrade(const struct cluster_state *state, const char *image, 
 /* The steps after these, if the image has another minor version: each has its own line of HashiCorp's chart. */
 void owner_advice_chart(const char *image, int64_t major, int64_t minor, struct strv *lines);
 
+/* The owner is a Helm release that a printed helm command can reach. For other owners, advice is only a text. */
+bool owner_takes_helm(const struct cluster_state *state);
+
 /* A command that goes back to this image; NULL: to the previous pod template. */
 char *owner_advice_back(const struct cluster_state *state, const char *image) __attribute__((warn_unused_result));
 

@@ -23,9 +23,6 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* The message of ERR_CONFIG if nothing names an API server. */
-#define KUBE_CONFIG_NONE "invalid configuration: no configuration has been provided"
-
 /* All that the result depends on. Strings are borrowed for the call; NULL means not given. */
 struct kube_config_inputs {
 	/* flags */

@@ -263,7 +263,7 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 
 	if (status == 0)
 		status = connect_open(context, &run.cluster, err);
-	if (status < 0 && deploy_prints_on_client(options) && str_equal(err->message, KUBE_CONFIG_NONE)) {
+	if (status < 0 && deploy_prints_on_client(options) && err->cause == ERR_CAUSE_NO_KUBECONFIG) {
 		err_release(err);
 		run.cluster = &nowhere;
 		status = 0;

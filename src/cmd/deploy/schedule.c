@@ -57,12 +57,9 @@ static void warn_of_jobs(struct deploy_run *run, const struct deploy_plan *plan)
 	_cleanup_err_ struct err ignored = ERR_INIT;
 	_cleanup_json_ cJSON *present = NULL;
 	_cleanup_free_ char *command = NULL;
-	bool matters = false;
+	const struct strv *keys = &plan->changed_keys;
+	const bool matters = strv_contains(keys, "image") || strv_contains(keys, "tls") || strv_contains(keys, "acls");
 
-	for (size_t i = 0; i < plan->changes.count; i++)
-		matters |= str_starts_with(plan->changes.items[i], "image:") ||
-		           str_starts_with(plan->changes.items[i], "tls:") ||
-		           str_starts_with(plan->changes.items[i], "acls:");
 	if (!matters || !deploy_is_news(run, SCHEDULE_KEY) ||
 	    schedule_read(run->cluster, deploy_deadline_ms(run), &present, &ignored) < 0 || !present)
 		return;

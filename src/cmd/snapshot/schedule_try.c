@@ -18,7 +18,7 @@ static int try_in_pod(const struct cmd_context *context, struct consul_cluster *
 	_cleanup_strv_ struct strv lines = STRV_INIT;
 
 	if (temporary_pod_open(&pod, template, is_remote ? SNAPSHOT_POD_REMOTE : SNAPSHOT_POD_SERVERS, err) < 0 ||
-	    temporary_pod_run(&pod, is_remote ? "try_remote" : "try_servers", &said, err) < 0)
+	    temporary_pod_run(&pod, is_remote ? "try_remote" : "VERIFY=false try_servers", &said, err) < 0)
 		return -1;
 	strv_split(&lines, said, '\n');
 	for (size_t i = 0; i < lines.count; i++) {
@@ -27,7 +27,10 @@ static int try_in_pod(const struct cmd_context *context, struct consul_cluster *
 		if (str_starts_with(line, "warning: "))
 			cmd_notify(context, "W%s", line + 1);
 	}
-	return 0;
+	if (is_remote || !snapshot_pod_settings(template).verifies ||
+	    temporary_pod_run(&pod, "start_server", &said, err) == 0)
+		return 0;
+	return err->kind == ERR_FAILED ? err_set_cause(err, ERR_CAUSE_AGENT_FAILED, NULL) : -1;
 }
 
 static int fail_try(const char *what, struct err *err)
@@ -35,7 +38,7 @@ static int fail_try(const char *what, struct err *err)
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
 	err_wrap(err, "the try of %s has failed", what);
-	if (strstr(err->message, "throwaway server"))
+	if (err->cause == ERR_CAUSE_AGENT_FAILED)
 		return err_add_hint(err, "the schedule was not changed; for jobs without the rehearsal",
 		                    "add --verify=false");
 	return err_add_hint(err, "the schedule was not changed; to make it all the same", "add --skip-preflight");

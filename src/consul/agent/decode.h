@@ -21,7 +21,8 @@
 #define DECODE_MEMBERS_MAX ((size_t)16384) /* clients are members, too */
 #define DECODE_PEERS_MAX   ((size_t)1024)
 
-#define DECODE_NO_MEMBERS  "no member is listed: the ACL token lacks node:read"
+/* ERR_FORBIDDEN: an agent always lists itself, unless ACLs hide it. */
+int decode_fail_no_members(struct err *err);
 
 /* A positive integer, else 0. */
 int64_t decode_number(const char *text);

@@ -95,7 +95,7 @@ int decode_members_json(const char *text, size_t length, struct agent_view *view
 	    count_items(json, DECODE_MEMBERS_MAX, "members", &count, err) < 0)
 		return -1;
 	if (count == 0)
-		return err_set(err, ERR_FORBIDDEN, DECODE_NO_MEMBERS);
+		return decode_fail_no_members(err);
 	view->members = xcalloc(count, sizeof(*view->members));
 	JSON_FOR_EACH (item, json) {
 		size_t index = view->member_count++;

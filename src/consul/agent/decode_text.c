@@ -243,7 +243,7 @@ int decode_members_text(const char *text, size_t length, struct agent_view *view
 
 	agent_view_clear_members(view);
 	if (is_blank(text, length))
-		return err_set(err, ERR_FORBIDDEN, DECODE_NO_MEMBERS);
+		return decode_fail_no_members(err);
 	if (columns_begin(&table, text, length, names, "members", err) < 0)
 		return -1;
 	if (read_members(&table, view, err) < 0) {
@@ -251,7 +251,7 @@ int decode_members_text(const char *text, size_t length, struct agent_view *view
 		return -1;
 	}
 	if (view->member_count == 0)
-		return err_set(err, ERR_FORBIDDEN, DECODE_NO_MEMBERS);
+		return decode_fail_no_members(err);
 	view->members_known = true;
 	return 0;
 }
@@ -503,4 +503,10 @@ int decode_info_text(const char *text, size_t length, struct agent_view *view, s
 	if (info.configuration && decode_latest_configuration(info.configuration, view, &unreadable) < 0)
 		return 0; /* documented: the peers stay unknown */
 	return 0;
+}
+
+int decode_fail_no_members(struct err *err)
+{
+	err_set(err, ERR_FORBIDDEN, "no member is listed: the ACL token lacks node:read");
+	return err_set_cause(err, ERR_CAUSE_ACL, NULL);
 }

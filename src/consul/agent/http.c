@@ -126,9 +126,11 @@ int agent_refused(const struct agent_call *call, const struct server *server, co
 	static const char *const denials[] = { "Permission denied", "ACL not found", "denied by ACLs", NULL };
 	_cleanup_free_ char *words = agent_message(call);
 
-	if (call->http_status != 403 && !str_has_any(words, denials))
-		return err_set(err, ERR_FAILED, "Consul on %s did not %s: it answered %ld: %s", server->name, what,
-		               call->http_status, words);
+	if (call->http_status != 403 && !str_has_any(words, denials)) {
+		err_set(err, ERR_FAILED, "Consul on %s did not %s: it answered %ld: %s", server->name, what,
+		        call->http_status, words);
+		return err_set_cause(err, ERR_CAUSE_AGENT_FAILED, NULL);
+	}
 	err_set(err, ERR_FORBIDDEN, "Consul on %s refuses to %s: %s", server->name, what, words);
 	return err_hint(err, "the ACL token needs %s; give another one with --token-file", right);
 }

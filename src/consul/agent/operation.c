@@ -430,13 +430,13 @@ static bool was_not_started(const struct err *cause)
 
 /*
  * The command did not end normally. It did not start if the upgrade was refused (FORBIDDEN, NOT_FOUND) or the runtime
- * could not start it; for a timeout, exec's message says so.
+ * could not start it; for a timeout, its cause says so.
  */
 static int take_exec_error(struct attempt *attempt, struct err *cause)
 {
 	bool not_begun = cause->kind == ERR_FORBIDDEN || cause->kind == ERR_UNAUTHORIZED ||
 	                 cause->kind == ERR_NOT_FOUND || (cause->kind == ERR_FAILED && was_not_started(cause)) ||
-	                 (cause->kind == ERR_TIMEOUT && strstr(cause->message, "to start the command"));
+	                 cause->cause == ERR_CAUSE_NOT_STARTED;
 
 	if (cause->kind == ERR_FAILED && !not_begun)
 		cause->kind = ERR_PROTOCOL;
@@ -486,11 +486,7 @@ static int both_failed(enum agent_via first_via, struct err *first, struct err *
 	const struct err *tunnel = first_via == VIA_TUNNEL ? first : second;
 	const struct err *exec = first_via == VIA_TUNNEL ? second : first;
 
-	if (!str_equal(first->message, second->message)) {
-		char *message = xasprintf("by tunnel: %s; by exec: %s", tunnel->message, exec->message);
-
-		replace_string(&first->message, message);
-	}
+	agent_errors_join(first, tunnel, exec);
 	err_release(second);
 	return err_move(err, first);
 }

@@ -14,7 +14,6 @@
 #include "util/str.h"
 
 #define SHOWN_BYTES 200 /* how much of an agent's error an err quotes */
-#define REFUSAL     "Consul refuses "
 
 /* raft comes before self: then self need not decode the peers. */
 const struct query_question query_questions[QUERY_QUESTIONS] = {
@@ -127,14 +126,15 @@ void query_take_http(const struct query_question *question, long http_status, co
 	text[strcspn(text, "\r\n")] = '\0';
 	shown = str_visible(text, SHOWN_BYTES);
 	if (http_status == 403)
-		err_set(err, ERR_FORBIDDEN, REFUSAL "%s: %s", question->path, *shown ? shown : "403");
+		err_set(err, ERR_FORBIDDEN, "Consul refuses %s: %s", question->path, *shown ? shown : "403");
 	else
 		err_set(err, ERR_UNAVAILABLE, "Consul answers %s with %ld: %s", question->path, http_status, shown);
+	err->cause = agent_status_cause(http_status);
 }
 
 bool query_is_refused(const struct agent_view *view)
 {
-	return view->self_err.kind == ERR_FORBIDDEN && str_starts_with(view->self_err.message, REFUSAL);
+	return view->self_err.cause == ERR_CAUSE_ACL;
 }
 
 /* ----------------------------------------------------------- all servers at the same time, each once */
@@ -274,13 +274,8 @@ static void join_errors(struct agent_view *view, struct agent_view *tunnel_view)
 		struct err *err = query_question_err(&query_questions[i], view);
 		struct err *tunnel_err = query_question_err(&query_questions[i], tunnel_view);
 
-		if (!err_is_set(err) || !err_is_set(tunnel_err) || str_equal(err->message, tunnel_err->message))
-			continue;
-		replace_string(&err->message,
-		               xasprintf("by tunnel: %s; by exec: %s", tunnel_err->message, err->message));
-		err->kind = tunnel_err->kind;
-		if (!err->hint)
-			err->hint = TAKE(tunnel_err->hint);
+		if (err_is_set(err) && err_is_set(tunnel_err))
+			agent_errors_join_after_tunnel(err, tunnel_err);
 	}
 }
 

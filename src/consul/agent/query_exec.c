@@ -112,11 +112,13 @@ static void take_text(const struct query_question *question, const char *text, s
 		return;
 	}
 	words = exec_error_last_line(text, length);
-	if (status == 127)
+	if (status == 127) {
 		err_set(err, ERR_FAILED, "the container has no consul command: %s", words);
-	else
-		err_set(err, permission_error_is_in_output(words) ? ERR_FORBIDDEN : ERR_UNAVAILABLE,
-		        "consul %s exits with %" PRId64 ": %s", question->command[1], status, words);
+		err->cause = ERR_CAUSE_NO_CLI;
+		return;
+	}
+	err_set(err, permission_error_is_in_output(words) ? ERR_FORBIDDEN : ERR_UNAVAILABLE,
+	        "consul %s exits with %" PRId64 ": %s", question->command[1], status, words);
 }
 
 static const struct query_question *question_named(const char *name)

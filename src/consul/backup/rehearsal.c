@@ -8,6 +8,16 @@
 
 static const struct access by_tunnel = { .via = VIA_TUNNEL };
 
+/* A server that SIGKILL has ended says nothing about the snapshot. */
+static bool has_exited_by_itself(const struct temporary_pod *pod)
+{
+	_cleanup_err_ struct err unread = ERR_INIT;
+	_cleanup_free_ char *exit_code = NULL;
+
+	return temporary_pod_run(pod, "cat \"$rehearsal/status\"", &exit_code, &unread) == 0 &&
+	       !str_equal(exit_code, "137");
+}
+
 /* Consul ends with a panic if it cannot load the data: then the tunnel only breaks, and the log has the reason. */
 static int explain(struct temporary_pod *pod, struct err *err)
 {
@@ -22,14 +32,13 @@ static int explain(struct temporary_pod *pod, struct err *err)
 		return words ? err_wrap(err, "the temporary pod has ended (%s)", words) : -1;
 	}
 	if (!*words) {
-		/* agent_refused: Consul has answered. */
-		if (err->kind == ERR_FAILED && strstr(err->message, "restore the snapshot"))
+		if (err->cause == ERR_CAUSE_AGENT_FAILED)
 			err->kind = ERR_INVALID;
 		return -1;
 	}
 	quoted = redact_quote(words);
 	err_release(err);
-	return err_set(err, str_starts_with(words, "the server was killed") ? ERR_FAILED : ERR_INVALID, "%s", quoted);
+	return err_set(err, has_exited_by_itself(pod) ? ERR_INVALID : ERR_FAILED, "%s", quoted);
 }
 
 int rehearsal_run(struct temporary_pod *pod, int fd, uint64_t size, struct rehearsal *ret, struct err *err)

@@ -181,9 +181,9 @@ static int fail_with_words(const struct pod_command *command, struct err *err)
 	return err_set(err, ERR_FAILED, "%s", *words ? words : "the command in the pod has ended without a word");
 }
 
-int temporary_pod_run(const struct temporary_pod *pod, const char *function, char **ret_output, struct err *err)
+int temporary_pod_run(const struct temporary_pod *pod, const char *line, char **ret_output, struct err *err)
 {
-	_cleanup_pod_command_ struct pod_command command = temporary_pod_command(pod, function, NULL);
+	_cleanup_pod_command_ struct pod_command command = temporary_pod_command(pod, "eval", line);
 
 	if (pod_run(pod->cluster->client, &command, pod->deadline_ms, err) < 0)
 		return -1;

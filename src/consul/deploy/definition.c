@@ -112,6 +112,7 @@ void deploy_define(const struct deploy_request *request, const struct deploy_exi
 
 		if (str_equal(before, after))
 			continue;
+		strv_add(&plan->changed_keys, item->string);
 		if (stages > 1)
 			strv_addf(&plan->changes, "%s: %s -> %s, in %d stages; each replaces all servers", item->string,
 			          before, after, stages);

@@ -27,6 +27,7 @@ void deploy_plan_release(struct deploy_plan *plan)
 	strv_release(&plan->losses);
 	strv_release(&plan->kept);
 	strv_release(&plan->changes);
+	strv_release(&plan->changed_keys);
 	strv_release(&plan->renewal.added);
 	strv_release(&plan->renewal.dropped);
 	cJSON_Delete(plan->definition);
@@ -47,7 +48,9 @@ int deploy_check(const struct deploy_request *request, struct err *err)
 	struct manifest_settings settings = deploy_resolve(request, &(struct deploy_existing){ 0 });
 
 	settings.license_secret = request->license_secret;
-	return request->extra && user_config_check(request->extra, err) < 0 ? -1 : manifest_check(&settings, err);
+	if (request->extra && user_config_check(request->extra, err) < 0)
+		return err_wrap(err, "--set-config");
+	return manifest_check(&settings, err);
 }
 
 /* ------------------------------------------------------------------------------------ TLS and ACLs */

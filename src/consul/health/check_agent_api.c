@@ -124,13 +124,13 @@ static void check_proxy(struct diagnosis *diagnosis)
 	const struct err *err;
 	struct finding *finding = add_together(diagnosis, FAILURE_PROXY, FINDING_PROXY_BLOCKS,
 	                                       "exec and port-forward do not reach", false, &err);
-	const char *words;
+	const struct err *of_proxy;
 
 	if (!finding)
 		return;
-	words = strstr(err->message, "a proxy before");
-	if (words)
-		finding_set_cause(finding, "%.*s", (int)strcspn(words, ";"), words);
+	of_proxy = err_with_cause(err, ERR_CAUSE_PROXY);
+	if (of_proxy)
+		finding_set_cause(finding, "%s", of_proxy->detail);
 	else
 		finding_guess(finding, "a proxy or load balancer in front of the API server closes the connection "
 		                       "instead of upgrading it to a WebSocket");
@@ -168,20 +168,19 @@ static void check_portforward_denied(struct diagnosis *diagnosis)
 	const struct err *err;
 	struct finding *finding = add_together(diagnosis, FAILURE_FORWARD_DENIED, FINDING_PORTFORWARD_DENIED,
 	                                       "you may not forward ports to", false, &err);
-	const char *by_exec;
 
 	if (!finding)
 		return;
 	user = refused_user(err);
-	by_exec = strstr(err->message, "; by exec: ");
 	forward = permission_error_right(err, "pods/portforward");
 	exec = permission_error_right(err, "pods/exec");
 	if (strstr(err->message, "pods/exec"))
 		finding_set_cause(finding, "%s has neither %s nor %s in namespace %s", user, forward, exec,
 		                  diagnosis->state->namespace_name);
 	else
-		finding_set_cause(finding, "%s lacks %s in namespace %s%s", user, forward,
-		                  diagnosis->state->namespace_name, by_exec ? by_exec : "");
+		finding_set_cause(finding, "%s lacks %s in namespace %s%s%s", user, forward,
+		                  diagnosis->state->namespace_name, err->parts ? "; by exec: " : "",
+		                  err->parts ? err->parts[PART_EXEC].message : "");
 	remedy_explain(finding);
 }
 
@@ -220,7 +219,7 @@ static void check_client_certificate(struct diagnosis *diagnosis)
 	if (!finding)
 		return;
 	finding_set_cause(finding, "verify_incoming is on: clients need a certificate from the servers' authority");
-	if (strstr(err->message, "by exec: ") || strstr(err->message, "consul "))
+	if (cluster_state_server_by_name(diagnosis->state, finding->servers.items[0])->view.via == VIA_EXEC)
 		remedy_explain(finding);
 	else
 		remedy_health("--via exec", finding);
@@ -264,21 +263,26 @@ static bool is_out_of_reach(const struct server_info *info, const struct err *er
 	       (err->kind == ERR_TIMEOUT || strstr(err->message, "error dialing backend"));
 }
 
+/* By tunnel, or in the words of a program in the container. */
+static bool is_refused(const struct err *err)
+{
+	return err_with_cause(err, ERR_CAUSE_PORT_CLOSED) || strcasestr(err->message, "connection refused");
+}
+
 /* The error in short: after two ways of asking it may say the same thing twice, in the words of two programs. */
 static char *silence_of(const struct err *err)
 {
-	const char *port = err ? strstr(err->message, "port ") : NULL;
-	size_t digits = port ? strspn(port + 5, "0123456789") : 0;
+	const struct err *closed = err ? err_with_cause(err, ERR_CAUSE_PORT_CLOSED) : NULL;
 
 	if (!err)
 		return xstrdup("does not answer: no answer");
 	if (has_just_ended(err))
 		return xstrdup("does not answer: its container has just ended");
-	if (!strcasestr(err->message, "connection refused"))
-		return xasprintf("does not answer: %s", err->message);
-	return digits > 0 ? xasprintf("does not answer: nothing listens on port %.*s (connection refused)", (int)digits,
-	                              port + 5)
-	                  : xstrdup("does not answer: nothing listens on its port (connection refused)");
+	if (closed)
+		return xasprintf("does not answer: nothing listens on port %s (connection refused)", closed->detail);
+	if (is_refused(err))
+		return xstrdup("does not answer: nothing listens on its port (connection refused)");
+	return xasprintf("does not answer: %s", err->message);
 }
 
 /* NULL: the error says all that is known. */
@@ -290,11 +294,11 @@ static const char *silent_guess(const struct err *err)
 		return "the process hangs, its disk is stuck, or its node is lost";
 	if (has_just_ended(err))
 		return "its process has just ended; Kubernetes starts it again";
-	if (strcasestr(err->message, "refused"))
+	if (is_refused(err))
 		return "the agent is still starting, or listens on another port or address than expected";
-	if (exec_error_is_no_shell(err) || strcasestr(err->message, "no consul command"))
+	if (exec_error_is_no_shell(err) || err_with_cause(err, ERR_CAUSE_NO_CLI))
 		return "the image has no consul command, or no shell, in the usual places";
-	if (strcasestr(err->message, "containers"))
+	if (err->cause == ERR_CAUSE_UNKNOWN_CONTAINER)
 		return "it is not known which container runs Consul";
 	return NULL;
 }

@@ -90,7 +90,8 @@ static void check_ports(struct diagnosis *diagnosis, const struct service_view *
 		                        "port %" PRId64 " of Service %s does not lead to the servers",
 		                        service->ports[i].port, service->name);
 		finding_set_cause(finding, "%s", fault);
-		if (strstr(fault, "loopback"))
+		if (listening_on(&server->view.self.network, target_of(&service->ports[i], &server->pod)) ==
+		    LISTENS_ON_LOOPBACK)
 			remedy_edit_set(diagnosis, "client_addr 0.0.0.0", finding);
 		else
 			advise_edit(diagnosis, service, finding);

@@ -63,6 +63,7 @@ void finding_put_command(struct finding *finding, bool is_lookup, const char *fo
 {
 	replace_string(&finding->command, PRINTED_ARGUMENTS(finding->target, format));
 	finding->is_lookup = is_lookup;
+	finding->shows_log = false;
 }
 
 bool finding_has_cure(const struct finding *finding)

@@ -98,7 +98,7 @@ static void add_last_words(const struct server *server, struct finding *finding)
 	} else {
 		return;
 	}
-	if (finding->command && strstr(finding->command, "kubectl logs "))
+	if (finding->shows_log)
 		remedy_explain(finding);
 }
 

@@ -20,11 +20,13 @@ void remedy_logs(const struct server_info *info, bool previous, struct finding *
 	const struct kube_container *container = info->server->container;
 	_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
 
-	if (!previous && info->server->diagnostics.log.known)
+	if (!previous && info->server->diagnostics.log.known) {
 		remedy_explain(finding);
-	else
-		finding_set_lookup(finding, "kubectl logs %s {namespace}%s%s%s", info->word, name ? " -c " : "",
-		                   name ? name : "", previous ? " --previous" : "");
+		return;
+	}
+	finding_set_lookup(finding, "kubectl logs %s {namespace}%s%s%s", info->word, name ? " -c " : "",
+	                   name ? name : "", previous ? " --previous" : "");
+	finding->shows_log = true;
 }
 
 void remedy_describe_pod(const struct server_info *info, struct finding *finding)

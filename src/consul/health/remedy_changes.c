@@ -54,7 +54,7 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 		                    "kubectl rollout undo statefulset/%s --to-revision=%" PRId64 " {namespace}",
 		                    diagnosis->set_word, change->from_number);
 	/* Kubernetes may wait for these pods for ever; 1.37 replaces them at once if they start in parallel. */
-	if (*pods && !strstr(back, " explain "))
+	if (*pods && (by_hand || state->owner.kind == OWNER_NONE || owner_takes_helm(state)))
 		then = printed_text(finding->target, " && kubectl delete pod%s {namespace} --ignore-not-found", pods);
 	finding_set_command(finding, "%s%s", back, then ? then : "");
 }

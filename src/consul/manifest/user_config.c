@@ -253,11 +253,11 @@ static int refuse_extra(const struct refusals *refusals, struct err *err)
 	_cleanup_free_ char *secret_keys = strv_join(&refusals->secrets, ", ", " and ");
 
 	if (refusals->reserved.count > 0)
-		err_set(err, ERR_USAGE, "--set-config: deploy itself sets %s", reserved_keys);
+		err_set(err, ERR_USAGE, "deploy itself sets %s", reserved_keys);
 	else
 		err_set(err, ERR_USAGE,
-		        "--set-config: %s contain%s a secret, but all users who can read pods can read these settings",
-		        secret_keys, refusals->secrets.count == 1 ? "s" : "");
+		        "%s contain%s a secret, but all users who can read pods can read these settings", secret_keys,
+		        refusals->secrets.count == 1 ? "s" : "");
 	if (refusals->reserved.count > 0 && refusals->secrets.count > 0)
 		return err_hint(err, "%s may not be there either: all users who can read pods can read these settings",
 		                secret_keys);
@@ -271,7 +271,7 @@ int user_config_check(const cJSON *extra, struct err *err)
 	int status = 0;
 
 	if (!cJSON_IsObject(keys))
-		return err_set(err, ERR_USAGE, "--set-config: the file must contain HCL, or one JSON object");
+		return err_set(err, ERR_USAGE, "the file must contain HCL, or one JSON object");
 	check_added(NULL, keys, &refusals);
 	if (refusals.reserved.count > 0 || refusals.secrets.count > 0)
 		status = refuse_extra(&refusals, err);

@@ -391,13 +391,11 @@ static void check_names(const cJSON *values, struct strv *problems)
 
 static void check_config(const cJSON *values, struct strv *problems)
 {
-	static const char option[] = "--set-config: ";
 	_cleanup_err_ struct err err = ERR_INIT;
 	const cJSON *config = json_get(values, "config");
 
 	if (config && user_config_check(config, &err) < 0)
-		strv_addf(problems, "config: %s",
-		          err.message + (str_starts_with(err.message, option) ? strlen(option) : 0));
+		strv_addf(problems, "config: %s", err.message);
 }
 
 /* --------------------------------------------------------------------------------------------- files */

@@ -310,3 +310,26 @@ bool agent_view_shares_peer(const struct agent_view *a, const struct agent_view 
 				return true;
 	return false;
 }
+
+enum err_cause agent_status_cause(long http_status)
+{
+	if (http_status == 403)
+		return ERR_CAUSE_ACL;
+	return http_status == 429 ? ERR_CAUSE_TOO_MANY : ERR_CAUSE_OTHER;
+}
+
+int agent_errors_join(struct err *err, const struct err *by_tunnel, const struct err *by_exec)
+{
+	_cleanup_free_ char *both = xasprintf("by tunnel: %s; by exec: %s", by_tunnel->message, by_exec->message);
+
+	return str_equal(by_tunnel->message, by_exec->message) ? -1 : err_join(err, by_tunnel, by_exec, both);
+}
+
+int agent_errors_join_after_tunnel(struct err *by_exec, const struct err *by_tunnel)
+{
+	agent_errors_join(by_exec, by_tunnel, by_exec);
+	if (!by_exec->parts)
+		return -1;
+	by_exec->kind = by_tunnel->kind;
+	return by_tunnel->hint ? err_hint(by_exec, "%s", by_tunnel->hint) : -1;
+}

@@ -21,7 +21,7 @@ static const struct {
 
 /* ------------------------------------------------------------------------------------------ one value */
 
-static bool takes_helm(const struct cluster_state *state)
+bool owner_takes_helm(const struct cluster_state *state)
 {
 	return state->owner.kind == OWNER_HELM && !(state->connection && state->connection->is_beyond_helm);
 }
@@ -32,7 +32,7 @@ static char *helm_upgrade(const struct cluster_state *state, const char *values)
 	const struct owner *owner = &state->owner;
 	_cleanup_free_ char *release = NULL, *version = NULL, *word = values ? shell_quote(values) : NULL;
 
-	if (!takes_helm(state) || !owner->is_chart || !owner->chart_version)
+	if (!owner_takes_helm(state) || !owner->is_chart || !owner->chart_version)
 		return NULL;
 	release = shell_quote(owner->release);
 	version = shell_quote(owner->chart_version);
@@ -196,7 +196,7 @@ char *owner_advice_back(const struct cluster_state *state, const char *image)
 {
 	_cleanup_free_ char *values =
 	    image ? xasprintf("server.image=%s,server.updatePartition=%" PRId64, image, state->set.replicas) : NULL;
-	_cleanup_free_ char *release = takes_helm(state) ? shell_quote(state->owner.release) : NULL;
+	_cleanup_free_ char *release = owner_takes_helm(state) ? shell_quote(state->owner.release) : NULL;
 	char *command = owner_advice_command(state, values);
 
 	if (command)

@@ -8,10 +8,10 @@
 
 bool permission_error_is_acl(const struct err *err)
 {
-	static const char *const words[] = { "Consul refuses", "Permission denied", "ACL not found",
-		                             "no member is listed", NULL };
+	static const char *const words[] = { "Permission denied", "ACL not found", NULL };
 
-	return err->kind == ERR_FORBIDDEN && err->message && str_has_any_nocase(err->message, words);
+	return err->kind == ERR_FORBIDDEN &&
+	       (err_with_cause(err, ERR_CAUSE_ACL) || str_has_any_nocase(err->message, words));
 }
 
 bool permission_error_is_in_output(const char *text)
@@ -43,16 +43,13 @@ static char *forbidden_words(const struct err *err)
 
 char *permission_error_message(const struct err *err)
 {
-	const char *end = strstr(err->message, "; by exec: ");
 	char *forbidden = forbidden_words(err);
-	const char *start;
 
 	if (forbidden)
 		return forbidden;
-	if (!end || !str_starts_with(err->message, "by tunnel: Consul refuses"))
-		return xstrdup(err->message);
-	start = err->message + strlen("by tunnel: ");
-	return xstrndup(start, (size_t)(end - start));
+	if (err->parts && err->parts[PART_TUNNEL].cause == ERR_CAUSE_ACL)
+		return xstrdup(err->parts[PART_TUNNEL].message);
+	return xstrdup(err->message);
 }
 
 bool permission_error_was_bypassed(const struct agent_view *view)

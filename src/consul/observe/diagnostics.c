@@ -29,7 +29,8 @@ static int check_answer(struct agent_call *call, struct err *err)
 	if (err_is_set(&call->err) || call->http_status == 200)
 		return err_move(err, &call->err);
 	words = agent_message(call);
-	return err_set(err, ERR_FAILED, "Consul answers %s with %ld: %s", call->path, call->http_status, words);
+	err_set(err, ERR_FAILED, "Consul answers %s with %ld: %s", call->path, call->http_status, words);
+	return err_set_cause(err, agent_status_cause(call->http_status), NULL);
 }
 
 /* agent_call_all for one server that has answered. The CLI has no such questions. */
@@ -61,7 +62,7 @@ static const struct server *find_speaker(const struct cluster_state *state)
 static bool says_connection_limit(const struct err *err)
 {
 	return err->message && (strstr(err->message, "too many concurrent connections") ||
-	                        strstr(err->message, "with 429") || strstr(err->message, "response code: 429"));
+	                        err_with_cause(err, ERR_CAUSE_TOO_MANY) || strstr(err->message, "response code: 429"));
 }
 
 /* On the HTTPS port Consul closes such a connection without a word. */

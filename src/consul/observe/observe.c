@@ -414,10 +414,11 @@ static int cannot_ask(const struct server *server, struct err *err)
 {
 	if (!server->has_pod)
 		return err_set(err, ERR_NOT_FOUND, "there is no pod %s", server->name);
-	if (!server->container)
-		return err_set(err, ERR_FAILED,
-		               "pod %s has several containers, and it is not known which one runs Consul",
-		               server->name);
+	if (!server->container) {
+		err_set(err, ERR_FAILED, "pod %s has several containers, and it is not known which one runs Consul",
+		        server->name);
+		return err_set_cause(err, ERR_CAUSE_UNKNOWN_CONTAINER, NULL);
+	}
 	if (!str_equal(server->pod.phase, "Running"))
 		return err_set(err, ERR_UNAVAILABLE, "pod %s is %s", server->name,
 		               server->pod.phase ? server->pod.phase : "in no phase");

@@ -97,6 +97,7 @@ static int fail_as_denied(const struct server *server, const char *words, struct
 	err_set(err, ERR_FORBIDDEN,
 	        "pod %s: Consul refuses the snapshot (%s): it needs a management token (acl = write)", server->name,
 	        words);
+	err->cause = ERR_CAUSE_ACL;
 	return err_hint(err, "use such a token with --token-file FILE or CONSUL_HTTP_TOKEN");
 }
 
@@ -212,18 +213,6 @@ static bool exec_may_do_better(const struct save_run *run, const struct err *err
 	return http_status < (access_token(run->access) ? 400 : 404);
 }
 
-/* Both ways failed: one err with both messages, and the tunnel's kind. */
-static int join_errors(struct err *err, struct err *tunnel_err)
-{
-	if (str_equal(err->message, tunnel_err->message))
-		return -1;
-	replace_string(&err->message, xasprintf("by tunnel: %s; by exec: %s", tunnel_err->message, err->message));
-	err->kind = tunnel_err->kind;
-	if (!err->hint)
-		err->hint = TAKE(tunnel_err->hint);
-	return -1;
-}
-
 /* A server that answered by exec before had no tunnel. */
 static int fetch(struct save_run *run, struct err *err)
 {
@@ -246,7 +235,7 @@ static int fetch(struct save_run *run, struct err *err)
 	/* One refusal by Consul is enough. */
 	if (run->has_failed_here || err->kind == ERR_INTERRUPTED || (http_status == 403 && err->kind == ERR_FORBIDDEN))
 		return -1;
-	return join_errors(err, &tunnel_err);
+	return agent_errors_join_after_tunnel(err, &tunnel_err);
 }
 
 /* The default of http_config.write_timeout that fits this duration; NULL: none. */

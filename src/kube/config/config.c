@@ -368,7 +368,8 @@ static int check_server_known(const struct kube_config_inputs *inputs, const str
 		err_set(err, ERR_CONFIG, "invalid configuration: current-context is not set");
 		return hint_contexts(config, err);
 	}
-	err_set(err, ERR_CONFIG, KUBE_CONFIG_NONE);
+	err_set(err, ERR_CONFIG, "invalid configuration: no configuration has been provided");
+	err->cause = ERR_CAUSE_NO_KUBECONFIG;
 	return err_hint(err, "use --kubeconfig or --server, set KUBECONFIG, or create ~/.kube/config");
 }
 

@@ -372,6 +372,7 @@ static int set_of_proxy(const struct connection_flags *connection, long http_sta
 		err_set(err, http_status >= 500 ? ERR_UNAVAILABLE : ERR_UNREACHABLE,
 		        PROXY_WORDS "it answered %ld%s%s%s", http_status, *words ? " (\"" : "", words,
 		        *words ? "\")" : "");
+	err_set_cause(err, ERR_CAUSE_PROXY, err->message);
 	return printed_hint(err, (struct command_target){ .connection = connection },
 	                    "the proxy must allow WebSocket upgrades (HTTP/1.1); see which server and proxy are used: "
 	                    "kubectl config view --minify {context}");
@@ -379,8 +380,7 @@ static int set_of_proxy(const struct connection_flags *connection, long http_sta
 
 bool kube_status_is_of_proxy(const struct err *err)
 {
-	return err->message &&
-	       (strstr(err->message, PROXY_WORDS) || strstr(err->message, "closed the connection without an answer"));
+	return err_with_cause(err, ERR_CAUSE_PROXY) || err_with_cause(err, ERR_CAUSE_UPGRADE_CLOSED);
 }
 
 int kube_status_upgrade_error(const struct connection_flags *connection, long http_status, const char *body,

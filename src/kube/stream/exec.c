@@ -20,7 +20,7 @@ struct run {
 	struct kube_websocket *websocket;
 	struct loop_timer *deadline;
 	int64_t deadline_ms;
-	const char *waits_for;
+	bool has_started;
 	size_t input_sent;
 	kube_exec_done *done;
 	void *context;
@@ -58,7 +58,10 @@ static void on_deadline(void *context)
 {
 	struct run *run = context;
 
-	err_set(&run->exec->err, ERR_TIMEOUT, "timed out waiting for %s", run->waits_for);
+	err_set(&run->exec->err, ERR_TIMEOUT, "timed out waiting for %s",
+	        run->has_started ? "the command to end" : "the API server to start the command");
+	if (!run->has_started)
+		run->exec->err.cause = ERR_CAUSE_NOT_STARTED;
 	fail(run);
 }
 
@@ -93,7 +96,7 @@ static void on_open(void *context)
 {
 	struct run *run = context;
 
-	run->waits_for = "the command to end";
+	run->has_started = true;
 }
 
 static void take_output(struct run *run, struct buf *output, const char *name, const struct channel_event *event)
@@ -192,7 +195,6 @@ void kube_exec_start(struct kube_client *client, struct kube_exec *exec, int64_t
 	run->exec = exec;
 	run->done = done;
 	run->context = context;
-	run->waits_for = "the API server to start the command";
 	run->deadline = loop_timer_new(kube_client_loop(client), on_deadline, run);
 	run->deadline_ms = deadline_ms;
 	loop_timer_set(run->deadline, deadline_ms);

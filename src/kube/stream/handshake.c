@@ -362,9 +362,11 @@ int handshake_answer_end(struct handshake_answer *answer, struct err *err)
 {
 	bool in_head = answer->state == AT_STATUS || answer->state == AT_HEADER;
 
-	if (answer->phase == HANDSHAKE_READING && in_head)
-		return err_set(err, ERR_PROTOCOL, "the server closed the connection %s",
-		               answer->head_length ? "in the middle of its answer" : "without an answer");
+	if (answer->phase == HANDSHAKE_READING && in_head) {
+		err_set(err, ERR_PROTOCOL, "the server closed the connection %s",
+		        answer->head_length ? "in the middle of its answer" : "without an answer");
+		return err_set_cause(err, answer->head_length ? ERR_CAUSE_OTHER : ERR_CAUSE_UPGRADE_CLOSED, NULL);
+	}
 	if (answer->phase == HANDSHAKE_READING)
 		answer->phase = HANDSHAKE_REFUSED;
 	return 0;

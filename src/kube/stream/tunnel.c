@@ -209,8 +209,9 @@ static void on_drained(void *context)
  * "error forwarding port 8500 to pod …, uid : failed to … "/var/run/netns/…": failed to connect to localhost:8500 …:
  * dial tcp4 127.0.0.1:8500: connect: connection refused …": the cause is at the end.
  */
-static void set_port_error(const struct portforward_event *event, struct err *err)
+static void set_port_error(const struct portforward_event *event, uint16_t port, struct err *err)
 {
+	_cleanup_free_ char *number = xasprintf("%u", port);
 	_cleanup_free_ char *text = xstrndup((const char *)event->data, event->length);
 	const char *cause = strstr(text, "dial ");
 	_cleanup_free_ char *shown = NULL;
@@ -219,10 +220,12 @@ static void set_port_error(const struct portforward_event *event, struct err *er
 	while (length > 0 && text[length - 1] == '\n')
 		text[--length] = '\0';
 	shown = str_visible(cause ? cause : text, SHOWN_MAX);
-	if (strstr(text, "onnection refused"))
-		err_set(err, ERR_UNREACHABLE, "nothing listens on that port (connection refused)");
-	else
+	if (!strstr(text, "onnection refused")) {
 		err_set(err, ERR_UNREACHABLE, "%s", shown);
+		return;
+	}
+	err_set(err, ERR_UNREACHABLE, "nothing listens on that port (connection refused)");
+	err_set_cause(err, ERR_CAUSE_PORT_CLOSED, number);
 }
 
 /* The connection in the pod has failed: waiting requests to that port would fail, too. */
@@ -232,7 +235,7 @@ static void on_port_error(struct kube_tunnel *tunnel, struct lane *lane, const s
 
 	if (lane->is_spent)
 		return;
-	set_port_error(event, &err);
+	set_port_error(event, lane->handshake_port ? lane->handshake_port : tunnel->options.port, &err);
 	lane_spend(lane);
 	if (lane->request)
 		end_with_copy(lane->request, &err);

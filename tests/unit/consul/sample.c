@@ -165,6 +165,22 @@ void sample_silence(struct cluster_state *snapshot, size_t server, enum err_kind
 	err_set(&view->peers_err, kind, "%s", message);
 }
 
+void sample_silence_cause(struct cluster_state *snapshot, size_t server, enum err_cause cause, const char *detail,
+                          const char *by_exec)
+{
+	struct agent_view *view = &snapshot->servers[server].view;
+	struct err *const planes[] = { &view->self_err, &view->members_err, &view->peers_err };
+	_cleanup_err_ struct err second = ERR_INIT;
+
+	if (by_exec)
+		err_set(&second, ERR_FAILED, "%s", by_exec);
+	for (size_t i = 0; i < ARRAY_SIZE(planes); i++) {
+		err_set_cause(planes[i], cause, detail);
+		if (by_exec)
+			agent_errors_join(planes[i], planes[i], &second);
+	}
+}
+
 void sample_lose_pod(struct cluster_state *snapshot, size_t server)
 {
 	struct server *lost = &snapshot->servers[server];

@@ -31,6 +31,10 @@ void sample_lose_pod(struct cluster_state *snapshot, size_t server);
 /* The pod runs, but could not be asked. */
 void sample_silence(struct cluster_state *snapshot, size_t server, enum err_kind kind, const char *message);
 
+/* After that: the cause of the error, and the message with which exec has failed, too (NULL: it was not tried). */
+void sample_silence_cause(struct cluster_state *snapshot, size_t server, enum err_cause cause, const char *detail,
+                          const char *by_exec);
+
 /* The container does not run. reason NULL: terminated. */
 void sample_stop(struct cluster_state *snapshot, size_t server, const char *waiting_reason);
 

@@ -83,3 +83,20 @@ Test(err, exit_codes)
 		cr_expect_eq(err_exit_code(&err), rows[i].code, "kind %d", (int)rows[i].kind);
 	}
 }
+
+Test(err, a_cause_is_found_after_wrap_join_and_copy)
+{
+	_cleanup_err_ struct err first = ERR_INIT, second = ERR_INIT, copy = ERR_INIT;
+
+	err_set(&first, ERR_UNREACHABLE, "one");
+	err_set_cause(&first, ERR_CAUSE_PORT_CLOSED, "8500");
+	err_wrap(&first, "pod");
+	err_set(&second, ERR_FAILED, "two");
+	err_join(&second, &first, &second, "both");
+	err_copy(&copy, &second);
+	err_release(&second);
+	cr_expect_str_eq(copy.message, "both");
+	cr_expect_str_eq(copy.parts[1].message, "two");
+	cr_expect_str_eq(err_with_cause(&copy, ERR_CAUSE_PORT_CLOSED)->detail, "8500");
+	cr_expect_null(err_with_cause(&copy, ERR_CAUSE_PROXY));
+}

@@ -389,27 +389,30 @@ Test(assess, a_refusal_by_all_servers_is_one_finding)
 {
 	static const struct {
 		enum err_kind kind;
+		enum err_cause cause;
 		const char *message, *judgement;
 	} cases[] = {
-		{ ERR_FORBIDDEN, FORBIDDEN_EXEC, "UNKNOWN exec-denied" },
-		{ ERR_UNREACHABLE,
+		{ ERR_FORBIDDEN, ERR_CAUSE_OTHER, FORBIDDEN_EXEC, "UNKNOWN exec-denied" },
+		{ ERR_UNREACHABLE, ERR_CAUSE_PROXY,
 		  "by tunnel: pod a port 8500: a proxy before the API server blocks exec and port-forward: it answered "
 		  "403; by exec: pod a: a proxy before the API server blocks exec and port-forward: it answered 403",
 		  "UNKNOWN proxy-blocks" },
-		{ ERR_FORBIDDEN, FORBIDDEN_TUNNEL, "UNKNOWN portforward-denied" },
-		{ ERR_FORBIDDEN, "by tunnel: " FORBIDDEN_TUNNEL "; by exec: " FORBIDDEN_EXEC,
+		{ ERR_FORBIDDEN, ERR_CAUSE_OTHER, FORBIDDEN_TUNNEL, "UNKNOWN portforward-denied" },
+		{ ERR_FORBIDDEN, ERR_CAUSE_OTHER, "by tunnel: " FORBIDDEN_TUNNEL "; by exec: " FORBIDDEN_EXEC,
 		  "UNKNOWN portforward-denied" },
-		{ ERR_FORBIDDEN, "Consul refuses /v1/agent/self: Permission denied", "UNKNOWN acl-denied" },
-		{ ERR_FORBIDDEN,
+		{ ERR_FORBIDDEN, ERR_CAUSE_ACL, "Consul refuses /v1/agent/self: Permission denied",
+		  "UNKNOWN acl-denied" },
+		{ ERR_FORBIDDEN, ERR_CAUSE_ACL,
 		  "by tunnel: Consul refuses /v1/agent/self: Permission denied; by exec: " FORBIDDEN_EXEC,
 		  "UNKNOWN acl-denied" },
-		{ ERR_FORBIDDEN, "/v1/agent/members: no member is listed, not even the server itself",
+		{ ERR_FORBIDDEN, ERR_CAUSE_ACL, "/v1/agent/members: no member is listed, not even the server itself",
 		  "UNKNOWN acl-denied" },
-		{ ERR_UNAVAILABLE,
+		{ ERR_UNAVAILABLE, ERR_CAUSE_OTHER,
 		  "Consul answers /v1/agent/self with 400: Client sent an HTTP request to an HTTPS server.",
 		  "UNKNOWN tls-mismatch" },
-		{ ERR_UNREACHABLE, "SSL routines::wrong version number", "UNKNOWN tls-mismatch" },
-		{ ERR_UNREACHABLE, "SSL routines::tlsv13 alert certificate required", "UNKNOWN client-certificate" },
+		{ ERR_UNREACHABLE, ERR_CAUSE_OTHER, "SSL routines::wrong version number", "UNKNOWN tls-mismatch" },
+		{ ERR_UNREACHABLE, ERR_CAUSE_OTHER, "SSL routines::tlsv13 alert certificate required",
+		  "UNKNOWN client-certificate" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -417,8 +420,10 @@ Test(assess, a_refusal_by_all_servers_is_one_finding)
 		struct assessment assessment;
 
 		sample_init(&snapshot, 3);
-		for (size_t k = 0; k < 3; k++)
+		for (size_t k = 0; k < 3; k++) {
 			sample_silence(&snapshot, k, cases[i].kind, cases[i].message);
+			sample_silence_cause(&snapshot, k, cases[i].cause, cases[i].message, NULL);
+		}
 		assess(&snapshot, &assessment);
 		cr_expect_str_eq(assessment.summary, "none of 3 servers answers");
 		cr_expect_not_null(strstr(assessment.findings.items[0].message, "consul-0, consul-1 and consul-2"));

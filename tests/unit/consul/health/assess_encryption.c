@@ -489,11 +489,11 @@ Test(assess_encryption, a_refusal_by_tunnel_leaves_out_the_error_of_exec)
 
 	sample_init(&snapshot, 3);
 	snapshot.token.source = TOKEN_GIVEN;
-	for (size_t i = 0; i < 3; i++)
-		sample_silence(
-		    &snapshot, i, ERR_FORBIDDEN,
-		    "by tunnel: Consul refuses /v1/agent/self: Permission denied; by exec: pods \"consul-0\" is "
-		    "forbidden: User \"u\" cannot get resource \"pods/exec\"");
+	for (size_t i = 0; i < 3; i++) {
+		sample_silence(&snapshot, i, ERR_FORBIDDEN, "Consul refuses /v1/agent/self: Permission denied");
+		sample_silence_cause(&snapshot, i, ERR_CAUSE_ACL, NULL,
+		                     "pods \"consul-0\" is forbidden: User \"u\" cannot get resource \"pods/exec\"");
+	}
 	expect_finding(&snapshot, "acl-denied",
 	               "Consul's ACLs deny access to consul-0, consul-1 and consul-2: Consul refuses "
 	               "/v1/agent/self: Permission denied",

@@ -111,16 +111,18 @@ Test(remedy, a_lost_majority_leads_to_recover)
 Test(remedy, a_refused_connection_is_short)
 {
 	static const struct {
-		const char *error, *message, *command;
+		const char *port, *error, *message, *command;
 	} cases[] = {
-		{ "by tunnel: pod consul-2 port 8500: nothing listens on that port (connection refused); by exec: Get "
+		{ "8500",
+		  "by tunnel: pod consul-2 port 8500: nothing listens on that port (connection refused); by exec: Get "
 		  "\"http://127.0.0.1:8500/v1/agent/self\": dial tcp 127.0.0.1:8500: connect: connection refused",
 		  "consul-2 runs but does not answer: nothing listens on port 8500 (connection refused)",
 		  "kubectl logs consul-2 -n ns -c consul" },
-		{ "dial tcp 127.0.0.1: connect: connection refused",
+		{ NULL, "dial tcp 127.0.0.1: connect: connection refused",
 		  "consul-2 runs but does not answer: nothing listens on its port (connection refused)",
 		  "kubectl logs consul-2 -n ns -c consul" },
-		{ "by tunnel: pod consul-2 port 8500: nothing listens on that port (connection refused); by exec: pod "
+		{ "8500",
+		  "by tunnel: pod consul-2 port 8500: nothing listens on that port (connection refused); by exec: pod "
 		  "consul-2: "
 		  "an error on the server (\"container not found (\\\"consul\\\")\") has prevented the request from "
 		  "succeeding",
@@ -133,6 +135,8 @@ Test(remedy, a_refused_connection_is_short)
 
 		sample_init(&snapshot, 3);
 		sample_silence(&snapshot, 2, ERR_UNREACHABLE, cases[i].error);
+		if (cases[i].port)
+			sample_silence_cause(&snapshot, 2, ERR_CAUSE_PORT_CLOSED, cases[i].port, NULL);
 		assess(&snapshot, &assessment);
 		cr_expect_str_eq(sample_finding(&assessment, "agent-silent")->message, cases[i].message);
 		cr_expect_str_eq(sample_finding(&assessment, "agent-silent")->command, cases[i].command);
