@@ -6,25 +6,17 @@
 #include <stdint.h>
 
 #include "cmd/cmd.h"
-#include "consul/manifest/cronjob.h"
-#include "consul/observe/cluster.h"
-#include "kube/apply/apply.h"
+#include "consul/backup/schedule.h"
 
 /* The key of the values file that has those of these options. */
 #define SCHEDULE_KEY "snapshotSchedule"
 
 struct schedule_options {
-	const char *cron;
-	int64_t keep;
-	const char *storage_size;
-	const char *storage_class;
-	struct snapshot_remote to;
-	bool verifies, says_verifies; /* the second: the first was given */
+	struct schedule_request request;
 	bool skips_try;
 	bool show;
 	bool remove;
 	enum cmd_dry_run dry_run;
-	bool is_of_file; /* it is repeated by each deploy */
 	bool overwrites; /* what others have edited */
 };
 
@@ -43,23 +35,8 @@ extern const struct option schedule_option_table[];
 /* ERR_USAGE: the value of that option is no remote of rclone, or has a secret in it. NULL and "" are fine. Pure. */
 int schedule_check_remote(const char *path, const char *option, struct err *err) __attribute__((warn_unused_result));
 
-/* *ret_json is NULL if there is none, or only one of that name that the user has written. */
-int schedule_read_cron_job(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
-	__attribute__((warn_unused_result));
-
 /* ERR_USAGE. Pure. */
 int schedule_check_options(const struct schedule_options *options, struct err *err) __attribute__((warn_unused_result));
-
-/* The present schedule by the keys of the options; owned. NULL: there is none, or the cluster has no client. */
-int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_keys, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
- * The objects, located and read. What options do not say stays as it is. servers has set, image, acls, and the way to them.
- */
-int schedule_plan(const struct consul_cluster *cluster, const struct schedule_options *options,
-		  struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects, struct err *err)
-	__attribute__((warn_unused_result));
 
 /* Tries the remote and the servers from pods like the template's. Without a remote, missing rights are only a warning. */
 int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template, struct err *err)

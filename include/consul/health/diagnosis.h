@@ -99,6 +99,8 @@ extern const struct diagnosis_check member_checks[];
 extern const struct diagnosis_check leader_checks[];
 extern const struct diagnosis_check raft_checks[];
 extern const struct diagnosis_check setup_checks[];
+extern const struct diagnosis_check budget_checks[];
+extern const struct diagnosis_check snapshot_checks[];
 extern const struct diagnosis_check update_checks[];
 extern const struct diagnosis_check owner_checks[];
 extern const struct diagnosis_check workload_checks[];

@@ -197,7 +197,7 @@ int deploy_check_wait(const struct deploy_run *run, const struct deploy_round *r
 		what = "ACLs are set up when there is a leader";
 	else if (plan->renewal.added.count > 0 && !plan->renewal.is_due && !plan->former.adopts)
 		what = "the certificate gets its names when the servers run";
-	else if (options->schedule.is_of_file)
+	else if (options->schedule.request.is_of_file)
 		what = "the schedule for snapshots is set up when there is a leader";
 	else if (!volumes_plan_is_empty(&round->volumes.plan))
 		what = "the volumes change in several steps";

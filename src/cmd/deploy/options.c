@@ -343,14 +343,14 @@ static int take_file(const struct cmd_context *context, struct deploy_options *o
 	    json_get(options->file.keys, "aclDefaultPolicy"))
 		return err_set(err, ERR_CONFIG, "--values: \"aclDefaultPolicy\" needs \"acls: true\"");
 	schedule = json_get(options->file.keys, SCHEDULE_KEY);
-	options->schedule.is_of_file = schedule;
+	options->schedule.request.is_of_file = schedule;
 	for (const struct option *option = schedule_option_table; option->name; option++) {
 		const char *text = option->key ? json_string_at(schedule, option->key) : NULL;
 
 		if (text && option_give(option, &options->schedule, text, &of_schedule, err) < 0)
 			return -1;
 	}
-	options->schedule.says_verifies = option_was_given(&of_schedule, "verify");
+	options->schedule.request.says_verifies = option_was_given(&of_schedule, "verify");
 	return schedule_check_options(&options->schedule, err) < 0 ? err_wrap(err, "--values: " SCHEDULE_KEY) : 0;
 }
 

@@ -141,7 +141,7 @@ static int finish(struct deploy_run *run, struct deploy_round *round, struct err
 		return -1;
 	schedule.overwrites = run->overwrites_schedule;
 	schedule.skips_try = run->options->skip_preflight;
-	if (schedule.is_of_file && schedule_run(run->context, &schedule, err) < 0)
+	if (schedule.request.is_of_file && schedule_run(run->context, &schedule, err) < 0)
 		return err_wrap(err, "the servers are deployed, but not the schedule for snapshots");
 	deploy_print_addresses(run, &round->plan);
 	deploy_warn_access(run, &round->plan);

@@ -16,10 +16,10 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 	}
 	if (options->remove || !present)
 		return;
-	if (options->keep > 0 && options->keep < json_int_at(present, "keep", 0))
+	if (options->request.keep > 0 && options->request.keep < json_int_at(present, "keep", 0))
 		strv_addf(&plan->losses, SCHEDULE_KEY ".keep: the next job deletes all snapshots but the newest %lld",
-		          (long long)options->keep);
-	if (options->to.path && !*options->to.path && json_get(present, "to"))
+		          (long long)options->request.keep);
+	if (options->request.to.path && !*options->request.to.path && json_get(present, "to"))
 		strv_add(&plan->losses, SCHEDULE_KEY ".to: no more snapshots are copied out of the cluster");
 	cJSON_ArrayForEach (item, json_get(run->options->file.keys, SCHEDULE_KEY)) {
 		const cJSON *live = json_get(present, item->string);
@@ -76,16 +76,16 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 	_cleanup_json_ cJSON *present = NULL;
 	int status;
 
-	if (!options->schedule.is_of_file)
+	if (!options->schedule.request.is_of_file)
 		warn_of_jobs(run, plan);
-	if (!options->schedule.is_of_file || run->applied)
+	if (!options->schedule.request.is_of_file || run->applied)
 		return 0;
 	if (schedule_read(run->cluster, deploy_deadline_ms(run), &present, err) < 0)
 		return -1;
 	list_changes(run, present, plan);
 	if (options->schedule.remove)
 		return 0;
-	status = schedule_plan(run->cluster, &options->schedule,
+	status = schedule_plan(run->cluster, &options->schedule.request,
 	                       (struct schedule_settings){ .set = set->result ? set->result : set->json,
 	                                                   .image = json_string_at(plan->definition, "image"),
 	                                                   .https = json_bool_at(plan->definition, "tls", false),

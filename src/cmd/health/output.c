@@ -1,6 +1,6 @@
 #include "cmd/health/output.h"
 
-#include "consul/health/monitoring.h"
+#include "consul/health/output_monitoring.h"
 #include "consul/health/output_json.h"
 #include "util/json.h"
 #include "util/mem.h"

@@ -14,7 +14,6 @@
 #include "consul/security/client_secret.h"
 #include "consul/backup/job_access.h"
 #include "consul/snapshot/save.h"
-#include "consul/backup/stored.h"
 #include "kube/objects/delete.h"
 #include "kube/objects/quota.h"
 #include "kube/rest/resource.h"
@@ -23,7 +22,6 @@
 #include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
-#include "util/random.h"
 #include "util/str.h"
 
 #define TIMEOUT_MS ((int64_t)60 * 1000)
@@ -31,24 +29,25 @@
 #define MEASURE_MS ((int64_t)20 * 1000)
 
 const struct option schedule_option_table[] = {
-	OPTION(struct schedule_options, cron, OPTION_STRING, "schedule", .key = "schedule", .value_name = "CRON",
+	OPTION(struct schedule_options, request.cron, OPTION_STRING, "schedule", .key = "schedule",
+	       .value_name = "CRON",
 	       .help = "When to save a snapshot, in cron's format, most often in UTC. \"" SCHEDULE_CRON
 	               "\" unless given: each day at 3:00."),
-	OPTION(struct schedule_options, keep, OPTION_INT, "keep", .key = "keep", .min = 1, .max = SCHEDULE_KEEP_MAX,
-	       .help = "How many snapshots to keep. 7 unless given."),
-	OPTION(struct schedule_options, to.path, OPTION_STRING, "to", .key = "to", .value_name = "REMOTE",
+	OPTION(struct schedule_options, request.keep, OPTION_INT, "keep", .key = "keep", .min = 1,
+	       .max = SCHEDULE_KEEP_MAX, .help = "How many snapshots to keep. 7 unless given."),
+	OPTION(struct schedule_options, request.to.path, OPTION_STRING, "to", .key = "to", .value_name = "REMOTE",
 	       .help = "Copy each snapshot to this remote of rclone, such as s3:bucket/folder. '' ends that."),
-	SCHEDULE_REMOTE_OPTIONS(struct schedule_options, to),
-	OPTION(struct schedule_options, verifies, OPTION_FLAG, "verify", .key = "verify",
+	SCHEDULE_REMOTE_OPTIONS(struct schedule_options, request.to),
+	OPTION(struct schedule_options, request.verifies, OPTION_FLAG, "verify", .key = "verify",
 	       .help =
 	           "Each job restores its snapshot into a throwaway server first. On unless --verify=false: it needs "
 	           "as much memory as a server."),
-	OPTION(struct schedule_options, storage_size, OPTION_STRING, "storage-size", .key = "storageSize",
+	OPTION(struct schedule_options, request.storage_size, OPTION_STRING, "storage-size", .key = "storageSize",
 	       .value_name = "SIZE",
 	       .help =
 	           "Size of the claim, which must have room for one snapshot more than are kept. " SCHEDULE_STORAGE_SIZE
 	           " unless given. A new schedule with --to has no claim unless given; 0 ends the use of one."),
-	OPTION(struct schedule_options, storage_class, OPTION_STRING, "storage-class", .key = "storageClass",
+	OPTION(struct schedule_options, request.storage_class, OPTION_STRING, "storage-class", .key = "storageClass",
 	       .value_name = "CLASS", .complete = COMPLETE_STORAGE_CLASS,
 	       .help = "StorageClass of the claim. The default class of the Kubernetes cluster unless given."),
 	OPTION(struct schedule_options, show, OPTION_FLAG, "show",
@@ -74,37 +73,6 @@ struct schedule_run {
 };
 
 /* ----------------------------------------------------------------------------------------- what there is */
-
-static char *path_of(const struct consul_cluster *cluster, enum kube_resource resource, const char *suffix)
-{
-	_cleanup_free_ char *name = xasprintf("%s%s", cluster_name(cluster), suffix);
-
-	return kube_object_path(resource, cluster->namespace_name, name);
-}
-
-/* *ret_json is NULL if there is no such object. */
-static int read_object(const struct consul_cluster *cluster, const char *path, int64_t deadline_ms, cJSON **ret_json,
-                       struct err *err)
-{
-	_cleanup_err_ struct err failure = ERR_INIT;
-
-	*ret_json = NULL;
-	if (kube_client_get(cluster->client, path, deadline_ms, ret_json, &failure) == 0 ||
-	    failure.kind == ERR_NOT_FOUND)
-		return 0;
-	return err_move(err, &failure);
-}
-
-int schedule_read_cron_job(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
-{
-	_cleanup_free_ char *path = path_of(cluster, KUBE_CRONJOBS, "-snapshot");
-
-	if (cluster->client && read_object(cluster, path, deadline_ms, ret_json, err) < 0)
-		return -1;
-	if (!manifest_is_ours(*ret_json))
-		cJSON_Delete(TAKE(*ret_json));
-	return 0;
-}
 
 static bool has_acls(const struct schedule_run *run)
 {
@@ -142,11 +110,12 @@ static int find_other_way(struct schedule_run *run, struct schedule_settings *se
 /* To servers of `deploy`, the jobs use the Service of clients, and the authority in the Secret. */
 static int find_way(struct schedule_run *run, struct schedule_settings *servers, struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run->cluster, KUBE_SERVICES, "-client");
+	_cleanup_free_ char *path = schedule_object_path(run->cluster, KUBE_SERVICES, "-client");
 	_cleanup_json_ cJSON *service = NULL;
 
 	if (cluster_read_workload(run->cluster, &run->state, run->deadline_ms, &run->set, err) < 0 ||
-	    (manifest_is_ours(run->set) && read_object(run->cluster, path, run->deadline_ms, &service, err) < 0))
+	    (manifest_is_ours(run->set) &&
+	     schedule_read_object(run->cluster, path, run->deadline_ms, &service, err) < 0))
 		return -1;
 	*servers = (struct schedule_settings){ .set = run->set,
 		                               .image = run->server->container->image,
@@ -200,12 +169,12 @@ static int show(struct schedule_run *run, struct err *err)
 static int delete_object(struct schedule_run *run, enum kube_resource resource, const char *suffix, const char *shown,
                          struct err *err)
 {
-	_cleanup_free_ char *path = path_of(run->cluster, resource, suffix);
+	_cleanup_free_ char *path = schedule_object_path(run->cluster, resource, suffix);
 	_cleanup_json_secret_ cJSON *live = NULL;
 	const bool is_real = run->options->dry_run == CMD_DRY_RUN_NONE;
 	bool deleted = false;
 
-	if (read_object(run->cluster, path, run->deadline_ms, &live, err) < 0)
+	if (schedule_read_object(run->cluster, path, run->deadline_ms, &live, err) < 0)
 		return -1;
 	if (!manifest_is_ours(live))
 		return 0;
@@ -225,7 +194,7 @@ static int remove_schedule(struct schedule_run *run, struct err *err)
 	_cleanup_free_ char *remote = settings.remote.path ? str_visible(settings.remote.path, 0) : NULL;
 
 	if (!run->live)
-		return run->options->is_of_file ? 0 : show(run, err);
+		return run->options->request.is_of_file ? 0 : show(run, err);
 	if (run->options->dry_run == CMD_DRY_RUN_NONE && settings.acls &&
 	    snapshot_token_remove(cluster->client, &run->state, run->server, &cluster->access, run->deadline_ms, err) <
 	        0)
@@ -242,113 +211,6 @@ static int remove_schedule(struct schedule_run *run, struct err *err)
 }
 
 /* ------------------------------------------------------------------------------------------------ making */
-
-/* What there is, as settings that borrow from the CronJob and the claim. Those are NULL if there is no schedule. */
-static int read_present(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_job, cJSON **ret_claim,
-                        struct schedule_settings *ret, struct err *err)
-{
-	_cleanup_free_ char *path = path_of(cluster, KUBE_CLAIMS, "-snapshots");
-
-	if (schedule_read_cron_job(cluster, deadline_ms, ret_job, err) < 0)
-		return -1;
-	*ret = snapshot_pod_settings(json_at(*ret_job, SCHEDULE_TEMPLATE));
-	if (ret->has_claim && read_object(cluster, path, deadline_ms, ret_claim, err) < 0)
-		return -1;
-	ret->cron = json_string_at(*ret_job, "spec.schedule");
-	ret->storage_size = json_string_at(*ret_claim, "spec.resources.requests.storage");
-	ret->storage_class = json_string_at(*ret_claim, "spec.storageClassName");
-	return 0;
-}
-
-int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_keys, struct err *err)
-{
-	_cleanup_json_ cJSON *job = NULL, *claim = NULL;
-	struct schedule_settings present;
-
-	if (read_present(cluster, deadline_ms, &job, &claim, &present, err) < 0)
-		return -1;
-	/* clang-format off */
-	*ret_keys = !job ? NULL : json_object(
-		"schedule", json_string(present.cron),
-		"keep", present.keep > 0 ? json_int(present.keep) : NULL,
-		"to", json_string(present.remote.path),
-		"remoteSecret", json_string(present.remote.secret),
-		"serviceAccount", json_string(present.remote.account),
-		"rcloneImage", json_string(present.remote.image),
-		"verify", present.is_of_earlier_release ? NULL : json_bool(present.verifies),
-		"storageSize", json_string(present.storage_size),
-		"storageClass", json_string(present.storage_class),
-		NULL);
-	/* clang-format on */
-	return 0;
-}
-
-static const char *first_of(const char *given, const char *present, const char *otherwise)
-{
-	return given ? given : present ? present : otherwise;
-}
-
-/* A file that does not name the rehearsal leaves a schedule of an earlier release without it. */
-static int merge(const struct schedule_options *options, const struct schedule_settings *present,
-                 struct schedule_settings *settings, struct err *err)
-{
-	const struct snapshot_remote *to = &options->to, *was = &present->remote;
-
-	settings->cron = first_of(options->cron, present->cron, SCHEDULE_CRON);
-	settings->keep = options->keep > 0 ? options->keep : present->keep > 0 ? present->keep : SCHEDULE_KEEP;
-	settings->verifies = options->says_verifies           ? options->verifies
-	                     : present->is_of_earlier_release ? !options->is_of_file
-	                                                      : present->verifies || !present->image;
-	settings->series = first_of(NULL, present->series, settings->series);
-	settings->remote = (struct snapshot_remote){ .path = first_of(to->path, was->path, ""),
-		                                     .secret = first_of(to->secret, was->secret, NULL),
-		                                     .account = first_of(to->account, was->account, NULL),
-		                                     .image = first_of(to->image, was->image, NULL) };
-	settings->storage_size = first_of(options->storage_size, present->storage_size, SCHEDULE_STORAGE_SIZE);
-	settings->storage_class = first_of(options->storage_class, present->storage_class, NULL);
-	settings->has_claim = options->storage_size
-	                          ? !str_equal(options->storage_size, "0")
-	                          : present->has_claim || options->storage_class || !*settings->remote.path;
-	if (*settings->remote.path)
-		return 0;
-	if (!str_is_empty(to->secret) || !str_is_empty(to->image))
-		return err_set(err, ERR_USAGE, "rclone's Secret and image need a remote (--to)");
-	return settings->has_claim ? 0 : err_set(err, ERR_USAGE, "a schedule without a claim needs a remote (--to)");
-}
-
-/* A Secret that exists keeps its token; a claim only changes if that is asked for. */
-int schedule_plan(const struct consul_cluster *cluster, const struct schedule_options *options,
-                  struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects,
-                  struct err *err)
-{
-	struct schedule_settings settings = servers, present;
-	_cleanup_json_secret_ cJSON *objects = NULL, *job = NULL, *claim = NULL;
-	_cleanup_secret_ char *token = NULL, *series = NULL;
-
-	if ((settings.acls && random_uuid(&token, err) < 0) || random_uuid(&series, err) < 0 ||
-	    read_present(cluster, deadline_ms, &job, &claim, &present, err) < 0)
-		return -1;
-	series[STORED_SERIES_LENGTH] = '\0';
-	settings.namespace_name = cluster->namespace_name;
-	settings.name = cluster->name;
-	settings.token = token;
-	settings.series = series;
-	if (merge(options, &present, &settings, err) < 0)
-		return -1;
-	objects = schedule_render(&settings);
-	while (objects->child) {
-		cJSON *json = cJSON_DetachItemFromArray(objects, 0);
-		const char *kind = json_string_at(json, "kind");
-
-		apply_list_add(ret_objects, json)->create_only =
-		    str_equal(kind, "Secret") || (str_equal(kind, "PersistentVolumeClaim") && !options->storage_size &&
-		                                  !(claim && options->storage_class));
-	}
-	if (apply_locate(cluster->client, MANIFEST_MANAGED_BY, ret_objects, cluster->namespace_name, deadline_ms, err) <
-	    0)
-		return -1;
-	return cluster->client ? apply_read(cluster->client, ret_objects, deadline_ms, err) : 0;
-}
 
 static const struct apply_object *object_of(const struct apply_list *list, const char *kind)
 {
@@ -388,7 +250,7 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 	if (options->dry_run != CMD_DRY_RUN_NONE && snapshot_pod_settings(template).remote.path)
 		cmd_notify(run->context, "A dry run does not try the remote.");
 	if (options->dry_run != CMD_DRY_RUN_NONE || options->skips_try ||
-	    (options->is_of_file && apply_is_part(template, json_at(job->live, SCHEDULE_TEMPLATE))))
+	    (options->request.is_of_file && apply_is_part(template, json_at(job->live, SCHEDULE_TEMPLATE))))
 		return 0;
 	if (schedule_try(run->context, run->cluster, template, err) < 0)
 		return -1;
@@ -467,15 +329,15 @@ static int make(struct schedule_run *run, struct err *err)
 	const struct apply_object *claim;
 
 	if (find_way(run, &servers, err) < 0 ||
-	    schedule_plan(cluster, options, servers, run->deadline_ms, &list, err) < 0 || check(run, &list, err) < 0 ||
-	    apply(run, &list, err) < 0)
+	    schedule_plan(cluster, &options->request, servers, run->deadline_ms, &list, err) < 0 ||
+	    check(run, &list, err) < 0 || apply(run, &list, err) < 0)
 		return -1;
 	if (servers.acls && is_real &&
 	    snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access, &(struct lease_check){ 0 },
 	                       run->deadline_ms, err) < 0)
 		return err_wrap(err, "the schedule exists, but its jobs have no ACL token yet");
 	claim = object_of(&list, "PersistentVolumeClaim");
-	if (!is_real || !claim || (options->is_of_file && !has_changed(&list)))
+	if (!is_real || !claim || (options->request.is_of_file && !has_changed(&list)))
 		return 0;
 	return warn_of_size(run, snapshot_pod_settings(json_at(cron_job_of(&list)->json, SCHEDULE_TEMPLATE)).keep,
 	                    claim_bytes(claim), err);
@@ -507,11 +369,11 @@ int schedule_check_options(const struct schedule_options *options, struct err *e
 
 	if (options->show && options->remove)
 		return err_set(err, ERR_USAGE, "--show and --remove cannot be combined");
-	if (options->cron && cron_parse(options->cron, &cron, err) < 0) {
+	if (options->request.cron && cron_parse(options->request.cron, &cron, err) < 0) {
 		err->kind = ERR_USAGE;
 		return err_wrap(err, "--schedule");
 	}
-	return schedule_check_remote(options->to.path, "--to", err);
+	return schedule_check_remote(options->request.to.path, "--to", err);
 }
 
 static int run_steps(struct schedule_run *run, struct err *err)
@@ -547,7 +409,7 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 	struct schedule_options options = *(const struct schedule_options *)context->options;
 
 	(void)ret_exit_code;
-	options.says_verifies = option_was_given(context->words, "verify");
+	options.request.says_verifies = option_was_given(context->words, "verify");
 	return schedule_run(context, &options, err);
 }
 

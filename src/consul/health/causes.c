@@ -1,7 +1,7 @@
 /* Which findings follow from others. */
 #include "consul/health/evidence.h"
 
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "util/mem.h"
 
 /* With enough live voters, a server that is missing is no reason to have no leader. */
@@ -12,7 +12,7 @@ static bool lacks_servers(const struct diagnosis *diagnosis)
 
 static bool rpc_has_expired(const struct diagnosis *diagnosis)
 {
-	_cleanup_free_ char *expired = symptom_expired(diagnosis->state);
+	_cleanup_free_ char *expired = condition_expired(diagnosis->state);
 
 	return expired != NULL;
 }

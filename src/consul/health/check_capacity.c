@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "consul/health/remedy.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/log_patterns.h"
 #include "util/format.h"
 #include "util/mem.h"
@@ -26,7 +26,7 @@ static void check_full(struct diagnosis *diagnosis)
 	const char *words = NULL;
 	struct finding *finding;
 
-	symptom_group(diagnosis, symptom_is_full, &group);
+	condition_group(diagnosis, condition_is_full, &group);
 	if (group.count == 0)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_VOLUME_FULL, group_single(&group), "the data volume%s of %s %s full",
@@ -36,7 +36,7 @@ static void check_full(struct diagnosis *diagnosis)
 		words = group.infos[i]->server->diagnostics.log.of[LOG_ERROR_FULL].words;
 	if (words)
 		finding_set_cause(finding, "Consul says: %s", words);
-	else if (symptom_lacks_segment(diagnosis->state, group.infos[0]->server))
+	else if (condition_lacks_segment(diagnosis->state, group.infos[0]->server))
 		finding_set_cause(finding, "df shows less than the %d MiB that the write-ahead log takes at a time",
 		                  WAL_SEGMENT_MIB);
 	else
@@ -76,7 +76,7 @@ static void check_sealed(struct diagnosis *diagnosis)
 	               "raft stores nothing until Consul restarts with room on its volume", &sealed);
 	_cleanup_free_ char *words = NULL;
 
-	symptom_group(diagnosis, symptom_is_full, &full);
+	condition_group(diagnosis, condition_is_full, &full);
 	for (size_t i = 0; i < sealed.count; i++)
 		if (sealed.infos[i]->server->diagnostics.volume.size > 0 && !sealed.infos[i]->server->other)
 			strv_add(&with_room, server_name(sealed.infos[i]));
@@ -100,7 +100,7 @@ static void check_checksums(struct diagnosis *diagnosis)
 
 static const struct usage *volume_of(const struct diagnosis *diagnosis, const struct server_info *info)
 {
-	return symptom_is_full(diagnosis->state, info->server) ? NULL : &info->server->diagnostics.volume;
+	return condition_is_full(diagnosis->state, info->server) ? NULL : &info->server->diagnostics.volume;
 }
 
 static const struct usage *memory_of(const struct diagnosis *diagnosis, const struct server_info *info)
@@ -121,7 +121,7 @@ find_tight(struct diagnosis *diagnosis,
 
 		if (!usage || usage->size == 0 ||
 		    (usage_percent(usage) < USAGE_WARN_PERCENT &&
-		     !(room_of == volume_of && symptom_lacks_segment(diagnosis->state, info->server))))
+		     !(room_of == volume_of && condition_lacks_segment(diagnosis->state, info->server))))
 			continue;
 		group_add(group, info);
 		if (!fullest || usage_percent(usage) > usage_percent(fullest))
@@ -144,7 +144,7 @@ static void check_filling(struct diagnosis *diagnosis)
 	                  "the data volume%s of %s %s %" PRId64 " %% full: %s", PLURAL(group.count),
 	                  group_names(&group), group.count == 1 ? "is" : "are up to", usage_percent(fullest), text);
 	group_mark(&group, finding, false);
-	if (symptom_lacks_segment(diagnosis->state, group.infos[0]->server))
+	if (condition_lacks_segment(diagnosis->state, group.infos[0]->server))
 		finding_set_cause(finding, "the write-ahead log has no room for its next %d MiB; it will stop storing",
 		                  WAL_SEGMENT_MIB);
 	else
@@ -185,7 +185,7 @@ static void check_cpu(struct diagnosis *diagnosis)
 	const struct server *server;
 	struct finding *finding;
 
-	symptom_group(diagnosis, is_throttled, &group);
+	condition_group(diagnosis, is_throttled, &group);
 	if (group.count == 0)
 		return;
 	server = group.infos[0]->server;
@@ -204,8 +204,8 @@ static void check_cpu(struct diagnosis *diagnosis)
 
 static void check_repeated_errors(struct diagnosis *diagnosis)
 {
-	symptom_report(diagnosis, LOG_ERROR_STORAGE, FINDING_STORAGE_ERRORS, "raft cannot use the data volume of");
-	symptom_report(diagnosis, LOG_ERROR_FILES, FINDING_OUT_OF_FILES, "too many files are open on");
+	condition_report(diagnosis, LOG_ERROR_STORAGE, FINDING_STORAGE_ERRORS, "raft cannot use the data volume of");
+	condition_report(diagnosis, LOG_ERROR_FILES, FINDING_OUT_OF_FILES, "too many files are open on");
 }
 
 const struct diagnosis_check capacity_checks[] = {

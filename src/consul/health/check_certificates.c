@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "consul/health/remedy.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/encryption.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -74,12 +74,12 @@ static void check_trust(struct diagnosis *diagnosis)
 /* An authority that has expired is the cause, and has its finding. */
 static void check_untrusted(struct diagnosis *diagnosis)
 {
-	_cleanup_free_ char *expired = symptom_expired(diagnosis->state), *words = NULL;
+	_cleanup_free_ char *expired = condition_expired(diagnosis->state), *words = NULL;
 	_cleanup_group_ struct group group = GROUP_INIT;
 	_cleanup_strv_ struct strv pods = STRV_INIT;
 	struct finding *finding;
 
-	symptom_group(diagnosis, symptom_cert_untrusted, &group);
+	condition_group(diagnosis, condition_cert_untrusted, &group);
 	if (group.count == 0 || expired)
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_AUTHORITY_NOT_LOADED, group_single(&group),

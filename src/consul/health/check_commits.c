@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "consul/health/remedy.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/log_patterns.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -30,8 +30,8 @@ static void explain_stall(const struct diagnosis *diagnosis, struct finding *fin
 {
 	_cleanup_group_ struct group full = GROUP_INIT, failing = GROUP_INIT;
 
-	symptom_group(diagnosis, symptom_is_full, &full);
-	symptom_group(diagnosis, has_failing_storage, &failing);
+	condition_group(diagnosis, condition_is_full, &full);
+	condition_group(diagnosis, has_failing_storage, &failing);
 	remedy_explain(finding);
 	if (full.count > 0) {
 		finding_set_cause(finding, "the data volume%s of %s %s full", PLURAL(full.count), group_names(&full),
@@ -65,7 +65,7 @@ static void check_stalled(struct diagnosis *diagnosis)
 
 static void check_elections(struct diagnosis *diagnosis)
 {
-	const struct log_error_count *elections = symptom_elections(diagnosis->state);
+	const struct log_error_count *elections = condition_elections(diagnosis->state);
 	_cleanup_free_ char *span = NULL, *last = NULL;
 	_cleanup_group_ struct group full = GROUP_INIT;
 	struct finding *finding;
@@ -81,7 +81,7 @@ static void check_elections(struct diagnosis *diagnosis)
 	last = clock_format_age(calm_s);
 	finding = diagnosis_add(diagnosis, FINDING_LEADER_UNSTABLE, NULL,
 	                        "%" PRId64 " elections in %s, the last one %s ago", elections->count, span, last);
-	symptom_group(diagnosis, symptom_is_full, &full);
+	condition_group(diagnosis, condition_is_full, &full);
 	if (full.count > 0)
 		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
 	else
@@ -92,8 +92,8 @@ static void check_elections(struct diagnosis *diagnosis)
 
 static void check_repeated_errors(struct diagnosis *diagnosis)
 {
-	symptom_report(diagnosis, LOG_ERROR_GOSSIP, FINDING_GOSSIP_ERRORS, "gossip does not get through on");
-	symptom_report(diagnosis, LOG_ERROR_TLS, FINDING_TLS_ERRORS, "TLS connections fail on");
+	condition_report(diagnosis, LOG_ERROR_GOSSIP, FINDING_GOSSIP_ERRORS, "gossip does not get through on");
+	condition_report(diagnosis, LOG_ERROR_TLS, FINDING_TLS_ERRORS, "TLS connections fail on");
 }
 
 /* ---------------------------------------------------------------------------------------------- others */
@@ -150,7 +150,7 @@ static void check_clients(struct diagnosis *diagnosis)
 	_cleanup_free_ char *list = NULL, *command = NULL;
 	struct finding *finding;
 
-	symptom_failed_clients(diagnosis->assessment, &names);
+	condition_failed_clients(diagnosis->assessment, &names);
 	if (names.count == 0)
 		return;
 	list = list_names(&names);

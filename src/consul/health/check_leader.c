@@ -1,7 +1,7 @@
 /* Findings 401 to 403: quorum and leader. */
 #include "consul/health/acl_denial.h"
 #include "consul/health/remedy.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/claim_age.h"
 #include "consul/model/data_too_new.h"
 #include "consul/model/not_ready_reason.h"
@@ -293,7 +293,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 		                        diagnosis->assessment->quorum.live_voters);
 	else
 		finding = diagnosis_add(diagnosis, FINDING_NO_LEADER, NULL, "no leader that the servers agree on");
-	symptom_group(diagnosis, symptom_is_full, &full);
+	condition_group(diagnosis, condition_is_full, &full);
 	if (full.count > 0) {
 		finding_set_cause(
 		    finding, "a leader that cannot write steps down, and there is no room on the data volume of %s",
@@ -301,7 +301,7 @@ static void check_no_leader(struct diagnosis *diagnosis)
 		remedy_volumes(diagnosis, &full, finding);
 		return;
 	}
-	cause = symptom_expired(diagnosis->state);
+	cause = condition_expired(diagnosis->state);
 	if (cause) {
 		finding_set_cause(finding, "%s has expired: the servers cannot connect to each other", cause);
 		finding_set_lookup(finding, "kubectl consul explain authority-expired");

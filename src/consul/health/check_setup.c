@@ -9,13 +9,10 @@
 #include "consul/model/leave_on_terminate.h"
 #include "consul/model/parse.h"
 #include "util/clock.h"
-#include "util/cron.h"
 #include "util/format.h"
-#include "util/json.h"
 #include "util/mem.h"
 
-#define SNAPSHOT_JOB_S         600 /* a job for a snapshot may take so long */
-#define REJOIN_AGE_SINCE_MINOR 15  /* server_rejoin_age_max came with Consul 1.15 */
+#define REJOIN_AGE_SINCE_MINOR 15 /* server_rejoin_age_max came with Consul 1.15 */
 
 /* --------------------------------------------------------------------------------------- readiness */
 
@@ -181,144 +178,6 @@ static void check_node_spread(struct diagnosis *diagnosis)
 		                        most, replicas, node);
 	finding_guess(finding, "no required anti-affinity or topology spread, or too few nodes");
 	remedy_list_pods(finding);
-}
-
-/* ---------------------------------------------------------------------------------- disruption budget */
-
-/* How many of total servers the budget lets Kubernetes evict at once, if all are ready; -1: not known. */
-static int64_t budget_allows(const struct kube_budget *budget, int64_t total)
-{
-	int64_t number;
-
-	if (budget->max_unavailable)
-		return kube_scaled_value(budget->max_unavailable, total, true);
-	number = kube_scaled_value(budget->min_available, total, true);
-	if (number < 0)
-		return -1;
-	return number < total ? total - number : 0;
-}
-
-/* "app=consul,release=a" as an object. */
-static cJSON *labels_of(const char *selector)
-{
-	_cleanup_strv_ struct strv pairs = STRV_INIT;
-	cJSON *labels = cJSON_CreateObject();
-
-	strv_split(&pairs, selector, ',');
-	for (size_t i = 0; i < pairs.count; i++) {
-		size_t length = strcspn(pairs.items[i], "=");
-		_cleanup_free_ char *name = xstrndup(pairs.items[i], length);
-
-		cJSON_AddStringToObject(labels, name, pairs.items[i] + length + (pairs.items[i][length] == '='));
-	}
-	return labels;
-}
-
-/* Not by `kubectl create poddisruptionbudget`: kubectl 1.20 uses policy/v1beta1, which Kubernetes 1.25 removed. */
-static void create_budget(const struct diagnosis *diagnosis, struct finding *finding)
-{
-	const struct cluster_state *state = diagnosis->state;
-	/* clang-format off */
-	cJSON *budget = json_object(
-		"apiVersion", json_string(state->budget.old_policy ? "policy/v1beta1" : "policy/v1"),
-		"kind", json_string("PodDisruptionBudget"),
-		"metadata", json_object("name", json_string(state->set.name), NULL),
-		"spec", json_object(
-			"maxUnavailable", json_int(1),
-			"selector", json_object("matchLabels", labels_of(state->set.selector), NULL),
-			NULL),
-		NULL);
-	/* clang-format on */
-	_cleanup_free_ char *text = cJSON_PrintUnformatted(budget), *word = shell_quote(text);
-
-	cJSON_Delete(budget);
-	finding_set_command(finding, "echo %s | kubectl create {namespace} -f -", word);
-}
-
-static void check_budget_missing(struct diagnosis *diagnosis)
-{
-	const struct cluster_state *state = diagnosis->state;
-	struct finding *finding;
-
-	if (!state->budget.known || state->budget.exists || cluster_state_size(state) < 3)
-		return;
-	finding =
-	    diagnosis_add(diagnosis, FINDING_BUDGET_MISSING, NULL, "no PodDisruptionBudget protects the servers' pods");
-	finding_set_cause(finding, "drains and node upgrades may stop several servers at once");
-	if (state->owner.is_chart &&
-	    remedy_owner(diagnosis, "server.disruptionBudget.enabled=true", "a budget", finding))
-		return;
-	if (!str_is_empty(state->set.selector) && state->set.selector_exact && state->other_count == 0)
-		create_budget(diagnosis, finding);
-}
-
-static void set_budget_command(const struct diagnosis *diagnosis, struct finding *finding)
-{
-	_cleanup_free_ char *name = shell_quote(diagnosis->state->budget.budget.name);
-
-	if (remedy_owner(diagnosis, "server.disruptionBudget.maxUnavailable=1", "the budget's maxUnavailable: 1",
-	                 finding))
-		return;
-	finding_set_command(finding,
-	                    "kubectl patch poddisruptionbudget %s {namespace} --type=merge -p "
-	                    "'{\"spec\":{\"minAvailable\":null,\"maxUnavailable\":1}}'",
-	                    name);
-}
-
-static void check_budget_size(struct diagnosis *diagnosis)
-{
-	const struct cluster_state *state = diagnosis->state;
-	const struct kube_budget *budget = &state->budget.budget;
-	int64_t replicas = state->set.replicas, allows;
-	const char *field, *value;
-	struct finding *finding;
-
-	if (!state->budget.known || !state->budget.exists || replicas < 3)
-		return;
-	allows = budget_allows(budget, replicas + state->budget.others);
-	allows = allows < replicas ? allows : replicas;
-	field = budget->max_unavailable ? "maxUnavailable" : "minAvailable";
-	value = budget->max_unavailable ? budget->max_unavailable : budget->min_available;
-	if (allows == 0) {
-		finding = diagnosis_add(diagnosis, FINDING_BUDGET_BLOCKING, NULL,
-		                        "PodDisruptionBudget %s (%s %s) allows no eviction of a server", budget->name,
-		                        field, value);
-		finding_set_cause(finding, "with this %s all %" PRId64 " servers must be there", field, replicas);
-	} else if (allows > (replicas - 1) / 2) {
-		finding = diagnosis_add(diagnosis, FINDING_BUDGET_PERMISSIVE, NULL,
-		                        "PodDisruptionBudget %s (%s %s) allows the eviction of %" PRId64 " of %" PRId64
-		                        " servers at once",
-		                        budget->name, field, value, allows, replicas);
-		finding_set_cause(finding, "the cluster tolerates the loss of %" PRId64, (replicas - 1) / 2);
-	} else {
-		return;
-	}
-	set_budget_command(diagnosis, finding);
-}
-
-static void check_budgets_overlap(struct diagnosis *diagnosis)
-{
-	const struct pdb_state *state = &diagnosis->state->budget;
-	_cleanup_strv_ struct strv budgets = STRV_INIT;
-	_cleanup_free_ char *pods = NULL, *list = NULL, *rival = NULL;
-	struct finding *finding;
-
-	if (state->at_limit.count == 0 || state->rivals.count == 0)
-		return;
-	strv_add(&budgets, state->budget.name);
-	strv_add_all(&budgets, &state->rivals);
-	pods = list_names(&state->at_limit);
-	list = list_names(&budgets);
-	rival = shell_quote(state->rivals.items[0]);
-	finding = diagnosis_add(diagnosis, FINDING_BUDGETS_OVERLAP, NULL, "%zu PodDisruptionBudgets select %s: %s",
-	                        budgets.count, pods, list);
-	finding_set_cause(
-	    finding, "Kubernetes evicts no pod that two budgets select: every drain of %s fails%s%s%s",
-	    state->at_limit.count == 1 ? "its node" : "their nodes", state->rival_has_others ? "; budget " : "",
-	    state->rival_has_others ? state->rivals.items[0] : "",
-	    state->rival_has_others ? " also selects other pods: exclude the servers in its selector" : "");
-	finding_set_command(finding, "kubectl %s poddisruptionbudget %s {namespace}",
-	                    state->rival_has_others ? "edit" : "delete", rival);
 }
 
 /* ------------------------------------------------------------------------------ Consul's own settings */
@@ -487,86 +346,15 @@ static void check_claims(struct diagnosis *diagnosis)
 	add_claims(diagnosis, FINDING_STALE_CLAIMS, &old, old_age);
 }
 
-/* --------------------------------------------------------------------------------------- snapshots */
-
-/* The second-last time when it was due, without one that may still run. 0: the schedule is not known. */
-static int64_t due_twice_since(const struct diagnosis *diagnosis)
-{
-	const char *text = diagnosis->state->schedule.cron;
-	_cleanup_err_ struct err err = ERR_INIT;
-	struct cron cron;
-
-	if (!text || cron_parse(text, &cron, &err) < 0)
-		return 0;
-	return cron_previous(&cron, cron_previous(&cron, diagnosis->state->taken_at - SNAPSHOT_JOB_S));
-}
-
-/* A job that has succeeded has also copied its snapshot, unless the remote was added since: only the job itself tells.
- */
-static char *schedule_message(const struct schedule_state *schedule, const char *age)
-{
-	if (schedule->copied_at > 0)
-		return xasprintf("the last snapshot was copied to %s %s ago", schedule->remote, age);
-	if (schedule->saved_at == 0)
-		return xasprintf("no snapshot job has completed since the schedule was made, %s ago", age);
-	if (!schedule->remote)
-		return xasprintf("the last scheduled snapshot was saved %s ago", age);
-	return xasprintf("the last scheduled snapshot was saved %s ago; %s %s", age,
-	                 schedule->jobs_known ? "no job is seen that has copied one to"
-	                                      : "the jobs could not be listed, so it was not checked that it is in",
-	                 schedule->remote);
-}
-
-static void quote_job(const struct schedule_state *schedule, struct finding *finding)
-{
-	_cleanup_free_ char *job = shell_quote(schedule->job);
-
-	finding_add_evidence(finding, EVIDENCE_LOG, "job/%s: %s", schedule->job, schedule->job_words);
-	finding_set_lookup(finding,
-	                   "kubectl logs {namespace} --all-containers --ignore-errors --tail 30 -l job-name=%s", job);
-}
-
-static void check_schedule(struct diagnosis *diagnosis)
-{
-	const struct schedule_state *schedule = &diagnosis->state->schedule;
-	int64_t last = schedule->copied_at > 0 ? schedule->copied_at : schedule->saved_at;
-	int64_t since = last > 0 ? last : schedule->created_at;
-	_cleanup_free_ char *age = clock_format_age(diagnosis->state->taken_at - since);
-	_cleanup_free_ char *message = schedule_message(schedule, age);
-	const bool is_overdue = since < due_twice_since(diagnosis), has_words = schedule->job && schedule->job_words;
-	struct finding *finding;
-
-	if (!schedule->exists)
-		return;
-	if (has_words && !(is_overdue && schedule->job_fails))
-		quote_job(schedule,
-		          diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "the last job for a snapshot %s; %s",
-		                        schedule->job_fails ? "has not succeeded" : "has a warning", message));
-	if (has_words && !is_overdue)
-		return;
-	finding = diagnosis_add(diagnosis, is_overdue ? FINDING_SNAPSHOTS_OVERDUE : FINDING_SNAPSHOTS_SCHEDULED, NULL,
-	                        "%s", message);
-	if (!is_overdue)
-		return;
-	finding_set_cause(finding,
-	                  schedule->suspended   ? "the CronJob is suspended (schedule \"%s\")"
-	                  : schedule->job_fails ? "its last job has not succeeded (schedule \"%s\")"
-	                                        : "its jobs fail, do not start, or do not end (schedule \"%s\")",
-	                  schedule->cron);
-	if (has_words && schedule->job_fails)
-		quote_job(schedule, finding);
-	else
-		finding_set_command(finding,
-		                    "kubectl get events {namespace} --field-selector involvedObject.name=%s-snapshot",
-		                    diagnosis->set_word);
-}
-
 const struct diagnosis_check setup_checks[] = {
-	{ .server = check_not_ready },     { .cluster = check_few_replicas },
-	{ .cluster = check_version_skew }, { .cluster = check_rollout },
-	{ .cluster = check_node_spread },  { .cluster = check_budget_missing },
-	{ .cluster = check_budget_size },  { .cluster = check_budgets_overlap },
-	{ .cluster = check_gossip },       { .cluster = check_leave_on_terminate },
-	{ .cluster = check_claims },       { .cluster = check_schedule },
-	{ .cluster = check_acls },         { 0 },
+	{ .server = check_not_ready },
+	{ .cluster = check_few_replicas },
+	{ .cluster = check_version_skew },
+	{ .cluster = check_rollout },
+	{ .cluster = check_node_spread },
+	{ .cluster = check_gossip },
+	{ .cluster = check_leave_on_terminate },
+	{ .cluster = check_claims },
+	{ .cluster = check_acls },
+	{ 0 },
 };

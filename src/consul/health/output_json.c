@@ -1,6 +1,6 @@
 #include "consul/health/output_json.h"
 
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/certificate.h"
 #include "consul/model/encryption.h"
 #include "util/clock.h"
@@ -291,7 +291,7 @@ static cJSON *certificates_json(const struct cluster_state *state)
 
 static cJSON *elections_json(const struct cluster_state *state)
 {
-	const struct log_error_count *elections = symptom_elections(state);
+	const struct log_error_count *elections = condition_elections(state);
 
 	return elections ? json_int(elections->count) : NULL;
 }
@@ -300,7 +300,7 @@ static cJSON *failed_clients_json(const struct assessment *assessment)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	symptom_failed_clients(assessment, &names);
+	condition_failed_clients(assessment, &names);
 	return assessment->members_of ? counter_json(names.count) : NULL;
 }
 
@@ -426,7 +426,7 @@ cJSON *health_json(const struct cluster_state *state, const struct assessment *a
 			   "quorum", quorum_json(&assessment->quorum),
 			   "leader", assessment->leader_name ? json_string(assessment->leader_name) : cJSON_CreateNull(),
 			   "viewsAgree", json_bool(assessment->views_agree),
-			   "writesCommit", flag_json(symptom_writes_commit(state, assessment)),
+			   "writesCommit", flag_json(condition_writes_commit(state, assessment)),
 			   "recentElections", elections_json(state),
 			   "failedClients", failed_clients_json(assessment),
 			   "serviceInstances", instances_json(&state->diagnostics.instances),

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "consul/manifest/values.h"
+#include "util/mem.h"
 
 #define TEXT(name_)                                                                                                    \
 	{                                                                                                              \
@@ -458,3 +459,50 @@ const struct values_field values_fields[] = {
 	  .help = "Consul's own settings, as with --set-config: keys with values, or a text in HCL." },
 	{ 0 },
 };
+
+const struct values_field *values_find_field(const struct values_field *fields, const char *name)
+{
+	for (const struct values_field *field = fields; field->name; field++)
+		if (str_equal(field->name, name))
+			return field;
+	return NULL;
+}
+
+static size_t add_options(const struct option *table, struct values_field *fields)
+{
+	size_t count = 0;
+
+	for (const struct option *option = table; option->name; option++)
+		if (option->key)
+			fields[count++] = (struct values_field){
+				.name = option->key, .kind = VALUES_OPTION, .option = option, .help = option->help
+			};
+	return count;
+}
+
+struct values_field *values_all_fields(const struct values_options *options)
+{
+	size_t most = 1, count = 0;
+	struct values_field *fields, *group;
+
+	for (const struct values_field *field = values_fields; field->name; field++)
+		most++;
+	for (const struct values_options *set = options; set && set->table; set++, most++)
+		for (const struct option *option = set->table; option->name; option++)
+			most++;
+	fields = xcalloc(2 * most, sizeof(*fields));
+	group = fields + most;
+	for (const struct values_options *set = options; set && set->table; set++) {
+		if (!set->group) {
+			count += add_options(set->table, fields + count);
+			continue;
+		}
+		fields[count++] = (struct values_field){
+			.name = set->group, .kind = VALUES_OBJECT, .fields = group, .help = set->help
+		};
+		group += add_options(set->table, group) + 1;
+	}
+	for (const struct values_field *field = values_fields; field->name; field++)
+		fields[count++] = *field;
+	return fields;
+}

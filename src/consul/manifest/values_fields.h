@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+#include "consul/manifest/values.h"
 #include "util/option.h"
 
 enum values_kind {
@@ -36,5 +37,11 @@ struct values_field {
 
 /* The keys of the file. */
 extern const struct values_field values_fields[];
+
+/* NULL: the table has no such key. */
+const struct values_field *values_find_field(const struct values_field *fields, const char *name);
+
+/* All keys of the file: those of options, then values_fields. The tables of groups follow it, in the same new block. */
+struct values_field *values_all_fields(const struct values_options *options) __attribute__((warn_unused_result));
 
 #endif

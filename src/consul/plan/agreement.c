@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/health/acl_denial.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/access.h"
 #include "consul/model/labels.h"
 #include "consul/model/not_ready_reason.h"
@@ -413,7 +413,7 @@ static const struct server *find_doubter(const struct planner *planner, const st
 static bool refuse_not_storing(struct planner *planner, const struct server_info *info)
 {
 	plan_refuse(planner, RULE_STORES, true, info, "%s is a voter but %s", info->server->name,
-	            symptom_is_sealed(planner->state, info->server)
+	            condition_is_sealed(planner->state, info->server)
 	                ? "stores nothing until it restarts"
 	                : "lacks committed entries, and was not seen to store any");
 	return plan_hint_health(planner, "all remaining servers must be able to write first");
@@ -444,9 +444,9 @@ static bool is_unstable(struct planner *planner, const struct server_info *info)
 	if (!info->server->view.self.leader_address)
 		return plan_wait(planner, info, "%s: %s, but it knows no leader", name, role);
 	/* Far behind, it may be loading a snapshot. */
-	if (status->lag_known && status->lag > LAG_MAX_ENTRIES && !symptom_is_sealed(planner->state, info->server))
+	if (status->lag_known && status->lag > LAG_MAX_ENTRIES && !condition_is_sealed(planner->state, info->server))
 		return plan_wait(planner, info, "%s: %s, %" PRIu64 " log entries behind", name, role, status->lag);
-	if (!info->reserve && symptom_stores_nothing(planner->state, info->server))
+	if (!info->reserve && condition_stores_nothing(planner->state, info->server))
 		return refuse_not_storing(planner, info);
 	/* The probe is refused as well, and only a restart with a higher limit ends that. */
 	if (!info->server->pod.ready && !info->server->view.at_connection_limit)

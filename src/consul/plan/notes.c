@@ -3,7 +3,7 @@
 
 #include "consul/agent/operation.h"
 #include "consul/health/remedy.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/encryption.h"
 #include "consul/model/parse.h"
@@ -216,7 +216,7 @@ static void note_clients(const struct diagnosis *diagnosis, struct strv *list)
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	_cleanup_free_ char *command = NULL;
 
-	symptom_failed_clients(diagnosis->assessment, &names);
+	condition_failed_clients(diagnosis->assessment, &names);
 	if (names.count == 0)
 		return;
 	command = remedy_forget_clients(diagnosis->state, &names);

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/not_ready_reason.h"
 #include "consul/plan/data_guard.h"
@@ -145,7 +145,7 @@ bool goal_replaces(const struct goal *goal, const struct cluster_state *state, c
 	if (goal->old_claims)
 		return has_old_volume(goal, state, server);
 	if (goal->sealed_only)
-		return symptom_is_sealed(state, server);
+		return condition_is_sealed(state, server);
 	/* Otherwise Kubernetes and this run would each stop a server. */
 	if (!goal->created_before || cluster_state_is_rolling(state))
 		return is_old;

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "consul/health/acl_denial.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/not_ready_reason.h"
 #include "consul/model/permission_error.h"
@@ -149,7 +149,7 @@ static const struct server_info *find_next(const struct planner *planner)
 			continue;
 		if (stays_down(info))
 			return info;
-		if (!idle && (!is_live_voter(info) || symptom_stores_nothing(planner->state, info->server)))
+		if (!idle && (!is_live_voter(info) || condition_stores_nothing(planner->state, info->server)))
 			idle = info;
 		if (info->server == planner->assessment.leader)
 			leader = info;
@@ -295,7 +295,7 @@ static const struct server_info *find_sealed(const struct planner *planner)
 	FOR_EACH_SERVER (info, &planner->diagnosis) {
 		struct data_volume home = data_volume_of(planner->state, info->server);
 
-		if (is_old(planner, info) && symptom_is_sealed(planner->state, info->server) &&
+		if (is_old(planner, info) && condition_is_sealed(planner->state, info->server) &&
 		    data_volume_outlives_pod(&home))
 			return info;
 	}
@@ -310,7 +310,7 @@ static bool refuses_in_order(struct planner *planner, const struct server_info *
 {
 	_cleanup_group_ struct group all = GROUP_INIT;
 
-	symptom_group(&planner->diagnosis, symptom_is_sealed, &all);
+	condition_group(&planner->diagnosis, condition_is_sealed, &all);
 	if (all.count == 1 && cluster_state_size(planner->state) > 2)
 		return false;
 	plan_refuse(planner, RULE_COMES_BACK, false, sealed,
@@ -330,7 +330,7 @@ static bool restarts_sealed(struct planner *planner)
 	if (!sealed)
 		return false;
 	/* Some drivers expand a file system only for a new pod. */
-	if (symptom_lacks_segment(planner->state, sealed->server) && !(claim && volumes_is_growing(claim))) {
+	if (condition_lacks_segment(planner->state, sealed->server) && !(claim && volumes_is_growing(claim))) {
 		plan_refuse(planner, RULE_STORES, false, sealed,
 		            "a restart does not cure %s yet: its volume has no room for the %d MiB that its "
 		            "write-ahead log needs",

@@ -1,6 +1,6 @@
 #include "consul/plan/volumes.h"
 
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/data_volume.h"
 #include "consul/plan/plan.h"
 #include "kube/objects/quota.h"
@@ -96,7 +96,7 @@ int volumes_plan(const struct cluster_state *state, const struct volume_spec *te
 		}
 	}
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
-		if (cluster_state_wants_ordinal(state, server->ordinal) && symptom_is_sealed(state, server))
+		if (cluster_state_wants_ordinal(state, server->ordinal) && condition_is_sealed(state, server))
 			strv_add(&ret_plan->sealed, server->name);
 	ret_plan->has_former_id = volumes_plan_is_empty(ret_plan) && has_former_id(state);
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)

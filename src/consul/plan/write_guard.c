@@ -1,5 +1,5 @@
 /* Whether a cluster that has a leader can spare a server, and take it back. */
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/plan/planner.h"
 #include "util/mem.h"
 
@@ -10,7 +10,7 @@ static int64_t count_writers(const struct planner *planner, const struct server_
 
 	FOR_EACH_SERVER (info, &planner->diagnosis)
 		count += info != target && info->live && info->peer && info->peer->voter &&
-		         !symptom_is_full(planner->state, info->server);
+		         !condition_is_full(planner->state, info->server);
 	return count;
 }
 
@@ -18,14 +18,14 @@ static bool refuses_writes(struct planner *planner, const struct server_info *ta
 {
 	_cleanup_group_ struct group full = GROUP_INIT;
 
-	symptom_group(&planner->diagnosis, symptom_is_full, &full);
+	condition_group(&planner->diagnosis, condition_is_full, &full);
 	if (diagnosis_is_stalled(&planner->diagnosis))
 		plan_refuse(planner, RULE_WRITES, true, NULL, "writes do not commit%s%s",
 		            full.count > 0 ? ": there is no room on the data volume of " : "", group_names(&full));
 	else if (planner->state->diagnostics.stall.is_undecided)
 		plan_refuse(planner, RULE_WRITES, true, NULL,
 		            "it is not known whether writes commit: the leader did not answer again");
-	else if (target && full.count > symptom_is_full(planner->state, target->server) &&
+	else if (target && full.count > condition_is_full(planner->state, target->server) &&
 	         count_writers(planner, target) < planner->assessment.quorum.quorum)
 		plan_refuse(planner, RULE_WRITES, true, NULL,
 		            "without %s writes would not commit: there is no room on the data volume of %s",
@@ -37,10 +37,10 @@ static bool refuses_writes(struct planner *planner, const struct server_info *ta
 
 static bool refuses_certificates(struct planner *planner)
 {
-	_cleanup_free_ char *expired = symptom_expired(planner->state);
+	_cleanup_free_ char *expired = condition_expired(planner->state);
 	_cleanup_group_ struct group untrusted = GROUP_INIT;
 
-	symptom_group(&planner->diagnosis, symptom_cert_untrusted, &untrusted);
+	condition_group(&planner->diagnosis, condition_cert_untrusted, &untrusted);
 	if (expired)
 		plan_refuse(planner, RULE_CONNECTS, false, NULL,
 		            "%s has expired: a server that starts cannot connect to the others", expired);

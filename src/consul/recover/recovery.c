@@ -5,7 +5,7 @@
 
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/data_volume.h"
 #include "consul/plan/data_guard.h"
 #include "planner.h"
@@ -296,7 +296,7 @@ static bool may_count(const struct recovery_server *row)
 static const struct server *find_sealed(const struct cluster_state *state)
 {
 	for (size_t i = 0; i < state->server_count; i++)
-		if (symptom_is_sealed(state, &state->servers[i]))
+		if (condition_is_sealed(state, &state->servers[i]))
 			return &state->servers[i];
 	return NULL;
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "consul/agent/operation.h"
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/bootstrap_expect.h"
 #include "consul/model/labels.h"
 #include "consul/observe/applications.h"
@@ -43,7 +43,7 @@ static int ops_observe(void *context, struct cluster_state *ret_state, struct er
 	registration_files_mark(cluster, ret_state);
 	cluster->has_failing_store = false;
 	for (size_t i = 0; i < ret_state->server_count; i++)
-		cluster->has_failing_store |= symptom_stores_nothing(ret_state, &ret_state->servers[i]);
+		cluster->has_failing_store |= condition_stores_nothing(ret_state, &ret_state->servers[i]);
 	return 0;
 }
 

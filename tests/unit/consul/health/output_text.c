@@ -1,7 +1,7 @@
-/* consul/health/monitoring.h and consul/health/monitoring.h: lines for other programs. */
+/* consul/health/output_monitoring.h and consul/health/monitoring.h: lines for other programs. */
 #include <criterion/criterion.h>
 
-#include "consul/health/monitoring.h"
+#include "consul/health/output_monitoring.h"
 #include "consul/model/certificate.h"
 #include "unit/consul/sample.h"
 #include "util/mem.h"

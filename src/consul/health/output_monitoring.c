@@ -1,9 +1,9 @@
-#include "consul/health/monitoring.h"
+#include "consul/health/output_monitoring.h"
 
 #include <inttypes.h>
 #include <math.h>
 
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 #include "consul/model/certificate.h"
 #include "consul/model/encryption.h"
 #include "util/buf.h"
@@ -78,7 +78,7 @@ static int64_t count_failed_clients(const struct assessment *assessment)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 
-	symptom_failed_clients(assessment, &names);
+	condition_failed_clients(assessment, &names);
 	return (int64_t)names.count;
 }
 
@@ -88,8 +88,8 @@ static double value_of_cluster(const struct metrics *metrics, enum cluster_value
 	const struct assessment *assessment = metrics->assessment;
 	const struct quorum *quorum = &assessment->quorum;
 	const struct federation *federation = &state->diagnostics.federation;
-	const struct log_error_count *elections = symptom_elections(state);
-	int64_t commits = symptom_writes_commit(state, assessment);
+	const struct log_error_count *elections = condition_elections(state);
+	int64_t commits = condition_writes_commit(state, assessment);
 	const double values[CLUSTER_VALUES] = {
 		[TAKEN_AT] = when(state->taken_at > 0, state->taken_at),
 		[REPLICAS] = (double)state->set.replicas,

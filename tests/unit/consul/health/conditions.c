@@ -57,7 +57,7 @@ static void expect_finding(const struct cluster_state *snapshot, const char *nam
 
 /* -------------------------------------------------------------------------------------------- commits */
 
-Test(symptoms, a_second_look_is_needed_only_if_no_answer_shows_progress)
+Test(conditions, a_second_look_is_needed_only_if_no_answer_shows_progress)
 {
 	struct cluster_state snapshot;
 	struct self *leader, *follower;
@@ -81,7 +81,7 @@ Test(symptoms, a_second_look_is_needed_only_if_no_answer_shows_progress)
 	cluster_state_release(&snapshot);
 }
 
-Test(symptoms, writes_that_do_not_commit_are_critical_and_stop_every_change)
+Test(conditions, writes_that_do_not_commit_are_critical_and_stop_every_change)
 {
 	struct cluster_state snapshot;
 
@@ -96,7 +96,7 @@ Test(symptoms, writes_that_do_not_commit_are_critical_and_stop_every_change)
 	cluster_state_release(&snapshot);
 }
 
-Test(symptoms, a_full_server_may_be_replaced_but_not_one_that_the_quorum_needs)
+Test(conditions, a_full_server_may_be_replaced_but_not_one_that_the_quorum_needs)
 {
 	struct cluster_state snapshot;
 
@@ -113,7 +113,7 @@ Test(symptoms, a_full_server_may_be_replaced_but_not_one_that_the_quorum_needs)
 
 /* ----------------------------------------------------------------------------------------------- room */
 
-Test(symptoms, a_volume_is_full_while_consul_says_so)
+Test(conditions, a_volume_is_full_while_consul_says_so)
 {
 	struct cluster_state snapshot;
 
@@ -127,7 +127,7 @@ Test(symptoms, a_volume_is_full_while_consul_says_so)
 	sample_expect(&snapshot, "HEALTHY client-errors");
 }
 
-Test(symptoms, room_warns_from_80_percent_with_the_command_for_more)
+Test(conditions, room_warns_from_80_percent_with_the_command_for_more)
 {
 	struct cluster_state snapshot;
 
@@ -155,7 +155,7 @@ Test(symptoms, room_warns_from_80_percent_with_the_command_for_more)
 
 /* ------------------------------------------------------------------------------------------ stability */
 
-Test(symptoms, elections_count_only_after_the_last_start_of_a_server)
+Test(conditions, elections_count_only_after_the_last_start_of_a_server)
 {
 	struct cluster_state snapshot;
 
@@ -171,7 +171,7 @@ Test(symptoms, elections_count_only_after_the_last_start_of_a_server)
 	sample_expect(&snapshot, "DEGRADED leader-unstable");
 }
 
-Test(symptoms, elections_are_over_when_the_leader_has_stayed_as_long)
+Test(conditions, elections_are_over_when_the_leader_has_stayed_as_long)
 {
 	static const struct {
 		int64_t times, ago_s;
@@ -192,7 +192,7 @@ Test(symptoms, elections_are_over_when_the_leader_has_stayed_as_long)
 	}
 }
 
-Test(symptoms, a_complaint_counts_if_it_repeats_and_goes_on)
+Test(conditions, a_complaint_counts_if_it_repeats_and_goes_on)
 {
 	static const struct {
 		const char *line;
@@ -260,7 +260,7 @@ static void trust_two(struct cluster_state *snapshot, unsigned int uses, int64_t
 		snapshot->servers[i].view.self.verifies_outgoing = snapshot->servers[i].view.self.verifies_incoming = 1;
 }
 
-Test(symptoms, the_authority_that_has_signed_the_servers_certificate_counts)
+Test(conditions, the_authority_that_has_signed_the_servers_certificate_counts)
 {
 	struct encryption encryption;
 	struct cluster_state snapshot;
@@ -281,7 +281,7 @@ Test(symptoms, the_authority_that_has_signed_the_servers_certificate_counts)
 	sample_expect(&snapshot, "DEGRADED authority-expired");
 }
 
-Test(symptoms, no_server_stops_that_could_not_connect_again)
+Test(conditions, no_server_stops_that_could_not_connect_again)
 {
 	struct cluster_state snapshot;
 
@@ -296,7 +296,7 @@ Test(symptoms, no_server_stops_that_could_not_connect_again)
 	plan_expect(&snapshot, ROLLOUT, "step *");
 }
 
-Test(symptoms, a_new_authority_counts_only_when_the_servers_have_loaded_it)
+Test(conditions, a_new_authority_counts_only_when_the_servers_have_loaded_it)
 {
 	const struct tls_pair pair = { .uses = 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS };
 	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT;
@@ -327,7 +327,7 @@ Test(symptoms, a_new_authority_counts_only_when_the_servers_have_loaded_it)
 	}
 }
 
-Test(symptoms, of_the_mesh_the_active_root_counts_and_an_intermediate_that_was_not_renewed)
+Test(conditions, of_the_mesh_the_active_root_counts_and_an_intermediate_that_was_not_renewed)
 {
 	static const struct {
 		int64_t root_days, intermediate_days;
@@ -374,7 +374,7 @@ static void federate(struct cluster_state *snapshot, const char *wan, const char
 	diagnostics_take_replication(replication, strlen(replication), &snapshot->diagnostics.federation);
 }
 
-Test(symptoms, a_datacenter_is_lost_when_none_of_its_servers_lives)
+Test(conditions, a_datacenter_is_lost_when_none_of_its_servers_lives)
 {
 	static const char works[] = "{\"Enabled\":true,\"LastSuccess\":\"2023-11-14T22:00:00Z\","
 	                            "\"LastError\":\"0001-01-01T00:00:00Z\"}";
@@ -396,7 +396,7 @@ Test(symptoms, a_datacenter_is_lost_when_none_of_its_servers_lives)
 	sample_expect(&snapshot, "DEGRADED acl-replication");
 }
 
-Test(symptoms, failed_clients_are_a_warning_and_reap_tells_how_to_remove_them)
+Test(conditions, failed_clients_are_a_warning_and_reap_tells_how_to_remove_them)
 {
 	struct cluster_state snapshot;
 
@@ -407,7 +407,7 @@ Test(symptoms, failed_clients_are_a_warning_and_reap_tells_how_to_remove_them)
 	sample_expect(&snapshot, "HEALTHY clients-failed");
 }
 
-Test(symptoms, voters_elsewhere_count_for_the_verdict_but_not_for_the_planner)
+Test(conditions, voters_elsewhere_count_for_the_verdict_but_not_for_the_planner)
 {
 	static const char *const names[] = { "vm-a", "vm-b", "vm-c", "vm-d" };
 	struct assessment assessment;
@@ -427,7 +427,7 @@ Test(symptoms, voters_elsewhere_count_for_the_verdict_but_not_for_the_planner)
 	sample_expect(&snapshot, "HEALTHY member-elsewhere");
 }
 
-Test(symptoms, servers_that_are_silent_to_us_cost_no_quorum_while_the_leader_leads)
+Test(conditions, servers_that_are_silent_to_us_cost_no_quorum_while_the_leader_leads)
 {
 	struct cluster_state snapshot;
 

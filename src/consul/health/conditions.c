@@ -1,4 +1,4 @@
-#include "consul/health/symptoms.h"
+#include "consul/health/conditions.h"
 
 #include <inttypes.h>
 
@@ -16,17 +16,17 @@
 #define REPEATS_OVER_S ((int64_t)20)
 #define REPEATED_AGO_S ((int64_t)90)
 
-bool symptom_is_full(const struct cluster_state *state, const struct server *server)
+bool condition_is_full(const struct cluster_state *state, const struct server *server)
 {
 	const struct log_error_count *said = &server->diagnostics.log.of[LOG_ERROR_FULL];
 	const struct usage *volume = &server->diagnostics.volume;
 
 	return (volume->size > 0 && volume->size - volume->used < FULL_BYTES) ||
 	       (said->count > 0 && state->taken_at - said->last_at <= FULL_SAID_S) ||
-	       (symptom_is_sealed(state, server) && symptom_lacks_segment(state, server));
+	       (condition_is_sealed(state, server) && condition_lacks_segment(state, server));
 }
 
-bool symptom_lacks_segment(const struct cluster_state *state, const struct server *server)
+bool condition_lacks_segment(const struct cluster_state *state, const struct server *server)
 {
 	const struct usage *volume = &server->diagnostics.volume;
 
@@ -35,25 +35,25 @@ bool symptom_lacks_segment(const struct cluster_state *state, const struct serve
 	       volume->size - volume->used < (uint64_t)WAL_SEGMENT_MIB << 20;
 }
 
-bool symptom_is_sealed(const struct cluster_state *state, const struct server *server)
+bool condition_is_sealed(const struct cluster_state *state, const struct server *server)
 {
 	(void)state;
 	return server->diagnostics.log.of[LOG_ERROR_SEALED].count > 0;
 }
 
-bool symptom_stores_nothing(const struct cluster_state *state, const struct server *server)
+bool condition_stores_nothing(const struct cluster_state *state, const struct server *server)
 {
-	return server->diagnostics.stores_nothing || symptom_is_sealed(state, server);
+	return server->diagnostics.stores_nothing || condition_is_sealed(state, server);
 }
 
-int64_t symptom_writes_commit(const struct cluster_state *state, const struct assessment *assessment)
+int64_t condition_writes_commit(const struct cluster_state *state, const struct assessment *assessment)
 {
 	if (!assessment->leader || !assessment->leader->view.self_known || state->diagnostics.stall.is_undecided)
 		return -1;
 	return state->diagnostics.stall.watched_ms == 0;
 }
 
-const struct log_error_count *symptom_elections(const struct cluster_state *state)
+const struct log_error_count *condition_elections(const struct cluster_state *state)
 {
 	const struct log_error_count *most = NULL;
 
@@ -76,7 +76,7 @@ static bool has_loaded_expired(const struct cluster_state *state, const struct s
 	       str_equal(view->self.cert_files[CERT_USE_RPC], view->self.cert_files[CERT_USE_HTTPS]);
 }
 
-char *symptom_expired(const struct cluster_state *state)
+char *condition_expired(const struct cluster_state *state)
 {
 	const struct certificates *certs = &state->diagnostics.certs;
 	bool verifies = false;
@@ -94,13 +94,13 @@ char *symptom_expired(const struct cluster_state *state)
 	return NULL;
 }
 
-bool symptom_cert_untrusted(const struct cluster_state *state, const struct server *server)
+bool condition_cert_untrusted(const struct cluster_state *state, const struct server *server)
 {
 	(void)state;
 	return server->diagnostics.cert_untrusted;
 }
 
-void symptom_failed_clients(const struct assessment *assessment, struct strv *ret_names)
+void condition_failed_clients(const struct assessment *assessment, struct strv *ret_names)
 {
 	const struct agent_view *view = assessment->members_of ? &assessment->members_of->view : NULL;
 
@@ -109,15 +109,16 @@ void symptom_failed_clients(const struct assessment *assessment, struct strv *re
 			strv_add(ret_names, view->members[i].name);
 }
 
-void symptom_group(const struct diagnosis *diagnosis, bool (*has)(const struct cluster_state *, const struct server *),
-                   struct group *group)
+void condition_group(const struct diagnosis *diagnosis,
+                     bool (*has)(const struct cluster_state *, const struct server *), struct group *group)
 {
 	FOR_EACH_SERVER (info, diagnosis)
 		if (has(diagnosis->state, info->server))
 			group_add(group, info);
 }
 
-void symptom_report(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind, const char *what)
+void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind,
+                      const char *what)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
 	const struct log_error_count *most = NULL;

@@ -1,6 +1,6 @@
-/* consul/health/monitoring.h - a cluster's health in the formats of monitoring systems. Pure. */
-#ifndef CONSUL_HEALTH_MONITORING_H
-#define CONSUL_HEALTH_MONITORING_H
+/* consul/health/output_monitoring.h - a cluster's health in the formats of monitoring systems. Pure. */
+#ifndef CONSUL_HEALTH_OUTPUT_MONITORING_H
+#define CONSUL_HEALTH_OUTPUT_MONITORING_H
 
 #include "consul/health/assess.h"
 #include "consul/model/cluster_state.h"

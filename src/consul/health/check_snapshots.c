@@ -1,0 +1,83 @@
+/* Findings 540, 541 and 546: the schedule for snapshots. */
+#include "consul/health/diagnosis.h"
+
+#include "util/clock.h"
+#include "util/cron.h"
+#include "util/format.h"
+#include "util/mem.h"
+
+#define SNAPSHOT_JOB_S 600 /* a job for a snapshot may take so long */
+
+/* The second-last time when it was due, without one that may still run. 0: the schedule is not known. */
+static int64_t due_twice_since(const struct diagnosis *diagnosis)
+{
+	const char *text = diagnosis->state->schedule.cron;
+	_cleanup_err_ struct err err = ERR_INIT;
+	struct cron cron;
+
+	if (!text || cron_parse(text, &cron, &err) < 0)
+		return 0;
+	return cron_previous(&cron, cron_previous(&cron, diagnosis->state->taken_at - SNAPSHOT_JOB_S));
+}
+
+/* A job that has succeeded has also copied its snapshot, unless the remote was added since: only the job itself tells.
+ */
+static char *schedule_message(const struct schedule_state *schedule, const char *age)
+{
+	if (schedule->copied_at > 0)
+		return xasprintf("the last snapshot was copied to %s %s ago", schedule->remote, age);
+	if (schedule->saved_at == 0)
+		return xasprintf("no snapshot job has completed since the schedule was made, %s ago", age);
+	if (!schedule->remote)
+		return xasprintf("the last scheduled snapshot was saved %s ago", age);
+	return xasprintf("the last scheduled snapshot was saved %s ago; %s %s", age,
+	                 schedule->jobs_known ? "no job is seen that has copied one to"
+	                                      : "the jobs could not be listed, so it was not checked that it is in",
+	                 schedule->remote);
+}
+
+static void quote_job(const struct schedule_state *schedule, struct finding *finding)
+{
+	_cleanup_free_ char *job = shell_quote(schedule->job);
+
+	finding_add_evidence(finding, EVIDENCE_LOG, "job/%s: %s", schedule->job, schedule->job_words);
+	finding_set_lookup(finding,
+	                   "kubectl logs {namespace} --all-containers --ignore-errors --tail 30 -l job-name=%s", job);
+}
+
+static void check_schedule(struct diagnosis *diagnosis)
+{
+	const struct schedule_state *schedule = &diagnosis->state->schedule;
+	int64_t last = schedule->copied_at > 0 ? schedule->copied_at : schedule->saved_at;
+	int64_t since = last > 0 ? last : schedule->created_at;
+	_cleanup_free_ char *age = clock_format_age(diagnosis->state->taken_at - since);
+	_cleanup_free_ char *message = schedule_message(schedule, age);
+	const bool is_overdue = since < due_twice_since(diagnosis), has_words = schedule->job && schedule->job_words;
+	struct finding *finding;
+
+	if (!schedule->exists)
+		return;
+	if (has_words && !(is_overdue && schedule->job_fails))
+		quote_job(schedule,
+		          diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "the last job for a snapshot %s; %s",
+		                        schedule->job_fails ? "has not succeeded" : "has a warning", message));
+	if (has_words && !is_overdue)
+		return;
+	finding = diagnosis_add(diagnosis, is_overdue ? FINDING_SNAPSHOTS_OVERDUE : FINDING_SNAPSHOTS_SCHEDULED, NULL,
+	                        "%s", message);
+	if (!is_overdue)
+		return;
+	finding_set_cause(finding,
+	                  schedule->suspended   ? "the CronJob is suspended (schedule \"%s\")"
+	                  : schedule->job_fails ? "its last job has not succeeded (schedule \"%s\")"
+	                                        : "its jobs fail, do not start, or do not end (schedule \"%s\")",
+	                  schedule->cron);
+	if (has_words && schedule->job_fails)
+		quote_job(schedule, finding);
+	else
+		finding_set_command(finding,
+		                    "kubectl get events {namespace} --field-selector involvedObject.name=%s-snapshot",
+		                    diagnosis->set_word);
+}
+
+const struct diagnosis_check snapshot_checks[] = { { .cluster = check_schedule }, { 0 } };
