@@ -57,7 +57,8 @@ set_up() (
 	let_review_tokens
 	method here https://kubernetes.default.svc
 	method east "https://$(kubectl get service kubernetes -n default -o 'jsonpath={.spec.clusterIP}')"
-	for name in keep-live keep-stopping keep-raced gone-pod gone-with-node; do pod $name; done
+	for name in keep-live keep-raced gone-pod gone-with-node; do pod $name; done
+	pod keep-stopping 'until [ -e /tmp/end ]; do sleep 2; done'
 	agent keep-agent
 	agent gone-agent
 	kube wait --for condition=Ready --timeout 10m pod --all
@@ -140,4 +141,5 @@ expect 'the metrics count none' 0 'consul_service_instances.*state="dead"\} 0' '
 plugin snapshot restore -n "$namespace" "$scratch/before.snap" --yes
 reap --services --dead gone-at-agent --yes
 check 'after a restore, what only the catalog has goes, too' eval '[[ $code = 0 && $(entries gone-) != *gone-at-agent* ]]'
-kube delete pod keep-stopping --now >/dev/null
+# The kubelet does not shorten a grace period that has begun.
+in_pod keep-stopping touch /tmp/end
