@@ -47,6 +47,11 @@ static int check_servers(const struct client_run *run, struct err *err)
 		           "Warning: the rules are for Consul 1.%d and newer. With these servers they may fire "
 		           "wrongly, or never.",
 		           RULES_MINOR);
+	/* hashicorp/consul, issue 23812 */
+	if (str_starts_with(run->self->version, "2.0."))
+		cmd_notify(run->context, "Warning: the official Consul 2.0.3 offers no metrics of raft, and other 2.0 "
+		                         "releases may not. Then ConsulRepeatedElections and ConsulSlowCommits never "
+		                         "fire: check that Prometheus has consul_raft_commitTime_count.");
 	if (run->state.other_count > 0)
 		cmd_notify(run->context,
 		           "Warning: only the servers of %s are scraped, and the rules take them for the whole "
