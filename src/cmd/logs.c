@@ -5,7 +5,7 @@
 #include "cmd/cmd.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/log_lines.h"
-#include "consul/model/log_groups.h"
+#include "consul/model/log_lines.h"
 #include "consul/model/log_patterns.h"
 #include "kube/rest/batch.h"
 #include "util/clock.h"

@@ -124,7 +124,7 @@ Test(evidence, a_container_that_cannot_connect_to_itself_proves_nothing)
 	run(&(struct cluster_options){ .servers = cut_off, .count = 5, .api.execs = execs },
 	    RUN_ARGV("health", "-o", "wide"));
 	cr_expect_not(cli_says(&result, "CON314"), "%s", result.output);
-	cli_assert_says(&result, "guess it has just restarted; or the network");
+	cli_assert_says(&result, "guess the network blocks gossip");
 	cli_assert_says(&result, "not checked: connections between the servers");
 }
 

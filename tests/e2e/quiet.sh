@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # No false alarms in a healthy cluster: under a writing client, with client agents, a client whose token is refused, and a
-# scraper on every port; nor a minute after failover, restart and upgrade. health itself leaves no errors in the logs.
+# scraper on every port; nor after a new CA, or a minute after failover, restart and upgrade.
+# health itself leaves no errors in the logs.
 #   quiet.sh [IMAGE...]   the tests' image, and the lab's oldest. RUNS is the number of checks for each (200).
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
@@ -8,7 +9,7 @@ source "$(dirname "$0")/lib.sh"
 the_rest_is_long 'health, many times'
 
 # What the signals of a cluster with a leader can find. CON602 is true: these ACLs let DNS read nothing.
-alarms='CON(13[0-6]|212|31[3-6]|32[0-2]|41[45]|52[4-7]|601)'
+alarms='CON(11[89]|13[0-6]|212|31[3-7]|32[0-2]|41[45]|52[4-7]|60[15-9])'
 
 stays_quiet() { # NAME NUMBER: every tenth check is deep
 	local judged=0 healthy=0 i deep
@@ -77,6 +78,9 @@ try() { # IMAGE
 	writer_start
 	stays_quiet 'with these clients' "${RUNS:-200}"
 	writer_stop
+	plugin rotate ca -n "$namespace" --yes --timeout 10m
+	expect "$version, rotate ca" 0
+	stays_quiet 'right after its reloads' 3
 	a_minute_after failover --yes
 	a_minute_after restart --yes
 	a_minute_after deploy --image "${image#docker.io/}"

@@ -36,7 +36,7 @@ shows_it() {
 # Of what the state has caused, a recent restart stays for a while.
 is_cured() {
 	plugin health -n "$namespace" "${options[@]}"
-	[ "$code" = 0 ] && ! grep -qE '^warning CON(13[56]|205|313|528|530|602)' <<<"$out"
+	[ "$code" = 0 ] && ! grep -qE '^warning CON(119|13[56]|205|313|322|52[68]|530|60[125-9])' <<<"$out"
 }
 
 until_seen() { # NAME FUNCTION
@@ -48,6 +48,6 @@ trap 'undo >/dev/null 2>&1; finish' EXIT
 check "$1: is made" make_state
 [ "$failures" -eq 0 ] || exit 1
 until_seen "$1: health shows it" shows_it
-check "$1: in the first 24 lines" grep -qE '^    (cause|seen|guess)|^[0-9]+ notes?: Other' <(head -n 24 <<<"$out")
+check "$1: in the first 24 lines" grep -qE '^    (cause|seen|guess)|^[0-9]+ notes?: Some req' <(head -n 24 <<<"$out")
 check "$1: the cure" cure
 until_seen "$1: health is quiet after that" is_cured

@@ -31,6 +31,7 @@
 #define RECENT_RESTART_S    ((int64_t)15 * 60)    /* a restart is recent */
 #define STABILIZATION_S     ((int64_t)60)         /* a non-voter is new: autopilot's 10 s, and some slack */
 #define JOIN_S              ((int64_t)45)         /* a server that started may still join: measured up to 30 s */
+#define STARTING_S          ((int64_t)60)         /* a new pod may still start, and a new agent may not listen yet */
 #define LAG_MAX_ENTRIES     ((uint64_t)250)       /* autopilot's max_trailing_logs by default */
 #define UNHEALTHY_S         ((int64_t)30)         /* autopilot finds servers unhealthy for a while after an election */
 #define LAST_CONTACT_MAX_MS ((int64_t)10 * 1000)  /* the longest election timeout of a Consul with defaults */
@@ -95,6 +96,9 @@ extern const struct diagnosis_check agent_api_checks[];
 extern const struct diagnosis_check join_checks[];
 extern const struct diagnosis_check network_checks[];
 extern const struct diagnosis_check client_checks[];
+extern const struct diagnosis_check client_agent_checks[];
+extern const struct diagnosis_check request_checks[];
+extern const struct diagnosis_check manifest_checks[];
 extern const struct diagnosis_check member_checks[];
 extern const struct diagnosis_check leader_checks[];
 extern const struct diagnosis_check raft_checks[];
@@ -220,6 +224,10 @@ const struct peer *diagnosis_peer_of_member(const struct diagnosis *diagnosis, c
 
 /* The member that has this peer, or NULL. Clients do not count: one may have got the address of a former server. */
 const struct member *diagnosis_member_of_peer(const struct diagnosis *diagnosis, const struct peer *peer);
+
+/* The member with this status, in the list that counts, that the pod's agent can be; NULL: there is none. */
+const struct member *diagnosis_member_of_client(const struct diagnosis *diagnosis, const struct client_pod *pod,
+						enum member_status status);
 
 /* False when fewer voters are alive than needed; true when the voters are not known. */
 bool diagnosis_has_quorum(const struct diagnosis *diagnosis);

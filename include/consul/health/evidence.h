@@ -12,7 +12,7 @@
 
 /* In this order. */
 void causes_link(struct diagnosis *diagnosis);
-void evidence_of_pods(struct diagnosis *diagnosis);        /* last words and events */
+void evidence_of_pods(struct diagnosis *diagnosis);        /* containers' logs, and events */
 void evidence_of_connections(struct diagnosis *diagnosis); /* those that have succeeded */
 void evidence_of_changes(struct diagnosis *diagnosis);     /* how the broken servers differ from the others */
 void evidence_of_logs(struct diagnosis *diagnosis);        /* also adds findings, for what belongs to none */

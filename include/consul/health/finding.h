@@ -91,6 +91,7 @@ struct finding {
 	enum cause_basis basis;
 	struct evidence *evidence; /* beyond what the message says */
 	size_t evidence_count;
+	struct strv addresses; /* of clients that it is about: their pods would tell more */
 	char *command;   /* what to type next; NULL: nothing */
 	bool is_lookup;  /* that command is not known to cure anything */
 	bool shows_log;  /* that command prints the log of Consul's container */

@@ -13,6 +13,10 @@
 void remedy_logs(const struct server_info *info, bool previous, struct finding *finding);
 void remedy_describe_pod(const struct server_info *info, struct finding *finding);
 
+/* The same for any pod in the namespace of the finding's target. container may be NULL. */
+void remedy_container_log(const struct kube_pod *pod, const char *container, bool previous, struct finding *finding);
+void remedy_describe_client(const struct kube_pod *pod, struct finding *finding);
+
 /* Saves a snapshot to a local file; if no server can make one, `explain`. */
 void remedy_save(const struct diagnosis *diagnosis, struct finding *finding);
 

@@ -34,6 +34,12 @@ struct data_volume {
 /* DATA_VOLUME_UNKNOWN for a server that has no pod. */
 struct data_volume data_volume_of(const struct cluster_state *state, const struct server *server);
 
+/*
+ * "/consul/data on PersistentVolumeClaim data": two servers with the same text have the same directory. New string; NULL: it is
+ * not known, or on no claim or hostPath.
+ */
+char *data_volume_place(const struct server *server) __attribute__((warn_unused_result));
+
 /* The claim with the server's data; for a server without a pod, the claim that its next pod will mount. NULL: none is known. */
 const struct kube_claim *data_volume_claim(const struct cluster_state *state, const struct server *server);
 

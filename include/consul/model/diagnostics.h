@@ -12,66 +12,14 @@
 
 #include "consul/model/catalog.h"
 #include "consul/model/certificate.h"
+#include "consul/model/client_pods.h"
+#include "consul/model/container_log.h"
 #include "consul/model/investigation.h"
+#include "consul/model/log_groups.h"
 #include "util/err.h"
 #include "util/str.h"
 
 /* ------------------------------------------------------------------------------------------ one server */
-
-/* What a running server says in its log: see consul/model/log_patterns.h. */
-enum log_error_kind {
-	LOG_ERROR_NONE,
-	LOG_ERROR_FULL,     /* no room on the data volume */
-	LOG_ERROR_STORAGE,  /* another failure of raft's store */
-	LOG_ERROR_SEALED,   /* after a failure the write-ahead log stores nothing until Consul restarts */
-	LOG_ERROR_CHECKSUM, /* the log verifier has found damage */
-	LOG_ERROR_FILES,    /* no file descriptors */
-	LOG_ERROR_TLS,      /* on port 8300 */
-	LOG_ERROR_GOSSIP,
-	LOG_ERROR_ELECTION, /* there is a new leader */
-	LOG_ERROR_KINDS,
-};
-
-/* The lines of one kind of error. */
-struct log_error_count {
-	int64_t count;
-	int64_t first_at;
-	int64_t last_at;
-	char *words;       /* of the last one, fit to be shown */
-	const struct log_pattern *sign; /* of that line */
-};
-
-enum log_meaning {
-	LOG_FAULT,       /* also every line that is not known */
-	LOG_CONSEQUENCE, /* of a missing leader or server, which has its own cause */
-	LOG_OF_CLIENT,   /* a request, a health check or a stranger's connection fails */
-	LOG_ROUTINE,
-};
-
-struct log_times {
-	int64_t count;
-	int64_t first_at;
-	int64_t last_at;
-	int64_t longest_gap_s;
-};
-
-/* The warnings or errors with one pattern: see consul/model/log_groups.h. */
-struct log_group {
-	char *pattern;
-	char *words; /* of the last one, fit to be shown */
-	enum log_meaning meaning;
-	const struct log_pattern *sign; /* of a fault; NULL: it is not known */
-	struct log_times all;
-	struct log_times settled; /* those after the last start of a server */
-};
-
-struct recent_log {
-	struct log_error_count of[LOG_ERROR_KINDS];
-	struct log_group *groups;
-	size_t group_count;
-	bool known;
-	struct err err;
-};
 
 /* The write-ahead log allocates a whole segment at once; this is its size by default. */
 #define WAL_SEGMENT_MIB 64
@@ -95,8 +43,8 @@ struct server_diagnostics {
 	bool has_wal;          /* its raft log is a write-ahead log; the same */
 	struct err usage_err;
 	bool stores_nothing;   /* a voter that lacks committed entries was not seen to get any; only with OBSERVE_STORES */
-	char *last_words;      /* the end of the log of a container that has ended; NULL: none, or not investigated */
-	char *ended_container; /* whose they are */
+	struct container_quote own;   /* of Consul's container, if it has ended or does not answer; only if investigated */
+	struct container_quote other; /* of the init container or sidecar that holds the server up; the same */
 	bool cert_untrusted; /* it still uses a certificate for RPC that the present file of authorities does not accept */
 };
 
@@ -175,6 +123,7 @@ struct diagnostics {
 	struct certificates certs;
 	struct federation federation;
 	struct client_access clients;
+	struct client_pods client_pods;   /* only with OBSERVE_CLIENTS */
 	struct instance_counts instances; /* only with OBSERVE_CLIENTS and OBSERVE_DEEP */
 	struct investigation investigation;
 	bool is_deep; /* it was read with OBSERVE_DEEP */

@@ -31,11 +31,23 @@ struct object_change {
 	char *manager; /* the field manager: "helm", "kubectl-edit"; NULL: not known */
 };
 
+/* What a change can break. */
+enum change_effect {
+	AFFECTS_PLACE   = 1 << 0, /* which nodes accept the pod */
+	AFFECTS_IMAGE   = 1 << 1, /* whether its images can be pulled */
+	AFFECTS_START   = 1 << 2, /* whether the pod is admitted, and Consul's container is started */
+	AFFECTS_NETWORK = 1 << 3, /* which packets reach the pod, and leave it */
+	AFFECTS_PROGRAM = 1 << 4, /* what Consul does */
+	AFFECTS_ALL     = (1 << 5) - 1,
+};
+
 /* From the revision that old pods have, or else the one before, to the StatefulSet's newest. */
 struct template_change {
 	int64_t from_number; /* of the ControllerRevision; 0: there is none, or it could not be read */
 	struct object_change made;
 	struct strv differences; /* "securityContext.runAsUser 0 -> 100" */
+	unsigned int effects;    /* of enum change_effect */
+	bool is_of_spec;         /* more than labels and annotations differ */
 };
 
 /* From inside a server's container: a TCP connection to another server, or the lookup of a name in retry_join. */
@@ -68,7 +80,7 @@ struct investigation {
 };
 
 /* Adds what differs between two pod templates. Values that may be secrets are hidden, as in a report. */
-void template_differences(const cJSON *before, const cJSON *after, struct strv *differences);
+void template_differences(const cJSON *before, const cJSON *after, struct template_change *change);
 
 void connection_test_release(struct connection_test *test);
 void investigation_release(struct investigation *investigation);

@@ -77,6 +77,10 @@ int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t time
 int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* The same if clients have a fault: adds the pods with these addresses, and the numbers of dead service instances. */
+int cluster_investigate_clients(struct consul_cluster *cluster, const struct strv *addresses, bool counts_instances,
+				struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
+
 /* The object of the state's StatefulSet, Deployment or DaemonSet, as it is now; owned by the caller. */
 int cluster_read_workload(const struct consul_cluster *cluster, const struct cluster_state *state, int64_t deadline_ms,
 			  cJSON **ret_json, struct err *err) __attribute__((warn_unused_result));

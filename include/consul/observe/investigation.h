@@ -1,6 +1,6 @@
 /*
- * consul/observe/investigation.h - fills diagnostics.investigation of a state in which something is wrong, and the last words
- * of containers that have ended. Commands get it through cluster_investigate.
+ * consul/observe/investigation.h - fills diagnostics.investigation of a state in which something is wrong, and quotes
+ * the containers that hold a server up. Commands get it through cluster_investigate.
  *
  * Both functions block until deadline_ms at the latest, and fail only when interrupted.
  *

@@ -38,7 +38,7 @@ enum observe_wants {
 	OBSERVE_DIAGNOSTICS = 1 << 10, /* recent logs, certificates, other datacenters */
 	OBSERVE_DEEP = 1 << 11,   /* with OBSERVE_DIAGNOSTICS: what needs a process in the container, or a further round trip */
 	OBSERVE_NEEDS = 1 << 12,       /* whether the Secrets, ConfigMaps and ServiceAccount of the pod template exist */
-	OBSERVE_CLIENTS = 1 << 13,     /* the Services; with OBSERVE_DEEP also DNS, and dead instances */
+	OBSERVE_CLIENTS = 1 << 13,     /* the Services, some client agents' logs; with OBSERVE_DEEP also DNS, and dead instances */
 	OBSERVE_PROXIES = 1 << 14,     /* those of the service mesh, if that is on (consul/observe/applications.h) */
 
 	OBSERVE_FOR_HEALTH = OBSERVE_NEEDS | OBSERVE_ANY_WORKLOAD | OBSERVE_SCHEDULE | OBSERVE_LOGS | OBSERVE_JOIN_FAILURE | OBSERVE_COMMITS |

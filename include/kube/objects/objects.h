@@ -58,6 +58,7 @@ struct kube_volume {
 	char *name;
 	enum kube_volume_life life;
 	char *claim; /* NULL: no claim, or one that each pod gets from a template */
+	char *host_path; /* NULL: another kind of volume */
 	struct kube_config_files *config_files;
 	size_t config_files_count;
 	bool has_secrets; /* a projected volume that also has files of a Secret */
@@ -67,6 +68,7 @@ struct kube_mount {
 	char *volume;
 	char *path;
 	char *sub_path; /* NULL: all of the volume */
+	char *sub_path_expression; /* in its place, with variables; NULL: none */
 };
 
 /* A container: its spec and, in a pod, its status. */
@@ -298,6 +300,12 @@ int64_t kube_ordinal(const char *set_name, const char *pod_name);
  * NULL: none.
  */
 const struct kube_container *kube_pod_blocker(const struct kube_pod *pod);
+
+/* That one; else the first sidecar or container that is not ready, except one, which may be NULL. NULL: there is none. */
+const struct kube_container *kube_pod_unready_container(const struct kube_pod *pod, const struct kube_container *except);
+
+/* It runs, or has ended at least once: it has a log. */
+bool kube_container_has_run(const struct kube_container *container);
 
 /* Whether one of its init containers goes on running. */
 bool kube_pod_has_sidecar(const struct kube_pod *pod);

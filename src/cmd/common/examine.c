@@ -19,11 +19,21 @@ static bool is_wrong(const struct assessment *assessment)
 int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment,
             struct err *err)
 {
+	_cleanup_strv_ struct strv addresses = STRV_INIT;
+	bool of_servers, of_instances = false;
+
 	assess(state, ret_assessment);
-	if (!is_wrong(ret_assessment))
+	of_servers = is_wrong(ret_assessment);
+	ARRAY_FOR_EACH (finding, ret_assessment->findings.items, ret_assessment->findings.count) {
+		if (finding->kind->severity > SEVERITY_INFO || state->diagnostics.is_deep)
+			strv_add_all(&addresses, &finding->addresses);
+		of_instances |= finding_is(finding, FINDING_NOT_REGISTERED);
+	}
+	if (!of_servers && !of_instances && addresses.count == 0)
 		return 0;
 	assessment_release(ret_assessment);
-	if (cluster_investigate(cluster, state, err) < 0)
+	if ((of_servers && cluster_investigate(cluster, state, err) < 0) ||
+	    cluster_investigate_clients(cluster, &addresses, of_instances, state, err) < 0)
 		return -1;
 	assess(state, ret_assessment);
 	return 0;

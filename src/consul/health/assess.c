@@ -98,7 +98,8 @@ static char *make_summary(const struct diagnosis *diagnosis)
 		                     ? "leader unknown"
 		                     : "no leader");
 	if (quorum->known && quorum->live_voters < quorum->quorum)
-		strv_addf(&parts, "quorum of %" PRId64 " lost", quorum->quorum);
+		strv_addf(&parts, "quorum of %" PRId64 " %s", quorum->quorum,
+		          assessment->leader_name ? "not confirmed" : "lost");
 	else if (diagnosis_is_stalled(diagnosis))
 		strv_add(&parts, "writes do not commit");
 	else if (quorum->known && assessment->leader_name && quorum->tolerance == 0)
@@ -156,10 +157,11 @@ static void run_check(struct diagnosis *diagnosis, const struct diagnosis_check 
 static void run_checks(struct diagnosis *diagnosis)
 {
 	const struct diagnosis_check *const tables[] = {
-		pod_checks,         workload_checks,   data_checks,         agent_api_checks, network_checks,
-		join_checks,        member_checks,     leader_checks,       capacity_checks,  commit_checks,
-		certificate_checks, raft_checks,       setup_checks,        budget_checks,    snapshot_checks,
-		update_checks,      encryption_checks, restart_risk_checks, owner_checks,     client_checks,
+		manifest_checks, pod_checks,          workload_checks,   data_checks,         agent_api_checks,
+		network_checks,  join_checks,         member_checks,     leader_checks,       capacity_checks,
+		commit_checks,   certificate_checks,  raft_checks,       setup_checks,        budget_checks,
+		snapshot_checks, update_checks,       encryption_checks, restart_risk_checks, owner_checks,
+		client_checks,   client_agent_checks, request_checks,
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(tables); i++)

@@ -30,6 +30,17 @@ static bool lacks_service(const struct diagnosis *diagnosis)
 	return diagnosis->state->diagnostics.clients.lacks_governing;
 }
 
+/* A volume that one node has attached is refused to the others. */
+static bool volume_is_taken(const struct diagnosis *diagnosis)
+{
+	const struct investigation *investigation = &diagnosis->state->diagnostics.investigation;
+
+	ARRAY_FOR_EACH (event, investigation->events, investigation->event_count)
+		if (strstr(event->message, "Multi-Attach"))
+			return true;
+	return false;
+}
+
 /* The kinds that have one of the classes, and some more. */
 struct kinds {
 	unsigned int classes;
@@ -41,6 +52,10 @@ static const struct {
 	struct kinds effects, causes;
 	bool (*holds)(const struct diagnosis *diagnosis); /* NULL: always */
 } rows[] = {
+	{ { CLASS_APART | CLASS_OUTAGE, { FINDING_AGENT_SILENT, FINDING_NODE_ID_SHARED } },
+	  { .ids = { FINDING_DATA_SHARED } },
+	  NULL },
+	{ { .ids = { FINDING_POD_NOT_STARTING } }, { .ids = { FINDING_DATA_SHARED } }, volume_is_taken },
 	{ { .ids = { FINDING_NAME_UNRESOLVED } }, { .ids = { FINDING_SERVICE_NO_SERVERS } }, lacks_service },
 	{ { .ids = { FINDING_NAME_UNRESOLVED } }, { .ids = { FINDING_SERVICE_HIDES_UNREADY } }, NULL },
 	{ { .ids = { FINDING_QUORUM_LOST, FINDING_PODS_WAITING } },

@@ -303,6 +303,19 @@ static const char *silent_guess(const struct err *err)
 	return NULL;
 }
 
+/* An agent that does not listen after this time is not just starting. */
+static void explain_long_start(const struct diagnosis *diagnosis, const struct kube_container *container,
+                               struct finding *finding)
+{
+	_cleanup_free_ char *age = diagnosis_age(diagnosis, container->started_at);
+
+	if (container->started_at > 0 && diagnosis->state->taken_at - container->started_at >= STARTING_S)
+		finding_guess(finding,
+		              "its container has run for %s: Consul or a script before it waits for something, or "
+		              "Consul listens on another port or address than expected",
+		              age);
+}
+
 static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *info)
 {
 	const struct err *err = agent_view_first_err(&info->server->view);
@@ -315,6 +328,8 @@ static bool check_agent_silent(struct diagnosis *diagnosis, struct server_info *
 	                        has_just_ended(err) ? "" : "runs but ", silence);
 	if (silent_guess(err))
 		finding_guess(finding, "%s", silent_guess(err));
+	if (err && is_refused(err) && !has_just_ended(err) && info->server->container)
+		explain_long_start(diagnosis, info->server->container, finding);
 	if (has_just_ended(err))
 		remedy_health("--wait", finding);
 	else if (is_out_of_reach(info, err))
@@ -465,6 +480,16 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 	add_unread(list, "ACL replication", &diagnostics->federation.replication_err, NULL);
 }
 
+static void add_unread_clients(const struct client_pods *pods, struct strv *list)
+{
+	const struct err *log = NULL;
+
+	ARRAY_FOR_EACH (pod, pods->items, pods->count)
+		log = err_is_set(&pod->log.err) ? &pod->log.err : log;
+	add_unread(list, "the logs of client agents", log, "you may not get pods/log");
+	add_unread(list, "which pods of other namespaces have clients' addresses", &pods->err, "you may not list them");
+}
+
 static void check_not_checked(struct diagnosis *diagnosis)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -474,6 +499,7 @@ static void check_not_checked(struct diagnosis *diagnosis)
 	add_unchecked(&names, "PodDisruptionBudgets", state->budget.known, &state->budget.err);
 	add_unchecked(&names, "PersistentVolumeClaims", state->claims_known, &state->claims_err);
 	add_unread_diagnostics(diagnosis, &names);
+	add_unread_clients(&state->diagnostics.client_pods, &names);
 	if (names.count == 0)
 		return;
 	list = strv_join(&names, ", ", " and ");

@@ -1,4 +1,4 @@
-/* Whether a cluster with a leader does its work: commits, stability, other datacenters, clients. */
+/* Whether a cluster with a leader does its work: commits, stability, other datacenters. */
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
@@ -144,30 +144,7 @@ static void check_replication(struct diagnosis *diagnosis)
 	remedy_explain(finding);
 }
 
-static void check_clients(struct diagnosis *diagnosis)
-{
-	_cleanup_strv_ struct strv names = STRV_INIT;
-	_cleanup_free_ char *list = NULL, *command = NULL;
-	struct finding *finding;
-
-	condition_failed_clients(diagnosis->assessment, &names);
-	if (names.count == 0)
-		return;
-	list = list_names(&names);
-	finding = diagnosis_add(diagnosis, FINDING_CLIENTS_FAILED, NULL, "%zu client agent%s failed: %s", names.count,
-	                        names.count == 1 ? " has" : "s have", list);
-	finding_guess(finding, "a node was lost or removed, and its agent did not leave; remove only agents that will "
-	                       "not return");
-	command = remedy_forget_clients(diagnosis->state, &names);
-	finding_set_command(finding, "%s", command);
-}
-
 const struct diagnosis_check commit_checks[] = {
-	{ .cluster = check_stalled },
-	{ .cluster = check_elections },
-	{ .cluster = check_repeated_errors },
-	{ .cluster = check_datacenters },
-	{ .cluster = check_replication },
-	{ .cluster = check_clients },
-	{ 0 },
+	{ .cluster = check_stalled },     { .cluster = check_elections },   { .cluster = check_repeated_errors },
+	{ .cluster = check_datacenters }, { .cluster = check_replication }, { 0 },
 };

@@ -81,9 +81,9 @@ static bool check_failed(struct diagnosis *diagnosis, struct server_info *info)
 	if (is_former)
 		set_former_cause(finding, info);
 	else
-		finding_guess_network(finding,
-		                      "it has just restarted; or the network blocks gossip (port 8301, TCP and UDP) "
-		                      "between its node and the others");
+		finding_guess_network(
+		    finding, "%sthe network blocks gossip (port 8301, TCP and UDP) between its node and the others",
+		    server_has_settled(diagnosis, info) ? "" : "it has just restarted; or ");
 	remedy_health(is_former ? "--wait" : "--members", finding);
 	return true;
 }

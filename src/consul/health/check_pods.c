@@ -452,7 +452,8 @@ static const struct kube_container *late_container(const struct server_info *inf
 {
 	const struct kube_container *blocker = kube_pod_blocker(&info->server->pod);
 
-	if (blocker && blocker->waiting_reason && !str_equal(blocker->waiting_reason, "PodInitializing"))
+	if (blocker && (kube_container_has_run(blocker) ||
+	                (blocker->waiting_reason && !str_equal(blocker->waiting_reason, "PodInitializing"))))
 		return blocker;
 	return info->server->container;
 }
@@ -473,8 +474,29 @@ static char *not_starting(const struct server_info *info)
 
 	if (info->running || !info->server->has_pod)
 		return NULL;
+	/* In the same words for pods that are at different points of their restarts. */
+	if (is_other && kube_container_has_run(container) &&
+	    (!container->waiting_reason || not_ready_kind_of(container->waiting_reason) == NOT_READY_CRASHED))
+		return xasprintf("cannot run yet: %s %s", container->name,
+		                 container->was_terminated || container->terminated_reason ? "has failed"
+		                                                                           : "is still running");
 	return xasprintf("cannot run yet: %s%s%s%s", is_other ? container->name : "", is_other ? ": " : "",
 	                 not_starting_reason(info), message);
+}
+
+static void explain_waiting(const struct diagnosis *diagnosis, const struct kube_container *blocker,
+                            struct finding *finding)
+{
+	_cleanup_free_ char *end = last_end(diagnosis, blocker), *age = diagnosis_age(diagnosis, blocker->started_at);
+	_cleanup_free_ char *state = NULL;
+
+	if (blocker->was_terminated || blocker->terminated_reason)
+		state = xasprintf("; its last end: %s", end);
+	else if (blocker->running)
+		state = xasprintf("; it has run for %s", age);
+	finding_set_cause(finding, "Consul starts when the %s %s has %s%s",
+	                  blocker->always ? "sidecar" : "init container", blocker->name,
+	                  blocker->always ? "started up" : "succeeded", state ? state : "");
 }
 
 static void check_not_starting(struct diagnosis *diagnosis)
@@ -486,11 +508,14 @@ static void check_not_starting(struct diagnosis *diagnosis)
 		if (strstr(not_starting_reason(info), "Config"))
 			finding_guess(finding, "a Secret, ConfigMap or key that the container needs does not exist");
 		else if (late_container(info) != info->server->container)
-			finding_set_cause(finding, "Consul starts when the init container or sidecar %s has started",
-			                  late_container(info)->name);
+			explain_waiting(diagnosis, late_container(info), finding);
 		else
-			finding_guess(finding, "just created; or Kubernetes cannot attach a volume, or the network "
-			                       "plugin gives no address");
+			finding_guess(finding,
+			              "%sKubernetes cannot attach a volume, the network plugin gives no address, or "
+			              "the image is still being pulled",
+			              diagnosis->state->taken_at - info->server->pod.created_at < STARTING_S
+			                  ? "just created; or "
+			                  : "");
 		remedy_describe_pod(info, finding);
 	}
 }

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "consul/health/log_quotes.h"
 #include "consul/health/remedy.h"
 #include "consul/model/log_patterns.h"
 #include "util/mem.h"
@@ -117,10 +118,25 @@ void condition_group(const struct diagnosis *diagnosis,
 			group_add(group, info);
 }
 
+/* Whether lines of this kind still come; adds their senders. */
+static bool still_logs(const struct recent_log *log, enum log_error_kind log_error, int64_t now_s, struct strv *senders)
+{
+	bool goes_on = false;
+
+	ARRAY_FOR_EACH (group, log->groups, log->group_count) {
+		if (!group->sign || group->sign->log_error != log_error || log_group_is_over(group, now_s))
+			continue;
+		log_group_add_senders(group, now_s, senders);
+		goes_on = true;
+	}
+	return goes_on;
+}
+
 void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error, enum finding_id kind,
                       const char *what)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
+	_cleanup_strv_ struct strv senders = STRV_INIT;
 	const struct log_error_count *most = NULL;
 	struct finding *finding;
 
@@ -129,6 +145,10 @@ void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error
 
 		if (said->count < REPEATS || said->last_at - said->first_at < REPEATS_OVER_S ||
 		    diagnosis->state->taken_at - said->last_at > REPEATED_AGO_S)
+			continue;
+		/* A store fails only when it is written to: its silence shows no cure. */
+		if (!still_logs(&info->server->diagnostics.log, log_error, diagnosis->state->taken_at, &senders) &&
+		    log_error != LOG_ERROR_STORAGE)
 			continue;
 		group_add(&group, info);
 		if (!most || said->count > most->count)
@@ -140,6 +160,7 @@ void condition_report(struct diagnosis *diagnosis, enum log_error_kind log_error
 	                        what, group_names(&group), most->count, most->words);
 	group_mark(&group, finding, false);
 	finding_put_cause(finding, most->sign->is_guess ? CAUSE_GUESS : CAUSE_SEEN, "%s", most->sign->cause);
+	finding_add_senders(finding, diagnosis, &senders, most->last_at);
 	finding->log_error = log_error;
 	remedy_explain(finding);
 }

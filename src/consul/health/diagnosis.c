@@ -266,3 +266,14 @@ const struct member *diagnosis_member_of_peer(const struct diagnosis *diagnosis,
 			return &view->members[i];
 	return NULL;
 }
+
+const struct member *diagnosis_member_of_client(const struct diagnosis *diagnosis, const struct client_pod *pod,
+                                                enum member_status status)
+{
+	const struct agent_view *view = diagnosis->members_of ? &diagnosis->members_of->view : NULL;
+
+	for (size_t i = 0; view && i < view->member_count; i++)
+		if (view->members[i].status == status && client_pod_is_member(pod, &view->members[i]))
+			return &view->members[i];
+	return NULL;
+}

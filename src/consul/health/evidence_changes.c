@@ -3,6 +3,8 @@
 
 #include "consul/health/remedy.h"
 #include "consul/model/not_ready_reason.h"
+#include "consul/model/parse.h"
+#include "consul/model/ports.h"
 #include "util/mem.h"
 
 /* If no server works, a change that is older than this is no suspect. */
@@ -42,6 +44,67 @@ static size_t count_if(const struct comparison *comparison, const struct group *
 	for (size_t i = 0; i < group->count; i++)
 		count += has(comparison, group->infos[i]->server);
 	return count;
+}
+
+/* Consul's settings decide where connections go only by the address that it advertises. */
+static bool advertises_elsewhere(const struct comparison *comparison, const struct server *server)
+{
+	const struct agent_network *network = &server->view.self.network;
+	const char *const addresses[] = { network->rpc_address, network->gossip_address };
+
+	(void)comparison;
+	for (size_t i = 0; i < ARRAY_SIZE(addresses) && addresses[i]; i++) {
+		int64_t port;
+		_cleanup_free_ char *host = parse_split_address(addresses[i], &port);
+
+		if (!str_equal(host, server->pod.ip) || !port_is_consuls(port))
+			return true;
+	}
+	return false;
+}
+
+static bool dns_is_silent(const struct investigation *investigation)
+{
+	ARRAY_FOR_EACH (test, investigation->tests, investigation->test_count)
+		if (test->is_silent)
+			return true;
+	return false;
+}
+
+/* effects: of enum change_effect. */
+static bool can_explain(const struct comparison *comparison, unsigned int effects)
+{
+	const struct finding *finding = comparison->finding;
+
+	if (finding_is(finding, FINDING_POD_UNSCHEDULABLE))
+		return effects & AFFECTS_PLACE;
+	if (finding_is(finding, FINDING_POD_IMAGE))
+		return effects & AFFECTS_IMAGE;
+	if (finding_is(finding, FINDING_POD_MISSING) || finding_is(finding, FINDING_POD_NOT_STARTING) ||
+	    finding_is(finding, FINDING_DATA_SHARED))
+		return effects & AFFECTS_START;
+	if (finding_is(finding, FINDING_CANNOT_CONNECT) &&
+	    count_if(comparison, &comparison->broken, advertises_elsewhere) == 0)
+		return effects & AFFECTS_NETWORK;
+	if (finding_is(finding, FINDING_NAME_UNRESOLVED) &&
+	    dns_is_silent(&comparison->diagnosis->state->diagnostics.investigation))
+		return effects & AFFECTS_NETWORK;
+	return effects != 0;
+}
+
+/* It has heard from a leader since it started, and so with the settings that it has now. */
+static bool has_worked(const struct comparison *comparison, const struct server *server)
+{
+	(void)comparison;
+	return server->view.self_known && server->view.self.last_contact_ms >= 0;
+}
+
+/* All servers have worked together after the change, and only later fell apart. */
+static bool fell_apart_later(const struct comparison *comparison)
+{
+	return comparison->sound.count == 0 && !finding_has_class(comparison->finding, CLASS_OF_POD) &&
+	       !finding_is(comparison->finding, FINDING_LEADERS_DISAGREE) &&
+	       count_if(comparison, &comparison->broken, has_worked) == comparison->broken.count;
 }
 
 /* " 50s ago by helm" */
@@ -94,6 +157,8 @@ static void add_new_template(struct comparison *comparison, const char *made, co
 		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
 		                     "%s would get that template in a new pod, and may then fail, too",
 		                     group_names(sound));
+	if (fell_apart_later(comparison))
+		return;
 	/* What works on the other servers is more certain than any other cure. */
 	if (!finding_has_cure(comparison->finding) ||
 	    (sound->count > 0 && finding_is(comparison->finding, FINDING_POD_CRASHING)))
@@ -109,7 +174,7 @@ static void compare_templates(struct comparison *comparison)
 	_cleanup_free_ char *made = when_and_who(diagnosis, &change->made), *differences = differences_text(change);
 	bool is_recent = diagnosis->state->taken_at - change->made.at <= RECENT_CHANGE_S;
 
-	if (change->differences.count == 0)
+	if (change->differences.count == 0 || !can_explain(comparison, change->effects))
 		return;
 	if (broken == comparison->broken.count && sound == 0 && (comparison->sound.count > 0 || is_recent)) {
 		add_new_template(comparison, made, differences);
@@ -144,7 +209,8 @@ static void compare_object(struct comparison *comparison, const struct object_ch
 	_cleanup_free_ char *made = when_and_who(diagnosis, change);
 
 	comparison->changed_at = change->at;
-	if (change->at <= diagnosis->state->set.created_at + JOIN_S / 3 ||
+	if (!can_explain(comparison, AFFECTS_PROGRAM | AFFECTS_START) ||
+	    change->at <= diagnosis->state->set.created_at + JOIN_S / 3 ||
 	    count_if(comparison, broken, has_started_since) < broken->count ||
 	    count_if(comparison, sound, has_started_since) > 0 ||
 	    (sound->count == 0 && diagnosis->state->taken_at - change->at > RECENT_CHANGE_S))
@@ -157,7 +223,8 @@ static void compare_object(struct comparison *comparison, const struct object_ch
 	else
 		finding_add_evidence(comparison->finding, EVIDENCE_CHANGE,
 		                     "%s was changed%s, before these servers started", change->object, made);
-	if (!finding_has_cure(comparison->finding) && str_starts_with(change->object, "configmap/"))
+	if (!finding_has_cure(comparison->finding) && !fell_apart_later(comparison) &&
+	    str_starts_with(change->object, "configmap/"))
 		remedy_edit_object(diagnosis, change->object, comparison->finding);
 }
 

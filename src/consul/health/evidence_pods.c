@@ -1,9 +1,11 @@
-/* What Kubernetes says of a server's pod, and what a container said before it ended. */
+/* What Kubernetes says of a server's pod, and what the containers say that hold the server up. */
 #include "consul/health/evidence.h"
 
+#include "consul/health/log_quotes.h"
 #include "consul/health/remedy.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/log_patterns.h"
+#include "consul/model/not_ready_reason.h"
 #include "consul/model/redact.h"
 #include "util/mem.h"
 
@@ -26,16 +28,43 @@ static bool is_about_probe(const struct server_event *event)
 	return str_equal(event->reason, "Unhealthy") || str_equal(event->reason, "ProbeWarning");
 }
 
-/* Not what the pod's status has already, what was before the container started, or what follows from the finding. */
-static bool says_more(const struct server_event *event, const struct finding *finding, const struct server *server)
+/* Kubernetes does all this before it starts the first container. */
+static bool is_about_setup(const struct server_event *event)
 {
-	const struct kube_container *container = server->container;
+	static const char *const reasons[] = { "FailedMount",     "FailedAttachVolume",
+		                               "FailedMapVolume", "FailedCreatePodSandBox",
+		                               "NetworkNotReady", NULL };
 
+	return str_is_one_of(event->reason, reasons);
+}
+
+/* The pod has got further since. */
+static bool is_refuted(const struct server_event *event, const struct server *server)
+{
+	const struct kube_pod *pod = &server->pod;
+	const struct kube_container *first = pod->init_count > 0 ? pod->init_containers : server->container;
+	const struct kube_container *current = kube_pod_blocker(pod) ? kube_pod_blocker(pod) : server->container;
+
+	if (!first || !current)
+		return false;
+	/* After a restart of the node, the pod is set up again. */
+	if (is_about_setup(event))
+		return pod->ip && (kube_container_has_run(first) ||
+		                   not_ready_kind_of(first->waiting_reason) != NOT_READY_STARTING);
+	if (is_about_probe(event) && !str_starts_with(event->message, "Readiness"))
+		return false;
+	if (str_starts_with(event->message, "Failed to pull") &&
+	    not_ready_kind_of(current->waiting_reason) == NOT_READY_CRASHED)
+		return true;
+	return current->running && event->last_at <= current->started_at;
+}
+
+/* Not what the pod's status has already, or what follows from the finding. */
+static bool says_more(const struct server_event *event, const struct finding *finding)
+{
 	if (is_about_probe(event))
 		return finding_is(finding, FINDING_POD_NOT_READY) ||
 		       (finding_has_class(finding, CLASS_OF_EXIT) && !str_starts_with(event->message, "Readiness"));
-	if (container && container->running && event->last_at <= container->started_at)
-		return false;
 	return !str_equal(event->reason, "BackOff") && !str_equal(event->reason, "FailedScheduling") &&
 	       !str_starts_with(event->message, "Error: ") && !strstr(finding->message, event->message) &&
 	       (!finding_has_class(finding, CLASS_OF_EXIT) || str_equal(event->reason, "Failed") ||
@@ -69,7 +98,7 @@ static void add_events(const struct diagnosis *diagnosis, const struct server *s
 		_cleanup_free_ char *age = diagnosis_age(diagnosis, event->last_at);
 
 		if (!str_equal(event->server, server->name) || strv_contains(&reasons, event->reason) ||
-		    !says_more(event, finding, server))
+		    is_refuted(event, server) || !says_more(event, finding))
 			continue;
 		strv_add(&reasons, event->reason);
 		finding_add_evidence(finding, EVIDENCE_EVENT, "Kubernetes says (%s, %s ago): %s", event->reason, age,
@@ -79,27 +108,39 @@ static void add_events(const struct diagnosis *diagnosis, const struct server *s
 	}
 }
 
-/* Consul's reason is a cause. Other last words may have nothing to do with the end. */
-static void add_last_words(const struct server *server, struct finding *finding)
+/* Consul's reason is a cause. Other lines may have nothing to do with the end. */
+static void quote_consul(const struct server *server, struct finding *finding)
 {
-	const struct server_diagnostics *diagnostics = &server->diagnostics;
-	const struct kube_container *container = server->container;
+	const struct container_quote *quote = &server->diagnostics.own;
+	const bool is_of_exit = finding_has_class(finding, CLASS_OF_EXIT);
+	const bool quotes_exit = quote->is_previous || !server->container || !server->container->running;
 
-	if (server->exit_message && finding_has_class(finding, CLASS_OF_EXIT)) {
+	if (server->exit_message && is_of_exit) {
 		_cleanup_free_ char *words = redact_quote(server->exit_message);
 
 		finding_add_evidence(finding, EVIDENCE_LOG, "Consul says: %s", words);
 		(void)finding_take_as_cause(finding);
-	} else if (diagnostics->last_words && container && diagnostics->ended_container &&
-	           str_equal(diagnostics->ended_container, container->name) ==
-	               finding_has_class(finding, CLASS_OF_EXIT)) {
-		finding_add_evidence(finding, EVIDENCE_LOG, "the last words of container %s: %s",
-		                     diagnostics->ended_container, diagnostics->last_words);
+	} else if (quote->words && (quotes_exit ? is_of_exit : finding_is(finding, FINDING_AGENT_SILENT))) {
+		finding_add_container_quote(finding, quote);
 	} else {
 		return;
 	}
 	if (finding->shows_log)
 		remedy_explain(finding);
+}
+
+static void quote_other_container(const struct server *server, struct finding *finding)
+{
+	const struct container_quote *quote = &server->diagnostics.other;
+	const bool holds_up =
+	    finding_is(finding, FINDING_POD_NOT_STARTING) ||
+	    (finding_is(finding, FINDING_POD_NOT_READY) && server->container && server->container->ready);
+
+	if (!quote->words || finding_is(finding, FINDING_POD_TERMINATING) || (!holds_up && !quote->states_error))
+		return;
+	finding_add_container_quote(finding, quote);
+	if (holds_up)
+		remedy_container_log(&server->pod, quote->container, quote->is_previous, finding);
 }
 
 /* Whatever is wrong with a file of its data: a server can get all of it from the leader. */
@@ -128,7 +169,8 @@ void evidence_of_pods(struct diagnosis *diagnosis)
 
 		if (!server || !finding_has_class(finding, CLASS_OF_POD) || finding->cause_id)
 			continue;
-		add_last_words(server, finding);
+		quote_consul(server, finding);
+		quote_other_container(server, finding);
 		add_events(diagnosis, server, finding);
 		advise_on_data(diagnosis, &diagnosis->infos[server - diagnosis->state->servers], finding);
 	}

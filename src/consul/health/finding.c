@@ -66,6 +66,7 @@ void findings_release(struct findings *findings)
 			free(finding->evidence[k].text);
 		free(finding->evidence);
 		strv_release(&finding->servers);
+		strv_release(&finding->addresses);
 		free(finding->server);
 		free(finding->message);
 		free(finding->cause);

@@ -15,18 +15,31 @@
 #include "util/mem.h"
 #include "util/str.h"
 
+void remedy_container_log(const struct kube_pod *pod, const char *container, bool previous, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(pod->name), *name = container ? shell_quote(container) : NULL;
+
+	finding_set_lookup(finding, "kubectl logs %s {namespace}%s%s%s", word, name ? " -c " : "", name ? name : "",
+	                   previous ? " --previous" : "");
+}
+
 void remedy_logs(const struct server_info *info, bool previous, struct finding *finding)
 {
 	const struct kube_container *container = info->server->container;
-	_cleanup_free_ char *name = container ? shell_quote(container->name) : NULL;
 
 	if (!previous && info->server->diagnostics.log.known) {
 		remedy_explain(finding);
 		return;
 	}
-	finding_set_lookup(finding, "kubectl logs %s {namespace}%s%s%s", info->word, name ? " -c " : "",
-	                   name ? name : "", previous ? " --previous" : "");
+	remedy_container_log(&info->server->pod, container ? container->name : NULL, previous, finding);
 	finding->shows_log = true;
+}
+
+void remedy_describe_client(const struct kube_pod *pod, struct finding *finding)
+{
+	_cleanup_free_ char *word = shell_quote(pod->name);
+
+	finding_set_lookup(finding, "kubectl describe pod %s {namespace}", word);
 }
 
 void remedy_describe_pod(const struct server_info *info, struct finding *finding)

@@ -47,7 +47,7 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 	}
 	if (state->owner.kind != OWNER_NONE && !by_hand)
 		back = owner_advice_back(state, NULL);
-	else if (str_starts_with(change->differences.items[0], "annotations.")) /* the spec comes first */
+	else if (!change->is_of_spec && !(change->effects & AFFECTS_NETWORK))
 		return; /* a checksum: the ConfigMap would stay as it is */
 	else
 		back = printed_text(finding->target,

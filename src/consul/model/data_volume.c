@@ -84,6 +84,24 @@ struct data_volume data_volume_of(const struct cluster_state *state, const struc
 	return home;
 }
 
+char *data_volume_place(const struct server *server)
+{
+	_cleanup_free_ char *data_dir = data_volume_path(server), *raft = xasprintf("%s/raft", data_dir);
+	const struct kube_mount *mount = server->container ? kube_container_mount(server->container, raft) : NULL;
+	const struct kube_volume *volume = mount ? volume_of(server, mount) : NULL;
+	_cleanup_free_ char *part = NULL;
+
+	if (!volume || mount->sub_path_expression || server->agent.in_memory || strchr(data_dir, '$') ||
+	    (!server->view.self.data_dir && !server->agent.data_dir))
+		return NULL;
+	part = mount->sub_path ? xasprintf("subPath %s of ", mount->sub_path) : xstrdup("");
+	if (volume->claim)
+		return xasprintf("%s on %sPersistentVolumeClaim %s", data_dir, part, volume->claim);
+	if (volume->host_path && server->pod.node)
+		return xasprintf("%s on %shostPath %s of node %s", data_dir, part, volume->host_path, server->pod.node);
+	return NULL;
+}
+
 const struct kube_claim *data_volume_claim(const struct cluster_state *state, const struct server *server)
 {
 	if (server->has_pod)

@@ -86,16 +86,9 @@ char *cert_in_use_name(const struct cert_in_use *cert)
 
 void server_diagnostics_release(struct server_diagnostics *diagnostics)
 {
-	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)
-		free(diagnostics->log.of[i].words);
-	for (size_t i = 0; i < diagnostics->log.group_count; i++) {
-		free(diagnostics->log.groups[i].pattern);
-		free(diagnostics->log.groups[i].words);
-	}
-	free(diagnostics->log.groups);
-	free(diagnostics->last_words);
-	free(diagnostics->ended_container);
-	err_release(&diagnostics->log.err);
+	recent_log_release(&diagnostics->log);
+	container_quote_release(&diagnostics->own);
+	container_quote_release(&diagnostics->other);
 	err_release(&diagnostics->usage_err);
 	*diagnostics = (struct server_diagnostics){ 0 };
 }
@@ -119,6 +112,7 @@ static void client_access_release(struct client_access *clients)
 void diagnostics_release(struct diagnostics *diagnostics)
 {
 	client_access_release(&diagnostics->clients);
+	client_pods_release(&diagnostics->client_pods);
 	instance_counts_release(&diagnostics->instances);
 	investigation_release(&diagnostics->investigation);
 	for (size_t i = 0; i < diagnostics->certs.count; i++) {

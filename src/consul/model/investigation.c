@@ -1,5 +1,6 @@
 #include "consul/model/investigation.h"
 
+#include "consul/model/labels.h"
 #include "consul/model/redact.h"
 #include "util/format.h"
 #include "util/json.h"
@@ -11,7 +12,7 @@ struct value {
 	const cJSON *real, *shown;
 };
 
-static void compare(const char *path, struct value before, struct value after, struct strv *differences);
+static void compare(const char *path, struct value before, struct value after, struct template_change *change);
 
 static struct value member_of(struct value object, const char *key)
 {
@@ -30,7 +31,7 @@ static const cJSON *first_of(struct value value)
 
 /* The members of objects, and the items of lists that go by name, such as containers. */
 static void compare_parts(const char *path, struct value before, struct value after, bool by_name,
-                          struct strv *differences)
+                          struct template_change *change)
 {
 	const cJSON *const firsts[] = { first_of(before), first_of(after) };
 	_cleanup_strv_ struct strv keys = STRV_INIT;
@@ -47,9 +48,9 @@ static void compare_parts(const char *path, struct value before, struct value af
 		if (str_equal(key, "kubectl.kubernetes.io/restartedAt"))
 			continue;
 		if (by_name)
-			compare(below, item_named(before, key), item_named(after, key), differences);
+			compare(below, item_named(before, key), item_named(after, key), change);
 		else if (!str_equal(key, "name") || !str_ends_with(path, "]"))
-			compare(below, member_of(before, key), member_of(after, key), differences);
+			compare(below, member_of(before, key), member_of(after, key), change);
 	}
 }
 
@@ -87,6 +88,36 @@ static void compare_words(const char *path, struct value before, struct value af
 	          removed);
 }
 
+/* The first row whose word the field's path has. A field that no row has may affect everything. */
+static unsigned int effects_of(const char *path)
+{
+	static const struct {
+		const char *word;
+		unsigned int effects;
+	} fields[] = {
+		{ "annotations." MANIFEST_ANNOTATION_PREFIX, AFFECTS_PROGRAM },
+		{ "checksum", AFFECTS_PROGRAM },
+		{ "annotations.", AFFECTS_PROGRAM | AFFECTS_START | AFFECTS_NETWORK }, /* a webhook may add a proxy */
+		{ "initContainers[", AFFECTS_ALL },
+		{ "].args", AFFECTS_PROGRAM },
+		{ "].command", AFFECTS_PROGRAM },
+		{ "Probe.", AFFECTS_PROGRAM },
+		{ "].lifecycle", AFFECTS_PROGRAM | AFFECTS_START },
+		{ "].env", AFFECTS_PROGRAM | AFFECTS_START },
+		{ "].volumeMounts", AFFECTS_PROGRAM | AFFECTS_START },
+		{ "securityContext", AFFECTS_PROGRAM | AFFECTS_START },
+		{ "].image", AFFECTS_PROGRAM | AFFECTS_START | AFFECTS_IMAGE },
+		{ "].resources", AFFECTS_PROGRAM | AFFECTS_START | AFFECTS_PLACE },
+		{ "volumes[", AFFECTS_PROGRAM | AFFECTS_START | AFFECTS_PLACE },
+		{ "terminationGracePeriodSeconds", 0 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
+		if (strstr(path, fields[i].word))
+			return fields[i].effects;
+	return AFFECTS_ALL;
+}
+
 static char *text_of(struct value value)
 {
 	if (!value.shown)
@@ -94,7 +125,7 @@ static char *text_of(struct value value)
 	return cJSON_IsString(value.shown) ? xstrdup(value.shown->valuestring) : json_text(value.shown);
 }
 
-static void compare(const char *path, struct value before, struct value after, struct strv *differences)
+static void compare(const char *path, struct value before, struct value after, struct template_change *change)
 {
 	const cJSON *any = after.real ? after.real : before.real, *first = first_of(after);
 	_cleanup_free_ char *old = NULL, *new = NULL;
@@ -103,36 +134,39 @@ static void compare(const char *path, struct value before, struct value after, s
 		return;
 	first = first ? first : first_of(before);
 	if (str_ends_with(path, "]") && (!before.real || !after.real)) {
-		strv_addf(differences, "%s %s", path, after.real ? "added" : "removed");
+		strv_addf(&change->differences, "%s %s", path, after.real ? "added" : "removed");
 	} else if (cJSON_IsObject(any) || json_string_at(first, "name")) {
-		compare_parts(path, before, after, cJSON_IsArray(any), differences);
+		compare_parts(path, before, after, cJSON_IsArray(any), change);
+		return;
 	} else if (cJSON_IsString(first)) {
-		compare_words(path, before, after, differences);
+		compare_words(path, before, after, &change->differences);
 	} else {
 		old = text_of(before);
 		new = text_of(after);
 		if (str_equal(old, new) || first)
-			strv_addf(differences, "%s changed", path);
+			strv_addf(&change->differences, "%s changed", path);
 		else
-			strv_addf(differences, "%s %s -> %s", path, old, new);
+			strv_addf(&change->differences, "%s %s -> %s", path, old, new);
 	}
+	change->effects |= effects_of(path);
 }
 
-void template_differences(const cJSON *before, const cJSON *after, struct strv *differences)
+void template_differences(const cJSON *before, const cJSON *after, struct template_change *change)
 {
 	_cleanup_json_secret_ cJSON *old = cJSON_Duplicate(before, true), *new = cJSON_Duplicate(after, true);
 	const struct value was = { before, old }, is = { after, new };
 	struct redactor redactor = { 0 };
-	size_t first = differences->count;
+	size_t first = change->differences.count;
 
 	if (!old || !new)
 		return;
 	redact_in_object(&redactor, old);
 	redact_in_object(&redactor, new);
-	compare("", member_of(was, "spec"), member_of(is, "spec"), differences);
-	compare("", member_of(was, "metadata"), member_of(is, "metadata"), differences);
-	for (size_t i = first; i < differences->count; i++)
-		replace_string(&differences->items[i], redact_quote(differences->items[i]));
+	compare("", member_of(was, "spec"), member_of(is, "spec"), change);
+	change->is_of_spec = change->differences.count > first;
+	compare("", member_of(was, "metadata"), member_of(is, "metadata"), change);
+	for (size_t i = first; i < change->differences.count; i++)
+		replace_string(&change->differences.items[i], redact_quote(change->differences.items[i]));
 	redactor_release(&redactor);
 }
 

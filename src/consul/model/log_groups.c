@@ -2,19 +2,14 @@
 
 #include <string.h>
 
+#include "consul/model/log_lines.h"
 #include "consul/model/log_patterns.h"
 #include "consul/model/redact.h"
-#include "util/buf.h"
 #include "util/clock.h"
-#include "util/json.h"
 #include "util/mem.h"
 
-#define DIGITS  "0123456789"
-#define HEX     DIGITS "abcdefABCDEF"
-#define LETTERS DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-
-#define ENTRY_BYTES ((size_t)2048) /* further lines of an error are left out */
-#define GROUPS_MAX  ((size_t)64)   /* of one log */
+#define GROUPS_MAX  ((size_t)64) /* of one log */
+#define SENDERS_MAX ((size_t)8)  /* of one group */
 
 /* "Again and again": so many lines, and not in one burst. */
 #define REPEATS        3
@@ -27,140 +22,9 @@
 /* The leader checks its members once a minute. */
 #define RECENT_S ((int64_t)75)
 
-/* ---------------------------------------------------------------------------------------------- lines */
-
-/* Behind the level, which follows Consul's own time; NULL: the line is no warning or error in the text format. */
-static const char *after_level(const char *line)
-{
-	static const char *const levels[] = { "[WARN]", "[ERROR]", "[ERR]" };
-	const char *bracket = line + strcspn(line, "[\n");
-
-	for (size_t i = 0; i < ARRAY_SIZE(levels); i++)
-		if (str_starts_with(bracket, levels[i]))
-			return bracket + strlen(levels[i]);
-	return NULL;
-}
-
-/* Consul marks the further lines of an error, and writes a tab there as two characters. */
-static const char *after_marks(const char *line)
-{
-	line += strspn(line, " \t|");
-	if (str_starts_with(line, "\\t"))
-		line += strlen("\\t");
-	return line + strspn(line, " \t*");
-}
-
-/* Older versions of Consul indent every line; an entry still begins with its time and level. */
-static bool continues_entry(const char *line)
-{
-	const char *time = line + strspn(line, " ");
-	bool has_time = strspn(time, DIGITS) == 4 && time[strspn(time, DIGITS "-/:.+TZ ")] == '[';
-
-	return strchr(" \t\"\n", *line) && !has_time;
-}
-
-char *log_unfold(const char *text)
-{
-	struct buf out = BUF_INIT(strlen(text) + 2);
-	size_t entry_at = SIZE_MAX; /* of the warning or error that a line may continue */
-
-	while (*text) {
-		size_t length = strcspn(text, "\n"), time_length = strcspn(text, " \n");
-		const char *line = text + time_length + (text[time_length] == ' ');
-
-		if (entry_at != SIZE_MAX && continues_entry(line)) {
-			const char *part = after_marks(line);
-			int part_length = (int)(text + length - part);
-
-			if (part_length > 0 && out.len - entry_at < ENTRY_BYTES)
-				buf_addf(&out, " %.*s", part_length, part);
-		} else {
-			entry_at = after_level(line) ? out.len : SIZE_MAX;
-			buf_addf(&out, "%s%.*s", out.len > 0 ? "\n" : "", (int)length, text);
-		}
-		text += length + (text[length] == '\n');
-	}
-	return buf_detach(&out);
-}
-
-/* As the text format has them: "module: message: key=value". */
-static char *words_of_json(const char *line)
-{
-	_cleanup_json_ cJSON *json = cJSON_Parse(line);
-	const char *level = json_string_at(json, "@level"), *message = json_string_at(json, "@message");
-	const char *module = json_string_at(json, "@module");
-	_cleanup_strv_ struct strv parts = STRV_INIT;
-
-	if (!message || (!str_equal(level, "warn") && !str_equal(level, "error")))
-		return NULL;
-	strv_addf(&parts, "%s%s%s:", module ? module : "", module ? ": " : "", message);
-	JSON_FOR_EACH (item, json) {
-		_cleanup_free_ char *value = item->string && item->string[0] != '@' ? json_text(item) : NULL;
-
-		if (value)
-			strv_addf(&parts, "%s=%s", item->string, value);
-	}
-	return strv_join(&parts, " ", " ");
-}
-
-char *log_line_words(const char *line)
-{
-	const char *words = after_level(line);
-
-	if (line[0] == '{')
-		return words_of_json(line);
-	if (str_starts_with(line, "panic: ") || str_starts_with(line, "==> Error"))
-		words = line;
-	return words ? str_one_line(words, strlen(words)) : NULL;
-}
-
-/* A word with a digit; or one of hexadecimal letters that is part of an id or of an IPv6 address. */
-static bool is_number(const char *word, size_t length, bool follows_number)
-{
-	bool is_hex = strspn(word, HEX) == length;
-
-	return strcspn(word, DIGITS) < length || (is_hex && (follows_number || length >= 8));
-}
-
-char *log_words_pattern(const char *words)
-{
-	char *pattern = xcalloc(strlen(words) + 1, 1), *end = pattern;
-	char *number_end = NULL; /* in pattern, if only separators have followed */
-
-	while (*words) {
-		size_t length = strspn(words, LETTERS);
-
-		if (length == 0) {
-			number_end = strchr(".:-", *words) ? number_end : NULL;
-			*end++ = *words++;
-			continue;
-		}
-		if (!is_number(words, length, number_end != NULL)) {
-			end = (char *)memcpy(end, words, length) + length;
-			number_end = NULL;
-		} else if (number_end) {
-			end = number_end;
-		} else {
-			*end++ = '#';
-			number_end = end;
-		}
-		words += length;
-	}
-	*end = '\0';
-	return pattern;
-}
-
-bool log_words_name(const char *words, const char *name)
-{
-	for (const char *at = words; !str_is_empty(name) && (at = strstr(at, name)); at++)
-		if ((at == words || !strchr(LETTERS ".-", at[-1])) && strspn(at + strlen(name), LETTERS "-") == 0)
-			return true;
-	return false;
-}
-
 /* -------------------------------------------------------------------------------------------- meaning */
 
-/* A request that fails is no error of the server, nor is a health check. Both may quote any words. */
+/* Requests and health checks that fail may quote any words, so no known pattern applies to them. */
 static bool is_about_client(const char *words)
 {
 	return str_starts_with(words, "agent.http: ") || str_starts_with(words, "agent: Check ") ||
@@ -180,11 +44,30 @@ static bool is_about_stranger(const char *words, const struct strv *agents)
 	return true;
 }
 
-static enum log_meaning meaning_of(const char *words, const struct log_pattern *sign, const struct strv *agents)
+/* Consul warns of the same settings at each reload. Its auto_config logs real failures with an error. */
+static bool is_of_reload(const char *words)
 {
-	if (sign && (sign->meaning == LOG_ROUTINE || (sign->meaning == LOG_CONSEQUENCE && is_about_client(words))))
+	return str_starts_with(words, "agent.auto_config: ") && !strstr(words, " error=") &&
+	       !strstr(words, "No servers");
+}
+
+/* The servers themselves need the primary datacenter. */
+static bool is_about_primary(const char *words, const struct log_context *context)
+{
+	_cleanup_free_ char *datacenter = log_words_field(words, "datacenter");
+
+	return datacenter && str_equal(datacenter, context->primary_datacenter);
+}
+
+static enum log_meaning meaning_of(const char *words, const struct log_pattern *sign, const struct log_context *context)
+{
+	if (is_of_reload(words) ||
+	    (sign && (sign->meaning == LOG_ROUTINE || (sign->meaning == LOG_CONSEQUENCE && is_about_client(words)))))
 		return LOG_ROUTINE;
-	if (is_about_client(words) || ((!sign || sign->meaning == LOG_OF_CLIENT) && is_about_stranger(words, agents)))
+	if (is_about_client(words) ||
+	    ((!sign || sign->may_be_of_stranger) && is_about_stranger(words, context->agents)))
+		return LOG_OF_CLIENT;
+	if (sign && sign->meaning == LOG_OF_CLIENT && !is_about_primary(words, context))
 		return LOG_OF_CLIENT;
 	return sign && sign->meaning == LOG_CONSEQUENCE ? LOG_CONSEQUENCE : LOG_FAULT;
 }
@@ -200,10 +83,37 @@ static void count_at(struct log_times *times, int64_t at)
 	times->last_at = at;
 }
 
+static char *pattern_of(const char *words)
+{
+	_cleanup_(failed_request_release) struct failed_request request = { 0 };
+
+	failed_request_read(words, &request);
+	return request.endpoint ? xasprintf("%s: %s", request.endpoint, request.error_pattern)
+	                        : log_words_pattern(words);
+}
+
+/* If there are too many, the one that has been silent for the longest time gives way. */
+static void count_sender(struct log_group *group, int64_t at)
+{
+	char *address = log_words_sender(group->words);
+	struct log_sender *same = NULL, *oldest = group->senders;
+
+	if (!address)
+		return;
+	ARRAY_FOR_EACH (sender, group->senders, group->sender_count) {
+		same = str_equal(sender->address, address) ? sender : same;
+		oldest = sender->last_at < oldest->last_at ? sender : oldest;
+	}
+	if (!same)
+		same = group->sender_count < SENDERS_MAX ? ARRAY_PUSH(group->senders, group->sender_count) : oldest;
+	replace_string(&same->address, address);
+	same->last_at = at;
+}
+
 /* Takes words. NULL: there are too many groups. Clients, who can make any number of them, get only half. */
 static struct log_group *group_of(struct recent_log *log, char *words, enum log_meaning meaning)
 {
-	_cleanup_free_ char *pattern = log_words_pattern(words);
+	_cleanup_free_ char *pattern = pattern_of(words);
 	struct log_group *group = NULL;
 
 	for (size_t i = 0; !group && i < log->group_count; i++)
@@ -239,16 +149,52 @@ static void count_kind(const struct log_pattern *sign, const char *words, int64_
 	replace_string(&kind->words, xstrdup(words));
 }
 
-static void read_line(const char *line, int64_t at, int64_t settled_at, const struct strv *agents,
-                      struct recent_log *log)
+/* "serf: EventMemberJoin: NAME ADDRESS" */
+static void read_member_event(const char *line, int64_t at, struct recent_log *log)
 {
+	const char *join = strstr(line, "EventMemberJoin: "),
+	           *event = join ? join : strstr(line, "EventMemberFailed: ");
+	_cleanup_free_ char *name = NULL;
+	struct member_stay *stay = NULL;
+
+	if (!event)
+		return;
+	event += strcspn(event, " ") + 1;
+	name = xstrndup(event, strcspn(event, " "));
+	ARRAY_FOR_EACH (known, log->stays, log->stay_count)
+		stay = str_equal(known->name, name) ? known : stay;
+	if (!stay && join) {
+		stay = ARRAY_PUSH(log->stays, log->stay_count);
+		stay->name = TAKE(name);
+	}
+	if (stay)
+		*stay = (struct member_stay){ stay->name, join ? at : stay->joined_at, join ? 0 : at };
+}
+
+/* A line that is no warning or error. */
+static void read_information(const char *line, int64_t at, int64_t settled_at, struct recent_log *log)
+{
+	const char *const *ended = log_pattern_ended_by(line);
+
+	for (size_t i = 0; ended && i < log->group_count; i++)
+		if (log->groups[i].meaning != LOG_OF_CLIENT && str_has_any(log->groups[i].words, ended))
+			log->groups[i].has_ended = !log->groups[i].has_returned;
+	if (at > settled_at)
+		read_member_event(line, at, log);
+}
+
+static void read_line(const char *line, int64_t at, const struct log_context *context, struct recent_log *log)
+{
+	const int64_t settled_at = context->settled_at;
 	char *words = log_line_words(line);
 	const struct log_pattern *sign = log_pattern_of(words ? words : line);
-	enum log_meaning meaning = words ? meaning_of(words, sign, agents) : LOG_ROUTINE;
+	enum log_meaning meaning = words ? meaning_of(words, sign, context) : LOG_ROUTINE;
 	struct log_group *group;
 
 	if (meaning == LOG_FAULT || (!words && sign && sign->log_error == LOG_ERROR_ELECTION))
 		count_kind(sign, words ? words : line, at, settled_at, log);
+	if (!words)
+		read_information(line, at, settled_at, log);
 	if (meaning == LOG_ROUTINE) {
 		free(words);
 		return;
@@ -257,12 +203,31 @@ static void read_line(const char *line, int64_t at, int64_t settled_at, const st
 	if (!group)
 		return;
 	group->sign = meaning == LOG_FAULT ? sign : NULL;
+	group->has_returned |= group->has_ended;
+	group->has_ended = false;
+	count_sender(group, at);
 	count_at(&group->all, at);
 	if (at > settled_at)
 		count_at(&group->settled, at);
 }
 
-void recent_log_read(const char *text, int64_t settled_at, const struct strv *agents, struct recent_log *ret_log)
+/* A request is quoted without the rest of its line, so that a long line does not cost a part of its error. */
+static void make_fit(struct log_group *group)
+{
+	struct failed_request *request = &group->request;
+
+	failed_request_read(group->words, request);
+	if (!request->endpoint) {
+		replace_string(&group->words, redact_quote(group->words));
+		return;
+	}
+	replace_string(&request->endpoint, redact_quote(request->endpoint));
+	replace_string(&request->target, redact_quote(request->target));
+	replace_string(&request->error, redact_quote(request->error));
+	replace_string(&group->words, xasprintf("%s: %s", request->target, request->error));
+}
+
+void recent_log_read(const char *text, const struct log_context *context, struct recent_log *ret_log)
 {
 	_cleanup_free_ char *lines = log_unfold(text);
 
@@ -278,14 +243,34 @@ void recent_log_read(const char *text, int64_t settled_at, const struct strv *ag
 			continue;
 		*rest++ = '\0';
 		if (clock_parse_rfc3339(line, &at) == 0)
-			read_line(rest, at, settled_at, agents, ret_log);
+			read_line(rest, at, context, ret_log);
 	}
 	for (size_t i = 0; i < ret_log->group_count; i++)
-		replace_string(&ret_log->groups[i].words, redact_quote(ret_log->groups[i].words));
+		make_fit(&ret_log->groups[i]);
 	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)
 		if (ret_log->of[i].words)
 			replace_string(&ret_log->of[i].words, redact_quote(ret_log->of[i].words));
 	ret_log->known = true;
+}
+
+void recent_log_release(struct recent_log *log)
+{
+	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)
+		free(log->of[i].words);
+	ARRAY_FOR_EACH (group, log->groups, log->group_count) {
+		free(group->pattern);
+		free(group->words);
+		failed_request_release(&group->request);
+		for (size_t i = 0; i < group->sender_count; i++)
+			free(group->senders[i].address);
+		free(group->senders);
+	}
+	free(log->groups);
+	for (size_t i = 0; i < log->stay_count; i++)
+		free(log->stays[i].name);
+	free(log->stays);
+	err_release(&log->err);
+	*log = (struct recent_log){ 0 };
 }
 
 /* Consul doubles the time between some tries. */
@@ -296,18 +281,34 @@ static bool is_overdue(const struct log_times *times, int64_t now_s)
 	return silent_s > OVERDUE_MAX_S || silent_s > OVERDUE_MIN_S + 2 * times->longest_gap_s;
 }
 
-bool log_group_goes_on(const struct log_group *group, int64_t now_s)
+bool log_times_go_on(const struct log_times *times, int64_t now_s)
 {
-	const struct log_times *times = &group->settled;
 	bool lasts = times->last_at - times->first_at >= REPEATS_OVER_S || times->count >= FLOOD;
 
 	return times->count >= REPEATS && lasts && !is_overdue(times, now_s);
+}
+
+bool log_group_goes_on(const struct log_group *group, int64_t now_s)
+{
+	return !group->has_ended && log_times_go_on(&group->settled, now_s);
+}
+
+bool log_group_is_over(const struct log_group *group, int64_t now_s)
+{
+	return group->has_ended || is_overdue(&group->all, now_s);
+}
+
+void log_group_add_senders(const struct log_group *group, int64_t now_s, struct strv *addresses)
+{
+	ARRAY_FOR_EACH (sender, group->senders, group->sender_count)
+		if (now_s - sender->last_at <= RECENT_S || sender->last_at == group->all.last_at)
+			strv_add_once(addresses, sender->address);
 }
 
 bool log_group_is_recent(const struct log_group *group, int64_t now_s)
 {
 	bool has_cause = group->sign && group->sign->cause;
 
-	return (group->all.count > 1 || group->settled.count > 0 || has_cause) &&
+	return !group->has_ended && (group->all.count > 1 || group->settled.count > 0 || has_cause) &&
 	       (now_s - group->all.last_at <= RECENT_S || !is_overdue(&group->all, now_s));
 }

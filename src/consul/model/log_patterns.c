@@ -14,6 +14,7 @@
 #define ENDS_START(error_, first_, second_) { .words = { first_, second_ }, .startup_error = (error_) }
 #define LOGS_ERROR(kind_, first_, second_, ...) { .words = { first_, second_ }, .log_error = (kind_), .cause = __VA_ARGS__ }
 #define ROUTINE(first_, second_)                { .words = { first_, second_ }, .meaning = LOG_ROUTINE }
+#define OF_CLIENT(words_)                       { .words = { words_, "" }, .meaning = LOG_OF_CLIENT }
 #define CONSEQUENCE(words_)                     { .words = { words_, "" }, .meaning = LOG_CONSEQUENCE }
 /* clang-format on */
 
@@ -77,9 +78,9 @@ static const struct log_pattern signs[] = {
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server",
 	           "remote error: tls: ", "another agent does not accept a server's certificate"),
 	LOGS_ERROR(LOG_ERROR_TLS, "agent.server", "tls: client didn't provide a certificate",
-	           "another agent has no certificate, and verify_incoming is on", .meaning = LOG_OF_CLIENT),
+	           "another agent has no certificate, and verify_incoming is on", .may_be_of_stranger = true),
 	LOGS_ERROR(LOG_ERROR_TLS, "Non-TLS connection attempted with VerifyIncoming set", "",
-	           "another agent connects without TLS, and verify_incoming is on", .meaning = LOG_OF_CLIENT),
+	           "another agent connects without TLS, and verify_incoming is on", .may_be_of_stranger = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "probes failed, network may be misconfigured",
 	           "the network drops UDP on the gossip port, or an agent lacks CPU and answers too late",
 	           .is_guess = true),
@@ -89,7 +90,7 @@ static const struct log_pattern signs[] = {
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "o installed keys could decrypt the message",
 	           "an agent with another gossip key sends to this server"),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "remote state is not encrypted",
-	           "an agent without a gossip key sends to this server", .meaning = LOG_OF_CLIENT),
+	           "an agent without a gossip key sends to this server", .may_be_of_stranger = true),
 	LOGS_ERROR(LOG_ERROR_GOSSIP, "memberlist", "emote state is encrypted and encryption is not configured",
 	           "a server has no gossip key, and another agent has one"),
 	LOGS_ERROR(LOG_ERROR_ELECTION, "New leader elected", "", NULL),
@@ -100,11 +101,26 @@ static const struct log_pattern signs[] = {
 	ROUTINE("rejecting pre-vote request since we have a leader", ""),
 	ROUTINE("new leader elected, stepping down", ""),
 	ROUTINE("addrConn.createTransport failed", "operation was canceled"),
+	ROUTINE("Static Runtime config has changed", ""),
+	ROUTINE("Error receiving new DeltaDiscoveryRequest", "context canceled"),
+	ROUTINE("subscribe call failed", "ACL change occurred"),
+	ROUTINE("Rejecting lock of key due to lock-delay", ""),
+	ROUTINE("Request error", "context canceled"),
+	/* A server has answered a client agent with an error, which the caller logs, too. */
+	ROUTINE("RPC failed to server", "rpc error making call"),
 
-	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update error", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy"),
-	LOGS_ERROR(LOG_ERROR_NONE, "anti_entropy", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy"),
-	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy"),
-	LOGS_ERROR(LOG_ERROR_NONE, "Node info update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy"),
+	OF_CLIENT("QName invalid"),
+	OF_CLIENT("RPC request for DC is currently failing as no path was found"),
+	OF_CLIENT("no terminating-gateway or ingress-gateway associated with this gateway"),
+
+	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update error", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy",
+	           .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, "anti_entropy", "ACL not found", UNKNOWN_TOKEN, .cure = "deploy",
+	           .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, "Coordinate update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy",
+	           .is_of_any_agent = true),
+	LOGS_ERROR(LOG_ERROR_NONE, "Node info update blocked by ACLs", "", WEAK_TOKEN, .cure = "deploy",
+	           .is_of_any_agent = true),
 	LOGS_ERROR(LOG_ERROR_NONE, "Envoy", "is too old and is not supported by Consul",
 	           "the servers refuse proxies of the service mesh, which get no configuration until they restart with "
 	           "a newer Envoy or dataplane"),
@@ -129,5 +145,24 @@ const struct log_pattern *log_pattern_of(const char *line)
 	for (size_t i = 0; i < ARRAY_SIZE(signs); i++)
 		if (strstr(line, signs[i].words[0]) && strstr(line, signs[i].words[1]))
 			return &signs[i];
+	return NULL;
+}
+
+static const struct {
+	const char *success, *errors[5];
+} cures[] = {
+	{ "Updated agent's ACL token", { "ACL not found", "blocked by ACLs" } },
+	{ "Join cluster completed", { "Join cluster failed", "couldn't join", "Failed to resolve" } },
+	{ "pipelining replication", { "failed to heartbeat to", "failed to appendEntries to", "failed to contact" } },
+	{ "New leader elected", { "No cluster leader", "lection timeout reached", "failed to make requestVote" } },
+	{ "adding server", { "No servers available", "No known Consul servers" } },
+	{ "datacenter CA ", { "Failed to initialize Connect CA", "CA is uninitialized" } },
+};
+
+const char *const *log_pattern_ended_by(const char *line)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(cures); i++)
+		if (strstr(line, cures[i].success))
+			return cures[i].errors;
 	return NULL;
 }

@@ -94,6 +94,5 @@ void changes_take_template(const cJSON *set, const cJSON *revisions, struct clus
 	/* A manager's time is that of its last change to any field, and one that only removes fields has no entry. */
 	if (change->made.at > 0 && llabs(change->made.at - time_at(writer, "time")) <= REVISION_S)
 		change->made.manager = manager_of(writer);
-	template_differences(json_at(before, "data.spec.template"), json_at(newest, "data.spec.template"),
-	                     &change->differences);
+	template_differences(json_at(before, "data.spec.template"), json_at(newest, "data.spec.template"), change);
 }

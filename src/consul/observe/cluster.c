@@ -4,6 +4,7 @@
 #include "consul/observe/applications.h"
 #include "consul/observe/catalog.h"
 #include "consul/observe/client_access.h"
+#include "consul/observe/client_pods.h"
 #include "consul/observe/data_dir.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/helm_release.h"
@@ -155,6 +156,17 @@ int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *st
 	if (investigate(cluster->client, &cluster->access, state, cluster_deadline(cluster, INVESTIGATION_MS), err) < 0)
 		return -1;
 	return read_usage(cluster, state, err);
+}
+
+int cluster_investigate_clients(struct consul_cluster *cluster, const struct strv *addresses, bool counts_instances,
+                                struct cluster_state *state, struct err *err)
+{
+	if (client_pods_search(cluster->client, addresses, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
+		return -1;
+	if (!counts_instances || state->diagnostics.instances.known || err_is_set(&state->diagnostics.instances.err))
+		return 0;
+	return catalog_count_instances(cluster->client, &cluster->access, state,
+	                               cluster_deadline(cluster, DIAGNOSTICS_MS), err);
 }
 
 /* Findings need the owner's number, or the chart's version for a command. Most releases are spared the request. */

@@ -24,11 +24,12 @@ enum { EXIT_TIMEOUT = 124, EXIT_TERMINATED = 143, EXIT_NO_SUCH_NAME = 2, EXIT_NO
 /*
  * Arguments: triples of "connect" or "lookup", host and port. Prints "NUMBER EXIT_CODE WORDS" for each, in any order.
  * Consul logs nothing for a connection that ends before its first byte. Without getent, busybox's ping resolves a name:
- * its nslookup ignores the search list.
+ * its nslookup ignores the search list. The nc of Alpine has -z and prints no reason: timeout's exit code tells it.
  */
 static const char script[] =
     "has() { command -v \"$1\" >/dev/null; }\n"
     "connect() { if has bash && has timeout; then timeout 3 bash -c ': </dev/tcp/\"$0\"/\"$1\"' \"$1\" \"$2\"\n"
+    "elif has timeout && nc -h 2>&1 | grep -q -e '-z'; then timeout 3 nc -z \"$1\" \"$2\"\n"
     "else nc -w 3 \"$1\" \"$2\" </dev/null; fi; }\n"
     "lookup() { if has getent; then timeout 4 getent hosts \"$1\"\n"
     "else timeout 4 ping -c 1 -w 1 \"$1\"; fi; }\n"
@@ -119,7 +120,7 @@ static bool take_result(int64_t code, const char *words, struct connection_test 
 	if (code == EXIT_NO_PROGRAM)
 		return false;
 	if (test->to && code != 0) {
-		reason = is_late ? "timed out" : reason ? reason + 1 : "no connection";
+		reason = is_late ? "timed out" : reason ? reason + 1 : "refused or unreachable";
 		test->failure = redact_quote(reason);
 	} else if (!test->to && (is_late || (code == EXIT_NO_SUCH_NAME && !*words) || strstr(words, "bad address"))) {
 		test->failure = xstrdup(is_late ? "no answer within 4 s" : "no address");

@@ -4,9 +4,8 @@
 #include <stdlib.h>
 
 #include "changes.h"
-#include "consul/model/log_groups.h"
+#include "consul/model/log_lines.h"
 #include "consul/model/redact.h"
-#include "consul/observe/data_dir.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
 #include "kube/objects/selector.h"
@@ -18,14 +17,15 @@
 /* A controller tries again after 17 minutes at most. */
 #define EVENT_AGE_MAX_S ((int64_t)20 * 60)
 /* After a panic, the reason comes before the traces of all goroutines. */
-#define LOG_LINES  400
-#define LAST_LINES ((size_t)2)
+#define LOG_LINES 2000
+/* A container that fails at each start may not have said why yet. */
+#define JUST_STARTED_S ((int64_t)10)
 
 struct investigation_run {
 	struct cluster_state *state;
 	struct kube_batch batch;
 	struct kube_call *warnings, *claim_events, *set, *revisions, *policies; /* NULL: not wanted */
-	struct kube_call *logs[DIAGNOSTICS_SERVERS_MAX];
+	struct kube_call *own_logs[DIAGNOSTICS_SERVERS_MAX], *other_logs[DIAGNOSTICS_SERVERS_MAX];
 };
 
 /* --------------------------------------------------------------------------------------------- events */
@@ -100,62 +100,46 @@ static bool has_unbound_claim(const struct cluster_state *state)
 	return false;
 }
 
-/* ----------------------------------------------------------------------------------------- last words */
+/* ----------------------------------------------------------------------------------- containers' logs */
 
-static bool has_ended(const struct kube_container *container)
+static struct kube_call *start_log(struct investigation_run *run, const struct server *server,
+                                   const struct kube_container *container, bool is_previous,
+                                   struct container_quote *quote)
 {
-	return container && (container->was_terminated || container->terminated_reason);
-}
+	const struct kube_log_query query = { .container = container->name,
+		                              .previous = is_previous,
+		                              .tail_lines = LOG_LINES };
 
-/* The init container that Consul waits for; else Consul's, unless its reason is known; else one that is not ready. */
-static const struct kube_container *ended_container(const struct server *server)
-{
-	const struct kube_container *blocker = kube_pod_blocker(&server->pod);
-
-	if (!server->has_pod || server->pod.node_lost || server->exit_message)
+	if (!kube_container_has_run(container) || server->pod.node_lost)
 		return NULL;
-	if (blocker)
-		return has_ended(blocker) ? blocker : NULL;
-	if (has_ended(server->container))
-		return server->container;
-	for (size_t i = 0; i < server->pod.container_count; i++)
-		if (has_ended(&server->pod.containers[i]) && !server->pod.containers[i].ready)
-			return &server->pod.containers[i];
-	return NULL;
+	*quote = (struct container_quote){ .container = xstrdup(container->name), .is_previous = is_previous };
+	return kube_batch_add(&run->batch, kube_log_path(run->state->namespace_name, server->name, &query),
+	                      (struct kube_call){ .wants_text = true });
 }
 
-/* Why Consul ended, if it says that; or the signal, after which it only tells of its shutdown; or the last lines. */
-static char *last_words_of(const char *text)
+static void start_logs(struct investigation_run *run, size_t index)
 {
-	_cleanup_(data_dir_release) struct data_dir dir = DATA_DIR_INIT;
-	_cleanup_strv_ struct strv lines = STRV_INIT, last = STRV_INIT;
-	_cleanup_free_ char *words = NULL;
-	size_t first;
+	struct server *server = &run->state->servers[index];
+	const struct kube_container *own = server->container, *other = kube_pod_unready_container(&server->pod, own);
+	const int64_t just_now = run->state->taken_at - JUST_STARTED_S;
+	/* If its recent log could not be read, its node may be lost. */
+	const bool is_silent =
+	    own && own->running && !agent_view_answered(&server->view) && server->diagnostics.log.known;
 
-	startup_log_read(text, strlen(text), &dir);
-	if (dir.exit_message)
-		return redact_quote(dir.exit_message);
-	strv_split(&lines, text, '\n');
-	for (size_t i = 0; i < lines.count; i++) {
-		if (strstr(lines.items[i], "agent: Caught"))
-			return redact_quote(strstr(lines.items[i], "agent: Caught"));
-		if (lines.items[i][strspn(lines.items[i], " \t\r")])
-			strv_add(&last, lines.items[i]);
-	}
-	/* The kubelet's answer for a log that is gone has the status 200. */
-	if (last.count == 0 || str_starts_with(last.items[0], "unable to retrieve container logs"))
-		return NULL;
-	first = last.count > LAST_LINES ? last.count - LAST_LINES : 0;
-	words = strv_join(&(struct strv){ last.items + first, last.count - first }, " / ", " / ");
-	return redact_quote(words);
+	if (is_silent && (!own->was_terminated || own->started_at < just_now))
+		run->own_logs[index] = start_log(run, server, own, false, &server->diagnostics.own);
+	else if (own && !server->exit_message && (own->was_terminated || own->terminated_reason))
+		run->own_logs[index] = start_log(run, server, own, !own->terminated_reason, &server->diagnostics.own);
+	if (other)
+		run->other_logs[index] = start_log(
+		    run, server, other, other->running && other->was_terminated && other->started_at >= just_now,
+		    &server->diagnostics.other);
 }
 
-static void take_last_words(const struct kube_call *call, struct server *server)
+static void take_log(const struct kube_call *call, struct container_quote *quote)
 {
-	if (!call || !cJSON_IsString(call->json))
-		return;
-	server->diagnostics.last_words = last_words_of(call->json->valuestring);
-	server->diagnostics.ended_container = xstrdup(ended_container(server)->name);
+	if (call && cJSON_IsString(call->json))
+		container_quote_read(call->json->valuestring, quote);
 }
 
 /* ------------------------------------------------------------------------------------------ the others */
@@ -210,18 +194,8 @@ static void start(struct investigation_run *run)
 		    &run->batch, kube_selector_path(KUBE_REVISIONS, namespace_name, state->set.selector));
 		run->policies = start_list(run, KUBE_NETWORK_POLICIES, NULL);
 	}
-	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++) {
-		const struct kube_container *container = ended_container(&state->servers[i]);
-
-		if (container)
-			run->logs[i] = kube_batch_add(
-			    &run->batch,
-			    kube_log_path(namespace_name, state->servers[i].name,
-			                  &(struct kube_log_query){ .container = container->name,
-			                                            .previous = !container->terminated_reason,
-			                                            .tail_lines = LOG_LINES }),
-			    (struct kube_call){ .wants_text = true });
-	}
+	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++)
+		start_logs(run, i);
 }
 
 static int finish(struct investigation_run *run, int64_t deadline_ms, struct err *err)
@@ -234,8 +208,10 @@ static int finish(struct investigation_run *run, int64_t deadline_ms, struct err
 	take_events(run->warnings, state);
 	take_events(run->claim_events, state);
 	err_move(&investigation->events_err, &run->warnings->err);
-	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++)
-		take_last_words(run->logs[i], &state->servers[i]);
+	for (size_t i = 0; i < state->server_count && i < DIAGNOSTICS_SERVERS_MAX; i++) {
+		take_log(run->own_logs[i], &state->servers[i].diagnostics.own);
+		take_log(run->other_logs[i], &state->servers[i].diagnostics.other);
+	}
 	if (!run->set)
 		return 0;
 	take_policies(run->policies, run->set->json, investigation);

@@ -12,25 +12,24 @@
 /* An error that lasts is in the log again within this time: the leader repeats a write every ten seconds. */
 #define REPEATS_S ((int64_t)15)
 
-/* The recent log, without the server's start once there is enough after it. */
-static char *log_path(const struct server *server, int64_t now_s)
+/* The recent log, without the agent's start once there is enough after it. */
+static char *log_path(const struct kube_pod *pod, const struct kube_container *container, int64_t now_s)
 {
-	struct kube_log_query query = { .container = server->container->name,
-		                        .timestamps = true,
-		                        .tail_lines = LOG_LINES };
-	int64_t running_at = server->container->started_at + START_S;
+	struct kube_log_query query = { .container = container->name, .timestamps = true, .tail_lines = LOG_LINES };
+	int64_t running_at = container->started_at + START_S;
 
 	if (now_s - running_at < REPEATS_S || now_s - running_at >= DIAGNOSTICS_LOG_S)
 		query.since_s = DIAGNOSTICS_LOG_S;
 	else
 		query.since_time = running_at;
-	return kube_log_path(server->pod.namespace_name, server->name, &query);
+	return kube_log_path(pod->namespace_name, pod->name, &query);
 }
 
 /* NULL: it was not requested. */
 static struct kube_call *log_of(const struct kube_batch *batch, const struct server *server, int64_t now_s)
 {
-	_cleanup_free_ char *path = diagnostics_can_read(server) ? log_path(server, now_s) : NULL;
+	_cleanup_free_ char *path =
+	    diagnostics_can_read(server) ? log_path(&server->pod, server->container, now_s) : NULL;
 
 	return path ? kube_batch_find(batch, path) : NULL;
 }
@@ -42,7 +41,7 @@ void recent_logs_request(struct kube_batch *batch, const struct cluster_state *s
 		struct kube_call *call = log_of(batch, server, state->taken_at);
 
 		if (!call && diagnostics_can_read(server))
-			call = kube_batch_add(batch, log_path(server, state->taken_at),
+			call = kube_batch_add(batch, log_path(&server->pod, server->container, state->taken_at),
 			                      (struct kube_call){ .wants_text = true });
 		if (call && server->view.self_err.kind == ERR_TIMEOUT)
 			kube_batch_give_up(batch, call);
@@ -63,26 +62,6 @@ static int64_t settled_at(const struct cluster_state *state)
 	return latest + SETTLE_S;
 }
 
-static bool has_word(const cJSON *strings, const char *word)
-{
-	JSON_FOR_EACH (item, strings)
-		if (cJSON_IsString(item) && log_words_name(item->valuestring, word))
-			return true;
-	return false;
-}
-
-static bool runs_agent(const cJSON *pod)
-{
-	const cJSON *containers = json_at(pod, "spec.containers");
-
-	JSON_FOR_EACH (container, containers)
-		if (json_string_at(container, "image") && strstr(json_string_at(container, "image"), "consul") &&
-		    (has_word(json_get(container, "command"), "agent") ||
-		     has_word(json_get(container, "args"), "agent")))
-			return true;
-	return false;
-}
-
 /* Of the servers' pods, of the first list of members, and of pods with an agent, which may be unable to join. */
 static void list_agents(const struct cluster_state *state, const cJSON *pods, struct strv *ret_addresses)
 {
@@ -90,7 +69,7 @@ static void list_agents(const struct cluster_state *state, const cJSON *pods, st
 	bool has_members = false;
 
 	JSON_FOR_EACH (pod, items)
-		if (json_string_at(pod, "status.podIP") && runs_agent(pod))
+		if (json_string_at(pod, "status.podIP") && pod_agent_container(pod))
 			strv_add(ret_addresses, json_string_at(pod, "status.podIP"));
 	ARRAY_FOR_EACH (server, state->servers, state->server_count) {
 		if (server->pod.ip)
@@ -113,6 +92,65 @@ void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct 
 		const char *text = call ? cJSON_GetStringValue(call->json) : NULL;
 
 		if (call && err_move(&log->err, &call->err) == 0)
-			recent_log_read(text ? text : "", settled, &agents, log);
+			recent_log_read(
+			    text ? text : "",
+			    &(struct log_context){ settled, &agents, state->servers[i].view.self.primary_datacenter },
+			    log);
+	}
+}
+
+/* -------------------------------------------------------------------------------------- client agents */
+
+/* The agent's, or else the init container that it waits for. */
+static const struct kube_container *container_to_read(const struct client_pod *pod)
+{
+	const struct kube_container *blocker = kube_pod_blocker(&pod->pod);
+
+	return blocker && !pod->agent->running ? blocker : pod->agent;
+}
+
+/* NULL: there is no log to read, or it was read. */
+static char *agent_log_path(const struct client_pod *pod, int64_t now_s)
+{
+	const struct kube_container *container = pod->agent ? container_to_read(pod) : NULL;
+
+	if (!container || pod->pod.node_lost || pod->log.known || pod->quote.container || err_is_set(&pod->log.err) ||
+	    !kube_container_has_run(container))
+		return NULL;
+	if (pod->agent->running)
+		return log_path(&pod->pod, container, now_s);
+	return kube_log_path(pod->pod.namespace_name, pod->pod.name,
+	                     &(struct kube_log_query){ .container = container->name, .tail_lines = LOG_LINES });
+}
+
+void agent_logs_request(struct kube_batch *batch, const struct cluster_state *state)
+{
+	ARRAY_FOR_EACH (pod, state->diagnostics.client_pods.items, state->diagnostics.client_pods.count) {
+		_cleanup_free_ char *path = agent_log_path(pod, state->taken_at);
+
+		if (path && !kube_batch_find(batch, path))
+			kube_batch_add(batch, TAKE(path), (struct kube_call){ .wants_text = true });
+	}
+}
+
+void agent_logs_take(const struct kube_batch *batch, struct cluster_state *state)
+{
+	_cleanup_strv_ struct strv agents = STRV_INIT;
+
+	list_agents(state, NULL, &agents);
+	ARRAY_FOR_EACH (pod, state->diagnostics.client_pods.items, state->diagnostics.client_pods.count) {
+		_cleanup_free_ char *path = agent_log_path(pod, state->taken_at);
+		struct kube_call *call = path ? kube_batch_find(batch, path) : NULL;
+		const char *text = call ? cJSON_GetStringValue(call->json) : NULL;
+
+		if (!call || err_move(&pod->log.err, &call->err) < 0)
+			continue;
+		if (pod->agent->running) {
+			recent_log_read(text ? text : "", &(struct log_context){ settled_at(state), &agents, NULL },
+			                &pod->log);
+			continue;
+		}
+		pod->quote.container = xstrdup(container_to_read(pod)->name);
+		container_quote_read(text ? text : "", &pod->quote);
 	}
 }

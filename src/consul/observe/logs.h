@@ -1,5 +1,6 @@
 /*
- * logs.h - the servers' recent logs. The requests run beside the questions to the servers, and so cost no round trip.
+ * logs.h - the recent logs of servers and client agents. The requests run beside the questions to the servers, and so
+ * cost no round trip.
  *
  * RBAC, optional: get on pods/log.
  */
@@ -17,5 +18,9 @@ void recent_logs_request(struct kube_batch *batch, const struct cluster_state *s
 
 /* After the batch has ended: fills the servers' diagnostics.log. pods: the list of the namespace. */
 void recent_logs_take(const struct kube_batch *batch, const cJSON *pods, struct cluster_state *state);
+
+/* The same for the agents in diagnostics.client_pods whose logs were not read yet. */
+void agent_logs_request(struct kube_batch *batch, const struct cluster_state *state);
+void agent_logs_take(const struct kube_batch *batch, struct cluster_state *state);
 
 #endif

@@ -17,6 +17,7 @@
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "consul/observe/client_access.h"
+#include "consul/observe/client_pods.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
 #include "cronjob.h"
@@ -633,9 +634,12 @@ static void begin(struct observe_run *run, struct kube_client *client, struct ob
 	start_all(run);
 }
 
-static void start_diagnostics(struct observe_run *run, const struct cluster_state *state)
+static void start_diagnostics(struct observe_run *run, struct cluster_state *state)
 {
+	if (run->options->wants & OBSERVE_CLIENTS)
+		client_pods_choose_agents(run->pods->json, run->options->wants & OBSERVE_DEEP, state);
 	recent_logs_request(&run->diagnostics, state);
+	agent_logs_request(&run->diagnostics, state);
 	certificates_request(&run->diagnostics, state, run->set->json);
 }
 
@@ -646,6 +650,7 @@ static int finish_diagnostics(struct observe_run *run, struct cluster_state *sta
 	if (kube_batch_wait_until(&run->diagnostics, clock_monotonic_ms() + DIAGNOSTICS_MS, err) < 0)
 		return -1;
 	recent_logs_take(&run->diagnostics, run->pods->json, state);
+	agent_logs_take(&run->diagnostics, state);
 	certificates_take(&run->diagnostics, state, run->set->json);
 	diagnostics_take_leaders_mesh(state);
 	return 0;

@@ -104,6 +104,7 @@ static bool is_deleting(const cJSON *json)
 static const struct json_field volume_fields[] = {
 	JSON_FIELD(struct kube_volume, name, JSON_STRING, "name", false),
 	JSON_FIELD(struct kube_volume, claim, JSON_STRING, "persistentVolumeClaim.claimName", false),
+	JSON_FIELD(struct kube_volume, host_path, JSON_STRING, "hostPath.path", false),
 	{ 0 },
 };
 
@@ -111,6 +112,7 @@ static const struct json_field mount_fields[] = {
 	JSON_FIELD(struct kube_mount, volume, JSON_STRING, "name", true),
 	JSON_FIELD(struct kube_mount, path, JSON_STRING, "mountPath", true),
 	JSON_FIELD(struct kube_mount, sub_path, JSON_STRING, "subPath", false),
+	JSON_FIELD(struct kube_mount, sub_path_expression, JSON_STRING, "subPathExpr", false),
 	{ 0 },
 };
 
@@ -535,6 +537,24 @@ const struct kube_container *kube_pod_blocker(const struct kube_pod *pod)
 		if (container->always ? !container->started : !container->ready)
 			return container;
 	return NULL;
+}
+
+const struct kube_container *kube_pod_unready_container(const struct kube_pod *pod, const struct kube_container *except)
+{
+	if (kube_pod_blocker(pod))
+		return kube_pod_blocker(pod);
+	ARRAY_FOR_EACH (container, pod->init_containers, pod->init_count)
+		if (!container->ready)
+			return container;
+	ARRAY_FOR_EACH (container, pod->containers, pod->container_count)
+		if (!container->ready && container != except)
+			return container;
+	return NULL;
+}
+
+bool kube_container_has_run(const struct kube_container *container)
+{
+	return container->running || container->terminated_reason || container->was_terminated;
 }
 
 bool kube_pod_has_sidecar(const struct kube_pod *pod)

@@ -4,7 +4,7 @@
 # encryption, but nothing is wrong with the servers.
 # shellcheck disable=SC2154,SC2034
 
-says=(0 'notes: Other programs cause errors in the logs')
+says=(0 'notes: Some requests, connections or checks keep failing')
 
 make_state() {
 	# shellcheck disable=SC2016 # the pod's variables

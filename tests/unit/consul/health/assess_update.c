@@ -94,7 +94,7 @@ Test(assess_update, a_sidecar_that_is_not_ready)
 	cr_expect_str_eq(sample_finding(&assessment, "pod-not-starting")->message,
 	                 "pod consul-1 cannot run yet: shipper: CrashLoopBackOff");
 	cr_expect_str_eq(sample_finding(&assessment, "pod-not-starting")->cause,
-	                 "Consul starts when the init container or sidecar shipper has started");
+	                 "Consul starts when the sidecar shipper has started up");
 	assessment_release(&assessment);
 	cluster_state_release(&snapshot);
 }

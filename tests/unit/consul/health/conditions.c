@@ -32,7 +32,8 @@ static void say_since(struct cluster_state *snapshot, size_t server, const char 
 
 		buf_addf(&text, "%s %s %s\n", time, time, line);
 	}
-	recent_log_read(buf_text(&text), settled_at, NULL, &snapshot->servers[server].diagnostics.log);
+	recent_log_read(buf_text(&text), &(struct log_context){ .settled_at = settled_at },
+	                &snapshot->servers[server].diagnostics.log);
 }
 
 static void say(struct cluster_state *snapshot, size_t server, const char *line, int64_t times, int64_t ago_s)
@@ -403,6 +404,8 @@ Test(conditions, failed_clients_are_a_warning_and_reap_tells_how_to_remove_them)
 	sample_init(&snapshot, 3);
 	sample_add_member(&snapshot, "spot 1", "10.0.1.1", MEMBER_FAILED, false);
 	sample_add_member(&snapshot, "spot-2", "10.0.1.2", MEMBER_LEFT, false);
+	expect_finding(&snapshot, "clients-failed", "1 client agent has failed", "reap --agents --dry-run");
+	strv_add(&snapshot.diagnostics.client_pods.searched, "10.0.1.1");
 	expect_finding(&snapshot, "clients-failed", "1 client agent has failed", "force-leave -prune -- 'spot 1'");
 	sample_expect(&snapshot, "HEALTHY clients-failed");
 }

@@ -5,6 +5,7 @@
 #include "unit/consul/sample.h"
 #include "util/buf.h"
 #include "util/clock.h"
+#include "util/json.h"
 #include "util/mem.h"
 
 static struct cluster_state state;
@@ -55,7 +56,7 @@ static void expect_judgement(const char *expected)
 }
 
 /* Every ten seconds of the last minute. */
-static void say(size_t server, const char *line)
+static void log_lines(struct recent_log *log, const char *line)
 {
 	_cleanup_buf_ struct buf text = BUF_TEXT;
 
@@ -64,7 +65,12 @@ static void say(size_t server, const char *line)
 
 		buf_addf(&text, "%s %s\n", time, line);
 	}
-	recent_log_read(buf_text(&text), 0, NULL, &state.servers[server].diagnostics.log);
+	recent_log_read(buf_text(&text), &(struct log_context){ .settled_at = 0 }, log);
+}
+
+static void say(size_t server, const char *line)
+{
+	log_lines(&state.servers[server].diagnostics.log, line);
 }
 
 static void add_event(const char *server, const char *reason, const char *message)
@@ -107,6 +113,8 @@ static void change_template(size_t server)
 	investigation->template_change.from_number = 4;
 	investigation->template_change.made = (struct object_change){ NULL, SAMPLE_NOW - 50, xstrdup("kubectl-patch") };
 	strv_add(&investigation->template_change.differences, "securityContext.runAsUser 0 -> 100");
+	investigation->template_change.effects = AFFECTS_PROGRAM | AFFECTS_START;
+	investigation->template_change.is_of_spec = true;
 }
 
 /* ----------------------------------------------------------------------------------------------- logs */
@@ -270,6 +278,7 @@ Test(evidence, the_way_back_is_not_advised_if_it_would_leave_the_configmap_chang
 {
 	change_template(2);
 	replace_string(&investigation->template_change.differences.items[0], xstrdup("annotations.checksum changed"));
+	investigation->template_change.is_of_spec = false;
 	crash(2, "invalid config key");
 	*ARRAY_PUSH(investigation->changes, investigation->change_count) =
 	    (struct object_change){ xstrdup("configmap/settings"), SAMPLE_NOW - 50, xstrdup("kubectl-edit") };
@@ -351,4 +360,195 @@ Test(evidence, acls_are_blamed_for_dns_only_if_they_deny)
 	state.servers[0].view.self.acls_enabled = 1;
 	state.servers[0].view.self.acls_allow = 0;
 	cr_expect(strstr(find("dns-fails")->command, "kubectl consul client dns"));
+}
+
+/* ------------------------------------------------------------------------------------ requests, agents */
+
+#define REQUEST(url_, from_, error_)                                                                                   \
+	"[ERROR] agent.http: Request error: method=PUT url=" url_ " from=" from_ ":1 error=\"" error_ "\""
+
+/* A running pod of Deployment shop in namespace web. With the argument "agent" it is a client agent's. */
+static struct client_pod *add_client(const char *address, const char *argument)
+{
+	struct client_pods *pods = &state.diagnostics.client_pods;
+	_cleanup_free_ char *text = xasprintf(
+	    "{\"metadata\":{\"name\":\"shop-5d-x\",\"namespace\":\"web\",\"uid\":\"u\","
+	    "\"labels\":{\"pod-template-hash\":\"5d\"},"
+	    "\"ownerReferences\":[{\"kind\":\"ReplicaSet\",\"name\":\"shop-5d\",\"controller\":true}]},"
+	    "\"spec\":{\"nodeName\":\"n\",\"containers\":[{\"name\":\"c\",\"image\":\"consul\",\"args\":[\"%s\"]}]},"
+	    "\"status\":{\"phase\":\"Running\",\"podIP\":\"%s\","
+	    "\"containerStatuses\":[{\"name\":\"c\",\"state\":{\"running\":{}}}]}}",
+	    argument, address);
+	_cleanup_json_ cJSON *json = cJSON_Parse(text);
+
+	cr_assert(client_pods_add(pods, json));
+	strv_add(&pods->searched, address);
+	return &pods->items[pods->count - 1];
+}
+
+Test(evidence, an_unknown_error_of_requests_is_a_warning_with_rate_and_workload)
+{
+	struct client_pod *pod;
+
+	say(1, REQUEST("/v1/kv/a", "10.9.9.9", "something new"));
+	expect_judgement("HEALTHY requests-fail");
+	cr_expect(strv_contains(&find("requests-fail")->addresses, "10.9.9.9"));
+	pod = add_client("10.9.9.9", "kv");
+	cr_expect_str_eq(find("requests-fail")->message,
+	                 "requests from deployment/shop in namespace web fail about 6 times a minute: PUT /v1/kv");
+	cr_expect(has_seen(find("requests-fail"), "PUT /v1/kv/a: something new"));
+	cr_expect_null(find("requests-fail")->cause);
+	pod->pod.created_at = SAMPLE_NOW + 1;
+	cr_expect(strstr(find("requests-fail")->message, "from 10.9.9.9 fail"), "a later pod is blamed");
+}
+
+Test(evidence, acls_that_refuse_several_clients_are_a_warning)
+{
+	say(0, REQUEST("/v1/kv/a", "10.9.9.9", "ACL not found"));
+	say(1, REQUEST("/v1/txn", "10.9.9.9", "ACL not found"));
+	say(1, REQUEST("/v1/kv/a", "127.0.0.1", "ACL not found"));
+	expect_judgement("HEALTHY client-errors");
+	say(2, REQUEST("/v1/kv/a", "10.9.9.8", "rpc error making call: ACL not found"));
+	expect_judgement("HEALTHY requests-fail");
+}
+
+Test(evidence, a_sender_that_tries_many_paths_is_a_note)
+{
+	say(0, REQUEST("/v1/agent/self", "10.9.9.9", "method PUT not allowed"));
+	expect_judgement("HEALTHY requests-fail");
+	say(0, REQUEST("/v1/agent/members", "10.9.9.9", "method PUT not allowed"));
+	say(0, REQUEST("/v1/kv/", "10.9.9.9", "Missing key name"));
+	say(0, REQUEST("/v1/txn", "10.9.9.9", "Request decode failed: EOF"));
+	expect_judgement("HEALTHY client-errors");
+}
+
+Test(evidence, a_service_is_blamed_for_unknown_ids_only_if_one_client_reaches_several_servers)
+{
+	say(0, REQUEST("/v1/agent/service/deregister/a", "10.9.9.9", "Unknown service ID \"a\""));
+	say(1, REQUEST("/v1/agent/service/deregister/b", "10.9.9.8", "Unknown service ID \"b\""));
+	cr_expect_eq(find("not-registered")->basis, CAUSE_GUESS);
+	say(2, REQUEST("/v1/agent/service/deregister/c", "10.9.9.9", "Unknown service ID \"c\""));
+	cr_expect_eq(find("not-registered")->basis, CAUSE_SEEN);
+	state.diagnostics.instances.doubtful = 11;
+	strv_add(&state.diagnostics.instances.doubtful_services, "shop");
+	cr_expect(has_seen(find("not-registered"), "11 service instances"));
+	expect_judgement("HEALTHY not-registered doubtful-instances");
+}
+
+Test(evidence, a_failed_agent_whose_pod_runs_is_not_removed)
+{
+	struct client_pod *pod = add_client("10.9.9.9", "agent");
+
+	sample_add_member(&state, "vm-1", "10.9.9.9", MEMBER_FAILED, false);
+	log_lines(&pod->log, "[ERROR] agent.client: RPC failed to server: error=\"no route to host\"");
+	expect_judgement("HEALTHY clients-failed");
+	cr_expect(has_seen(find("clients-failed"), "pod web/shop-5d-x on node n runs an agent"));
+	cr_expect(has_seen(find("clients-failed"), "no route to host"));
+	cr_expect_null(strstr(find("clients-failed")->command, "force-leave"));
+	pod->pod.node_lost = true;
+	cr_expect(strstr(find("clients-failed")->command, "force-leave"));
+}
+
+Test(evidence, an_agent_that_fails_after_each_join_is_not_removed)
+{
+	sample_add_member(&state, "vm-1", "192.0.2.1", MEMBER_FAILED, false);
+	strv_add(&state.diagnostics.client_pods.searched, "192.0.2.1");
+	recent_log_read("2023-11-14T22:12:00Z [INFO]  agent.server.serf.lan: serf: EventMemberJoin: vm-1 192.0.2.1\n"
+	                "2023-11-14T22:12:07Z [INFO]  agent.server.serf.lan: serf: EventMemberFailed: vm-1 192.0.2.1\n",
+	                &(struct log_context){ 0 }, &state.servers[0].diagnostics.log);
+	cr_expect(has_seen(find("clients-failed"), "vm-1 failed 7 s after it had joined"));
+	cr_expect_null(strstr(find("clients-failed")->command, "force-leave"));
+}
+
+Test(evidence, a_client_agent_is_quoted_while_the_servers_work)
+{
+	struct client_pod *pod = add_client("10.9.9.9", "agent");
+
+	expect_judgement("HEALTHY");
+	log_lines(&pod->log, "[WARN]  agent.router.manager: No servers available");
+	cr_expect(has_seen(find("agent-errors"), "No servers available"));
+	cr_expect(has_seen(find("agent-errors"), "lists no alive member"));
+	sample_no_leader(&state);
+	expect_judgement("CRITICAL no-leader");
+}
+
+/* ------------------------------------------------------------------------------------- what is refuted */
+
+Test(evidence, an_init_container_is_quoted_and_refutes_an_old_failed_mount)
+{
+	struct kube_pod *pod = &state.servers[2].pod;
+
+	sample_never_ran(&state, 2, "PodInitializing");
+	replace_string(&pod->ip, xstrdup("10.0.0.12"));
+	add_event("consul-2", "FailedMount", "failed to sync secret cache");
+	cr_expect(has_seen(find("pod-not-starting"), "FailedMount"));
+	*ARRAY_PUSH(pod->init_containers, pod->init_count) =
+	    (struct kube_container){ .name = xstrdup("tls"), .running = true };
+	state.servers[2].diagnostics.other =
+	    (struct container_quote){ xstrdup("tls"), xstrdup("bad key"), true, false };
+	cr_expect_not(has_seen(find("pod-not-starting"), "FailedMount"));
+	cr_expect(has_seen(find("pod-not-starting"), "container tls says: bad key"));
+	cr_expect_str_eq(find("pod-not-starting")->command, "kubectl logs consul-2 -n ns -c tls");
+}
+
+Test(evidence, only_a_young_container_is_still_starting)
+{
+	sample_silence(&state, 2, ERR_UNREACHABLE, "connection refused");
+	state.servers[2].pod.containers[0].started_at = SAMPLE_NOW - 10;
+	cr_expect(strstr(find("agent-silent")->cause, "still starting"));
+	state.servers[2].pod.containers[0].started_at = SAMPLE_NOW - 600;
+	cr_expect(strstr(find("agent-silent")->cause, "has run for 10m"));
+}
+
+Test(evidence, dropped_packets_are_not_blamed_on_a_change_that_cannot_drop_them)
+{
+	change_template(2);
+	state.servers[2].pod.created_at = SAMPLE_NOW - 50;
+	sample_set_leader(&state, 2, NULL);
+	try_connections("consul-2");
+	cr_expect_null(strstr(find("cannot-connect")->command, "undo"));
+	investigation->template_change.effects |= AFFECTS_NETWORK;
+	cr_expect(strstr(find("cannot-connect")->command, "undo"));
+}
+
+Test(evidence, an_unreadable_metadata_file_is_a_cause_of_a_lost_quorum)
+{
+	for (size_t i = 1; i < 3; i++) {
+		crash(i, "error reading server metadata");
+		state.servers[i].startup_error = STARTUP_BAD_METADATA;
+	}
+	sample_no_leader(&state);
+	cr_expect_str_eq(cause_of("quorum-lost"), "metadata-file");
+}
+
+Test(evidence, the_first_line_has_no_lost_quorum_beside_a_leader)
+{
+	sample_lose_pod(&state, 1);
+	sample_lose_pod(&state, 2);
+	find("quorum-lost");
+	cr_expect_str_eq(assessment.summary, "1/3 voters · leader consul-0 · quorum of 2 not confirmed");
+}
+
+/* ---------------------------------------------------------------------------------------- the manifest */
+
+Test(evidence, a_shared_claim_is_the_cause_unless_the_servers_have_their_own_data)
+{
+	for (size_t i = 1; i < 3; i++) {
+		replace_string(&state.servers[i].pod.volumes[0].claim, xstrdup("one"));
+		replace_string(&state.servers[i].agent.data_dir, xstrdup("/consul/data"));
+	}
+	expect_judgement("HEALTHY");
+	sample_forget_peer(&state, -1, "consul-2");
+	sample_silence(&state, 2, ERR_UNREACHABLE, "connection refused");
+	cr_expect_str_eq(cause_of("agent-silent"), "data-shared");
+	cr_expect(strstr(find("data-shared")->message, "PersistentVolumeClaim one"));
+	state.servers[2].pod.containers[0].mounts[0].sub_path_expression = xstrdup("$(POD)");
+	cr_expect_str_eq(cause_of("agent-silent"), "agent-silent");
+}
+
+Test(evidence, a_shared_node_name_is_named)
+{
+	sample_forget_member(&state, -1, "consul-2");
+	replace_string(&state.servers[2].view.self.name, xstrdup("consul-1"));
+	cr_expect_str_eq(find("identity-shared")->message, "consul-1 and consul-2 have the same node name, consul-1");
 }

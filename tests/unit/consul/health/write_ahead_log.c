@@ -29,7 +29,7 @@ static void say(size_t server, const char *line, const char *usage)
 {
 	_cleanup_free_ char *time = clock_format_rfc3339(SAMPLE_NOW - 200), *text = xasprintf("%s %s\n", time, line);
 
-	recent_log_read(text, 0, NULL, &state.servers[server].diagnostics.log);
+	recent_log_read(text, &(struct log_context){ .settled_at = 0 }, &state.servers[server].diagnostics.log);
 	diagnostics_take_usage(usage, &state.servers[server].diagnostics);
 }
 

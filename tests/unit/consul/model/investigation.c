@@ -32,12 +32,35 @@ Test(template_differences, name_the_field_and_hide_secrets)
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
 		_cleanup_json_ cJSON *before = cJSON_Parse(rows[i].before), *after = cJSON_Parse(rows[i].after);
-		_cleanup_strv_ struct strv differences = STRV_INIT;
+		_cleanup_(investigation_release) struct investigation found = { 0 };
 		_cleanup_free_ char *all = NULL;
 
 		cr_assert(before && after, "row %zu", i);
-		template_differences(before, after, &differences);
-		all = strv_join(&differences, "|", "|");
+		template_differences(before, after, &found.template_change);
+		all = strv_join(&found.template_change.differences, "|", "|");
 		cr_expect_str_eq(all, rows[i].differences, "row %zu: %s", i, all);
+	}
+}
+
+Test(template_differences, say_what_the_change_can_break)
+{
+	static const struct {
+		const char *after;
+		unsigned int effects;
+	} rows[] = {
+		{ "{\"metadata\":{\"annotations\":{\"kubectl-consul/settings\":\"log_level = 1\"}}}", AFFECTS_PROGRAM },
+		{ "{\"metadata\":{\"annotations\":{\"consul.hashicorp.com/config-checksum\":\"a\"}}}",
+		  AFFECTS_PROGRAM },
+		{ "{\"metadata\":{\"labels\":{\"zone\":\"closed\"}}}", AFFECTS_ALL },
+		{ "{\"spec\":{\"aFieldOfTomorrow\":true}}", AFFECTS_ALL },
+		{ "{\"spec\":{\"terminationGracePeriodSeconds\":5}}", 0 },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_json_ cJSON *before = cJSON_Parse("{}"), *after = cJSON_Parse(rows[i].after);
+		_cleanup_(investigation_release) struct investigation found = { 0 };
+
+		template_differences(before, after, &found.template_change);
+		cr_expect_eq(found.template_change.effects, rows[i].effects, "row %zu", i);
 	}
 }

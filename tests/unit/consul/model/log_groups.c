@@ -1,7 +1,8 @@
 /* consul/model/log_groups.h. Lines of Consul 1.15 and newer are written from its source and from users' reports. */
 #include <criterion/criterion.h>
 
-#include "consul/model/log_groups.h"
+#include "consul/model/diagnostics.h"
+#include "consul/model/log_lines.h"
 #include "consul/model/log_patterns.h"
 #include "util/buf.h"
 #include "util/clock.h"
@@ -34,7 +35,7 @@ static const struct recent_log *read_log(int64_t settled_at)
 
 	strv_add(&agents, "10.0.0.1");
 	server_diagnostics_release(&diagnostics);
-	recent_log_read(buf_text(&text), settled_at, &agents, &diagnostics.log);
+	recent_log_read(buf_text(&text), &(struct log_context){ settled_at, &agents, "main" }, &diagnostics.log);
 	buf_clear(&text);
 	return &diagnostics.log;
 }
@@ -169,6 +170,23 @@ Test(log_groups, lines_have_a_meaning)
 		{ "[WARN]  agent.server.raft: rejecting pre-vote request since we have a leader: from=10.0.0.1:8300",
 		  LOG_ROUTINE },
 		{ "[WARN]  agent.server.raft: new leader elected, stepping down", LOG_ROUTINE },
+		{ "[WARN]  agent.auto_config: bootstrap_expect > 0: expecting 3 servers", LOG_ROUTINE },
+		{ "[ERROR] agent.auto_config: AutoEncrypt.Sign RPC failed: addr=10.0.0.1:8300 error=EOF", LOG_FAULT },
+		{ "[ERROR] agent.envoy: Error receiving new DeltaDiscoveryRequest; closing: error=\"context canceled\"",
+		  LOG_ROUTINE },
+		{ "[ERROR] agent.rpcclient.health: subscribe call failed: err=\"an ACL change occurred\"",
+		  LOG_ROUTINE },
+		{ "[WARN]  agent.server.kvs: Rejecting lock of key due to lock-delay: key=a", LOG_ROUTINE },
+		{ "[WARN]  agent.dns: QName invalid: qname=web.", LOG_OF_CLIENT },
+		{ "[WARN]  agent.server.catalog: no terminating-gateway or ingress-gateway associated with this "
+		  "gateway: gateway=a",
+		  LOG_OF_CLIENT },
+		{ "[WARN]  agent.server.rpc: RPC request for DC is currently failing as no path was found: "
+		  "datacenter=other method=KVS.Get",
+		  LOG_OF_CLIENT },
+		{ "[WARN]  agent.server.rpc: RPC request for DC is currently failing as no path was found: "
+		  "datacenter=main method=ACL.TokenRead",
+		  LOG_FAULT },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
@@ -215,4 +233,35 @@ Test(log_groups, clients_cannot_crowd_out_an_error_of_the_server)
 	add(1, "[ERROR] agent.server: mine");
 	log = read_log(0);
 	cr_expect_str_eq(log->groups[log->group_count - 1].words, "agent.server: mine");
+}
+
+Test(log_groups, requests_are_grouped_by_endpoint_and_error)
+{
+	const struct recent_log *log;
+
+	add(3, "[ERROR] agent.http: Request error: method=PUT url=/v1/kv/red?cas=1 from=10.0.0.7:4 error=\"Key \"red\" "
+	       "is locked\"");
+	add(2, "{\"@level\":\"error\",\"@message\":\"Request error\",\"@module\":\"agent.http\",\"error\":\"rpc error "
+	       "making call: Key \\\"x y\\\" is "
+	       "locked\",\"from\":\"[fd00::8]:4\",\"method\":\"PUT\",\"url\":\"/v1/kv/x/y\"}");
+	add(1, "[ERROR] agent.http: Request error: method=PUT url=/v1/kv/red from=10.0.0.7:4 error=EOF");
+	add(0, "[ERROR] agent.http: Request error: method=PUT url=/v1/txn from=10.0.0.7:4 error=EOF");
+	log = read_log(0);
+	cr_assert_eq(log->group_count, 3);
+	cr_expect_str_eq(log->groups[0].request.endpoint, "PUT /v1/kv");
+	cr_expect_str_eq(log->groups[0].words, "PUT /v1/kv/x/y: Key \"x y\" is locked");
+	cr_assert_eq(log->groups[0].sender_count, 2);
+	cr_expect_str_eq(log->groups[0].senders[1].address, "fd00::8");
+}
+
+Test(log_groups, a_success_ends_an_error_unless_the_error_has_returned_before)
+{
+	for (int rounds = 1; rounds <= 2; rounds++) {
+		for (int64_t ago_s = 30 * (int64_t)rounds + 5; ago_s >= 5; ago_s -= 10) {
+			add(ago_s, "[WARN]  agent: Coordinate update blocked by ACLs");
+			if (ago_s == 5 || ago_s == 45)
+				add(ago_s, "[INFO]  agent: Updated agent's ACL token: token=agent");
+		}
+		cr_expect_eq(log_group_goes_on(&read_log(0)->groups[0], NOW), rounds == 2);
+	}
 }

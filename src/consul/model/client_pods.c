@@ -1,0 +1,126 @@
+#include "consul/model/client_pods.h"
+
+#include <ctype.h>
+
+#include "consul/model/log_lines.h"
+#include "util/json.h"
+
+static bool has_word(const cJSON *container, const char *word)
+{
+	static const char *const lists[] = { "command", "args" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		JSON_FOR_EACH (item, json_get(container, lists[i]))
+			if (cJSON_IsString(item) && log_words_name(item->valuestring, word))
+				return true;
+	return false;
+}
+
+static bool runs_agent(const cJSON *container)
+{
+	const char *image = json_string_at(container, "image");
+
+	return has_word(container, "consul agent") ||
+	       (image && strstr(image, "consul") && has_word(container, "agent") && !has_word(container, "snapshot"));
+}
+
+const cJSON *pod_agent_container(const cJSON *pod)
+{
+	JSON_FOR_EACH (container, json_at(pod, "spec.containers"))
+		if (runs_agent(container))
+			return container;
+	JSON_FOR_EACH (container, json_at(pod, "spec.initContainers"))
+		if (json_get(container, "restartPolicy") && runs_agent(container))
+			return container;
+	return NULL;
+}
+
+bool pod_runs_client_agent(const cJSON *pod)
+{
+	const cJSON *container = pod_agent_container(pod), *owners = json_at(pod, "metadata.ownerReferences");
+
+	if (!container || has_word(container, "-dev") ||
+	    (has_word(container, "-server") && !has_word(container, "-server=false")))
+		return false;
+	return !owners || !str_equal(json_string_at(owners->child, "kind"), "StatefulSet") ||
+	       cJSON_GetArraySize(json_at(pod, "spec.containers")) > 1;
+}
+
+static char *workload_of(const cJSON *json, const struct kube_pod *pod)
+{
+	enum kube_workload workload;
+	_cleanup_free_ char *name = kube_pod_workload(json, &workload);
+	char *text;
+
+	if (name)
+		return xasprintf("%s/%s", kube_workload_word(workload), name);
+	if (!pod->owner_kind || !pod->owner_name)
+		return xasprintf("pod/%s", pod->name);
+	text = xasprintf("%s/%s", pod->owner_kind, pod->owner_name);
+	for (char *letter = text; *letter != '/'; letter++)
+		*letter = (char)tolower((unsigned char)*letter);
+	return text;
+}
+
+static const struct kube_container *container_named(const struct kube_pod *pod, const char *name)
+{
+	ARRAY_FOR_EACH (container, pod->containers, pod->container_count)
+		if (str_equal(container->name, name))
+			return container;
+	ARRAY_FOR_EACH (container, pod->init_containers, pod->init_count)
+		if (str_equal(container->name, name))
+			return container;
+	return NULL;
+}
+
+bool client_pods_add(struct client_pods *pods, const cJSON *json)
+{
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+	struct client_pod added = { .has_node_address = json_bool_at(json, "spec.hostNetwork", false) };
+	struct kube_pod *pod = &added.pod;
+
+	ARRAY_FOR_EACH (known, pods->items, pods->count)
+		if (str_equal(known->pod.name, json_string_at(json, "metadata.name")) &&
+		    str_equal(known->pod.namespace_name, json_string_at(json, "metadata.namespace")))
+			return false;
+	if (kube_pod_decode(json, pod, &unreadable) < 0 || pod->deleting || !pod->namespace_name || !pod->node ||
+	    str_equal(pod->phase, "Succeeded") || str_equal(pod->phase, "Failed")) {
+		kube_pod_release(pod);
+		return false;
+	}
+	added.workload = workload_of(json, pod);
+	if (pod_runs_client_agent(json))
+		added.agent = container_named(pod, json_string_at(pod_agent_container(json), "name"));
+	*ARRAY_PUSH(pods->items, pods->count) = added;
+	return true;
+}
+
+const struct client_pod *client_pods_at(const struct client_pods *pods, const char *address)
+{
+	const struct client_pod *found = NULL;
+
+	ARRAY_FOR_EACH (pod, pods->items, pods->count)
+		if (str_equal(pod->pod.ip, address) && (!found || pod->agent))
+			found = pod;
+	return found;
+}
+
+bool client_pod_is_member(const struct client_pod *pod, const struct member *member)
+{
+	return !member->is_server && pod->agent &&
+	       (str_equal(member->address, pod->pod.ip) || str_equal(member->address, pod->pod.host_ip));
+}
+
+void client_pods_release(struct client_pods *pods)
+{
+	ARRAY_FOR_EACH (pod, pods->items, pods->count) {
+		kube_pod_release(&pod->pod);
+		free(pod->workload);
+		recent_log_release(&pod->log);
+		container_quote_release(&pod->quote);
+	}
+	free(pods->items);
+	strv_release(&pods->searched);
+	err_release(&pods->err);
+	*pods = (struct client_pods){ 0 };
+}

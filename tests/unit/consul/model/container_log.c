@@ -1,0 +1,42 @@
+/* consul/model/container_log.h. The logs are written for this test, in the forms of those programs. */
+#include <criterion/criterion.h>
+
+#include "consul/model/container_log.h"
+#include "util/str.h"
+
+Test(container_log, the_line_that_states_an_error_is_preferred)
+{
+	static const struct {
+		const char *log, *words;
+		bool states_error;
+	} rows[] = {
+		{ "unknown PEM block type\n==> WARNING: keep it safe\n==> Using ca.crt\n", "unknown PEM block type",
+		  true },
+		{ "hello\nSIGILL: illegal instruction\nPC=0x1 m=0\n\ngoroutine 1 [running]:\nerrors.New()\nrax 0x0\ngs "
+		  "0x0\n",
+		  "SIGILL: illegal instruction", true },
+		{ "runtime/cgo: pthread_create failed\nSIGABRT: abort\nPC=0x1\ngs 0x0\n",
+		  "runtime/cgo: pthread_create failed / SIGABRT: abort", true },
+		{ "an old error\npanic: boom\n\ngoroutine 1:\n", "panic: boom", true },
+		{ "flag provided but not defined: -x\nUsage: tool\n  -e  end on error\n",
+		  "flag provided but not defined: -x", true },
+		{ "java.io.IOException: closed\n\tat a.ErrorHandler.run(A.java:1)\nbye\n",
+		  "java.io.IOException: closed", true },
+		{ "1 error occurred:\n* the reason\nbye\n", "1 error occurred: / * the reason", true },
+		{ "level=error msg=denied token=hunter2hunter2\r\nlevel=info msg=\"retry after error\"\r\n",
+		  "level=error msg=denied token=<hidden>", true },
+		{ "[ERROR] a\n[INFO] agent: Caught: signal=terminated\n[ERROR] b\n", "agent: Caught: signal=terminated",
+		  false },
+		{ "one\ntwo\n\nwaiting for db", "two / waiting for db", false },
+		{ "unable to retrieve container logs for containerd://1", NULL, false },
+		{ "\n \n", NULL, false },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		_cleanup_(container_quote_release) struct container_quote quote = { 0 };
+
+		container_quote_read(rows[i].log, &quote);
+		cr_expect(str_equal(quote.words, rows[i].words), "row %zu: %s", i, quote.words);
+		cr_expect_eq(quote.states_error, rows[i].states_error, "row %zu", i);
+	}
+}
