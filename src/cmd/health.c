@@ -53,9 +53,9 @@ static const struct option health_option_table[] = {
 	OPTION(struct health_options, wait, OPTION_FLAG, "wait",
 	       .help = "Wait until the cluster is HEALTHY, at most --timeout (5m unless given; then exit code 124)."),
 	OPTION(struct health_options, deep, OPTION_FLAG, "deep",
-	       .help =
-	           "Also check each server's data volume, memory and CPU limit, and Consul's DNS. Implied by -o wide, "
-	           "nagios and openmetrics; all but DNS also when something is wrong."),
+	       .help = "Also check each server's data volume, memory, CPU limit and connections, Consul's DNS, and "
+	               "service instances. Implied by -o wide, "
+	               "nagios and openmetrics; all but DNS also when something is wrong."),
 	OPTION(struct health_options, members, OPTION_FLAG, "members",
 	       .help = "Show the member list of `consul members` once, and the servers that have another one."),
 	OPTION(struct health_options, fail_on, OPTION_CHOICE, "fail-on", .choices = fail_on_choices,

@@ -47,6 +47,7 @@ Test(evidence, a_healthy_cluster_is_not_investigated)
 	run(&(struct cluster_options){ .count = 3 }, RUN_ARGV("health"));
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "*/events"), 0);
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/api/v1/pods"), 0);
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "*/controllerrevisions"), 0);
 	cr_expect_eq(apiserver_count(cluster_api(cluster), NULL, "*/exec"), 0);
 	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/connect/*"), 0, "Consul would log an error");
@@ -146,4 +147,40 @@ Test(evidence, services_that_are_meant_for_the_servers_must_select_them)
 	cli_assert_verdict(&result, "HEALTHY", 0);
 	cli_assert_says(&result, "CON601 Service consul-ui has no endpoints");
 	cr_expect_not(cli_says(&result, "shop"), "%s", result.output);
+}
+
+#define FAILS(error_) "[ERROR] agent.http: Request error: method=PUT url=/v1/kv/a from=10.9.9.9:1 error=\"" error_ "\""
+
+static void run_with_pods(const char *line, int status, const char *const *words)
+{
+	static const char pods[] =
+	    "{\"kind\":\"PodList\",\"items\":[{\"metadata\":{\"name\":\"shop\",\"namespace\":\"web\"},"
+	    "\"spec\":{\"nodeName\":\"n\",\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]},"
+	    "\"status\":{\"podIP\":\"10.9.9.9\"}}]}";
+	static struct cluster_server servers[3];
+	static struct apiserver_route routes[2];
+
+	end();
+	cluster = NULL;
+	servers[0].says = line;
+	routes[0] = (struct apiserver_route){ .method = "GET",
+		                              .path = "/api/v1/pods",
+		                              .answer = { .status = status, .body = status == 200 ? pods : "" } };
+	run(&(struct cluster_options){ .servers = servers, .count = 3, .api = { .routes = routes } }, words);
+	cli_assert_verdict(&result, "HEALTHY", 0);
+}
+
+Test(evidence, the_sender_of_failing_requests_is_searched_only_for_a_warning)
+{
+	run_with_pods(FAILS("something new"), 200, RUN_ARGV("health"));
+	cr_expect_lt(line_of("CON605 requests from pod/shop in namespace web"), 24);
+	run_with_pods(FAILS("ACL not found"), 200, RUN_ARGV("health"));
+	cr_expect_null(strstr(result.output, "CON605"));
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/api/v1/pods"), 0);
+}
+
+Test(evidence, a_sender_that_may_not_be_searched_keeps_its_address)
+{
+	run_with_pods(FAILS("something new"), 403, RUN_ARGV("health", "-o", "wide"));
+	cr_expect_lt(line_of("CON605 requests from 10.9.9.9 fail"), line_of("CON209"));
 }

@@ -92,6 +92,7 @@ struct finding {
 	struct evidence *evidence; /* beyond what the message says */
 	size_t evidence_count;
 	struct strv addresses; /* of clients that it is about: their pods would tell more */
+	bool is_about_checks;  /* health checks that fail: their services would tell more */
 	char *command;   /* what to type next; NULL: nothing */
 	bool is_lookup;  /* that command is not known to cure anything */
 	bool shows_log;  /* that command prints the log of Consul's container */

@@ -119,6 +119,8 @@ struct cluster_state {
 	size_t server_count;
 	struct kube_claim *claims;                 /* of the claim templates of set and others, also those of removed servers */
 	size_t claim_count;
+	struct kube_claim *unused_claims;          /* others that no pod mounts, and that are named like a Consul server's */
+	size_t unused_claim_count;
 	bool claims_known;
 	struct err claims_err;
 	bool mounts_unknown;      /* there are more pods than were listed: another pod may mount a claim */

@@ -41,6 +41,8 @@ struct server_diagnostics {
 	struct usage memory; /* of the container, without the cache of files; the same */
 	struct throttling cpu; /* of the last seconds; the same */
 	bool has_wal;          /* its raft log is a write-ahead log; the same */
+	char *busiest_client;  /* the address with the most connections to a port of its HTTP API; the same. NULL: none */
+	int64_t its_connections;
 	struct err usage_err;
 	bool stores_nothing;   /* a voter that lacks committed entries was not seen to get any; only with OBSERVE_STORES */
 	struct container_quote own;   /* of Consul's container, if it has ended or does not answer; only if investigated */
@@ -105,6 +107,13 @@ struct service_view {
 
 enum { DNS_SERVFAIL = 2, DNS_NXDOMAIN = 3 };
 
+/* A service of Consul whose instances all have a critical check. */
+struct unhealthy_service {
+	char *name;
+	size_t instances;
+	char *output; /* of one such check, fit to be shown; NULL: none is known */
+};
+
 /* Whether clients are served. */
 struct client_access {
 	struct service_view *services;
@@ -116,6 +125,10 @@ struct client_access {
 	char *dns_server;
 	int dns_code;       /* RCODE: 0 is success */
 	struct err dns_err;
+
+	struct unhealthy_service *unhealthy; /* only if a check was seen to fail */
+	size_t unhealthy_count;
+	struct err unhealthy_err;
 };
 
 struct diagnostics {

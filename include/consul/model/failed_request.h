@@ -10,6 +10,7 @@
 enum request_failure {
 	REQUEST_NONE,           /* the line is about no request to the API */
 	REQUEST_DENIED,         /* by ACLs */
+	REQUEST_MAY_NOT_WRITE,  /* the same, but the token is valid and not the anonymous one: its policy lacks a right */
 	REQUEST_MALFORMED,      /* a wrong method, or a missing part: also what a scanner gets */
 	REQUEST_NOT_REGISTERED, /* this agent does not have the service or check */
 	REQUEST_FAILED,         /* every other error, known or not */
@@ -21,7 +22,7 @@ struct failed_request {
 	char *endpoint; /* "PUT /v1/kv": without the object's name and the query */
 	char *target;   /* "PUT /v1/kv/a?cas=1" */
 	char *error;    /* without what forwarding to the leader puts before it */
-	char *error_pattern; /* the same for errors that differ only in numbers and quoted names */
+	char *error_pattern; /* the same for errors with one cause that differ only in numbers and quoted names */
 	const char *cause;   /* what the error proves beyond its words; NULL: not known. Static */
 };
 

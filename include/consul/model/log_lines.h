@@ -22,4 +22,7 @@ char *log_words_field(const char *words, const char *key) __attribute__((warn_un
 /* The IP address from which the request or connection in the words came. New string; NULL: they name none. */
 char *log_words_sender(const char *words) __attribute__((warn_unused_result));
 
+/* They say that a health check fails. */
+bool log_words_are_of_check(const char *words);
+
 #endif

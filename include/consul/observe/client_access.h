@@ -10,6 +10,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "consul/agent/access.h"
 #include "consul/model/cluster_state.h"
 #include "kube/rest/client.h"
 
@@ -23,5 +24,9 @@ void client_access_take_services(const cJSON *services, const cJSON *pods, const
 /* Asks the leader's DNS for the service "consul", which always exists. Fails only when interrupted. */
 int client_access_ask_dns(struct kube_client *client, struct cluster_state *state, int64_t deadline_ms, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Asks the leader which services with a critical check have no healthy instance. The same. */
+int client_access_ask_checks(struct kube_client *client, const struct access *access, struct cluster_state *state,
+			     int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -77,8 +77,15 @@ int cluster_observe(struct consul_cluster *cluster, unsigned wants, int64_t time
 int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *state, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* The same if clients have a fault: adds the pods with these addresses, and the numbers of dead service instances. */
-int cluster_investigate_clients(struct consul_cluster *cluster, const struct strv *addresses, bool counts_instances,
+/* What would tell more about a fault of clients. */
+struct client_questions {
+	struct strv addresses; /* which pods have them */
+	bool instances;        /* how many service instances are dead */
+	bool checks;           /* which services have no healthy instance */
+};
+
+/* Adds the answers to such a state. Fails only when interrupted. */
+int cluster_investigate_clients(struct consul_cluster *cluster, const struct client_questions *questions,
 				struct cluster_state *state, struct err *err) __attribute__((warn_unused_result));
 
 /* The object of the state's StatefulSet, Deployment or DaemonSet, as it is now; owned by the caller. */

@@ -62,7 +62,7 @@ bool diagnostics_may_stall(const struct cluster_state *state);
 bool diagnostics_is_behind(const struct cluster_state *state, const struct server *server);
 
 /* The answers of /v1/agent/members?wan=1, /v1/acl/replication and /v1/connect/ca/roots. What is wrong goes into the errs. */
-void diagnostics_take_wan(const struct self *self, const char *text, size_t length, struct federation *federation);
+void diagnostics_take_wan(const struct agent_view *view, const char *text, size_t length, struct federation *federation);
 void diagnostics_take_replication(const char *text, size_t length, struct federation *federation);
 void diagnostics_take_mesh(const char *text, size_t length, int64_t now_s, struct certificates *certs);
 
@@ -71,5 +71,6 @@ void diagnostics_take_leaders_mesh(struct cluster_state *state);
 
 /* What the script of diagnostics_read_usage prints before the certificates. */
 void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnostics);
+void diagnostics_take_connections(const char *text, int64_t port, struct server_diagnostics *diagnostics);
 
 #endif

@@ -16,27 +16,40 @@ static bool is_wrong(const struct assessment *assessment)
 	return assessment->verdict != VERDICT_HEALTHY;
 }
 
+/* False: there is none. A note costs further requests only in a deep check, or if a health check fails. */
+static bool find_questions(const struct cluster_state *state, const struct findings *findings,
+                           struct client_questions *questions)
+{
+	ARRAY_FOR_EACH (finding, findings->items, findings->count) {
+		if (finding->kind->severity > SEVERITY_INFO || state->diagnostics.is_deep)
+			strv_add_all(&questions->addresses, &finding->addresses);
+		questions->instances |= finding_is(finding, FINDING_NOT_REGISTERED);
+		questions->checks |= finding->is_about_checks;
+	}
+	return questions->addresses.count > 0 || questions->instances || questions->checks;
+}
+
 int examine(struct consul_cluster *cluster, struct cluster_state *state, struct assessment *ret_assessment,
             struct err *err)
 {
-	_cleanup_strv_ struct strv addresses = STRV_INIT;
-	bool of_servers, of_instances = false;
+	struct client_questions questions = { 0 };
+	bool of_servers, of_clients;
+	int status = 0;
 
 	assess(state, ret_assessment);
 	of_servers = is_wrong(ret_assessment);
-	ARRAY_FOR_EACH (finding, ret_assessment->findings.items, ret_assessment->findings.count) {
-		if (finding->kind->severity > SEVERITY_INFO || state->diagnostics.is_deep)
-			strv_add_all(&addresses, &finding->addresses);
-		of_instances |= finding_is(finding, FINDING_NOT_REGISTERED);
-	}
-	if (!of_servers && !of_instances && addresses.count == 0)
+	of_clients = find_questions(state, &ret_assessment->findings, &questions);
+	if (!of_servers && !of_clients)
 		return 0;
 	assessment_release(ret_assessment);
-	if ((of_servers && cluster_investigate(cluster, state, err) < 0) ||
-	    cluster_investigate_clients(cluster, &addresses, of_instances, state, err) < 0)
-		return -1;
-	assess(state, ret_assessment);
-	return 0;
+	if (of_servers)
+		status = cluster_investigate(cluster, state, err);
+	if (status == 0 && of_clients)
+		status = cluster_investigate_clients(cluster, &questions, state, err);
+	if (status == 0)
+		assess(state, ret_assessment);
+	strv_release(&questions.addresses);
+	return status;
 }
 
 bool examine_after_failure(const struct cmd_context *context, struct consul_cluster *cluster, const struct err *failure)

@@ -208,15 +208,14 @@ static void add_counted(const struct findings_screen *screen, enum form form, co
 	add_wrapped(screen, fit, "    ");
 }
 
+static bool is_fault(const struct finding *finding)
+{
+	return finding->kind->severity > SEVERITY_INFO && !finding_has_class(finding, CLASS_STANDING);
+}
+
 static bool is_left_out(const struct health_screen_options *options, const struct finding *finding)
 {
-	enum severity severity = finding->kind->severity;
-
-	if (finding_is(finding, options->omitted))
-		return true;
-	if (!options->only_faults || options->wide || severity >= SEVERITY_DEGRADED)
-		return false;
-	return severity == SEVERITY_INFO || finding_has_class(finding, CLASS_STANDING);
+	return finding_is(finding, options->omitted) || (options->only_faults && !options->wide && !is_fault(finding));
 }
 
 static void choose_forms(struct findings_screen *screen, bool is_outage, size_t warnings_in_full)
@@ -250,27 +249,39 @@ static bool shows_any(const struct findings_screen *screen)
 	return false;
 }
 
+/*
+ * The worst come first, and so does the cause of the worst. With only_faults, notes and standing warnings wait. Returns
+ * first, or if that is NULL the first finding that it has printed.
+ */
+static const struct finding *add_roots(struct findings_screen *screen, bool only_faults, const struct finding *first)
+{
+	const struct findings *findings = screen->findings;
+
+	ARRAY_FOR_EACH (finding, findings->items, findings->count) {
+		const struct finding *root = findings_root(findings, finding);
+		enum form form = screen->forms[root - findings->items];
+
+		if (form == FORM_NONE || (form != FORM_FULL && root == finding) || (only_faults && !is_fault(finding)))
+			continue;
+		first = first ? first : root;
+		add_finding(screen, root);
+	}
+	return first;
+}
+
 void health_screen_some_findings(const struct assessment *assessment, size_t warnings_in_full,
                                  const struct health_screen_options *options, const struct term *term, struct buf *out)
 {
 	const struct findings *findings = &assessment->findings;
 	_cleanup_free_ enum form *forms = xcalloc(findings->count + 1, sizeof(*forms));
 	struct findings_screen screen = { findings, options, term, forms, out };
-	const struct finding *first = NULL;
+	const struct finding *first;
 
 	choose_forms(&screen, assessment->verdict != VERDICT_HEALTHY, warnings_in_full);
 	if (shows_any(&screen) && !options->only_faults)
 		buf_addc(out, '\n');
-	/* The worst come first, and so does the cause of the worst. */
-	for (size_t i = 0; i < findings->count; i++) {
-		const struct finding *root = findings_root(findings, &findings->items[i]);
-		enum form form = forms[root - findings->items];
-
-		if (form == FORM_NONE || (form != FORM_FULL && root == &findings->items[i]))
-			continue;
-		first = first ? first : root;
-		add_finding(&screen, root);
-	}
+	first = add_roots(&screen, true, NULL);
+	first = add_roots(&screen, false, first);
 	if (first && !options->only_faults) {
 		_cleanup_free_ char *more =
 		    xasprintf("More on a finding: %s explain %s", options->program, first->kind->code);

@@ -469,6 +469,7 @@ static void add_unread_diagnostics(const struct diagnosis *diagnosis, struct str
 	add_unread(list, "Consul's DNS", &diagnostics->clients.dns_err, "you may not forward ports");
 	add_unread(list, diagnostics->instances.known ? "some service instances" : "service instances",
 	           &diagnostics->instances.err, NULL);
+	add_unread(list, "whether services have healthy instances", &diagnostics->clients.unhealthy_err, NULL);
 	add_unread(list, "events", &diagnostics->investigation.events_err, "you may not list them");
 	add_unread(list, "changes of the pod template", &diagnostics->investigation.changes_err,
 	           "you may not list controllerrevisions");
@@ -500,6 +501,9 @@ static void check_not_checked(struct diagnosis *diagnosis)
 	add_unchecked(&names, "PersistentVolumeClaims", state->claims_known, &state->claims_err);
 	add_unread_diagnostics(diagnosis, &names);
 	add_unread_clients(&state->diagnostics.client_pods, &names);
+	if (state->diagnostics.is_deep && state->diagnostics.client_pods.unread_agents > 0)
+		strv_addf(&names, "the logs of further client agents (%zu)",
+		          state->diagnostics.client_pods.unread_agents);
 	if (names.count == 0)
 		return;
 	list = strv_join(&names, ", ", " and ");

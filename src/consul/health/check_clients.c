@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "consul/health/log_quotes.h"
 #include "consul/health/remedy.h"
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
@@ -186,6 +187,52 @@ static void check_doubtful_instances(struct diagnosis *diagnosis)
 	                  "%zu service instance%s may be dead, with a failing check or no pod in this cluster: %s",
 	                  counts->doubtful, PLURAL(counts->doubtful), names);
 	finding_set_command(finding, "kubectl consul reap --services --dry-run {set}");
+	finding->is_about_checks = true;
+}
+
+static void check_unhealthy_services(struct diagnosis *diagnosis)
+{
+	const struct client_access *clients = &diagnosis->state->diagnostics.clients;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+	struct finding *finding;
+
+	ARRAY_FOR_EACH (service, clients->unhealthy, clients->unhealthy_count)
+		strv_addf(&names, "%s (%zu critical)", service->name, service->instances);
+	if (names.count == 0)
+		return;
+	list = list_names(&names);
+	finding = diagnosis_add(diagnosis, FINDING_SERVICE_UNHEALTHY, NULL,
+	                        "lookups find no healthy instance of service%s %s", PLURAL(names.count), list);
+	ARRAY_FOR_EACH (service, clients->unhealthy, clients->unhealthy_count)
+		if (service->output)
+			finding_add_evidence(finding, EVIDENCE_STATE, "a check of %s says: %s", service->name,
+			                     service->output);
+	remedy_explain(finding);
+}
+
+/* ---------------------------------------------------------------------------------------- connections */
+
+/* CON212 is about the loopback address. */
+static bool check_client_connections(struct diagnosis *diagnosis, struct server_info *info)
+{
+	const struct server_diagnostics *seen = &info->server->diagnostics;
+	const int64_t limit = info->server->view.self.connections_max;
+	_cleanup_strv_ struct strv addresses = STRV_INIT;
+	_cleanup_free_ char *client = NULL;
+	struct finding *finding;
+
+	if (!seen->busiest_client || limit <= 0 || seen->its_connections < limit ||
+	    parse_address_is_loopback(seen->busiest_client))
+		return false;
+	finding = diagnosis_add(diagnosis, FINDING_CLIENT_AT_LIMIT, info,
+	                        "%s accepts no further connection from one client", server_name(info));
+	strv_add(&addresses, seen->busiest_client);
+	client = finding_name_senders(finding, diagnosis, &addresses, diagnosis->state->taken_at);
+	finding_set_cause(finding, "%s holds %" PRId64 " connections, and http_max_conns_per_client is %" PRId64,
+	                  client, seen->its_connections, limit);
+	remedy_connections(diagnosis, limit, finding);
+	return false;
 }
 
 const struct diagnosis_check client_checks[] = {
@@ -193,5 +240,7 @@ const struct diagnosis_check client_checks[] = {
 	{ .cluster = check_dns },
 	{ .cluster = check_dead_instances },
 	{ .cluster = check_doubtful_instances },
+	{ .cluster = check_unhealthy_services },
+	{ .server = check_client_connections },
 	{ 0 },
 };

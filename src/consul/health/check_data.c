@@ -1,10 +1,13 @@
-/* Findings 114 to 117: whether the servers' data survives a restart. */
+/* Findings 114 to 117 and 119: whether the servers' data survives a restart, or was left behind. */
 #include "consul/health/diagnosis.h"
 #include "consul/health/remedy.h"
 #include "consul/model/data_volume.h"
 #include "consul/observe/data_dir.h"
 #include "util/format.h"
 #include "util/mem.h"
+
+/* Later the present data matters more than any from before. */
+#define NEW_CLAIMS_S ((int64_t)7 * 24 * 3600)
 
 /* The servers with their data in such a place. A lasting volume counts only while its claim is being deleted. */
 static void add_servers(struct diagnosis *diagnosis, enum data_volume_kind kind, struct group *group)
@@ -92,10 +95,35 @@ static void check_deleted_claims(struct diagnosis *diagnosis)
 	group_mark(&group, finding, false);
 }
 
+static void check_former_claims(struct diagnosis *diagnosis)
+{
+	const struct cluster_state *state = diagnosis->state;
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL, *age = NULL;
+	int64_t oldest_at = state->taken_at;
+	bool has_first = false; /* claims without that of the first pod are left of a scale-down */
+	struct finding *finding;
+
+	ARRAY_FOR_EACH (claim, state->claims, state->claim_count)
+		oldest_at = claim->created_at < oldest_at ? claim->created_at : oldest_at;
+	ARRAY_FOR_EACH (claim, state->unused_claims, state->unused_claim_count) {
+		if (claim->created_at >= oldest_at)
+			continue;
+		strv_add(&names, claim->name);
+		has_first |= str_ends_with(claim->name, "-0");
+	}
+	if (!has_first || state->claim_count == 0 || state->taken_at - oldest_at > NEW_CLAIMS_S)
+		return;
+	list = list_names(&names);
+	age = diagnosis_age(diagnosis, oldest_at);
+	finding = diagnosis_add(diagnosis, FINDING_FORMER_CLAIMS, NULL,
+	                        "the servers' claims are only %s old, and no pod mounts the older %s", age, list);
+	finding_guess(finding, "the StatefulSet or its claim template was renamed, and the servers started without "
+	                       "their data; what the older claims hold was not checked");
+	remedy_explain(finding);
+}
+
 const struct diagnosis_check data_checks[] = {
-	{ .cluster = check_no_volume },
-	{ .cluster = check_pod_volume },
-	{ .cluster = check_deleted_claims },
-	{ .cluster = check_unknown },
-	{ 0 },
+	{ .cluster = check_former_claims },  { .cluster = check_no_volume }, { .cluster = check_pod_volume },
+	{ .cluster = check_deleted_claims }, { .cluster = check_unknown },   { 0 },
 };

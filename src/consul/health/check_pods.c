@@ -173,6 +173,8 @@ static const char *unscheduled_cause(const char *message)
 		return "too few nodes: anti-affinity or topology spread allows one server on each";
 	if (strstr(message, "unbound") || strstr(message, "persistentvolumeclaim"))
 		return "its claim has no volume: the StorageClass does not exist, or its provisioner fails";
+	if (strstr(message, "free ports"))
+		return "other pods hold a hostPort that the pod needs";
 	if (strstr(message, "Insufficient"))
 		return "no node has enough free CPU or memory for the pod";
 	if (strstr(message, "node affinity") || strstr(message, "node selector"))

@@ -2,6 +2,7 @@
 #include "consul/health/log_quotes.h"
 
 #include "consul/health/remedy.h"
+#include "consul/model/log_lines.h"
 #include "consul/model/parse.h"
 #include "util/format.h"
 
@@ -173,6 +174,7 @@ static void note_the_rest(struct diagnosis *diagnosis, struct log_quotes *quotes
 		if (!log_quotes_repeat(quotes, quote, finding))
 			finding_add_quote(finding, diagnosis, quote);
 		add_part(&all, quote);
+		finding->is_about_checks |= log_words_are_of_check(quote->latest->words);
 	}
 	if (!finding)
 		return;

@@ -93,6 +93,10 @@ static void explain(struct diagnosis *diagnosis, struct log_quote *quote, struct
 
 	if (group->meaning == LOG_CONSEQUENCE && (finding->evidence_count > 0 || finding->cause))
 		return;
+	/* Raft does not reach beyond its datacenter. */
+	if (str_starts_with(group->words, "agent.server.raft") && !quote->goes_on &&
+	    (finding_is(finding, FINDING_DATACENTER_LOST) || finding_is(finding, FINDING_ACL_REPLICATION)))
+		return;
 	if (group->sign && group->sign->cause && finding_count_quotes(finding) == 0 &&
 	    is_among_servers(diagnosis, group->words) && finding_has_class(finding, CLASS_SYMPTOM) &&
 	    (!finding->cause || finding->basis != CAUSE_SEEN))

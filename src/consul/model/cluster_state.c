@@ -284,6 +284,9 @@ void cluster_state_release(struct cluster_state *state)
 	free(state->others);
 	free(state->servers);
 	free(state->claims);
+	for (size_t i = 0; i < state->unused_claim_count; i++)
+		kube_claim_release(&state->unused_claims[i]);
+	free(state->unused_claims);
 	free(state->namespace_name);
 	kube_statefulset_release(&state->set);
 	agent_settings_release(&state->agent);

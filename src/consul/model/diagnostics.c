@@ -89,6 +89,7 @@ void server_diagnostics_release(struct server_diagnostics *diagnostics)
 	recent_log_release(&diagnostics->log);
 	container_quote_release(&diagnostics->own);
 	container_quote_release(&diagnostics->other);
+	free(diagnostics->busiest_client);
 	err_release(&diagnostics->usage_err);
 	*diagnostics = (struct server_diagnostics){ 0 };
 }
@@ -107,6 +108,12 @@ static void client_access_release(struct client_access *clients)
 	free(clients->dns_name);
 	free(clients->dns_server);
 	err_release(&clients->dns_err);
+	ARRAY_FOR_EACH (service, clients->unhealthy, clients->unhealthy_count) {
+		free(service->name);
+		free(service->output);
+	}
+	free(clients->unhealthy);
+	err_release(&clients->unhealthy_err);
 }
 
 void diagnostics_release(struct diagnostics *diagnostics)

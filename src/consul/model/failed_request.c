@@ -5,6 +5,7 @@
 #include "util/str.h"
 
 #define FORWARDED "rpc error making call: "
+#define NO_TOKEN  "these requests have no token, and the anonymous token lacks that permission"
 
 /* The first row whose words the error has, in any case. */
 static const struct {
@@ -13,6 +14,9 @@ static const struct {
 	const char *cause;
 } errors[] = {
 	{ "ACL not found", REQUEST_DENIED, "Consul does not know the token of these requests" },
+	{ "anonymous token", REQUEST_DENIED, NO_TOKEN },
+	{ "AccessorID '00000000-0000-0000-0000-000000000002'", REQUEST_DENIED, NO_TOKEN },
+	{ ":write'", REQUEST_MAY_NOT_WRITE, "the token of these requests lacks that permission" },
 	{ "Permission denied", REQUEST_DENIED, NULL },
 	{ "Unknown service", REQUEST_NOT_REGISTERED, NULL },
 	{ "Unknown check", REQUEST_NOT_REGISTERED, NULL },
@@ -76,7 +80,7 @@ static void classify(const char *url, struct failed_request *request)
 void failed_request_read(const char *words, struct failed_request *ret)
 {
 	_cleanup_free_ char *method = log_words_field(words, "method"), *url = log_words_field(words, "url");
-	_cleanup_free_ char *error = log_words_field(words, "error");
+	_cleanup_free_ char *error = log_words_field(words, "error"), *pattern = NULL;
 	const char *reason = error;
 
 	if (!str_starts_with(words, "agent.http: ") || !method || !url || !error || !str_starts_with(url, "/v1/"))
@@ -86,8 +90,9 @@ void failed_request_read(const char *words, struct failed_request *ret)
 	ret->endpoint = endpoint_of(method, url);
 	ret->target = xasprintf("%s %s", method, url);
 	ret->error = xstrdup(reason);
-	ret->error_pattern = pattern_of(reason);
 	classify(url, ret);
+	pattern = pattern_of(reason);
+	ret->error_pattern = xasprintf("%s %s", pattern, ret->cause ? ret->cause : "");
 }
 
 void failed_request_release(struct failed_request *request)

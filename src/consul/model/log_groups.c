@@ -27,8 +27,8 @@
 /* Requests and health checks that fail may quote any words, so no known pattern applies to them. */
 static bool is_about_client(const char *words)
 {
-	return str_starts_with(words, "agent.http: ") || str_starts_with(words, "agent: Check ") ||
-	       str_starts_with(words, "agent.checks: ") || strstr(words, "http: TLS handshake error");
+	return str_starts_with(words, "agent.http: ") || log_words_are_of_check(words) ||
+	       strstr(words, "http: TLS handshake error");
 }
 
 /* The line is about a connection from an address that is no agent's, as that of a metrics scraper. */
@@ -183,10 +183,18 @@ static void read_information(const char *line, int64_t at, int64_t settled_at, s
 		read_member_event(line, at, log);
 }
 
+/* If the client has closed its side of the connection, Consul logs the error of a request as information. */
+static char *words_of(const char *line)
+{
+	const char *cancelled = strstr(line, "agent.http: Request cancelled: ");
+
+	return cancelled ? xstrdup(cancelled) : log_line_words(line);
+}
+
 static void read_line(const char *line, int64_t at, const struct log_context *context, struct recent_log *log)
 {
 	const int64_t settled_at = context->settled_at;
-	char *words = log_line_words(line);
+	char *words = words_of(line);
 	const struct log_pattern *sign = log_pattern_of(words ? words : line);
 	enum log_meaning meaning = words ? meaning_of(words, sign, context) : LOG_ROUTINE;
 	struct log_group *group;

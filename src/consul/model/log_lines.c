@@ -189,3 +189,8 @@ char *log_words_sender(const char *words)
 	}
 	return NULL;
 }
+
+bool log_words_are_of_check(const char *words)
+{
+	return str_starts_with(words, "agent: Check ") || str_starts_with(words, "agent.checks: ");
+}

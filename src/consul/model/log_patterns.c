@@ -105,7 +105,8 @@ static const struct log_pattern signs[] = {
 	ROUTINE("Error receiving new DeltaDiscoveryRequest", "context canceled"),
 	ROUTINE("subscribe call failed", "ACL change occurred"),
 	ROUTINE("Rejecting lock of key due to lock-delay", ""),
-	ROUTINE("Request error", "context canceled"),
+	ROUTINE("agent.http: Request ", "context canceled"),
+	ROUTINE("Retrying RPC to server", ""),
 	/* A server has answered a client agent with an error, which the caller logs, too. */
 	ROUTINE("RPC failed to server", "rpc error making call"),
 

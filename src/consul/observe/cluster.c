@@ -158,12 +158,17 @@ int cluster_investigate(struct consul_cluster *cluster, struct cluster_state *st
 	return read_usage(cluster, state, err);
 }
 
-int cluster_investigate_clients(struct consul_cluster *cluster, const struct strv *addresses, bool counts_instances,
+int cluster_investigate_clients(struct consul_cluster *cluster, const struct client_questions *questions,
                                 struct cluster_state *state, struct err *err)
 {
-	if (client_pods_search(cluster->client, addresses, state, cluster_deadline(cluster, BRIEF_MS), err) < 0)
+	if (client_pods_search(cluster->client, &questions->addresses, state, cluster_deadline(cluster, BRIEF_MS),
+	                       err) < 0)
 		return -1;
-	if (!counts_instances || state->diagnostics.instances.known || err_is_set(&state->diagnostics.instances.err))
+	if (questions->checks && client_access_ask_checks(cluster->client, &cluster->access, state,
+	                                                  cluster_deadline(cluster, BRIEF_MS), err) < 0)
+		return -1;
+	if (!questions->instances || state->diagnostics.instances.known ||
+	    err_is_set(&state->diagnostics.instances.err))
 		return 0;
 	return catalog_count_instances(cluster->client, &cluster->access, state,
 	                               cluster_deadline(cluster, DIAGNOSTICS_MS), err);

@@ -1,11 +1,14 @@
 /* What only a process in the container can tell. */
 #include "consul/observe/diagnostics.h"
 
+#include <arpa/inet.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "consul/agent/pod_command.h"
 #include "consul/model/data_volume.h"
 #include "consul/model/exec_error.h"
+#include "consul/model/ports.h"
 #include "certificates.h"
 #include "util/mem.h"
 
@@ -17,7 +20,8 @@
  * $1: the data directory; then files or directories with certificates. Of those it prints only the certificates: a file
  * may have a key as well. The kernel can drop the cache of files, so only the rest of the memory counts: anon and shmem
  * with cgroup v2, total_rss and total_shmem with v1. The counters of the CPU limit are read again after a second
- * if it was ever reached, and after two if it is reached now. Builtins only, but for df and sleep.
+ * if it was ever reached, and after two if it is reached now. For each port it prints the address with the most
+ * established connections. Builtins only, but for df, sleep, cat and awk.
  */
 static const char script[] =
     "df -Pk \"$1\" | { read -r l; read -r l s u a l; printf 'used %s\\navailable %s\\n' \"$u\" \"$a\"; }\n"
@@ -29,6 +33,9 @@ static const char script[] =
     "cpu() { n=0 t=0; while read -r k v; do case $k in nr_periods) n=$v ;; nr_throttled) t=$v ;; esac; done <$g; }\n"
     "if cpu && [ \"$t\" -gt 0 ]; then a=$n b=$t; sleep 1; cpu; [ $((t - b)) -lt 5 ] || { sleep 1; cpu; }\n"
     "printf 'periods %s\\nthrottled %s\\n' $((n - a)) $((t - b)); fi 2>/dev/null\n"
+    "{ cat /proc/net/tcp /proc/net/tcp6 | awk '$4 == \"01\" { split($2, l, \":\"); split($3, r, \":\"); p = l[2]\n"
+    "c = ++n[p r[1]]; if (c > 1 && c > most[p]) { most[p] = c; from[p] = r[1] } }\n"
+    "END { for (p in from) print \"connections-\" p, most[p], from[p] }'; } 2>/dev/null\n"
     "for p; do printf '\\n=file\\n'; for f in \"$p\" \"${p:-/nowhere}\"/*; do [ -f \"$f\" ] || continue\n"
     "c=; while read -r l || [ -n \"$l\" ]; do case $l in -----BEGIN\\ CERT*) c=1 ;; esac\n"
     "[ -z \"$c\" ] || printf '%s\\n' \"$l\"; case $l in -----END*) c= ;; esac; done <\"$f\"; done; done\n";
@@ -63,6 +70,37 @@ void diagnostics_take_usage(const char *text, struct server_diagnostics *diagnos
 	if (number_of(&lines, "total_shmem", &shared) || number_of(&lines, "shmem", &shared))
 		used += shared;
 	diagnostics->memory = (struct usage){ .used = used, .size = limit };
+}
+
+/* The kernel prints an address as words of 32 bits, which are little-endian on amd64 and arm64. NULL: it is none. */
+static char *address_of(const char *hex)
+{
+	static const char ipv4_in_ipv6[] = "0000000000000000FFFF0000";
+	unsigned char bytes[16] = { 0 };
+	char text[INET6_ADDRSTRLEN];
+	size_t count;
+
+	if (str_starts_with(hex, ipv4_in_ipv6))
+		hex += strlen(ipv4_in_ipv6);
+	count = strspn(hex, "0123456789ABCDEF") / 2;
+	if (count != 4 && count != sizeof(bytes))
+		return NULL;
+	for (size_t i = 0; i < count; i++)
+		bytes[i ^ 3] = (unsigned char)strtoul((char[]){ hex[2 * i], hex[2 * i + 1], '\0' }, NULL, 16);
+	return xstrdup_null(inet_ntop(count == 4 ? AF_INET : AF_INET6, bytes, text, sizeof(text)));
+}
+
+void diagnostics_take_connections(const char *text, int64_t port, struct server_diagnostics *diagnostics)
+{
+	_cleanup_free_ char *key = xasprintf("\nconnections-%04X ", (unsigned int)port);
+	const char *line = strstr(text, key);
+	char *rest = NULL;
+	const int64_t count = line ? strtoll(line + strlen(key), &rest, 10) : 0;
+
+	if (!rest || *rest != ' ' || count <= diagnostics->its_connections)
+		return;
+	diagnostics->its_connections = count;
+	replace_string(&diagnostics->busiest_client, address_of(rest + 1));
 }
 
 /* The certificates that one server is asked for. */
@@ -119,6 +157,9 @@ static bool take(struct server *server, const struct wanted_files *files, struct
 		return false;
 	split_output(buf_text(&command->output), &parts);
 	diagnostics_take_usage(parts.items[0], diagnostics);
+	diagnostics_take_connections(parts.items[0], server->agent.http_port > 0 ? server->agent.http_port : PORT_HTTP,
+	                             diagnostics);
+	diagnostics_take_connections(parts.items[0], server->view.self.https_port, diagnostics);
 	if (diagnostics->volume.size == 0)
 		err_set(&diagnostics->usage_err, ERR_FAILED, "df does not tell the size of the data directory");
 	has_all = files->count > 0 && parts.count == 1 + 2 * files->count;

@@ -323,8 +323,18 @@ static bool is_secondary(const struct self *self)
 	return self->primary_datacenter && self->datacenter && !str_equal(self->primary_datacenter, self->datacenter);
 }
 
-void diagnostics_take_wan(const struct self *self, const char *text, size_t length, struct federation *federation)
+/* A server that once ran with another datacenter's name stays in the WAN pool with that name, too. */
+static bool is_own_server(const struct agent_view *lan, const struct member *of_wan)
 {
+	ARRAY_FOR_EACH (member, lan->members, lan->member_count)
+		if (member->status == MEMBER_ALIVE && member->id && str_equal(member->id, of_wan->id))
+			return true;
+	return false;
+}
+
+void diagnostics_take_wan(const struct agent_view *view, const char *text, size_t length, struct federation *federation)
+{
+	const struct self *self = &view->self;
 	_cleanup_(agent_view_release) struct agent_view wan = AGENT_VIEW_INIT;
 
 	if (query_questions[QUERY_MEMBERS].decode_json(text, length, &wan, &federation->err) < 0)
@@ -333,7 +343,7 @@ void diagnostics_take_wan(const struct self *self, const char *text, size_t leng
 		const char *datacenter = wan.members[i].datacenter;
 
 		if (wan.members[i].status == MEMBER_FAILED && datacenter && !str_equal(datacenter, self->datacenter) &&
-		    !has_live_server(&wan, datacenter))
+		    !has_live_server(&wan, datacenter) && !is_own_server(view, &wan.members[i]))
 			strv_add_once(&federation->lost, datacenter);
 	}
 	/* Others may leave for good; the primary datacenter is needed also if it has left, or was forgotten. */
@@ -381,7 +391,7 @@ int diagnostics_ask_federation(struct kube_client *client, const struct access *
 		replication->path = "/v1/acl/replication";
 	status = ask_one(client, access, calls, ARRAY_SIZE(calls), deadline_ms, err);
 	if (status == 0 && check_answer(wan, &federation->err) == 0)
-		diagnostics_take_wan(self, buf_text(&wan->answer), wan->answer.len, federation);
+		diagnostics_take_wan(&server->view, buf_text(&wan->answer), wan->answer.len, federation);
 	if (status == 0 && replication->path && check_answer(replication, &federation->replication_err) == 0)
 		diagnostics_take_replication(buf_text(&replication->answer), replication->answer.len, federation);
 	agent_calls_release(calls, ARRAY_SIZE(calls));

@@ -274,6 +274,21 @@ static const char *find_user(const cJSON *pods, const struct cluster_state *stat
 	return NULL;
 }
 
+static bool is_unused_server_claim(const struct kube_claim *claim, const cJSON *pods, const struct cluster_state *state)
+{
+	const char *dash = strrchr(claim->name, '-');
+	uint64_t ordinal;
+
+	if (!dash || str_to_uint64(dash + 1, &ordinal) < 0 || claim->deleting || !claim->volume ||
+	    !str_is_empty(json_string_at(pods, "metadata.continue")))
+		return false;
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (strv_contains(&server->pod.claims, claim->name))
+			return false;
+	return (strstr(claim->name, state->set.name) || strstr(claim->name, "consul")) &&
+	       !find_user(pods, state, claim->name);
+}
+
 /* call has listed the claims of the namespace, and pods its pods. */
 static void take_claims(struct kube_call *call, const cJSON *pods, struct cluster_state *state)
 {
@@ -297,7 +312,10 @@ static void take_claims(struct kube_call *call, const cJSON *pods, struct cluste
 			return;
 		}
 		if (!cluster_state_claim_pod(state, claim.name)) {
-			kube_claim_release(&claim);
+			if (is_unused_server_claim(&claim, pods, state))
+				*ARRAY_PUSH(state->unused_claims, state->unused_claim_count) = claim;
+			else
+				kube_claim_release(&claim);
 			continue;
 		}
 		claim.has_old_key = json_at(item, "metadata.annotations|" MANIFEST_ANNOTATION_OLD_KEY) != NULL;

@@ -46,6 +46,18 @@ apply_foreign() { apply_bare "$1" -bootstrap-expect=3 -retry-join="consul.$names
 replace_pods() { delete_pods -l app=consul; }
 remove_foreign() { kube delete statefulset consul --cascade=foreground && kube delete pvc --all; }
 
+# ---------------------------------------------------------------------------------------------- applications
+
+# The script is on standard input.
+run_application() { # NAME REPLICAS [VARIABLE=VALUE…]
+	kube create deployment "$1" --image "$E2E_IMAGE" --replicas "$2" --dry-run=client -o json -- sh -c "$(cat)" |
+		jq '.spec.template.spec |= (.terminationGracePeriodSeconds = 1 |
+			.containers[0] += {name: "app", env: [$ARGS.positional[] | capture("(?<name>[^=]+)=(?<value>.*)")]})' --args "${@:3}" |
+		kube apply -f -
+}
+
+last_said() { grep -qE -- "$2" <<<"$(kube logs -l "app=$1" --tail 1)"; } # NAME PATTERN
+
 # ------------------------------------------------------------------------------------------ what to wait for
 
 all_vote() { [ "$(voters "${1:-consul-0}" | wc -w)" = 3 ]; } # [POD]

@@ -371,7 +371,7 @@ static void federate(struct cluster_state *snapshot, const char *wan, const char
 	self = &snapshot->servers[0].view.self;
 	replace_string(&self->datacenter, xstrdup("dc2"));
 	self->primary_datacenter = xstrdup("dc1");
-	diagnostics_take_wan(self, wan, strlen(wan), &snapshot->diagnostics.federation);
+	diagnostics_take_wan(&snapshot->servers[0].view, wan, strlen(wan), &snapshot->diagnostics.federation);
 	diagnostics_take_replication(replication, strlen(replication), &snapshot->diagnostics.federation);
 }
 

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "consul/model/log_groups.h"
+#include "consul/observe/diagnostics.h"
 #include "unit/consul/sample.h"
 #include "util/buf.h"
 #include "util/clock.h"
@@ -551,4 +552,40 @@ Test(evidence, a_shared_node_name_is_named)
 	sample_forget_member(&state, -1, "consul-2");
 	replace_string(&state.servers[2].view.self.name, xstrdup("consul-1"));
 	cr_expect_str_eq(find("identity-shared")->message, "consul-1 and consul-2 have the same node name, consul-1");
+}
+
+Test(evidence, unused_claims_matter_only_if_they_are_older_than_new_ones)
+{
+	struct kube_claim *present = sample_add_claim(&state, "data-consul-0", 600);
+
+	*ARRAY_PUSH(state.unused_claims, state.unused_claim_count) =
+	    (struct kube_claim){ .name = xstrdup("old-consul-0"), .created_at = SAMPLE_NOW - 60 };
+	expect_judgement("HEALTHY");
+	state.unused_claims[0].created_at = 1;
+	cr_expect_eq(find("former-claims")->basis, CAUSE_GUESS);
+	present->created_at = SAMPLE_NOW - (int64_t)8 * 24 * 3600;
+	expect_judgement("HEALTHY");
+}
+
+Test(evidence, a_client_with_all_its_connections_is_named)
+{
+	static const char output[] =
+	    "used 1\nconnections-206C 900 0100000A\nconnections-2134 200 0000000000000000FFFF00000709090A\n";
+
+	add_client("10.9.9.7", "watch");
+	diagnostics_take_connections(output, 8500, &state.servers[1].diagnostics);
+	state.servers[1].view.self.connections_max = 201;
+	expect_judgement("HEALTHY");
+	state.servers[1].view.self.connections_max = 200;
+	cr_expect(
+	    str_starts_with(find("client-at-limit")->cause, "deployment/shop in namespace web holds 200 connections"));
+}
+
+Test(evidence, one_client_with_a_valid_token_that_may_not_write_is_a_warning)
+{
+	say(0, REQUEST("/v1/kv/a", "10.9.9.9", "Permission denied: anonymous token lacks permission 'key:write'"));
+	expect_judgement("HEALTHY client-errors");
+	say(1, "[INFO]  agent.http: Request cancelled: method=PUT url=/v1/kv/a from=10.9.9.9:1 error=\"Permission "
+	       "denied: token with AccessorID '12' lacks permission 'key:write'\"");
+	expect_judgement("HEALTHY requests-fail client-errors");
 }

@@ -1,4 +1,4 @@
-/* consul/health/output_monitoring.h and consul/health/monitoring.h: lines for other programs. */
+/* consul/health/output_monitoring.h: lines for other programs. */
 #include <criterion/criterion.h>
 
 #include "consul/health/output_monitoring.h"
