@@ -66,7 +66,9 @@ void remedy_own_object(const struct diagnosis *diagnosis, struct finding *findin
 /* Raises http_max_conns_per_client above limit; 0: that is not known. */
 void remedy_connections(const struct diagnosis *diagnosis, int64_t limit, struct finding *finding);
 
-/* Makes Consul forget these failed client agents. New string. */
+#define CLIENTS_NAMED_MAX 8
+
+/* Makes Consul forget these failed client agents; with more than CLIENTS_NAMED_MAX, all that have failed. New string. */
 char *remedy_forget_clients(const struct cluster_state *state, const struct strv *names);
 
 /* `kubectl consul explain` for this kind of finding: if the solution does not fit in one command. */

@@ -16,6 +16,7 @@ struct client_pod {
 	struct kube_pod pod;
 	char *workload;        /* "deployment/shop"; "pod/shop" if it has no controller */
 	bool has_node_address; /* hostNetwork: every process of its node sends from that address */
+	bool has_host_port;    /* its agent may advertise the node's address */
 	const struct kube_container *agent; /* in pod; NULL: none is known to run `consul agent` */
 	struct recent_log log;              /* of that container, if it runs */
 	struct container_quote quote;       /* else of the container that holds it up */

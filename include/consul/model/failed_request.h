@@ -13,6 +13,7 @@ enum request_failure {
 	REQUEST_MAY_NOT_WRITE,  /* the same, but the token is valid and not the anonymous one: its policy lacks a right */
 	REQUEST_MALFORMED,      /* a wrong method, or a missing part: also what a scanner gets */
 	REQUEST_NOT_REGISTERED, /* this agent does not have the service or check */
+	REQUEST_ABSENT,         /* a read of what does not exist: clients ask that on purpose */
 	REQUEST_FAILED,         /* every other error, known or not */
 };
 

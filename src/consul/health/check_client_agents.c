@@ -123,7 +123,10 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 	if (sighting == SEEN_GONE) {
 		finding_guess(finding, "an agent's pod or node is gone, and the agent did not leave; agents outside "
 		                       "Kubernetes were not checked. Remove only agents that will not return");
-		finding_set_command(finding, "%s", forget);
+		if (names->count > CLIENTS_NAMED_MAX)
+			finding_set_lookup(finding, "kubectl consul reap --agents --dry-run {set}");
+		else
+			finding_set_command(finding, "%s", forget);
 		return;
 	}
 	if (sighting == SEEN_UNCHECKED) {
@@ -177,8 +180,22 @@ static void check_failed(struct diagnosis *diagnosis)
 
 static bool does_not_run(const struct diagnosis *diagnosis, const struct client_pod *pod)
 {
-	return pod->agent && !pod->agent->running && !pod->pod.node_lost &&
-	       (pod->agent->restarts > 1 || diagnosis->state->taken_at - pod->pod.created_at >= STARTING_S);
+	const struct kube_container *agent = pod->agent;
+	const int64_t now_s = diagnosis->state->taken_at;
+
+	if (!agent || agent->running || pod->pod.node_lost)
+		return false;
+	/* Kubernetes restarts a container at once that ends for the first time in a while. */
+	if (agent->terminated_reason)
+		return agent->was_terminated && now_s - agent->last_finished_at < RECENT_RESTART_S;
+	return agent->restarts > 0 || now_s - pod->pod.created_at >= STARTING_S;
+}
+
+/* Every member logs such lines while other agents come and go. */
+static bool is_about_others(const struct log_group *group)
+{
+	return !group->sign && (strstr(group->words, "memberlist: ") || strstr(group->words, "serf: ")) &&
+	       !strstr(group->words, "onflict");
 }
 
 static bool logs_faults(const struct diagnosis *diagnosis, const struct client_pod *pod)
@@ -188,7 +205,8 @@ static bool logs_faults(const struct diagnosis *diagnosis, const struct client_p
 	    !diagnosis_member_of_client(diagnosis, pod, MEMBER_ALIVE))
 		return false;
 	ARRAY_FOR_EACH (group, pod->log.groups, pod->log.group_count)
-		if (is_fault(diagnosis, group) && log_group_goes_on(group, diagnosis->state->taken_at))
+		if (is_fault(diagnosis, group) && !is_about_others(group) &&
+		    log_group_goes_on(group, diagnosis->state->taken_at))
 			return true;
 	return false;
 }

@@ -480,8 +480,8 @@ static char *not_starting(const struct server_info *info)
 	if (is_other && kube_container_has_run(container) &&
 	    (!container->waiting_reason || not_ready_kind_of(container->waiting_reason) == NOT_READY_CRASHED))
 		return xasprintf("cannot run yet: %s %s", container->name,
-		                 container->was_terminated || container->terminated_reason ? "has failed"
-		                                                                           : "is still running");
+		                 container->running && container->last_exit_code == 0 ? "is still running"
+		                                                                      : "has failed");
 	return xasprintf("cannot run yet: %s%s%s%s", is_other ? container->name : "", is_other ? ": " : "",
 	                 not_starting_reason(info), message);
 }

@@ -64,8 +64,10 @@ static bool stops_work(const struct log_quotes *quotes, const struct log_quote *
 {
 	const enum request_failure failure = quote->latest->request.failure;
 
-	if (!quote->goes_on || failure == REQUEST_NONE || is_of_scanners(quotes, quote))
+	if (!quote->goes_on || failure == REQUEST_NONE || failure == REQUEST_ABSENT || is_of_scanners(quotes, quote))
 		return false;
+	if (failure == REQUEST_MAY_NOT_WRITE)
+		return quote->senders.count != 1 || !parse_address_is_loopback(quote->senders.items[0]);
 	return failure != REQUEST_DENIED || denies_several(quotes);
 }
 

@@ -92,18 +92,22 @@ static bool can_explain(const struct comparison *comparison, unsigned int effect
 	return effects != 0;
 }
 
-/* It has heard from a leader since it started, and so with the settings that it has now. */
+/* Its raft has had contact since it started, and so with the settings that it has now. */
 static bool has_worked(const struct comparison *comparison, const struct server *server)
 {
 	(void)comparison;
 	return server->view.self_known && server->view.self.last_contact_ms >= 0;
 }
 
-/* All servers have worked together after the change, and only later fell apart. */
+/* All servers have reached each other after the change, and only later fell apart. Too few resources can do that. */
 static bool fell_apart_later(const struct comparison *comparison)
 {
-	return comparison->sound.count == 0 && !finding_has_class(comparison->finding, CLASS_OF_POD) &&
-	       !finding_is(comparison->finding, FINDING_LEADERS_DISAGREE) &&
+	const struct template_change *change = &comparison->diagnosis->state->diagnostics.investigation.template_change;
+
+	if (comparison->sound.count > 0 || (change->effects & AFFECTS_PLACE))
+		return false;
+	return (finding_is(comparison->finding, FINDING_NO_LEADER) ||
+	        finding_is(comparison->finding, FINDING_CANNOT_CONNECT)) &&
 	       count_if(comparison, &comparison->broken, has_worked) == comparison->broken.count;
 }
 

@@ -38,19 +38,24 @@ static bool is_about_setup(const struct server_event *event)
 	return str_is_one_of(event->reason, reasons);
 }
 
+/* After a restart of its node the pod is set up again, and how its containers have ended is "Unknown". */
+static bool is_set_up(const struct kube_container *container)
+{
+	if (container->terminated_reason)
+		return !strstr(container->terminated_reason, "Unknown");
+	return container->running || not_ready_kind_of(container->waiting_reason) != NOT_READY_STARTING;
+}
+
 /* The pod has got further since. */
 static bool is_refuted(const struct server_event *event, const struct server *server)
 {
 	const struct kube_pod *pod = &server->pod;
-	const struct kube_container *first = pod->init_count > 0 ? pod->init_containers : server->container;
 	const struct kube_container *current = kube_pod_blocker(pod) ? kube_pod_blocker(pod) : server->container;
 
-	if (!first || !current)
+	if (!current)
 		return false;
-	/* After a restart of the node, the pod is set up again. */
 	if (is_about_setup(event))
-		return pod->ip && (kube_container_has_run(first) ||
-		                   not_ready_kind_of(first->waiting_reason) != NOT_READY_STARTING);
+		return is_set_up(current);
 	if (is_about_probe(event) && !str_starts_with(event->message, "Readiness"))
 		return false;
 	if (str_starts_with(event->message, "Failed to pull") &&

@@ -11,9 +11,6 @@
 #include "util/format.h"
 #include "util/mem.h"
 
-/* More names make a command that cannot be read. */
-#define CLIENTS_NAMED_MAX 8
-
 /* Twice a quantity as the API server returns it, an integer and a unit: "10Gi". New string; NULL: it is none. */
 static char *doubled(const char *quantity)
 {

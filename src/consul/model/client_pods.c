@@ -2,8 +2,16 @@
 
 #include <ctype.h>
 
-#include "consul/model/log_lines.h"
 #include "util/json.h"
+
+/* As a word of a script, or as the end of a path. "${NAME}-server" does not have "-server". */
+static bool script_has(const char *script, const char *word)
+{
+	for (const char *at = script; (at = strstr(at, word)); at++)
+		if ((at == script || strchr(" \t\n/", at[-1])) && strchr(" \t\n;\\=", at[strlen(word)]))
+			return true;
+	return false;
+}
 
 static bool has_word(const cJSON *container, const char *word)
 {
@@ -11,7 +19,7 @@ static bool has_word(const cJSON *container, const char *word)
 
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
 		JSON_FOR_EACH (item, json_get(container, lists[i]))
-			if (cJSON_IsString(item) && log_words_name(item->valuestring, word))
+			if (cJSON_IsString(item) && script_has(item->valuestring, word))
 				return true;
 	return false;
 }
@@ -91,6 +99,8 @@ bool client_pods_add(struct client_pods *pods, const cJSON *json)
 	added.workload = workload_of(json, pod);
 	if (pod_runs_client_agent(json))
 		added.agent = container_named(pod, json_string_at(pod_agent_container(json), "name"));
+	JSON_FOR_EACH (port, json_get(pod_agent_container(json), "ports"))
+		added.has_host_port |= json_get(port, "hostPort") != NULL;
 	*ARRAY_PUSH(pods->items, pods->count) = added;
 	return true;
 }
@@ -108,7 +118,8 @@ const struct client_pod *client_pods_at(const struct client_pods *pods, const ch
 bool client_pod_is_member(const struct client_pod *pod, const struct member *member)
 {
 	return !member->is_server && pod->agent &&
-	       (str_equal(member->address, pod->pod.ip) || str_equal(member->address, pod->pod.host_ip));
+	       (str_equal(member->address, pod->pod.ip) ||
+	        (pod->has_host_port && str_equal(member->address, pod->pod.host_ip)));
 }
 
 void client_pods_release(struct client_pods *pods)

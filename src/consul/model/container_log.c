@@ -47,18 +47,28 @@ static bool is_stack_frame(const char *line)
 	return words > line && (str_starts_with(words, "at ") || str_starts_with(words, "File \""));
 }
 
-/* The lines that say something, up to a crash or a usage text. */
+/* After that line Consul only tells of its shutdown. NULL: it is another line. */
+static const char *stop_signal(const char *line)
+{
+	return strstr(line, "terminated") || strstr(line, "interrupt") ? strstr(line, "agent: Caught") : NULL;
+}
+
+/* The lines that say something, up to a crash. The commands that a shell traces with "+ " may have passwords. */
 static void split(const char *text, struct strv *lines)
 {
+	bool is_usage = false;
+
 	while (*text) {
 		_cleanup_free_ char *line = str_next_line(&text);
 
-		if (!line[strspn(line, " \t\r")] || is_stack_frame(line))
+		is_usage |= str_starts_with(line, "Usage");
+		if (!line[strspn(line, " \t\r")] || is_stack_frame(line) || line[0] == '+' ||
+		    (is_usage && strspn(line, " \t") > 0))
 			continue;
-		if (str_starts_with(line, "goroutine ") || (lines->count > 0 && str_starts_with(line, "Usage")))
+		if (str_starts_with(line, "goroutine "))
 			return;
 		strv_add(lines, line);
-		if (begins_crash(line) || strstr(line, "agent: Caught") || str_starts_with(line, "Usage"))
+		if (begins_crash(line) || stop_signal(line))
 			return;
 	}
 }
@@ -99,7 +109,7 @@ void container_quote_read(const char *text, struct container_quote *quote)
 	last = lines.count - 1;
 	before = last > 0 ? last - 1 : 0;
 	error = find_error(&lines);
-	caught = strstr(lines.items[last], "agent: Caught");
+	caught = stop_signal(lines.items[last]);
 	quote->states_error = !caught && (error != NO_LINE || begins_crash(lines.items[last]));
 	if (caught)
 		quote->words = redact_quote(caught);

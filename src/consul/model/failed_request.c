@@ -77,6 +77,14 @@ static void classify(const char *url, struct failed_request *request)
 	}
 }
 
+/* After a login, consul-k8s asks for its token until a follower has it, too. */
+static bool is_absent(const char *url, const struct failed_request *request)
+{
+	if (!str_starts_with(request->endpoint, "GET ") || !strcasestr(request->error, "not found"))
+		return false;
+	return request->failure == REQUEST_FAILED || str_starts_with(url, "/v1/acl/");
+}
+
 void failed_request_read(const char *words, struct failed_request *ret)
 {
 	_cleanup_free_ char *method = log_words_field(words, "method"), *url = log_words_field(words, "url");
@@ -91,6 +99,8 @@ void failed_request_read(const char *words, struct failed_request *ret)
 	ret->target = xasprintf("%s %s", method, url);
 	ret->error = xstrdup(reason);
 	classify(url, ret);
+	if (is_absent(url, ret))
+		ret->failure = REQUEST_ABSENT;
 	pattern = pattern_of(reason);
 	ret->error_pattern = xasprintf("%s %s", pattern, ret->cause ? ret->cause : "");
 }

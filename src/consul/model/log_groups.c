@@ -44,11 +44,12 @@ static bool is_about_stranger(const char *words, const struct strv *agents)
 	return true;
 }
 
-/* Consul warns of the same settings at each reload. Its auto_config logs real failures with an error. */
-static bool is_of_reload(const char *words)
+/* Consul's auto_config warns of the same settings at each reload. It also has failures to tell. */
+static bool is_of_reload(const char *line, const char *words)
 {
-	return str_starts_with(words, "agent.auto_config: ") && !strstr(words, " error=") &&
-	       !strstr(words, "No servers");
+	static const char *const failures[] = { "error", "failed", "expired", "No servers", NULL };
+
+	return str_starts_with(words, "agent.auto_config: ") && !str_has_any_nocase(line, failures);
 }
 
 /* The servers themselves need the primary datacenter. */
@@ -61,8 +62,7 @@ static bool is_about_primary(const char *words, const struct log_context *contex
 
 static enum log_meaning meaning_of(const char *words, const struct log_pattern *sign, const struct log_context *context)
 {
-	if (is_of_reload(words) ||
-	    (sign && (sign->meaning == LOG_ROUTINE || (sign->meaning == LOG_CONSEQUENCE && is_about_client(words)))))
+	if (sign && (sign->meaning == LOG_ROUTINE || (sign->meaning == LOG_CONSEQUENCE && is_about_client(words))))
 		return LOG_ROUTINE;
 	if (is_about_client(words) ||
 	    ((!sign || sign->may_be_of_stranger) && is_about_stranger(words, context->agents)))
@@ -83,10 +83,14 @@ static void count_at(struct log_times *times, int64_t at)
 	times->last_at = at;
 }
 
+/* Checks that fail in the same way are one group, whatever their names. */
 static char *pattern_of(const char *words)
 {
+	const char *check = log_words_are_of_check(words) ? strstr(words, " check=") : NULL;
 	_cleanup_(failed_request_release) struct failed_request request = { 0 };
 
+	if (check)
+		return xstrndup(words, (size_t)(check - words));
 	failed_request_read(words, &request);
 	return request.endpoint ? xasprintf("%s: %s", request.endpoint, request.error_pattern)
 	                        : log_words_pattern(words);
@@ -110,7 +114,31 @@ static void count_sender(struct log_group *group, int64_t at)
 	same->last_at = at;
 }
 
-/* Takes words. NULL: there are too many groups. Clients, who can make any number of them, get only half. */
+static void group_release(struct log_group *group)
+{
+	free(group->pattern);
+	free(group->words);
+	failed_request_release(&group->request);
+	for (size_t i = 0; i < group->sender_count; i++)
+		free(group->senders[i].address);
+	free(group->senders);
+}
+
+/* Makes room: the group of clients that has been silent for the longest time goes. */
+static void drop_oldest_of_clients(struct recent_log *log)
+{
+	struct log_group *oldest = NULL;
+
+	ARRAY_FOR_EACH (group, log->groups, log->group_count)
+		if (group->meaning == LOG_OF_CLIENT && (!oldest || group->all.last_at < oldest->all.last_at))
+			oldest = group;
+	if (!oldest)
+		return;
+	group_release(oldest);
+	*oldest = log->groups[--log->group_count];
+}
+
+/* Takes words. NULL: there are too many groups. Clients, who can make any number of them, give way. */
 static struct log_group *group_of(struct recent_log *log, char *words, enum log_meaning meaning)
 {
 	_cleanup_free_ char *pattern = pattern_of(words);
@@ -119,7 +147,9 @@ static struct log_group *group_of(struct recent_log *log, char *words, enum log_
 	for (size_t i = 0; !group && i < log->group_count; i++)
 		if (log->groups[i].meaning == meaning && str_equal(log->groups[i].pattern, pattern))
 			group = &log->groups[i];
-	if (!group && log->group_count < (meaning == LOG_OF_CLIENT ? GROUPS_MAX / 2 : GROUPS_MAX)) {
+	if (!group && log->group_count == GROUPS_MAX)
+		drop_oldest_of_clients(log);
+	if (!group && log->group_count < GROUPS_MAX) {
 		group = ARRAY_PUSH(log->groups, log->group_count);
 		*group = (struct log_group){ .pattern = TAKE(pattern), .meaning = meaning };
 	}
@@ -196,7 +226,7 @@ static void read_line(const char *line, int64_t at, const struct log_context *co
 	const int64_t settled_at = context->settled_at;
 	char *words = words_of(line);
 	const struct log_pattern *sign = log_pattern_of(words ? words : line);
-	enum log_meaning meaning = words ? meaning_of(words, sign, context) : LOG_ROUTINE;
+	enum log_meaning meaning = words && !is_of_reload(line, words) ? meaning_of(words, sign, context) : LOG_ROUTINE;
 	struct log_group *group;
 
 	if (meaning == LOG_FAULT || (!words && sign && sign->log_error == LOG_ERROR_ELECTION))
@@ -265,14 +295,8 @@ void recent_log_release(struct recent_log *log)
 {
 	for (size_t i = 0; i < LOG_ERROR_KINDS; i++)
 		free(log->of[i].words);
-	ARRAY_FOR_EACH (group, log->groups, log->group_count) {
-		free(group->pattern);
-		free(group->words);
-		failed_request_release(&group->request);
-		for (size_t i = 0; i < group->sender_count; i++)
-			free(group->senders[i].address);
-		free(group->senders);
-	}
+	ARRAY_FOR_EACH (group, log->groups, log->group_count)
+		group_release(group);
 	free(log->groups);
 	for (size_t i = 0; i < log->stay_count; i++)
 		free(log->stays[i].name);

@@ -192,5 +192,6 @@ char *log_words_sender(const char *words)
 
 bool log_words_are_of_check(const char *words)
 {
-	return str_starts_with(words, "agent: Check ") || str_starts_with(words, "agent.checks: ");
+	return str_starts_with(words, "agent: Check ") || str_starts_with(words, "agent.checks: ") ||
+	       str_starts_with(words, "agent: Timed out running check");
 }

@@ -96,11 +96,15 @@ void diagnostics_take_connections(const char *text, int64_t port, struct server_
 	const char *line = strstr(text, key);
 	char *rest = NULL;
 	const int64_t count = line ? strtoll(line + strlen(key), &rest, 10) : 0;
+	_cleanup_free_ char *address = count > 0 && count < INT32_MAX && *rest == ' ' ? address_of(rest + 1) : NULL;
 
-	if (!rest || *rest != ' ' || count <= diagnostics->its_connections)
-		return;
-	diagnostics->its_connections = count;
-	replace_string(&diagnostics->busiest_client, address_of(rest + 1));
+	/* Consul counts the connections to both ports together. */
+	if (address && str_equal(address, diagnostics->busiest_client)) {
+		diagnostics->its_connections += count;
+	} else if (address && count > diagnostics->its_connections) {
+		diagnostics->its_connections = count;
+		replace_string(&diagnostics->busiest_client, TAKE(address));
+	}
 }
 
 /* The certificates that one server is asked for. */
@@ -147,6 +151,7 @@ static bool take(struct server *server, const struct wanted_files *files, struct
 {
 	struct server_diagnostics *diagnostics = &server->diagnostics;
 	_cleanup_strv_ struct strv parts = STRV_INIT;
+	const int64_t http_port = server->agent.http_port > 0 ? server->agent.http_port : PORT_HTTP;
 	bool has_all;
 
 	if (exec_error_is_no_shell(&command->err))
@@ -157,8 +162,8 @@ static bool take(struct server *server, const struct wanted_files *files, struct
 		return false;
 	split_output(buf_text(&command->output), &parts);
 	diagnostics_take_usage(parts.items[0], diagnostics);
-	diagnostics_take_connections(parts.items[0], server->agent.http_port > 0 ? server->agent.http_port : PORT_HTTP,
-	                             diagnostics);
+	if (http_port != server->view.self.https_port)
+		diagnostics_take_connections(parts.items[0], http_port, diagnostics);
 	diagnostics_take_connections(parts.items[0], server->view.self.https_port, diagnostics);
 	if (diagnostics->volume.size == 0)
 		err_set(&diagnostics->usage_err, ERR_FAILED, "df does not tell the size of the data directory");

@@ -277,6 +277,7 @@ static const char *find_user(const cJSON *pods, const struct cluster_state *stat
 static bool is_unused_server_claim(const struct kube_claim *claim, const cJSON *pods, const struct cluster_state *state)
 {
 	const char *dash = strrchr(claim->name, '-');
+	_cleanup_free_ char *stem = NULL;
 	uint64_t ordinal;
 
 	if (!dash || str_to_uint64(dash + 1, &ordinal) < 0 || claim->deleting || !claim->volume ||
@@ -285,7 +286,9 @@ static bool is_unused_server_claim(const struct kube_claim *claim, const cJSON *
 	ARRAY_FOR_EACH (server, state->servers, state->server_count)
 		if (strv_contains(&server->pod.claims, claim->name))
 			return false;
-	return (strstr(claim->name, state->set.name) || strstr(claim->name, "consul")) &&
+	stem = xstrndup(claim->name, (size_t)(dash - claim->name));
+	return (str_ends_with(stem, state->set.name) || str_ends_with(stem, "consul") ||
+	        str_ends_with(stem, "consul-server")) &&
 	       !find_user(pods, state, claim->name);
 }
 

@@ -589,3 +589,10 @@ Test(evidence, one_client_with_a_valid_token_that_may_not_write_is_a_warning)
 	       "denied: token with AccessorID '12' lacks permission 'key:write'\"");
 	expect_judgement("HEALTHY requests-fail client-errors");
 }
+
+Test(evidence, asking_for_what_does_not_exist_is_a_note)
+{
+	say(0, "[ERROR] agent.http: Request error: method=GET url=/v1/config/mesh/mesh from=10.9.9.9:1 error=\"Config "
+	       "entry not found\"");
+	expect_judgement("HEALTHY client-errors");
+}

@@ -27,6 +27,8 @@ Test(container_log, the_line_that_states_an_error_is_preferred)
 		  "level=error msg=denied token=<hidden>", true },
 		{ "[ERROR] a\n[INFO] agent: Caught: signal=terminated\n[ERROR] b\n", "agent: Caught: signal=terminated",
 		  false },
+		{ "[INFO] agent: Caught: signal=hangup\nError: later\n", "Error: later", true },
+		{ "waiting\n+ curl -u admin:hunter2 db\n", "waiting", false },
 		{ "one\ntwo\n\nwaiting for db", "two / waiting for db", false },
 		{ "unable to retrieve container logs for containerd://1", NULL, false },
 		{ "\n \n", NULL, false },

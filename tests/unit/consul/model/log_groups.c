@@ -177,6 +177,7 @@ Test(log_groups, lines_have_a_meaning)
 		{ "[ERROR] agent.rpcclient.health: subscribe call failed: err=\"an ACL change occurred\"",
 		  LOG_ROUTINE },
 		{ "[WARN]  agent.server.kvs: Rejecting lock of key due to lock-delay: key=a", LOG_ROUTINE },
+		{ "[WARN]  agent.auto_config: agent's client certificate has expired", LOG_FAULT },
 		{ "[WARN]  agent.dns: QName invalid: qname=web.", LOG_OF_CLIENT },
 		{ "[WARN]  agent.server.catalog: no terminating-gateway or ingress-gateway associated with this "
 		  "gateway: gateway=a",
