@@ -27,20 +27,41 @@ static char *path_of(const char *above, const char *key)
 	return *above ? xasprintf("%s.%s", above, shown) : xstrdup(shown);
 }
 
-static void say_unknown(const struct values_field *fields, const char *path, const char *key, struct strv *problems)
+/* What is wrong with the keys of a file. */
+struct problems {
+	struct strv *list;
+	const char *text; /* of the file */
+	size_t length;
+};
+
+/* With the line of the key at this path, if the file has it. path may be NULL. */
+__attribute__((format(printf, 3, 4))) static void add_problem(struct problems *problems, const char *path,
+                                                              const char *format, ...)
+{
+	_cleanup_free_ char *problem = FORMAT_ARGUMENTS(format);
+	size_t line =
+	    path && problems->list->count < PROBLEMS_SHOWN ? yaml_line_of(problems->text, problems->length, path) : 0;
+
+	if (line > 0)
+		strv_addf(problems->list, "line %zu: %s", line, problem);
+	else
+		strv_add(problems->list, problem);
+}
+
+static void say_unknown(const struct values_field *fields, const char *path, const char *key, struct problems *problems)
 {
 	_cleanup_strv_ struct strv names = STRV_INIT;
 	const char *nearest;
 
 	if (str_equal(path, "name") || str_equal(path, "namespace")) {
-		strv_addf(problems, "\"%s\" is not a key of this file: use --%s", path, path);
+		add_problem(problems, path, "\"%s\" is not a key of this file: use --%s", path, path);
 		return;
 	}
 	for (const struct values_field *field = fields; field->name; field++)
 		strv_add(&names, field->name);
 	nearest = format_nearest(key, &names);
-	strv_addf(problems, "unknown key \"%s\"%s%s%s", path, nearest ? ": did you mean \"" : "",
-	          nearest ? nearest : "", nearest ? "\"?" : "");
+	add_problem(problems, path, "unknown key \"%s\"%s%s%s", path, nearest ? ": did you mean \"" : "",
+	            nearest ? nearest : "", nearest ? "\"?" : "");
 }
 
 static bool is_quantity(const char *text)
@@ -55,7 +76,7 @@ static bool is_quantity(const char *text)
 }
 
 /* A number becomes the string that Kubernetes has. */
-static void check_quantity(cJSON **value, const char *path, struct strv *problems)
+static void check_quantity(cJSON **value, const char *path, struct problems *problems)
 {
 	if (cJSON_IsNumber(*value)) {
 		_cleanup_free_ char *text = json_text(*value);
@@ -65,17 +86,18 @@ static void check_quantity(cJSON **value, const char *path, struct strv *problem
 		*value = string;
 	}
 	if (!cJSON_IsString(*value) || !is_quantity((*value)->valuestring))
-		strv_addf(problems, "\"%s\" must be a quantity, such as 500m or 1Gi", path);
+		add_problem(problems, path, "\"%s\" must be a quantity, such as 500m or 1Gi", path);
 }
 
-static void check_text(const struct values_field *field, const cJSON *value, const char *path, struct strv *problems)
+static void check_text(const struct values_field *field, const cJSON *value, const char *path,
+                       struct problems *problems)
 {
 	_cleanup_strv_ struct strv choices = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
 
 	if (!cJSON_IsString(value)) {
-		strv_addf(problems, "\"%s\" must be a string%s", path,
-		          cJSON_IsNumber(value) || cJSON_IsBool(value) ? ": put the value in quotes" : "");
+		add_problem(problems, path, "\"%s\" must be a string%s", path,
+		            cJSON_IsNumber(value) || cJSON_IsBool(value) ? ": put the value in quotes" : "");
 		return;
 	}
 	if (!field->choices || str_is_one_of(value->valuestring, field->choices))
@@ -83,22 +105,22 @@ static void check_text(const struct values_field *field, const cJSON *value, con
 	for (size_t i = 0; field->choices[i]; i++)
 		strv_add(&choices, field->choices[i]);
 	list = strv_join(&choices, ", ", " or ");
-	strv_addf(problems, "\"%s\" must be %s", path, list);
+	add_problem(problems, path, "\"%s\" must be %s", path, list);
 }
 
 /* Returns the settings, or what is to replace them. */
-static cJSON *check_settings(cJSON *value, const char *path, struct strv *problems)
+static cJSON *check_settings(cJSON *value, const char *path, struct problems *problems)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
 	cJSON *extra = NULL;
 
 	if (!cJSON_IsString(value)) {
 		if (!cJSON_IsObject(value))
-			strv_addf(problems, "\"%s\" must be an object, or a text in HCL", path);
+			add_problem(problems, path, "\"%s\" must be an object, or a text in HCL", path);
 		return value;
 	}
 	if (user_config_from_text(value->valuestring, &extra, &err) < 0) {
-		strv_addf(problems, "%s: %s", path, err.message);
+		add_problem(problems, NULL, "%s: %s", path, err.message);
 		return value;
 	}
 	replace_string(&extra->string, xstrdup(value->string));
@@ -106,7 +128,7 @@ static cJSON *check_settings(cJSON *value, const char *path, struct strv *proble
 }
 
 /* Returns what is to replace it: its text for the option. A flag or a number may be in quotes. */
-static cJSON *check_option(const struct option *option, cJSON *value, const char *path, struct strv *problems)
+static cJSON *check_option(const struct option *option, cJSON *value, const char *path, struct problems *problems)
 {
 	_cleanup_json_ cJSON *plain =
 	    cJSON_IsString(value) ? yaml_plain(value->valuestring) : cJSON_Duplicate(value, true);
@@ -115,11 +137,11 @@ static cJSON *check_option(const struct option *option, cJSON *value, const char
 	int64_t number;
 
 	if (option->kind == OPTION_FLAG && !cJSON_IsBool(plain)) {
-		strv_addf(problems, "\"%s\" must be true or false", path);
+		add_problem(problems, path, "\"%s\" must be true or false", path);
 	} else if (option->kind == OPTION_INT &&
 	           (str_to_int64(text, &number) < 0 || number < option->min || number > option->max)) {
-		strv_addf(problems, "\"%s\" must be a whole number from %" PRId64 " to %" PRId64, path, option->min,
-		          option->max);
+		add_problem(problems, path, "\"%s\" must be a whole number from %" PRId64 " to %" PRId64, path,
+		            option->min, option->max);
 	} else if (option->kind == OPTION_FLAG || option->kind == OPTION_INT) {
 		checked = json_string(text);
 		checked->string = xstrdup(value->string);
@@ -131,9 +153,9 @@ static cJSON *check_option(const struct option *option, cJSON *value, const char
 	return checked;
 }
 
-static void check_object(const struct values_field *of, cJSON *object, const char *path, struct strv *problems);
+static void check_object(const struct values_field *of, cJSON *object, const char *path, struct problems *problems);
 
-static void check_entries(enum values_kind kind, cJSON *object, const char *path, struct strv *problems)
+static void check_entries(enum values_kind kind, cJSON *object, const char *path, struct problems *problems)
 {
 	static const struct values_field text = { .kind = VALUES_TEXT };
 	cJSON *entry = object->child, *next;
@@ -145,7 +167,7 @@ static void check_entries(enum values_kind kind, cJSON *object, const char *path
 		next = entry->next;
 		if (cJSON_IsNull(entry)) {
 			if (kind == VALUES_TEXTS)
-				strv_addf(problems, "\"%s\" has no value: for an empty one write \"\"", below);
+				add_problem(problems, below, "\"%s\" has no value: for an empty one write \"\"", below);
 			cJSON_Delete(cJSON_DetachItemViaPointer(object, entry));
 			continue;
 		}
@@ -159,7 +181,7 @@ static void check_entries(enum values_kind kind, cJSON *object, const char *path
 }
 
 /* One value, or one item of a list. Returns it, or what is to replace it. */
-static cJSON *check_value(const struct values_field *field, cJSON *value, const char *path, struct strv *problems)
+static cJSON *check_value(const struct values_field *field, cJSON *value, const char *path, struct problems *problems)
 {
 	switch (field->kind) {
 	case VALUES_TEXT:
@@ -167,11 +189,11 @@ static cJSON *check_value(const struct values_field *field, cJSON *value, const 
 		return value;
 	case VALUES_NUMBER:
 		if (!cJSON_IsNumber(value))
-			strv_addf(problems, "\"%s\" must be a number", path);
+			add_problem(problems, path, "\"%s\" must be a number", path);
 		return value;
 	case VALUES_FLAG:
 		if (!cJSON_IsBool(value))
-			strv_addf(problems, "\"%s\" must be true or false", path);
+			add_problem(problems, path, "\"%s\" must be true or false", path);
 		return value;
 	case VALUES_QUANTITY:
 		check_quantity(&value, path, problems);
@@ -187,7 +209,7 @@ static cJSON *check_value(const struct values_field *field, cJSON *value, const 
 		break;
 	}
 	if (!cJSON_IsObject(value))
-		strv_addf(problems, "\"%s\" must be an object", path);
+		add_problem(problems, path, "\"%s\" must be an object", path);
 	else if (field->kind == VALUES_OBJECT)
 		check_object(field, value, path, problems);
 	else if (field->kind != VALUES_FREE)
@@ -195,12 +217,12 @@ static cJSON *check_value(const struct values_field *field, cJSON *value, const 
 	return value;
 }
 
-static void check_list(const struct values_field *field, cJSON *list, const char *path, struct strv *problems)
+static void check_list(const struct values_field *field, cJSON *list, const char *path, struct problems *problems)
 {
 	size_t number = 0;
 
 	if (!cJSON_IsArray(list)) {
-		strv_addf(problems, "\"%s\" must be a list", path);
+		add_problem(problems, path, "\"%s\" must be a list", path);
 		return;
 	}
 	for (cJSON *item = list->child; item; item = item->next) {
@@ -214,7 +236,7 @@ static void check_list(const struct values_field *field, cJSON *list, const char
 	}
 }
 
-static void check_object(const struct values_field *of, cJSON *object, const char *path, struct strv *problems)
+static void check_object(const struct values_field *of, cJSON *object, const char *path, struct problems *problems)
 {
 	const struct values_field *fields = of->fields;
 	cJSON *item = object->child, *next;
@@ -238,9 +260,12 @@ static void check_object(const struct values_field *of, cJSON *object, const cha
 		if (checked != item)
 			cJSON_ReplaceItemViaPointer(object, item, checked);
 	}
-	for (const struct values_field *field = fields; field->name; field++)
+	for (const struct values_field *field = fields; field->name; field++) {
+		_cleanup_free_ char *below = path_of(path, field->name);
+
 		if (field->is_required && !json_get(object, field->name))
-			strv_addf(problems, "\"%s.%s\" is missing", path, field->name);
+			add_problem(problems, below, "\"%s\" is missing", below);
+	}
 }
 
 /* ------------------------------------------------------------------- what deploy has there itself */
@@ -367,23 +392,14 @@ static int fail(struct strv *problems, struct err *err)
 	return err_set(err, ERR_CONFIG, "%s", text);
 }
 
-/* The first words in quotes of each problem of check_object are the path of its key. */
 static int check_keys(cJSON *file, const struct values_options *options, const char *text, size_t length,
                       struct err *err)
 {
 	_cleanup_free_ struct values_field *fields = values_all_fields(options);
 	_cleanup_strv_ struct strv problems = STRV_INIT;
 
-	check_object(&(struct values_field){ .fields = fields }, file, "", &problems);
-	for (size_t i = 0; i < problems.count && i < PROBLEMS_SHOWN; i++) {
-		const char *quote = strchr(problems.items[i], '"');
-		_cleanup_free_ char *path = quote ? xstrndup(quote + 1, strcspn(quote + 1, "\"")) : NULL;
-		size_t line =
-		    path && !str_starts_with(problems.items[i], "config: ") ? yaml_line_of(text, length, path) : 0;
-
-		if (line > 0)
-			replace_string(&problems.items[i], xasprintf("line %zu: %s", line, problems.items[i]));
-	}
+	check_object(&(struct values_field){ .fields = fields }, file, "",
+	             &(struct problems){ &problems, text, length });
 	return problems.count > 0 ? fail(&problems, err) : 0;
 }
 
