@@ -78,7 +78,7 @@ try() { # IMAGE
 	writer_start
 	stays_quiet 'with these clients' "${RUNS:-200}"
 	writer_stop
-	plugin rotate ca -n "$namespace" --yes --timeout 10m
+	plugin rotate ca -n "$namespace" --timeout 10m
 	expect "$version, rotate ca" 0
 	stays_quiet 'right after its reloads' 3
 	a_minute_after failover --yes

@@ -22,6 +22,7 @@ struct server_event {
 	char *reason; /* "FailedMount" */
 	char *message;
 	int64_t last_at;
+	bool is_of_consul; /* it is about Consul's container */
 };
 
 /* When and by whom an object was changed. */

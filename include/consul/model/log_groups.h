@@ -48,7 +48,9 @@ struct log_times {
 	int64_t count;
 	int64_t first_at;
 	int64_t last_at;
-	int64_t longest_gap_s;
+	int64_t bursts;   /* lines within two seconds count as one */
+	int64_t burst_at; /* when the last one began */
+	int64_t longest_gap_s, second_gap_s, last_gap_s; /* between bursts */
 };
 
 struct log_sender {

@@ -9,7 +9,7 @@
 
 /* What was seen of a failed agent. */
 enum sighting {
-	SEEN_RUNNING, /* a pod with its address runs an agent */
+	SEEN_RUNNING, /* the agent in a pod with its address goes on logging */
 	SEEN_POD,     /* a pod has its address */
 	SEEN_JOINING, /* it failed soon after it had joined */
 	SEEN_GONE,    /* no pod on a working node has its address */
@@ -22,6 +22,8 @@ static void look_at_pod(const struct client_pod *pod, struct finding *finding)
 	finding->target.namespace_name = pod->pod.namespace_name;
 	if (pod->quote.words)
 		remedy_container_log(&pod->pod, pod->quote.container, false, finding);
+	else if (pod->agent && pod->agent->running)
+		remedy_container_log(&pod->pod, pod->agent->name, false, finding);
 	else
 		remedy_describe_client(&pod->pod, finding);
 }
@@ -69,6 +71,15 @@ static const struct member_stay *short_stay_of(const struct diagnosis *diagnosis
 	return NULL;
 }
 
+/* A container that runs may have lost its agent: a script may have started that. */
+static bool still_logs(const struct diagnosis *diagnosis, const struct client_pod *pod)
+{
+	ARRAY_FOR_EACH (group, pod->log.groups, pod->log.group_count)
+		if (!log_group_is_over(group, diagnosis->state->taken_at))
+			return true;
+	return false;
+}
+
 /* Pods reuse addresses. */
 static bool has_successor(const struct diagnosis *diagnosis, const struct client_pod *pod, const struct member *member)
 {
@@ -87,7 +98,7 @@ static enum sighting sighting_of(const struct diagnosis *diagnosis, const struct
 	if (pod && (pod->pod.node_lost || has_successor(diagnosis, pod, member)))
 		return SEEN_GONE;
 	if (pod)
-		return pod->agent && pod->agent->running ? SEEN_RUNNING : SEEN_POD;
+		return still_logs(diagnosis, pod) ? SEEN_RUNNING : SEEN_POD;
 	if (short_stay_of(diagnosis, member))
 		return SEEN_JOINING;
 	return strv_contains(&diagnosis->state->diagnostics.client_pods.searched, member->address) ? SEEN_GONE
@@ -103,7 +114,7 @@ static void describe_failed(const struct diagnosis *diagnosis, const struct memb
 	if (pod)
 		finding_add_evidence(finding, EVIDENCE_STATE, "pod %s/%s on node %s %s the address of %s, %s",
 		                     pod->pod.namespace_name, pod->pod.name, pod->pod.node,
-		                     pod->agent && pod->agent->running ? "runs an agent at" : "has", member->name,
+		                     still_logs(diagnosis, pod) ? "runs an agent at" : "has", member->name,
 		                     member->address);
 	if (stay)
 		finding_add_evidence(finding, EVIDENCE_STATE, "%s failed %" PRId64 " s after it had joined",
@@ -142,10 +153,12 @@ static void explain_failed(const struct diagnosis *diagnosis, enum sighting sigh
 		              "the network: gossip (port 8301, TCP and UDP) does not get through between the addresses "
 		              "that this agent and the others advertise%s",
 		              pod ? "" : "; or the agent ran only for a moment");
-	else if (pod && pod->agent)
-		look_at_pod(pod, finding);
 	else
-		finding_guess(finding, "the agent there has ended or is cut off; or the address was reused");
+		finding_guess(
+		    finding,
+		    "the agent there has ended, hangs or is cut off by the network; or the address was reused");
+	if (sighting == SEEN_POD && pod && pod->agent)
+		look_at_pod(pod, finding);
 }
 
 static void check_failed(struct diagnosis *diagnosis)
@@ -231,10 +244,10 @@ static void report_workload(struct diagnosis *diagnosis, const struct client_pod
 			strv_add(&outside, pod->pod.name);
 		log_quotes_add(&quotes, diagnosis, pod->pod.name, &pod->log);
 	}
-	finding = diagnosis_add(diagnosis, FINDING_AGENT_ERRORS, NULL, "%s%zu client agent%s of %s %s",
-	                        pods->unread_agents > 0 ? "at least " : "", names.count, PLURAL(names.count), workload,
-	                        names.count == 1 ? (runs ? "keeps logging errors" : "does not run")
-	                                         : (runs ? "keep logging errors" : "do not run"));
+	finding =
+	    diagnosis_add(diagnosis, FINDING_AGENT_ERRORS, NULL, "%s: %s%zu client agent%s %s", workload,
+	                  pods->unread_agents > 0 ? "at least " : "", names.count, names.count == 1 ? " is" : "s are",
+	                  runs ? "logging errors again and again" : "not running");
 	quote_logs(diagnosis, &quotes, finding);
 	list = list_names(&outside);
 	if (runs && outside.count > 0 && diagnosis->members_of)

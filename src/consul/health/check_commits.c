@@ -92,7 +92,7 @@ static void check_elections(struct diagnosis *diagnosis)
 
 static void check_repeated_errors(struct diagnosis *diagnosis)
 {
-	condition_report(diagnosis, LOG_ERROR_GOSSIP, FINDING_GOSSIP_ERRORS, "gossip does not get through on");
+	condition_report(diagnosis, LOG_ERROR_GOSSIP, FINDING_GOSSIP_ERRORS, "gossip has repeated errors on");
 	condition_report(diagnosis, LOG_ERROR_TLS, FINDING_TLS_ERRORS, "TLS connections fail on");
 }
 

@@ -32,6 +32,7 @@ static char *unready_containers(const struct kube_pod *pod, const struct kube_co
 static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *info)
 {
 	const struct server *server = info->server;
+	const struct kube_container *other = kube_pod_unready_container(&server->pod, server->container);
 	_cleanup_free_ char *others = NULL;
 	struct finding *finding;
 
@@ -53,6 +54,10 @@ static bool check_not_ready(struct diagnosis *diagnosis, struct server_info *inf
 		finding_set_cause(finding, "another of its containers is not ready: %s", others);
 	else
 		finding_guess(finding, "its readiness probe fails, or has not succeeded yet");
+	if (other && other->was_terminated)
+		finding_add_evidence(finding, EVIDENCE_STATE,
+		                     "container %s has restarted %" PRId64 " time%s; its last exit code was %" PRId64,
+		                     other->name, other->restarts, PLURAL(other->restarts), other->last_exit_code);
 	remedy_describe_pod(info, finding);
 	return true;
 }

@@ -58,6 +58,8 @@ static bool is_refuted(const struct server_event *event, const struct server *se
 		return is_set_up(current);
 	if (is_about_probe(event) && !str_starts_with(event->message, "Readiness"))
 		return false;
+	if (event->is_of_consul && current->ready)
+		return true;
 	if (str_starts_with(event->message, "Failed to pull") &&
 	    not_ready_kind_of(current->waiting_reason) == NOT_READY_CRASHED)
 		return true;

@@ -47,8 +47,9 @@ static void add_times(struct log_times *sum, const struct log_times *times)
 	if (times->last_at > sum->last_at)
 		sum->last_at = times->last_at;
 	sum->count += times->count;
+	sum->bursts += times->bursts;
 	/* The logs do not tell the gaps between each other's lines: the mean stands for them. */
-	sum->longest_gap_s = (sum->last_at - sum->first_at) / sum->count;
+	sum->last_gap_s = (sum->last_at - sum->first_at) / sum->bursts;
 }
 
 void log_quotes_add(struct log_quotes *quotes, const struct diagnosis *diagnosis, const char *pod,

@@ -9,6 +9,16 @@
 #include "util/format.h"
 #include "util/mem.h"
 
+/* A follower that votes, but whose pod holds up a rollout, while all other servers are sound. */
+static bool can_be_spared(const struct diagnosis *diagnosis, const struct server_info *info)
+{
+	FOR_EACH_SERVER (other, diagnosis)
+		if (other != info && other->worst > SEVERITY_INFO)
+			return false;
+	return !info->server->pod.ready && info->server != diagnosis->assessment->leader &&
+	       diagnosis->assessment->quorum.tolerance > 0;
+}
+
 /* Of the servers that have a pod, and keep their data without it. New string: " POD…". */
 static char *deletable_pods(const struct diagnosis *diagnosis, const struct group *group)
 {
@@ -19,7 +29,7 @@ static char *deletable_pods(const struct diagnosis *diagnosis, const struct grou
 		const struct data_volume home = data_volume_of(diagnosis->state, info->server);
 
 		if (info->server->has_pod && data_volume_outlives_pod(&home) &&
-		    !(info->live && diagnosis_works(diagnosis)))
+		    (!info->live || !diagnosis_works(diagnosis) || can_be_spared(diagnosis, info)))
 			strv_add(&pods, server_name(info));
 	}
 	return shell_quote_all(&pods);

@@ -8,25 +8,37 @@
 #define NO_LINE          SIZE_MAX
 
 /* How clearly a line states an error. */
-enum clarity { NO_ERROR, MAY_BE_ERROR, IS_ERROR };
+enum clarity { NO_ERROR, MAY_BE_ERROR, IS_ERROR, HAS_ERROR_LEVEL };
+
+/* Kubernetes' programs begin a line with its level and date: "E1228 ". */
+static bool has_klog_level(const char *line, const char *levels)
+{
+	return *line && strchr(levels, *line) && strspn(line + 1, "0123456789") == 4;
+}
 
 static enum clarity clarity_of(const char *line)
 {
 	static const char *const harmless[] = { "[INFO]",      "[DEBUG]",        "[TRACE]",         "level=info",
 		                                "level=debug", "level\":\"info", "level\":\"debug", NULL };
-	static const char *const clear[] = { "error",     "[ERR]",          "fatal",     "exception",
-		                             "failed",    "failure",        "cannot ",   "can't ",
-		                             "could not", "couldn't",       "unable to", "denied",
-		                             "refused",   "not permitted",  "no such ",  "not found",
-		                             "timed out", "read-only file", NULL };
+	static const char *const levels[] = { "[ERR",        "[FATAL]",     "error: ",         "fatal: ",
+		                              "level=error", "level=fatal", "level\":\"error", "level\":\"fatal",
+		                              NULL };
+	static const char *const clear[] = { "error",          "fatal",     "exception", "failed",
+		                             "failure",        "cannot ",   "can't ",    "could not",
+		                             "couldn't",       "unable to", "denied",    "refused",
+		                             "not permitted",  "no such ",  "not found", "timed out",
+		                             "read-only file", NULL };
 	static const char *const likely[] = { "unknown ",    "invalid",     "illegal",     "unexpected",
 		                              "unsupported", "not defined", "forbidden",   "unauthorized",
 		                              "missing",     "bad ",        "expired",     "x509: ",
 		                              "must ",       "required",    "unreachable", "no route",
 		                              "no space",    NULL };
 
-	if (str_has_any_nocase(line, harmless))
+	if (str_has_any_nocase(line, harmless) || strstr(line, "INFO ") || has_klog_level(line, "I"))
 		return NO_ERROR;
+	if (str_has_any_nocase(line, levels) || strstr(line, "ERROR") || strstr(line, "FATAL") ||
+	    has_klog_level(line, "EF"))
+		return HAS_ERROR_LEVEL;
 	if (str_has_any_nocase(line, clear))
 		return IS_ERROR;
 	return str_has_any_nocase(line, likely) ? MAY_BE_ERROR : NO_ERROR;

@@ -11,7 +11,8 @@
 #define GROUPS_MAX  ((size_t)64) /* of one log */
 #define SENDERS_MAX ((size_t)8)  /* of one group */
 
-/* "Again and again": so many lines, and not in one burst. */
+/* "Again and again": so many bursts of lines, over such a time. */
+#define BURST_S        ((int64_t)2)
 #define REPEATS        3
 #define REPEATS_OVER_S ((int64_t)20)
 /* So many lines push all older ones out of the log that is read. */
@@ -76,11 +77,22 @@ static enum log_meaning meaning_of(const char *words, const struct log_pattern *
 
 static void count_at(struct log_times *times, int64_t at)
 {
+	const int64_t gap_s = times->count > 0 ? at - times->burst_at : 0;
+
+	times->last_at = at;
 	if (times->count++ == 0)
 		times->first_at = at;
-	else if (at - times->last_at > times->longest_gap_s)
-		times->longest_gap_s = at - times->last_at;
-	times->last_at = at;
+	else if (gap_s < BURST_S)
+		return;
+	times->bursts++;
+	times->burst_at = at;
+	times->last_gap_s = gap_s;
+	if (gap_s > times->longest_gap_s) {
+		times->second_gap_s = times->longest_gap_s;
+		times->longest_gap_s = gap_s;
+	} else if (gap_s > times->second_gap_s) {
+		times->second_gap_s = gap_s;
+	}
 }
 
 /* Checks that fail in the same way are one group, whatever their names. */
@@ -305,19 +317,20 @@ void recent_log_release(struct recent_log *log)
 	*log = (struct recent_log){ 0 };
 }
 
-/* Consul doubles the time between some tries. */
+/* Consul doubles the time between some tries. One long pause in the past says nothing about the next line. */
 static bool is_overdue(const struct log_times *times, int64_t now_s)
 {
 	int64_t silent_s = now_s - times->last_at;
+	int64_t gap_s = times->last_gap_s > times->second_gap_s ? times->last_gap_s : times->second_gap_s;
 
-	return silent_s > OVERDUE_MAX_S || silent_s > OVERDUE_MIN_S + 2 * times->longest_gap_s;
+	return silent_s > OVERDUE_MAX_S || silent_s > OVERDUE_MIN_S + 2 * gap_s;
 }
 
 bool log_times_go_on(const struct log_times *times, int64_t now_s)
 {
-	bool lasts = times->last_at - times->first_at >= REPEATS_OVER_S || times->count >= FLOOD;
+	bool lasts = times->last_at - times->first_at >= REPEATS_OVER_S && times->bursts >= REPEATS;
 
-	return times->count >= REPEATS && lasts && !is_overdue(times, now_s);
+	return (lasts || times->count >= FLOOD) && !is_overdue(times, now_s);
 }
 
 bool log_group_goes_on(const struct log_group *group, int64_t now_s)

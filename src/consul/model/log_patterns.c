@@ -153,6 +153,7 @@ static const struct {
 	const char *success, *errors[5];
 } cures[] = {
 	{ "Updated agent's ACL token", { "ACL not found", "blocked by ACLs" } },
+	{ "Synced node info", { "ACL not found", "update blocked by ACLs", "failed to sync" } },
 	{ "Join cluster completed", { "Join cluster failed", "couldn't join", "Failed to resolve" } },
 	{ "pipelining replication", { "failed to heartbeat to", "failed to appendEntries to", "failed to contact" } },
 	{ "New leader elected", { "No cluster leader", "lection timeout reached", "failed to make requestVote" } },

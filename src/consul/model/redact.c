@@ -350,6 +350,9 @@ static bool is_no_secret(const char *value, size_t length)
 	_cleanup_secret_ char *copy = xstrndup(value, length);
 
 	/* Consul logs `Invalid key: key size must be …` and `Error resolving token: error="…"`. */
+	/* Consul names a permission as 'key:write'. */
+	if (str_starts_with(value, "read'") || str_starts_with(value, "write'") || str_starts_with(value, "list'"))
+		return true;
 	return value_is_harmless("secret", copy) || str_equal(copy, "key") || str_equal(copy, "error=");
 }
 

@@ -61,6 +61,13 @@ static int64_t event_time(const cJSON *event)
 	return 0;
 }
 
+static bool is_of_container(const cJSON *event, const struct kube_container *container)
+{
+	_cleanup_free_ char *path = container ? xasprintf("spec.containers{%s}", container->name) : NULL;
+
+	return path && str_equal(json_string_at(event, "involvedObject.fieldPath"), path);
+}
+
 static int compare_events(const void *a, const void *b)
 {
 	const struct server_event *left = a, *right = b;
@@ -85,7 +92,8 @@ static void take_events(const struct kube_call *call, struct cluster_state *stat
 			    (struct server_event){ .server = xstrdup(server->name),
 				                   .reason = redact_quote(reason),
 				                   .message = redact_quote(message),
-				                   .last_at = event_time(event) };
+				                   .last_at = event_time(event),
+				                   .is_of_consul = is_of_container(event, server->container) };
 	}
 	if (investigation->event_count > 1)
 		qsort(investigation->events, investigation->event_count, sizeof(*investigation->events),

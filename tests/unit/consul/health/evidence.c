@@ -77,7 +77,7 @@ static void say(size_t server, const char *line)
 static void add_event(const char *server, const char *reason, const char *message)
 {
 	*ARRAY_PUSH(investigation->events, investigation->event_count) =
-	    (struct server_event){ xstrdup(server), xstrdup(reason), xstrdup(message), SAMPLE_NOW - 5 };
+	    (struct server_event){ xstrdup(server), xstrdup(reason), xstrdup(message), SAMPLE_NOW - 5, true };
 }
 
 /* All connect to all on port 8300; those with this server at an end fail. */
@@ -441,6 +441,8 @@ Test(evidence, a_failed_agent_whose_pod_runs_is_not_removed)
 	struct client_pod *pod = add_client("10.9.9.9", "agent");
 
 	sample_add_member(&state, "vm-1", "10.9.9.9", MEMBER_FAILED, false);
+	cr_expect_not(has_seen(find("clients-failed"), "runs an agent"), "only its container is known to run");
+	cr_expect_str_eq(find("clients-failed")->command, "kubectl logs shop-5d-x -n web -c c");
 	log_lines(&pod->log, "[ERROR] agent.client: RPC failed to server: error=\"no route to host\"");
 	expect_judgement("HEALTHY clients-failed");
 	cr_expect(has_seen(find("clients-failed"), "pod web/shop-5d-x on node n runs an agent"));
@@ -588,6 +590,7 @@ Test(evidence, one_client_with_a_valid_token_that_may_not_write_is_a_warning)
 	say(1, "[INFO]  agent.http: Request cancelled: method=PUT url=/v1/kv/a from=10.9.9.9:1 error=\"Permission "
 	       "denied: token with AccessorID '12' lacks permission 'key:write'\"");
 	expect_judgement("HEALTHY requests-fail client-errors");
+	cr_expect(has_seen(find("requests-fail"), "'key:write'"));
 }
 
 Test(evidence, asking_for_what_does_not_exist_is_a_note)
@@ -595,4 +598,22 @@ Test(evidence, asking_for_what_does_not_exist_is_a_note)
 	say(0, "[ERROR] agent.http: Request error: method=GET url=/v1/config/mesh/mesh from=10.9.9.9:1 error=\"Config "
 	       "entry not found\"");
 	expect_judgement("HEALTHY client-errors");
+}
+
+Test(evidence, a_container_that_is_ready_refutes_its_failed_probe)
+{
+	state.servers[2].pod.ready = state.servers[2].pod.containers[0].ready = false;
+	add_event("consul-2", "Unhealthy", "Readiness probe failed: no leader");
+	cr_expect(has_seen(find("pod-not-ready"), "no leader"));
+	state.servers[2].pod.containers[0].ready = true;
+	cr_expect_not(has_seen(find("pod-not-ready"), "no leader"));
+}
+
+Test(evidence, the_way_back_deletes_an_unready_voter_only_if_the_others_are_sound)
+{
+	change_template(2);
+	state.servers[2].pod.ready = false;
+	cr_expect(strstr(find("pod-not-ready")->command, "delete pod consul-2"));
+	sample_silence(&state, 1, ERR_TIMEOUT, "timed out");
+	cr_expect_null(strstr(find("pod-not-ready")->command, "delete"));
 }

@@ -29,6 +29,8 @@ Test(container_log, the_line_that_states_an_error_is_preferred)
 		  false },
 		{ "[INFO] agent: Caught: signal=hangup\nError: later\n", "Error: later", true },
 		{ "waiting\n+ curl -u admin:hunter2 db\n", "waiting", false },
+		{ "F1228 no bucket\nI1228 stopping, errors=0\n", "F1228 no bucket", true },
+		{ "level=error msg=login\nerrors so far: many\n", "level=error msg=login", true },
 		{ "one\ntwo\n\nwaiting for db", "two / waiting for db", false },
 		{ "unable to retrieve container logs for containerd://1", NULL, false },
 		{ "\n \n", NULL, false },

@@ -266,3 +266,14 @@ Test(log_groups, a_success_ends_an_error_unless_the_error_has_returned_before)
 		cr_expect_eq(log_group_goes_on(&read_log(0)->groups[0], NOW), rounds == 2);
 	}
 }
+
+Test(log_groups, two_bursts_do_not_go_on_and_one_pause_does_not_prolong)
+{
+	for (int i = 0; i < 10; i++)
+		add(i < 5 ? 50 : 5, "[ERROR] agent: burst");
+	cr_expect_not(log_group_goes_on(&read_log(0)->groups[0], NOW));
+	add(200, "[ERROR] agent: steady");
+	for (int64_t ago_s = 70; ago_s >= 30; ago_s -= 2)
+		add(ago_s, "[ERROR] agent: steady");
+	cr_expect_not(log_group_goes_on(&read_log(0)->groups[0], NOW));
+}
