@@ -34,12 +34,15 @@ static bool is_fault(const struct diagnosis *diagnosis, const struct log_group *
 	return group->meaning != LOG_OF_CLIENT && diagnosis_works(diagnosis);
 }
 
+/* For an agent that is known to have failed, recent lines count even if they do not repeat. */
 static void quote_logs(const struct diagnosis *diagnosis, struct log_quotes *quotes, struct finding *finding)
 {
 	ARRAY_FOR_EACH (quote, quotes->items, quotes->count) {
 		const struct log_pattern *sign = quote->latest->sign;
 
-		if (!is_fault(diagnosis, quote->latest) || !quote->goes_on || log_quotes_repeat(quotes, quote, finding))
+		if (!is_fault(diagnosis, quote->latest) ||
+		    (!quote->goes_on && !finding_is(finding, FINDING_CLIENTS_FAILED)) ||
+		    log_quotes_repeat(quotes, quote, finding))
 			continue;
 		finding_add_quote(finding, diagnosis, quote);
 		if (sign && sign->is_of_any_agent && !finding->cause)
