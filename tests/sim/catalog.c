@@ -113,7 +113,8 @@ static bool fill_record(struct world *world, const struct owner *owner, struct r
 			const int address = below(world, ADDRESSES);
 
 			snprintf(record->destination, TEXT_MAX, "web-0-%d-%d", address, BARE);
-			snprintf(record->id, TEXT_MAX, "web-0-%d-%d-sidecar-proxy", address, BARE);
+			snprintf(record->id, TEXT_MAX, "web-0-%d-%d-%s", address, BARE,
+			         below(world, 2) ? "sidecar-proxy" : "proxy");
 		}
 		return record->style != ON_HOST || world->lists_nodes;
 	}
