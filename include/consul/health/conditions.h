@@ -29,7 +29,7 @@ const struct log_error_count *condition_elections(const struct cluster_state *st
 
 /*
  * What has expired, so that a server that starts now cannot connect to the others: "the authority of RPC". New string; NULL:
- * nothing is known to.
+ * no certificate is known to have expired.
  */
 char *condition_expired(const struct cluster_state *state) __attribute__((warn_unused_result));
 
