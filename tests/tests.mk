@@ -87,6 +87,13 @@ sim: $(BUILD)/sim
 	$(Q)$(if $(SEED),$< --seed $(SEED) -v,tests/run sim $< $(SEEDS) && tests/run script sim-rare tests/sim/rare $<)
 	$(Q)$(if $(SEED),,tests/run script sim-catalog $< --catalog --seeds 6000)
 
+# Random histories of a schedule against the scripts that remove old snapshots.
+HISTORIES     ?= 15
+
+.PHONY: retention
+retention:
+	$(Q)tests/run script retention tests/sim/retention.py $(HISTORIES)
+
 # Each way to break a rule that we could think of must be noticed. ONLY: names of tests/sim/mutants.
 mutants: $(BUILD)/sim
 	$(Q)COMPILE="$(COMPILE)" LINK="$(CC) $(OPTIMIZE) $(LINK) $(LDFLAGS)" LIBS="$(LIBS)" tests/run mutants $(BUILD) $(ONLY)
@@ -113,7 +120,7 @@ test-all: deps-test
 # What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
 # another make: this one has asked for the libraries before they were installed. What waits longest begins first.
 CHECK_QUICK   := all cli printed unit
-CHECK_REST    := kubectl-cases completion sim fuzz-replay krew release-refusals scripts
+CHECK_REST    := kubectl-cases completion sim retention fuzz-replay krew release-refusals scripts
 
 .PHONY: check-quick check-rest
 check-quick: deps-test

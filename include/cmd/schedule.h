@@ -16,6 +16,8 @@ struct schedule_options {
 	bool skips_try;
 	bool show;
 	bool remove;
+	bool release;
+	bool yes;
 	enum cmd_dry_run dry_run;
 	bool overwrites; /* what others have edited */
 };
@@ -32,8 +34,8 @@ extern const struct option schedule_option_table[];
 	OPTION(type_, member_.image, OPTION_STRING, "rclone-image", .key = "rcloneImage", .value_name = "IMAGE",       \
 	       .help = "Image with rclone and sh. " RCLONE_IMAGE " unless given.")
 
-/* ERR_USAGE: the value of that option is no remote of rclone, or has a secret in it. NULL and "" are fine. Pure. */
-int schedule_check_remote(const char *path, const char *option, struct err *err) __attribute__((warn_unused_result));
+/* Notes in the request which of the options were given whose zero is a value. */
+void schedule_note_given(struct schedule_request *request, const struct option_words *words);
 
 /* ERR_USAGE. Pure. */
 int schedule_check_options(const struct schedule_options *options, struct err *err) __attribute__((warn_unused_result));
@@ -42,7 +44,32 @@ int schedule_check_options(const struct schedule_options *options, struct err *e
 int schedule_try(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Does what options say. Needs a server that answers. */
+/* Prints the lines "warning: ..." of a script's output. */
+void schedule_print_warnings(const struct cmd_context *context, const char *output);
+
+/* ------------------------------------------------------------ schedule_present.c: no server needs to run */
+
+/* schedule_read_last, which also finds the cluster's name if the user has given none. */
+int schedule_find(const struct cmd_context *context, struct consul_cluster *cluster, cJSON **ret_json, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Warns if the schedule is suspended, or `uninstall` has removed it. Silent if that cannot be read. */
+void schedule_warn_if_off(const struct cmd_context *context, const struct consul_cluster *cluster);
+
+/* Deletes the object NAME-snapshot if this program has made it, and prints that. shown: its kind, as kubectl names it. */
+int schedule_delete_object(const struct cmd_context *context, const struct consul_cluster *cluster, enum kube_resource resource,
+			   const char *shown, bool is_real, struct err *err) __attribute__((warn_unused_result));
+
+int schedule_show(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
+	__attribute__((warn_unused_result));
+int schedule_remove(const struct cmd_context *context, struct consul_cluster *cluster, const struct schedule_options *options,
+		    struct err *err) __attribute__((warn_unused_result));
+int schedule_release(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* ------------------------------------------------------------------------------------------------ all */
+
+/* Does what options say. Making a schedule needs a server that answers. */
 int schedule_run(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
 	__attribute__((warn_unused_result));
 

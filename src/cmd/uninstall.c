@@ -6,6 +6,7 @@
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/common/snapshot_first.h"
+#include "consul/backup/schedule.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/health/snapshot_advice.h"
 #include "consul/model/labels.h"
@@ -89,6 +90,7 @@ struct uninstall {
 	struct found *objects;
 	size_t object_count;
 	cJSON *set, *record;  /* NULL: there is none */
+	cJSON *schedule;      /* the CronJob for snapshots; the same */
 	bool is_recorded;     /* the record has the StatefulSet as it was at its end */
 	bool owns_claims;     /* Kubernetes would delete claims with the StatefulSet */
 	struct strv doomed;   /* claims of servers that Kubernetes deletes with their pods, whatever the options say */
@@ -106,6 +108,7 @@ static void forget_objects(struct uninstall *uninstall)
 	free(uninstall->objects);
 	cJSON_Delete(uninstall->set);
 	cJSON_Delete(uninstall->record);
+	cJSON_Delete(uninstall->schedule);
 	strv_release(&uninstall->doomed);
 	strv_release(&uninstall->retained);
 	*uninstall = (struct uninstall){ .base = uninstall->base, .options = uninstall->options };
@@ -178,12 +181,16 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 	const char *set_name = uninstall->base.cluster->name;
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, set_name);
 	bool is_record = kind->resource == KUBE_CONFIGMAPS && str_equal(name, record_name);
+	_cleanup_free_ char *schedule_name = xasprintf("%s-snapshot", set_name);
+	bool stays_with_data = is_record || (kind->resource == KUBE_CONFIGMAPS && str_equal(name, schedule_name));
 
 	if (kind == &kinds[0] && str_equal(name, set_name)) {
 		uninstall->set = cJSON_Duplicate(item, true);
 		uninstall->owns_claims =
 		    str_equal(json_string_at(item, "spec.persistentVolumeClaimRetentionPolicy.whenDeleted"), "Delete");
 	}
+	if (kind->resource == KUBE_CRONJOBS && str_equal(name, schedule_name))
+		uninstall->schedule = cJSON_Duplicate(item, true);
 	if (is_record)
 		uninstall->record = cJSON_Duplicate(item, true);
 	uninstall->owns_claims |= kind->part == PART_DATA && is_owned_by_set(uninstall, item);
@@ -192,7 +199,7 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 	*ARRAY_PUSH(uninstall->objects, uninstall->object_count) = (struct found){
 		.kind = kind,
 		.part = goes_anyway(item) ? PART_CLUSTER
-		        : is_record       ? PART_DATA
+		        : stays_with_data ? PART_DATA
 		                          : kind->part,
 		.name = xstrdup(name),
 		.uid = xstrdup(json_string_at(item, "metadata.uid")),
@@ -341,6 +348,8 @@ static void print_plan(const struct uninstall *uninstall)
 	print_objects(uninstall, false, "Kept, for the next deploy:");
 	if (uninstall->set)
 		fputs("Applications can no longer look up services or read keys, and lose their locks.\n", output);
+	if (uninstall->schedule)
+		fputs("The schedule for snapshots ends. After a deploy, run `snapshot schedule` again.\n", output);
 	print_fate_of_data(uninstall);
 	if (options->keys && !options->data && has_claims(uninstall))
 		fprintf(output, "Without its Secrets the data that is kept is hard to use again.\n");
@@ -398,6 +407,20 @@ static int save_record(struct uninstall *uninstall, struct err *err)
 	for (size_t i = 0; i < uninstall->object_count; i++)
 		if (uninstall->objects[i].kind->resource == KUBE_CONFIGMAPS)
 			uninstall->objects[i].part = PART_CLUSTER;
+	return 0;
+}
+
+static int save_schedule(const struct uninstall *uninstall, struct err *err)
+{
+	const struct change_run *base = &uninstall->base;
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (!uninstall->schedule || uninstall->options->data ||
+	    schedule_keep_copy(base->cluster, uninstall->schedule, base->deadline_ms, &failure) == 0)
+		return 0;
+	if (failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	cmd_notify(base->context, "Warning: the next `snapshot schedule` needs its options again: %s", failure.message);
 	return 0;
 }
 
@@ -570,6 +593,8 @@ static int delete_with_lease(struct uninstall *uninstall, struct err *err)
 	change_renew_clock(base, 0);
 	if (status == 0)
 		status = save_record(uninstall, err);
+	if (status == 0)
+		status = save_schedule(uninstall, err);
 	if (status == 0)
 		status = delete_all(uninstall, err);
 	if (status == 0)

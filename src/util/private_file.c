@@ -22,7 +22,7 @@ static int fail(const char *what, const struct private_file *file, int number, s
 static int fail_as_existing(const struct private_file *file, struct err *err)
 {
 	err_set(err, ERR_CONFIG, "%s already exists", file->shown);
-	return err_hint(err, "choose another file name: existing files are never overwritten");
+	return err_hint(err, "the file was not overwritten: choose another name");
 }
 
 /* -------------------------------------------------------------------------------------------- open */

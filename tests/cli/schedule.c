@@ -124,3 +124,29 @@ Test(schedule, refuses_what_is_no_remote_and_keys_on_the_command_line)
 	run_result_release(&result);
 	cr_expect_null(kept.objects->child);
 }
+
+Test(schedule, takes_only_harmless_settings_of_a_remote)
+{
+	static const char *const secret[] = { ":s3,sse_customer_key=x:b",
+		                              ":storj,access_grant=x:b",
+		                              ":a,api_key=x:",
+		                              ":a,passphrase='x':",
+		                              ":azureblob,connection_string=x:b",
+		                              ":webdav,url='https://me:x@host':",
+		                              ":crypt,remote=':s3,session_token=x:b':" };
+
+	for (size_t i = 0; i < ARRAY_SIZE(secret); i++)
+		run(RUN_ARGV(SCHEDULE, "--to", secret[i]), 1, "may be secret");
+	run(RUN_ARGV(SCHEDULE, "--to", ":s3,env_auth,no_head=true,region=eu,endpoint='http://s3:9000':b"), 0,
+	    "created");
+}
+
+Test(schedule, says_when_the_jobs_will_remove_more)
+{
+	run(RUN_ARGV(SCHEDULE), 0, "created");
+	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "after 7h instead of 7d");
+	run(RUN_ARGV(SCHEDULE, "--keep-weekly", "4"), 0, "configured");
+	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "it keeps 3 + 4 weekly instead of 7 + 4 weekly");
+	json_set(kept.objects, CRON_JOB, NULL);
+	run(RUN_ARGV(SCHEDULE), 0, "the claim exists already");
+}

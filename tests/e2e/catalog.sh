@@ -44,14 +44,6 @@ agent() { # NAME
 			spec: (.spec.template.spec | .restartPolicy = "Never" | .containers[0].args[1] = "-node=\($name)")} end' | kube apply -f -
 }
 
-let_review_tokens() {
-	kubectl create clusterrolebinding "$namespace" --clusterrole system:auth-delegator --serviceaccount "$namespace:default" --dry-run=client -o json |
-		jq --arg uid "$(kubectl get namespace "$namespace" -o 'jsonpath={.metadata.uid}')" \
-			'.metadata.ownerReferences = [{apiVersion: "v1", kind: "Namespace", name: .metadata.name, uid: $uid}]' | kubectl create -f - &&
-		kube create role accounts --verb get --resource serviceaccounts &&
-		kube create rolebinding accounts --role accounts --serviceaccount "$namespace:default"
-}
-
 set_up() (
 	set -e
 	let_review_tokens

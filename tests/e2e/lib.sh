@@ -125,6 +125,15 @@ spec: {policyName: $namespace$actions}
 END
 }
 
+# For an auth method with the JWT of the ServiceAccount "default".
+let_review_tokens() {
+	kubectl create clusterrolebinding "$namespace" --clusterrole system:auth-delegator --serviceaccount "$namespace:default" --dry-run=client -o json |
+		jq --arg uid "$(kubectl get namespace "$namespace" -o 'jsonpath={.metadata.uid}')" \
+			'.metadata.ownerReferences = [{apiVersion: "v1", kind: "Namespace", name: .metadata.name, uid: $uid}]' | kubectl create -f - &&
+		kubectl -n "$namespace" create role accounts --verb get --resource serviceaccounts &&
+		kubectl -n "$namespace" create rolebinding accounts --role accounts --serviceaccount "$namespace:default"
+}
+
 role_for() { # USER RESOURCE…: may read the objects, and use only those subresources of pods
 	local user=$1 name=$1
 	shift

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "support/archive.h"
-#include "consul/snapshot/save.h"
+#include "consul/snapshot/keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -20,8 +20,10 @@ static void check(const char *bytes, size_t length, size_t step)
 	struct snapshot_info info = { 0 };
 	struct err err = ERR_INIT;
 	struct snapshot_services services = { 0 };
+	struct saved_keys keys = { .prefix = "" };
 	int status = 0;
 
+	snapshot_check_visit(archive, (struct snapshot_visitor){ SNAPSHOT_KEYS, keys_collect, &keys });
 	snapshot_check_list_services(archive, &services);
 	for (size_t at = 0; status == 0 && at < length; at += step)
 		status = snapshot_check_feed(archive, bytes + at, length - at < step ? length - at : step, &err);
@@ -31,6 +33,7 @@ static void check(const char *bytes, size_t length, size_t step)
 		abort();
 	err_release(&err);
 	snapshot_check_free(archive);
+	keys_release(&keys);
 	strv_release(&services.of_agents);
 	strv_release(&services.external);
 }

@@ -31,6 +31,7 @@ struct agent_call {
 	struct agent_endpoint endpoint; /* port 0: that of the server's settings */
 
 	/* in, optional: as in struct kube_tunnel_call */
+	size_t body_length;
 	int file;
 	uint64_t file_size;
 	kube_sink *sink;

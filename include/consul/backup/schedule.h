@@ -18,6 +18,9 @@ struct schedule_request {
 	const char *storage_class;
 	struct snapshot_remote to;
 	bool verifies, says_verifies; /* the second: the first was given */
+	bool prunes_remote, says_prunes_remote;
+	int64_t periods[KEEP_PERIODS];
+	bool says_period[KEEP_PERIODS];
 	bool is_of_file; /* it is repeated by each deploy */
 };
 
@@ -29,9 +32,39 @@ char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resou
 int schedule_read_object(const struct consul_cluster *cluster, const char *path, int64_t deadline_ms, cJSON **ret_json,
 			 struct err *err) __attribute__((warn_unused_result));
 
-/* *ret_json is NULL if there is none, or only one of that name that the user has written. */
-int schedule_read_cron_job(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
+/*
+ * The CronJob, or else the copy that `uninstall` has kept. *ret_json is NULL if there is neither, or only a CronJob of that name
+ * that the user has written.
+ */
+int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Whether it is that copy. False for NULL. */
+bool schedule_is_removed(const cJSON *last);
+
+/* Keeps that copy, in the ConfigMap NAME-snapshot: the snapshots can still be found, and the schedule can be made again. */
+int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_job, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Gives a cluster without servers the name for which the namespace has a schedule or its claim. ERR_USAGE: there are several. */
+int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
+/* The jobs no longer hold the snapshots up to that time. */
+int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, int64_t deadline_ms, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* snapshot_resources for the cluster's namespace. Fails only when interrupted. */
+int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* "7", "24 + 7 daily + 4 weekly". Pure; a new string. */
+char *schedule_kept_text(const struct schedule_settings *settings) __attribute__((warn_unused_result));
+
+/*
+ * Adds a sentence for each way in which the jobs of the CronJob wanted remove more than those of last, which may be NULL.
+ * has_old_claim: wanted uses a claim that exists. Pure.
+ */
+void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old_claim, int64_t now_s, struct strv *sentences);
 
 /* The present schedule by the keys of the options; owned. NULL: there is none, or the cluster has no client. */
 int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_keys, struct err *err)

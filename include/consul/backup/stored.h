@@ -1,12 +1,13 @@
 /*
  * consul/backup/stored.h - the snapshots that the jobs of a schedule have stored. Pure.
  *
- * All that is known of one is in its name, so a listing is enough:
+ * All that is known of one is in its name. So a listing is enough, and no file is ever changed, which locked buckets forbid:
  *
- *     consul-2026-01-31T030000Z-1a2b3c4d.verified.snap
+ *     consul-2026-01-31T030000Z-1a2b3c4d.k100-s12-t5-i4711-c9f3a019f3a0177be02c410d9.verified.snap
  *
- * The cluster; when the job began; the series, which is that of one schedule, if that has a remote; and whether a
- * throwaway server has restored it.
+ * The cluster's name; when the snapshot was saved; the series, which is that of one schedule, if that has a remote; the numbers
+ * of keys, service instances and ACL tokens; the raft index; the cluster's ID and those of up to three servers, six digits
+ * each; and whether a throwaway server has restored it. Each number may be missing, and so may that whole part.
  */
 #ifndef CONSUL_BACKUP_STORED_H
 #define CONSUL_BACKUP_STORED_H
@@ -17,12 +18,17 @@
 
 #define STORED_SERIES_LENGTH 8
 
+enum stored_number { STORED_KEYS, STORED_SERVICES, STORED_TOKENS, STORED_INDEX, STORED_NUMBERS };
+
 struct stored_snapshot {
 	char *name;
 	char *cluster;
 	char series[STORED_SERIES_LENGTH + 1]; /* empty: none */
 	int64_t saved_at;
 	uint64_t bytes;
+	int64_t numbers[STORED_NUMBERS]; /* -1: not known */
+	char *cluster_id;                /* NULL: not known */
+	char *held_because;              /* "keys went from 100 to 0"; NULL: it is not held */
 	bool is_verified;
 	bool is_remote; /* else it is in the claim */
 };
@@ -32,7 +38,7 @@ struct stored_list {
 	size_t count;
 };
 
-/* Adds the snapshots among the lines "BYTES NAME". Other files are left out. */
+/* Adds the snapshots among the lines of `judge` (src/consul/manifest/scripts/retention.sh). Other files are left out. */
 void stored_list_add(struct stored_list *list, const char *listing, bool is_remote);
 void stored_list_release(struct stored_list *list);
 

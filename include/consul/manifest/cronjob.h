@@ -4,6 +4,7 @@
  *   Secret                 NAME-snapshot    token: may read snapshots, which Consul allows only with acl = "write"  (ACLs)
  *   PersistentVolumeClaim  NAME-snapshots   the newest ones (consul/backup/stored.h); optional with a remote
  *   CronJob                NAME-snapshot    its pods: consul/manifest/snapshot_pod.h
+ *   ConfigMap              NAME-snapshot    after `uninstall`: the CronJob as it was (consul/backup/schedule.h)
  *
  * CronJobs are in batch/v1 from Kubernetes 1.21 on.
  */

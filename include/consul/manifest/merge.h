@@ -46,6 +46,9 @@ cJSON *merge_user_fields(struct merge *merge, const char *resource, const cJSON 
  */
 cJSON *merge_predict(const cJSON *wanted, const cJSON *live) __attribute__((warn_unused_result));
 
+/* The fields of live that other field managers have set. New; NULL: none. */
+cJSON *merge_part_of_others(const cJSON *live) __attribute__((warn_unused_result));
+
 /* Whether Kubernetes would replace the pods of the StatefulSet live when set is applied. */
 bool merge_replaces_pods(const cJSON *set, const cJSON *live);
 

@@ -5,8 +5,8 @@
  * scripts are in src/consul/manifest/scripts, and get their settings from the environment.
  *
  * The pods run as the servers do, with their ServiceAccount, security contexts and pull secrets: what admits the servers admits
- * them. Their labels are such that no Service and no PodDisruptionBudget of the servers selects them. They request no
- * resources, so a node that lacks memory ends them first.
+ * them. Their labels are such that no Service and no PodDisruptionBudget of the servers selects them. They get the labels
+ * and nodes of the cluster's values.
  */
 #ifndef CONSUL_MANIFEST_SNAPSHOT_POD_H
 #define CONSUL_MANIFEST_SNAPSHOT_POD_H
@@ -34,6 +34,13 @@ struct snapshot_remote {
 	const char *image;
 };
 
+/* Beyond the newest snapshots, a schedule keeps one for each of so many periods. */
+enum keep_period { KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY, KEEP_PERIODS };
+
+extern const struct keep_period_names {
+	const char *word, *option, *key, *variable; /* "daily", "keep-daily", "keepDaily", "KEEP_DAILY" */
+} keep_period_names[KEEP_PERIODS];
+
 /* All pointers are borrowed. */
 struct schedule_settings {
 	const char *namespace_name;
@@ -42,7 +49,11 @@ struct schedule_settings {
 	bool assigns_ids; /* without set: the platform chooses the pod's user */
 	const char *image;
 	const char *cron;
-	int64_t keep;              /* how many snapshots */
+	int64_t keep;              /* how many of the newest snapshots */
+	int64_t periods[KEEP_PERIODS];
+	bool spares_remote;        /* the jobs remove no file there */
+	bool judges_by_size;       /* only from snapshot_pod_settings: the jobs do not count what a snapshot holds */
+	const cJSON *resources;    /* of each container (consul/manifest/snapshot_resources.h); NULL: none */
 	bool verifies;             /* each job rehearses a restore */
 	bool is_of_earlier_release; /* only from snapshot_pod_settings: those had no rehearsal */
 	const char *series;        /* with a remote, in the names of its files: 8 hex digits that no other schedule has */
@@ -63,10 +74,13 @@ cJSON *snapshot_pod_labels(const struct schedule_settings *settings) __attribute
 cJSON *snapshot_pod_template(const struct schedule_settings *settings) __attribute__((warn_unused_result));
 
 /*
- * What a template says, also that of an earlier release: image, keep, verifies, series, has_claim, acls and remote. Borrows from
+ * What a template says, also that of an earlier release: image, what is kept, verifies, series, has_claim, acls and remote. Borrows from
  * it. Zeros for NULL.
  */
 struct schedule_settings snapshot_pod_settings(const cJSON *template);
+
+/* The container or init container of that name; NULL: none. */
+const cJSON *snapshot_pod_container(const cJSON *template, const char *name);
 
 enum snapshot_pod_use {
 	SNAPSHOT_POD_SERVERS,   /* try_servers */
@@ -84,6 +98,6 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use) 
 
 /* The files of src/consul/manifest/scripts. */
 extern const char snapshot_script_common[], snapshot_script_rehearsal[], snapshot_script_save[], snapshot_script_remote[],
-    snapshot_script_store[], snapshot_script_temporary[];
+    snapshot_script_content[], snapshot_script_retention[], snapshot_script_store[], snapshot_script_temporary[];
 
 #endif

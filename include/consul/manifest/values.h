@@ -55,6 +55,12 @@ void values_file_release(struct values_file *file);
 /* The values in these annotations; NULL: there are none. Owned by the caller. ERR_INVALID: they are no JSON object. */
 int values_stored(const cJSON *annotations, cJSON **ret_values, struct err *err) __attribute__((warn_unused_result));
 
+/* Those of a StatefulSet, which may be NULL. New; NULL: it has none that can be read. */
+cJSON *values_of(const cJSON *set) __attribute__((warn_unused_result));
+
+/* Adds to the pod template of a job the labels, annotations and nodes that values (NULL: none) give the servers' pods. */
+void values_add_to_job(const cJSON *values, cJSON *template);
+
 /* Adds what values (NULL: none) say of one rendered object of the cluster NAME. */
 void values_add(const cJSON *values, const char *name, cJSON *object);
 

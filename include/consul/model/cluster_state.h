@@ -86,6 +86,13 @@ struct schedule_state {
 	bool jobs_known;    /* they could be listed */
 	int64_t copied_at;  /* when the last job for that remote succeeded; 0: none is seen */
 
+	bool was_removed;   /* it does not exist, because `uninstall` has removed it */
+
+	/* What the newest job that has succeeded holds, unless a user has released that since. */
+	int64_t held_count;
+	char *held_because; /* fit to be shown; NULL: none are held */
+	int64_t held_at;    /* when that job was created */
+
 	/* The newest job that has ended or is in trouble. */
 	char *job;          /* NULL: none */
 	int64_t job_at;     /* when it was created */

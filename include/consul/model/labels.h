@@ -76,6 +76,12 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 #define SCHEDULE_TEMPLATE "spec.jobTemplate.spec.template"
 #define SCHEDULE_UPLOAD   "upload"
 
+/* On that template: a user has released the held snapshots up to this time. */
+#define SCHEDULE_ANNOTATION_RELEASED "kubectl-consul/released"
+
+/* For printed_text, with the cluster's name. */
+#define SCHEDULE_RESUME_COMMAND "kubectl patch cronjob %s-snapshot {namespace} -p '{\"spec\":{\"suspend\":false}}'"
+
 /* The remote to which such a pod copies; NULL: none. Borrowed. */
 const char *manifest_remote_of(const cJSON *template);
 

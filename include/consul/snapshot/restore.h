@@ -35,8 +35,8 @@ int restore_send(struct kube_client *client, const struct server *leader, const 
 
 /*
  * Both repairs, after restore_send. state was observed before it; leader is in it. Waits for the leader, until deadline_ms at
- * most. access has a token that the restored data knows then; the user's own is dropped if it is unknown. Clusters whose ACLs
- * deploy did not set up keep what the snapshot has. progress gets a line for each change, and its Lease is checked
+ * most. access has a token that the restored data knows then; the user's own is dropped if it is unknown. For ACLs that
+ * deploy did not set up, consul/security/owner_acls.h comes first. progress gets a line for each change, and its Lease is checked
  * before each.
  */
 int restore_repair(struct kube_client *client, const struct cluster_state *state, const struct server *leader,

@@ -20,6 +20,7 @@
 #include "kube/rest/client.h"
 #include "kube/rest/sink.h"
 #include "util/err.h"
+#include "util/msgpack.h"
 
 /* What people have in Consul. A service counts once for each instance. */
 enum snapshot_kind {
@@ -60,6 +61,15 @@ struct snapshot_services {
 	struct strv of_agents; /* on nodes with an agent, which removes from the catalog what it does not have itself */
 	struct strv external;
 	bool is_cut;           /* a name is too long, or there are too many */
+};
+
+/* Gets each record of one kind, borrowed and secret, before the archive's sums are checked. -1 ends the reading. */
+typedef int snapshot_visit_fn(void *context, struct msgpack record, struct err *err);
+
+struct snapshot_visitor {
+	enum snapshot_kind kind;
+	snapshot_visit_fn *visit; /* NULL: none */
+	void *context;
 };
 
 /* Where a snapshot goes. All is borrowed. */
@@ -111,6 +121,7 @@ struct snapshot_check;
 struct snapshot_check *snapshot_check_new(void);
 /* Before the first piece: fills services, which is borrowed, too. */
 void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_services *services);
+void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor visitor);
 int snapshot_check_feed(struct snapshot_check *check, const void *data, size_t length, struct err *err)
 	__attribute__((warn_unused_result));
 /* After the last piece. */

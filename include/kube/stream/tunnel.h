@@ -81,6 +81,7 @@ struct kube_tunnel_call {
 	enum kube_method method;
 	const char *path; /* "/v1/agent/members" */
 	const char *body; /* NULL: none */
+	size_t body_length; /* 0: body is a string */
 	/* Instead of body: this many bytes of a regular file, from its beginning, whatever its size. 0: none. */
 	uint64_t file_size;
 	int file;

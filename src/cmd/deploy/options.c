@@ -350,7 +350,7 @@ static int take_file(const struct cmd_context *context, struct deploy_options *o
 		if (text && option_give(option, &options->schedule, text, &of_schedule, err) < 0)
 			return -1;
 	}
-	options->schedule.request.says_verifies = option_was_given(&of_schedule, "verify");
+	schedule_note_given(&options->schedule.request, &of_schedule);
 	return schedule_check_options(&options->schedule, err) < 0 ? err_wrap(err, "--values: " SCHEDULE_KEY) : 0;
 }
 

@@ -145,6 +145,8 @@ static int finish(struct deploy_run *run, struct deploy_round *round, struct err
 		return err_wrap(err, "the servers are deployed, but not the schedule for snapshots");
 	deploy_print_addresses(run, &round->plan);
 	deploy_warn_access(run, &round->plan);
+	if (round->plan.exists || round->plan.former.summary)
+		schedule_warn_if_off(run->context, run->cluster);
 	return 0;
 }
 

@@ -3,6 +3,12 @@
 #include "run.h"
 #include "util/mem.h"
 
+/* Whether the key of the file says what schedule_read leaves out. */
+static bool is_absent(const cJSON *key)
+{
+	return !*key->valuestring || str_equal(key->valuestring, str_equal(key->string, "pruneRemote") ? "true" : "0");
+}
+
 static void list_changes(const struct deploy_run *run, const cJSON *present, struct deploy_plan *plan)
 {
 	const struct schedule_options *options = &run->options->schedule;
@@ -19,6 +25,14 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 	if (options->request.keep > 0 && options->request.keep < json_int_at(present, "keep", 0))
 		strv_addf(&plan->losses, SCHEDULE_KEY ".keep: the next job deletes all snapshots but the newest %lld",
 		          (long long)options->request.keep);
+	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
+		if (options->request.says_period[period] &&
+		    options->request.periods[period] < json_int_at(present, keep_period_names[period].key, 0))
+			strv_addf(&plan->losses, SCHEDULE_KEY ".%s: the next job deletes the older %s snapshots",
+			          keep_period_names[period].key, keep_period_names[period].word);
+	if (options->request.prunes_remote && json_get(present, "pruneRemote"))
+		strv_add(&plan->losses,
+		         SCHEDULE_KEY ".pruneRemote: the next job deletes older snapshots from the remote");
 	if (options->request.to.path && !*options->request.to.path && json_get(present, "to"))
 		strv_add(&plan->losses, SCHEDULE_KEY ".to: no more snapshots are copied out of the cluster");
 	cJSON_ArrayForEach (item, json_get(run->options->file.keys, SCHEDULE_KEY)) {
@@ -29,7 +43,7 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 		_cleanup_free_ char *before = str_visible(text ? text : "(none)", 0),
 		                    *after = str_visible(item->valuestring, 0);
 
-		if (!str_equal(before, after) && (live || *after) && !str_equal(item->string, "remove") &&
+		if (!str_equal(before, after) && (live || !is_absent(item)) && !str_equal(item->string, "remove") &&
 		    !(str_equal(item->string, "storageSize") && manifest_same_quantity(before, after)))
 			strv_addf(&plan->changes, SCHEDULE_KEY ".%s: %s -> %s", item->string, before, after);
 	}

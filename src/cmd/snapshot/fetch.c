@@ -27,8 +27,7 @@ static bool is_wanted(const struct fetch_options *options, int64_t saved_at, con
 		return false;
 	if (options->series)
 		return str_equal(item->series, *options->series == '<' ? "" : options->series);
-	return saved_at != 0 || !item->is_remote || !places->settings.series ||
-	       str_equal(item->series, places->settings.series);
+	return saved_at != 0 || places_is_own(places, item);
 }
 
 /* In a remote, the newest of all may be another cluster's, or that of the empty one which replaces a lost one. */
@@ -65,11 +64,30 @@ static const struct stored_snapshot *choose(const struct fetch_options *options,
 	return NULL;
 }
 
+/* After a loss, the newest snapshot is most likely not the one that the user needs. */
+static int check_no_loss(const struct fetch_options *options, const struct places *places,
+                         const struct stored_snapshot *newest, struct err *err)
+{
+	_cleanup_free_ char *words = places_command("list", &options->from), *before = NULL, *after = NULL;
+	const struct stored_snapshot *held = NULL;
+
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count)
+		if (item->held_because && is_wanted(options, 0, places, item))
+			held = item;
+	if (!held)
+		return 0;
+	before = clock_format_rfc3339(held->saved_at);
+	after = clock_format_rfc3339(newest->saved_at);
+	err_set(err, ERR_REFUSED, "choose a snapshot, because data may have been lost: %s", held->held_because);
+	err_hint(err, "for the last one before that: add --saved %s\nfor the newest: add --saved %s", before, after);
+	return printed_hint_command(err, cluster_target(places->cluster), "to compare them", words);
+}
+
 static int copy(const struct cmd_context *context, const struct places *places, const struct stored_snapshot *item,
                 const char *path, struct err *err)
 {
 	const struct fetch_options *options = context->options;
-	const struct temporary_pod *pod = item->is_remote ? &places->remote : &places->claim;
+	const struct temporary_pod *pod = &places->pod;
 	bool to_output = str_equal(path, "-");
 	const struct snapshot_target target = {
 		.path = to_output ? NULL : path,
@@ -106,7 +124,10 @@ static int run_fetch(const struct cmd_context *context, int *ret_exit_code, stru
 	    places_read(context, &options->from, &places, err) < 0)
 		return -1;
 	item = choose(options, saved_at, &places, err);
-	return item ? copy(context, &places, item, path ? path : item->name, err) : -1;
+	if (!item || (!options->saved && check_no_loss(options, &places, item, err) < 0) ||
+	    places_open(context, &places, item->is_remote, err) < 0)
+		return -1;
+	return copy(context, &places, item, path ? path : item->name, err);
 }
 
 const struct command cmd_snapshot_fetch = {

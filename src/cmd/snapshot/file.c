@@ -21,6 +21,7 @@ struct reading {
 	struct snapshot_file *file;
 	struct snapshot_check *check;
 	int fd;
+	bool is_again; /* the file was found whole, so an error is most likely its visitor's */
 };
 
 static int fail(const struct reading *reading, const char *what, struct err *err)
@@ -72,7 +73,9 @@ static int read_all(struct reading *reading, struct err *err)
 	mem_wipe(piece, PIECE);
 	if (status == 0)
 		status = snapshot_check_finish(reading->check, &reading->file->info, err);
-	return status < 0 ? err_wrap(err, "%s is damaged, or not a snapshot of Consul", reading->file->shown) : 0;
+	if (status < 0 && !reading->is_again)
+		return err_wrap(err, "%s is damaged, or not a snapshot of Consul", reading->file->shown);
+	return status;
 }
 
 /* A pipe is copied, to be read twice. */
@@ -100,6 +103,7 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
 	ret_file->fd = reading.fd;
 	reading.check = snapshot_check_new();
 	snapshot_check_list_services(reading.check, keep ? &ret_file->services : NULL);
+	snapshot_check_visit(reading.check, ret_file->visitor);
 	status = keep ? keep_it(&reading, err) : 0;
 	if (status == 0)
 		status = read_all(&reading, err);
@@ -110,6 +114,18 @@ int snapshot_file_read(const struct cmd_context *context, const char *path, bool
 		close(ret_file->fd);
 		ret_file->fd = dup(fileno(ret_file->copy));
 	}
+	return status;
+}
+
+int snapshot_file_visit_again(const struct cmd_context *context, const struct snapshot_file *file, struct err *err)
+{
+	struct snapshot_file again = { .shown = file->shown };
+	struct reading reading = { context, &again, snapshot_check_new(), file->fd, true };
+	int status;
+
+	snapshot_check_visit(reading.check, file->visitor);
+	status = lseek(file->fd, 0, SEEK_SET) == 0 ? read_all(&reading, err) : fail(&reading, "read", err);
+	snapshot_check_free(reading.check);
 	return status;
 }
 
@@ -158,6 +174,20 @@ int snapshot_file_print_saved(const struct cmd_context *context, const char *pat
 }
 
 /* ---------------------------------------------------------------------------------------------- text */
+
+/* A snapshot does not tell its cluster's default policy. */
+const char *snapshot_file_open_warning(const struct snapshot_info *info, const struct self *server)
+{
+	if (info->counts[SNAPSHOT_TOKENS] == 0)
+		return NULL;
+	if (server->acls_enabled == 0)
+		return "Warning: the file has ACL tokens, and this cluster has no ACLs. Every program that reaches the "
+		       "servers can read and change the restored data.";
+	if (server->acls_allow > 0)
+		return "Warning: the file has ACL tokens, and this cluster's default policy is allow. Programs without "
+		       "a token can read and change the restored data, unless a rule denies that.";
+	return NULL;
+}
 
 char *snapshot_file_time(const struct snapshot_info *info, int64_t now_s)
 {

@@ -13,6 +13,7 @@
 
 /* Initialise with SNAPSHOT_FILE_INIT. */
 struct snapshot_file {
+	struct snapshot_visitor visitor; /* the caller may set it before the file is read */
 	char *shown; /* its name for messages: "standard input" */
 	struct snapshot_info info;
 	struct snapshot_services services; /* only if it is kept */
@@ -29,6 +30,13 @@ struct snapshot_file {
 int snapshot_file_read(const struct cmd_context *context, const char *path, bool keep, struct snapshot_file *ret_file,
                        struct err *err) __attribute__((warn_unused_result));
 void snapshot_file_release(struct snapshot_file *file);
+
+/* Reads a kept file once more, for its visitor. */
+int snapshot_file_visit_again(const struct cmd_context *context, const struct snapshot_file *file, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* The warning if the file is of a cluster with ACLs, and this server needs no token; else NULL. Pure. */
+const char *snapshot_file_open_warning(const struct snapshot_info *info, const struct self *server);
 
 /* A kube_sink that writes to a FILE, as standard output is. */
 int snapshot_file_write(void *file, const void *data, size_t length, struct err *err) __attribute__((warn_unused_result));

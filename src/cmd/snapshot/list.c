@@ -1,4 +1,6 @@
 /* `kubectl consul snapshot list`: the snapshots in the claim and the remote of a schedule. */
+#include <inttypes.h>
+
 #include "places.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -18,9 +20,14 @@ static const struct option list_option_table[] = {
 	PLACES_OPTIONS(struct list_options),
 	OPTION(struct list_options, output, OPTION_CHOICE, "output", .letter = 'o', .choices = output_choices,
 	       .default_text = "", .value_name = "wide|json", .wrong_choice = CMD_WRONG_OUTPUT("json,wide"),
-	       .help = "Output format. One of: (wide, json). wide also shows the names of the files."),
+	       .help = "Output format. One of: (wide, json). wide shows all columns, and the names of the files."),
 	{ 0 },
 };
+
+static cJSON *number_json(const struct stored_snapshot *item, enum stored_number which)
+{
+	return item->numbers[which] < 0 ? NULL : json_int(item->numbers[which]);
+}
 
 static void print_json(const struct cmd_context *context, const struct places *places)
 {
@@ -41,6 +48,13 @@ static void print_json(const struct cmd_context *context, const struct places *p
 							"bytes", json_int((int64_t)item->bytes),
 							"place", json_string(item->is_remote ? "remote" : "claim"),
 							"verified", json_bool(item->is_verified),
+							"keys", number_json(item, STORED_KEYS),
+							"services", number_json(item, STORED_SERVICES),
+							"aclTokens", number_json(item, STORED_TOKENS),
+							"index", number_json(item, STORED_INDEX),
+							"clusterId", json_string(item->cluster_id),
+							"held", json_bool(item->held_because),
+							"heldBecause", json_string(item->held_because),
 							NULL));
 		/* clang-format on */
 	}
@@ -48,35 +62,85 @@ static void print_json(const struct cmd_context *context, const struct places *p
 	fputs(text, context->output);
 }
 
-/* A snapshot that is in both places has one row. */
-static void print_table(const struct cmd_context *context, const struct stored_list *list, bool is_wide)
+static void add_row(struct table *table, const struct stored_snapshot *item, bool in_both)
 {
-	static const struct table_column columns[] = {
-		{ .title = "SAVED" },    { .title = "AGE", .priority = 1 },
-		{ .title = "SIZE" },     { .title = "PLACE" },
-		{ .title = "VERIFIED" }, { .title = "CLUSTER", .priority = 2 },
-		{ .title = "SERIES" },   { .title = "NAME", .wide_only = true },
+	_cleanup_free_ char *time = clock_format_rfc3339(item->saved_at), *size = size_text(item->bytes);
+	_cleanup_free_ char *age = clock_format_age(clock_wall_s() - item->saved_at);
+	const char *place = item->is_remote ? "remote" : "claim";
+	const char *cells[] = { time,
+		                age,
+		                size,
+		                in_both ? "both" : place,
+		                item->is_verified ? "yes" : "no",
+		                item->cluster,
+		                item->series,
+		                item->cluster_id ? item->cluster_id : "?" };
+
+	for (size_t cell = 0; cell < ARRAY_SIZE(cells); cell++)
+		table_add(table, cells[cell]);
+	for (enum stored_number which = 0; which < STORED_NUMBERS; which++) {
+		if (item->numbers[which] < 0)
+			table_add(table, "?");
+		else
+			table_addf(table, "%" PRId64, item->numbers[which]);
+	}
+	table_add(table, item->held_because || (in_both && item[1].held_because) ? "yes" : "no");
+	table_add(table, item->name);
+}
+
+/* A snapshot that is in both places has one row. On a narrow terminal, what tells the rows apart stays. */
+void places_print(const struct cmd_context *context, const struct stored_list *list, bool is_wide)
+{
+	enum { CLUSTER = 5, SERIES };
+	struct table_column columns[] = {
+		{ .title = "SAVED" },
+		{ .title = "AGE", .priority = 6 },
+		{ .title = "SIZE", .priority = 4 },
+		{ .title = "PLACE", .priority = 3 },
+		{ .title = "VERIFIED", .priority = 1 },
+		[CLUSTER] = { .title = "CLUSTER", .priority = 7 },
+		[SERIES] = { .title = "SERIES", .priority = 7 },
+		{ .title = "ID" },
+		{ .title = "KEYS" },
+		{ .title = "SERVICES", .priority = 2 },
+		{ .title = "TOKENS", .priority = 2 },
+		{ .title = "INDEX", .priority = 5 },
+		{ .title = "HELD" },
+		{ .title = "NAME", .wide_only = true },
 	};
-	_cleanup_table_ struct table *table = table_new(columns, ARRAY_SIZE(columns));
+	_cleanup_table_ struct table *table = NULL;
 	_cleanup_buf_ struct buf out = BUF_TEXT;
 
+	ARRAY_FOR_EACH (item, list->items, list->count) {
+		if (!str_equal(item->cluster, list->items[0].cluster))
+			columns[CLUSTER].priority = 0;
+		if (!str_equal(item->series, list->items[0].series))
+			columns[SERIES].priority = 0;
+	}
+	table = table_new(columns, ARRAY_SIZE(columns));
 	table_set_wide(table, is_wide);
 	for (size_t i = 0; i < list->count; i++) {
 		const struct stored_snapshot *item = &list->items[i];
 		bool in_both =
 		    i + 1 < list->count && str_equal(item[1].name, item->name) && item[1].bytes == item->bytes;
-		_cleanup_free_ char *time = clock_format_rfc3339(item->saved_at), *size = size_text(item->bytes);
-		_cleanup_free_ char *age = clock_format_age(clock_wall_s() - item->saved_at);
-		const char *place = in_both ? "both" : item->is_remote ? "remote" : "claim";
-		const char *cells[] = { time,          age,          size,      place, item->is_verified ? "yes" : "no",
-			                item->cluster, item->series, item->name };
 
-		for (size_t cell = 0; cell < ARRAY_SIZE(cells); cell++)
-			table_add(table, cells[cell]);
+		add_row(table, item, in_both);
 		i += in_both;
 	}
 	table_render(table, &context->output_term, true, &out);
 	fputs(buf_text(&out), context->output);
+}
+
+static void notify_held(const struct cmd_context *context, const struct stored_list *list)
+{
+	_cleanup_strv_ struct strv reasons = STRV_INIT;
+
+	fflush(context->output);
+	ARRAY_FOR_EACH (item, list->items, list->count)
+		if (item->held_because)
+			strv_add_once(&reasons, item->held_because);
+	for (size_t i = 0; i < reasons.count; i++)
+		cmd_notify(context, "Snapshots are held because %s.", reasons.items[i]);
 }
 
 static int run_list(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -89,9 +153,13 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 	if (options->output == LIST_JSON)
 		print_json(context, &places);
 	else if (places.list.count > 0)
-		print_table(context, &places.list, options->output == LIST_WIDE);
+		places_print(context, &places.list, options->output == LIST_WIDE);
 	else
 		cmd_notify(context, "No snapshots found%s.", places.is_partial ? " in the other place" : "");
+	if (options->output != LIST_JSON)
+		notify_held(context, &places.list);
+	if (options->output != LIST_JSON && !options->from.path)
+		schedule_warn_if_off(context, places.cluster);
 	*ret_exit_code = places.is_partial;
 	return 0;
 }

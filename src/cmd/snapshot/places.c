@@ -1,54 +1,14 @@
 #include "places.h"
 
 #include "cmd/common/connect.h"
+#include "consul/backup/remote_name.h"
+#include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
 #include "kube/rest/resource.h"
 #include "util/clock.h"
 #include "util/json.h"
 
 #define TIMEOUT_MS ((int64_t)5 * 60 * 1000)
-
-/* Without --name. False: no servers have another name than the default. */
-static bool finds_servers(const struct cmd_context *context, struct consul_cluster *cluster)
-{
-	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
-	_cleanup_err_ struct err none = ERR_INIT;
-
-	if (cluster->name || cluster_observe(cluster, OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &state, &none) < 0)
-		return false;
-	connect_notify_found(context, &state);
-	return !str_equal(state.set.name, OBSERVE_DEFAULT_NAME);
-}
-
-/* The CronJob comes first: it may be all that is left of a cluster. */
-static int find_cron_job(const struct cmd_context *context, struct consul_cluster *cluster, cJSON **ret_json,
-                         struct err *err)
-{
-	if (schedule_read_cron_job(cluster, clock_monotonic_ms() + TIMEOUT_MS, ret_json, err) < 0)
-		return -1;
-	if (*ret_json || !finds_servers(context, cluster))
-		return 0;
-	return schedule_read_cron_job(cluster, clock_monotonic_ms() + TIMEOUT_MS, ret_json, err);
-}
-
-static int use_schedule(const struct cmd_context *context, struct places *places, struct err *err)
-{
-	struct consul_cluster *cluster = places->cluster;
-	_cleanup_json_ cJSON *cron_job = NULL;
-
-	if (find_cron_job(context, cluster, &cron_job, err) < 0)
-		return -1;
-	places->template = cJSON_Duplicate(json_at(cron_job, SCHEDULE_TEMPLATE), true);
-	places->settings = snapshot_pod_settings(places->template);
-	if (places->settings.image && (places->settings.has_claim || places->settings.remote.path))
-		return 0;
-	err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", cluster->namespace_name,
-	        cluster_name(cluster));
-	err_hint(err, "to read a remote, add --from REMOTE and --remote-secret NAME");
-	return printed_hint_command(err, cluster_target(cluster),
-	                            "if its claim still exists, make the schedule again, which uses the same claim",
-	                            "snapshot schedule");
-}
 
 bool places_assigns_ids(const struct consul_cluster *cluster)
 {
@@ -61,30 +21,125 @@ bool places_assigns_ids(const struct consul_cluster *cluster)
 	       pod_ids_are_assigned(json);
 }
 
-static void use_remote(const struct snapshot_remote *from, struct places *places)
+static int read_object(const struct places *places, enum kube_resource resource, const char *suffix, cJSON **ret_json,
+                       struct err *err)
 {
-	places->settings = (struct schedule_settings){ .namespace_name = places->cluster->namespace_name,
-		                                       .name = cluster_name(places->cluster),
-		                                       .assigns_ids = places_assigns_ids(places->cluster),
-		                                       .remote = *from };
-	places->template = snapshot_pod_template(&places->settings);
+	_cleanup_free_ char *path = schedule_object_path(places->cluster, resource, suffix);
+
+	return kube_get_optional(places->cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, ret_json,
+	                         err);
+}
+
+/* Without a schedule. The files of a claim belong to the servers' user. from NULL: the claim. */
+static int make_template(const struct snapshot_remote *from, struct places *places, struct err *err)
+{
+	_cleanup_json_ cJSON *set = NULL, *resources = NULL;
+	struct schedule_settings settings = { .namespace_name = places->cluster->namespace_name,
+		                              .name = cluster_name(places->cluster),
+		                              .assigns_ids = places_assigns_ids(places->cluster),
+		                              .has_claim = !from };
+
+	if (read_object(places, KUBE_STATEFULSETS, "", &set, err) < 0 ||
+	    schedule_read_resources(places->cluster, set, &resources, err) < 0)
+		return -1;
+	settings.set = !from || manifest_is_ours(set) ? set : NULL;
+	settings.resources = resources;
+	settings.image = json_string_at(manifest_consul_container(set), "image");
+	if (!settings.image)
+		settings.image = RCLONE_IMAGE;
+	if (from)
+		settings.remote = *from;
+	places->template = snapshot_pod_template(&settings);
+	return 0;
+}
+
+/* The servers' ServiceAccount goes with their release, and a quota may be newer than the CronJob. */
+static int fit_to_namespace(struct places *places, struct err *err)
+{
+	static const char *const lists[] = { "initContainers", "containers" };
+	const struct consul_cluster *cluster = places->cluster;
+	cJSON *spec = json_member(places->template, "spec"), *container;
+	const char *account = json_string_at(spec, "serviceAccountName");
+	_cleanup_free_ char *path =
+	    account ? kube_object_path(KUBE_SERVICE_ACCOUNTS, cluster->namespace_name, account) : NULL;
+	_cleanup_json_ cJSON *found = NULL, *resources = NULL;
+	_cleanup_err_ struct err unread = ERR_INIT;
+
+	if (path &&
+	    schedule_read_object(cluster, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &found, &unread) == 0 &&
+	    !found) {
+		json_set(spec, "serviceAccountName", NULL);
+		json_set(spec, "serviceAccount", NULL);
+	}
+	if (schedule_read_resources(cluster, NULL, &resources, err) < 0)
+		return -1;
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		cJSON_ArrayForEach (container, json_member(spec, lists[i]))
+			if (!json_first(json_get(container, "resources")))
+				json_set(container, "resources", cJSON_Duplicate(resources, true));
+	return 0;
+}
+
+static int use_schedule(const struct cmd_context *context, struct places *places, struct err *err)
+{
+	struct consul_cluster *cluster = places->cluster;
+	_cleanup_json_ cJSON *last = NULL, *claim = NULL;
+
+	if (schedule_find(context, cluster, &last, err) < 0)
+		return -1;
+	if (snapshot_pod_settings(json_at(last, SCHEDULE_TEMPLATE)).image) {
+		places->template = cJSON_Duplicate(json_at(last, SCHEDULE_TEMPLATE), true);
+		places->has_cron_job = !schedule_is_removed(last);
+		return fit_to_namespace(places, err);
+	}
+	if (read_object(places, KUBE_CLAIMS, "-snapshots", &claim, err) < 0)
+		return -1;
+	if (claim) {
+		cmd_notify(context, "There is no schedule: reading only persistentvolumeclaim/%s-snapshots.",
+		           cluster_name(cluster));
+		return make_template(NULL, places, err);
+	}
+	err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", cluster->namespace_name,
+	        cluster_name(cluster));
+	return err_hint(err, "to read a remote, add --from REMOTE and --remote-secret NAME");
+}
+
+void places_close(struct places *places)
+{
+	temporary_pod_close(&places->pod);
+}
+
+int places_open(const struct cmd_context *context, struct places *places, bool is_remote, struct err *err)
+{
+	struct temporary_pod *pod = &places->pod;
+
+	if (pod->path && places->pod_reads_remote == is_remote)
+		return 0;
+	places_close(places);
+	places->pod_reads_remote = is_remote;
+	pod->cluster = places->cluster;
+	pod->deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
+	return temporary_pod_open(pod, places->template, is_remote ? SNAPSHOT_POD_REMOTE : SNAPSHOT_POD_CLAIM, err);
 }
 
 static int list_place(const struct cmd_context *context, struct places *places, bool is_remote, struct err *err)
 {
-	struct temporary_pod *pod = is_remote ? &places->remote : &places->claim;
 	_cleanup_free_ char *listing = NULL;
 
-	pod->cluster = places->cluster;
-	pod->deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
-	if (temporary_pod_open(pod, places->template, is_remote ? SNAPSHOT_POD_REMOTE : SNAPSHOT_POD_CLAIM, err) == 0 &&
-	    temporary_pod_run(pod, is_remote ? "list_remote" : "list_claim", &listing, err) == 0) {
+	if (places_open(context, places, is_remote, err) == 0 &&
+	    temporary_pod_run(&places->pod, is_remote ? "list_remote" : "list_claim", &listing, err) == 0) {
+		schedule_print_warnings(context, listing);
 		stored_list_add(&places->list, listing, is_remote);
 		return 0;
 	}
 	if (is_remote)
 		return err_wrap(err, "cannot read %s", places->settings.remote.path);
 	return err_wrap(err, "cannot read persistentvolumeclaim/%s-snapshots", cluster_name(places->cluster));
+}
+
+bool places_is_own(const struct places *places, const struct stored_snapshot *item)
+{
+	return !item->is_remote || !places->settings.series || str_equal(item->series, places->settings.series);
 }
 
 int places_read(const struct cmd_context *context, const struct snapshot_remote *from, struct places *ret,
@@ -94,15 +149,18 @@ int places_read(const struct cmd_context *context, const struct snapshot_remote 
 
 	if (!is_given && (from->secret || from->account || from->image))
 		return err_set(err, ERR_USAGE, "--remote-secret, --service-account and --rclone-image need --from");
-	if (schedule_check_remote(from->path, "--from", err) < 0 || connect_open(context, &ret->cluster, err) < 0)
+	if (remote_name_check(from->path, "--from", err) < 0 || connect_open(context, &ret->cluster, err) < 0)
 		return -1;
-	if (is_given)
-		use_remote(from, ret);
-	else if (use_schedule(context, ret, err) < 0)
+	if ((is_given ? make_template(from, ret, err) : use_schedule(context, ret, err)) < 0)
 		return -1;
+	ret->settings = snapshot_pod_settings(ret->template);
+	if (!ret->settings.has_claim && !ret->settings.remote.path)
+		return err_set(err, ERR_INVALID, "cronjob.batch/%s-snapshot has neither a claim nor a remote",
+		               cluster_name(ret->cluster));
 	if (!ret->settings.has_claim || !ret->settings.remote.path)
 		return list_place(context, ret, !ret->settings.has_claim, err);
-	for (int is_remote = 0; is_remote <= 1; is_remote++) {
+	/* The claim comes last, since `fetch` prefers it. */
+	for (int is_remote = 1; is_remote >= 0; is_remote--) {
 		if (list_place(context, ret, is_remote, err) == 0)
 			continue;
 		if (ret->is_partial || err->kind == ERR_INTERRUPTED)
@@ -116,8 +174,7 @@ int places_read(const struct cmd_context *context, const struct snapshot_remote 
 
 void places_release(struct places *places)
 {
-	temporary_pod_close(&places->claim);
-	temporary_pod_close(&places->remote);
+	places_close(places);
 	stored_list_release(&places->list);
 	cJSON_Delete(places->template);
 }

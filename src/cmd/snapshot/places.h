@@ -18,16 +18,29 @@
 struct places {
 	struct consul_cluster *cluster;
 	cJSON *template;                   /* of the pods */
-	struct schedule_settings settings; /* what it says; without series if the user has named a remote */
-	struct temporary_pod claim, remote;
+	struct schedule_settings settings; /* of the template; without series if the user has named a remote */
+	bool has_cron_job;
+	struct temporary_pod pod; /* one at a time: a quota may have no room for two */
+	bool pod_reads_remote;
 	struct stored_list list;
 	bool is_partial; /* one of two places could not be read, and the user was told */
 };
 
-/* Lists the snapshots. The pods stay until places_release, which is needed in any case. */
+/* Lists the snapshots. The last pod stays until places_close or places_release; the latter is needed in any case. */
 int places_read(const struct cmd_context *context, const struct snapshot_remote *from, struct places *ret, struct err *err)
 	__attribute__((warn_unused_result));
 void places_release(struct places *places);
+
+/* Makes places->pod one that reads this place. */
+int places_open(const struct cmd_context *context, struct places *places, bool is_remote, struct err *err)
+	__attribute__((warn_unused_result));
+void places_close(struct places *places);
+
+/* False for a file of another schedule in the schedule's remote. */
+bool places_is_own(const struct places *places, const struct stored_snapshot *item);
+
+/* list.c: prints the table. */
+void places_print(const struct cmd_context *context, const struct stored_list *list, bool is_wide);
 
 /* Whether the platform chooses the user of a pod in the cluster's namespace. False if that cannot be read. */
 bool places_assigns_ids(const struct consul_cluster *cluster);

@@ -9,33 +9,32 @@
 #include "cmd/common/connect.h"
 #include "cmd/common/live_progress.h"
 #include "cmd/common/snapshot_first.h"
+#include "cmd/schedule.h"
 #include "cmd/screen/health.h"
 #include "consul/health/assess.h"
 #include "consul/run/poller.h"
 #include "consul/security/client_tokens.h"
+#include "consul/security/owner_acls.h"
 #include "consul/snapshot/live_counts.h"
 #include "consul/snapshot/lost_services.h"
 #include "consul/snapshot/restore.h"
 #include "file.h"
+#include "restore.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/table.h"
 
-#define TIMEOUT_MS ((int64_t)15 * 60 * 1000)
 /* How long the cluster may take to be healthy again: readiness probes, and servers that register again. */
 #define HEALTHY_MS  ((int64_t)60 * 1000)
 #define INTERVAL_MS ((int64_t)1000)
 /* For the names of services: without them the plan only says less. */
 #define SERVICES_MS ((int64_t)30 * 1000)
 
-struct restore_options {
-	bool yes;
-	const char *snapshot_path;
-	enum change_dry_run dry_run;
-};
-
 static const struct option restore_option_table[] = {
+	OPTION(struct restore_options, key_prefix, OPTION_STRING, "key-prefix", .value_name = "PREFIX",
+	       .help = "Restore only the keys with this prefix that are missing or differ; / for all keys. All other "
+	               "data stays."),
 	OPTION(struct restore_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
 	       .help = "First save the present data to this file, which must not exist yet."),
@@ -57,7 +56,9 @@ struct restore_run {
 	const struct server *leader;
 	struct live_counts present;
 	struct client_tokens tokens;
-	bool lacks_token; /* Consul does not know the token of our Secret */
+	struct saved_tokens saved;
+	struct owner_acls owner_acls;
+	bool lacks_token; /* Consul does not know the token in the cluster's Secret */
 	int64_t deadline_ms;
 };
 
@@ -69,6 +70,22 @@ static int check_leader(const struct restore_run *run, struct err *err)
 		return 0;
 	err_set(err, ERR_UNAVAILABLE, "no server is the leader, and only the leader can restore a snapshot");
 	return printed_hint_command(err, cluster_target(run->cluster), "to see why", "health");
+}
+
+static struct acl_caller caller_of(const struct restore_run *run)
+{
+	return (struct acl_caller){ run->cluster->client, run->leader, &run->cluster->access, run->deadline_ms,
+		                    lease_check_of(run->cluster) };
+}
+
+/* Then the cluster has the file's ACLs, most likely from an earlier restore. */
+static bool knows_token_of_file(const struct restore_run *run)
+{
+	const struct acl_caller caller = caller_of(run);
+	_cleanup_err_ struct err unread = ERR_INIT;
+	const char *secret = NULL;
+
+	return saved_tokens_find_working(&caller, &run->saved, &secret, &unread) == 0 && secret;
 }
 
 /*
@@ -87,18 +104,16 @@ static int read_present(struct restore_run *run, struct err *err)
 	if (live_counts_read(run->cluster->client, run->leader, access, run->deadline_ms, &run->present, &token_unknown,
 	                     err) == 0)
 		return check_leader(run, err);
-	if (run->lacks_token || !token_unknown || access->given || !access->found ||
-	    !access_is_secured(&run->state.set))
+	if (run->lacks_token || !token_unknown)
+		return -1;
+	if (access->given && knows_token_of_file(run))
+		return err_add_hint(err, "the cluster has the ACLs of this file",
+		                    "give a management token from the time when it was saved");
+	if (access->given || !access->found || !(access_is_secured(&run->state.set) || knows_token_of_file(run)))
 		return -1;
 	run->lacks_token = true;
 	err_release(err);
 	return 0;
-}
-
-static struct acl_caller caller_of(const struct restore_run *run)
-{
-	return (struct acl_caller){ run->cluster->client, run->leader, &run->cluster->access, run->deadline_ms,
-		                    lease_check_of(run->cluster) };
 }
 
 static int read_tokens(struct restore_run *run, struct err *err)
@@ -106,8 +121,13 @@ static int read_tokens(struct restore_run *run, struct err *err)
 	const struct acl_caller caller = caller_of(run);
 
 	client_tokens_release(&run->tokens);
+	owner_acls_release(&run->owner_acls);
 	if (run->leader->view.self.acls_enabled == 0 || run->lacks_token)
 		return 0;
+	if (!access_is_secured(&run->state.set) && access_token(caller.access) &&
+	    (run->leader->view.self.acls_enabled > 0 || run->present.counts[SNAPSHOT_TOKENS] > 0) &&
+	    owner_acls_read(&caller, &run->saved, &run->owner_acls, err) < 0)
+		return err_wrap(err, "cannot tell whether your ACL token would work after the restore");
 	return client_tokens_read(&caller, &run->state, &run->tokens, err);
 }
 
@@ -122,10 +142,12 @@ static void note_tokens(const struct restore_run *run, struct strv *notes)
 		if (token->json)
 			strv_add(&kept, token->place);
 	list = list_names(&kept);
-	strv_add(notes, "ACL tokens that were revoked since the snapshot work again, and newer ones stop working.");
+	if (!run->owner_acls.is_reinstalled)
+		strv_add(notes,
+		         "ACL tokens that were revoked since the snapshot work again, and newer ones stop working.");
+	owner_acls_describe(&run->owner_acls, &run->saved, notes);
 	if (kept.count > 0)
-		strv_addf(notes, "The tokens of these clients are kept%s: %s.",
-		          access_is_secured(&run->state.set) ? "" : ", if the file has your own token", list);
+		strv_addf(notes, "The tokens of these clients are kept: %s.", list);
 	for (size_t i = 0; i < run->tokens.unchecked.count; i++)
 		strv_addf(notes, "Warning: %s", run->tokens.unchecked.items[i]);
 }
@@ -133,6 +155,7 @@ static void note_tokens(const struct restore_run *run, struct strv *notes)
 /* What applications will lose. */
 static int add_losses(struct restore_run *run, struct buf *out, struct err *err)
 {
+	const char *open = snapshot_file_open_warning(&run->file.info, &run->leader->view.self);
 	struct acl_caller caller = caller_of(run);
 	_cleanup_strv_ struct strv notes = STRV_INIT;
 
@@ -143,6 +166,8 @@ static int add_losses(struct restore_run *run, struct buf *out, struct err *err)
 	if (run->present.counts[SNAPSHOT_SESSIONS] > 0)
 		strv_add(&notes, "Sessions and locks that are newer than the snapshot are lost.");
 	note_tokens(run, &notes);
+	if (open)
+		strv_add(&notes, open);
 	if (notes.count > 0)
 		buf_addc(out, '\n');
 	for (size_t i = 0; i < notes.count; i++)
@@ -171,6 +196,20 @@ static void add_datacenter(const struct restore_run *run, struct buf *out)
 	               : xasprintf("The file is of datacenter %s. That of this cluster was not checked.", saved);
 	buf_addc(out, '\n');
 	cmd_add_line(out, &run->context->output_term, line, "");
+}
+
+static void add_lacking_token(const struct restore_run *run, struct buf *out)
+{
+	_cleanup_free_ char *secret = access_secret(&run->state.set, &run->state.owner);
+
+	buf_addc(out, '\n');
+	cmd_add_linef(out, &run->context->output_term, "",
+	              "Consul does not know the token in secret/%s, as after an interrupted restore. %s", secret,
+	              access_is_secured(&run->state.set)
+	                  ? "The ACL bootstrap is reset first, to create it again."
+	                  : "It is first created again as a management token, with a token of the file. Tokens that "
+	                    "agents have lost in that restore do not come back: let the chart's ACL job run again, by "
+	                    "an upgrade of the release.");
 }
 
 static int print_plan(struct restore_run *run, struct err *err)
@@ -205,10 +244,7 @@ static int print_plan(struct restore_run *run, struct err *err)
 	if (add_losses(run, &out, err) < 0)
 		return -1;
 	if (run->lacks_token)
-		buf_addf(&out,
-		         "\nConsul does not know the token in secret/%s-acl-bootstrap, as after an\n"
-		         "interrupted restore. The ACL bootstrap is reset first, to create it again.\n",
-		         run->state.set.name);
+		add_lacking_token(run, &out);
 	if (run->options->snapshot_path)
 		buf_addf(&out, "\nThe present data is saved to %s first.\n", run->options->snapshot_path);
 	else
@@ -233,7 +269,7 @@ static int hint_to_go_on(const struct restore_run *run, struct err *err)
 /* After the last byte, Consul and each follower load the data, and show no progress. 0: the user has given a time. */
 static int64_t idle_ms(const struct restore_run *run)
 {
-	return run->cluster->idle_ms > 0 ? TIMEOUT_MS + RECONCILE_LOAD_MS(run->file.info.bytes) : 0;
+	return run->cluster->idle_ms > 0 ? RESTORE_TIMEOUT_MS + RECONCILE_LOAD_MS(run->file.info.bytes) : 0;
 }
 
 static void renew_clock(struct restore_run *run)
@@ -262,13 +298,24 @@ static int repair(struct restore_run *run, const struct progress *progress, stru
 {
 	const struct acl_caller caller = caller_of(run);
 	_cleanup_err_ struct err second = ERR_INIT;
-	int status = restore_repair(caller.client, &run->state, run->leader, &run->cluster->access, progress,
-	                            run->deadline_ms, err);
+	int status = owner_acls_write(&caller, &run->owner_acls, &run->saved, progress, err);
 
+	if (status == 0)
+		status = restore_repair(caller.client, &run->state, run->leader, &run->cluster->access, progress,
+		                        run->deadline_ms, err);
 	if (err->kind == ERR_INTERRUPTED ||
 	    client_tokens_repair(&caller, &run->tokens, progress, status < 0 ? &second : err) < 0)
 		return -1;
 	return status;
+}
+
+static int revive_token(struct restore_run *run, const struct progress *progress, struct err *err)
+{
+	const struct acl_caller caller = caller_of(run);
+
+	if (!access_is_secured(&run->state.set))
+		return saved_tokens_revive(&caller, &run->saved, err);
+	return restore_repair_acls(caller.client, &run->state, &run->cluster->access, progress, run->deadline_ms, err);
 }
 
 static int restore(struct restore_run *run, struct err *err)
@@ -277,9 +324,7 @@ static int restore(struct restore_run *run, struct err *err)
 	const struct progress progress = plain_progress(run->context, cluster);
 	FILE *output = run->context->output;
 
-	if (run->lacks_token && (restore_repair_acls(cluster->client, &run->state, &cluster->access, &progress,
-	                                             run->deadline_ms, err) < 0 ||
-	                         read_present(run, err) < 0))
+	if (run->lacks_token && (revive_token(run, &progress, err) < 0 || read_present(run, err) < 0))
 		return err_wrap(err, "cannot restore %s", run->file.shown);
 	if (run->options->snapshot_path &&
 	    save_snapshot_of(run->leader, cluster, run->options->snapshot_path, run->deadline_ms, output, err) < 0)
@@ -363,10 +408,13 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 {
 	const struct cmd_context *context = run->context;
 	const struct restore_options *options = run->options;
-	int64_t timeout_ms = global_timeout_ms(context->global, TIMEOUT_MS);
+	int64_t timeout_ms = global_timeout_ms(context->global, RESTORE_TIMEOUT_MS);
 
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
+	if (options->key_prefix)
+		return restore_keys(context, err);
+	run->file.visitor = (struct snapshot_visitor){ SNAPSHOT_TOKENS, saved_tokens_collect, &run->saved };
 	if (snapshot_file_read(context, context->words->operands.items[0], true, &run->file, err) < 0)
 		return -1;
 	run->deadline_ms = clock_monotonic_ms() + timeout_ms;
@@ -374,9 +422,10 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 		return -1;
 	if (options->dry_run != CHANGE_DRY_RUN_NONE)
 		return 0;
-	if (agree_and_restore(run, timeout_ms, err) < 0)
+	if (agree_and_restore(run, timeout_ms, err) < 0 || show_health(run, ret_exit_code, err) < 0)
 		return -1;
-	return show_health(run, ret_exit_code, err);
+	schedule_warn_if_off(context, run->cluster);
+	return 0;
 }
 
 static int run_restore(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -391,13 +440,15 @@ static int run_restore(const struct cmd_context *context, int *ret_exit_code, st
 
 	cluster_state_release(&run.state);
 	client_tokens_release(&run.tokens);
+	owner_acls_release(&run.owner_acls);
+	saved_tokens_release(&run.saved);
 	snapshot_file_release(&run.file);
 	return status;
 }
 
 const struct command cmd_snapshot_restore = {
 	.name = "snapshot restore",
-	.summary = "Replace Consul's data by that of a snapshot",
+	.summary = "Restore all data from a snapshot, or some keys",
 	.operands = "FILE|-",
 	.operands_min = 1,
 	.operands_max = 1,

@@ -12,11 +12,12 @@
 #include "consul/preflight/preflight.h"
 #include "consul/security/acl.h"
 #include "consul/security/client_secret.h"
+#include "consul/backup/hand_edits.h"
 #include "consul/backup/job_access.h"
+#include "consul/backup/remote_name.h"
 #include "consul/snapshot/save.h"
-#include "kube/objects/delete.h"
 #include "kube/objects/quota.h"
-#include "kube/rest/resource.h"
+#include "kube/rest/patch.h"
 #include "util/clock.h"
 #include "util/cron.h"
 #include "util/format.h"
@@ -34,10 +35,20 @@ const struct option schedule_option_table[] = {
 	       .help = "When to save a snapshot, in cron's format, most often in UTC. \"" SCHEDULE_CRON
 	               "\" unless given: each day at 3:00."),
 	OPTION(struct schedule_options, request.keep, OPTION_INT, "keep", .key = "keep", .min = 1,
-	       .max = SCHEDULE_KEEP_MAX, .help = "How many snapshots to keep. 7 unless given."),
+	       .max = SCHEDULE_KEEP_MAX, .help = "How many of the newest snapshots to keep. 7 unless given."),
+	OPTION(struct schedule_options, request.periods[KEEP_DAILY], OPTION_INT, "keep-daily", .key = "keepDaily",
+	       .max = SCHEDULE_KEEP_MAX,
+	       .help = "Also keep the last snapshot of each day, for so many days that have one."),
+	OPTION(struct schedule_options, request.periods[KEEP_WEEKLY], OPTION_INT, "keep-weekly", .key = "keepWeekly",
+	       .max = SCHEDULE_KEEP_MAX, .help = "The same for weeks, which begin on Monday."),
+	OPTION(struct schedule_options, request.periods[KEEP_MONTHLY], OPTION_INT, "keep-monthly", .key = "keepMonthly",
+	       .max = SCHEDULE_KEEP_MAX, .help = "The same for months."),
 	OPTION(struct schedule_options, request.to.path, OPTION_STRING, "to", .key = "to", .value_name = "REMOTE",
 	       .help = "Copy each snapshot to this remote of rclone, such as s3:bucket/folder. '' ends that."),
 	SCHEDULE_REMOTE_OPTIONS(struct schedule_options, request.to),
+	OPTION(struct schedule_options, request.prunes_remote, OPTION_FLAG, "prune-remote", .key = "pruneRemote",
+	       .help = "The jobs remove old snapshots from the remote. On unless --prune-remote=false, which is for a "
+	               "bucket that removes them itself."),
 	OPTION(struct schedule_options, request.verifies, OPTION_FLAG, "verify", .key = "verify",
 	       .help =
 	           "Each job restores its snapshot into a throwaway server first. On unless --verify=false: it needs "
@@ -54,6 +65,9 @@ const struct option schedule_option_table[] = {
 	       .help = "Show the present schedule, and change nothing."),
 	OPTION(struct schedule_options, remove, OPTION_FLAG, "remove", .key = "remove",
 	       .help = "Remove the schedule. The saved snapshots stay."),
+	OPTION(struct schedule_options, release, OPTION_FLAG, "release",
+	       .help = "Let the jobs remove the snapshots that they hold since a loss of data. Shows them, and asks."),
+	OPTION(struct schedule_options, yes, OPTION_FLAG, "yes", .letter = 'y', .help = "With --release: do not ask."),
 	OPTION(struct schedule_options, skips_try, OPTION_FLAG, "skip-preflight",
 	       .help = "Do not try the servers and the remote from a pod first."),
 	CMD_OPTION_DRY_RUN(struct schedule_options, dry_run),
@@ -66,7 +80,7 @@ struct schedule_run {
 	struct consul_cluster *cluster;
 	struct cluster_state state;
 	const struct server *server;
-	cJSON *live; /* the CronJob; NULL: there is none */
+	cJSON *last; /* of schedule_read_last */
 	cJSON *set;  /* the servers' workload */
 	struct job_access access;
 	int64_t deadline_ms;
@@ -126,90 +140,6 @@ static int find_way(struct schedule_run *run, struct schedule_settings *servers,
 	return 0;
 }
 
-/* ------------------------------------------------------------------------------------------------ --show */
-
-static void print_age(FILE *output, int64_t now_s, const char *time)
-{
-	int64_t saved_s = 0;
-	_cleanup_free_ char *age = NULL;
-
-	if (!time || clock_parse_rfc3339(time, &saved_s) < 0) {
-		fputs("last saved   no job has completed yet\n", output);
-		return;
-	}
-	age = clock_format_age(now_s - saved_s);
-	fprintf(output, "last saved   %s (%s ago)\n", time, age);
-}
-
-static int show(struct schedule_run *run, struct err *err)
-{
-	const cJSON *live = run->live;
-	const char *cron = json_string_at(live, "spec.schedule"), *set = run->state.set.name;
-	FILE *output = run->context->output;
-	const struct schedule_settings settings = snapshot_pod_settings(json_at(live, SCHEDULE_TEMPLATE));
-	_cleanup_free_ char *shown = str_visible(cron ? cron : "", 0);
-	_cleanup_free_ char *remote = settings.remote.path ? str_visible(settings.remote.path, 0) : NULL;
-
-	if (!live) {
-		err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots", run->state.namespace_name, set);
-		return printed_hint_command(err, cluster_target(run->cluster), "to make one", "snapshot schedule");
-	}
-	fprintf(output, "schedule     %s%s\n", shown, json_bool_at(live, "spec.suspend", false) ? " (suspended)" : "");
-	if (settings.has_claim)
-		fprintf(output, "keeps        %" PRId64 " in persistentvolumeclaim/%s-snapshots\n", settings.keep, set);
-	if (remote)
-		fprintf(output, "keeps        %" PRId64 " in %s\n", settings.keep, remote);
-	fprintf(output, "verifies     %s\n", settings.verifies ? "yes" : "no");
-	print_age(output, run->state.taken_at, json_string_at(live, "status.lastSuccessfulTime"));
-	return 0;
-}
-
-/* ---------------------------------------------------------------------------------------------- --remove */
-
-static int delete_object(struct schedule_run *run, enum kube_resource resource, const char *suffix, const char *shown,
-                         struct err *err)
-{
-	_cleanup_free_ char *path = schedule_object_path(run->cluster, resource, suffix);
-	_cleanup_json_secret_ cJSON *live = NULL;
-	const bool is_real = run->options->dry_run == CMD_DRY_RUN_NONE;
-	bool deleted = false;
-
-	if (schedule_read_object(run->cluster, path, run->deadline_ms, &live, err) < 0)
-		return -1;
-	if (!manifest_is_ours(live))
-		return 0;
-	if (is_real && kube_delete_as_seen(run->cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
-	                                   run->deadline_ms, &deleted, err) < 0)
-		return err_wrap(err, "cannot delete %s/%s%s", shown, run->state.set.name, suffix);
-	fprintf(run->context->output, "%s/%s%s deleted%s\n", shown, run->state.set.name, suffix,
-	        is_real ? "" : " (dry run)");
-	return 0;
-}
-
-/* The token first: without its Secret it would stay in Consul. */
-static int remove_schedule(struct schedule_run *run, struct err *err)
-{
-	const struct schedule_settings settings = snapshot_pod_settings(json_at(run->live, SCHEDULE_TEMPLATE));
-	struct consul_cluster *cluster = run->cluster;
-	_cleanup_free_ char *remote = settings.remote.path ? str_visible(settings.remote.path, 0) : NULL;
-
-	if (!run->live)
-		return run->options->request.is_of_file ? 0 : show(run, err);
-	if (run->options->dry_run == CMD_DRY_RUN_NONE && settings.acls &&
-	    snapshot_token_remove(cluster->client, &run->state, run->server, &cluster->access, run->deadline_ms, err) <
-	        0)
-		return -1;
-	if (delete_object(run, KUBE_CRONJOBS, "-snapshot", "cronjob.batch", err) < 0 ||
-	    delete_object(run, KUBE_SECRETS, "-snapshot", "secret", err) < 0)
-		return -1;
-	if (settings.has_claim)
-		fprintf(run->context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
-		        run->state.set.name);
-	if (remote)
-		fprintf(run->context->output, "The copied snapshots stay in %s.\n", remote);
-	return 0;
-}
-
 /* ------------------------------------------------------------------------------------------------ making */
 
 static const struct apply_object *object_of(const struct apply_list *list, const char *kind)
@@ -258,6 +188,41 @@ static int check(struct schedule_run *run, struct apply_list *list, struct err *
 	return 0;
 }
 
+static void warn_of_removals(const struct schedule_run *run, const struct apply_list *list)
+{
+	const struct apply_object *claim = object_of(list, "PersistentVolumeClaim");
+	_cleanup_strv_ struct strv sentences = STRV_INIT;
+
+	schedule_list_removals(run->last, cron_job_of(list)->json, claim && claim->live, run->state.taken_at,
+	                       &sentences);
+	for (size_t i = 0; i < sentences.count; i++)
+		cmd_notify(run->context, "Warning: %s.", sentences.items[i]);
+}
+
+static int move_hand_edits(const struct schedule_run *run, const struct apply_object *job, struct err *err)
+{
+	const struct kube_patch patch = { .path = job->path,
+		                          .type = KUBE_PATCH_APPLY,
+		                          .manager = HAND_EDITS_MANAGER,
+		                          .force = true,
+		                          .deadline_ms = run->deadline_ms };
+	cJSON *edits = hand_edits_moved(job->json, run->last);
+
+	if (edits && kube_patch(run->cluster->client, &patch, edits, NULL, err) < 0)
+		return err_wrap(err,
+		                "the schedule is changed, but lacks your edits of container " SNAPSHOT_POD_CONTAINER);
+	return 0;
+}
+
+/* The copy only counts while there is no CronJob, so a user may lack the right to delete it. */
+static void delete_copy(const struct schedule_run *run)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	if (schedule_delete_object(run->context, run->cluster, KUBE_CONFIGMAPS, "configmap", true, &failure) < 0)
+		cmd_notify(run->context, "Warning: %s", failure.message);
+}
+
 static int apply(struct schedule_run *run, struct apply_list *list, struct err *err)
 {
 	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
@@ -274,7 +239,11 @@ static int apply(struct schedule_run *run, struct apply_list *list, struct err *
 		fprintf(run->context->output, "%s %s%s\n", list->items[i].resource,
 		        apply_change_name(list->items[i].change), dry_run == CMD_DRY_RUN_NONE ? "" : " (dry run)");
 	}
-	return 0;
+	if (dry_run != CMD_DRY_RUN_NONE)
+		return 0;
+	if (schedule_is_removed(run->last))
+		delete_copy(run);
+	return move_hand_edits(run, cron_job_of(list), err);
 }
 
 /* The bytes that the claim has, or will have; negative: not known. */
@@ -311,6 +280,14 @@ static int warn_of_size(const struct schedule_run *run, int64_t keep, double roo
 	return 0;
 }
 
+static int64_t most_kept(const cJSON *cron_job)
+{
+	const struct schedule_settings settings = snapshot_pod_settings(json_at(cron_job, SCHEDULE_TEMPLATE));
+
+	return settings.keep + settings.periods[KEEP_DAILY] + settings.periods[KEEP_WEEKLY] +
+	       settings.periods[KEEP_MONTHLY];
+}
+
 static bool has_changed(const struct apply_list *list)
 {
 	for (size_t i = 0; i < list->count; i++)
@@ -329,8 +306,10 @@ static int make(struct schedule_run *run, struct err *err)
 	const struct apply_object *claim;
 
 	if (find_way(run, &servers, err) < 0 ||
-	    schedule_plan(cluster, &options->request, servers, run->deadline_ms, &list, err) < 0 ||
-	    check(run, &list, err) < 0 || apply(run, &list, err) < 0)
+	    schedule_plan(cluster, &options->request, servers, run->deadline_ms, &list, err) < 0)
+		return -1;
+	warn_of_removals(run, &list);
+	if (check(run, &list, err) < 0 || apply(run, &list, err) < 0)
 		return -1;
 	if (servers.acls && is_real &&
 	    snapshot_token_add(cluster->client, &run->state, run->server, &cluster->access, &(struct lease_check){ 0 },
@@ -339,28 +318,17 @@ static int make(struct schedule_run *run, struct err *err)
 	claim = object_of(&list, "PersistentVolumeClaim");
 	if (!is_real || !claim || (options->request.is_of_file && !has_changed(&list)))
 		return 0;
-	return warn_of_size(run, snapshot_pod_settings(json_at(cron_job_of(&list)->json, SCHEDULE_TEMPLATE)).keep,
-	                    claim_bytes(claim), err);
+	return warn_of_size(run, most_kept(cron_job_of(&list)->json), claim_bytes(claim), err);
 }
 
 /* ------------------------------------------------------------------------------------------------ running */
 
-/* A remote is "NAME:PATH", or a connection string such as ":s3,env_auth:PATH". All who may list pods can read it. */
-int schedule_check_remote(const char *path, const char *option, struct err *err)
+void schedule_note_given(struct schedule_request *request, const struct option_words *words)
 {
-	static const char *const secrets[] = { "secret_access_key=", "pass=",    "password=", "token=",       ",key=",
-		                               "key_pem=",           "sas_url=", "secret=",   "credentials=", NULL };
-
-	if (str_is_empty(path))
-		return 0;
-	if (str_has_any_nocase(path, secrets))
-		return err_set(err, ERR_USAGE, "%s: keep keys and passwords in the Secret of --remote-secret", option);
-	if (strchr("-/.", *path) || !strchr(path + 1, ':') || strchr(path, '$') || str_has_control(path) ||
-	    strstr(path, "://") == strchr(path, ':'))
-		return err_set(err, ERR_USAGE,
-		               "%s: \"%s\" is not a remote of rclone without \"$\", such as s3:bucket/folder", option,
-		               path);
-	return 0;
+	request->says_verifies = option_was_given(words, "verify");
+	request->says_prunes_remote = option_was_given(words, "prune-remote");
+	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
+		request->says_period[period] = option_was_given(words, keep_period_names[period].option);
 }
 
 int schedule_check_options(const struct schedule_options *options, struct err *err)
@@ -369,11 +337,13 @@ int schedule_check_options(const struct schedule_options *options, struct err *e
 
 	if (options->show && options->remove)
 		return err_set(err, ERR_USAGE, "--show and --remove cannot be combined");
+	if (options->release && (options->show || options->remove))
+		return err_set(err, ERR_USAGE, "--release cannot be combined with --show or --remove");
 	if (options->request.cron && cron_parse(options->request.cron, &cron, err) < 0) {
 		err->kind = ERR_USAGE;
 		return err_wrap(err, "--schedule");
 	}
-	return schedule_check_remote(options->request.to.path, "--to", err);
+	return remote_name_check(options->request.to.path, "--to", err);
 }
 
 static int run_steps(struct schedule_run *run, struct err *err)
@@ -383,13 +353,20 @@ static int run_steps(struct schedule_run *run, struct err *err)
 	if (schedule_check_options(options, err) < 0)
 		return -1;
 	run->deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, TIMEOUT_MS);
-	if (connect_open(run->context, &run->cluster, err) < 0 ||
-	    choose_server(run->context, NULL, &run->state, &run->server, err) < 0 ||
-	    schedule_read_cron_job(run->cluster, run->deadline_ms, &run->live, err) < 0)
+	if (connect_open(run->context, &run->cluster, err) < 0)
 		return -1;
 	if (options->show)
-		return show(run, err);
-	return options->remove ? remove_schedule(run, err) : make(run, err);
+		return schedule_show(run->context, run->cluster, err);
+	if (options->remove)
+		return schedule_remove(run->context, run->cluster, options, err);
+	if (options->release)
+		return schedule_release(run->context, options, err);
+	if (choose_server(run->context, NULL, &run->state, &run->server, err) < 0 ||
+	    schedule_read_last(run->cluster, run->deadline_ms, &run->last, err) < 0 || make(run, err) < 0)
+		return -1;
+	if (!options->request.is_of_file && !schedule_is_removed(run->last))
+		schedule_warn_if_off(run->context, run->cluster);
+	return 0;
 }
 
 int schedule_run(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
@@ -397,7 +374,7 @@ int schedule_run(const struct cmd_context *context, const struct schedule_option
 	struct schedule_run run = { .context = context, .options = options, .state = CLUSTER_STATE_INIT };
 	int status = run_steps(&run, err);
 
-	cJSON_Delete(run.live);
+	cJSON_Delete(run.last);
 	cJSON_Delete(run.set);
 	job_access_release(&run.access);
 	cluster_state_release(&run.state);
@@ -409,7 +386,9 @@ static int run_schedule(const struct cmd_context *context, int *ret_exit_code, s
 	struct schedule_options options = *(const struct schedule_options *)context->options;
 
 	(void)ret_exit_code;
-	options.request.says_verifies = option_was_given(context->words, "verify");
+	if (options.release && context->words->typed.count > 0)
+		return err_set(err, ERR_USAGE, "--release changes no setting of the schedule: run two commands");
+	schedule_note_given(&options.request, context->words);
 	return schedule_run(context, &options, err);
 }
 

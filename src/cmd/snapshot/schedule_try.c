@@ -7,6 +7,18 @@
 /* For each pod: its node pulls the image first. */
 #define TRY_MS ((int64_t)5 * 60 * 1000)
 
+void schedule_print_warnings(const struct cmd_context *context, const char *output)
+{
+	while (*output) {
+		_cleanup_free_ char *line = str_next_line(&output);
+		_cleanup_free_ char *shown =
+		    str_starts_with(line, "warning: ") ? redact_quote(line + strlen("warning: ")) : NULL;
+
+		if (shown)
+			cmd_notify(context, "Warning: %s", shown);
+	}
+}
+
 static int try_in_pod(const struct cmd_context *context, struct consul_cluster *cluster, const cJSON *template,
                       bool is_remote, struct err *err)
 {
@@ -15,18 +27,11 @@ static int try_in_pod(const struct cmd_context *context, struct consul_cluster *
 		.deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, TRY_MS),
 	};
 	_cleanup_free_ char *said = NULL;
-	_cleanup_strv_ struct strv lines = STRV_INIT;
 
 	if (temporary_pod_open(&pod, template, is_remote ? SNAPSHOT_POD_REMOTE : SNAPSHOT_POD_SERVERS, err) < 0 ||
-	    temporary_pod_run(&pod, is_remote ? "try_remote" : "VERIFY=false try_servers", &said, err) < 0)
+	    temporary_pod_run(&pod, is_remote ? "try_remote" : "try_servers", &said, err) < 0)
 		return -1;
-	strv_split(&lines, said, '\n');
-	for (size_t i = 0; i < lines.count; i++) {
-		_cleanup_free_ char *line = redact_quote(lines.items[i]);
-
-		if (str_starts_with(line, "warning: "))
-			cmd_notify(context, "W%s", line + 1);
-	}
+	schedule_print_warnings(context, said);
 	if (is_remote || !snapshot_pod_settings(template).verifies ||
 	    temporary_pod_run(&pod, "start_server", &said, err) == 0)
 		return 0;

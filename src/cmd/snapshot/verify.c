@@ -52,15 +52,17 @@ static int rehearse(const struct cmd_context *context, const struct snapshot_fil
 {
 	const struct verify_options *options = context->options;
 	_cleanup_temporary_pod_ struct temporary_pod pod = { 0 };
-	_cleanup_json_ cJSON *set = NULL, *template = NULL;
+	_cleanup_json_ cJSON *set = NULL, *template = NULL, *resources = NULL;
 	struct schedule_settings settings;
 
-	if (connect_open(context, &pod.cluster, err) < 0 || read_servers(context, pod.cluster, &set, err) < 0)
+	if (connect_open(context, &pod.cluster, err) < 0 || read_servers(context, pod.cluster, &set, err) < 0 ||
+	    schedule_read_resources(pod.cluster, set, &resources, err) < 0)
 		return -1;
 	settings = (struct schedule_settings){
 		.namespace_name = pod.cluster->namespace_name,
 		.name = cluster_name(pod.cluster),
 		.set = set,
+		.resources = resources,
 		.assigns_ids = !set && places_assigns_ids(pod.cluster),
 		.image = options->image ? options->image : json_string_at(manifest_consul_container(set), "image"),
 		.environment = &(cJSON){ .type = cJSON_Array },

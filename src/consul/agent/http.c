@@ -63,6 +63,7 @@ static struct kube_tunnel_call request_of(const struct agent_call *call)
 		.method = call->method,
 		.path = call->path,
 		.body = call->body,
+		.body_length = call->body_length,
 		.file = call->file,
 		.file_size = call->file_size,
 		.sink = call->sink,

@@ -1,10 +1,22 @@
 #include "consul/backup/schedule.h"
 
+#include <inttypes.h>
+
+#include "consul/backup/hand_edits.h"
 #include "consul/backup/stored.h"
+#include "consul/manifest/snapshot_resources.h"
+#include "consul/manifest/values.h"
 #include "consul/model/labels.h"
+#include "kube/rest/batch.h"
+#include "kube/rest/patch.h"
+#include "util/clock.h"
+#include "util/cron.h"
+#include "util/format.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/random.h"
+
+#define COPY_KEY "cronjob"
 
 char *schedule_object_path(const struct consul_cluster *cluster, enum kube_resource resource, const char *suffix)
 {
@@ -25,14 +37,119 @@ int schedule_read_object(const struct consul_cluster *cluster, const char *path,
 	return err_move(err, &failure);
 }
 
-int schedule_read_cron_job(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
+int schedule_read_last(const struct consul_cluster *cluster, int64_t deadline_ms, cJSON **ret_json, struct err *err)
 {
 	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS, "-snapshot");
+	_cleanup_free_ char *path_of_copy = schedule_object_path(cluster, KUBE_CONFIGMAPS, "-snapshot");
+	_cleanup_json_ cJSON *copy = NULL;
+	const char *text;
 
-	if (cluster->client && schedule_read_object(cluster, path, deadline_ms, ret_json, err) < 0)
+	if (!cluster->client)
+		return 0;
+	if (schedule_read_object(cluster, path, deadline_ms, ret_json, err) < 0)
 		return -1;
-	if (!manifest_is_ours(*ret_json))
-		cJSON_Delete(TAKE(*ret_json));
+	if (manifest_is_ours(*ret_json))
+		return 0;
+	cJSON_Delete(TAKE(*ret_json));
+	if (kube_get_optional(cluster->client, path_of_copy, deadline_ms, &copy, err) < 0)
+		return -1;
+	text = json_string_at(copy, "data." COPY_KEY);
+	if (text && manifest_is_ours(copy))
+		*ret_json = json_parse_or_null(text, strlen(text));
+	return 0;
+}
+
+bool schedule_is_removed(const cJSON *last)
+{
+	return last && !json_get(last, "metadata");
+}
+
+int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_job, int64_t deadline_ms,
+                       struct err *err)
+{
+	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CONFIGMAPS, "-snapshot");
+	_cleanup_free_ char *text =
+	    json_text_take(json_object("spec", cJSON_Duplicate(json_get(cron_job, "spec"), true), "status",
+	                               cJSON_Duplicate(json_get(cron_job, "status"), true), NULL));
+	const struct kube_patch patch = {
+		.path = path, .type = KUBE_PATCH_APPLY, .manager = MANIFEST_MANAGED_BY, .deadline_ms = deadline_ms
+	};
+	_cleanup_json_ cJSON *present = NULL;
+
+	if (schedule_read_object(cluster, path, deadline_ms, &present, err) < 0)
+		return -1;
+	if (present && !manifest_is_ours(present))
+		return err_set(err, ERR_REFUSED, "another tool has made configmap/%s-snapshot", cluster_name(cluster));
+	/* clang-format off */
+	return kube_patch(cluster->client, &patch, json_object(
+		"apiVersion", json_string("v1"),
+		"kind", json_string("ConfigMap"),
+		"metadata", json_object("name", json_stringf("%s-snapshot", cluster_name(cluster)),
+					"labels", cJSON_Duplicate(json_at(cron_job, "metadata.labels"), true), NULL),
+		"data", json_object(COPY_KEY, json_string(text), NULL),
+		NULL), NULL, err);
+	/* clang-format on */
+}
+
+int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err)
+{
+	static const enum kube_resource kinds[] = { KUBE_CRONJOBS, KUBE_CONFIGMAPS, KUBE_CLAIMS };
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, deadline_ms);
+	_cleanup_strv_ struct strv names = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
+		kube_batch_get(&batch, kube_selector_path(kinds[i], cluster->namespace_name,
+		                                          "app.kubernetes.io/component=" SCHEDULE_COMPONENT));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	for (size_t i = 0; i < batch.count; i++)
+		JSON_FOR_EACH (item, json_get(batch.calls[i]->json, "items")) {
+			const char *name = json_string_at(item, "metadata.labels|app.kubernetes.io/instance");
+
+			if (name && manifest_is_ours(item))
+				strv_add_once(&names, name);
+		}
+	if (names.count == 1)
+		replace_string(&cluster->name, xstrdup(names.items[0]));
+	if (names.count <= 1)
+		return 0;
+	list = list_names(&names);
+	return err_set(err, ERR_USAGE, "namespace %s has snapshots of %s: choose with --name", cluster->namespace_name,
+	               list);
+}
+
+/* Not by an apply, so that later applies of this program and of other tools leave the annotation. */
+int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, int64_t deadline_ms, struct err *err)
+{
+	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS, "-snapshot");
+	_cleanup_free_ char *time = clock_format_rfc3339(time_s);
+	const struct kube_patch patch = { .path = path, .manager = MANIFEST_MANAGED_BY, .deadline_ms = deadline_ms };
+
+	/* clang-format off */
+	return kube_patch(cluster->client, &patch, json_object(
+		"spec", json_object("jobTemplate", json_object("spec", json_object("template", json_object(
+			"metadata", json_object("annotations", json_object(SCHEDULE_ANNOTATION_RELEASED, json_string(time), NULL), NULL),
+			NULL), NULL), NULL), NULL),
+		NULL), NULL, err);
+	/* clang-format on */
+}
+
+int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)
+{
+	_cleanup_batch_ struct kube_batch batch =
+	    KUBE_BATCH(cluster->client, clock_monotonic_ms() + CLUSTER_OBSERVE_MS);
+	const struct kube_call *quotas, *ranges;
+
+	if (!cluster->client) {
+		*ret_json = snapshot_resources(set, NULL, NULL);
+		return 0;
+	}
+	quotas = kube_batch_get(&batch, kube_list_path(KUBE_QUOTAS, cluster->namespace_name, NULL));
+	ranges = kube_batch_get(&batch, kube_list_path(KUBE_LIMIT_RANGES, cluster->namespace_name, NULL));
+	if (kube_batch_wait(&batch, err) < 0)
+		return -1;
+	*ret_json = snapshot_resources(set, quotas->json, ranges->json);
 	return 0;
 }
 
@@ -42,7 +159,7 @@ static int read_present(const struct consul_cluster *cluster, int64_t deadline_m
 {
 	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CLAIMS, "-snapshots");
 
-	if (schedule_read_cron_job(cluster, deadline_ms, ret_job, err) < 0)
+	if (schedule_read_last(cluster, deadline_ms, ret_job, err) < 0)
 		return -1;
 	*ret = snapshot_pod_settings(json_at(*ret_job, SCHEDULE_TEMPLATE));
 	if (ret->has_claim && schedule_read_object(cluster, path, deadline_ms, ret_claim, err) < 0)
@@ -60,8 +177,11 @@ int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJS
 
 	if (read_present(cluster, deadline_ms, &job, &claim, &present, err) < 0)
 		return -1;
+	*ret_keys = NULL;
+	if (!job || schedule_is_removed(job))
+		return 0;
 	/* clang-format off */
-	*ret_keys = !job ? NULL : json_object(
+	*ret_keys = json_object(
 		"schedule", json_string(present.cron),
 		"keep", present.keep > 0 ? json_int(present.keep) : NULL,
 		"to", json_string(present.remote.path),
@@ -71,8 +191,12 @@ int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJS
 		"verify", present.is_of_earlier_release ? NULL : json_bool(present.verifies),
 		"storageSize", json_string(present.storage_size),
 		"storageClass", json_string(present.storage_class),
+		"pruneRemote", present.spares_remote ? json_bool(false) : NULL,
 		NULL);
 	/* clang-format on */
+	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
+		if (present.periods[period] > 0)
+			json_set(*ret_keys, keep_period_names[period].key, json_int(present.periods[period]));
 	return 0;
 }
 
@@ -92,6 +216,10 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 	settings->verifies = request->says_verifies           ? request->verifies
 	                     : present->is_of_earlier_release ? !request->is_of_file
 	                                                      : present->verifies || !present->image;
+	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
+		settings->periods[period] =
+		    request->says_period[period] ? request->periods[period] : present->periods[period];
+	settings->spares_remote = request->says_prunes_remote ? !request->prunes_remote : present->spares_remote;
 	settings->series = first_of(NULL, present->series, settings->series);
 	settings->remote = (struct snapshot_remote){ .path = first_of(to->path, was->path, ""),
 		                                     .secret = first_of(to->secret, was->secret, NULL),
@@ -116,11 +244,14 @@ int schedule_plan(const struct consul_cluster *cluster, const struct schedule_re
 {
 	struct schedule_settings settings = servers, present;
 	_cleanup_json_secret_ cJSON *objects = NULL, *job = NULL, *claim = NULL;
+	_cleanup_json_ cJSON *resources = NULL, *values = values_of(servers.set);
 	_cleanup_secret_ char *token = NULL, *series = NULL;
 
 	if ((settings.acls && random_uuid(&token, err) < 0) || random_uuid(&series, err) < 0 ||
-	    read_present(cluster, deadline_ms, &job, &claim, &present, err) < 0)
+	    read_present(cluster, deadline_ms, &job, &claim, &present, err) < 0 ||
+	    schedule_read_resources(cluster, servers.set, &resources, err) < 0)
 		return -1;
+	settings.resources = resources;
 	series[STORED_SERIES_LENGTH] = '\0';
 	settings.namespace_name = cluster->namespace_name;
 	settings.name = cluster->name;
@@ -133,6 +264,8 @@ int schedule_plan(const struct consul_cluster *cluster, const struct schedule_re
 		cJSON *json = cJSON_DetachItemFromArray(objects, 0);
 		const char *kind = json_string_at(json, "kind");
 
+		if (str_equal(kind, "CronJob"))
+			hand_edits_keep(json, job, !json_get(values, VALUES_SNAPSHOT_RESOURCES));
 		apply_list_add(ret_objects, json)->create_only =
 		    str_equal(kind, "Secret") || (str_equal(kind, "PersistentVolumeClaim") && !request->storage_size &&
 		                                  !(claim && request->storage_class));
@@ -141,4 +274,64 @@ int schedule_plan(const struct consul_cluster *cluster, const struct schedule_re
 	    0)
 		return -1;
 	return cluster->client ? apply_read(cluster->client, ret_objects, deadline_ms, err) : 0;
+}
+
+/* ------------------------------------------------------------------------------------- what is kept */
+
+char *schedule_kept_text(const struct schedule_settings *settings)
+{
+	struct buf text = BUF_TEXT;
+
+	buf_addf(&text, "%" PRId64, settings->keep);
+	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
+		if (settings->periods[period] > 0)
+			buf_addf(&text, " + %" PRId64 " %s", settings->periods[period], keep_period_names[period].word);
+	return buf_detach(&text);
+}
+
+/* Seconds in which the CronJob is due so often. 0: not known. */
+static int64_t time_for(const cJSON *cron_job, int64_t runs, int64_t now_s)
+{
+	const char *text = json_string_at(cron_job, "spec.schedule");
+	_cleanup_err_ struct err unread = ERR_INIT;
+	struct cron cron;
+	int64_t newest, oldest;
+
+	if (!text || cron_parse(text, &cron, &unread) < 0)
+		return 0;
+	oldest = newest = cron_previous(&cron, now_s);
+	for (int64_t i = 0; i < runs && i < SCHEDULE_KEEP_MAX && oldest > 0; i++)
+		oldest = cron_previous(&cron, oldest);
+	return oldest > 0 ? newest - oldest : 0;
+}
+
+void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old_claim, int64_t now_s,
+                            struct strv *sentences)
+{
+	const struct schedule_settings before = snapshot_pod_settings(json_at(last, SCHEDULE_TEMPLATE));
+	const struct schedule_settings after = snapshot_pod_settings(json_at(wanted, SCHEDULE_TEMPLATE));
+	const int64_t span_before = time_for(last, before.keep, now_s), span = time_for(wanted, after.keep, now_s);
+	_cleanup_free_ char *kept_before = schedule_kept_text(&before), *kept = schedule_kept_text(&after);
+	_cleanup_free_ char *age_before = clock_format_age(span_before), *age = clock_format_age(span);
+	bool keeps_fewer = after.keep < before.keep, has_periods = false;
+
+	for (enum keep_period period = 0; period < KEEP_PERIODS; period++) {
+		keeps_fewer |= after.periods[period] < before.periods[period];
+		has_periods |= after.periods[period] > 0;
+	}
+	if (keeps_fewer)
+		strv_addf(sentences, "the next job removes older snapshots: it keeps %s instead of %s", kept,
+		          kept_before);
+	else if (!has_periods && span > 0 && span * 2 <= span_before)
+		strv_addf(sentences,
+		          "the jobs will remove a snapshot after %s instead of %s; --keep-daily keeps older ones", age,
+		          age_before);
+	if (has_old_claim && !before.has_claim)
+		strv_addf(sentences,
+		          "the claim exists already: of this cluster's snapshots there, the next job keeps %s and "
+		          "removes the older ones",
+		          kept);
+	if (before.spares_remote && !after.spares_remote && after.remote.path)
+		strv_addf(sentences, "the next job removes older snapshots from the remote: it keeps %s instead of all",
+		          kept);
 }

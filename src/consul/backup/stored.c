@@ -17,6 +17,21 @@ static bool cut_suffix(char *text, const char *suffix)
 	return true;
 }
 
+/* Removes the part with the numbers from the end of text. */
+static void cut_numbers(char *text, int64_t *numbers)
+{
+	char *part = strrchr(text, '.');
+	_cleanup_strv_ struct strv fields = STRV_INIT;
+
+	if (part && part[1] == 'k' && !strchr(part, 'T')) {
+		strv_split(&fields, part + 1, '-');
+		*part = '\0';
+	}
+	for (size_t i = 0; i < STORED_NUMBERS; i++)
+		if (i >= fields.count || !*fields.items[i] || str_to_int64(fields.items[i] + 1, &numbers[i]) < 0)
+			numbers[i] = -1;
+}
+
 /* From its end. A name has only the letters of Kubernetes' names and of the time, so it is safe as that of a local
  * file. */
 static bool read_name(const char *name, struct stored_snapshot *ret)
@@ -28,6 +43,7 @@ static bool read_name(const char *name, struct stored_snapshot *ret)
 	    !cut_suffix(rest, ".snap"))
 		return false;
 	ret->is_verified = cut_suffix(rest, ".verified");
+	cut_numbers(rest, ret->numbers);
 	part = strrchr(rest, '-');
 	if (part && strlen(part + 1) == STORED_SERIES_LENGTH) {
 		memcpy(ret->series, part + 1, sizeof(ret->series));
@@ -61,13 +77,18 @@ void stored_list_add(struct stored_list *list, const char *listing, bool is_remo
 	strv_split(&lines, listing, '\n');
 	for (size_t i = 0; i < lines.count; i++) {
 		struct stored_snapshot item = { .is_remote = is_remote };
-		char *space = strchr(lines.items[i], ' ');
+		_cleanup_strv_ struct strv words = STRV_INIT;
+		const char *held = strstr(lines.items[i], " held ");
 
-		if (!space)
+		strv_split(&words, lines.items[i], ' ');
+		if (words.count < 2 || str_to_uint64(words.items[0], &item.bytes) < 0 ||
+		    !read_name(words.items[1], &item))
 			continue;
-		*space = '\0';
-		if (str_to_uint64(lines.items[i], &item.bytes) == 0 && read_name(space + 1, &item))
-			*ARRAY_PUSH(list->items, list->count) = item;
+		if (words.count > 2 && !str_equal(words.items[2], "-"))
+			item.cluster_id = str_visible(words.items[2], 0);
+		if (held)
+			item.held_because = str_visible(held + strlen(" held "), 0);
+		*ARRAY_PUSH(list->items, list->count) = item;
 	}
 	if (list->count > 1)
 		qsort(list->items, list->count, sizeof(*list->items), compare);
@@ -78,6 +99,8 @@ void stored_list_release(struct stored_list *list)
 	for (size_t i = 0; i < list->count; i++) {
 		free(list->items[i].name);
 		free(list->items[i].cluster);
+		free(list->items[i].cluster_id);
+		free(list->items[i].held_because);
 	}
 	free(list->items);
 	*list = (struct stored_list){ 0 };

@@ -10,6 +10,9 @@
 #define INTERVAL_MS ((int64_t)250)
 #define REQUEST_MS  ((int64_t)5 * 1000)
 
+/* A quota counts the last temporary pod until that has ended. */
+#define QUOTA_MS ((int64_t)20 * 1000)
+
 /* How long a Job stays after its pod has ended, so that a run can still read the reason. */
 enum { ENDED_SECONDS = 15 };
 
@@ -106,7 +109,7 @@ static int read_warning(const struct temporary_pod *pod, char **ret_words, struc
 }
 
 /* A node tries a failed pull again: that counts only when the kubelet has given up once, and waits. */
-static int check_pod(const struct temporary_pod *pod, bool is_last, struct err *err)
+static int check_pod(const struct temporary_pod *pod, bool is_last, bool awaits_quota, struct err *err)
 {
 	const struct server *server = &pod->server;
 	const struct kube_container *container = server->container;
@@ -123,7 +126,7 @@ static int check_pod(const struct temporary_pod *pod, bool is_last, struct err *
 		                                                           : "Failed");
 	if ((!server->has_pod || is_last) && read_warning(pod, &warning, err) < 0)
 		return -1;
-	if (!server->has_pod && warning)
+	if (!server->has_pod && warning && !(awaits_quota && strstr(warning, "exceeded quota")))
 		return err_set(err, ERR_FORBIDDEN, "%s", warning);
 	if (!is_last)
 		return 0;
@@ -136,11 +139,12 @@ static int check_pod(const struct temporary_pod *pod, bool is_last, struct err *
 static int wait_for_pod(struct temporary_pod *pod, struct err *err)
 {
 	struct poller poller = poller_on(pod->cluster, INTERVAL_MS, pod->deadline_ms);
+	const int64_t quota_ms = clock_monotonic_ms() + QUOTA_MS;
 
 	while (poller_next(&poller, err) && read_pod(pod, pod->deadline_ms + REQUEST_MS, err) == 0) {
 		if (pod->server.container && pod->server.container->running)
 			return 0;
-		if (check_pod(pod, poller_is_last(&poller), err) < 0)
+		if (check_pod(pod, poller_is_last(&poller), clock_monotonic_ms() < quota_ms, err) < 0)
 			break;
 	}
 	return -1;

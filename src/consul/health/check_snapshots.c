@@ -1,6 +1,7 @@
-/* Findings 540, 541 and 546: the schedule for snapshots. */
+/* Findings 540, 541 and 546 to 548: the schedule for snapshots. */
 #include "consul/health/diagnosis.h"
 
+#include "consul/model/labels.h"
 #include "util/clock.h"
 #include "util/cron.h"
 #include "util/format.h"
@@ -61,7 +62,11 @@ static void check_schedule(struct diagnosis *diagnosis)
 		quote_job(schedule,
 		          diagnosis_add(diagnosis, FINDING_SNAPSHOT_JOB, NULL, "the last job for a snapshot %s; %s",
 		                        schedule->job_fails ? "has not succeeded" : "has a warning", message));
-	if (has_words && !is_overdue)
+	if (schedule->suspended && !is_overdue)
+		finding_set_command(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_OFF, NULL,
+		                                  "the schedule for snapshots is suspended; %s", message),
+		                    SCHEDULE_RESUME_COMMAND, diagnosis->set_word);
+	if ((has_words || schedule->suspended) && !is_overdue)
 		return;
 	finding = diagnosis_add(diagnosis, is_overdue ? FINDING_SNAPSHOTS_OVERDUE : FINDING_SNAPSHOTS_SCHEDULED, NULL,
 	                        "%s", message);
@@ -72,7 +77,9 @@ static void check_schedule(struct diagnosis *diagnosis)
 	                  : schedule->job_fails ? "its last job has not succeeded (schedule \"%s\")"
 	                                        : "its jobs fail, do not start, or do not end (schedule \"%s\")",
 	                  schedule->cron);
-	if (has_words && schedule->job_fails)
+	if (schedule->suspended)
+		finding_set_command(finding, SCHEDULE_RESUME_COMMAND, diagnosis->set_word);
+	else if (has_words && schedule->job_fails)
 		quote_job(schedule, finding);
 	else
 		finding_set_command(finding,
@@ -80,4 +87,26 @@ static void check_schedule(struct diagnosis *diagnosis)
 		                    diagnosis->set_word);
 }
 
-const struct diagnosis_check snapshot_checks[] = { { .cluster = check_schedule }, { 0 } };
+static void check_removed(struct diagnosis *diagnosis)
+{
+	if (diagnosis->state->schedule.was_removed)
+		finding_set_command(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_OFF, NULL,
+		                                  "no snapshots are saved: `uninstall` has removed the schedule"),
+		                    "kubectl consul snapshot schedule {set}");
+}
+
+static void check_held(struct diagnosis *diagnosis)
+{
+	const struct schedule_state *schedule = &diagnosis->state->schedule;
+
+	if (schedule->held_because)
+		finding_set_lookup(diagnosis_add(diagnosis, FINDING_SNAPSHOTS_HELD, NULL,
+		                                 "%lld snapshot%s held, since data may have been lost: %s",
+		                                 (long long)schedule->held_count,
+		                                 schedule->held_count == 1 ? " is" : "s are", schedule->held_because),
+		                   "kubectl consul snapshot list {set}");
+}
+
+const struct diagnosis_check snapshot_checks[] = {
+	{ .cluster = check_schedule }, { .cluster = check_removed }, { .cluster = check_held }, { 0 }
+};

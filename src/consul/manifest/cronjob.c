@@ -1,6 +1,7 @@
 #include "consul/manifest/cronjob.h"
 
 #include "consul/manifest/pod.h"
+#include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "util/json.h"
 
@@ -59,10 +60,15 @@ static cJSON *cron_job(const struct schedule_settings *settings)
 
 cJSON *schedule_render(const struct schedule_settings *settings)
 {
-	return json_array(token_secret(settings),
-			  settings->has_claim ? pod_claim(metadata(settings, "-snapshots"), settings->storage_class,
-							  settings->storage_size) : NULL,
-			  cron_job(settings));
+	_cleanup_json_ cJSON *values = values_of(settings->set);
+	cJSON *object, *objects = json_array(
+		token_secret(settings),
+		settings->has_claim ? pod_claim(metadata(settings, "-snapshots"), settings->storage_class, settings->storage_size) : NULL,
+		cron_job(settings));
+
+	cJSON_ArrayForEach (object, objects)
+		values_add(values, settings->name, object);
+	return objects;
 }
 
 /* clang-format on */

@@ -89,6 +89,14 @@ static const cJSON *owner_of_item(const cJSON *owner, const cJSON *item)
 	return NULL;
 }
 
+/* The owner of a field in an item of a list need not own the item's name. Returns part. */
+static cJSON *with_name(cJSON *part, const cJSON *item)
+{
+	if (cJSON_IsObject(part) && !json_get(part, "name"))
+		json_set(part, "name", cJSON_Duplicate(json_get(item, "name"), true));
+	return part;
+}
+
 /* What an owner has set of a value. New. */
 static cJSON *owned_part(const cJSON *value, const cJSON *owner)
 {
@@ -103,9 +111,16 @@ static cJSON *owned_part(const cJSON *value, const cJSON *owner)
 		if (below && item->string)
 			cJSON_AddItemToObject(part, item->string, owned_part(item, below));
 		else if (below)
-			cJSON_AddItemToArray(part, owned_part(item, below));
+			cJSON_AddItemToArray(part, with_name(owned_part(item, below), item));
 	}
 	return part;
+}
+
+cJSON *merge_part_of_others(const cJSON *live)
+{
+	_cleanup_(release_owners) struct owners owners = { 0 };
+
+	return read_owners(live, &owners) && owners.others ? owned_part(live, owners.others) : NULL;
 }
 
 /* ---------------------------------------------------------------------------------------- fields */

@@ -2,6 +2,7 @@
 
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/pod.h"
+#include "consul/manifest/values.h"
 #include "consul/model/labels.h"
 #include "consul/model/ports.h"
 #include "kube/objects/sidecar.h"
@@ -18,6 +19,12 @@
 
 /* A temporary pod ends then, even if its user's connection still seems to be open. */
 enum { TEMPORARY_SECONDS = 24 * 3600 };
+
+const struct keep_period_names keep_period_names[KEEP_PERIODS] = {
+	[KEEP_DAILY] = { "daily", "keep-daily", "keepDaily", "KEEP_DAILY" },
+	[KEEP_WEEKLY] = { "weekly", "keep-weekly", "keepWeekly", "KEEP_WEEKLY" },
+	[KEEP_MONTHLY] = { "monthly", "keep-monthly", "keepMonthly", "KEEP_MONTHLY" },
+};
 
 static cJSON *copy_at(const cJSON *object, const char *path)
 {
@@ -77,6 +84,23 @@ static cJSON *way_to_servers(const struct schedule_settings *settings)
 			? json_string(SNAPSHOT_TLS_DIRECTORY "/" MANIFEST_KEY_AUTHORITY) : NULL));
 }
 
+static cJSON *variable_from_field(const char *name, const char *path)
+{
+	return json_object("name", json_string(name),
+			   "valueFrom", json_object("fieldRef", json_object("apiVersion", json_string("v1"),
+									    "fieldPath", json_string(path), NULL), NULL),
+			   NULL);
+}
+
+/* Without a limit, Kubernetes gives the memory of the node. */
+static cJSON *variable_of_memory(void)
+{
+	return json_object("name", json_string("MEMORY_KIB"),
+			   "valueFrom", json_object("resourceFieldRef", json_object("resource", json_string("limits.memory"),
+										    "divisor", json_string("1Ki"), NULL), NULL),
+			   NULL);
+}
+
 /* Takes script, environment and mounts. */
 static cJSON *container(const struct schedule_settings *settings, const char *name, const char *image, cJSON *script,
 			cJSON *environment, cJSON *mounts)
@@ -84,13 +108,13 @@ static cJSON *container(const struct schedule_settings *settings, const char *na
 	cJSON *of_job = json_array(pod_env("CLUSTER", json_string(settings->name)),
 				   pod_env("SERIES", str_is_empty(settings->remote.path) ? NULL : json_string(settings->series)),
 				   pod_env("KEEP", json_stringf("%lld", (long long)settings->keep)),
-				   json_object("name", json_string("JOB"),
-					       "valueFrom", json_object("fieldRef", json_object(
-							"apiVersion", json_string("v1"),
-							"fieldPath", json_string("metadata.labels['controller-uid']"),
-							NULL), NULL),
-					       NULL));
+				   variable_from_field("JOB", "metadata.labels['controller-uid']"),
+				   variable_from_field("RELEASED", "metadata.annotations['" SCHEDULE_ANNOTATION_RELEASED "']"));
 
+	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
+		if (settings->periods[period] > 0)
+			cJSON_AddItemToArray(of_job, pod_env(keep_period_names[period].variable,
+							     json_stringf("%lld", (long long)settings->periods[period])));
 	return json_object(
 		"name", json_string(name),
 		"image", json_string(image),
@@ -98,6 +122,7 @@ static cJSON *container(const struct schedule_settings *settings, const char *na
 		"env", add_missing(add_missing(of_job, environment), common_environment(settings->has_claim)),
 		"securityContext", settings->set ? copy_at(manifest_consul_container(settings->set), "securityContext")
 						 : pod_container_security(),
+		"resources", cJSON_Duplicate(settings->resources, true),
 		"terminationMessagePolicy", json_string("FallbackToLogsOnError"),
 		"volumeMounts", add_missing(json_array(settings->has_claim ? pod_mount("snapshots", CLAIM_DIRECTORY, false) : NULL,
 						       pod_mount("tmp", "/tmp", false)),
@@ -109,11 +134,13 @@ static cJSON *save_container(const struct schedule_settings *settings, bool stor
 {
 	return container(
 		settings, SAVE_CONTAINER, settings->image,
-		json_stringf("%s%s%s%ssave\n%s", snapshot_script_common, snapshot_script_rehearsal, snapshot_script_save,
+		json_stringf("%s%s%s%s%s%ssave\n%s", snapshot_script_common, snapshot_script_rehearsal, snapshot_script_content,
+			     snapshot_script_save, stores ? snapshot_script_retention : "",
 			     stores ? snapshot_script_store : "", stores ? "store\n" : ""),
 		add_missing(way_to_servers(settings), json_array(
 			pod_env("CONSUL_HTTP_TOKEN_FILE", settings->acls ? json_string(TOKEN_DIRECTORY "/" MANIFEST_KEY_TOKEN) : NULL),
 			pod_env("VERIFY", json_string(settings->verifies ? "true" : "false")),
+			variable_of_memory(),
 			pod_env("REHEARSAL_PORT", json_stringf("%d", REHEARSAL_PORT)))),
 		json_array(settings->https || settings->files ? pod_mount("tls", SNAPSHOT_TLS_DIRECTORY, true) : NULL,
 			   settings->acls ? pod_mount("token", TOKEN_DIRECTORY, true) : NULL));
@@ -125,9 +152,11 @@ static cJSON *upload_container(const struct schedule_settings *settings)
 	const char *secret = unless_empty(remote->secret);
 	cJSON *json = container(
 		settings, SCHEDULE_UPLOAD, str_is_empty(remote->image) ? RCLONE_IMAGE : remote->image,
-		json_stringf("%s%s%sstore\n", snapshot_script_common, snapshot_script_remote, snapshot_script_store),
+		json_stringf("%s%s%s%sstore\n", snapshot_script_common, snapshot_script_retention, snapshot_script_remote,
+			     snapshot_script_store),
 		json_array(pod_env("REMOTE", json_string(remote->path)),
 			   pod_env("REMOTE_SETTINGS", json_string(REMOTE_DIRECTORY)),
+			   pod_env("PRUNE_REMOTE", settings->spares_remote ? json_string("false") : NULL),
 			   pod_env("HOME", json_string("/tmp"))),
 		json_array(secret ? pod_mount("remote", REMOTE_DIRECTORY, true) : NULL));
 
@@ -172,7 +201,7 @@ static cJSON *volumes(const struct schedule_settings *settings, const char *remo
 }
 
 /* Azure gives a pod the identity of its ServiceAccount only if it has that label. */
-cJSON *snapshot_pod_template(const struct schedule_settings *settings)
+static cJSON *plain_template(const struct schedule_settings *settings)
 {
 	const bool uploads = !str_is_empty(settings->remote.path);
 	const char *account = unless_empty(settings->remote.account);
@@ -201,9 +230,18 @@ cJSON *snapshot_pod_template(const struct schedule_settings *settings)
 
 /* clang-format on */
 
+cJSON *snapshot_pod_template(const struct schedule_settings *settings)
+{
+	_cleanup_json_ cJSON *values = values_of(settings->set);
+	cJSON *template = plain_template(settings);
+
+	values_add_to_job(values, template);
+	return template;
+}
+
 /* ------------------------------------------------------------------------------------ from a template */
 
-static const cJSON *container_named(const cJSON *template, const char *name)
+const cJSON *snapshot_pod_container(const cJSON *template, const char *name)
 {
 	const cJSON *found = json_named(json_at(template, "spec.containers"), name);
 
@@ -217,13 +255,15 @@ static const char *variable(const cJSON *of_container, const char *name)
 
 struct schedule_settings snapshot_pod_settings(const cJSON *template)
 {
-	const cJSON *save = container_named(template, SAVE_CONTAINER);
-	const cJSON *upload = container_named(template, SCHEDULE_UPLOAD);
+	const cJSON *save = snapshot_pod_container(template, SAVE_CONTAINER);
+	const cJSON *upload = snapshot_pod_container(template, SCHEDULE_UPLOAD);
 	const cJSON *all = json_at(template, "spec.volumes");
 	struct schedule_settings settings = {
 		.image = json_string_at(save, "image"),
 		.verifies = str_equal(variable(save, "VERIFY"), "true"),
 		.is_of_earlier_release = save && !variable(save, "VERIFY"),
+		.judges_by_size = save && !json_named(json_get(save, "env"), "RELEASED"),
+		.spares_remote = str_equal(variable(upload, "PRUNE_REMOTE"), "false"),
 		.series = variable(save, "SERIES"),
 		.has_claim = json_named(all, "snapshots"),
 		.acls = json_named(all, "token"),
@@ -235,6 +275,9 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template)
 
 	if (str_to_int64(variable(save, "KEEP"), &settings.keep) < 0)
 		settings.keep = 0;
+	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
+		if (str_to_int64(variable(save, keep_period_names[period].variable), &settings.periods[period]) < 0)
+			settings.periods[period] = 0;
 	return settings;
 }
 
@@ -260,10 +303,12 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 	} uses[] = {
 		[SNAPSHOT_POD_SERVERS] = { SAVE_CONTAINER, "tls", snapshot_script_rehearsal, snapshot_script_save },
 		[SNAPSHOT_POD_REHEARSAL] = { SAVE_CONTAINER, NULL, snapshot_script_rehearsal, "" },
-		[SNAPSHOT_POD_CLAIM] = { SAVE_CONTAINER, "snapshots", snapshot_script_store, "" },
-		[SNAPSHOT_POD_REMOTE] = { SCHEDULE_UPLOAD, "remote", snapshot_script_remote, "" },
+		[SNAPSHOT_POD_CLAIM] = { SAVE_CONTAINER, "snapshots", snapshot_script_retention,
+		                         snapshot_script_store },
+		[SNAPSHOT_POD_REMOTE] = { SCHEDULE_UPLOAD, "remote", snapshot_script_retention,
+		                          snapshot_script_remote },
 	};
-	const cJSON *like = container_named(template, uses[use].container);
+	const cJSON *like = snapshot_pod_container(template, uses[use].container);
 	cJSON *spec = copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);
 	cJSON *scripts = json_stringf("%s%s%s%s", snapshot_script_common, snapshot_script_temporary, uses[use].script,
 	                              uses[use].second_script);

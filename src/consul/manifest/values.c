@@ -504,6 +504,14 @@ int values_stored(const cJSON *annotations, cJSON **ret_values, struct err *err)
 	return 0;
 }
 
+cJSON *values_of(const cJSON *set)
+{
+	_cleanup_err_ struct err unread = ERR_INIT;
+	cJSON *values = NULL;
+
+	return values_stored(json_at(set, "metadata.annotations"), &values, &unread) == 0 ? values : NULL;
+}
+
 void values_certificate_names(const cJSON *values, struct strv *names)
 {
 	JSON_FOR_EACH (item, json_get(values, VALUES_NAMES)) {

@@ -79,6 +79,28 @@ static void add_to_pods(const cJSON *values, cJSON *set)
 	add_items(container, "volumeMounts", json_get(values, "volumeMounts"));
 }
 
+/* The job's own entries win. An injected sidecar would keep the job from completing. */
+static void add_job_entries(cJSON *metadata, const char *key, const cJSON *entries)
+{
+	JSON_FOR_EACH (entry, entries)
+		if (!json_get(json_get(metadata, key), entry->string) && !strstr(entry->string, "inject"))
+			replace(part(metadata, key, cJSON_CreateObject()), entry->string, entry);
+}
+
+void values_add_to_job(const cJSON *values, cJSON *template)
+{
+	cJSON *metadata = json_member(template, "metadata"), *spec = json_member(template, "spec");
+	const cJSON *nodes = json_at(values, "affinity.nodeAffinity");
+
+	add_job_entries(metadata, "labels", json_get(values, "podLabels"));
+	add_job_entries(metadata, "annotations", json_get(values, "podAnnotations"));
+	replace(spec, "nodeSelector", json_get(values, "nodeSelector"));
+	replace(spec, "tolerations", json_get(values, "tolerations"));
+	replace(spec, "priorityClassName", json_get(values, "priorityClassName"));
+	if (nodes)
+		replace(part(spec, "affinity", cJSON_CreateObject()), "nodeAffinity", nodes);
+}
+
 static void add_to_service(const cJSON *service, cJSON *object)
 {
 	cJSON *metadata = json_member(object, "metadata"), *spec = json_member(object, "spec");

@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 
+#include "consul/manifest/snapshot_resources.h"
 #include "consul/manifest/values.h"
 #include "util/mem.h"
 
@@ -372,6 +373,11 @@ const struct values_field values_fields[] = {
 	  .fields = resources,
 	  .is_of_pods = true,
 	  .help = "CPU and memory of each server." },
+	{ .name = VALUES_SNAPSHOT_RESOURCES,
+	  .kind = VALUES_OBJECT,
+	  .fields = resources,
+	  .help =
+	      "CPU and memory of the jobs for snapshots, and of temporary pods. Default: the limits of the servers." },
 	{ .name = "nodeSelector",
 	  .kind = VALUES_TEXTS,
 	  .is_of_pods = true,

@@ -298,6 +298,7 @@ void cluster_state_release(struct cluster_state *state)
 	err_release(&state->autopilot.err);
 	free(state->schedule.cron);
 	free(state->schedule.remote);
+	free(state->schedule.held_because);
 	free(state->schedule.job);
 	free(state->schedule.job_words);
 	start_blockers_release(&state->blockers);

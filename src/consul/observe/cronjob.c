@@ -72,7 +72,9 @@ static const char *pod_trouble(const cJSON *pod, int64_t now_s)
 	return words;
 }
 
-static const char *pod_warnings(const cJSON *pod)
+#define HELD "held: "
+
+static const char *pod_message(const cJSON *pod)
 {
 	return str_equal(json_string_at(pod, "status.phase"), "Succeeded")
 	           ? json_string_at(cJSON_GetArrayItem(json_at(pod, "status.containerStatuses"), 0),
@@ -80,8 +82,38 @@ static const char *pod_warnings(const cJSON *pod)
 	           : NULL;
 }
 
+static const char *pod_warnings(const cJSON *pod)
+{
+	const char *message = pod_message(pod);
+
+	if (!message || !str_starts_with(message, HELD))
+		return message;
+	message += strcspn(message, "\n");
+	return message + (*message == '\n');
+}
+
+/* The first line of a job's message may be "held: COUNT REASON" (consul/manifest/scripts/store.sh). */
+static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_state *schedule)
+{
+	static const char released[] = "metadata.annotations|" SCHEDULE_ANNOTATION_RELEASED;
+	const int64_t created_at = time_at(pod, "metadata.creationTimestamp");
+	const char *message = pod_message(pod);
+	_cleanup_free_ char *line = message ? str_next_line(&message) : NULL;
+	char *space = line && str_starts_with(line, HELD) ? strchr(line + strlen(HELD), ' ') : NULL;
+
+	if (!str_equal(json_string_at(pod, "status.phase"), "Succeeded") || created_at < schedule->held_at)
+		return;
+	schedule->held_at = created_at;
+	replace_string(&schedule->held_because, NULL);
+	if (!space || time_at(pod, released) < time_at(json_at(cron_job, SCHEDULE_TEMPLATE), released))
+		return;
+	*space = '\0';
+	if (str_to_int64(line + strlen(HELD), &schedule->held_count) == 0)
+		schedule->held_because = redact_quote(space + 1);
+}
+
 /* A job that only runs changes nothing: the one before it still counts. */
-static void take_job(const cJSON *job, const cJSON *pods, struct cluster_state *state)
+static void take_job(const cJSON *cron_job, const cJSON *job, const cJSON *pods, struct cluster_state *state)
 {
 	struct schedule_state *schedule = &state->schedule;
 	const bool is_complete = condition_of(job, "Complete", "True");
@@ -94,6 +126,8 @@ static void take_job(const cJSON *job, const cJSON *pods, struct cluster_state *
 	JSON_FOR_EACH (pod, json_get(pods, "items")) {
 		const char *said = is_complete ? pod_warnings(pod) : pod_trouble(pod, state->taken_at);
 
+		if (is_owned_by(pod, job))
+			take_held(cron_job, pod, schedule);
 		if (is_owned_by(pod, job) && !str_is_empty(said) &&
 		    time_at(pod, "metadata.creationTimestamp") >= pod_at) {
 			words = said;
@@ -126,6 +160,15 @@ void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, 
 		};
 		JSON_FOR_EACH (job, json_get(jobs, "items"))
 			if (is_owned_by(job, item))
-				take_job(job, pods, state);
+				take_job(item, job, pods, state);
 	}
+}
+
+void cronjob_read_copy(const cJSON *config_maps, struct cluster_state *state)
+{
+	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
+
+	JSON_FOR_EACH (item, json_get(config_maps, "items"))
+		if (str_equal(json_string_at(item, "metadata.name"), name) && manifest_is_ours(item))
+			state->schedule.was_removed = !state->schedule.exists;
 }

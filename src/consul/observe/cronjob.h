@@ -9,4 +9,7 @@
 /* Fills state->schedule from three lists, each of which may be NULL. */
 void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state);
 
+/* After that, if the CronJobs could be listed: finds the copy that `uninstall` has kept of one. */
+void cronjob_read_copy(const cJSON *config_maps, struct cluster_state *state);
+
 #endif

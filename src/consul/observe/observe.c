@@ -57,11 +57,11 @@ struct observe_run {
 	const char *name;
 	enum kube_workload workload; /* of that name */
 	struct kube_batch batch;
-	struct kube_call *set, *pods, *claims, *budgets; /* of the batch */
-	struct kube_call *config, *schedules, *services; /* NULL: not wanted */
-	struct kube_call *jobs, *job_pods;               /* NULL: the namespace has no schedule */
-	bool old_policy;                                 /* budgets are of policy/v1beta1 */
-	struct kube_batch diagnostics;                   /* logs and certificates */
+	struct kube_call *set, *pods, *claims, *budgets;                   /* of the batch */
+	struct kube_call *config, *schedules, *schedule_copies, *services; /* NULL: not wanted */
+	struct kube_call *jobs, *job_pods;                                 /* NULL: the namespace has no schedule */
+	bool old_policy;                                                   /* budgets are of policy/v1beta1 */
+	struct kube_batch diagnostics;                                     /* logs and certificates */
 	struct config_maps maps;
 	struct pod_references needs;
 	struct workload other; /* of find_set */
@@ -128,8 +128,10 @@ static void start_all(struct observe_run *run)
 	run->budgets = start_list(run, KUBE_BUDGETS, NULL);
 	if (run->options->wants & OBSERVE_AUTOPILOT)
 		start_config(run);
-	if (run->options->wants & OBSERVE_SCHEDULE)
+	if (run->options->wants & OBSERVE_SCHEDULE) {
 		run->schedules = start_list(run, KUBE_CRONJOBS, SCHEDULES);
+		run->schedule_copies = start_list(run, KUBE_CONFIGMAPS, SCHEDULES);
+	}
 	if (run->options->wants & OBSERVE_CLIENTS)
 		run->services = start_list(run, KUBE_SERVICES, "limit=" PODS_AT_ONCE);
 }
@@ -733,6 +735,8 @@ static int complete(struct observe_run *run, struct cluster_state *state, struct
 		take_services(run, state);
 	if (run->jobs)
 		cronjob_read(run->schedules->json, run->jobs->json, run->job_pods->json, state);
+	if (run->schedules && run->schedules->json)
+		cronjob_read_copy(run->schedule_copies->json, state);
 	if (options->wants & OBSERVE_AUTOPILOT)
 		expect_read(state, run->config, cluster_state_claimed_leader(state), &state->expect);
 	return pv_node_find(run->client, state, options->deadline_ms, err);

@@ -432,13 +432,15 @@ static int bootstrap(struct acl_setup *setup, struct err *err)
 	return word == ACL_RESPONSE_FINE ? take_bootstrap(setup, &call, err) : 0;
 }
 
-static int write_reset_file(const struct acl_setup *setup, struct err *err)
+int acl_write_reset_file(const struct acl_caller *caller, int64_t index, struct err *err)
 {
-	_cleanup_free_ char *index = xasprintf("%" PRId64, setup->reset_index);
-	_cleanup_pod_command_ struct pod_command command = pod_program(
-	    setup->leader, "/bin/sh", "-c", "printf %s \"$1\" >/consul/data/acl-bootstrap-reset", "sh", index, NULL);
+	const char *directory = caller->server->view.self.data_dir;
+	_cleanup_free_ char *text = xasprintf("%" PRId64, index);
+	_cleanup_pod_command_ struct pod_command command =
+	    pod_program(caller->server, "/bin/sh", "-c", "printf %s \"$1\" >\"$2/acl-bootstrap-reset\"", "sh", text,
+	                directory ? directory : "/consul/data", NULL);
 
-	if (pod_run(setup->client, &command, setup->deadline_ms, err) < 0)
+	if (pod_run(caller->client, &command, caller->deadline_ms, err) < 0)
 		return -1;
 	if (command.exit_code != 0)
 		return err_set(err, ERR_FAILED, "exit code %d: %s", command.exit_code, buf_text(&command.error_output));
@@ -452,7 +454,10 @@ static int reset_bootstrap(struct acl_setup *setup, struct err *err)
 		               "ACLs are not bootstrapped after %d resets, because the leader changes", RESETS_MAX);
 	if ((setup->resets++ > 0 && find_leader(setup, err) < 0) || lease_check(&setup->progress.lease, err) < 0)
 		return -1;
-	if (write_reset_file(setup, err) < 0)
+	if (acl_write_reset_file(&(struct acl_caller){ .client = setup->client,
+	                                               .server = setup->leader,
+	                                               .deadline_ms = setup->deadline_ms },
+	                         setup->reset_index, err) < 0)
 		return err_wrap(err, "cannot reset the bootstrapping of ACLs in pod %s", setup->leader->name);
 	progress_notify(&setup->progress, "ACL bootstrapping reset on the leader %s: the management token was lost",
 	                setup->leader->name);

@@ -13,6 +13,7 @@
 
 #include "consul/run/progress.h"
 #include "consul/security/acl.h"
+#include "consul/security/acl_token.h"
 #include "util/err.h"
 
 /* ------------------------------------------------------------------------------- Consul's answers */
@@ -107,6 +108,17 @@ struct acl_step {
 struct acl_step acl_next(const struct acl_state *state);
 
 /* ------------------------------------------------------------------------------------------ doing */
+
+/* Asks with token, unless that is NULL. *ret_json stays NULL if Consul does not know that token, or that policy. */
+int acl_get(const struct acl_caller *caller, const char *path, const char *token, cJSON **ret_json, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Takes json. An object that exists already is no failure. what is for errors: "create an ACL policy". */
+int acl_put(const struct acl_caller *caller, const char *path, cJSON *json, const char *what, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Lets the caller's server, which must be the leader, bootstrap once more. index: of acl_read. */
+int acl_write_reset_file(const struct acl_caller *caller, int64_t index, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Creates this token of clients (ACL_CLIENT, ACL_DATAPLANE) with its policy, unless Consul knows it, and updates the

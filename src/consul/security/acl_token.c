@@ -32,8 +32,7 @@ static int ask(const struct acl_caller *caller, struct agent_call *call, enum ac
 	return -1;
 }
 
-/* Asks with token, unless that is NULL. *ret_json stays NULL if Consul does not know that token, or that policy. */
-static int get(const struct acl_caller *caller, const char *path, const char *token, cJSON **ret_json, struct err *err)
+int acl_get(const struct acl_caller *caller, const char *path, const char *token, cJSON **ret_json, struct err *err)
 {
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_GET, .path = path, .token = token);
 	_cleanup_err_ struct err cause = ERR_INIT;
@@ -47,7 +46,7 @@ static int get(const struct acl_caller *caller, const char *path, const char *to
 	return 0;
 }
 
-static int put(const struct acl_caller *caller, const char *path, cJSON *json, const char *what, struct err *err)
+int acl_put(const struct acl_caller *caller, const char *path, cJSON *json, const char *what, struct err *err)
 {
 	_cleanup_secret_ char *body = json_text_take(json);
 	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = path, .body = body);
@@ -57,10 +56,10 @@ static int put(const struct acl_caller *caller, const char *path, cJSON *json, c
 
 int acl_policy_create(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
 {
-	return put(caller, "/v1/acl/policy",
-	           json_object("Name", json_string(grant->policy), "Description", json_string("made by kubectl-consul"),
-	                       "Rules", json_string(grant->rules), NULL),
-	           "create an ACL policy", err);
+	return acl_put(caller, "/v1/acl/policy",
+	               json_object("Name", json_string(grant->policy), "Description",
+	                           json_string("made by kubectl-consul"), "Rules", json_string(grant->rules), NULL),
+	               "create an ACL policy", err);
 }
 
 /* The members of json with these names, which end with NULL. */
@@ -77,7 +76,7 @@ int acl_policy_copy(const struct acl_caller *caller, const cJSON *policy, struct
 {
 	static const char *const members[] = { "Name", "Description", "Rules", "Datacenters", NULL };
 
-	return put(caller, "/v1/acl/policy", copy_members(policy, members), "create an ACL policy", err);
+	return acl_put(caller, "/v1/acl/policy", copy_members(policy, members), "create an ACL policy", err);
 }
 
 int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **ret_json, struct err *err)
@@ -86,7 +85,7 @@ int acl_policy_read(const struct acl_caller *caller, const char *name, cJSON **r
 
 	buf_adds(&path, POLICY_PATH);
 	buf_add_url(&path, name);
-	return get(caller, buf_text(&path), NULL, ret_json, err);
+	return acl_get(caller, buf_text(&path), NULL, ret_json, err);
 }
 
 int acl_policy_check(const struct acl_caller *caller, const struct acl_grant *grant, struct err *err)
@@ -118,12 +117,12 @@ int acl_token_create(const struct acl_caller *caller, const struct acl_grant *gr
 	else
 		json_set(body, "ServiceIdentities",
 		         json_array(json_object("ServiceName", json_string(grant->service), NULL)));
-	return put(caller, "/v1/acl/token", body, "create an ACL token", err);
+	return acl_put(caller, "/v1/acl/token", body, "create an ACL token", err);
 }
 
 int acl_token_read(const struct acl_caller *caller, const char *token, cJSON **ret_json, struct err *err)
 {
-	return get(caller, "/v1/acl/token/self", token, ret_json, err);
+	return acl_get(caller, "/v1/acl/token/self", token, ret_json, err);
 }
 
 /* The id of a policy or role may be another one by now. True: token lacked the link. */
@@ -166,7 +165,7 @@ int acl_token_extend(const struct acl_caller *caller, const cJSON *wanted, bool 
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
 		JSON_FOR_EACH (link, json_get(wanted, kinds[i]))
 			*ret_changed |= add_link(token, kinds[i], link);
-	return *ret_changed ? put(caller, buf_text(&path), TAKE(token), "write an ACL token", err) : 0;
+	return *ret_changed ? acl_put(caller, buf_text(&path), TAKE(token), "write an ACL token", err) : 0;
 }
 
 int acl_token_find(const struct acl_caller *caller, const char *token, char **ret_accessor, struct err *err)
@@ -184,7 +183,7 @@ int acl_token_list(const struct acl_caller *caller, const char *description, str
 	_cleanup_json_secret_ cJSON *tokens = NULL;
 	const cJSON *token;
 
-	if (get(caller, "/v1/acl/tokens", NULL, &tokens, err) < 0)
+	if (acl_get(caller, "/v1/acl/tokens", NULL, &tokens, err) < 0)
 		return -1;
 	cJSON_ArrayForEach (token, tokens)
 		if (str_equal(json_string_at(token, "Description"), description) && json_string_at(token, "AccessorID"))
@@ -212,7 +211,7 @@ int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *g
 	const cJSON *link;
 	cJSON *links;
 
-	if (get(caller, ANONYMOUS_PATH, NULL, &token, err) < 0)
+	if (acl_get(caller, ANONYMOUS_PATH, NULL, &token, err) < 0)
 		return -1;
 	if (!cJSON_IsObject(token))
 		return err_set(err, ERR_PROTOCOL, "the answer of %s is no ACL token", caller->server->name);
@@ -228,7 +227,7 @@ int acl_anonymous_set(const struct acl_caller *caller, const struct acl_grant *g
 		return 0;
 	if (has && acl_policy_create(caller, grant, err) < 0)
 		return -1;
-	return put(caller, ANONYMOUS_PATH, TAKE(token), "change the anonymous token", err);
+	return acl_put(caller, ANONYMOUS_PATH, TAKE(token), "change the anonymous token", err);
 }
 
 /* ------------------------------------------------------------------------------------ scheduled snapshots */
@@ -263,7 +262,7 @@ static int renew_policy(const struct acl_caller *caller, const struct acl_grant 
 		return 0;
 	path = xasprintf("/v1/acl/policy/%s", json_string_at(policy, "ID"));
 	json_set(policy, "Rules", json_string(grant->rules));
-	return put(caller, path, TAKE(policy), "change an ACL policy", err);
+	return acl_put(caller, path, TAKE(policy), "change an ACL policy", err);
 }
 
 int snapshot_token_add(struct kube_client *client, const struct cluster_state *state, const struct server *leader,

@@ -5,55 +5,23 @@
 #include "util/mem.h"
 #include "util/str.h"
 
-/* MessagePack's first bytes from FIRST on; those below have their length in them. */
-enum { FIRST = 0xc0, NEGATIVE = 0xe0 };
-enum shape { SHAPE_NONE, SHAPE_PLAIN, SHAPE_ARRAY, SHAPE_MAP };
-
-/* A length in so many bytes, and more bytes that always follow. */
-static const struct format {
-	enum shape shape;
-	unsigned char length_bytes;
-	unsigned char more;
-} formats[NEGATIVE - FIRST] = {
-	{ SHAPE_PLAIN, 0, 0 },                                                /* nil */
-	{ SHAPE_NONE, 0, 0 },   { SHAPE_PLAIN, 0, 0 },                        /* false, true */
-	{ SHAPE_PLAIN, 0, 0 },  { SHAPE_PLAIN, 1, 0 },                        /* bytes */
-	{ SHAPE_PLAIN, 2, 0 },  { SHAPE_PLAIN, 4, 0 }, { SHAPE_PLAIN, 1, 1 }, /* extensions, which have a type */
-	{ SHAPE_PLAIN, 2, 1 },  { SHAPE_PLAIN, 4, 1 }, { SHAPE_PLAIN, 0, 4 }, /* float */
-	{ SHAPE_PLAIN, 0, 8 },  { SHAPE_PLAIN, 0, 1 },                        /* unsigned */
-	{ SHAPE_PLAIN, 0, 2 },  { SHAPE_PLAIN, 0, 4 }, { SHAPE_PLAIN, 0, 8 },
-	{ SHAPE_PLAIN, 0, 1 }, /* signed */
-	{ SHAPE_PLAIN, 0, 2 },  { SHAPE_PLAIN, 0, 4 }, { SHAPE_PLAIN, 0, 8 },
-	{ SHAPE_PLAIN, 0, 2 }, /* extensions of 1, 2, 4, 8 and 16 bytes */
-	{ SHAPE_PLAIN, 0, 3 },  { SHAPE_PLAIN, 0, 5 }, { SHAPE_PLAIN, 0, 9 },
-	{ SHAPE_PLAIN, 0, 17 }, { SHAPE_PLAIN, 1, 0 }, /* text */
-	{ SHAPE_PLAIN, 2, 0 },  { SHAPE_PLAIN, 4, 0 }, { SHAPE_ARRAY, 2, 0 },
-	{ SHAPE_ARRAY, 4, 0 },  { SHAPE_MAP, 2, 0 },   { SHAPE_MAP, 4, 0 },
-};
-
 /* Of structs.MessageType. Others are Consul's own bookkeeping. */
-enum { TYPE_REGISTER = 0 };
 static const struct {
 	unsigned char type;
 	enum snapshot_kind kind;
 } types[] = {
-	{ 2, SNAPSHOT_KEYS },      { 3, SNAPSHOT_SESSIONS },    { 4, SNAPSHOT_TOKENS },
-	{ 7, SNAPSHOT_QUERIES },   { 12, SNAPSHOT_INTENTIONS }, { 17, SNAPSHOT_TOKENS },
-	{ 19, SNAPSHOT_POLICIES }, { 22, SNAPSHOT_CONFIG },     { 23, SNAPSHOT_ROLES },
+	{ 0, SNAPSHOT_NODES },   { 2, SNAPSHOT_KEYS },        { 3, SNAPSHOT_SESSIONS }, { 4, SNAPSHOT_TOKENS },
+	{ 7, SNAPSHOT_QUERIES }, { 12, SNAPSHOT_INTENTIONS }, { 17, SNAPSHOT_TOKENS },  { 19, SNAPSHOT_POLICIES },
+	{ 22, SNAPSHOT_CONFIG }, { 23, SNAPSHOT_ROLES },
 };
-
-static bool is_named(const struct state_bin *state, const char *name)
-{
-	return state->name_length == strlen(name) && memcmp(state->name, name, state->name_length) == 0;
-}
 
 /* ---------------------------------------------------------------------------------------- services */
 
-enum { SERVICES_MAX = 10000 };
+enum { SERVICES_MAX = 10000, SERVICE_NAME_MAX = 255 };
 
 static void add_service(struct snapshot_services *services, struct strv *list, const char *name)
 {
-	services->is_cut |= list->count == SERVICES_MAX;
+	services->is_cut |= list->count == SERVICES_MAX || strlen(name) > SERVICE_NAME_MAX;
 	if (!services->is_cut)
 		strv_add_once(list, name);
 }
@@ -69,213 +37,106 @@ void state_bin_end_node(struct state_bin *state)
 	state->node_has_agent = false;
 }
 
-/* A value of a registration begins. It is a name or value of the inner map if all that are nested deeper have ended. */
-static void begin_inner(struct state_bin *state, bool is_member, enum shape shape, uint64_t count)
+/* Returns its kind. The leader gives the check serfHealth to each node that is a member of gossip. */
+static enum snapshot_kind read_registration(struct state_bin *state, struct msgpack record)
 {
-	const bool fits = shape == SHAPE_PLAIN && count < sizeof(state->text);
+	const struct msgpack service = msgpack_member(record, "Service"), check = msgpack_member(record, "Check");
 
-	if (state->inner_items == 0) {
-		if (is_member && shape == SHAPE_MAP && (is_named(state, "Service") || is_named(state, "Check")))
-			state->inner_items = 2 * count;
-		return;
+	if (!*state->datacenter) {
+		const struct msgpack name = msgpack_bytes(msgpack_member(record, "Datacenter"));
+
+		if (name.length < sizeof(state->datacenter))
+			memcpy(state->datacenter, name.data, name.length);
 	}
-	if (state->values != state->inner_items)
-		return;
-	state->text_length = 0;
-	if (state->inner_items-- % 2 == 0) {
-		state->wants_value = false;
-		state->reads = fits ? STATE_BIN_INNER_NAME : STATE_BIN_NO_TEXT;
-	} else if (state->wants_value) {
-		state->reads = fits ? STATE_BIN_INNER_VALUE : STATE_BIN_NO_TEXT;
-		state->services->is_cut |= !fits && is_named(state, "Service");
+	if (msgpack_is_set(service)) {
+		_cleanup_free_ char *name = state->services ? msgpack_text(msgpack_member(service, "Service")) : NULL;
+
+		if (!str_is_empty(name))
+			add_service(state->services, &state->node_services, name);
+		return SNAPSHOT_SERVICES;
 	}
-}
-
-/* The leader gives the check serfHealth to each node that is a member of gossip. */
-static void end_text(struct state_bin *state)
-{
-	const bool of_service = is_named(state, "Service");
-
-	state->text[state->text_length] = '\0';
-	if (state->reads == STATE_BIN_INNER_NAME)
-		state->wants_value = str_equal(state->text, of_service ? "Service" : "CheckID");
-	else if (of_service)
-		add_service(state->services, &state->node_services, state->text);
-	else
-		state->node_has_agent |= str_equal(state->text, "serfHealth");
-	state->reads = STATE_BIN_NO_TEXT;
+	if (msgpack_is_set(check)) {
+		state->node_has_agent |= msgpack_is_text(msgpack_member(check, "CheckID"), "serfHealth");
+		return SNAPSHOT_CHECKS;
+	}
+	state_bin_end_node(state);
+	return SNAPSHOT_NODES;
 }
 
 /* ----------------------------------------------------------------------------------------- records */
 
-static void count_record(struct state_bin *state)
+static bool is_visited(const struct state_bin *state)
 {
-	if (!state->in_record)
-		return;
-	if (state->type == TYPE_REGISTER)
-		state->counts[state->has_service ? SNAPSHOT_SERVICES
-		              : state->has_check ? SNAPSHOT_CHECKS
-		                                 : SNAPSHOT_NODES]++;
-	for (size_t i = 0; i < ARRAY_SIZE(types); i++)
-		if (types[i].type == state->type)
-			state->counts[types[i].kind]++;
+	return state->visitor.visit && state->visitor.kind == state->kind;
 }
 
-static void end_record(struct state_bin *state)
+static void begin_record(struct state_bin *state, unsigned char type)
 {
-	count_record(state);
-	if (!state->has_service && !state->has_check)
-		state_bin_end_node(state);
-	state->place = STATE_BIN_AT_TYPE;
-	state->in_record = true;
-	state->is_begun = state->has_service = state->has_check = false;
-}
-
-/* A value has ended, and with it perhaps its item, and its record. */
-static void go_on(struct state_bin *state)
-{
-	state->place = STATE_BIN_AT_HEAD;
-	if (state->reads != STATE_BIN_NO_TEXT)
-		end_text(state);
-	if (state->values > 0)
-		return;
-	if (--state->items == 0) {
-		end_record(state);
-		return;
-	}
+	buf_clear(&state->record);
 	state->values = 1;
-	state->is_name = !state->is_name;
-	if (state->is_name)
-		state->name_length = 0;
+	state->kind = SNAPSHOT_KINDS;
+	for (size_t i = 0; i < ARRAY_SIZE(types); i++)
+		if (types[i].type == type)
+			state->kind = types[i].kind;
 }
 
-/* ------------------------------------------------------------------------------------------ values */
-
-/* count: bytes of a plain value, members of the others. */
-static void begin_value(struct state_bin *state, enum shape shape, uint64_t count)
+static int end_record(struct state_bin *state, struct err *err)
 {
-	bool is_member = state->is_begun && !state->is_name && state->values == 1;
+	const struct msgpack record = { (const unsigned char *)buf_text(&state->record), state->record.len };
 
-	if (!state->is_begun) {
-		state->is_begun = true;
-		state->is_name = shape == SHAPE_MAP;
-		state->name_length = 0;
-		state->values = 1;
-		state->items = shape == SHAPE_MAP ? 2 * count : 1;
-		if (shape == SHAPE_MAP) {
-			state->place = STATE_BIN_AT_HEAD;
-			if (count == 0)
-				end_record(state);
-			return;
-		}
-	}
-	if (is_member && state->head != FIRST) {
-		state->has_service |= is_named(state, "Service");
-		state->has_check |= is_named(state, "Check");
-	}
-	state->at_datacenter = is_member && state->in_record && state->type == TYPE_REGISTER && !*state->datacenter &&
-	                       shape == SHAPE_PLAIN && count < sizeof(state->datacenter) &&
-	                       is_named(state, "Datacenter");
-	if (state->services && state->in_record && state->type == TYPE_REGISTER)
-		begin_inner(state, is_member, shape, count);
-	state->values--;
-	if (shape != SHAPE_PLAIN)
-		state->values += shape == SHAPE_MAP ? 2 * count : count;
-	state->payload = shape == SHAPE_PLAIN ? count : 0;
-	if (state->payload > 0)
-		state->place = STATE_BIN_AT_PAYLOAD;
-	else
-		go_on(state);
+	if (state->kind == SNAPSHOT_NODES)
+		state->kind = read_registration(state, record);
+	if (state->kind < SNAPSHOT_KINDS)
+		state->counts[state->kind]++;
+	return is_visited(state) ? state->visitor.visit(state->visitor.context, record, err) : 0;
 }
 
-static void take_head(struct state_bin *state, unsigned char head)
+/* Returns how many of the bytes belong to the present head or payload. */
+static size_t take_bytes(struct state_bin *state, const unsigned char *data, size_t length)
 {
-	const struct format *format;
+	struct msgpack_head head;
 
-	state->head = head;
-	if (head < 0x80 || head >= NEGATIVE) {
-		begin_value(state, SHAPE_PLAIN, 0);
-		return;
-	}
-	if (head < FIRST) {
-		bool is_text = head >= 0xa0;
+	if (state->payload > 0) {
+		const size_t taken = state->payload < length ? (size_t)state->payload : length;
 
-		begin_value(state,
-		            is_text        ? SHAPE_PLAIN
-		            : head >= 0x90 ? SHAPE_ARRAY
-		                           : SHAPE_MAP,
-		            head & (is_text ? 0x1f : 0x0f));
-		return;
+		state->payload -= taken;
+		return taken;
 	}
-	format = &formats[head - FIRST];
-	if (format->shape == SHAPE_NONE) {
-		state->place = STATE_BIN_LOST;
-	} else if (format->length_bytes == 0) {
-		begin_value(state, format->shape, format->more);
-	} else {
-		state->place = STATE_BIN_AT_LENGTH;
-		state->length_bytes = format->length_bytes;
-		state->length = 0;
+	state->head[state->head_length++] = *data;
+	if (msgpack_read_head((struct msgpack){ state->head, state->head_length }, &head)) {
+		state->is_lost = head.kind == MSGPACK_INVALID;
+		state->values = state->values - 1 + head.children;
+		state->payload = head.payload;
+		state->head_length = 0;
 	}
+	return 1;
 }
 
-static void take_length(struct state_bin *state, unsigned char byte)
+int state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length, struct err *err)
 {
-	const struct format *format = &formats[state->head - FIRST];
+	for (size_t at = 0; at < length && !state->is_lost;) {
+		size_t from;
 
-	state->length = state->length << 8 | byte;
-	if (--state->length_bytes == 0)
-		begin_value(state, format->shape, state->length + format->more);
-}
-
-static size_t take_payload(struct state_bin *state, const unsigned char *data, size_t length)
-{
-	size_t taken = state->payload < length ? (size_t)state->payload : length;
-
-	for (size_t i = 0; state->is_name && i < taken && state->name_length + i < sizeof(state->name); i++)
-		state->name[state->name_length + i] = (char)data[i];
-	if (state->is_name)
-		state->name_length += taken;
-	else if (state->at_datacenter)
-		memcpy(state->datacenter + strlen(state->datacenter), data, taken);
-	if (state->reads != STATE_BIN_NO_TEXT) {
-		memcpy(state->text + state->text_length, data, taken);
-		state->text_length += taken;
+		if (state_bin_is_whole(state))
+			begin_record(state, data[at++]);
+		from = at;
+		while (at < length && !state->is_lost && !state_bin_is_whole(state))
+			at += take_bytes(state, data + at, length - at);
+		if (state->kind == SNAPSHOT_NODES || is_visited(state))
+			state->is_lost |= buf_add(&state->record, data + from, at - from) < 0;
+		if (state_bin_is_whole(state) && end_record(state, err) < 0)
+			return -1;
 	}
-	state->payload -= taken;
-	if (state->payload == 0)
-		go_on(state);
-	return taken;
-}
-
-void state_bin_feed(struct state_bin *state, const unsigned char *data, size_t length)
-{
-	while (length > 0 && state->place != STATE_BIN_LOST) {
-		size_t taken = 1;
-
-		switch (state->place) {
-		case STATE_BIN_AT_HEAD:
-			take_head(state, *data);
-			break;
-		case STATE_BIN_AT_TYPE:
-			state->type = *data;
-			state->place = STATE_BIN_AT_HEAD;
-			break;
-		case STATE_BIN_AT_LENGTH:
-			take_length(state, *data);
-			break;
-		case STATE_BIN_AT_PAYLOAD:
-			taken = take_payload(state, data, length);
-			break;
-		case STATE_BIN_LOST:
-			break;
-		}
-		data += taken;
-		length -= taken;
-	}
+	return 0;
 }
 
 bool state_bin_is_whole(const struct state_bin *state)
 {
-	return state->place == STATE_BIN_AT_TYPE;
+	return !state->is_lost && state->values == 0 && state->payload == 0;
+}
+
+void state_bin_release(struct state_bin *state)
+{
+	buf_release(&state->record);
+	strv_release(&state->node_services);
 }

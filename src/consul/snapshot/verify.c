@@ -116,8 +116,8 @@ static int on_data(void *context, const void *data, size_t length, struct err *e
 	if (check->kept && buf_add(check->kept, data, length) < 0)
 		return err_set(err, ERR_INVALID, "%s in the archive has more than %zu bytes",
 		               check->entries[check->entry_count - 1].name, check->kept->max);
-	if (check->is_state)
-		state_bin_feed(&check->state, data, length);
+	if (check->is_state && state_bin_feed(&check->state, data, length, err) < 0)
+		return -1;
 	if (EVP_DigestUpdate(check->digest, data, length) != 1)
 		return err_set(err, ERR_FAILED, "OpenSSL cannot make a SHA-256 sum");
 	return 0;
@@ -144,6 +144,7 @@ struct snapshot_check *snapshot_check_new(void)
 	struct snapshot_check *check = xcalloc(1, sizeof(*check));
 
 	check->tar = (struct tar)TAR_INIT(&events, check);
+	check->state = (struct state_bin)STATE_BIN_INIT;
 	check->meta = (struct buf)BUF_INIT(META_MAX);
 	check->sums = (struct buf)BUF_INIT(SUMS_MAX);
 	check->digest = EVP_MD_CTX_new();
@@ -158,6 +159,11 @@ void snapshot_check_list_services(struct snapshot_check *check, struct snapshot_
 	check->state.services = services;
 }
 
+void snapshot_check_visit(struct snapshot_check *check, struct snapshot_visitor visitor)
+{
+	check->state.visitor = visitor;
+}
+
 void snapshot_check_free(struct snapshot_check *check)
 {
 	if (!check)
@@ -165,7 +171,7 @@ void snapshot_check_free(struct snapshot_check *check)
 	inflateEnd(&check->gzip);
 	EVP_MD_CTX_free(check->digest);
 	tar_release(&check->tar);
-	strv_release(&check->state.node_services);
+	state_bin_release(&check->state);
 	for (size_t i = 0; i < check->entry_count; i++)
 		free(check->entries[i].name);
 	buf_release(&check->meta);

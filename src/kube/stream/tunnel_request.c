@@ -204,6 +204,8 @@ static void set_method(struct tunnel_request *request)
 	}
 	if (call->method == KUBE_GET && !call->body)
 		return;
+	if (call->body_length > 0)
+		curl->easy_setopt(request->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body_length);
 	/* Also for an empty body, so that a PUT has the length 0. */
 	if (call->method != KUBE_DELETE || call->body)
 		curl->easy_setopt(request->easy, CURLOPT_POSTFIELDS, call->body ? call->body : "");

@@ -19,7 +19,12 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {name: s3}
 data:
-  s3.json: '{"identities": [{"name": "test", "credentials": [{"accessKey": "test", "secretKey": "right"}], "actions": ["Admin"]}]}'
+  s3.json: |
+    {"identities": [
+      {"name": "test", "credentials": [{"accessKey": "test", "secretKey": "right"}], "actions": ["Admin"]},
+      {"name": "writer", "credentials": [{"accessKey": "writer", "secretKey": "right"}], "actions": ["Write"]},
+      {"name": "folder", "credentials": [{"accessKey": "folder", "secretKey": "right"}],
+       "actions": ["Read:bucket/team/*", "Write:bucket/team/*", "List:bucket"]}]}
 ---
 apiVersion: v1
 kind: Service

@@ -29,8 +29,11 @@ start_server() {
 		echo $! >"$rehearsal/pid"
 		wait $! && echo 0 >"$rehearsal/status" || echo $? >"$rehearsal/status"
 	) </dev/null >"$rehearsal/log" 2>&1 &
+	tries=0
 	until throwaway catalog nodes 2>/dev/null | grep -q snapshot-rehearsal; do
 		[ ! -e "$rehearsal/status" ] || fail "the throwaway server has not started: $(last_words)"
+		tries=$((tries + 1))
+		[ $tries -lt 400 ] || fail 'the throwaway server has not become a leader'
 		sleep 0.3
 	done
 	throwaway version | head -n 1

@@ -1,7 +1,11 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2154
 # The first part of a job, in Consul's image: saves a snapshot to TMPDIR/saved, and proves it.
 [ -z "${AUTHORITY_PEM:-}" ] || echo "$AUTHORITY_PEM" >"$CONSUL_CACERT"
 new=$TMPDIR/new
+
+# Of the job's 30 minutes: until when it waits for a leader, and until when the rehearsal may run. The rest is for storing.
+started=$(hundredths) leader_minutes=20 rehearsal_minutes=24
+is_past() { [ $(($(hundredths) - started)) -ge $(($1 * 6000)) ]; } # MINUTES
 
 # Nothing if raft does not tell. SERVER_PORT is that of the pods, if the Service has another.
 leader_address() {
@@ -12,17 +16,25 @@ leader_address() {
 
 # From the leader, if that can be reached: with TLS, a follower often loses the end of what it forwards (seen on 1.14.11).
 # After the servers have changed, raft takes no snapshot until it has applied another entry.
+# Servers that are away or have no leader are waited for. Other errors count, unless they came from the leader's own address.
 download() {
-	host=${CONSUL_HTTP_ADDR#*://} waits=0 failures=0 address=$(leader_address)
+	host=${CONSUL_HTTP_ADDR#*://} failures=0 address=$(leader_address)
 	export CONSUL_TLS_SERVER_NAME="${CONSUL_TLS_SERVER_NAME:-${host%:*}}"
 	until said=$(consul snapshot save -http-addr "${address:-$CONSUL_HTTP_ADDR}" "$new" 2>&1); do
 		echo "$said"
+		if [ -n "$address" ]; then
+			address=
+			continue
+		fi
 		case $said in
-		*'cannot take snapshot now'*) waits=$((waits + 1)) && sleep 3 ;;
-		*EOF* | *'connection reset'*) failures=$((failures + 1)) address=$(leader_address) ;;
-		*) if [ -n "$address" ]; then address=; else failures=3; fi ;;
+		*'cannot take snapshot now'* | *[Ll]eader* | *'dial tcp'* | *'imeout'* | *'Not ready'* | *'code: 50'[234]* | *'code: 429'*) ;;
+		*) failures=$((failures + 1)) ;;
 		esac
-		[ $waits -lt 40 ] && [ $failures -lt 3 ] || fail "cannot save a snapshot: $said"
+		if [ $failures -ge 5 ] || is_past $leader_minutes; then
+			fail "cannot save a snapshot: $said"
+		fi
+		sleep 5
+		address=$(leader_address)
 	done
 }
 
@@ -32,6 +44,12 @@ records() { sed -n "s/^ *$2  *\([0-9][0-9]*\) .*/\1/p" "$1" | grep . || echo 0; 
 # Keys go with a node only if a session holds them.
 goes_with_nodes() { # TYPE
 	[ -n "$(removed_nodes)" ] && { [ "$1" = Register ] || { [ "$1" = KVS ] && [ "$(records "$new.records" Session)" -gt 0 ]; }; }
+}
+
+# Ends the rehearsal with the proof that the snapshot is bad. Its other failures say nothing about the snapshot.
+reject() {
+	: >"$TMPDIR/rejected"
+	fail "the snapshot does not verify: $*"
 }
 
 # A snapshot of the throwaway server shows what it has after the restore.
@@ -46,41 +64,90 @@ compare() {
 		echo "$type: $saved saved, $restored restored"
 		[ "$restored" -lt "$saved" ] || continue
 		goes_with_nodes $type ||
-			fail "the snapshot does not verify: it has $saved records of type $type, the restored server $restored"
+			reject "it has $saved records of type $type, the restored server $restored"
 		echo 'the server had begun to remove nodes that it cannot reach, so that difference is not judged'
 	done
 }
 
-# After an upgrade of the servers, the job's Consul may be too old for their data. That says nothing about the snapshot.
-rehearse() {
+# Sets kib, without starting a process.
+read_kib() { # FILE NAME
+	while read -r label kib _; do
+		[ "$label" != "$2:" ] || return 0
+	done <"$1"
+	false
+}
+
+# When a container runs out of memory, Kubernetes ends all its processes, and the snapshot would be lost with the pod. So the
+# server is stopped before that, also if the node runs short or the job's time ends. Prints why.
+watch_server() { # KIB
+	read -r pid <"$rehearsal/pid"
+	while read_kib "/proc/$pid/status" RssAnon 2>/dev/null; do
+		if [ "$kib" -gt "$1" ]; then
+			echo "$lacks_memory"
+		elif read_kib /proc/meminfo MemAvailable && [ "$kib" -lt 204800 ]; then
+			echo 'the node has too little free memory for the test restore'
+		elif is_past $rehearsal_minutes; then
+			echo 'the test restore takes too long'
+		else
+			sleep 0.03
+			continue
+		fi
+		stop_server
+		return
+	done
+}
+
+# After an upgrade of the servers, the job's Consul may be too old for their data.
+restore_and_compare() {
+	lacks_memory="the test restore needs more memory than the job's $((MEMORY_KIB / 1024)) MiB"
+	usable_kib=$((MEMORY_KIB * 9 / 10 - 32768)) data_bytes=$(meta_number "$new" Size)
+	[ $((${data_bytes:-0} / 1024 + 24576)) -lt $usable_kib ] || fail "$lacks_memory"
 	start_server
+	watch_server $usable_kib >"$TMPDIR/stopped" &
 	if said=$(throwaway snapshot restore "$new" 2>&1); then
 		echo "the restore needed $(($(peak_memory_kib) / 1024)) MiB of memory"
 		compare
-		mark=.verified
-		stop_server
 		return
 	fi
 	words=$(last_words)
 	case $said$words in
 	*'Unrecognized msg type'* | *'invalid config entry kind'* | *'is a Consul Enterprise log entry'*)
-		warn "not verified, and no older snapshot is removed: the job's Consul does not know a type of record," \
-			"probably because the servers are newer. Run snapshot schedule again"
-		: >"$TMPDIR/keep-all"
+		fail "the job's Consul does not know a type of record, probably because the servers are newer. Run snapshot schedule again"
 		;;
-	*) fail "the snapshot does not verify: ${words:-$said}" ;;
+	*'panic: failed to restore snapshot'*) reject "$words" ;;
+	*) fail "${words:-$said}" ;;
 	esac
 }
 
+rehearse() {
+	set +e
+	(set -e && restore_and_compare)
+	status=$?
+	set -e
+	stop_server 2>/dev/null || true
+	rm -rf "$rehearsal/data" "$new".* || true
+	if [ $status = 0 ]; then
+		mark=.verified
+	elif [ -e "$TMPDIR/rejected" ]; then
+		exit 1
+	else
+		unproved=yes
+		warn "not verified: $(grep -s . "$TMPDIR/stopped" || cat "$MESSAGE_FILE")"
+		: >"$MESSAGE_FILE"
+	fi
+}
+
 save() {
-	name=$CLUSTER-$(date -u +%Y-%m-%dT%H%M%SZ)${SERIES:+-$SERIES} mark=
+	mark='' unproved=''
 	timed save download
+	stem=$CLUSTER-$(date -u +%Y-%m-%dT%H%M%SZ)${SERIES:+-$SERIES} content=$(describe "$new")
 	[ "$VERIFY" = false ] || timed rehearsal rehearse
 	# The next container may have another user. No other pod sees this directory.
 	mkdir -m 755 "$TMPDIR/saved"
-	chmod 644 "$new"
-	mv "$new" "$TMPDIR/saved/$name$mark.snap"
+	mv "$new" "$TMPDIR/saved/snapshot"
+	echo "$stem,$content,$mark,$unproved" >"$TMPDIR/saved/about"
 	touch "$TMPDIR/warnings"
+	chmod 644 "$TMPDIR/saved"/*
 	chmod 666 "$TMPDIR/warnings"
 }
 
@@ -89,5 +156,5 @@ try_servers() {
 	unset CONSUL_HTTP_TOKEN_FILE
 	said=$(consul catalog datacenters 2>&1) || { sleep 3 && said=$(consul catalog datacenters 2>&1); } ||
 		fail "cannot reach the servers: $said"
-	[ "$VERIFY" = false ] || start_server
+	command -v awk >/dev/null || fail 'the image has no awk'
 }

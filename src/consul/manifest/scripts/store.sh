@@ -1,49 +1,55 @@
-# shellcheck shell=sh
-# The last part of a job: puts the saved snapshot into CLAIM and REMOTE, either of which may be empty. Old ones go only when
-# the new one is in the remote.
+# shellcheck shell=sh disable=SC2154
+# The last part of a job: puts the saved snapshot into CLAIM and REMOTE, either of which may be empty. Surplus snapshots are
+# removed only when the new one is in the remote.
+saved=$TMPDIR/saved/snapshot
 
-# Of the lines "BYTES NAME" on standard input, the names beyond the newest KEEP. Three always stay: the new one, the newest
-# verified one, and the newest that is more than twice as large as the new one, since the servers may have lost their data.
-surplus() { # KEEP
-	count=0 verified='' larger=''
-	sort -r -k 2 | while read -r old_bytes old; do
-		count=$((count + 1)) stays=
-		case $old in
-		*.verified.snap) [ -n "$verified" ] || verified=seen stays=yes ;;
-		esac
-		[ -n "$larger" ] || [ "$old_bytes" -le $((2 * bytes)) ] || larger=seen stays=yes
-		[ -n "$stays" ] || [ $count -le "$1" ] || [ "$old" = "$name" ] || echo "$old"
-	done
+# With any series, or none. A copy that a user has renamed is left out.
+claim_files() {
+	(cd "$CLAIM" && stat -c '%s %n' "$CLUSTER"-*.snap 2>/dev/null) |
+		grep -xE "[0-9]+ $CLUSTER-[0-9TZ-]{18}(-[0-9a-f]{8})?$name_end" || true
 }
 
-# With any series, or none.
-list_claim() {
-	for path in "$CLAIM/$CLUSTER"-????-??-??T??????Z*.snap; do
-		[ ! -f "$path" ] || echo "$(stat -c %s "$path") ${path##*/}"
-	done
-}
+list_claim() { ls "$CLAIM" >/dev/null && claim_files | judge; }
 
 read_claim() { cat "$CLAIM/$1"; } # NAME
 
-# A snapshot that could not be verified takes the place of no verified one.
+free_kib() { df -Pk "$CLAIM" | awk 'END { print $4 }'; }
+
+# After a write has failed. df does not show each kind of quota, so only what was written counts as free. The margin is for
+# the file system's blocks.
 make_room() {
-	oldest=$(list_claim | surplus 1 | if [ -e "$TMPDIR/keep-all" ]; then grep -v '\.verified\.snap$'; else cat; fi | tail -n 1)
-	[ -n "$oldest" ] || fail 'the claim has no room for a new snapshot beside those that must stay'
-	rm "$CLAIM/$oldest"
-	echo "removed $oldest to make room"
+	free=$(stat -c %s "$CLAIM/.part" 2>/dev/null) || free=0
+	rm -f "$CLAIM/.part"
+	if [ "$free" -ge "$bytes" ] || [ $((free / 1024)) -gt "$(free_kib)" ]; then
+		free=0
+	fi
+	{ claim_files && echo "$bytes $name"; } | judge "$name" pending >"$TMPDIR/judged"
+	victims=$(awk -v lacking=$((bytes + 8192 - free)) '
+		$4 == (NR == FNR ? "surplus" : "spare") && lacking > 0 { lacking -= $1; names = names " " $2 }
+		END { if (lacking <= 0) print names }' "$TMPDIR/judged" "$TMPDIR/judged")
+	if [ -z "$victims" ] && grep -q ' held ' "$TMPDIR/judged"; then
+		fail 'the claim has no room beside the snapshots that are held since a loss: enlarge it, or release them'
+	fi
+	[ -n "$victims" ] || fail 'the claim has no room for a new snapshot beside those that must stay'
+	for old in $victims; do
+		rm "$CLAIM/$old"
+		echo "removed $old to make room"
+	done
 }
 
 # A file gets its name when it is whole. A job that Kubernetes tries again adds no second one.
-copy_to_claim() { # FILE
+copy_to_claim() {
 	umask 077
 	rm -f "$CLAIM"/.part*
-	[ -z "${JOB:-}" ] || [ ! -e "$CLAIM/.job-$JOB" ] || { echo 'the claim has the snapshot of an earlier try' && return; }
+	if [ -n "${JOB:-}" ] && [ -e "$CLAIM/.job-$JOB" ]; then
+		echo 'the claim has the snapshot of an earlier try'
+		return
+	fi
 	rm -f "$CLAIM"/.job-*
-	until said=$(dd if="$1" of="$CLAIM/.part" bs=1M conv=fsync 2>&1); do
-		rm -f "$CLAIM/.part"
+	until said=$(dd if="$saved" of="$CLAIM/.part" bs=1M conv=fsync 2>&1); do
 		case $said in
 		*'o space left on device'* | *'uota exceeded'*) make_room ;;
-		*) fail "cannot write to the claim: $said" ;;
+		*) rm -f "$CLAIM/.part" && fail "cannot write to the claim: $said" ;;
 		esac
 	done
 	mv "$CLAIM/.part" "$CLAIM/$name"
@@ -51,30 +57,57 @@ copy_to_claim() { # FILE
 }
 
 prune_claim() {
-	list_claim | surplus "$KEEP" | while read -r old; do rm -f "$CLAIM/$old" && echo "removed $old"; done
+	for old in $(claim_files | judge "$name" | tee -a "$TMPDIR/verdicts" | names_of surplus); do
+		rm -f "$CLAIM/$old"
+		echo "removed $old"
+	done
 	ls -l "$CLAIM"
-	size=$((bytes / 1024 + 1))
-	room=$(df -Pk "$CLAIM" | tail -n 1 | { read -r _ _ _ free _ && echo "$free"; })
-	for old_bytes in $(list_claim | cut -d ' ' -f 1); do room=$((room + old_bytes / 1024 + 1)); done
-	[ $((room / size)) -ge "$KEEP" ] ||
-		warn "the claim has room for $((room / size)) snapshots of $size KiB, not for $KEEP"
+	size=$((bytes / 1024 + 1)) wanted=$((KEEP + ${KEEP_DAILY:-0} + ${KEEP_WEEKLY:-0} + ${KEEP_MONTHLY:-0}))
+	room=$(claim_files | awk -v room="$(free_kib)" '{ room += int($1 / 1024) + 1 } END { printf "%.0f", room }')
+	[ $((room / size)) -ge $wanted ] || warn "the claim has room for $((room / size)) snapshots of $size KiB, not for $wanted"
+}
+
+# A cluster is named after a server of its first snapshot. Each snapshot passes that name on, so it outlasts the servers.
+choose_name() {
+	# shellcheck disable=SC2034
+	IFS=, read -r stem numbers servers mark unproved <"$TMPDIR/saved/about"
+	name=$stem.$numbers-c$servers$mark.snap
+	cluster_id=$({
+		[ -z "${CLAIM:-}" ] || claim_files
+		[ -z "${REMOTE:-}" ] || remote_files
+		echo "$bytes $name"
+	} | judge | awk -v name="$name" '$2 == name && $3 != "-" { print $3 }')
+	name=$stem.$numbers-c$cluster_id$servers$mark.snap
+}
+
+# For health (consul/observe/cronjob.c): "held: COUNT REASON", with the reason of the newest.
+print_held() {
+	grep ' held ' "$TMPDIR/verdicts" | sort -u -k 2,2 | cut -d ' ' -f 5- | awk '{ why = $0 } END { if (NR) print "held:", NR, why }'
 }
 
 # With a remote, a claim that fails is only a warning.
 store() {
-	name=$(ls "$TMPDIR/saved")
-	bytes=$(stat -c %s "$TMPDIR/saved/$name")
+	bytes=$(stat -c %s "$saved")
+	: >"$TMPDIR/verdicts"
+	[ -z "${REMOTE:-}" ] || list_before_upload
+	choose_name
 	set +e
-	[ -z "${CLAIM:-}" ] || (set -e && timed 'copy to the claim' copy_to_claim "$TMPDIR/saved/$name")
+	[ -z "${CLAIM:-}" ] || (set -e && timed 'copy to the claim' copy_to_claim)
 	status=$?
 	set -e
-	[ $status = 0 ] || [ -n "${REMOTE:-}" ] || exit 1
-	[ $status = 0 ] || warn "the snapshot is not in the claim: $(cat "$MESSAGE_FILE")"
-	[ -z "${REMOTE:-}" ] || timed upload upload "$TMPDIR/saved/$name"
-	if [ ! -e "$TMPDIR/keep-all" ]; then
-		[ -z "${REMOTE:-}" ] || timed retention prune_remote
-		[ -z "${CLAIM:-}" ] || [ $status != 0 ] || prune_claim
+	if [ $status != 0 ]; then
+		[ -n "${REMOTE:-}" ] || exit 1
+		warn "the snapshot is not in the claim: $(cat "$MESSAGE_FILE")"
+	fi
+	if [ -n "${REMOTE:-}" ]; then
+		timed upload upload "$saved" "$name"
+		check_outside_pod
+		timed retention prune_remote
+	fi
+	if [ -n "${CLAIM:-}" ] && [ $status = 0 ]; then
+		prune_claim
 	fi
 	echo "saved $name"
-	cat "$TMPDIR/warnings" >"$MESSAGE_FILE"
+	print_held | tee "$MESSAGE_FILE"
+	cat "$TMPDIR/warnings" >>"$MESSAGE_FILE"
 }

@@ -36,3 +36,20 @@ Test(stored, leaves_out_partial_files_and_those_of_others)
 	cr_expect_eq(list.count, 0, "%s", list.count > 0 ? list.items[0].name : "");
 	stored_list_release(&list);
 }
+
+Test(stored, reads_what_a_snapshot_holds)
+{
+	struct stored_list list = { 0 };
+
+	stored_list_add(
+	    &list,
+	    "1 my.kv-2026-01-30T030000Z.snap - keep\n"
+	    "1 c-2026-01-31T030000Z.k100-s-t5-i4711-c9f3a01.verified.snap 9f3a01 held keys went from 100 to 0\n",
+	    false);
+	cr_assert_eq(list.count, 2);
+	cr_expect(list.items[0].numbers[STORED_KEYS] == -1 && !list.items[0].cluster_id && !list.items[0].held_because);
+	cr_expect_arr_eq(list.items[1].numbers, ((int64_t[]){ 100, -1, 5, 4711 }), sizeof(list.items[1].numbers));
+	cr_expect_str_eq(list.items[1].cluster_id, "9f3a01");
+	cr_expect_str_eq(list.items[1].held_because, "keys went from 100 to 0");
+	stored_list_release(&list);
+}

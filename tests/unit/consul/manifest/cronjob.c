@@ -5,6 +5,8 @@
 
 #include "consul/manifest/manifest.h"
 #include "consul/manifest/cronjob.h"
+#include "consul/manifest/snapshot_resources.h"
+#include "consul/manifest/values.h"
 #include "support/run.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -177,7 +179,7 @@ Test(schedule, a_chart_that_selects_by_name_and_instance_does_not_select_its_pod
 
 /*
  * Runs the job's scripts with a claim and a remote that have the snapshots of the days 1 to 4. Those up to PROVED are
- * verified, and those up to LARGE are large. FIT files of 1 KiB fit in the claim. consul answers at SERVES, or at the
+ * verified, and those up to LARGE are large. FIT files fit in the claim. consul answers at SERVES, or at the
  * leader, and fails with FAILURE; rclone at the command BROKEN. Prints what is left; the new snapshot is that of day 9.
  */
 static const char scene[] =
@@ -185,26 +187,28 @@ static const char scene[] =
     "export REMOTE_SETTINGS=/none; far=$HOME/remote; mkdir $TMPDIR $CLAIM $far\n"
     "for n in 1 2 3 4; do\n"
     "  mark=; [ $n -gt ${PROVED:-0} ] || mark=.verified\n"
-    "  text=; [ $n -gt ${LARGE:-0} ] || text=large\n"
-    "  echo $text | tee $CLAIM/consul-2026-01-0${n}T030000Z$mark.snap "
+    "  size=30000; [ $n -gt ${LARGE:-0} ] || size=90000\n"
+    "  head -c $size /dev/zero | tee $CLAIM/consul-2026-01-0${n}T030000Z$mark.snap "
     ">$far/consul-2026-01-0${n}T030000Z-$SERIES$mark.snap\n"
     "done\n"
     "others='consul-2020-01-01T030000Z-99999999.snap consul-b-2020-01-01T030000Z-1a2b3c4d.snap consul-mine.snap'\n"
     "(cd $far; touch $others consul-2026-01-05T030000Z-$SERIES.snap.0f1e.partial)\n"
     "date() { echo 2026-01-09T030000Z; }; files() { ls $CLAIM | wc -l; }\n"
-    "df() { printf 'title\\ndisk 0 0 %s 1%% /\\n' $((FIT - $(files))); }\n"
+    "df() { printf 'title\\ndisk 0 0 %s 1%% /\\n' $((30 * (FIT - $(files)))); }; sleep() { :; }\n"
     "dd() { [ $(files) -lt $FIT ] && command dd \"$@\" || { echo 'dd: No space left on device'; false; }; }\n"
     "export CONSUL_HTTP_ADDR=https://service:8501\n"
     "consul() {\n"
     "  [ $1 != operator ] || { printf 'a 1 10.0.0.1:8300 follower true\\nb 2 [fd00::2]:8300 leader true\\n'; return; "
     "}\n"
+    "  echo >>$HOME/tries; [ $(wc -l <$HOME/tries) -gt ${AWAY:-0} ] || { echo No cluster leader; return 1; }\n"
     "  [ $4 = \"${SERVES:-https://[fd00::2]:8501}\" -a $CONSUL_TLS_SERVER_NAME = service ] || { echo \"no $4\"; return "
     "1; }\n"
-    "  echo >$5; [ -z \"${FAILURE:-}\" ] || { echo \"$FAILURE\" >&2; return 1; }\n"
+    "  head -c ${NEW:-20000} /dev/zero >$5; [ -z \"${FAILURE:-}\" ] || { echo \"$FAILURE\" >&2; return 1; }\n"
     "}\n"
     "rclone() {\n"
-    "  [ $1 != \"${BROKEN:-}\" ] || { echo '2026/01/09 03:00:00 NOTICE: no' >&2; return 1; }\n"
-    "  case $1 in copyto) cp $3 $far ;; lsf) (cd $far && stat -c '%s %n' *) ;; delete) (cd $far && xargs rm <$3) ;; "
+    "  [ $1 != \"${BROKEN:-}\" ] || { echo \"2026/01/09 03:00:00 NOTICE: ${WORDS:-no}\" >&2; return 1; }\n"
+    "  case $1 in copyto) cp $3 $far/${4##*/} ;; lsf) (cd $far && stat -c '%s %n' *) ;; delete) (cd $far && xargs rm "
+    "<$3) ;; "
     "esac\n"
     "}\n"
     "(eval \"$0\"); code=$?\n"
@@ -255,22 +259,40 @@ Test(schedule, a_job_asks_the_service_if_the_leader_cannot_be_reached)
 	expect_job(NULL, RUN_ARGV("KEEP=1", "FIT=9", "SERVES=https://service:8501"), "", "exit 0: 9");
 	expect_job(NULL, RUN_ARGV("KEEP=1", "FIT=9", "SERVER_PORT=443", "SERVES=https://[fd00::2]:443"), "",
 	           "exit 0: 9");
-	expect_job(NULL, RUN_ARGV("KEEP=1", "FIT=9", "FAILURE=unexpected EOF"),
+	expect_job(NULL, RUN_ARGV("KEEP=1", "FIT=9", "SERVES=https://service:8501", "FAILURE=unexpected EOF"),
 	           "cannot save a snapshot: unexpected EOF", "exit 1: 1 2 3 4");
 }
 
 Test(schedule, the_newest_verified_snapshot_always_stays)
 {
 	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=9", "PROVED=2", "REMOTE=s3:b"), "", "exit 0: 2 9 / 2 9");
-	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=2", "PROVED=1"), NO_ROOM, "exit 1: 1 4");
+	expect_job(NULL, RUN_ARGV("KEEP=4", "FIT=4", "PROVED=1"), "", "exit 0: 1 3 4 9");
 }
 
 Test(schedule, a_job_makes_room_but_keeps_the_last_snapshot)
 {
 	expect_job(NULL, RUN_ARGV("KEEP=2", "FIT=4"), "", "exit 0: 4 9");
-	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=3"), "warning: the claim has room for 3 snapshots of 1 KiB, not for 7",
-	           "exit 0: 3 4 9");
-	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=1"), NO_ROOM, "exit 1: 4");
+	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=3"),
+	           "warning: the claim has room for 4 snapshots of 20 KiB, not for 7", "exit 0: 3 4 9");
+}
+
+Test(schedule, a_job_removes_no_snapshot_for_one_that_would_not_fit)
+{
+	expect_job(NULL, RUN_ARGV("KEEP=7", "FIT=4", "NEW=100000"), NO_ROOM, "exit 1: 1 2 3 4");
+}
+
+Test(schedule, a_job_waits_for_a_leader)
+{
+	expect_job(NULL, RUN_ARGV("KEEP=1", "FIT=9", "AWAY=30"), "", "exit 0: 9");
+}
+
+/* Written from the documented form of Azure's errors. */
+Test(schedule, an_error_of_several_lines_is_quoted_whole)
+{
+	expect_job("az:b",
+	           RUN_ARGV("KEEP=1", "FIT=9", "BROKEN=copyto", "REMOTE=az:b",
+	                    "WORDS=PUT https://a.example/b\n-----\nRESPONSE 403\nERROR CODE: Mismatch\n-----"),
+	           "cannot upload: RESPONSE 403 ERROR CODE: Mismatch", "exit 1: 1 2 3 4 9 / 1 2 3 4 5");
 }
 
 Test(schedule, other_failures_cost_no_snapshot)
@@ -284,8 +306,8 @@ Test(schedule, other_failures_cost_no_snapshot)
 
 Test(schedule, a_full_claim_does_not_stop_the_upload)
 {
-	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=1", "REMOTE=s3:b"),
-	           "warning: the snapshot is not in the claim: " NO_ROOM, "exit 0: 4 / 9");
+	expect_job("s3:b", RUN_ARGV("KEEP=1", "FIT=4", "NEW=100000", "REMOTE=s3:b"),
+	           "warning: the snapshot is not in the claim: " NO_ROOM, "exit 0: 1 2 3 4 / 9");
 }
 
 Test(schedule, the_last_snapshot_before_the_data_has_shrunk_stays)
@@ -323,4 +345,61 @@ Test(schedule, a_temporary_pod_ends_with_its_connection_in_each_runtime)
 		                 result.error_output);
 		run_result_release(&result);
 	}
+}
+
+/* $1 has the numbers of keys of the days from 1 on. Prints the verdicts. */
+static const char judged[] = "eval \"$0\"; day=0; KEEP=1; for keys in $1; do day=$((day + 1))\n"
+                             "  echo 9 c-2026-01-0${day}T030000Z.k$keys-s1-t0-i$day-cabcdef.verified.snap\n"
+                             "done | judge | cut -d ' ' -f 4 | xargs";
+
+Test(schedule, a_loss_over_several_jobs_holds_the_snapshot_from_before_it)
+{
+	static const char *const cases[][2] = {
+		{ "100 100 60 0 0 0", "surplus held held keep surplus keep\n" },
+		{ "100 70 49 500", "held held keep keep\n" },
+		{ "100 51 100", "surplus surplus keep\n" },
+		{ "4 2 1", "surplus surplus keep\n" },
+		{ "1 0", "held keep\n" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct run_result result;
+
+		run_program(
+		    &(struct run_options){ .program = "/bin/sh",
+		                           .argv = RUN_ARGV("-c", judged, snapshot_script_retention, cases[i][0]) },
+		    &result);
+		cr_expect_str_eq(result.output, cases[i][1], "%s: %s%s", cases[i][0], result.output,
+		                 result.error_output);
+		run_result_release(&result);
+	}
+}
+
+static void expect_resources(const char *values, const char *hard, const char *range, const char *wanted)
+{
+	_cleanup_json_ cJSON *given = cJSON_Parse(values), *servers = given ? cJSON_Duplicate(set, true) : NULL;
+	_cleanup_json_ cJSON *quotas = json_object(
+	    "items", json_array(json_object("spec", json_object("hard", cJSON_Parse(hard), NULL), NULL)), NULL);
+	_cleanup_json_ cJSON *ranges = json_object(
+	    "items", json_array(json_object("spec", json_object("limits", json_array(cJSON_Parse(range)), NULL), NULL)),
+	    NULL);
+	_cleanup_free_ char *text = NULL;
+
+	values_add(given, "consul", servers);
+	text = json_text_take(json_array(snapshot_resources(servers, quotas, ranges)));
+	cr_expect_str_eq(text, wanted);
+}
+
+Test(schedule, its_pods_have_the_resources_that_values_and_quotas_ask_for)
+{
+	static const char large[] = "{\"resources\":{\"limits\":{\"memory\":\"8Gi\"}}}";
+
+	expect_resources("{}", "", "", "[]");
+	expect_resources(large, "", "", "[{\"requests\":{\"memory\":\"256Mi\"},\"limits\":{\"memory\":\"8Gi\"}}]");
+	expect_resources(large, "", "{\"min\":{\"memory\":\"1Gi\"}}",
+	                 "[{\"requests\":{\"memory\":\"8Gi\"},\"limits\":{\"memory\":\"8Gi\"}}]");
+	expect_resources("{\"snapshotResources\":{\"limits\":{\"cpu\":\"2\"}}}", "", "",
+	                 "[{\"limits\":{\"cpu\":\"2\"}}]");
+	expect_resources("", "{\"cpu\":\"4\"}", "", "[{\"requests\":{\"cpu\":\"100m\"}}]");
+	expect_resources("", "{\"limits.memory\":\"4Gi\"}", "{\"default\":{\"memory\":\"1Gi\"}}", "[]");
 }

@@ -1,0 +1,19 @@
+/* cmd/snapshot/restore.h - what the two forms of `snapshot restore` share: all data (restore.c), and some keys. */
+#ifndef CMD_SNAPSHOT_RESTORE_H
+#define CMD_SNAPSHOT_RESTORE_H
+
+#include "cmd/common/change.h"
+
+#define RESTORE_TIMEOUT_MS ((int64_t)15 * 60 * 1000)
+
+struct restore_options {
+	bool yes;
+	const char *snapshot_path;
+	const char *key_prefix;
+	enum change_dry_run dry_run;
+};
+
+/* restore_keys.c: the command with --key-prefix. */
+int restore_keys(const struct cmd_context *context, struct err *err) __attribute__((warn_unused_result));
+
+#endif

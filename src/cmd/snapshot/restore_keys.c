@@ -1,0 +1,183 @@
+/* `kubectl consul snapshot restore --key-prefix`: shows which keys are missing or differ, asks, and writes only those.
+ */
+#include "cmd/common/choose_server.h"
+#include "cmd/common/confirm.h"
+#include "cmd/common/connect.h"
+#include "cmd/common/snapshot_first.h"
+#include "consul/snapshot/keys.h"
+#include "file.h"
+#include "restore.h"
+#include "util/clock.h"
+#include "util/format.h"
+
+/* Of each status, before the question. A dry run shows all. */
+#define NAMES_SHOWN ((size_t)10)
+
+struct keys_run {
+	const struct cmd_context *context;
+	const struct restore_options *options;
+	struct consul_cluster *cluster;
+	struct cluster_state state;
+	struct snapshot_file file;
+	struct saved_keys keys;
+};
+
+/* After the question, the leader may be another server. */
+static int find_server(struct keys_run *run, struct err *err)
+{
+	const struct server *server;
+
+	cluster_state_release(&run->state);
+	if (choose_server_for_user(run->context, NULL, &run->state, &server, err) < 0)
+		return -1;
+	run->keys.idle_ms = run->cluster->idle_ms;
+	run->keys.caller =
+	    (struct acl_caller){ run->cluster->client, server, &run->cluster->access,
+		                 clock_monotonic_ms() + global_timeout_ms(run->context->global, RESTORE_TIMEOUT_MS),
+		                 lease_check_of(run->cluster) };
+	return 0;
+}
+
+static void print_keys(const struct keys_run *run, enum key_status status, const char *heading, size_t most)
+{
+	const size_t count = keys_count(&run->keys, status);
+	FILE *output = run->context->output;
+	size_t shown = 0;
+
+	if (count > 0)
+		fprintf(output, "\n%s (%zu):\n", heading, count);
+	ARRAY_FOR_EACH (key, run->keys.items, run->keys.count) {
+		_cleanup_free_ char *name = key->status == status && shown++ < most ? str_visible(key->name, 0) : NULL;
+
+		if (name)
+			fprintf(output, "  %s\n", name);
+	}
+	if (count > most)
+		fprintf(output, "  and %zu more; --dry-run shows all\n", count - most);
+}
+
+static size_t count_to_write(const struct saved_keys *keys)
+{
+	return keys_count(keys, KEY_MISSING) + keys_count(keys, KEY_DIFFERS);
+}
+
+static void print_plan(const struct keys_run *run)
+{
+	const struct saved_keys *keys = &run->keys;
+	const struct term *term = &run->context->output_term;
+	const size_t most = run->options->dry_run == CHANGE_DRY_RUN_NONE ? NAMES_SHOWN : SIZE_MAX,
+	             writes = count_to_write(keys);
+	const char *open = snapshot_file_open_warning(&run->file.info, &keys->caller.server->view.self);
+	_cleanup_free_ char *time = snapshot_file_time(&run->file.info, run->state.taken_at);
+	_cleanup_free_ char *prefix = str_visible(keys->prefix, 0);
+	_cleanup_buf_ struct buf head = BUF_TEXT, tail = BUF_TEXT;
+
+	cmd_add_linef(&head, term, "", "%s, saved %s, has %zu key%s with the prefix \"%s\".", run->file.shown, time,
+	              keys->count, PLURAL(keys->count), prefix);
+	fputs(buf_text(&head), run->context->output);
+	print_keys(run, KEY_MISSING, "Missing, and will be created", most);
+	print_keys(run, KEY_DIFFERS, "Different now, and will be overwritten", most);
+	print_keys(run, KEY_LOCKED, "Different now, but left, because a session holds the lock", most);
+	cmd_add_linef(&tail, term, "", "%s/%s: %zu to write, %zu the same, %zu only in the cluster. No key is deleted.",
+	              run->state.namespace_name, run->state.set.name, writes, keys_count(keys, KEY_SAME),
+	              keys->only_in_cluster);
+	if (open && writes > 0)
+		cmd_add_line(&tail, term, open, "");
+	fprintf(run->context->output, "\n%s", buf_text(&tail));
+	fflush(run->context->output);
+}
+
+static int read_file(struct keys_run *run, struct err *err)
+{
+	run->file.visitor = (struct snapshot_visitor){ SNAPSHOT_KEYS, keys_collect, &run->keys };
+	if (snapshot_file_read(run->context, run->context->words->operands.items[0], true, &run->file, err) < 0)
+		return -1;
+	if (!run->file.info.counted) {
+		err_set(err, ERR_INVALID,
+		        "%s has records that this program cannot read, so keys may be hidden behind them",
+		        run->file.shown);
+		return err_hint(err, "restore all of it into a spare cluster, and export the keys from there");
+	}
+	if (run->keys.left_out > 0)
+		cmd_notify(run->context,
+		           "Warning: %zu of the file's keys are left out: they are in another namespace or partition "
+		           "than the default, or have a NUL byte in their name.",
+		           run->keys.left_out);
+	if (run->keys.count > 0)
+		return 0;
+	err_set(err, ERR_NOT_FOUND, "%s has no key with the prefix \"%s\"", run->file.shown, run->keys.prefix);
+	return err_hint(err, "take a snapshot from before the loss; --key-prefix / --dry-run compares all keys");
+}
+
+static int write_keys(struct keys_run *run, struct err *err)
+{
+	struct saved_keys *keys = &run->keys;
+	const size_t wanted = count_to_write(keys);
+	_cleanup_free_ char *uid = xstrdup_null(run->state.set.uid);
+	size_t written;
+	int status;
+
+	if (find_server(run, err) < 0)
+		return -1;
+	if (!str_equal(uid, run->state.set.uid))
+		return err_set(err, ERR_REFUSED, "%s was deleted and recreated during this run: no key was written",
+		               run->state.set.name);
+	if (run->options->snapshot_path &&
+	    save_snapshot_of(keys->caller.server, run->cluster, run->options->snapshot_path, keys->caller.deadline_ms,
+	                     run->context->output, err) < 0)
+		return -1;
+	keys->caller.deadline_ms = clock_later(keys->caller.deadline_ms, keys->idle_ms);
+	run->file.visitor.visit = keys_write;
+	status = snapshot_file_visit_again(run->context, &run->file, err) < 0 ? -1 : keys_flush(keys, err);
+	written = keys_count(keys, KEY_WRITTEN);
+	print_keys(run, KEY_CHANGED, "Changed since the comparison, and left", SIZE_MAX);
+	if (status < 0) {
+		err_wrap(err, "Consul has confirmed %zu of %zu keys", written, wanted);
+		return err_add_hint(err, "for the others", "run this command again");
+	}
+	fprintf(run->context->output, "\n%zu key%s restored\n", written, PLURAL(written));
+	return 0;
+}
+
+static int run_steps(struct keys_run *run, struct err *err)
+{
+	const struct cmd_context *context = run->context;
+	const int64_t timeout_ms = global_timeout_ms(context->global, RESTORE_TIMEOUT_MS);
+
+	if (read_file(run, err) < 0 || connect_open(context, &run->cluster, err) < 0 || find_server(run, err) < 0)
+		return -1;
+	/* Without a token, Consul does not say that it hides keys: all would seem to be missing. */
+	if (!access_token(&run->cluster->access) && !run->keys.caller.server->view.self_known) {
+		err_set(err, ERR_FORBIDDEN, "cannot compare the keys: the servers refuse requests without a token");
+		return err_hint(err, "give a token with key:write on the whole prefix: --token-file FILE");
+	}
+	if (keys_compare(&run->keys, err) < 0)
+		return err_wrap(err, "cannot compare the keys");
+	print_plan(run);
+	if (run->options->dry_run != CHANGE_DRY_RUN_NONE || count_to_write(&run->keys) == 0)
+		return 0;
+	if ((!run->options->yes && confirm(context, clock_monotonic_ms() + timeout_ms, err) < 0) ||
+	    connect_lock(context, run->cluster, "snapshot restore", NULL, clock_monotonic_ms() + timeout_ms, err) < 0)
+		return -1;
+	return write_keys(run, err);
+}
+
+/* As `consul kv`, it ignores a slash at the beginning. */
+int restore_keys(const struct cmd_context *context, struct err *err)
+{
+	const struct restore_options *options = context->options;
+	struct keys_run run = { .context = context,
+		                .options = options,
+		                .state = CLUSTER_STATE_INIT,
+		                .file = SNAPSHOT_FILE_INIT,
+		                .keys.prefix = options->key_prefix + (*options->key_prefix == '/') };
+	int status;
+
+	if (!*options->key_prefix)
+		return err_set(err, ERR_USAGE, "--key-prefix is empty: for all keys, give /");
+	status = run_steps(&run, err);
+	keys_release(&run.keys);
+	snapshot_file_release(&run.file);
+	cluster_state_release(&run.state);
+	return status;
+}

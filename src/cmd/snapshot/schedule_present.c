@@ -1,0 +1,249 @@
+/* The schedule that a cluster has: finds, shows and removes it, and releases held snapshots. No server needs to run. */
+#include <inttypes.h>
+
+#include "cmd/common/choose_server.h"
+#include "cmd/common/confirm.h"
+#include "cmd/common/connect.h"
+#include "cmd/schedule.h"
+#include "consul/security/acl.h"
+#include "kube/objects/delete.h"
+#include "places.h"
+#include "util/clock.h"
+#include "util/format.h"
+#include "util/json.h"
+
+#define TIMEOUT_MS  ((int64_t)60 * 1000)
+#define QUESTION_MS ((int64_t)15 * 60 * 1000)
+
+static int64_t deadline_of(const struct cmd_context *context)
+{
+	return clock_monotonic_ms() + global_timeout_ms(context->global, TIMEOUT_MS);
+}
+
+/* Without --name, the servers give the name; if they are gone, the only schedule of the namespace does. */
+static int find_name(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_err_ struct err none = ERR_INIT;
+
+	if (cluster_observe(cluster, OBSERVE_ANY_WORKLOAD, CLUSTER_OBSERVE_MS, &state, &none) == 0) {
+		connect_notify_found(context, &state);
+		return 0;
+	}
+	if (none.kind == ERR_INTERRUPTED)
+		return err_move(err, &none);
+	if (schedule_find_name(cluster, deadline_of(context), err) < 0)
+		return -1;
+	if (!str_equal(cluster_name(cluster), OBSERVE_DEFAULT_NAME))
+		cmd_notify(context, "Using the snapshots of %s.", cluster_name(cluster));
+	return 0;
+}
+
+int schedule_find(const struct cmd_context *context, struct consul_cluster *cluster, cJSON **ret_json, struct err *err)
+{
+	if (schedule_read_last(cluster, deadline_of(context), ret_json, err) < 0)
+		return -1;
+	if (*ret_json || cluster->name)
+		return 0;
+	return find_name(context, cluster, err) < 0 ? -1
+	                                            : schedule_read_last(cluster, deadline_of(context), ret_json, err);
+}
+
+static int fail_without_schedule(const struct consul_cluster *cluster, const cJSON *last, struct err *err)
+{
+	err_set(err, ERR_NOT_FOUND, "%s/%s has no schedule for snapshots%s", cluster->namespace_name,
+	        cluster_name(cluster), last ? ": `uninstall` has removed it" : "");
+	return printed_hint_command(err, cluster_target(cluster), last ? "to make it again" : "to make one",
+	                            "snapshot schedule");
+}
+
+static void warn_if_off(const struct cmd_context *context, const struct consul_cluster *cluster, const cJSON *last)
+{
+	_cleanup_free_ char *command = NULL;
+
+	fflush(context->output);
+	if (schedule_is_removed(last)) {
+		command = printed_command(cluster_target(cluster), "snapshot schedule");
+		cmd_notify(
+		    context,
+		    "Warning: no snapshots are saved: `uninstall` has removed the schedule. To make it again: %s",
+		    command);
+	} else if (json_bool_at(last, "spec.suspend", false)) {
+		command = printed_text(cluster_target(cluster), SCHEDULE_RESUME_COMMAND, cluster_name(cluster));
+		cmd_notify(context, "Warning: no snapshots are saved: the schedule is suspended. To resume it: %s",
+		           command);
+	}
+}
+
+void schedule_warn_if_off(const struct cmd_context *context, const struct consul_cluster *cluster)
+{
+	_cleanup_err_ struct err unread = ERR_INIT;
+	_cleanup_json_ cJSON *last = NULL;
+
+	if (schedule_read_last(cluster, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &last, &unread) == 0)
+		warn_if_off(context, cluster, last);
+}
+
+/* ------------------------------------------------------------------------------------------------ --show */
+
+static void print_age(FILE *output, const char *time)
+{
+	const int64_t now_s = clock_wall_s();
+	int64_t saved_s = 0;
+	_cleanup_free_ char *age = NULL;
+
+	if (!time || clock_parse_rfc3339(time, &saved_s) < 0) {
+		fputs("last saved   no job has completed yet\n", output);
+		return;
+	}
+	age = clock_format_age(now_s > saved_s ? now_s - saved_s : 0);
+	fprintf(output, "last saved   %s (%s ago)\n", time, age);
+}
+
+int schedule_show(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
+{
+	FILE *output = context->output;
+	_cleanup_json_ cJSON *last = NULL;
+	_cleanup_free_ char *shown = NULL, *remote = NULL, *kept = NULL;
+	struct schedule_settings settings;
+	const char *cron;
+
+	if (schedule_find(context, cluster, &last, err) < 0)
+		return -1;
+	if (!last)
+		return fail_without_schedule(cluster, NULL, err);
+	settings = snapshot_pod_settings(json_at(last, SCHEDULE_TEMPLATE));
+	cron = json_string_at(last, "spec.schedule");
+	shown = str_visible(cron ? cron : "", 0);
+	remote = settings.remote.path ? str_visible(settings.remote.path, 0) : NULL;
+	kept = schedule_kept_text(&settings);
+	fprintf(output, "schedule     %s%s%s\n", shown, json_bool_at(last, "spec.suspend", false) ? " (suspended)" : "",
+	        schedule_is_removed(last) ? " (removed)" : "");
+	if (settings.has_claim)
+		fprintf(output, "keeps        %s in persistentvolumeclaim/%s-snapshots\n", kept, cluster_name(cluster));
+	if (remote)
+		fprintf(output, "keeps        %s in %s\n", settings.spares_remote ? "all" : kept, remote);
+	fprintf(output, "verifies     %s\n", settings.verifies ? "yes" : "no");
+	print_age(output, json_string_at(last, "status.lastSuccessfulTime"));
+	fflush(output);
+	if (schedule_is_removed(last))
+		return fail_without_schedule(cluster, last, err);
+	warn_if_off(context, cluster, last);
+	if (settings.judges_by_size) {
+		_cleanup_free_ char *command = printed_command(cluster_target(cluster), "snapshot schedule");
+
+		cmd_notify(context,
+		           "Warning: these jobs notice a loss of data only by the size of a file. To update them: %s",
+		           command);
+	}
+	return 0;
+}
+
+/* ---------------------------------------------------------------------------------------------- --remove */
+
+int schedule_delete_object(const struct cmd_context *context, const struct consul_cluster *cluster,
+                           enum kube_resource resource, const char *shown, bool is_real, struct err *err)
+{
+	_cleanup_free_ char *path = schedule_object_path(cluster, resource, "-snapshot");
+	_cleanup_json_secret_ cJSON *live = NULL;
+	bool deleted = false;
+
+	if (schedule_read_object(cluster, path, deadline_of(context), &live, err) < 0)
+		return -1;
+	if (!manifest_is_ours(live))
+		return 0;
+	if (is_real && kube_delete_as_seen(cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
+	                                   deadline_of(context), &deleted, err) < 0)
+		return err_wrap(err, "cannot delete %s/%s-snapshot", shown, cluster_name(cluster));
+	fprintf(context->output, "%s/%s-snapshot deleted%s\n", shown, cluster_name(cluster),
+	        is_real ? "" : " (dry run)");
+	return 0;
+}
+
+/* The Secret stays until Consul has deleted its token, so that a later run can do that. */
+static int remove_token(const struct cmd_context *context, struct consul_cluster *cluster, bool is_real,
+                        struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_free_ char *again = printed_command(cluster_target(cluster), "snapshot schedule --remove");
+	const struct server *server;
+
+	if (!is_real || (choose_server(context, NULL, &state, &server, err) == 0 &&
+	                 (server->view.self.acls_enabled == 0 ||
+	                  snapshot_token_remove(cluster->client, &state, server, &cluster->access, deadline_of(context),
+	                                        err) == 0)))
+		return schedule_delete_object(context, cluster, KUBE_SECRETS, "secret", is_real, err);
+	if (err->kind != ERR_NOT_FOUND && !err_is_transient(err))
+		return err_wrap(err, "the schedule is removed, but not its ACL token");
+	fflush(context->output);
+	cmd_notify(context, "Warning: the jobs' ACL token and secret/%s-snapshot stay: %s", cluster_name(cluster),
+	           err->message);
+	cmd_notify(context, "To delete both when the servers are back: %s", again);
+	err_release(err);
+	return 0;
+}
+
+int schedule_remove(const struct cmd_context *context, struct consul_cluster *cluster,
+                    const struct schedule_options *options, struct err *err)
+{
+	const bool is_real = options->dry_run == CMD_DRY_RUN_NONE;
+	_cleanup_json_secret_ cJSON *last = NULL, *secret = NULL;
+	_cleanup_free_ char *path = NULL, *remote = NULL;
+	struct schedule_settings settings;
+
+	if (schedule_find(context, cluster, &last, err) < 0)
+		return -1;
+	path = schedule_object_path(cluster, KUBE_SECRETS, "-snapshot");
+	settings = snapshot_pod_settings(json_at(last, SCHEDULE_TEMPLATE));
+	if (kube_get_optional(cluster->client, path, deadline_of(context), &secret, err) < 0)
+		return -1;
+	if (!last && !manifest_is_ours(secret))
+		return options->request.is_of_file ? 0 : fail_without_schedule(cluster, NULL, err);
+	if (schedule_is_removed(last) &&
+	    schedule_delete_object(context, cluster, KUBE_CONFIGMAPS, "configmap", is_real, err) < 0)
+		return -1;
+	if (schedule_delete_object(context, cluster, KUBE_CRONJOBS, "cronjob.batch", is_real, err) < 0 ||
+	    ((settings.acls || manifest_is_ours(secret)) && remove_token(context, cluster, is_real, err) < 0))
+		return -1;
+	if (settings.has_claim)
+		fprintf(context->output, "The saved snapshots stay in persistentvolumeclaim/%s-snapshots.\n",
+		        cluster_name(cluster));
+	remote = settings.remote.path ? str_visible(settings.remote.path, 0) : NULL;
+	if (remote)
+		fprintf(context->output, "The copied snapshots stay in %s.\n", remote);
+	return 0;
+}
+
+/* --------------------------------------------------------------------------------------------- --release */
+
+/* Only up to the newest snapshot that was shown: a later loss is held again. */
+int schedule_release(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
+{
+	_cleanup_(places_release) struct places places = { 0 };
+	_cleanup_free_ struct stored_snapshot *held = NULL;
+	size_t count = 0;
+
+	if (places_read(context, &(struct snapshot_remote){ 0 }, &places, err) < 0)
+		return -1;
+	places_close(&places);
+	if (!places.has_cron_job)
+		return fail_without_schedule(places.cluster, NULL, err);
+	if (places.is_partial && !places.settings.spares_remote)
+		return err_set(err, ERR_REFUSED, "no snapshot was released, because one place could not be read");
+	ARRAY_FOR_EACH (item, places.list.items, places.list.count)
+		if (item->held_because && places_is_own(&places, item))
+			*ARRAY_PUSH(held, count) = *item;
+	if (count == 0) {
+		fputs("No snapshot of this schedule is held.\n", context->output);
+		return 0;
+	}
+	places_print(context, &(struct stored_list){ held, count }, false);
+	fputs("\nAfter the release, the next job may remove these snapshots.\n", context->output);
+	if (options->dry_run != CMD_DRY_RUN_NONE)
+		return 0;
+	if ((!options->yes && confirm(context, clock_monotonic_ms() + QUESTION_MS, err) < 0) ||
+	    schedule_release_until(places.cluster, held[count - 1].saved_at, deadline_of(context), err) < 0)
+		return -1;
+	fprintf(context->output, "cronjob.batch/%s-snapshot configured\n", cluster_name(places.cluster));
+	return 0;
+}

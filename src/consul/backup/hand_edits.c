@@ -1,0 +1,74 @@
+#include "consul/backup/hand_edits.h"
+
+#include "consul/manifest/merge.h"
+#include "consul/manifest/snapshot_pod.h"
+#include "consul/model/labels.h"
+#include "util/json.h"
+#include "util/str.h"
+
+static const cJSON *container_of(const cJSON *cron_job, const char *name)
+{
+	return snapshot_pod_container(json_at(cron_job, SCHEDULE_TEMPLATE), name);
+}
+
+/* A container that is new gets those of the other: a quota demands them of both. */
+static void keep_resources(cJSON *containers, const cJSON *live, const cJSON *edits)
+{
+	cJSON *container;
+
+	cJSON_ArrayForEach (container, containers) {
+		const char *name = json_string_at(container, "name");
+
+		if (!json_get(container_of(edits, name), "resources"))
+			name = SNAPSHOT_POD_CONTAINER;
+		if (json_first(json_get(container_of(edits, name), "resources")))
+			json_set(container, "resources",
+			         cJSON_Duplicate(json_get(container_of(live, name), "resources"), true));
+	}
+}
+
+void hand_edits_keep(cJSON *wanted, const cJSON *live, bool with_resources)
+{
+	static const char *const placement[] = { "nodeSelector", "tolerations", "affinity", "priorityClassName", NULL };
+	_cleanup_json_ cJSON *edits = merge_part_of_others(live);
+	cJSON *job = json_member(json_member(json_member(wanted, "spec"), "jobTemplate"), "spec");
+	cJSON *spec = json_member(json_member(job, "template"), "spec");
+
+	JSON_FOR_EACH (field, json_at(edits, SCHEDULE_TEMPLATE ".spec"))
+		if (str_is_one_of(field->string, placement))
+			json_set(spec, field->string, NULL);
+	if (!with_resources)
+		return;
+	keep_resources(json_member(spec, "initContainers"), live, edits);
+	keep_resources(json_member(spec, "containers"), live, edits);
+}
+
+static const char *list_of_saver(const cJSON *cron_job)
+{
+	return manifest_remote_of(json_at(cron_job, SCHEDULE_TEMPLATE)) ? "initContainers" : "containers";
+}
+
+cJSON *hand_edits_moved(const cJSON *wanted, const cJSON *live)
+{
+	_cleanup_json_ cJSON *edits = merge_part_of_others(live);
+	const cJSON *edited = container_of(edits, SNAPSHOT_POD_CONTAINER);
+	cJSON *container;
+
+	/* A tool that owns the command has applied the whole CronJob. */
+	if (!edited || json_get(edited, "command") || str_equal(list_of_saver(wanted), list_of_saver(live)))
+		return NULL;
+	container = cJSON_Duplicate(edited, true);
+	if (json_get(container, "resources"))
+		json_set(container, "resources",
+		         cJSON_Duplicate(json_get(container_of(wanted, SNAPSHOT_POD_CONTAINER), "resources"), true));
+	/* clang-format off */
+	return json_object(
+		"apiVersion", json_string("batch/v1"),
+		"kind", json_string("CronJob"),
+		"metadata", json_object("name", json_string(json_string_at(live, "metadata.name")), NULL),
+		"spec", json_object("jobTemplate", json_object("spec", json_object("template", json_object(
+			"spec", json_object(list_of_saver(wanted), json_array(container), NULL),
+			NULL), NULL), NULL), NULL),
+		NULL);
+	/* clang-format on */
+}

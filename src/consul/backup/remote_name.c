@@ -1,0 +1,63 @@
+#include "consul/backup/remote_name.h"
+
+#include <string.h>
+
+#include "util/mem.h"
+#include "util/str.h"
+
+#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+
+/* Source: rclone's pages on S3, Google Cloud Storage, Azure, SFTP, WebDAV and crypt. */
+/* clang-format off */
+static const char *const harmless[] = {
+	"access_key_id", "access_tier", "account", "acl", "bucket_acl", "chunk_size", "client_id", "compartment", "domain",
+	"encoding", "endpoint", "filename_encoding", "filename_encryption", "host", "list_chunk", "list_version", "location",
+	"location_constraint", "max_upload_parts", "msi_client_id", "msi_mi_res_id", "msi_object_id", "namespace", "object_acl",
+	"port", "profile", "project_number", "provider", "region", "remote", "role_arn", "role_session_name",
+	"server_side_encryption", "share_name", "shell_type", "sse_customer_algorithm", "sse_kms_key_id", "storage_class",
+	"sts_endpoint", "suffix", "tenant", "upload_concurrency", "upload_cutoff", "url", "user", "user_project", "vendor", NULL
+};
+/* clang-format on */
+
+/* A URL may have a password or a signature, and a wrapped remote has its own settings. */
+static bool is_harmless(const char *key, const char *value)
+{
+	if (str_equal_nocase(value, "true") || str_equal_nocase(value, "false"))
+		return true;
+	if (strchr(value, '?') || (strchr(value, '@') && !str_equal(key, "user")))
+		return false;
+	return str_is_one_of(key, harmless) || str_ends_with(key, "_file") || str_ends_with(key, "_path");
+}
+
+/* Each ",KEY=" counts, also in quotes or in the path. */
+static int check_settings(const char *remote, const char *option, struct err *err)
+{
+	for (const char *comma = strchr(remote, ','); comma; comma = strchr(comma + 1, ',')) {
+		const char *begin = comma + strspn(comma, ", "), *end = begin + strspn(begin, NAME_LETTERS);
+		_cleanup_free_ char *key = xstrndup(begin, (size_t)(end - begin)), *value = NULL;
+
+		if (*end++ != '=')
+			continue;
+		value = *end == '"' || *end == '\'' ? xstrndup(end + 1, strcspn(end + 1, "\"'"))
+		                                    : xstrndup(end, strcspn(end, ",:"));
+		if (is_harmless(key, value))
+			continue;
+		err_set(err, ERR_USAGE, "%s: keep keys and passwords in the Secret of --remote-secret", option);
+		return err_hint(err, "the value of \"%s\" may be secret: write that setting into rclone.conf", key);
+	}
+	return 0;
+}
+
+int remote_name_check(const char *remote, const char *option, struct err *err)
+{
+	if (str_is_empty(remote))
+		return 0;
+	if (check_settings(remote, option, err) < 0)
+		return -1;
+	if (strchr("-/.", *remote) || !strchr(remote + 1, ':') || strchr(remote, '$') || str_has_control(remote) ||
+	    strstr(remote, "://") == strchr(remote, ':'))
+		return err_set(err, ERR_USAGE,
+		               "%s: \"%s\" is not a remote of rclone without \"$\", such as s3:bucket/folder", option,
+		               remote);
+	return 0;
+}

@@ -1,0 +1,33 @@
+# shellcheck shell=sh
+# What a snapshot holds, for its name (consul/backup/stored.h): prints "kKEYS-sSERVICES-tTOKENS-iINDEX,SERVERS".
+
+# meta.json is the first file of the archive.
+read_meta() { gzip -dc <"$1" 2>/dev/null | head -c 8192 | tr -cd ' -~'; } # FILE
+
+meta_number() { read_meta "$1" | grep -oE "\"$2\":[0-9]+" | sed -n '1s/.*://p'; } # FILE NAME
+
+# Of the node IDs in the text, the first six digits of three.
+short_ids() { grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}' | head -n 3 | cut -c 1-6 | tr -d '\n'; }
+
+# `consul snapshot inspect` does not count services, and before 1.9 no records. Each of the three types of record has a
+# member that no other has. MessagePack puts one byte with the length before its name: these bytes become line ends.
+count_members() { # FILE
+	gzip -dc <"$1" | tr '\000\n\251\252\261' '.,\n' | cut -c 1-9 | grep -xF -e LockIndex -e EnableTag -e AccessorI |
+		awk '{ seen[$0]++ } END { printf "k%d-s%d-t%d", seen["LockIndex"], seen["EnableTag"], seen["AccessorI"] }'
+}
+
+# For an image without gzip.
+ask_consul() { # FILE
+	consul snapshot inspect "$1" | awk '!($1 in seen) { seen[$1] = $2 } END {
+		if ("Register" in seen) { seen["KVS"] += 0; seen["ACLToken"] += 0 }
+		printf "k%s-s-t%s-i%s,", seen["KVS"], seen["ACLToken"], seen["Index"] }'
+	consul operator raft list-peers | short_ids
+}
+
+describe() { # FILE
+	if command -v gzip >/dev/null; then
+		echo "$(count_members "$1")-i$(meta_number "$1" Index),$(read_meta "$1" | sed 's/state\.bin.*//' | short_ids)"
+	else
+		ask_consul "$1"
+	fi
+}

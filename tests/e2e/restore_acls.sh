@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# A release with ACLs is lost with its Secrets, and installed again. After the restore its owner, its agents and its logins work.
+# shellcheck source=tests/e2e/helm/lib.sh
+source "$(dirname "$0")/helm/lib.sh"
+
+the_rest_is_long 'a restore into a reinstalled release'
+[ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses" && exit 0; }
+kube() { kubectl -n "$namespace" "$@"; }
+api() { curl -fsS --noproxy '*' -H @<(echo "X-Consul-Token: $token") "$url/v1/$1" "${@:2}"; }
+put() { api "$1" -X PUT -d "$2"; }
+with() { token=$1 "${@:2}"; } # TOKEN COMMAND…
+fails() { ! "$@"; }
+restore() { plugin snapshot restore -n "$namespace" "$scratch/$1.snap" "${@:2}" </dev/null; }
+login() { with '' api acl/login -d "{\"AuthMethod\": \"components\", \"BearerToken\": \"$jwt\"}" | jq -er .SecretID; }
+
+# What the ACL job of HashiCorp's chart leaves: the management token is only in Consul and in the Secret.
+set_up_acls() {
+	url=http://$(kube get pod "$servers-0" -o 'jsonpath={.status.podIP}'):8500 jwt=$(kube create token default --duration 3h)
+	token=$(put acl/token '{"Policies": [{"Name": "global-management"}]}' | jq -er .SecretID) &&
+		kube patch secret m-consul-bootstrap-acl-token -p "{\"stringData\": {\"token\": \"$token\"}}" &&
+		put acl/policy '{"Name": "agent-token", "Rules": "node_prefix \"\" { policy = \"write\" }"}' &&
+		agent=$(put acl/token '{"Description": "Server Token for 10.0.0.1", "Policies": [{"Name": "agent-token"}]}' | jq -er .SecretID) &&
+		put agent/token/agent "{\"Token\": \"$agent\"}" && let_review_tokens &&
+		put acl/policy "{\"Name\": \"$1\", \"Rules\": \"key \\\"$1\\\" { policy = \\\"write\\\" }\"}" &&
+		put acl/role "{\"Name\": \"$1\", \"Policies\": [{\"Name\": \"$1\"}]}" &&
+		put acl/auth-method "$(kube get configmap kube-root-ca.crt -o json | jq --arg jwt "$jwt" '{Name: "components", Type: "kubernetes",
+			Config: {Host: "https://kubernetes.default.svc", CACert: .data["ca.crt"], ServiceAccountJWT: $jwt}}')" &&
+		put acl/binding-rule "{\"AuthMethod\": \"components\", \"BindType\": \"role\", \"BindName\": \"$1\"}" && component=$(answer_of login)
+}
+install() { # NAME
+	new_namespace "acls-$1"
+	management_token=$(</proc/sys/kernel/random/uuid)
+	install_release --set server.replicas=1
+	check "its ACLs are set up as by the chart" set_up_acls "$1"
+}
+
+install lost
+put kv/password secret >/dev/null
+old_component=$component
+plugin snapshot save -n "$namespace" "$scratch/lost.snap"
+kube delete serviceaccount default >/dev/null
+kube delete statefulset "$servers" >/dev/null
+
+install again
+before=$(as_owned && pod_uids)
+restore lost --dry-run
+expect 'the plan knows it beforehand' 0 'The file lacks your ACL token' 'auth methods \(1\)' 'from a login \(1\)'
+restore lost --yes
+expect 'the restore ends healthy' 0 'ACL tokens written again' '^HEALTHY'
+check "the Secret's token reads the data" test "$(api 'kv/password?raw')" = secret
+check "the server's agent token works" with "$agent" put catalog/register '{"Node": "probe", "Address": "192.0.2.1"}'
+check 'a component that had logged in works' with "$component" put kv/again yes
+check 'with no more rights than it had' fails with "$component" api kv/password
+check 'a new login works' with "$(login)" put kv/again yes
+check 'a token of the lost cluster works' with "$old_component" put kv/lost yes
+check 'a request without a token does not' fails with '' api kv/password
+check 'nothing of the release has changed' test "$(as_owned && pod_uids)" = "$before"
+
+plugin snapshot save -n "$namespace" "$scratch/same.snap"
+newer=$(put acl/token '{"Policies": [{"Name": "global-management"}]}' | jq -r .SecretID)
+restore same --yes
+expect 'a snapshot of the same installation' 0 'newer ones stop working'
+check 'takes a newer token back' fails with "$newer" api acl/tokens
+
+api snapshot -X PUT --data-binary "@$scratch/lost.snap"
+check 'a restore that ends halfway locks the owner out' fails api acl/tokens
+restore lost --yes
+expect 'the same command mends that' 0 'does not know the token in secret/m-consul-bootstrap-acl-token'
+check "the Secret's token works again" api acl/tokens
+
+again=$namespace owner=$token
+new_namespace acls-open
+check 'a cluster without ACLs' deploy_ours --replicas 1
+restore lost --dry-run
+expect 'is warned of' 0 '^Warning: the file has ACL tokens, and this cluster has no ACLs'
+restore lost --dry-run --key-prefix password
+expect 'also for some keys' 0 '^Warning: the file has ACL tokens'
+plugin snapshot save -n "$namespace" "$scratch/open.snap"
+namespace=$again token=$owner
+restore open --yes
+expect 'a file without any token is restored into the release' 0 'has no management token' 'written again'
+check "the Secret's token still works" api acl/tokens

@@ -1,0 +1,77 @@
+#!/usr/bin/env bash
+# 1,000 keys with binary values come back from a snapshot of 200 MB, while a client writes elsewhere.
+# shellcheck source=tests/e2e/lib.sh
+source "$(dirname "$0")/lib.sh"
+
+the_rest_is_long 'some keys from a snapshot of 200 MB'
+[ -z "${E2E_KUBECONFIG:-}" ] || { echo "# skipped: only the lab's pods are reached by their addresses" && exit 0; }
+new_namespace restore-keys
+echo 'resources: {requests: {memory: 128Mi}, limits: {memory: 3Gi}}' >"$scratch/values.yaml"
+check 'a server' deploy_ours --replicas 1 --no-tls --values "$scratch/values.yaml"
+url=http://$(kubectl -n "$namespace" get pod consul-0 -o 'jsonpath={.status.podIP}'):8500
+api() { curl -fsS --noproxy '*' "$url/v1/$1" "${@:2}"; }
+put() { api "$1" -X PUT --data-binary "$2" -o /dev/null; }
+restore() { plugin snapshot restore -n "$namespace" "$scratch/all.snap" "$@" </dev/null; }
+
+# Python, since jq rounds large flags.
+sum_of() { api "kv/$1?recurse" | python3 -c 'import json, sys; print([(k["Key"], k["Flags"], k["Value"]) for k in json.load(sys.stdin)])' | sha256sum; }
+fill_prefix() {
+	python3 -c 'import base64, json, random
+names = ["app/", "app/a//b", "app/../c", "app/grüße ?#%", "app/line\nbreak"] + [f"app/{n}" for n in range(994)]
+keys = [{"KV": {"Verb": "set", "Key": name, "Flags": random.getrandbits(n % 65), "Value": base64.b64encode(random.randbytes(n)).decode()}}
+        for n, name in enumerate(names)]
+for first in range(0, len(keys), 50):
+    print(json.dumps(keys[first:first + 50]))' | while read -r line; do put txn @- <<<"$line" || return; done &&
+		head -c 524288 /dev/urandom | put 'kv/app/largest?flags=18446744073709551615' @-
+}
+check '200 MB of data' tests/e2e/fill.py write "$url" 200
+check 'and a prefix of 1,000 keys' fill_prefix
+before=$(sum_of app/)
+plugin snapshot save -n "$namespace" "$scratch/all.snap"
+check 'the snapshot has 200 MB' test "$(stat -c %s "$scratch/all.snap")" -gt 200000000
+
+api 'kv/app/?recurse' -X DELETE -o /dev/null
+put kv/data/0/0 newer
+measure_start
+restore --key-prefix app/
+expect 'without a terminal it only shows the plan' 1 'Missing, and will be created \(1000\)' 'add --yes'
+# The peak of the process itself: that of getrusage includes its parent's.
+with_peak() {
+	local pid kib
+	"$KUBECTL_CONSUL" snapshot restore -n "$namespace" "$scratch/all.snap" --yes "$@" &
+	pid=$! peak_kib=''
+	while kib=$(awk '$1 == "VmHWM:" { print $2 }' "/proc/$pid/status" 2>/dev/null) && [ -n "$kib" ]; do peak_kib=$kib && sleep 0.05; done
+	wait "$pid"
+}
+is_small() { # NAME
+	echo "# $1: $peak_kib KiB"
+	if grep -q __asan_init "$KUBECTL_CONSUL"; then
+		echo '# skipped: the memory of a sanitized program'
+	else
+		check "$1: under 32 MiB" test "$peak_kib" -lt 32768
+	fi
+}
+check 'the prefix is restored' with_peak --key-prefix app/
+is_small '1,000 keys'
+check 'with all values and flags' test "$(sum_of app/)" = "$before"
+check 'a newer write elsewhere has stayed' test "$(api 'kv/data/0/0?raw')" = newer
+restore --key-prefix /app/
+expect 'a second run has no work, and does not ask' 0 '0 to write, 1000 the same'
+
+put kv/app/1 spoiled && put kv/app/2 spoiled && put kv/app/largest spoiled && put kv/app/added newer
+api 'kv/app/3?raw' | put 'kv/app/3?flags=99999' @-
+put "kv/app/4?acquire=$(api session/create -X PUT | jq -r .ID)" holder
+api kv/app/5 -X DELETE -o /dev/null
+meanwhile() { put kv/app/1 meanwhile && put kv/app/5 meanwhile && put kv/app/largest meanwhile; }
+check 'keys change during the question' answered meanwhile snapshot restore -n "$namespace" "$scratch/all.snap" --key-prefix app/
+expect 'only the others are written' 0 'overwritten \(4\)' 'holds the lock \(1\)' 'and left \(3\)' '^2 keys restored'
+check 'changed, locked and added keys have stayed' test "$(api 'kv/app/{1,5,largest,4,added}?raw')" = meanwhilemeanwhilemeanwhileholdernewer
+
+check 'a prefix with all 200 MB is compared and mended' with_peak --key-prefix data/
+is_small '20,000 keys'
+check 'its key is back' tests/e2e/fill.py check "$url" 1
+measure_stop
+restore --key-prefix none/
+expect 'a prefix that the file lacks is an error' 1 'has no key with the prefix "none/"'
+restore --key-prefix ''
+expect 'so is an empty one' 1 'for all keys, give /'
