@@ -20,6 +20,9 @@ enum deploy_output { DEPLOY_OUTPUT_YAML, DEPLOY_OUTPUT_JSON, DEPLOY_OUTPUT_NAME 
 
 enum deploy_show { DEPLOY_SHOW_NOTHING, DEPLOY_SHOW_STORED, DEPLOY_SHOW_ALL };
 
+/* Of --secrets. */
+enum deploy_secrets_part { DEPLOY_SECRETS_ALL, DEPLOY_SECRETS_NONE, DEPLOY_SECRETS_ONLY };
+
 /* What a run does. All but the first and the last change no server. */
 enum deploy_mode {
 	DEPLOY_APPLY,
@@ -42,6 +45,7 @@ struct deploy_options {
 	const char *config_path;
 	const char *values_path;
 	enum deploy_show show_values;
+	enum deploy_secrets_part secrets;
 	bool values_schema;
 	bool yes;
 	const char *license_path;

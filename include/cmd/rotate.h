@@ -13,6 +13,7 @@ struct rotation {
 	bool certificates;
 	bool authority; /* a new one, or that of files; and certificates by it */
 	bool gossip_key;
+	bool force;
 	bool pauses; /* after the first step of a change of the authority */
 	struct authority_files files;
 	const char *key_in_use_path;

@@ -42,6 +42,9 @@ static const struct option rotate_option_table[] = {
 	OPTION(struct rotation, pauses, OPTION_FLAG, "pause",
 	       .help = "Stop `rotate ca` when the servers trust both CAs, so that clients can get the new one. Run it "
 	               "again without this option to finish. On a terminal this is the default if clients are known."),
+	OPTION(struct rotation, force, OPTION_FLAG, "force",
+	       .help = "Overwrite the Secret also if another tool, such as cert-manager, has taken it over. Without "
+	               "it, the servers only load that tool's certificate."),
 	CHANGE_OPTION_DRY_RUN(struct rotation, dry_run),
 	{ 0 },
 };
@@ -161,6 +164,7 @@ static int run_certificates(struct rotate_run *run, const struct cluster_state *
 		.key_in_use = run->key_in_use,
 		.new_authority = run->rotation->authority || own,
 		.pauses = run->rotation->pauses,
+		.overwrites = run->rotation->force,
 	};
 
 	if (state->pauses_authority && !request.new_authority) {
@@ -190,6 +194,8 @@ static char *words_to_go_on(const struct rotation *rotation, bool pauses)
 
 	buf_addf(&words, "rotate%s%s%s%s", rotation->certificates ? " certs" : "", rotation->authority ? " ca" : "",
 	         rotation->gossip_key ? " gossip-key" : "", pauses ? " --pause" : "");
+	if (rotation->force)
+		buf_adds(&words, " --force");
 	connect_add_option(&words, "tls-ca-cert", rotation->files.certificate);
 	connect_add_option(&words, "tls-ca-key", rotation->files.key);
 	connect_add_option(&words, "tls-ca-key-in-use", rotation->key_in_use_path);

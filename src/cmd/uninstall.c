@@ -43,11 +43,13 @@ static const struct kind {
 	{ KUBE_CRONJOBS, "cronjob.batch", PART_CLUSTER, IF_POSSIBLE },
 	{ KUBE_BUDGETS, "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
 	{ KUBE_BUDGETS_BETA, "poddisruptionbudget.policy", PART_CLUSTER, IF_SERVED },
+	{ KUBE_NETWORK_POLICIES, "networkpolicy.networking.k8s.io", PART_CLUSTER, IF_POSSIBLE },
 	{ KUBE_SERVICES, "service", PART_CLUSTER, BY_LABEL },
 	{ KUBE_CONFIGMAPS, "configmap", PART_CLUSTER, BY_LABEL },
 	{ KUBE_SERVICE_ACCOUNTS, "serviceaccount", PART_CLUSTER, BY_LABEL },
 	{ KUBE_CLAIMS, "persistentvolumeclaim", PART_DATA, OF_SERVERS },
 	{ KUBE_CLAIMS, "persistentvolumeclaim", PART_DATA, BY_LABEL },
+	{ KUBE_CERTIFICATES, "certificate.cert-manager.io", PART_KEYS, IF_POSSIBLE },
 	{ KUBE_SECRETS, "secret", PART_KEYS, BY_LABEL },
 };
 
@@ -182,7 +184,9 @@ static void take_item(struct uninstall *uninstall, const struct kind *kind, cons
 	_cleanup_free_ char *record_name = xasprintf("%s" RECORD_SUFFIX, set_name);
 	bool is_record = kind->resource == KUBE_CONFIGMAPS && str_equal(name, record_name);
 	_cleanup_free_ char *schedule_name = xasprintf("%s-snapshot", set_name);
-	bool stays_with_data = is_record || (kind->resource == KUBE_CONFIGMAPS && str_equal(name, schedule_name));
+	bool stays_with_data =
+	    is_record || ((kind->resource == KUBE_CONFIGMAPS || kind->resource == KUBE_NETWORK_POLICIES) &&
+	                  str_equal(name, schedule_name));
 
 	if (kind == &kinds[0] && str_equal(name, set_name)) {
 		uninstall->set = cJSON_Duplicate(item, true);

@@ -72,7 +72,7 @@ int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJS
 
 /*
  * The objects, located and read. What the request does not say stays as it is.
- * servers has set, image, acls, and the way to them.
+ * servers has set, image, acls, the way to them, and perhaps the series for a new schedule.
  */
 int schedule_plan(const struct consul_cluster *cluster, const struct schedule_request *request,
 		  struct schedule_settings servers, int64_t deadline_ms, struct apply_list *ret_objects, struct err *err)

@@ -51,6 +51,8 @@ struct deploy_request {
 	const cJSON *extra;
 	const cJSON *values;   /* of consul/manifest/values.h: instead of those that the cluster has */
 	const cJSON *keys;     /* of the values file, as far as no option has won over them; NULL: it has none */
+	bool has_blank_file;   /* values are from a file without any document */
+	bool awaits_keys;      /* no pod of the StatefulSet has started, so missing keys are not lost ones */
 	bool overwrites;       /* fields that others have set get the values that deploy has for them */
 	enum tristate tls;     /* TRISTATE_UNSET turns it on for a new cluster */
 	enum deploy_acls acls;
@@ -73,22 +75,30 @@ struct deploy_recreate {
 	char *summary;      /* "3 servers of hashicorp/consul:1.14.11, datacenter dc1, TLS, ACLs"; NULL: it is no such plan */
 	char *image;        /* that the cluster had */
 	char *wanted_image; /* of the request; NULL: none */
+	cJSON *claim;       /* the claim template that it had */
 	bool adopts;        /* its pods run: the plan changes none of them, and the next one follows at once */
 };
 
-/* Other names for the servers' certificate, which the values ask for. Owned. */
+/* New certificates: with other names, which the values ask for, or because of their age. Owned. */
 struct deploy_renewal {
 	struct strv added, dropped;
 	bool is_due; /* renew it before the apply, so that an interrupted run still finds what has changed */
+	bool is_old, agents_are_old; /* that of the servers, or of the client agents, is in its last third */
+	int64_t ends_s;              /* the first of those that deploy renews; 0: there is none */
+	int64_t stored_ends_s;       /* the one in the servers' Secret, whichever tool renews it */
+	const char *renewer;         /* static: that tool; NULL: deploy */
 };
 
 /* The objects to apply, and the StatefulSets to wait for. */
 struct deploy_plan {
 	struct apply_list objects; /* located, in order, with their live versions */
+	struct apply_list schedule; /* the same for the snapshots of a values file: applied when the servers run */
+	struct apply_list removed; /* what the earlier values have made, and these do not */
 	struct strv sets;          /* the StatefulSets that run Consul servers */
 	struct strv warnings;      /* sentences for the user */
 	struct strv losses;        /* what others have set, and this plan removes or overwrites: ask the user first */
 	struct strv kept;          /* what differs from the request or the defaults, and stays */
+	struct strv unsaid;        /* keys that the cluster keeps, and that its file would not give a new one: "mesh: true" */
 	struct strv changes;       /* by the keys of a values file, after all rounds: "replicas: 3 -> 5" */
 	struct strv changed_keys;  /* of the definition: "replicas" */
 	cJSON *definition;         /* after all rounds, as deploy_read_definition has it; NULL: it is not known */
@@ -98,6 +108,8 @@ struct deploy_plan {
 	bool blind;                /* of deploy_plan_as_new */
 	bool unfinished;           /* after this plan, plan the same request again */
 	enum manifest_tls tls;     /* after this plan */
+	char *tls_secret;          /* that has the servers' certificate; NULL: not known */
+	bool awaits_issuer;        /* it does not exist yet: apply the Certificate, wait, and plan again */
 	bool publishes;            /* with TLS, objects contains the ConfigMap NAME-ca */
 	bool acls;
 	enum manifest_acls acls_before; /* of the running servers */
@@ -131,6 +143,10 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 int deploy_read_definition(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 			   cJSON **ret_definition, struct err *err) __attribute__((warn_unused_result));
 
+/* The present ends_s of struct deploy_renewal. */
+int deploy_read_certificates_end(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+				 int64_t *ret_ends_s, struct err *err) __attribute__((warn_unused_result));
+
 /* The objects of a new cluster, whatever exists. Not to be applied. request has passed deploy_check. client may be NULL. */
 int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
 		       struct deploy_plan *ret_plan, struct err *err) __attribute__((warn_unused_result));
@@ -149,7 +165,8 @@ int deploy_plan_rollback(struct kube_client *client, const struct deploy_request
 int deploy_restore_template(struct kube_client *client, const struct apply_object *set, int64_t deadline_ms,
                             struct err *err) __attribute__((warn_unused_result));
 
-/* The StatefulSet among the plan's objects; NULL: none. Borrowed. */
+/* The first of this kind among the plan's objects, and the StatefulSet; NULL: none. Borrowed. */
+struct apply_object *deploy_plan_object(const struct deploy_plan *plan, const char *kind);
 struct apply_object *deploy_plan_set(const struct deploy_plan *plan);
 
 /* Whether this object of the plan is a StatefulSet of Consul servers that exists. */

@@ -133,4 +133,7 @@ void remedy_plugin(const struct diagnosis *diagnosis, const char *words, struct 
  */
 void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struct finding *finding);
 
+/* Lets these servers read their files again. */
+void remedy_reload(const struct group *group, struct finding *finding);
+
 #endif

@@ -9,6 +9,8 @@
  *   Secret               NAME-acl            agent.json, agent-1.11.json, probe: the servers' own tokens (ACLs)
  *   Secret               NAME-acl-bootstrap  token: the management token; no pod has it       (ACLs)
  *   Secret               NAME-license        license: of Consul Enterprise, if it is given as a file
+ *   Certificate          NAME                of cert-manager, instead of NAME-ca and NAME-tls  (certificateIssuer)
+ *   NetworkPolicy        NAME-servers, ...   consul/manifest/network_policy.h                 (networkPolicy)
  *   ConfigMap            NAME-ca             ca.crt of NAME-tls, for clients; no pod has it   (TLS)
  *   ConfigMap            NAME-server         server.json, bootstrap_expect
  *   Service              NAME                headless, unready pods included: how servers find each other
@@ -129,6 +131,8 @@ struct manifest_settings {
 	const char *going_back_to;    /* a revision's name; NULL: no rollback */
 	enum manifest_acls acls;
 	bool mesh; /* service mesh: Consul's own authority for services and client agents, and the gRPC ports */
+	bool reloads; /* the servers load a renewed certificate by themselves; needs at least MANIFEST_NAMES_1_12 */
+	const char *cluster_domain; /* for the Certificate; NULL: the default */
 	bool metrics; /* for Prometheus */
 	bool spreads; /* the pods have topologySpreadConstraints: those of clusters made by earlier versions do not */
 	bool platform_ids; /* the platform gives the pods their user and groups, as OpenShift does */
@@ -219,6 +223,9 @@ const char *manifest_earlier_probe(const cJSON *set);
 
 /* A DNS name, also with "*." first, or an IP address, as a certificate has it; a new string. NULL: it is neither. */
 char *manifest_certificate_name(const char *text) __attribute__((warn_unused_result));
+
+/* The name of the Secret with the servers' certificate, as a JSON string. */
+cJSON *manifest_tls_secret(const struct manifest_settings *settings) __attribute__((warn_unused_result));
 
 cJSON *manifest_metadata(const struct manifest_settings *settings, const char *suffix)
     __attribute__((warn_unused_result));

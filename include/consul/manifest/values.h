@@ -29,7 +29,9 @@
 /* Largest values as JSON: Kubernetes takes at most 256 KiB of annotations for one object. */
 #define VALUES_TEXT_MAX ((size_t)128 * 1024)
 
-#define VALUES_NAMES "certificateNames"
+#define VALUES_NAMES      "certificateNames"
+#define VALUES_ISSUER     "certificateIssuer"
+#define VALUES_TLS_SECRET "certificateSecret"
 
 /* Options whose keys may stand in the file. One without a table ends a list. */
 struct values_options {
@@ -41,6 +43,7 @@ struct values_options {
 /* What a file says. Owned. */
 struct values_file {
 	cJSON *values;
+	bool is_blank; /* it has no document, not even {} */
 	cJSON *keys; /* those of options, each with its text for the option; NULL: the file has none */
 };
 
@@ -72,6 +75,15 @@ cJSON *values_config(const cJSON *before, const cJSON *values, const cJSON *live
 
 /* Adds VALUES_NAMES of values (NULL: none), each once, and as struct certificate has them. */
 void values_certificate_names(const cJSON *values, struct strv *names);
+
+/* Whether values (NULL: none) leave the servers' certificate to another tool. */
+bool values_name_tls_secret(const cJSON *values);
+
+/*
+ * The Secret with that certificate, for the cluster NAME. A new string. An issuer gets its own, so that it cannot replace the CA
+ * under running servers.
+ */
+char *values_tls_secret(const cJSON *values, const char *name) __attribute__((warn_unused_result));
 
 /* Adds what before has and values have not, as paths: "resources.limits". */
 void values_list_removed(const cJSON *before, const cJSON *values, struct strv *paths);

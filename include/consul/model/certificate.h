@@ -12,8 +12,13 @@
 #include "util/err.h"
 #include "util/str.h"
 
-/* health warns if a certificate expires sooner than this. */
-#define CERTIFICATE_WARN_DAYS 30
+#define CERTIFICATE_DAY_S ((int64_t)24 * 3600)
+
+/* The longest time for which an end is warned of. */
+#define CERTIFICATE_WARN_S (30 * CERTIFICATE_DAY_S)
+
+/* For certificate_verify: the lifetimes do not count. */
+#define CERTIFICATE_ANY_TIME INT64_MIN
 
 /* The first certificate of a PEM text. */
 struct certificate {
@@ -37,6 +42,12 @@ int certificate_fingerprint(const char *pem, char **ret_fingerprint, struct err 
 
 /* Whole days until not_after, negative after it: 0 on the last day. */
 int64_t certificate_days_left(const struct certificate *certificate, int64_t now_s);
+
+/* How long before its end it is warned of: at most the last quarter of its life, since issuers renew in the last third. */
+int64_t certificate_warning_s(const struct certificate *certificate);
+
+/* Whether that time has begun; also after the end. */
+bool certificate_ends_soon(const struct certificate *certificate, int64_t now_s);
 
 /* Whether it is valid for this DNS name, including wildcards of one label. */
 bool certificate_has_name(const struct certificate *certificate, const char *name);

@@ -74,6 +74,10 @@ struct certificates {
 	struct cert_in_use *items;
 	size_t count;
 	struct err err;      /* why files are missing */
+	bool is_leaf_shared; /* all servers read their certificate for HTTPS from one key of one object */
+	struct err unusable; /* why a server that starts with the files of RPC would fail, or get no vote */
+	const char *renewer; /* static: tls_secret_renewer, for the servers of deploy */
+	bool publishes_other_authority; /* the ConfigMap NAME-ca does not verify the certificate of that renewer */
 	struct err mesh_err;
 	bool mesh_lacks_root; /* the mesh is on, and has no active authority */
 };

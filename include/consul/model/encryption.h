@@ -22,6 +22,7 @@ struct encryption {
 	enum encrypted https;  /* the port on which servers are asked; there may be another one without TLS */
 	bool has_certificates; /* at least one certificate is known */
 	int64_t days_left;     /* of the certificate that expires first; negative: it has expired */
+	int64_t warning_days;  /* of that one: see certificate_warning_s */
 	const char *whose;     /* that is: "servers", "authority" or "mesh authority" */
 };
 
@@ -30,9 +31,12 @@ void encryption_of(const struct cluster_state *state, struct encryption *ret);
 /* The RPC of one server. FULLY: it uses TLS, and accepts nothing else. */
 enum encrypted encryption_rpc(const struct server *server);
 
-/* Whether deploy made this cluster, and whether its servers use the certificates in deploy's Secret NAME-tls. */
+/* Whether deploy made this cluster, and whether it has also given its servers a Secret for TLS. */
 bool statefulset_is_ours(const struct kube_statefulset *set);
 bool encryption_has_our_certificates(const struct kube_statefulset *set);
+
+/* The name of that Secret, borrowed; NULL: there is none. */
+const char *encryption_tls_secret(const struct kube_statefulset *set);
 
 /*
  * One line for people, UTF-8: "encrypted  gossip · RPC, verified · HTTPS; certificates: 364 days left (servers)". New

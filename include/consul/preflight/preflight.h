@@ -30,9 +30,10 @@ enum preflight_outcome {
 
 /* One check. Owns its strings, which contain names from the cluster as they are. */
 struct preflight_check {
-	/* "namespace", "permissions", "storage class", "leftover claims", "owner", "pod security", "nodes", "image" */
+	/* "namespace", "permissions", "storage class", "leftover claims", "owner", "pod security", "nodes", "network", "image" */
 	const char *name;
 	enum preflight_outcome outcome;
+	bool is_warning; /* a note that a real deploy prints, too */
 	char *text;  /* the result */
 	char *hint;  /* what to do, sentences separated by newlines; NULL: nothing */
 	char *paste; /* commands for a shell, printed unchanged (such as a Role); NULL: none */
@@ -51,6 +52,8 @@ struct preflight_request {
 	const char *namespace_name;
 	const char *name;                 /* of the StatefulSet */
 	const struct apply_list *objects; /* to be applied; located and read (kube/apply/apply.h) */
+	const struct apply_list *removed; /* to be deleted; may be NULL */
+	bool is_repeated;                 /* the built-in objects: the printed Role also covers their later deploys */
 	bool acls;                        /* ACLs will be set up: needs the tunnel and the Secrets */
 	bool exists;                      /* the cluster exists: needs the Lease */
 	bool restarts;                    /* pods will be replaced one by one: needs delete on pods */

@@ -13,12 +13,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "consul/model/certificate.h"
 #include "util/err.h"
 #include "util/str.h"
 
 #define CERTIFICATE_DOMAIN         "cluster.local"
 #define CERTIFICATE_AUTHORITY_DAYS 3650
 #define CERTIFICATE_SERVER_DAYS    365
+/* They are renewed when a third of that is left. */
+#define CERTIFICATE_RENEW_S        (CERTIFICATE_SERVER_DAYS * CERTIFICATE_DAY_S / 3)
 /* New certificates are valid from this long ago, for clocks that are behind. */
 #define CERTIFICATE_BACKDATE_S     ((int64_t)300)
 

@@ -14,6 +14,8 @@
  * The ConfigMap NAME-ca and the Secrets of consul/security/known_clients.h get ca.crt before the next step. Client agents get
  * it, and a certificate by the new authority, when all servers trust that.
  *
+ * A Secret that another tool renews is not written: the servers only load its certificate.
+ *
  * ACL: agent:write (reload). Servers reload one at a time; if one does not present the new certificate, the run stops.
  */
 #ifndef CONSUL_SECURITY_ROTATE_CERTS_H
@@ -38,6 +40,8 @@ struct renew_request {
 	const char *key_in_use;             /* secret; of the authority in use, if its Secret has no key */
 	bool new_authority;                 /* replace the authority in use by authority, or (NULL) by a new one */
 	const struct strv *added, *dropped; /* names and addresses that change; both NULL: none */
+	bool only_loads;                    /* no new certificate: the servers load that of the Secret */
+	bool overwrites;                    /* also a Secret that another tool has taken over */
 	bool pauses;                        /* stop when all servers have finished turn 1 */
 	bool prefers_pause;                 /* the same, but no refusal if the change cannot stop there */
 };
@@ -62,6 +66,8 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 /* The content of the two Secrets. */
 struct renew_state {
 	char *bundle, *certificate; /* NAME-tls: ca.crt, tls.crt */
+	struct err unusable;        /* why a server could not use them */
+	const char *renewer;        /* static: the other tool that renews them; NULL: none */
 	struct key_pair authority;  /* NAME-ca: tls.crt, tls.key (NULL: the user keeps it) */
 	struct key_pair next;       /* next.crt, next.key; without a certificate the authority is not being changed */
 };
@@ -96,6 +102,7 @@ void renew_step_release(struct renew_step *step);
 struct renew_order {
 	const struct renew_request *request;
 	const char *name;
+	const char *secret; /* NULL: NAME-tls */
 	const char *namespace_name;
 	const struct connection_flags *connection; /* for hints; NULL: none */
 	int64_t now_s;

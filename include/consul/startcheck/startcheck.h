@@ -1,7 +1,7 @@
 /*
  * consul/startcheck/startcheck.h - finds what would keep the next pod of a server from running
  * (consul/model/start_blocker.h): a Secret, ConfigMap or ServiceAccount that is gone, the namespace's admission rules, its
- * ResourceQuotas, and the nodes.
+ * ResourceQuotas, the nodes, and files for TLS with which the server would get no vote.
  *
  * Changes nothing: the pod that it creates is a dry run. What cannot be read is noted as not checked, and is no blocker.
  * It does not see an image that cannot be pulled, and nodes that other pods have filled.

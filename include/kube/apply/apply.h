@@ -57,6 +57,9 @@ struct apply_list {
 /* Appends an object, taking json over. The result is valid until the next one. */
 struct apply_object *apply_list_add(struct apply_list *list, cJSON *json);
 
+/* Appends all objects of from, and empties it. */
+void apply_list_move(struct apply_list *to, struct apply_list *from);
+
 /* Frees everything; what Secrets hold is wiped. */
 void apply_list_release(struct apply_list *list);
 

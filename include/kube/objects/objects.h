@@ -59,6 +59,7 @@ struct kube_volume {
 	enum kube_volume_life life;
 	char *claim; /* NULL: no claim, or one that each pod gets from a template */
 	char *host_path; /* NULL: another kind of volume */
+	char *secret;    /* its name; the same */
 	struct kube_config_files *config_files;
 	size_t config_files_count;
 	bool has_secrets; /* a projected volume that also has files of a Secret */

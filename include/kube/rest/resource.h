@@ -12,6 +12,7 @@
 enum kube_resource {
 	KUBE_BUDGETS,      /* PodDisruptionBudgets */
 	KUBE_BUDGETS_BETA, /* the same before Kubernetes 1.21 */
+	KUBE_CERTIFICATES, /* of cert-manager */
 	KUBE_CLAIMS,       /* PersistentVolumeClaims */
 	KUBE_CONFIGMAPS,
 	KUBE_CRONJOBS,

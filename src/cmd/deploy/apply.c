@@ -1,12 +1,18 @@
-/* Sending a plan's objects. */
+/* Sending a plan's objects, and waiting for their effect. */
 
+#include "cmd/deploy/wait.h"
 #include "consul/deploy/record_configmap.h"
 #include "consul/manifest/merge.h"
+#include "consul/model/labels.h"
+#include "kube/objects/delete.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/format.h"
 #include "util/mem.h"
 #include "util/str.h"
+
+/* Waiting, when --timeout does not say. */
+#define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
 
 /* Reading or trying all objects; and more for each object of the user's files. */
 #define STEP_MS   ((int64_t)60 * 1000)
@@ -104,6 +110,27 @@ static bool loses_fields(const struct apply_object *object)
 	return !cJSON_Compare(result, object->live, true);
 }
 
+/* Before the apply: only the stored values tell the next run that these objects exist. */
+static int delete_removed(const struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+{
+	const bool is_real = run->options->dry_run == CMD_DRY_RUN_NONE;
+	bool deleted;
+
+	ARRAY_FOR_EACH (object, plan->removed.items, plan->removed.count) {
+		if (!manifest_is_ours(object->live))
+			continue;
+		if (is_real && (check_locks(run, plan, err) < 0 ||
+		                kube_delete_as_seen(run->cluster->client, object->path,
+		                                    json_string_at(object->live, "metadata.uid"), NULL,
+		                                    deploy_deadline_ms(run), &deleted, err) < 0))
+			return err_wrap(err, "cannot delete %s", object->resource);
+		if (run->options->mode != DEPLOY_PRINT)
+			fprintf(run->context->output, "%s deleted%s\n", object->resource, is_real ? "" : " (dry run)");
+	}
+	apply_list_release(&plan->removed);
+	return 0;
+}
+
 int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, struct err *err)
 {
 	static const enum apply_mode modes[] = { [CMD_DRY_RUN_NONE] = APPLY_FOR_REAL,
@@ -116,6 +143,8 @@ int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, s
 
 	if (dry_run == CMD_DRY_RUN_NONE)
 		status = apply_try_new(run->cluster->client, &plan->objects, options.deadline_ms, err);
+	if (status == 0)
+		status = delete_removed(run, plan, err);
 	for (size_t i = 0; i < plan->objects.count && status == 0; i++) {
 		struct apply_object *object = &plan->objects.items[i];
 
@@ -134,4 +163,46 @@ int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, s
 		return status;
 	run->applied = true;
 	return deploy_record(run, plan, err);
+}
+
+int deploy_renew_license(struct deploy_run *run, struct err *err)
+{
+	bool changed = false;
+
+	if (!run->request.license)
+		return 0;
+	if (deploy_update_license(run->cluster->client, &run->request, false, deploy_deadline_ms(run), &changed, err) <
+	    0)
+		return -1;
+	if (changed)
+		cmd_notify(
+		    run->context,
+		    "secret/%s-license has the new license; servers read it at their next start, or a few minutes "
+		    "from now with `consul reload`",
+		    run->request.name);
+	return 0;
+}
+
+int deploy_wait_for_plan(struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	const struct cmd_context *context = run->context;
+	const struct deploy_plan *plan = &round->plan;
+	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS);
+
+	for (size_t i = 0; i < plan->sets.count; i++) {
+		struct deploy_wait_options options = {
+			.deadline_ms = deadline_ms,
+			.acls = plan->sets_up_acls,
+			.reset_acls = run->options->reset_acls,
+			.exists = plan->exists,
+			.omitted = deploy_access_finding(run, plan),
+		};
+		int exit_code = 0;
+
+		if (deploy_wait(context, deploy_cluster(run, plan->sets.items[i]), &options, &exit_code, err) < 0)
+			return -1;
+		if (round->exit_code == 0 || exit_code == CMD_EXIT_CRITICAL)
+			round->exit_code = exit_code;
+	}
+	return 0;
 }

@@ -1,33 +1,188 @@
-/* The names that a values file adds to the servers' certificate, or takes out of it. */
+/* The certificates during a deploy: other names, renewals, and the wait for an issuer. */
 #include "cmd/common/live_progress.h"
+#include "consul/deploy/clients.h"
+#include "consul/model/labels.h"
+#include "consul/run/poller.h"
 #include "consul/security/rotate_certs.h"
+#include "kube/rest/resource.h"
 #include "run.h"
 #include "util/clock.h"
 
 /* The kubelet may take two minutes to update the files in a pod. */
 #define RENEW_TIMEOUT_MS ((int64_t)10 * 60 * 1000)
+#define ISSUE_TIMEOUT_MS ((int64_t)5 * 60 * 1000)
+#define INTERVAL_MS      ((int64_t)1000)
 
-int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+static int64_t deadline_of(const struct deploy_run *run, int64_t timeout_ms)
+{
+	return clock_monotonic_ms() + global_timeout_ms(run->context->global, timeout_ms);
+}
+
+/* ------------------------------------------------------------------------------------------- renewal */
+
+static bool presents_older(const struct cluster_state *state, int64_t ends_s)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (!server->other && server->view.certificate.known && server->view.certificate.not_after < ends_s)
+			return true;
+	return false;
+}
+
+/* only_loads: the Secret has the right certificate, by another issuer or an interrupted run. */
+static int renew_servers(struct deploy_run *run, const struct deploy_plan *plan, bool only_loads, struct err *err)
 {
 	struct progress progress = plain_progress(run->context, run->cluster);
 	bool would_write = false;
-	const int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(run->context->global, RENEW_TIMEOUT_MS);
 	const struct renew_request request = { .datacenter = json_string_at(plan->definition, "datacenter"),
 		                               .authority = run->request.authority,
 		                               .added = &plan->renewal.added,
-		                               .dropped = &plan->renewal.dropped };
+		                               .dropped = &plan->renewal.dropped,
+		                               .only_loads = only_loads };
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
 
-	if (!plan->renewal.is_due)
-		return 0;
 	progress.would_write = deploy_only_shows(run->options) ? &would_write : NULL;
-	if ((deploy_observe(run, run->request.name, &state, err) < 0 ||
-	     rotate_certs(run->cluster->client, &state, &run->cluster->access, &request, &progress, deadline_ms, NULL,
-	                  err) < 0) &&
-	    !would_write)
-		return err_wrap(err, "cannot change the names of the certificate");
+	if (deploy_observe(run, run->request.name, &state, err) < 0)
+		return -1;
+	if (only_loads && (state.rotates_certs || !presents_older(&state, plan->renewal.stored_ends_s)))
+		return 0;
+	if ((!progress.would_write &&
+	     connect_lock(run->context, run->cluster, "deploy", NULL, deploy_deadline_ms(run), err) < 0) ||
+	    (rotate_certs(run->cluster->client, &state, &run->cluster->access, &request, &progress,
+	                  deadline_of(run, RENEW_TIMEOUT_MS), NULL, err) < 0 &&
+	     !would_write))
+		return -1;
 	err_release(err);
 	if (would_write)
 		fprintf(run->context->output, "secret/%s-tls gets a new certificate (dry run)\n", run->request.name);
+	run->renewed = true;
 	return 0;
+}
+
+/* A renewal needs all servers, and this deploy may be what brings one back: so it is tried again at the end. */
+int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+{
+	if (plan->renewal.is_due)
+		return renew_servers(run, plan, false, err) < 0
+		           ? err_wrap(err, "cannot change the names of the certificate")
+		           : 0;
+	if (!plan->renewal.is_old || !plan->exists || run->renewed || renew_servers(run, plan, false, err) == 0)
+		return 0;
+	if (err->kind != ERR_REFUSED && err->kind != ERR_FORBIDDEN)
+		return err_wrap(err, "cannot renew the certificate");
+	if (deploy_only_shows(run->options))
+		cmd_notify(run->context, "Warning: the certificate is due, and cannot be renewed now: %s",
+		           err->message);
+	err_release(err);
+	return 0;
+}
+
+static int renew_all(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+{
+	const struct progress progress = plain_progress(run->context, run->cluster);
+	const struct deploy_renewal *renewal = &plan->renewal;
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+
+	if (!run->renewed && renewal->stored_ends_s > 0 && renew_servers(run, plan, !renewal->is_old, err) < 0)
+		return -1;
+	if (!renewal->agents_are_old)
+		return 0;
+	if (deploy_observe(run, run->request.name, &state, err) < 0)
+		return -1;
+	return clients_renew_agents(run->cluster->client, &run->request, &state, &progress, deploy_deadline_ms(run),
+	                            err);
+}
+
+/* A job of CI that goes on to succeed would hide the end. */
+int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+{
+	struct deploy_renewal *renewal = &plan->renewal;
+	_cleanup_free_ char *end = NULL;
+	int status;
+
+	if (plan->tls == MANIFEST_TLS_OFF || !plan->definition)
+		return 0;
+	status = renew_all(run, plan, err);
+	cluster_unlock(run->cluster);
+	if (status == 0 && (run->renewed || renewal->agents_are_old || plan->new_secrets))
+		status = deploy_read_certificates_end(run->cluster->client, &run->request, deploy_deadline_ms(run),
+		                                      &renewal->ends_s, err);
+	if (err->kind == ERR_INTERRUPTED)
+		return -1;
+	end = clock_format_rfc3339(renewal->ends_s);
+	if (renewal->ends_s > 0 && renewal->ends_s - run->request.now_s < CERTIFICATE_WARN_S) {
+		if (status == 0) {
+			err_set(err, ERR_FAILED, "its CA ends, too");
+			printed_hint_command(err, cluster_target(run->cluster), "to change the CA", "rotate ca");
+		}
+		err->kind = ERR_FAILED;
+		return err_wrap(err, "the servers are deployed, but a certificate is valid only until %.10s", end);
+	}
+	if (status < 0)
+		cmd_notify(run->context, "Warning: a certificate was not renewed or loaded: %s%s%s", err->message,
+		           err->hint ? "; " : "", err->hint ? err->hint : "");
+	err_release(err);
+	return 0;
+}
+
+void deploy_print_renewal(const struct deploy_run *run, const struct deploy_plan *plan)
+{
+	const struct deploy_renewal *renewal = &plan->renewal;
+	/* The first whole day of the last third. */
+	_cleanup_free_ char *from = clock_format_rfc3339(renewal->ends_s - CERTIFICATE_RENEW_S + CERTIFICATE_DAY_S);
+	_cleanup_free_ char *end = clock_format_rfc3339(renewal->ends_s);
+
+	if (renewal->ends_s - run->request.now_s >= CERTIFICATE_RENEW_S)
+		fprintf(run->context->output, "%-8s run deploy again from %.10s on; a certificate ends on %.10s\n",
+		        "renewal", from, end);
+	else if (renewal->ends_s > 0)
+		fprintf(run->context->output, "%-8s overdue; a certificate ends on %.10s\n", "renewal", end);
+	else if (renewal->renewer)
+		fprintf(run->context->output, "%-8s left to %s\n", "renewal", renewal->renewer);
+}
+
+/* ---------------------------------------------------------------------------------------- an issuer */
+
+static int fail_not_issued(const struct deploy_run *run, const struct deploy_plan *plan, const char *path,
+                           struct err *err)
+{
+	_cleanup_json_ cJSON *certificate = NULL;
+	const char *words = "it has no status: check that cert-manager runs";
+
+	if (kube_get_optional(run->cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &certificate,
+	                      err) < 0)
+		return -1;
+	JSON_FOR_EACH (condition, json_at(certificate, "status.conditions"))
+		if (json_string_at(condition, "message"))
+			words = json_string_at(condition, "message");
+	err_set(err, ERR_TIMEOUT,
+	        "secret/%s was not issued in time; its Certificate stays, and no server was changed: %s",
+	        plan->tls_secret, words);
+	return err_hint(err, "check the issuer and its CertificateRequests, then run this command again");
+}
+
+int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+{
+	const struct apply_options options = deploy_apply_options(run, plan, APPLY_FOR_REAL);
+	struct apply_object *certificate = deploy_plan_object(plan, "Certificate");
+	struct poller poller = poller_on(run->cluster, INTERVAL_MS, deadline_of(run, ISSUE_TIMEOUT_MS));
+	_cleanup_free_ char *path = kube_object_path(KUBE_SECRETS, run->cluster->namespace_name, plan->tls_secret);
+
+	if (apply_try_new(run->cluster->client, &plan->objects, options.deadline_ms, err) < 0 ||
+	    apply_send(run->cluster->client, certificate, &options, err) < 0)
+		return -1;
+	fprintf(run->context->output, "%s %s\n", certificate->resource, apply_change_name(certificate->change));
+	fflush(run->context->output);
+	cmd_notify(run->context, "Waiting for the issuer to write secret/%s.", plan->tls_secret);
+	while (poller_next(&poller, err)) {
+		_cleanup_json_secret_ cJSON *secret = NULL;
+
+		if (kube_get_optional(run->cluster->client, path, clock_monotonic_ms() + CLUSTER_OBSERVE_MS, &secret,
+		                      err) < 0)
+			return -1;
+		if (!str_is_empty(json_string_at(secret, "data|" MANIFEST_KEY_CERTIFICATE)))
+			return 0;
+		if (poller_is_last(&poller))
+			return fail_not_issued(run, plan, certificate->path, err);
+	}
+	return -1;
 }

@@ -69,6 +69,8 @@ int deploy_check_start(struct deploy_run *run, const struct deploy_plan *plan, b
 		return 0;
 	for (size_t i = 0; i < plan->objects.count; i++)
 		strv_add(&objects, plan->objects.items[i].resource);
+	if (plan->awaits_issuer)
+		strv_addf(&objects, "secret/%s", plan->tls_secret);
 	/* Its keys are completed before the servers restart. */
 	if (plan->acls)
 		strv_addf(&objects, "secret/%s-acl", plan->sets.items[0]);
@@ -83,6 +85,25 @@ int deploy_check_start(struct deploy_run *run, const struct deploy_plan *plan, b
 	return scale.replicas > state.set.replicas ? check_goal(run, &state, &scale, err) : 0;
 }
 
+/* The objects of the servers, then those of the schedule. A new array, whose items are borrowed. */
+static struct apply_object *all_objects(const struct deploy_plan *plan)
+{
+	struct apply_object *all = xcalloc(plan->objects.count + plan->schedule.count + 1, sizeof(*all)), *next = all;
+
+	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count)
+		*next++ = *object;
+	ARRAY_FOR_EACH (object, plan->schedule.items, plan->schedule.count)
+		*next++ = *object;
+	return all;
+}
+
+static void print_warnings(struct deploy_run *run, const struct preflight *found)
+{
+	ARRAY_FOR_EACH (check, found->items, found->count)
+		if (check->is_warning && deploy_is_news(run, check->text))
+			cmd_notify(run->context, "Warning: %s; %s", check->text, check->hint);
+}
+
 /* Prints the problems if there are at least at_least: ERR_REFUSED. With --preflight prints the result of all checks. */
 static int run_preflight(struct deploy_run *run, const struct deploy_plan *plan, bool restarts, size_t at_least,
                          struct err *err)
@@ -94,10 +115,13 @@ static int run_preflight(struct deploy_run *run, const struct deploy_plan *plan,
 	_cleanup_free_ char *next =
 	    run->upgrade.refusal ? deploy_next_versions(cluster_target(run->cluster), options, &run->upgrade) : NULL;
 	_cleanup_(preflight_release) struct preflight found = PREFLIGHT_INIT;
+	_cleanup_free_ struct apply_object *objects = all_objects(plan);
 	struct preflight_request request = {
 		.namespace_name = run->cluster->namespace_name,
 		.name = plan->sets.count > 0 ? plan->sets.items[0] : run->cluster->name,
-		.objects = &plan->objects,
+		.objects = &(struct apply_list){ objects, plan->objects.count + plan->schedule.count },
+		.removed = &plan->removed,
+		.is_repeated = options->files.count == 0,
 		.acls = plan->acls,
 		.exists = plan->exists,
 		.restarts = restarts,
@@ -124,6 +148,8 @@ static int run_preflight(struct deploy_run *run, const struct deploy_plan *plan,
 			status = err_set(err, ERR_REFUSED, "%zu problem%s found; nothing was changed", problems,
 			                 PLURAL(problems));
 	}
+	if (!all)
+		print_warnings(run, &found);
 	if (!has_plan)
 		start_blockers_unchecked(&found.start, NULL, &run->unchecked);
 	if (status < 0 || !has_plan || run->upgrade.refusal)
@@ -143,6 +169,7 @@ int deploy_print_all_problems(struct deploy_run *run, struct err *failure, struc
 	if (may_be_more && run->cluster->client && !options->is_diff && options->files.count == 0 &&
 	    !options->rollback && !options->skip_preflight &&
 	    deploy_plan_as_new(run->cluster->client, &run->request, deploy_deadline_ms(run), &plan, &problems) == 0 &&
+	    deploy_plan_schedule_objects(run, &plan, &problems) == 0 &&
 	    run_preflight(run, &plan, false, at_least, &problems) < 0 && problems.kind == ERR_REFUSED &&
 	    failure->kind != ERR_REFUSED) {
 		err_release(failure);

@@ -97,9 +97,11 @@ void deploy_print_addresses(const struct deploy_run *run, const struct deploy_pl
 	fprintf(context->output, "\n%-8s %s://%s-client.%s.svc:%d\n", "address", tls ? "https" : "http", name,
 	        namespace_name, tls ? PORT_HTTPS : PORT_HTTP);
 	print_dns(run, plan, name);
-	if (plan->tls != MANIFEST_TLS_OFF)
-		fprintf(context->output, "%-8s %s/%s-%s, key %s\n", "CA", plan->publishes ? "configmap" : "secret",
-		        name, plan->publishes ? "ca" : "tls", MANIFEST_KEY_AUTHORITY);
+	if (plan->tls != MANIFEST_TLS_OFF && plan->publishes)
+		fprintf(context->output, "%-8s configmap/%s-ca, key %s\n", "CA", name, MANIFEST_KEY_AUTHORITY);
+	else if (plan->tls != MANIFEST_TLS_OFF)
+		fprintf(context->output, "%-8s secret/%s, key %s\n", "CA", plan->tls_secret, MANIFEST_KEY_AUTHORITY);
+	deploy_print_renewal(run, plan);
 	if (plan->acls)
 		fprintf(context->output, "%-8s secret/%s-acl-bootstrap, key %s\n", "token", name, MANIFEST_KEY_TOKEN);
 	fprintf(context->output, "%-8s %s\n%-8s %s\n", "browser", ui, "clients", "kubectl consul client --help");

@@ -168,6 +168,7 @@ int deploy_show_difference(struct deploy_run *run, struct deploy_round *round, b
 			return -1;
 	if (deploy_scales(run, plan))
 		add_scaling(run, plan, &out);
+	add_list(run, "The file does not have these keys, and the cluster keeps them:", &plan->unsaid, &out);
 	add_list(run, "Neither the values nor the defaults have these, and deploy leaves them alone:", &plan->kept,
 	         &out);
 	fputs(buf_text(&out), run->context->output);

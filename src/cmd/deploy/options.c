@@ -15,6 +15,7 @@
 
 static const char *const deploy_output_choices[] = { "yaml", "json", "name", NULL };
 static const char *const show_choices[] = { "false", "true", "all", NULL };
+static const char *const secrets_choices[] = { "all", "none", "only", NULL };
 static const char *const policy_choices[] = { "allow", "deny", NULL };
 const char *const deploy_client_choices[] = { "agent", "dataplane", "helm", NULL };
 
@@ -58,6 +59,9 @@ const struct option deploy_option_table[] = {
 	              .wrong_choice = CMD_WRONG_OUTPUT("json,name,yaml"),
 	              .help = "Only print the objects, as yaml, json, or name. For a new cluster this includes its "
 	                      "keys and tokens. Existing Secrets are left out."),
+	DEPLOY_OPTION(secrets, OPTION_CHOICE, "secrets", .choices = secrets_choices, .default_text = "all",
+	              .help = "For GitOps. none, with -o: print the same objects each time, without keys. only: create "
+	                      "and renew the keys. See `kubectl consul explain gitops`."),
 	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
 	              .help = "Wait until all servers are voting, then show their health. Without --timeout, it goes "
 	                      "on while the servers make progress. Running servers are only replaced with --wait."),
@@ -207,7 +211,7 @@ static int check_pairs(const struct cmd_context *context, struct err *err)
 static const char *const built_in[] = {
 	"replicas",       "image",  "storage-size", "storage-class",      "datacenter",  "set-config", "tls",
 	"no-tls",         "acls",   "reset-acls",   "cluster-domain",     "tls-ca-cert", "tls-ca-key", "license-file",
-	"license-secret", "values", "mesh",         "acl-default-policy", "metrics"
+	"license-secret", "values", "mesh",         "acl-default-policy", "metrics",     "secrets"
 };
 /* Options that do one thing only. */
 static const char *const alone[] = { "rollback",    "rotate-certs",  "rotate-ca",   "rotate-gossip-key",
@@ -240,6 +244,26 @@ static int check_alone(const struct cmd_context *context, struct err *err)
 	return 0;
 }
 
+/* A render depends on its command and its file alone, also not on the namespace of a kubeconfig. */
+static int check_secrets(const struct cmd_context *context, struct err *err)
+{
+	const struct deploy_options *options = context->options;
+
+	if (options->secrets == DEPLOY_SECRETS_ONLY && (options->mode != DEPLOY_APPLY || options->snapshot_path))
+		return err_set(err, ERR_USAGE,
+		               "--secrets=only cannot be used with -o, --preflight, --diff or --snapshot");
+	if (options->secrets != DEPLOY_SECRETS_NONE)
+		return 0;
+	if (options->mode != DEPLOY_PRINT || options->dry_run == CMD_DRY_RUN_SERVER || !context->global->namespace_name)
+		return err_set(err, ERR_USAGE,
+		               "--secrets=none prints objects and asks no cluster: give -o yaml and -n NAMESPACE, and "
+		               "no --dry-run=server");
+	if (options->file.is_blank)
+		return err_set(err, ERR_CONFIG,
+		               "--values: the file is empty; for a cluster with only the defaults, write {} into it");
+	return 0;
+}
+
 static int check(const struct cmd_context *context, struct err *err)
 {
 	const struct deploy_options *options = context->options;
@@ -266,7 +290,7 @@ static int check(const struct cmd_context *context, struct err *err)
 		return err_set(err, ERR_USAGE, "--via-versions waits for each version: omit --wait=false");
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
-	return check_alone(context, err);
+	return check_alone(context, err) < 0 ? -1 : check_secrets(context, err);
 }
 
 static enum deploy_acls wanted_acls(const struct cmd_context *context)
@@ -466,6 +490,7 @@ void deploy_options_request(struct deploy_run *run, int64_t now_s)
 		.extra = inputs->extra,
 		.values = options->file.values,
 		.keys = options->file.keys,
+		.has_blank_file = options->file.is_blank,
 		.overwrites = options->force_conflicts,
 		.tls = options->wants_tls,
 		.acls = options->wants_acls,

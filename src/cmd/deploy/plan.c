@@ -32,8 +32,9 @@ static int make_plan(struct deploy_run *run, struct deploy_plan *plan, struct er
 	                str_starts_with(err->message, "namespaces ")))
 		return -1;
 	err_release(err);
-	cmd_notify(run->context, "Warning: there is no %s, so these are the objects of a new cluster",
-	           client ? "such namespace" : "kubeconfig");
+	if (options->secrets != DEPLOY_SECRETS_NONE)
+		cmd_notify(run->context, "Warning: there is no %s, so these are the objects of a new cluster",
+		           client ? "such namespace" : "kubeconfig");
 	return deploy_plan_as_new(client, &run->request, deadline_ms, plan, err);
 }
 
@@ -104,8 +105,9 @@ int deploy_plan_round(struct deploy_run *run, struct deploy_round *round, struct
 	if (deploy_judge_image(run, plan, err) < 0 || deploy_begin_acls(run, plan, err) < 0)
 		return -1;
 	warn(run, plan);
-	if (try_plan(run, round, err) < 0 || deploy_plan_schedule(run, plan, err) < 0)
-		return -1;
+	if (try_plan(run, round, &failure) < 0 || deploy_plan_schedule(run, plan, &failure) < 0)
+		return failure.kind == ERR_FORBIDDEN ? deploy_print_all_problems(run, &failure, err)
+		                                     : err_move(err, &failure);
 	print_losses(run, plan);
 	return deploy_plan_volumes(run, plan, &round->volumes, err);
 }

@@ -1,16 +1,12 @@
 /* The order of a run: plan, check, confirm, lock, apply; in as many rounds as it takes. */
 #include "cmd/common/live_progress.h"
 #include "cmd/common/owner_notes.h"
-#include "cmd/deploy/wait.h"
 #include "consul/security/acl.h"
 #include "consul/security/client_agents.h"
 #include "kube/config/config.h"
 #include "run.h"
 #include "util/clock.h"
 #include "util/mem.h"
-
-/* Waiting, when --timeout does not say. */
-#define WAIT_TIMEOUT_MS ((int64_t)300 * 1000)
 
 /* ------------------------------------------------------------------------------------------------- lock */
 
@@ -73,48 +69,6 @@ static int lock_round(struct deploy_run *run, struct deploy_round *round, struct
 
 /* ------------------------------------------------------------------------------------------------ apply */
 
-static int renew_license(struct deploy_run *run, struct err *err)
-{
-	bool changed = false;
-
-	if (!run->request.license)
-		return 0;
-	if (deploy_update_license(run->cluster->client, &run->request, false, deploy_deadline_ms(run), &changed, err) <
-	    0)
-		return -1;
-	if (changed)
-		cmd_notify(
-		    run->context,
-		    "secret/%s-license has the new license; servers read it at their next start, or a few minutes "
-		    "from now with `consul reload`",
-		    run->request.name);
-	return 0;
-}
-
-static int wait_for_plan(struct deploy_run *run, struct deploy_round *round, struct err *err)
-{
-	const struct cmd_context *context = run->context;
-	const struct deploy_plan *plan = &round->plan;
-	int64_t deadline_ms = clock_monotonic_ms() + global_timeout_ms(context->global, WAIT_TIMEOUT_MS);
-
-	for (size_t i = 0; i < plan->sets.count; i++) {
-		struct deploy_wait_options options = {
-			.deadline_ms = deadline_ms,
-			.acls = plan->sets_up_acls,
-			.reset_acls = run->options->reset_acls,
-			.exists = plan->exists,
-			.omitted = deploy_access_finding(run, plan),
-		};
-		int exit_code = 0;
-
-		if (deploy_wait(context, deploy_cluster(run, plan->sets.items[i]), &options, &exit_code, err) < 0)
-			return -1;
-		if (round->exit_code == 0 || exit_code == CMD_EXIT_CRITICAL)
-			round->exit_code = exit_code;
-	}
-	return 0;
-}
-
 static void notify_next(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	for (size_t i = 0; i < plan->sets.count; i++) {
@@ -136,13 +90,15 @@ static int finish(struct deploy_run *run, struct deploy_round *round, struct err
 	/* With files the change goes on: Kubernetes replaces the servers. */
 	if (run->options->files.count == 0)
 		cluster_unlock(run->cluster);
-	if (wait_for_plan(run, round, err) < 0 ||
+	if (deploy_wait_for_plan(run, round, err) < 0 ||
 	    (run->options->files.count == 0 && client_agents_join(run->cluster, &progress, err) < 0))
 		return -1;
 	schedule.overwrites = run->overwrites_schedule;
 	schedule.skips_try = run->options->skip_preflight;
 	if (schedule.request.is_of_file && schedule_run(run->context, &schedule, err) < 0)
 		return err_wrap(err, "the servers are deployed, but not the schedule for snapshots");
+	if (deploy_finish_certificates(run, &round->plan, err) < 0)
+		return -1;
 	deploy_print_addresses(run, &round->plan);
 	deploy_warn_access(run, &round->plan);
 	if (round->plan.exists || round->plan.former.summary)
@@ -155,13 +111,16 @@ static int apply_round(struct deploy_run *run, struct deploy_round *round, struc
 	struct deploy_plan *plan = &round->plan;
 	bool rolls = false;
 
+	round->is_stale = plan->awaits_issuer;
+	if (round->is_stale)
+		return deploy_await_issuer(run, plan, err);
 	if (deploy_begin_version(run, plan, round->restarts, err) < 0)
 		return -1;
 	round->is_stale = !volumes_plan_is_empty(&round->volumes.plan);
 	if (round->is_stale)
 		return deploy_change_volumes(run, &round->volumes, err);
 	run->has_begun |= plan->unfinished;
-	if (deploy_renew_certificate(run, plan, err) < 0 || renew_license(run, err) < 0 ||
+	if (deploy_renew_certificate(run, plan, err) < 0 || deploy_renew_license(run, err) < 0 ||
 	    (round->restarts && deploy_can_roll(run, plan->sets.items[0], &rolls, err) < 0) ||
 	    deploy_set_up_acls(run, plan, err) < 0 ||
 	    (rolls ? deploy_roll(run, plan, err) : deploy_apply(run, plan, false, err)) < 0)
@@ -178,7 +137,7 @@ static int apply_round(struct deploy_run *run, struct deploy_round *round, struc
 	if (!plan->unfinished)
 		return finish(run, round, err);
 	/* The next round starts when all servers have finished this one, and only with a quorum. */
-	if (!rolls && wait_for_plan(run, round, err) < 0)
+	if (!rolls && deploy_wait_for_plan(run, round, err) < 0)
 		return -1;
 	if (round->exit_code == CMD_EXIT_CRITICAL)
 		return err_set(err, ERR_REFUSED, "the cluster has no quorum: the next step does not start");
@@ -190,6 +149,8 @@ static int apply_round(struct deploy_run *run, struct deploy_round *round, struc
 /* Only a plan that was made with the Lease held, and after the last question, is applied. */
 static int run_round(struct deploy_run *run, struct deploy_round *round, struct err *err)
 {
+	if (run->options->secrets == DEPLOY_SECRETS_ONLY)
+		return deploy_secrets_only(run, round, err);
 	if (deploy_plan_round(run, round, err) < 0)
 		return -1;
 	if (deploy_only_shows(run->options))
@@ -229,7 +190,7 @@ static int deploy_with_owner_warning(struct deploy_run *run, int *ret_exit_code,
 	bool changes = !deploy_only_shows(options);
 	bool plans = options->mode == DEPLOY_APPLY || options->mode == DEPLOY_PREFLIGHT || options->mode == DEPLOY_DIFF;
 
-	if (plans && !options->is_upgrade && options->files.count == 0 &&
+	if (plans && !options->is_upgrade && options->secrets == DEPLOY_SECRETS_ALL && options->files.count == 0 &&
 	    owner_before_deploy(run->context, changes && !options->yes, &owner, err) < 0)
 		return -1;
 	owner_warn(run->context, &owner);
@@ -263,7 +224,9 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 	int64_t now_s = clock_wall_s();
 	int status = deploy_inputs_read(options, now_s, &run.inputs, err);
 
-	if (status == 0)
+	if (options->secrets == DEPLOY_SECRETS_NONE)
+		run.cluster = &nowhere;
+	else if (status == 0)
 		status = connect_open(context, &run.cluster, err);
 	if (status < 0 && deploy_prints_on_client(options) && err->cause == ERR_CAUSE_NO_KUBECONFIG) {
 		err_release(err);

@@ -52,6 +52,7 @@ struct deploy_run {
 	bool has_begun;        /* the first of several changes (volumes, TLS, --via-versions) */
 	bool applied;          /* unchanged objects are not printed again */
 	bool overwrites_schedule; /* the user has agreed to that */
+	bool renewed;          /* the servers' certificate */
 	bool saved;            /* the snapshot */
 	bool volumes_done;     /* the servers have them */
 };
@@ -139,6 +140,12 @@ int deploy_apply(struct deploy_run *run, struct deploy_plan *plan, bool quiet, s
 int deploy_record(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Writes the license of --license-file into a Secret that exists. */
+int deploy_renew_license(struct deploy_run *run, struct err *err) __attribute__((warn_unused_result));
+
+/* Waits until the plan's servers vote, sets up their ACLs, and shows their health. Sets round->exit_code. */
+int deploy_wait_for_plan(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
+
 /* The time for one step of requests: --timeout, else a minute, and more for many objects; and when it ends if it begins now. */
 int64_t deploy_step_ms(const struct deploy_run *run);
 int64_t deploy_deadline_ms(const struct deploy_run *run);
@@ -197,15 +204,41 @@ int deploy_show_difference(struct deploy_run *run, struct deploy_round *round, b
 
 /* -------------------------------------------------------------------- schedule.c: that of the values file */
 
+/* Fills plan->schedule. For a blind plan, no schedule is read. */
+int deploy_plan_schedule_objects(const struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
- * Adds its changes to the plan. A run that only shows gets its objects, too; a real one lets the API server test them, and makes
- * them last.
+ * Also adds its changes to the plan. A run that only shows moves those objects to the others; a real one lets the API server
+ * test them, and makes them last.
  */
 int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
 
-/* certificate.c: carries out the plan's renewal, if it is due. */
+/* ---------------------------------------------------------------------------------------- certificate.c */
+
+/* Applies the plan's Certificate alone, and waits for its Secret. */
+int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
+
+/* Before the apply: renews the servers' certificate, if the plan says so. */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * When the servers run: renews what is left, lets them load a newer certificate, and updates the plan's ends_s. A failure is a
+ * warning, unless a certificate has less than CERTIFICATE_WARN_S left.
+ */
+int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
+
+/* The line that says when the next deploy is due. */
+void deploy_print_renewal(const struct deploy_run *run, const struct deploy_plan *plan);
+
+/* --------------------------------------------------------------------------------------------- gitops.c */
+
+/* Leaves only the objects of that part in plan->objects, also those of the schedule. */
+void deploy_keep_part(struct deploy_plan *plan, enum deploy_secrets_part part);
+
+/* The one round of --secrets=only. */
+int deploy_secrets_only(struct deploy_run *run, struct deploy_round *round, struct err *err) __attribute__((warn_unused_result));
 
 /* --------------------------------------------------------------- values.c: what users have set */
 

@@ -1,4 +1,7 @@
 /* The schedule for snapshots that a values file has. */
+#include <string.h>
+#include <zlib.h>
+
 #include "consul/manifest/merge.h"
 #include "run.h"
 #include "util/mem.h"
@@ -82,40 +85,89 @@ static void warn_of_jobs(struct deploy_run *run, const struct deploy_plan *plan)
 	           command);
 }
 
+static void list_unsaid(const struct deploy_run *run, const cJSON *present, struct deploy_plan *plan)
+{
+	const cJSON *said = json_get(run->options->file.keys, SCHEDULE_KEY);
+	/* The class of a claim is filled in by Kubernetes. */
+	_cleanup_json_ cJSON *usual =
+	    json_object("schedule", json_string(SCHEDULE_CRON), "keep", json_int(SCHEDULE_KEEP), "verify",
+	                json_bool(true), "rcloneImage", json_string(RCLONE_IMAGE), "storageSize",
+	                json_get(said, "to") ? NULL : json_string(SCHEDULE_STORAGE_SIZE), "storageClass",
+	                cJSON_Duplicate(json_get(present, "storageClass"), true), NULL);
+
+	if (present && !said)
+		strv_add(&plan->unsaid, SCHEDULE_KEY ": the schedule for snapshots");
+	JSON_FOR_EACH (item, present) {
+		_cleanup_free_ char *text = json_text(item);
+
+		if (!json_get(said, item->string) && !cJSON_Compare(item, json_get(usual, item->string), true))
+			strv_addf(&plan->unsaid, SCHEDULE_KEY ".%s: %s", item->string, text);
+	}
+}
+
+/* A render for git is the same each time. */
+static char *steady_series(const struct deploy_run *run, const struct deploy_plan *plan)
+{
+	_cleanup_free_ char *text = xasprintf("%s/%s/%s", json_string_at(plan->definition, "datacenter"),
+	                                      run->request.namespace_name, run->request.name);
+
+	return xasprintf("%08lx", crc32(0, (const Bytef *)text, (uInt)strlen(text)));
+}
+
+int deploy_plan_schedule_objects(const struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+{
+	const struct schedule_options *options = &run->options->schedule;
+	const struct apply_object *set = deploy_plan_set(plan);
+	const struct consul_cluster unread = { .namespace_name = run->cluster->namespace_name,
+		                               .name = run->cluster->name };
+	_cleanup_free_ char *series = run->options->secrets == DEPLOY_SECRETS_NONE ? steady_series(run, plan) : NULL;
+
+	if (!options->request.is_of_file || options->remove)
+		return 0;
+	return schedule_plan(plan->blind ? &unread : run->cluster, &options->request,
+	                     (struct schedule_settings){ .set = set->result ? set->result : set->json,
+	                                                 .image = json_string_at(plan->definition, "image"),
+	                                                 .series = series,
+	                                                 .https = json_bool_at(plan->definition, "tls", false),
+	                                                 .acls = json_bool_at(plan->definition, "acls", false) },
+	                     deploy_deadline_ms(run), &plan->schedule, err);
+}
+
+/* A user whose file has no schedule need not be allowed to read one. */
+static void plan_without_schedule(struct deploy_run *run, struct deploy_plan *plan)
+{
+	_cleanup_err_ struct err unread = ERR_INIT;
+	_cleanup_json_ cJSON *present = NULL;
+
+	warn_of_jobs(run, plan);
+	if (run->options->mode == DEPLOY_DIFF && run->request.values &&
+	    schedule_read(run->cluster, deploy_deadline_ms(run), &present, &unread) == 0)
+		list_unsaid(run, present, plan);
+}
+
 int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
 {
 	const struct deploy_options *options = run->options;
-	const struct apply_object *set = deploy_plan_set(plan);
-	struct apply_list objects = APPLY_LIST_INIT;
+	const bool shows_objects = deploy_only_shows(options) && options->mode != DEPLOY_PREFLIGHT;
 	_cleanup_json_ cJSON *present = NULL;
-	int status;
 
 	if (!options->schedule.request.is_of_file)
-		warn_of_jobs(run, plan);
+		plan_without_schedule(run, plan);
 	if (!options->schedule.request.is_of_file || run->applied)
 		return 0;
-	if (schedule_read(run->cluster, deploy_deadline_ms(run), &present, err) < 0)
+	if (schedule_read(run->cluster, deploy_deadline_ms(run), &present, err) < 0 ||
+	    deploy_plan_schedule_objects(run, plan, err) < 0)
 		return -1;
 	list_changes(run, present, plan);
-	if (options->schedule.remove)
-		return 0;
-	status = schedule_plan(run->cluster, &options->schedule.request,
-	                       (struct schedule_settings){ .set = set->result ? set->result : set->json,
-	                                                   .image = json_string_at(plan->definition, "image"),
-	                                                   .https = json_bool_at(plan->definition, "tls", false),
-	                                                   .acls = json_bool_at(plan->definition, "acls", false) },
-	                       deploy_deadline_ms(run), &objects, err);
-	for (size_t i = 0; status == 0 && i < objects.count; i++) {
-		struct apply_object *object = &objects.items[i];
-
+	if (!options->schedule.remove)
+		list_unsaid(run, present, plan);
+	ARRAY_FOR_EACH (object, plan->schedule.items, plan->schedule.count) {
 		compare(run, object, plan);
-		if (deploy_only_shows(options) && options->mode != DEPLOY_PREFLIGHT) {
-			*apply_list_add(&plan->objects, NULL) = *object;
-			*object = (struct apply_object){ 0 };
-		} else if (!object->create_only || !object->live) {
-			status = deploy_test_object(run, plan, object, err);
-		}
+		if (!shows_objects && !(object->create_only && object->live) &&
+		    deploy_test_object(run, plan, object, err) < 0)
+			return -1;
 	}
-	apply_list_release(&objects);
-	return status;
+	if (shows_objects)
+		apply_list_move(&plan->objects, &plan->schedule);
+	return 0;
 }

@@ -4,6 +4,28 @@
 
 #define NO_PROBLEM "no problems found, and nothing was changed; to deploy, omit --preflight"
 
+static void warn_of_render(const struct deploy_run *run, const struct deploy_plan *plan)
+{
+	const struct cmd_context *context = run->context;
+
+	if (run->options->files.count > 0)
+		return;
+	if (run->options->secrets == DEPLOY_SECRETS_NONE) {
+		if (!run->options->image)
+			cmd_notify(
+			    context,
+			    "Warning: no image is given, so another version of this plugin may print another one");
+		return;
+	}
+	if (plan->new_secrets)
+		cmd_notify(context, "Warning: the output contains new keys: keep it secret");
+	if (plan->sets_up_acls && !plan->exists)
+		cmd_notify(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
+	cmd_notify(context, "Warning: %s. For GitOps, use --secrets=none: kubectl consul explain gitops",
+	           plan->new_secrets ? "each render has other keys, so a second sync would replace them"
+	                             : "existing Secrets are left out, so a sync that prunes may delete them");
+}
+
 static void print_objects(const struct deploy_run *run, const struct deploy_plan *plan)
 {
 	const struct cmd_context *context = run->context;
@@ -16,10 +38,7 @@ static void print_objects(const struct deploy_run *run, const struct deploy_plan
 		return;
 	}
 	text = json ? deploy_plan_json(plan) : deploy_plan_yaml(plan);
-	if (plan->new_secrets)
-		cmd_notify(context, "Warning: the output contains new keys: keep it secret");
-	if (plan->sets_up_acls && !plan->exists)
-		cmd_notify(context, "Warning: after you apply these objects, run deploy again: it sets up the ACLs");
+	warn_of_render(run, plan);
 	fputs(text, context->output);
 }
 
@@ -76,6 +95,8 @@ int deploy_show_round(struct deploy_run *run, struct deploy_round *round, struct
 	if (options->mode == DEPLOY_PRINT) {
 		if (options->dry_run == CMD_DRY_RUN_SERVER && deploy_apply(run, &round->plan, true, err) < 0)
 			return -1;
+		if (options->secrets == DEPLOY_SECRETS_NONE)
+			deploy_keep_part(&round->plan, DEPLOY_SECRETS_NONE);
 		print_objects(run, &round->plan);
 		return 0;
 	}

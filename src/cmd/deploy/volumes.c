@@ -122,6 +122,64 @@ static int refuse_to_print(const struct deploy_run *run, struct err *err)
 	return err_hint(err, "omit -o, and deploy changes the volumes in several steps; --dry-run shows them");
 }
 
+/* The claims of a StatefulSet that does not exist yet, as an observation would have them. */
+static int read_former_claims(const struct deploy_run *run, const cJSON *set, struct cluster_state *state,
+                              struct err *err)
+{
+	_cleanup_free_ char *path = kube_list_path(KUBE_CLAIMS, run->cluster->namespace_name, NULL);
+	_cleanup_json_ cJSON *claims = NULL;
+
+	state->namespace_name = xstrdup(run->cluster->namespace_name);
+	state->connection = run->request.connection;
+	state->set.name = xstrdup(run->request.name);
+	state->set.replicas = json_int_at(set, "spec.replicas", 1);
+	state->set.ordinal_start = json_int_at(set, "spec.ordinals.start", 0);
+	strv_add(&state->set.claim_templates, "data");
+	state->claims_known =
+	    kube_client_get(run->cluster->client, path, deploy_deadline_ms(run), &claims, &state->claims_err) == 0;
+	JSON_FOR_EACH (item, json_get(claims, "items")) {
+		struct kube_claim *claim = ARRAY_PUSH(state->claims, state->claim_count);
+
+		*claim = (struct kube_claim)KUBE_CLAIM_INIT;
+		if (kube_claim_decode(item, claim, err) < 0)
+			return -1;
+	}
+	return 0;
+}
+
+/* A cluster comes back with the new claim template. So what a later round would refuse is refused before that. */
+static int check_former(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)
+{
+	const cJSON *set = deploy_plan_set(plan)->json;
+	const struct volume_spec template = volume_spec_of(plan->former.claim);
+	const struct volume_spec next = volume_spec_of(json_first(json_at(set, "spec.volumeClaimTemplates")));
+	_cleanup_(deploy_volumes_release) struct deploy_volumes volumes = {
+		.state = CLUSTER_STATE_INIT, .wanted = { next.size, run->options->storage_class }
+	};
+
+	if (!template.size || !volumes_differ(&template, &volumes.wanted))
+		return 0;
+	if (read_former_claims(run, set, &volumes.state, err) < 0 ||
+	    volumes_plan(&volumes.state, &template, &volumes.wanted, &volumes.plan, err) < 0 ||
+	    find_expandable(run, &volumes, err) < 0)
+		return -1;
+	if (!run->options->skip_preflight && !run->is_predicted &&
+	    startcheck_new_volumes(run->cluster, &volumes.state, &volumes.plan.replaced, &next, err) < 0)
+		return -1;
+	if (volumes.plan.replaced.count > 0 && volumes.state.set.replicas < 3) {
+		err_set(err, ERR_REFUSED, "claim %s would have to be replaced, and that needs 3 or more servers",
+		        volumes.plan.replaced.items[0]);
+		return err_hint(
+		    err,
+		    "bring the cluster back with the volumes that it had; then see: kubectl consul explain volumes");
+	}
+	/* The later round asks. */
+	if (volumes_plan_claim(&volumes.plan) && !deploy_only_shows(run->options) && !run->options->yes &&
+	    !confirm_is_possible(run->context))
+		return confirm(run->context, 0, err) < 0 ? err_wrap(err, "the volumes would change") : 0;
+	return 0;
+}
+
 int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, struct deploy_volumes *ret,
                         struct err *err)
 {
@@ -129,6 +187,8 @@ int deploy_plan_volumes(struct deploy_run *run, const struct deploy_plan *plan, 
 	_cleanup_strv_ struct strv points = STRV_INIT;
 	struct volume_spec template, next;
 
+	if (plan->former.summary && !run->has_begun && options->mode != DEPLOY_PRINT)
+		return check_former(run, plan, err);
 	if (!plan->exists || run->volumes_done || (!options->storage_size && !options->storage_class))
 		return 0;
 	template =

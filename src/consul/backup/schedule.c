@@ -256,7 +256,7 @@ int schedule_plan(const struct consul_cluster *cluster, const struct schedule_re
 	settings.namespace_name = cluster->namespace_name;
 	settings.name = cluster->name;
 	settings.token = token;
-	settings.series = series;
+	settings.series = servers.series ? servers.series : series;
 	if (merge(request, &present, &settings, err) < 0)
 		return -1;
 	objects = schedule_render(&settings);

@@ -221,3 +221,22 @@ int clients_text(struct kube_client *client, const struct deploy_request *reques
 	*ret_text = TAKE(text);
 	return 0;
 }
+
+int clients_renew_agents(struct kube_client *client, const struct deploy_request *request,
+                         const struct cluster_state *state, const struct progress *progress, int64_t deadline_ms,
+                         struct err *err)
+{
+	_cleanup_(deploy_existing_release) struct deploy_existing existing = DEPLOY_EXISTING_INIT;
+	struct client_credentials_request keys = { .kind = CLIENT_CREDENTIALS_AGENT, .now_s = request->now_s };
+
+	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0)
+		return -1;
+	keys.datacenter = deploy_resolve(request, &existing).datacenter;
+	keys.authority = request->authority ? request->authority : &existing.authority_pair;
+	keys.bundle = existing.bundle;
+	if (!keys.authority->certificate || !keys.authority->key || !keys.bundle)
+		return refuse_without_key(request, err);
+	if (client_credentials_make(client, state, NULL, &keys, progress, deadline_ms, err) < 0)
+		return -1;
+	return client_agents_reload(client, state, keys.bundle, progress, err);
+}

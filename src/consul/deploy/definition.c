@@ -98,6 +98,20 @@ static void add_weakening(const char *key, const char *before, const char *after
 			strv_addf(losses, "%s: %s -> %s: %s", key, before, after, rows[i][2]);
 }
 
+/* An absent key keeps what the cluster has, so the revert of a commit that has added one changes no setting. */
+static void list_unsaid(const struct deploy_request *request, struct deploy_plan *plan)
+{
+	_cleanup_json_ cJSON *of_new = definition_of(request, &(struct deploy_existing){ 0 });
+
+	JSON_FOR_EACH (item, plan->definition) {
+		_cleanup_free_ char *kept = text_of(item), *usual = text_of(json_get(of_new, item->string));
+
+		if (!str_equal(kept, usual) &&
+		    !(str_equal(item->string, "storageSize") && manifest_same_quantity(kept, usual)))
+			strv_addf(&plan->unsaid, "%s: %s", item->string, kept);
+	}
+}
+
 void deploy_define(const struct deploy_request *request, const struct deploy_existing *existing,
                    struct deploy_plan *plan)
 {
@@ -106,6 +120,8 @@ void deploy_define(const struct deploy_request *request, const struct deploy_exi
 	plan->definition = definition_of(request, existing);
 	if (!present)
 		return;
+	if (request->values)
+		list_unsaid(request, plan);
 	JSON_FOR_EACH (item, plan->definition) {
 		_cleanup_free_ char *before = text_of(json_get(present, item->string)), *after = text_of(item);
 		const int stages = count_stages(item->string, request, existing);

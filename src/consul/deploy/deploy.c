@@ -22,7 +22,12 @@
 void deploy_plan_release(struct deploy_plan *plan)
 {
 	apply_list_release(&plan->objects);
+	apply_list_release(&plan->schedule);
+	apply_list_release(&plan->removed);
 	strv_release(&plan->sets);
+	strv_release(&plan->unsaid);
+	cJSON_Delete(plan->former.claim);
+	free(plan->tls_secret);
 	strv_release(&plan->warnings);
 	strv_release(&plan->losses);
 	strv_release(&plan->kept);
@@ -177,6 +182,8 @@ struct manifest_settings deploy_resolve(const struct deploy_request *request, co
 		.mesh =
 		    request->mesh == TRISTATE_UNSET ? manifest_mesh_of(existing->config) : request->mesh == DEPLOY_YES,
 		.metrics = request->metrics == TRISTATE_UNSET ? has_metrics : request->metrics == DEPLOY_YES,
+		.reloads = existing->annotated && json_bool_at(existing->config, "auto_reload_config", false),
+		.cluster_domain = existing->cluster_domain,
 		.spreads = !existing->set || json_at(existing->set, "spec.template.spec.topologySpreadConstraints"),
 	};
 }
@@ -196,7 +203,8 @@ static void add_kept_secrets(const struct manifest_settings *settings, const str
 		const char *suffix;
 	} secrets[] = {
 		{ tls && existing->authority.there && !settings->secrets.authority, "-ca" },
-		{ tls && existing->tls.there && !settings->secrets.server, "-tls" },
+		{ tls && existing->tls.there && !settings->secrets.server && !values_name_tls_secret(settings->values),
+		  "-tls" },
 		{ settings->acls && existing->acl.there && !settings->secrets.tokens, "-acl" },
 		{ settings->acls && existing->bootstrap.there && !settings->secrets.tokens, "-acl-bootstrap" },
 	};
@@ -265,12 +273,17 @@ static int check_owners(const struct apply_list *list, struct err *err)
 	return 0;
 }
 
-struct apply_object *deploy_plan_set(const struct deploy_plan *plan)
+struct apply_object *deploy_plan_object(const struct deploy_plan *plan, const char *kind)
 {
 	for (size_t i = 0; i < plan->objects.count; i++)
-		if (is_kind(&plan->objects.items[i], "StatefulSet"))
+		if (is_kind(&plan->objects.items[i], kind))
 			return &plan->objects.items[i];
 	return NULL;
+}
+
+struct apply_object *deploy_plan_set(const struct deploy_plan *plan)
+{
+	return deploy_plan_object(plan, "StatefulSet");
 }
 
 int deploy_locate(struct kube_client *client, const struct manifest_settings *settings, int64_t deadline_ms,
@@ -278,7 +291,9 @@ int deploy_locate(struct kube_client *client, const struct manifest_settings *se
 {
 	strv_add(&plan->sets, settings->name);
 	if (apply_locate(client, MANIFEST_MANAGED_BY, &plan->objects, settings->namespace_name, deadline_ms, err) < 0)
-		return -1;
+		return err->kind == ERR_INVALID && deploy_plan_object(plan, "Certificate")
+		           ? err_hint(err, VALUES_ISSUER " needs cert-manager: install it first")
+		           : -1;
 	if (plan->blind)
 		return client ? apply_read_what_may_be(client, &plan->objects, deadline_ms, err) : 0;
 	return apply_read(client, &plan->objects, deadline_ms, err) < 0 ? -1 : check_owners(&plan->objects, err);
@@ -344,7 +359,8 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 	deploy_take_values(request, existing, &settings, &values, plan);
 	set_tls(request, existing, &settings, plan);
 	set_acls(request, existing, &settings, plan);
-	deploy_plan_renewal(existing, &settings, plan);
+	deploy_plan_renewal(request, existing, &settings, plan);
+	deploy_plan_issuer(existing, &settings, plan);
 	warn_strategy(existing->set, plan);
 	status = existing->set ? user_config_check_backend(existing->extra, settings.extra, err)
 	                       : manifest_check_volume(&settings, err);
@@ -365,7 +381,7 @@ static int plan_existing(struct kube_client *client, const struct deploy_request
 		return -1;
 	if (!plan->blind)
 		deploy_merge(request, existing, &settings, plan);
-	return 0;
+	return deploy_plan_removed(client, request, existing, deadline_ms, plan, err);
 }
 
 /* ----------------------------------------------------------------------- a cluster that comes back */
@@ -411,8 +427,14 @@ static int plan_former(struct kube_client *client, const struct deploy_request *
 		.summary = summary_of(request, existing),
 		.image = xstrdup_null(json_string_at(manifest_consul_container(existing->set), "image")),
 		.wanted_image = xstrdup_null(request->image),
+		.claim = cJSON_Duplicate(existing->former_claim, true),
 		.adopts = adopts,
 	};
+	if (waits && existing->mounted.name) {
+		err_set(err, ERR_REFUSED, "cluster \"%s\" must come back with secret/%s, which it had", request->name,
+		        existing->mounted.name);
+		return err_hint(err, "run deploy without --values first");
+	}
 	if (existing->known_by_pod && !request->values)
 		strv_add(&plan->losses,
 		         "values and edits of the pod template, if the cluster had any (give --values FILE, or "
@@ -443,7 +465,8 @@ int deploy_plan(struct kube_client *client, const struct deploy_request *request
 	_cleanup_free_ char *image = NULL;
 
 	if (deploy_read_existing(client, request, deadline_ms, &existing, err) < 0 ||
-	    (!existing.set && deploy_read_former(client, request, deadline_ms, &existing, err) < 0))
+	    (!existing.set && (deploy_read_former(client, request, deadline_ms, &existing, err) < 0 ||
+	                       deploy_read_named_tls(client, request, deadline_ms, &existing, err) < 0)))
 		return -1;
 	image = wanted_image(request, &existing);
 	full.image = image;
@@ -469,6 +492,7 @@ int deploy_plan_as_new(struct kube_client *client, const struct deploy_request *
 		.bootstrap.known = true,
 		.authority_pair = KEY_PAIR_INIT,
 		.cluster_domain = domain,
+		.is_blind = true,
 	};
 	_cleanup_free_ char *image = wanted_image(request, &existing);
 	struct deploy_request full = *request;

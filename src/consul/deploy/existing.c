@@ -7,6 +7,7 @@
 #include "consul/model/certificate.h"
 #include "consul/model/client_copy.h"
 #include "consul/model/labels.h"
+#include "consul/model/tls_secret.h"
 #include "existing.h"
 #include "kube/objects/secret.h"
 #include "kube/rest/batch.h"
@@ -23,6 +24,7 @@ enum {
 	READ_TLS,
 	READ_ACL,
 	READ_BOOTSTRAP,
+	READ_AGENTS,
 	READS,
 };
 
@@ -38,6 +40,7 @@ static const struct {
 	[READ_TLS] = { KUBE_SECRETS, "-tls" },
 	[READ_ACL] = { KUBE_SECRETS, "-acl" },
 	[READ_BOOTSTRAP] = { KUBE_SECRETS, "-acl-bootstrap" },
+	[READ_AGENTS] = { KUBE_SECRETS, "-agent" },
 };
 
 void deploy_existing_release(struct deploy_existing *existing)
@@ -49,6 +52,12 @@ void deploy_existing_release(struct deploy_existing *existing)
 	cJSON_Delete(existing->values);
 	free(existing->bundle);
 	free(existing->certificate);
+	free_secret(existing->key);
+	free(existing->mounted.name);
+	free(existing->mounted.bundle);
+	free(existing->mounted.certificate);
+	free(existing->agents_certificate);
+	cJSON_Delete(existing->former_claim);
 	strv_release(&existing->certified_names);
 	free(existing->certified_datacenter);
 	free(existing->certified_domain);
@@ -151,25 +160,66 @@ static int take_secrets(struct kube_call **calls, const char *name, struct deplo
 	existing->authority_pair.certificate = secret_value(calls[READ_AUTHORITY]->json, MANIFEST_KEY_CERTIFICATE);
 	existing->authority_pair.key = secret_value(calls[READ_AUTHORITY]->json, MANIFEST_KEY_KEY);
 	existing->acl_names_recovery = json_get(json_get(calls[READ_ACL]->json, "data"), MANIFEST_AGENT_FILE_1_11);
-	existing->bundle = secret_value(calls[READ_TLS]->json, MANIFEST_KEY_AUTHORITY);
-	existing->certificate = secret_value(calls[READ_TLS]->json, MANIFEST_KEY_CERTIFICATE);
+	if (manifest_is_ours(calls[READ_AGENTS]->json))
+		existing->agents_certificate = secret_value(calls[READ_AGENTS]->json, MANIFEST_KEY_CERTIFICATE);
 	return check_gossip(calls[READ_GOSSIP], name, &existing->gossip, err);
 }
 
 /* A certificate that cannot be read has no names. */
-static void take_names(const struct deploy_request *request, struct deploy_existing *existing)
+static void take_tls(const cJSON *secret, const struct deploy_request *request, struct deploy_existing *existing)
 {
 	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
 	_cleanup_err_ struct err ignored = ERR_INIT;
 
+	replace_string(&existing->bundle, secret_value(secret, MANIFEST_KEY_AUTHORITY));
+	replace_string(&existing->certificate, secret_value(secret, MANIFEST_KEY_CERTIFICATE));
+	free_secret(existing->key);
+	existing->key = secret_value(secret, MANIFEST_KEY_KEY);
+	existing->renewer = existing->tls.there ? tls_secret_renewer(secret) : NULL;
 	if (existing->certificate && certificate_read(existing->certificate, &certificate, &ignored) == 0) {
-		existing->certified_datacenter = certificate_datacenter(&certificate.names);
-		existing->certified_domain = xstrdup_null(certificate_domain(
-		    &certificate.names, request->name, request->namespace_name, request->cluster_domain));
+		replace_string(&existing->certified_datacenter, certificate_datacenter(&certificate.names));
+		replace_string(&existing->certified_domain,
+		               xstrdup_null(certificate_domain(&certificate.names, request->name,
+		                                               request->namespace_name, request->cluster_domain)));
 	}
-	existing->cluster_domain =
-	    xstrdup_null(request->cluster_domain ? request->cluster_domain : existing->certified_domain);
+	if (!existing->cluster_domain)
+		existing->cluster_domain =
+		    xstrdup_null(request->cluster_domain ? request->cluster_domain : existing->certified_domain);
+	strv_release(&existing->certified_names);
 	strv_add_all(&existing->certified_names, &certificate.names);
+}
+
+int deploy_read_named_tls(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                          struct deploy_existing *existing, struct err *err)
+{
+	const cJSON *values = request->values ? request->values : existing->values;
+	_cleanup_free_ char *wanted = values_tls_secret(values, request->name);
+	_cleanup_free_ char *present = values_tls_secret(existing->values, request->name);
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(client, deadline_ms);
+	struct kube_call *next, *mounted = NULL;
+
+	if (!values_name_tls_secret(values) && str_equal(wanted, present))
+		return 0;
+	next = kube_batch_get(&batch, kube_object_path(KUBE_SECRETS, request->namespace_name, wanted));
+	if (existing->set && !str_equal(wanted, present))
+		mounted = kube_batch_get(&batch, kube_object_path(KUBE_SECRETS, request->namespace_name, present));
+	existing->tls = (struct deploy_secret){ 0 };
+	if (kube_batch_wait(&batch, err) < 0 || take_secret(next, &existing->tls, err) < 0)
+		return err_wrap(err, "secret/%s", wanted);
+	take_tls(next->json, request, existing);
+	if (json_get(values, VALUES_ISSUER))
+		existing->renewer = "cert-manager";
+	else if (!existing->renewer && values_name_tls_secret(values))
+		existing->renewer = "another tool";
+	if (!mounted)
+		return 0;
+	if (deploy_has_servers(existing) && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF &&
+	    err_move(err, &mounted->err) < 0)
+		return err_wrap(err, "cannot tell which CA the servers trust: secret/%s", present);
+	existing->mounted.name = TAKE(present);
+	existing->mounted.bundle = secret_value(mounted->json, MANIFEST_KEY_AUTHORITY);
+	existing->mounted.certificate = secret_value(mounted->json, MANIFEST_KEY_CERTIFICATE);
+	return 0;
 }
 
 /* ----------------------------------------------------------------------------------------- reading */
@@ -197,7 +247,7 @@ static int take_existing(struct kube_call **calls, const struct deploy_request *
 		existing->unpublished = "you may not get it";
 	else if (calls[READ_PUBLISHED]->json && !manifest_is_ours(calls[READ_PUBLISHED]->json))
 		existing->unpublished = "it was not created by kubectl consul";
-	take_names(request, existing);
+	take_tls(calls[READ_TLS]->json, request, existing);
 	existing->state = existing->set ? DEPLOY_LIVE : DEPLOY_NEW;
 	return deploy_take_set(request, existing, err);
 }
@@ -213,5 +263,7 @@ int deploy_read_existing(struct kube_client *client, const struct deploy_request
 
 		kube_batch_get(&batch, kube_object_path(reads[i].resource, request->namespace_name, name));
 	}
-	return kube_batch_wait(&batch, err) < 0 ? -1 : take_existing(batch.calls, request, ret, err);
+	if (kube_batch_wait(&batch, err) < 0 || take_existing(batch.calls, request, ret, err) < 0)
+		return -1;
+	return ret->set ? deploy_read_named_tls(client, request, deadline_ms, ret, err) : 0;
 }

@@ -52,7 +52,13 @@ struct deploy_existing {
 	bool acl_names_recovery; /* it has MANIFEST_AGENT_FILE_1_11 */
 	struct deploy_secret bootstrap;
 	struct key_pair authority_pair; /* what NAME-ca holds */
-	char *bundle, *certificate;     /* what NAME-tls does: ca.crt, tls.crt */
+	char *bundle, *certificate, *key; /* of the Secret for TLS that the request leads to, as tls above */
+	const char *renewer;            /* static: tls_secret_renewer of it */
+	struct {
+		char *name, *bundle, *certificate;
+	} mounted;                      /* the Secret that the servers have, if that is another one */
+	char *agents_certificate;       /* of NAME-agent */
+	bool is_blind;                  /* of deploy_plan_as_new: no object was read */
 	const char *unpublished;        /* static: why deploy leaves the ConfigMap NAME-ca alone; NULL: it does not */
 	struct strv certified_names;
 	char *certified_datacenter, *certified_domain; /* in the names of that certificate */
@@ -60,6 +66,7 @@ struct deploy_existing {
 
 	/* deploy_read_former */
 	struct deploy_data data;
+	cJSON *former_claim; /* the claim template without the volumes of the request */
 	int64_t stopped_s; /* DEPLOY_STOPPED: record_stopped_s */
 	bool has_old_pods; /* pods that are left may have another template than set */
 	bool known_by_pod; /* set has only the image and the configuration of the former one */
@@ -71,6 +78,10 @@ struct deploy_existing {
 int deploy_read_existing(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
                          struct deploy_existing *ret, struct err *err) __attribute__((warn_unused_result));
 void deploy_existing_release(struct deploy_existing *existing);
+
+/* With the cluster's values known: reads the Secrets for TLS that they or the request name instead of NAME-tls. */
+int deploy_read_named_tls(struct kube_client *client, const struct deploy_request *request, int64_t deadline_ms,
+                          struct deploy_existing *existing, struct err *err) __attribute__((warn_unused_result));
 
 /* Reads the configuration and the values out of existing->set. */
 int deploy_take_set(const struct deploy_request *request, struct deploy_existing *existing, struct err *err)
@@ -138,6 +149,10 @@ void deploy_set_names(const struct deploy_request *request, const struct deploy_
 void deploy_merge(const struct deploy_request *request, const struct deploy_existing *existing,
 		  const struct manifest_settings *settings, struct deploy_plan *plan);
 
+/* Fills the plan's list of removed objects. Its other objects are located. */
+int deploy_plan_removed(struct kube_client *client, const struct deploy_request *request, const struct deploy_existing *existing,
+			int64_t deadline_ms, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
+
 /* Adds the rendered objects to the plan's; of a StatefulSet that exists what may not change stays. */
 void deploy_add_objects(const struct manifest_settings *settings, const struct deploy_existing *existing,
                         struct apply_list *list);
@@ -154,9 +169,13 @@ int deploy_locate(struct kube_client *client, const struct manifest_settings *se
 int deploy_check_existing(const struct deploy_request *request, const struct deploy_existing *existing,
                           struct err *err) __attribute__((warn_unused_result));
 
-/* Whether servers that get TLS only now can use the NAME-tls that is there. */
+/* Whether servers that get their Secret for TLS only now can use it. */
 int deploy_check_certificate(const struct deploy_request *request, const struct deploy_existing *existing,
-                             const char *datacenter, struct err *err) __attribute__((warn_unused_result));
+                             const struct manifest_settings *settings, struct err *err) __attribute__((warn_unused_result));
+
+/* Whether they and the running servers, which have another Secret, trust each other. settings have their secrets. */
+int deploy_check_trust(const struct deploy_existing *existing, const struct manifest_settings *settings, struct err *err)
+    __attribute__((warn_unused_result));
 
 /* resource exists and belongs to another tool. Returns -1. */
 int deploy_refuse_foreign(const char *resource, const cJSON *live, struct err *err);
@@ -195,8 +214,11 @@ int deploy_make_secrets(const struct deploy_request *request, const struct deplo
     __attribute__((warn_unused_result));
 void deploy_secrets_release(struct deploy_secrets *secrets);
 
-/* Plans what the values of settings change in the names of a certificate that exists. The plan's TLS mode is set. */
-void deploy_plan_renewal(const struct deploy_existing *existing, const struct manifest_settings *settings,
-                         struct deploy_plan *plan);
+/* Plans the renewal of certificates that exist. The plan's TLS mode is set. */
+void deploy_plan_renewal(const struct deploy_request *request, const struct deploy_existing *existing,
+                         const struct manifest_settings *settings, struct deploy_plan *plan);
+
+/* Sets reloads of settings, and what the plan has about another issuer. */
+void deploy_plan_issuer(const struct deploy_existing *existing, struct manifest_settings *settings, struct deploy_plan *plan);
 
 #endif

@@ -119,7 +119,7 @@ static int check_secrets(const struct deploy_request *request, const struct depl
 	if (existing->gossip.known && !existing->gossip.there)
 		return refuse_new_key(request, err);
 	if (manifest_tls_of(existing->config) != MANIFEST_TLS_OFF && existing->tls.known && !existing->tls.there &&
-	    existing->authority.known && !existing->authority.there)
+	    existing->authority.known && !existing->authority.there && !existing->renewer && !existing->mounted.name)
 		return refuse_new_authority(request, err);
 	return 0;
 }
@@ -166,7 +166,7 @@ static int check_domain(const struct deploy_request *request, const struct deplo
 {
 	_cleanup_free_ char *word = NULL, *words = NULL;
 
-	if (!request->cluster_domain || !existing->certified_domain ||
+	if (!request->cluster_domain || !existing->certified_domain || existing->renewer ||
 	    certificate_same_domain(request->cluster_domain, existing->certified_domain))
 		return 0;
 	word = shell_quote(request->cluster_domain);
@@ -190,29 +190,6 @@ static int check_signs(const struct deploy_request *request, const struct deploy
 		return 0;
 	err_set(err, ERR_REFUSED, "cluster \"%s\" has no TLS: --tls-ca-cert would sign nothing", request->name);
 	return err_hint(err, "add --tls to turn TLS on");
-}
-
-int deploy_check_certificate(const struct deploy_request *request, const struct deploy_existing *existing,
-                             const char *datacenter, struct err *err)
-{
-	_cleanup_free_ char *name = xasprintf("server.%s.consul", datacenter);
-	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
-
-	if (!existing->bundle || !existing->certificate) {
-		err_set(err, ERR_INVALID, "it lacks " MANIFEST_KEY_AUTHORITY " or " MANIFEST_KEY_CERTIFICATE);
-	} else if (certificate_verify(existing->certificate, existing->bundle, request->now_s, err) == 0 &&
-	           certificate_read(existing->certificate, &certificate, err) == 0) {
-		if (certificate_has_name(&certificate, name))
-			return 0;
-		err_set(err, ERR_INVALID, "its certificate is not valid for %s", name);
-	}
-	err->kind = ERR_REFUSED;
-	err_wrap(err, "secret/%s-tls exists already, but the servers cannot use it", request->name);
-	return printed_hint(
-	    err, deploy_target(request),
-	    "if you do not need these Secrets, delete them, and deploy creates new ones: kubectl delete "
-	    "secret %s-tls %s-ca {namespace}",
-	    request->name, request->name);
 }
 
 /* ----------------------------------------------------------------------------------------- licence */
@@ -262,5 +239,9 @@ int deploy_check_existing(const struct deploy_request *request, const struct dep
 		return refuse_unknown_config(request, err);
 	if (request->acls == DEPLOY_ACLS_OFF && has_acls)
 		return refuse_open(request, err);
-	return deploy_has_servers(existing) ? check_secrets(request, existing, err) : 0;
+	if (request->has_blank_file && json_first(existing->values)) {
+		err_set(err, ERR_CONFIG, "--values: the file is empty, and would remove all values of %s", resource);
+		return err_hint(err, "if that is what you want, write {} into the file");
+	}
+	return deploy_has_servers(existing) && !request->awaits_keys ? check_secrets(request, existing, err) : 0;
 }

@@ -202,6 +202,7 @@ static void take_left(const struct left *left, const struct deploy_request *requ
 	else if (left->pod)
 		take_pod(set, left->pod, is_recorded);
 	json_set(json_member(set, "spec"), "replicas", json_int(former_replicas(set, left, existing)));
+	existing->former_claim = cJSON_Duplicate(deploy_live_claim(set), true);
 	take_volumes(set, request);
 	existing->set = set;
 	existing->state = left->pod ? DEPLOY_ORPHANED : DEPLOY_STOPPED;

@@ -15,6 +15,8 @@ static int check_modes(const struct deploy_request *request, const struct deploy
                        const struct manifest_settings *settings, struct err *err)
 {
 	enum manifest_tls live = manifest_tls_of(existing->config);
+	_cleanup_free_ char *then = values_tls_secret(settings->values, settings->name);
+	_cleanup_free_ char *now = values_tls_secret(existing->values, settings->name);
 
 	if (manifest_next_tls(live, settings->tls) != settings->tls) {
 		err_set(err, ERR_REFUSED,
@@ -25,9 +27,15 @@ static int check_modes(const struct deploy_request *request, const struct deploy
 		                    "change TLS step by step first: kubectl consul deploy %s {set}",
 		                    settings->tls == MANIFEST_TLS_OFF ? "--no-tls" : "--tls");
 	}
+	if (!str_equal(then, now)) {
+		err_set(err, ERR_REFUSED,
+		        "the earlier pod template has its certificate from secret/%s, not from secret/%s", then, now);
+		return err_hint(err,
+		                "deploy the earlier values instead: that checks whether the servers trust each other");
+	}
 	if (settings->tls != MANIFEST_TLS_OFF && existing->tls.known && !existing->tls.there)
-		return err_set(err, ERR_REFUSED, "the earlier pod template needs secret/%s-tls, which does not exist",
-		               settings->name);
+		return err_set(err, ERR_REFUSED, "the earlier pod template needs secret/%s, which does not exist",
+		               then);
 	return 0;
 }
 
@@ -64,6 +72,7 @@ static int plan_back(struct kube_client *client, const struct deploy_request *re
 	    user_config_check_backend(existing->extra, extra, err) < 0)
 		return -1;
 	plan->exists = true;
+	plan->tls_secret = values_tls_secret(values, settings.name);
 	deploy_add_objects(&settings, existing, &plan->objects);
 	if (deploy_locate(client, &settings, deadline_ms, plan, err) < 0)
 		return -1;

@@ -6,6 +6,7 @@
 #include "consul/model/labels.h"
 #include "existing.h"
 #include "kube/objects/secret.h"
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/random.h"
 
@@ -81,22 +82,38 @@ static int issue(const struct deploy_request *request, const struct manifest_set
 	return certificate_issue(signer, &wanted, request->now_s, ret_server, err);
 }
 
-/* An existing NAME-tls is used unchanged. */
+/* An issuer writes it later. Without a cluster it cannot be seen. */
+static int check_absent(const struct deploy_existing *existing, const struct manifest_settings *settings,
+                        struct err *err)
+{
+	const char *name = json_string_at(settings->values, VALUES_TLS_SECRET);
+
+	if (!name || existing->is_blind)
+		return 0;
+	err_set(err, ERR_REFUSED, "secret/%s, which " VALUES_TLS_SECRET " names, does not exist", name);
+	return err_hint(err, "create it first; for what it needs: kubectl consul explain certificates");
+}
+
+/* An existing Secret is used unchanged. */
 static int make_certificates(const struct deploy_request *request, const struct deploy_existing *existing,
                              struct manifest_settings *settings, struct deploy_secrets *secrets, struct err *err)
 {
 	const struct key_pair *signer = NULL;
 
-	if (existing->set && !existing->tls.known && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
+	if (existing->set && !existing->tls.known && !existing->mounted.name &&
+	    manifest_tls_of(existing->config) != MANIFEST_TLS_OFF)
 		return 0; /* the servers run with it */
 	if (must_be_readable(request, &existing->tls, "-tls", err) < 0 ||
 	    must_be_readable(request, &existing->authority, "-ca", err) < 0)
 		return -1;
 	if (existing->tls.there) {
-		bool in_use = deploy_has_servers(existing) && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF;
+		bool in_use = deploy_has_servers(existing) && !existing->mounted.name &&
+		              manifest_tls_of(existing->config) != MANIFEST_TLS_OFF;
 
-		return in_use ? 0 : deploy_check_certificate(request, existing, settings->datacenter, err);
+		return in_use ? 0 : deploy_check_certificate(request, existing, settings, err);
 	}
+	if (values_name_tls_secret(settings->values))
+		return check_absent(existing, settings, err);
 	if (make_authority(request, existing, secrets, &signer, err) < 0 ||
 	    issue(request, settings, existing->cluster_domain, signer, &secrets->server, err) < 0)
 		return err_wrap(err, "cannot create the servers' certificate");
@@ -105,37 +122,6 @@ static int make_certificates(const struct deploy_request *request, const struct 
 	settings->bundle = existing->unpublished ? NULL : secrets->authority.certificate;
 	secrets->any = true;
 	return 0;
-}
-
-void deploy_plan_renewal(const struct deploy_existing *existing, const struct manifest_settings *settings,
-                         struct deploy_plan *plan)
-{
-	_cleanup_strv_ struct strv before = STRV_INIT, wanted = STRV_INIT;
-	const bool has_servers =
-	    existing->state == DEPLOY_LIVE && manifest_tls_of(existing->config) != MANIFEST_TLS_OFF;
-	struct deploy_renewal *renewal = &plan->renewal;
-	_cleanup_free_ char *list = NULL;
-
-	if (settings->tls_wanted == MANIFEST_TLS_OFF || (existing->tls.known ? !existing->tls.there : !existing->set))
-		return;
-	values_certificate_names(existing->values, &before);
-	values_certificate_names(settings->values, &wanted);
-	strv_add_except(&renewal->dropped, &before, &wanted);
-	for (size_t i = 0; i < wanted.count; i++) {
-		const bool is_missing =
-		    existing->tls.known && !strv_contains(&existing->certified_names, wanted.items[i]);
-
-		/* After an interrupt the Secret may have a name that not all servers present. */
-		if (is_missing || (has_servers && !strv_contains(&before, wanted.items[i])))
-			strv_add(&renewal->added, wanted.items[i]);
-	}
-	if (renewal->added.count + renewal->dropped.count == 0)
-		return;
-	list = strv_join(&renewal->added, ", ", " and ");
-	strv_addf(&plan->changes, "secret/%s-tls: a new certificate%s%s", settings->name, *list ? ", also for " : "",
-	          list);
-	renewal->is_due = has_servers;
-	plan->unfinished |= !has_servers && renewal->added.count > 0;
 }
 
 /* -------------------------------------------------------------------------------------------- ACLs */
@@ -211,7 +197,8 @@ int deploy_make_secrets(const struct deploy_request *request, const struct deplo
 		settings->secrets.gossip_key = ret->gossip_key;
 		ret->any = true;
 	}
-	if (settings->tls != MANIFEST_TLS_OFF && make_certificates(request, existing, settings, ret, err) < 0)
+	if (settings->tls != MANIFEST_TLS_OFF && (make_certificates(request, existing, settings, ret, err) < 0 ||
+	                                          deploy_check_trust(existing, settings, err) < 0))
 		return -1;
 	if (settings->acls && make_tokens(request, existing, settings, ret, err) < 0)
 		return -1;

@@ -4,6 +4,7 @@
 #include "existing.h"
 
 #include "consul/manifest/merge.h"
+#include "consul/manifest/network_policy.h"
 #include "consul/manifest/user_config.h"
 #include "consul/manifest/values.h"
 #include "consul/model/labels.h"
@@ -53,6 +54,10 @@ static void take_file(const struct deploy_request *request, const struct deploy_
 	values_list_removed(before, request->values, &removed);
 	for (size_t i = 0; i < removed.count; i++)
 		strv_addf(&plan->losses, "values: %s", removed.items[i]);
+	if (existing->set && json_get(request->values, VALUES_NETWORK_POLICY) &&
+	    !json_get(before, VALUES_NETWORK_POLICY))
+		strv_add(&plan->losses, VALUES_NETWORK_POLICY
+		         ": only the connections that it or another NetworkPolicy allows go on working");
 	if (!request->extra)
 		settings->extra = ret->extra = values_config(before, request->values, existing->extra);
 	if (!has_config && !request->extra && settings->extra)
@@ -144,6 +149,29 @@ static const cJSON *find(const cJSON *objects, const cJSON *wanted)
 		    str_equal(json_string_at(object, "metadata.name"), json_string_at(wanted, "metadata.name")))
 			return object;
 	return NULL;
+}
+
+int deploy_plan_removed(struct kube_client *client, const struct deploy_request *request,
+                        const struct deploy_existing *existing, int64_t deadline_ms, struct deploy_plan *plan,
+                        struct err *err)
+{
+	static const char *const optional[] = { "NetworkPolicy", "Certificate", NULL };
+	const struct manifest_settings present = present_settings(request, existing);
+	_cleanup_json_ cJSON *before = existing->values ? render(&present, existing) : NULL;
+
+	JSON_FOR_EACH (object, before)
+		if (str_is_one_of(json_string_at(object, "kind"), optional) &&
+		    !deploy_plan_object(plan, json_string_at(object, "kind")))
+			apply_list_add(&plan->removed, cJSON_Duplicate(object, true));
+	if (plan->removed.count == 0)
+		return 0;
+	if (apply_locate(NULL, MANIFEST_MANAGED_BY, &plan->removed, request->namespace_name, deadline_ms, err) < 0 ||
+	    apply_read(client, &plan->removed, deadline_ms, err) < 0)
+		return -1;
+	ARRAY_FOR_EACH (object, plan->removed.items, plan->removed.count)
+		if (manifest_is_ours(object->live))
+			strv_addf(&plan->changes, "%s: deleted", object->resource);
+	return 0;
 }
 
 /* ---------------------------------------------------------------------------------------- merging */

@@ -34,7 +34,8 @@ static const char *effect_of(const struct cert_in_use *cert, bool has_expired)
 
 static void advise(const struct diagnosis *diagnosis, const struct cert_in_use *cert, struct finding *finding)
 {
-	if ((cert->uses & 1u << CERT_USE_RPC) && encryption_has_our_certificates(&diagnosis->state->set))
+	if ((cert->uses & 1u << CERT_USE_RPC) && encryption_has_our_certificates(&diagnosis->state->set) &&
+	    !diagnosis->state->diagnostics.certs.renewer)
 		remedy_plugin(diagnosis, cert->is_leaf ? "rotate certs" : "rotate ca", finding);
 	else
 		remedy_explain(finding);
@@ -46,7 +47,7 @@ static void check_one(struct diagnosis *diagnosis, const struct cert_in_use *cer
 	_cleanup_free_ char *name = NULL, *end = NULL;
 	struct finding *finding;
 
-	if (days >= CERTIFICATE_WARN_DAYS || is_presented(diagnosis, cert))
+	if (!certificate_ends_soon(&cert->certificate, diagnosis->state->taken_at) || is_presented(diagnosis, cert))
 		return;
 	name = cert_in_use_name(cert);
 	end = clock_format_rfc3339(cert->certificate.not_after);
@@ -74,13 +75,12 @@ static void check_trust(struct diagnosis *diagnosis)
 /* An authority that has expired is the cause, and has its finding. */
 static void check_untrusted(struct diagnosis *diagnosis)
 {
-	_cleanup_free_ char *expired = condition_expired(diagnosis->state), *words = NULL;
+	_cleanup_free_ char *expired = condition_expired(diagnosis->state);
 	_cleanup_group_ struct group group = GROUP_INIT;
-	_cleanup_strv_ struct strv pods = STRV_INIT;
 	struct finding *finding;
 
 	condition_group(diagnosis, condition_cert_untrusted, &group);
-	if (group.count == 0 || expired)
+	if (group.count == 0 || expired || err_is_set(&diagnosis->state->diagnostics.certs.unusable))
 		return;
 	finding = diagnosis_add(diagnosis, FINDING_AUTHORITY_NOT_LOADED, group_single(&group),
 	                        "%s still use%s a certificate that the new authority has not signed",
@@ -88,10 +88,31 @@ static void check_untrusted(struct diagnosis *diagnosis)
 	group_mark(&group, finding, false);
 	finding_set_cause(finding, "the Secret was changed, and pods see that after a minute or two; until they have "
 	                           "loaded it, a server that restarts cannot connect");
-	for (size_t i = 0; i < group.count; i++)
-		strv_add(&pods, server_name(group.infos[i]));
-	words = shell_quote_all(&pods);
-	finding_set_command(finding, "for p in%s; do kubectl consul exec {set} --pod \"$p\" -- reload; done", words);
+	remedy_reload(&group, finding);
+}
+
+static void check_unusable(struct diagnosis *diagnosis)
+{
+	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
+	struct finding *finding;
+
+	if (!err_is_set(&certs->unusable))
+		return;
+	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_UNUSABLE, NULL,
+	                        "a server that restarts would not start, or would get no vote");
+	finding_set_cause(finding, "%s", certs->unusable.message);
+	remedy_explain(finding);
+}
+
+static void check_published(struct diagnosis *diagnosis)
+{
+	if (diagnosis->state->diagnostics.certs.publishes_other_authority)
+		remedy_plugin(
+		    diagnosis, "deploy --secrets=only",
+		    diagnosis_add(
+		        diagnosis, FINDING_AUTHORITY_NOT_PUBLISHED, NULL,
+		        "the CA in configmap/%s-ca, which clients use, does not verify the certificate in secret/%s",
+		        diagnosis->state->set.name, encryption_tls_secret(&diagnosis->state->set)));
 }
 
 /* A new cluster makes it a moment after its first election. */
@@ -105,6 +126,6 @@ static void check_mesh(struct diagnosis *diagnosis)
 		                             "the service mesh has no authority: no service gets a certificate"));
 }
 
-const struct diagnosis_check certificate_checks[] = {
-	{ .cluster = check_trust }, { .cluster = check_mesh }, { .cluster = check_untrusted }, { 0 }
-};
+const struct diagnosis_check certificate_checks[] = { { .cluster = check_trust },     { .cluster = check_mesh },
+	                                              { .cluster = check_untrusted }, { .cluster = check_unusable },
+	                                              { .cluster = check_published }, { 0 } };

@@ -30,7 +30,7 @@ static bool authority_ends(const struct diagnosis *diagnosis)
 
 	ARRAY_FOR_EACH (cert, certs->items, certs->count)
 		if (!cert->is_leaf && (cert->uses & 1u << CERT_USE_RPC) &&
-		    days_left(diagnosis, &cert->certificate) < CERTIFICATE_WARN_DAYS)
+		    certificate_ends_soon(&cert->certificate, diagnosis->state->taken_at))
 			return true;
 	return false;
 }
@@ -38,7 +38,7 @@ static bool authority_ends(const struct diagnosis *diagnosis)
 /* deploy creates new certificates if it created the old ones. None lasts longer than its authority. */
 static void advise_rotation(const struct diagnosis *diagnosis, struct finding *finding)
 {
-	if (encryption_has_our_certificates(&diagnosis->state->set))
+	if (encryption_has_our_certificates(&diagnosis->state->set) && !diagnosis->state->diagnostics.certs.renewer)
 		remedy_plugin(diagnosis, authority_ends(diagnosis) ? "rotate ca" : "rotate certs", finding);
 	else
 		remedy_explain(finding);
@@ -46,17 +46,45 @@ static void advise_rotation(const struct diagnosis *diagnosis, struct finding *f
 
 /* ----------------------------------------------------------------------------------------- certificates */
 
-/* The servers whose certificate has from to below days left. Returns the certificate that expires first; NULL: none. */
-static const struct certificate *find_ending(struct diagnosis *diagnosis, int64_t from, int64_t below,
-                                             struct group *group)
+/* The certificate in the servers' Secret, if it can be used and outlasts the one that is presented; else NULL. */
+static const struct cert_in_use *renewal_of(const struct diagnosis *diagnosis, const struct certificate *presented)
+{
+	const struct certificates *certs = &diagnosis->state->diagnostics.certs;
+	/* Other servers may each have their own file. */
+	const bool is_shared = encryption_has_our_certificates(&diagnosis->state->set) || certs->is_leaf_shared;
+
+	ARRAY_FOR_EACH (cert, certs->items, certs->count)
+		if (presented && is_shared && !err_is_set(&certs->unusable) && cert->is_leaf &&
+		    (cert->uses & 1u << CERT_USE_HTTPS) && cert->certificate.not_after > presented->not_after &&
+		    cert->certificate.not_after > diagnosis->state->taken_at)
+			return cert;
+	return NULL;
+}
+
+static void advise_loading(const struct diagnosis *diagnosis, const struct cert_in_use *renewal,
+                           const struct group *group, struct finding *finding)
+{
+	_cleanup_free_ char *date = clock_format_rfc3339(renewal->certificate.not_after);
+
+	finding_set_cause(finding, "%s is newer, and valid until %.*s, but has not been loaded", renewal->place,
+	                  DATE_LENGTH, date);
+	if (encryption_has_our_certificates(&diagnosis->state->set))
+		remedy_plugin(diagnosis, "rotate certs", finding);
+	else
+		remedy_reload(group, finding);
+}
+
+/* The servers whose certificate has expired, or else ends soon. Returns the certificate that expires first; NULL: none.
+ */
+static const struct certificate *find_ending(struct diagnosis *diagnosis, bool has_expired, struct group *group)
 {
 	const struct certificate *first = NULL;
 
 	FOR_EACH_SERVER (info, diagnosis) {
 		const struct certificate *certificate = certificate_of(info);
-		int64_t days = certificate ? days_left(diagnosis, certificate) : below;
 
-		if (days < from || days >= below)
+		if (!certificate || !certificate_ends_soon(certificate, diagnosis->state->taken_at) ||
+		    (days_left(diagnosis, certificate) < 0) != has_expired)
 			continue;
 		group_add(group, info);
 		if (!first || certificate->not_after < first->not_after)
@@ -68,7 +96,8 @@ static const struct certificate *find_ending(struct diagnosis *diagnosis, int64_
 static void check_certificate_expired(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
-	const struct certificate *first = find_ending(diagnosis, INT64_MIN, 0, &group);
+	const struct certificate *first = find_ending(diagnosis, true, &group);
+	const struct cert_in_use *renewal = renewal_of(diagnosis, first);
 	_cleanup_free_ char *date = first ? clock_format_rfc3339(first->not_after) : NULL;
 	struct finding *finding;
 
@@ -77,6 +106,10 @@ static void check_certificate_expired(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_EXPIRED, NULL, "the certificate of %s expired on %.*s",
 	                        group_names(&group), DATE_LENGTH, date);
 	group_mark(&group, finding, false);
+	if (renewal) {
+		advise_loading(diagnosis, renewal, &group, finding);
+		return;
+	}
 	finding_set_cause(finding, "the certificate was not replaced in time: clients and servers refuse new "
 	                           "connections with it");
 	advise_rotation(diagnosis, finding);
@@ -107,13 +140,14 @@ static bool is_rotating(struct diagnosis *diagnosis)
 	const struct certificate *newest = newest_certificate(diagnosis, &several);
 
 	return several && encryption_has_our_certificates(&diagnosis->state->set) &&
-	       days_left(diagnosis, newest) >= CERTIFICATE_WARN_DAYS;
+	       !certificate_ends_soon(newest, diagnosis->state->taken_at);
 }
 
 static void check_certificate_expires(struct diagnosis *diagnosis)
 {
 	_cleanup_group_ struct group group = GROUP_INIT;
-	const struct certificate *first = find_ending(diagnosis, 0, CERTIFICATE_WARN_DAYS, &group);
+	const struct certificate *first = find_ending(diagnosis, false, &group);
+	const struct cert_in_use *renewal = renewal_of(diagnosis, first);
 	_cleanup_free_ char *date = first ? clock_format_rfc3339(first->not_after) : NULL;
 	struct finding *finding;
 	int64_t days;
@@ -124,8 +158,36 @@ static void check_certificate_expires(struct diagnosis *diagnosis)
 	finding = diagnosis_add(diagnosis, FINDING_CERTIFICATE_EXPIRES, NULL,
 	                        "the certificate of %s expires in %" PRId64 " day%s, on %.*s", group_names(&group),
 	                        days, PLURAL(days), DATE_LENGTH, date);
+	if (renewal) {
+		advise_loading(diagnosis, renewal, &group, finding);
+		return;
+	}
 	finding_set_cause(finding, "after that day the servers refuse each other");
 	advise_rotation(diagnosis, finding);
+}
+
+/* The findings above tell it of a certificate that ends, and the next one of a rotation that some servers have
+ * followed. */
+static void check_certificate_not_loaded(struct diagnosis *diagnosis)
+{
+	_cleanup_group_ struct group group = GROUP_INIT;
+	const struct cert_in_use *renewal = NULL;
+
+	FOR_EACH_SERVER (info, diagnosis) {
+		const struct certificate *certificate = certificate_of(info);
+
+		if (info->server->other || cluster_state_has_old_pod(diagnosis->state, info->server) ||
+		    info->server->diagnostics.cert_untrusted || !renewal_of(diagnosis, certificate) ||
+		    certificate_ends_soon(certificate, diagnosis->state->taken_at))
+			continue;
+		renewal = renewal_of(diagnosis, certificate);
+		group_add(&group, info);
+	}
+	if (renewal && !is_rotating(diagnosis) && !diagnosis->state->rotates_certs)
+		advise_loading(diagnosis, renewal, &group,
+		               diagnosis_add(diagnosis, FINDING_CERTIFICATE_NOT_LOADED, NULL,
+		                             "%s still present%s an older certificate", group_names(&group),
+		                             group.count == 1 ? "s" : ""));
 }
 
 /* Servers that deploy made share one Secret, and so one certificate; elsewhere each server may have a different one. */
@@ -245,6 +307,7 @@ static void check_rpc(struct diagnosis *diagnosis)
 const struct diagnosis_check encryption_checks[] = {
 	{ .cluster = check_certificate_expired },
 	{ .cluster = check_certificate_expires },
+	{ .cluster = check_certificate_not_loaded },
 	{ .cluster = check_certificates_differ },
 	{ .cluster = check_certificate_name },
 	{ .cluster = check_rpc },

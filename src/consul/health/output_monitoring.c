@@ -489,8 +489,9 @@ static void add_certificate(struct buf *out, const struct cluster_state *state)
 
 	encryption_of(state, &encryption);
 	if (encryption.has_certificates)
-		buf_addf(out, " certificate_days=%" PRId64 ";%d:;%d:", encryption.days_left, CERTIFICATE_WARN_DAYS,
-		         CERTIFICATE_CRITICAL_DAYS);
+		buf_addf(out, " certificate_days=%" PRId64 ";%" PRId64 ":;%" PRId64 ":", encryption.days_left,
+		         encryption.warning_days,
+		         encryption.warning_days * CERTIFICATE_CRITICAL_DAYS * CERTIFICATE_DAY_S / CERTIFICATE_WARN_S);
 }
 
 char *health_nagios(const struct cluster_state *state, const struct assessment *assessment)

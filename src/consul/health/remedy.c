@@ -376,3 +376,14 @@ void remedy_acl(const struct diagnosis *diagnosis, enum agent_via refused, struc
 	else
 		finding_set_command(finding, "kubectl consul explain acl-denied");
 }
+
+void remedy_reload(const struct group *group, struct finding *finding)
+{
+	_cleanup_strv_ struct strv pods = STRV_INIT;
+	_cleanup_free_ char *words = NULL;
+
+	for (size_t i = 0; i < group->count; i++)
+		strv_add(&pods, server_name(group->infos[i]));
+	words = shell_quote_all(&pods);
+	finding_set_command(finding, "for p in%s; do kubectl consul exec {set} --pod \"$p\" -- reload; done", words);
+}

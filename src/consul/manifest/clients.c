@@ -187,7 +187,10 @@ static cJSON *agent_volumes(const struct manifest_settings *settings)
 		settings->acls == MANIFEST_ACLS_OFF ? NULL :
 			source("secret", settings, "-agent", json_array(pod_key_file(MANIFEST_AGENT_FILE, MANIFEST_AGENT_FILE))));
 	cJSON *tls = settings->tls == MANIFEST_TLS_OFF ? NULL : json_array(
-		source("secret", settings, "-tls", json_array(pod_key_file(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY))),
+		json_object("secret", json_object(
+			"name", manifest_tls_secret(settings),
+			"items", json_array(pod_key_file(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY)),
+			NULL), NULL),
 		!clients_have_certificate(settings) ? NULL :
 			source("secret", settings, "-agent", json_array(pod_key_file(MANIFEST_KEY_CERTIFICATE, MANIFEST_KEY_CERTIFICATE),
 									 pod_key_file(MANIFEST_KEY_KEY, MANIFEST_KEY_KEY))));
@@ -317,7 +320,7 @@ cJSON *clients_dataplane(const struct manifest_settings *settings)
 		NULL);
 	cJSON *volume = tls ? json_object(
 		"name", json_string("consul-ca"),
-		"secret", json_object("secretName", json_stringf("%s-tls", settings->name),
+		"secret", json_object("secretName", manifest_tls_secret(settings),
 				      "items", json_array(pod_key_file(MANIFEST_KEY_AUTHORITY, MANIFEST_KEY_AUTHORITY)),
 				      NULL),
 		NULL) : NULL;
@@ -330,9 +333,9 @@ cJSON *clients_dataplane(const struct manifest_settings *settings)
 
 /* --------------------------------------------------------------------------------- HashiCorp's chart */
 
-static cJSON *secret_reference(const struct manifest_settings *settings, const char *suffix, const char *key)
+static cJSON *secret_reference(cJSON *name, const char *key)
 {
-	return json_object("secretName", json_stringf("%s%s", settings->name, suffix), "secretKey", json_string(key), NULL);
+	return json_object("secretName", name, "secretKey", json_string(key), NULL);
 }
 
 /* The servers ask the API server whether a pod's token is valid: from inside the cluster, by its usual name. */
@@ -346,11 +349,11 @@ cJSON *clients_helm(const struct manifest_settings *settings)
 			"datacenter", json_string(settings->datacenter),
 			"tls", !tls ? NULL : json_object(
 				"enabled", json_bool(true),
-				"caCert", secret_reference(settings, "-tls", MANIFEST_KEY_AUTHORITY),
+				"caCert", secret_reference(manifest_tls_secret(settings), MANIFEST_KEY_AUTHORITY),
 				NULL),
 			"acls", !acls ? NULL : json_object(
 				"manageSystemACLs", json_bool(true),
-				"bootstrapToken", secret_reference(settings, "-acl-bootstrap", MANIFEST_KEY_TOKEN),
+				"bootstrapToken", secret_reference(json_stringf("%s-acl-bootstrap", settings->name), MANIFEST_KEY_TOKEN),
 				NULL),
 			NULL),
 		"server", json_object("enabled", json_bool(false), NULL),

@@ -1,5 +1,6 @@
 #include "consul/manifest/manifest.h"
 
+#include "consul/manifest/network_policy.h"
 #include "consul/manifest/values.h"
 #include "consul/model/client_copy.h"
 #include "consul/model/labels.h"
@@ -75,6 +76,47 @@ static cJSON *tls_secret(const struct manifest_settings *settings)
 		MANIFEST_KEY_CERTIFICATE, json_string(secrets->server->certificate),
 		MANIFEST_KEY_KEY, json_string(secrets->server->key),
 		NULL));
+}
+
+cJSON *manifest_tls_secret(const struct manifest_settings *settings)
+{
+	_cleanup_free_ char *name = values_tls_secret(settings->values, settings->name);
+
+	return json_string(name);
+}
+
+static cJSON *list_of(const struct strv *texts)
+{
+	return cJSON_CreateStringArray((const char *const *)texts->items, (int)texts->count);
+}
+
+/* Servers are also each other's clients. Source: cert-manager's API reference, cert-manager.io/v1 Certificate. */
+static cJSON *issued_certificate(const struct manifest_settings *settings)
+{
+	const cJSON *issuer = json_get(settings->values, VALUES_ISSUER);
+	_cleanup_strv_ struct strv names = STRV_INIT, addresses = STRV_INIT, more = STRV_INIT;
+
+	if (settings->tls == MANIFEST_TLS_OFF || !issuer)
+		return NULL;
+	certificate_server_names(settings->datacenter, settings->name, settings->namespace_name, settings->cluster_domain, &names,
+				 &addresses);
+	values_certificate_names(settings->values, &more);
+	certificate_keep_names(&more, NULL, &names, &addresses);
+	return json_object(
+		"apiVersion", json_string("cert-manager.io/v1"),
+		"kind", json_string("Certificate"),
+		"metadata", manifest_metadata(settings, ""),
+		"spec", json_object(
+			"secretName", manifest_tls_secret(settings),
+			"issuerRef", cJSON_Duplicate(issuer, true),
+			"commonName", json_stringf("server.%s.consul", settings->datacenter),
+			"dnsNames", list_of(&names),
+			"ipAddresses", list_of(&addresses),
+			"usages", json_array(json_string("digital signature"), json_string("key encipherment"),
+					     json_string("server auth"), json_string("client auth")),
+			"privateKey", json_object("rotationPolicy", json_string("Always"), NULL),
+			NULL),
+		NULL);
 }
 
 static cJSON *authority_config_map(const struct manifest_settings *settings)
@@ -239,6 +281,7 @@ cJSON *manifest_render(const struct manifest_settings *settings)
 				    acl_secret(settings),
 				    bootstrap_secret(settings),
 				    license_secret(settings),
+				    issued_certificate(settings),
 				    authority_config_map(settings),
 				    config_map(settings),
 				    headless_service(settings),
@@ -247,6 +290,7 @@ cJSON *manifest_render(const struct manifest_settings *settings)
 				    manifest_statefulset(settings));
 	cJSON *object;
 
+	network_policies_add(settings, objects);
 	cJSON_ArrayForEach (object, objects)
 		values_add(settings->values, settings->name, object);
 	return objects;

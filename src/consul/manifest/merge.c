@@ -275,12 +275,72 @@ static void lose(struct merge *merge, const struct field *field)
 		add_field(merge->losses, field, field->live);
 }
 
+/* A tool that creates an object without server-side apply also owns the defaults that Kubernetes adds. */
+static bool is_default(const char *name, const cJSON *value)
+{
+	static const char *const defaults[][2] = {
+		{ "defaultMode", "420" },
+		{ "dnsPolicy", "\"ClusterFirst\"" },
+		{ "externalTrafficPolicy", "\"Cluster\"" },
+		{ "allocateLoadBalancerNodePorts", "true" },
+		{ "imagePullPolicy", "\"IfNotPresent\"" },
+		{ "internalTrafficPolicy", "\"Cluster\"" },
+		{ "restartPolicy", "\"Always\"" },
+		{ "revisionHistoryLimit", "10" },
+		{ "schedulerName", "\"default-scheduler\"" },
+		{ "sessionAffinity", "\"None\"" },
+		{ "suspend", "false" },
+		{ "terminationGracePeriodSeconds", "30" },
+		{ "terminationMessagePath", "\"/dev/termination-log\"" },
+		{ "terminationMessagePolicy", "\"File\"" },
+		{ "type", "\"ClusterIP\"" },
+		{ "volumeMode", "\"Filesystem\"" },
+		{ "whenDeleted", "\"Retain\"" },
+		{ "whenScaled", "\"Retain\"" },
+	};
+	_cleanup_free_ char *text = json_text(value);
+
+	for (size_t i = 0; i < ARRAY_SIZE(defaults); i++)
+		if (str_equal(name, defaults[i][0]))
+			return str_equal(text, defaults[i][1]);
+	return false;
+}
+
+static bool is_bookkeeping(const char *name)
+{
+	static const char *const names[] = { "status",
+		                             "finalizers",
+		                             "namespace",
+		                             "serviceAccount",
+		                             "creationTimestamp",
+		                             "kubectl.kubernetes.io/last-applied-configuration",
+		                             NULL };
+
+	return str_is_one_of(name, names) ||
+	       (name && (str_starts_with(name, "pv.kubernetes.io/") || str_starts_with(name, "volume.") ||
+	                 str_equal(name, "volumeName")));
+}
+
+/* Removes from an addition what no user has chosen. Returns whether anything is left. */
+static bool keep_choices(const char *name, cJSON *value)
+{
+	cJSON *next;
+
+	if (is_bookkeeping(name) || is_default(name, value))
+		return false;
+	if (!cJSON_IsObject(value) || !name)
+		return true;
+	for (cJSON *item = value->child; item; item = next) {
+		next = item->next;
+		if (!keep_choices(item->string, item))
+			cJSON_Delete(cJSON_DetachItemViaPointer(value, item));
+	}
+	return value->child != NULL;
+}
+
 static void keep(struct merge *merge, const struct field *field, const cJSON *value)
 {
-	static const char *const bookkeeping[] = { "status", "finalizers", "namespace",
-		                                   "kubectl.kubernetes.io/last-applied-configuration", NULL };
-
-	if (merge->kept && !str_is_one_of(field->name, bookkeeping))
+	if (merge->kept && !is_bookkeeping(field->name))
 		add_field(merge->kept, field, value);
 }
 
@@ -290,7 +350,7 @@ static cJSON *keep_addition(struct merge *merge, const struct field *field)
 	const cJSON *owner = field->others ? field->others : field->ours;
 	_cleanup_json_ cJSON *added = field->live && owner ? owned_part(field->live, owner) : NULL;
 
-	if (added)
+	if (added && keep_choices(field->name, added))
 		keep(merge, field, added);
 	return field->live && field->ours ? owned_part(field->live, field->ours) : NULL;
 }

@@ -8,11 +8,10 @@
 #include "consul/model/labels.h"
 #include "consul/model/parse.h"
 #include "consul/model/ports.h"
+#include "consul/model/tls_secret.h"
 #include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
-
-#define TLS_DIRECTORY "/consul/tls/"
 
 /* Before 1.14 there is one port, which speaks TLS where the HTTP API does. */
 bool manifest_has_grpc(const struct manifest_settings *settings)
@@ -30,9 +29,9 @@ bool manifest_has_grpc_tls(const struct manifest_settings *settings)
 
 static void add_tls_oldest(cJSON *config, enum manifest_tls mode)
 {
-	json_set(config, "ca_file", json_string(TLS_DIRECTORY MANIFEST_KEY_AUTHORITY));
-	json_set(config, "cert_file", json_string(TLS_DIRECTORY MANIFEST_KEY_CERTIFICATE));
-	json_set(config, "key_file", json_string(TLS_DIRECTORY MANIFEST_KEY_KEY));
+	json_set(config, "ca_file", json_string(TLS_SECRET_DIRECTORY MANIFEST_KEY_AUTHORITY));
+	json_set(config, "cert_file", json_string(TLS_SECRET_DIRECTORY MANIFEST_KEY_CERTIFICATE));
+	json_set(config, "key_file", json_string(TLS_SECRET_DIRECTORY MANIFEST_KEY_KEY));
 	json_set(config, "verify_outgoing", json_bool(mode >= MANIFEST_TLS_SPOKEN));
 	json_set(config, "verify_server_hostname", json_bool(mode >= MANIFEST_TLS_SPOKEN));
 	json_set(config, "verify_incoming_rpc", json_bool(mode == MANIFEST_TLS_ON));
@@ -42,9 +41,9 @@ static void add_tls_oldest(cJSON *config, enum manifest_tls mode)
 static cJSON *tls_stanza(enum manifest_tls mode)
 {
 	return json_object(
-		"defaults", json_object("ca_file", json_string(TLS_DIRECTORY MANIFEST_KEY_AUTHORITY),
-					"cert_file", json_string(TLS_DIRECTORY MANIFEST_KEY_CERTIFICATE),
-					"key_file", json_string(TLS_DIRECTORY MANIFEST_KEY_KEY),
+		"defaults", json_object("ca_file", json_string(TLS_SECRET_DIRECTORY MANIFEST_KEY_AUTHORITY),
+					"cert_file", json_string(TLS_SECRET_DIRECTORY MANIFEST_KEY_CERTIFICATE),
+					"key_file", json_string(TLS_SECRET_DIRECTORY MANIFEST_KEY_KEY),
 					"verify_outgoing", json_bool(mode >= MANIFEST_TLS_SPOKEN),
 					NULL),
 		"internal_rpc", json_object("verify_incoming", json_bool(mode == MANIFEST_TLS_ON),
@@ -64,6 +63,8 @@ static void add_tls(cJSON *config, const struct manifest_settings *settings)
 		json_set(config, "tls", tls_stanza(settings->tls));
 	else
 		add_tls_oldest(config, settings->tls);
+	if (settings->reloads && settings->names >= MANIFEST_NAMES_1_12)
+		json_set(config, "auto_reload_config", json_bool(true));
 	if (settings->tls == MANIFEST_TLS_ON)
 		json_set(config, "addresses", json_object("http", json_string("127.0.0.1"), NULL));
 }

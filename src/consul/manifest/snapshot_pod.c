@@ -166,14 +166,14 @@ static cJSON *upload_container(const struct schedule_settings *settings)
 }
 
 /* One key of a Secret. Without fsGroup, the pod's user is not in the file's group. */
-static cJSON *secret_volume(const struct schedule_settings *settings, const char *name, const char *suffix, const char *key)
+static cJSON *secret_volume(const struct schedule_settings *settings, const char *name, const char *secret, const char *key)
 {
 	bool has_group = manifest_is_ours(settings->set) || json_at(settings->set, "spec.template.spec.securityContext.fsGroup");
 
 	return json_object(
 		"name", json_string(name),
 		"secret", json_object(
-			"secretName", json_stringf("%s%s", settings->name, suffix),
+			"secretName", json_string(secret),
 			"defaultMode", has_group ? json_int(MODE_GROUP_READ) : NULL,
 			"items", json_array(pod_key_file(key, key)),
 			NULL),
@@ -183,17 +183,20 @@ static cJSON *secret_volume(const struct schedule_settings *settings, const char
 /* The remote's Secret is optional as a volume, so that a missing one shows in the pod's status, because of envFrom. */
 static cJSON *volumes(const struct schedule_settings *settings, const char *remote_secret)
 {
+	_cleanup_json_ cJSON *values = values_of(settings->set);
+	_cleanup_free_ char *of_tls = values_tls_secret(values, settings->name), *of_token = xasprintf("%s-snapshot", settings->name);
+
 	return json_array(
 		settings->has_claim ? json_object("name", json_string("snapshots"),
 						  "persistentVolumeClaim", json_object(
 							"claimName", json_stringf("%s-snapshots", settings->name), NULL),
 						  NULL) : NULL,
 		pod_empty_dir("tmp"),
-		settings->https ? secret_volume(settings, "tls", "-tls", MANIFEST_KEY_AUTHORITY) : NULL,
+		settings->https ? secret_volume(settings, "tls", of_tls, MANIFEST_KEY_AUTHORITY) : NULL,
 		settings->files ? json_object("name", json_string("tls"),
 					      "projected", json_object("sources", cJSON_Duplicate(settings->files, true), NULL),
 					      NULL) : NULL,
-		settings->acls ? secret_volume(settings, "token", "-snapshot", MANIFEST_KEY_TOKEN) : NULL,
+		settings->acls ? secret_volume(settings, "token", of_token, MANIFEST_KEY_TOKEN) : NULL,
 		remote_secret ? json_object("name", json_string("remote"),
 					    "secret", json_object("secretName", json_string(remote_secret),
 								  "optional", json_bool(true), NULL),

@@ -184,7 +184,7 @@ static cJSON *tls_volume(const struct manifest_settings *settings)
 	if (settings->tls == MANIFEST_TLS_OFF)
 		return NULL;
 	return json_object("name", json_string("tls"),
-			   "secret", json_object("secretName", json_stringf("%s-tls", settings->name),
+			   "secret", json_object("secretName", manifest_tls_secret(settings),
 						 "defaultMode", json_int(MODE_GROUP_READ),
 						 NULL),
 			   NULL);

@@ -366,6 +366,18 @@ static void check_names(const cJSON *values, struct strv *problems)
 	}
 }
 
+static void check_tls_secret(const cJSON *values, struct strv *problems)
+{
+	const char *name = json_string_at(values, VALUES_TLS_SECRET);
+
+	if (name && (!*name || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-")]))
+		strv_add(problems, VALUES_TLS_SECRET ": must be the name of a Secret");
+	if (name && json_get(values, VALUES_ISSUER))
+		strv_add(problems, VALUES_TLS_SECRET " and " VALUES_ISSUER " cannot be combined");
+	if (name && json_get(values, VALUES_NAMES))
+		strv_add(problems, VALUES_NAMES ": give them to the tool that renews " VALUES_TLS_SECRET);
+}
+
 static void check_config(const cJSON *values, struct strv *problems)
 {
 	_cleanup_err_ struct err err = ERR_INIT;
@@ -427,6 +439,7 @@ static int check(const cJSON *values, struct err *err)
 
 	check_own(values, &problems);
 	check_names(values, &problems);
+	check_tls_secret(values, &problems);
 	check_config(values, &problems);
 	if (problems.count > 0)
 		return fail(&problems, err);
@@ -465,6 +478,7 @@ int values_parse(const char *text, size_t length, const struct values_options *o
 	if (cJSON_GetArraySize(documents) > 1)
 		return err_set(err, ERR_CONFIG, "the file must contain one document");
 	values = cJSON_DetachItemFromArray(documents, 0);
+	ret_file->is_blank = !values;
 	if (!values)
 		values = cJSON_CreateObject();
 	if (!cJSON_IsObject(values))
@@ -520,4 +534,16 @@ void values_certificate_names(const cJSON *values, struct strv *names)
 		if (name)
 			strv_add_once(names, name);
 	}
+}
+
+bool values_name_tls_secret(const cJSON *values)
+{
+	return json_get(values, VALUES_ISSUER) || json_get(values, VALUES_TLS_SECRET);
+}
+
+char *values_tls_secret(const cJSON *values, const char *name)
+{
+	const char *named = json_string_at(values, VALUES_TLS_SECRET);
+
+	return named ? xstrdup(named) : xasprintf("%s%s-tls", name, json_get(values, VALUES_ISSUER) ? "-issued" : "");
 }

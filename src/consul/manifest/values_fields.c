@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 
+#include "consul/manifest/network_policy.h"
 #include "consul/manifest/snapshot_resources.h"
 #include "consul/manifest/values.h"
 #include "util/mem.h"
@@ -367,6 +368,29 @@ static const struct values_field service[] = {
 
 /* ---------------------------------------------------------------------------------------- the file */
 
+static const struct values_field issuer[] = { NEEDED("name"), TEXT("kind"), TEXT("group"), { 0 } };
+
+static const struct values_field ip_block[] = { NEEDED("cidr"), TEXT_LIST("except"), { 0 } };
+
+static const struct values_field peer[] = {
+	OBJECT("podSelector", label_selector),
+	OBJECT("namespaceSelector", label_selector),
+	OBJECT("ipBlock", ip_block),
+	{ 0 },
+};
+
+static const struct values_field policy_port[] = { NUMBER("port"), NUMBER("endPort"), TEXT("protocol"), { 0 } };
+static const struct values_field ingress_rule[] = { LIST("from", peer), LIST("ports", policy_port), { 0 } };
+static const struct values_field egress_rule[] = { LIST("to", peer), LIST("ports", policy_port), { 0 } };
+
+static const struct values_field network_policy[] = {
+	LIST("clients", peer),
+	LIST("ingress", ingress_rule),
+	LIST("egress", egress_rule),
+	LIST("snapshotEgress", egress_rule),
+	{ 0 },
+};
+
 const struct values_field values_fields[] = {
 	{ .name = "resources",
 	  .kind = VALUES_OBJECT,
@@ -459,6 +483,20 @@ const struct values_field values_fields[] = {
 	  .kind = VALUES_TEXT,
 	  .is_list = true,
 	  .help = "More DNS names and IP addresses for the servers' certificate, such as a load balancer's." },
+	{ .name = VALUES_ISSUER,
+	  .kind = VALUES_OBJECT,
+	  .fields = issuer,
+	  .is_of_pods = true,
+	  .help = "The Issuer or ClusterIssuer of cert-manager that issues and renews the servers' certificate." },
+	{ .name = VALUES_TLS_SECRET,
+	  .kind = VALUES_TEXT,
+	  .is_of_pods = true,
+	  .help = "A Secret with tls.crt, tls.key and ca.crt for the servers, which another tool renews." },
+	{ .name = VALUES_NETWORK_POLICY,
+	  .kind = VALUES_OBJECT,
+	  .fields = network_policy,
+	  .help =
+	      "Makes NetworkPolicies for servers, client agents and jobs. clients lists the peers that may connect." },
 	{ .name = "config",
 	  .kind = VALUES_SETTINGS,
 	  .is_of_pods = true,

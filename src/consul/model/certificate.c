@@ -9,8 +9,6 @@
 #include "consul/model/parse.h"
 #include "util/pem.h"
 
-#define DAY_S ((int64_t)24 * 3600)
-
 DEFINE_POINTER_CLEANUP(GENERAL_NAMES *, GENERAL_NAMES_free)
 DEFINE_POINTER_CLEANUP(X509_STORE *, X509_STORE_free)
 DEFINE_POINTER_CLEANUP(X509_STORE_CTX *, X509_STORE_CTX_free)
@@ -152,7 +150,19 @@ int64_t certificate_days_left(const struct certificate *certificate, int64_t now
 	int64_t left_s = certificate->not_after - now_s;
 
 	/* Rounded down, not towards 0: a second after the end is -1. */
-	return left_s >= 0 ? left_s / DAY_S : -((-left_s - 1) / DAY_S) - 1;
+	return left_s >= 0 ? left_s / CERTIFICATE_DAY_S : -((-left_s - 1) / CERTIFICATE_DAY_S) - 1;
+}
+
+int64_t certificate_warning_s(const struct certificate *certificate)
+{
+	const int64_t quarter_s = (certificate->not_after - certificate->not_before) / 4;
+
+	return quarter_s < CERTIFICATE_WARN_S ? quarter_s : CERTIFICATE_WARN_S;
+}
+
+bool certificate_ends_soon(const struct certificate *certificate, int64_t now_s)
+{
+	return certificate->not_after < now_s || certificate->not_after - now_s < certificate_warning_s(certificate);
 }
 
 /* RFC 6125: the wildcard is the whole first label, and matches one label. */
@@ -203,7 +213,10 @@ int certificate_verify(const char *leaf_pem, const char *bundle_pem, int64_t now
 	store = make_store(authorities);
 	if (!context || X509_STORE_CTX_init(context, store, sk_X509_value(chain, 0), chain) != 1)
 		abort();
-	X509_STORE_CTX_set_time(context, 0, (time_t)now_s);
+	if (now_s == CERTIFICATE_ANY_TIME)
+		X509_STORE_CTX_set_flags(context, X509_V_FLAG_NO_CHECK_TIME);
+	else
+		X509_STORE_CTX_set_time(context, 0, (time_t)now_s);
 	verified = X509_verify_cert(context);
 	ERR_clear_error();
 	if (verified == 1)

@@ -128,6 +128,7 @@ void diagnostics_release(struct diagnostics *diagnostics)
 	}
 	free(diagnostics->certs.items);
 	err_release(&diagnostics->certs.err);
+	err_release(&diagnostics->certs.unusable);
 	err_release(&diagnostics->certs.mesh_err);
 	strv_release(&diagnostics->federation.lost);
 	err_release(&diagnostics->federation.err);

@@ -60,6 +60,7 @@ static void add_end(const struct cluster_state *state, const struct certificate 
 	*nearest = certificate->not_after;
 	encryption->has_certificates = true;
 	encryption->days_left = certificate_days_left(certificate, state->taken_at);
+	encryption->warning_days = certificate_warning_s(certificate) / CERTIFICATE_DAY_S;
 	encryption->whose = whose;
 }
 
@@ -91,11 +92,24 @@ bool statefulset_is_ours(const struct kube_statefulset *set)
 	return str_equal(set->managed_by, MANIFEST_MANAGED_BY);
 }
 
+const char *encryption_tls_secret(const struct kube_statefulset *set)
+{
+	_cleanup_free_ char *usual = xasprintf("%s-tls", set->name);
+
+	if (!statefulset_is_ours(set))
+		return NULL;
+	ARRAY_FOR_EACH (volume, set->volumes, set->volume_count)
+		if (volume->secret && str_equal(volume->name, "tls"))
+			return volume->secret;
+	for (size_t i = 0; i < set->secrets.count; i++)
+		if (str_equal(set->secrets.items[i], usual))
+			return set->secrets.items[i];
+	return NULL;
+}
+
 bool encryption_has_our_certificates(const struct kube_statefulset *set)
 {
-	_cleanup_free_ char *name = xasprintf("%s-tls", set->name);
-
-	return statefulset_is_ours(set) && strv_contains(&set->secrets, name);
+	return encryption_tls_secret(set) != NULL;
 }
 
 /* ---------------------------------------------------------------------------------------- in words */

@@ -1,8 +1,12 @@
-#include "certificates.h"
+#include "consul/observe/certificates.h"
 
 #include <string.h>
 
+#include "consul/model/client_copy.h"
 #include "consul/model/encryption.h"
+#include "consul/model/labels.h"
+#include "consul/model/parse.h"
+#include "consul/model/tls_secret.h"
 #include "kube/objects/secret.h"
 #include "util/json.h"
 #include "util/str.h"
@@ -142,8 +146,8 @@ static void request_file(struct kube_batch *batch, const struct cluster_state *s
 		object_of(batch, state, &sources[i]);
 }
 
-/* All servers of a StatefulSet mount the same objects: the files of the one that tells most. */
-static size_t pairs_of(const struct cluster_state *state, struct tls_pair ret_pairs[static TLS_PORTS])
+/* All servers of a StatefulSet mount the same objects: the one that tells most of its files. */
+static const struct server *best_server(const struct cluster_state *state)
 {
 	const struct server *best = NULL;
 
@@ -153,9 +157,53 @@ static size_t pairs_of(const struct cluster_state *state, struct tls_pair ret_pa
 		if (!best || (server->view.self.data_dir && !best->view.self.data_dir))
 			best = server;
 	}
-	if (!best && state->server_count > 0)
-		best = &state->servers[0];
+	return !best && state->server_count > 0 ? &state->servers[0] : best;
+}
+
+static size_t pairs_of(const struct cluster_state *state, struct tls_pair ret_pairs[static TLS_PORTS])
+{
+	const struct server *best = best_server(state);
+
 	return best ? tls_files_of(best, ret_pairs) : 0;
+}
+
+enum rpc_file { RPC_LEAF, RPC_KEY, RPC_AUTHORITIES, RPC_FILES };
+
+/* NULL: not known. The configuration that deploy made is not read, and Consul hides the path of its key. */
+static const char *rpc_path(const struct cluster_state *state, enum rpc_file file)
+{
+	static const char *const ours[RPC_FILES] = { TLS_SECRET_DIRECTORY MANIFEST_KEY_CERTIFICATE,
+		                                     TLS_SECRET_DIRECTORY MANIFEST_KEY_KEY,
+		                                     TLS_SECRET_DIRECTORY MANIFEST_KEY_AUTHORITY };
+	const struct server *best = best_server(state);
+	struct tls_pair pairs[TLS_PORTS];
+
+	if (encryption_has_our_certificates(&state->set))
+		return ours[file];
+	if (!best || cluster_state_has_old_pod(state, best) || tls_files_of(best, pairs) == 0 ||
+	    !(pairs[0].uses & 1u << CERT_USE_RPC))
+		return NULL;
+	if (file == RPC_KEY)
+		return str_equal(best->agent.cert_file, pairs[0].leaf) ? best->agent.key_file : NULL;
+	return file == RPC_LEAF ? pairs[0].leaf : pairs[0].authorities;
+}
+
+/* NULL unless the values name the Secret: `rotate` keeps the ConfigMap right for the usual one. */
+static const struct kube_call *published_of(struct kube_batch *batch, const struct cluster_state *state)
+{
+	const char *secret = encryption_tls_secret(&state->set);
+	_cleanup_free_ char *usual = xasprintf("%s-tls", state->set.name);
+	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, state->set.name);
+
+	return secret && !str_equal(secret, usual) ? object_of(batch, state, &(struct tls_source){ .name = name })
+	                                           : NULL;
+}
+
+static const struct kube_call *secret_of(struct kube_batch *batch, const struct cluster_state *state)
+{
+	const struct tls_source source = { .is_secret = true, .name = encryption_tls_secret(&state->set) };
+
+	return source.name ? object_of(batch, state, &source) : NULL;
 }
 
 void certificates_request(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set)
@@ -167,24 +215,23 @@ void certificates_request(struct kube_batch *batch, const struct cluster_state *
 		request_file(batch, state, set, pairs[i].leaf);
 		request_file(batch, state, set, pairs[i].authorities);
 	}
-	/* The configuration that deploy made is not read. */
-	if (encryption_has_our_certificates(&state->set)) {
-		_cleanup_free_ char *name = xasprintf("%s-tls", state->set.name);
-
-		object_of(batch, state, &(struct tls_source){ .is_secret = true, .name = name });
-	}
+	request_file(batch, state, set, rpc_path(state, RPC_KEY));
+	secret_of(batch, state);
+	published_of(batch, state);
 }
 
 /* A file that was read, or not. */
 struct file {
 	struct buf text;
-	char *place; /* NULL: it was not */
+	char *place;  /* NULL: it was not */
+	char *object; /* "secret/consul-tls" */
 };
 
 static void file_release(struct file *file)
 {
 	buf_release(&file->text);
 	free(file->place);
+	free(file->object);
 }
 
 static int read_key(const struct kube_call *call, const struct tls_source *source, struct file *ret_file,
@@ -203,7 +250,8 @@ static int read_key(const struct kube_call *call, const struct tls_source *sourc
 		buf_adds(&ret_file->text, value);
 	else if (secret_bytes(call->json, source->key, &ret_file->text, err) < 0)
 		return err_wrap(err, "%s/%s", kind, source->name);
-	ret_file->place = xasprintf("%s of %s/%s", source->key, kind, source->name);
+	ret_file->object = xasprintf("%s/%s", kind, source->name);
+	ret_file->place = xasprintf("%s of %s", source->key, ret_file->object);
 	return 0;
 }
 
@@ -226,6 +274,91 @@ static void read_file(struct kube_batch *batch, struct cluster_state *state, con
 		err_move(&state->diagnostics.certs.err, &failure);
 }
 
+/* Fails if all objects that may have the file were read, and none has it. */
+static int read_for_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set,
+                          enum rpc_file which, struct file *ret_file, struct err *err)
+{
+	struct tls_source sources[TLS_SOURCES_MAX];
+	const size_t count = sources_of(state, set, rpc_path(state, which), sources);
+	_cleanup_err_ struct err failure = ERR_INIT;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct kube_call *call = object_of(batch, state, &sources[i]);
+
+		err_release(&failure);
+		if (!call->json || err_is_set(&call->err) || json_get(call->json, "binaryData") ||
+		    read_key(call, &sources[i], ret_file, &failure) == 0)
+			return 0;
+	}
+	return count > 0 ? err_set(err, ERR_INVALID, "%s", failure.message) : 0;
+}
+
+static const char *text_of(const struct file *file)
+{
+	return file->place ? buf_text(&file->text) : NULL;
+}
+
+/* Before 1.10, Consul may also take the name from the certificate's subject. */
+static char *demanded_name(const struct self *self, bool is_ours)
+{
+	const char *domain = self->network.dns_domain ? self->network.dns_domain : "consul";
+
+	if (self->verifies_hostname != 1 || !self->datacenter ||
+	    (!is_ours && (!self->version || parse_version_minor(self->version) < 10)))
+		return NULL;
+	return xasprintf("server.%s.%.*s", self->datacenter, (int)strlen(domain) - str_ends_with(domain, "."), domain);
+}
+
+int certificates_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set, struct err *err)
+{
+	const struct server *best = best_server(state);
+	const bool is_ours = encryption_has_our_certificates(&state->set);
+	_cleanup_(file_release) struct file leaf = { .text = SECRET_BUF }, key = { .text = SECRET_BUF },
+	                                    authorities = { .text = SECRET_BUF };
+	_cleanup_free_ char *name = best ? demanded_name(&best->view.self, is_ours) : NULL;
+	struct server_tls tls;
+
+	if (read_for_check(batch, state, set, RPC_LEAF, &leaf, err) < 0 ||
+	    read_for_check(batch, state, set, RPC_KEY, &key, err) < 0 ||
+	    read_for_check(batch, state, set, RPC_AUTHORITIES, &authorities, err) < 0)
+		return -1;
+	if (!best || !leaf.place)
+		return 0;
+	tls = (struct server_tls){ .certificate = text_of(&leaf),
+		                   .key = text_of(&key),
+		                   .authorities =
+		                       is_ours || best->view.self.verifies_outgoing == 1 ? text_of(&authorities) : NULL,
+		                   .name = name,
+		                   .needs_client_auth = is_ours || best->view.self.verifies_incoming == 1 };
+	return server_tls_check(&tls, state->taken_at, err) < 0 ? err_wrap(err, "%s", leaf.object) : 0;
+}
+
+static void take_renewer(struct kube_batch *batch, struct cluster_state *state)
+{
+	const struct kube_call *secret = secret_of(batch, state), *published = published_of(batch, state);
+	const char *bundle = published ? json_string_at(published->json, "data|" MANIFEST_KEY_AUTHORITY) : NULL;
+	struct certificates *certs = &state->diagnostics.certs;
+	_cleanup_secret_ char *leaf = NULL;
+	_cleanup_err_ struct err reason = ERR_INIT;
+
+	if (secret && secret->json && !err_is_set(&secret->err))
+		certs->renewer = tls_secret_renewer(secret->json);
+	else if (published)
+		certs->renewer = "another tool";
+	if (secret && bundle && !err_is_set(&certs->unusable) &&
+	    secret_text(secret->json, MANIFEST_KEY_CERTIFICATE, &leaf, &reason) == 0 && leaf)
+		certs->publishes_other_authority = certificate_verify(leaf, bundle, CERTIFICATE_ANY_TIME, &reason) < 0;
+}
+
+static bool all_present(const struct cluster_state *state, const char *path)
+{
+	ARRAY_FOR_EACH (server, state->servers, state->server_count)
+		if (server->view.certificate.known &&
+		    (server->other || !str_equal(server->view.self.cert_files[CERT_USE_HTTPS], path)))
+			return false;
+	return true;
+}
+
 void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set)
 {
 	struct tls_pair pairs[TLS_PORTS];
@@ -239,7 +372,12 @@ void certificates_take(struct kube_batch *batch, struct cluster_state *state, co
 		read_file(batch, state, set, pairs[i].leaf, &leaf);
 		certificates_add(&state->diagnostics.certs, pairs[i].uses, leaf.place ? buf_text(&leaf.text) : NULL,
 		                 leaf.place, authorities.place ? buf_text(&authorities.text) : NULL, authorities.place);
+		state->diagnostics.certs.is_leaf_shared |= leaf.place && all_present(state, pairs[i].leaf);
 		if (leaf.place && authorities.place)
 			tls_files_find_untrusted(state, &pairs[i], buf_text(&leaf.text), buf_text(&authorities.text));
 	}
+	if (certificates_check(batch, state, set, &state->diagnostics.certs.unusable) < 0 &&
+	    state->diagnostics.certs.err.kind == ERR_NOT_FOUND)
+		err_release(&state->diagnostics.certs.err);
+	take_renewer(batch, state);
 }

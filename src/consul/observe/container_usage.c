@@ -9,7 +9,7 @@
 #include "consul/model/data_volume.h"
 #include "consul/model/exec_error.h"
 #include "consul/model/ports.h"
-#include "certificates.h"
+#include "consul/observe/certificates.h"
 #include "util/mem.h"
 
 #define FILE_MARK "\n=file\n"

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "certificates.h"
+#include "consul/observe/certificates.h"
 #include "consul/agent/operation.h"
 #include "consul/agent/query.h"
 #include "consul/discovery/namespace.h"

@@ -80,8 +80,8 @@ int start_guard_guard_crash(const struct cluster_state *state, const struct serv
 	ARRAY_FOR_EACH (blocker, state->blockers.items, state->blockers.count) {
 		if (blocker->kind != BLOCKER_CONTAINER)
 			continue;
-		err_set(err, ERR_REFUSED, "%s would not come back: %s, and its container needs it to start (rule: %s)",
-		        server->name, blocker->text, rule_name(RULE_COMES_BACK));
+		err_set(err, ERR_REFUSED, "%s would not come back: %s%s (rule: %s)", server->name, blocker->text,
+		        blocker->object ? ", and its container needs it to start" : "", rule_name(RULE_COMES_BACK));
 		err_hint(err, "%s", blocker->hint);
 		return err_label(err, "refused");
 	}

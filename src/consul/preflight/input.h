@@ -12,7 +12,7 @@ struct preflight_input {
 	int64_t now_s;
 	int64_t minor;            /* of the server's version 1.MINOR; 0: not told */
 	struct start_facts facts; /* all lists but the quotas, which the test of a pod covers */
-	const struct kube_call *namespace_call;
+	const struct kube_call *namespace_call, *policies_call;
 	const struct kube_call *user_call; /* who the user is; servers before 1.28 do not tell */
 	struct rights {
 		struct right *items;
@@ -78,6 +78,6 @@ void check_unknown(struct preflight_check *check, const char *what, const struct
 typedef void check_facts(const struct preflight_input *input, struct preflight_check *check);
 
 check_facts check_namespace, check_rights, check_storage_class, check_leftover_claims, check_owner, check_pod_security,
-    check_nodes, check_image;
+    check_nodes, check_network, check_image;
 
 #endif

@@ -25,6 +25,7 @@ static const struct {
 	{ "owner", check_owner },
 	{ "pod security", check_pod_security },
 	{ "nodes", check_nodes },
+	{ "network", check_network },
 	{ "image", check_image },
 };
 
@@ -56,6 +57,8 @@ static int read_input(struct kube_batch *batch, struct preflight_input *input, s
 	input->user_call = kube_batch_add(batch, xstrdup("/apis/authentication.k8s.io/v1/selfsubjectreviews"),
 	                                  (struct kube_call){ .method = KUBE_POST, .body = who });
 	input->namespace_call = kube_batch_get(batch, kube_object_path(KUBE_NAMESPACES, NULL, request->namespace_name));
+	input->policies_call =
+	    kube_batch_get(batch, kube_list_path(KUBE_NETWORK_POLICIES, request->namespace_name, NULL));
 	start_facts_request(&input->facts, START_CLASSES, GLOBAL_ITEMS_MAX);
 	start_facts_request(&input->facts, START_VOLUMES, GLOBAL_ITEMS_MAX);
 	start_facts_request(&input->facts, START_CLAIMS, NAMESPACE_ITEMS_MAX);
@@ -293,10 +296,12 @@ static void add_managers(const cJSON *live, struct strv *managers)
 	}
 }
 
-/* Other tools may create the ServiceAccount; Secrets are checked by deploy_read_existing. */
+/* Other tools may create the ServiceAccount and the claim for snapshots; Secrets are checked by deploy_read_existing.
+ */
 static bool must_be_ours(const struct apply_object *object)
 {
-	return !object->source && !preflight_is_kind(object, "ServiceAccount") && !preflight_is_kind(object, "Secret");
+	return !object->source && !preflight_is_kind(object, "ServiceAccount") &&
+	       !preflight_is_kind(object, "Secret") && !preflight_is_kind(object, "PersistentVolumeClaim");
 }
 
 static void judge_owner(const struct apply_object *object, struct preflight_check *check)
@@ -384,14 +389,18 @@ void check_image(const struct preflight_input *input, struct preflight_check *ch
 {
 	static const char *const lists[] = { "initContainers", "containers" };
 	const struct apply_list *objects = input->request->objects;
+	_cleanup_strv_ struct strv seen = STRV_INIT;
 
 	for (size_t i = 0; i < objects->count; i++)
 		for (size_t k = 0; k < ARRAY_SIZE(lists); k++)
 			JSON_FOR_EACH (container,
 			               json_get(json_get(preflight_template(&objects->items[i]), "spec"), lists[k])) {
-				const char *name = json_string_at(container, "name");
+				const char *name = json_string_at(container, "name"),
+				           *image = json_string_at(container, "image");
 
-				judge_image(name ? name : "", json_string_at(container, "image"), check);
+				if (!image || !strv_contains(&seen, image))
+					judge_image(name ? name : "", image, check);
+				strv_add(&seen, image ? image : "");
 			}
 	if (!check->text)
 		check_say(check, PREFLIGHT_FINE, "no pods are created");

@@ -17,6 +17,7 @@ enum right_weight {
 	PERMISSION_NEEDED,
 	PERMISSION_TRANSPORT, /* to talk to servers: pods/portforward, or else pods/exec */
 	PERMISSION_OPTIONAL,  /* something is not seen without it */
+	PERMISSION_LATER,     /* for a later deploy: it is in the Role, and is not reviewed */
 };
 
 struct right {
@@ -26,11 +27,12 @@ struct right {
 	const char *name;     /* of the one object it is about; NULL: any */
 	bool of_cluster;      /* not in the namespace: no Role can give it */
 	enum right_weight weight;
-	const char *loss; /* of an optional one: what happens without */
+	const char *loss;  /* of an optional one: what happens without */
+	bool is_for_later; /* too */
 	const struct kube_call *review;
 };
 
-enum { ALWAYS = 1, RESTARTS = 2, SCALES = 4, EXISTS = 8 };
+enum { ALWAYS = 1, RESTARTS = 2, SCALES = 4, EXISTS = 8, REPEATED = 16, SCHEDULES = 32 };
 
 enum { OF_CLUSTER = 1, NAMED = 2, NAMESPACE_ITSELF = 4 };
 
@@ -62,6 +64,16 @@ static const struct row {
 	{ ALWAYS, "list", "storage.k8s.io", "storageclasses", OF_CLUSTER, PERMISSION_OPTIONAL,
 	  "StorageClasses are not checked" },
 	{ ALWAYS, "list", "", "nodes", OF_CLUSTER, PERMISSION_OPTIONAL, "nodes are not checked" },
+	{ SCHEDULES, "create delete", "batch", "jobs", 0, PERMISSION_LATER, NULL },
+	{ SCHEDULES, "list", "", "limitranges", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "get create update", "coordination.k8s.io", "leases", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "get create patch delete", "", "pods", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "get create", "", "pods/exec", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "get", "", "pods/log", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "patch", "apps", "statefulsets/scale", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "list", "apps", "controllerrevisions", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "list", "", "resourcequotas", 0, PERMISSION_LATER, NULL },
+	{ REPEATED, "list", "networking.k8s.io", "networkpolicies", 0, PERMISSION_LATER, NULL },
 };
 
 /* --------------------------------------------------------------------------------------- collecting */
@@ -84,6 +96,7 @@ static void add(struct rights *rights, const struct right *wanted, bool is_new)
 {
 	ARRAY_FOR_EACH (right, rights->items, is_new ? 0 : rights->count)
 		if (is_same(right, wanted)) {
+			right->is_for_later |= wanted->weight == PERMISSION_LATER;
 			right->weight = wanted->weight < right->weight ? wanted->weight : right->weight;
 			return;
 		}
@@ -123,18 +136,35 @@ static void add_object(const struct preflight_request *request, const struct app
                        struct rights *rights)
 {
 	struct right right = { .weight = PERMISSION_NEEDED }, wish;
+	const bool is_changed =
+	    request->acls && preflight_is_kind(object, "Secret") && !str_ends_with(preflight_name(object), "-snapshot");
 
 	parse_collection(rights, object->collection, &right);
 	right.name = json_string_at(object->json, "metadata.name");
 	wish = right;
 	wish.weight = PERMISSION_OPTIONAL;
 	wish.loss = "existing Secrets are not found";
-	if (!object->create_only || request->acls)
+	if (!object->create_only || is_changed)
 		add_verbs(rights, object->live ? "get patch" : "get patch create", &right, true);
 	else
 		add_verbs(rights, "get", &wish, true);
-	if (object->create_only && !request->acls && !object->live)
+	if (object->create_only && !is_changed && !object->live)
 		add_verbs(rights, "create", &right, true);
+	right.weight = PERMISSION_LATER;
+	if (request->is_repeated)
+		add_verbs(rights, "get patch create", &right, false);
+	/* A later file may take these back. */
+	if (request->is_repeated && (preflight_is_kind(object, "NetworkPolicy") ||
+	                             preflight_is_kind(object, "Certificate") || preflight_is_kind(object, "CronJob")))
+		add_verbs(rights, "delete", &right, false);
+}
+
+static void add_removed(const struct apply_object *object, struct rights *rights)
+{
+	struct right right = { .name = preflight_name(object), .weight = PERMISSION_NEEDED };
+
+	parse_collection(rights, object->collection, &right);
+	add_verbs(rights, object->live ? "get delete" : "get", &right, true);
 }
 
 static void collect(const struct preflight_request *request, struct rights *rights)
@@ -142,8 +172,13 @@ static void collect(const struct preflight_request *request, struct rights *righ
 	unsigned when = ALWAYS;
 
 	when |= (request->restarts ? RESTARTS : 0u) | (request->scales ? SCALES : 0u) | (request->exists ? EXISTS : 0u);
-	for (size_t i = 0; i < request->objects->count; i++)
-		add_object(request, &request->objects->items[i], rights);
+	ARRAY_FOR_EACH (object, request->objects->items, request->objects->count) {
+		add_object(request, object, rights);
+		if (request->is_repeated)
+			when |= REPEATED | (preflight_is_kind(object, "CronJob") ? SCHEDULES : 0u);
+	}
+	for (size_t i = 0; request->removed && i < request->removed->count; i++)
+		add_removed(&request->removed->items[i], rights);
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
 		struct right right = { .group = row->group,
 			               .resource = row->resource,
@@ -167,7 +202,8 @@ void rights_request(struct preflight_input *input)
 		struct kube_access access = { right->verb, right->group, right->resource,
 			                      right->of_cluster ? NULL : input->request->namespace_name, right->name };
 
-		right->review = kube_batch_review(input->facts.batch, &access);
+		if (right->weight != PERMISSION_LATER)
+			right->review = kube_batch_review(input->facts.batch, &access);
 	}
 }
 
@@ -181,7 +217,8 @@ static bool is_in_role(const struct right *right, bool wished, bool of_cluster)
 {
 	if (right->of_cluster != of_cluster || (right->weight == PERMISSION_OPTIONAL && !wished))
 		return false;
-	return right->weight != PERMISSION_TRANSPORT || str_equal(right->resource, "pods/portforward");
+	return right->weight != PERMISSION_TRANSPORT || right->is_for_later ||
+	       str_equal(right->resource, "pods/portforward");
 }
 
 static cJSON *verbs_of(const struct rights *rights, const struct right *of, bool wished, bool of_cluster)
@@ -332,7 +369,7 @@ enum right_answer { PERMISSION_UNKNOWN, PERMISSION_GIVEN, PERMISSION_MISSING };
 
 static enum right_answer answer_of(const struct right *right)
 {
-	const cJSON *allowed = json_at(right->review->json, "status.allowed");
+	const cJSON *allowed = right->review ? json_at(right->review->json, "status.allowed") : NULL;
 
 	if (!cJSON_IsBool(allowed))
 		return PERMISSION_UNKNOWN;
@@ -440,7 +477,8 @@ static bool misses_of_cluster(const struct preflight_input *input, bool of_clust
 static void paste_roles(const struct preflight_input *input, bool wished, bool in_namespace, bool of_cluster,
                         struct preflight_check *check)
 {
-	_cleanup_free_ char *role = in_namespace ? role_text(input, wished, false) : NULL;
+	_cleanup_free_ char *role =
+	    in_namespace ? role_text(input, wished || input->request->is_repeated, false) : NULL;
 	_cleanup_free_ char *cluster_role = of_cluster ? role_text(input, wished, true) : NULL;
 	_cleanup_free_ char *user = role_user(input);
 
@@ -485,7 +523,7 @@ static void say_fine(const struct preflight_input *input, struct preflight_check
 static void say_unanswered(const struct preflight_input *input, struct preflight_check *check)
 {
 	ARRAY_FOR_EACH (right, input->rights.items, input->rights.count) {
-		if (right->weight == PERMISSION_OPTIONAL || !right_counts(input, right) ||
+		if (right->weight >= PERMISSION_OPTIONAL || !right_counts(input, right) ||
 		    answer_of(right) != PERMISSION_UNKNOWN)
 			continue;
 		if (err_is_set(&right->review->err))
@@ -506,7 +544,8 @@ void check_rights(const struct preflight_input *input, struct preflight_check *c
 	if (missing.count > 0) {
 		joined = strv_join(&missing, "; ", "; ");
 		check_say(check, PREFLIGHT_PROBLEM, "missing: %s", joined);
-		check_hint(check, PREFLIGHT_PROBLEM, "an administrator can grant the minimum:");
+		check_hint(check, PREFLIGHT_PROBLEM, "an administrator can grant %s:",
+		           input->request->is_repeated ? "what this deploy and later ones need" : "the minimum");
 		paste_roles(input, false, true, misses_of_cluster(input, true, PERMISSION_NEEDED), check);
 		return;
 	}

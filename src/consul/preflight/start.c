@@ -125,7 +125,9 @@ static void say_no_class(const struct wanted *wanted, const cJSON *classes, stru
 		           wanted->set->source);
 	else
 		check_hint(check, PREFLIGHT_PROBLEM,
-		           "choose one with --storage-class; `kubectl get storageclass {context}` lists them");
+		           "choose one with %s; `kubectl get storageclass {context}` lists them",
+		           preflight_is_kind(wanted->set, "StatefulSet") ? "--storage-class"
+		                                                         : "snapshotSchedule.storageClass");
 }
 
 static void judge_class(const struct preflight_input *input, const struct wanted *wanted, struct preflight_check *check)
@@ -167,6 +169,11 @@ void check_storage_class(const struct preflight_input *input, struct preflight_c
 	const struct apply_list *objects = input->request->objects;
 
 	ARRAY_FOR_EACH (object, objects->items, objects->count) {
+		if (preflight_is_kind(object, "PersistentVolumeClaim") && !object->live && !object->source)
+			judge_class(input,
+			            &(struct wanted){ object, object->json, preflight_name(object),
+			                              json_string_at(object->json, "spec.storageClassName"), 1 },
+			            check);
 		if (!preflight_is_kind(object, "StatefulSet"))
 			continue;
 		JSON_FOR_EACH (template, json_at(object->json, "spec.volumeClaimTemplates")) {

@@ -9,7 +9,6 @@
 #include "consul/model/certificate_pem.h"
 #include "util/clock.h"
 
-#define DAY_S       ((int64_t)24 * 3600)
 #define SERIAL_BITS 159
 /* The longest common name that X.520 allows (ub-common-name). It is for people only: longer names are cut. */
 #define COMMON_NAME_MAX ((size_t)64)
@@ -270,7 +269,8 @@ int certificate_make_authority(const char *name, int64_t now_s, int64_t days, st
 	struct signer signer = { .key = key };
 
 	if (key)
-		certificate = begin(name, key, &signer, now_s - CERTIFICATE_BACKDATE_S, now_s + days * DAY_S);
+		certificate =
+		    begin(name, key, &signer, now_s - CERTIFICATE_BACKDATE_S, now_s + days * CERTIFICATE_DAY_S);
 	if (!certificate || !add_extension(certificate, &signer, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
 	    !add_extension(certificate, &signer, NID_key_usage, "critical,keyCertSign,cRLSign") ||
 	    !add_key_identifiers(certificate, &signer))
@@ -301,7 +301,7 @@ int certificate_issue(const struct key_pair *authority, const struct certificate
 {
 	_cleanup_x509s_ STACK_OF(X509) *chain = NULL;
 	_cleanup_pkey_ EVP_PKEY *key = NULL;
-	int64_t from_s = now_s - CERTIFICATE_BACKDATE_S, until_s = now_s + request->days * DAY_S;
+	int64_t from_s = now_s - CERTIFICATE_BACKDATE_S, until_s = now_s + request->days * CERTIFICATE_DAY_S;
 	int64_t authority_from_s, authority_until_s;
 	struct signer signer;
 

@@ -11,9 +11,6 @@
 #include "util/mem.h"
 #include "util/random.h"
 
-/* A certificate that ends sooner is replaced. */
-enum { DAYS_LEFT_MIN = 60 };
-
 static const struct {
 	const char *suffix;
 	const char *token_key;
@@ -119,7 +116,7 @@ static bool is_good(const struct client_credentials_request *request, const char
 
 	return pem && certificate_verify(pem, request->bundle, request->now_s, &reason) == 0 &&
 	       certificate_read(pem, &certificate, &reason) == 0 &&
-	       certificate_days_left(&certificate, request->now_s) >= DAYS_LEFT_MIN;
+	       certificate.not_after - request->now_s >= CERTIFICATE_RENEW_S;
 }
 
 static int issue(const struct client_credentials_request *request, struct key_pair *ret_pair, struct err *err)

@@ -235,10 +235,10 @@ static int read_authority(const struct acl_caller *caller, const struct cluster_
 {
 	const char *path = caller->server->view.self.ca_files[CERT_USE_HTTPS];
 	_cleanup_pod_command_ struct pod_command cat = pod_program(caller->server, "cat", "--", path, NULL);
-	_cleanup_free_ char *name = xasprintf("%s-tls", state->set.name);
+	const char *name = encryption_tls_secret(&state->set);
 	_cleanup_json_secret_ cJSON *secret = NULL;
 
-	if (statefulset_is_ours(&state->set) && strv_contains(&state->set.secrets, name)) {
+	if (name) {
 		if (secret_read(caller->client, state->namespace_name, name, caller->deadline_ms, &secret, err) < 0)
 			return -1;
 		return secret_bytes(secret, MANIFEST_KEY_AUTHORITY, pem, err) < 0 ? err_wrap(err, "secret/%s", name)

@@ -6,7 +6,9 @@
 #include "consul/agent/http.h"
 #include "consul/model/certificate.h"
 #include "consul/model/client_copy.h"
+#include "consul/model/encryption.h"
 #include "consul/model/labels.h"
+#include "consul/model/tls_secret.h"
 #include "consul/security/ca.h"
 #include "consul/security/client_agents.h"
 #include "consul/security/client_credentials.h"
@@ -28,6 +30,7 @@ void renew_state_release(struct renew_state *state)
 {
 	free(state->bundle);
 	free(state->certificate);
+	err_release(&state->unusable);
 	key_pair_release(&state->authority);
 	key_pair_release(&state->next);
 	*state = (struct renew_state){ 0 };
@@ -262,9 +265,10 @@ static int go_on(const struct renew_state *state, const struct renew_order *orde
 }
 
 /* A certificate from an interrupted run is used, not replaced. */
-static bool is_fresh(const struct facts *facts, const struct renew_order *order)
+static bool is_fresh(const struct renew_state *state, const struct facts *facts, const struct renew_order *order)
 {
-	return certificate_days_left(&facts->server, order->now_s) >= CERTIFICATE_WARN_DAYS;
+	return facts->server.not_after - order->now_s >= CERTIFICATE_WARN_S && !err_is_set(&state->unusable) &&
+	       !order->request->overwrites;
 }
 
 static int check_fit(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
@@ -294,7 +298,7 @@ static int begin(const struct renew_state *state, const struct renew_order *orde
 	if (check_fit(state, order, facts, err) < 0)
 		return -1;
 	if (!facts->changes_domain && (order->begun || (!request->new_authority && !request->added && !order->settled &&
-	                                                is_fresh(facts, order)))) {
+	                                                is_fresh(state, facts, order)))) {
 		step->kind = order->settled ? RENEW_DONE : RENEW_SETTLE;
 		return 0;
 	}
@@ -324,12 +328,40 @@ static int check_pause(const struct renew_order *order, const struct facts *fact
 	return err_hint(err, "omit --pause");
 }
 
+static char *secret_name(const struct renew_order *order)
+{
+	return order->secret ? xstrdup(order->secret) : xasprintf("%s-tls", order->name);
+}
+
+static int load(const struct renew_state *state, const struct renew_order *order, struct renew_step *step,
+                struct err *err)
+{
+	const struct renew_request *request = order->request;
+	const bool wants_new =
+	    request->new_authority || request->cluster_domain || request->added || (order->settled && !order->begun);
+	_cleanup_free_ char *name = secret_name(order);
+
+	if (wants_new && !request->only_loads) {
+		err_set(err, ERR_REFUSED, "%s renews secret/%s%s", state->renewer, name,
+		        order->settled ? ", and all servers present its certificate" : "");
+		return err_hint(err, "renew it with that tool%s",
+		                state->authority.certificate ? "; to overwrite it all the same, add --force" : "");
+	}
+	if (err_is_set(&state->unusable))
+		return err_set(err, ERR_REFUSED, "the servers cannot use secret/%s: %s", name, state->unusable.message);
+	*step = (struct renew_step){ .kind = order->settled ? RENEW_DONE : RENEW_SETTLE };
+	return 0;
+}
+
 int renew_next(const struct renew_state *state, const struct renew_order *order, struct renew_step *ret_step,
                struct err *err)
 {
 	_cleanup_(renew_step_release) struct renew_step step = RENEW_STEP_INIT;
 	_cleanup_(facts_release) struct facts facts = { 0 };
 
+	if (order->request->only_loads ||
+	    (state->renewer && !(order->request->overwrites && state->authority.certificate)))
+		return load(state, order, ret_step, err);
 	if (read_facts(state, order, &facts, err) < 0 || check_key_in_use(state, order, err) < 0 ||
 	    check_pause(order, &facts, err) < 0 ||
 	    (state->next.certificate ? go_on : begin)(state, order, &facts, &step, err) < 0)
@@ -391,13 +423,13 @@ static int observe_once(const struct run *run, const char *fingerprint, bool *re
 static int late(const struct run *run, size_t server, const struct err *cause, struct err *err)
 {
 	const char *name = run->ops->server_name(run->ops->context, server);
+	_cleanup_free_ char *secret = secret_name(run->order);
 
 	if (err_is_set(cause))
-		err_set(err, ERR_TIMEOUT, "%s does not present the certificate of secret/%s-tls: %s", name,
-		        run->order->name, cause->message);
+		err_set(err, ERR_TIMEOUT, "%s does not present the certificate of secret/%s: %s", name, secret,
+		        cause->message);
 	else
-		err_set(err, ERR_TIMEOUT, "%s does not present the certificate of secret/%s-tls yet", name,
-		        run->order->name);
+		err_set(err, ERR_TIMEOUT, "%s does not present the certificate of secret/%s yet", name, secret);
 	return err_hint(err,
 	                "the kubelet updates the files in the pods within two minutes; run this again to continue");
 }
@@ -469,11 +501,13 @@ static void notify_step(const struct run *run, enum renew_kind kind)
 /* Reads the Secrets and what the servers present, and sets the time. */
 static int read_state(const struct run *run, struct renew_state *state, char **ret_fingerprint, struct err *err)
 {
+	_cleanup_free_ char *secret = secret_name(run->order);
+
 	run->order->now_s = run->ops->now_s(run->ops->context);
 	if (run->ops->read(run->ops->context, state, err) < 0)
 		return -1;
 	if (certificate_fingerprint(state->certificate, ret_fingerprint, err) < 0)
-		return err_wrap(err, "secret/%s-tls: tls.crt", run->order->name);
+		return err_wrap(err, "secret/%s: tls.crt", secret);
 	run->order->begun |= state->next.certificate != NULL;
 	return observe_once(run, *ret_fingerprint, &run->order->settled, err);
 }
@@ -558,7 +592,7 @@ static int read_secret(const struct kube_ops *ops, const char *name, cJSON **sec
 		err->kind = ERR_REFUSED;
 		return err_hint(err, "only certificates of a cluster that deploy created with TLS can be renewed");
 	}
-	if (!manifest_is_ours(*secret))
+	if (secret == &ops->ca && !manifest_is_ours(*secret))
 		return err_set(err, ERR_REFUSED,
 		               "secret/%s was not created by deploy: renew it with the tool that created it", name);
 	return 0;
@@ -574,14 +608,34 @@ static int take_text(const cJSON *secret, const char *name, const char *key, cha
 	return 0;
 }
 
+static int read_servers_secret(struct kube_ops *ops, struct renew_state *state, struct err *err)
+{
+	_cleanup_free_ char *name = xasprintf("server.%s.consul", ops->order->request->datacenter);
+	_cleanup_secret_ char *key = NULL;
+	_cleanup_err_ struct err unusable = ERR_INIT;
+
+	if (read_secret(ops, ops->tls_name, &ops->tls, err) < 0 ||
+	    take_text(ops->tls, ops->tls_name, "ca.crt", &state->bundle, err) < 0 ||
+	    take_text(ops->tls, ops->tls_name, "tls.crt", &state->certificate, err) < 0 ||
+	    secret_text(ops->tls, "tls.key", &key, err) < 0)
+		return -1;
+	state->renewer = tls_secret_renewer(ops->tls);
+	if (server_tls_check(&(struct server_tls){ state->certificate, key ? key : "", state->bundle, name, true },
+	                     ops->order->now_s, &unusable) < 0)
+		err_copy(&state->unusable, &unusable);
+	return 0;
+}
+
+/* Only a Secret that deploy has made belongs to the CA in NAME-ca. */
 static int ops_read(void *context, struct renew_state *ret_state, struct err *err)
 {
 	struct kube_ops *ops = context;
 
-	if (read_secret(ops, ops->tls_name, &ops->tls, err) < 0 || read_secret(ops, ops->ca_name, &ops->ca, err) < 0)
+	if (read_servers_secret(ops, ret_state, err) < 0)
 		return -1;
-	if (take_text(ops->tls, ops->tls_name, "ca.crt", &ret_state->bundle, err) < 0 ||
-	    take_text(ops->tls, ops->tls_name, "tls.crt", &ret_state->certificate, err) < 0 ||
+	if (!manifest_is_ours(ops->tls) || ops->order->request->only_loads)
+		return 0;
+	if (read_secret(ops, ops->ca_name, &ops->ca, err) < 0 ||
 	    take_text(ops->ca, ops->ca_name, "tls.crt", &ret_state->authority.certificate, err) < 0)
 		return -1;
 	if (secret_text(ops->ca, "tls.key", &ret_state->authority.key, err) < 0 ||
@@ -688,6 +742,8 @@ static int ops_publish(void *context, const char *bundle, struct err *err)
 	_cleanup_(key_pair_release) struct key_pair next = KEY_PAIR_INIT;
 	bool has_next = false;
 
+	if (!ops->ca)
+		return 0;
 	if (publish_config_map(ops, bundle, err) < 0 || secret_text(ops->ca, "next.crt", &next.certificate, err) < 0 ||
 	    secret_text(ops->ca, "next.key", &next.key, err) < 0 ||
 	    (next.certificate && certificate_is_part(next.certificate, bundle, &has_next, err) < 0))
@@ -788,11 +844,11 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 		                    .state = state,
 		                    .access = access,
 		                    .progress = progress,
-		                    .tls_name = xasprintf("%s-tls", state->set.name),
 		                    .ca_name = xasprintf("%s-ca", state->set.name) };
 	struct renew_order order = { .request = request,
 		                     .connection = state->connection,
 		                     .name = state->set.name,
+		                     .secret = encryption_tls_secret(&state->set),
 		                     .namespace_name = state->namespace_name };
 	struct renew_ops ops = { .context = &context,
 		                 .server_name = ops_server_name,
@@ -808,6 +864,7 @@ int rotate_certs(struct kube_client *client, const struct cluster_state *state, 
 
 	ops.count = context.count;
 	context.order = &order;
+	context.tls_name = secret_name(&order);
 	if (status == 0)
 		status = renew_run(&ops, &order, progress, deadline_ms, err);
 	if (status == 0 && ret_result)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <math.h>
 
+#include "consul/observe/certificates.h"
 #include "consul/observe/observe.h"
 #include "consul/observe/pod_references.h"
 #include "consul/startcheck/storage.h"
@@ -297,6 +298,15 @@ static void judge(const struct start_facts *facts, struct start_input *input, st
 	check_growth(input, state);
 }
 
+static void check_tls(struct kube_batch *batch, const cJSON *next_set, struct cluster_state *state)
+{
+	_cleanup_err_ struct err unusable = ERR_INIT;
+
+	if (certificates_check(batch, state, next_set, &unusable) < 0)
+		start_blockers_add(&state->blockers, BLOCKER_CONTAINER, "%s", unusable.message)->hint =
+		    xstrdup("correct it first; for what a server needs: kubectl consul explain certificate-unusable");
+}
+
 /* A lost answer is no missing permission. Nodes are left out: a large cluster may never list them in time. */
 static int check_answered(const struct start_facts *facts, const struct kube_pod_test *test,
                           const struct pod_references *needs, struct err *err)
@@ -327,6 +337,7 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 		                                                          .provided = plan ? plan->objects : NULL };
 	struct start_facts facts = { .batch = &batch, .namespace_name = state->namespace_name };
 	struct start_input input = { .batch = &batch, .is_planned = plan != NULL };
+	_cleanup_json_ cJSON *next_set = NULL;
 
 	start_blockers_release(&state->blockers);
 	if (kube_batch_wait(&batch, err) < 0)
@@ -337,9 +348,12 @@ int startcheck(struct kube_client *client, const struct startcheck_plan *plan, i
 	input.template = plan ? plan->template : json_at(set->json, "spec.template");
 	pod_references_start(&needs, state->namespace_name, input.template, deadline_ms);
 	request_lists(&facts, state);
+	next_set = json_object("spec", json_object("template", cJSON_Duplicate(input.template, true), NULL), NULL);
+	certificates_request(&batch, state, next_set);
 	if (test_pod(&batch, &input, state, err) < 0 || kube_batch_wait(&batch, err) < 0 ||
 	    pod_references_finish(&needs, state, err) < 0)
 		return -1;
+	check_tls(&batch, next_set, state);
 	judge(&facts, &input, state);
 	return check_answered(&facts, &input.test, &needs, err);
 }

@@ -189,7 +189,7 @@ int startcheck_new_volumes(const struct consul_cluster *cluster, struct cluster_
 	start_facts_request(&facts, START_VOLUMES, 0);
 	start_facts_request(&facts, START_QUOTAS, 0);
 	review = kube_batch_review(&batch, &deleting);
-	if (kube_batch_wait(&batch, err) < 0 || err_move(err, &set->err) < 0)
+	if (kube_batch_wait(&batch, err) < 0 || (!spec && err_move(err, &set->err) < 0))
 		return -1;
 	next = spec ? *spec : volume_spec_of(template_of(set->json, state, claims->items[0]));
 	supply = startcheck_supply(&facts, next.class, (int64_t)claims->count);

@@ -37,6 +37,7 @@ static const struct known_kind known_kinds[] = {
 	{ "", "Service", "services", true },
 	{ "policy", "PodDisruptionBudget", "poddisruptionbudgets", true },
 	{ "networking.k8s.io", "Ingress", "ingresses", true },
+	{ "cert-manager.io", "Certificate", "certificates", true },
 	{ "batch", "CronJob", "cronjobs", true },
 	{ "apps", "Deployment", "deployments", true },
 	{ "apps", "DaemonSet", "daemonsets", true },
@@ -194,7 +195,8 @@ static int locate(struct kube_client *client, struct apply_object *object, const
 
 	object->rank = known ? 2 * (int)(known - known_kinds) : RANK_UNKNOWN;
 	replace_string(&object->resource, resource_name(group, kind, json_string_at(object->json, "metadata.name")));
-	if (known && !is_served(known, api_version))
+	/* A cluster may lack cert-manager. */
+	if (known && (!is_served(known, api_version) || (client && str_equal(kind, "Certificate"))))
 		replace_string(&plural, NULL);
 	if (!plural && look_up(client, apis, api_version, kind, deadline_ms, &plural, &namespaced, err) < 0)
 		return -1;
@@ -409,6 +411,14 @@ struct apply_object *apply_list_add(struct apply_list *list, cJSON *json)
 
 	object->json = json;
 	return object;
+}
+
+void apply_list_move(struct apply_list *to, struct apply_list *from)
+{
+	ARRAY_FOR_EACH (object, from->items, from->count)
+		*ARRAY_PUSH(to->items, to->count) = *object;
+	free(from->items);
+	*from = (struct apply_list)APPLY_LIST_INIT;
 }
 
 void apply_list_release(struct apply_list *list)

@@ -154,6 +154,7 @@ static void add_config_files(const cJSON *source, struct kube_volume *volume)
 
 static void decode_config_files(const cJSON *json, struct kube_volume *volume)
 {
+	volume->secret = xstrdup_null(json_string_at(json, "secret.secretName"));
 	add_config_files(json_get(json, "configMap"), volume);
 	JSON_FOR_EACH (source, json_at(json, "projected.sources")) {
 		add_config_files(json_get(source, "configMap"), volume);

@@ -9,6 +9,7 @@
 static const struct kube_resource_type types[] = {
 	[KUBE_BUDGETS] = { "/apis/policy/v1", "poddisruptionbudgets", "PodDisruptionBudget", false },
 	[KUBE_BUDGETS_BETA] = { "/apis/policy/v1beta1", "poddisruptionbudgets", "PodDisruptionBudget", false },
+	[KUBE_CERTIFICATES] = { "/apis/cert-manager.io/v1", "certificates", "Certificate", false },
 	[KUBE_CLAIMS] = { "/api/v1", "persistentvolumeclaims", "PersistentVolumeClaim", false },
 	[KUBE_CONFIGMAPS] = { "/api/v1", "configmaps", "ConfigMap", false },
 	[KUBE_CRONJOBS] = { "/apis/batch/v1", "cronjobs", "CronJob", false },

@@ -49,4 +49,11 @@ void certificates_request(struct kube_batch *batch, const struct cluster_state *
 /* After the batch has ended: fills the state's diagnostics.certs. */
 void certificates_take(struct kube_batch *batch, struct cluster_state *state, const cJSON *set);
 
+/*
+ * After the batch has ended: ERR_INVALID says why a server that starts with these files would fail, or get no vote. What could
+ * not be read passes.
+ */
+int certificates_check(struct kube_batch *batch, const struct cluster_state *state, const cJSON *set, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

@@ -1,0 +1,33 @@
+/* consul/model/tls_secret.h - the Secret with the servers' certificate: who renews it, and whether a server can use it. Pure. */
+#ifndef CONSUL_MODEL_TLS_SECRET_H
+#define CONSUL_MODEL_TLS_SECRET_H
+
+#include <cjson/cJSON.h>
+
+#include "consul/model/certificate.h"
+
+/* Where the servers of `deploy` have its keys as files. */
+#define TLS_SECRET_DIRECTORY "/consul/tls/"
+
+/* An issuer's clock may be so far ahead. */
+#define TLS_SECRET_SKEW_S ((int64_t)60)
+
+/* "cert-manager", or another tool that has made the Secret or taken it over. Borrowed; NULL: this program renews it. */
+const char *tls_secret_renewer(const cJSON *secret);
+
+/* What a server reads at its start, as PEM, and what the other servers demand. Borrowed. */
+struct server_tls {
+	const char *certificate; /* with its intermediates */
+	const char *key;         /* NULL: not checked, as the next two */
+	const char *authorities;
+	const char *name;        /* "server.dc1.consul" */
+	bool needs_client_auth;
+};
+
+/*
+ * ERR_INVALID says why such a server would not start, or would get no vote. A certificate that has expired passes: its callers
+ * have their own words for that. Source: Consul's tlsutil/config.go, and Go's crypto/x509.
+ */
+int server_tls_check(const struct server_tls *tls, int64_t now_s, struct err *err) __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,138 @@
+/*
+ * --secrets: a cluster in two parts. Another tool syncs what follows from the values file alone (none). This program
+ * keeps what cannot be made again from it (only): keys, tokens, the published CA, and the claim with the snapshots.
+ */
+#include "cmd/common/choose_server.h"
+#include "consul/model/labels.h"
+#include "consul/security/acl.h"
+#include "kube/rest/patch.h"
+#include "run.h"
+
+static bool stays_out_of_git(const struct apply_object *object)
+{
+	const char *kind = json_string_at(object->json, "kind");
+
+	return str_equal(kind, "Secret") || str_equal(kind, "PersistentVolumeClaim") ||
+	       json_at(object->json, "data|" MANIFEST_KEY_AUTHORITY);
+}
+
+void deploy_keep_part(struct deploy_plan *plan, enum deploy_secrets_part part)
+{
+	struct apply_list kept = APPLY_LIST_INIT;
+
+	apply_list_move(&plan->objects, &plan->schedule);
+	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count) {
+		if (stays_out_of_git(object) != (part == DEPLOY_SECRETS_ONLY))
+			continue;
+		*apply_list_add(&kept, NULL) = *object;
+		*object = (struct apply_object){ 0 };
+	}
+	apply_list_release(&plan->objects);
+	apply_list_release(&plan->removed);
+	plan->objects = kept;
+}
+
+/* An earlier render may have had the object. Sources: the documentation of Argo CD, of Flux, and of kubectl apply
+ * --prune. */
+static int protect(const struct deploy_run *run, const struct apply_object *object, struct err *err)
+{
+	const struct kube_patch patch = { .path = object->path,
+		                          .manager = MANIFEST_MANAGED_BY,
+		                          .deadline_ms = deploy_deadline_ms(run) };
+	/* clang-format off */
+	cJSON *body = json_object("metadata", json_object(
+		"annotations", json_object("argocd.argoproj.io/sync-options", json_string("Prune=false,Delete=false"),
+					   "argocd.argoproj.io/compare-options", json_string("IgnoreExtraneous"),
+					   "kustomize.toolkit.fluxcd.io/prune", json_string("disabled"),
+					   "kubectl.kubernetes.io/last-applied-configuration", cJSON_CreateNull(),
+					   NULL),
+		"labels", json_object("applyset.kubernetes.io/part-of", cJSON_CreateNull(), NULL),
+		NULL), NULL);
+	/* clang-format on */
+	_cleanup_json_secret_ cJSON *patched = NULL;
+
+	if (kube_patch(run->cluster->client, &patch, body, &patched, err) < 0)
+		return err_wrap(err, "cannot protect %s from pruning", object->resource);
+	return 0;
+}
+
+/* After the first sync the pods wait for their keys. Once a server has run, missing keys are lost ones. */
+static int find_servers(struct deploy_run *run, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+
+	if (deploy_observe(run, run->request.name, &state, err) < 0) {
+		if (err->kind != ERR_NOT_FOUND)
+			return -1;
+		err_release(err);
+		return 0;
+	}
+	run->request.awaits_keys = true;
+	ARRAY_FOR_EACH (server, state.servers, state.server_count)
+		if (server->has_pod && !str_equal(server->pod.phase, "Pending"))
+			run->request.awaits_keys = false;
+	if (deploy_only_shows(run->options))
+		return 0;
+	return connect_lock(run->context, run->cluster, "deploy --secrets=only", NULL, deploy_deadline_ms(run), err);
+}
+
+static int apply_keys(struct deploy_run *run, struct deploy_plan *plan, struct err *err)
+{
+	deploy_plan_release(plan);
+	if (deploy_plan(run->cluster->client, &run->request, deploy_deadline_ms(run), plan, err) < 0 ||
+	    deploy_plan_schedule_objects(run, plan, err) < 0)
+		return -1;
+	deploy_warn(run, &plan->warnings);
+	deploy_keep_part(plan, DEPLOY_SECRETS_ONLY);
+	if (!plan->exists)
+		strv_release(&plan->sets);
+	if (deploy_apply(run, plan, false, err) < 0)
+		return -1;
+	for (size_t i = 0; i < plan->objects.count && !deploy_only_shows(run->options); i++)
+		if (protect(run, &plan->objects.items[i], err) < 0)
+			return -1;
+	return 0;
+}
+
+static int add_snapshot_token(const struct deploy_run *run, struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	struct consul_cluster *cluster;
+	const struct server *server;
+
+	if (connect_open(run->context, &cluster, err) < 0 ||
+	    choose_server(run->context, NULL, &state, &server, err) < 0 ||
+	    snapshot_token_add(cluster->client, &state, server, &cluster->access, &(struct lease_check){ 0 },
+	                       deploy_deadline_ms(run), err) < 0)
+		return err_wrap(err, "the jobs for snapshots have no ACL token yet");
+	return 0;
+}
+
+int deploy_secrets_only(struct deploy_run *run, struct deploy_round *round, struct err *err)
+{
+	struct deploy_plan *plan = &round->plan;
+
+	if (deploy_check(&run->request, err) < 0 || find_servers(run, err) < 0 || apply_keys(run, plan, err) < 0 ||
+	    deploy_renew_certificate(run, plan, err) < 0)
+		return -1;
+	if (deploy_only_shows(run->options))
+		return 0;
+	if (deploy_renew_license(run, err) < 0)
+		return -1;
+	cluster_unlock(run->cluster);
+	if (!plan->exists || !run->options->wait) {
+		cmd_notify(
+		    run->context,
+		    "After the sync, run this command again%s: it waits for the servers, and completes their set-up.",
+		    run->options->wait ? "" : " without --wait=false");
+		return 0;
+	}
+	plan->sets_up_acls &= plan->acls_before != MANIFEST_ACLS_OFF;
+	if (deploy_wait_for_plan(run, round, err) < 0 || (plan->awaits_issuer && apply_keys(run, plan, err) < 0) ||
+	    (plan->acls_before != MANIFEST_ACLS_OFF && run->options->schedule.request.is_of_file &&
+	     add_snapshot_token(run, err) < 0) ||
+	    deploy_finish_certificates(run, plan, err) < 0)
+		return -1;
+	deploy_print_addresses(run, plan);
+	return 0;
+}

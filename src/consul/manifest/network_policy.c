@@ -1,0 +1,136 @@
+#include "consul/manifest/network_policy.h"
+
+#include "consul/manifest/snapshot_pod.h"
+#include "consul/model/client_copy.h"
+#include "consul/model/labels.h"
+#include "consul/model/ports.h"
+#include "util/json.h"
+
+enum traffic { RPC = 1, GOSSIP = 2, WAN = 4, API = 8, CLIENTS = 16, KUBE_DNS = 32, BUCKET = 64 };
+
+static const struct {
+	unsigned int traffic;
+	int port;
+	bool has_udp;
+} ports[] = {
+	{ RPC, PORT_SERVER, false },
+	{ GOSSIP, PORT_SERF_LAN, true },
+	{ WAN, PORT_SERF_WAN, true },
+	{ API | CLIENTS, PORT_HTTP, false },
+	{ API | CLIENTS, PORT_HTTPS, false },
+	{ CLIENTS, PORT_GRPC, false },
+	{ CLIENTS, PORT_GRPC_TLS, false },
+	{ CLIENTS, PORT_DNS, true },
+	{ KUBE_DNS, 53, true },
+	{ KUBE_DNS, 5353, true }, /* on OpenShift */
+	{ BUCKET, 443, false },
+};
+
+static cJSON *port_of(int number, const char *protocol)
+{
+	return json_object("port", json_int(number), "protocol", json_string(protocol), NULL);
+}
+
+static cJSON *ports_of(unsigned int traffic)
+{
+	cJSON *list = cJSON_CreateArray();
+
+	for (size_t i = 0; i < ARRAY_SIZE(ports); i++) {
+		if (!(ports[i].traffic & traffic))
+			continue;
+		cJSON_AddItemToArray(list, port_of(ports[i].port, "TCP"));
+		if (ports[i].has_udp)
+			cJSON_AddItemToArray(list, port_of(ports[i].port, "UDP"));
+	}
+	return list;
+}
+
+/* direction: "from" or "to". */
+static cJSON *with_pods(const char *direction, const cJSON *selector, unsigned int traffic)
+{
+	return json_object(direction, json_array(json_object("podSelector", cJSON_Duplicate(selector, true), NULL)),
+	                   "ports", ports_of(traffic), NULL);
+}
+
+/* Without clients there is no rule: an empty list would mean all. traffic 0: any port, for health checks. */
+static cJSON *with_clients(const char *direction, const cJSON *clients, unsigned int traffic)
+{
+	if (!json_first(clients))
+		return NULL;
+	return json_object(direction, cJSON_Duplicate(clients, true), "ports", traffic ? ports_of(traffic) : NULL,
+	                   NULL);
+}
+
+static cJSON *to_anywhere(unsigned int traffic)
+{
+	return json_object("ports", ports_of(traffic), NULL);
+}
+
+/* Returns rules. */
+static cJSON *add_rules(cJSON *rules, const cJSON *more)
+{
+	JSON_FOR_EACH (rule, more)
+		cJSON_AddItemToArray(rules, cJSON_Duplicate(rule, true));
+	return rules;
+}
+
+/* Builders are laid out as the YAML they become. */
+/* clang-format off */
+
+static cJSON *selector_of(const struct manifest_settings *settings, const char *name, const char *component)
+{
+	return json_object("matchLabels", json_object("app.kubernetes.io/name", json_string(name),
+						      "app.kubernetes.io/instance", json_string(settings->name),
+						      "app.kubernetes.io/component", json_string(component),
+						      NULL), NULL);
+}
+
+static cJSON *policy(const struct manifest_settings *settings, const char *suffix, const cJSON *selector, cJSON *ingress,
+		     cJSON *egress)
+{
+	return json_object("apiVersion", json_string("networking.k8s.io/v1"),
+			   "kind", json_string("NetworkPolicy"),
+			   "metadata", manifest_metadata(settings, suffix),
+			   "spec", json_object("podSelector", cJSON_Duplicate(selector, true),
+					       "policyTypes", json_array(json_string("Ingress"), json_string("Egress")),
+					       "ingress", ingress,
+					       "egress", egress,
+					       NULL),
+			   NULL);
+}
+
+void network_policies_add(const struct manifest_settings *settings, cJSON *objects)
+{
+	const cJSON *value = json_get(settings->values, VALUES_NETWORK_POLICY), *clients = json_get(value, "clients");
+	const cJSON *ingress = json_get(value, "ingress"), *egress = json_get(value, "egress");
+	const cJSON *to_bucket = json_get(value, "snapshotEgress");
+	_cleanup_json_ cJSON *servers = json_object("matchLabels", manifest_selector_of(settings->name), NULL);
+	_cleanup_json_ cJSON *agents = selector_of(settings, CLIENT_AGENT_NAME, "client");
+	_cleanup_json_ cJSON *jobs = selector_of(settings, NULL, SCHEDULE_COMPONENT);
+
+	if (!value)
+		return;
+	cJSON_AddItemToArray(objects, policy(settings, "-servers", servers,
+		add_rules(json_array(with_pods("from", servers, RPC | GOSSIP | WAN),
+				     with_pods("from", agents, RPC | GOSSIP),
+				     with_pods("from", jobs, API),
+				     with_clients("from", clients, CLIENTS)), ingress),
+		add_rules(json_array(with_pods("to", servers, RPC | GOSSIP | WAN),
+				     with_pods("to", agents, GOSSIP),
+				     to_anywhere(KUBE_DNS),
+				     with_clients("to", clients, 0)), egress)));
+	cJSON_AddItemToArray(objects, policy(settings, "-agents", agents,
+		add_rules(json_array(with_pods("from", servers, GOSSIP),
+				     with_pods("from", agents, GOSSIP),
+				     with_clients("from", clients, CLIENTS)), ingress),
+		add_rules(json_array(with_pods("to", servers, RPC | GOSSIP),
+				     with_pods("to", agents, GOSSIP),
+				     to_anywhere(KUBE_DNS),
+				     with_clients("to", clients, 0)), egress)));
+	cJSON_AddItemToArray(objects, policy(settings, "-snapshot", jobs, NULL,
+		add_rules(json_array(with_pods("to", servers, API),
+				     to_anywhere(KUBE_DNS),
+				     to_bucket ? NULL : to_anywhere(BUCKET)), to_bucket)));
+}
+
+/* clang-format on */
