@@ -8,7 +8,7 @@
 #include "util/json.h"
 #include "util/mem.h"
 
-static cJSON *values_of(const char *text)
+static cJSON *from_text(const char *text)
 {
 	struct err err = ERR_INIT;
 	struct values_file file = { 0 };
@@ -94,8 +94,8 @@ Test(values, all_problems_are_named_at_once)
 Test(values, quantities_are_strings_and_keys_without_a_value_are_left_out)
 {
 	_cleanup_json_ cJSON *values =
-	    values_of("resources: {limits: {cpu: 0.5, memory: 1Gi, x: }}\nnodeSelector:\ntolerations: []\n");
-	_cleanup_json_ cJSON *nothing = values_of("# only a comment\n");
+	    from_text("resources: {limits: {cpu: 0.5, memory: 1Gi, x: }}\nnodeSelector:\ntolerations: []\n");
+	_cleanup_json_ cJSON *nothing = from_text("# only a comment\n");
 
 	expect_text(values, "{\"resources\":{\"limits\":{\"cpu\":\"0.5\",\"memory\":\"1Gi\"}},\"tolerations\":[]}");
 	expect_text(nothing, "{}");
@@ -127,7 +127,7 @@ static const cJSON *find(const cJSON *objects, const char *kind, const char *nam
 Test(values, each_object_gets_its_part)
 {
 	_cleanup_json_ cJSON *values =
-	    values_of("labels: {team: a}\npodLabels: {team: b}\npodAnnotations: {c: d}\nnodeSelector: {x: z}\n"
+	    from_text("labels: {team: a}\npodLabels: {team: b}\npodAnnotations: {c: d}\nnodeSelector: {x: z}\n"
 	              "priorityClassName: high\nimagePullSecrets: [{name: s}]\nresources: {limits: {cpu: 1}}\n"
 	              "env: [{name: A, value: b}]\nvolumes: [{name: v, emptyDir: {}}]\n"
 	              "volumeMounts: [{name: v, mountPath: /v}]\naffinity: {nodeAffinity: {}}\n"
@@ -166,7 +166,7 @@ Test(values, each_object_gets_its_part)
 Test(values, a_security_context_is_changed_key_by_key)
 {
 	_cleanup_json_ cJSON *values =
-	    values_of("securityContext: {runAsUser: 1000680000, runAsGroup: null, fsGroup: 7}\n"
+	    from_text("securityContext: {runAsUser: 1000680000, runAsGroup: null, fsGroup: 7}\n"
 	              "containerSecurityContext: {readOnlyRootFilesystem: null}\n"
 	              "serviceAccountAnnotations: {role: consul}");
 	struct manifest_settings settings = usual;
@@ -188,8 +188,8 @@ Test(values, a_security_context_is_changed_key_by_key)
 
 Test(values, hcl_stays_text_unless_it_must_be_joined)
 {
-	_cleanup_json_ cJSON *text = values_of("config: 'a { b = 1 } # c'"), *other = values_of("config: {d: 2}");
-	_cleanup_json_ cJSON *none = values_of(""), *first = values_config(NULL, text, NULL);
+	_cleanup_json_ cJSON *text = from_text("config: 'a { b = 1 } # c'"), *other = from_text("config: {d: 2}");
+	_cleanup_json_ cJSON *none = from_text(""), *first = values_config(NULL, text, NULL);
 	_cleanup_json_ cJSON *kept = values_config(NULL, none, first), *joined = values_config(NULL, other, first);
 
 	expect_text(first, "\"a { b = 1 }\"");
@@ -199,7 +199,7 @@ Test(values, hcl_stays_text_unless_it_must_be_joined)
 
 Test(values, they_are_stored_with_the_servers)
 {
-	_cleanup_json_ cJSON *values = values_of("labels: {a: b}"), *objects = NULL, *stored = NULL, *plain = NULL;
+	_cleanup_json_ cJSON *values = from_text("labels: {a: b}"), *objects = NULL, *stored = NULL, *plain = NULL;
 	struct manifest_settings settings = usual;
 	struct err err = ERR_INIT;
 
@@ -216,8 +216,8 @@ Test(values, they_are_stored_with_the_servers)
 
 Test(values, consuls_settings_follow_the_file_and_keep_the_others)
 {
-	_cleanup_json_ cJSON *before = values_of("config: {a: 1, limits: {x: 1}}");
-	_cleanup_json_ cJSON *after = values_of("config: {b: 2, limits: {n2: 2}}"), *none = values_of("");
+	_cleanup_json_ cJSON *before = from_text("config: {a: 1, limits: {x: 1}}");
+	_cleanup_json_ cJSON *after = from_text("config: {b: 2, limits: {n2: 2}}"), *none = from_text("");
 	_cleanup_json_ cJSON *live = cJSON_Parse("{\"a\":1,\"limits\":{\"x\":1,\"z\":3},\"other\":4}");
 	_cleanup_json_ cJSON *first = values_config(NULL, after, live), *next = values_config(before, after, live);
 	_cleanup_json_ cJSON *gone = values_config(before, none, json_get(before, "config"));
@@ -229,10 +229,10 @@ Test(values, consuls_settings_follow_the_file_and_keep_the_others)
 
 Test(values, what_a_file_takes_back_is_listed)
 {
-	_cleanup_json_ cJSON *before = values_of("labels: {a: b}\nresources: {limits: {cpu: 1}, requests: {cpu: 1}}\n"
+	_cleanup_json_ cJSON *before = from_text("labels: {a: b}\nresources: {limits: {cpu: 1}, requests: {cpu: 1}}\n"
 	                                         "env: [{name: A, value: b}, {name: B, value: c}]\n"
 	                                         "tolerations: [{operator: Exists}]");
-	_cleanup_json_ cJSON *after = values_of("resources: {requests: {cpu: 2}}\nenv: [{name: B, value: d}]\n"
+	_cleanup_json_ cJSON *after = from_text("resources: {requests: {cpu: 2}}\nenv: [{name: B, value: d}]\n"
 	                                        "tolerations: []");
 	_cleanup_strv_ struct strv paths = STRV_INIT, none = STRV_INIT;
 	_cleanup_free_ char *list = NULL;
@@ -247,8 +247,8 @@ Test(values, what_a_file_takes_back_is_listed)
 
 Test(values, a_rollback_takes_those_of_pods)
 {
-	_cleanup_json_ cJSON *then = values_of("nodeSelector: {a: b}\nlabels: {a: b}\nconfig: {x: 1}");
-	_cleanup_json_ cJSON *now = values_of("nodeSelector: {c: d}\nservice: {type: NodePort}\nenv: []");
+	_cleanup_json_ cJSON *then = from_text("nodeSelector: {a: b}\nlabels: {a: b}\nconfig: {x: 1}");
+	_cleanup_json_ cJSON *now = from_text("nodeSelector: {c: d}\nservice: {type: NodePort}\nenv: []");
 	_cleanup_json_ cJSON *back = values_going_back(then, now);
 
 	expect_text(back, "{\"nodeSelector\":{\"a\":\"b\"},\"service\":{\"type\":\"NodePort\"},\"config\":{\"x\":1}}");
