@@ -11,9 +11,12 @@ short_ids() { grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}' | head -n 3 |
 
 # `consul snapshot inspect` does not count services, and before 1.9 no records. Each of the three types of record has a
 # member that no other has. MessagePack puts one byte with the length before its name: these bytes become line ends.
+# For 15 minutes a deleted key has a tombstone: a record like that of a key, with a CreateIndex of 0 before its Flags.
 count_members() { # FILE
-	gzip -dc <"$1" | tr '\000\n\251\252\261' '.,\n' | cut -c 1-9 | grep -xF -e LockIndex -e EnableTag -e AccessorI |
-		awk '{ seen[$0]++ } END { printf "k%d-s%d-t%d", seen["LockIndex"], seen["EnableTag"], seen["AccessorI"] }'
+	gzip -dc <"$1" | tr '\000\245.\n\251\252\253\261' '..,,\n' | cut -c 1-18 |
+		grep -F -e LockIndex -e EnableTag -e AccessorI -e CreateIndex..Flags | awk '{ seen[substr($0, 1, 9)]++ } END {
+			keys = seen["LockIndex"] - seen["CreateInd"]
+			printf "k%d-s%d-t%d", (keys > 0 ? keys : 0), seen["EnableTag"], seen["AccessorI"] }'
 }
 
 # For an image without gzip.

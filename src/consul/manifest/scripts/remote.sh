@@ -36,8 +36,12 @@ remote_words() {
 # Object stores show a file only when it is whole. Elsewhere rclone uploads to NAME.*.partial, and renames that.
 upload() { remote copyto --no-check-dest "$1" "$folder$2" || fail "cannot upload: $(remote_words)"; } # FILE NAME
 
-# Exit code 3: the folder does not exist yet.
-list_files() { remote lsf --files-only --format sp --separator ' ' "$folder" >"$TMPDIR/listed" || [ $? = 3 ]; }
+# Exit code 3: the folder does not exist, as before the first upload, or with a mistyped bucket. Sets no_folder to rclone's words.
+list_files() {
+	no_folder=
+	remote lsf --files-only --format sp --separator ' ' "$folder" >"$TMPDIR/listed" ||
+		{ [ $? = 3 ] && no_folder=$(remote_words); }
+}
 
 # By a filter, since rclone does not ask whether a path is a file.
 read_file() { remote cat "$folder" --max-depth 1 --include "$@"; } # /NAME [OPTION...]
@@ -67,6 +71,7 @@ list_remote() {
 		grep -q '\.snap$' "$TMPDIR/listed" || fail "$unreadable"
 		warn "$unreadable"
 	fi
+	[ -z "$no_folder" ] || fail "$no_folder"
 	sed -nE "s/^[0-9]+ ([a-z0-9.-]+)-[0-9TZ-]{18}(-[0-9a-f]{8})?$name_end\$/\\1 \\2/p" "$TMPDIR/listed" | sort -u |
 		while read -r owner series; do
 			grep -xE "[0-9]+ $owner-[0-9TZ-]{18}$series$name_end" "$TMPDIR/listed" | (

@@ -9,6 +9,7 @@
 # NEW is the name of the job's own snapshot. While it is PENDING, it replaces neither the newest nor the newest verified one.
 judge() { # [NEW [PENDING]]
 	sort -u -k 2 | awk -v new_name="${1:-}" -v pending="${2:-}" -v released="${RELEASED:-}" -v keeps_verified="${unproved:-}" \
+		-v held_file="${held_file:-/dev/null}" \
 		-v last="$KEEP" -v daily="${KEEP_DAILY:-0}" -v weekly="${KEEP_WEEKLY:-0}" -v monthly="${KEEP_MONTHLY:-0}" '
 	function root(id) {
 		while (id in joined)
@@ -167,13 +168,15 @@ judge() { # [NEW [PENDING]]
 		split("keys,service instances,ACL tokens,the raft index,the size in bytes", title, ",")
 		KEYS = 1; INDEX = 4; BYTES = 5
 		gsub(/:/, "", released)
+		while ((getline held_name <held_file) > 0)
+			held_anywhere[held_name] = 1
 	}
 	{
 		line[NR] = $0
 		bytes[NR] = $1 + 0
 		time[NR] = substr($2, match($2, /T[0-9]+Z/) - 10, 18)
 		verified[NR] = $2 ~ /\.verified\.snap$/
-		verdict[NR] = "surplus"
+		verdict[NR] = ($2 in held_anywhere) ? "keep" : "surplus"
 		if ($2 == new_name)
 			new = NR
 		if (match($2, /\.k[0-9]*-s[0-9]*-t[0-9]*-i[0-9]*-c[0-9a-f]*\./))

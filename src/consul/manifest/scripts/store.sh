@@ -80,6 +80,13 @@ choose_name() {
 	name=$stem.$numbers-c$cluster_id$servers$mark.snap
 }
 
+# One place may lack the proof of a loss, because it was full or could not be reached. The other place tells then.
+find_held() {
+	{ claim_files | judge && remote_files | judge; } | names_of held >"$TMPDIR/held"
+	# shellcheck disable=SC2034
+	held_file=$TMPDIR/held
+}
+
 # For health (consul/observe/cronjob.c): "held: COUNT REASON", with the reason of the newest.
 print_held() {
 	grep ' held ' "$TMPDIR/verdicts" | sort -u -k 2,2 | cut -d ' ' -f 5- | awk '{ why = $0 } END { if (NR) print "held:", NR, why }'
@@ -91,6 +98,9 @@ store() {
 	: >"$TMPDIR/verdicts"
 	[ -z "${REMOTE:-}" ] || list_before_upload
 	choose_name
+	if [ -n "${CLAIM:-}" ] && [ -n "${REMOTE:-}" ]; then
+		find_held
+	fi
 	set +e
 	[ -z "${CLAIM:-}" ] || (set -e && timed 'copy to the claim' copy_to_claim)
 	status=$?

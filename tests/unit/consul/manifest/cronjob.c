@@ -375,6 +375,57 @@ Test(schedule, a_loss_over_several_jobs_holds_the_snapshot_from_before_it)
 	}
 }
 
+static void expect_script(const char *script, const char *commands, const char *wanted)
+{
+	_cleanup_free_ char *all =
+	    xasprintf("%s%s%s%s", snapshot_script_common, snapshot_script_retention, script, commands);
+	struct run_result result;
+
+	run_program(&(struct run_options){ .program = "/bin/sh",
+	                                   .argv = RUN_ARGV(
+	                                       "-c", "cd; TMPDIR=$HOME MESSAGE_FILE=message; eval \"$0\" 2>&1", all),
+	                                   .environment = RUN_ARGV("REMOTE=s3:b", "REMOTE_SETTINGS=/none") },
+	            &result);
+	cr_expect_str_eq(result.output, wanted);
+	run_result_release(&result);
+}
+
+/* Records as Consul 1.8.7 writes them: two keys, and the tombstone of a third. The index 46 is the code of a dot. */
+Test(schedule, a_deleted_key_does_not_count)
+{
+	expect_script(snapshot_script_content,
+	              "record() { printf \"$1\\207\\253CreateIndex$2\\245Flags\\0\\243Key\\241a\\251LockIndex\\0\"; }\n"
+	              "{ record '\\2' '\\56'; record '\\2' '\\321\\1\\0'; record '\\5' '\\0'; } | gzip >file\n"
+	              "count_members file",
+	              "k2-s0-t0");
+}
+
+Test(schedule, a_mistyped_bucket_is_not_listed_as_empty)
+{
+	expect_script(
+	    snapshot_script_remote,
+	    "rclone() { echo '2026/01/09 03:00:00 NOTICE: Failed to lsf: directory not found' >&2; return 3; }\n"
+	    "list_before_upload; list_remote",
+	    "error: directory not found\n");
+}
+
+/* The upload of day 2 has failed, so only the claim shows the loss. */
+Test(schedule, a_snapshot_that_one_place_holds_stays_in_both)
+{
+	_cleanup_free_ char *script = xasprintf("%s%s", snapshot_script_remote, snapshot_script_store);
+
+	expect_script(
+	    script,
+	    "CLUSTER=c SERIES=1a2b3c4d KEEP=1 CLAIM=claim; mkdir claim far saved; touch warnings saved/snapshot\n"
+	    "of() { echo c-2026-01-0$1T030000Z-$SERIES.k$2-s1-t0-i$1-cabcdef.snap; }\n"
+	    "touch claim/$(of 1 100) far/$(of 1 100) claim/$(of 2 0)\n"
+	    "echo c-2026-01-03T030000Z-$SERIES,k100-s1-t0-i3,abcdef,, >saved/about\n"
+	    "rclone() { case $1 in copyto) touch far/${4##*/} ;; lsf) (cd far && stat -c '%s %n' *) ;;\n"
+	    "  delete) (cd far && xargs rm <$3) ;; esac; }\n"
+	    "store >/dev/null; ls far | cut -c 12 | xargs",
+	    "1 3\n");
+}
+
 static void expect_resources(const char *values, const char *hard, const char *range, const char *wanted)
 {
 	_cleanup_json_ cJSON *given = cJSON_Parse(values), *servers = given ? cJSON_Duplicate(set, true) : NULL;
