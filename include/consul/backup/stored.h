@@ -42,4 +42,7 @@ struct stored_list {
 void stored_list_add(struct stored_list *list, const char *listing, bool is_remote);
 void stored_list_release(struct stored_list *list);
 
+/* Whether a job saved later in the middle of the loss for which earlier is held: it is held, too, but has a tenth less. */
+bool stored_is_within_loss(const struct stored_snapshot *earlier, const struct stored_snapshot *later);
+
 #endif

@@ -69,17 +69,21 @@ static int check_no_loss(const struct fetch_options *options, const struct place
                          const struct stored_snapshot *newest, struct err *err)
 {
 	_cleanup_free_ char *words = places_command("list", &options->from), *before = NULL, *after = NULL;
-	const struct stored_snapshot *held = NULL;
+	const struct stored_snapshot *held = NULL, *previous = NULL;
 
-	ARRAY_FOR_EACH (item, places->list.items, places->list.count)
-		if (item->held_because && is_wanted(options, 0, places, item))
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count) {
+		if (!item->held_because || !is_wanted(options, 0, places, item))
+			continue;
+		if (!previous || (item->saved_at != previous->saved_at && !stored_is_within_loss(previous, item)))
 			held = item;
+		previous = item;
+	}
 	if (!held)
 		return 0;
 	before = clock_format_rfc3339(held->saved_at);
 	after = clock_format_rfc3339(newest->saved_at);
 	err_set(err, ERR_REFUSED, "choose a snapshot, because data may have been lost: %s", held->held_because);
-	err_hint(err, "for the last one before that: add --saved %s\nfor the newest: add --saved %s", before, after);
+	err_hint(err, "for one from before that: add --saved %s\nfor the newest: add --saved %s", before, after);
 	return printed_hint_command(err, cluster_target(places->cluster), "to compare them", words);
 }
 

@@ -105,3 +105,13 @@ void stored_list_release(struct stored_list *list)
 	free(list->items);
 	*list = (struct stored_list){ 0 };
 }
+
+bool stored_is_within_loss(const struct stored_snapshot *earlier, const struct stored_snapshot *later)
+{
+	if (!earlier->held_because || !str_equal(earlier->held_because, later->held_because))
+		return false;
+	for (enum stored_number which = 0; which < STORED_INDEX; which++)
+		if (later->numbers[which] >= 0 && (double)later->numbers[which] < (double)earlier->numbers[which] * 0.9)
+			return true;
+	return false;
+}

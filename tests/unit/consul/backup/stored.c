@@ -53,3 +53,20 @@ Test(stored, reads_what_a_snapshot_holds)
 	cr_expect_str_eq(list.items[1].held_because, "keys went from 100 to 0");
 	stored_list_release(&list);
 }
+
+Test(stored, knows_a_snapshot_from_the_middle_of_a_loss)
+{
+	struct stored_list list = { 0 };
+
+	stored_list_add(&list,
+	                "1 c-2026-01-01T030000Z.k100-s9-t0-i1-c.verified.snap - held keys went from 98 to 0\n"
+	                "1 c-2026-01-02T030000Z.k98-s-t0-i2-c.snap - held keys went from 98 to 0\n"
+	                "1 c-2026-01-03T030000Z.k60-s9-t0-i3-c.snap - held keys went from 98 to 0\n"
+	                "1 c-2026-01-05T030000Z.k20-s9-t0-i5-c.snap - held keys went from 20 to 1\n",
+	                false);
+	cr_assert_eq(list.count, 4);
+	cr_expect_not(stored_is_within_loss(&list.items[0], &list.items[1]));
+	cr_expect(stored_is_within_loss(&list.items[1], &list.items[2]));
+	cr_expect_not(stored_is_within_loss(&list.items[2], &list.items[3]));
+	stored_list_release(&list);
+}
