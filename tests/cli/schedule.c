@@ -146,6 +146,7 @@ Test(schedule, says_when_the_jobs_will_remove_more)
 	run(RUN_ARGV(SCHEDULE), 0, "created");
 	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "after 7h instead of 7d");
 	run(RUN_ARGV(SCHEDULE, "--keep-weekly", "4"), 0, "configured");
+	run(RUN_ARGV(SCHEDULE, "--schedule", "0 * * * *", "--dry-run"), 0, "after 7h instead of 7d");
 	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "it keeps 3 + 4 weekly instead of 7 + 4 weekly");
 	json_set(kept.objects, CRON_JOB, NULL);
 	run(RUN_ARGV(SCHEDULE), 0, "the claim exists already");

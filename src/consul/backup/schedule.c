@@ -305,6 +305,15 @@ static int64_t time_for(const cJSON *cron_job, int64_t runs, int64_t now_s)
 	return oldest > 0 ? newest - oldest : 0;
 }
 
+/* Whether count periods keep what so many runs in span_s have kept, or at least one snapshot of each day. */
+static bool covers(enum keep_period period, int64_t count, int64_t span_s, int64_t runs)
+{
+	static const int64_t days[KEEP_PERIODS] = { [KEEP_DAILY] = 1, [KEEP_WEEKLY] = 7, [KEEP_MONTHLY] = 30 };
+	const int64_t period_s = days[period] * 24 * 3600;
+
+	return count * period_s >= span_s && (period == KEEP_DAILY || runs * period_s <= span_s);
+}
+
 void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old_claim, int64_t now_s,
                             struct strv *sentences)
 {
@@ -313,16 +322,16 @@ void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old
 	const int64_t span_before = time_for(last, before.keep, now_s), span = time_for(wanted, after.keep, now_s);
 	_cleanup_free_ char *kept_before = schedule_kept_text(&before), *kept = schedule_kept_text(&after);
 	_cleanup_free_ char *age_before = clock_format_age(span_before), *age = clock_format_age(span);
-	bool keeps_fewer = after.keep < before.keep, has_periods = false;
+	bool keeps_fewer = after.keep < before.keep, is_covered = false;
 
 	for (enum keep_period period = 0; period < KEEP_PERIODS; period++) {
 		keeps_fewer |= after.periods[period] < before.periods[period];
-		has_periods |= after.periods[period] > 0;
+		is_covered |= covers(period, after.periods[period], span_before, before.keep);
 	}
 	if (keeps_fewer)
 		strv_addf(sentences, "the next job removes older snapshots: it keeps %s instead of %s", kept,
 		          kept_before);
-	else if (!has_periods && span > 0 && span * 2 <= span_before)
+	else if (!is_covered && span > 0 && span * 2 <= span_before)
 		strv_addf(sentences,
 		          "the jobs will remove a snapshot after %s instead of %s; --keep-daily keeps older ones", age,
 		          age_before);
