@@ -29,6 +29,16 @@ static bool is_harmless(const char *key, const char *value)
 	return str_is_one_of(key, harmless) || str_ends_with(key, "_file") || str_ends_with(key, "_path");
 }
 
+/* Without quotes rclone ends a value at a colon, but the rest of a URL would stand in the CronJob all the same. */
+static char *value_at(const char *text)
+{
+	const size_t length = strcspn(text, ",:");
+
+	if (*text == '"' || *text == '\'')
+		return xstrndup(text + 1, strcspn(text + 1, "\"'"));
+	return xstrndup(text, str_starts_with(text + length, "://") ? strcspn(text, ",") : length);
+}
+
 /* Each ",KEY=" counts, also in quotes or in the path. */
 static int check_settings(const char *remote, const char *option, struct err *err)
 {
@@ -38,8 +48,7 @@ static int check_settings(const char *remote, const char *option, struct err *er
 
 		if (*end++ != '=')
 			continue;
-		value = *end == '"' || *end == '\'' ? xstrndup(end + 1, strcspn(end + 1, "\"'"))
-		                                    : xstrndup(end, strcspn(end, ",:"));
+		value = value_at(end);
 		if (is_harmless(key, value))
 			continue;
 		err_set(err, ERR_USAGE, "%s: keep keys and passwords in the Secret of --remote-secret", option);
