@@ -32,13 +32,14 @@ const struct option deploy_option_table[] = {
 	DEPLOY_OPTION(image, OPTION_STRING, "image", .key = "image", .value_name = "IMAGE",
 	              .help = "Container image of the servers, or only its version (1.21). Default: " MANIFEST_IMAGE
 	                      " for a new cluster, otherwise no change."),
-	DEPLOY_OPTION(acls, OPTION_FLAG, "acls", .key = "acls",
-	              .help = "Enable ACLs: requests need a token. The management token is stored in the Secret "
-	                      "NAME-acl-bootstrap, where the other commands find it. In a running cluster requests "
-	                      "without a token are still allowed, until --acl-default-policy deny."),
+	DEPLOY_OPTION(
+	    acls, OPTION_FLAG, "acls", .key = "acls",
+	    .help =
+	        "Enable ACLs: requests need a token. The Secret NAME-acl-bootstrap gets the management token, for the "
+	        "other commands. A running cluster allows requests without a token until --acl-default-policy deny."),
 	DEPLOY_OPTION(mesh, OPTION_FLAG, "mesh", .key = "mesh",
-	              .help = "Enable the service mesh: Consul's CA for services and client agents, and the gRPC ports "
-	                      "for consul-dataplane. In a running cluster all servers restart, one at a time."),
+	              .help = "Enable the service mesh: Consul's CA for services and client agents, and gRPC ports for "
+	                      "consul-dataplane. Running servers restart, one at a time."),
 	DEPLOY_OPTION(metrics, OPTION_FLAG, "metrics", .key = "metrics",
 	              .help = "Enable metrics for Prometheus: see `kubectl consul explain monitoring`. In a running "
 	                      "cluster all servers restart, one at a time."),
@@ -60,8 +61,8 @@ const struct option deploy_option_table[] = {
 	              .help = "Only print the objects, as yaml, json, or name. For a new cluster this includes its "
 	                      "keys and tokens. Existing Secrets are left out."),
 	DEPLOY_OPTION(secrets, OPTION_CHOICE, "secrets", .choices = secrets_choices, .default_text = "all",
-	              .help = "For GitOps. none, with -o: print the same objects each time, without keys. only: create "
-	                      "and renew the keys. See `kubectl consul explain gitops`."),
+	              .help = "For GitOps. none: -o prints the same objects each time, without keys. only: create and "
+	                      "renew the keys. See `kubectl consul explain gitops`."),
 	DEPLOY_OPTION(wait, OPTION_FLAG, "wait", .default_text = "true",
 	              .help = "Wait until all servers are voting, then show their health. Without --timeout, it goes "
 	                      "on while the servers make progress. Running servers are only replaced with --wait."),
@@ -73,25 +74,21 @@ const struct option deploy_option_table[] = {
 	              .help = "Encrypt RPC and the HTTP API: the default for a new cluster. In a running cluster all "
 	                      "servers are replaced three times, one at a time."),
 	DEPLOY_OPTION(no_tls, OPTION_FLAG, "no-tls", .help = "Do not encrypt RPC and the HTTP API."),
-	DEPLOY_OPTION(
-	    acl_default_policy, OPTION_CHOICE, "acl-default-policy", .key = "aclDefaultPolicy",
-	    .choices = policy_choices,
-	    .help =
-	        "What Consul does with requests that no ACL rule covers, such as those without a token: deny (the "
-	        "default for a new cluster) or allow. Enables ACLs. To change it, all servers restart, one at a time."),
+	DEPLOY_OPTION(acl_default_policy, OPTION_CHOICE, "acl-default-policy", .key = "aclDefaultPolicy",
+	              .choices = policy_choices,
+	              .help = "For requests without a token or a rule: deny (default for a new cluster) or allow. "
+	                      "Enables ACLs. A change restarts the servers, one at a time."),
 	DEPLOY_OPTION(reset_acls, OPTION_FLAG, "reset-acls",
-	              .help =
-	                  "Create another management token if it was lost, by Consul's documented reset of the ACL "
-	                  "bootstrap: a file in the leader's data directory, by pods/exec. Other tokens stay valid."),
+	              .help = "Create another management token if it was lost, by Consul's reset of the ACL bootstrap, "
+	                      "which needs pods/exec. Other tokens stay valid."),
 	DEPLOY_OPTION(authority.certificate, OPTION_STRING, "tls-ca-cert", .value_name = "FILE",
 	              .complete = COMPLETE_FILE,
-	              .help = "Certificate (PEM) of your own CA, which signs the servers' certificate. By default "
-	                      "deploy creates a CA."),
+	              .help = "Certificate (PEM) of your own CA for the servers. Default: a new CA."),
 	DEPLOY_OPTION(authority.key, OPTION_STRING, "tls-ca-key", .value_name = "FILE", .complete = COMPLETE_FILE,
 	              .help = "Unencrypted private key (PEM) of that CA. It signs, and is not stored."),
 	DEPLOY_OPTION(cluster_domain, OPTION_STRING, "cluster-domain", .key = "clusterDomain", .value_name = "DOMAIN",
-	              .help = "DNS domain of the Kubernetes cluster, for the names in the servers' certificate. "
-	                      "Default: " CERTIFICATE_DOMAIN " for a new cluster. `rotate certs` changes it later."),
+	              .help = "DNS domain of Kubernetes, for the names in the servers' certificate. Default for a new "
+	                      "cluster: " CERTIFICATE_DOMAIN ". `rotate certs` changes it."),
 
 	DEPLOY_OPTION(
 	    files, OPTION_LIST, "filename", .heading = "Your own files, and other options", .letter = 'f',
@@ -101,10 +98,9 @@ const struct option deploy_option_table[] = {
 	DEPLOY_OPTION(recursive, OPTION_FLAG, "recursive", .letter = 'R',
 	              .help = "Also read the directories inside the directories of -f."),
 	DEPLOY_OPTION(config_path, OPTION_STRING, "set-config", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help =
-	                  "Additional Consul settings for the servers, in HCL or JSON: a file, - for standard input, "
-	                  "or the settings themselves ('log_level = \"DEBUG\"'). They replace those that were given "
-	                  "before; {} removes them. Consul checks them first. Servers are replaced one at a time."),
+	              .help = "More Consul settings, in HCL or JSON: a file, - for standard input, or text ('log_level "
+	                      "= \"DEBUG\"'). They replace those given before; {} removes them. Consul checks them "
+	                      "first; servers restart one at a time."),
 	DEPLOY_OPTION(show_values, OPTION_CHOICE, "show-values", .choices = show_choices, .default_text = "false",
 	              .bare_text = "true",
 	              .help = "Only print the values of the cluster, as a file for --values. With =all also its number "
@@ -112,13 +108,13 @@ const struct option deploy_option_table[] = {
 	DEPLOY_OPTION(values_schema, OPTION_FLAG, "values-schema",
 	              .help = "Only print the JSON schema of a values file, for editors."),
 	DEPLOY_OPTION(yes, OPTION_FLAG, "yes", .letter = 'y',
-	              .help = "Do not ask before servers, or settings of users and other tools, are removed."),
+	              .help = "Do not ask before removing servers, or what users and tools have set."),
 	DEPLOY_OPTION(datacenter, OPTION_STRING, "datacenter", .key = "datacenter", .value_name = "NAME",
 	              .help =
 	                  "Name of the Consul datacenter. Default: " MANIFEST_DATACENTER ". Cannot be changed later."),
 	DEPLOY_OPTION(license_path, OPTION_STRING, "license-file", .value_name = "FILE", .complete = COMPLETE_FILE,
-	              .help = "File with the license of Consul Enterprise. It is stored in the Secret NAME-license. To "
-	                      "renew the license, give the new file: no server restarts."),
+	              .help = "File with the license of Consul Enterprise, for the Secret NAME-license. To renew the "
+	                      "license, give the new file: no server restarts."),
 	DEPLOY_OPTION(license_secret, OPTION_STRING, "license-secret", .key = "licenseSecret", .value_name = "NAME",
 	              .help = "Your own Secret that has this license under the key \"" MANIFEST_KEY_LICENSE "\"."),
 	DEPLOY_OPTION(force_conflicts, OPTION_FLAG, "force-conflicts",
@@ -393,8 +389,8 @@ int deploy_options_read(const struct cmd_context *context, struct deploy_options
 		if (take_file(context, ret_options, &words, err) < 0)
 			return -1;
 		whole.words = &words;
-		whole.options = ret_options;
 	}
+	whole.options = ret_options;
 	ret_options->mode = mode_of(&whole);
 	ret_options->wants_tls = tls_wanted(&whole);
 	ret_options->wants_mesh = wanted_flag(&whole, "mesh");
