@@ -69,7 +69,7 @@ int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *p
 		return 0;
 	if (err->kind != ERR_REFUSED && err->kind != ERR_FORBIDDEN)
 		return err_wrap(err, "cannot renew the certificate");
-	if (deploy_only_shows(run->options))
+	if (deploy_only_shows(run->options) || !run->options->wait)
 		cmd_notify(run->context, "Warning: the certificate is due, and cannot be renewed now: %s",
 		           err->message);
 	err_release(err);
