@@ -188,15 +188,13 @@ static const char *rpc_path(const struct cluster_state *state, enum rpc_file fil
 	return file == RPC_LEAF ? pairs[0].leaf : pairs[0].authorities;
 }
 
-/* NULL unless the values name the Secret: `rotate` keeps the ConfigMap right for the usual one. */
+/* Also for the usual Secret: to wait for its renewer would cost a round trip. */
 static const struct kube_call *published_of(struct kube_batch *batch, const struct cluster_state *state)
 {
 	const char *secret = encryption_tls_secret(&state->set);
-	_cleanup_free_ char *usual = xasprintf("%s-tls", state->set.name);
 	_cleanup_free_ char *name = xasprintf("%s" AUTHORITY_CONFIGMAP_SUFFIX, state->set.name);
 
-	return secret && !str_equal(secret, usual) ? object_of(batch, state, &(struct tls_source){ .name = name })
-	                                           : NULL;
+	return secret ? object_of(batch, state, &(struct tls_source){ .name = name }) : NULL;
 }
 
 static const struct kube_call *secret_of(struct kube_batch *batch, const struct cluster_state *state)
@@ -338,14 +336,15 @@ static void take_renewer(struct kube_batch *batch, struct cluster_state *state)
 	const struct kube_call *secret = secret_of(batch, state), *published = published_of(batch, state);
 	const char *bundle = published ? json_string_at(published->json, "data|" MANIFEST_KEY_AUTHORITY) : NULL;
 	struct certificates *certs = &state->diagnostics.certs;
+	_cleanup_free_ char *usual = xasprintf("%s-tls", state->set.name);
 	_cleanup_secret_ char *leaf = NULL;
 	_cleanup_err_ struct err reason = ERR_INIT;
 
 	if (secret && secret->json && !err_is_set(&secret->err))
 		certs->renewer = tls_secret_renewer(secret->json);
-	else if (published)
+	else if (secret && !str_equal(encryption_tls_secret(&state->set), usual))
 		certs->renewer = "another tool";
-	if (secret && bundle && !err_is_set(&certs->unusable) &&
+	if (secret && bundle && certs->renewer && manifest_is_ours(published->json) && !err_is_set(&certs->unusable) &&
 	    secret_text(secret->json, MANIFEST_KEY_CERTIFICATE, &leaf, &reason) == 0 && leaf)
 		certs->publishes_other_authority = certificate_verify(leaf, bundle, CERTIFICATE_ANY_TIME, &reason) < 0;
 }
