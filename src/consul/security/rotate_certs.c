@@ -340,6 +340,7 @@ static int load(const struct renew_state *state, const struct renew_order *order
 	const bool wants_new =
 	    request->new_authority || request->cluster_domain || request->added || (order->settled && !order->begun);
 	_cleanup_free_ char *name = secret_name(order);
+	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
 
 	if (wants_new && !request->only_loads) {
 		err_set(err, ERR_REFUSED, "%s renews secret/%s%s", state->renewer, name,
@@ -349,6 +350,10 @@ static int load(const struct renew_state *state, const struct renew_order *order
 	}
 	if (err_is_set(&state->unusable))
 		return err_set(err, ERR_REFUSED, "the servers cannot use secret/%s: %s", name, state->unusable.message);
+	if (certificate_read(state->certificate, &certificate, err) < 0)
+		return -1;
+	if (certificate.not_after < order->now_s)
+		return err_set(err, ERR_REFUSED, "the servers cannot use secret/%s: its certificate has expired", name);
 	*step = (struct renew_step){ .kind = order->settled ? RENEW_DONE : RENEW_SETTLE };
 	return 0;
 }
