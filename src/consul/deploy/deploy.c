@@ -422,6 +422,7 @@ static int plan_former(struct kube_client *client, const struct deploy_request *
 	/* Only servers that run get a certificate without some names, and only the former values tell which. */
 	bool renames = request->values && names && !cJSON_Compare(names, json_get(request->values, VALUES_NAMES), true);
 	bool adopts = existing->state == DEPLOY_ORPHANED, waits = adopts || request->needs_servers || renames;
+	const struct apply_object *set;
 
 	plan->former = (struct deploy_recreate){
 		.summary = summary_of(request, existing),
@@ -441,8 +442,9 @@ static int plan_former(struct kube_client *client, const struct deploy_request *
 		         "allow list on controllerrevisions)");
 	if (plan_existing(client, waits ? &as_it_was : request, existing, deadline_ms, plan, err) < 0)
 		return -1;
-	if (existing->has_old_pods)
-		manifest_set_rolling(deploy_plan_set(plan)->json, false);
+	set = deploy_plan_set(plan);
+	if (set && existing->has_old_pods)
+		manifest_set_rolling(set->json, false);
 	plan->unfinished |= waits || has_other_volumes(request, &existing->data) ||
 	                    (request->replicas && request->replicas != json_int_at(existing->set, "spec.replicas", 1));
 	return 0;
