@@ -199,6 +199,7 @@ static const char *const of_one_run[] = {
 	"diff",
 	"dry-run",
 	"output",
+	"secrets",
 	"print-client",
 	"wait",
 	"snapshot",

@@ -266,7 +266,7 @@ static void write_reset_file(void *context, const struct exec_request *request, 
 
 	(void)answer;
 	/* It counts on the leader only. */
-	secrets->reset = str_equal(request->pod, "consul-0") && str_ends_with(request->command, " sh 11");
+	secrets->reset = str_equal(request->pod, "consul-0") && str_ends_with(request->command, " sh 11 /consul/data");
 }
 
 /* ----------------------------------------------------------------------------------------- keyring */

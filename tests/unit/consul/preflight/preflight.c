@@ -29,8 +29,9 @@ static void try_rows(const struct row *rows, size_t count)
 
 Test(preflight, a_new_cluster_without_a_problem)
 {
-	static const char *const names[] = { "namespace", "permissions",  "storage class", "leftover claims",
-		                             "owner",     "pod security", "nodes",         "image" };
+	static const char *const names[] = { "namespace",       "permissions", "storage class",
+		                             "leftover claims", "owner",       "pod security",
+		                             "nodes",           "network",     "image" };
 	static const struct preflight_case usual = { 0 };
 	struct preflight_scene scene;
 
@@ -92,8 +93,8 @@ Test(preflight, all_problems_are_told_at_once)
 		.trial = "violates PodSecurity",
 		.live_service = "{'metadata':{'labels':{'app.kubernetes.io/managed-by':'Helm'}}}",
 	};
-	static const enum preflight_outcome outcomes[] = { FINE,    PROBLEM, PROBLEM, PROBLEM,
-		                                           PROBLEM, PROBLEM, PROBLEM, NOTE };
+	static const enum preflight_outcome outcomes[] = { FINE,    PROBLEM, PROBLEM, PROBLEM, PROBLEM,
+		                                           PROBLEM, PROBLEM, FINE,    NOTE };
 	struct preflight_scene scene;
 
 	scene_run(&scene, &how);
@@ -110,11 +111,11 @@ Test(preflight, nothing_readable_is_unknown_and_no_problem)
 		                                   .claims = "403",
 		                                   .pods = "403",
 		                                   .nodes = "403",
+		                                   .policies = "403",
 		                                   .reviews = "403",
 		                                   .trial = "403" };
-	static const enum preflight_outcome outcomes[] = {
-		UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN, FINE, FINE, UNKNOWN, FINE
-	};
+	static const enum preflight_outcome outcomes[] = { UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN, FINE,
+		                                           FINE,    UNKNOWN, UNKNOWN, FINE };
 	struct preflight_scene scene;
 
 	scene_run(&scene, &how);

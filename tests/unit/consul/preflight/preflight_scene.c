@@ -146,6 +146,8 @@ static void answer_any(void *context, const struct apiserver_request *request, s
 		answer_list(how, answer, or_else(how->pods, ""));
 	else if (str_ends_with(path, "/nodes"))
 		answer_list(how, answer, or_else(how->nodes, usual_nodes));
+	else if (str_ends_with(path, "/networkpolicies"))
+		answer_list(how, answer, or_else(how->policies, ""));
 	else if (str_equal(path, "/apis/policy/v1"))
 		answer_text(answer, "{'kind':'APIResourceList','resources':[]}");
 	else

@@ -19,6 +19,7 @@ struct preflight_case {
 	const char *claims;
 	const char *pods;
 	const char *nodes;
+	const char *policies;
 	const char *user;       /* who asks, as a SelfSubjectReview tells; NULL: the server has no such thing */
 	const char *denied;     /* "create configmaps, get pods/exec": what reviews say no to */
 	const char *reviews;    /* "403": reviews are refused */

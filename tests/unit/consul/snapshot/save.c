@@ -501,7 +501,7 @@ Test(backup, nothing_is_overwritten)
 	for (size_t i = 0; i < 2; i++) {
 		cr_assert_eq(world.err.kind, ERR_CONFIG);
 		cr_assert(str_ends_with(world.err.message, "/backup.tgz already exists"), "%s", world.err.message);
-		expect_hint("choose another file name");
+		expect_hint("the file was not overwritten: choose another name");
 		cr_assert_eq(count_files(), 1);
 		cr_assert_eq(save(VIA_TUNNEL), -1);
 	}
