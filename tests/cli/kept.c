@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "support/cluster.h"
+#include <criterion/criterion.h>
+
+#include "cli.h"
 #include "util/base64.h"
 #include "util/json.h"
 #include "util/mem.h"
@@ -57,9 +59,36 @@ static void take_lease_over(struct kept *kept)
 	new_version(kept, lease);
 }
 
+/* RFC 7396. */
+static void merge(cJSON *target, const cJSON *patch)
+{
+	JSON_FOR_EACH (item, patch) {
+		if (cJSON_IsObject(item) && !json_get(target, item->string))
+			json_set(target, item->string, cJSON_CreateObject());
+		if (cJSON_IsObject(item))
+			merge(json_member(target, item->string), item);
+		else
+			json_set(target, item->string, cJSON_IsNull(item) ? NULL : cJSON_Duplicate(item, true));
+	}
+}
+
+static cJSON *written(const struct kept *kept, const struct apiserver_request *request)
+{
+	_cleanup_free_ char *type = apiserver_request_header(request, "Content-Type");
+	_cleanup_json_ cJSON *body = cJSON_Parse(request->body);
+	const cJSON *before = json_get(kept->objects, request->path);
+	cJSON *object;
+
+	if (!kept->merges || !before || !str_equal(type, "application/merge-patch+json"))
+		return TAKE(body);
+	object = cJSON_Duplicate(before, true);
+	merge(object, body);
+	return object;
+}
+
 static void answer_write(struct kept *kept, const struct apiserver_request *request, struct http_answer *answer)
 {
-	cJSON *object = cJSON_Parse(request->body);
+	cJSON *object = written(kept, request);
 	_cleanup_free_ char *path = str_equal(request->method, "POST")
 	                                ? xasprintf("%s/%s", request->path, json_string_at(object, "metadata.name"))
 	                                : xstrdup(request->path);
@@ -142,7 +171,8 @@ static bool is_selected(const cJSON *object, const char *selector)
 
 void kept_answer_list(void *context, const struct apiserver_request *request, struct http_answer *answer)
 {
-	static const char *const whole[] = { "pods", "persistentvolumeclaims", "poddisruptionbudgets", NULL };
+	static const char *const whole[] = { "pods", "persistentvolumeclaims", "poddisruptionbudgets",
+		                             "networkpolicies", NULL };
 	const char *selector = strstr(request->query, "labelSelector=");
 	struct kept *kept = context;
 	cJSON *items = cJSON_CreateArray();
@@ -197,4 +227,48 @@ size_t kept_patches(const struct kept *kept)
 		count += str_equal(request->method, "PATCH") && !strstr(request->query, "dryRun=All");
 	}
 	return count;
+}
+
+void kept_put_tls(struct kept *kept, const char *name, cJSON *metadata, const struct pki_pair *pair,
+                  const char *authority)
+{
+	_cleanup_free_ char *path = xasprintf("/api/v1/namespaces/consul/secrets/%s", name);
+	cJSON *secret = json_object("kind", json_string("Secret"), "metadata",
+	                            metadata ? metadata : cJSON_CreateObject(), "stringData",
+	                            json_object("tls.crt", json_string(pair->certificate), "tls.key",
+	                                        json_string(pair->key), "ca.crt", json_string(authority), NULL),
+	                            NULL);
+
+	json_set(json_member(secret, "metadata"), "name", json_string(name));
+	json_set(json_member(secret, "metadata"), "namespace", json_string("consul"));
+	encode_secret(secret);
+	new_version(kept, secret);
+	json_set(kept->objects, path, secret);
+}
+
+char *kept_text(const struct kept *kept)
+{
+	cJSON *objects = cJSON_Duplicate(kept->objects, true);
+
+	json_set(objects, LEASE_PATH, NULL);
+	return json_text_take(objects);
+}
+
+char *kept_output(const char *kubeconfig, const char *const *words, const char *input, int exit_code, const char *text)
+{
+	struct run_result result;
+	char *output;
+
+	run_program(&(struct run_options){ .argv = words, .kubeconfig = kubeconfig, .input = input }, &result);
+	cr_expect(result.exit_code == exit_code && cli_says(&result, text),
+	          "%s: exit code %d, or no \"%s\":\n%.3000s%s", words[0], result.exit_code, text, result.output,
+	          result.error_output);
+	output = xstrdup(result.output);
+	run_result_release(&result);
+	return output;
+}
+
+void kept_expect(const char *kubeconfig, const char *const *words, const char *input, int exit_code, const char *text)
+{
+	free(kept_output(kubeconfig, words, input, exit_code, text));
 }

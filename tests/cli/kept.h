@@ -18,6 +18,7 @@ struct kept {
 	cJSON *objects; /* path -> object */
 	int version;    /* grows with each write that is kept */
 	bool lists;     /* set before kept_start: it answers with kept_answer_list, and objects get a uid */
+	bool merges;    /* a merge patch changes its object, and does not replace it */
 	bool is_slow;   /* the next PATCH of a ServiceAccount takes longer than a Lease waits to be renewed, */
 	bool is_lost;   /* and somebody else takes the Lease over meanwhile */
 	/* Set before kept_start: answers in the place of kept_answer; NULL: none. */
@@ -39,5 +40,15 @@ void kept_answer_list(void *context, const struct apiserver_request *request, st
 
 /* How many PATCHes were no dry run. */
 size_t kept_patches(const struct kept *kept);
+
+/* Stores a Secret of the namespace "consul" with these keys, each left out if NULL. metadata is taken over. */
+void kept_put_tls(struct kept *kept, const char *name, cJSON *metadata, const struct pki_pair *pair, const char *authority);
+
+/* All objects but the Lease, as text: equal if nothing was changed. New string. */
+char *kept_text(const struct kept *kept);
+
+/* Runs the program with input on standard input, and expects its exit code and text. Returns its output, a new string. */
+char *kept_output(const char *kubeconfig, const char *const *words, const char *input, int exit_code, const char *text);
+void kept_expect(const char *kubeconfig, const char *const *words, const char *input, int exit_code, const char *text);
 
 #endif

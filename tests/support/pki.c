@@ -30,15 +30,6 @@ struct pki {
 	long serial;
 };
 
-/* What goes into one certificate. */
-struct request {
-	const char *common_name;
-	const char *organization; /* NULL: none */
-	const char *san;          /* NULL: none */
-	const char *usage;        /* extendedKeyUsage; NULL: an authority */
-	long from_s, until_s;     /* from now */
-};
-
 static void require(int fine, const char *what)
 {
 	if (fine)
@@ -96,7 +87,7 @@ static void add_extension(X509 *certificate, X509 *issuer, int nid, const char *
 }
 
 /* authority NULL: signs itself. */
-static X509 *issue(struct pki *pki, const struct authority *authority, EVP_PKEY *key, const struct request *request)
+static X509 *issue(struct pki *pki, const struct authority *authority, EVP_PKEY *key, const struct pki_request *request)
 {
 	X509 *certificate = X509_new();
 	X509 *issuer = authority ? authority->certificate : certificate;
@@ -135,15 +126,15 @@ static EVP_PKEY *new_key(void)
 
 static void make_authority(struct pki *pki, struct authority *authority, const char *name)
 {
-	struct request request = { .common_name = name, .from_s = -HOUR_S, .until_s = 24 * HOUR_S };
+	struct pki_request request = { .common_name = name, .from_s = -HOUR_S, .until_s = 24 * HOUR_S };
 
 	authority->key = new_key();
 	authority->certificate = issue(pki, NULL, authority->key, &request);
 	authority->pem = certificate_pem(authority->certificate);
 }
 
-static void make_pair(struct pki *pki, const struct authority *authority, EVP_PKEY *key, const struct request *request,
-                      struct pki_pair *ret_pair)
+static void make_pair(struct pki *pki, const struct authority *authority, EVP_PKEY *key,
+                      const struct pki_request *request, struct pki_pair *ret_pair)
 {
 	X509 *certificate = issue(pki, authority, key, request);
 
@@ -155,12 +146,12 @@ static void make_pair(struct pki *pki, const struct authority *authority, EVP_PK
 static void make_clients(struct pki *pki)
 {
 	EVP_PKEY *key = new_key();
-	struct request good = { .common_name = "tester",
-		                .organization = "testers",
-		                .usage = "clientAuth",
-		                .from_s = -HOUR_S,
-		                .until_s = 24 * HOUR_S };
-	struct request expired = good;
+	struct pki_request good = { .common_name = "tester",
+		                    .organization = "testers",
+		                    .usage = "clientAuth",
+		                    .from_s = -HOUR_S,
+		                    .until_s = 24 * HOUR_S };
+	struct pki_request expired = good;
 
 	expired.from_s = -48 * HOUR_S;
 	expired.until_s = -24 * HOUR_S;
@@ -191,14 +182,14 @@ static void make_servers(struct pki *pki, const char *names)
 {
 	_cleanup_free_ char *san = server_san(names);
 	EVP_PKEY *key = new_key();
-	struct request good = {
+	struct pki_request good = {
 		.common_name = "apiserver",
 		.san = san,
 		.usage = "serverAuth",
 		.from_s = -HOUR_S,
 		.until_s = (364 * 24 + 12) * HOUR_S, /* a year at first, as those of `deploy` */
 	};
-	struct request expired = good, other_name = good;
+	struct pki_request expired = good, other_name = good;
 
 	expired.from_s = -48 * HOUR_S;
 	expired.until_s = -24 * HOUR_S;
@@ -230,10 +221,8 @@ static void release_authority(struct authority *authority)
 
 static void release_pairs(struct pki_pair *pairs, size_t count)
 {
-	for (size_t i = 0; i < count; i++) {
-		free(pairs[i].certificate);
-		free(pairs[i].key);
-	}
+	for (size_t i = 0; i < count; i++)
+		pki_pair_release(&pairs[i]);
 }
 
 void pki_free(struct pki *pki)
@@ -276,4 +265,33 @@ const struct pki_pair *pki_server(const struct pki *pki, enum pki_server kind)
 const char *pki_encrypted_key(const struct pki *pki)
 {
 	return pki->encrypted_key;
+}
+
+struct pki_pair pki_issue(const struct pki_pair *by, const struct pki_request *request)
+{
+	struct pki counter = { 0 };
+	struct authority authority = { 0 };
+	struct pki_pair pair;
+	EVP_PKEY *key = new_key();
+
+	if (by) {
+		BIO *certificate = BIO_new_mem_buf(by->certificate, -1), *its_key = BIO_new_mem_buf(by->key, -1);
+
+		authority.certificate = PEM_read_bio_X509(certificate, NULL, NULL, NULL);
+		authority.key = PEM_read_bio_PrivateKey(its_key, NULL, NULL, NULL);
+		require(authority.certificate && authority.key, "reading the authority");
+		BIO_free(certificate);
+		BIO_free(its_key);
+	}
+	make_pair(&counter, by ? &authority : NULL, key, request, &pair);
+	release_authority(&authority);
+	EVP_PKEY_free(key);
+	return pair;
+}
+
+void pki_pair_release(struct pki_pair *pair)
+{
+	free(pair->certificate);
+	free(pair->key);
+	*pair = (struct pki_pair){ 0 };
 }

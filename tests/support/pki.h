@@ -42,4 +42,17 @@ const struct pki_pair *pki_server(const struct pki *pki, enum pki_server kind);
 /* The good client's key, encrypted with a pass phrase. */
 const char *pki_encrypted_key(const struct pki *pki);
 
+/* What goes into one certificate. */
+struct pki_request {
+	const char *common_name;
+	const char *organization; /* NULL: none */
+	const char *san;          /* NULL: none */
+	const char *usage;        /* extendedKeyUsage; NULL: an authority */
+	long from_s, until_s;     /* from now */
+};
+
+/* A certificate with a new key, outside any pki. by NULL: it signs itself. The caller releases the pair. */
+struct pki_pair pki_issue(const struct pki_pair *by, const struct pki_request *request);
+void pki_pair_release(struct pki_pair *pair);
+
 #endif

@@ -142,6 +142,77 @@ Test(assess_encryption, a_rotation_that_is_not_finished)
 	sample_expect(&snapshot, "HEALTHY");
 }
 
+Test(assess_encryption, a_short_lived_certificate_is_warned_of_in_its_last_quarter)
+{
+	for (int64_t days = 3; days < 20; days++) {
+		struct cluster_state snapshot;
+		struct encryption encryption;
+
+		sample_init(&snapshot, 3);
+		present_all(&snapshot, days);
+		ARRAY_FOR_EACH (server, snapshot.servers, snapshot.server_count)
+			server->view.certificate.not_before = server->view.certificate.not_after - 20 * DAY;
+		encryption_of(&snapshot, &encryption);
+		cr_expect_eq(encryption.warning_days, 5);
+		sample_expect(&snapshot, days < 5 ? "HEALTHY certificate-expires" : "HEALTHY");
+	}
+}
+
+/* Three servers of deploy present a certificate with so many days left, and their Secret has one with 364. */
+static void renew_secret(struct cluster_state *snapshot, int64_t days)
+{
+	struct certificates *certs = &snapshot->diagnostics.certs;
+
+	sample_init(snapshot, 3);
+	make_ours(snapshot, true);
+	present_all(snapshot, days);
+	*ARRAY_PUSH(certs->items, certs->count) = (struct cert_in_use){
+		.certificate = { .known = true,
+		                 .not_before = SAMPLE_NOW - DAY,
+		                 .not_after = SAMPLE_NOW + 364 * DAY + 1 },
+		.is_leaf = true,
+		.uses = 1u << CERT_USE_RPC | 1u << CERT_USE_HTTPS,
+		.place = xstrdup("tls.crt of secret/consul-tls"),
+	};
+	certs->renewer = "cert-manager";
+}
+
+Test(assess_encryption, a_secret_that_is_newer_than_what_servers_present)
+{
+	static const char cause[] =
+	    "tls.crt of secret/consul-tls is newer, and valid until 2024-11-12, but has not been loaded";
+	static const char command[] = "kubectl consul rotate certs -n ns";
+	struct cluster_state snapshot;
+
+	renew_secret(&snapshot, 364);
+	sample_expect(&snapshot, "HEALTHY");
+	renew_secret(&snapshot, 100);
+	expect_finding(&snapshot, "certificate-not-loaded",
+	               "consul-0, consul-1 and consul-2 still present an older certificate", cause, command,
+	               "HEALTHY certificate-not-loaded");
+	renew_secret(&snapshot, 12);
+	expect_finding(&snapshot, "certificate-expires", NULL, cause, command, "HEALTHY certificate-expires");
+	renew_secret(&snapshot, -1);
+	expect_finding(&snapshot, "certificate-expired", NULL, cause, command, "DEGRADED certificate-expired");
+	/* Loading it would do harm. */
+	renew_secret(&snapshot, 100);
+	err_set(&snapshot.diagnostics.certs.unusable, ERR_INVALID, "its key does not fit");
+	expect_finding(&snapshot, "certificate-unusable", NULL, "its key does not fit",
+	               "kubectl consul explain certificate-unusable", "DEGRADED certificate-unusable");
+}
+
+Test(assess_encryption, a_late_issuer_is_not_answered_with_rotate)
+{
+	struct cluster_state snapshot;
+
+	sample_init(&snapshot, 3);
+	make_ours(&snapshot, true);
+	present_all(&snapshot, 12);
+	snapshot.diagnostics.certs.renewer = "cert-manager";
+	expect_finding(&snapshot, "certificate-expires", NULL, NULL, "kubectl consul explain certificate-expires",
+	               "HEALTHY certificate-expires");
+}
+
 Test(assess_encryption, a_certificate_must_name_a_server_if_hostnames_are_verified)
 {
 	static const struct {

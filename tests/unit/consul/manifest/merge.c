@@ -210,3 +210,21 @@ Test(keep, an_apply_is_predicted_by_who_owns_what)
 
 	cr_expect(cJSON_Compare(json_at(result, "spec.template.spec"), expected, true), "%s", text);
 }
+
+/* A tool that applies on the client owns the defaults, too. */
+Test(keep, defaults_are_not_listed_as_edits)
+{
+	static const char others[] =
+	    "{'f:dnsPolicy':{},'f:restartPolicy':{},'f:schedulerName':{},'f:securityContext':{}}";
+	_cleanup_json_ cJSON *wanted = set_of("{'a':1}", NULL, NULL);
+	_cleanup_json_ cJSON *live = set_of(
+	    "{'a':1,'dnsPolicy':'ClusterFirst','restartPolicy':'Always','schedulerName':'mine','securityContext':{}}",
+	    "{'f:a':{}}", others);
+	_cleanup_strv_ struct strv losses = STRV_INIT, kept = STRV_INIT;
+
+	cJSON_Delete(merge_user_fields(&(struct merge){ .before = wanted, .losses = &losses, .kept = &kept }, "set/x",
+	                               wanted, live));
+	cr_assert_eq(kept.count, 1);
+	cr_expect_str_eq(kept.items[0], "set/x: spec.template.spec.schedulerName \"mine\"");
+	cr_expect_eq(losses.count, 0);
+}

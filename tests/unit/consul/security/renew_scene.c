@@ -91,6 +91,9 @@ static int fake_read(void *context, struct renew_state *ret_state, struct err *e
 	ret_state->authority.key = xstrdup_null(fake->secrets.authority.key);
 	ret_state->next.certificate = xstrdup_null(fake->secrets.next.certificate);
 	ret_state->next.key = xstrdup_null(fake->secrets.next.key);
+	ret_state->renewer = fake->secrets.renewer;
+	if (err_is_set(&fake->secrets.unusable))
+		err_copy(&ret_state->unusable, &fake->secrets.unusable);
 	return 0;
 }
 

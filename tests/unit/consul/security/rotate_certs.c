@@ -515,3 +515,53 @@ Test(renew, names_are_added_and_dropped_and_a_new_authority_keeps_them)
 	cr_expect_not(certificate_has_name(&certificate, "a.example"));
 	fake_stop(&fake);
 }
+
+/* --------------------------------------------------------------------------- a Secret that another tool renews */
+
+static const struct renew_request asked = { .datacenter = "dc1" };
+
+Test(renew, the_secret_of_another_tool_is_only_overwritten_by_force)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	fake.secrets.renewer = "cert-manager";
+	expect_refused(&fake, &asked, ERR_REFUSED, "cert-manager renews secret/consul-tls");
+	expect_refused(&fake, &another, ERR_REFUSED, "cert-manager renews secret/consul-tls");
+	cr_expect_eq(fake.writes + fake.reloads, 0);
+	expect_fine(&fake, &(struct renew_request){ .datacenter = "dc1", .overwrites = true });
+	expect_settled(&fake);
+	cr_expect_eq(fake.writes, 1);
+	fake_stop(&fake);
+}
+
+Test(renew, the_renewal_of_another_tool_is_loaded_if_servers_can_use_it)
+{
+	struct fake fake;
+
+	fake_start(&fake, 20);
+	fake.secrets.renewer = "another tool";
+	replace_string(&fake.secrets.certificate, fake_issue(&fake_authority, 1));
+	expect_refused(&fake, &asked, ERR_REFUSED, "its certificate has expired");
+	replace_string(&fake.secrets.certificate, fake_issue(&fake_authority, 30));
+	err_set(&fake.secrets.unusable, ERR_INVALID, "its key does not fit");
+	expect_refused(&fake, &asked, ERR_REFUSED, "the servers cannot use secret/consul-tls: its key does not fit");
+	cr_expect_eq(fake.reloads, 0);
+	err_release(&fake.secrets.unusable);
+	expect_fine(&fake, &asked);
+	expect_settled(&fake);
+	cr_expect_eq(fake.writes, 0);
+	fake_stop(&fake);
+}
+
+Test(renew, an_unusable_certificate_of_deploy_is_replaced_and_not_loaded)
+{
+	struct fake fake;
+
+	fake_start(&fake, 365);
+	replace_string(&fake.secrets.certificate, fake_issue(&fake_authority, 365));
+	err_set(&fake.secrets.unusable, ERR_INVALID, "its key does not fit");
+	expect_fine(&fake, &asked);
+	cr_expect_eq(fake.writes, 1);
+	fake_stop(&fake);
+}

@@ -1,0 +1,184 @@
+/* A file in git as the truth: the render without keys, the keys without the rest, and what a file leaves out. */
+#include "cli.h"
+
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "kept.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/str.h"
+
+#define CORE   "/api/v1/namespaces/consul/"
+#define SET    "/apis/apps/v1/namespaces/consul/statefulsets/consul"
+#define APPLY  RUN_ARGV("deploy", "--values", "-", "--wait=false", "--skip-preflight", "--yes")
+#define DIFF   RUN_ARGV("diff", "--values", "-")
+#define RENDER RUN_ARGV("deploy", "--values", "-", "--secrets=none", "-o", "json", "-n", "consul")
+#define KEYS   RUN_ARGV("deploy", "--values", "-", "--secrets=only", "--wait=false")
+#define SYNC   RUN_ARGV("deploy", "-f", "-", "--wait=false", "--skip-preflight")
+#define VALUES "image: hashicorp/consul:2.1.0\nacls: true\nnetworkPolicy: {}\nsnapshotSchedule: {keep: 3}\n"
+
+static struct kept kept;
+
+static void begin(void)
+{
+	kept = (struct kept){ .lists = true, .merges = true };
+	kept_start(&kept);
+}
+
+static void end(void)
+{
+	kept_end(&kept);
+}
+
+TestSuite(gitops, .init = begin, .fini = end);
+
+static void expect_unchanged(const char *const *words, const char *input, int exit_code, const char *text)
+{
+	_cleanup_free_ char *before = kept_text(&kept), *after = NULL;
+
+	kept_expect(kept.kubeconfig, words, input, exit_code, text);
+	after = kept_text(&kept);
+	cr_expect(str_equal(before, after), "%s has changed an object", words[0]);
+}
+
+Test(gitops, the_render_without_secrets_is_the_same_each_time_and_asks_no_cluster)
+{
+	static const char *const absent[] = { "\"Secret\"", "-----BEGIN", "\"name\": \"consul-ca\"",
+		                              "\"name\": \"consul-snapshots\"" };
+	_cleanup_free_ char *first = kept_output(kept.kubeconfig, RENDER, VALUES, 0, "\"StatefulSet\"");
+	_cleanup_free_ char *second = kept_output(NULL, RENDER, VALUES, 0, "\"CronJob\"");
+
+	cr_expect(str_equal(first, second));
+	cr_expect(strstr(first, "\"NetworkPolicy\""));
+	for (size_t i = 0; i < ARRAY_SIZE(absent); i++)
+		cr_expect_null(strstr(first, absent[i]), "%s", absent[i]);
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=none", "-o", "yaml", "-n", "consul"), NULL, 0,
+	            "no image is given");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=only", "--diff"), NULL, 1, "cannot be used with");
+	kept_expect(kept.kubeconfig, RENDER, "", 1, "the file is empty");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=none", "-n", "consul"), NULL, 1, "give -o yaml");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=none", "-o", "yaml"), NULL, 1, "-n NAMESPACE");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--secrets=only", "-o", "yaml"), NULL, 1,
+	            "cannot be used with -o");
+	cr_expect_eq(apiserver_request_total(kept.server), 0);
+}
+
+static const char *const keys[] = { CORE "secrets/consul-gossip",   CORE "secrets/consul-ca",
+	                            CORE "secrets/consul-tls",      CORE "secrets/consul-acl",
+	                            CORE "secrets/consul-snapshot", CORE "secrets/consul-acl-bootstrap",
+	                            CORE "configmaps/consul-ca",    CORE "persistentvolumeclaims/consul-snapshots" };
+
+/* Their content, as a new string. All must exist, and be safe from pruning. */
+static char *text_of_keys(void)
+{
+	cJSON *all = cJSON_CreateArray();
+
+	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+		const cJSON *object = json_get(kept.objects, keys[i]), *notes = json_at(object, "metadata.annotations");
+
+		cr_expect(json_get(notes, "argocd.argoproj.io/sync-options") &&
+		              json_get(notes, "kustomize.toolkit.fluxcd.io/prune"),
+		          "%s", keys[i]);
+		cJSON_AddItemToArray(all, cJSON_Duplicate(json_get(object, "data"), true));
+	}
+	return json_text_take(all);
+}
+
+Test(gitops, the_keys_are_made_once_and_no_other_object)
+{
+	_cleanup_free_ char *render = kept_output(NULL, RENDER, VALUES, 0, ""), *first = NULL, *second = NULL,
+	                    *set = NULL, *set_after = NULL;
+
+	expect_unchanged(RUN_ARGV("deploy", "--values", "-", "--secrets=only", "--dry-run"), VALUES, 0,
+	                 "secret/consul-gossip created (dry run)");
+	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "After the sync, run this command again");
+	first = text_of_keys();
+	cr_expect_eq((size_t)cJSON_GetArraySize(kept.objects), ARRAY_SIZE(keys) + 1, "the keys and the namespace");
+	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "secret/consul-gossip unchanged");
+	kept_expect(kept.kubeconfig, SYNC, render, 0, "statefulset.apps/consul created");
+	set = json_text(json_get(kept.objects, SET));
+	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "secret/consul-gossip unchanged");
+	second = text_of_keys();
+	set_after = json_text(json_get(kept.objects, SET));
+	cr_expect(str_equal(first, second) && str_equal(set, set_after));
+}
+
+Test(gitops, keys_may_follow_the_sync_but_lost_ones_are_not_replaced)
+{
+	_cleanup_free_ char *render = kept_output(NULL, RENDER, VALUES, 0, "");
+	cJSON *pod;
+
+	kept_expect(kept.kubeconfig, SYNC, render, 0, "statefulset.apps/consul created");
+	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "secret/consul-gossip created");
+	free(text_of_keys());
+	pod = cJSON_Duplicate(json_at(json_get(kept.objects, SET), "spec.template"), true);
+	json_set(json_member(pod, "metadata"), "name", json_string("consul-0"));
+	json_set(json_member(pod, "metadata"), "uid", json_string("pod"));
+	json_set(json_member(pod, "metadata"), "ownerReferences",
+	         cJSON_Parse("[{\"kind\":\"StatefulSet\",\"name\":\"consul\",\"controller\":true}]"));
+	json_set(pod, "status", json_object("phase", json_string("Running"), NULL));
+	json_set(kept.objects, CORE "pods/consul-0", pod);
+	json_set(kept.objects, keys[0], NULL);
+	expect_unchanged(KEYS, VALUES, 4, "consul-gossip");
+}
+
+Test(gitops, the_render_with_keys_warns_of_a_sync)
+{
+	const char *const *print = RUN_ARGV("deploy", "-o", "yaml");
+
+	expect_unchanged(print, NULL, 0, "each render has other keys, so a second sync would replace them");
+	kept_expect(kept.kubeconfig, APPLY, "{}", 0, "created");
+	expect_unchanged(print, NULL, 0, "a sync that prunes may delete them. For GitOps, use --secrets=none");
+}
+
+Test(gitops, diff_lists_what_the_cluster_keeps_after_a_revert)
+{
+	static const char file[] = "acls: true\naclDefaultPolicy: allow\nmetrics: true";
+	_cleanup_free_ char *render =
+	    kept_output(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "-o", "json"), file, 0, "");
+	_cleanup_free_ char *same = NULL, *reverted = NULL;
+
+	kept_expect(kept.kubeconfig, SYNC, render, 0, "created");
+	same = kept_output(kept.kubeconfig, DIFF, file, 0, "no object would change");
+	cr_expect_null(strstr(same, "keeps them"), "%s", same);
+	reverted = kept_output(kept.kubeconfig, DIFF, "acls: true", 0, "the cluster keeps them");
+	cr_expect(strstr(reverted, "aclDefaultPolicy: allow") && strstr(reverted, "metrics: true") &&
+	              !strstr(reverted, "acls:"),
+	          "%s", reverted);
+}
+
+Test(gitops, only_braces_remove_the_stored_values)
+{
+	kept_expect(kept.kubeconfig, APPLY, "service: {type: NodePort}", 0, "created");
+	expect_unchanged(APPLY, "", 1, "the file is empty");
+	expect_unchanged(APPLY, "# service: {type: NodePort}\n", 1, "the file is empty");
+	expect_unchanged(APPLY, "---\n", 1, "the file is empty");
+	expect_unchanged(DIFF, "", 2, "the file is empty");
+	kept_expect(kept.kubeconfig, APPLY, "{}", 0, "service/consul-client configured");
+	cr_expect_str_eq(json_string_at(json_get(kept.objects, CORE "services/consul-client"), "spec.type"),
+	                 "ClusterIP");
+	kept_expect(kept.kubeconfig, APPLY, "", 0, "service/consul-client unchanged");
+}
+
+Test(gitops, a_refused_deploy_does_not_bring_a_cluster_back)
+{
+	kept_expect(kept.kubeconfig, APPLY, "replicas: 1\nstorageSize: 2Gi", 0, "created");
+	json_set(
+	    kept.objects, CORE "persistentvolumeclaims/data-consul-0",
+	    json_object(
+	        "metadata",
+	        json_object("name", json_string("data-consul-0"), "uid", json_string("claim"), "creationTimestamp",
+	                    json_string("2020-01-01T00:00:00Z"), "labels",
+	                    cJSON_Duplicate(json_at(json_get(kept.objects, SET), "spec.selector.matchLabels"), true),
+	                    NULL),
+	        "spec",
+	        cJSON_Parse("{\"storageClassName\":\"slow\",\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}}"),
+	        "status", json_object("phase", json_string("Bound"), NULL), NULL));
+	kept_expect(kept.kubeconfig, RUN_ARGV("uninstall", "--yes"), NULL, 0, "statefulset.apps/consul deleted");
+	expect_unchanged(RUN_ARGV("deploy", "--values", "-", "--yes", "--skip-preflight"), "storageSize: 1Gi", 4,
+	                 "do not shrink");
+	expect_unchanged(RUN_ARGV("deploy", "--values", "-", "--yes", "--skip-preflight"), "storageClass: fast", 4,
+	                 "needs 3 or more servers");
+	kept_expect(kept.kubeconfig, APPLY, "storageSize: 2Gi", 0, "statefulset.apps/consul created");
+}

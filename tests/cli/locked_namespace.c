@@ -1,0 +1,150 @@
+/* A namespace that denies by default: the NetworkPolicies of a values file, and the Role that the preflight prints. */
+#include "cli.h"
+
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "kept.h"
+#include "kube/objects/network_policy.h"
+#include "util/json.h"
+#include "util/mem.h"
+#include "util/yaml.h"
+
+#define POLICIES  "/apis/networking.k8s.io/v1/namespaces/consul/networkpolicies/"
+#define SET       "/apis/apps/v1/namespaces/consul/statefulsets/consul"
+#define APPLY     RUN_ARGV("deploy", "--values", "-", "--wait=false", "--yes")
+#define PREFLIGHT RUN_ARGV("deploy", "--values", "-", "--preflight")
+#define VALUES    "networkPolicy: {clients: [{podSelector: {matchLabels: {app: web}}}]}\n"
+#define SCHEDULE  "snapshotSchedule: {keep: 3}\n"
+
+static struct kept kept;
+
+static void begin(void)
+{
+	kept = (struct kept){ .lists = true };
+	kept_start(&kept);
+	json_set(kept.objects, POLICIES "deny",
+	         cJSON_Parse("{\"metadata\":{\"name\":\"deny\"},\"spec\":{\"podSelector\":{},\"policyTypes\":["
+	                     "\"Ingress\",\"Egress\"]}}"));
+}
+
+static void end(void)
+{
+	kept_end(&kept);
+}
+
+TestSuite(locked_namespace, .init = begin, .fini = end);
+
+Test(locked_namespace, a_policy_that_keeps_the_servers_apart_is_warned_of)
+{
+	static const char warning[] = "NetworkPolicy deny would block 8300/TCP between the servers";
+
+	kept_expect(kept.kubeconfig, PREFLIGHT, "{}", 0, warning);
+	kept_expect(kept.kubeconfig, PREFLIGHT, SCHEDULE, 0, "the snapshot jobs' requests");
+	kept_expect(kept.kubeconfig, PREFLIGHT, VALUES SCHEDULE, 0,
+	            "no NetworkPolicy is seen to keep the servers apart");
+	kept_expect(kept.kubeconfig, APPLY, "{}", 0, warning);
+}
+
+Test(locked_namespace, the_policies_only_go_if_the_servers_do_not_need_them)
+{
+	kept_expect(kept.kubeconfig, APPLY, VALUES, 0, "consul-servers created");
+	kept_expect(kept.kubeconfig, APPLY, "{}", 4, "keep networkPolicy in the values");
+	cr_expect_not_null(json_get(kept.objects, POLICIES "consul-servers"));
+	json_set(kept.objects, POLICIES "deny", NULL);
+	kept_expect(kept.kubeconfig, RUN_ARGV("diff", "--values", "-"), "{}", 1, "consul-servers: deleted");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--values", "-", "--dry-run"), "{}", 0, "deleted (dry run)");
+	cr_expect_eq(apiserver_count(kept.server, "DELETE", POLICIES "*"), 0);
+	kept_expect(kept.kubeconfig, APPLY, "{}", 0, "consul-servers deleted");
+	cr_expect_eq(apiserver_count(kept.server, "DELETE", POLICIES "*"), 3);
+}
+
+static bool reaches_servers(const char *app, int port)
+{
+	_cleanup_json_ cJSON *policies =
+	    json_array(cJSON_Duplicate(json_get(kept.objects, POLICIES "consul-servers"), true));
+	_cleanup_json_ cJSON *pod =
+	    json_object("metadata", json_object("labels", json_object("app", json_string(app), NULL), NULL), NULL);
+	const struct kube_connection connection = { NULL, pod, json_at(json_get(kept.objects, SET), "spec.template"),
+		                                    "TCP", port };
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	return !kube_policies_deny(policies, &connection, &names);
+}
+
+Test(locked_namespace, only_the_named_clients_connect_and_not_to_raft)
+{
+	kept_expect(kept.kubeconfig, APPLY, VALUES, 0, "created");
+	cr_expect(reaches_servers("web", 8501) && !reaches_servers("web", 8300) && !reaches_servers("other", 8501));
+	kept_expect(kept.kubeconfig, APPLY, "networkPolicy: {clients: [{podSelector: {}}]}", 0, "configured");
+	cr_expect(reaches_servers("other", 8501) && !reaches_servers("other", 8300));
+	kept_expect(kept.kubeconfig, APPLY, "networkPolicy: {clients: []}", 0, "configured");
+	cr_expect(!reaches_servers("web", 8501));
+}
+
+static bool has_text(const cJSON *list, const char *text)
+{
+	JSON_FOR_EACH (item, list)
+		if (str_equal(cJSON_GetStringValue(item), text))
+			return true;
+	return false;
+}
+
+static bool allows(const cJSON *role, const char *verb, const char *resource)
+{
+	JSON_FOR_EACH (rule, json_get(role, "rules"))
+		if (has_text(json_get(rule, "verbs"), verb) && has_text(json_get(rule, "resources"), resource))
+			return true;
+	return false;
+}
+
+/* The Role that a user without any permission gets for this file. */
+static cJSON *printed_role(const char *values)
+{
+	static const struct apiserver_route routes[] = {
+		{ .path = "*/selfsubjectaccessreviews", .answer.body = "{\"status\":{\"allowed\":false}}" }, { 0 }
+	};
+	_cleanup_err_ struct err err = ERR_INIT;
+	_cleanup_json_ cJSON *documents = NULL;
+	_cleanup_free_ char *output = NULL;
+	const char *from, *to;
+
+	apiserver_add(kept.server, routes, NULL, NULL);
+	output = kept_output(kept.kubeconfig, PREFLIGHT, values, 4, "what this deploy and later ones need");
+	from = strstr(output, "apiVersion: rbac");
+	to = from ? strstr(from, "\nEOF") : NULL;
+	cr_assert(to && yaml_parse(from, (size_t)(to - from), &documents, &err) == 0, "%s", output);
+	return cJSON_DetachItemFromArray(documents, 0);
+}
+
+Test(locked_namespace, the_role_covers_the_whole_file_and_later_runs)
+{
+	static const char *const always[][2] = { { "get", "secrets" },
+		                                 { "patch", "secrets" },
+		                                 { "update", "leases" },
+		                                 { "delete", "pods" },
+		                                 { "patch", "pods" },
+		                                 { "patch", "statefulsets/scale" },
+		                                 { "list", "controllerrevisions" },
+		                                 { "list", "networkpolicies" },
+		                                 { "create", "pods/portforward" } };
+	static const char *const by_file[][2] = {
+		{ "create", "cronjobs" },       { "delete", "cronjobs" },
+		{ "create", "jobs" },           { "create", "persistentvolumeclaims" },
+		{ "patch", "networkpolicies" }, { "delete", "networkpolicies" }
+	};
+	static const char *const never[][2] = { { "delete", "secrets" },
+		                                { "list", "secrets" },
+		                                { "delete", "statefulsets" },
+		                                { "delete", "persistentvolumeclaims" } };
+	_cleanup_json_ cJSON *plain = printed_role("{}"), *full = printed_role(VALUES SCHEDULE);
+
+	for (size_t i = 0; i < ARRAY_SIZE(always); i++)
+		cr_expect(allows(plain, always[i][0], always[i][1]) && allows(full, always[i][0], always[i][1]),
+		          "%s %s", always[i][0], always[i][1]);
+	for (size_t i = 0; i < ARRAY_SIZE(by_file); i++)
+		cr_expect(!allows(plain, by_file[i][0], by_file[i][1]) && allows(full, by_file[i][0], by_file[i][1]),
+		          "%s %s", by_file[i][0], by_file[i][1]);
+	for (size_t i = 0; i < ARRAY_SIZE(never); i++)
+		cr_expect_not(allows(full, never[i][0], never[i][1]), "%s %s", never[i][0], never[i][1]);
+}
