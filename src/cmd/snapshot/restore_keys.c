@@ -105,6 +105,10 @@ static int read_file(struct keys_run *run, struct err *err)
 		           run->keys.left_out);
 	if (run->keys.count > 0)
 		return 0;
+	if (!*run->keys.prefix) {
+		err_set(err, ERR_NOT_FOUND, "%s has no keys", run->file.shown);
+		return err_hint(err, "take a snapshot from before the loss");
+	}
 	err_set(err, ERR_NOT_FOUND, "%s has no key with the prefix \"%s\"", run->file.shown, run->keys.prefix);
 	return err_hint(err, "take a snapshot from before the loss; --key-prefix / --dry-run compares all keys");
 }
