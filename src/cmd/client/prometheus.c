@@ -87,6 +87,15 @@ static int add_targets(struct client_run *run, struct err *err)
 	return 0;
 }
 
+/* When `health` begins to warn of such a certificate: in whole days, or else in hundredths of one. */
+static double warning_days(const struct certificate *certificate)
+{
+	const int64_t warning_s = certificate->known ? certificate_warning_s(certificate) : CERTIFICATE_WARN_S;
+	const int64_t days = warning_s / CERTIFICATE_DAY_S, hundredths = warning_s * 100 / CERTIFICATE_DAY_S;
+
+	return days > 0 ? (double)days : (double)hundredths / 100;
+}
+
 static int connect_prometheus(struct client_run *run, struct err *err)
 {
 	const struct command_target plain = { NULL, run->state.namespace_name, run->state.set.name };
@@ -99,6 +108,7 @@ static int connect_prometheus(struct client_run *run, struct err *err)
 	json_set(run->values, "set", json_string(run->state.set.name));
 	json_set(run->values, "health", json_string(health));
 	json_set(run->values, "tolerant", cluster_state_size(&run->state) >= TOLERANT_SIZE ? json_bool(true) : NULL);
+	json_set(run->values, "days", cJSON_CreateNumber(warning_days(&run->caller.server->view.certificate)));
 	json_set(run->values, "secret", json_string(run->secret.name));
 	if (check_servers(run, err) < 0)
 		return -1;

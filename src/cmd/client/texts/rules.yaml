@@ -48,10 +48,10 @@ groups:
     # Without TLS the value is 0. Consul updates it once in an hour.
     expr: >-
       min by (job) (consul_agent_tls_cert_expiry{job="@job@"} != 0)
-      < 30 * 86400
+      < @days@ * 86400
     labels: {severity: warning}
     annotations:
-      summary: The certificate of a Consul server has less than 30 days left.
+      summary: The certificate of a Consul server has less than @days@ days left.
       description: "To see what to do: @health@"
   - alert: ConsulSnapshotTooOld
     # From `health -o openmetrics`, or else from kube-state-metrics.
