@@ -110,6 +110,7 @@ Test(gitops, keys_may_follow_the_sync_but_lost_ones_are_not_replaced)
 	cJSON *pod;
 
 	kept_expect(kept.kubeconfig, SYNC, render, 0, "statefulset.apps/consul created");
+	json_set(kept.objects, CORE "configmaps/consul-record", NULL); /* no other tool writes one */
 	kept_expect(kept.kubeconfig, KEYS, VALUES, 0, "secret/consul-gossip created");
 	free(text_of_keys());
 	pod = cJSON_Duplicate(json_at(json_get(kept.objects, SET), "spec.template"), true);
@@ -118,8 +119,10 @@ Test(gitops, keys_may_follow_the_sync_but_lost_ones_are_not_replaced)
 	json_set(json_member(pod, "metadata"), "ownerReferences",
 	         cJSON_Parse("[{\"kind\":\"StatefulSet\",\"name\":\"consul\",\"controller\":true}]"));
 	json_set(pod, "status", json_object("phase", json_string("Running"), NULL));
-	json_set(kept.objects, CORE "pods/consul-0", pod);
 	json_set(kept.objects, keys[0], NULL);
+	expect_unchanged(KEYS, VALUES, 4, "consul-gossip"); /* by the record */
+	json_set(kept.objects, CORE "configmaps/consul-record", NULL);
+	json_set(kept.objects, CORE "pods/consul-0", pod);
 	expect_unchanged(KEYS, VALUES, 4, "consul-gossip");
 }
 

@@ -52,7 +52,7 @@ struct deploy_request {
 	const cJSON *values;   /* of consul/manifest/values.h: instead of those that the cluster has */
 	const cJSON *keys;     /* of the values file, as far as no option has won over them; NULL: it has none */
 	bool has_blank_file;   /* values are from a file without any document */
-	bool awaits_keys;      /* no pod of the StatefulSet has started, so missing keys are not lost ones */
+	bool awaits_keys;      /* the StatefulSet has never had keys, so missing ones are not lost */
 	bool overwrites;       /* fields that others have set get the values that deploy has for them */
 	enum tristate tls;     /* TRISTATE_UNSET turns it on for a new cluster */
 	enum deploy_acls acls;
@@ -84,6 +84,8 @@ struct deploy_renewal {
 	struct strv added, dropped;
 	bool is_due; /* renew it before the apply, so that an interrupted run still finds what has changed */
 	bool is_old, agents_are_old; /* that of the servers, or of the client agents, is in its last third */
+	bool authority_ends;         /* soon, for its lifetime */
+	bool has_failed;             /* set by the run */
 	int64_t ends_s;              /* the first of those that deploy renews; 0: there is none */
 	int64_t stored_ends_s;       /* the one in the servers' Secret, whichever tool renews it */
 	const char *renewer;         /* static: that tool; NULL: deploy */

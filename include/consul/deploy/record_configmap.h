@@ -2,7 +2,8 @@
  * consul/deploy/record_configmap.h - what a cluster is, in a place that outlives its StatefulSet: the ConfigMap NAME-record.
  *
  * It has a copy of the StatefulSet as JSON under RECORD_KEY, so it knows all that deploy and other tools have set there. No
- * pod reads it. deploy, scale and uninstall write it; it is deleted with the data. It is read only if the StatefulSet is gone.
+ * pod reads it. deploy, scale and uninstall write it; it is deleted with the data.
+ * Its content is read only if the StatefulSet is gone.
  * When uninstall has ended the servers, it adds that time under RECORD_STOPPED; the next record_save removes it.
  *
  * RBAC: get, create and patch on configmaps, which deploy needs anyway.

@@ -109,7 +109,9 @@ int deploy_finish_certificates(struct deploy_run *run, struct deploy_plan *plan,
 	if (err->kind == ERR_INTERRUPTED)
 		return -1;
 	end = clock_format_rfc3339(renewal->ends_s);
-	if (renewal->ends_s > 0 && renewal->ends_s - run->request.now_s < CERTIFICATE_WARN_S) {
+	renewal->has_failed = status < 0;
+	if ((renewal->has_failed || renewal->authority_ends) && renewal->ends_s > 0 &&
+	    renewal->ends_s - run->request.now_s < CERTIFICATE_WARN_S) {
 		if (status == 0) {
 			err_set(err, ERR_FAILED, "its CA ends, too");
 			printed_hint_command(err, cluster_target(run->cluster), "to change the CA", "rotate ca");
@@ -135,7 +137,8 @@ void deploy_print_renewal(const struct deploy_run *run, const struct deploy_plan
 		fprintf(run->context->output, "%-8s run deploy again from %.10s on; a certificate ends on %.10s\n",
 		        "renewal", from, end);
 	else if (renewal->ends_s > 0)
-		fprintf(run->context->output, "%-8s overdue; a certificate ends on %.10s\n", "renewal", end);
+		fprintf(run->context->output, "%-8s %s; a certificate ends on %.10s\n", "renewal",
+		        renewal->has_failed ? "overdue" : "needs a new CA", end);
 	else if (renewal->renewer)
 		fprintf(run->context->output, "%-8s left to %s\n", "renewal", renewal->renewer);
 }

@@ -3,9 +3,11 @@
  * keeps what cannot be made again from it (only): keys, tokens, the published CA, and the claim with the snapshots.
  */
 #include "cmd/common/choose_server.h"
+#include "consul/deploy/record_configmap.h"
 #include "consul/model/labels.h"
 #include "consul/security/acl.h"
 #include "kube/rest/patch.h"
+#include "kube/rest/resource.h"
 #include "run.h"
 
 static bool stays_out_of_git(const struct apply_object *object)
@@ -32,8 +34,7 @@ void deploy_keep_part(struct deploy_plan *plan, enum deploy_secrets_part part)
 	plan->objects = kept;
 }
 
-/* An earlier render may have had the object. Sources: the documentation of Argo CD, of Flux, and of kubectl apply
- * --prune. */
+/* An earlier render may have had the object. Sources: the documentation of Argo CD, Flux and kubectl apply. */
 static int protect(const struct deploy_run *run, const struct apply_object *object, struct err *err)
 {
 	const struct kube_patch patch = { .path = object->path,
@@ -56,10 +57,16 @@ static int protect(const struct deploy_run *run, const struct apply_object *obje
 	return 0;
 }
 
-/* After the first sync the pods wait for their keys. Once a server has run, missing keys are lost ones. */
+/*
+ * After the first sync the pods wait for their keys. Missing keys are lost ones if a server runs, or if there is a
+ * record: this program writes that after the keys.
+ */
 static int find_servers(struct deploy_run *run, struct err *err)
 {
 	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	_cleanup_free_ char *name = xasprintf("%s" RECORD_SUFFIX, run->request.name);
+	_cleanup_free_ char *path = kube_object_path(KUBE_CONFIGMAPS, run->cluster->namespace_name, name);
+	_cleanup_json_ cJSON *record = NULL;
 
 	if (deploy_observe(run, run->request.name, &state, err) < 0) {
 		if (err->kind != ERR_NOT_FOUND)
@@ -67,7 +74,9 @@ static int find_servers(struct deploy_run *run, struct err *err)
 		err_release(err);
 		return 0;
 	}
-	run->request.awaits_keys = true;
+	if (kube_get_optional(run->cluster->client, path, deploy_deadline_ms(run), &record, err) < 0)
+		return err_wrap(err, "configmap/%s", name);
+	run->request.awaits_keys = !record;
 	ARRAY_FOR_EACH (server, state.servers, state.server_count)
 		if (server->has_pod && !str_equal(server->pod.phase, "Pending"))
 			run->request.awaits_keys = false;

@@ -130,6 +130,8 @@ static int apply_round(struct deploy_run *run, struct deploy_round *round, struc
 	if (plan->former.adopts)
 		return 0;
 	if (!run->options->wait) {
+		if (plan->renewal.agents_are_old)
+			cmd_notify(run->context, "Warning: with --wait=false the agents' certificate is not renewed");
 		notify_next(run, plan);
 		deploy_warn_access(run, plan);
 		return 0;

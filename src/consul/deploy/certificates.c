@@ -51,6 +51,15 @@ static int64_t end_of(const char *pem)
 	return pem && certificate_read(pem, &certificate, &unreadable) == 0 ? certificate.not_after : 0;
 }
 
+static bool ends_soon(const char *pem, int64_t now_s)
+{
+	_cleanup_(certificate_release) struct certificate certificate = CERTIFICATE_INIT;
+	_cleanup_err_ struct err unreadable = ERR_INIT;
+
+	return pem && certificate_read(pem, &certificate, &unreadable) == 0 &&
+	       certificate_ends_soon(&certificate, now_s);
+}
+
 /* Returns whether it is due. No certificate lasts longer than its CA. */
 static bool plan_age(const struct deploy_request *request, const struct deploy_existing *existing, const char *suffix,
                      int64_t ends_s, struct deploy_plan *plan)
@@ -90,6 +99,7 @@ void deploy_plan_renewal(const struct deploy_request *request, const struct depl
 		strv_add(&plan->warnings,
 		         "not checked whether the servers' certificate is due for renewal: you may not get its Secret");
 	renewal->renewer = existing->renewer;
+	renewal->authority_ends = ends_soon(existing->authority_pair.certificate, request->now_s);
 	renewal->stored_ends_s = end_of(existing->certificate);
 	if (!existing->renewer) {
 		plan_names(existing, settings, plan);
