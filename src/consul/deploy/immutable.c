@@ -136,7 +136,8 @@ static int check_signer(const struct deploy_request *request, const struct deplo
 	_cleanup_err_ struct err reason = ERR_INIT;
 
 	if (manifest_tls_of(existing->config) == MANIFEST_TLS_OFF || !existing->certificate ||
-	    certificate_verify(existing->certificate, request->authority->certificate, request->now_s, &reason) == 0)
+	    certificate_verify(existing->certificate, request->authority->certificate, CERTIFICATE_ANY_TIME, &reason) ==
+	        0)
 		return 0;
 	err_set(err, ERR_REFUSED, "the certificate in secret/%s-tls is not signed by the given CA: %s", request->name,
 	        reason.message);

@@ -274,13 +274,15 @@ static bool is_fresh(const struct renew_state *state, const struct facts *facts,
 static int check_fit(const struct renew_state *state, const struct renew_order *order, const struct facts *facts,
                      struct err *err)
 {
+	_cleanup_err_ struct err reason = ERR_INIT;
+
 	if (!facts->trusts_authority) {
 		err_set(err, ERR_REFUSED, "ca.crt of secret/%s-tls does not contain the authority of secret/%s-ca",
 		        order->name, order->name);
 		return err_hint(err, "one of them was changed by hand: write the authority that signed tls.crt of the "
 		                     "first to tls.crt of the second");
 	}
-	if (!is_signed_by(&facts->server, state->certificate, state->authority.certificate))
+	if (certificate_verify(state->certificate, state->authority.certificate, CERTIFICATE_ANY_TIME, &reason) < 0)
 		return err_set(err, ERR_REFUSED, "the authority of secret/%s-ca did not sign tls.crt of secret/%s-tls",
 		               order->name, order->name);
 	if (!order->request->new_authority && facts->given.known && !is_same(&facts->given, &facts->authority))
