@@ -37,7 +37,10 @@ expect 'keeping fewer is said' 0 'Warning: the next job removes older snapshots:
 # ------------------------------------------------------------------------------------------ deleted keys
 
 check 'a job succeeds' job_ends Complete good
-consul kv delete -recurse app/ >/dev/null
+# One by one: each leaves a tombstone, which a snapshot has in the form of a key.
+read_token
+api() { curl -fsSk --noproxy '*' -H @<(echo "X-Consul-Token: $token") "https://$(kube get pod consul-0 -o 'jsonpath={.status.podIP}'):8501/v1/$1" "${@:2}"; }
+api 'kv/app/[0-99]' -X DELETE >/dev/null
 check 'so does one after all keys are deleted' job_ends Complete empty
 jq -n '[range(200) | {key: "new/\(.)"}]' | consul kv import - >/dev/null
 check 'and one after other keys were written' job_ends Complete grown
@@ -70,12 +73,10 @@ check 'it succeeds when they are back' kube wait --for condition=Complete job/wa
 check 'and removes what was released' listed 'map(.keys) == [300, 300]'
 
 with_memory() { echo ".spec.template.spec.initContainers[0].resources = {requests: {cpu: \"10m\"}, limits: {memory: \"$1\"}}"; }
-read_token
-head -c 500000 /dev/zero | curl -fsSk --noproxy '*' -X PUT --data-binary @- -H @<(echo "X-Consul-Token: $token") \
-	"https://$(kube get pod consul-0 -o 'jsonpath={.status.podIP}'):8501/v1/kv/large/[1-100]" >/dev/null
-check 'a job whose test restore outgrows its memory succeeds' job_ends Complete small "$(with_memory 118Mi)"
-check 'health says why it is not verified' until_true 120 has_finding "CON546 .*not verified: .*more memory than the job's 118 MiB"
-check 'it is stored beside the verified one' listed 'map(select(.place == "remote") | [.keys, .verified]) == [[300, true], [400, false]]'
+head -c 500000 /dev/zero | api 'kv/large/[1-250]' -X PUT --data-binary @- >/dev/null
+check 'a job whose test restore outgrows its memory succeeds' job_ends Complete small "$(with_memory 128Mi)"
+check 'health says why it is not verified' until_true 120 has_finding "CON546 .*not verified: .*more memory than the job's 128 MiB"
+check 'it is stored beside the verified one' listed 'map(select(.place == "remote") | [.keys, .verified]) == [[300, true], [550, false]]'
 consul kv delete -recurse large/ >/dev/null
 
 # ------------------------------------------------------------------------- suspended, uninstalled, rebuilt
