@@ -25,6 +25,7 @@ static struct kept kept;
 static struct cluster *cluster;
 static char *running; /* the kubeconfig of cluster */
 static struct pki_pair authority;
+static int leader; /* as in struct cluster_options */
 
 static struct pki_pair make_authority(void)
 {
@@ -100,6 +101,7 @@ static void start_servers(const char *values)
 		kept_expect(kept.kubeconfig, APPLY, values, 0, "statefulset.apps/consul created");
 	cluster = cluster_start(&(struct cluster_options){ .servers = servers,
 	                                                   .count = 3,
+	                                                   .leader = leader,
 	                                                   .deployed = true,
 	                                                   .https_too = true,
 	                                                   .verifies = true,
@@ -178,6 +180,38 @@ Test(certificates, a_renewal_without_the_key_of_the_ca_is_never_skipped_silently
 	put_certificate("consul-tls", of_deploy(), BOTH, 20);
 	kept_expect(running, RUN_ARGV("deploy"), NULL, 1, "a certificate is valid only until");
 	cr_expect_eq(days_left(), 20);
+}
+
+Test(certificates, a_deploy_whose_rollout_is_refused_renews_and_applies_nothing)
+{
+	leader = NO_LEADER;
+	start_with_days_left(100);
+	expect_unchanged(running, RUN_ARGV("deploy", "--values", "-", "--yes"), "podLabels: {a: b}", REFUSED,
+	                 "no object was changed");
+}
+
+Test(certificates, a_deploy_whose_scaling_is_refused_applies_nothing)
+{
+	leader = NO_LEADER;
+	start_with_days_left(300);
+	expect_unchanged(running, RUN_ARGV("deploy", "--values", "-", "--yes"),
+	                 "{replicas: 5, service: {type: NodePort}}", REFUSED, "no object was changed");
+}
+
+Test(certificates, a_ca_of_20_days_fails_no_deploy_before_its_last_quarter)
+{
+	for (long days = 19; days > 0; days -= 15) {
+		pki_pair_release(&authority);
+		authority = pki_issue(NULL, &(struct pki_request){ .common_name = "CA",
+		                                                   .from_s = (days - 20) * DAY_S,
+		                                                   .until_s = days * DAY_S - 60 });
+		kept_put_tls(&kept, "consul-ca", of_deploy(), &authority, NULL);
+		put_certificate("consul-tls", of_deploy(), BOTH, days);
+		if (!cluster)
+			start_servers("{}");
+		kept_expect(running, RUN_ARGV("deploy"), NULL, days > 5 ? 0 : 1,
+		            days > 5 ? "needs a new CA" : "its CA ends");
+	}
 }
 
 Test(certificates, a_secret_that_cert_manager_has_taken_over_is_only_overwritten_by_force)

@@ -3,6 +3,7 @@
 
 #include "cmd/common/change.h"
 #include "consul/health/assess.h"
+#include "consul/manifest/diff.h"
 #include "consul/plan/data_guard.h"
 #include "consul/run/poller.h"
 #include "run.h"
@@ -91,6 +92,47 @@ int deploy_can_roll(struct deploy_run *run, const char *set_name, bool *ret_can,
 		if (*ret_can || poller_is_late(&poller))
 			return outcome == SERVERS_SILENT ? refuse_silence(run, set_name, &reason, err)
 			                                 : check_data(&state, *ret_can, err);
+	}
+	return -1;
+}
+
+static bool changes_objects(const struct deploy_plan *plan)
+{
+	ARRAY_FOR_EACH (object, plan->objects.items, plan->objects.count)
+		if (!object->live || (!object->create_only && object->change != APPLY_UNCHANGED))
+			return true;
+	return plan->removed.count > 0;
+}
+
+int deploy_check_first_step(struct deploy_run *run, const struct deploy_round *round, bool rolls, struct err *err)
+{
+	const struct deploy_plan *plan = &round->plan;
+	const struct apply_object *set = deploy_plan_set(plan);
+	const struct goal goal = { .kind = rolls ? GOAL_ROLLOUT : GOAL_SCALE, .replicas = run->options->replicas };
+	struct poller poller = poller_on(run->cluster, LEADER_INTERVAL_MS, clock_monotonic_ms() + RECONCILE_GRACE_MS);
+
+	if (!plan->exists || run->applied || run->options->skip_preflight || run->options->files.count > 0)
+		return 0;
+	/* The prediction takes all pods for old ones: that is wrong in a rollout that goes on, or back. */
+	if (rolls && (plan->going_back_to || !set->result || !difference_restarts(set->live, set->result)))
+		return 0;
+	if (!rolls && (round->restarts || !deploy_scales(run, plan) || !changes_objects(plan)))
+		return 0;
+	while (poller_next(&poller, err)) {
+		_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+		_cleanup_(decision_release) struct decision decision = DECISION_INIT;
+
+		if (deploy_observe(run, plan->sets.items[0], &state, err) < 0)
+			return -1;
+		if (rolls)
+			plan_predict_template(&state);
+		plan_next(&state, &goal, &decision);
+		if (decision.kind != DECISION_REFUSE)
+			return 0;
+		if (decision.is_transient && !poller_is_late(&poller))
+			continue;
+		decision_refusal(&decision, err);
+		return err_add_hint(err, "no object was changed; to apply them all the same", "add --skip-preflight");
 	}
 	return -1;
 }

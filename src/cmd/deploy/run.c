@@ -119,9 +119,11 @@ static int apply_round(struct deploy_run *run, struct deploy_round *round, struc
 	round->is_stale = !volumes_plan_is_empty(&round->volumes.plan);
 	if (round->is_stale)
 		return deploy_change_volumes(run, &round->volumes, err);
+	if ((round->restarts && deploy_can_roll(run, plan->sets.items[0], &rolls, err) < 0) ||
+	    deploy_check_first_step(run, round, rolls, err) < 0)
+		return -1;
 	run->has_begun |= plan->unfinished;
 	if (deploy_renew_certificate(run, plan, err) < 0 || deploy_renew_license(run, err) < 0 ||
-	    (round->restarts && deploy_can_roll(run, plan->sets.items[0], &rolls, err) < 0) ||
 	    deploy_set_up_acls(run, plan, err) < 0 ||
 	    (rolls ? deploy_roll(run, plan, err) : deploy_apply(run, plan, false, err)) < 0)
 		return -1;

@@ -298,6 +298,13 @@ int deploy_can_roll(struct deploy_run *run, const char *set_name, bool *ret_can,
 	__attribute__((warn_unused_result));
 
 /*
+ * Before the first object is applied: ERR_REFUSED if the rollout (rolls), or else the scaling, could not even begin. Waits as
+ * the engine does for a refusal that may pass.
+ */
+int deploy_check_first_step(struct deploy_run *run, const struct deploy_round *round, bool rolls, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
  * With the Lease held: applies the plan with the update strategy OnDelete, lets the engine replace the pods (GOAL_ROLLOUT), and
  * restores the strategy. After a failure the next deploy continues from there.
  */
