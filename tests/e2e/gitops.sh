@@ -69,3 +69,14 @@ keys() { kube get secret/consul-{gossip,ca,tls} configmap/consul-ca pod/consul-0
 first_keys=$(keys)
 check 'a sync without them' sync
 check 'prunes none, and restarts no server' has_same_keys
+
+printf 'podLabels: {team: a}\nconfig: {log_level: warn}\n' >>"$file"
+check 'a sync with values' syncs_and_rolls_out
+sed -i 's/team: a/team: b/; s/warn/debug/' "$file"
+echo 'certificateNames: [consul.example.org]' >>"$file"
+plugin deploy -n "$namespace" --values "$file" --yes --timeout 10m
+expect 'deploy changes what a sync has set' 0 '^HEALTHY'
+check 'the server has that' logs_at consul-0 debug
+first_keys=$(keys)
+check 'the next sync' syncs_and_rolls_out
+check 'restarts no server' has_same_keys

@@ -425,6 +425,13 @@ static cJSON *merge_value(struct merge *merge, const struct field *field)
 	return copy(field->wanted);
 }
 
+/* A tool that syncs a render has set these, too. The update strategy is taken over only for a rollout. */
+static cJSON *take_own(struct merge *merge, const struct field *field)
+{
+	merge->takes_over |= field->others && cJSON_IsString(field->wanted) && !is_equal(field->wanted, field->live);
+	return copy(field->wanted);
+}
+
 static cJSON *merge_map(struct merge *merge, const struct field *field)
 {
 	const cJSON *const versions[] = { field->wanted, field->live };
@@ -437,7 +444,7 @@ static cJSON *merge_map(struct merge *merge, const struct field *field)
 
 			if (i > 0 && below.wanted)
 				continue;
-			value = is_own(&below) ? copy(below.wanted) : merge_field(merge, &below);
+			value = is_own(&below) ? take_own(merge, &below) : merge_field(merge, &below);
 			if (value)
 				cJSON_AddItemToObject(merged, item->string, value);
 		}
