@@ -131,10 +131,10 @@ Test(locked_namespace, the_role_covers_the_whole_file_and_later_runs)
 	static const char *const by_file[][2] = {
 		{ "create", "cronjobs" },       { "delete", "cronjobs" },
 		{ "create", "jobs" },           { "create", "persistentvolumeclaims" },
-		{ "patch", "networkpolicies" }, { "delete", "networkpolicies" }
+		{ "patch", "networkpolicies" }, { "delete", "networkpolicies" },
+		{ "delete", "secrets" },        { "delete", "configmaps" }
 	};
-	static const char *const never[][2] = { { "delete", "secrets" },
-		                                { "list", "secrets" },
+	static const char *const never[][2] = { { "list", "secrets" },
 		                                { "delete", "statefulsets" },
 		                                { "delete", "persistentvolumeclaims" } };
 	_cleanup_json_ cJSON *plain = printed_role("{}"), *full = printed_role(VALUES SCHEDULE);
@@ -147,4 +147,15 @@ Test(locked_namespace, the_role_covers_the_whole_file_and_later_runs)
 		          "%s %s", by_file[i][0], by_file[i][1]);
 	for (size_t i = 0; i < ARRAY_SIZE(never); i++)
 		cr_expect_not(allows(full, never[i][0], never[i][1]), "%s %s", never[i][0], never[i][1]);
+}
+
+Test(locked_namespace, the_role_of_a_file_that_ends_the_schedule_may_delete_it)
+{
+	_cleanup_json_ cJSON *role = NULL;
+
+	json_set(kept.objects, "/apis/batch/v1/namespaces/consul/cronjobs/consul-snapshot",
+	         cJSON_Parse("{\"metadata\":{\"name\":\"consul-snapshot\",\"labels\":{\"app.kubernetes.io/managed-by\":"
+	                     "\"kubectl-consul\"}},\"spec\":{\"schedule\":\"0 3 * * *\"}}"));
+	role = printed_role("{acls: true, snapshotSchedule: {remove: true}}");
+	cr_expect(allows(role, "delete", "cronjobs") && allows(role, "delete", "secrets"));
 }

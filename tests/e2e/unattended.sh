@@ -109,6 +109,10 @@ ci deploy --values "$file" --yes
 expect 'so is one without the policies that the servers need' 4 'keep networkPolicy in the values'
 check 'neither has changed anything' diff <(echo "$before") <(everything)
 check 'a backup a year later' backup_succeeds later
+write_file
+sed -i 's/^snapshotSchedule:.*/snapshotSchedule: {remove: true}/' "$file"
+ci deploy --values "$file" --yes
+expect 'the Role also ends the schedule' 0 'cronjob.batch/consul-snapshot deleted' 'secret/consul-snapshot deleted'
 measure_stop
 
 # --------------------------------------------------------------------------------------------- connections

@@ -107,6 +107,7 @@ struct deploy_plan {
 	bool takes_over;           /* some of it belongs to other field managers: force the apply */
 	bool new_secrets;          /* objects contains new keys or tokens */
 	bool exists;               /* the StatefulSet exists */
+	bool had_schedule;         /* for snapshots; known only if the file has that key */
 	bool blind;                /* of deploy_plan_as_new */
 	bool unfinished;           /* after this plan, plan the same request again */
 	enum manifest_tls tls;     /* after this plan */

@@ -54,6 +54,7 @@ struct preflight_request {
 	const struct apply_list *objects; /* to be applied; located and read (kube/apply/apply.h) */
 	const struct apply_list *removed; /* to be deleted; may be NULL */
 	bool is_repeated;                 /* the built-in objects: the printed Role also covers their later deploys */
+	bool ends_schedule;               /* the CronJob for snapshots and its Secret will be deleted */
 	bool acls;                        /* ACLs will be set up: needs the tunnel and the Secrets */
 	bool exists;                      /* the cluster exists: needs the Lease */
 	bool restarts;                    /* pods will be replaced one by one: needs delete on pods */

@@ -158,6 +158,7 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 	if (schedule_read(run->cluster, deploy_deadline_ms(run), &present, err) < 0 ||
 	    deploy_plan_schedule_objects(run, plan, err) < 0)
 		return -1;
+	plan->had_schedule = present != NULL;
 	list_changes(run, present, plan);
 	if (!options->schedule.remove)
 		list_unsaid(run, present, plan);

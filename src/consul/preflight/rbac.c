@@ -32,7 +32,17 @@ struct right {
 	const struct kube_call *review;
 };
 
-enum { ALWAYS = 1, RESTARTS = 2, SCALES = 4, EXISTS = 8, REPEATED = 16, SCHEDULES = 32 };
+enum {
+	ALWAYS = 1,
+	RESTARTS = 2,
+	SCALES = 4,
+	EXISTS = 8,
+	REPEATED = 16,
+	SCHEDULES = 32,
+	ISSUES = 64,
+	UNSCHEDULES = 128,
+	REVOKES = 256
+};
 
 enum { OF_CLUSTER = 1, NAMED = 2, NAMESPACE_ITSELF = 4 };
 
@@ -64,7 +74,11 @@ static const struct row {
 	{ ALWAYS, "list", "storage.k8s.io", "storageclasses", OF_CLUSTER, PERMISSION_OPTIONAL,
 	  "StorageClasses are not checked" },
 	{ ALWAYS, "list", "", "nodes", OF_CLUSTER, PERMISSION_OPTIONAL, "nodes are not checked" },
+	{ UNSCHEDULES, "get delete", "batch", "cronjobs", 0, PERMISSION_NEEDED, NULL },
+	{ REVOKES, "get delete", "", "secrets", 0, PERMISSION_NEEDED, NULL },
 	{ SCHEDULES, "create delete", "batch", "jobs", 0, PERMISSION_LATER, NULL },
+	{ SCHEDULES | UNSCHEDULES, "delete", "", "configmaps", 0, PERMISSION_LATER, NULL },
+	{ SCHEDULES | ISSUES, "delete", "", "secrets", 0, PERMISSION_LATER, NULL },
 	{ SCHEDULES, "list", "", "limitranges", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "get create update", "coordination.k8s.io", "leases", 0, PERMISSION_LATER, NULL },
 	{ REPEATED, "get create patch delete", "", "pods", 0, PERMISSION_LATER, NULL },
@@ -172,10 +186,14 @@ static void collect(const struct preflight_request *request, struct rights *righ
 	unsigned when = ALWAYS;
 
 	when |= (request->restarts ? RESTARTS : 0u) | (request->scales ? SCALES : 0u) | (request->exists ? EXISTS : 0u);
+	if (request->ends_schedule)
+		when |= UNSCHEDULES | (request->acls ? REVOKES : 0u);
 	ARRAY_FOR_EACH (object, request->objects->items, request->objects->count) {
 		add_object(request, object, rights);
-		if (request->is_repeated)
-			when |= REPEATED | (preflight_is_kind(object, "CronJob") ? SCHEDULES : 0u);
+		if (!request->is_repeated)
+			continue;
+		when |= REPEATED | (preflight_is_kind(object, "CronJob") ? SCHEDULES : 0u) |
+		        (preflight_is_kind(object, "Certificate") ? ISSUES : 0u);
 	}
 	for (size_t i = 0; request->removed && i < request->removed->count; i++)
 		add_removed(&request->removed->items[i], rights);
