@@ -102,6 +102,12 @@ kubectl delete namespace "$namespace" --wait=false >/dev/null
 
 new_namespace issuer-later
 check 'a server with its own CA' deploy_ours --replicas 1
+echo 'certificateIssuer: {name: company}' >"$file"
+issue_when_asked >/dev/null &
+plugin deploy -n "$namespace" --values "$file" --yes --timeout 10m
+wait $!
+expect 'an issuer with another CA is refused' 4 "would not trust each other's CA"
+check 'and leaves no object' test -z "$(kube get certificate/consul secret/consul-issued-tls --ignore-not-found -o name)"
 renewed=$(reissued_certificate '400 days' server.dc1.consul 2>/dev/null)
 kube patch secret consul-tls --field-manager vault-operator -p "{\"data\": {\"tls.crt\": \"$(base64 -w 0 <<<"$renewed")\"}}" >/dev/null
 plugin health -n "$namespace"

@@ -4,6 +4,7 @@
 #include "consul/model/labels.h"
 #include "consul/run/poller.h"
 #include "consul/security/rotate_certs.h"
+#include "kube/objects/delete.h"
 #include "kube/rest/resource.h"
 #include "run.h"
 #include "util/clock.h"
@@ -173,6 +174,8 @@ int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct
 	if (apply_try_new(run->cluster->client, &plan->objects, options.deadline_ms, err) < 0 ||
 	    apply_send(run->cluster->client, certificate, &options, err) < 0)
 		return -1;
+	if (!certificate->live)
+		replace_string(&run->asked_secret, xstrdup(plan->tls_secret));
 	fprintf(run->context->output, "%s %s\n", certificate->resource, apply_change_name(certificate->change));
 	fflush(run->context->output);
 	cmd_notify(run->context, "Waiting for the issuer to write secret/%s.", plan->tls_secret);
@@ -188,4 +191,29 @@ int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct
 			return fail_not_issued(run, plan, certificate->path, err);
 	}
 	return -1;
+}
+
+static void take_back(const struct deploy_run *run, enum kube_resource resource, const char *kind, const char *name)
+{
+	_cleanup_free_ char *path = kube_object_path(resource, run->cluster->namespace_name, name);
+	_cleanup_json_secret_ cJSON *live = NULL;
+	_cleanup_err_ struct err failure = ERR_INIT;
+	bool deleted = false;
+
+	if (kube_get_optional(run->cluster->client, path, deploy_deadline_ms(run), &live, &failure) < 0 ||
+	    (live && kube_delete_as_seen(run->cluster->client, path, json_string_at(live, "metadata.uid"), NULL,
+	                                 deploy_deadline_ms(run), &deleted, &failure) < 0))
+		cmd_notify(run->context, "Warning: %s/%s stays, although no server uses it: %s", kind, name,
+		           failure.message);
+	if (deleted)
+		fprintf(run->context->output, "%s/%s deleted\n", kind, name);
+	fflush(run->context->output);
+}
+
+void deploy_withdraw_certificate(const struct deploy_run *run)
+{
+	if (!run->asked_secret || run->applied || run->has_begun)
+		return;
+	take_back(run, KUBE_CERTIFICATES, "certificate.cert-manager.io", run->request.name);
+	take_back(run, KUBE_SECRETS, "secret", run->asked_secret);
 }

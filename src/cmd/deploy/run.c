@@ -246,8 +246,11 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 		deploy_options_request(&run, now_s);
 		status = deploy_with_owner_warning(&run, ret_exit_code, err);
 	}
+	if (status < 0 && err->kind == ERR_REFUSED)
+		deploy_withdraw_certificate(&run);
 	if (status < 0)
 		hint_keys(options, err);
+	free(run.asked_secret);
 	upgrade_release(&run.upgrade);
 	strv_release(&run.steps);
 	strv_release(&run.agreed);

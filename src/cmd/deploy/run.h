@@ -52,6 +52,7 @@ struct deploy_run {
 	bool has_begun;        /* the first of several changes (volumes, TLS, --via-versions) */
 	bool applied;          /* unchanged objects are not printed again */
 	bool overwrites_schedule; /* the user has agreed to that */
+	char *asked_secret;    /* of a Certificate that this run has created; owned */
 	bool renewed;          /* the servers' certificate */
 	bool saved;            /* the snapshot */
 	bool volumes_done;     /* the servers have them */
@@ -218,6 +219,9 @@ int deploy_plan_schedule(struct deploy_run *run, struct deploy_plan *plan, struc
 
 /* Applies the plan's Certificate alone, and waits for its Secret. */
 int deploy_await_issuer(struct deploy_run *run, struct deploy_plan *plan, struct err *err) __attribute__((warn_unused_result));
+
+/* After a refusal: deletes a Certificate that this run has created, and its Secret, unless the run has changed more. */
+void deploy_withdraw_certificate(const struct deploy_run *run);
 
 /* Before the apply: renews the servers' certificate, if the plan says so. */
 int deploy_renew_certificate(struct deploy_run *run, const struct deploy_plan *plan, struct err *err)

@@ -80,8 +80,8 @@ static bool plan_age(const struct deploy_request *request, const struct deploy_e
 		          request->name, suffix, end, command);
 		return false;
 	}
-	strv_addf(&plan->changes, "secret/%s%s: a new certificate for the one that is valid until %.10s%s",
-	          request->name, suffix, end,
+	strv_addf(&plan->changes, "secret/%s%s: a new certificate for the one that %s on %.10s%s", request->name,
+	          suffix, ends_s < request->now_s ? "expired" : "expires", end,
 	          request->authority || existing->authority_pair.key
 	              ? ""
 	              : "; deploy needs --tls-ca-cert and --tls-ca-key for it");
