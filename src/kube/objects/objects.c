@@ -105,6 +105,7 @@ static const struct json_field volume_fields[] = {
 	JSON_FIELD(struct kube_volume, name, JSON_STRING, "name", false),
 	JSON_FIELD(struct kube_volume, claim, JSON_STRING, "persistentVolumeClaim.claimName", false),
 	JSON_FIELD(struct kube_volume, host_path, JSON_STRING, "hostPath.path", false),
+	JSON_FIELD(struct kube_volume, secret, JSON_STRING, "secret.secretName", false),
 	{ 0 },
 };
 
@@ -154,7 +155,6 @@ static void add_config_files(const cJSON *source, struct kube_volume *volume)
 
 static void decode_config_files(const cJSON *json, struct kube_volume *volume)
 {
-	volume->secret = xstrdup_null(json_string_at(json, "secret.secretName"));
 	add_config_files(json_get(json, "configMap"), volume);
 	JSON_FOR_EACH (source, json_at(json, "projected.sources")) {
 		add_config_files(json_get(source, "configMap"), volume);
