@@ -110,7 +110,10 @@ prune_remote() {
 
 # The directory of the pod to which the remote leads, also through crypt or alias: rclone's log names each that it wraps.
 local_directory() {
-	rclone -vv backend features "$folder" 2>&1 | sed -n 's/.*Creating backend with remote "\(.*\)"$/\1/p' | while read -r inner; do
+	{
+		printf '%s\n' "$folder"
+		rclone -vv backend features "$folder" 2>&1 | sed -n 's/.*Creating backend with remote "\(.*\)"$/\1/p'
+	} | while read -r inner; do
 		rclone backend features -- "$inner" 2>/dev/null </dev/null |
 			awk -F '"' '$2 == "Root" { root = $4 } /"IsLocal": true/ { print root }'
 	done | head -n 1
