@@ -107,7 +107,7 @@ expect 'a file of 0 bytes is refused' 1 'the file is empty'
 sed -i '/^networkPolicy:/,/podSelector/d' "$file"
 ci deploy --values "$file" --yes
 expect 'so is one without the policies that the servers need' 4 'keep networkPolicy in the values'
-check 'neither has changed anything' diff <(echo "$before") <(everything)
+check 'neither has changed anything' diff <(printf %s "$before") <(everything)
 check 'a backup a year later' backup_succeeds later
 write_file
 sed -i 's/^snapshotSchedule:.*/snapshotSchedule: {remove: true}/' "$file"
