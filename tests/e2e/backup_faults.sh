@@ -71,7 +71,7 @@ fault 'the key is wrong' 'SignatureDoesNotMatch'
 write_secret right --from-literal RCLONE_BWLIMIT=1k
 start_job cut
 in_upload() { kubectl -n "$namespace" exec job/cut -c upload -- sh -c "$1"; }
-is_sending() { in_upload 'netstat -tn | grep ":8333 .*ESTABLISHED"'; }
+is_sending() { in_upload 'grep -q copyto "/proc/$(pidof rclone)/cmdline" && netstat -tn | grep ":8333 .*ESTABLISHED"'; }
 check 'an upload is under way' until_true 300 is_sending
 in_upload 'kill -9 $(pidof rclone)'
 check 'it is cut off: the job fails' until_true 300 end_of cut
