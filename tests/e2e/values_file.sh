@@ -11,7 +11,7 @@ edit() { jq "$1" "$file" >"$file.new" && mv "$file.new" "$file"; }
 
 # One line for each, without bookkeeping. The manual says that diff leaves out the record and bootstrap_expect.
 objects() {
-	kube get statefulset,service,serviceaccount,configmap,secret,poddisruptionbudget,cronjob -o json | jq -r '.items[] |
+	kube get statefulset,service,serviceaccount,configmap,secret,poddisruptionbudget,cronjob,networkpolicy -o json | jq -r '.items[] |
 		select(.metadata.name != "consul-record") | "\(.kind | ascii_downcase)/\(.metadata.name) \(
 		[.metadata.labels, .metadata.annotations, .spec, .data] | tojson | gsub("bootstrap_expect[^0-9]*[0-9]+"; "") | @base64)"' | sort
 }
@@ -31,7 +31,7 @@ change() {
 	with_file deploy --yes
 	[ "$code" != 3 ] || code=0
 	expect "$1: deploy" 0
-	shown=$(sed -nE 's,^\+\+\+ ([a-z]+)[a-z.]*(/.*) after$,\1\2,p; s,.*(secret/[a-z-]+): a new certificate.*,\1,p' <<<"$said" |
+	shown=$(sed -nE 's,^\+\+\+ ([a-z]+)[a-z0-9.]*(/.*) after$,\1\2,p; s,.*(secret/[a-z-]+): a new certificate.*,\1,p' <<<"$said" |
 		grep -v ^persistentvolumeclaim | sort)
 	[ -n "${3:-}" ] || check "$1: it has changed what diff said" \
 		diff <(grep . <<<"$shown") <(comm -13 <(echo "$objects") <(objects) | cut -d ' ' -f 1)
@@ -95,6 +95,11 @@ values() {
 	change podAnnotations '.podAnnotations = {"example.com/scrape": "true"}'
 	change podLabels '.podLabels = {tier: "data"}'
 	change config '.config = {log_level: "debug"}'
+	change snapshotResources '.snapshotResources = {limits: {memory: "1Gi"}}'
+	change networkPolicy '.networkPolicy = {clients: [{podSelector: {}}]}'
+	# Without TLS these two are only stored. issuer.sh has their effect.
+	change certificateSecret '.certificateSecret = "theirs"'
+	change certificateIssuer 'del(.certificateSecret) | .certificateIssuer = {name: "theirs"}'
 	change volumes 'del(.volumes, .volumeMounts, .config, .tolerations, .service)'
 
 	kube annotate service consul-client example.com/by=hand >/dev/null
