@@ -143,7 +143,7 @@ has_certificate() { [ "$(in_pod "$1" cat /consul/tls/tls.crt)" = "$2" ]; } # POD
 # Returns when all servers have the file. A changed pod makes the kubelet renew its volumes at once.
 put_certificate() { # PEM
 	put_secret consul-tls tls.crt "$1" &&
-		kube annotate pod --all --overwrite "test/renewed=$EPOCHSECONDS" &&
+		kube annotate pod consul-{0,1,2} --overwrite "test/renewed=$EPOCHSECONDS" &&
 		until_true 240 on_all has_certificate "$1"
 }
 
