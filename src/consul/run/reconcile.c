@@ -56,6 +56,7 @@ struct run {
 	int64_t since_ms;
 	int64_t broken_since_ms;
 	int64_t refused_since_ms;
+	int64_t unread_since_ms; /* only autopilot's settings are missing */
 	int64_t explained_ms;
 	char *explained;
 	bool explained_broken;
@@ -587,6 +588,26 @@ static int wait_to_pass(struct run *run, struct decision *decision, struct err *
 	return begun && decision->broken ? give_up(run, decision, ERR_FAILED, err) : decision_refusal(decision, err);
 }
 
+/* scale sets min_quorum last, and only if it knows the present one. A leader that misses one answer is asked again. */
+static bool waits_for_autopilot(struct run *run)
+{
+	const struct autopilot_state *autopilot = &run->result->last.autopilot;
+	_cleanup_free_ char *text = NULL;
+
+	if (run->goal.kind != GOAL_SCALE || autopilot->known || !err_is_transient(&autopilot->err))
+		return false;
+	if (run->unread_since_ms == CLOCK_NEVER)
+		run->unread_since_ms = run_now(run);
+	if (run_now(run) - run->unread_since_ms < pace_of(STEP_MIN_QUORUM).without_ms) {
+		poller_wait(&run->poller, "autopilot's settings cannot be read yet");
+		return true;
+	}
+	text = xasprintf("min_quorum was not checked, since autopilot's settings cannot be read: %s",
+	                 autopilot->err.message);
+	notify(run, RECONCILE_NOTE, text);
+	return false;
+}
+
 /* --------------------------------------------------------------------------------------- deciding */
 
 /* A StatefulSet that was recreated is another cluster. */
@@ -693,8 +714,12 @@ static int pursue_goal(void *context, bool *ret_over, struct err *err)
 		return -1;
 	if (decision.kind != DECISION_REFUSE)
 		run->refused_since_ms = CLOCK_NEVER;
+	if (decision.kind != DECISION_DONE)
+		run->unread_since_ms = CLOCK_NEVER;
 	switch (decision.kind) {
 	case DECISION_DONE:
+		if (waits_for_autopilot(run))
+			break;
 		finish_step(run);
 		*ret_over = true;
 		break;
@@ -738,6 +763,7 @@ static int run_poller(const struct cluster_ops *ops, const struct reconcile_opti
 		.expected_replicas = -1,
 		.ordered_replicas = -1,
 		.refused_since_ms = CLOCK_NEVER,
+		.unread_since_ms = CLOCK_NEVER,
 		.broken_since_ms = CLOCK_NEVER,
 		.explained_ms = CLOCK_NEVER,
 	};

@@ -282,6 +282,34 @@ Test(act, it_continues_without_a_new_leader)
 	          "500 step 1: replicas 4 -> 3: consul-3 leaves and stops", "500 order 3", "1000 done 1 after 500: *");
 }
 
+static void three_with_silent_autopilot(struct cluster_state *snapshot)
+{
+	three(snapshot);
+	snapshot->autopilot.known = false;
+	err_set(&snapshot->autopilot.err, ERR_TIMEOUT, "no answer");
+}
+
+Test(act, a_missed_answer_does_not_leave_min_quorum_out)
+{
+	struct script script =
+	    SCRIPT(SCENES(SCENE(four, UNTIL_ORDER), SCENE(three_with_silent_autopilot, 1000),
+	                  SCENE(three_with_old_minimum, UNTIL_ORDER), SCENE(three_with_minimum, FOREVER)));
+
+	script_expect(&script, SCALE(3), "done", 2, NULL);
+	CHECK_LOG(&script, "0 step 1: replicas 4 -> 3: *", "0 order 3",
+	          "500 wait: autopilot's settings cannot be read yet", "1500 done 1 *",
+	          "1500 step 2: autopilot's min_quorum 3 -> 2", "1500 order min-quorum 2", "1500 done 2 *");
+}
+
+Test(act, it_says_when_min_quorum_was_not_checked)
+{
+	struct script script = SCRIPT(SCENES(SCENE(three_with_silent_autopilot, FOREVER)));
+
+	script_expect(&script, SCALE(3), "done", 0, NULL);
+	CHECK_LOG(&script, "0 wait: autopilot's settings cannot be read yet",
+	          "15000 note: min_quorum was not checked, since autopilot's settings cannot be read: no answer");
+}
+
 Test(act, it_continues_without_min_quorum)
 {
 	struct script script =
