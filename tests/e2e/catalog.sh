@@ -12,8 +12,10 @@ at() { curl -fsS --noproxy '*' -H @<(echo "X-Consul-Token: $token") "http://$(fi
 put() { at "${2:-consul-0}" "$1" -X PUT -d @- -o /dev/null; } # PATH [POD]
 reap() { plugin reap -n "$namespace" "$@" && cat "$scratch/out" "$scratch/err" >>"$scratch/said"; }
 
+# On the server's node: a user who may not list nodes knows only those that have a pod of the namespace.
 pod() { # NAME [COMMAND]
-	kube run "$1" --image "$E2E_IMAGE" --restart Never --overrides '{"spec":{"terminationGracePeriodSeconds":1}}' \
+	kube run "$1" --image "$E2E_IMAGE" --restart Never \
+		--overrides "{\"spec\":{\"terminationGracePeriodSeconds\":1,\"nodeName\":\"$(field consul-0 .spec.nodeName)\"}}" \
 		--command -- sh -c "${2:-exec sleep 86400}"
 }
 instance() { # POD UID ADDRESS NODE NODE_ADDRESS [NAMESPACE]
@@ -66,7 +68,6 @@ set_up() (
 	own gone-failing "$(field keep-live .status.podIP)" consul-0 ', "Check": {"TTL": "10s"}'
 	own 'gone-own/a b' "$(field gone-pod .status.podIP)" consul-0
 	own gone-at-agent "$(field gone-pod .status.podIP)" keep-agent
-	field keep-raced .spec.nodeName >"$scratch/node"
 	crash gone-agent || true
 	kube wait --for 'jsonpath={.status.phase}=Failed' --timeout 10m pod gone-agent
 	kube delete pod gone-pod gone-with-node gone-agent keep-raced
@@ -109,8 +110,7 @@ kube create -f - >/dev/null <<<'{"apiVersion": "rbac.authorization.k8s.io/v1", "
 	"rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}]}'
 kube create rolebinding all --role all --user tenant >/dev/null
 come_back() {
-	kube run keep-raced --image "$E2E_IMAGE" --overrides "{\"spec\":{\"nodeName\":\"$(<"$scratch/node")\"}}" --command -- dumb-init sleep 86400 &&
-		kube wait --for condition=Ready --timeout 10m pod keep-raced && inject keep-raced
+	pod keep-raced && kube wait --for condition=Ready --timeout 10m pod keep-raced && inject keep-raced
 } >/dev/null
 answered come_back reap --services --tokens --agents -n "$namespace" --as tenant --snapshot "$scratch/before.snap"
 expect 'with a Role, while a pod comes back during the question' 0 'removed: 2 service instances and 4 login tokens' \
