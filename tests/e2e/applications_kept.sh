@@ -71,7 +71,10 @@ check 'the named services are gone' until_true 300 eval '! is_listed former && !
 # ------------------------------------------------------------------------------------------------- rotate ca
 
 authorities() { of_app direct 'ca\.crt' | grep -c BEGIN; }
-agent_ids() { kube get pods -l app.kubernetes.io/name=consul-agent -o 'jsonpath={..uid} {..restartCount}'; }
+agent_ids() {
+	kube get pods -l app.kubernetes.io/name=consul-agent \
+		-o 'jsonpath={range .items[*]}{.metadata.uid} {.status.containerStatuses[*].restartCount}{"\n"}{end}'
+}
 agents=$(agent_ids)
 answered true rotate ca "${target[@]}"
 expect 'on a terminal rotate ca pauses' 0 '^paused' "kubectl rollout restart deployment/direct -n $users"
@@ -111,7 +114,7 @@ expect 'new volumes, under a quota that allows no Secret' 0 'lost if this run is
 check 'definitions and tokens are the same' test "$(files)" = "$before"
 check 'the service is in the catalog' until_true 300 is_listed kept
 check 'both work, so the agents connect with the new CA' both_work
-check 'no agent has restarted' test "$(agent_ids)" = "$agents"
+check 'no agent has restarted' diff <(echo "$agents") <(agent_ids)
 
 consul_in consul-0 acl policy create -name blind -rules 'operator = "write" agent_prefix "" { policy = "write" } node_prefix "" { policy = "read" }' >/dev/null
 consul_in consul-0 acl token create -policy-name blind -format json | jq -r .SecretID >"$scratch/blind"
