@@ -56,6 +56,12 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 /* Deletes the pods of these broken servers, so that they get the newest template; nothing if that may lose data. */
 void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding);
 
+/*
+ * What follows a change of the template, to delete these pods (as shell_quote_all gives them). Kubernetes may be replacing
+ * one just then, and kubectl would wait without end for the deletion of its successor: so it does not wait. New string.
+ */
+char *remedy_then_delete(const struct diagnosis *diagnosis, const char *pods);
+
 /* `kubectl edit` for "configmap/NAME", and for the servers' workload. field: what to set there, for an owner. */
 void remedy_edit_object(const struct diagnosis *diagnosis, const char *object, struct finding *finding);
 void remedy_edit_set(const struct diagnosis *diagnosis, const char *field, struct finding *finding);

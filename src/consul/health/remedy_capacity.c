@@ -114,9 +114,7 @@ static char *delete_killed(const struct diagnosis *diagnosis, const struct kube_
 			strv_add(&pods, server_name(info));
 	}
 	words = shell_quote_all(&pods);
-	return pods.count > 0 ? printed_text(cluster_state_target(diagnosis->state),
-	                                     " && kubectl delete pod%s {namespace} --ignore-not-found", words)
-	                      : xstrdup("");
+	return pods.count > 0 ? remedy_then_delete(diagnosis, words) : xstrdup("");
 }
 
 /* While the cluster works, a partition leaves the update to `restart`. False: there is no owner. */

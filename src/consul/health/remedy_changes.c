@@ -43,6 +43,12 @@ void remedy_renew_pods(const struct diagnosis *diagnosis, const struct group *gr
 		finding_set_command(finding, "kubectl delete pod%s {namespace}", pods);
 }
 
+char *remedy_then_delete(const struct diagnosis *diagnosis, const char *pods)
+{
+	return printed_text(cluster_state_target(diagnosis->state),
+	                    " && kubectl delete pod%s {namespace} --ignore-not-found --wait=false", pods);
+}
+
 void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *group, struct finding *finding)
 {
 	const struct cluster_state *state = diagnosis->state;
@@ -65,7 +71,7 @@ void remedy_roll_back(const struct diagnosis *diagnosis, const struct group *gro
 		                    diagnosis->set_word, change->from_number);
 	/* Kubernetes may wait for these pods for ever; 1.37 replaces them at once if they start in parallel. */
 	if (*pods && (by_hand || state->owner.kind == OWNER_NONE || owner_takes_helm(state)))
-		then = printed_text(finding->target, " && kubectl delete pod%s {namespace} --ignore-not-found", pods);
+		then = remedy_then_delete(diagnosis, pods);
 	finding_set_command(finding, "%s%s", back, then ? then : "");
 }
 

@@ -244,7 +244,7 @@ Test(evidence, a_template_that_only_the_broken_server_has_is_named_with_the_way_
 	cr_expect(has_seen(find("pod-crashing"), "consul-0 and consul-1 would get that template"));
 	cr_expect(str_starts_with(find("pod-crashing")->command,
 	                          "kubectl rollout undo statefulset/consul --to-revision=4 -n "));
-	cr_expect(str_ends_with(find("pod-crashing")->command, "pod consul-2 -n ns --ignore-not-found"));
+	cr_expect(str_ends_with(find("pod-crashing")->command, "pod consul-2 -n ns --ignore-not-found --wait=false"));
 }
 
 Test(evidence, a_template_that_works_on_another_server_is_no_suspect)
