@@ -6,10 +6,10 @@
 JOBS=$(nproc)
 
 # Sections, so that the linker can leave out what nobody calls; the same hardening as the program's. Nothing unwinds the
-# stack on Linux.
+# stack on Linux; for arm64 gcc needs both flags to leave the tables out.
 library_flags() {
 	local more=
-	[[ $PLATFORM != linux-* ]] || more='-fstack-clash-protection -fno-asynchronous-unwind-tables'
+	[[ $PLATFORM != linux-* ]] || more='-fstack-clash-protection -fno-asynchronous-unwind-tables -fno-unwind-tables'
 	echo "-O2 -g0 -fPIE -ffunction-sections -fdata-sections -fstack-protector-strong $more" \
 		"-fno-common -ffile-prefix-map=$WORK=. -ffile-prefix-map=$ROOT=."
 }
