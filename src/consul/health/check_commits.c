@@ -2,6 +2,7 @@
 #include "consul/health/diagnosis.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "consul/health/remedy.h"
 #include "consul/health/conditions.h"
@@ -63,11 +64,46 @@ static void check_stalled(struct diagnosis *diagnosis)
 
 /* ------------------------------------------------------------------------------------------ stability */
 
+/*
+ * As the leader it has stepped down for a server that had no vote yet. A voter's newer term says less: a leader that has
+ * stalled finds that, too.
+ */
+static bool has_met_newer_term(const struct cluster_state *state, const struct server *server)
+{
+	const struct recent_log *log = &server->diagnostics.log;
+
+	ARRAY_FOR_EACH (group, log->groups, log->group_count)
+		if (group->settled.count > 0 && group->settled.last_at >= condition_elections(state)->first_at &&
+		    strstr(group->pattern, "peer has newer term") && strstr(group->pattern, "Nonvoter"))
+			return true;
+	return false;
+}
+
+static void explain_elections(const struct diagnosis *diagnosis, struct finding *finding)
+{
+	_cleanup_group_ struct group full = GROUP_INIT, deposed = GROUP_INIT;
+
+	condition_group(diagnosis, condition_is_full, &full);
+	condition_group(diagnosis, has_met_newer_term, &deposed);
+	remedy_explain(finding);
+	if (full.count > 0) {
+		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
+	} else if (deposed.count > 0) {
+		finding_guess(finding,
+		              "a server came back with a newer raft term, and %s stepped down for it; that ends "
+		              "when the server votes again",
+		              group_names(&deposed));
+		remedy_health("--wait", finding);
+	} else {
+		finding_guess(finding, "no server restarted in that time: the leader stalls for lack of CPU, or its "
+		                       "disk or network is slow");
+	}
+}
+
 static void check_elections(struct diagnosis *diagnosis)
 {
 	const struct log_error_count *elections = condition_elections(diagnosis->state);
 	_cleanup_free_ char *span = NULL, *last = NULL;
-	_cleanup_group_ struct group full = GROUP_INIT;
 	struct finding *finding;
 	int64_t now_s, calm_s;
 
@@ -81,13 +117,7 @@ static void check_elections(struct diagnosis *diagnosis)
 	last = clock_format_age(calm_s);
 	finding = diagnosis_add(diagnosis, FINDING_LEADER_UNSTABLE, NULL,
 	                        "%" PRId64 " elections in %s, the last one %s ago", elections->count, span, last);
-	condition_group(diagnosis, condition_is_full, &full);
-	if (full.count > 0)
-		finding_set_cause(finding, "a leader that cannot write to its full volume steps down");
-	else
-		finding_guess(finding,
-		              "no server restarted: the leader stalls for lack of CPU, or its disk or network is slow");
-	remedy_explain(finding);
+	explain_elections(diagnosis, finding);
 }
 
 static void check_repeated_errors(struct diagnosis *diagnosis)

@@ -172,6 +172,33 @@ Test(conditions, elections_count_only_after_the_last_start_of_a_server)
 	sample_expect(&snapshot, "DEGRADED leader-unstable");
 }
 
+Test(conditions, elections_for_a_returning_server_are_not_blamed_on_the_leader)
+{
+	static const struct {
+		const char *suffrage;
+		int64_t ago_s;
+		const char *said, *command;
+	} rows[] = {
+		{ "Nonvoter", 6, "newer raft term, and consul-1 stepped down", "health --wait" },
+		{ "Voter", 6, "the leader stalls", "explain leader-unstable" },
+		{ "Nonvoter", 200, "the leader stalls", "explain leader-unstable" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		struct cluster_state snapshot;
+		_cleanup_free_ char *line =
+		    xasprintf("[ERROR] agent.server.raft: peer has newer term, stopping replication: "
+		              "peer=\"{%s 5ca5c441-dc20-64fd-c7bf-19fc585f0685 10.244.0.2:8300}\"",
+		              rows[i].suffrage);
+
+		sample_init(&snapshot, 3);
+		say(&snapshot, 0, ELECTED, 3, 5);
+		say(&snapshot, 1, line, 1, rows[i].ago_s);
+		expect_finding(&snapshot, "leader-unstable", rows[i].said, rows[i].command);
+		sample_expect(&snapshot, "DEGRADED leader-unstable");
+	}
+}
+
 Test(conditions, elections_are_over_when_the_leader_has_stayed_as_long)
 {
 	static const struct {
