@@ -120,3 +120,33 @@ expect 'the values name the Secret' 0 '^renewal +left to another tool'
 renewed=$(reissued_certificate '500 days' server.dc1.consul 2>/dev/null)
 put_secret consul-tls tls.crt "$renewed" >/dev/null && kube annotate pod --all --overwrite test/renewed=last >/dev/null
 check 'then the server loads the next one by itself' until_true 600 presents consul-0 consul-tls
+kubectl delete namespace "$namespace" --wait=false >/dev/null
+
+# --------------------------------------------------------------- three servers move to an issuer that has their CA, and back
+
+new_namespace issuer-move
+check 'three servers with their own CA' deploy_ours
+secret_of consul-ca 'tls\.crt' | tee "$scratch/root.crt" >"$scratch/issuer.crt"
+secret_of consul-ca 'tls\.key' >"$scratch/issuer.key"
+measure_start -c "$scratch/root.crt"
+echo 'certificateIssuer: {name: same-ca}' >"$file"
+issue_when_asked >/dev/null &
+plugin deploy -n "$namespace" --values "$file" --yes --timeout 10m
+wait $!
+expect 'the issuer takes over' 0 '3/3 voters' '^renewal +left to cert-manager'
+check 'all servers present its certificate' on_all presents consul-issued-tls
+
+on_terminal() { # ANSWER
+	out=$(script -qec "'$KUBECTL_CONSUL' deploy -n $namespace --values '$file' --timeout 10m" /dev/null <<<"$1") code=$? err=
+}
+echo 'certificateIssuer: {name: another}' >"$file"
+on_terminal n
+expect 'on a terminal, deploy asks before another issuer' 1 'if that issuer has another CA' 'Do you want to continue'
+check 'and after a no the issuer is the same' test "$(kube get certificate consul -o 'jsonpath={.spec.issuerRef.name}')" = same-ca
+echo '{}' >"$file"
+on_terminal y
+expect 'after a yes, deploy takes it back' 0 'Do you want to continue' '3/3 voters'
+check 'all servers present its certificate again' on_all presents consul-tls
+check 'and the Certificate is gone' test -z "$(kube get certificate consul --ignore-not-found -o name)"
+measured 'to the issuer and back'
+measure_stop
