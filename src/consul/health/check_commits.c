@@ -65,8 +65,8 @@ static void check_stalled(struct diagnosis *diagnosis)
 /* ------------------------------------------------------------------------------------------ stability */
 
 /*
- * As the leader it has stepped down for a server that had no vote yet. A voter's newer term says less: a leader that has
- * stalled finds that, too.
+ * As the leader it has stepped down for a server that had no vote yet. A voter's newer term says less: a leader that
+ * has stalled finds that, too.
  */
 static bool has_met_newer_term(const struct cluster_state *state, const struct server *server)
 {
