@@ -120,6 +120,8 @@ else
 OPTIMIZE      += -fno-asynchronous-unwind-tables -fno-unwind-tables
 LIBS          += -lmimalloc
 LINK           = -Wl,-z,relro,-z,now,-z,noexecstack -Wl,--gc-sections -Wl,--build-id=none -s -Wl,-Map=$@.map
+# Packed relocations take half a megabyte less. The linker of Debian 12 has them only for amd64.
+LINK          += $(if $(filter linux-amd64,$(PLATFORM)),-z pack-relative-relocs)
 endif
 else
 $(error VARIANT must be release, debug, asan, fuzz or static)
