@@ -442,8 +442,13 @@ measure_stop() {
 	echo "#   in all: $(writer_value acknowledged) of $(writer_value tried) writes acknowledged, $(writer_value lost) of them lost"
 }
 
+# Runs COMMAND when the file ends, also after a failure or an interrupt.
+exit_commands=()
+at_exit() { exit_commands+=("$1"); } # COMMAND
+
 finish() {
-	local code=$?
+	local code=$? command
+	for command in "${exit_commands[@]}"; do eval "$command" 2>/dev/null; done
 	[ -z "$writer_pid" ] || kill -KILL "$writer_pid" "$list_pid" $follower_pid 2>/dev/null
 	[ -z "$disturbs_nodes" ] || restore_nodes
 	rm -rf "$scratch"
