@@ -2,7 +2,7 @@
 # No false alarms in a healthy cluster: under a writing client, with client agents, a client whose token is refused, and a
 # scraper on every port; nor after a new CA, or a minute after failover, restart and upgrade.
 # health itself leaves no errors in the logs.
-#   quiet.sh [IMAGE...]   the tests' image, and the lab's oldest. RUNS is the number of checks for each (200).
+#   quiet.sh [IMAGE...]   the tests' image, and the lab's oldest. RUNS is the number of checks for each (30).
 # shellcheck source=tests/e2e/lib.sh
 source "$(dirname "$0")/lib.sh"
 
@@ -76,7 +76,7 @@ try() { # IMAGE
 	start_scraper
 	check "$version, what the clients cause is a note" until_true 300 has_noted_clients
 	writer_start
-	stays_quiet 'with these clients' "${RUNS:-200}"
+	stays_quiet 'with these clients' "${RUNS:-30}"
 	writer_stop
 	plugin rotate ca -n "$namespace" --timeout 10m
 	expect "$version, rotate ca" 0

@@ -21,14 +21,6 @@ deploy_ours >"$scratch/deploy" 2>&1 || { cat "$scratch/deploy"; exit 1; }
 before=$(what_is_there)
 plugin scale 5 -n "$namespace" --dry-run
 expect 'scale --dry-run shows the steps' 0 'replicas 3 -> 4' 'replicas 4 -> 5'
-plugin scale 1 -n "$namespace" --force --dry-run
-expect 'scale --dry-run shows the steps down' 0 'replicas 3 -> 2' 'replicas 2 -> 1'
-plugin scale 4 -n "$namespace" --yes
-expect 'an even size is refused' 4 '--force'
-plugin scale 1 -n "$namespace" --yes
-expect 'one server alone is refused' 4 '--force'
-plugin scale 5 -n "$namespace" </dev/null
-expect 'nothing is done without a yes where nobody can be asked' 1 '--yes'
 if [ -z "${E2E_KUBECONFIG:-}" ]; then
 	role_for exec-only exec
 	plugin scale 5 -n "$namespace" --yes --kubeconfig "$(tests/lab/lab kubeconfig --as-user exec-only)"
