@@ -41,7 +41,8 @@ Test
   make sim          plans against random faults; SEEDS=3000, or one: SEED=7
   make screens      write the manual's blocks that show the program's output
   make bench        measure speed and memory; needs an idle machine
-  make test-all     every test, before a release; takes hours
+  make test-NAME    one group of long tests; see tests/groups.txt
+  make test-all     every group, before a release; RESUME=1 after a failure
 Package
   make krew-install build an archive, and install it with your krew
   make deb          a Debian package, in build/deb

@@ -109,13 +109,19 @@ test: deps-test
 	+$(Q)REST='The rest: make check (no cluster), make e2e (on one), or make test-all.' \
 		$(STEPS) 'cluster & program' 'check-quick & tour'
 
-# Everything, before a release or the end of a large change: all tests on the compiled Kubernetes with the sanitized program,
-# mutants of the planner, fuzzing, the release for each platform, and bare roots of Debian. A busy lab takes nearly all CPU,
-# so only the compilers and the mutants run beside it. dist comes first: the first tests on the cluster need little CPU.
-test-all: export LAB_COMPILE := all
+# Before a release or the end of a large change: every group of tests/groups.txt, on the compiled Kubernetes unless
+# LAB_COMPILE says otherwise. RESUME=1 skips the groups that have passed. `make test-NAME` runs one group.
+test-all: export LAB_COMPILE := $(or $(LAB_COMPILE),all)
 test-all: deps-test
-	+$(Q)$(STEPS) check-quick 'asan & check-rest' 'tour e2e VARIANT=asan E2E_LONG=1 -k & dist, fuzz-programs, mutants' \
-		'debian & fuzz, deb-check, dist-check' release-check
+	+$(Q)MAKE='$(MAKE)' tests/groups $(if $(RESUME),--resume)
+
+test-%: deps-test
+	+$(Q)MAKE='$(MAKE)' tests/groups $*
+
+# The step of a group that runs its files of tests/e2e.
+e2e-%:
+	$(Q)$(MAKE) $(JOBS) $(BINARY) $(E2E_TOOLS)
+	$(Q)files=$$(tests/groups --files $*) && $(MAKE) --no-print-directory e2e E2E_LONG=1 FILES="$$(echo $$files)"
 
 # What needs no cluster: the quick part, which `make test` runs with a slice of the simulation, and the rest. Each calls
 # another make: this one has asked for the libraries before they were installed. What waits longest begins first.
