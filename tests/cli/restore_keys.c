@@ -18,6 +18,8 @@
 static const char state[] = "\x81\xa9LastIndex\x05"
 	RECORD("\2", "a/m", "\xcf\xff\xff\xff\xff\xff\xff\xff\xff", "\0\xff") /* missing */
 	KEY("a/d") KEY("a/f") KEY("a/l") KEY("a/s") KEY("b/x")
+	"\2\x83\xa3Key\xa3" "c/h" "\xa7Session\xa1" "1" "\xa5Value\xa2" "v1" /* locked */
+	"\2\x84\xa3Key\xa3" "c/r" "\xa9LockIndex\1\xa7Session\xa0\xa5Value\xa2" "v1" /* its lock was released */
 	RECORD("\5", "a/t", "\0", "v1"); /* the tombstone of a deleted key */
 
 static const char live[] = "[{\"Key\":\"a/d\",\"Value\":\"djI=\",\"Flags\":0,\"ModifyIndex\":11},"
@@ -65,12 +67,14 @@ static void end(void)
 TestSuite(restore_keys, .init = write_file, .fini = end, .timeout = 300);
 
 /* first comes before the answers of a Consul that takes every write. */
-static void restore(struct apiserver_route first, const char *option, int exit_code)
+static void start(struct apiserver_route first)
 {
 	static struct apiserver_route routes[] = {
 		{ 0 },
 		{ .pod = "*", .method = "GET", .path = "/v1/kv/*", .answer.body = live },
 		{ .pod = "*", .method = "PUT", .path = "/v1/txn", .answer.body = "{}" },
+		{ .pod = "*", .method = "PUT", .path = "/v1/kv/a%2Fd", .answer.body = "true" },
+		{ .pod = "*", .method = "PUT", .path = "/v1/kv/*", .answer = { .status = 413, .body = "too large" } },
 		{ 0 },
 	};
 
@@ -78,8 +82,20 @@ static void restore(struct apiserver_route first, const char *option, int exit_c
 	changes.cluster = cluster =
 	    cluster_start(&(struct cluster_options){ .count = 3, .api.routes = routes + !first.path });
 	cluster_changes_begin(&changes);
-	cli_run_on(cluster, RUN_ARGV("snapshot", "restore", path, "--key-prefix", "/a/", option), &result);
+}
+
+static void run_restore(const char *const *words, int exit_code)
+{
+	cli_run_on(cluster, words, &result);
 	cr_assert_eq(result.exit_code, exit_code, "%s", result.error_output);
+}
+
+#define RESTORE(exit_code_, ...) run_restore(RUN_ARGV("snapshot", "restore", path, __VA_ARGS__), exit_code_)
+
+static void restore(struct apiserver_route first, const char *option, int exit_code)
+{
+	start(first);
+	RESTORE(exit_code, "--key-prefix", "/a/", option);
 }
 
 static const char *transaction(size_t index)
@@ -114,7 +130,7 @@ Test(restore_keys, leaves_a_key_that_has_changed_since_the_comparison)
 	        .pod = "*", .path = "/v1/txn", .times = 1, .answer = { .status = 409, .body = stale } },
 	    "--yes", 0);
 	cr_expect_str_eq(transaction(1), "[" WRITE_MISSING "," WRITE_FLAGS "]");
-	cli_assert_says(&result, "and left (1): a/d");
+	cli_assert_says(&result, "and skipped (1): a/d");
 	cli_assert_says(&result, "2 keys restored");
 }
 
@@ -127,4 +143,112 @@ Test(restore_keys, keys_that_acls_hide_do_not_count_as_missing)
 	        "--yes", 1);
 	cli_assert_says(&result, "ACLs hide some of these keys");
 	cr_expect_str_empty(transaction(0));
+}
+
+#define WRITE_NEW(name_) "{\"KV\":{\"Verb\":\"cas\",\"Key\":\"" name_ "\",\"Value\":\"djE=\",\"Flags\":0,\"Index\":0}}"
+
+Test(restore_keys, restores_each_key_of_overlapping_prefixes_once)
+{
+	start((struct apiserver_route){ 0 });
+	RESTORE(0, "--key-prefix=a/d", "--key-prefix=b/", "--key-prefix=a/", "--key-prefix=/a/", "--yes");
+	cli_assert_says(&result, "4 to write, 1 the same, 1 only in the cluster");
+	cr_expect_str_eq(transaction(0), "[" WRITE_MISSING "," WRITE_VALUE "," WRITE_FLAGS "," WRITE_NEW("b/x") "]");
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "GET", "/v1/kv/*"), 2);
+	cr_expect_null(strstr(result.error_output, "more than once"));
+}
+
+Test(restore_keys, writes_nothing_if_one_prefix_matches_no_key)
+{
+	start((struct apiserver_route){ 0 });
+	RESTORE(1, "--key-prefix=a/typo", "--key-prefix=a/", "--key-prefix=z/", "--yes");
+	cli_assert_says(&result, "has no key with the prefixes \"a/typo\" or \"z/\"");
+	cr_expect_str_empty(transaction(0));
+}
+
+Test(restore_keys, skips_a_key_that_was_locked_in_the_snapshot)
+{
+	start((struct apiserver_route){ 0 });
+	RESTORE(0, "--key-prefix=c/", "--yes");
+	cli_assert_says(&result, "locked when the snapshot was saved (1): c/h");
+	cr_expect_str_eq(transaction(0), "[" WRITE_NEW("c/r") "]");
+}
+
+static char accepted[1024];
+
+/* A stand-in for a Consul that rejects each transaction with the text in context. Records the other transactions. */
+static void reject_if_contains(void *context, const struct apiserver_request *request, struct http_answer *answer)
+{
+	const size_t used = strlen(accepted);
+
+	if (strstr(request->body, context))
+		return;
+	snprintf(accepted + used, sizeof(accepted) - used, "%s", request->body);
+	answer->status = HTTP_PASS;
+}
+
+static struct apiserver_route rejecting(char *text, int status)
+{
+	return (struct apiserver_route){ .pod = "*",
+		                         .path = "/v1/txn",
+		                         .answer = { .status = status, .body = "not acceptable" },
+		                         .make = reject_if_contains,
+		                         .context = text };
+}
+
+Test(restore_keys, continues_past_a_name_that_fails_the_whole_transaction)
+{
+	restore(rejecting((char[]){ "a/d" }, 400), "--yes", 1);
+	cr_expect_str_eq(accepted, "[" WRITE_MISSING "][" WRITE_FLAGS "]");
+	cli_assert_says(&result, "Rejected by Consul (1): a/d HTTP 400: not acceptable");
+	cli_assert_says(&result, "2 keys restored");
+	cli_assert_says(&result, "1 key was not restored");
+	cr_expect_null(strstr(result.error_output, "again"), "%s", result.error_output);
+}
+
+Test(restore_keys, writes_a_value_alone_if_it_is_too_large_for_a_transaction)
+{
+	restore(rejecting((char[]){ "djE=" }, 413), "--yes", 1);
+	cr_expect_str_eq(accepted, "[" WRITE_MISSING "]");
+	cr_expect_str_eq(apiserver_find(cluster_api(cluster), "PUT", "/v1/kv/a%2Fd", 0)->body, "v1");
+	cli_assert_says(&result, "Rejected by Consul (1): a/f HTTP 413: too large");
+	cli_assert_says(&result, "raise limits.kv_max_value_size");
+}
+
+Test(restore_keys, continues_past_a_key_that_an_acl_rule_denies)
+{
+	static const char errors[] = "{\"Errors\":[{\"OpIndex\":2,\"What\":\"Permission denied\"},"
+	                             "{\"OpIndex\":0,\"What\":\"index is stale\"}]}";
+
+	restore(
+	    (struct apiserver_route){
+	        .pod = "*", .path = "/v1/txn", .times = 1, .answer = { .status = 409, .body = errors } },
+	    "--yes", 1);
+	cr_expect_str_eq(transaction(1), "[" WRITE_VALUE "]");
+	cli_assert_says(&result, "Rejected by Consul (1): a/f Permission denied");
+	cli_assert_says(&result, "--token-file");
+}
+
+Test(restore_keys, stops_at_an_error_that_is_not_about_a_key)
+{
+	restore(rejecting((char[]){ "KV" }, 500), "--yes", 1);
+	cr_expect_eq(apiserver_count(cluster_api(cluster), "PUT", "/v1/*"), 1);
+	cli_assert_says(&result, "Consul has confirmed 0 of 3 keys");
+	cli_assert_says(&result, "run this command again");
+}
+
+Test(restore_keys, lists_the_parent_of_a_prefix_that_consul_rejects)
+{
+	start((struct apiserver_route){ .pod = "*", .method = "GET", .path = "/v1/kv/a%2Fd", .answer.status = 400 });
+	RESTORE(0, "--key-prefix=a/d", "--yes");
+	cli_assert_says(&result, "1 to write, 0 the same, 0 only in the cluster");
+	cr_expect_str_eq(transaction(0), "[" WRITE_VALUE "]");
+}
+
+Test(restore_keys, continues_past_a_prefix_that_cannot_be_listed)
+{
+	start((struct apiserver_route){
+	    .pod = "*", .method = "GET", .path = "/v1/kv/*", .times = 2, .answer.status = 400 });
+	RESTORE(1, "--key-prefix=a/", "--key-prefix=b/", "--yes");
+	cr_expect_str_eq(transaction(0), "[" WRITE_NEW("b/x") "]");
+	cli_assert_says(&result, "Rejected by Consul (5): a/d cannot list its prefix: HTTP 400");
 }

@@ -17,7 +17,7 @@ restore() { plugin snapshot restore -n "$namespace" "$scratch/all.snap" "$@" </d
 sum_of() { api "kv/$1?recurse" | python3 -c 'import json, sys; print([(k["Key"], k["Flags"], k["Value"]) for k in json.load(sys.stdin)])' | sha256sum; }
 fill_prefix() {
 	python3 -c 'import base64, json, random
-names = ["app/", "app/a//b", "app/../c", "app/grüße ?#%", "app/line\nbreak"] + [f"app/{n}" for n in range(994)]
+names = ["app/", "app/a.b", "app/a/b", "app/grüße ?#%"] + [f"app/{n}" for n in range(995)]
 keys = [{"KV": {"Verb": "set", "Key": name, "Flags": random.getrandbits(n % 65), "Value": base64.b64encode(random.randbytes(n)).decode()}}
         for n, name in enumerate(names)]
 for first in range(0, len(keys), 50):
@@ -64,7 +64,7 @@ put "kv/app/4?acquire=$(api session/create -X PUT | jq -r .ID)" holder
 api kv/app/5 -X DELETE -o /dev/null
 meanwhile() { put kv/app/1 meanwhile && put kv/app/5 meanwhile && put kv/app/largest meanwhile; }
 check 'keys change during the question' answered meanwhile snapshot restore -n "$namespace" "$scratch/all.snap" --key-prefix app/
-expect 'only the others are written' 0 'overwritten \(4\)' 'holds the lock \(1\)' 'and left \(3\)' '^2 keys restored'
+expect 'only the others are written' 0 'overwritten \(4\)' 'holds the lock \(1\)' 'and skipped \(3\)' '^2 keys restored'
 check 'changed, locked and added keys have stayed' test "$(api 'kv/app/{1,5,largest,4,added}?raw')" = meanwhilemeanwhilemeanwhileholdernewer
 
 check 'a prefix with all 200 MB is compared and mended' with_peak --key-prefix data/
@@ -75,3 +75,43 @@ restore --key-prefix none/
 expect 'a prefix that the file lacks is an error' 1 'has no key with the prefix "none/"'
 restore --key-prefix ''
 expect 'so is an empty one' 1 'for all keys, give /'
+
+# ------------------------------------------------------------------------------- keys that are not restored
+
+# Which of these names Consul accepts depends on its version, so the test saves only the ones that this server stores.
+set_by_transaction() { jq -n --arg name "$1" '[{KV: {Verb: "set", Key: $name, Value: "eA=="}}]' | put txn @-; }
+names_of() { api "kv/$1?keys" | jq -c .; }
+api 'kv/?recurse' -X DELETE -o /dev/null
+for name in odd/plain odd/../c odd//b $'odd/line\nbreak' $'odd/b\177c' 'odd/space '; do
+	set_by_transaction "$name" 2>/dev/null || echo "# this Consul rejects the name ${name@Q}"
+done
+odd_names=$(names_of odd/)
+session=$(api session/create -X PUT | jq -r .ID)
+put "kv/lock/held?acquire=$session" holder
+put "kv/lock/released?acquire=$session" former && put "kv/lock/released?release=$session" former
+for name in a z; do put "kv/size/$name" small; done
+head -c 90000 /dev/urandom | put kv/size/fits @-
+head -c 200000 /dev/urandom | put kv/size/large @-
+head -c 500000 /dev/urandom | put kv/size/largest @-
+rm "$scratch/all.snap"
+plugin snapshot save -n "$namespace" "$scratch/all.snap"
+api 'kv/?recurse' -X DELETE -o /dev/null
+
+restore --key-prefix odd/ --key-prefix none/ --yes
+expect 'one prefix without keys stops the restore' 1 'has no key with the prefix "none/"'
+check 'before it writes' test "$(names_of '')" = '[]'
+restore --key-prefix odd/ --key-prefix lock/ --key-prefix odd/plain --yes
+expect 'several prefixes are restored, except for the locked key' 0 'locked when the snapshot was saved \(1\)' '^  lock/held$'
+check 'unusual names are restored unchanged' test "$(names_of odd/)" = "$odd_names"
+check 'a key whose lock was released is restored' test "$(names_of lock/)" = '["lock/released"]'
+for prefix in odd/.. odd// $'odd/b\177'; do
+	jq -e --arg prefix "$prefix" 'any(startswith($prefix))' <<<"$odd_names" >/dev/null || continue
+	restore --key-prefix "$prefix"
+	expect "the prefix ${prefix@Q}, which is not valid in a URL, is compared" 0 '0 to write, 1 the same, 0 only'
+done
+
+check 'the server gets a lower size limit' deploy_ours --yes --set-config 'limits { kv_max_value_size = 100000, txn_max_req_len = 100000 }'
+url=http://$(kubectl -n "$namespace" get pod consul-0 -o 'jsonpath={.status.podIP}'):8500
+restore --key-prefix size/ --yes
+expect 'values above the limit are named' 1 'Rejected by Consul \(2\)' '^  size/large$' '^  size/largest$' 'raise limits.kv_max_value_size'
+check 'the other keys are restored' test "$(names_of size/)" = '["size/a","size/fits","size/z"]'

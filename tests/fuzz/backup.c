@@ -20,9 +20,10 @@ static void check(const char *bytes, size_t length, size_t step)
 	struct snapshot_info info = { 0 };
 	struct err err = ERR_INIT;
 	struct snapshot_services services = { 0 };
-	struct saved_keys keys = { .prefix = "" };
+	struct saved_keys keys = { 0 };
 	int status = 0;
 
+	strv_add(&keys.prefixes, "");
 	snapshot_check_visit(archive, (struct snapshot_visitor){ SNAPSHOT_KEYS, keys_collect, &keys });
 	snapshot_check_list_services(archive, &services);
 	for (size_t at = 0; status == 0 && at < length; at += step)

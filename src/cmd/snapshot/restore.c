@@ -32,9 +32,9 @@
 #define SERVICES_MS ((int64_t)30 * 1000)
 
 static const struct option restore_option_table[] = {
-	OPTION(struct restore_options, key_prefix, OPTION_STRING, "key-prefix", .value_name = "PREFIX",
-	       .help = "Restore only the keys with this prefix that are missing or differ; / for all keys. All other "
-	               "data stays."),
+	OPTION(struct restore_options, key_prefixes, OPTION_LIST, "key-prefix", .value_name = "PREFIX",
+	       .help = "Restore only the keys with this prefix that are missing or differ; / for all keys. Repeat the "
+	               "option for several prefixes. Other data is not changed."),
 	OPTION(struct restore_options, snapshot_path, OPTION_STRING, "snapshot", .value_name = "FILE",
 	       .complete = COMPLETE_FILE,
 	       .help = "First save the present data to this file, which must not exist yet."),
@@ -412,7 +412,7 @@ static int run_steps(struct restore_run *run, int *ret_exit_code, struct err *er
 
 	if (options->snapshot_path && save_check_path(options->snapshot_path, err) < 0)
 		return -1;
-	if (options->key_prefix)
+	if (options->key_prefixes.count > 0)
 		return restore_keys(context, err);
 	run->file.visitor = (struct snapshot_visitor){ SNAPSHOT_TOKENS, saved_tokens_collect, &run->saved };
 	if (snapshot_file_read(context, context->words->operands.items[0], true, &run->file, err) < 0)

@@ -9,7 +9,7 @@
 struct restore_options {
 	bool yes;
 	const char *snapshot_path;
-	const char *key_prefix;
+	struct strv key_prefixes;
 	enum change_dry_run dry_run;
 };
 

@@ -38,6 +38,14 @@ static int find_server(struct keys_run *run, struct err *err)
 	return 0;
 }
 
+static void print_reason(const struct keys_run *run, const char *reason)
+{
+	_cleanup_buf_ struct buf line = BUF_TEXT;
+
+	cmd_add_linef(&line, &run->context->output_term, "    ", "    %s", reason);
+	fputs(buf_text(&line), run->context->output);
+}
+
 static void print_keys(const struct keys_run *run, enum key_status status, const char *heading, size_t most)
 {
 	const size_t count = keys_count(&run->keys, status);
@@ -51,6 +59,8 @@ static void print_keys(const struct keys_run *run, enum key_status status, const
 
 		if (name)
 			fprintf(output, "  %s\n", name);
+		if (name && key->reason)
+			print_reason(run, key->reason);
 	}
 	if (count > most)
 		fprintf(output, "  and %zu more; --dry-run shows all\n", count - most);
@@ -61,6 +71,26 @@ static size_t count_to_write(const struct saved_keys *keys)
 	return keys_count(keys, KEY_MISSING) + keys_count(keys, KEY_DIFFERS);
 }
 
+static bool will_write(const struct keys_run *run)
+{
+	return run->options->dry_run == CHANGE_DRY_RUN_NONE && count_to_write(&run->keys) > 0;
+}
+
+/* Returns `the prefix "a/"` or `the prefixes "a/" and "b/"` as a new string. */
+static char *describe_prefixes(const struct strv *prefixes, const char *last_separator)
+{
+	_cleanup_strv_ struct strv quoted = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	for (size_t i = 0; i < prefixes->count; i++) {
+		_cleanup_free_ char *visible = str_visible(prefixes->items[i], 0);
+
+		strv_addf(&quoted, "\"%s\"", *visible ? visible : "/");
+	}
+	list = strv_join(&quoted, ", ", last_separator);
+	return xasprintf("the prefix%s %s", prefixes->count == 1 ? "" : "es", list);
+}
+
 static void print_plan(const struct keys_run *run)
 {
 	const struct saved_keys *keys = &run->keys;
@@ -69,15 +99,18 @@ static void print_plan(const struct keys_run *run)
 	             writes = count_to_write(keys);
 	const char *open = snapshot_file_open_warning(&run->file.info, &keys->caller.server->view.self);
 	_cleanup_free_ char *time = snapshot_file_time(&run->file.info, run->state.taken_at);
-	_cleanup_free_ char *prefix = str_visible(keys->prefix, 0);
+	_cleanup_free_ char *prefixes = describe_prefixes(&keys->prefixes, " and ");
 	_cleanup_buf_ struct buf head = BUF_TEXT, tail = BUF_TEXT;
 
-	cmd_add_linef(&head, term, "", "%s, saved %s, has %zu key%s with the prefix \"%s\".", run->file.shown, time,
-	              keys->count, PLURAL(keys->count), prefix);
+	cmd_add_linef(&head, term, "", "%s, saved %s, has %zu key%s with %s.", run->file.shown, time, keys->count,
+	              PLURAL(keys->count), prefixes);
 	fputs(buf_text(&head), run->context->output);
+	print_keys(run, KEY_WAS_LOCKED, "Skipped, because they were locked when the snapshot was saved", SIZE_MAX);
 	print_keys(run, KEY_MISSING, "Missing, and will be created", most);
 	print_keys(run, KEY_DIFFERS, "Different now, and will be overwritten", most);
-	print_keys(run, KEY_LOCKED, "Different now, but left, because a session holds the lock", most);
+	print_keys(run, KEY_LOCKED, "Different now, but skipped, because a session holds the lock", most);
+	if (keys_count(keys, KEY_REJECTED) > 0 && will_write(run))
+		print_keys(run, KEY_REJECTED, "Skipped, because Consul refused to list them", most);
 	cmd_add_linef(&tail, term, "", "%s/%s: %zu to write, %zu the same, %zu only in the cluster. No key is deleted.",
 	              run->state.namespace_name, run->state.set.name, writes, keys_count(keys, KEY_SAME),
 	              keys->only_in_cluster);
@@ -85,6 +118,28 @@ static void print_plan(const struct keys_run *run)
 		cmd_add_line(&tail, term, open, "");
 	fprintf(run->context->output, "\n%s", buf_text(&tail));
 	fflush(run->context->output);
+}
+
+/* A prefix without keys is probably a typing mistake, or the snapshot is too new. Nothing is written then. */
+static int check_prefixes(const struct keys_run *run, struct err *err)
+{
+	const struct strv *prefixes = &run->keys.prefixes;
+	_cleanup_strv_ struct strv unmatched = STRV_INIT;
+	_cleanup_free_ char *described = NULL;
+
+	for (size_t i = 0; i < prefixes->count; i++)
+		if (!keys_have_prefix(&run->keys, prefixes->items[i]))
+			strv_add(&unmatched, prefixes->items[i]);
+	if (unmatched.count == 0)
+		return 0;
+	if (strv_contains(&unmatched, "")) {
+		err_set(err, ERR_NOT_FOUND, "%s has no keys", run->file.shown);
+		return err_hint(err, "use a snapshot from before the keys were lost");
+	}
+	described = describe_prefixes(&unmatched, " or ");
+	err_set(err, ERR_NOT_FOUND, "%s has no key with %s; nothing was restored", run->file.shown, described);
+	return err_hint(err, "check the spelling, or use a snapshot from before the keys were lost\n"
+	                     "to compare all keys, use --key-prefix / --dry-run");
 }
 
 static int read_file(struct keys_run *run, struct err *err)
@@ -103,14 +158,38 @@ static int read_file(struct keys_run *run, struct err *err)
 		           "Warning: %zu of the file's keys are left out: they are in another namespace or partition "
 		           "than the default, or have a NUL byte in their name.",
 		           run->keys.left_out);
-	if (run->keys.count > 0)
+	return check_prefixes(run, err);
+}
+
+/* Fails if Consul rejected a key. */
+static int check_rejected(const struct saved_keys *keys, struct err *err)
+{
+	static const struct {
+		const char *label, *text;
+	} remedies[] = {
+		[KEY_REJECTION_OTHER] = { "if Consul does not accept a name",
+		                          "restore the whole snapshot into a spare cluster, and copy the value from "
+		                          "there to a key with another name" },
+		[KEY_REJECTION_SIZE] = { "for values that are too large",
+		                         "raise limits.kv_max_value_size on the servers, and run this command again" },
+		[KEY_REJECTION_ACL] = { "where permission was denied",
+		                        "run this command again with --token-file and a token that has key:write" },
+	};
+	const size_t rejected = keys_count(keys, KEY_REJECTED);
+
+	if (rejected == 0)
 		return 0;
-	if (!*run->keys.prefix) {
-		err_set(err, ERR_NOT_FOUND, "%s has no keys", run->file.shown);
-		return err_hint(err, "take a snapshot from before the loss");
-	}
-	err_set(err, ERR_NOT_FOUND, "%s has no key with the prefix \"%s\"", run->file.shown, run->keys.prefix);
-	return err_hint(err, "take a snapshot from before the loss; --key-prefix / --dry-run compares all keys");
+	err_set(err, ERR_FAILED, "%zu key%s not restored, because Consul rejected %s", rejected,
+	        rejected == 1 ? " was" : "s were", rejected == 1 ? "it" : "them");
+	ARRAY_FOR_EACH (key, keys->items, keys->count)
+		if (key->status == KEY_REJECTED)
+			err_add_hint(err, remedies[key->rejection].label, remedies[key->rejection].text);
+	return -1;
+}
+
+static void print_rejected(const struct keys_run *run)
+{
+	print_keys(run, KEY_REJECTED, "Rejected by Consul", SIZE_MAX);
 }
 
 static int write_keys(struct keys_run *run, struct err *err)
@@ -134,13 +213,14 @@ static int write_keys(struct keys_run *run, struct err *err)
 	run->file.visitor.visit = keys_write;
 	status = snapshot_file_visit_again(run->context, &run->file, err) < 0 ? -1 : keys_flush(keys, err);
 	written = keys_count(keys, KEY_WRITTEN);
-	print_keys(run, KEY_CHANGED, "Changed since the comparison, and left", SIZE_MAX);
+	print_keys(run, KEY_CHANGED, "Changed since the comparison, and skipped", SIZE_MAX);
+	print_rejected(run);
 	if (status < 0) {
 		err_wrap(err, "Consul has confirmed %zu of %zu keys", written, wanted);
-		return err_add_hint(err, "for the others", "run this command again");
+		return err_add_hint(err, "to continue", "run this command again");
 	}
 	fprintf(run->context->output, "\n%zu key%s restored\n", written, PLURAL(written));
-	return 0;
+	return check_rejected(keys, err);
 }
 
 static int run_steps(struct keys_run *run, struct err *err)
@@ -158,27 +238,32 @@ static int run_steps(struct keys_run *run, struct err *err)
 	if (keys_compare(&run->keys, err) < 0)
 		return err_wrap(err, "cannot compare the keys");
 	print_plan(run);
-	if (run->options->dry_run != CHANGE_DRY_RUN_NONE || count_to_write(&run->keys) == 0)
-		return 0;
+	if (!will_write(run)) {
+		print_rejected(run);
+		return check_rejected(&run->keys, err);
+	}
 	if ((!run->options->yes && confirm(context, clock_monotonic_ms() + timeout_ms, err) < 0) ||
 	    connect_lock(context, run->cluster, "snapshot restore", NULL, clock_monotonic_ms() + timeout_ms, err) < 0)
 		return -1;
 	return write_keys(run, err);
 }
 
-/* As `consul kv`, it ignores a slash at the beginning. */
 int restore_keys(const struct cmd_context *context, struct err *err)
 {
 	const struct restore_options *options = context->options;
-	struct keys_run run = { .context = context,
-		                .options = options,
-		                .state = CLUSTER_STATE_INIT,
-		                .file = SNAPSHOT_FILE_INIT,
-		                .keys.prefix = options->key_prefix + (*options->key_prefix == '/') };
+	struct keys_run run = {
+		.context = context, .options = options, .state = CLUSTER_STATE_INIT, .file = SNAPSHOT_FILE_INIT
+	};
 	int status;
 
-	if (!*options->key_prefix)
+	if (strv_contains(&options->key_prefixes, ""))
 		return err_set(err, ERR_USAGE, "--key-prefix is empty: for all keys, give /");
+	/* A leading slash is ignored, as it is by `consul kv`. */
+	for (size_t i = 0; i < options->key_prefixes.count; i++) {
+		const char *prefix = options->key_prefixes.items[i];
+
+		strv_add_once(&run.keys.prefixes, prefix + (*prefix == '/'));
+	}
 	status = run_steps(&run, err);
 	keys_release(&run.keys);
 	snapshot_file_release(&run.file);

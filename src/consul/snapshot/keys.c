@@ -10,8 +10,8 @@
 #include "util/clock.h"
 #include "util/json_stream.h"
 
-/* A transaction has at most 64 operations before Consul 1.14, and 512 KiB, in which values are base64. */
-enum { OPERATIONS_MAX = 64, TRANSACTION_BYTES = 256 * 1024 };
+/* By default a transaction has at most 512 KiB, in which values are base64. */
+enum { TRANSACTION_BYTES = 256 * 1024 };
 
 static int compare_names(const void *a, const void *b)
 {
@@ -59,7 +59,42 @@ static int send_call(struct saved_keys *keys, struct agent_call *call, struct er
 	return 0;
 }
 
+/*
+ * Returns whether Consul refused the request because of a name or a size in it. Consul redirects a path that contains
+ * "//" or "..", and the redirect leads to another key.
+ */
+static bool is_rejected(const struct agent_call *call)
+{
+	const long status = call->http_status;
+
+	return status == 301 || status == 307 || status == 308 || status == 400 || status == 413 || status == 414;
+}
+
+static char *response_of(const struct agent_call *call)
+{
+	_cleanup_free_ char *message = agent_message(call);
+
+	if (call->http_status < 400)
+		return xasprintf("HTTP %ld: redirected to another name", call->http_status);
+	return xasprintf("HTTP %ld%s%s", call->http_status, *message ? ": " : "", message);
+}
+
+static void reject(struct saved_key *key, enum key_rejection rejection, const char *reason)
+{
+	key->status = KEY_REJECTED;
+	key->rejection = rejection;
+	replace_string(&key->reason, str_visible(reason, AGENT_SHOWN_BYTES));
+}
+
 /* -------------------------------------------------------------------------------------------- the file */
+
+static bool is_selected(const struct saved_keys *keys, const char *name)
+{
+	for (size_t i = 0; i < keys->prefixes.count; i++)
+		if (str_starts_with(name, keys->prefixes.items[i]))
+			return true;
+	return false;
+}
 
 static bool is_default(struct msgpack tenant)
 {
@@ -80,7 +115,7 @@ int keys_collect(void *context, struct msgpack record, struct err *err)
 	struct saved_key *key;
 
 	(void)err;
-	if (!str_starts_with(name, keys->prefix))
+	if (!is_selected(keys, name))
 		return 0;
 	if (!can_be_written(record, name)) {
 		keys->left_out++;
@@ -89,7 +124,18 @@ int keys_collect(void *context, struct msgpack record, struct err *err)
 	key = ARRAY_PUSH(keys->items, keys->count);
 	*key = (struct saved_key){ .name = TAKE(name), .flags = msgpack_unsigned(msgpack_member(record, "Flags")) };
 	SHA256(value.data, value.length, key->sum);
+	/* Without its session, a leader's or member's key would never be released or deleted. */
+	if (msgpack_bytes(msgpack_member(record, "Session")).length > 0)
+		key->status = KEY_WAS_LOCKED;
 	return 0;
+}
+
+bool keys_have_prefix(const struct saved_keys *keys, const char *prefix)
+{
+	ARRAY_FOR_EACH (key, keys->items, keys->count)
+		if (str_starts_with(key->name, prefix))
+			return true;
+	return false;
 }
 
 /* ----------------------------------------------------------------------------------------- the cluster */
@@ -112,17 +158,27 @@ static cJSON *unsigned_json(uint64_t value)
 	return json_number(digits);
 }
 
+/* The comparison of one prefix. Consul's list may also contain keys without that prefix. */
+struct comparison {
+	struct saved_keys *keys;
+	const char *prefix;
+};
+
 static int compare_one(void *context, const cJSON *live, struct err *err)
 {
-	struct saved_keys *keys = context;
-	struct saved_key *key = find(keys, json_string_at(live, "Key"));
-	const char *encoded = json_string_at(live, "Value");
+	const struct comparison *comparison = context;
+	const char *name = json_string_at(live, "Key"), *encoded = json_string_at(live, "Value");
+	struct saved_key *key = find(comparison->keys, name);
 	_cleanup_buf_ struct buf value = { .max = BUF_TEXT_MAX, .secret = true };
 
+	if (!name || !str_starts_with(name, comparison->prefix))
+		return 0;
 	if (!key) {
-		keys->only_in_cluster++;
+		comparison->keys->only_in_cluster++;
 		return 0;
 	}
+	if (key->status == KEY_WAS_LOCKED)
+		return 0;
 	if (encoded && base64_decode(encoded, &value, err) < 0)
 		return -1;
 	key->index = unsigned_at(live, "ModifyIndex");
@@ -133,128 +189,273 @@ static int compare_one(void *context, const cJSON *live, struct err *err)
 	return 0;
 }
 
-int keys_compare(struct saved_keys *keys, struct err *err)
+/* Compares the keys that Consul lists for the prefix listed. The caller checks and releases ret_call. */
+static int compare_list(struct comparison *comparison, const char *listed, struct agent_call *ret_call, struct err *err)
 {
 	_cleanup_(json_stream_release) struct json_stream stream =
-	    JSON_STREAM(.take_item = compare_one, .context = keys);
-	_cleanup_free_ char *path = path_of(keys->prefix, "recurse&consistent");
-	_cleanup_agent_call_ struct agent_call call =
-	    AGENT_CALL(.method = KUBE_GET, .path = path, .sink = json_stream_feed, .sink_context = &stream,
-	               .idle_ms = keys->idle_ms);
+	    JSON_STREAM(.take_item = compare_one, .context = comparison);
+	_cleanup_free_ char *path = path_of(listed, "recurse&consistent");
 
 	stream.item.max = BUF_TEXT_MAX;
-	if (keys->count > 1)
-		qsort(keys->items, keys->count, sizeof(*keys->items), compare_names);
-	if (send_call(keys, &call, err) < 0)
+	*ret_call = (struct agent_call)AGENT_CALL(.method = KUBE_GET, .path = path, .sink = json_stream_feed,
+	                                          .sink_context = &stream, .idle_ms = comparison->keys->idle_ms);
+	if (send_call(comparison->keys, ret_call, err) < 0)
 		return -1;
+	return ret_call->http_status == 200 ? json_stream_finish(&stream, err) : 0;
+}
+
+static int check_listed(const struct saved_keys *keys, const struct agent_call *call, struct err *err)
+{
+	if (call->http_status == 200 || call->http_status == 404)
+		return 0;
+	return agent_refused(call, keys->caller.server, "list the keys", "key:write", err);
+}
+
+/* Shortens "a/b/c" and "a/b/c/" to "a/b/", and "a/" to "". */
+static void cut_last_segment(char *prefix)
+{
+	size_t length = strlen(prefix) - 1;
+
+	while (length > 0 && prefix[length - 1] != '/')
+		length--;
+	prefix[length] = '\0';
+}
+
+/*
+ * Consul rejected the prefix in a URL, so this lists the nearest parent that Consul accepts. If no list is complete, a
+ * key that was not seen may still exist, and is not written.
+ */
+static int compare_by_parent(struct comparison *comparison, const struct agent_call *rejected, struct err *err)
+{
+	struct saved_keys *keys = comparison->keys;
+	_cleanup_free_ char *parent = xstrdup(comparison->prefix), *response = response_of(rejected);
+	_cleanup_free_ char *reason = xasprintf("cannot list its prefix: %s", response);
+
+	while (*parent) {
+		_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+
+		cut_last_segment(parent);
+		if (compare_list(comparison, parent, &call, err) < 0)
+			return -1;
+		if (call.is_filtered || call.http_status == 403)
+			break;
+		if (!is_rejected(&call))
+			return check_listed(keys, &call, err);
+	}
+	ARRAY_FOR_EACH (key, keys->items, keys->count)
+		if (key->status == KEY_MISSING && str_starts_with(key->name, comparison->prefix))
+			reject(key, KEY_REJECTION_OTHER, reason);
+	return 0;
+}
+
+static int compare_prefix(struct saved_keys *keys, const char *prefix, struct err *err)
+{
+	struct comparison comparison = { keys, prefix };
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL();
+
+	if (compare_list(&comparison, prefix, &call, err) < 0)
+		return -1;
+	if (is_rejected(&call))
+		return compare_by_parent(&comparison, &call, err);
 	if (call.is_filtered) {
 		err_set(err, ERR_FORBIDDEN, "ACLs hide some of these keys from your token");
 		return err_hint(err, "give a token with key:write on the whole prefix: --token-file FILE");
 	}
-	if (call.http_status == 200)
-		return json_stream_finish(&stream, err);
-	return call.http_status == 404 ? 0
-	                               : agent_refused(&call, keys->caller.server, "list the keys", "key:write", err);
+	return check_listed(keys, &call, err);
+}
+
+int keys_compare(struct saved_keys *keys, struct err *err)
+{
+	const char *compared = NULL;
+
+	if (keys->count > 1)
+		qsort(keys->items, keys->count, sizeof(*keys->items), compare_names);
+	/* In sorted order, a prefix is directly followed by the prefixes that it covers. */
+	strv_sort(&keys->prefixes);
+	for (size_t i = 0; i < keys->prefixes.count; i++) {
+		if (compared && str_starts_with(keys->prefixes.items[i], compared))
+			continue;
+		compared = keys->prefixes.items[i];
+		if (compare_prefix(keys, compared, err) < 0)
+			return err_wrap(err, "prefix \"%s\"", *compared ? compared : "/");
+	}
+	return 0;
 }
 
 /* --------------------------------------------------------------------------------------------- writing */
 
-static void set_status(const struct saved_keys *keys, const cJSON *operation, enum key_status status)
+static bool needs_write(const struct saved_key *key)
 {
-	struct saved_key *key = find(keys, json_string_at(operation, "KV.Key"));
-
-	if (key)
-		key->status = status;
+	return key->status == KEY_MISSING || key->status == KEY_DIFFERS;
 }
 
-/* Consul has rolled the transaction back, and names each operation that has failed. */
-static int drop_changed(struct saved_keys *keys, const struct agent_call *call, struct err *err)
+static void reject_for_response(struct saved_key *key, const struct agent_call *call)
 {
-	_cleanup_json_secret_ cJSON *answer = json_parse_or_null(buf_text(&call->answer), call->answer.len);
-	const cJSON *errors = json_get(answer, "Errors");
+	_cleanup_free_ char *response = response_of(call);
+	enum key_rejection rejection = KEY_REJECTION_OTHER;
 
-	if (cJSON_GetArraySize(errors) == 0)
-		return err_set(err, ERR_PROTOCOL, "Consul has refused a transaction without a reason");
-	for (int i = cJSON_GetArraySize(errors) - 1; i >= 0; i--) {
-		const cJSON *error = cJSON_GetArrayItem(errors, i);
-		const char *what = json_string_at(error, "What");
-		_cleanup_json_secret_ cJSON *operation =
-		    cJSON_DetachItemFromArray(keys->operations, (int)json_int_at(error, "OpIndex", -1));
-
-		if (!operation || !what)
-			return err_set(err, ERR_PROTOCOL, "Consul has refused a transaction without a reason");
-		if (!strstr(what, "index is stale"))
-			return err_set(err, ERR_FAILED, "Consul has refused the key %s: %s",
-			               json_string_at(operation, "KV.Key"), what);
-		set_status(keys, operation, KEY_CHANGED);
-	}
-	return 0;
+	if (call->http_status == 413)
+		rejection = KEY_REJECTION_SIZE;
+	else if (call->http_status == 403)
+		rejection = KEY_REJECTION_ACL;
+	reject(key, rejection, response);
 }
 
-int keys_flush(struct saved_keys *keys, struct err *err)
-{
-	while (json_first(keys->operations)) {
-		_cleanup_secret_ char *body = json_text(keys->operations);
-		_cleanup_agent_call_ struct agent_call call =
-		    AGENT_CALL(.method = KUBE_PUT, .path = "/v1/txn", .body = body);
-
-		if (send_call(keys, &call, err) < 0)
-			return -1;
-		if (call.http_status == 200)
-			break;
-		if (call.http_status != 409)
-			return agent_refused(&call, keys->caller.server, "write the keys", "key:write", err);
-		if (drop_changed(keys, &call, err) < 0)
-			return -1;
-	}
-	JSON_FOR_EACH (operation, keys->operations)
-		set_status(keys, operation, KEY_WRITTEN);
-	json_free_secret(TAKE(keys->operations));
-	keys->operation_bytes = 0;
-	return 0;
-}
-
-static int add_operation(struct saved_keys *keys, const struct saved_key *key, struct msgpack value, struct err *err)
-{
-	const size_t bytes = strlen(key->name) + value.length;
-	_cleanup_secret_ char *encoded = base64_encode(value.data, value.length);
-
-	if ((cJSON_GetArraySize(keys->operations) == OPERATIONS_MAX ||
-	     keys->operation_bytes + bytes > TRANSACTION_BYTES) &&
-	    keys_flush(keys, err) < 0)
-		return -1;
-	if (!keys->operations)
-		keys->operations = cJSON_CreateArray();
-	keys->operation_bytes += bytes;
-	/* clang-format off */
-	cJSON_AddItemToArray(keys->operations, json_object(
-		"KV", json_object("Verb", json_string("cas"),
-				  "Key", json_string(key->name),
-				  "Value", json_string(encoded),
-				  "Flags", unsigned_json(key->flags),
-				  "Index", unsigned_json(key->index),
-				  NULL),
-		NULL));
-	/* clang-format on */
-	return 0;
-}
-
-static int write_alone(struct saved_keys *keys, struct saved_key *key, struct msgpack value, struct err *err)
+/* Writes one key through /v1/kv. */
+static int write_alone(struct saved_keys *keys, struct saved_key *key, const void *value, size_t length,
+                       struct err *err)
 {
 	_cleanup_free_ char *query = xasprintf("cas=%" PRIu64 "&flags=%" PRIu64, key->index, key->flags);
 	_cleanup_free_ char *path = path_of(key->name, query);
 	_cleanup_agent_call_ struct agent_call call =
-	    AGENT_CALL(.method = KUBE_PUT, .path = path, .body = value.length > 0 ? (const char *)value.data : NULL,
-	               .body_length = value.length);
+	    AGENT_CALL(.method = KUBE_PUT, .path = path, .body = length > 0 ? value : NULL, .body_length = length);
 
 	if (send_call(keys, &call, err) < 0)
 		return -1;
+	if (is_rejected(&call) || call.http_status == 403) {
+		reject_for_response(key, &call);
+		return 0;
+	}
 	if (call.http_status != 200) {
 		agent_refused(&call, keys->caller.server, "write it", "key:write", err);
 		return err_wrap(err, "key %s", key->name);
 	}
 	key->status = str_starts_with(buf_text(&call.answer), "true") ? KEY_WRITTEN : KEY_CHANGED;
 	return 0;
+}
+
+static char *transaction_of(const struct pending_key *batch, size_t count)
+{
+	cJSON *operations = cJSON_CreateArray();
+
+	ARRAY_FOR_EACH (pending, batch, count) {
+		_cleanup_secret_ char *encoded = base64_encode(buf_text(&pending->value), pending->value.len);
+
+		/* clang-format off */
+		cJSON_AddItemToArray(operations, json_object(
+			"KV", json_object("Verb", json_string("cas"),
+					  "Key", json_string(pending->key->name),
+					  "Value", json_string(encoded),
+					  "Flags", unsigned_json(pending->key->flags),
+					  "Index", unsigned_json(pending->key->index),
+					  NULL),
+			NULL));
+		/* clang-format on */
+	}
+	return json_text_take(operations);
+}
+
+/* Consul has rolled the transaction back, and names each operation that failed. Sets the status of at least one key. */
+static int mark_failed(const struct pending_key *batch, size_t count, const struct agent_call *call, struct err *err)
+{
+	_cleanup_json_secret_ cJSON *answer = json_parse_or_null(buf_text(&call->answer), call->answer.len);
+	const cJSON *errors = json_get(answer, "Errors");
+
+	if (!json_first(errors))
+		return err_set(err, ERR_PROTOCOL, "Consul rejected a transaction without a reason");
+	JSON_FOR_EACH (error, errors) {
+		const char *what = json_string_at(error, "What");
+		const int64_t index = json_int_at(error, "OpIndex", -1);
+
+		if (!what || index < 0 || index >= (int64_t)count)
+			return err_set(err, ERR_PROTOCOL, "Consul rejected a transaction without a reason");
+		if (strstr(what, "index is stale"))
+			batch[index].key->status = KEY_CHANGED;
+		else if (strstr(what, "Permission denied"))
+			reject(batch[index].key, KEY_REJECTION_ACL, what);
+		else
+			reject(batch[index].key, KEY_REJECTION_OTHER, what);
+	}
+	return 0;
+}
+
+/* Moves the keys that still need a write to the front, in their order, and returns their number. */
+static size_t keep_unwritten(struct pending_key *batch, size_t count)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct pending_key pending = batch[i];
+
+		if (!needs_write(pending.key))
+			continue;
+		batch[i] = batch[kept];
+		batch[kept++] = pending;
+	}
+	return kept;
+}
+
+/* Consul rejects a whole transaction for one invalid key, so a rejected batch is halved until that key is alone. */
+static int write_batch(struct saved_keys *keys, struct pending_key *batch, size_t count, struct err *err)
+{
+	_cleanup_secret_ char *body = transaction_of(batch, count);
+	_cleanup_agent_call_ struct agent_call call = AGENT_CALL(.method = KUBE_PUT, .path = "/v1/txn", .body = body);
+
+	if (count == 0)
+		return 0;
+	if (send_call(keys, &call, err) < 0)
+		return -1;
+	if (call.http_status == 200) {
+		ARRAY_FOR_EACH (pending, batch, count)
+			pending->key->status = KEY_WRITTEN;
+		return 0;
+	}
+	if (call.http_status == 409) {
+		if (mark_failed(batch, count, &call, err) < 0)
+			return -1;
+		return write_batch(keys, batch, keep_unwritten(batch, count), err);
+	}
+	if (!is_rejected(&call))
+		return agent_refused(&call, keys->caller.server, "write the keys", "key:write", err);
+	if (count > 1) {
+		if (write_batch(keys, batch, count / 2, err) < 0)
+			return -1;
+		return write_batch(keys, batch + count / 2, count - count / 2, err);
+	}
+	/* Without base64, the value may fit the server's limit. */
+	if (call.http_status == 413)
+		return write_alone(keys, batch->key, buf_text(&batch->value), batch->value.len, err);
+	reject_for_response(batch->key, &call);
+	return 0;
+}
+
+static void clear_batch(struct saved_keys *keys)
+{
+	ARRAY_FOR_EACH (pending, keys->batch, keys->batch_count)
+		buf_release(&pending->value);
+	keys->batch_count = 0;
+	keys->batch_bytes = 0;
+}
+
+int keys_flush(struct saved_keys *keys, struct err *err)
+{
+	const int status = write_batch(keys, keys->batch, keys->batch_count, err);
+
+	clear_batch(keys);
+	return status;
+}
+
+static int add_to_batch(struct saved_keys *keys, struct saved_key *key, struct msgpack value, struct err *err)
+{
+	const size_t bytes = strlen(key->name) + value.length;
+	struct pending_key *pending;
+
+	if ((keys->batch_count == KEYS_BATCH_MAX || keys->batch_bytes + bytes > TRANSACTION_BYTES) &&
+	    keys_flush(keys, err) < 0)
+		return -1;
+	keys->batch_bytes += bytes;
+	pending = &keys->batch[keys->batch_count++];
+	*pending = (struct pending_key){ key, { .max = BUF_TEXT_MAX, .secret = true } };
+	if (value.length > 0 && buf_add(&pending->value, value.data, value.length) < 0)
+		return err_set(err, ERR_TOO_LARGE, "the value of the key %s is too large", key->name);
+	return 0;
+}
+
+static bool is_utf8(const char *name)
+{
+	_cleanup_free_ char *valid = str_utf8(name);
+
+	return str_equal(valid, name);
 }
 
 /* A large value does not fit a transaction, and JSON cannot carry a name that is not UTF-8. */
@@ -265,13 +466,13 @@ int keys_write(void *context, struct msgpack record, struct err *err)
 	_cleanup_free_ char *name = msgpack_text(msgpack_member(record, "Key"));
 	struct saved_key *key = find(keys, name);
 
-	if (!key || (key->status != KEY_MISSING && key->status != KEY_DIFFERS) || !can_be_written(record, name))
+	if (!key || !needs_write(key) || !can_be_written(record, name))
 		return 0;
 	if (!has_value(key, value.data, value.length))
 		return err_set(err, ERR_FAILED, "the file has changed since it was compared");
-	if (value.length > TRANSACTION_BYTES || str_has_odd(name))
-		return write_alone(keys, key, value, err);
-	return add_operation(keys, key, value, err);
+	if (value.length > TRANSACTION_BYTES || !is_utf8(name))
+		return write_alone(keys, key, value.data, value.length, err);
+	return add_to_batch(keys, key, value, err);
 }
 
 size_t keys_count(const struct saved_keys *keys, enum key_status status)
@@ -285,8 +486,11 @@ size_t keys_count(const struct saved_keys *keys, enum key_status status)
 
 void keys_release(struct saved_keys *keys)
 {
-	ARRAY_FOR_EACH (key, keys->items, keys->count)
+	ARRAY_FOR_EACH (key, keys->items, keys->count) {
 		free(key->name);
+		free(key->reason);
+	}
 	free(keys->items);
-	json_free_secret(keys->operations);
+	clear_batch(keys);
+	strv_release(&keys->prefixes);
 }
