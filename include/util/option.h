@@ -12,7 +12,8 @@
  *
  * The syntax and the errors are kubectl's (github.com/spf13/pflag): --flag=value, --flag value, -nvalue, -n value,
  * -n=value, bundled letters (-wn value), "--" ends the options, options and operands in any order. An option that does
- * not need a value (a flag, or one with bare_text) can have one only after "=".
+ * not need a value (a flag, or one with bare_text) can have one only after "=". If an option other than an
+ * OPTION_LIST is repeated, its last value is used.
  */
 #ifndef UTIL_OPTION_H
 #define UTIL_OPTION_H
@@ -71,6 +72,7 @@ struct option_set {
 struct option_words {
 	struct strv operands; /* in order */
 	struct strv given;    /* names of the options */
+	struct strv repeated; /* names of the options whose value was replaced by a later one */
 	struct strv typed;    /* those that have a key, as words for a shell: "--name=value" */
 };
 

@@ -167,14 +167,28 @@ static void store_defaults(const struct option_set *set)
 	}
 }
 
+/* Keeps one word for each option, with its last value. */
+static void note_typed(const struct option *option, const char *value, struct strv *typed)
+{
+	_cleanup_free_ char *start = xasprintf("--%s=", option->name), *quoted = shell_quote(value);
+
+	for (size_t i = 0; option->kind != OPTION_LIST && i < typed->count; i++) {
+		if (!str_starts_with(typed->items[i], start))
+			continue;
+		replace_string(&typed->items[i], xasprintf("%s%s", start, quoted));
+		return;
+	}
+	strv_addf(typed, "%s%s", start, quoted);
+}
+
 int option_give(const struct option *option, void *target, const char *value, struct option_words *words,
                 struct err *err)
 {
-	_cleanup_free_ char *quoted = shell_quote(value);
-
+	if (option->kind != OPTION_LIST && option_was_given(words, option->name))
+		strv_add_once(&words->repeated, option->name);
 	strv_add_once(&words->given, option->name);
 	if (option->key)
-		strv_addf(&words->typed, "--%s=%s", option->name, quoted);
+		note_typed(option, value, &words->typed);
 	return store(option, target, value, err);
 }
 
@@ -322,6 +336,7 @@ void option_words_release(struct option_words *words)
 {
 	strv_release(&words->operands);
 	strv_release(&words->given);
+	strv_release(&words->repeated);
 	strv_release(&words->typed);
 }
 

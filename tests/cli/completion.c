@@ -115,6 +115,7 @@ Test(completion, needs_no_cluster_where_the_tables_tell)
 		  "--delete-claims\tDelete the data (PersistentVolumeClaims) of removed servers, and old data that a "
 		  "new server would find\n:4\n" },
 		{ { "health", "--output=n" }, "name\nnagios\n:4\n" },
+		{ { "-na", "health", "--namespace=b", "--output=n" }, "name\nnagios\n:4\n" },
 		{ { "explain", "CON402" }, "CON402\tThe cluster has no leader\n:4\n" },
 		{ { "health", "x" },
 		  "_activeHelp_ This command has options only.\n"

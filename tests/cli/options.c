@@ -6,6 +6,7 @@
 
 #include <criterion/criterion.h>
 
+#include "util/json.h"
 #include "util/mem.h"
 #include "util/str.h"
 
@@ -109,6 +110,30 @@ Test(options, are_taken_in_every_form)
 		run_result_release(&result);
 	}
 	cr_assert_eq(apiserver_count(cluster_api(cluster), NULL, "*/namespaces/wrong/*"), 0);
+	cluster_stop(cluster);
+}
+
+Test(options, a_repeated_option_uses_the_last_value_and_warns_without_the_values)
+{
+	struct cluster *cluster = cluster_start(&(struct cluster_options){ .count = 3, .namespace_name = "other" });
+	_cleanup_json_ cJSON *report = NULL;
+	struct run_result result;
+
+	cli_run_on(cluster, RUN_ARGV("-n", "wrong", "health", "--namespace=other", "-oyaml", "--output", "json"),
+	           &result);
+	report = cJSON_ParseWithOpts(result.output, NULL, true);
+	cr_expect_str_eq(json_string_at(report, "verdict"), "HEALTHY", "%s", result.output);
+	cr_expect_str_eq(result.error_output,
+	                 "Warning: --namespace was given more than once; only the last value is used.\n"
+	                 "Warning: --output was given more than once; only the last value is used.\n");
+	run_result_release(&result);
+
+	cli_run_on(cluster,
+	           RUN_ARGV("explain", "--token=secret-1", "--token", "secret-2", "--as-group=a", "--as-group=b"),
+	           &result);
+	cr_expect_str_eq(result.error_output,
+	                 "Warning: --token was given more than once; only the last value is used.\n");
+	run_result_release(&result);
 	cluster_stop(cluster);
 }
 

@@ -129,6 +129,14 @@ static char **words_that_end(const struct option_set *sets, size_t set_count, ch
 	return copy;
 }
 
+/* The values are not printed, because they can be secrets, such as a token or a URL with a password. */
+static void warn_of_repeated(const struct cmd_context *context, const struct option_words *words)
+{
+	for (size_t i = 0; i < words->repeated.count; i++)
+		cmd_notify(context, "Warning: --%s was given more than once; only the last value is used.",
+		           words->repeated.items[i]);
+}
+
 /* Parses words (without the command's name) for context->command and runs it. */
 static int run_command(struct cmd_context *context, char *const *words, int *ret_exit_code, struct err *err)
 {
@@ -145,6 +153,8 @@ static int run_command(struct cmd_context *context, char *const *words, int *ret
 	_cleanup_free_ char **ended = command->passes_operands ? words_that_end(sets, ARRAY_SIZE(sets), words) : NULL;
 	int result = option_parse(sets, ARRAY_SIZE(sets), ended ? ended : words, &parsed, err);
 
+	if (result == 0)
+		warn_of_repeated(context, &parsed);
 	global.name = global_plain_name(global.name);
 	context->global = &global;
 	context->options = options;

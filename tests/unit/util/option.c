@@ -316,3 +316,28 @@ Test(option, value_names)
 	cr_expect_null(option_find(table, "bogus", 0));
 	cr_expect_null(option_find(table, NULL, 0));
 }
+
+Test(option, reports_each_repeated_single_valued_option_once)
+{
+	struct parsed parsed = parse("-n a --namespace=b -nc -f x -f y --wait --wait=false --name n -- --name m");
+	_cleanup_free_ char *repeated = strv_join(&parsed.words.repeated, " ", " ");
+
+	cr_assert_eq(parsed.result, 0);
+	cr_expect_str_eq(repeated, "namespace wait");
+	cr_expect_str_eq(parsed.values.namespace_name, "c");
+	cr_expect_eq(parsed.values.files.count, 2);
+	cr_expect_not(parsed.values.wait);
+	release(&parsed);
+}
+
+Test(option, keeps_only_the_last_value_for_printed_commands)
+{
+	static const struct option keyed = OPTION(struct values, name, OPTION_STRING, "name", .key = "name");
+	struct parsed parsed = { 0 };
+
+	cr_assert_eq(option_give(&keyed, &parsed.values, "a", &parsed.words, &parsed.err), 0);
+	cr_assert_eq(option_give(&keyed, &parsed.values, "b", &parsed.words, &parsed.err), 0);
+	cr_assert_eq(parsed.words.typed.count, 1);
+	cr_expect_str_eq(parsed.words.typed.items[0], "--name=b");
+	release(&parsed);
+}
