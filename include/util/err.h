@@ -49,6 +49,7 @@ enum err_cause {
 	ERR_CAUSE_ACL,               /* Consul's HTTP API has answered 403, or has hidden what was asked for */
 	ERR_CAUSE_TOO_MANY,          /* it has answered 429 */
 	ERR_CAUSE_AGENT_FAILED,      /* an agent has failed at an operation, or at its start */
+	ERR_CAUSE_OPTION,            /* an option's value cannot be used; the detail is the option's name without dashes */
 };
 
 struct err {

@@ -182,6 +182,7 @@ Test(values_file, diff_tells_by_its_exit_code_and_changes_nothing)
 	expect_run(&kept, diff, "replicas: 4", 4, "use an odd number");
 	expect_run(&kept, diff, "replica: 3", 2, "did you mean \"replicas\"?");
 	expect_run(&kept, diff, "datacenter: dc2", 4, "in the values file: --datacenter is \"datacenter\"");
+	expect_run(&kept, diff, "storageSize: 1", 2, "in the values file: --storage-size is \"storageSize\"");
 	expect_run(&kept, RUN_ARGV("diff", "--nonsense"), "", 2, "unknown flag");
 	cr_expect_eq(kept_patches(&kept), patches);
 	kept_end(&kept);

@@ -203,6 +203,7 @@ int deploy_check_size(const struct deploy_run *run, const struct deploy_plan *pl
 	err_set(err, ERR_REFUSED,
 	        "statefulset.apps/%s cannot be scaled to %" PRId64 ": use an odd number of servers, 3 or more",
 	        plan->sets.items[0], wanted);
+	err_set_cause(err, ERR_CAUSE_OPTION, "replicas");
 	return err_hint(err, "to do it anyway%s: %s", plan->exists ? "" : ", deploy without --replicas, then", command);
 }
 

@@ -205,17 +205,17 @@ static int deploy_with_owner_warning(struct deploy_run *run, int *ret_exit_code,
 	return 0;
 }
 
-/* Errors speak of options. */
-static void hint_keys(const struct deploy_options *options, struct err *err)
+/* An error names the option. If the option's value came from the values file, this adds the key in that file. */
+static void hint_key(const struct deploy_options *options, struct err *err)
 {
-	for (const struct option *option = deploy_option_table; option->name; option++) {
-		_cleanup_free_ char *word = xasprintf("--%s", option->name);
-		_cleanup_free_ char *text = option->key ? xasprintf("%s is \"%s\"", word, option->key) : NULL;
+	const struct option *option =
+	    err->cause == ERR_CAUSE_OPTION ? option_find(deploy_option_table, err->detail, 0) : NULL;
+	_cleanup_free_ char *text = NULL;
 
-		if (text && json_get(options->file.keys, option->key) &&
-		    (strstr(err->message, word) || (err->hint && strstr(err->hint, word))))
-			err_add_hint(err, "in the values file", text);
-	}
+	if (!option || !option->key || !json_get(options->file.keys, option->key))
+		return;
+	text = xasprintf("--%s is \"%s\"", option->name, option->key);
+	err_add_hint(err, "in the values file", text);
 }
 
 int deploy_run(const struct cmd_context *context, const struct deploy_options *options, const char *set_name,
@@ -249,7 +249,7 @@ int deploy_run(const struct cmd_context *context, const struct deploy_options *o
 	if (status < 0 && err->kind == ERR_REFUSED)
 		deploy_withdraw_certificate(&run);
 	if (status < 0)
-		hint_keys(options, err);
+		hint_key(options, err);
 	free(run.asked_secret);
 	upgrade_release(&run.upgrade);
 	strv_release(&run.steps);

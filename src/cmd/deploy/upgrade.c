@@ -251,6 +251,7 @@ int deploy_refuse_image(const struct deploy_run *run, struct err *err)
 		return 0;
 	next = deploy_next_versions(cluster_target(run->cluster), run->options, &run->upgrade);
 	err_set(err, ERR_REFUSED, "%s", run->upgrade.refusal);
+	err_set_cause(err, ERR_CAUSE_OPTION, "image");
 	return err_hint(err, "%s", next);
 }
 

@@ -59,6 +59,7 @@ static int conclude(struct deploy_run *run, const struct apply_object *set, cons
 	if (validation->outcome == VALIDATE_UNFIT)
 		return err_hint(err, "no server was changed; use an image that has it, such as " MANIFEST_IMAGE
 		                     ", or your own manifests with another readiness probe (-f)");
+	err_set_cause(err, ERR_CAUSE_OPTION, "image");
 	return err_hint(
 	    err, "no server was changed; check the name and the tag, and whether the nodes can reach the registry%s",
 	    set->source ? "" : "; --image IMAGE chooses another one");

@@ -87,11 +87,13 @@ static int refuse_datacenter(const struct deploy_request *request, const struct 
 		err_set(err, ERR_REFUSED,
 		        "statefulset.apps/%s has --datacenter \"%s\"; a Consul datacenter cannot be renamed",
 		        request->name, shown);
+		err_set_cause(err, ERR_CAUSE_OPTION, "datacenter");
 		return err_hint(err, "omit --datacenter to keep it");
 	}
 	err_set(err, ERR_REFUSED,
 	        "the data of cluster \"%s\" is of datacenter \"%s\"; a Consul datacenter cannot be renamed",
 	        request->name, shown);
+	err_set_cause(err, ERR_CAUSE_OPTION, "datacenter");
 	return printed_hint(err, deploy_target(request),
 	                    "omit --datacenter to keep it\n"
 	                    "if you do not need the data: kubectl consul uninstall --delete-data --delete-keys {set}");
@@ -174,6 +176,7 @@ static int check_domain(const struct deploy_request *request, const struct deplo
 	err_set(err, ERR_REFUSED,
 	        "the certificate in secret/%s-tls has the names of the cluster domain %s, not those of %s",
 	        request->name, existing->certified_domain, request->cluster_domain);
+	err_set_cause(err, ERR_CAUSE_OPTION, "cluster-domain");
 	if (existing->state != DEPLOY_LIVE || manifest_tls_of(existing->config) == MANIFEST_TLS_OFF)
 		err_hint(err, "first deploy the servers with TLS, and without --cluster-domain");
 	words = xasprintf("rotate certs --cluster-domain %s", word);
@@ -190,6 +193,7 @@ static int check_signs(const struct deploy_request *request, const struct deploy
 	if (!request->authority || !(stays_off || request->tls == DEPLOY_NO))
 		return 0;
 	err_set(err, ERR_REFUSED, "cluster \"%s\" has no TLS: --tls-ca-cert would sign nothing", request->name);
+	err_set_cause(err, ERR_CAUSE_OPTION, "tls");
 	return err_hint(err, "add --tls to turn TLS on");
 }
 

@@ -92,7 +92,8 @@ static int bad(struct err *err, const char *option, const char *value, const cha
 {
 	_cleanup_free_ char *shown = str_visible(value, LABEL_MAX + 1);
 
-	return err_set(err, ERR_USAGE, "invalid value \"%s\" for --%s: %s", shown, option, what);
+	err_set(err, ERR_USAGE, "invalid value \"%s\" for --%s: %s", shown, option, what);
+	return err_set_cause(err, ERR_CAUSE_OPTION, option);
 }
 
 static int check_names(const struct manifest_settings *settings, struct err *err)

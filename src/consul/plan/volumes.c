@@ -27,6 +27,7 @@ static int refuse_shrinking(const struct kube_claim *claim, const char *size, st
 {
 	err_set(err, ERR_REFUSED, "claim %s has %s, and volumes do not shrink to %s", claim->name, claim->requested,
 	        size);
+	err_set_cause(err, ERR_CAUSE_OPTION, "storage-size");
 	return err_hint(err, "give --storage-size %s, or more", claim->requested);
 }
 
