@@ -42,7 +42,7 @@ Test(locked_namespace, a_policy_that_keeps_the_servers_apart_is_warned_of)
 	kept_expect(kept.kubeconfig, PREFLIGHT, "{}", 0, warning);
 	kept_expect(kept.kubeconfig, PREFLIGHT, SCHEDULE, 0, "the snapshot jobs' requests");
 	kept_expect(kept.kubeconfig, PREFLIGHT, VALUES SCHEDULE, 0,
-	            "no NetworkPolicy is seen to keep the servers apart");
+	            "found no NetworkPolicy that blocks traffic between the servers");
 	kept_expect(kept.kubeconfig, APPLY, "{}", 0, warning);
 }
 
@@ -80,6 +80,75 @@ Test(locked_namespace, only_the_named_clients_connect_and_not_to_raft)
 	cr_expect(reaches_servers("other", 8501) && !reaches_servers("other", 8300));
 	kept_expect(kept.kubeconfig, APPLY, "networkPolicy: {clients: []}", 0, "configured");
 	cr_expect(!reaches_servers("web", 8501));
+}
+
+Test(locked_namespace, the_preflight_checks_the_port_that_the_jobs_use)
+{
+	static const char allows_http[] =
+	    "{\"metadata\":{\"name\":\"deny\"},\"spec\":{\"podSelector\":{},\"ingress\":[{\"ports\":["
+	    "{\"port\":8300,\"endPort\":8500},{\"port\":8301,\"protocol\":\"UDP\"}]}]}}";
+
+	json_set(kept.objects, POLICIES "deny", cJSON_Parse(allows_http));
+	kept_expect(kept.kubeconfig, PREFLIGHT, SCHEDULE, 0, "would block the snapshot jobs' requests to 8501/TCP");
+	kept_expect(kept.kubeconfig, PREFLIGHT, SCHEDULE "tls: false", 0, "found no NetworkPolicy that blocks");
+	json_set(kept.objects, POLICIES "deny",
+	         cJSON_Parse("{\"metadata\":{\"name\":\"deny\"},\"spec\":{\"podSelector\":{},\"ingress\":[{\"ports\":["
+	                     "{\"port\":8501}]}]}}"));
+	kept_expect(kept.kubeconfig, PREFLIGHT, SCHEDULE "tls: false", 0, "the snapshot jobs' requests to 8500/TCP");
+}
+
+/* Returns how many of the policies for servers and agents allow egress to this port of a pod with the label app=web. */
+static int reach_web(int port)
+{
+	static const char *const paths[] = { POLICIES "consul-servers", POLICIES "consul-agents" };
+	_cleanup_json_ cJSON *web = cJSON_Parse("{\"metadata\":{\"labels\":{\"app\":\"web\"}}}");
+	int count = 0;
+
+	ARRAY_FOR_EACH (path, paths, ARRAY_SIZE(paths)) {
+		const cJSON *policy = json_get(kept.objects, *path);
+		_cleanup_json_ cJSON *policies = json_array(cJSON_Duplicate(policy, true));
+		_cleanup_json_ cJSON *labels = cJSON_Duplicate(json_at(policy, "spec.podSelector.matchLabels"), true);
+		_cleanup_json_ cJSON *pod = json_object("metadata", json_object("labels", TAKE(labels), NULL), NULL);
+		_cleanup_strv_ struct strv names = STRV_INIT;
+
+		count +=
+		    !kube_policies_deny(policies, &(struct kube_connection){ NULL, pod, web, "TCP", port }, &names);
+	}
+	return count;
+}
+
+#define EVERYONE "networkPolicy:\n  clients: [{ipBlock: {cidr: 0.0.0.0/0}}]\n"
+
+Test(locked_namespace, health_check_egress_replaces_the_egress_to_all_ports_of_clients)
+{
+	_cleanup_free_ char *output = NULL;
+
+	kept_expect(kept.kubeconfig, APPLY, VALUES, 0, "created");
+	cr_expect_eq(reach_web(22), 2);
+	kept_expect(kept.kubeconfig, APPLY, EVERYONE, 0, "to connect to every port of 0.0.0.0/0");
+	cr_expect_eq(reach_web(22), 2);
+
+	output = kept_output(kept.kubeconfig, APPLY, EVERYONE "  healthCheckEgress: [{ports: [{port: 8080}]}]", 0,
+	                     "configured");
+	cr_expect_null(strstr(output, "every port"));
+	cr_expect(reach_web(8080) == 2 && reach_web(22) == 0 && reaches_servers("web", 8501));
+
+	kept_expect(kept.kubeconfig, APPLY, EVERYONE "  healthCheckEgress: []", 0, "configured");
+	kept_expect(kept.kubeconfig, RUN_ARGV("deploy", "--wait=false"), "", 0, "consul-servers");
+	cr_expect(reach_web(8080) == 0 && reach_web(53) == 2 && reaches_servers("web", 8501));
+}
+
+Test(locked_namespace, a_rule_can_name_its_port)
+{
+	static const char *const invalid[] = { "'8501'", "0", "65536", "1.5", "HTTPS", "''", "a--b", "true" };
+
+	kept_expect(kept.kubeconfig, APPLY, "networkPolicy: {ingress: [{ports: [{port: https}]}]}", 0, "created");
+	cr_expect(reaches_servers("other", 8501) && !reaches_servers("other", 8300));
+	ARRAY_FOR_EACH (port, invalid, ARRAY_SIZE(invalid)) {
+		_cleanup_free_ char *values = xasprintf("networkPolicy: {egress: [{ports: [{port: %s}]}]}", *port);
+
+		kept_expect(kept.kubeconfig, APPLY, values, 1, "ports[0].port\" must be a number from 1 to 65535");
+	}
 }
 
 static bool has_text(const cJSON *list, const char *text)

@@ -12,4 +12,7 @@
 /* Adds them to the array objects, if the values of settings have that key. */
 void network_policies_add(const struct manifest_settings *settings, cJSON *objects);
 
+/* Adds a warning if an ipBlock among the clients opens egress that the values do not restrict. */
+void network_policies_warn(const cJSON *values, struct strv *warnings);
+
 #endif

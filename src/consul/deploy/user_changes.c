@@ -58,6 +58,7 @@ static void take_file(const struct deploy_request *request, const struct deploy_
 	    !json_get(before, VALUES_NETWORK_POLICY))
 		strv_add(&plan->losses, VALUES_NETWORK_POLICY
 		         ": only the connections that it or another NetworkPolicy allows go on working");
+	network_policies_warn(request->values, &plan->warnings);
 	if (!request->extra)
 		settings->extra = ret->extra = values_config(before, request->values, existing->extra);
 	if (!has_config && !request->extra && settings->extra)

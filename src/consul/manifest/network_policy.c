@@ -6,6 +6,8 @@
 #include "consul/model/ports.h"
 #include "util/json.h"
 
+#define HEALTH_CHECK_EGRESS "healthCheckEgress"
+
 enum traffic { RPC = 1, GOSSIP = 2, WAN = 4, API = 8, CLIENTS = 16, KUBE_DNS = 32, BUCKET = 64 };
 
 static const struct {
@@ -52,13 +54,12 @@ static cJSON *with_pods(const char *direction, const cJSON *selector, unsigned i
 	                   "ports", ports_of(traffic), NULL);
 }
 
-/* Without clients there is no rule: an empty list would mean all. traffic 0: any port, for health checks. */
-static cJSON *with_clients(const char *direction, const cJSON *clients, unsigned int traffic)
+/* Without clients there is no rule, because an empty list of peers would allow everyone. */
+static cJSON *from_clients(const cJSON *clients)
 {
 	if (!json_first(clients))
 		return NULL;
-	return json_object(direction, cJSON_Duplicate(clients, true), "ports", traffic ? ports_of(traffic) : NULL,
-	                   NULL);
+	return json_object("from", cJSON_Duplicate(clients, true), "ports", ports_of(CLIENTS), NULL);
 }
 
 static cJSON *to_anywhere(unsigned int traffic)
@@ -72,6 +73,40 @@ static cJSON *add_rules(cJSON *rules, const cJSON *more)
 	JSON_FOR_EACH (rule, more)
 		cJSON_AddItemToArray(rules, cJSON_Duplicate(rule, true));
 	return rules;
+}
+
+/*
+ * Returns the egress rules that servers and agents share. A health check can use any port of a client, so by default
+ * all ports are allowed. Existing clusters depend on that default.
+ */
+static cJSON *shared_egress(const cJSON *value)
+{
+	const cJSON *clients = json_get(value, "clients"), *health_checks = json_get(value, HEALTH_CHECK_EGRESS);
+	cJSON *rules = json_array(to_anywhere(KUBE_DNS));
+
+	if (health_checks)
+		add_rules(rules, health_checks);
+	else if (json_first(clients))
+		cJSON_AddItemToArray(rules, json_object("to", cJSON_Duplicate(clients, true), NULL));
+	return add_rules(rules, json_get(value, "egress"));
+}
+
+void network_policies_warn(const cJSON *values, struct strv *warnings)
+{
+	const cJSON *value = json_get(values, VALUES_NETWORK_POLICY);
+	_cleanup_strv_ struct strv ranges = STRV_INIT;
+	_cleanup_free_ char *list = NULL;
+
+	JSON_FOR_EACH (client, json_get(value, "clients"))
+		if (json_string_at(client, "ipBlock.cidr"))
+			strv_add_once(&ranges, json_string_at(client, "ipBlock.cidr"));
+	if (ranges.count == 0 || json_get(value, HEALTH_CHECK_EGRESS))
+		return;
+	list = strv_join(&ranges, ", ", " and ");
+	strv_addf(warnings,
+	          "networkPolicy.clients also allows the servers and agents to connect to every port of %s, for health "
+	          "checks. To restrict this egress, set networkPolicy." HEALTH_CHECK_EGRESS ".",
+	          list);
 }
 
 /* Builders are laid out as the YAML they become. */
@@ -102,8 +137,8 @@ static cJSON *policy(const struct manifest_settings *settings, const char *suffi
 void network_policies_add(const struct manifest_settings *settings, cJSON *objects)
 {
 	const cJSON *value = json_get(settings->values, VALUES_NETWORK_POLICY), *clients = json_get(value, "clients");
-	const cJSON *ingress = json_get(value, "ingress"), *egress = json_get(value, "egress");
-	const cJSON *to_bucket = json_get(value, "snapshotEgress");
+	const cJSON *ingress = json_get(value, "ingress"), *to_bucket = json_get(value, "snapshotEgress");
+	_cleanup_json_ cJSON *egress = shared_egress(value);
 	_cleanup_json_ cJSON *servers = json_object("matchLabels", manifest_selector_of(settings->name), NULL);
 	_cleanup_json_ cJSON *agents = selector_of(settings, CLIENT_AGENT_NAME, "client");
 	_cleanup_json_ cJSON *jobs = selector_of(settings, NULL, SCHEDULE_COMPONENT);
@@ -114,19 +149,15 @@ void network_policies_add(const struct manifest_settings *settings, cJSON *objec
 		add_rules(json_array(with_pods("from", servers, RPC | GOSSIP | WAN),
 				     with_pods("from", agents, RPC | GOSSIP),
 				     with_pods("from", jobs, API),
-				     with_clients("from", clients, CLIENTS)), ingress),
+				     from_clients(clients)), ingress),
 		add_rules(json_array(with_pods("to", servers, RPC | GOSSIP | WAN),
-				     with_pods("to", agents, GOSSIP),
-				     to_anywhere(KUBE_DNS),
-				     with_clients("to", clients, 0)), egress)));
+				     with_pods("to", agents, GOSSIP)), egress)));
 	cJSON_AddItemToArray(objects, policy(settings, "-agents", agents,
 		add_rules(json_array(with_pods("from", servers, GOSSIP),
 				     with_pods("from", agents, GOSSIP),
-				     with_clients("from", clients, CLIENTS)), ingress),
+				     from_clients(clients)), ingress),
 		add_rules(json_array(with_pods("to", servers, RPC | GOSSIP),
-				     with_pods("to", agents, GOSSIP),
-				     to_anywhere(KUBE_DNS),
-				     with_clients("to", clients, 0)), egress)));
+				     with_pods("to", agents, GOSSIP)), egress)));
 	cJSON_AddItemToArray(objects, policy(settings, "-snapshot", jobs, NULL,
 		add_rules(json_array(with_pods("to", servers, API),
 				     to_anywhere(KUBE_DNS),

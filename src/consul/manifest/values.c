@@ -18,6 +18,8 @@
 /* Most problems in one error. */
 #define PROBLEMS_SHOWN ((size_t)8)
 
+#define PORT_NAME_MAX ((size_t)15)
+
 /* ------------------------------------------------------------------------------- keys and their kinds */
 
 static char *path_of(const char *above, const char *key)
@@ -87,6 +89,28 @@ static void check_quantity(cJSON **value, const char *path, struct problems *pro
 	}
 	if (!cJSON_IsString(*value) || !is_quantity((*value)->valuestring))
 		add_problem(problems, path, "\"%s\" must be a quantity, such as 500m or 1Gi", path);
+}
+
+/* Kubernetes' IANA_SVC_NAME. */
+static bool is_port_name(const char *name)
+{
+	const size_t length = strlen(name);
+
+	return length <= PORT_NAME_MAX && strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == length &&
+	       strspn(name, "0123456789-") < length && name[0] != '-' && name[length - 1] != '-' && !strstr(name, "--");
+}
+
+static void check_port(const cJSON *value, const char *path, struct problems *problems)
+{
+	_cleanup_free_ char *text = json_text(value);
+	int64_t number;
+
+	if (cJSON_IsString(value) && is_port_name(value->valuestring))
+		return;
+	if (str_to_int64(text, &number) < 0 || number < 1 || number > UINT16_MAX)
+		add_problem(problems, path,
+		            "\"%s\" must be a number from 1 to 65535 without quotes, or a port name such as https",
+		            path);
 }
 
 static void check_text(const struct values_field *field, const cJSON *value, const char *path,
@@ -194,6 +218,9 @@ static cJSON *check_value(const struct values_field *field, cJSON *value, const 
 	case VALUES_FLAG:
 		if (!cJSON_IsBool(value))
 			add_problem(problems, path, "\"%s\" must be true or false", path);
+		return value;
+	case VALUES_PORT:
+		check_port(value, path, problems);
 		return value;
 	case VALUES_QUANTITY:
 		check_quantity(&value, path, problems);

@@ -379,7 +379,13 @@ static const struct values_field peer[] = {
 	{ 0 },
 };
 
-static const struct values_field policy_port[] = { NUMBER("port"), NUMBER("endPort"), TEXT("protocol"), { 0 } };
+static const struct values_field policy_port[] = {
+	{ .name = "port", .kind = VALUES_PORT },
+	NUMBER("endPort"),
+	TEXT("protocol"),
+	{ 0 },
+};
+
 static const struct values_field ingress_rule[] = { LIST("from", peer), LIST("ports", policy_port), { 0 } };
 static const struct values_field egress_rule[] = { LIST("to", peer), LIST("ports", policy_port), { 0 } };
 
@@ -387,6 +393,7 @@ static const struct values_field network_policy[] = {
 	LIST("clients", peer),
 	LIST("ingress", ingress_rule),
 	LIST("egress", egress_rule),
+	LIST("healthCheckEgress", egress_rule),
 	LIST("snapshotEgress", egress_rule),
 	{ 0 },
 };

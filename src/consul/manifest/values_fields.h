@@ -13,6 +13,7 @@ enum values_kind {
 	VALUES_TEXT,
 	VALUES_NUMBER,
 	VALUES_FLAG,
+	VALUES_PORT,       /* 8501, or the name of a container's port */
 	VALUES_QUANTITY,   /* "500m", "1Gi", 2 */
 	VALUES_TEXTS,      /* an object: any keys, with strings */
 	VALUES_QUANTITIES, /* an object: any keys, with quantities */

@@ -47,6 +47,8 @@ static cJSON *schema_of_value(const struct values_field *field)
 		return type("number");
 	case VALUES_FLAG:
 		return type("boolean");
+	case VALUES_PORT:
+		return json_object("type", json_array(json_string("integer"), json_string("string")), NULL);
 	case VALUES_QUANTITY:
 		return quantity();
 	case VALUES_TEXTS:

@@ -29,13 +29,34 @@ static cJSON *policies_after(const struct preflight_request *request, const cJSO
 	return policies;
 }
 
-/* Each connection needs one of its two ports. Returns what is denied, a new string; NULL: all are allowed. */
+/* Returns the port that the jobs connect to. pod is their template, or NULL. Returns 0 if it is not known. */
+static int port_of_jobs(const cJSON *pod)
+{
+	static const char *const lists[] = { "spec.initContainers", "spec.containers" };
+
+	ARRAY_FOR_EACH (list, lists, ARRAY_SIZE(lists)) {
+		JSON_FOR_EACH (container, json_at(pod, *list)) {
+			const cJSON *variable = json_named(json_get(container, "env"), "CONSUL_HTTP_ADDR");
+			const char *address = json_string_at(variable, "value");
+			const char *colon = address ? strrchr(address, ':') : NULL;
+			int64_t port;
+
+			if (colon && str_to_int64(colon + 1, &port) == 0 && port > 0 && port <= UINT16_MAX)
+				return (int)port;
+		}
+	}
+	return 0;
+}
+
+/* Returns the connections that the policies deny as a new string, or NULL. A connection needs one of its two ports. */
 static char *list_denied(const struct preflight_input *input, const cJSON *policies, const struct apply_object *set,
                          struct strv *names)
 {
 	_cleanup_free_ char *schedule_name = xasprintf("%s-snapshot", input->request->name);
 	const struct apply_object *schedule = find(input->request->objects, "CronJob", schedule_name);
 	const cJSON *servers = preflight_template(set), *jobs = schedule ? preflight_template(schedule) : NULL;
+	const int job_port = port_of_jobs(jobs);
+	_cleanup_free_ char *of_jobs = xasprintf("the snapshot jobs' requests to %d/TCP", job_port);
 	const struct {
 		const char *what;
 		const cJSON *from, *to;
@@ -46,7 +67,7 @@ static char *list_denied(const struct preflight_input *input, const cJSON *polic
 		{ "8301/TCP between the servers", servers, servers, "TCP", PORT_SERF_LAN, PORT_SERF_LAN },
 		{ "8301/UDP between the servers", servers, servers, "UDP", PORT_SERF_LAN, PORT_SERF_LAN },
 		{ "the servers' DNS lookups", servers, NULL, "UDP", 53, 5353 },
-		{ "the snapshot jobs' requests", jobs, servers, "TCP", PORT_HTTPS, PORT_HTTP },
+		{ of_jobs, job_port ? jobs : NULL, servers, "TCP", job_port, job_port },
 	};
 	_cleanup_strv_ struct strv denied = STRV_INIT;
 
@@ -79,7 +100,7 @@ void check_network(const struct preflight_input *input, struct preflight_check *
 	if (err_is_set(&input->policies_call->err)) {
 		check_unknown(check, "NetworkPolicies", &input->policies_call->err);
 	} else if (!denied) {
-		check_say(check, PREFLIGHT_FINE, "no NetworkPolicy is seen to keep the servers apart");
+		check_say(check, PREFLIGHT_FINE, "found no NetworkPolicy that blocks traffic between the servers");
 	} else {
 		check_say(check, removes_own ? PREFLIGHT_PROBLEM : PREFLIGHT_NOTE, "NetworkPolicy %s would block %s",
 		          list, denied);

@@ -3,22 +3,32 @@
 #include "kube/objects/selector.h"
 #include "util/json.h"
 
+static bool has_protocol(const cJSON *port, const struct kube_connection *connection)
+{
+	const char *protocol = json_string_at(port, "protocol");
+
+	return str_equal(protocol ? protocol : "TCP", connection->protocol);
+}
+
 static bool has_named_port(const struct kube_connection *connection, const char *name)
 {
-	JSON_FOR_EACH (container, json_at(connection->to, "spec.containers"))
-		if (json_int_at(json_named(json_get(container, "ports"), name), "containerPort", 0) == connection->port)
+	JSON_FOR_EACH (container, json_at(connection->to, "spec.containers")) {
+		const cJSON *port = json_named(json_get(container, "ports"), name);
+
+		if (json_int_at(port, "containerPort", 0) == connection->port && has_protocol(port, connection))
 			return true;
+	}
 	return !connection->to;
 }
 
 static bool has_port(const cJSON *ports, const struct kube_connection *connection)
 {
 	JSON_FOR_EACH (item, ports) {
-		const char *protocol = json_string_at(item, "protocol"), *name = json_string_at(item, "port");
+		const char *name = json_string_at(item, "port");
 		const int64_t first = json_int_at(item, "port", connection->port),
 		              last = json_int_at(item, "endPort", first);
 
-		if (str_equal(protocol ? protocol : "TCP", connection->protocol) &&
+		if (has_protocol(item, connection) &&
 		    (name ? has_named_port(connection, name) : first <= connection->port && connection->port <= last))
 			return true;
 	}

@@ -48,14 +48,16 @@ Test(network_policy, both_ends_must_allow_a_connection)
 		{ IN("ports: [{port: 8000, endPort: 8299}]"), "in", false },
 		{ IN("ports: [{port: rpc}]"), "", false },
 		{ IN("ports: [{port: http}]"), "in", false },
+		{ IN("ports: [{port: udp}]"), "in", false },
 		{ IN("ports: [{port: 1}]") "," OUT("ports: [{port: 1}]"), "out in", false },
 		{ IN("ports: [{port: 1}]"), "", true },
 		{ OUT("to: [{podSelector: {}}]"), "out", true },
 		{ OUT("to: [{namespaceSelector: " APP("theirs") "}]"), "", true },
 	};
 	_cleanup_json_ cJSON *labels = parse("{app: ours}"), *job = parse("{metadata: {labels: {app: job}}}");
-	_cleanup_json_ cJSON *server = parse(
-	    "{metadata: {labels: {app: server}}, spec: {containers: [{ports: [{name: rpc, containerPort: 8300}]}]}}");
+	_cleanup_json_ cJSON *server =
+	    parse("{metadata: {labels: {app: server}}, spec: {containers: [{ports: [{name: rpc, containerPort: 8300}, "
+	          "{name: udp, containerPort: 8300, protocol: UDP}]}]}}");
 
 	ARRAY_FOR_EACH (row, rows, ARRAY_SIZE(rows)) {
 		const struct kube_connection connection = { labels, job, row->leaves ? NULL : server, "TCP", 8300 };
