@@ -53,7 +53,10 @@ void schedule_print_warnings(const struct cmd_context *context, const char *outp
 int schedule_find(const struct cmd_context *context, struct consul_cluster *cluster, cJSON **ret_json, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Warns if the schedule is suspended, or `uninstall` has removed it. Silent if that cannot be read. */
+/*
+ * Warns if the schedule is suspended, was removed by `uninstall`, or runs the scripts of an earlier release. Prints nothing if
+ * the schedule cannot be read.
+ */
 void schedule_warn_if_off(const struct cmd_context *context, const struct consul_cluster *cluster);
 
 /* Deletes the object NAME-snapshot if this program has made it, and prints that. shown: its kind, as kubectl names it. */

@@ -151,3 +151,40 @@ Test(schedule, says_when_the_jobs_will_remove_more)
 	json_set(kept.objects, CRON_JOB, NULL);
 	run(RUN_ARGV(SCHEDULE), 0, "the claim exists already");
 }
+
+Test(schedule, a_new_schedule_says_that_no_backup_exists)
+{
+	struct run_result result;
+
+	run(RUN_ARGV(SCHEDULE), 0, "No backup exists yet");
+	cli_run_on(cluster, RUN_ARGV(SCHEDULE, "--keep", "9"), &result);
+	cr_expect_null(strstr(result.error_output, "No backup"));
+	run_result_release(&result);
+	json_set(kept.objects, CRON_JOB, NULL);
+	run(RUN_ARGV(SCHEDULE), 0, "kubectl create job consul-snapshot-first --from cronjob/consul-snapshot -n consul");
+}
+
+Test(schedule, remembers_the_limit_of_holds)
+{
+	run(RUN_ARGV(SCHEDULE), 0, "created");
+	cr_expect_eq(live().max_holds, SCHEDULE_MAX_HOLDS);
+	run(RUN_ARGV(SCHEDULE, "--max-holds", "2"), 0, "hold snapshots for at most 2 losses");
+	run(RUN_ARGV(SCHEDULE, "--max-holds", "0"), 0, "holds are disabled");
+	run(RUN_ARGV(SCHEDULE, "--keep", "9"), 0, "configured");
+	run(RUN_ARGV(SCHEDULE, "--max-holds", "-1"), 1, "--max-holds");
+	cr_expect_eq(live().max_holds, 0);
+	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "disabled");
+}
+
+Test(schedule, tells_how_to_update_the_scripts_of_an_earlier_release)
+{
+	cJSON *container;
+
+	run(RUN_ARGV(SCHEDULE, "--keep", "3"), 0, "created");
+	container = (cJSON *)(uintptr_t)snapshot_pod_container(
+	    json_at(json_get(kept.objects, CRON_JOB), SCHEDULE_TEMPLATE), SNAPSHOT_POD_CONTAINER);
+	json_set(container, "env", cJSON_Parse("[{\"name\":\"KEEP\",\"value\":\"3\"},{\"name\":\"RELEASED\"}]"));
+	run(RUN_ARGV("snapshot", "schedule", "--show"), 0, "run the scripts of an earlier release");
+	run(RUN_ARGV(SCHEDULE), 0, "hold snapshots for at most 4 losses");
+	cr_expect(live().max_holds == SCHEDULE_MAX_HOLDS && live().keep == 3);
+}

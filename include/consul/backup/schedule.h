@@ -7,6 +7,7 @@
 
 #include "consul/manifest/cronjob.h"
 #include "consul/observe/cluster.h"
+#include "consul/snapshot/save.h"
 #include "kube/apply/apply.h"
 #include "kube/rest/resource.h"
 
@@ -21,6 +22,8 @@ struct schedule_request {
 	bool prunes_remote, says_prunes_remote;
 	int64_t periods[KEEP_PERIODS];
 	bool says_period[KEEP_PERIODS];
+	int64_t max_holds;
+	bool says_max_holds;
 	bool is_of_file; /* it is repeated by each deploy */
 };
 
@@ -49,9 +52,18 @@ int schedule_keep_copy(const struct consul_cluster *cluster, const cJSON *cron_j
 /* Gives a cluster without servers the name for which the namespace has a schedule or its claim. ERR_USAGE: there are several. */
 int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
 
-/* The jobs no longer hold the snapshots up to that time. */
-int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, int64_t deadline_ms, struct err *err)
-	__attribute__((warn_unused_result));
+/*
+ * Releases the held snapshots whose names have a time up to time_s. present describes the cluster's current data, and is NULL if
+ * that is unknown. If the next snapshot shows a loss compared with present, the jobs hold the released snapshots again.
+ *
+ * The annotation is "TIME" or "TIME MEASURED_AT KEYS SERVICES TOKENS INDEX BYTES". The scripts of earlier releases compare it
+ * with times as text, so they ignore the additional fields.
+ */
+int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
+			   int64_t deadline_ms, struct err *err) __attribute__((warn_unused_result));
+
+/* Returns the time up to which a job's pod template releases snapshots, or 0. Pure. */
+int64_t schedule_released_until(const cJSON *template);
 
 /* snapshot_resources for the cluster's namespace. Fails only when interrupted. */
 int schedule_read_resources(const struct consul_cluster *cluster, const cJSON *set, cJSON **ret_json, struct err *err)

@@ -17,6 +17,7 @@
 #define SCHEDULE_CRON         "0 3 * * *"
 #define SCHEDULE_KEEP         7
 #define SCHEDULE_KEEP_MAX     1000
+#define SCHEDULE_MAX_HOLDS    4
 #define SCHEDULE_STORAGE_SIZE "5Gi"
 
 /* The objects, a JSON array; wiped by json_free_secret. */

@@ -51,6 +51,7 @@ struct schedule_settings {
 	const char *cron;
 	int64_t keep;              /* how many of the newest snapshots */
 	int64_t periods[KEEP_PERIODS];
+	int64_t max_holds;         /* losses for which snapshots are held; 0 disables holds; or SCHEDULE_HOLDS_UNLIMITED */
 	bool spares_remote;        /* the jobs remove no file there */
 	bool judges_by_size;       /* only from snapshot_pod_settings: the jobs do not count what a snapshot holds */
 	const cJSON *resources;    /* of each container (consul/manifest/snapshot_resources.h); NULL: none */
@@ -86,7 +87,7 @@ enum snapshot_pod_use {
 	SNAPSHOT_POD_SERVERS,   /* try_servers */
 	SNAPSHOT_POD_REHEARSAL, /* start_server, last_words, peak_memory_kib, removed_nodes */
 	SNAPSHOT_POD_CLAIM,     /* list_claim, read_claim */
-	SNAPSHOT_POD_REMOTE,    /* try_remote, list_remote, read_remote */
+	SNAPSHOT_POD_REMOTE,    /* try_remote, list_remote, read_remote, read_remote_time */
 };
 
 /* The container of a temporary pod, and its variable that defines the shell functions named above, and hold. */

@@ -81,10 +81,13 @@ struct schedule_state {
 	char *cron;         /* "0 3 * * *" */
 	bool suspended;
 	int64_t created_at;
-	int64_t saved_at;   /* when the last job succeeded; 0: none has yet */
+	int64_t saved_at;   /* of the newest snapshot or, if no pod reports that, when its job succeeded; 0: none has yet */
 	char *remote;       /* to which the jobs copy; NULL: none */
 	bool jobs_known;    /* they could be listed */
 	int64_t copied_at;  /* when the last job for that remote succeeded; 0: none is seen */
+
+	bool has_old_scripts; /* an earlier release created or last changed it */
+	bool disables_holds;
 
 	bool was_removed;   /* it does not exist, because `uninstall` has removed it */
 

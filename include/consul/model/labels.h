@@ -6,6 +6,7 @@
 #define CONSUL_MODEL_LABELS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include <cjson/cJSON.h>
 
@@ -76,7 +77,7 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 #define SCHEDULE_TEMPLATE "spec.jobTemplate.spec.template"
 #define SCHEDULE_UPLOAD   "upload"
 
-/* On that template: a user has released the held snapshots up to this time. */
+/* On that template: which held snapshots a user has released. See schedule_release_until in consul/backup/schedule.h. */
 #define SCHEDULE_ANNOTATION_RELEASED "kubectl-consul/released"
 
 /* For printed_text, with the cluster's name. */
@@ -84,5 +85,12 @@ cJSON *manifest_selector_of(const char *name) __attribute__((warn_unused_result)
 
 /* The remote to which such a pod copies; NULL: none. Borrowed. */
 const char *manifest_remote_of(const cJSON *template);
+
+/* The variable that limits the number of losses for which the jobs hold snapshots. */
+#define SCHEDULE_MAX_HOLDS_VARIABLE "MAX_HOLDS"
+#define SCHEDULE_HOLDS_UNLIMITED    (-1)
+
+/* Returns that limit, or SCHEDULE_HOLDS_UNLIMITED if the pod has none, which identifies the scripts of earlier releases. */
+int64_t manifest_max_holds_of(const cJSON *template);
 
 #endif

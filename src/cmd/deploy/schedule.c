@@ -9,6 +9,8 @@
 /* Whether the key of the file says what schedule_read leaves out. */
 static bool is_absent(const cJSON *key)
 {
+	if (str_equal(key->string, "maxHolds"))
+		return false;
 	return !*key->valuestring || str_equal(key->valuestring, str_equal(key->string, "pruneRemote") ? "true" : "0");
 }
 
@@ -33,6 +35,9 @@ static void list_changes(const struct deploy_run *run, const cJSON *present, str
 		    options->request.periods[period] < json_int_at(present, keep_period_names[period].key, 0))
 			strv_addf(&plan->losses, SCHEDULE_KEY ".%s: the next job deletes the older %s snapshots",
 			          keep_period_names[period].key, keep_period_names[period].word);
+	if (options->request.says_max_holds &&
+	    options->request.max_holds < json_int_at(present, "maxHolds", SCHEDULE_MAX_HOLDS))
+		strv_add(&plan->losses, SCHEDULE_KEY ".maxHolds: the next job may delete snapshots that are held now");
 	if (options->request.prunes_remote && json_get(present, "pruneRemote"))
 		strv_add(&plan->losses,
 		         SCHEDULE_KEY ".pruneRemote: the next job deletes older snapshots from the remote");
@@ -89,11 +94,11 @@ static void list_unsaid(const struct deploy_run *run, const cJSON *present, stru
 {
 	const cJSON *said = json_get(run->options->file.keys, SCHEDULE_KEY);
 	/* The class of a claim is filled in by Kubernetes. */
-	_cleanup_json_ cJSON *usual =
-	    json_object("schedule", json_string(SCHEDULE_CRON), "keep", json_int(SCHEDULE_KEEP), "verify",
-	                json_bool(true), "rcloneImage", json_string(RCLONE_IMAGE), "storageSize",
-	                json_get(said, "to") ? NULL : json_string(SCHEDULE_STORAGE_SIZE), "storageClass",
-	                cJSON_Duplicate(json_get(present, "storageClass"), true), NULL);
+	_cleanup_json_ cJSON *usual = json_object(
+	    "schedule", json_string(SCHEDULE_CRON), "keep", json_int(SCHEDULE_KEEP), "maxHolds",
+	    json_int(SCHEDULE_MAX_HOLDS), "verify", json_bool(true), "rcloneImage", json_string(RCLONE_IMAGE),
+	    "storageSize", json_get(said, "to") ? NULL : json_string(SCHEDULE_STORAGE_SIZE), "storageClass",
+	    cJSON_Duplicate(json_get(present, "storageClass"), true), NULL);
 
 	if (present && !said)
 		strv_add(&plan->unsaid, SCHEDULE_KEY ": the schedule for snapshots");

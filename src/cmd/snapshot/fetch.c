@@ -3,6 +3,9 @@
 #include "places.h"
 #include "util/clock.h"
 
+/* A job runs for at most this time, which limits how much later than the snapshot the time in its name can be. */
+#define JOB_S ((int64_t)30 * 60)
+
 struct fetch_options {
 	struct snapshot_remote from;
 	const char *saved, *series;
@@ -23,11 +26,33 @@ static const struct option fetch_option_table[] = {
 static bool is_wanted(const struct fetch_options *options, int64_t saved_at, const struct places *places,
                       const struct stored_snapshot *item)
 {
-	if (saved_at != 0 && item->saved_at != saved_at)
+	if (saved_at != 0 && item->saved_at != saved_at && item->named_at != saved_at)
 		return false;
 	if (options->series)
 		return str_equal(item->series, *options->series == '<' ? "" : options->series);
 	return saved_at != 0 || places_is_own(places, item);
+}
+
+/*
+ * Earlier releases named a file after the end of its download, and the list of a remote has only the names. If no
+ * snapshot is listed with the time that the user has given, this reads the time in the files whose names are slightly
+ * later.
+ */
+static int read_nearby_times(const struct cmd_context *context, int64_t saved_at, struct places *places,
+                             struct err *err)
+{
+	_cleanup_strv_ struct strv names = STRV_INIT;
+
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count) {
+		if (is_wanted(context->options, saved_at, places, item))
+			return 0;
+		if (item->is_remote && item->saved_at > saved_at && item->saved_at - saved_at <= JOB_S)
+			strv_add(&names, item->name);
+	}
+	for (size_t i = 0; i < names.count; i++)
+		if (places_read_remote_time(context, places, names.items[i], err) < 0)
+			return -1;
+	return 0;
 }
 
 /* In a remote, the newest of all may be another cluster's, or that of the empty one which replaces a lost one. */
@@ -109,6 +134,10 @@ static int copy(const struct cmd_context *context, const struct places *places, 
 	if (snapshot_copy(places->cluster->client, &command, &target, clock_later(pod->deadline_ms, target.idle_ms),
 	                  &info, err) < 0)
 		return err_wrap(err, "cannot copy %s", item->name);
+	if (info.saved_at > 0 && info.saved_at != item->saved_at)
+		cmd_notify(context,
+		           "The list shows the time in the file's name, which an earlier release took from the end of "
+		           "the download. --saved accepts both times.");
 	return snapshot_file_print_saved(context, path, &info, clock_wall_s(), err);
 }
 
@@ -125,7 +154,8 @@ static int run_fetch(const struct cmd_context *context, int *ret_exit_code, stru
 		return err_set(err, ERR_USAGE, "--saved: \"%s\" is not a time such as 2026-01-31T03:00:00Z",
 		               options->saved);
 	if ((path && snapshot_file_check_output(context, path, err) < 0) ||
-	    places_read(context, &options->from, &places, err) < 0)
+	    places_read(context, &options->from, &places, err) < 0 ||
+	    (options->saved && read_nearby_times(context, saved_at, &places, err) < 0))
 		return -1;
 	item = choose(options, saved_at, &places, err);
 	if (!item || (!options->saved && check_no_loss(options, &places, item, err) < 0) ||

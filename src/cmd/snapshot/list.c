@@ -131,16 +131,25 @@ void places_print(const struct cmd_context *context, const struct stored_list *l
 	fputs(buf_text(&out), context->output);
 }
 
-static void notify_held(const struct cmd_context *context, const struct stored_list *list)
+static void notify_held(const struct cmd_context *context, const struct places *places)
 {
-	_cleanup_strv_ struct strv reasons = STRV_INIT;
+	_cleanup_strv_ struct strv reasons = STRV_INIT, unheld = STRV_INIT;
 
 	fflush(context->output);
-	ARRAY_FOR_EACH (item, list->items, list->count)
+	ARRAY_FOR_EACH (item, places->list.items, places->list.count) {
 		if (item->held_because)
 			strv_add_once(&reasons, item->held_because);
+		if (item->unheld_loss)
+			strv_add_once(&unheld, item->unheld_loss);
+	}
 	for (size_t i = 0; i < reasons.count; i++)
 		cmd_notify(context, "Snapshots are held because %s.", reasons.items[i]);
+	for (size_t i = 0; i < unheld.count; i++)
+		cmd_notify(context,
+		           "Warning: the limit of --max-holds %" PRId64 " is reached, so this loss is not held: %s.",
+		           places->settings.max_holds, unheld.items[i]);
+	if (places->settings.max_holds == 0)
+		cmd_notify(context, "Holds are disabled for this schedule (--max-holds 0).");
 }
 
 static int run_list(const struct cmd_context *context, int *ret_exit_code, struct err *err)
@@ -157,7 +166,7 @@ static int run_list(const struct cmd_context *context, int *ret_exit_code, struc
 	else
 		cmd_notify(context, "No snapshots found%s.", places.is_partial ? " in the other place" : "");
 	if (options->output != LIST_JSON)
-		notify_held(context, &places.list);
+		notify_held(context, &places);
 	if (options->output != LIST_JSON && !options->from.path)
 		schedule_warn_if_off(context, places.cluster);
 	*ret_exit_code = places.is_partial;

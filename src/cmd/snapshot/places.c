@@ -37,6 +37,7 @@ static int make_template(const struct snapshot_remote *from, struct places *plac
 	struct schedule_settings settings = { .namespace_name = places->cluster->namespace_name,
 		                              .name = cluster_name(places->cluster),
 		                              .assigns_ids = places_assigns_ids(places->cluster),
+		                              .max_holds = SCHEDULE_HOLDS_UNLIMITED,
 		                              .has_claim = !from };
 
 	if (read_object(places, KUBE_STATEFULSETS, "", &set, err) < 0 ||
@@ -135,6 +136,17 @@ static int list_place(const struct cmd_context *context, struct places *places, 
 	if (is_remote)
 		return err_wrap(err, "cannot read %s", places->settings.remote.path);
 	return err_wrap(err, "cannot read persistentvolumeclaim/%s-snapshots", cluster_name(places->cluster));
+}
+
+int places_read_remote_time(const struct cmd_context *context, struct places *places, const char *name, struct err *err)
+{
+	/* The names in a stored_list need no quoting. */
+	_cleanup_free_ char *line = xasprintf("read_remote_time %s", name), *output = NULL;
+
+	if (places_open(context, places, true, err) < 0 || temporary_pod_run(&places->pod, line, &output, err) < 0)
+		return err_wrap(err, "cannot read %s", places->settings.remote.path);
+	stored_list_add(&places->list, output, true);
+	return 0;
 }
 
 bool places_is_own(const struct places *places, const struct stored_snapshot *item)

@@ -36,6 +36,10 @@ int places_open(const struct cmd_context *context, struct places *places, bool i
 	__attribute__((warn_unused_result));
 void places_close(struct places *places);
 
+/* Replaces the saved_at of a snapshot in the remote with the time in its file. This may reorder places->list. */
+int places_read_remote_time(const struct cmd_context *context, struct places *places, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
+
 /* False for a file of another schedule in the schedule's remote. */
 bool places_is_own(const struct places *places, const struct stored_snapshot *item);
 

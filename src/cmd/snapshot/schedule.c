@@ -43,6 +43,10 @@ const struct option schedule_option_table[] = {
 	       .max = SCHEDULE_KEEP_MAX, .help = "The same for weeks, which begin on Monday."),
 	OPTION(struct schedule_options, request.periods[KEEP_MONTHLY], OPTION_INT, "keep-monthly", .key = "keepMonthly",
 	       .max = SCHEDULE_KEEP_MAX, .help = "The same for months."),
+	OPTION(struct schedule_options, request.max_holds, OPTION_INT, "max-holds", .key = "maxHolds",
+	       .max = SCHEDULE_KEEP_MAX,
+	       .help = "Hold the snapshots from before a data loss for at most this many losses. 4 unless given; 0 "
+	               "disables holds."),
 	OPTION(struct schedule_options, request.to.path, OPTION_STRING, "to", .key = "to", .value_name = "REMOTE",
 	       .help = "Copy each snapshot to this remote of rclone, such as s3:bucket/folder. '' ends that."),
 	SCHEDULE_REMOTE_OPTIONS(struct schedule_options, request.to),
@@ -296,6 +300,18 @@ static bool has_changed(const struct apply_list *list)
 	return false;
 }
 
+static void notify_no_backup(const struct schedule_run *run)
+{
+	const char *name = cluster_name(run->cluster);
+	_cleanup_free_ char *command =
+	    printed_text(cluster_target(run->cluster),
+	                 "kubectl create job %s-snapshot-first --from cronjob/%s-snapshot {namespace}", name, name);
+
+	fflush(run->context->output);
+	cmd_notify(run->context, "No backup exists yet from this schedule. To take the first one now:");
+	fprintf(run->context->messages, "  %s\n", command);
+}
+
 static int make(struct schedule_run *run, struct err *err)
 {
 	struct consul_cluster *cluster = run->cluster;
@@ -326,6 +342,7 @@ static int make(struct schedule_run *run, struct err *err)
 void schedule_note_given(struct schedule_request *request, const struct option_words *words)
 {
 	request->says_verifies = option_was_given(words, "verify");
+	request->says_max_holds = option_was_given(words, "max-holds");
 	request->says_prunes_remote = option_was_given(words, "prune-remote");
 	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
 		request->says_period[period] = option_was_given(words, keep_period_names[period].option);
@@ -364,6 +381,9 @@ static int run_steps(struct schedule_run *run, struct err *err)
 	if (choose_server(run->context, NULL, &run->state, &run->server, err) < 0 ||
 	    schedule_read_last(run->cluster, run->deadline_ms, &run->last, err) < 0 || make(run, err) < 0)
 		return -1;
+	if (options->dry_run == CMD_DRY_RUN_NONE && (!run->last || schedule_is_removed(run->last)) &&
+	    !json_at(run->last, "status.lastSuccessfulTime"))
+		notify_no_backup(run);
 	if (!options->request.is_of_file && !schedule_is_removed(run->last))
 		schedule_warn_if_off(run->context, run->cluster);
 	return 0;

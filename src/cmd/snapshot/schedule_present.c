@@ -5,8 +5,10 @@
 #include "cmd/common/confirm.h"
 #include "cmd/common/connect.h"
 #include "cmd/schedule.h"
+#include "consul/observe/cronjob.h"
 #include "consul/security/acl.h"
 #include "kube/objects/delete.h"
+#include "kube/rest/batch.h"
 #include "places.h"
 #include "util/clock.h"
 #include "util/format.h"
@@ -57,6 +59,22 @@ static int fail_without_schedule(const struct consul_cluster *cluster, const cJS
 	                            "snapshot schedule");
 }
 
+static void warn_of_old_scripts(const struct cmd_context *context, const struct consul_cluster *cluster,
+                                const cJSON *cron_job)
+{
+	const struct schedule_settings settings = snapshot_pod_settings(json_at(cron_job, SCHEDULE_TEMPLATE));
+	_cleanup_free_ char *command = printed_command(cluster_target(cluster), "snapshot schedule");
+
+	if (!settings.image || settings.max_holds != SCHEDULE_HOLDS_UNLIMITED)
+		return;
+	cmd_notify(context,
+	           "Warning: the backup jobs run the scripts of an earlier release, which can store an incomplete file "
+	           "when two jobs overlap, and %s. To update the scripts and keep all settings:",
+	           settings.judges_by_size ? "notice a loss of data only by the size of a file"
+	                                   : "hold snapshots without a limit");
+	fprintf(context->messages, "  %s\n", command);
+}
+
 static void warn_if_off(const struct cmd_context *context, const struct consul_cluster *cluster, const cJSON *last)
 {
 	_cleanup_free_ char *command = NULL;
@@ -73,6 +91,8 @@ static void warn_if_off(const struct cmd_context *context, const struct consul_c
 		cmd_notify(context, "Warning: no snapshots are saved: the schedule is suspended. To resume it: %s",
 		           command);
 	}
+	if (!schedule_is_removed(last))
+		warn_of_old_scripts(context, cluster, last);
 }
 
 void schedule_warn_if_off(const struct cmd_context *context, const struct consul_cluster *cluster)
@@ -86,18 +106,49 @@ void schedule_warn_if_off(const struct cmd_context *context, const struct consul
 
 /* ------------------------------------------------------------------------------------------------ --show */
 
-static void print_age(FILE *output, const char *time)
+/* Returns 0 if the jobs do not report it, or if they cannot be listed. */
+static int64_t read_saved_at(const struct cmd_context *context, const struct consul_cluster *cluster,
+                             const cJSON *cron_job)
 {
-	const int64_t now_s = clock_wall_s();
-	int64_t saved_s = 0;
-	_cleanup_free_ char *age = NULL;
+	static const char selector[] = "app.kubernetes.io/component=" SCHEDULE_COMPONENT;
+	_cleanup_batch_ struct kube_batch batch = KUBE_BATCH(cluster->client, deadline_of(context));
+	const struct kube_call *jobs =
+	    kube_batch_get(&batch, kube_selector_path(KUBE_JOBS, cluster->namespace_name, selector));
+	const struct kube_call *pods =
+	    kube_batch_get(&batch, kube_selector_path(KUBE_PODS, cluster->namespace_name, selector));
+	_cleanup_err_ struct err unread = ERR_INIT;
 
-	if (!time || clock_parse_rfc3339(time, &saved_s) < 0) {
-		fputs("last saved   no job has completed yet\n", output);
+	return kube_batch_wait(&batch, &unread) < 0 ? 0 : cronjob_saved_at(cron_job, jobs->json, pods->json);
+}
+
+static void print_last_saved(const struct cmd_context *context, const struct consul_cluster *cluster,
+                             const cJSON *cron_job)
+{
+	const char *succeeded = json_string_at(cron_job, "status.lastSuccessfulTime");
+	const int64_t now_s = clock_wall_s(), saved_at = read_saved_at(context, cluster, cron_job);
+	int64_t time_s = saved_at;
+	_cleanup_free_ char *time = NULL, *age = NULL;
+
+	if (saved_at == 0 && (!succeeded || clock_parse_rfc3339(succeeded, &time_s) < 0)) {
+		fputs("last saved   no job has completed yet\n", context->output);
 		return;
 	}
-	age = clock_format_age(now_s > saved_s ? now_s - saved_s : 0);
-	fprintf(output, "last saved   %s (%s ago)\n", time, age);
+	time = clock_format_rfc3339(time_s);
+	age = clock_format_age(now_s > time_s ? now_s - time_s : 0);
+	fprintf(context->output, "last saved   %s%s (%s ago)\n", saved_at > 0 ? "" : "by a job that ended at ", time,
+	        age);
+}
+
+static void print_holds(FILE *output, const struct schedule_settings *settings)
+{
+	if (settings->judges_by_size)
+		fputs("holds        no\n", output);
+	else if (settings->max_holds == SCHEDULE_HOLDS_UNLIMITED)
+		fputs("holds        no limit\n", output);
+	else if (settings->max_holds == 0)
+		fputs("holds        disabled\n", output);
+	else
+		fprintf(output, "holds        at most %" PRId64 "\n", settings->max_holds);
 }
 
 int schedule_show(const struct cmd_context *context, struct consul_cluster *cluster, struct err *err)
@@ -123,19 +174,13 @@ int schedule_show(const struct cmd_context *context, struct consul_cluster *clus
 		fprintf(output, "keeps        %s in persistentvolumeclaim/%s-snapshots\n", kept, cluster_name(cluster));
 	if (remote)
 		fprintf(output, "keeps        %s in %s\n", settings.spares_remote ? "all" : kept, remote);
+	print_holds(output, &settings);
 	fprintf(output, "verifies     %s\n", settings.verifies ? "yes" : "no");
-	print_age(output, json_string_at(last, "status.lastSuccessfulTime"));
+	print_last_saved(context, cluster, last);
 	fflush(output);
 	if (schedule_is_removed(last))
 		return fail_without_schedule(cluster, last, err);
 	warn_if_off(context, cluster, last);
-	if (settings.judges_by_size) {
-		_cleanup_free_ char *command = printed_command(cluster_target(cluster), "snapshot schedule");
-
-		cmd_notify(context,
-		           "Warning: these jobs notice a loss of data only by the size of a file. To update them: %s",
-		           command);
-	}
 	return 0;
 }
 
@@ -216,12 +261,72 @@ int schedule_remove(const struct cmd_context *context, struct consul_cluster *cl
 
 /* --------------------------------------------------------------------------------------------- --release */
 
-/* Only up to the newest snapshot that was shown: a later loss is held again. */
+/* Takes a snapshot only to count what the cluster contains. */
+static int measure(const struct cmd_context *context, struct consul_cluster *cluster, struct snapshot_info *ret_info,
+                   struct err *err)
+{
+	_cleanup_(cluster_state_release) struct cluster_state state = CLUSTER_STATE_INIT;
+	const struct server *server;
+
+	if (choose_server(context, NULL, &state, &server, err) < 0 ||
+	    snapshot_download(cluster->client, server, &cluster->access,
+	                      &(struct snapshot_target){ .idle_ms = cluster->idle_ms }, deadline_of(context), ret_info,
+	                      err) < 0)
+		return -1;
+	if (!ret_info->counted || ret_info->saved_at <= 0)
+		return err_set(err, ERR_INVALID, "a snapshot of %s contains data that the plugin cannot read",
+		               server->name);
+	return 0;
+}
+
+/*
+ * No stored snapshot may show that the data is back, so the release records the current numbers for the next job.
+ * Prints whether that job will notice a repeated loss, and sets *ret_is_known accordingly. Fails only when interrupted.
+ */
+static int read_present_data(const struct cmd_context *context, const struct places *places,
+                             struct snapshot_info *ret_info, bool *ret_is_known, struct err *err)
+{
+	_cleanup_err_ struct err failure = ERR_INIT;
+	_cleanup_free_ char *command = printed_command(cluster_target(places->cluster), "snapshot schedule");
+
+	fflush(context->output);
+	*ret_is_known = measure(context, places->cluster, ret_info, &failure) == 0;
+	if (failure.kind == ERR_INTERRUPTED)
+		return err_move(err, &failure);
+	if (!*ret_is_known) {
+		cmd_notify(context, "Warning: cannot count the cluster's current data: %s", failure.message);
+		cmd_notify(context,
+		           "If you have restored the data and it is lost again before the next job, that job will not "
+		           "hold these snapshots. To prevent that, run a job before you release them.");
+		return 0;
+	}
+	cmd_notify(context,
+	           "The cluster now contains: keys %" PRIu64 ", service instances %" PRIu64 ", ACL tokens %" PRIu64 ".",
+	           ret_info->counts[SNAPSHOT_KEYS], ret_info->counts[SNAPSHOT_SERVICES],
+	           ret_info->counts[SNAPSHOT_TOKENS]);
+	if (places->settings.max_holds != SCHEDULE_HOLDS_UNLIMITED) {
+		cmd_notify(context, "If the next job finds that this data was lost, it holds the snapshots again.");
+		return 0;
+	}
+	cmd_notify(context,
+	           "Warning: the jobs run the scripts of an earlier release, which do not notice if this data is lost "
+	           "before the next job. To update the scripts:");
+	fprintf(context->messages, "  %s\n", command);
+	return 0;
+}
+
+/*
+ * Only up to the newest snapshot that was shown: a later loss is held again. Losses beyond the limit of holds are
+ * released too, because the next job would otherwise hold them instead.
+ */
 int schedule_release(const struct cmd_context *context, const struct schedule_options *options, struct err *err)
 {
 	_cleanup_(places_release) struct places places = { 0 };
 	_cleanup_free_ struct stored_snapshot *held = NULL;
+	struct snapshot_info present = { 0 };
 	size_t count = 0;
+	int64_t until_s;
+	bool is_known;
 
 	if (places_read(context, &(struct snapshot_remote){ 0 }, &places, err) < 0)
 		return -1;
@@ -230,19 +335,26 @@ int schedule_release(const struct cmd_context *context, const struct schedule_op
 		return fail_without_schedule(places.cluster, NULL, err);
 	if (places.is_partial && !places.settings.spares_remote)
 		return err_set(err, ERR_REFUSED, "no snapshot was released, because one place could not be read");
-	ARRAY_FOR_EACH (item, places.list.items, places.list.count)
-		if (item->held_because && places_is_own(&places, item))
-			*ARRAY_PUSH(held, count) = *item;
+	until_s = schedule_released_until(places.template);
+	ARRAY_FOR_EACH (item, places.list.items, places.list.count) {
+		if ((!item->held_because && !item->unheld_loss) || !places_is_own(&places, item))
+			continue;
+		*ARRAY_PUSH(held, count) = *item;
+		if (item->named_at > until_s)
+			until_s = item->named_at;
+	}
 	if (count == 0) {
 		fputs("No snapshot of this schedule is held.\n", context->output);
 		return 0;
 	}
 	places_print(context, &(struct stored_list){ held, count }, false);
 	fputs("\nAfter the release, the next job may remove these snapshots.\n", context->output);
+	if (read_present_data(context, &places, &present, &is_known, err) < 0)
+		return -1;
 	if (options->dry_run != CMD_DRY_RUN_NONE)
 		return 0;
 	if ((!options->yes && confirm(context, clock_monotonic_ms() + QUESTION_MS, err) < 0) ||
-	    schedule_release_until(places.cluster, held[count - 1].saved_at, deadline_of(context), err) < 0)
+	    schedule_release_until(places.cluster, until_s, is_known ? &present : NULL, deadline_of(context), err) < 0)
 		return -1;
 	fprintf(context->output, "cronjob.batch/%s-snapshot configured\n", cluster_name(places.cluster));
 	return 0;

@@ -119,17 +119,39 @@ int schedule_find_name(struct consul_cluster *cluster, int64_t deadline_ms, stru
 	               list);
 }
 
+static char *release_text(int64_t time_s, const struct snapshot_info *present)
+{
+	_cleanup_free_ char *time = clock_format_rfc3339(time_s), *measured_at = NULL;
+
+	if (!present)
+		return TAKE(time);
+	measured_at = clock_format_rfc3339(present->saved_at);
+	return xasprintf("%s %s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64, time, measured_at,
+	                 present->counts[SNAPSHOT_KEYS], present->counts[SNAPSHOT_SERVICES],
+	                 present->counts[SNAPSHOT_TOKENS], present->index, present->bytes);
+}
+
+int64_t schedule_released_until(const cJSON *template)
+{
+	const char *text = json_string_at(template, "metadata.annotations|" SCHEDULE_ANNOTATION_RELEASED);
+	_cleanup_free_ char *time = text ? xstrndup(text, strcspn(text, " ")) : NULL;
+	int64_t time_s;
+
+	return time && clock_parse_rfc3339(time, &time_s) == 0 ? time_s : 0;
+}
+
 /* Not by an apply, so that later applies of this program and of other tools leave the annotation. */
-int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, int64_t deadline_ms, struct err *err)
+int schedule_release_until(const struct consul_cluster *cluster, int64_t time_s, const struct snapshot_info *present,
+                           int64_t deadline_ms, struct err *err)
 {
 	_cleanup_free_ char *path = schedule_object_path(cluster, KUBE_CRONJOBS, "-snapshot");
-	_cleanup_free_ char *time = clock_format_rfc3339(time_s);
+	_cleanup_free_ char *text = release_text(time_s, present);
 	const struct kube_patch patch = { .path = path, .manager = MANIFEST_MANAGED_BY, .deadline_ms = deadline_ms };
 
 	/* clang-format off */
 	return kube_patch(cluster->client, &patch, json_object(
 		"spec", json_object("jobTemplate", json_object("spec", json_object("template", json_object(
-			"metadata", json_object("annotations", json_object(SCHEDULE_ANNOTATION_RELEASED, json_string(time), NULL), NULL),
+			"metadata", json_object("annotations", json_object(SCHEDULE_ANNOTATION_RELEASED, json_string(text), NULL), NULL),
 			NULL), NULL), NULL), NULL),
 		NULL), NULL, err);
 	/* clang-format on */
@@ -184,6 +206,7 @@ int schedule_read(const struct consul_cluster *cluster, int64_t deadline_ms, cJS
 	*ret_keys = json_object(
 		"schedule", json_string(present.cron),
 		"keep", present.keep > 0 ? json_int(present.keep) : NULL,
+		"maxHolds", present.max_holds >= 0 ? json_int(present.max_holds) : NULL,
 		"to", json_string(present.remote.path),
 		"remoteSecret", json_string(present.remote.secret),
 		"serviceAccount", json_string(present.remote.account),
@@ -219,6 +242,9 @@ static int merge(const struct schedule_request *request, const struct schedule_s
 	for (enum keep_period period = 0; period < KEEP_PERIODS; period++)
 		settings->periods[period] =
 		    request->says_period[period] ? request->periods[period] : present->periods[period];
+	settings->max_holds = present->max_holds >= 0 ? present->max_holds : SCHEDULE_MAX_HOLDS;
+	if (request->says_max_holds)
+		settings->max_holds = request->max_holds;
 	settings->spares_remote = request->says_prunes_remote ? !request->prunes_remote : present->spares_remote;
 	settings->series = first_of(NULL, present->series, settings->series);
 	settings->remote = (struct snapshot_remote){ .path = first_of(to->path, was->path, ""),
@@ -314,6 +340,22 @@ static bool covers(enum keep_period period, int64_t count, int64_t span_s, int64
 	return count * period_s >= span_s && (period == KEEP_DAILY || runs * period_s <= span_s);
 }
 
+static void list_lost_holds(const struct schedule_settings *before, const struct schedule_settings *after,
+                            struct strv *sentences)
+{
+	const bool is_lower = before->max_holds == SCHEDULE_HOLDS_UNLIMITED || after->max_holds < before->max_holds;
+
+	if (!before->image || before->judges_by_size || !is_lower)
+		return;
+	if (after->max_holds == 0)
+		strv_add(sentences, "holds are disabled, so the next job may remove snapshots that are held now");
+	else
+		strv_addf(sentences,
+		          "the jobs will hold snapshots for at most %" PRId64 " loss%s (--max-holds), and may remove "
+		          "other snapshots that are held now",
+		          after->max_holds, after->max_holds == 1 ? "" : "es");
+}
+
 void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old_claim, int64_t now_s,
                             struct strv *sentences)
 {
@@ -335,6 +377,7 @@ void schedule_list_removals(const cJSON *last, const cJSON *wanted, bool has_old
 		strv_addf(sentences,
 		          "the jobs will remove a snapshot after %s instead of %s; --keep-daily keeps older ones", age,
 		          age_before);
+	list_lost_holds(&before, &after, sentences);
 	if (has_old_claim && !before.has_claim)
 		strv_addf(sentences,
 		          "the claim exists already: of this cluster's snapshots there, the next job keeps %s and "

@@ -55,6 +55,7 @@ static bool read_name(const char *name, struct stored_snapshot *ret)
 	time = xasprintf("%.13s:%.2s:%s", part, part + 13, part + 15);
 	if (part[-1] != '-' || clock_parse_rfc3339(time, &ret->saved_at) < 0)
 		return false;
+	ret->named_at = ret->saved_at;
 	ret->name = xstrdup(name);
 	ret->cluster = xstrndup(rest, (size_t)(part - rest) - 1);
 	return true;
@@ -70,6 +71,17 @@ static int compare(const void *a, const void *b)
 	                                          : strcmp(left->name, right->name);
 }
 
+static void set_saved_time(struct stored_list *list, const char *name, const char *seconds)
+{
+	int64_t saved_at;
+
+	if (str_to_int64(seconds, &saved_at) < 0 || saved_at <= 0)
+		return;
+	for (size_t i = 0; i < list->count; i++)
+		if (str_equal(list->items[i].name, name))
+			list->items[i].saved_at = saved_at;
+}
+
 void stored_list_add(struct stored_list *list, const char *listing, bool is_remote)
 {
 	_cleanup_strv_ struct strv lines = STRV_INIT;
@@ -78,9 +90,11 @@ void stored_list_add(struct stored_list *list, const char *listing, bool is_remo
 	for (size_t i = 0; i < lines.count; i++) {
 		struct stored_snapshot item = { .is_remote = is_remote };
 		_cleanup_strv_ struct strv words = STRV_INIT;
-		const char *held = strstr(lines.items[i], " held ");
+		const char *held = strstr(lines.items[i], " held "), *unheld = strstr(lines.items[i], " over-limit ");
 
 		strv_split(&words, lines.items[i], ' ');
+		if (words.count == 3 && str_equal(words.items[0], "saved"))
+			set_saved_time(list, words.items[1], words.items[2]);
 		if (words.count < 2 || str_to_uint64(words.items[0], &item.bytes) < 0 ||
 		    !read_name(words.items[1], &item))
 			continue;
@@ -88,6 +102,8 @@ void stored_list_add(struct stored_list *list, const char *listing, bool is_remo
 			item.cluster_id = str_visible(words.items[2], 0);
 		if (held)
 			item.held_because = str_visible(held + strlen(" held "), 0);
+		if (unheld)
+			item.unheld_loss = str_visible(unheld + strlen(" over-limit "), 0);
 		*ARRAY_PUSH(list->items, list->count) = item;
 	}
 	if (list->count > 1)
@@ -101,6 +117,7 @@ void stored_list_release(struct stored_list *list)
 		free(list->items[i].cluster);
 		free(list->items[i].cluster_id);
 		free(list->items[i].held_because);
+		free(list->items[i].unheld_loss);
 	}
 	free(list->items);
 	*list = (struct stored_list){ 0 };

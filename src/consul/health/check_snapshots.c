@@ -1,4 +1,4 @@
-/* Findings 540, 541 and 546 to 548: the schedule for snapshots. */
+/* Findings 540, 541 and 546 to 549: the schedule for snapshots. */
 #include "consul/health/diagnosis.h"
 
 #include "consul/model/labels.h"
@@ -107,6 +107,16 @@ static void check_held(struct diagnosis *diagnosis)
 		                   "kubectl consul snapshot list {set}");
 }
 
-const struct diagnosis_check snapshot_checks[] = {
-	{ .cluster = check_schedule }, { .cluster = check_removed }, { .cluster = check_held }, { 0 }
-};
+static void check_scripts(struct diagnosis *diagnosis)
+{
+	if (diagnosis->state->schedule.has_old_scripts)
+		finding_set_command(diagnosis_add(diagnosis, FINDING_SNAPSHOT_SCRIPTS, NULL,
+		                                  "the backup jobs run the scripts of an earlier release"),
+		                    "kubectl consul snapshot schedule {set}");
+}
+
+const struct diagnosis_check snapshot_checks[] = { { .cluster = check_schedule },
+	                                           { .cluster = check_removed },
+	                                           { .cluster = check_held },
+	                                           { .cluster = check_scripts },
+	                                           { 0 } };

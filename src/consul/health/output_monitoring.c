@@ -353,7 +353,7 @@ static const struct family families[] = {
 	  .cluster_value = LOST_DATACENTERS },
 	{ "consul_acl_replication_works", "gauge", NULL, "Whether the last replication of ACLs has succeeded.",
 	  .cluster_value = REPLICATES },
-	{ "consul_snapshot_saved_timestamp_seconds", "gauge", "seconds", "When the last scheduled job for a snapshot succeeded.",
+	{ "consul_snapshot_saved_timestamp_seconds", "gauge", "seconds", "When the last scheduled snapshot was saved.",
 	  .cluster_value = SNAPSHOT_SAVED },
 	{ "consul_snapshot_copied_timestamp_seconds", "gauge", "seconds", "When the last snapshot was copied to the remote.",
 	  .cluster_value = SNAPSHOT_COPIED },

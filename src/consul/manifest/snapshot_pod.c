@@ -101,6 +101,12 @@ static cJSON *variable_of_memory(void)
 			   NULL);
 }
 
+static cJSON *variable_of_holds(int64_t max_holds)
+{
+	return pod_env(SCHEDULE_MAX_HOLDS_VARIABLE,
+		       max_holds == SCHEDULE_HOLDS_UNLIMITED ? json_string("all") : json_stringf("%lld", (long long)max_holds));
+}
+
 /* Takes script, environment and mounts. */
 static cJSON *container(const struct schedule_settings *settings, const char *name, const char *image, cJSON *script,
 			cJSON *environment, cJSON *mounts)
@@ -108,6 +114,7 @@ static cJSON *container(const struct schedule_settings *settings, const char *na
 	cJSON *of_job = json_array(pod_env("CLUSTER", json_string(settings->name)),
 				   pod_env("SERIES", str_is_empty(settings->remote.path) ? NULL : json_string(settings->series)),
 				   pod_env("KEEP", json_stringf("%lld", (long long)settings->keep)),
+				   variable_of_holds(settings->max_holds),
 				   variable_from_field("JOB", "metadata.labels['controller-uid']"),
 				   variable_from_field("RELEASED", "metadata.annotations['" SCHEDULE_ANNOTATION_RELEASED "']"));
 
@@ -266,6 +273,7 @@ struct schedule_settings snapshot_pod_settings(const cJSON *template)
 		.verifies = str_equal(variable(save, "VERIFY"), "true"),
 		.is_of_earlier_release = save && !variable(save, "VERIFY"),
 		.judges_by_size = save && !json_named(json_get(save, "env"), "RELEASED"),
+		.max_holds = manifest_max_holds_of(template),
 		.spares_remote = str_equal(variable(upload, "PRUNE_REMOTE"), "false"),
 		.series = variable(save, "SERIES"),
 		.has_claim = json_named(all, "snapshots"),
@@ -313,10 +321,12 @@ cJSON *snapshot_pod_temporary(const cJSON *template, enum snapshot_pod_use use)
 	};
 	const cJSON *like = snapshot_pod_container(template, uses[use].container);
 	cJSON *spec = copy_at(template, "spec"), *only = cJSON_Duplicate(like, true);
-	cJSON *scripts = json_stringf("%s%s%s%s", snapshot_script_common, snapshot_script_temporary, uses[use].script,
-	                              uses[use].second_script);
+	cJSON *scripts = json_stringf("%s%s%s%s%s", snapshot_script_common, snapshot_script_temporary,
+	                              snapshot_script_content, uses[use].script, uses[use].second_script);
 	cJSON *environment = add_missing(json_array(pod_env(SNAPSHOT_POD_SCRIPTS, scripts)), copy_at(like, "env"));
 
+	/* The list shows what the schedule's jobs hold, and the jobs of earlier releases have no limit. */
+	environment = add_missing(environment, json_array(variable_of_holds(SCHEDULE_HOLDS_UNLIMITED)));
 	json_set(only, "name", json_string(SNAPSHOT_POD_CONTAINER));
 	json_set(only, "command", shell_command(json_string("eval \"$" SNAPSHOT_POD_SCRIPTS "\"; wait_while_held")));
 	json_set(only, "env", add_missing(environment, common_environment(use == SNAPSHOT_POD_CLAIM)));

@@ -34,3 +34,15 @@ const char *manifest_remote_of(const cJSON *template)
 
 	return json_string_at(json_named(json_get(upload, "env"), "REMOTE"), "value");
 }
+
+int64_t manifest_max_holds_of(const cJSON *template)
+{
+	JSON_FOR_EACH (container, json_at(template, "spec.containers")) {
+		const cJSON *variable = json_named(json_get(container, "env"), SCHEDULE_MAX_HOLDS_VARIABLE);
+		int64_t limit;
+
+		if (str_to_int64(json_string_at(variable, "value"), &limit) == 0 && limit >= 0)
+			return limit;
+	}
+	return SCHEDULE_HOLDS_UNLIMITED;
+}

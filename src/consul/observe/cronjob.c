@@ -1,4 +1,6 @@
-#include "cronjob.h"
+#include "consul/observe/cronjob.h"
+
+#include <string.h>
 
 #include "consul/model/labels.h"
 #include "consul/model/not_ready_reason.h"
@@ -72,7 +74,12 @@ static const char *pod_trouble(const cJSON *pod, int64_t now_s)
 	return words;
 }
 
-#define HELD "held: "
+/*
+ * The first line of a job's message is "held: COUNT REASON (saved TIME)" or "held: none (saved TIME)"
+ * (consul/manifest/scripts/store.sh). Earlier releases wrote no time, and no such line unless snapshots were held.
+ */
+#define HELD  "held: "
+#define SAVED " (saved "
 
 static const char *pod_message(const cJSON *pod)
 {
@@ -92,23 +99,67 @@ static const char *pod_warnings(const cJSON *pod)
 	return message + (*message == '\n');
 }
 
-/* The first line of a job's message may be "held: COUNT REASON" (consul/manifest/scripts/store.sh). */
+/* Returns the first line without HELD and the time as a new string, or NULL. *ret_saved_at is 0 if there is no time. */
+static char *pod_summary(const cJSON *pod, int64_t *ret_saved_at)
+{
+	const char *message = pod_message(pod);
+	char *line, *saved;
+
+	*ret_saved_at = 0;
+	if (!message || !str_starts_with(message, HELD))
+		return NULL;
+	message += strlen(HELD);
+	line = xstrndup(message, strcspn(message, "\n"));
+	saved = strstr(line, SAVED);
+	if (!saved)
+		return line;
+	*saved = '\0';
+	saved += strlen(SAVED);
+	saved[strcspn(saved, ")")] = '\0';
+	if (clock_parse_rfc3339(saved, ret_saved_at) < 0)
+		*ret_saved_at = 0;
+	return line;
+}
+
+int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *pods)
+{
+	int64_t newest = 0;
+	bool has_last_success = false;
+
+	JSON_FOR_EACH (job, json_get(jobs, "items"))
+		JSON_FOR_EACH (pod, json_get(pods, "items")) {
+			int64_t saved_at;
+
+			if (!is_owned_by(job, cron_job) || !is_owned_by(pod, job))
+				continue;
+			free(pod_summary(pod, &saved_at));
+			if (saved_at > newest)
+				newest = saved_at;
+			if (saved_at > 0 &&
+			    time_at(job, "status.completionTime") >= time_at(cron_job, "status.lastSuccessfulTime"))
+				has_last_success = true;
+		}
+	return has_last_success ? newest : 0;
+}
+
+/* What the pod has reported is obsolete after a release, and when holds are disabled. */
 static void take_held(const cJSON *cron_job, const cJSON *pod, struct schedule_state *schedule)
 {
-	static const char released[] = "metadata.annotations|" SCHEDULE_ANNOTATION_RELEASED;
+	static const char annotation[] = "metadata.annotations|" SCHEDULE_ANNOTATION_RELEASED;
+	const char *release = json_string_at(json_at(cron_job, SCHEDULE_TEMPLATE), annotation);
 	const int64_t created_at = time_at(pod, "metadata.creationTimestamp");
-	const char *message = pod_message(pod);
-	_cleanup_free_ char *line = message ? str_next_line(&message) : NULL;
-	char *space = line && str_starts_with(line, HELD) ? strchr(line + strlen(HELD), ' ') : NULL;
+	int64_t saved_at;
+	_cleanup_free_ char *line = pod_summary(pod, &saved_at);
+	char *space = line ? strchr(line, ' ') : NULL;
 
 	if (!str_equal(json_string_at(pod, "status.phase"), "Succeeded") || created_at < schedule->held_at)
 		return;
 	schedule->held_at = created_at;
 	replace_string(&schedule->held_because, NULL);
-	if (!space || time_at(pod, released) < time_at(json_at(cron_job, SCHEDULE_TEMPLATE), released))
+	if (!space || schedule->disables_holds || (release && !str_equal(release, json_string_at(pod, annotation))))
 		return;
 	*space = '\0';
-	if (str_to_int64(line + strlen(HELD), &schedule->held_count) == 0)
+	if (str_to_int64(line, &schedule->held_count) == 0)
 		schedule->held_because = redact_quote(space + 1);
 }
 
@@ -147,16 +198,22 @@ void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, 
 	_cleanup_free_ char *name = xasprintf("%s-snapshot", state->set.name);
 
 	JSON_FOR_EACH (item, json_get(cron_jobs, "items")) {
+		const int64_t max_holds = manifest_max_holds_of(json_at(item, SCHEDULE_TEMPLATE));
+		int64_t saved_at;
+
 		if (!str_equal(json_string_at(item, "metadata.name"), name) || state->schedule.exists)
 			continue;
+		saved_at = cronjob_saved_at(item, jobs, pods);
 		state->schedule = (struct schedule_state){
 			.exists = true,
 			.cron = xstrdup_null(json_string_at(item, "spec.schedule")),
 			.suspended = json_bool_at(item, "spec.suspend", false),
 			.created_at = time_at(item, "metadata.creationTimestamp"),
-			.saved_at = time_at(item, "status.lastSuccessfulTime"),
+			.saved_at = saved_at > 0 ? saved_at : time_at(item, "status.lastSuccessfulTime"),
 			.remote = xstrdup_null(manifest_remote_of(json_at(item, SCHEDULE_TEMPLATE))),
 			.jobs_known = jobs,
+			.has_old_scripts = manifest_is_ours(item) && max_holds == SCHEDULE_HOLDS_UNLIMITED,
+			.disables_holds = max_holds == 0,
 		};
 		JSON_FOR_EACH (job, json_get(jobs, "items"))
 			if (is_owned_by(job, item))

@@ -20,7 +20,7 @@
 #include "consul/observe/client_pods.h"
 #include "consul/observe/diagnostics.h"
 #include "consul/observe/pod_references.h"
-#include "cronjob.h"
+#include "consul/observe/cronjob.h"
 #include "kube/rest/batch.h"
 #include "kube/stream/tunnel.h"
 #include "kube/stream/websocket.h"

@@ -14,6 +14,14 @@ fail() {
 # The last container of a job puts the warnings into its termination message.
 warn() { echo "warning: $*" | tee -a "$TMPDIR/warnings"; }
 
+# Jobs and temporary pods can run at the same time, so each temporary name in a PVC or a remote contains such an ID.
+random_id() { head -c 2048 /dev/urandom | tr -cd 0-9a-f | cut -c 1-16; }
+
+# A job runs for at most 30 minutes. Temporary files from before this time, in seconds since 1970, are abandoned.
+abandoned_before() { echo $(($(date +%s) - 3600)); }
+
+name_time() { date -u -d "@$1" +%Y-%m-%dT%H%M%SZ; } # SECONDS
+
 hundredths() { read -r uptime _ </proc/uptime && echo $((${uptime%.*} * 100 + 1${uptime#*.} - 100)); }
 
 timed() { # TITLE COMMAND...

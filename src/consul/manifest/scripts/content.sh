@@ -6,6 +6,18 @@ read_meta() { gzip -dc <"$1" 2>/dev/null | head -c 8192 | tr -cd ' -~'; } # FILE
 
 meta_number() { read_meta "$1" | grep -oE "\"$2\":[0-9]+" | sed -n '1s/.*://p'; } # FILE NAME
 
+# Raft names a snapshot TERM-INDEX-MILLISECONDS. Reads meta.json or the output of `consul snapshot inspect`, and prints the
+# time in seconds since 1970, or nothing. All commands show this time as "saved" (consul/snapshot/verify.c).
+time_in_id() { grep -oE 'ID[": ]+[0-9]+-[0-9]+-[0-9]{4,}' | sed -n '1s/.*-\([0-9]*\)[0-9][0-9][0-9]$/\1/p'; }
+
+saved_time() { # FILE
+	if command -v gzip >/dev/null; then
+		read_meta "$1" | time_in_id
+	else
+		consul snapshot inspect "$1" | time_in_id
+	fi
+}
+
 # Of the node IDs in the text, the first six digits of three.
 short_ids() { grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}' | head -n 3 | cut -c 1-6 | tr -d '\n'; }
 

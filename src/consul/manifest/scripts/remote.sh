@@ -48,6 +48,12 @@ read_file() { remote cat "$folder" --max-depth 1 --include "$@"; } # /NAME [OPTI
 
 read_remote() { read_file "/$1" || { remote_words >&2 && exit 1; }; } # NAME
 
+# Prints the time in the file like list_claim, and downloads only the start of the file.
+read_remote_time() { # NAME
+	read_file "/$1" --count 8192 >"$TMPDIR/start" || fail "$(remote_words)"
+	echo "saved $1 $(read_meta "$TMPDIR/start" | time_in_id)"
+}
+
 # After list_files. With a wrong password rclone skips the names that it cannot decrypt, and succeeds. The name of the folder
 # may be encrypted, too; or no name is, and only the content tells.
 has_unreadable_files() {
@@ -64,7 +70,7 @@ has_unreadable_files() {
 
 unreadable='the remote has files that cannot be decrypted: check the password'
 
-# The snapshots of each schedule are judged apart. A release counts only for the pod's own schedule.
+# The snapshots of each schedule are judged apart. A release and the limit of holds count only for the pod's own schedule.
 list_remote() {
 	list_files || fail "$(remote_words)"
 	if has_unreadable_files; then
@@ -76,7 +82,7 @@ list_remote() {
 		while read -r owner series; do
 			grep -xE "[0-9]+ $owner-[0-9TZ-]{18}$series$name_end" "$TMPDIR/listed" | (
 				# shellcheck disable=SC2034
-				[ "$series" = "-${SERIES:-}" ] || RELEASED=
+				[ "$series" = "-${SERIES:-}" ] || RELEASED='' MAX_HOLDS=all
 				judge
 			)
 		done
@@ -84,7 +90,9 @@ list_remote() {
 
 # A listing that has failed may lack the proof of a loss, so no part of it is used.
 list_before_upload() {
+	can_list=yes
 	if ! list_files; then
+		can_list=
 		: >"$TMPDIR/listed"
 		[ "${PRUNE_REMOTE:-}" = false ] || warn "cannot list the remote, so no snapshot is removed there: $(remote_words)"
 	elif has_unreadable_files; then
@@ -95,10 +103,29 @@ list_before_upload() {
 # Only files of this schedule: other clusters of the same name, or a lost one, may use the same folder.
 remote_files() { grep -xE "[0-9]+ $CLUSTER-[0-9TZ-]{18}-$SERIES$name_end${1:-}" "$TMPDIR/listed" || true; } # [SUFFIX]
 
+# rclone has compared the checksums, if the remote has any. The new listing also shows retention what other jobs have done
+# during the upload. If it fails, the listing from before the upload is used.
+check_upload() {
+	[ -n "$can_list" ] || return 0
+	cp "$TMPDIR/listed" "$TMPDIR/listed-before"
+	list_files || mv "$TMPDIR/listed-before" "$TMPDIR/listed"
+	stored=$(awk -v name="$name" '$2 == name { print $1 }' "$TMPDIR/listed")
+	[ "${stored:-$bytes}" != "$bytes" ] || return 0
+	outcome='was removed'
+	echo "$name" >"$TMPDIR/damaged"
+	remote delete --files-from-raw "$TMPDIR/damaged" "$folder" || outcome="could not be removed: delete $name"
+	fail "the copy in the remote has $stored bytes instead of $bytes, and $outcome"
+}
+
+# A newer partial file may be the upload of another job.
+abandoned_uploads() {
+	remote_files '\.[0-9a-z]+\.partial' | awk -v limit="$CLUSTER-$(name_time "$(abandoned_before)")" '$2 < limit { print $2 }'
+}
+
 prune_remote() {
 	{
 		{ remote_files && echo "$bytes $name"; } | judge "$name" | tee -a "$TMPDIR/verdicts" | names_of surplus
-		remote_files '\.[0-9a-z]+\.partial' | cut -d ' ' -f 2
+		abandoned_uploads
 	} >"$TMPDIR/surplus"
 	if [ ! -s "$TMPDIR/surplus" ] || [ "${PRUNE_REMOTE:-}" = false ]; then
 		return
@@ -132,7 +159,7 @@ check_outside_pod() {
 
 # Before a schedule is made. Credentials that may only add files also work. A locked bucket takes each name once.
 try_remote() {
-	directory=$(local_directory) file=$CLUSTER-$SERIES-$(date +%s).test
+	directory=$(local_directory) file=$CLUSTER-$SERIES-$(random_id).test
 	[ -z "$directory" ] || fail "$in_pod: $directory"
 	echo 'kubectl consul snapshot schedule has tried to write here.' >"$TMPDIR/$file"
 	upload "$TMPDIR/$file" "$file"

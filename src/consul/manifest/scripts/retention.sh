@@ -2,14 +2,19 @@
 # Decides which snapshots stay, from their names alone (consul/backup/stored.h). Jobs and `snapshot list` both use it.
 
 # Reads the lines "BYTES NAME" of one schedule in one place, and prints "BYTES NAME CLUSTER VERDICT [REASON]", oldest first.
-#   held     stays until a user releases it: it is from before a loss, or of another cluster
-#   keep     stays, also in a full claim
-#   spare    stays, unless a full claim needs its room
+#   held     predates a loss, or belongs to another cluster
+#   keep     is needed beyond the limits: for example the newest snapshot, or the proof of a loss
+#   spare    is within the limits
 #   surplus  is beyond all limits
-# NEW is the name of the job's own snapshot. While it is PENDING, it replaces neither the newest nor the newest verified one.
+# A REASON that starts with "over-limit" describes a loss that is not held because MAX_HOLDS other losses are held.
+# MAX_HOLDS is a number or "all". RELEASED is described at schedule_release_until in consul/backup/schedule.h.
+#
+# NEW is the name of the job's own snapshot. PENDING means that NEW does not fit into the PVC. The output is then
+# "PRICE BYTES NAME VERDICT" for each file that may be removed to make room. Files with a lower price are removed first,
+# and the verdict is "held" for each file whose removal affects a hold.
 judge() { # [NEW [PENDING]]
-	sort -u -k 2 | awk -v new_name="${1:-}" -v pending="${2:-}" -v released="${RELEASED:-}" -v keeps_verified="${unproved:-}" \
-		-v held_file="${held_file:-/dev/null}" \
+	sort -u -k 2 | awk -v new_name="${1:-}" -v pending="${2:-}" -v release="${RELEASED:-}" -v keeps_verified="${unproved:-}" \
+		-v held_file="${held_file:-/dev/null}" -v max_holds="${MAX_HOLDS:-4}" \
 		-v last="$KEEP" -v daily="${KEEP_DAILY:-0}" -v weekly="${KEEP_WEEKLY:-0}" -v monthly="${KEEP_MONTHLY:-0}" '
 	function root(id) {
 		while (id in joined)
@@ -53,49 +58,71 @@ judge() { # [NEW [PENDING]]
 		return after * 4 <= before && before - after >= (kind == BYTES ? 65536 : 10)
 	}
 
-	function hold(file, why) {
-		if (verdict[file] != "held")
-			reason[file] = why
-		verdict[file] = "held"
-	}
+	function is_counted(file, kind) { return (file, kind) in count }
 
-	function keep(file, how) {
-		if (file && (verdict[file] == "surplus" || verdict[file] == "spare"))
+	function keep(file, how, at_price) {
+		if (!file)
+			return
+		if (verdict[file] == "surplus" || verdict[file] == "spare")
 			verdict[file] = how
+		if (at_price > price[file])
+			price[file] = at_price
 	}
 
-	function has(file, kind) { return (file, kind) in count && !is_released(file) }
+	# A loss has the files to hold (members), among them the best copy of the lost data. Losses of several kinds that the
+	# same snapshot reveals are one event, and need one hold.
+	function add_loss(kind, event, before, after, why) {
+		losses++
+		loss_kind[losses] = kind
+		loss_event[losses] = event
+		loss_before[losses] = before
+		loss_after[losses] = after
+		loss_reason[losses] = why
+		return losses
+	}
 
-	function hold_with_verified(file, why) {
-		hold(file, why)
+	function add_with_verified(loss, file) {
+		members[loss] = members[loss] " " file
 		while (file && !verified[file])
 			file = earlier[file]
 		if (file)
-			hold(file, why)
+			members[loss] = members[loss] " " file
 	}
 
 	# The first snapshot after the loss stays as its proof: the hold must last when the data grows again. A job may have run
 	# in the middle of the loss, so the snapshot from before the decline is held, too.
-	function hold_loss(after, kind,    file, top, why) {
-		for (file = earlier[after]; !has(file, kind) || !is_loss(kind, count[file, kind], count[after, kind]);)
+	function add_decline(after, kind,    file, top, loss) {
+		file = earlier[after]
+		while (file && !(is_counted(file, kind) && is_loss(kind, count[file, kind], count[after, kind])))
 			file = earlier[file]
-		for (top = file; has(earlier[top], kind) && count[top, kind] < count[earlier[top], kind] * 0.9;)
+		# The names do not tell which of two snapshots from the same second came first.
+		if (!file || (kind == INDEX && time[file] == time[after]))
+			return
+		top = file
+		while (is_counted(earlier[top], kind) && is_released(earlier[top]) == is_released(file) &&
+		       count[top, kind] < count[earlier[top], kind] * 0.9)
 			top = earlier[top]
-		why = sprintf("%s went from %.0f to %.0f", title[kind], count[top, kind], count[after, kind])
-		hold_with_verified(earlier[after], why)
-		hold_with_verified(file, why)
-		hold_with_verified(top, why)
-		keep(after, "keep")
+		loss = add_loss(kind, after, count[top, kind], count[after, kind],
+			sprintf("%s went from %.0f to %.0f", title[kind], count[top, kind], count[after, kind]))
+		if (!is_released(file))
+			add_with_verified(loss, earlier[after])
+		add_with_verified(loss, file)
+		add_with_verified(loss, top)
+		best_copy[loss] = top
+		proof[loss] = after
 	}
 
-	# Compares each snapshot with the highest number since the last loss.
-	function find_losses(kind,    file, peak) {
+	# Compares each snapshot with the highest number since the last loss. What the cluster contained at the time of a release
+	# counts as well, because no snapshot may have recorded that the data was back.
+	function find_losses(kind,    file, peak, is_past_release) {
 		peak = 0
 		for (file = 1; file <= NR; file++) {
-			if (!(file in earlier) || !has(file, kind))
+			if ((file in foreign) || !is_counted(file, kind) || is_released(file))
 				continue
+			if (measured_at != "" && time[file] >= measured_at && !is_past_release++ && measured[kind] > peak)
+				peak = measured[kind]
 			if (is_loss(kind, peak, count[file, kind])) {
-				hold_loss(file, kind)
+				add_decline(file, kind)
 				peak = 0
 			}
 			if (count[file, kind] > peak)
@@ -103,7 +130,27 @@ judge() { # [NEW [PENDING]]
 		}
 	}
 
-	# A name that does not tell its cluster counts as that of the next snapshot. Links the other snapshots by earlier[].
+	function records_of(file,    kind, sum) {
+		for (kind = KEYS; kind < INDEX; kind++)
+			if (is_counted(file, kind))
+				sum += count[file, kind]
+		return sum + 0
+	}
+
+	# Each other cluster is one loss. Its best copy is the newest snapshot that has nearly as many records as its largest.
+	function add_foreign(file, id,    loss) {
+		foreign[file] = 1
+		if (!(id in loss_of_cluster))
+			loss_of_cluster[id] = add_loss(SERVERS, id, 0, 0, "the newest snapshot is of other servers")
+		loss = loss_of_cluster[id]
+		members[loss] = members[loss] " " file
+		if (records_of(file) > loss_before[loss])
+			loss_before[loss] = records_of(file)
+		if (records_of(file) >= loss_before[loss] * 0.9)
+			best_copy[loss] = file
+	}
+
+	# A name that does not tell its cluster counts as that of the next snapshot.
 	function find_other_clusters(    file, next_id, present) {
 		for (file = NR; file >= 1; file--) {
 			if (cluster[file] != "")
@@ -112,14 +159,94 @@ judge() { # [NEW [PENDING]]
 			if (present == "" || (file == new && cluster[file] != ""))
 				present = next_id
 		}
+		for (file = 1; file <= NR; file++)
+			if (counts_as[file] != "" && counts_as[file] != present && !is_released(file))
+				add_foreign(file, counts_as[file])
+	}
+
+	# Links the snapshots by earlier[], starting from newest. Snapshots of other clusters are skipped, unless with_unheld is
+	# set and they are not held.
+	function link_history(with_unheld,    file) {
+		newest = 0
 		for (file = 1; file <= NR; file++) {
-			if (counts_as[file] != "" && counts_as[file] != present && !is_released(file)) {
-				hold(file, "the newest snapshot is of other servers")
+			if ((file in foreign) && (!with_unheld || verdict[file] == "held"))
 				continue
-			}
-			earlier[file] = newest + 0
+			earlier[file] = newest
 			newest = file
 		}
+	}
+
+	function is_near(one, other) { return one <= other * 2 + 2 && other <= one * 2 + 2 }
+
+	function are_similar(one, other) {
+		return loss_kind[one] == loss_kind[other] && is_near(loss_before[one], loss_before[other]) &&
+			is_near(loss_after[one], loss_after[other])
+	}
+
+	# The amount that was lost, divided by ten for each similar loss that is already held. Services and tokens count less than
+	# keys, because applications create most of them again.
+	function weight(loss,    kind) {
+		kind = loss_kind[loss]
+		return (loss_before[loss] - loss_after[loss]) / (kind == KEYS || kind == SERVERS ? 1 : kind == BYTES ? 65536 : 10) * discount[loss]
+	}
+
+	# The largest loss of each kind comes first, so that services which come and go never displace lost keys. Among equal
+	# losses the newest comes first, and then the oldest.
+	function outranks(newer, older) {
+		if ((loss_kind[newer] in held_kinds) != (loss_kind[older] in held_kinds))
+			return loss_kind[older] in held_kinds
+		if (weight(newer) != weight(older))
+			return weight(newer) > weight(older)
+		return discount[newer] == 1
+	}
+
+	function give_rank(event,    loss, other) {
+		rank[event] = ++holds
+		for (loss = 1; loss <= losses; loss++) {
+			if (loss_event[loss] != event)
+				continue
+			held_kinds[loss_kind[loss]] = 1
+			for (other = 1; other <= losses; other++)
+				if (are_similar(loss, other))
+					discount[other] /= 10
+		}
+	}
+
+	# Ranks up to max_holds events, starting with 1 for the most important, which is that of main_loss.
+	function rank_losses(    loss, best) {
+		for (loss = 1; loss <= losses; loss++)
+			discount[loss] = 1
+		while (max_holds == "all" || holds < max_holds + 0) {
+			best = 0
+			for (loss = 1; loss <= losses; loss++)
+				if (!(loss_event[loss] in rank) && (!best || outranks(loss, best)))
+					best = loss
+			if (!best)
+				return
+			if (!holds)
+				main_loss = best
+			give_rank(loss_event[best])
+		}
+	}
+
+	function hold(loss,    files, left, file, at_price) {
+		at_price = HELD + holds - rank[loss_event[loss]]
+		for (left = split(members[loss], files, " "); left > 0; left--) {
+			file = files[left]
+			keep(file, "keep", at_price)
+			if (verdict[file] != "held")
+				reason[file] = loss_reason[loss]
+			verdict[file] = "held"
+		}
+		keep(proof[loss], "keep", at_price)
+	}
+
+	function hold_losses(    loss) {
+		for (loss = 1; loss <= losses; loss++)
+			if (loss_event[loss] in rank)
+				hold(loss)
+			else if (holds && reason[best_copy[loss]] == "")
+				reason[best_copy[loss]] = "over-limit " loss_reason[loss]
 	}
 
 	# Weeks begin on Monday. Years are counted from March, so that a leap day comes last.
@@ -144,30 +271,48 @@ judge() { # [NEW [PENDING]]
 			if (period_of(file, unit) == period && earlier[file])
 				continue
 			period = period_of(file, unit)
-			keep(file, "spare")
+			keep(file, "spare", SPARE)
 			left--
 		}
 	}
 
-	# Size is the only sign of a loss in names without numbers.
-	function keep_last_resorts(    file, has_newest, has_verified, has_larger) {
-		keep(new, "keep")
+	# A full PVC always retains one snapshot, and a verified one. If there are holds, the best copy from before the main loss
+	# takes that role from the newest snapshot, so that holds need no additional room. Size is the only sign of a loss in
+	# names without numbers.
+	function keep_last_resorts(    file, has_newest, has_verified, has_larger, main_copy, last_price) {
+		main_copy = best_copy[main_loss]
+		last_price = HELD + holds
+		keep(new, "keep", NEVER)
+		keep(main_copy, "keep", NEVER)
+		keep(proof[main_loss], "keep", last_price + 1)
 		for (file = newest; file; file = earlier[file]) {
 			if (file == new && pending)
 				continue
 			if (!has_newest++)
-				keep(file, "keep")
-			if (verified[file] && (!has_verified++ || keeps_verified))
-				keep(file, "keep")
-			if (bytes[file] > 2 * bytes[new ? new : newest] && !is_released(file) && !has_larger++)
-				keep(file, "keep")
+				keep(file, "keep", main_copy ? last_price : NEVER)
+			if (verified[file] && !has_verified++)
+				keep(file, "keep", verified[main_copy] ? last_price : NEVER)
+			if (verified[file] && keeps_verified && price[file] <= SPARE)
+				keep(file, "keep", NEVER)
+			if (bytes[file] > 2 * bytes[new ? new : newest] && !is_released(file) && !has_larger++ && price[file] <= SPARE)
+				keep(file, "keep", NEVER)
 		}
+	}
+
+	function read_release(    fields, kind) {
+		gsub(/:/, "", release)
+		split(release, fields, " ")
+		released = fields[1] ""
+		measured_at = fields[2] ""
+		for (kind = KEYS; kind <= BYTES; kind++)
+			measured[kind] = fields[kind + 2] + 0
 	}
 
 	BEGIN {
 		split("keys,service instances,ACL tokens,the raft index,the size in bytes", title, ",")
-		KEYS = 1; INDEX = 4; BYTES = 5
-		gsub(/:/, "", released)
+		KEYS = 1; INDEX = 4; BYTES = 5; SERVERS = 6
+		SPARE = 1; HELD_ELSEWHERE = 2; HELD = 3; NEVER = 1000000
+		read_release()
 		while ((getline held_name <held_file) > 0)
 			held_anywhere[held_name] = 1
 	}
@@ -176,7 +321,10 @@ judge() { # [NEW [PENDING]]
 		bytes[NR] = $1 + 0
 		time[NR] = substr($2, match($2, /T[0-9]+Z/) - 10, 18)
 		verified[NR] = $2 ~ /\.verified\.snap$/
-		verdict[NR] = ($2 in held_anywhere) ? "keep" : "surplus"
+		verdict[NR] = "surplus"
+		price[NR] = 0
+		if ($2 in held_anywhere)
+			keep(NR, "keep", HELD_ELSEWHERE)
 		if ($2 == new_name)
 			new = NR
 		if (match($2, /\.k[0-9]*-s[0-9]*-t[0-9]*-i[0-9]*-c[0-9a-f]*\./))
@@ -184,15 +332,22 @@ judge() { # [NEW [PENDING]]
 	}
 	END {
 		find_other_clusters()
+		link_history(0)
 		for (kind = KEYS; kind <= BYTES; kind++)
 			find_losses(kind)
+		rank_losses()
+		hold_losses()
+		link_history(1)
 		keep_each("snapshot", last + 0)
 		keep_each("day", daily + 0)
 		keep_each("week", weekly + 0)
 		keep_each("month", monthly + 0)
 		keep_last_resorts()
 		for (file = 1; file <= NR; file++)
-			print line[file], (cluster[file] == "" ? "-" : substr(cluster[file], 2)), verdict[file], reason[file]
+			if (!pending)
+				print line[file], (cluster[file] == "" ? "-" : substr(cluster[file], 2)), verdict[file], reason[file]
+			else if (price[file] < NEVER)
+				print price[file], line[file], (price[file] > SPARE ? "held" : verdict[file])
 	}'
 }
 

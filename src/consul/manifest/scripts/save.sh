@@ -140,7 +140,8 @@ rehearse() {
 save() {
 	mark='' unproved=''
 	timed save download
-	stem=$CLUSTER-$(date -u +%Y-%m-%dT%H%M%SZ)${SERIES:+-$SERIES} content=$(describe "$new")
+	seconds=$(saved_time "$new")
+	stem=$CLUSTER-$(name_time "${seconds:-$(date +%s)}")${SERIES:+-$SERIES} content=$(describe "$new")
 	[ "$VERIFY" = false ] || timed rehearsal rehearse
 	# The next container may have another user. No other pod sees this directory.
 	mkdir -m 755 "$TMPDIR/saved"
@@ -156,5 +157,7 @@ try_servers() {
 	unset CONSUL_HTTP_TOKEN_FILE
 	said=$(consul catalog datacenters 2>&1) || { sleep 3 && said=$(consul catalog datacenters 2>&1); } ||
 		fail "cannot reach the servers: $said"
-	command -v awk >/dev/null || fail 'the image has no awk'
+	for program in awk sha256sum; do
+		command -v $program >/dev/null || fail "the image has no $program"
+	done
 }

@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154
 # The last part of a job: puts the saved snapshot into CLAIM and REMOTE, either of which may be empty. Surplus snapshots are
-# removed only when the new one is in the remote.
+# removed only when the new one is in the remote. Another job may be using the same PVC and remote at the same time.
 saved=$TMPDIR/saved/snapshot
 
 # With any series, or none. A copy that a user has renamed is left out.
@@ -9,51 +9,94 @@ claim_files() {
 		grep -xE "[0-9]+ $CLUSTER-[0-9TZ-]{18}(-[0-9a-f]{8})?$name_end" || true
 }
 
-list_claim() { ls "$CLAIM" >/dev/null && claim_files | judge; }
+# Earlier releases named a file after the end of its download, so the lines "saved NAME SECONDS" give the time in each file.
+list_claim() {
+	ls "$CLAIM" >/dev/null
+	claim_files | judge
+	claim_files | while read -r _ file; do
+		echo "saved $file $(read_meta "$CLAIM/$file" | time_in_id)"
+	done
+}
 
 read_claim() { cat "$CLAIM/$1"; } # NAME
 
 free_kib() { df -Pk "$CLAIM" | awk 'END { print $4 }'; }
 
+# Prints "MODIFIED BYTES PATH" for the files that other jobs are writing or have left. Earlier releases wrote to .part.
+other_partials() { stat -c '%Y %s %n' "$CLAIM"/.incoming-* "$CLAIM"/.part* 2>/dev/null | grep -vF "$partial" || true; }
+
+remove_listed() { while read -r _ _ path; do rm -f "$path"; done; }
+
+remove_abandoned() {
+	{ other_partials && stat -c '%Y %s %n' "$CLAIM"/.job-* 2>/dev/null; } |
+		awk -v limit="$(abandoned_before)" '$1 < limit + 0' | remove_listed
+}
+
+# In a full PVC, no snapshot is removed for the room that another job occupies. Partial files that do not change for two
+# minutes belong to killed jobs. The first pause lets a job that has failed at the same moment see this job's file, and the
+# second pause is random so that both jobs do not try again together.
+wait_for_other_jobs() {
+	echo 'the PVC is full and contains the partial file of another job: waiting'
+	sleep 2
+	rm -f "$partial"
+	sleep $((0x$(random_id | cut -c 1)))
+	unchanged=0 others=$(other_partials)
+	while [ -n "$others" ] && [ $unchanged -lt 120 ]; do
+		sleep 5
+		previous=$others others=$(other_partials) unchanged=$((unchanged + 5))
+		[ "$others" = "$previous" ] || unchanged=0
+	done
+	[ -z "$others" ] || echo "$others" | remove_listed
+}
+
 # After a write has failed. df does not show each kind of quota, so only what was written counts as free. The margin is for
 # the file system's blocks.
 make_room() {
-	free=$(stat -c %s "$CLAIM/.part" 2>/dev/null) || free=0
-	rm -f "$CLAIM/.part"
+	free=$(stat -c %s "$partial" 2>/dev/null) || free=0
+	rm -f "$partial"
 	if [ "$free" -ge "$bytes" ] || [ $((free / 1024)) -gt "$(free_kib)" ]; then
 		free=0
 	fi
-	{ claim_files && echo "$bytes $name"; } | judge "$name" pending >"$TMPDIR/judged"
-	victims=$(awk -v lacking=$((bytes + 8192 - free)) '
-		$4 == (NR == FNR ? "surplus" : "spare") && lacking > 0 { lacking -= $1; names = names " " $2 }
-		END { if (lacking <= 0) print names }' "$TMPDIR/judged" "$TMPDIR/judged")
-	if [ -z "$victims" ] && grep -q ' held ' "$TMPDIR/judged"; then
-		fail 'the claim has no room beside the snapshots that are held since a loss: enlarge it, or release them'
-	fi
-	[ -n "$victims" ] || fail 'the claim has no room for a new snapshot beside those that must stay'
-	for old in $victims; do
-		rm "$CLAIM/$old"
+	{ claim_files && echo "$bytes $name"; } | judge "$name" pending | sort -k 1,1n -k 3,3 |
+		awk -v lacking=$((bytes + 8192 - free)) 'lacking > 0 { lacking -= $2; print $3, $4 } END { exit lacking > 0 }' \
+			>"$TMPDIR/victims" || fail 'the claim has no room for a new snapshot beside those that must stay'
+	while read -r old _; do
+		rm -f "$CLAIM/$old"
 		echo "removed $old to make room"
-	done
+	done <"$TMPDIR/victims"
+	given_up=$(grep -c ' held$' "$TMPDIR/victims") || return 0
+	warn "the PVC is too small for the held snapshots: removed $given_up to make room. Enlarge the PVC, or release the holds"
 }
 
-# A file gets its name when it is whole. A job that Kubernetes tries again adds no second one.
+# The saved file is in the pod's own directory, so it is still the file that the test restore has read.
+is_exact_copy() { wanted_sum=$(sha256sum <"$saved") && [ "$(sha256sum <"$1")" = "$wanted_sum" ]; } # FILE
+
+# A file gets its name when it is proven to be complete. A job that is retried because of the remote adds no second file.
 copy_to_claim() {
 	umask 077
-	rm -f "$CLAIM"/.part*
-	if [ -n "${JOB:-}" ] && [ -e "$CLAIM/.job-$JOB" ]; then
+	partial=$CLAIM/.incoming-$(random_id) marker=${REMOTE:+${JOB:+$CLAIM/.job-$JOB}}
+	if [ -e "$marker" ]; then
 		echo 'the claim has the snapshot of an earlier try'
 		return
 	fi
-	rm -f "$CLAIM"/.job-*
-	until said=$(dd if="$saved" of="$CLAIM/.part" bs=1M conv=fsync 2>&1); do
+	remove_abandoned
+	until said=$(dd if="$saved" of="$partial" bs=1M conv=fsync 2>&1); do
 		case $said in
-		*'o space left on device'* | *'uota exceeded'*) make_room ;;
-		*) rm -f "$CLAIM/.part" && fail "cannot write to the claim: $said" ;;
+		*'o space left on device'* | *'uota exceeded'*) ;;
+		*) rm -f "$partial" && fail "cannot write to the claim: $said" ;;
 		esac
+		if [ -n "$(other_partials)" ]; then
+			wait_for_other_jobs
+		else
+			make_room
+		fi
 	done
-	mv "$CLAIM/.part" "$CLAIM/$name"
-	[ -z "${JOB:-}" ] || touch "$CLAIM/.job-$JOB" || true
+	if ! is_exact_copy "$partial"; then
+		rm -f "$partial"
+		fail 'the copy in the PVC differs from the saved snapshot, and was discarded'
+	fi
+	mv "$partial" "$CLAIM/$name"
+	[ -z "$marker" ] || touch "$marker" || true
 }
 
 prune_claim() {
@@ -61,7 +104,7 @@ prune_claim() {
 		rm -f "$CLAIM/$old"
 		echo "removed $old"
 	done
-	ls -l "$CLAIM"
+	ls -l "$CLAIM" 2>/dev/null || true
 	size=$((bytes / 1024 + 1)) wanted=$((KEEP + ${KEEP_DAILY:-0} + ${KEEP_WEEKLY:-0} + ${KEEP_MONTHLY:-0}))
 	room=$(claim_files | awk -v room="$(free_kib)" '{ room += int($1 / 1024) + 1 } END { printf "%.0f", room }')
 	[ $((room / size)) -ge $wanted ] || warn "the claim has room for $((room / size)) snapshots of $size KiB, not for $wanted"
@@ -87,9 +130,16 @@ find_held() {
 	held_file=$TMPDIR/held
 }
 
-# For health (consul/observe/cronjob.c): "held: COUNT REASON", with the reason of the newest.
-print_held() {
-	grep ' held ' "$TMPDIR/verdicts" | sort -u -k 2,2 | cut -d ' ' -f 5- | awk '{ why = $0 } END { if (NR) print "held:", NR, why }'
+# For health (consul/observe/cronjob.c): "held: COUNT REASON (saved TIME)" with the reason of the newest held snapshot, or
+# "held: none (saved TIME)". Earlier releases of the plugin take any other first line for a warning.
+print_summary() {
+	held=$(grep ' held ' "$TMPDIR/verdicts" | sort -u -k 2,2 | cut -d ' ' -f 5- | awk '{ why = $0 } END { if (NR) print NR, why }')
+	echo "held: ${held:-none} (saved $(echo "$stem" | sed -E 's/.*-([0-9-]{10}T..)(..)(..Z).*/\1:\2:\3/'))"
+}
+
+warn_of_hold_limit() {
+	unheld=$(sort -k 2,2 "$TMPDIR/verdicts" | sed -n 's/.* over-limit //p' | tail -n 1)
+	[ -z "$unheld" ] || warn "the limit of --max-holds is reached, so this loss is not held: $unheld"
 }
 
 # With a remote, a claim that fails is only a warning.
@@ -112,12 +162,14 @@ store() {
 	if [ -n "${REMOTE:-}" ]; then
 		timed upload upload "$saved" "$name"
 		check_outside_pod
+		check_upload
 		timed retention prune_remote
 	fi
 	if [ -n "${CLAIM:-}" ] && [ $status = 0 ]; then
 		prune_claim
 	fi
 	echo "saved $name"
-	print_held | tee "$MESSAGE_FILE"
+	warn_of_hold_limit
+	print_summary | tee "$MESSAGE_FILE"
 	cat "$TMPDIR/warnings" >>"$MESSAGE_FILE"
 }

@@ -54,6 +54,24 @@ Test(stored, reads_what_a_snapshot_holds)
 	stored_list_release(&list);
 }
 
+Test(stored, prefers_the_time_in_the_file_for_both_copies)
+{
+	struct stored_list list = { 0 };
+
+	stored_list_add(&list, "1 c-2026-01-09T030007Z.snap - spare over-limit keys went from 9 to 0\n", true);
+	stored_list_add(&list,
+	                "1 c-2026-01-09T030007Z.snap - keep\n1 c-2026-01-10T030000Z.snap - keep\n"
+	                "saved c-2026-01-09T030007Z.snap 1767927600\nsaved c-2026-01-10T030000Z.snap \n",
+	                false);
+	cr_assert_eq(list.count, 3);
+	for (size_t i = 0; i < 2; i++)
+		cr_expect(list.items[i].saved_at == 1767927600 && list.items[i].named_at == 1767927607);
+	cr_expect_eq(list.items[2].saved_at, list.items[2].named_at);
+	cr_expect_str_eq(list.items[0].unheld_loss, "keys went from 9 to 0");
+	cr_expect_null(list.items[0].held_because);
+	stored_list_release(&list);
+}
+
 Test(stored, knows_a_snapshot_from_the_middle_of_a_loss)
 {
 	struct stored_list list = { 0 };

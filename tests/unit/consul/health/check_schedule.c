@@ -119,3 +119,56 @@ Test(check_schedule, quotes_the_warnings_of_a_job_that_has_succeeded)
 	    POD("done", "phase: Succeeded, containerStatuses: [{state: {terminated: {message: 'warning: small'}}}]"),
 	    TODAY, "warning: small", "HEALTHY snapshot-job");
 }
+
+#define OUR_CRON_JOB(annotations, env)                                                                                 \
+	"items: [{metadata: {name: consul-snapshot, uid: c, labels: {app.kubernetes.io/managed-by: kubectl-consul}}, " \
+	"spec: {jobTemplate: {spec: {template: {metadata: {annotations: {" annotations "}}, "                          \
+	"spec: {containers: [{name: snapshot, env: [" env                                                              \
+	"]}]}}}}}, status: {lastSuccessfulTime: '2023-11-14T03:00:09Z'}}]"
+#define MAX_HOLDS(limit) "{name: MAX_HOLDS, value: '" limit "'}"
+#define REPORT(message)                                                                                                \
+	POD("done", "phase: Succeeded, containerStatuses: [{state: {terminated: {message: '" message "'}}}]")
+#define HOLDING REPORT("held: 2 keys went from 9 to 0 (saved 2023-11-14T03:00:02Z)")
+
+static void expect_report(const char *cron_jobs, const char *jobs, const char *pods, int64_t saved_at,
+                          const char *held_because, const char *judgement)
+{
+	_cleanup_json_ cJSON *cron_list = parse(cron_jobs), *job_list = parse(jobs), *pod_list = parse(pods);
+	struct cluster_state state;
+
+	sample_init(&state, 3);
+	cronjob_read(cron_list, job_list, pod_list, &state);
+	cr_expect_eq(state.schedule.saved_at, saved_at);
+	cr_expect(str_equal(state.schedule.held_because, held_because), "%s", state.schedule.held_because);
+	sample_expect(&state, judgement);
+}
+
+Test(check_schedule, uses_the_saved_time_that_the_last_successful_job_reports)
+{
+	const char *cron_job = OUR_CRON_JOB("", MAX_HOLDS("4"));
+
+	expect_report(cron_job, "items: [" DONE("2023-11-14", "") "]",
+	              REPORT("held: none (saved 2023-11-14T03:00:02Z)"), TODAY - 7, NULL,
+	              "HEALTHY snapshots-scheduled");
+	expect_report(cron_job, "items: [" DONE("2023-11-13", "") "]",
+	              REPORT("held: none (saved 2023-11-13T03:00:02Z)"), TODAY, NULL, "HEALTHY snapshots-scheduled");
+}
+
+Test(check_schedule, reports_holds_until_they_are_released_or_disabled)
+{
+	const char *jobs = "items: [" DONE("2023-11-14", "") "]";
+
+	expect_report(OUR_CRON_JOB("", MAX_HOLDS("4")), jobs, HOLDING, TODAY - 7, "keys went from 9 to 0",
+	              "HEALTHY snapshots-held snapshots-scheduled");
+	expect_report(OUR_CRON_JOB("", MAX_HOLDS("0")), jobs, HOLDING, TODAY - 7, NULL, "HEALTHY snapshots-scheduled");
+	expect_report(OUR_CRON_JOB("kubectl-consul/released: '2023-11-13T03:00:00Z 2023-11-14T09:00:00Z 9 1 0 5 99'",
+	                           MAX_HOLDS("4")),
+	              jobs, HOLDING, TODAY - 7, NULL, "HEALTHY snapshots-scheduled");
+}
+
+Test(check_schedule, reports_the_scripts_of_an_earlier_release_and_reads_their_message)
+{
+	expect_report(OUR_CRON_JOB("", ""), "items: [" DONE("2023-11-14", "") "]",
+	              REPORT("held: 2 keys went from 9 to 0"), TODAY, "keys went from 9 to 0",
+	              "HEALTHY snapshots-held snapshots-scheduled snapshot-scripts");
+}

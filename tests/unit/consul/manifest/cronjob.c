@@ -18,6 +18,7 @@ static struct schedule_settings plain = {
 	.image = "hashicorp/consul:1.14.11",
 	.cron = "0 3 * * *",
 	.keep = 5,
+	.max_holds = SCHEDULE_MAX_HOLDS,
 	.series = "1a2b3c4d",
 	.has_claim = true,
 	.storage_size = "1Gi",
@@ -193,7 +194,7 @@ static const char scene[] =
     "done\n"
     "others='consul-2020-01-01T030000Z-99999999.snap consul-b-2020-01-01T030000Z-1a2b3c4d.snap consul-mine.snap'\n"
     "(cd $far; touch $others consul-2026-01-05T030000Z-$SERIES.snap.0f1e.partial)\n"
-    "date() { echo 2026-01-09T030000Z; }; files() { ls $CLAIM | wc -l; }\n"
+    "date() { [ $1 = +%s ] && echo 1767927600 || command date \"$@\"; }; files() { ls $CLAIM | wc -l; }\n"
     "df() { printf 'title\\ndisk 0 0 %s 1%% /\\n' $((30 * (FIT - $(files)))); }; sleep() { :; }\n"
     "dd() { [ $(files) -lt $FIT ] && command dd \"$@\" || { echo 'dd: No space left on device'; false; }; }\n"
     "export CONSUL_HTTP_ADDR=https://service:8501\n"
@@ -215,7 +216,8 @@ static const char scene[] =
     "[ $code != 0 ] || [ -z \"$1\" ] || { (eval \"$1\"); code=$?; }\n"
     "(cd $far; rm $others) || echo 'a file of others is gone'\n"
     "days() { ls -A $1 | sed -E 's/^consul-2026-01-0(.)T.*(partial|snap)$/\\1/' | xargs; }\n"
-    "echo \"said: $(cat $MESSAGE_FILE)\"; echo \"exit $code: $(days $CLAIM)${1:+ / $(days $far)}\"";
+    "echo \"said: $(grep -vxF 'held: none (saved 2026-01-09T03:00:00Z)' $MESSAGE_FILE)\"\n"
+    "echo \"exit $code: $(days $CLAIM)${1:+ / $(days $far)}\"";
 
 #define NO_ROOM "the claim has no room for a new snapshot beside those that must stay"
 
@@ -375,6 +377,50 @@ Test(schedule, a_loss_over_several_jobs_holds_the_snapshot_from_before_it)
 	}
 }
 
+/* Judges one snapshot for each day from 10 on, with "KEYS-sSERVICES" from $1. Prints the days that are held. */
+static const char held_days[] = "eval \"$0\"; day=9; KEEP=1; for content in $1; do day=$((day + 1))\n"
+                                "  case $content in *-s*) ;; *) content=$content-s1 ;; esac\n"
+                                "  echo 9 c-2026-01-${day}T030000Z.k$content-t0-i$day-cabcdef.verified.snap\n"
+                                "done | judge | grep ' held ' | cut -c 13-14 | xargs";
+
+static void expect_held(const char *setting, const char *days, const char *wanted)
+{
+	struct run_result result;
+
+	run_program(&(struct run_options){ .program = "/bin/sh",
+	                                   .argv = RUN_ARGV("-c", held_days, snapshot_script_retention, days),
+	                                   .environment = RUN_ARGV(setting) },
+	            &result);
+	cr_expect_str_eq(result.output, wanted, "%s, %s: %s%s", setting, days, result.output, result.error_output);
+	run_result_release(&result);
+}
+
+Test(schedule, holds_are_limited_and_can_be_disabled)
+{
+	static const char six_losses[] = "9 0 9 0 9 0 9 0 9 0 9 0";
+	_cleanup_free_ char *by_default = xasprintf("MAX_HOLDS=%d", SCHEDULE_MAX_HOLDS);
+
+	expect_held("MAX_HOLDS=all", six_losses, "10 12 14 16 18 20\n");
+	expect_held(by_default, six_losses, "10 12 14 20\n");
+	expect_held("MAX_HOLDS=", six_losses, "10 12 14 20\n");
+	expect_held("MAX_HOLDS=0", six_losses, "\n");
+}
+
+Test(schedule, recurring_losses_do_not_displace_a_different_one)
+{
+	expect_held("MAX_HOLDS=1", "900 0 9 0 9 0", "10\n");
+	expect_held("MAX_HOLDS=2", "6-s900 0-s900 0-s9 0-s900 0-s9 0-s900 0-s9", "10 15\n");
+	expect_held("MAX_HOLDS=2", "1000 100 100 0 1000 100 1000 100", "12 16\n");
+}
+
+Test(schedule, a_release_ends_if_the_next_snapshot_lacks_the_restored_data)
+{
+	expect_held("RELEASED=2026-01-10T03:00:00Z 2026-01-11T12:00:00Z 100 1 0 11 9", "100 0 0 200", "10\n");
+	expect_held("RELEASED=2026-01-10T03:00:00Z 2026-01-11T12:00:00Z 100 1 0 11 9", "100 0 100 200", "\n");
+	expect_held("RELEASED=2026-01-10T03:00:00Z 2026-01-11T12:00:00Z 0 1 0 11 9", "100 0 0 200", "\n");
+	expect_held("RELEASED=2026-01-10T03:00:00Z", "100 0 0 200", "\n");
+}
+
 static void expect_script(const char *script, const char *commands, const char *wanted)
 {
 	_cleanup_free_ char *all =
@@ -398,6 +444,31 @@ Test(schedule, a_deleted_key_does_not_count)
 	              "{ record '\\2' '\\56'; record '\\2' '\\321\\1\\0'; record '\\5' '\\0'; } | gzip >file\n"
 	              "count_members file",
 	              "k2-s0-t0");
+}
+
+Test(schedule, the_saved_time_is_read_from_the_file)
+{
+	expect_script(snapshot_script_content,
+	              "printf 'meta.json\\0{\"Version\":1,\"ID\":\"2-13-1767927600999\",\"Index\":13}' | gzip >file\n"
+	              "name_time $(saved_time file)\n"
+	              "printf ' ID           2-13-1767927601000\\n Size  9\\n' | time_in_id",
+	              "2026-01-09T030000Z\n1767927601\n");
+}
+
+/* The write fails for as long as the other file exists. It grows during the first 40 pauses, and its job is then
+ * killed. */
+Test(schedule, a_full_pvc_waits_for_another_job_and_then_removes_its_abandoned_file)
+{
+	expect_script(
+	    snapshot_script_store,
+	    "CLUSTER=c KEEP=9 CLAIM=claim REMOTE=; mkdir claim saved; touch warnings; echo data >saved/snapshot\n"
+	    "touch claim/c-2026-01-01T030000Z.snap claim/c-2026-01-02T030000Z.snap claim/.incoming-other\n"
+	    "echo c-2026-01-03T030000Z,k1-s1-t0-i3,abcdef,, >saved/about; pauses=0\n"
+	    "dd() { [ ! -e claim/.incoming-other ] && command dd \"$@\" || { echo No space left on device; false; }; "
+	    "}\n"
+	    "sleep() { pauses=$((pauses + 1)); echo >>pauses; [ $pauses -gt 40 ] || echo >>claim/.incoming-other; }\n"
+	    "store >/dev/null; ls -A claim | cut -c 12 | xargs; wc -l <pauses",
+	    "1 2 3\n64\n");
 }
 
 Test(schedule, a_mistyped_bucket_is_not_listed_as_empty)

@@ -1,0 +1,21 @@
+/* consul/observe/cronjob.h - reads the CronJob that saves a cluster's snapshots, and how its jobs have ended. Pure. */
+#ifndef CONSUL_OBSERVE_CRONJOB_H
+#define CONSUL_OBSERVE_CRONJOB_H
+
+#include <cjson/cJSON.h>
+
+#include "consul/model/cluster_state.h"
+
+/* Fills state->schedule from three lists, each of which may be NULL. */
+void cronjob_read(const cJSON *cron_jobs, const cJSON *jobs, const cJSON *pods, struct cluster_state *state);
+
+/*
+ * Returns the "saved" time of the newest snapshot, as reported by the pods of the CronJob's jobs. Returns 0 if the last successful
+ * job reports none, because its pod was deleted or its scripts are from an earlier release. The lists may be NULL.
+ */
+int64_t cronjob_saved_at(const cJSON *cron_job, const cJSON *jobs, const cJSON *pods);
+
+/* After cronjob_read, if the CronJobs could be listed: finds the copy that `uninstall` has kept of one. */
+void cronjob_read_copy(const cJSON *config_maps, struct cluster_state *state);
+
+#endif
